@@ -1,5 +1,6 @@
 #include "io/fatal_log.h"
 
+#include <poll.h>
 #include <unistd.h>
 
 #include <chrono>
@@ -11,12 +12,15 @@
 #include "base/check_reporter.h"
 #include "base/settings/process_name.h"
 #include "base/text.h"
+#include "io/log_queue.h"
 
 namespace chainring::io {
 namespace {
 
 constexpr std::string_view kErrorPriority = "<3>";
 constexpr std::string_view kJsonLineEnd = "\"}\n";
+// A process that has crashed waits only briefly for its log, because the failover may be waiting for its exit.
+constexpr Micros kLastLinesTimeout = 100 * kMicrosPerMilli;
 
 struct BugLog {
   std::array<char, kNameBytesMax + 1> name{};  // ends with a zero byte
@@ -24,6 +28,18 @@ struct BugLog {
   bool has_priority = false;
 };
 BugLog bug_log;
+
+// Lets the queued lines go first. Returns false if a write to `fd` would still block [log-never-blocks].
+bool await_log(int fd, Micros timeout) {
+  await_queued_log_lines(timeout);
+  pollfd writable{fd, POLLOUT, 0};
+  return ::poll(&writable, 1, static_cast<int>(timeout / kMicrosPerMilli)) != 0;
+}
+
+void print_plain_failed_check(const char* file, int line, const char* condition, const char* why) {
+  if (!await_log(STDERR_FILENO, kLastLinesTimeout)) return;
+  std::fprintf(stderr, "%s:%d: ASSERT failed: %s: %s\n", file, line, condition, why);
+}
 
 void log_failed_check(const char* file, int line, const char* condition, const char* why) {
   FatalLine out(bug_log.name.data(), bug_log.format);
@@ -86,6 +102,7 @@ std::string_view FatalLine::beginning(bool has_priority) const {
 }
 
 void FatalLine::write_to(int fd, bool has_priority) {
+  if (!await_log(fd, kLastLinesTimeout)) return;
   const std::string_view end = format_ == LogFormat::json ? kJsonLineEnd : "\n";
   end.copy(&bytes_[size_], end.size());
   const std::string_view line = beginning(has_priority);
@@ -103,14 +120,14 @@ void print_fatal_error(std::string_view name, LogFormat format, std::string_view
     for (const char c : text) append_text(out, c, c == '\n' ? priority : "");
     out.push_back('\n');
   }
-  std::fputs(out.c_str(), stderr);
+  if (await_log(STDERR_FILENO, kLogFlushTimeout)) std::fputs(out.c_str(), stderr);
 }
 
 void log_bugs_as(std::string_view name, LogFormat format) {
   bug_log = {{}, format, is_journal_at_stderr()};
-  if (format == LogFormat::text && !bug_log.has_priority) return;
+  const bool is_plain = format == LogFormat::text && !bug_log.has_priority;
   name.copy(bug_log.name.data(), kNameBytesMax);
-  set_check_reporter(log_failed_check);
+  set_check_reporter(is_plain ? print_plain_failed_check : log_failed_check);
   std::set_terminate(log_termination);
 }
 

@@ -31,7 +31,8 @@ class FatalLine {
 
   // The line so far, without its end.
   [[nodiscard]] std::string_view beginning(bool has_priority) const;
-  // Writes the whole line with one system call. `has_priority` is for the journal.
+  // Writes the whole line with one system call, after the queued lines of the log. If `fd` stays blocked, the line is
+  // dropped. `has_priority` is for the journal.
   void write_to(int fd, bool has_priority);
 
  private:
@@ -46,8 +47,9 @@ class FatalLine {
 // Thread-safety: that of stdio.
 void print_fatal_error(std::string_view name, LogFormat format, std::string_view text);
 
-// From now on, failed assertions and uncaught exceptions are written as lines of the log, if the log is JSON or goes to
-// the journal. Thread-safety: call it before other threads exist.
+// From now on, failed assertions and uncaught exceptions are written after the queued lines of the log. An assertion
+// has the form of a log line if the log is JSON or goes to the journal.
+// Thread-safety: call it before other threads exist.
 void log_bugs_as(std::string_view name, LogFormat format);
 
 }  // namespace chainring::io

@@ -1,15 +1,19 @@
 #include "io/logger.h"
 
-#include <spdlog/logger.h>
+#include <fcntl.h>
 #include <spdlog/pattern_formatter.h>
-#include <spdlog/sinks/rotating_file_sink.h>
-#include <spdlog/sinks/stdout_sinks.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
 #include <utility>
 
 #include "base/text.h"
 #include "base/utf8.h"
-#include "io/fatal_log.h"
+#include "io/fd.h"
+#include "io/log_queue.h"
 
 namespace chainring::io {
 namespace {
@@ -29,18 +33,6 @@ spdlog::level::level_enum to_spdlog(LogLevel level) {
       return spdlog::level::err;
   }
   return spdlog::level::info;
-}
-
-using SinkPtr = spdlog::sink_ptr;
-
-Result<SinkPtr> open_sink(const std::string& file) {
-  try {
-    if (file.empty()) return SinkPtr(std::make_shared<spdlog::sinks::stderr_sink_st>());
-    return SinkPtr(std::make_shared<spdlog::sinks::rotating_file_sink_st>(file, kFileBytesMax, kOldFiles));
-  } catch (const spdlog::spdlog_ex& error) {
-    return Status(ErrorCode::io_error,
-                  concat("cannot write the log ", file, ": ", error.what(), "; give a writable file with --logfile"));
-  }
 }
 
 // Writes the level as a priority of syslog.
@@ -72,59 +64,128 @@ std::string line_text(LogFormat format, std::string_view text) {
   return format == LogFormat::json ? json_log_text(text) : printable(text);
 }
 
-class SpdLogger final : public Logger {
+std::string format_line(LogFormat format, bool has_priority, LogLevel level, std::string_view name,
+                        std::string_view text) {
+  const std::string shown_name = line_text(format, name), shown_text = line_text(format, text);
+  spdlog::memory_buf_t line;
+  line_formatter(format, has_priority)
+      ->format(spdlog::details::log_msg(shown_name, to_spdlog(level), shown_text), line);
+  return {line.data(), line.size()};
+}
+
+// Standard error, or a file that is rotated. Once the writer thread runs, other threads may call only line().
+class LogSink {
  public:
-  SpdLogger(const LoggerOptions& options, SinkPtr sink)
-      : options_(options), logger_(line_text(options.format, options.name), std::move(sink)) {
-    logger_.set_formatter(line_formatter(options_.format, options_.file.empty() && is_journal_at_stderr()));
-    if (options_.format == LogFormat::json) {
-      logger_.set_error_handler([this](const std::string& error) { report_failure(error); });
-    }
-    logger_.flush_on(spdlog::level::debug);
-    set_min_level(options.min_level);
+  explicit LogSink(LoggerOptions options) : options_(std::move(options)) {}
+
+  [[nodiscard]] std::string line(LogLevel level, std::string_view text) const {
+    return format_line(options_.format, is_journal_ && options_.file.empty(), level, options_.name, text);
   }
-  void write(LogLevel level, std::string_view text) override {
-    const auto spd_level = to_spdlog(level);
-    if (logger_.should_log(spd_level)) logger_.log(spd_level, line_text(options_.format, text));
-  }
-  void set_min_level(LogLevel level) override { logger_.set_level(to_spdlog(level)); }
-  Status reopen() override {
+
+  [[nodiscard]] Status open() {
     if (options_.file.empty()) return {};
-    Result<SinkPtr> sink = open_sink(options_.file);
-    if (!sink) {
-      return Status(sink.status().code(), concat(sink.status().message(), "; logging continues in the old file"));
+    std::error_code ignored;  // opening the file reports the error
+    std::filesystem::create_directories(std::filesystem::path(options_.file).parent_path(), ignored);
+    Fd file(::open(options_.file.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666));
+    if (!file.is_open()) {
+      return {ErrorCode::io_error, concat("cannot write the log ", options_.file, ": ", std::strerror(errno),
+                                          "; give a writable file with --logfile")};
     }
-    (*sink)->set_formatter(line_formatter(options_.format, false));
+    file_ = std::move(file);
     has_failed_ = false;
-    logger_.sinks().front() = *std::move(sink);
     return {};
   }
 
+  // Opens the file again if `reopenings` has grown. Returns false if that fails.
+  bool follow_reopenings(uint64_t reopenings) {
+    if (std::exchange(reopenings_, reopenings) == reopenings) return true;
+    const Status opened = open();
+    if (!opened.ok()) warn(concat(opened.message(), "; logging continues in the old file"));
+    return opened.ok();
+  }
+
+  void warn(std::string_view text) { write(line(LogLevel::warning, text)); }
+
+  void write(std::string_view bytes) {
+    if (!file_.is_open()) return static_cast<void>(write_log_bytes(STDERR_FILENO, bytes));
+    struct stat file{};
+    const bool is_full =
+        ::fstat(file_.number(), &file) == 0 && static_cast<size_t>(file.st_size) + bytes.size() > kFileBytesMax;
+    if (is_full) rotate();
+    if (const int error = write_log_bytes(file_.number(), bytes); error != 0) report_failure(std::strerror(error));
+  }
+
  private:
-  // spdlog itself would report this in plain text.
-  void report_failure(const std::string& error) {
+  // The old files of n1.log are n1.1.log, n1.2.log and so on.
+  [[nodiscard]] std::filesystem::path numbered_file(size_t number) const {
+    std::filesystem::path path(options_.file);
+    if (number > 0) path.replace_extension(concat(number, path.extension().string()));
+    return path;
+  }
+
+  // A file that cannot be replaced is emptied, so that the log never fills the disk.
+  void rotate() {
+    std::error_code error;
+    for (size_t number = kOldFiles; number > 0; --number) {
+      std::filesystem::rename(numbered_file(number - 1), numbered_file(number), error);
+    }
+    const bool is_moved = !error || error == std::errc::no_such_file_or_directory;
+    if (is_moved && open().ok()) return;
+    report_failure("the file cannot be rotated");
+    static_cast<void>(!::ftruncate(file_.number(), 0));
+  }
+
+  void report_failure(std::string_view why) {
     if (std::exchange(has_failed_, true)) return;
-    print_fatal_error(options_.name, options_.format, concat("cannot write the log (logged once): ", error));
+    const std::string text = concat("cannot write the log (logged once): ", why);
+    write_log_bytes(STDERR_FILENO, format_line(options_.format, is_journal_, LogLevel::error, options_.name, text));
   }
 
   const LoggerOptions options_;
+  const bool is_journal_ = is_journal_at_stderr();
+  Fd file_;
+  uint64_t reopenings_ = 0;
   bool has_failed_ = false;
-  spdlog::logger logger_;
+};
+
+class QueuedLogger final : public Logger {
+ public:
+  QueuedLogger(LogLevel min_level, const std::shared_ptr<LogSink>& sink)
+      : min_level_(min_level), sink_(sink), queue_([sink](std::string_view text) { sink->warn(text); }) {}
+
+  void write(LogLevel level, std::string_view text) override {
+    if (level < min_level_) return;
+    queue_.push(sink_->line(level, text), [sink = sink_, reopenings = reopenings_](std::string_view line) {
+      sink->follow_reopenings(reopenings);
+      sink->write(line);
+    });
+  }
+  void set_min_level(LogLevel level) override { min_level_ = level; }
+  void reopen(std::string_view first_text) override {
+    const bool has_line = !first_text.empty() && min_level_ <= LogLevel::info;
+    queue_.push(has_line ? sink_->line(LogLevel::info, first_text) : "",
+                [sink = sink_, reopenings = ++reopenings_](std::string_view line) {
+                  if (sink->follow_reopenings(reopenings)) sink->write(line);
+                });
+  }
+
+ private:
+  LogLevel min_level_;
+  uint64_t reopenings_ = 0;  // every line carries it, so a full queue cannot lose the request to reopen
+  const std::shared_ptr<LogSink> sink_;
+  LogQueue queue_;
 };
 
 }  // namespace
 
 Result<std::unique_ptr<Logger>> open_logger(const LoggerOptions& options) {
-  Result<SinkPtr> sink = open_sink(options.file);
-  if (!sink) return sink.status();
-  return std::unique_ptr<Logger>(new SpdLogger(options, *std::move(sink)));
+  const auto sink = std::make_shared<LogSink>(options);
+  if (Status opened = sink->open(); !opened.ok()) return opened;
+  return std::unique_ptr<Logger>(new QueuedLogger(options.min_level, sink));
 }
 
 std::string log_line(LogFormat format, LogLevel level, std::string_view name, std::string_view text) {
-  const std::string shown_name = line_text(format, name), shown_text = line_text(format, text);
-  spdlog::memory_buf_t line;
-  line_formatter(format, false)->format(spdlog::details::log_msg(shown_name, to_spdlog(level), shown_text), line);
-  return {line.data(), line.size()};
+  return format_line(format, false, level, name, text);
 }
 
 LogLevel log_level(std::string_view name) {

@@ -22,12 +22,12 @@ class Logger : public Log {
  public:
   virtual void set_min_level(LogLevel level) = 0;
   // Opens the file of this name again, because another program has moved it away (log rotation). After an error the log
-  // goes on in the old file. Does nothing when there is no file.
-  [[nodiscard]] virtual Status reopen() = 0;
+  // goes on in the old file, with a warning. Otherwise `first_text` is logged, unless it is empty.
+  virtual void reopen(std::string_view first_text) = 0;
 };
 
-// Log files are rotated; five of 16 MiB are kept. Each line is written at once, because the last lines before a crash
-// matter most. This is cheap enough, because the handling of requests does not log.
+// Log files are rotated; five of 16 MiB are kept. A thread writes the lines (io/log_queue.h), so only this function and
+// the Logger's destructor wait for the file.
 [[nodiscard]] Result<std::unique_ptr<Logger>> open_logger(const LoggerOptions& options);
 
 // The line that a Logger would write now, with its line break and without a priority.

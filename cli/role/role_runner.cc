@@ -265,13 +265,6 @@ std::string introduction(const Settings& settings) {
                 port == 0 ? ", at a port that the system chooses" : concat(':', port));
 }
 
-// After log rotation by another program.
-void reopen_log(io::Logger& log, const Settings& settings) {
-  const Status reopened = log.reopen();
-  if (!reopened.ok()) return log.warning(reopened.message());
-  log.info(concat(introduction(settings), "; log file reopened"));
-}
-
 // What a node tells its peers when it crashes [early-failover]. It is empty for the incarnation 0.
 std::string exit_frame(Incarnation node) {
   std::string frame;
@@ -348,7 +341,7 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
                                        exit_frame(incarnation),
                                        [&](const RequestDigest& request) { return crash_frame.build(request); });
   loop.watch_signals();
-  loop.watch_hangup([&] { reopen_log(log, settings); });
+  loop.watch_hangup([&] { log.reopen(concat(introduction(settings), "; log file reopened")); });
   log.info(introduction(settings));
   for (const std::string& warning : command.warnings) log.warning(warning);
   if (!parent) {  // the parent of a worker has logged these

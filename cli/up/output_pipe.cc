@@ -13,7 +13,7 @@
 namespace chainring::cli {
 namespace {
 
-// A child blocks while its pipe is full, and the parent does not read while it waits for an answer from the cluster.
+// A child's log stalls while its pipe is full, and the parent does not read while it waits for the cluster to answer.
 constexpr int kPipeBytes = 256 << 10;
 
 }  // namespace

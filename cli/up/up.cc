@@ -25,6 +25,7 @@
 #include "cli/up/stop_outcome.h"
 #include "cli/up/up_output.h"
 #include "io/directory_lock.h"
+#include "io/fatal_log.h"
 #include "io/real_clock.h"
 #include "io/stop_signal.h"
 
@@ -377,6 +378,7 @@ int run_up(UpCommand command) {
   std::string service_socket = take_service_socket();  // first, for the child processes get what is in the environment
   // The first process of a container never receives a signal that arrives before this.
   Signals signals(Signals::ClosedTerminal::asks_to_stop);
+  io::log_bugs_as("up", io::log_format(command.settings.text(Setting::log_format)));
   const UpOutput output(command.settings);
   const auto fail = [&](const Status& status, int exit_status = kFailed) {
     output.error(status.message());

@@ -1,12 +1,14 @@
 #include "cli/up/up_output.h"
 
+#include <unistd.h>
+
 #include <algorithm>
-#include <cstdio>
+#include <utility>
 
 #include "base/text.h"
-#include "cli/command_error.h"
+#include "cli/cluster/redis_client.h"
 #include "cli/console/phrases.h"
-#include "cli/console/print.h"
+#include "io/log_queue.h"
 #include "io/logger.h"
 #include "protocol/command/words.h"
 
@@ -28,7 +30,7 @@ UpOutput::UpOutput(const Settings& up)
 
 void UpOutput::announce(std::string_view line) const {
   if (is_log_) return log(LogLevel::info, kOwnLogName, line);
-  print_now(concat(line, '\n'));
+  print(STDOUT_FILENO, concat(line, '\n'));
 }
 
 void UpOutput::progress(std::string_view line) const { tell(LogLevel::info, line); }
@@ -40,21 +42,30 @@ void UpOutput::relay(std::string_view name, std::string_view line) const {
   const bool is_entry =
       format_ == io::LogFormat::json ? line.starts_with("{\"") && line.ends_with('}') : begins_with_date(line);
   if (!is_entry) return log(LogLevel::error, name, line);
-  print_now(concat(line, '\n'));
+  print(STDOUT_FILENO, concat(line, '\n'));
+}
+
+// The process has one queue for both streams, which keeps their lines in order. It is flushed when the process exits.
+void UpOutput::print(int fd, std::string line) const {
+  static io::LogQueue queue([is_log = is_log_, format = format_](std::string_view text) {
+    io::write_log_bytes(is_log ? STDOUT_FILENO : STDERR_FILENO,
+                        is_log ? io::log_line(format, LogLevel::warning, kOwnLogName, text) : concat(text, '\n'));
+  });
+  queue.push(std::move(line), [fd](std::string_view text) { io::write_log_bytes(fd, text); });
 }
 
 void UpOutput::log(LogLevel level, std::string_view name, std::string_view text) const {
-  print_now(io::log_line(format_, level, name, text));
+  print(STDOUT_FILENO, io::log_line(format_, level, name, text));
 }
 
 void UpOutput::tell(LogLevel level, std::string_view line) const {
   if (is_log_) return log(level, kOwnLogName, line);
-  std::fputs(concat(line, '\n').c_str(), stderr);
+  print(STDERR_FILENO, concat(line, '\n'));
 }
 
 void UpOutput::complain(LogLevel level, std::string_view text) const {
   if (is_log_) return log(level, kOwnLogName, join_with("; ", protocol::split_words(without_error_code(text), '\n')));
-  print_error("up", text);
+  print(STDERR_FILENO, concat("chainring up: ", without_error_code(text), '\n'));
 }
 
 }  // namespace chainring::cli

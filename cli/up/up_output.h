@@ -3,7 +3,7 @@
 // For a terminal, the endpoints go to standard output and everything else goes to standard error. In a container,
 // every line is a log entry on standard output, and so are the lines of the child processes [one-log].
 //
-// Thread-safety: that of stdio.
+// Thread-safety: safe. No method waits for the reader of the output [log-never-blocks].
 #pragma once
 
 #include <functional>
@@ -33,6 +33,7 @@ class UpOutput {
   void relay(std::string_view name, std::string_view line) const;
 
  private:
+  void print(int fd, std::string line) const;
   void log(LogLevel level, std::string_view name, std::string_view text) const;
   void tell(LogLevel level, std::string_view line) const;
   void complain(LogLevel level, std::string_view text) const;

@@ -105,7 +105,7 @@ class WorkerParent {
     signals_.wait(left + kMicrosPerMilli - 1, pool_.poll_fds());  // rounded up, for it waits whole milliseconds
     log_.set_min_level(io::log_level(pool_.settings().text(Setting::loglevel)));
     if (!signals_.take_hangup()) return;
-    if (const Status reopened = log_.reopen(); !reopened.ok()) log_.warning(reopened.message());
+    log_.reopen("");
     pool_.signal(SIGHUP);
   }
 
