@@ -26,7 +26,7 @@ struct Peer {
   protocol::SecretMarks secrets;           // as it told last
   Millis certificate_ends_ms = 0;          // the same; 0: it has no certificate
   uint64_t disk_id = 0;                    // of a coordinator; 0: not known yet
-  Micros sync_time = 0;  // of the log of a node or a coordinator
+  Micros sync_time = 0;                    // of the log of a node or a coordinator
   bool is_blank = false;                   // of a coordinator: as in protocol::Probe
   std::string readmission;               // of a coordinator outside the group: why it is not readmitted, or that it is
   TableFeed tables;                      // active once the peer has sent a heartbeat or subscribed on this link

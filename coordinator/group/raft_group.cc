@@ -89,7 +89,8 @@ protocol::Probe RaftGroup::probe() const {
           secrets_,
           ending_,
           env_.transport.certificate_ends_ms(),
-          identity_.founders.empty() && (!has_log || replica_->core()->log().last_index() == 0)};
+          identity_.founders.empty() && (!has_log || replica_->core()->log().last_index() == 0),
+          has_log ? sync_time() : 0};
 }
 
 void RaftGroup::on_probe(const protocol::Probe& probe) {

@@ -146,7 +146,9 @@ std::optional<SuspectTracker::Exclusion> SuspectTracker::decide(const RingState&
   const std::optional<Blame> blame = most_accused(accused, now);
   if (!blame || no_member_explains(ring, leases, now, accused, blame->end)) return std::nullopt;
   const auto member = static_cast<MemberId>(blame->end.id);
-  const Micros patience = is_second_copy(ring, member) ? kDoubtFor : blame->is_tie ? patience_us_ : 0;
+  const bool leaves_one_copy = is_second_copy(ring, member);
+  if (leaves_one_copy && blame->is_tie && blame->other.is_router) return std::nullopt;  // its host may be the sick one
+  const Micros patience = leaves_one_copy ? kDoubtFor : blame->is_tie ? patience_us_ : 0;
   if (now - blame->since < patience) return std::nullopt;
   return Exclusion{member, blame->other, waits_.begin(ring.member(member)->listed.name, now)};
 }

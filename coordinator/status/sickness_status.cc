@@ -58,7 +58,8 @@ void add_sickness(const RingState& ring, const StatusFacts& facts, std::vector<S
                         "check the network between their hosts; if they are far apart by design, raise slow-host-ms"});
   }
   for (const auto& [name, took] : facts.slow_disks) {
-    warnings.push_back({"disk_slow", concat("the disk of ", name, " has taken ", took / kMicrosPerMilli, " ms for its last sync"),
+    warnings.push_back({"disk_slow",
+                        concat("the disk of ", name, " has taken ", took / kMicrosPerMilli, " ms for its last sync"),
                         "if this lasts, check that disk, or move the directory to a faster one"});
   }
 }

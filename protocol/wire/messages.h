@@ -174,7 +174,7 @@ struct Heartbeat {
   uint64_t machine = 0;  // equal for all processes under one running kernel; 0: not known
   WitnessReport witness = {};
   std::vector<LearnedRun> kept = {};  // each with the last epoch in which it was up to date [kept-copy]
-  Micros sync_time = 0;  // of its append-only log
+  Micros sync_time = 0;               // of its append-only log
   void fields(auto& a) {
     a(name, incarnation, host, port, failure_host, failure_zone, weight, sent_at, applied, leaving, room,
       silent_members, load, shared_revision, wanted_scripts, functions, time_ms, secrets, disk, log,

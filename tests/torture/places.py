@@ -13,7 +13,8 @@ WATCH_SECONDS = 0.2
 
 
 def placed_in(status):
-    return {one.get("worker_of", one["name"]) for one in status["members"] if one["placed"]}
+    """The status has `worker_of` only for workers that the leader hears, so this goes by their names."""
+    return {one["name"].partition("-")[0] for one in status["members"] if one["placed"]}
 
 
 class Places:

@@ -131,6 +131,14 @@ TEST_CASE("SuspectTracker.decide: a router's word counts, unless it is the route
   CHECK(f.insist([&] { f.accuse_by_router(77, {2}); }) == 2);
 }
 
+TEST_CASE("SuspectTracker.decide: a second copy goes late, and never for one router alone", "[second-copy]") {
+  GrayFixture f(2);
+  for (int lease = 0; lease < 10; ++lease) CHECK(f.insist([&] { f.accuse_by_router(77, {2}); }) == kNoMember);
+  f.accuse_by_router(77, {});
+  for (int lease = 0; lease < 3; ++lease) CHECK(f.insist(1, 2) == kNoMember);
+  CHECK(f.insist(1, 2) == 2);
+}
+
 TEST_CASE("SuspectTracker.decide: earlier trouble with another host counts against the accuser", "[gray-failure]") {
   GrayFixture f(3);
   f.gray.on_report(3, {{{1, protocol::Contact::silent}}}, f.leases, f.now);
