@@ -29,7 +29,7 @@ namespace chainring::coordinator {
 
 class LockParticipant {
  public:
-  // How long a part that has voted waits for the outcome before the leader asks.
+  // How long a part that has voted waits for the outcome before the leader asks. Asking too early is harmless.
   static constexpr Micros kAskInterval = 50 * kMicrosPerMilli;
   // A reservation lapses so long after the attempt's last step, and so long after its first one.
   static constexpr Micros kSilenceMax = 500 * kMicrosPerMilli;

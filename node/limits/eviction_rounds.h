@@ -25,7 +25,7 @@ class EvictionRounds {
   static constexpr Micros kRoundInterval = kMicrosPerMilli;
   static constexpr Micros kRestateInterval = kMicrosPerSecond;
   static constexpr Micros kLevelHeededFor = 3 * kRestateInterval;
-  // A head that has not answered for so long is left out until it does.
+  // A head that has not answered for so long is left out until it does. So a late answer on a slow link still counts.
   static constexpr Micros kAnswerTimeout = 100 * kMicrosPerMilli;
 
   // `heads` may include this member itself. All of them get a statement in the next round.

@@ -10,7 +10,7 @@ namespace chainring::node {
 namespace {
 
 // How long a slot has to say that it has carried out a decision, before it is told once more.
-constexpr Micros kTellAgain = 50 * kMicrosPerMilli;
+constexpr Micros kTellAgain = 50 * kMicrosPerMilli;  // on slow links this only causes duplicates
 
 }  // namespace
 

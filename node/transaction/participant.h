@@ -22,7 +22,7 @@ class Participant {
  public:
   using TransactionId = protocol::TransactionId;
 
-  // How long a part that has voted waits for the outcome before it asks.
+  // How long a part that has voted waits for the outcome before it asks. Asking too early only costs a message.
   static constexpr Micros kAskInterval = 50 * kMicrosPerMilli;
   // Further attempts are told to come again.
   static constexpr size_t kBranchesMax = 4096;

@@ -27,7 +27,7 @@ inline constexpr size_t kLaneBacklogMax = size_t{4} * 1024 * 1024;
 class Lane {
  public:
   // A peer that owes answers and has given none for so long is silent: it is frozen, cut off, or busy with one long
-  // command.
+  // command. A distant peer can look silent too. That is harmless, because a read moves only once for silence.
   static constexpr Micros kSilentAfter = 50 * kMicrosPerMilli;
 
   // `member` is kNoMember for the lane to the coordinators' leader.
