@@ -51,6 +51,7 @@ constexpr RedisSetting kRedisSettings[] = {
      "the cluster replicates by itself, as copies says; to follow a Redis server, use `chainring import --from`"},
     {"min-replicas-to-write min-slaves-to-write", kUnlessZero, kIsRefused,
      "a write waits for all current copies of its slot, but there is no minimum number of them; use copies instead"},
+    {"import-mode", kUnlessNo, kIsRefused, "use `chainring import --from` instead, which holds expiry by itself"},
 
     // These protect access.
     {"aclfile user", kUnlessEmpty, kIsRefused,
@@ -74,18 +75,23 @@ constexpr RedisSetting kRedisSettings[] = {
     {"cluster-enabled", kNotFixedValue, kIsRefused,
      "nodes always speak the Redis Cluster protocol, and routers never do; leave the setting out, and connect cluster "
      "clients to the nodes"},
-    {"cluster-announce-ip cluster-announce-hostname replica-announce-ip slave-announce-ip", kUnlessEmpty, kIsRefused,
-     "use announce-host instead"},
-    {"cluster-announce-port cluster-announce-tls-port replica-announce-port slave-announce-port", kUnlessZero,
-     kIsRefused, "use announce-port instead"},
+    {"cluster-announce-ip cluster-announce-hostname replica-announce-ip slave-announce-ip cluster-announce-client-ipv4 "
+     "cluster-announce-client-ipv6",
+     kUnlessEmpty, kIsRefused, "use announce-host instead"},
+    {"cluster-announce-port cluster-announce-tls-port replica-announce-port slave-announce-port "
+     "cluster-announce-client-port cluster-announce-client-tls-port",
+     kUnlessZero, kIsRefused, "use announce-port instead"},
     {"daemonize", kUnlessNo, kIsRefused,
      "Chainring stays in the foreground; set daemonize to no, and use a service manager or the shell's &"},
     {"loadmodule", kAnyValue, kIsRefused,
      "there are no modules; leave the setting out if your clients need only the commands in docs/commands.md"},
+    {"rdma-port", kUnlessZero, kIsRefused, "there is no RDMA; let clients use TCP instead"},
     {"sentinel", kAnyValue, kIsRefused, "routers answer Sentinel clients themselves; use sentinel-port instead"},
 
     // These have no meaning here.
     {"io-threads", kUnlessOne, kIsNoted, "it has no effect; to use more cores, set workers"},
+    {"availability-zone", kUnlessEmpty, kIsNoted, "it has no effect; to spread copies over zones, set failure-zone"},
+    {"hide-user-data-from-log", kUnlessNo, kIsNoted, "it has no effect, so a line of the log may still name a key"},
     {"pidfile", kUnlessEmpty, kIsNoted, "this file is not written, because the process stays in the foreground"},
     {"supervised", kUnlessNo, kIsNoted, "it has no effect; systemd is always notified if it sets NOTIFY_SOCKET"},
     {"syslog-enabled", kUnlessNo, kIsNoted,
@@ -102,21 +108,28 @@ constexpr RedisSetting kRedisSettings[] = {
      .treatment = kIsNoted,
      .advice = "it has no effect, because the processes of a cluster authenticate each other with peer-secret",
      .secret = true},
-    {"always-show-logo aof-disable-auto-gc aof-rewrite-cpulist aof-timestamp-enabled aof_rewrite_cpulist appenddirname "
-     "appendfilename bgsave-cpulist bgsave_cpulist bio-cpulist bio_cpulist cluster-allow-pubsubshard-when-down "
+    {"active-defrag-cycle-us always-show-logo aof-disable-auto-gc aof-load-corrupt-tail-max-size aof-rewrite-cpulist "
+     "aof-timestamp-enabled aof_rewrite_cpulist appenddirname appendfilename array-slice-size array-sparse-kmax "
+     "array-sparse-kmin bgsave-cpulist bgsave_cpulist bio-cpulist bio_cpulist cluster-allow-pubsubshard-when-down "
      "cluster-allow-reads-when-down cluster-allow-replica-migration cluster-announce-bus-port "
-     "cluster-announce-human-nodename cluster-config-file cluster-link-sendbuf-limit cluster-migration-barrier "
-     "cluster-port cluster-preferred-endpoint-type cluster-replica-no-failover cluster-replica-validity-factor "
-     "cluster-slave-no-failover cluster-slave-validity-factor commandlog-execution-slower-than "
+     "cluster-announce-human-nodename cluster-blacklist-ttl cluster-compatibility-sample-ratio cluster-config-file "
+     "cluster-config-save-behavior cluster-databases cluster-link-sendbuf-limit cluster-manual-failover-timeout "
+     "cluster-migration-barrier cluster-port cluster-preferred-endpoint-type cluster-replica-no-failover "
+     "cluster-replica-validity-factor cluster-slave-no-failover cluster-slave-validity-factor "
+     "cluster-slot-migration-handoff-max-lag-bytes cluster-slot-migration-log-max-len "
+     "cluster-slot-migration-write-pause-timeout cluster-slot-stats-enabled commandlog-execution-slower-than "
      "commandlog-large-reply-max-len commandlog-large-request-max-len commandlog-reply-larger-than "
      "commandlog-request-larger-than commandlog-slow-execution-max-len crash-log-enabled crash-memcheck-enabled "
-     "disable-thp dual-channel-replication-enabled ignore-warnings io-threads-do-reads jemalloc-bg-thread "
-     "latency-tracking latency-tracking-info-percentiles locale-collate max-new-connections-per-cycle "
-     "max-new-tls-connections-per-cycle min-replicas-max-lag min-slaves-max-lag oom-score-adj oom-score-adj-values "
-     "proc-title-template propagation-error-behavior rdb-del-sync-files rdb-version-check repl-diskless-load "
-     "repl-diskless-sync-max-replicas replica-announced replica-full-sync-buffer-limit "
-     "replica-ignore-disk-write-errors replica-ignore-maxmemory server-cpulist server_cpulist set-proc-title "
-     "slave-ignore-maxmemory syslog-facility syslog-ident tcp-backlog tls-dh-params-file",
+     "disable-thp dual-channel-replication-enabled extended-redis-compatibility hash-seed ignore-warnings "
+     "io-threads-do-reads jemalloc-bg-thread key-memory-histograms latency-tracking latency-tracking-info-percentiles "
+     "locale-collate log-timestamp-format lookahead max-new-connections-per-cycle max-new-tls-connections-per-cycle "
+     "min-replicas-max-lag min-slaves-max-lag mptcp oom-score-adj oom-score-adj-values prefetch-batch-max-size "
+     "proc-title-template propagation-error-behavior rdb-del-sync-files rdb-version-check rdma-bind "
+     "rdma-completion-vector rdma-rx-size repl-diskless-load repl-diskless-sync-max-replicas repl-mptcp "
+     "replica-announced replica-full-sync-buffer-limit replica-ignore-disk-write-errors replica-ignore-maxmemory "
+     "server-cpulist server_cpulist set-proc-title slave-ignore-maxmemory slot-migration-max-failover-repl-bytes "
+     "slowlog-entry-max-argc slowlog-entry-max-string-len stream-idmp-duration stream-idmp-maxsize syslog-facility "
+     "syslog-ident tcp-backlog tls-auto-reload-interval tls-dh-params-file vset-force-single-threaded-execution",
      kAnyValue, kIsNoted},
 };
 
