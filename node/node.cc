@@ -318,10 +318,16 @@ void Node::apply_table(const protocol::TableMessage& message) {
   transactions_.follow_table();
   files_.follow_table();
   old_logs_.follow_table();
+  const bool was_out = store_.chains().learner().returns();
   if (Status applied = store_.apply_table(view_.table, view_.self, view_.lease.number(view_.now.mono)); !applied.ok())
     return end(std::move(applied));
   append_log_.follow_table();
   member_links_.follow_table();
+  if (store_.chains().learner().returns() != was_out) {
+    log_.info(was_out
+                  ? "this node has no outdated copies any more"
+                  : "chains have gone on without this node; it keeps its copies, and will fetch what it has missed");
+  }
   direct_clients_.forget_keys_elsewhere();
   sessions_.overrides().adopt_lock_prefixes(message.lock_prefixes, view_.settings, log_);
   moved_keys_check_.follow(view_.table);

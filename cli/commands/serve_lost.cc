@@ -81,10 +81,15 @@ Result<LossProposal> propose_kept(const LostReport& report, const std::vector<Lo
     const auto run = std::ranges::lower_bound(kept, chain.first, {}, &LostReport::Kept::last);
     if (run != kept.end() && run->first <= chain.last) holders.insert(chain.members.begin(), chain.members.end());
   }
+  std::vector<std::string> awaited = report.may_have_kept.value_or(std::vector<std::string>());
   for (const LostReport::Member& member : report.members) {
-    if (!holders.contains(member.id) || member.state == "gone" || std::ranges::count(gone, member.name) > 0) continue;
-    return no_proposal(printable(concat("the latest data may be at ", member.name,
-                                        ". Wait for that node. If it will never run again, add --gone ", member.name)));
+    if (holders.contains(member.id) && member.state != "gone") awaited.push_back(member.name);
+  }
+  std::erase_if(awaited, [&](const std::string& name) { return std::ranges::count(gone, name) > 0; });
+  if (!awaited.empty()) {
+    return no_proposal(printable(concat("later data may be at ", join_with(", ", awaited),
+                                        ". Wait for these nodes. If they will never run again, add --gone ",
+                                        join_with(" --gone ", awaited))));
   }
   std::string text = "\n";
   int64_t others = report.slots;
@@ -126,8 +131,17 @@ Result<LossProposal> propose_older(const LostReport& report, const std::vector<s
   return LossProposal{std::move(text), "Serve them from these logs?", {"SERVE-OLDER"}, "the slots are being loaded"};
 }
 
+// The leader need not give up a node that is in none of the chains.
+std::vector<std::string> gone_holders(std::vector<std::string> gone, const LostReport& report) {
+  if (report.may_have_kept) {
+    for (const std::string& name : *report.may_have_kept) std::erase(gone, name);
+  }
+  return gone;
+}
+
 Result<LossProposal> propose(const ServeLostCommand& command, const LostReport& report) {
-  if (const std::string_view unknown = first_unknown_name(command.gone, report); !unknown.empty())
+  const std::vector<std::string> holders = gone_holders(command.gone, report);
+  if (const std::string_view unknown = first_unknown_name(holders, report); !unknown.empty())
     return no_proposal(concat("--gone ", unknown, ": no node of this name held any of these slots"));
   return command.from_older_logs ? propose_older(report, command.gone) : propose_empty(report, command.gone);
 }
@@ -164,14 +178,19 @@ int run_serve_lost(const ServeLostCommand& command) {
     return kDone;
   }
   print_now(to_text(*report));
+  if (const auto& names = report->may_have_kept) {
+    print_now(concat("\nThese absent nodes may have kept older copies, if they are only frozen or cut off: ",
+                     printable(join_with(", ", *names)), '\n'));
+  }
   Result<LossProposal> proposal = propose(command, *report);
   if (!proposal) return failed(proposal.status().message());
   print_now(proposal->consequences);
   if (const Status agreed = command.yes ? Status() : confirm_proposal(command, ring, *proposal); !agreed.ok())
     return failed(agreed.message());
   std::vector<std::string>& words = proposal->words;
-  if (!command.gone.empty()) words.emplace_back("GONE");
-  words.insert(words.end(), command.gone.begin(), command.gone.end());
+  const std::vector<std::string> gone = gone_holders(command.gone, *report);
+  if (!gone.empty()) words.emplace_back("GONE");
+  words.insert(words.end(), gone.begin(), gone.end());
   const Result<std::string> answer = ring.ask(words);
   if (!answer) return failed(ring.explain(answer.status()));
   print_now(concat(proposal->outcome, "; `chainring status` shows when they are served\n"));

@@ -309,12 +309,13 @@ struct LostReport {
   int64_t slots = 0, lost = 0;
   std::vector<Member> members;
   std::optional<LogWaitReport> log_wait;
-  std::optional<std::vector<Kept>> kept = {};  // outdated copies that RING SERVE-OLDER would serve
+  std::optional<std::vector<Kept>> kept = {};                  // outdated copies that RING SERVE-OLDER would serve
+  std::optional<std::vector<std::string>> may_have_kept = {};  // names of absent nodes
 };
 BOOST_DESCRIBE_STRUCT(LostReport::Chain, (), (first, last, epoch, lost, saved, members, logged))
 BOOST_DESCRIBE_STRUCT(LostReport::Member, (), (id, name, host, port, state, slots, lapsed_ms))
 BOOST_DESCRIBE_STRUCT(LostReport::Kept, (), (first, last, node))
-BOOST_DESCRIBE_STRUCT(LostReport, (), (chains, slots, lost, members, log_wait, kept))
+BOOST_DESCRIBE_STRUCT(LostReport, (), (chains, slots, lost, members, log_wait, kept, may_have_kept))
 
 // The reply to RING RECOVER PLAN.
 struct RecoveryReport {

@@ -167,6 +167,9 @@ std::string slots_text(const StatusReport& report) {
                 " is gone. Start a node that has their saved files, or run `chainring serve-empty` to serve them "
                 "without their keys.\n");
   }
+  if (std::ranges::count(report.problems, "older_copies_kept", &StatusReport::Problem::kind) > 0) {
+    append_text(out, "Try `chainring serve-older` first, because other nodes have kept older copies.\n");
+  }
   return out;
 }
 

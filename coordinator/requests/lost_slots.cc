@@ -183,6 +183,7 @@ std::string lost_json(const RingState& ring, const LeaseBook& leases, Micros now
     report.members.push_back({id, holder->listed.name, holder->listed.host, holder->listed.port,
                               holder->gone() ? "gone" : "absent", slots, lapsed_ms});
   }
+  if (auto names = absent_keepers(ring); report.slots > 0 && !names.empty()) report.may_have_kept = std::move(names);
   return json_of(report);
 }
 

@@ -4,6 +4,16 @@
 
 namespace chainring::coordinator {
 
+std::vector<std::string> absent_keepers(const RingState& ring) {
+  std::vector<std::string> names;
+  for (const Member& member : ring.members()) {
+    if (may_keep_copies(member) && !member.is_there() && !ring.in_any_chain(member.listed.id)) {
+      names.push_back(member.listed.name);
+    }
+  }
+  return names;
+}
+
 bool KeptBook::on_report(const RingState& ring, MemberId member, TableVersion applied,
                          std::vector<protocol::LearnedRun> kept) {
   if (!reports_.contains(member)) std::erase_if(reports_, [&](const auto& one) { return !ring.member(one.first); });
@@ -16,8 +26,7 @@ bool KeptBook::on_report(const RingState& ring, MemberId member, TableVersion ap
 // A member that has not heard of its removal yet does not know that its copies are kept ones.
 bool KeptBook::may_have_any(const RingState& ring) const {
   return std::ranges::any_of(ring.members(), [&](const Member& member) {
-    const bool was_in_a_chain = member.must_apply != 0;
-    if (!was_in_a_chain || !member.placed || member.gone() || member.draining) return false;
+    if (!may_keep_copies(member)) return false;
     const auto report = reports_.find(member.listed.id);
     return report == reports_.end() || report->second.applied < ring.ranges_version() || !report->second.kept.empty();
   });

@@ -10,6 +10,14 @@
 
 namespace chainring::coordinator {
 
+// Whether the member has been in a chain, and is meant to be in chains again.
+[[nodiscard]] inline bool may_keep_copies(const Member& member) {
+  return member.must_apply != 0 && member.placed && !member.gone() && !member.draining;
+}
+
+// The names of those of them that are absent and in no chain, so that nobody can ask them what they have kept.
+[[nodiscard]] std::vector<std::string> absent_keepers(const RingState& ring);
+
 class KeptBook {
  public:
   void begin() { reports_.clear(); }

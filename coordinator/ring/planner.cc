@@ -140,8 +140,7 @@ void Planner::plan_states(const RingState& ring, const LeaseBook& leases, Micros
     } else if (const Micros repair_at = absent_from(member, leases, now, lock_time) + options_.repair_after_us;
                now < repair_at) {
       check_at(repair_at);
-    } else if (!ring.in_any_chain(id) &&
-               (!member.placed || member.draining || !is_down_to_one_copy(ring, leases, now))) {
+    } else if (!ring.in_any_chain(id) && (!may_keep_copies(member) || !is_down_to_one_copy(ring, leases, now))) {
       entry.changes.push_back({id, MemberState::gone});
     } else if (member.placed && !member.dropped_from_target) {
       entry.dropped_from_target.push_back(id);  // it may return with slots that are needed [last-copy]

@@ -92,7 +92,8 @@ std::vector<SuspectTracker::Link> SuspectTracker::links(const RingState& ring, c
     const auto accuser = static_cast<MemberId>(by.id);
     if (!by.is_router && !counts(accuser)) continue;
     for (const auto& [whom, since] : accusation.since) {
-      if (!counts(whom)) continue;
+      // A member that has stopped renewing its lease is a case for the LapseJudge.
+      if (!counts(whom) || now - leases.renewed_at(whom) > patience_us_ * 2 / 3) continue;
       if (by.is_router ? ring.in_any_chain(whom) : share_a_chain(ring, accuser, whom))
         links.push_back({by, whom, since});
     }

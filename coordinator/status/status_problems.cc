@@ -7,6 +7,7 @@
 #include "base/quantity.h"
 #include "base/text.h"
 #include "coordinator/group/cluster_clock.h"
+#include "coordinator/ring/kept_book.h"
 #include "engine/eviction/eviction.h"
 #include "raft/quorum.h"
 #include "ring/table.h"
@@ -42,10 +43,20 @@ std::vector<std::string_view> find_awaited(const RingState& ring, const StatusFa
 
 void find_unserved_slots(const RingState& ring, const StatusFacts& facts, std::vector<StatusProblem>& problems) {
   const SlotCounts slots = count_slots(ring, facts.lease_ms);
+  if (facts.kept_slots > 0) {
+    problems.push_back(
+        {"older_copies_kept",
+         concat("running nodes have kept older copies of ", quantity_text(facts.kept_slots, "unavailable slot")),
+         "do not restart the running nodes; if the current copies do not come back, run chainring serve-older instead "
+         "of serve-empty"});
+  }
   if (slots.lost > 0) {
-    problems.push_back({"slots_lost",
-                        concat("every copy of ", quantity_text(slots.lost, "slot"), " is gone, so they are not served"),
-                        "chainring serve-empty lists them, and can serve them again without their keys"});
+    std::string keepers;
+    for (const std::string& name : absent_keepers(ring)) append_text(keepers, keepers.empty() ? "" : ", ", name);
+    problems.push_back(
+        {"slots_lost", concat("every copy of ", quantity_text(slots.lost, "slot"), " is gone, so they are not served"),
+         concat(keepers.empty() ? "" : concat("wait for ", keepers, ", which may have kept older copies; otherwise "),
+                "chainring serve-empty lists them, and can serve them again without their keys")});
   }
   if (facts.stop.missing > 0) {
     problems.push_back({"files_missing", facts.stop.text,
@@ -70,12 +81,6 @@ void find_unserved_slots(const RingState& ring, const StatusFacts& facts, std::v
          concat("no node that holds ", quantity_text(standing, "slot"), " has a lease",
                 names.empty() ? "" : ": they wait for ", names),
          concat("restart their nodes; if these will never run again, run chainring serve-empty", words)});
-  }
-  if (facts.kept_slots > 0) {
-    problems.push_back(
-        {"older_copies_kept",
-         concat("running nodes have kept older copies of ", quantity_text(facts.kept_slots, "unavailable slot")),
-         "if the current copies do not come back, run chainring serve-older instead of serve-empty"});
   }
   if (facts.began_empty_ms && *facts.began_empty_ms < kLossToldForMs) {
     const std::string why =

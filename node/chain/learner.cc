@@ -36,16 +36,17 @@ void Learner::learn(Slot slot, MemberId source, Epoch epoch) {
   asks_ = true;
 }
 
-void Learner::stop(SlotState& state) {
+void Learner::stop(Slot slot) {
+  SlotState& state = slots_[slot];
   if (std::exchange(state.learning, nullptr)) --learning_slots_;
   if (std::exchange(state.left_in, 0) != 0) --returning_slots_;
-  state.kept = false;
+  outdated_[slot] = state.kept = false;
 }
 
 // A head also remembers answers that are in no record. The next head may have given other ones [run-once].
 void Learner::keep(Slot slot, Epoch left_in) {
   slots_[slot].left_in = left_in;
-  slots_[slot].kept = true;
+  outdated_[slot] = slots_[slot].kept = true;
   ++returning_slots_;
   const std::vector<protocol::SenderRecord> recorded = senders_.records(slot);
   const Micros forgotten_for = senders_.forgotten_for(slot);
@@ -56,6 +57,7 @@ void Learner::keep(Slot slot, Epoch left_in) {
 void Learner::pause(Slot slot) {
   SlotState& state = slots_[slot];
   if (!state.kept) reset(slot);
+  outdated_[slot] = state.kept;
   applier_.forget_pending(state);
   state.committed = state.applied;
   state.predecessor = kNoMember;
@@ -77,13 +79,12 @@ std::vector<protocol::LearnedRun> Learner::kept() const {
 }
 
 // The leader repairs the lowest slots first.
-bool Learner::drop_one_kept() {
-  for (uint32_t slot = kSlotCount; returns() && slot-- > 0;) {
-    if (slots_[slot].left_in == 0 || slots_[slot].learning) continue;
-    drop_loaded(static_cast<Slot>(slot));
-    return true;
-  }
-  return false;
+void Learner::drop_one_outdated() {
+  Slot slot = kSlotCount - 1;
+  while (!outdated_.test(slot)) --slot;
+  reset(slot);
+  if (!slots_[slot].learning) stop(slot);
+  ask();
 }
 
 // Calls visit(slot, state) for the slots of which the newest table makes this member a learner.
@@ -122,6 +123,7 @@ void Learner::reset(Slot slot) {
   senders_.clear(slot);
   state.applied = state.committed = state.whole_slot = 0;
   state.began = {};
+  outdated_[slot] = false;
   state.last_time = 0;
   state.gap_requested = false;
   applier_.drop(slot, false);
@@ -226,6 +228,7 @@ void Learner::complete(Slot slot) {
   SlotState& state = slots_[slot];
   state.learning->copied = true;
   state.kept = state.left_in != 0;
+  outdated_[slot] = false;
   if (state.kept) state.left_in = state.learning->epoch;
   if (ChainLog* const log = applier_.writing_log()) log->arrived(slot);
 }
@@ -241,7 +244,7 @@ void Learner::take_loaded(Slot slot, Epoch epoch, const protocol::SlotSummary& s
 void Learner::drop_loaded(Slot slot) {
   ASSERT(!slots_[slot].member, "the members of a sealed chain load nothing");
   reset(slot);
-  stop(slots_[slot]);
+  stop(slot);
 }
 
 protocol::Learned Learner::learned() const {

@@ -4,6 +4,7 @@
 // Pure: messages come out. Thread-safety: none; one owner. All that the constructor takes outlives it.
 #pragma once
 
+#include <bitset>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -52,8 +53,10 @@ class Learner {
   [[nodiscard]] bool returns() const { return returning_slots_ > 0; }
   // The kept copies, for the coordinators. Looks at all slots while returns().
   [[nodiscard]] std::vector<protocol::LearnedRun> kept() const;
-  // Deletes one kept copy that is not being brought up to date, to free its memory. Returns false when there is none.
-  bool drop_one_kept();
+  // Whether some kept copy has not caught up.
+  [[nodiscard]] bool has_outdated() const { return returns() && outdated_.any(); }
+  // Deletes one such copy, to free its memory. REQUIRES: has_outdated().
+  void drop_one_outdated();
   // How many slots have caught up from a backlog, and how many were copied, since the start.
   [[nodiscard]] uint64_t slots_caught_up() const { return slots_caught_up_; }
   [[nodiscard]] uint64_t slots_copied() const { return slots_copied_; }
@@ -65,7 +68,7 @@ class Learner {
   // Begins to learn the slot from this source, or goes on.
   void learn(Slot slot, MemberId source, Epoch epoch);
   // This member has joined the chain, or is not going to.
-  void stop(SlotState& state);
+  void stop(Slot slot);
   // The chain of `left_in` goes on without this member, which keeps its copy.
   void keep(Slot slot, Epoch left_in);
   // Stops learning the slot for now. Only a kept copy stays.
@@ -93,6 +96,7 @@ class Learner {
   TableVersion table_version_ = 0;
   size_t learning_slots_ = 0;
   size_t returning_slots_ = 0;
+  std::bitset<kSlotCount> outdated_;
   uint64_t slots_caught_up_ = 0;
   uint64_t slots_copied_ = 0;
   uint64_t learned_keys_ = 0;  // since the start

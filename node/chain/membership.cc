@@ -119,7 +119,7 @@ void Membership::activate(Slot slot, const protocol::TableRange& range, MemberId
   SlotState& state = slots_[slot];
   const bool was_head = state.member && state.predecessor == kNoMember;
   const auto place = std::find(range.chain.begin(), range.chain.end(), self);
-  learner_.stop(state);
+  learner_.stop(slot);
   state.enter(range.epoch);
   state.member = true;
   state.head = range.chain.front();
@@ -159,7 +159,7 @@ void Membership::leave(Slot slot, Epoch in_force, bool keeps) {
   state.enter(in_force);  // replies that are sent from now on name the epoch in force
   if (was_head) answer_pending(slot, outlived);
   applier_.forget_pending(state);
-  learner_.stop(state);
+  learner_.stop(slot);
   const SlotState before = std::exchange(state, {});
   state.ack_place = before.ack_place;
   state.promised = before.promised;  // a promise is never taken back

@@ -25,7 +25,7 @@ constexpr uint64_t kAheadParts = 1024, kAheadBytesMax = 256 << 10;
 constexpr uint64_t kFreePartsUncompressed = 8;
 // The backlog takes at most one part in so many.
 constexpr uint64_t kBacklogParts = 32;
-constexpr size_t kKeptSlotsDroppedPerTurnMax = 64;
+constexpr size_t kKeptSlotsDroppedPerTurnMax = 1024;
 // A dictionary takes 0.1 MiB, which a small cache has a better use for.
 constexpr uint64_t kCompressedCacheMin = 4 << 20;
 // Freeing a very large value has pauses, which leave processor time to other processes on the host.
@@ -108,6 +108,7 @@ protocol::MemoryLevel MemoryLimit::statement() const {
   protocol::MemoryLevel said;
   said.capacity = capacity();
   said.need = need();
+  if (chains_.learner().has_outdated()) return said;  // no current key shall make room for outdated ones
   if (const uint64_t bytes = level(); max_ != 0 && may_evict_ && bytes > target()) {
     const uint64_t ahead = std::min(max_ / kAheadParts, kAheadBytesMax);
     // A limit far below the level must not make the rounds tiny.
@@ -144,24 +145,32 @@ void MemoryLimit::limit_backlog() {
   chains_.backlog().set_bytes_max(most);
 }
 
-// Nothing can be evicted from a kept copy. So such copies go when they would keep current ones out [kept-copy].
+// Outdated copies go before they make this member evict current keys or refuse writes [kept-copy]. A member of a cache
+// that was full already may stay as full as it was.
 void MemoryLimit::limit_kept_copies() {
-  const uint64_t most = room_ == protocol::CopyRoom::none ? target() : max_;
-  for (size_t dropped = 0; dropped < kKeptSlotsDroppedPerTurnMax && level() > most; ++dropped) {
-    if (!chains_.learner().drop_one_kept()) return;
+  if (level_when_left_ == 0) level_when_left_ = level();
+  const uint64_t most = evicts() ? max_ : std::clamp(level_when_left_, max_ - 3 * (max_ / kNearLimitParts), max_);
+  Learner& learner = chains_.learner();
+  for (size_t left = kKeptSlotsDroppedPerTurnMax; left > 0 && level() > most && learner.has_outdated(); --left) {
+    learner.drop_one_outdated();
   }
 }
 
 void MemoryLimit::check(Micros now) {
   if (chains_.backlog().is_needed()) limit_backlog();
-  if (chains_.learner().returns() && max_ != 0) limit_kept_copies();
+  if (!chains_.learner().returns()) {
+    level_when_left_ = 0;
+  } else if (max_ != 0) {
+    limit_kept_copies();
+  }
   if (evicts()) return check_evicting(now);
   need_ = MemoryNeed::none;
   const uint64_t bytes = needed_bytes();
   Acknowledgements& told = chains_.acknowledgements();
   told.set_near_limit(is_near_limit(bytes, max_, told.near_limit()));
   const bool rescues = chains_.learner().rescues() || chains_.learner().returns();
-  room_ = copy_room_.update(bytes, max_, now, rescues);
+  const bool can_make_room = chains_.learner().has_outdated();
+  room_ = copy_room_.update(can_make_room ? std::min(bytes, target()) : bytes, max_, now, rescues);
   if (room_ != protocol::CopyRoom::none) return chains_.learner().set_room(Learner::Room::enough);
   // What is deleted now is free a little later.
   const uint64_t kept = bytes - (database_ ? database_->garbage_bytes() : 0);
@@ -174,7 +183,7 @@ void MemoryLimit::check_evicting(Micros now) {
   chains_.acknowledgements().set_near_limit(false);
   if (may_evict_ && max_ != 0) ceiling_.update(level(), max_, max_ / kSlackParts, now);
   need_ = need();
-  const bool is_exhausted = need_ == MemoryNeed::refuse;
+  const bool is_exhausted = need_ == MemoryNeed::refuse && !chains_.learner().has_outdated();
   const bool fits = copy_room_.update(is_exhausted ? max_ : 0, max_, now) == protocol::CopyRoom::any;
   room_ = fits ? protocol::CopyRoom::any : protocol::CopyRoom::none;
   chains_.learner().set_room(fits ? Learner::Room::enough : Learner::Room::none);

@@ -121,6 +121,7 @@ class MemoryLimit {
   uint64_t max_ = 0;
   engine::EvictionSettings eviction_;
   Refused refused_;
+  uint64_t level_when_left_ = 0;  // while this member is to return to chains
   CopyRoom copy_room_;
   protocol::CopyRoom room_ = protocol::CopyRoom::any;
   MemberLevels member_levels_;

@@ -111,6 +111,20 @@ TEST_CASE("Kept copies: a node returns to all chains of a cache that is full", "
   CHECK(scene.slots_copied(away) == 0);
 }
 
+TEST_CASE("Kept copies: they make room for current keys, which are not evicted for them", "[kept-copy]") {
+  KeptScene scene({.evicts = GENERATE(true, false), .maxmemory = 8 << 20});
+  REQUIRE(scene.text({"CONFIG", "SET", "compress-strings", "no"}) == "OK");
+  const auto fill = [&](std::string_view tag) {
+    for (int i = 0; i < 300; ++i) REQUIRE(scene.text({"SET", concat(tag, i), std::string(20'000, 'v')}) == "OK");
+  };
+  fill(GENERATE("spread", "{a}", "{b}"));  // all slots, the slot 15495, or the slot 3300
+  scene.drop_out(1);
+  REQUIRE(scene.text({"FLUSHALL"}) == "OK");
+  fill("{f}");  // the slot 3168
+  scene.bring_back();
+  CHECK(scene.ask(0, {{"DBSIZE"}}).value().integer == 300);
+}
+
 TEST_CASE("Kept copies: one from before an empty start is replaced, although its sequence number fits", "[kept-copy]") {
   KeptScene scene;
   scene.kill_all_but(scene.drop_out(2), true);
@@ -139,6 +153,7 @@ TEST_CASE("Kept copies: they are served only when an operator says so", "[kept-c
   const HostId away = scene.drop_out(2);
   REQUIRE(scene.text({"SET", "k", "second"}) == "OK");
   scene.kill_all_but(away, restarts);
+  CHECK(scene.text({"RING", "LOST"}).find("may_have_kept") != std::string::npos);
   scene.world().heal_all();
   scene.run_for(3 * kMicrosPerSecond);
   CHECK_THAT(scene.text({"GET", "k"}), Catch::Matchers::StartsWith("CLUSTERDOWN"));
