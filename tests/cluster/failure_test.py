@@ -36,6 +36,29 @@ class LoseNodes(unittest.TestCase):
             self.assertEqual(client.call("MGET", *self.KEYS), [f"value of {key}".encode() for key in self.KEYS])
 
 
+class KeptCopies(unittest.TestCase):
+    def test_serve_older_waits_for_a_frozen_node_and_takes_the_latest_copy(self):
+        with Cluster("--no-restart") as cluster, cluster.client() as client:
+            def member(name):
+                return next(one for one in wait_for("a status", cluster.status)["members"] if one["name"] == name)
+
+            def serve_older():
+                return cluster.command("serve-older", "--yes", "--gone", "n1")
+            try:
+                for name in ("n3", "n2"):
+                    client.call("SET", "last seen by", name)
+                    os.kill(cluster.pid(name), signal.SIGSTOP)
+                    wait_for(f"{name} to drop out", lambda name=name: member(name)["slots"] == 0)
+                os.kill(cluster.pid("n1"), signal.SIGKILL)
+                os.kill(cluster.pid("n3"), signal.SIGCONT)
+                wait_for("the hint at n2", lambda: "add --gone n2" in serve_older().stderr)
+            finally:
+                for name in ("n3", "n2"):
+                    os.kill(cluster.pid(name), signal.SIGCONT)
+            wait_for("the copies of n2", lambda: "the copies that n2 kept" in serve_older().stdout)
+            self.assertEqual(client.call("GET", "last seen by"), b"n2")
+
+
 class ExitsUnderUp(unittest.TestCase):
     """The lease is far longer than these tests wait for anything."""
 
