@@ -32,6 +32,10 @@ set(CHAINRING_SANITIZE "" CACHE STRING "sanitizers for -fsanitize=, for example 
 if(CHAINRING_SANITIZE)
   add_compile_options(-O1 -fsanitize=${CHAINRING_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${CHAINRING_SANITIZE})
+  if(CHAINRING_SANITIZE STREQUAL thread AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+    # g++ 12 guesses wrong in the instrumented code.
+    add_compile_options(-Wno-array-bounds -Wno-maybe-uninitialized -Wno-stringop-overflow -Wno-stringop-overread)
+  endif()
 endif()
 
 # The package's program is compiled twice: what the first one notes of its work tells the compiler which code is used
