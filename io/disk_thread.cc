@@ -1,17 +1,20 @@
 #include "io/disk_thread.h"
 
-#include <cstdlib>
 #include <system_error>
 
-#include "io/blocked_signals.h"
+#include "io/thread.h"
 
 namespace chainring::io {
+
+DiskThread::~DiskThread() {
+  stop_.request_stop();
+  if (thread_.joinable()) thread_.join();
+}
 
 void DiskThread::enqueue(std::shared_ptr<Job> job) {
   if (!thread_.joinable()) {
     try {
-      const BlockedSignals blocked;
-      thread_ = std::jthread([this](const std::stop_token& stop) { work(stop); });
+      thread_ = start_thread([this] { work(stop_.get_token()); });
     } catch (const std::system_error&) {
       return job->run(*disk_);  // a long turn is better than data that is not saved
     }
@@ -24,10 +27,6 @@ void DiskThread::enqueue(std::shared_ptr<Job> job) {
 }
 
 void DiskThread::work(const std::stop_token& stop) {
-  // Jobs may only free memory. jemalloc 5.3 deadlocks when it has to set up a thread within the release of a large
-  // block, so this thread allocates first.
-  void* volatile const first = std::malloc(1);
-  std::free(first);
   std::unique_lock lock(mutex_);
   while (has_jobs_.wait(lock, stop, [this] { return !jobs_.empty(); })) {
     const std::shared_ptr<Job> job = std::move(jobs_.front());

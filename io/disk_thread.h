@@ -16,6 +16,7 @@ class DiskThread final : public BackgroundDisk {
   // `on_done` is called after each job, on the disk's thread. It may be empty.
   explicit DiskThread(std::shared_ptr<Disk> disk, std::function<void()> on_done = {})
       : disk_(std::move(disk)), on_done_(std::move(on_done)) {}
+  ~DiskThread() override;
 
  private:
   void enqueue(std::shared_ptr<Job> job) override;
@@ -26,7 +27,8 @@ class DiskThread final : public BackgroundDisk {
   std::mutex mutex_;
   std::condition_variable_any has_jobs_;
   std::deque<std::shared_ptr<Job>> jobs_;
-  std::jthread thread_;  // from the first job on
+  std::stop_source stop_;
+  std::thread thread_;  // from the first job on
 };
 
 }  // namespace chainring::io

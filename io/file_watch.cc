@@ -10,9 +10,9 @@
 #include <utility>
 
 #include "base/text.h"
-#include "io/blocked_signals.h"
 #include "io/fd.h"
 #include "io/real_clock.h"
+#include "io/thread.h"
 
 namespace chainring::io {
 namespace {
@@ -42,8 +42,7 @@ Result<std::string> read_watched_file(const std::string& path, size_t bytes_max)
 
 FileWatch::FileWatch(std::string path, size_t bytes_max, Micros interval)
     : path_(std::move(path)), bytes_max_(bytes_max), interval_(interval) {
-  const BlockedSignals blocked;
-  thread_ = std::thread([this] { run(); });
+  thread_ = start_thread([this] { run(); });
 }
 
 FileWatch::~FileWatch() {

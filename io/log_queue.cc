@@ -12,7 +12,7 @@
 #include <utility>
 
 #include "base/text.h"
-#include "io/blocked_signals.h"
+#include "io/thread.h"
 
 namespace chainring::io {
 namespace {
@@ -57,8 +57,7 @@ struct LogQueue::Shared {
 
 LogQueue::LogQueue(Write warn, Micros flush_timeout)
     : shared_(std::make_shared<Shared>()), flush_timeout_(flush_timeout) {
-  const BlockedSignals blocked;
-  writer_ = std::thread(&Shared::write_lines, shared_, std::move(warn));
+  writer_ = start_thread([shared = shared_, on_drop = std::move(warn)] { shared->write_lines(on_drop); });
 }
 
 LogQueue::~LogQueue() {

@@ -11,10 +11,10 @@
 
 #include "base/text.h"
 #include "cli/cluster/tls_settings.h"
-#include "io/blocked_signals.h"
 #include "io/entropy.h"
 #include "io/loop.h"
 #include "io/real_clock.h"
+#include "io/thread.h"
 #include "peer/exit_notifier.h"
 
 namespace chainring::cli {
@@ -66,8 +66,7 @@ class ExitNotices::Sender {
         wake_(loop_.waker()),
         notifier_(settings, loop_.transport(), random_),
         settings_(settings) {
-    const io::BlockedSignals blocked;
-    thread_ = std::thread([this] { run(); });
+    thread_ = io::start_thread([this] { run(); });
   }
   ~Sender() {
     stopping_ = true;

@@ -12,8 +12,8 @@
 
 #include "base/check.h"
 #include "base/text.h"
-#include "io/blocked_signals.h"
 #include "io/fd.h"
+#include "io/thread.h"
 
 namespace chainring::io {
 namespace {}  // namespace
@@ -54,9 +54,8 @@ void Resolver::look_up(const std::string& host) {
   const std::lock_guard lock(shared_->mutex);
   shared_->waiting.push_back(host);
   if (shared_->threads >= kThreadsMax) return;
-  const BlockedSignals blocked;
   try {
-    std::thread(&Resolver::work, shared_).detach();
+    start_thread([shared = shared_] { work(shared); }).detach();
     ++shared_->threads;
   } catch (const std::system_error& error) {
     if (shared_->threads > 0) return;  // one of them takes it

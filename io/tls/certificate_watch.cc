@@ -3,14 +3,13 @@
 #include <chrono>
 #include <utility>
 
-#include "io/blocked_signals.h"
 #include "io/real_clock.h"
+#include "io/thread.h"
 
 namespace chainring::io {
 
 CertificateWatch::CertificateWatch(Micros interval) : interval_(interval) {
-  const BlockedSignals blocked;
-  thread_ = std::thread([this] { run(); });
+  thread_ = start_thread([this] { run(); });
 }
 
 CertificateWatch::~CertificateWatch() {

@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "base/text.h"
-#include "io/blocked_signals.h"
+#include "io/thread.h"
 
 namespace chainring::io {
 
@@ -37,9 +37,8 @@ Status HandshakeLane::start() {
     if (!done_event_.is_open()) return lacking(std::strerror(errno));
     done_watch_.emplace(poller_, done_event_.number(), [this](int) { take_done(); }).set(EV_READ);
   }
-  const BlockedSignals blocked;
   try {
-    thread_ = std::thread([this] { work(); });
+    thread_ = start_thread([this] { work(); });
   } catch (const std::system_error& error) {
     return lacking(error.what());
   }

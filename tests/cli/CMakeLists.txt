@@ -12,6 +12,6 @@ set_source_files_properties(program.cc PROPERTIES COMPILE_DEFINITIONS
   "CHAINRING_DOUBLE=\"$<TARGET_FILE:chainring_double>\"")
 
 if(NOT CHAINRING_SANITIZE)
-  chainring_test(allocator_test LINK chainring_allocator chainring_base SOURCES host/allocator_test.cc
+  chainring_test(allocator_test LINK chainring_allocator chainring_io SOURCES host/allocator_test.cc
     SLOW "the allocator: blocks keep their bytes*")
 endif()

@@ -7,8 +7,8 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "cli/transfer/sync_stream.h"
-#include "io/blocked_signals.h"
 #include "io/real_clock.h"
+#include "io/thread.h"
 #include "protocol/resp.h"
 
 namespace chainring::cli {
@@ -43,8 +43,7 @@ Status introduce_replica(RedisClient& client) {
 
 ReplicaLink::ReplicaLink(RedisEndpoint server, std::shared_ptr<TemporaryFile> commands)
     : server_(std::move(server)), commands_(std::move(commands)) {
-  const io::BlockedSignals blocked;
-  thread_ = std::thread([this] { run(); });
+  thread_ = io::start_thread([this] { run(); });
 }
 
 ReplicaLink::~ReplicaLink() {

@@ -7,12 +7,14 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <latch>
 #include <memory>
 #include <vector>
 
 #include "base/random.h"
 #include "cli/host/allocator.h"
 #include "cli/host/large_pages.h"
+#include "io/log_queue.h"
 
 #include <catch2/catch.hpp>
 
@@ -169,6 +171,17 @@ TEST_CASE("LargePages: tracks the holes with pages of the system's size, of 16 K
     CHECK(Block{second - small, small, 0}.is_intact());
   }
   ::munmap(mapped, 3 * large);
+}
+
+// The writer frees each line. A long line has an extent of its own, which jemalloc merges with its free neighbours.
+TEST_CASE("the allocator: the thread of the log does not deadlock, although it only frees memory") {
+  constexpr int kLines = 16;
+  std::latch written(kLines);
+  std::vector<std::string> lines(kLines, std::string(io::kLogQueueBytesMax / kLines / 2, 'x'));
+  io::LogQueue queue({});
+  for (std::string& line : lines) queue.push(std::move(line), [&](std::string_view) { written.count_down(); });
+  written.wait();  // a deadlock ends at the timeout of the test
+  CHECK(written.try_wait());
 }
 
 }  // namespace chainring::cli::test
