@@ -8,11 +8,13 @@ const { FlowProducer, Queue, QueueEvents, Worker } = require('bullmq');
 const ports = [process.env.ROUTER_PORT, process.env.OTHER_ROUTER_PORT].map(Number);
 const connection = { host: '127.0.0.1', port: ports[0], maxRetriesPerRequest: null };
 const elsewhere = { ...connection, port: ports[1] };
+// By default, QueueEvents misses the events that come before its first XREAD, which a failover can delay.
+const lastEventId = '0-0';
 
 async function playJobs(round) {
   const name = `mails ${round}`;
   const queue = new Queue(name, { connection });
-  const events = new QueueEvents(name, { connection: elsewhere });
+  const events = new QueueEvents(name, { connection: elsewhere, lastEventId });
   const worker = new Worker(name, async (job) => job.data.n * 2, { connection: elsewhere, concurrency: 5 });
   await events.waitUntilReady();
   const jobs = await queue.addBulk(Array.from({ length: 50 }, (_, n) => ({ name: 'send', data: { n } })));
@@ -42,7 +44,7 @@ async function playFlow() {
     queueName: 'house',
     children: [1, 2].map((floor) => ({ name: `floor ${floor}`, queueName: 'floors', children: rooms(floor) })),
   });
-  const events = new QueueEvents('house', { connection });
+  const events = new QueueEvents('house', { connection, lastEventId });
   assert.strictEqual(await flow.job.waitUntilFinished(events, 20000), 9);
   assert.strictEqual(seen.length, 9);
   assert.strictEqual(seen.at(-1), 'house');
@@ -51,7 +53,7 @@ async function playFlow() {
 
 async function playRateLimit() {
   const queue = new Queue('calls', { connection });
-  const events = new QueueEvents('calls', { connection });
+  const events = new QueueEvents('calls', { connection, lastEventId });
   const worker = new Worker('calls', async () => Date.now(), { connection, limiter: { max: 2, duration: 200 } });
   const began = Date.now(); // the limit's time begins before the first job does, which may be late on a busy machine
   const jobs = await queue.addBulk(Array.from({ length: 6 }, () => ({ name: 'call', data: {} })));

@@ -97,7 +97,7 @@ class Processes:
         if kind is not None:
             for name in self.ports:
                 with open(self.log(name), encoding="utf-8", errors="replace") as file:
-                    print(f"---- {name}\n" + "".join(file.readlines()[-15:]))
+                    print(f"---- {name}\n" + "".join(file.readlines()[-40:]))
         shutil.rmtree(self.directory, ignore_errors=True)
 
 

@@ -59,6 +59,7 @@ class Probes(Scene):
 
         self.cluster.lose(survivors[1:])  # the last node has not copied all slots yet
         self.cluster.wait("unserved slots", lambda: {router.ask("/healthz")[0] for router in self.routers} == {503})
+        self.cluster.wait("the leader to know it", lambda: self.status()["slots"].get("served", 0) < SLOTS)
         self.assert_stay_ready([*self.routers, survivors[0]], seconds=2 * self.values.lease_ms / 1000)
         self.assertLess(self.status()["slots"].get("served", 0), SLOTS)
 
