@@ -155,6 +155,7 @@ void Coordinator::end_unless_needed() {
   }
   env_.log.info("shutting down: closing client connections");
   clients_.close_all();
+  // A handover that takes longer saves nothing, because the others hold an election after the same time.
   stop_at_ = std::min(now.mono + env_.micros(Setting::election_ms), exit_by_);
   if (group_.leading() && !group_.hand_over()) stop_at_ = now.mono;
 }

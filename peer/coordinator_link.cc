@@ -16,7 +16,8 @@ constexpr Micros kAvoidFailed = 300 * kMicrosPerMilli;
 // A silent leader may go on leading for all others.
 constexpr Micros kAvoidSilent = kMicrosPerSecond;
 // How long to stay with a coordinator that knows of no leader before another is asked. The time is shorter for the
-// first one after a leader that fell silent: that coordinator may be cut off, too.
+// first one after a leader that fell silent: that coordinator may be cut off, too. Both times begin with the
+// coordinator's answer, so a slow link does not use them up.
 constexpr Micros kLeaderlessPatience = 300 * kMicrosPerMilli;
 constexpr Micros kFirstPatience = 100 * kMicrosPerMilli;
 // A group that comes back elects at once. Its leader then counts every node as lapsed that it has not heard for a lease

@@ -213,6 +213,7 @@ PeerLink::Change PeerLink::on_event(const NetEvent& event, Micros now, const Pee
     case NetEvent::Kind::closed: {
       const bool was_up = up_;
       fail(was_up ? "connection lost" : "connection refused", now);
+      was_refused_ = !was_up;
       return was_up ? Change::down : Change::none;
     }
     case NetEvent::Kind::accepted:
@@ -290,6 +291,7 @@ void PeerLink::drop(Micros now) { fail("dropped", now); }
 void PeerLink::fail(std::string trouble, Micros now, bool silent) {
   trouble_ = std::move(trouble);
   timed_out_ = silent;
+  was_refused_ = !silent;
   failed_relayed_ = is_relayed();
   redial(std::move(address_), now + back_off_.next(random_));
 }

@@ -91,6 +91,8 @@ class PeerLink {
   // How the link failed last: whether the other end was silent, rather than closing or refusing; and whether the link
   // was relayed.
   [[nodiscard]] bool timed_out() const { return timed_out_; }
+  // Whether the link is down because its last dial was refused, or because the owner has dropped it.
+  [[nodiscard]] bool is_refused() const { return !up_ && was_refused_; }
   [[nodiscard]] bool failed_relayed() const { return failed_relayed_; }
 
   // Watches the link from now on. When nothing came from the other end for a third of `timeout`, a `ping` is sent.
@@ -160,6 +162,7 @@ class PeerLink {
   bool asks_relay_ = false;  // the present handshake is the relay's, not yet the other end's
   std::string trouble_;
   bool timed_out_ = false;
+  bool was_refused_ = false;
   bool failed_relayed_ = false;
   Micros direct_at_ = kNever;  // when a relayed link is closed for a direct one
   // The last relayed link to an address that was not reached directly since.

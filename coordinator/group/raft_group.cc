@@ -299,7 +299,8 @@ GroupView RaftGroup::view() const {
           identity_.disk_id, [&core](raft::ServerId server) { return core.has_caught_up(server); }};
 }
 
-// Saved before it is used, so that a restart with an old configuration still finds the group.
+// Saved before it is used, so that a restart with an old configuration still finds the group. The event loop
+// waits for this sync, because it happens only when an operator changes the group, and costs an election at worst.
 Status RaftGroup::adopt_roster(const Roster& roster) {
   identity_.roster = roster;
   if (Status saved = save_identity(env_.disk, identity_); !saved.ok()) return saved;

@@ -41,7 +41,8 @@ bool LapseJudge::stays_in_doubt(const Member& member, Presence presence, const S
   if (ring_.stopped() || member.draining || leases_.is_excluded(id, now)) return false;  // it is meant to go
   Doubt& doubt = doubts_.at(id);
   const Opinions opinions = opinions_on(id, now);
-  const bool has_ended = presence == Presence::unlinked && (doubt.is_claimed || opinions.refused > 0);
+  const bool refuses = opinions.refused > 0 && opinions.heard == 0;
+  const bool has_ended = presence == Presence::unlinked && (doubt.is_claimed || refuses);
   if (has_ended || presence == Presence::exited || ring_.members().superseded(member)) return false;
   doubt.is_confirmed = opinions.silent >= std::min<size_t>(2, opinions.possible);
   return !doubt.is_confirmed || stakes.second_copy.contains(id);
@@ -56,7 +57,7 @@ LapseJudge::Opinions LapseJudge::opinions_on(MemberId member, Micros now) const 
     if (report == nullptr && book_.reports().contains(witness)) continue;
     ++opinions.possible;
     if (report == nullptr || !is_current(witness, now)) continue;
-    if (report->contact != protocol::Contact::heard) ++opinions.silent;
+    ++(report->contact == protocol::Contact::heard ? opinions.heard : opinions.silent);
     if (report->contact == protocol::Contact::refused) ++opinions.refused;
   }
   return opinions;

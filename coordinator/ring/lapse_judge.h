@@ -51,7 +51,7 @@ class LapseJudge {
     bool is_confirmed = false;  // by its witnesses
   };
   struct Opinions {
-    size_t possible = 0, silent = 0, refused = 0;  // `silent` includes `refused`
+    size_t possible = 0, heard = 0, silent = 0, refused = 0;  // `silent` includes `refused`
   };
   // The members whose failure would shorten a chain, and those of them whose failure would leave one copy at most.
   struct Stakes {

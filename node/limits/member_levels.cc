@@ -57,7 +57,9 @@ void MemberLevels::end_batch(std::vector<Record> records, Micros now) {
   batch_ = {};
 }
 
-// A chain that commits nothing must not stop evictions in the others, so an old batch is forgotten too.
+// A chain that commits nothing must not stop evictions in the others, so an old batch is forgotten too. On
+// a link that is slower than that, a debt may be paid twice, but no more often: a member gives no share to a head whose
+// answer is late.
 void MemberLevels::forget_past(const std::function<bool(const Record&)>& is_committed, Micros now) {
   for (; !in_flight_.empty(); in_flight_.pop_front()) {
     Batch& oldest = in_flight_.front();

@@ -134,7 +134,7 @@ std::vector<protocol::WatchedMember> MemberLinks::watched() const {
     const auto found = links_.find(member);
     if (found == links_.end()) continue;
     const peer::PeerLink& link = *found->second;
-    const bool is_refused = !link.up() && !link.trouble().empty() && !link.timed_out() && trips.is_waiting();
+    const bool is_refused = link.is_refused() && trips.is_waiting();
     reports.push_back({member,
                        is_refused                              ? protocol::Contact::refused
                        : link.silent(view_.now.mono, patience) ? protocol::Contact::silent

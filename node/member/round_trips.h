@@ -20,7 +20,7 @@ class RoundTrips {
   void asked(Micros now) { asked_at_ = std::min(asked_at_, now); }
   void answered(Micros now) {
     if (!is_waiting()) return;
-    if (std::exchange(second_, now / kMicrosPerSecond) != second_) {
+    if (const int64_t second = now / kMicrosPerSecond; std::exchange(second_, second) != second) {
       std::shift_right(slowest_.begin(), slowest_.end(), 1);
       slowest_.front() = 0;
     }

@@ -77,6 +77,14 @@ TEST_CASE("LapseJudge: a chain is slow to give up its second copy, unless that p
   CHECK(f.leases.lapsed(2, f.now));
 }
 
+TEST_CASE("LapseJudge: a refused witness proves no exit while another witness hears the node", "[second-opinion]") {
+  WitnessFixture f;
+  f.presence = LapseJudge::Presence::unlinked;
+  f.contact[{1, 3}] = Contact::refused;
+  f.hear_only({1, 2});
+  CHECK_FALSE(f.leases.lapsed(3, f.now));
+}
+
 TEST_CASE("LapseJudge: a leader that misses two hosts hands over, but not again at once", "[leader-doubts-itself]") {
   WitnessFixture f;
   if (GENERATE(false, true)) {
