@@ -25,6 +25,7 @@ protocol::RunningFunction description_of(const ResumableExecution& run, Micros n
 }  // namespace
 
 void CoordinatorClient::start() {
+  started_at_ = view_.now.mono;
   heard();
   link_.tick(view_.now.mono, view_.identity);
 }
@@ -47,11 +48,11 @@ void CoordinatorClient::on_grant(std::string_view payload) {
   grants_.answered(view_.now.mono);
   has_grant_on_link_ = true;
   view_.readiness.on_verdict(grant->readiness);
-  old_logs_.set_wanted(grant->wants_logs);
+  disk_copies_.set_wanted(grant->wants_logs);
 }
 
 void CoordinatorClient::send_cut() {
-  if (view_.cut.number() != 0 && !files_.is_final())
+  if (view_.cut.number() != 0 && !saver_.is_final())
     link_.link().send(protocol::FrameType::cut, protocol::CutNumber{view_.cut.number()});
 }
 
@@ -116,16 +117,17 @@ void CoordinatorClient::tick(bool stopping) {
   const bool regular = view_.now.mono >= heartbeat_at_;
   if (regular) {
     heartbeat_at_ = next_beat(view_.now.mono, interval);
-    if (!files_.is_final()) log_outage();
+    if (!saver_.is_final()) log_outage();
     accepted_links_.confirm_alive();
     member_links_.ping_watched();
+    disk_budget_.measure();
   }
-  // The first heartbeat registers this process, and has to name the logs of earlier ones [log-noted-first].
-  if (!link_.up() || !files_.has_listed() || !map_file_.has_read() || files_.is_final()) return;
-  if (regular) files_.measure_room(append_log_.figures().bytes);
-  if (files_.take_report_due()) send_soon();
+  // The first heartbeat registers this process, and has to name the copies of earlier ones [log-noted-first].
+  const bool awaits_disk = !has_read_directory() && view_.now.mono - started_at_ < protocol::kDiskStallsAfter;
+  if (!link_.up() || awaits_disk || saver_.is_final()) return;
+  if (saver_.take_report_due()) send_soon();
   if (append_log_.take_report_due()) send_soon();
-  if (old_logs_.take_report_due()) send_soon();
+  if (disk_copies_.take_report_due()) send_soon();
   if (store_.scripts.take_due()) send_soon();
   if (std::exchange(heartbeat_due_, false) || regular) send_heartbeat();
   Chains& chains = store_.chains();
@@ -163,10 +165,11 @@ void CoordinatorClient::send_heartbeat() {
   heartbeat.applied = store_.chains().membership().table_version();
   heartbeat.leaving = drain_.leaves();
   heartbeat.joins = view_.settings.flag(Setting::join);
-  heartbeat.disk = files_.report();
   heartbeat.disk.ending = drain_.ending();
-  old_logs_.add_to(heartbeat.disk.old_logs);
-  map_file_.add_to(heartbeat.disk.old_logs);
+  disk_copies_.add_to(heartbeat.disk);
+  saver_.add_to(heartbeat.disk);
+  map_file_.add_to(heartbeat.disk);
+  heartbeat.disk.is_stalled |= !has_read_directory();
   heartbeat.log = append_log_.report();
   heartbeat.sync_time = heartbeat.log.state == protocol::LogState::counts ? append_log_.figures().last_sync_took : 0;
   heartbeat.room = store_.memory.copy_room();
@@ -208,8 +211,8 @@ std::string CoordinatorClient::last_attempt() const {
 
 // Counting walks the slots that this node heads, so it is done only once for each cluster map.
 uint64_t CoordinatorClient::count_headed_keys() {
-  if (key_count_.table != view_.table.version() || files_.is_at_work()) {
-    key_count_ = {files_.is_at_work() ? 0 : view_.table.version(), store_.keys_by_own_writes(),
+  if (key_count_.table != view_.table.version() || saver_.is_at_work()) {
+    key_count_ = {saver_.is_at_work() ? 0 : view_.table.version(), store_.keys_by_own_writes(),
                   store_.count_keys(store_.chains().headed(view_.table.headed_by(view_.self)))};
   }
   return key_count_.headed + store_.keys_by_own_writes() - key_count_.by_own_writes;

@@ -8,9 +8,9 @@
 
 #include "base/outage.h"
 #include "node/disk/append_log.h"
+#include "node/disk/disk_copies.h"
 #include "node/disk/drain.h"
 #include "node/disk/map_file.h"
-#include "node/disk/old_logs.h"
 #include "node/keys/moved_keys_check.h"
 #include "node/serve/accepted_links.h"
 #include "node/transaction/leader.h"
@@ -21,17 +21,19 @@ namespace chainring::node {
 class CoordinatorClient {
  public:
   CoordinatorClient(NodeView& view, Store& store, peer::CoordinatorLink& link, MemberLinks& member_links,
-                    AcceptedLinks& accepted_links, SlotFiles& files, AppendLog& append_log, OldLogs& old_logs,
-                    const MapFile& map_file, const Drain& drain, MovedKeysCheck& moved_keys_check,
-                    const TransactionLeader& transactions, const Transport& transport, Log& log)
+                    AcceptedLinks& accepted_links, SlotSaver& saver, AppendLog& append_log, DiskCopies& disk_copies,
+                    DiskBudget& disk_budget, const MapFile& map_file, const Drain& drain,
+                    MovedKeysCheck& moved_keys_check, const TransactionLeader& transactions, const Transport& transport,
+                    Log& log)
       : view_(view),
         store_(store),
         link_(link),
         member_links_(member_links),
         accepted_links_(accepted_links),
-        files_(files),
+        saver_(saver),
         append_log_(append_log),
-        old_logs_(old_logs),
+        disk_copies_(disk_copies),
+        disk_budget_(disk_budget),
         map_file_(map_file),
         drain_(drain),
         moved_keys_check_(moved_keys_check),
@@ -67,6 +69,7 @@ class CoordinatorClient {
   };
 
   void abort_quarantined();
+  [[nodiscard]] bool has_read_directory() const { return disk_copies_.has_listed() && map_file_.has_read(); }
   void send_heartbeat();
   void log_outage();
   [[nodiscard]] const protocol::NodeLoad& load();
@@ -77,9 +80,10 @@ class CoordinatorClient {
   peer::CoordinatorLink& link_;
   MemberLinks& member_links_;
   AcceptedLinks& accepted_links_;
-  SlotFiles& files_;
+  SlotSaver& saver_;
   AppendLog& append_log_;
-  OldLogs& old_logs_;
+  DiskCopies& disk_copies_;
+  DiskBudget& disk_budget_;
   const MapFile& map_file_;
   const Drain& drain_;
   MovedKeysCheck& moved_keys_check_;
@@ -89,6 +93,7 @@ class CoordinatorClient {
   Micros heartbeat_at_ = 0;  // of the next regular one
   bool heartbeat_due_ = false;
   bool chains_change_ = false;  // the cluster map intends new chains
+  Micros started_at_ = 0;
   Micros heard_at_ = 0;
   bool has_grant_on_link_ = false;
   RoundTrips grants_;

@@ -33,9 +33,10 @@ Node::Node(Settings settings, Transport& transport, Random& random, Log& log, se
       random_(random),
       log_(log),
       view_(std::move(settings), random, facts.incarnation),
-      files_(view_, store_, log, facts.disk),
-      append_log_(view_, store_, log, facts.disk),
-      old_logs_(view_, store_, files_, log, facts.disk.get()),
+      disk_budget_(view_, store_, facts.disk.get()),
+      append_log_(view_, store_, disk_budget_, log, facts.disk),
+      disk_copies_(view_, store_, disk_budget_, log, facts.disk.get()),
+      saver_(view_, store_, append_log_, disk_copies_, disk_budget_, log, facts.disk.get()),
       map_file_(view_, view_.map_on_disk, log, facts.disk.get()),
       direct_clients_(view_, view_.settings, store_, requests_, channels_, info_, transport, random, log,
                       node_facts(std::move(facts), random)) {
@@ -98,7 +99,7 @@ void Node::turn(Now now, std::span<const NetEvent> events) {
   store_.memory.update_backpressure();
   check_drain();
   store_.memory.free_some(now.mono);
-  if (Allocator* const allocator = sessions_.facts().allocator; allocator != nullptr && !files_.is_at_work()) {
+  if (Allocator* const allocator = sessions_.facts().allocator; allocator != nullptr && !saver_.is_at_work()) {
     store_.defragmenter.work(*allocator, now.mono);
   }
   if (!store_.chains().broken().ok()) end(store_.chains().broken());
@@ -108,12 +109,12 @@ void Node::turn(Now now, std::span<const NetEvent> events) {
 Micros Node::next_wake() const {
   const Micros now = view_.now.mono;
   Micros next = std::min({coordinator_.next_tick(), direct_clients_.next_tick(), requests_.next_tick(), next_expiry(),
-                          drain_.next_tick(), files_.next_tick(), append_log_.next_tick(), old_logs_.next_tick(),
+                          drain_.next_tick(), saver_.next_tick(), append_log_.next_tick(), disk_copies_.next_tick(),
                           map_file_.next_tick(), accepted_links_.next_tick(), member_links_.next_tick(),
                           transactions_.next_tick(), channels_.next_tick(), router_requests_.next_give_up(),
                           store_.chains().next_message_at(), store_.blocking.waiters().next_call()});
   if (view_.table.has_ranges()) next = std::min(next, store_.eviction.next_work(now));
-  if (!files_.is_at_work()) next = std::min(next, store_.defragmenter.next_work());
+  if (!saver_.is_at_work()) next = std::min(next, store_.defragmenter.next_work());
   if (copying_goes_on_) next = std::min(next, std::max(copy_rate_.next(now), copy_pace_.next(now)));
   next = std::min(next, store_.memory.next_freeing(now));
   const bool at_once = store_.executions.any_ready() || accepted_links_.any_waiting() || moved_keys_check_.has_work();
@@ -125,6 +126,7 @@ void Node::request_stop(Now now) {
   if (drain_.has_begun()) return;
   drain_.begin();
   append_log_.keep_files();
+  saver_.use_reserve();
   coordinator_.send_soon();  // the heartbeat carries the request to leave
   check_drain();
 }
@@ -136,15 +138,15 @@ void Node::check_drain() {
   if (step == Drain::Step::final_save) begin_final_save();
   if (step != Drain::Step::exit) return;
   stopping_ = true;
-  old_logs_.stop();
+  disk_copies_.stop();
   append_log_.close();
-  if (outcome_.ok()) outcome_ = files_.outcome();
+  if (outcome_.ok()) outcome_ = saver_.outcome();
   log_.info("stopping: closing client connections");
   transport_.stop_listening();
   sessions_.end_by(drain_.deadline());
 }
 
-// The files stand for this process from now on, so it must never acknowledge anything that they lack [final-save]. It
+// Its copy on disk stands for this process from now on, so it must never acknowledge anything else [final-save]. It
 // does not talk to the coordinators again, who treat it like a node that has died.
 void Node::begin_final_save() {
   coordinator_.give_up_lease();
@@ -152,9 +154,8 @@ void Node::begin_final_save() {
   transactions_.abort_all();
   store_.executions.abort_all();
   store_.chains().membership().stop_for_good();
-  old_logs_.stop();
-  append_log_.close();
-  files_.begin_final_save();
+  disk_copies_.stop();
+  saver_.begin_final_save();
 }
 
 Status Node::health(Now now) const {
@@ -169,15 +170,14 @@ Status Node::readiness(Now now) const {
 }
 
 Status Node::why_not_serving(Now now) const {
-  if (stopping_ || files_.is_final()) return Status(ErrorCode::unavailable, "this node is stopping");
+  if (stopping_ || saver_.is_final()) return Status(ErrorCode::unavailable, "this node is stopping");
   if (map_file_.is_refused())
     return Status(ErrorCode::unavailable, "this node has a newer cluster map on its disk than the coordinators");
   if (view_.table.version() == 0)
     return Status(
         ErrorCode::unavailable,
         concat("this node has no cluster map yet: no leading coordinator has answered. ", coordinator_.last_attempt()));
-  if (files_.is_loading() || old_logs_.is_loading())
-    return Status(ErrorCode::unavailable, "this node is loading its slots");
+  if (disk_copies_.is_loading()) return Status(ErrorCode::unavailable, "this node is loading its slots");
   if (!view_.lease.valid(now.mono)) return Status(ErrorCode::unavailable, "this node has no lease");
   return {};
 }
@@ -233,9 +233,9 @@ void Node::spread_cut() {
 }
 
 void Node::work_on_disk() {
-  files_.work();
-  old_logs_.work();
-  if (view_.cut.hear(old_logs_.last_mark(), view_.now.mono)) spread_cut();
+  disk_copies_.work();
+  saver_.work();
+  if (view_.cut.hear(disk_copies_.last_mark(), view_.now.mono)) spread_cut();
   append_log_.work();
   map_file_.work();
   store_.memory.set_waits_for_disk(append_log_.brakes());
@@ -246,7 +246,7 @@ void Node::on_coordinator_frame(const protocol::Frame& frame) {
   // A leader that can grant no lease may still send this one.
   if (frame.type == protocol::FrameType::status) return sessions_.facts().on_status(frame.payload, view_.now.mono);
   if (frame.type == protocol::FrameType::cut) return on_cut(frame.payload);
-  if (files_.is_final()) return;
+  if (saver_.is_final()) return;
   coordinator_.heard();
   switch (frame.type) {
     case protocol::FrameType::grant:
@@ -316,8 +316,8 @@ void Node::apply_table(const protocol::TableMessage& message) {
     return end(Status(ErrorCode::unavailable, why_gone()));
   }
   transactions_.follow_table();
-  files_.follow_table();
-  old_logs_.follow_table();
+  saver_.follow_table();
+  disk_copies_.follow_table();
   const bool was_out = store_.chains().learner().returns();
   if (Status applied = store_.apply_table(view_.table, view_.self, view_.lease.number(view_.now.mono)); !applied.ok())
     return end(std::move(applied));
@@ -372,7 +372,7 @@ void Node::expire() {
 
 // Compression would move what is being saved or loaded. A pause stops evictions as in Redis [still-export].
 bool Node::may_change_values() const {
-  return view_.serving() && view_.table.has_ranges() && view_.now.mono >= view_.paused_until && !files_.is_at_work();
+  return view_.serving() && view_.table.has_ranges() && view_.now.mono >= view_.paused_until && !saver_.is_at_work();
 }
 
 void Node::evict() {

@@ -27,7 +27,7 @@ class Node final : public Process, private PeerFrameHandler {
   [[nodiscard]] Micros next_wake() const override;
   void request_stop(Now now) override;
   [[nodiscard]] uint64_t stop_progress() const override {
-    return files_.bytes_moved() + store_.chains().copies().bytes_sent();
+    return saver_.bytes_saved() + disk_copies_.bytes_read() + store_.chains().copies().bytes_sent();
   }
   [[nodiscard]] bool finished() const override { return finished_; }
   [[nodiscard]] Status outcome() const override { return outcome_; }
@@ -89,9 +89,10 @@ class Node final : public Process, private PeerFrameHandler {
   Store store_{random_};
   ReplyFrames reply_frames_{transport_};
   const InfoSource info_ = [this](std::string_view section, session::InfoWriter& out) { metrics_.info(section, out); };
-  SlotFiles files_;
+  DiskBudget disk_budget_;
   AppendLog append_log_;
-  OldLogs old_logs_;
+  DiskCopies disk_copies_;
+  SlotSaver saver_;
   MapFile map_file_;
   DirectClients direct_clients_;
   peer::CoordinatorLink coordinator_link_{transport_, random_, log_, view_.settings};
@@ -104,12 +105,24 @@ class Node final : public Process, private PeerFrameHandler {
   RouterRequests router_requests_{view_, store_, requests_, member_links_, reply_frames_, sessions_, info_, transport_};
   AcceptedLinks accepted_links_{view_, store_, member_links_, router_requests_, reply_frames_, *this, transport_, log_};
   MovedKeysCheck moved_keys_check_;
-  Drain drain_{view_, store_, log_, coordinator_link_, files_};
-  CoordinatorClient coordinator_{
-      view_,     store_, coordinator_link_, member_links_,          accepted_links_, files_, append_log_, old_logs_,
-      map_file_, drain_, moved_keys_check_, transactions_.leader(), transport_,      log_};
+  Drain drain_{view_, store_, log_, coordinator_link_, saver_};
+  CoordinatorClient coordinator_{view_,
+                                 store_,
+                                 coordinator_link_,
+                                 member_links_,
+                                 accepted_links_,
+                                 saver_,
+                                 append_log_,
+                                 disk_copies_,
+                                 disk_budget_,
+                                 map_file_,
+                                 drain_,
+                                 moved_keys_check_,
+                                 transactions_.leader(),
+                                 transport_,
+                                 log_};
   NodeMetrics metrics_{view_,         store_,        requests_,       direct_clients_, router_requests_,
-                       transactions_, member_links_, accepted_links_, append_log_};
+                       transactions_, member_links_, accepted_links_, append_log_,     disk_budget_};
 
   Micros expire_at_ = 0;
   CopyRate copy_rate_;

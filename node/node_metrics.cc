@@ -165,6 +165,7 @@ void NodeMetrics::write(Now now, MetricsWriter& out) const {
   out.value(Metric::node_links, member_links_.count_up(), {"successor"});
   out.value(Metric::node_links, routers, {"router"});
   append_log_metrics(append_log_, out);
+  out.value(Metric::node_disk_shortfall, disk_budget_.shortfall());
 }
 
 }  // namespace chainring::node

@@ -15,7 +15,7 @@ class NodeMetrics {
   NodeMetrics(const NodeView& view, const Store& store, const RequestScheduler& requests,
               const DirectClients& direct_clients, const RouterRequests& router_requests,
               const TransactionManager& transactions, const MemberLinks& member_links,
-              const AcceptedLinks& accepted_links, const AppendLog& append_log)
+              const AcceptedLinks& accepted_links, const AppendLog& append_log, const DiskBudget& disk_budget)
       : view_(view),
         store_(store),
         requests_(requests),
@@ -24,7 +24,8 @@ class NodeMetrics {
         transactions_(transactions),
         member_links_(member_links),
         accepted_links_(accepted_links),
-        append_log_(append_log) {}
+        append_log_(append_log),
+        disk_budget_(disk_budget) {}
 
   // Call it at the end of each turn.
   void note_memory() { memory_peak_ = std::max(memory_peak_, store_.memory.used_bytes()); }
@@ -41,6 +42,7 @@ class NodeMetrics {
   const MemberLinks& member_links_;
   const AcceptedLinks& accepted_links_;
   const AppendLog& append_log_;
+  const DiskBudget& disk_budget_;
   uint64_t memory_peak_ = 0;  // bytes
 };
 

@@ -283,6 +283,14 @@ groups:
           summary: Coordinator {{ $labels.instance }} has {{ $value | humanize1024 }}B of disk left
           description: It exits when it cannot write its Raft log. Free some space, or give it a disk of its own.
 
+      - alert: ChainringNodeDiskTooSmall
+        expr: chainring_node_disk_shortfall_bytes > 0
+        for: 30s
+        labels: { severity: warning }
+        annotations:
+          summary: Node {{ $labels.instance }} needs {{ $value | humanize1024 }}B more free disk space
+          description: Its log may fall behind, or a shutdown may fail. Free some space, lower maxmemory, or add a node.
+
       - alert: ChainringLogBehind
         expr: chainring_node_log_state{state="behind"} == 1
         for: 1m

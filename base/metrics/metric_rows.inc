@@ -151,9 +151,11 @@ METRIC(node_log_last_sync, "chainring_node_log_last_sync_seconds", gauge, kNode,
 METRIC(node_log_written, "chainring_node_log_written_bytes_total", counter, kNode,
     .doc = "Bytes written to the append-only log, including its rewrites.")
 METRIC(node_log_rewrites, "chainring_node_log_rewrites_total", counter, kNode,
-    .doc = "Rewrites of the append-only log that have begun because it had doubled.")
+    .doc = "Rewrites of the append-only log that have begun because it had doubled, or because room was short.")
 METRIC(node_log_behind, "chainring_node_log_behind_total", counter, kNode,
     .doc = "How often the append-only log has fallen behind, because the disk was too slow or has failed.")
+METRIC(node_disk_shortfall, "chainring_node_disk_shortfall_bytes", gauge, kNode,
+    .doc = "How much more free disk space the node needs for its log or its save. It is 0 when there is enough.")
 METRIC(router_outstanding, "chainring_router_outstanding_requests", gauge, kRouter,
     .doc = "Requests that have no reply yet, including those queued for unavailable slots.")
 METRIC(router_parked, "chainring_router_parked_slots", gauge, kRouter,

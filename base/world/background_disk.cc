@@ -1,5 +1,7 @@
 #include "base/world/background_disk.h"
 
+#include "base/text.h"
+
 namespace chainring {
 
 std::shared_ptr<const BackgroundDisk::Job> BackgroundDisk::submit(std::function<Status(Disk&)> work) {
@@ -7,6 +9,11 @@ std::shared_ptr<const BackgroundDisk::Job> BackgroundDisk::submit(std::function<
   job->work = std::move(work);
   enqueue(job);
   return job;
+}
+
+Status check_room(const Disk& disk, uint64_t bytes) {
+  if (disk.free_bytes() >= bytes) return {};
+  return {ErrorCode::resource_exhausted, concat("the disk has less than ", bytes >> 20, " MiB free")};
 }
 
 struct FileWriter::File {
@@ -33,10 +40,11 @@ FileWriter::~FileWriter() {
 }
 
 // Syncs on the way keep the last one short, and those of a coordinator on the same disk, too.
-void FileWriter::append(std::string bytes) {
+void FileWriter::append(std::string bytes, uint64_t reserve) {
   const size_t size = bytes.size();
-  submit(size, [owned = std::move(bytes)](Disk&, File& file) {
-    Status written = file.open->append(owned);
+  submit(size, [owned = std::move(bytes), reserve](Disk& disk, File& file) {
+    Status written = reserve == 0 ? Status() : check_room(disk, owned.size() + reserve);
+    if (written.ok()) written = file.open->append(owned);
     file.unsynced_bytes += owned.size();
     if (!written.ok() || file.unsynced_bytes < kBacklogBytesMax) return written;
     file.unsynced_bytes = 0;

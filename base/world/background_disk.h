@@ -50,6 +50,9 @@ class ImmediateDisk final : public BackgroundDisk {
   Disk& disk_;
 };
 
+// Fails unless the disk has so many free bytes.
+[[nodiscard]] Status check_room(const Disk& disk, uint64_t bytes);
+
 // The file gets its name when all of it is synced, and then replaces another of that name. One that has failed, or is
 // destroyed before finish(), leaves nothing behind. The disk outlives it.
 class FileWriter {
@@ -62,7 +65,8 @@ class FileWriter {
   FileWriter(const FileWriter&) = delete;
   FileWriter& operator=(const FileWriter&) = delete;
 
-  void append(std::string bytes);
+  // With a `reserve`, the file fails rather than leave less than that free.
+  void append(std::string bytes, uint64_t reserve = 0);
   // `before_rename` runs as a job when the file is synced and still has its unfinished name. Its error fails the file.
   void finish(std::function<Status(Disk&)> before_rename = nullptr);
 

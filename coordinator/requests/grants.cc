@@ -115,7 +115,7 @@ void Grants::check_generation(std::string_view peer, TableVersion applied) {
 // The node gets no cluster map, so it loads nothing, and a recovery finds the map of its file. The coordinators go on,
 // because one node's disk must not stop a cluster that serves [newer-map-refused].
 bool Grants::refuse_newer_map(ConnId conn, Peer& peer, const protocol::Heartbeat& heartbeat) {
-  const std::vector<protocol::KeptMap>& maps = heartbeat.disk.old_logs.maps;
+  const std::vector<protocol::KeptMap>& maps = heartbeat.disk.maps;
   const auto kept = std::ranges::find(maps, ring_.cluster_id(), &protocol::KeptMap::cluster_id);
   if (kept == maps.end() || ring_.members().find(heartbeat.incarnation) != nullptr) return false;
   if (!peer.has_newer_map && !map_check_.is_unknown(heartbeat.name, *kept, ring_.version())) return false;
@@ -177,7 +177,7 @@ void Grants::send_grant(ConnId conn, MemberId member, Micros sent_at, const prot
   const Millis time = group_.clock().at(env_.now);
   env_.send(conn, FrameType::grant,
             protocol::Grant{member, sent_at, leases_.lease_us(), time, ring_.generation(),
-                            leader_.log_planner().wants_logs(), readiness});
+                            leader_.start_planner().wants_logs(), readiness});
 }
 
 void Grants::register_member(ConnId conn, const protocol::Heartbeat& heartbeat) {

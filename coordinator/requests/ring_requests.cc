@@ -254,7 +254,7 @@ void RingRequests::answer_stoppers() {
     } else {
       // The other copies are saved, so the shutdown would not end by itself.
       if (saving == Saving::done) static_cast<void>(group_.propose(StopLapsedEntry{}));
-      const std::string why = stop_status(ring_, leader_.seal_planner().reports()).reasons;
+      const std::string why = stop_status(ring_, leader_.start_planner()).reasons;
       replies_.error(origin, concat("ERR some slots could not be saved, so the cluster keeps running",
                                     why.empty() ? "" : ": ", why));
     }
@@ -268,7 +268,7 @@ bool RingRequests::may_plan_loss(const LockRequest& request) {
     replies_.answer(request.origin, before->expired ? ReplyStatus::expired : ReplyStatus::done, before->reply.resp);
     return false;
   }
-  if (!leader_.seal_planner().holds_moves() && !leader_.log_planner().holds_moves()) return true;
+  if (!leader_.start_planner().holds_moves()) return true;
   replies_.error(request.origin, "ERR nodes are loading saved slots, or are about to serve them; try again afterwards");
   return false;
 }

@@ -217,7 +217,7 @@ void Planner::plan_failover(const RingState& ring, const LeaseBook& leases, Micr
   std::vector<IntendedRun> going, standing;
   for (const protocol::TableRange& range : ring.ranges()) {
     if (ring.lost(range) || ring.stop().seal_of(range) != nullptr) {
-      settle_at(range, kSettled);  // no member can return to it, or the SealPlanner decides
+      settle_at(range, kSettled);  // no member can return to it, or the StartPlanner decides
       continue;
     }
     const Chain live = serving(ring, leases, basis(range), now);

@@ -39,7 +39,7 @@ void RingLeader::begin() {
   planner_.begin();
   seal_planner_.begin();
   log_book_.begin(env_.now.mono);
-  log_planner_.begin();
+  start_planner_.begin();
   mover_.begin(ring_.members().last_id());
   scaler_.begin();
   change_meter_.begin();
@@ -113,11 +113,10 @@ void RingLeader::on_statement(const Peer& peer, const protocol::Frame& frame) {
 }
 
 bool RingLeader::note_logs(const protocol::Heartbeat& newcomer) {
-  for (const LogStateEntry& found : append_logs_to_note(ring_, newcomer.name, newcomer.disk)) {
-    if (!group_.propose(found)) return false;
-  }
-  const std::optional<LogsFoundEntry> entry = logs_to_note(ring_, newcomer.name, newcomer.disk);
-  return !entry || group_.propose(*entry).has_value();
+  const std::optional<CopyNotes> notes = copies_to_note(ring_, newcomer.name, newcomer.disk);
+  const auto propose = [&](const auto& entry) { return group_.propose(entry).has_value(); };
+  return notes && std::ranges::all_of(notes->logs, propose) &&
+         (notes->final_saves.logs.empty() || propose(notes->final_saves));
 }
 
 void RingLeader::accuse(SuspectTracker::Accuser by, const std::vector<MemberId>& silent) {
@@ -189,8 +188,8 @@ void RingLeader::advance(Millis lock_time) {
 }
 
 Micros RingLeader::next_plan() const {
-  const Micros moves = holds_moves() ? kNever : std::min(mover_.next_check(), scaler_.next_check());
-  return std::min({planner_.next_check(), seal_planner_.next_check(), moves});
+  const Micros moves = start_planner_.holds_moves() ? kNever : std::min(mover_.next_check(), scaler_.next_check());
+  return std::min({planner_.next_check(), start_planner_.next_check(), moves});
 }
 
 Micros RingLeader::next_tick() const {
@@ -207,14 +206,14 @@ void RingLeader::propose_plan(Millis lock_time) {
   }
   plan_due_ = false;
   Plan plan = planner_.plan(ring_, leases_, env_.now.mono, lock_time);
-  LogPlanner::Plan from_logs;
+  StartPlanner::Plan from_disk;
   if (!plan.states && !plan.intention) {
-    from_logs = log_planner_.plan(env_.now.mono);
-    plan.intention =
-        from_logs.intention ? from_logs.intention : seal_planner_.plan(env_.now.mono, log_planner_.holds_files());
+    from_disk = start_planner_.plan(env_.now.mono);
+    plan.intention = seal_planner_.plan(env_.now.mono);
+    if (!plan.intention) plan.intention = from_disk.intention;
   }
-  if (from_logs.start && group_.clock().at(env_.now) < from_logs.start->start.ends_at)
-    group_.clock().follow(from_logs.start->start.ends_at, env_.now.mono);  // what had expired stays so
+  if (from_disk.ends_at != 0 && group_.clock().at(env_.now) < from_disk.ends_at)
+    group_.clock().follow(from_disk.ends_at, env_.now.mono);  // what had expired stays so
   std::optional<raft::Index> last;
   const auto propose_part = [&](const auto& part) {
     if (!part) return;
@@ -222,13 +221,13 @@ void RingLeader::propose_plan(Millis lock_time) {
     if (const auto index = group_.propose(*part)) last = index;
   };
   propose_part(plan.states);
-  propose_part(from_logs.start);
+  propose_part(from_disk.start);
   propose_part(plan.intention);
   propose_part(seal_planner_.news());
   if (last) deny_leases(plan.gone, *last);
   if (last) log_plan(plan);
   // Moves are planned only when nothing is urgent, and when it is settled which nodes are in the ring.
-  if (!plan.states && !plan.intention && !holds_moves() && !propose_scaling()) {
+  if (!plan.states && !plan.intention && !start_planner_.holds_moves() && !propose_scaling()) {
     const Mover::Plan moves = mover_.plan(ring_, leases_, env_.now.mono);
     propose_part(moves.target);
     propose_part(moves.goals);

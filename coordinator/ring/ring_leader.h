@@ -13,13 +13,13 @@
 #include "coordinator/ring/exit_list.h"
 #include "coordinator/ring/lapse_judge.h"
 #include "coordinator/ring/log_book.h"
-#include "coordinator/ring/log_planner.h"
 #include "coordinator/ring/orderly_stop.h"
 #include "coordinator/ring/planner.h"
 #include "coordinator/ring/rules_check.h"
 #include "coordinator/ring/scaler.h"
 #include "coordinator/ring/seal_planner.h"
 #include "coordinator/ring/sick_hosts.h"
+#include "coordinator/ring/start_planner.h"
 #include "coordinator/ring/suspect_tracker.h"
 
 namespace chainring::coordinator {
@@ -47,8 +47,8 @@ class RingLeader {
     plan_due_ |= seal_planner_.on_report(member, report, env_.now.mono);
   }
   void on_log_report(MemberId member, const protocol::LogReport& report) { log_book_.on_report(member, report); }
-  // Proposes a note of the logs that a new process has found. Returns false when Raft is too busy: the process must not
-  // be registered then [log-noted-first].
+  // Proposes a note of the copies that a new process has found. Returns false if the process must not be
+  // registered yet [log-noted-first].
   [[nodiscard]] bool note_logs(const protocol::Heartbeat& newcomer);
   void accuse(SuspectTracker::Accuser by, const std::vector<MemberId>& silent);
   // The parts of a heartbeat that tell of other members, and of kept copies.
@@ -82,7 +82,7 @@ class RingLeader {
   [[nodiscard]] const LeaseBook& leases() const { return leases_; }
   [[nodiscard]] const SealPlanner& seal_planner() const { return seal_planner_; }
   [[nodiscard]] const LogBook& log_book() const { return log_book_; }
-  [[nodiscard]] const LogPlanner& log_planner() const { return log_planner_; }
+  [[nodiscard]] const StartPlanner& start_planner() const { return start_planner_; }
   [[nodiscard]] const KeptBook& kept() const { return kept_; }
   [[nodiscard]] const SickHosts& sick_hosts() const { return sick_hosts_; }
   [[nodiscard]] const Mover& mover() const { return mover_; }
@@ -120,7 +120,6 @@ class RingLeader {
   void check_lapses();
   void check_sick_hosts();
   void check_suspects();
-  [[nodiscard]] bool holds_moves() const { return seal_planner_.holds_moves() || log_planner_.holds_moves(); }
   [[nodiscard]] Micros next_plan() const;
   [[nodiscard]] std::optional<raft::Index> propose_stop();
   void propose_plan(Millis lock_time);
@@ -144,7 +143,7 @@ class RingLeader {
   Planner planner_;
   SealPlanner seal_planner_{ring_, leases_};
   LogBook log_book_{ring_};
-  LogPlanner log_planner_{ring_, leases_, seal_planner_, env_.settings.text(Setting::on_loss) == "empty"};
+  StartPlanner start_planner_{ring_, leases_, seal_planner_, env_.settings.text(Setting::on_loss) == "empty"};
   Mover mover_;
   Scaler scaler_{{.has_count_file = !env_.settings.text(Setting::node_count_file).empty(),
                   .has_initial_nodes = env_.settings.number(Setting::initial_nodes) != 0}};

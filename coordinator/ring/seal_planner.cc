@@ -1,10 +1,5 @@
 #include "coordinator/ring/seal_planner.h"
 
-#include <ranges>
-#include <tuple>
-
-#include "ring/table.h"
-
 namespace chainring::coordinator {
 
 using protocol::Ending;
@@ -33,42 +28,6 @@ Saving saving_of(const RingState& ring) {
     if (was_held && ring.stop().disks_with(range) == 0) saving = Saving::failed;
   }
   return saving;
-}
-
-std::optional<LogsFoundEntry> logs_to_note(const RingState& ring, std::string_view node,
-                                           const protocol::DiskReport& report) {
-  LogsFoundEntry entry;
-  for (const protocol::FoundLog& log : report.logs | std::views::take(protocol::kFoundLogsMax)) {
-    const Member* const writer = ring.members().find(log.writer);
-    if (writer == nullptr || writer->listed.name != node) continue;
-    const MemberId id = writer->listed.id;
-    if (ring.in_any_chain(id) && ring.stop().logs.of(id) == nullptr) entry.logs.push_back({id, log.ends_at});
-  }
-  return entry.logs.empty() ? std::nullopt : std::optional(entry);
-}
-
-std::vector<LogStateEntry> append_logs_to_note(const RingState& ring, std::string_view node,
-                                               const protocol::DiskReport& report) {
-  // The recovered map may be older than the node's logs, and name only processes before their writers [map-on-disk].
-  const bool predates_recovery = std::ranges::any_of(report.old_logs.maps, [&](const protocol::KeptMap& kept) {
-    return kept.cluster_id == ring.cluster_id() &&
-           kept.version >> kGenerationShift < ring.version() >> kGenerationShift;
-  });
-  const std::vector<Incarnation>& found = report.old_logs.found;
-  std::vector<LogStateEntry> entries;
-  for (const Member& writer : ring.members()) {
-    if (writer.listed.name != node || found.empty()) continue;
-    if (!predates_recovery && std::ranges::count(found, writer.listed.incarnation) == 0) continue;
-    const MemberId id = writer.listed.id;
-    if (ring.in_any_chain(id) && ring.stop().append_logs.of(id) == nullptr)
-      entries.push_back({{id, 0, protocol::LogState::behind}});
-  }
-  return entries;
-}
-
-void SealPlanner::begin() {
-  reports_.clear();
-  loaded_at_ = next_check_ = kNever;
 }
 
 // The coordinator that led when a node ended may have ended with it.
@@ -107,10 +66,6 @@ bool SealPlanner::saves(Micros now) const {
     some_decline = some_decline || report != nullptr;
   }
   return !some_decline || !ring_.stop().seals.empty();
-}
-
-bool SealPlanner::any_loads(Micros now) const {
-  return std::ranges::any_of(reports_, [&](const auto& one) { return one.second.loading && is_live(one.first, now); });
 }
 
 bool SealPlanner::stop_is_due(bool majority_ends, Micros now) const {
@@ -174,98 +129,18 @@ bool SealPlanner::seals(Epoch intended, Micros now) const {
   });
 }
 
-std::optional<IntentionEntry> SealPlanner::plan(Micros now, bool awaits_logs) {
-  next_check_ = kNever;
-  const bool loads = !ring_.stop().seals.empty() && any_loads(now);
-  holds_moves_ = loads;
+std::optional<IntentionEntry> SealPlanner::plan(Micros now) const {
   if (ring_.stopped() && !ring_.stop().saves) return std::nullopt;
   const auto lives = [&](MemberId id) { return is_live(id, now); };
-  std::vector<IntendedRun> closing, resumed;
+  IntentionEntry entry{.runs = {}, .planned_on = ring_.ranges_version()};
   for (const protocol::TableRange& range : ring_.ranges()) {
-    const protocol::Seal* const seal = ring_.stop().seal_of(range);
-    if (seal == nullptr) {
-      // A move under way is taken back: nobody else would do so if it took long.
-      const bool is_free = range.next_epoch == 0 || (range.goal == range.next_chain && range.goal != range.chain);
-      if (is_free && is_to_be_sealed(range.chain, now) && std::ranges::all_of(range.chain, lives)) {
-        append_run(closing, range.first, range.last, range.chain);
-      }
-    } else if (range.next_epoch != seal->held && std::ranges::any_of(range.next_chain, lives)) {
-      holds_moves_ = true;  // its first barrier is open, and goes on with those who are left
-      Chain left;
-      std::ranges::copy_if(range.next_chain, std::back_inserter(left), lives);
-      if (left != range.next_chain) append_run(resumed, range.first, range.last, left);
-    } else if (!ring_.stopped() && !loads) {
-      resume(range, *seal, now, awaits_logs, resumed);
-    }
+    if (ring_.stop().seal_of(range) != nullptr) continue;
+    // A move in flight is rolled back, because nobody else would do so if it took long.
+    const bool is_free = range.next_epoch == 0 || (range.goal == range.next_chain && range.goal != range.chain);
+    if (is_free && is_to_be_sealed(range.chain, now) && std::ranges::all_of(range.chain, lives))
+      append_run(entry.runs, range.first, range.last, range.chain);
   }
-  if (!holds_moves_) loaded_at_ = kNever;
-  if (closing.empty() && resumed.empty()) return std::nullopt;
-  return IntentionEntry{.runs = closing.empty() ? resumed : closing, .planned_on = ring_.ranges_version()};
-}
-
-MemberId SealPlanner::heir_of(MemberId id) const {
-  const Member* const heir = ring_.members().newest(ring_.member(id)->listed.name);
-  return heir == nullptr ? kNoMember : heir->listed.id;
-}
-
-// Members that never ended go on alone: a loaded value may be stored in another form than theirs.
-void SealPlanner::resume(const protocol::TableRange& range, const protocol::Seal& seal, Micros now, bool awaits_logs,
-                         std::vector<IntendedRun>& runs) {
-  Chain stayed;
-  bool awaits = false, searches = false;
-  for (const MemberId id : range.chain) {
-    const protocol::DiskReport* const report = report_of(id, now);
-    if (is_live(id, now) && report == nullptr) return;
-    if (report != nullptr && report->ending == Ending::no) stayed.push_back(id);
-    const protocol::DiskReport* const of_heir = report_of(heir_of(id), now);
-    awaits = awaits || (ring_.stop().has_files(seal, id) && of_heir == nullptr);
-    searches = searches || (of_heir != nullptr && !has_searched(*of_heir, seal));
-  }
-  if (!stayed.empty()) return append_run(runs, range.first, range.last, stayed);
-  holds_moves_ = holds_moves_ || searches;
-  if (searches || (awaits_logs && ring_.stop().append_logs.any_of(range.chain))) return;
-  for (uint32_t first = range.first; first <= range.last;) {
-    Slot last = range.last;
-    const Chain loaders = loaders_of(range, static_cast<Slot>(first), last, now);
-    if (!loaders.empty()) {
-      holds_moves_ = true;
-      loaded_at_ = std::min(loaded_at_, now);
-      if (awaits && now < loaded_at_ + kAwaitedFor) {
-        next_check_ = loaded_at_ + kAwaitedFor;
-      } else {
-        append_run(runs, static_cast<Slot>(first), last, loaders);
-      }
-    }
-    first = last + 1u;
-  }
-}
-
-// The member whose log ends latest comes first. Between equals the name decides.
-SealPlanner::Chain SealPlanner::by_latest_log(Chain chain) const {
-  std::ranges::sort(chain, {}, [&](MemberId id) {
-    const LogNote* const log = ring_.stop().logs.of(id);
-    return std::tuple(log == nullptr ? 0 : -log->ends_at, std::string_view(ring_.member(id)->listed.name), id);
-  });
-  return chain;
-}
-
-// The first chain of the slot `first`: those who have loaded it, in the order of the sealed chain. After a crash seal
-// their copies may differ, so only one is taken [one-log-wins].
-SealPlanner::Chain SealPlanner::loaders_of(const protocol::TableRange& range, Slot first, Slot& last,
-                                           Micros now) const {
-  const bool may_differ = ring_.stop().logs.is_crash_seal(range.epoch);
-  Chain loaders;
-  for (const MemberId id : may_differ ? by_latest_log(range.chain) : range.chain) {
-    if (may_differ && !loaders.empty()) break;
-    const MemberId heir = heir_of(id);
-    const protocol::DiskReport* const report = report_of(heir, now);
-    if (report == nullptr || report->ending != Ending::no || ring::contains(loaders, heir)) continue;
-    const auto run = std::ranges::lower_bound(report->loaded, first, {}, &protocol::LearnedRun::last);
-    if (run == report->loaded.end()) continue;
-    last = std::min(last, run->first > first ? static_cast<Slot>(run->first - 1) : run->last);
-    if (run->first <= first && run->epoch == range.epoch) loaders.push_back(heir);
-  }
-  return loaders;
+  return entry.runs.empty() ? std::nullopt : std::optional(entry);
 }
 
 }  // namespace chainring::coordinator

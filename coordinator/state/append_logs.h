@@ -1,4 +1,4 @@
-// What the coordinators note of the nodes' append-only logs (docs/design/append-only-log.md).
+// What the coordinators note of the nodes' append-only logs (docs/design/persistence.md).
 //
 // Replicated, pure and deterministic. Thread-safety: a plain value. Limits: one note for each member.
 #pragma once

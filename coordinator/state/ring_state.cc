@@ -282,7 +282,7 @@ void RingState::apply(const SavedEntry& entry) {
 
 void RingState::apply(const LogsFoundEntry& entry) {
   for (const LogNote& note : entry.logs) {
-    if (in_any_chain(note.member)) stop_.logs.add(note);
+    if (in_any_chain(note.member)) stop_.final_saves.add(note);
   }
 }
 
@@ -300,7 +300,7 @@ void RingState::seal_after_crash(const std::vector<IntendedRun>& runs, uint32_t 
   intend(runs, false, false);
   const Epoch epoch = epochs_;
   apply(SealEntry{epoch, random, time});
-  stop_.logs.add_crash_seal(epoch);
+  stop_.final_saves.add_crash_seal(epoch);
 }
 
 void RingState::apply(const LogStateEntry& entry) {

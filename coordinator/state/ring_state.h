@@ -146,8 +146,8 @@ class RingState {
     if (with_stop) reader(stop_);
   }
   // The fields that snapshots have from format 10 on.
-  void write_newest_fields(ByteWriter& writer) const { writer(longest_lease_, last_loss_, stop_.logs); }
-  void read_newest_fields(ByteReader& reader) { reader(longest_lease_, last_loss_, stop_.logs); }
+  void write_newest_fields(ByteWriter& writer) const { writer(longest_lease_, last_loss_, stop_.final_saves); }
+  void read_newest_fields(ByteReader& reader) { reader(longest_lease_, last_loss_, stop_.final_saves); }
   void read_append_logs(ByteReader& reader) { reader(stop_.append_logs); }  // from format 13 on
   void read_holdouts(ByteReader& reader) { reader(reshard_.holdouts()); }   // from format 15 on
   [[nodiscard]] const LastLoss& last_loss() const { return last_loss_; }

@@ -1,10 +1,10 @@
-// What the coordinators note of data that is kept over a stop (docs/design/stop-and-start.md).
+// What the coordinators note of data that is kept over a stop (docs/design/persistence.md).
 //
 // Replicated, pure and deterministic. Thread-safety: a plain value.
 #pragma once
 
 #include "coordinator/state/append_logs.h"
-#include "coordinator/state/log_notes.h"
+#include "coordinator/state/final_saves.h"
 
 namespace chainring::coordinator {
 
@@ -17,7 +17,7 @@ struct StopNote {
   std::vector<protocol::Seal> seals;  // until the last of their slots has another epoch [void-at-activation]
   Millis time = 0;                    // of keys, at the last seal
 
-  LogNotes logs;           // not among fields(), because snapshots have it only from format 10 on
+  FinalSaves final_saves;  // not among fields(), because snapshots have it only from format 10 on
   AppendLogs append_logs;  // the same from format 13 on
 
   void fields(auto& a) { a(saves, by_command, after, seals, time); }
@@ -30,18 +30,18 @@ struct StopNote {
     const protocol::Seal* const seal = seal_of(range);
     return seal == nullptr ? 0 : std::ranges::count_if(range.chain, [&](MemberId id) { return has_files(*seal, id); });
   }
-  // Whether the member is known to have written files from which the seal's slots can be loaded.
+  // Whether the member is known to have a complete copy of the seal's slots on its disk.
   [[nodiscard]] bool has_files(const protocol::Seal& seal, MemberId member) const {
-    return seal.is_saved_by(member) || logs.of(member) != nullptr;
+    return seal.is_saved_by(member) || final_saves.of(member) != nullptr;
   }
-  // Whether a member of the range's chain has left a log or writes one, and the range is not sealed.
+  // Whether a member of the range's chain has made a final save or writes a log, and the range is not sealed.
   [[nodiscard]] bool has_unsealed_log(const protocol::TableRange& range) const {
-    return (logs.any_of(range.chain) || append_logs.any_of(range.chain)) && seal_of(range) == nullptr;
+    return (final_saves.any_of(range.chain) || append_logs.any_of(range.chain)) && seal_of(range) == nullptr;
   }
   // The latest time of keys that slots on disks have seen; 0 when there are none.
   [[nodiscard]] Millis time_on_disks() const {
     Millis latest = seals.empty() ? 0 : std::max(time, append_logs.start().ends_at);
-    for (const LogNote& note : logs.all()) latest = std::max(latest, note.ends_at);
+    for (const LogNote& note : final_saves.all()) latest = std::max(latest, note.ends_at);
     return latest;
   }
 
@@ -50,7 +50,7 @@ struct StopNote {
       return std::ranges::none_of(ranges,
                                   [&](const auto& one) { return one.epoch == seal.epoch && !one.chain.empty(); });
     });
-    logs.forget_void(ranges, seals);
+    final_saves.forget_void(ranges, seals);
   }
 
   // The ranges as the Barrier is to see them. A held epoch is not open [held-epoch]. Nobody serves under a sealed one,

@@ -11,21 +11,16 @@
 namespace chainring::coordinator {
 namespace {
 
-using protocol::LoggedRun;
+using protocol::CopyRun;
+using protocol::DiskCopy;
 using protocol::LogState;
-using protocol::SurveyedLog;
 using LogLine = LogWaitReport::Log;
 
 // The slots for which each member's log is needed.
 using SlotsByWriter = std::map<MemberId, Slots>;
 
-// Returns no slots for a range that is malformed.
-Slots slots_between(uint32_t first, uint32_t last) {
-  return first > last || last >= kSlotCount ? Slots() : ~Slots() >> (kSlotCount - 1 - (last - first)) << first;
-}
-
-void for_each_logged_slot(const SurveyedLog& log, const Slots& wanted, const auto& visit) {
-  for (const LoggedRun& run : log.slots) {
+void for_each_logged_slot(const DiskCopy& log, const Slots& wanted, const auto& visit) {
+  for (const CopyRun& run : log.slots) {
     for (uint32_t slot = run.first; slot <= run.last && slot < kSlotCount; ++slot) {
       if (wanted[slot]) visit(slot, run);
     }
@@ -56,10 +51,10 @@ SlotsByWriter writers_of(const RingState& ring, const Slots& waiting) {
 }
 
 // Returns nullptr unless the member runs, and has reported to this leader.
-const protocol::OldLogsReport* old_logs_at(const Member* member, const SealPlanner::Reports& reports) {
+const protocol::DiskReport* report_at(const Member* member, const SealPlanner::Reports& reports) {
   if (member == nullptr || !member->is_there()) return nullptr;
   const auto report = reports.find(member->listed.id);
-  return report == reports.end() || report->second.ending != protocol::Ending::no ? nullptr : &report->second.old_logs;
+  return report == reports.end() || report->second.ending != protocol::Ending::no ? nullptr : &report->second;
 }
 
 std::string_view why_it_did_not_count(const AppendLogNote& note) {
@@ -69,10 +64,10 @@ std::string_view why_it_did_not_count(const AppendLogNote& note) {
   return "it was behind when its node ended, so it may lack writes";
 }
 
-LogLine judge_surveyed(std::string node, const AppendLogNote& note, const SurveyedLog& log, const Slots& needed) {
+LogLine judge_surveyed(std::string node, const AppendLogNote& note, const DiskCopy& log, const Slots& needed) {
   size_t lacking = needed.count();
-  for_each_logged_slot(log, needed, [&](uint32_t, const LoggedRun& run) {
-    if (run.until == LoggedRun::kToTheEnd && lacking > 0) --lacking;
+  for_each_logged_slot(log, needed, [&](uint32_t, const CopyRun& run) {
+    if (run.until == CopyRun::kToTheEnd && lacking > 0) --lacking;
   });
   const auto line = [&](const char* verdict, std::string text) {
     if (!log.trouble.empty()) append_text(text, text.empty() ? "" : "; ", printable(log.trouble));
@@ -95,10 +90,11 @@ LogLine judge_log_of(const RingState& ring, const SealPlanner::Reports& reports,
   const std::string& node = writer.listed.name;
   const auto line = [&](const char* verdict, const char* text) { return LogLine{node, verdict, std::nullopt, text}; };
   const AppendLogNote* const note = ring.stop().append_logs.of(writer.listed.id);
-  const protocol::OldLogsReport* const found = old_logs_at(ring.members().newest(node), reports);
-  if (found != nullptr && note != nullptr) {
-    const auto log = std::ranges::find(found->surveyed, writer.listed.incarnation, &SurveyedLog::writer);
-    if (log != found->surveyed.end()) return judge_surveyed(node, *note, *log, needed);
+  const protocol::DiskReport* const found = report_at(ring.members().newest(node), reports);
+  if (found != nullptr && found->has_surveyed && note != nullptr) {
+    for (const DiskCopy& copy : found->copies) {
+      if (copy.is_log && copy.writer == writer.listed.incarnation) return judge_surveyed(node, *note, copy, needed);
+    }
   }
   if (note == nullptr || note->status.state == LogState::off) return line("off", "the node had appendonly no");
   if (found == nullptr && note->is_given_up) return line("given_up", "an operator has declared the node gone");
@@ -115,13 +111,13 @@ void add_older_logs(const RingState& ring, const SealPlanner::Reports& reports, 
   std::vector<std::pair<bool, Millis>> best(kSlotCount);  // whether its writer is in the chain, and until when
   Slots logged;
   for (const Member& reader : ring.members()) {
-    const protocol::OldLogsReport* const found = old_logs_at(&reader, reports);
+    const protocol::DiskReport* const found = report_at(&reader, reports);
     if (found == nullptr) continue;
     std::optional<Millis> newest;
-    for (const SurveyedLog& log : found->surveyed) {
+    for (const DiskCopy& log : found->copies) {
       const Member* const writer = ring.members().find(log.writer);
       const auto needed = writer == nullptr ? writers.end() : writers.find(writer->listed.id);
-      for_each_logged_slot(log, waiting, [&](uint32_t slot, const LoggedRun& run) {
+      for_each_logged_slot(log, waiting, [&](uint32_t slot, const CopyRun& run) {
         const bool is_of_chain = needed != writers.end() && needed->second[slot];
         best[slot] = std::max(best[slot], std::pair(is_of_chain, std::min(run.until, log.ends_at)));
         logged.set(slot);
@@ -172,9 +168,10 @@ void explain_stuck(LogWait& wait) {
 
 }  // namespace
 
-std::optional<LogWait> log_wait(const RingState& ring, const SealPlanner::Reports& reports,
-                                const LogPlanner::Progress& progress) {
-  using enum LogPlanner::Phase;
+std::optional<LogWait> log_wait(const RingState& ring, const StartPlanner& planner) {
+  const SealPlanner::Reports& reports = planner.reports();
+  const StartPlanner::Progress& progress = planner.progress();
+  using enum StartPlanner::Phase;
   // Slots in their first barrier are no concern of the planner any more. When it is stuck, its other slots have files.
   const Slots starting = slots_being_started(ring);
   const bool is_stuck = progress.phase == stuck && !progress.without_log.empty();

@@ -1,5 +1,5 @@
 // Explains why slots wait for append-only logs, what each of these logs is worth, and what an operator can do
-// (docs/design/append-only-log.md).
+// (docs/design/persistence.md).
 //
 // Thread-safety: pure functions over the caller's values.
 #pragma once
@@ -7,17 +7,21 @@
 #include <optional>
 
 #include "coordinator/report/reports.h"
-#include "coordinator/ring/log_planner.h"
+#include "coordinator/ring/start_planner.h"
 
 namespace chainring::coordinator {
+
+// Returns no slots for a range that is malformed.
+[[nodiscard]] inline Slots slots_between(uint32_t first, uint32_t last) {
+  return first > last || last >= kSlotCount ? Slots() : ~Slots() >> (kSlotCount - 1 - (last - first)) << first;
+}
 
 struct LogWait : LogWaitReport {
   Slots from_logs;  // the slots that `slots` counts, and those that are started from logs meanwhile
 };
 
 // Returns nullopt when no slot waits for a log. Time: linear in the slots of all surveyed logs.
-[[nodiscard]] std::optional<LogWait> log_wait(const RingState& ring, const SealPlanner::Reports& reports,
-                                              const LogPlanner::Progress& progress);
+[[nodiscard]] std::optional<LogWait> log_wait(const RingState& ring, const StartPlanner& planner);
 
 // The last start from logs [crash-kept]. Returns nullopt if there has been none, while some of its slots are still
 // sealed, and when they have restarted empty since.

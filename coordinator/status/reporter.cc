@@ -44,8 +44,8 @@ void reshard(const RingState& ring, const StatusFacts& facts, MetricsWriter& out
 }
 
 void log_slots_by_state(const RingState& ring, const StatusFacts& facts, MetricsWriter& out) {
-  const int64_t waiting = facts.log_wait ? facts.log_wait->slots : 0;
-  const bool is_stuck = facts.log_wait && facts.log_wait->state == "stuck";
+  const int64_t waiting = facts.stop.logs ? facts.stop.logs->slots : 0;
+  const bool is_stuck = facts.stop.logs && facts.stop.logs->state == "stuck";
   out.value(Metric::coordinator_log_slots, slots_with_all_logs_behind(ring), {"behind"});
   out.value(Metric::coordinator_log_slots, is_stuck ? 0 : waiting, {"waiting"});
   out.value(Metric::coordinator_log_slots, is_stuck ? waiting : 0, {"stuck"});
@@ -197,18 +197,16 @@ void Reporter::tick(Millis lock_time) {
   log_events_.follow(group_.term(), env_.now.mono);
 }
 
-std::optional<LogWait> Reporter::waits_for_logs() const {
-  return log_wait(ring_, leader_.seal_planner().reports(), leader_.log_planner().progress());
-}
+std::optional<LogWait> Reporter::waits_for_logs() const { return log_wait(ring_, leader_.start_planner()); }
 
 void Reporter::log_stop() {
-  if (ring_.stop().seals.empty() && ring_.stop().logs.all().empty() && !leader_.log_planner().wants_logs())
+  if (ring_.stop().seals.empty() && ring_.stop().final_saves.all().empty() && !leader_.start_planner().wants_logs())
     return stop_logged_.clear();
   const bool is_new = std::exchange(stop_logged_for_, ring_.version()) != ring_.version();
   if (!is_new && env_.now.mono < stop_logged_at_ + kMicrosPerSecond) return;
   stop_logged_at_ = env_.now.mono;
-  const std::optional<LogWait> logs = waits_for_logs();
-  const StopStatus status = stop_status(ring_, leader_.seal_planner().reports(), logs);
+  const StopStatus status = stop_status(ring_, leader_.start_planner());
+  const std::optional<LogWait>& logs = status.logs;
   if (std::exchange(stop_logged_, status.text) == status.text || status.text.empty()) return;
   if (!logs || logs->next.empty() || logs->text != status.text) return env_.log.info(status.text);
   const std::string line = concat(logs->text, ". Next: ", logs->next);
@@ -285,9 +283,7 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
   facts.pause_ms = state_.shared_settings().pause_left(lock_time);
   facts.expiry_held = state_.expiry_hold().held();
   facts.quarantined = state_.crashes().refused(lock_time);
-  const std::optional<LogWait> logs = waits_for_logs();
-  facts.stop = stop_status(ring_, leader_.seal_planner().reports(), logs);
-  facts.log_wait = logs;
+  facts.stop = stop_status(ring_, leader_.start_planner());
   for (const auto& [id, report] : leader_.log_book().reports()) {
     if (!report.trouble.empty()) facts.log_troubles[id] = printable(report.trouble);
   }

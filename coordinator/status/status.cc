@@ -155,7 +155,7 @@ StatusSummary status_summary(const RingState& ring, const StatusFacts& facts) {
   if (const LastLoss& loss = ring.last_loss(); loss.version != 0) {
     status.last_loss = {static_cast<int64_t>(loss.version), loss.slots, loss.last_member};
   }
-  status.log_wait = facts.log_wait;
+  status.log_wait = facts.stop.logs;
   status.went_back = went_back(ring);
   status.pause_ms = facts.pause_ms;
   status.expiry_held = facts.expiry_held;
@@ -232,7 +232,7 @@ ReshardReport reshard_report(const RingState& ring, const StatusFacts& facts) {
   report.running_ms = facts.change_ms;
   report.left_ms = time_left_ms(total, ring.slots_left(), facts.moving_ms);
   report.trouble = facts.moves.trouble;
-  if (facts.log_wait && !report.trouble.empty()) report.trouble = "some slots have yet to come back from their logs";
+  if (facts.stop.logs && !report.trouble.empty()) report.trouble = "some slots have yet to come back from their logs";
   if (const auto& last = facts.last_change) {
     report.last = {last->change, last->slots, last->bytes, last->took / kMicrosPerMilli};
   }

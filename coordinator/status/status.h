@@ -67,7 +67,6 @@ struct StatusFacts {
   bool expiry_held = false;
   std::vector<protocol::CrashReport> quarantined;  // one for each request that is refused [crash-once]
   StopStatus stop;
-  std::optional<LogWaitReport> log_wait;
   std::map<MemberId, std::string> log_troubles;  // why append-only logs are behind, as their nodes have said
   std::optional<int64_t> went_back_ms;           // since this leader let slots start from append-only logs
   std::optional<ScalingStatus> scaling;

@@ -65,7 +65,7 @@ void find_unserved_slots(const RingState& ring, const StatusFacts& facts, std::v
                                    ? "chainring serve-older to load the slots from the logs of the other nodes"
                                    : "chainring serve-empty to serve the slots without their keys")});
   }
-  if (const std::optional<LogWaitReport>& wait = facts.log_wait; wait && !wait->next.empty())
+  if (const std::optional<LogWait>& wait = facts.stop.logs; wait && !wait->next.empty())
     problems.push_back({wait->state == "stuck" ? "no_log_counts" : "slots_standing", wait->text, wait->next});
   if (const int64_t standing = slots.standing - facts.stop.sealed - facts.stop.unsealed_in_logs; standing > 0) {
     std::string names, words;
@@ -171,7 +171,7 @@ void find_missing_room(const RingState& ring, const StatusFacts& facts, std::vec
   if (!facts.stop.without_room_for_log.empty()) {
     problems.push_back({"disk_without_room",
                         concat("the disk may be too full for the append-only log at ", facts.stop.without_room_for_log,
-                               ": a log needs room for four times the data"),
+                               ": a log needs room for four times the data, and for six seconds of writes"),
                         "free some space in dir there, lower maxmemory, or add a node (chainring reshard add)"});
   }
   if (facts.stop.without_room.empty()) return;

@@ -24,7 +24,7 @@ std::string ranges_text(const std::vector<protocol::SlotRange>& ranges) {
 std::string why_it_lacks(const RingState& ring, const SealPlanner::Reports& reports, const Member& member,
                          const protocol::Seal& seal) {
   const protocol::Saved* const saved = seal.outcome_of(member.listed.id);
-  const bool has_log = ring.stop().logs.of(member.listed.id) != nullptr;
+  const bool has_log = ring.stop().final_saves.of(member.listed.id) != nullptr;
   if (saved != nullptr && !saved->trouble.empty() && !has_log)
     return concat("could not save: ", printable(saved->trouble));
   if (member.is_there()) return {};
@@ -106,8 +106,8 @@ StopStatus status_of_files(const RingState& ring, const SealPlanner::Reports& re
     left_ms = std::max(left_ms, report.left_ms);
     loads = loads || report.loading;
     saves = saves || (!report.loading && report.slots_done < report.slots_total);
-    for (const protocol::LearnedRun& run : report.loaded) {
-      for (uint32_t slot = run.first; slot <= run.last && slot < kSlotCount; ++slot) loaded.set(slot);
+    for (const protocol::DiskCopy& copy : report.copies) {
+      for (const protocol::LearnedRun& run : copy.complete) loaded |= slots_between(run.first, run.last);
     }
   }
   std::vector<protocol::SlotRange> on_one_disk, missing;
@@ -168,7 +168,7 @@ StopStatus status_of_files(const RingState& ring, const SealPlanner::Reports& re
   } else {
     status.state = "waiting";
     status.text = missing.empty() ? concat(status.sealed, " saved slots wait for their other copies, for ",
-                                           SealPlanner::kAwaitedFor / kMicrosPerSecond, " s at most")
+                                           StartPlanner::kAwaitedFor / kMicrosPerSecond, " s at most")
                                   : concat("no running node has the files of ", quantity_text(status.missing, "slot"),
                                            " (", ranges_text(missing), ")");
     if (!status.reasons.empty()) append_text(status.text, ": ", status.reasons);
@@ -178,16 +178,24 @@ StopStatus status_of_files(const RingState& ring, const SealPlanner::Reports& re
 
 }  // namespace
 
-StopStatus stop_status(const RingState& ring, const SealPlanner::Reports& reports, const std::optional<LogWait>& logs) {
+StopStatus stop_status(const RingState& ring, const StartPlanner& planner) {
+  const SealPlanner::Reports& reports = planner.reports();
+  const std::optional<LogWait> logs = log_wait(ring, planner);
   StopStatus status = status_of_files(ring, reports, logs ? logs->from_logs : Slots());
   add_nodes_without_room(ring, reports, status);
   const bool moves_files = std::ranges::any_of(reports, [&](const auto& one) {
     const Member* const member = ring.member(one.first);
     return member != nullptr && member->is_there() && one.second.slots_done < one.second.slots_total;
   });
-  if (!logs || status.missing > 0 || moves_files) return status;
-  status.state = logs->next.empty() ? "loading" : "waiting";
-  status.text = logs->text;
+  status.logs = logs;
+  if (logs && status.missing == 0 && !moves_files) {
+    status.state = logs->next.empty() ? "loading" : "waiting";
+    status.text = logs->text;
+  }
+  for (const auto& [id, report] : reports) {
+    if (report.is_stalled && status.state == "loading" && ring.member(id) != nullptr && ring.member(id)->is_there())
+      append_text(status.text, "; the disk of ", ring.member(id)->listed.name, " does not answer");
+  }
   return status;
 }
 

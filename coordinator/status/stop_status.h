@@ -1,4 +1,4 @@
-// Reports how saving and loading the data of a graceful shutdown is going.
+// The one account of slots that are being saved, are on disk, or are being loaded.
 //
 // Thread-safety: pure functions over the caller's values.
 #pragma once
@@ -10,14 +10,13 @@ namespace chainring::coordinator {
 struct StopStatus : StatusReport::Stop {
   uint32_t unsealed = 0;             // slots that are in a final save, and wait for absent members [memory-before-disk]
   std::string reasons;               // for each node that should have a sealed slot: why it does not
-  std::string without_room;          // the nodes with less free disk space than their data takes in memory
+  std::string without_room;          // the nodes whose disks cannot take a save
   std::string without_room_for_log;  // the nodes whose disks cannot take their append-only logs at their largest
   bool missing_have_logs = false;    // some missing slots also have append-only logs
   uint32_t unsealed_in_logs = 0;     // of the slots that wait for append-only logs
+  std::optional<LogWait> logs;       // the slots without a complete copy
 };
 
-// The slots of `logs` are not expected to come from files. The state and the text then tell of the logs.
-[[nodiscard]] StopStatus stop_status(const RingState& ring, const SealPlanner::Reports& reports,
-                                     const std::optional<LogWait>& logs = std::nullopt);
+[[nodiscard]] StopStatus stop_status(const RingState& ring, const StartPlanner& planner);
 
 }  // namespace chainring::coordinator

@@ -1,4 +1,4 @@
-// What the chain protocol tells and asks the node's append-only log (docs/design/append-only-log.md).
+// What the chain protocol tells and asks the node's append-only log (docs/design/persistence.md).
 //
 // Thread-safety: an interface; all calls come from the owner's thread. They must not change the chains.
 #pragma once

@@ -1,7 +1,6 @@
 #include "node/disk/append_log.h"
 
 #include "base/text.h"
-#include "node/disk/spare_files.h"
 
 namespace chainring::node {
 namespace {
@@ -22,8 +21,18 @@ constexpr uint64_t kSyncParts = 16, kCopyParts = 8, kBrakeParts = 4;
 
 }  // namespace
 
-AppendLog::AppendLog(const NodeView& view, Store& store, Log& log, std::shared_ptr<BackgroundDisk> disk)
-    : view_(view), store_(store), log_(log), disk_(std::move(disk)) {
+bool all_chains_have_logs(const ring::Table& table) {
+  const auto has_log = [&](MemberId id) {
+    return table.member(id)->state == protocol::MemberState::up &&
+           log_status_of(table.message().logs, id).state == LogState::counts;
+  };
+  return std::ranges::all_of(table.message().ranges,
+                             [&](const auto& range) { return std::ranges::any_of(range.chain, has_log); });
+}
+
+AppendLog::AppendLog(const NodeView& view, Store& store, DiskBudget& budget, Log& log,
+                     std::shared_ptr<BackgroundDisk> disk)
+    : view_(view), store_(store), budget_(budget), log_(log), disk_(std::move(disk)) {
   store_.chains().use_log(*this);
 }
 
@@ -41,6 +50,7 @@ void AppendLog::applied(const protocol::RecordHead& head, const RecordBody& body
   }
   const size_t bytes = writer_->position() - before;
   owed_bytes_ += bytes;
+  recorded_bytes_ += bytes;
   longest_record_bytes_ = std::max(longest_record_bytes_, bytes);
   if (writer_->unflushed_bytes() >= kBatchBytes) writer_->flush(time_);
 }
@@ -76,6 +86,7 @@ void AppendLog::write_mark() {
   has_unmarked_records_ = false;
   store_.chains().note_cut(mark_.number);
   if (!is_writing()) return;
+  writer_->set_reserve(budget_.reserve());
   append_item(writer_->items(), LogItemType::mark, 0, mark_);
   sync();
 }
@@ -83,6 +94,9 @@ void AppendLog::write_mark() {
 void AppendLog::follow_table() {
   const protocol::LogStatus before = std::exchange(noted_, log_status_of(view_.table.message().logs, view_.self));
   if (noted_.change != before.change) store_.chains().membership().repeat_statements();
+  holds_seal_ = holds_seal_ && std::ranges::any_of(view_.table.message().ranges, [&](const auto& range) {
+                  return view_.seal_of(range) != nullptr && ring::contains(range.chain, view_.self);
+                });
   if (!is_writing()) return;
   follow_slots();
   if (is_joining_ && !copier_->lacks_slots()) await_sync();
@@ -111,17 +125,30 @@ void AppendLog::follow_slots() {
   }
 }
 
+// The coordinators have to know of the log, or they would take its slots for lost.
+bool AppendLog::has_all(std::span<const Slot> slots) const {
+  if (!is_writing() || !is_noted() || noted_.state == LogState::off || !is_wanted()) return false;
+  return std::ranges::all_of(
+      slots, [&](Slot slot) { return copier_->first_end(slot) != nullptr && !copier_->is_outdated(slot); });
+}
+
+void AppendLog::write_seal(uint64_t id) {
+  holds_seal_ = true;
+  append_item(writer_->items(), LogItemType::sealed, 0, id);
+  saved_to_ = writer_->position();
+  sync();
+}
+
 void AppendLog::close() {
   if (std::exchange(is_closed_, true) || !is_writing()) return;
   append_item(writer_->items(), LogItemType::closed, 0);
+  saved_to_ = writer_->position();
   sync();
   stop_writing();
   waits_until_ = view_.now.mono + kSyncPatience;
 }
 
-bool AppendLog::is_closing() const {
-  return is_closed_ && writer_ && !writer_->is_idle() && view_.now.mono < waits_until_;
-}
+bool AppendLog::is_closing() const { return is_closed_ && is_saving() && view_.now.mono < waits_until_; }
 
 // ---- the state
 
@@ -131,6 +158,7 @@ void AppendLog::advance() {
   if (writer_) {
     writer_->collect(view_.now.mono);
     report_.synced = writer_->synced();
+    budget_.note_log({writer_->bytes_in_files(), copier_ ? copier_->base_bytes() : 0, recorded_bytes_});
   }
   if (has_begun_ && !is_closed_) check_state();
   if (is_writing()) {
@@ -166,7 +194,7 @@ void AppendLog::check_state() {
   if (report_.state == LogState::off) change_to(LogState::starting);
   // A reader takes a gap for the end of all slots, so there must be none while the log may count.
   const bool may_open = is_noted() && view_.now.mono >= waits_until_ && (!writer_ || writer_->is_idle());
-  if (!is_writing() && may_open) open();
+  if (!is_writing() && may_open && !holds_seal_) open();
   if (is_late()) {
     if (report_.state != LogState::behind)
       change_to(LogState::behind, concat("a sync has taken more than ", kSyncPatience / kMicrosPerSecond, " s"));
@@ -211,6 +239,7 @@ uint64_t AppendLog::waiting_max() const {
 void AppendLog::open() {
   if (!writer_)
     writer_.emplace(*disk_, LogFileName{view_.identity.id, view_.identity.cluster_id, view_.identity.incarnation});
+  writer_->set_reserve(budget_.reserve());
   writer_->open(store_.memory.used_bytes(), view_.now.mono);
   set_writing(true);
   copier_.emplace(store_.chains(), *writer_);
@@ -233,7 +262,7 @@ void AppendLog::stop_writing() {
 // The files of a failed attempt to catch up are of no use. The earlier ones may be the last copy on any disk, so they
 // make room only when other logs count for all slots.
 void AppendLog::give_up(std::string why) {
-  const bool was_retry = pass_ && pass_->follows_gap && noted_.state != LogState::counts;
+  const bool was_retry = pass_ && pass_->follows_gap && noted_.state != LogState::counts && !holds_seal_;
   const uint64_t first_file = was_retry ? pass_->first_file : 0;
   stop_writing();
   if (was_retry && all_chains_have_logs(view_.table)) {
@@ -300,14 +329,15 @@ void AppendLog::check_pass() {
   if (pass_ && !pass_->ended_under && !(pass_->follows_gap ? copier_->lacks_slots() : copier_->is_in_pass())) {
     pass_->ended_under = marks_;
   }
-  if (keeps_files_) return;
+  if (keeps_files_ || holds_seal_) return;
   if (pass_) {
     if (!pass_->ended_under || !is_settled(*pass_->ended_under)) return;
     writer_->remove_files(0, pass_->first_file - 1);
     return pass_.reset();
   }
   const auto least = static_cast<uint64_t>(view_.settings.number(Setting::auto_aof_rewrite_min_size));
-  if (writer_->bytes_in_files() < std::max(least, 2 * copier_->base_bytes()) || !copier_->may_begin_pass()) return;
+  const bool has_doubled = writer_->bytes_in_files() >= std::max(least, 2 * copier_->base_bytes());
+  if ((!has_doubled && !budget_.calls_for_pass()) || !copier_->may_begin_pass()) return;
   begin_file();
   copier_->begin_pass();
   pass_ = Pass{writer_->file_number(), false, std::nullopt};

@@ -1,16 +1,20 @@
-// The append-only log of this process (docs/design/append-only-log.md). It decides when the log is written, synced,
+// The append-only log of this process (docs/design/persistence.md). It decides when the log is written, synced,
 // rewritten and given up, and in which state the coordinators are to note it.
 //
 // Thread-safety: none; one owner. The arguments of the constructor outlive it. Memory: what waits for the disk, which
 // is kWaitingBytesMax and one record at most.
 #pragma once
 
+#include "node/disk/disk_budget.h"
 #include "node/disk/log_copier.h"
 #include "node/limits/copy_pace.h"
 #include "node/member/node_view.h"
 #include "node/store/store.h"
 
 namespace chainring::node {
+
+// Whether each chain has a running member whose append-only log counts.
+[[nodiscard]] bool all_chains_have_logs(const ring::Table& table);
 
 class AppendLog final : private ChainLog {
  public:
@@ -33,7 +37,7 @@ class AppendLog final : private ChainLog {
   };
 
   // `disk` may be null.
-  AppendLog(const NodeView& view, Store& store, Log& log, std::shared_ptr<BackgroundDisk> disk);
+  AppendLog(const NodeView& view, Store& store, DiskBudget& budget, Log& log, std::shared_ptr<BackgroundDisk> disk);
 
   // The view has a higher cut number. Call it before another record is applied [one-cut].
   void write_mark();
@@ -51,8 +55,16 @@ class AppendLog final : private ChainLog {
 
   // The process was asked to stop. Its log keeps the slots that it hands over from now on.
   void keep_files() { keeps_files_ = true; }
+  // Whether the log can stand in for a save of these slots [complete-copy].
+  [[nodiscard]] bool has_all(std::span<const Slot> slots) const;
+  // The log keeps its files, and gets no gap, for as long as slots of this node are sealed. REQUIRES: has_all() of
+  // them.
+  void write_seal(uint64_t id);
   // REQUIRES: no chain can commit another record that this node applies.
   void close();
+  // After write_seal() or close(): whether that waits for the disk, and whether it is synced.
+  [[nodiscard]] bool is_saving() const { return writer_ && !has_saved() && !writer_->is_idle(); }
+  [[nodiscard]] bool has_saved() const { return writer_ && writer_->synced() >= saved_to_; }
   // Whether the process should wait for the disk before it exits.
   [[nodiscard]] bool is_closing() const;
 
@@ -81,7 +93,9 @@ class AppendLog final : private ChainLog {
   void dropped(Slot slot) override { copier_->remove(slot); }
   [[nodiscard]] bool may_join(Slot slot, bool is_served) const override;
 
-  [[nodiscard]] bool is_wanted() const { return !is_closed_ && view_.settings.flag(Setting::appendonly); }
+  [[nodiscard]] bool is_wanted() const {
+    return !is_closed_ && (holds_seal_ || view_.settings.flag(Setting::appendonly));
+  }
   [[nodiscard]] bool is_noted() const { return noted_.change == report_.change; }
   [[nodiscard]] bool is_settled(uint64_t marks) const;
   [[nodiscard]] bool is_late() const;
@@ -107,6 +121,7 @@ class AppendLog final : private ChainLog {
 
   const NodeView& view_;
   Store& store_;
+  DiskBudget& budget_;
   Log& log_;
   const std::shared_ptr<BackgroundDisk> disk_;
   std::optional<LogWriter> writer_;  // from the first open() on
@@ -118,7 +133,9 @@ class AppendLog final : private ChainLog {
   bool report_due_ = false;
   bool has_begun_ = false;  // the node has had a lease, so it knows the settings of the cluster
   bool keeps_files_ = false;
+  bool holds_seal_ = false;
   bool is_closed_ = false;
+  LogPosition saved_to_ = 0;
   bool brakes_ = false;
   bool serves_slots_ = false;
   bool is_joining_ = false;  // a barrier waits for slots that were loaded, or that begin empty
@@ -139,6 +156,7 @@ class AppendLog final : private ChainLog {
   std::optional<Pass> pass_;  // until it has settled
   CopyPace pace_;
   uint64_t owed_bytes_ = 0;  // of records, for which nothing was copied yet
+  uint64_t recorded_bytes_ = 0;
   Micros copy_at_ = 0;
   Figures counted_;
 };

@@ -11,6 +11,19 @@
 
 namespace chainring::node {
 
+// How far a node is with saving or loading its slots.
+struct SlotProgress {
+  Micros began_at = 0;
+  uint32_t total = 0;
+  uint32_t done = 0;
+
+  void add_to(protocol::DiskReport& report, Micros now) const {
+    report.slots_done = done;
+    report.slots_total = total;
+    report.left_ms = done == 0 ? 0 : (now - began_at) / kMicrosPerMilli * (total - done) / done;
+  }
+};
+
 class DiskFiber {
  public:
   // Returns the next bytes of a file, and none at its end.
@@ -30,6 +43,9 @@ class DiskFiber {
   [[nodiscard]] Status advance();
   void cancel();
   [[nodiscard]] bool is_running() const { return fiber_.has_value(); }
+  [[nodiscard]] bool is_stalled() const {
+    return fiber_ && !fiber_->is_ready() && view_.now.mono - waits_since_ > protocol::kDiskStallsAfter;
+  }
   [[nodiscard]] Micros next_tick() const;  // kNever without work
 
   // ---- for the work. Each may throw engine::GivenUp.

@@ -27,8 +27,8 @@ constexpr Micros kLongSaveWarningEvery = 3600 * kMicrosPerSecond;
 
 void Drain::warn_of_long_save() {
   const int64_t grace = view_.settings.number(Setting::stop_within);
-  if (grace == 0 || view_.now.mono < warn_at_ || !files_.saves()) return;
-  const Micros takes = time_to_save(view_.settings, files_.bytes_to_save());
+  if (grace == 0 || view_.now.mono < warn_at_ || !saver_.saves()) return;
+  const Micros takes = time_to_save(view_.settings, saver_.bytes_to_save());
   if (fits_stop_within(view_.settings, takes)) return;
   warn_at_ = view_.now.mono + kLongSaveWarningEvery;
   log_.warning(concat("saving the data of this node may take ", duration_text(takes), ", which is too long for ",
@@ -38,8 +38,8 @@ void Drain::warn_of_long_save() {
 
 // Returns 0 if the node has nothing left to save.
 Micros Drain::save_takes() const {
-  if (!files_.saves() || files_.has_saved_all()) return 0;
-  return time_to_save(view_.settings, files_.bytes_to_save());
+  if (!saver_.saves() || saver_.has_saved_all()) return 0;
+  return time_to_save(view_.settings, saver_.bytes_to_save());
 }
 
 // Slots that are handed over leave more time for the others, and writes leave less.
@@ -51,7 +51,7 @@ void Drain::begin() {
   update_schedule();
   const Millis timeout = view_.settings.number(Setting::drain_timeout_ms);
   drained_by_ = now + timeout * kMicrosPerMilli;
-  leaves_at_ = now + (files_.saves() ? std::min(kWholeClusterWithin, timeout * kMicrosPerMilli / 4) : 0);
+  leaves_at_ = now + (saver_.saves() ? std::min(kWholeClusterWithin, timeout * kMicrosPerMilli / 4) : 0);
   leaves_at_ = std::min(leaves_at_, schedule_.leave_by);
   drain_sent_ = store_.chains().copies().bytes_sent();
   if (timeout != 0 && store_.chains().copies().any()) copying_until_ = now + kDrainGoesOn;
@@ -65,18 +65,18 @@ Micros Drain::handover_ends_at() const {
 
 // The files wake the node while they are being written.
 Micros Drain::next_tick() const {
-  if (files_.is_saving() || files_.is_final()) return kNever;
+  if (saver_.is_saving() || saver_.is_final()) return kNever;
   return std::min({saving_until_ != 0 ? saving_until_ : handover_ends_at(), leader_due_by_, schedule_.save_by});
 }
 
 Drain::Step Drain::update() {
-  if (files_.is_final()) return files_.is_saving() ? Step::go_on : Step::exit;
+  if (saver_.is_final()) return saver_.is_saving() ? Step::go_on : Step::exit;
   if (!is_in_a_chain()) return Step::exit;
   update_schedule();
-  if (files_.saves() && has_no_leader() && !files_.is_saving()) return Step::final_save;
+  if (saver_.saves() && has_no_leader() && !saver_.is_saving()) return Step::final_save;
   if (saving_until_ == 0 && !view_.table.message().saves) {
     if (is_handing_over()) return Step::go_on;
-    if (!files_.saves() || !view_.serving()) return give_up();
+    if (!saver_.saves() || !view_.serving()) return give_up();
   }
   return awaits_seal() ? Step::go_on : give_up();
 }
@@ -92,9 +92,9 @@ bool Drain::is_handing_over() {
 
 bool Drain::awaits_seal() {
   const bool gets_on = std::exchange(table_seen_, view_.table.version()) != view_.table.version();
-  if (gets_on || files_.is_saving()) saving_until_ = view_.now.mono + kWaitForSeal;
+  if (gets_on || saver_.is_saving()) saving_until_ = view_.now.mono + kWaitForSeal;
   // A save that has begun is never abandoned.
-  return files_.is_saving() || view_.now.mono < std::min(saving_until_, schedule_.save_by);
+  return saver_.is_saving() || view_.now.mono < std::min(saving_until_, schedule_.save_by);
 }
 
 bool Drain::has_no_leader() {
@@ -105,7 +105,7 @@ bool Drain::has_no_leader() {
 
 // Chains still name this node, and waiting will not change that.
 Drain::Step Drain::give_up() const {
-  if (files_.saves()) return Step::final_save;
+  if (saver_.saves()) return Step::final_save;
   if (saving_until_ == 0 && view_.settings.number(Setting::drain_timeout_ms) != 0 && has_keys_alone()) {
     log_.warning(view_.now.mono < alone_until_
                      ? "the slots could not be handed over in time; keys without another copy are lost"

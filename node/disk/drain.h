@@ -1,4 +1,4 @@
-// Decides how a node that was asked to stop gets to its exit (docs/design/stop-and-start.md). It hands over its slots
+// Decides how a node that was asked to stop gets to its exit (docs/design/persistence.md). It hands over its slots
 // first, and serves them until then. It has the leader seal the slots that nobody takes, and saves them. When no leader
 // helps with either, it makes its final save [final-save]. With stop-within, each of these waits ends in time for the
 // save [stop-in-time].
@@ -6,7 +6,7 @@
 // Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
 #pragma once
 
-#include "node/disk/slot_files.h"
+#include "node/disk/slot_saver.h"
 #include "node/disk/stop_schedule.h"
 #include "peer/coordinator_link.h"
 
@@ -16,13 +16,13 @@ class Drain {
  public:
   enum class Step {
     go_on,
-    final_save,  // the node has to stop serving for good, and call SlotFiles::begin_final_save()
+    final_save,  // the node has to stop serving for good, and call SlotSaver::begin_final_save()
     exit,
   };
 
   Drain(const NodeView& view, const Store& store, Log& log, const peer::CoordinatorLink& coordinator,
-        const SlotFiles& files)
-      : view_(view), store_(store), log_(log), coordinator_(coordinator), files_(files) {}
+        const SlotSaver& saver)
+      : view_(view), store_(store), log_(log), coordinator_(coordinator), saver_(saver) {}
 
   // Call it in each turn before begin(). It logs a warning, once an hour, while a save would outlast stop-within.
   void warn_of_long_save();
@@ -61,7 +61,7 @@ class Drain {
   const Store& store_;
   Log& log_;
   const peer::CoordinatorLink& coordinator_;
-  const SlotFiles& files_;
+  const SlotSaver& saver_;
   Micros warn_at_ = 0;
   Micros asked_at_ = kNever;
   StopSchedule schedule_;      // for the data that the node had at the last update()

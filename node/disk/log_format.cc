@@ -88,6 +88,9 @@ bool read_item(ByteReader& reader, LogItem& item) {
     case LogItemType::mark:
       reader(item.mark);
       break;
+    case LogItemType::sealed:
+      reader(item.seal);
+      break;
     case LogItemType::outdated:
       reader(item.head.time);
       break;

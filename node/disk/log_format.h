@@ -18,6 +18,7 @@
 //   7 rules       the placement rules, a vector of strings, as a string
 //   8 closed      nothing; the process applies no more records
 //   9 outdated    the time of keys (i64) at which the slot's chain went on without the node; 0: it has caught up
+//  10 sealed      the id of a seal (u64); the log has all records of the node's slots under that seal
 //
 // A *position* counts the bytes of all items since the process began, across files. Bytes that were dropped count too,
 // so a reader sees a gap wherever a file does not begin at the end of the one before. Each file begins with the latest
@@ -72,6 +73,7 @@ enum class LogItemType : uint8_t {
   rules = 7,
   closed = 8,
   outdated = 9,
+  sealed = 10,
 };
 
 struct LogMark {
@@ -91,6 +93,7 @@ struct LogItem {
   std::string_view reply;
   std::string_view bytes;  // the ops, the summary or the rules
   LogMark mark;
+  uint64_t seal = 0;
 };
 
 // By how much the record's cut number is below this one. Records have only the low bits of theirs.

@@ -34,7 +34,9 @@ bool LogSurvey::on_item(const LogItem& item, LogPosition position, Millis time) 
     if (history.ends_at != kNowhere) history = {};
     history.copies.push_back(copy);
   } else if (item.type == LogItemType::outdated && history.ends_at == kNowhere) {
-    history.until = item.head.time == 0 ? protocol::LoggedRun::kToTheEnd : item.head.time;
+    history.until = item.head.time == 0 ? protocol::CopyRun::kToTheEnd : item.head.time;
+  } else if (item.type == LogItemType::sealed) {
+    seals_.push_back(item.seal);
   } else if (item.type == LogItemType::left) {
     end_history(history, position);
   } else if (item.type == LogItemType::mark && (marks_.empty() || item.mark.number > marks_.back().first.number)) {
@@ -86,9 +88,15 @@ void LogSurvey::list_slots() {
   for (uint32_t number = 0; number < kSlotCount; ++number) {
     const auto slot = static_cast<Slot>(number);
     if (slots_[slot].copies.empty()) continue;
-    protocol::append_run(report_.slots, protocol::LoggedRun{slot, slot, slots_[slot].until},
+    protocol::append_run(report_.slots, protocol::CopyRun{slot, slot, slots_[slot].until},
                          [](const auto& a, const auto& b) { return a.until == b.until; });
   }
+}
+
+bool LogSurvey::is_complete(Slot slot, uint64_t seal) const {
+  const History& history = slots_[slot];
+  return (report_.is_closed || std::ranges::count(seals_, seal) != 0) && !history.copies.empty() &&
+         history.until == protocol::CopyRun::kToTheEnd && stop_at_.empty();
 }
 
 void LogSurvey::withdraw(std::span<const Slot> slots, std::string why) {

@@ -24,12 +24,17 @@ class LogSurvey final : private LogVisitor {
   // REQUIRES: there are files, of one log, in ascending order.
   LogSurvey(DiskFiber& fiber, std::vector<LogFileName> files, std::vector<LogPosition> stop_at);
 
-  [[nodiscard]] const protocol::SurveyedLog& report() const { return report_; }
+  [[nodiscard]] const protocol::DiskCopy& report() const { return report_; }
   // These slots could not be loaded, so the log is not offered for them any more.
   void withdraw(std::span<const Slot> slots, std::string why);
 
-  // The cut up to which this log is loaded when the leader asks for that one.
-  [[nodiscard]] protocol::Cut cut_for(protocol::Cut asked) const { return std::min(asked, highest_cut_); }
+  // Whether the log has every record that its writer has applied to the slot, which has this seal [complete-copy].
+  [[nodiscard]] bool is_complete(Slot slot, uint64_t seal) const;
+  static constexpr protocol::Cut kAllRecords = protocol::kNoCut - 1;  // the cut for such slots
+  // The cut up to which this log is loaded when that one is asked for.
+  [[nodiscard]] protocol::Cut cut_for(protocol::Cut asked) const {
+    return asked == kAllRecords ? asked : std::min(asked, highest_cut_);
+  }
   // Returns nothing when the log lacks the slot.
   [[nodiscard]] std::optional<Span> span_of(Slot slot, protocol::Cut cut) const;
   // The files that have the items from this position on.
@@ -50,7 +55,7 @@ class LogSurvey final : private LogVisitor {
   struct History {
     std::vector<Copy> copies;  // the complete ones
     LogPosition ends_at = kNowhere;
-    Millis until = protocol::LoggedRun::kToTheEnd;
+    Millis until = protocol::CopyRun::kToTheEnd;
     LogPosition copying_since = kNowhere;
     std::vector<LogPosition> refused;  // records that must not be applied
   };
@@ -69,9 +74,10 @@ class LogSurvey final : private LogVisitor {
   std::vector<History> slots_;
   std::deque<std::pair<LogMark, LogPosition>> marks_;  // the last ones
   protocol::Cut highest_cut_ = protocol::kNoCut;
+  std::vector<uint64_t> seals_;
   std::string rules_;
   LogPosition rules_since_ = 0;
-  protocol::SurveyedLog report_;
+  protocol::DiskCopy report_;
 };
 
 }  // namespace chainring::node

@@ -1,19 +1,9 @@
 #include "node/disk/log_writer.h"
 
 #include "base/check.h"
-#include "base/text.h"
 #include "base/world/log_frame.h"
 
 namespace chainring::node {
-namespace {
-
-Status check_room(const Disk& disk, uint64_t bytes) {
-  const uint64_t needed = bytes + LogWriter::kReservedBytes;
-  if (disk.free_bytes() >= needed) return {};
-  return {ErrorCode::resource_exhausted, concat("the disk has less than ", needed >> 20, " MiB free")};
-}
-
-}  // namespace
 
 // The files since an open(). After a failure nothing more is written, because nobody knows what the file has then.
 struct LogWriter::Stream {
@@ -69,18 +59,19 @@ void LogWriter::create_file(uint64_t room, Micros now) {
   ++name_.number;
   files_.push_back({name_.number, 0});
   file_begins_at_ = flushed_;
-  Submitted& submitted = submit([head = LogFileHead{kLogFormat, name_, flushed_}, room](Disk& disk, Stream& stream) {
-    if (Status fits = check_room(disk, room); !fits.ok()) return fits;
-    Result<std::unique_ptr<DiskFile>> file = disk.open(head.name.text());
-    if (!file) return file.status();
-    stream.file = *std::move(file);
-    stream.end = {head.name.frame_seed(), 0};
-    stream.synced = 0;
-    std::string frame = std::string(kLogFrameHeaderBytes, '\0') + encode(head);
-    Status status = stream.append(frame, kLogHeadFrame);
-    if (status.ok()) status = stream.sync();
-    return status.ok() ? disk.sync_directory() : status;
-  });
+  Submitted& submitted =
+      submit([head = LogFileHead{kLogFormat, name_, flushed_}, needed = room + reserve_](Disk& disk, Stream& stream) {
+        if (Status fits = check_room(disk, needed); !fits.ok()) return fits;
+        Result<std::unique_ptr<DiskFile>> file = disk.open(head.name.text());
+        if (!file) return file.status();
+        stream.file = *std::move(file);
+        stream.end = {head.name.frame_seed(), 0};
+        stream.synced = 0;
+        std::string frame = std::string(kLogFrameHeaderBytes, '\0') + encode(head);
+        Status status = stream.append(frame, kLogHeadFrame);
+        if (status.ok()) status = stream.sync();
+        return status.ok() ? disk.sync_directory() : status;
+      });
   submitted.at = now;
 }
 
@@ -92,8 +83,8 @@ void LogWriter::flush(Millis time) {
   flushed_ += bytes;
   files_.back().bytes += bytes;
   encode(time).copy(batch_.data() + kLogFrameHeaderBytes, sizeof(Millis));
-  submit([frame = std::exchange(batch_, {})](Disk& disk, Stream& stream) mutable {
-    Status fits = check_room(disk, frame.size());
+  submit([frame = std::exchange(batch_, {}), reserve = reserve_](Disk& disk, Stream& stream) mutable {
+    Status fits = check_room(disk, frame.size() + reserve);
     return fits.ok() ? stream.append(frame, kLogBatchFrame) : fits;
   });
   batch_.reserve(std::min(bytes + bytes / 2 + kBatchHeadBytes, kReservedBatchBytesMax));

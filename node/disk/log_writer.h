@@ -13,12 +13,11 @@ namespace chainring::node {
 
 class LogWriter {
  public:
-  // A write fails rather than leave less than this free, because a coordinator may share the disk.
-  static constexpr uint64_t kReservedBytes = uint64_t{16} << 20;
-
   // `name` has no number yet.
   LogWriter(BackgroundDisk& disk, LogFileName name) : disk_(disk), name_(std::move(name)) {}
 
+  // A write fails rather than leave less than this free [disk-budget].
+  void set_reserve(uint64_t bytes) { reserve_ = bytes; }
   // Begins a file after a gap. It fails unless the disk has `room`. REQUIRES: it is not open.
   void open(uint64_t room, Micros now);
   // Drops the items that were not flushed, and writes nothing more.
@@ -71,6 +70,7 @@ class LogWriter {
 
   BackgroundDisk& disk_;
   LogFileName name_;
+  uint64_t reserve_ = 0;
   std::shared_ptr<Stream> stream_;  // while it is open
   std::string batch_;               // begins with room for kBatchHeadBytes while it is open
   std::deque<Submitted> jobs_;

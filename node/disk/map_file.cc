@@ -61,7 +61,7 @@ void MapFile::warn_of_other_clusters() {
   }
 }
 
-void MapFile::add_to(protocol::OldLogsReport& report) const {
+void MapFile::add_to(protocol::DiskReport& report) const {
   if (view_.self != kNoMember) return;
   for (const auto& [cluster_id, map] : stored_) report.maps.push_back({cluster_id, map.table.version, map.is_refused});
 }
@@ -77,7 +77,7 @@ void MapFile::on_refusal(const protocol::MapRefusal& refusal) {
   if (!std::exchange(stored->second.is_refused, true)) refused_ = stored->second;
 }
 
-// SlotFiles reports a directory that cannot be listed.
+// DiskCopies reports a directory that cannot be listed.
 void MapFile::read_files() {
   if (const Result<std::set<std::string>> present = fiber_.list()) {
     for (const std::string& name : *present) {

@@ -32,7 +32,7 @@ class MapFile {
 
   // Whether add_to() reports the files of the directory.
   [[nodiscard]] bool has_read() const { return has_read_; }
-  void add_to(protocol::OldLogsReport& report) const;
+  void add_to(protocol::DiskReport& report) const;
 
   // The leader does not register this node, because of the map in its file.
   void on_refusal(const protocol::MapRefusal& refusal);

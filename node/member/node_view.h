@@ -27,6 +27,9 @@ struct NodeView {
 
   // Whether this node may serve its slots [lease-grant].
   [[nodiscard]] bool serving() const { return lease.valid(now.mono); }
+  [[nodiscard]] const protocol::Seal* seal_of(const protocol::TableRange& range) const {
+    return protocol::seal_of(table.message().seals, range);
+  }
   // The wall-clock time by which keys expire.
   [[nodiscard]] Millis key_time() const { return lease.wall(now.mono); }
   [[nodiscard]] Micros lease_length() const { return settings.number(Setting::lease_ms) * kMicrosPerMilli; }

@@ -1,4 +1,4 @@
-// What cluster maps and heartbeats say about the nodes' append-only logs (docs/design/append-only-log.md). The
+// What cluster maps and heartbeats say about the nodes' append-only logs (docs/design/persistence.md). The
 // coordinators store LogStatus and LogStart, so their bytes stay as they are.
 //
 // Thread-safety: plain values.
@@ -46,37 +46,6 @@ struct LogReport {
   void fields(auto& a) { a(change, state, synced, trouble); }
 };
 
-// Slots that can be loaded from a log.
-struct LoggedRun {
-  static constexpr Millis kToTheEnd = INT64_MAX;
-  Slot first = 0;
-  Slot last = 0;
-  Millis until = kToTheEnd;  // the time of keys at which the slots left the node, or at which the log has a gap
-  void fields(auto& a) { a(first, last, until); }
-  friend bool operator==(const LoggedRun&, const LoggedRun&) = default;
-};
-
-// What a node has found in the log of an earlier process with its name.
-struct SurveyedLog {
-  Incarnation writer = 0;
-  uint64_t length = 0;                // as LogReport::synced
-  Cut last_mark = 0;                  // the highest cut for which it has all records
-  Millis marked_at = 0;               // the time of keys of that mark
-  Millis ends_at = 0;                 // the time of keys of its last entry
-  bool is_closed = false;             // its writer applied no record after its end
-  std::vector<LoggedRun> slots = {};  // ascending
-  std::string trouble = {};           // where it is damaged, or why a slot could not be loaded from it
-  Cut lowest_cut = 0;                 // see kCutWindow
-  void fields(auto& a) { a(writer, length, last_mark, marked_at, ends_at, is_closed, slots, trouble, lowest_cut); }
-  friend bool operator==(const SurveyedLog&, const SurveyedLog&) = default;
-
-  // Returns nullptr when the log does not have the slot.
-  [[nodiscard]] const LoggedRun* run_of(Slot slot) const {
-    const auto run = std::ranges::lower_bound(slots, slot, {}, &LoggedRun::last);
-    return run == slots.end() || run->first > slot ? nullptr : &*run;
-  }
-};
-
 // A cluster map that an earlier process has left in the node's directory [map-on-disk].
 struct KeptMap {
   uint64_t cluster_id = 0;
@@ -90,18 +59,6 @@ struct KeptMap {
 struct MapRefusal {
   uint64_t cluster_id = 0;
   void fields(auto& a) { a(cluster_id); }
-};
-
-// What a heartbeat says about the logs of earlier processes.
-struct OldLogsReport {
-  std::vector<Incarnation> found = {};  // their writers; only until the node is registered [log-noted-first]
-  // The next three are reported only while the leader asks for them (Grant::wants_logs).
-  bool has_surveyed = false;
-  std::vector<SurveyedLog> surveyed = {};
-  TableVersion loaded_for = 0;     // the LogStart for which the node has loaded all that it could
-  std::vector<KeptMap> maps = {};  // one for each cluster; only until the node is registered
-  void fields(auto& a) { a(found, has_surveyed, surveyed, loaded_for, maps); }
-  friend bool operator==(const OldLogsReport&, const OldLogsReport&) = default;
 };
 
 // Says from which log sealed slots are loaded.

@@ -1,4 +1,4 @@
-// What tables and heartbeats say of data that is kept over a stop (docs/design/stop-and-start.md).
+// What tables and heartbeats say of data that is kept over a stop (docs/design/persistence.md).
 //
 // Thread-safety: plain values.
 #pragma once
@@ -22,7 +22,7 @@ struct LearnedRun {
   friend bool operator==(const LearnedRun&, const LearnedRun&) = default;
 };
 
-// A member has synced the files of all its slots of a sealed epoch, or has given that up.
+// A member has synced a complete copy of all its slots of a sealed epoch, or has given that up.
 struct Saved {
   MemberId member = kNoMember;
   Epoch epoch = 0;
@@ -52,15 +52,44 @@ struct Seal {
   }
 };
 
-// A log that a node has found in its directory. A log is what one process has written about its own slots without a
-// seal: the files of its final save [final-save].
-struct FoundLog {
-  Incarnation writer = 0;
-  Millis ends_at = 0;  // the time of keys up to which it has the slots
-  void fields(auto& a) { a(writer, ends_at); }
-  friend bool operator==(const FoundLog&, const FoundLog&) = default;
+// Slots that can be loaded from a log.
+struct CopyRun {
+  static constexpr Millis kToTheEnd = INT64_MAX;
+  Slot first = 0;
+  Slot last = 0;
+  Millis until = kToTheEnd;  // the time of keys at which the slots left the node, or at which the log has a gap
+  void fields(auto& a) { a(first, last, until); }
+  friend bool operator==(const CopyRun&, const CopyRun&) = default;
 };
-inline constexpr size_t kFoundLogsMax = 64;  // in one report, the latest first
+
+// A copy of slots on a node's disk: an append-only log, or the files of a save. Only a surveyed log has marks, a length
+// and `slots`.
+struct DiskCopy {
+  Incarnation writer = 0;           // or the id of the seal for which it was saved
+  uint64_t length = 0;              // as LogReport::synced
+  Cut last_mark = 0;                // the highest cut for which it has all records
+  Millis marked_at = 0;             // the time of keys of that mark
+  Millis ends_at = 0;               // the time of keys of its last entry
+  bool is_closed = false;           // its writer applied no record after its end
+  std::vector<CopyRun> slots = {};  // ascending
+  std::string trouble = {};         // where it is damaged, or why a slot could not be loaded from it
+  Cut lowest_cut = 0;               // see kCutWindow
+  bool is_log = true;
+  std::vector<LearnedRun> complete = {};  // the sealed slots that were loaded from it with all their writes; ascending
+  void fields(auto& a) {
+    a(writer, length, last_mark, marked_at, ends_at, is_closed, slots, trouble, lowest_cut, is_log, complete);
+  }
+  friend bool operator==(const DiskCopy&, const DiskCopy&) = default;
+
+  // Returns nullptr when the log does not have the slot.
+  [[nodiscard]] const CopyRun* run_of(Slot slot) const {
+    const auto run = std::ranges::lower_bound(slots, slot, {}, &CopyRun::last);
+    return run == slots.end() || run->first > slot ? nullptr : &*run;
+  }
+};
+inline constexpr size_t kReportedCopiesMax = 64;
+// A start goes on without a disk that has not answered for so long, if other disks have the slots [stalled-disk].
+inline constexpr Micros kDiskStallsAfter = 5 * kMicrosPerSecond;
 
 // All slots are saved. The receiver exits as on SIGTERM, so that its service manager starts it again
 // [restart-in-order].
@@ -79,21 +108,23 @@ enum class Ending : uint8_t {
 // A part of each heartbeat.
 struct DiskReport {
   bool saves = false;       // the node has a directory, and save-on-stop
-  bool lacks_room = false;  // its disk has less than its data takes in memory
+  bool lacks_room = false;  // [disk-budget]
   Ending ending = Ending::no;
-  bool loading = false;     // it reads files, or has not looked for them yet
+  bool loading = false;     // it loads complete copies, or has not looked for them yet
   uint32_t slots_done = 0;  // of the saving or loading under way
   uint32_t slots_total = 0;
   Millis left_ms = 0;  // at the same pace
   std::vector<Saved> saved = {};
-  std::vector<LearnedRun> loaded = {};  // ascending
-  std::string trouble = {};             // why it could not load something
-  std::vector<FoundLog> logs = {};      // of earlier processes with its name; only until it is registered
-  std::vector<Epoch> searched = {};     // the seals for which it has loaded all that it could
-  OldLogsReport old_logs = {};
+  std::vector<DiskCopy> copies = {};  // until it is registered, while slots are sealed, and when the leader asks
+  std::string trouble = {};           // why it has no complete copy of a sealed slot
+  std::vector<Epoch> searched = {};   // the seals for which it has loaded all complete copies
+  bool has_surveyed = false;          // all its logs
+  TableVersion loaded_for = 0;        // the LogStart for which it has loaded all that it could
+  bool is_stalled = false;            // see kDiskStallsAfter
+  std::vector<KeptMap> maps = {};     // one for each cluster; only until it is registered
   void fields(auto& a) {
-    a(saves, lacks_room, ending, loading, slots_done, slots_total, left_ms, saved, loaded, trouble, logs, searched);
-    a(old_logs);
+    a(saves, lacks_room, ending, loading, slots_done, slots_total, left_ms, saved, copies, trouble, searched);
+    a(has_surveyed, loaded_for, is_stalled, maps);
   }
   friend bool operator==(const DiskReport&, const DiskReport&) = default;
 };

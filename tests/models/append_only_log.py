@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A model of the append-only log (docs/design/append-only-log.md), in random schedules with fixed seeds.
+"""A model of the append-only log (docs/design/persistence.md), in random schedules with fixed seeds.
 
 [crash-kept] [logged-before-joining] [log-of-the-chain] [log-behind] [log-lengths] [memory-before-disk] [one-cut]
 [log-passes] [logs-together] [old-logs-stay] [serve-older]

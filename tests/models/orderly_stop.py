@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A model of the orderly stop and the next start (docs/design/stop-and-start.md): one slot, two nodes, all schedules.
+"""A model of the orderly stop and the next start (docs/design/persistence.md): one slot, two nodes, all schedules.
 
 The coordinators are one durable table that may rest for any time. Nodes hear of it late, are killed at any moment, and
 may get an old disk back. A stop may be taken back. The model finds no violation, and one for each rule left out.

@@ -62,6 +62,7 @@ def healthy():
         for state in ("counts", "behind"):
             tell(instance, "chainring_node_log_state", "1" if state == "counts" else "0", state=state)
         tell(instance, "chainring_node_log_behind_total", "9")
+        tell(instance, "chainring_node_disk_shortfall_bytes", "0")
         tell(instance, "chainring_node_lease_left_seconds", "0.4")
         tell(instance, "chainring_node_data_bytes", "500")
         tell(instance, "chainring_node_data_max_bytes", "1000")
@@ -138,6 +139,7 @@ CASES = [
     ("slots wait for their nodes", changed("512", '"standing"'), ["ChainringSlotsStanding"]),
     ("no log counts", changed("512", '"stuck"'), ["ChainringNoLogCounts"]),
     ("all logs are behind", changed("512", "log_slots", '"behind"'), ["ChainringAllLogsBehind"]),
+    ("a disk is too small", changed("1000000", "disk_shortfall", '"n2"'), ["ChainringNodeDiskTooSmall"]),
     ("a log is behind", changed("1", "log_state", '"behind"', '"n2"'), ["ChainringLogBehind"]),
     ("a log keeps falling behind", changed(f"0+1{ALWAYS}", "log_behind_total", '"n2"'), ["ChainringLogOftenBehind"]),
     ("slots have too few copies", changed("512", '"short"'), ["ChainringCopiesMissing"]),

@@ -19,6 +19,47 @@ TEST_CASE("Stop: what RING SHUTDOWN has confirmed survives the loss of all power
   scene.wait([&] { return scene.disk(0).list()->empty(); });
 }
 
+TEST_CASE("Stop: the append-only logs are the only copies that it leaves, and they lose no write",
+          "[complete-copy][saved-is-synced]") {
+  StopScene scene(3, {.nodes = 3, .routers = 1, .saves = true, .logs = true});
+  const bool has_leader = GENERATE(false, true);
+  if (has_leader) {
+    REQUIRE(scene.say({"RING", "SHUTDOWN"}) == "OK");
+  } else {
+    for (const HostId host : scene.hosts().coordinators()) scene.world().kill(host);
+    scene.end(scene.hosts().nodes());
+  }
+  scene.cut_power();
+  for (const auto& [name, bytes] : scene.disk(0).files()) CHECK_FALSE(name.ends_with(".rdb"));
+  scene.start_all();
+  scene.wait([&] { return scene.hosts().leader() != nullptr && scene.ring().range_of(0).chain.front() > 3; });
+  CHECK(scene.ring().range_of(0).chain.size() == (has_leader ? 3 : 1));
+  CHECK(scene.ring().stop().append_logs.start().id == 0);
+  CHECK(scene.keys() == StopScene::kKeys);
+}
+
+TEST_CASE("Stop: a log that has the only save stays when appendonly is switched off", "[complete-copy]") {
+  StopScene scene(3, {.nodes = 3, .routers = 1, .saves = true, .logs = true});
+  REQUIRE(scene.say({"RING", "SHUTDOWN"}) == "OK");
+  REQUIRE(scene.say({"CONFIG", "SET", "appendonly", "no"}) == "OK");
+  scene.world().run_until(scene.world().now() + 2 * kMicrosPerSecond);
+  scene.end(scene.hosts().nodes());
+  scene.start_all();
+  scene.settle();
+  CHECK(scene.keys() == StopScene::kKeys);
+}
+
+TEST_CASE("Stop: a save leaves the reserve of the disk free, unless the node has to exit", "[disk-budget]") {
+  StopScene scene(1);
+  scene.disk(1).set_capacity(uint64_t{16} << 20);
+  CHECK_THAT(scene.say({"RING", "SHUTDOWN"}), Catch::Contains("n2 could not save: the disk has less than 16 MiB"));
+  scene.settle();
+  scene.end(scene.hosts().nodes());
+  scene.start_all();
+  scene.settle();
+  CHECK(scene.keys() == StopScene::kKeys);
+}
+
 TEST_CASE("Stop: nothing is served until the stop is taken back", "[held-epoch][orderly-stop]") {
   StopScene scene;
   REQUIRE(scene.say({"RING", "SHUTDOWN"}) == "OK");

@@ -160,6 +160,12 @@ void SimDisk::crash_keeping(uint64_t unsynced_bytes) {
   restart();
 }
 
+uint64_t SimDisk::free_bytes() const {
+  uint64_t free = changes_ < power_cut_ && !is_full_ ? capacity_ : 0;
+  for (const auto& [name, inode] : names_) free -= std::min<uint64_t>(free, inode->data.size());
+  return free;
+}
+
 void SimDisk::wipe() {
   durable_names_.clear();
   restart();

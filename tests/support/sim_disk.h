@@ -28,7 +28,7 @@ class SimDisk final : public Disk {
   [[nodiscard]] Status rename(std::string_view from, std::string_view to) override;
   [[nodiscard]] Status remove(std::string_view name) override;
   [[nodiscard]] Status sync_directory() override;
-  [[nodiscard]] uint64_t free_bytes() const override { return changes_ < power_cut_ && !is_full_ ? UINT64_MAX : 0; }
+  [[nodiscard]] uint64_t free_bytes() const override;
 
   // The power fails. Open files are unusable from now on, and the disk has only the data that survived.
   void crash(Random& random);
@@ -47,6 +47,7 @@ class SimDisk final : public Disk {
   void disarm() { failing_sync_ = power_cut_ = UINT64_MAX; }
   // While the disk is full, each append is half done and fails. A crash does not change that.
   void set_full(bool is_full) { is_full_ = is_full; }
+  void set_capacity(uint64_t bytes) { capacity_ = bytes; }  // only free_bytes() follows it
 
   // For tests that damage or inspect a file. REQUIRES: the file exists.
   [[nodiscard]] const std::string& contents(std::string_view name) const;
@@ -90,6 +91,7 @@ class SimDisk final : public Disk {
   uint64_t failing_sync_ = UINT64_MAX;
   uint64_t directory_syncs_ = 0;
   uint64_t lost_bytes_ = 0;
+  uint64_t capacity_ = UINT64_MAX;
   bool is_full_ = false;
 };
 

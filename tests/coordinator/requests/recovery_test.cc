@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "coordinator/ring/seal_planner.h"
+#include "coordinator/ring/start_planner.h"
 #include "coordinator/state/state.h"
 #include "peer/statement_proof.h"
 #include "protocol/wire/frame.h"
@@ -233,10 +233,10 @@ TEST_CASE("evaluate_statements: a map from a disk stands for the earlier process
   // The map is older than the node's log, so it does not name that log's writer.
   const RingState ring = recovered(*recovery);
   protocol::DiskReport report;
-  report.old_logs.found = {0xdef};
-  CHECK(append_logs_to_note(ring, "n2", report).empty());
-  report.old_logs.maps = {{ring.cluster_id(), restarted.table.version}};
-  const std::vector<LogStateEntry> notes = append_logs_to_note(ring, "n2", report);
+  report.copies = {{0xdef}};
+  CHECK(copies_to_note(ring, "n2", report).value().logs.empty());
+  report.maps = {{ring.cluster_id(), restarted.table.version}};
+  const std::vector<LogStateEntry> notes = copies_to_note(ring, "n2", report).value().logs;
   REQUIRE(notes.size() == 1);
   CHECK(notes[0].status == protocol::LogStatus{2, 0, protocol::LogState::behind});
 }

@@ -1,6 +1,6 @@
-// Slots that come back from what nodes have saved without a leader (docs/design/stop-and-start.md).
+// Slots that come back from what nodes have saved without a leader (docs/design/persistence.md).
 #include "coordinator/requests/lost_slots.h"
-#include "coordinator/ring/seal_planner.h"
+#include "coordinator/ring/start_planner.h"
 #include "coordinator/state/state.h"
 #include "coordinator/status/stop_status.h"
 #include "tests/coordinator/ring/ring_fixture.h"
@@ -23,21 +23,26 @@ struct EndedChain : RingFixture {
     const MemberId heir = add(concat("n", id));
     set_state(id, protocol::MemberState::gone);
     grant({heir});
-    planner.on_report(heir, {}, now);
+    seals.on_report(heir, {}, now);
     return heir;
   }
-  void report_loaded(MemberId heir, Slot first, Slot last) {
+  void report_loaded(MemberId heir, Slot first, Slot last, Millis ends_at = 5) {
     const Epoch epoch = ring.range_of(0).epoch;
-    planner.on_report(heir, {.loaded = {{first, last, epoch}}, .searched = {epoch}}, now);
+    seals.on_report(heir, {.copies = {{.ends_at = ends_at, .complete = {{first, last, epoch}}}}, .searched = {epoch}},
+                    now);
   }
 
-  SealPlanner planner{ring, leases};
+  SealPlanner seals{ring, leases};
+  StartPlanner planner{ring, leases, seals, false};
 };
 
-TEST_CASE("logs_to_note: takes the logs of the node's own earlier processes that a chain names", "[log-of-the-chain]") {
+TEST_CASE("copies_to_note: takes the saves of the node's own earlier processes that a chain names",
+          "[log-of-the-chain]") {
   EndedChain f;
   const auto noted = [&](std::string_view node, Incarnation writer) {
-    return logs_to_note(f.ring, node, {.logs = {{writer, 5}}}).has_value();
+    return !copies_to_note(f.ring, node, {.copies = {{.writer = writer, .is_log = false}}})
+                .value()
+                .final_saves.logs.empty();
   };
   CHECK(noted("n1", 101));
   CHECK_FALSE(noted("n2", 101));
@@ -45,8 +50,16 @@ TEST_CASE("logs_to_note: takes the logs of the node's own earlier processes that
   f.ring.apply(LogsFoundEntry{{{1, 5}}});
   CHECK_FALSE(noted("n1", 101));
   f.activate(f.intend({{0, 9, {2, 3}}}));
-  CHECK(f.ring.stop().logs.all().empty());
+  CHECK(f.ring.stop().final_saves.all().empty());
   CHECK_FALSE(noted("n1", 101));
+}
+
+TEST_CASE("copies_to_note: a process waits for its disk until another copy of its slots is known", "[stalled-disk]") {
+  EndedChain f;
+  f.restart(1, 0);
+  CHECK_FALSE(copies_to_note(f.ring, "n3", {.is_stalled = true}));
+  f.restart(2, 5);
+  CHECK(copies_to_note(f.ring, "n3", {.is_stalled = true}));
 }
 
 TEST_CASE("CrashSealEntry: waits for a member that is only absent", "[memory-before-disk]") {
@@ -55,7 +68,7 @@ TEST_CASE("CrashSealEntry: waits for a member that is only absent", "[memory-bef
   f.restart(2, 5);
   f.ring.apply(CrashSealEntry{});
   CHECK(f.ring.stop().seals.empty());
-  CHECK_THAT(stop_status(f.ring, f.planner.reports()).text, Catch::StartsWith("10 saved") && Catch::EndsWith("for n3"));
+  CHECK_THAT(stop_status(f.ring, f.planner).text, Catch::StartsWith("10 saved") && Catch::EndsWith("for n3"));
 }
 
 TEST_CASE("CrashSealEntry: seals the slots that have a log, and no others", "[crash-seal]") {
@@ -71,22 +84,23 @@ TEST_CASE("CrashSealEntry: seals the slots that have a log, and no others", "[cr
   CHECK(f.ring.range_of(0).chain == Chain{1, 2, 3});
   CHECK(f.ring.range_of(10) == served);
   CHECK(f.ring.stop().seal_of(served) == nullptr);
-  CHECK(stop_status(f.ring, f.planner.reports()).missing == 0);  // the nodes have not looked yet
+  CHECK(stop_status(f.ring, f.planner).missing == 0);  // the nodes have not looked yet
 }
 
-TEST_CASE("SealPlanner.plan: after a crash seal, the latest log that has a slot is its only source", "[one-log-wins]") {
+TEST_CASE("StartPlanner.plan: after a crash seal, the latest log that has a slot is its only source",
+          "[one-log-wins]") {
   EndedChain f;
   const MemberId n1 = f.restart(1, 5), n2 = f.restart(2, 5), n3 = f.restart(3, 6);
   f.ring.apply(CrashSealEntry{});
   f.report_loaded(n1, 0, 9);
   f.report_loaded(n2, 0, 9);
-  CHECK_FALSE(f.planner.plan(f.now));
-  f.report_loaded(n3, 3, 6);
-  const std::optional<IntentionEntry> first = f.planner.plan(f.now);
+  CHECK_FALSE(f.planner.plan(f.now).intention);
+  f.report_loaded(n3, 3, 6, 6);
+  const std::optional<IntentionEntry> first = f.planner.plan(f.now).intention;
   REQUIRE(first);
   CHECK(first->runs == std::vector<IntendedRun>{{0, 2, {n1}}, {3, 6, {n3}}, {7, 9, {n1}}});
   f.activate(f.intend(first->runs));
-  CHECK(encode(f.ring.stop().logs) == encode(LogNotes()));
+  CHECK(encode(f.ring.stop().final_saves) == encode(FinalSaves()));
 }
 
 TEST_CASE("plan_serve_empty: slots with a log are not emptied when their last member is declared gone") {
@@ -116,7 +130,7 @@ TEST_CASE("State.restore: keeps logs and crash seals") {
   State restored;
   REQUIRE(restored.restore(state.snapshot()).ok());
   CHECK(restored.ring().stop().time_on_disks() == 77);
-  CHECK(restored.ring().stop().logs.is_crash_seal(restored.ring().range_of(0).epoch));
+  CHECK(restored.ring().stop().final_saves.is_crash_seal(restored.ring().range_of(0).epoch));
 }
 
 }  // namespace

@@ -3,14 +3,14 @@
 
 #include <array>
 
-#include "coordinator/ring/log_planner.h"
+#include "coordinator/ring/start_planner.h"
 #include "tests/coordinator/ring/ring_fixture.h"
 
 namespace chainring::coordinator {
 
 // The members 1 and 2 held the slots 0 to 9, and the members 3 and 4 the others. All had logs, and have died.
 struct PowerCut : RingFixture {
-  using SurveyedLog = protocol::SurveyedLog;
+  using DiskCopy = protocol::DiskCopy;
   static constexpr Slot kLast = kSlotCount - 1;
 
   explicit PowerCut(bool empty_on_loss = false) : RingFixture(4, 2), planner(ring, leases, seals, empty_on_loss) {
@@ -21,25 +21,25 @@ struct PowerCut : RingFixture {
     }
   }
   // The member's log, whose mark is also its time in seconds.
-  static SurveyedLog log_of(MemberId id, protocol::Cut mark) {
+  static DiskCopy log_of(MemberId id, protocol::Cut mark) {
     const auto time = static_cast<Millis>(mark) * kMillisPerSecond;
-    const protocol::LoggedRun run = id <= 2 ? protocol::LoggedRun{0, 9} : protocol::LoggedRun{10, kLast};
+    const protocol::CopyRun run = id <= 2 ? protocol::CopyRun{0, 9} : protocol::CopyRun{10, kLast};
     return {100 + Incarnation{id}, 1000, mark, time, time + 500, false, {run}, "", mark - protocol::kCutWindow};
   }
   // The next process with the member's name has found these logs.
-  MemberId restart(MemberId id, std::vector<SurveyedLog> logs) {
+  MemberId restart(MemberId id, std::vector<DiskCopy> logs) {
     const MemberId heir = add(concat("n", id));
     set_state(id, protocol::MemberState::gone);
     ring.apply(CrashSealEntry{});
     grant({heir});
-    reports[heir].old_logs = {.has_surveyed = true, .surveyed = std::move(logs)};
+    reports[heir] = {.copies = std::move(logs), .has_surveyed = true};
     return heir;
   }
   // The heirs are the members 5 to 8.
-  void restart_all(const std::array<SurveyedLog, 4>& logs) {
+  void restart_all(const std::array<DiskCopy, 4>& logs) {
     for (MemberId id = 1; id <= 4; ++id) restart(id, {logs.at(id - 1)});
   }
-  LogPlanner::Plan plan() {
+  StartPlanner::Plan plan() {
     for (auto& [id, report] : reports) {
       report.searched.clear();
       for (const protocol::Seal& seal : ring.stop().seals) report.searched.push_back(seal.epoch);
@@ -57,10 +57,10 @@ struct PowerCut : RingFixture {
     return chosen;
   }
   const protocol::LogStart& start() const { return ring.stop().append_logs.start(); }
-  void report_loaded(MemberId reader) { reports[reader].old_logs.loaded_for = start().id; }
+  void report_loaded(MemberId reader) { reports[reader].loaded_for = start().id; }
 
   SealPlanner seals{ring, leases};
-  LogPlanner planner;
+  StartPlanner planner;
   SealPlanner::Reports reports;
 };
 

@@ -352,7 +352,7 @@ TEST_CASE("State.restore: takes snapshots of format 7, and learns the sizes of t
   const std::string now = twin.state.snapshot();
   const size_t added = encode(twin.state.shared_settings()).size() + encode(ring.place_sizes()).size() +
                        encode(ring.stop()).size() + sizeof(Micros) + sizeof(MemberId) +
-                       encode(ring.last_loss()).size() + encode(ring.stop().logs).size() +
+                       encode(ring.last_loss()).size() + encode(ring.stop().final_saves).size() +
                        encode(twin.state.crashes()).size() + sizeof(Millis) + encode(twin.state.expiry_hold()).size() +
                        encode(ring.stop().append_logs).size() + encode(twin.state.users()).size() +
                        encode(ring.reshard().holdouts()).size() + sizeof(uint64_t);

@@ -19,9 +19,8 @@ struct ToldLines final : Log {
 
 struct LogsInStatus : LogsAsTold {
   StatusReport status() {
-    const std::optional<LogWait> logs = wait();
-    facts.log_wait = logs;
-    facts.stop = stop_status(ring, seals.reports(), logs);
+    static_cast<void>(plan());
+    facts.stop = stop_status(ring, planner);
     facts.lease_ms.clear();
     for (const Member& member : ring.members())
       facts.lease_ms.push_back(member.gone() || leases.lapsed(member.listed.id, now) ? 0 : 400);
@@ -113,7 +112,7 @@ TEST_CASE("status_report: follows a start from logs, and then names its moment",
 
 TEST_CASE("log_wait: says why a log does not count", "[log-behind][log-lengths][log-of-the-chain]") {
   LogsInStatus f;
-  protocol::SurveyedLog log = f.log_of(1, 50);
+  protocol::DiskCopy log = f.log_of(1, 50);
   Texts expected;
   SECTION("behind") {
     f.set_log(1, protocol::LogState::behind);
@@ -157,7 +156,7 @@ TEST_CASE("log_wait: says why a log does not count", "[log-behind][log-lengths][
 
 TEST_CASE("log_wait: a slot that had left its node goes back to that time, however late the log ends") {
   LogsInStatus f;
-  protocol::SurveyedLog log = f.log_of(1, 50);
+  protocol::DiskCopy log = f.log_of(1, 50);
   log.slots = {{0, 4, 7000}, {5, 8}};
   f.restart(1, {log});
   const LogWait wait = f.wait().value_or(LogWait());

@@ -10,7 +10,7 @@ struct LogsAsTold : PowerCut {
   // As of the leader's next plan, which is not applied.
   std::optional<LogWait> wait() {
     static_cast<void>(plan());
-    return log_wait(ring, seals.reports(), planner.progress());
+    return log_wait(ring, planner);
   }
   // The process that was started again dies too.
   void kill(MemberId heir) {

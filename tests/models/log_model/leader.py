@@ -1,4 +1,4 @@
-"""The leading coordinator (coordinator/ring/log_book.cc and log_planner.cc), and what nodes do on its cluster map.
+"""The leading coordinator (coordinator/ring/log_book.cc and start_planner.cc), and what nodes do on its cluster map.
 
 The coordinators are one durable state that may rest for any time. A barrier is an intention and its activation.
 """

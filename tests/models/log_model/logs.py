@@ -1,4 +1,4 @@
-"""A log, what a survey finds in it (node/disk/log_survey.cc), and the choice among logs (LogPlanner).
+"""A log, what a survey finds in it (node/disk/log_survey.cc), and the choice among logs (StartPlanner).
 
 The content of a slot is the tuple of all its records. A position counts items. A copy of a slot is a single item.
 """

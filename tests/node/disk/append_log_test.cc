@@ -1,4 +1,4 @@
-// How the append-only log is written (docs/design/append-only-log.md).
+// How the append-only log is written (docs/design/persistence.md).
 #include "node/disk/append_log.h"
 
 #include "tests/node/disk/log_rig.h"
@@ -197,7 +197,7 @@ TEST_CASE("AppendLog: without a lease it writes one more mark, and its time stan
   rig.pass(10 * kSecond);
   disk.crash_keeping(0);
   LogRig next(disk, 2);
-  const protocol::SurveyedLog found = next.survey().at(0);
+  const protocol::DiskCopy found = next.survey().at(0);
   CHECK(found.last_mark == before + 1);
   CHECK(found.ends_at == ended_at);
 }

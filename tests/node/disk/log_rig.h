@@ -2,7 +2,7 @@
 #pragma once
 
 #include "node/disk/append_log.h"
-#include "node/disk/old_logs.h"
+#include "node/disk/disk_copies.h"
 #include "tests/node/scene.h"
 #include "tests/support/sim_disk.h"
 
@@ -18,6 +18,7 @@ class LogRig final : private AnswerSink {
       : disk(on), background(std::make_shared<testing::SimBackgroundDisk>(on)), view(node_settings(), random, id) {
     view.identity.cluster_id = kCluster;
     view.self = id;
+    predecessor = id - 1;
     store.chains().answer_by(*this);
     view.now = {kSecond, 1'700'000'000'000 + Millis{id} * 1'000'000};
     view.lease.grant({id, 0, kNever / 2, view.now.wall, 1}, view.now);
@@ -41,8 +42,7 @@ class LogRig final : private AnswerSink {
     Result<ring::Table> table = ring::Table::from_message(map);
     REQUIRE(table.ok());
     view.table = *std::move(table);
-    files.follow_table();
-    old_logs.follow_table();
+    copies.follow_table();
     REQUIRE(store.apply_table(view.table, view.self, 1).ok());
     log.follow_table();
   }
@@ -81,8 +81,9 @@ class LogRig final : private AnswerSink {
   void turn() {
     view.now.mono += 10 * kMicrosPerMilli;
     if (log.needs_marks() && view.cut.tick(view.key_time(), view.now.mono)) log.write_mark();
+    budget.measure();
     log.copy();
-    old_logs.work();
+    copies.work();
     log.work();
     if (disk_works) background->run();
     if (!notes_states || log_status_of(map.logs, view.self).change == log.report().change) return;
@@ -134,22 +135,22 @@ class LogRig final : private AnswerSink {
 
   // ---- as a later process
 
-  [[nodiscard]] protocol::OldLogsReport report() const {
-    protocol::OldLogsReport report;
-    old_logs.add_to(report);
+  [[nodiscard]] protocol::DiskReport report() const {
+    protocol::DiskReport report;
+    copies.add_to(report);
     return report;
   }
   // Seals the slots of the process before this one, and returns what this one finds.
-  std::vector<protocol::SurveyedLog> survey() {
-    range() = {0, kLastSlot, 10, {view.self - 1}, 11, {view.self - 1}, {}};
+  std::vector<protocol::DiskCopy> survey() {
+    range() = {0, kLastSlot, 10, {predecessor}, 11, {predecessor}, {}};
     map.seals = {{10, 11, 1, 0}};
     apply_map();
-    old_logs.set_wanted(true);
-    run_until([&] { return report().has_surveyed; });
-    return report().surveyed;
+    copies.set_wanted(true);
+    run_until([&] { return report().has_surveyed && !report().loading; });
+    return report().copies;
   }
   void load(protocol::Cut cut = protocol::kNoCut) {
-    map.log_start = {.id = map.version + 1, .sources = {{0, kLastSlot, 10, view.self, view.self - 1, cut}}};
+    map.log_start = {.id = map.version + 1, .sources = {{0, kLastSlot, 10, view.self, predecessor, cut}}};
     apply_map();
     run_until([&] { return report().loaded_for == map.log_start.id; });
   }
@@ -168,10 +169,11 @@ class LogRig final : private AnswerSink {
   NullLog lines;
   NodeView view;
   Store store{random};
-  SlotFiles files{view, store, lines, background};
-  AppendLog log{view, store, lines, background};
-  OldLogs old_logs{view, store, files, lines, background.get()};
+  DiskBudget budget{view, store, background.get()};
+  AppendLog log{view, store, budget, lines, background};
+  DiskCopies copies{view, store, budget, lines, background.get()};
   protocol::TableMessage map;
+  MemberId predecessor = kNoMember;
   bool disk_works = true;
   bool notes_states = true;  // the coordinators commit what the log reports
 

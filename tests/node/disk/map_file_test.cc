@@ -1,4 +1,4 @@
-// The cluster map that a node keeps beside its append-only log (docs/design/append-only-log.md).
+// The cluster map that a node keeps beside its append-only log (docs/design/persistence.md).
 #include "node/disk/map_file.h"
 
 #include "base/hex_bytes.h"
@@ -20,7 +20,7 @@ struct MapKeeper {
   std::vector<protocol::KeptMap> find() {
     rig.view.self = kNoMember;
     pass();
-    protocol::OldLogsReport report;
+    protocol::DiskReport report;
     file.add_to(report);
     return report.maps;
   }

@@ -1,5 +1,5 @@
 // Directs a simulated cluster with append-only logs through power cuts and disk faults, and judges the data after each
-// (docs/design/append-only-log.md). A run consists of a few episodes. The seed decides their details.
+// (docs/design/persistence.md). A run consists of a few episodes. The seed decides their details.
 //
 // The judgement rests on the clients of Ledger, and on the cluster's LoadChecker. The ordinary clients only add all
 // kinds of commands to the logs. Their histories are not judged, because a power cut takes acknowledged writes back.

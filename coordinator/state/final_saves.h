@@ -1,5 +1,5 @@
-// Which members have left a log, and which seals wait for such logs (docs/design/stop-and-start.md). A log is what one
-// process has written about its own slots without a seal: the files of its final save [final-save].
+// Which members have left the files of a final save, and which seals were made without a barrier [final-save,
+// crash-seal].
 //
 // Replicated, pure and deterministic. Thread-safety: a plain value.
 #pragma once
@@ -8,7 +8,7 @@
 
 namespace chainring::coordinator {
 
-class LogNotes {
+class FinalSaves {
  public:
   // The first note about a member stays.
   void add(const LogNote& note) {
@@ -16,7 +16,7 @@ class LogNotes {
   }
   void add_crash_seal(Epoch epoch) { crash_seals_.push_back(epoch); }
 
-  // Forgets the logs that can never count again [log-of-the-chain], and the crash seals that have ended. So there is
+  // Forgets the saves that can never count again [log-of-the-chain], and the crash seals that have ended. So there is
   // at most one note for each member that the table names.
   void forget_void(const Ranges& ranges, const std::vector<protocol::Seal>& seals) {
     std::erase_if(notes_, [&](const LogNote& note) { return !is_named(ranges, note.member); });
@@ -25,7 +25,7 @@ class LogNotes {
   }
 
   [[nodiscard]] const std::vector<LogNote>& all() const { return notes_; }
-  // Returns nullptr when the member is not known to have left a log.
+  // Returns nullptr when the member is not known to have made one.
   [[nodiscard]] const LogNote* of(MemberId member) const {
     const auto at = std::ranges::find(notes_, member, &LogNote::member);
     return at == notes_.end() ? nullptr : &*at;

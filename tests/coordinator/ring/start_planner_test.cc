@@ -1,5 +1,5 @@
-// Which append-only logs slots come back from (docs/design/append-only-log.md).
-#include "coordinator/ring/log_planner.h"
+// Which append-only logs slots come back from (docs/design/persistence.md).
+#include "coordinator/ring/start_planner.h"
 
 #include "coordinator/ring/log_book.h"
 #include "coordinator/state/state.h"
@@ -10,14 +10,14 @@
 namespace chainring::coordinator {
 namespace {
 
+using protocol::DiskCopy;
 using protocol::LogState;
-using protocol::SurveyedLog;
-using Phase = LogPlanner::Phase;
+using Phase = StartPlanner::Phase;
 
 using Chosen = std::vector<std::pair<MemberId, protocol::Cut>>;
 constexpr auto log_of = PowerCut::log_of;
 
-TEST_CASE("LogPlanner: takes the latest log of each chain, up to the mark that both have", "[one-cut][crash-kept]") {
+TEST_CASE("StartPlanner: takes the latest log of each chain, up to the mark that both have", "[one-cut][crash-kept]") {
   PowerCut f;
   f.restart_all({log_of(1, 50), log_of(2, 51), log_of(3, 53), log_of(4, 53)});
   CHECK(f.choose() == Chosen{{6, 51}, {7, 51}});
@@ -35,9 +35,9 @@ TEST_CASE("LogPlanner: takes the latest log of each chain, up to the mark that b
   CHECK(f.ring.table().log_start.sources.empty());
 }
 
-TEST_CASE("LogPlanner: a log that ended much earlier, or was closed, does not take the others back", "[one-cut]") {
+TEST_CASE("StartPlanner: a log that ended much earlier, or was closed, does not take the others back", "[one-cut]") {
   PowerCut f;
-  SurveyedLog early = log_of(1, 60 - protocol::kCutWindow);
+  DiskCopy early = log_of(1, 60 - protocol::kCutWindow);
   const int kind = GENERATE(0, 1, 2);
   if (kind == 1) early = log_of(1, 60 - protocol::kCutWindow - 1);
   early.is_closed = kind == 2;
@@ -46,17 +46,18 @@ TEST_CASE("LogPlanner: a log that ended much earlier, or was closed, does not ta
   CHECK(f.choose() == Chosen{{5, cut}, {7, cut}});
 }
 
-TEST_CASE("LogPlanner: no chain starts while another one waits for a node", "[logs-together][memory-before-disk]") {
+TEST_CASE("StartPlanner: no chain starts while another one waits for a node", "[logs-together][memory-before-disk]") {
   PowerCut f;
   for (const MemberId id : {1, 2, 3}) f.restart(id, {log_of(id, 50)});
   CHECK(f.choose().empty());
   CHECK(f.planner.progress().awaited == std::set<std::string>{"n4"});
-  CHECK(f.planner.holds_files());
+  f.reports[5].copies[0].complete = {{0, 9, f.ring.range_of(0).epoch}};
+  CHECK_FALSE(f.plan().intention);
   f.restart(4, {});
   CHECK(f.choose() == Chosen{{5, 50}, {7, 50}});
 }
 
-TEST_CASE("LogPlanner: a second power cut during the start is waited out", "[logs-together]") {
+TEST_CASE("StartPlanner: a second power cut during the start is waited out", "[logs-together]") {
   PowerCut f;
   f.restart_all({log_of(1, 50), log_of(2, 50), log_of(3, 52), log_of(4, 52)});
   REQUIRE(f.choose() == Chosen{{5, 50}, {7, 50}});
@@ -68,19 +69,20 @@ TEST_CASE("LogPlanner: a second power cut during the start is waited out", "[log
   CHECK(f.choose() == Chosen{{11, 50}, {9, 50}});
 }
 
-TEST_CASE("LogPlanner: slots keep their cut when others are served with it", "[logs-together]") {
+TEST_CASE("StartPlanner: slots keep their cut when others are served with it", "[logs-together]") {
   PowerCut f;
   f.restart_all({log_of(1, 50), log_of(2, 50), log_of(3, 52), log_of(4, 52)});
   REQUIRE(f.choose() == Chosen{{5, 50}, {7, 50}});
   f.activate(f.intend({{0, 9, {5}}}));
-  f.reports[7].old_logs.surveyed.clear();
+  f.reports[7].copies.clear();
   CHECK(f.choose() == Chosen{{8, 50}});
   CHECK(f.choose().empty());
 }
 
-TEST_CASE("LogPlanner: an outdated log needs an operator", "[log-of-the-chain][log-behind][log-lengths][serve-older]") {
+TEST_CASE("StartPlanner: an outdated log needs an operator",
+          "[log-of-the-chain][log-behind][log-lengths][serve-older]") {
   PowerCut f;
-  SurveyedLog log = log_of(1, 50);
+  DiskCopy log = log_of(1, 50);
   const int fault = GENERATE(0, 1, 2, 3);
   if (fault == 0) log.writer = 103;
   if (fault == 1) f.ring.apply(LogStateEntry{{1, 2, LogState::behind}});
@@ -99,7 +101,7 @@ TEST_CASE("LogPlanner: an outdated log needs an operator", "[log-of-the-chain][l
   CHECK(f.planner.progress().without_log == std::vector<protocol::SlotRange>{{10, PowerCut::kLast}});
 }
 
-TEST_CASE("LogPlanner: a log that ends between its last two notes counts after all others", "[log-lengths]") {
+TEST_CASE("StartPlanner: a log that ends between its last two notes counts after all others", "[log-lengths]") {
   PowerCut f;
   f.ring.apply(LogLengthsEntry{{{1, 2000}, {3, 2000}}});
   f.restart_all({log_of(1, 51), log_of(2, 50), log_of(3, 51), log_of(1, 51)});
@@ -107,7 +109,7 @@ TEST_CASE("LogPlanner: a log that ends between its last two notes counts after a
   CHECK(f.start().is_doubtful);
 }
 
-TEST_CASE("LogPlanner: with on-loss empty, only slots that are in no log restart empty", "[serve-older]") {
+TEST_CASE("StartPlanner: with on-loss empty, only slots that are in no log restart empty", "[serve-older]") {
   PowerCut f(true);
   f.ring.apply(LogStateEntry{{1, 2, LogState::behind}});
   f.restart(1, {log_of(1, 50)});
@@ -118,14 +120,26 @@ TEST_CASE("LogPlanner: with on-loss empty, only slots that are in no log restart
   CHECK(empty->runs.front().first == 10);
 }
 
-TEST_CASE("LogPlanner: logs are not read while files bring all slots back", "[logs-together]") {
+TEST_CASE("StartPlanner: no cut is chosen while complete copies bring all slots back", "[logs-together]") {
   PowerCut f;
   f.restart_all({log_of(1, 50), log_of(2, 50), log_of(3, 50), log_of(4, 50)});
-  f.reports[5].loaded = {{0, 9, f.ring.range_of(0).epoch}};
-  f.reports[7].loaded = {{10, static_cast<Slot>(PowerCut::kLast - GENERATE(0, 1)), f.ring.range_of(10).epoch}};
-  const bool lacks_a_slot = f.reports[7].loaded[0].last != PowerCut::kLast;
+  f.reports[5].copies[0].complete = {{0, 9, f.ring.range_of(0).epoch}};
+  f.reports[7].copies[0].complete = {
+      {10, static_cast<Slot>(PowerCut::kLast - GENERATE(0, 1)), f.ring.range_of(10).epoch}};
+  const bool lacks_a_slot = f.reports[7].copies[0].complete[0].last != PowerCut::kLast;
   CHECK(f.choose().size() == (lacks_a_slot ? 2 : 0));
-  CHECK(f.seals.plan(f.now, f.planner.holds_files()).has_value() == !lacks_a_slot);
+  CHECK(f.plan().intention.has_value() == !lacks_a_slot);
+}
+
+TEST_CASE("StartPlanner: goes on without a disk that hangs, unless no other log counts", "[stalled-disk]") {
+  PowerCut f;
+  const bool other_counts = GENERATE(false, true);
+  if (!other_counts) f.ring.apply(LogStateEntry{{1, 2, LogState::behind}});
+  f.restart_all({log_of(1, 50), log_of(2, 51), log_of(3, 50), log_of(4, 50)});
+  f.reports[6] = {.loading = true};
+  CHECK(f.choose().empty());
+  f.reports[6].is_stalled = true;
+  CHECK(f.choose() == (other_counts ? Chosen{{5, 50}, {7, 50}} : Chosen()));
 }
 
 TEST_CASE("LogBook: withholds the lease until it is committed that a log no longer counts", "[log-behind]") {

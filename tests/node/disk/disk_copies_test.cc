@@ -1,14 +1,14 @@
-// How the logs of earlier processes are read, loaded and removed (docs/design/append-only-log.md).
-#include "node/disk/old_logs.h"
+// How the logs of earlier processes are read, loaded and removed (docs/design/persistence.md).
+#include "node/disk/disk_copies.h"
 
 #include "tests/node/disk/log_rig.h"
 
 namespace chainring::node::test {
 namespace {
 
-using protocol::LoggedRun;
+using protocol::CopyRun;
 
-const std::vector<LoggedRun> kAllToTheEnd = {{0, LogRig::kLastSlot}};
+const std::vector<CopyRun> kAllToTheEnd = {{0, LogRig::kLastSlot}};
 
 // The first process has counted to 5 in each slot, one step in a second, and has lost its power.
 struct CountedLog {
@@ -29,15 +29,15 @@ struct CountedLog {
   LogRig second{disk, 2};
 };
 
-TEST_CASE("OldLogs: loads the records in their order, with the answers to retries", "[log-in-order]") {
+TEST_CASE("DiskCopies: loads the records in their order, with the answers to retries", "[log-in-order]") {
   CountedLog f;
   f.disk.crash_keeping(0);
-  const std::vector<protocol::SurveyedLog> found = f.second.survey();
+  const std::vector<protocol::DiskCopy> found = f.second.survey();
   REQUIRE(found.size() == 1);
   CHECK(found[0].slots == kAllToTheEnd);
   CHECK(found[0].length >= f.first.log.report().synced);
   CHECK_FALSE(found[0].is_closed);
-  CHECK(f.second.old_logs.last_mark() == f.first.view.cut.number());
+  CHECK(f.second.copies.last_mark() == f.first.view.cut.number());
   f.second.load();
   CHECK(f.second.digests() == f.first.digests());
   CHECK(f.second.store.chains().applied(2) == 5);
@@ -46,7 +46,7 @@ TEST_CASE("OldLogs: loads the records in their order, with the answers to retrie
   CHECK(retry.answer->reply == ":5\r\n");
 }
 
-TEST_CASE("OldLogs: reads up to the cut, and loads again for another cut", "[one-cut]") {
+TEST_CASE("DiskCopies: reads up to the cut, and loads again for another cut", "[one-cut]") {
   CountedLog f;
   f.second.survey();
   for (const auto& [cut, digests] : f.states) {
@@ -55,7 +55,7 @@ TEST_CASE("OldLogs: reads up to the cut, and loads again for another cut", "[one
   }
 }
 
-TEST_CASE("OldLogs: a record that reaches a learner late still belongs before the cut", "[one-cut]") {
+TEST_CASE("DiskCopies: a record that reaches a learner late still belongs before the cut", "[one-cut]") {
   testing::SimDisk disk;
   LogRig learner(disk);
   learner.learn_first_slot();
@@ -81,31 +81,31 @@ TEST_CASE("OldLogs: a record that reaches a learner late still belongs before th
   CHECK(next.store.chains().applied(0) == (cut > made_under ? 1 : 0));
 }
 
-TEST_CASE("OldLogs: a write that was cut off ends the log, wherever that happens", "[log-loading]") {
+TEST_CASE("DiskCopies: a write that was cut off ends the log, wherever that happens", "[log-loading]") {
   CountedLog f;
   const std::string whole = f.disk.contents(f.file());
   const size_t kept = GENERATE(10, 30, 100, 200);
   f.disk.replace_contents(f.file(), whole.substr(0, whole.size() - kept) + std::string(GENERATE(0, 500), '\0'));
-  const protocol::SurveyedLog found = f.second.survey().at(0);
+  const protocol::DiskCopy found = f.second.survey().at(0);
   CHECK(found.slots == kAllToTheEnd);
   CHECK(found.trouble.empty());
   CHECK(found.length < f.first.log.figures().written_bytes);
 }
 
-TEST_CASE("OldLogs: a broken entry that had been synced is damage", "[log-loading]") {
+TEST_CASE("DiskCopies: a broken entry that had been synced is damage", "[log-loading]") {
   CountedLog f;
   const std::string file = f.file();
   std::string bytes = f.disk.contents(file);
   bytes[bytes.size() * 2 / 3] ^= 1;
   f.disk.replace_contents(file, bytes);
-  const protocol::SurveyedLog found = f.second.survey().at(0);
+  const protocol::DiskCopy found = f.second.survey().at(0);
   CHECK_THAT(found.trouble, Catch::Contains(file) && Catch::Contains("damaged at byte"));
   CHECK(found.slots.at(0).until == found.ends_at);
   f.second.load();
   CHECK(std::ranges::any_of(f.states, [&](const auto& state) { return state.second == f.second.digests(); }));
 }
 
-TEST_CASE("OldLogs: a file of another process, cluster or node is not taken for this log", "[log-of-a-process]") {
+TEST_CASE("DiskCopies: a file of another process, cluster or node is not taken for this log", "[log-of-a-process]") {
   CountedLog f;
   LogFileName name = *LogFileName::parse(f.file());
   const int change = GENERATE(0, 1, 2, 3);
@@ -114,10 +114,10 @@ TEST_CASE("OldLogs: a file of another process, cluster or node is not taken for 
   if (change == 2) name.node = "n1-log";
   if (change == 3) name = {name.node, name.cluster_id, name.writer - 1, name.number + 1};  // the same checksums
   REQUIRE(f.disk.rename(f.file(), name.text()).ok());
-  for (const protocol::SurveyedLog& found : f.second.survey()) CHECK(found.slots.empty());
+  for (const protocol::DiskCopy& found : f.second.survey()) CHECK(found.slots.empty());
 }
 
-TEST_CASE("OldLogs: a slot that has left the node ends there, and a closed log says so", "[log-in-order]") {
+TEST_CASE("DiskCopies: a slot that has left the node ends there, and a closed log says so", "[log-in-order]") {
   CountedLog f;
   const std::vector<uint64_t> before = f.first.digests();
   f.first.range() = {0, LogRig::kLastSlot, 5, {LogRig::kPeer}, 0, {}, {}};
@@ -126,14 +126,14 @@ TEST_CASE("OldLogs: a slot that has left the node ends there, and a closed log s
   f.first.log.close();
   f.first.run_until([&] { return !f.first.log.is_closing(); });
   f.disk.crash_keeping(0);
-  const protocol::SurveyedLog found = f.second.survey().at(0);
+  const protocol::DiskCopy found = f.second.survey().at(0);
   CHECK(found.is_closed);
   CHECK(found.slots.at(0).until < found.ends_at - 2000);
   f.second.load();
   CHECK(f.second.digests() == before);
 }
 
-TEST_CASE("OldLogs: keys that the present placement rules put elsewhere are dropped", "[log-loading]") {
+TEST_CASE("DiskCopies: keys that the present placement rules put elsewhere are dropped", "[log-loading]") {
   CountedLog f;
   std::string misplaced;
   for (int i = 0; misplaced.empty() || protocol::slot_of(misplaced) != 1; ++i) misplaced = concat("job:a:", i);
@@ -147,7 +147,7 @@ TEST_CASE("OldLogs: keys that the present placement rules put elsewhere are drop
   CHECK(f.second.digests() == (has_changed ? before : f.first.digests()));
 }
 
-TEST_CASE("OldLogs: names a record that cannot be applied, and loads up to it on request", "[log-stop-at]") {
+TEST_CASE("DiskCopies: names a record that cannot be applied, and loads up to it on request", "[log-stop-at]") {
   CountedLog f;
   const uint64_t before = f.first.digests()[1];
   f.first.append(1, "\xff no op", "+OK\r\n");
@@ -155,8 +155,8 @@ TEST_CASE("OldLogs: names a record that cannot be applied, and loads up to it on
   f.first.pass(kSecond);
   f.second.survey();
   f.second.load();
-  const protocol::SurveyedLog after = f.second.report().surveyed.at(0);
-  CHECK(after.slots == std::vector<LoggedRun>{{0, 0}, {2, LogRig::kLastSlot}});
+  const protocol::DiskCopy after = f.second.report().copies.at(0);
+  CHECK(after.slots == std::vector<CopyRun>{{0, 0}, {2, LogRig::kLastSlot}});
   REQUIRE_THAT(after.trouble, Catch::StartsWith("slot 1 ") && Catch::Contains("--appendonly-stop-at "));
 
   LogRig again(f.disk, 2);
@@ -164,12 +164,12 @@ TEST_CASE("OldLogs: names a record that cannot be applied, and loads up to it on
   again.set(Setting::appendonly_stop_at, after.trouble.substr(after.trouble.rfind(' ') + 1));
   again.survey();
   again.load();
-  CHECK(again.report().surveyed.at(0).slots == kAllToTheEnd);
+  CHECK(again.report().copies.at(0).slots == kAllToTheEnd);
   CHECK(again.digests()[0] == f.first.digests()[0]);
   CHECK(again.digests()[1] == before);
 }
 
-TEST_CASE("OldLogs: crashes in a row leave no growing pile of logs", "[superseded-logs-go]") {
+TEST_CASE("DiskCopies: crashes in a row leave no growing pile of logs", "[superseded-logs-go]") {
   CountedLog f;
   for (MemberId id = 2; id < 6; ++id) {
     LogRig next(f.disk, id);
@@ -183,7 +183,64 @@ TEST_CASE("OldLogs: crashes in a row leave no growing pile of logs", "[supersede
   }
 }
 
-TEST_CASE("OldLogs: stay until all chains are whole again and have logs", "[old-logs-stay]") {
+TEST_CASE("DiskCopies: starts that are cut short leave no growing pile of logs", "[superseded-logs-go]") {
+  CountedLog f;
+  for (MemberId id = 2; id < 7; ++id) {
+    LogRig next(f.disk, id);
+    next.predecessor = 1;
+    next.survey();
+    next.load();
+    next.pass(2 * kSecond);
+    CHECK(next.digests() == f.first.digests());
+    CHECK(log_files(f.disk).size() <= 3);
+  }
+}
+
+TEST_CASE("DiskCopies: the last spare copy goes when room is short, but not one that may count", "[disk-budget]") {
+  CountedLog f;
+  f.disk.set_capacity(f.first.budget.reserve() + f.first.budget.data() * 3);
+  f.second.map.copies = 2;
+  f.second.survey();
+  f.second.load();
+  const bool serves = GENERATE(false, true);
+  if (serves) f.second.serve_loaded();
+  f.second.set(Setting::workers, "4");
+  f.second.pass(2 * kSecond);
+  REQUIRE(log_files(f.disk).size() == 2);
+  f.second.copies.set_wanted(false);
+  f.second.pass(kSecond);
+  CHECK(log_files(f.disk).size() == (serves ? 1 : 2));
+}
+
+TEST_CASE("DiskCopies: a log is complete only if it was closed, or has the seal", "[complete-copy]") {
+  CountedLog f;
+  const int end = GENERATE(0, 1, 2, 3);
+  if (end == 0) f.first.log.close();
+  if (end == 1 || end == 2) f.first.log.write_seal(static_cast<uint64_t>(end));
+  f.first.run_until([&] { return !f.first.log.is_saving(); });
+  f.disk.crash_keeping(0);
+  CHECK(f.second.survey().at(0).complete.empty() == (end > 1));
+  CHECK((f.second.digests() == f.first.digests()) == (end <= 1));
+}
+
+TEST_CASE("DiskBudget: a log is rewritten while there is room, and too little room is told first", "[disk-budget]") {
+  testing::SimDisk disk;
+  LogRig node(disk);
+  node.serve();
+  const std::string value(20'000, 'v');
+  for (int i = 0; i < 100; ++i) node.write({"SET", LogRig::key(0, i), value});
+  const bool has_enough = GENERATE(false, true);
+  disk.set_capacity(node.budget.reserve() + node.budget.data() * (has_enough ? 5 : 3));
+  node.pass(10 * kSecond);
+  CHECK((node.budget.shortfall() == 0) == has_enough);
+  for (int i = 0; i < 1000 && has_enough; ++i) {
+    node.write({"SET", LogRig::key(0, i % 100), value});
+    node.pass(kSecond / 10);
+  }
+  CHECK(node.log.figures().times_behind == 0);
+}
+
+TEST_CASE("DiskCopies: stay until all chains are whole again and have logs", "[old-logs-stay]") {
   CountedLog f;
   const std::string old_file = f.file();
   const std::string foreign = LogFileName{"n1", kCluster + 1, 1, 1}.text();

@@ -1,0 +1,56 @@
+#include "node/disk/disk_budget.h"
+
+namespace chainring::node {
+namespace {
+
+uint64_t bytes_beyond(uint64_t bytes, uint64_t limit) { return bytes - std::min(bytes, limit); }
+
+}  // namespace
+
+void DiskBudget::measure() {
+  if (measuring_ && measuring_->done) {
+    measuring_.reset();
+    free_ = *measured_;
+    in_files_at_free_ = log_at_job_.in_files;
+  }
+  if (measuring_ || disk_ == nullptr || view_.now.mono < measure_at_) return;
+  measure_at_ = view_.now.mono + kMicrosPerSecond;
+  // This approaches what is recorded in the seconds that a pass needs to settle.
+  constexpr uint64_t kSettlingSeconds = protocol::kCutWindow + 2;
+  while_settling_ = (while_settling_ + kSettlingSeconds * (log_.recorded - log_at_job_.recorded)) / 2;
+  log_at_job_ = log_;
+  measuring_ = disk_->submit([measured = measured_](Disk& disk) {
+    *measured = disk.free_bytes();
+    return Status();
+  });
+}
+
+uint64_t DiskBudget::data() const {
+  constexpr uint64_t kUsualCompression = 4;  // files have the strings as they are
+  const bool compresses = store_.database() != nullptr && store_.database()->strings_compressed() > 0;
+  return store_.memory.used_bytes() * (compresses ? kUsualCompression : 1);
+}
+
+// The least is two segments of a Raft log. Larger clusters tend to have more locks.
+uint64_t DiskBudget::reserve() const { return std::clamp(data() / 8, uint64_t{16} << 20, uint64_t{256} << 20); }
+
+uint64_t DiskBudget::room() const {
+  const auto workers = static_cast<uint64_t>(std::max<int64_t>(1, view_.settings.number(Setting::workers)));
+  return bytes_beyond(bytes_beyond(free_, reserve()) / workers, bytes_beyond(log_.in_files, in_files_at_free_));
+}
+
+// A pass that frees little, or that cannot end, would only fill the disk sooner.
+bool DiskBudget::calls_for_pass() const {
+  const uint64_t copy = std::max(log_.in_copies, store_.memory.used_bytes());
+  return log_.in_files > copy + copy / 4 && room() > copy && room() < 2 * (copy + while_settling_);
+}
+
+// A log doubles, a pass adds a third copy, and a crash during that pass a fourth one. Old copies make room in time.
+uint64_t DiskBudget::shortfall() const {
+  const bool logs = view_.settings.flag(Setting::appendonly);
+  if (!logs && (!view_.settings.flag(Setting::save_on_stop) || has_old_copies_)) return 0;
+  const uint64_t copies = logs && !has_old_copies_ ? bytes_beyond(4 * data(), log_.in_files) : data();
+  return bytes_beyond(std::max<uint64_t>(1, copies + while_settling_), room());
+}
+
+}  // namespace chainring::node

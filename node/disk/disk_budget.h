@@ -1,0 +1,58 @@
+// How much room a node has on its disk, and how much it needs [disk-budget]. The log, the saves and the old copies all
+// ask here. The workers of a node share a disk, so each of them counts on an equal part of the free space.
+//
+// Thread-safety: none; one owner. The arguments of the constructor outlive it. Units: bytes.
+#pragma once
+
+#include "base/world/background_disk.h"
+#include "node/member/node_view.h"
+#include "node/store/store.h"
+
+namespace chainring::node {
+
+class DiskBudget {
+ public:
+  // What the log of this process takes.
+  struct LogUse {
+    uint64_t in_files = 0;
+    uint64_t in_copies = 0;  // the latest copies of its slots
+    uint64_t recorded = 0;   // in records, since the process began
+  };
+
+  // `disk` may be null.
+  DiskBudget(const NodeView& view, const Store& store, BackgroundDisk* disk)
+      : view_(view), store_(store), disk_(disk) {}
+
+  void measure();  // call it several times a second
+  void note_log(const LogUse& use) { log_ = use; }
+  void note_old_copies(bool exist) { has_old_copies_ = exist; }
+
+  // A cautious estimate of the size of one copy of the node's slots.
+  [[nodiscard]] uint64_t data() const;
+  // The node leaves so much of the disk free, because a coordinator may share it.
+  [[nodiscard]] uint64_t reserve() const;
+  // Whether the log should be rewritten now, because there may be no room for that later.
+  [[nodiscard]] bool calls_for_pass() const;
+  // Whether one more copy of the slots may not fit.
+  [[nodiscard]] bool is_tight() const { return room() < data() + while_settling_; }
+  // How much more free space this process needs; 0 if it has enough.
+  [[nodiscard]] uint64_t shortfall() const;
+
+ private:
+  [[nodiscard]] uint64_t room() const;
+
+  const NodeView& view_;
+  const Store& store_;
+  BackgroundDisk* const disk_;
+  std::shared_ptr<const BackgroundDisk::Job> measuring_;
+  const std::shared_ptr<uint64_t> measured_ = std::make_shared<uint64_t>();  // belongs to the job
+  Micros measure_at_ = 0;
+  uint64_t free_ = UINT64_MAX;
+  LogUse log_;
+  LogUse log_at_job_;
+  uint64_t in_files_at_free_ = 0;
+  uint64_t while_settling_ = 0;  // the records that come until the files before a pass can go
+  bool has_old_copies_ = false;
+};
+
+}  // namespace chainring::node

@@ -1,0 +1,328 @@
+#include "node/disk/disk_copies.h"
+
+#include "base/quantity.h"
+#include "base/text.h"
+#include "engine/rdb/slot_file.h"
+#include "node/disk/log_loading.h"
+#include "protocol/wire/runs.h"
+
+namespace chainring::node {
+
+void DiskCopies::set_wanted(bool wanted) {
+  const bool is_tight = budget_.is_tight();
+  plan_due_ |= std::exchange(was_tight_, is_tight) != is_tight;
+  if (std::exchange(is_wanted_, wanted) != wanted && wanted) plan_due_ = report_due_ = true;
+}
+
+// A slot whose barrier names this node keeps what the node may have stated.
+bool DiskCopies::is_to_load(Slot slot, Epoch epoch) const {
+  const protocol::TableRange& range = view_.table.range(slot);
+  return range.epoch == epoch && view_.seal_of(range) != nullptr && !ring::names(range, view_.self);
+}
+
+// Slots that are sealed no more are about to change or to be dropped. The task begins again with the others.
+void DiskCopies::follow_table() {
+  const protocol::TableMessage& table = view_.table.message();
+  if (!last_loss_at_start_) last_loss_at_start_ = table.last_loss;
+  plan_due_ = true;
+  std::erase_if(loaded_, [&](const auto& one) {
+    const protocol::TableRange& range = view_.table.range(one.first);
+    return range.epoch != one.second.epoch || view_.seal_of(range) == nullptr;
+  });
+  std::erase_if(searched_,
+                [&](Epoch one) { return std::ranges::count(table.seals, one, &protocol::Seal::epoch) == 0; });
+  const bool are_to_load =
+      std::ranges::all_of(wanted_, [&](const auto& one) { return is_to_load(one.first, one.second.epoch); });
+  if (!are_to_load || (task_ == &DiskCopies::load_chosen && table.log_start.id != loading_for_)) cancel();
+}
+
+void DiskCopies::add_own(const CopyName& name, uint64_t number) {
+  copies_[name].files.insert(number);
+  copies_[name].is_used = true;
+  budget_.note_old_copies(true);
+}
+
+void DiskCopies::stop() {
+  is_stopped_ = true;
+  cancel();
+}
+
+void DiskCopies::cancel() {
+  fiber_.cancel();
+  for (const Slot slot : std::exchange(unverified_, {})) store_.database()->clear_slot(slot);
+  task_ = nullptr;
+  wanted_.clear();
+  progress_ = {};
+}
+
+// The copies on a disk that has not answered for a minute are withdrawn, so that an operator can do without them.
+void DiskCopies::advance() {
+  if (!fiber_.is_running()) return plan();
+  const Status stuck = fiber_.advance();
+  if (stuck.ok()) return;
+  log_.error(concat("some slots could not be loaded: ", stuck.message()));
+  cancel();
+  copies_.clear();
+  unreadable_ = stuck.message();
+  has_looked_ = view_.self != kNoMember;
+  has_listed_ = report_due_ = true;
+}
+
+void DiskCopies::plan() {
+  plan_due_ = false;
+  if (is_stopped_) return;
+  if (!has_listed_) return begin(&DiskCopies::list);
+  if (view_.self == kNoMember) return;  // another process with this name may still write
+  if (!has_looked_) return begin(&DiskCopies::look);
+  const protocol::TableMessage& table = view_.table.message();
+  const auto is_predecessor = [&](MemberId id) { return view_.table.member(id)->name == view_.identity.id; };
+  for (const protocol::TableRange& range : table.ranges) {
+    if (view_.seal_of(range) != nullptr && !searched_.contains(range.epoch) &&
+        std::ranges::any_of(range.chain, is_predecessor))
+      want(range.first, range.last, {range.epoch});
+  }
+  if (!wanted_.empty()) return begin(&DiskCopies::search);
+  for (const protocol::Seal& seal : table.seals) report_due_ |= searched_.insert(seal.epoch).second;
+  if (is_wanted_ && !has_surveyed_) return begin(&DiskCopies::survey);
+  if (has_surveyed_ && table.log_start.id != 0 && table.log_start.id != loaded_for_) {
+    loading_for_ = table.log_start.id;
+    for (const protocol::LogSource& source : table.log_start.sources) {
+      if (source.reader == view_.self) want(source.first, source.last, {source.epoch, source.writer, source.cut});
+    }
+    return begin(&DiskCopies::load_chosen);
+  }
+  budget_.note_old_copies(std::ranges::any_of(copies_, [&](const auto& one) {
+    return is_own(one.first) && (may_count(one.first) || is_spare(one.first, one.second));
+  }));
+  if (!needless().empty()) begin(&DiskCopies::remove_needless);
+}
+
+void DiskCopies::want(Slot first, Slot last, const Source& source) {
+  for (Slot slot = first; slot <= last && slot < kSlotCount; ++slot) {
+    const auto loaded = loaded_.find(slot);
+    if (is_to_load(slot, source.epoch) && (loaded == loaded_.end() || loaded->second != source)) wanted_[slot] = source;
+  }
+}
+
+void DiskCopies::begin(Task task) {
+  task_ = task;
+  plan_due_ = true;  // for what follows
+  fiber_.start([this] {
+    (this->*task_)();
+    task_ = nullptr;
+    wanted_.clear();
+    report_due_ = true;
+  });
+}
+
+// ---- describing
+
+bool DiskCopies::is_own(const CopyName& name) const {
+  return name.node == view_.identity.id && name.is_of_cluster(view_.identity.cluster_id);
+}
+
+// Whether the copy was written for the range's seal [files-by-epoch], or by a member of its chain [log-of-the-chain].
+bool DiskCopies::is_of_chain(const CopyName& name, const protocol::TableRange& range) const {
+  const protocol::Seal* const seal = view_.seal_of(range);
+  if (name.kind == CopyName::Kind::sealed) return seal != nullptr && seal->epoch == name.scope && seal->id == name.id;
+  return std::ranges::any_of(range.chain, [&](MemberId id) { return view_.table.member(id)->incarnation == name.id; });
+}
+
+// Whether the copy has every acknowledged write of the sealed slot, if it can be loaded [complete-copy].
+bool DiskCopies::is_complete(const CopyName& name, const Copy& copy, Slot slot) const {
+  const protocol::TableRange& range = view_.table.range(slot);
+  return is_of_chain(name, range) && (!copy.survey || copy.survey->is_complete(slot, view_.seal_of(range)->id));
+}
+
+void DiskCopies::list() {
+  const Result<std::set<std::string>> present = fiber_.list();
+  has_listed_ = true;
+  copies_.clear();
+  unreadable_ = present.status().message();
+  if (!present) return;
+  for (const std::string& file : *present) {
+    const auto parsed = CopyName::parse(file);
+    if (parsed && parsed->first.id != view_.identity.incarnation) copies_[parsed->first].files.insert(parsed->second);
+  }
+  const std::string unfinished = unfinished_save_name(view_.identity.id);
+  if (task_ == &DiskCopies::look && present->contains(unfinished))
+    static_cast<void>(fiber_.run([unfinished](Disk& disk) { return disk.remove(unfinished); }));
+}
+
+void DiskCopies::look() {
+  list();
+  has_looked_ = true;
+  size_t unused = 0;
+  for (const auto& [name, copy] : copies_) {
+    if (name.kind != CopyName::Kind::log && name.node == view_.identity.id && !may_count(name))
+      unused += copy.files.size();
+  }
+  if (unused == 0) return;
+  log_.warning(concat("ignoring slot files from another shutdown or cluster: ", unused, " in ",
+                      view_.settings.text(Setting::dir)));
+}
+
+void DiskCopies::survey() {
+  for (auto& [name, copy] : copies_) {
+    if (name.kind != CopyName::Kind::log || !is_own(name) || copy.survey) continue;
+    std::vector<LogFileName> files;
+    for (const uint64_t number : copy.files) files.push_back({name.node, name.scope, name.id, number});
+    const Micros began_at = view_.now.mono;
+    LogSurvey surveyed(fiber_, std::move(files),
+                       positions_in(view_.settings.text(Setting::appendonly_stop_at), name.id));
+    const protocol::DiskCopy& found = copy.survey.emplace(std::move(surveyed)).report();
+    last_mark_ = std::max(last_mark_, found.last_mark);
+    if (!found.trouble.empty()) log_.error(found.trouble);
+    log_.info(concat("read the append-only log of process ", hex(name.id), " in ",
+                     (view_.now.mono - began_at) / kMicrosPerMilli, " ms"));
+  }
+  has_surveyed_ = true;
+}
+
+// Before the registration, the cluster's id may be unknown. The leader ignores processes that its map does not name.
+void DiskCopies::add_to(protocol::DiskReport& report) const {
+  report.loading = searches();
+  report.is_stalled = fiber_.is_stalled();
+  if (view_.self != kNoMember && view_.table.message().seals.empty() && !is_wanted_) return;
+  progress_.add_to(report, view_.now.mono);
+  report.trouble = trouble_;
+  report.searched.assign(searched_.begin(), searched_.end());
+  report.has_surveyed = has_surveyed_;
+  report.loaded_for = loaded_for_;
+  for (const auto& [name, copy] : copies_) {
+    if (view_.self == kNoMember ? name.node != view_.identity.id : !is_own(name)) continue;
+    protocol::DiskCopy told{.writer = name.id, .ends_at = name.ends_at, .is_log = name.kind == CopyName::Kind::log};
+    if (copy.survey) told = copy.survey->report();
+    for (const auto& [slot, source] : loaded_) {
+      if (source.id == name.id && source.cut == (told.is_log ? LogSurvey::kAllRecords : 0))
+        protocol::append_run(told.complete, {slot, slot, source.epoch});
+    }
+    report.copies.insert(may_count(name) ? report.copies.begin() : report.copies.end(), std::move(told));
+  }
+  if (report.copies.size() > protocol::kReportedCopiesMax) report.copies.resize(protocol::kReportedCopiesMax);
+  if (!unreadable_.empty()) report.copies.push_back({.trouble = unreadable_});
+}
+
+// ---- loading
+
+// Loading a complete copy is always safe, so it needs no choice of the leader. Saves come first, as they load faster.
+void DiskCopies::search() {
+  trouble_.clear();
+  progress_ = {view_.now.mono};
+  const auto is_missing = [&](const auto& one) { return !loaded_.contains(one.first); };
+  for (auto& [name, copy] : copies_) {
+    if (!is_own(name) || std::ranges::none_of(wanted_, is_missing)) continue;
+    if (name.kind == CopyName::Kind::log) survey();
+    std::map<uint64_t, std::vector<Slot>> by_file;
+    for (const auto& [slot, source] : wanted_) {
+      const uint64_t number = copy.survey ? 0 : slot - slot % CopyName::kSlotsPerFile;
+      if (!loaded_.contains(slot) && is_complete(name, copy, slot)) by_file[number].push_back(slot);
+    }
+    for (const auto& [number, slots] : by_file) {
+      progress_.total = static_cast<uint32_t>(wanted_.size());
+      copy.survey ? load_log(*copy.survey, slots, LogSurvey::kAllRecords) : load_save(name, copy, number, slots);
+    }
+  }
+  end_search();
+}
+
+void DiskCopies::end_search() {
+  size_t loaded = 0;
+  for (const auto& [slot, source] : wanted_) {
+    searched_.insert(source.epoch);
+    loaded += loaded_.count(slot);
+  }
+  progress_.done = progress_.total;
+  if (loaded == wanted_.size()) trouble_.clear();
+  if (loaded < wanted_.size() && trouble_.empty()) trouble_ = why_incomplete();
+  if (last_mark_ != 0 && progress_.total == 0) return;  // after a crash, the leader chooses among the logs
+  log_.info(concat("loaded ", loaded, " of ", wanted_.size(), " slots, ", bytes_read(), " bytes, in ",
+                   (view_.now.mono - progress_.began_at) / kMicrosPerMilli, " ms"));
+  if (!trouble_.empty()) log_.error(concat("some slots could not be loaded: ", trouble_));
+}
+
+std::string DiskCopies::why_incomplete() const {
+  std::string found = "no saved slots";
+  for (const auto& [name, copy] : copies_) {
+    found = !name.is_of_cluster(view_.identity.cluster_id) ? "the files of another cluster"
+            : !is_own(name)                                ? concat("the files of node ", name.node)
+            : !may_count(name)                             ? "the files of another shutdown"
+            : copy.survey                                  ? "an append-only log that may lack the last writes"
+                                                           : "only some of the saved slots";
+    if (is_own(name) && may_count(name)) break;
+  }
+  return unreadable_.empty() ? concat(view_.settings.text(Setting::dir), " has ", found) : unreadable_;
+}
+
+void DiskCopies::load_chosen() {
+  for (auto& [name, copy] : copies_) {
+    if (!copy.survey) continue;
+    std::map<protocol::Cut, std::vector<Slot>> by_cut;
+    for (const auto& [slot, source] : wanted_) {
+      if (source.id == name.id) by_cut[source.cut].push_back(slot);
+    }
+    for (const auto& [cut, slots] : by_cut) load_log(*copy.survey, slots, cut);
+  }
+  loaded_for_ = loading_for_;
+}
+
+// Loads those of the slots that the file has.
+void DiskCopies::load_save(const CopyName& name, Copy& copy, uint64_t number, const std::vector<Slot>& slots) {
+  const std::string file = name.file(number);
+  if (!copy.files.contains(number)) {
+    if (trouble_.empty()) trouble_ = concat(file, " is not in ", view_.settings.text(Setting::dir));
+    return;
+  }
+  const auto check_head = [&](const engine::SlotFileHead& head) {  // [files-by-epoch]
+    const bool fits = head.cluster_id == view_.identity.cluster_id && head.seal_id == name.id &&
+                      (name.kind != CopyName::Kind::sealed || head.epoch == name.scope);
+    return fits ? Status() : Status(ErrorCode::corrupt, "it is from another shutdown than its name says");
+  };
+  std::vector<protocol::SlotSummary> summaries;
+  const auto begin_slot = [&](Slot slot, std::string_view encoded) {
+    fiber_.pacer().pace(cost_of(encoded.size()));
+    auto summary = decode<protocol::SlotSummary>(encoded);
+    if (!summary || !std::ranges::binary_search(slots, slot)) return false;
+    store_.chains().learner().drop_loaded(slot);  // a kept copy is older
+    unverified_.push_back(slot);
+    summaries.push_back(*std::move(summary));
+    store_.memory.choose_compression(progress_.done++, progress_.total);
+    return true;
+  };
+  const Status outcome =
+      engine::load_slot_file(*store_.database(), fiber_.pacer(), fiber_.read(file), check_head, begin_slot);
+  const std::vector<Slot> read = std::exchange(unverified_, {});
+  if (!outcome.ok()) {
+    progress_.done -= static_cast<uint32_t>(read.size());
+    for (const Slot slot : read) store_.database()->clear_slot(slot);
+    if (trouble_.empty()) trouble_ = concat(file, ": ", outcome.message());
+    return;
+  }
+  for (size_t i = 0; i < read.size(); ++i) {
+    const Source& source = loaded_[read[i]] = {wanted_.at(read[i]).epoch, name.id};
+    store_.chains().learner().take_loaded(read[i], source.epoch, summaries[i]);
+    store_.prepared.read_notes_of(read[i]);
+  }
+  copy.is_used = has_loaded_ = true;
+}
+
+void DiskCopies::load_log(LogSurvey& survey, const std::vector<Slot>& slots, protocol::Cut cut) {
+  std::vector<LogLoading::Wanted> wanted;
+  for (const Slot slot : slots) {
+    loaded_.erase(slot);
+    store_.chains().learner().drop_loaded(slot);
+    wanted.push_back({slot, wanted_.at(slot).epoch});
+  }
+  const Incarnation writer = survey.report().writer;
+  log_.info(
+      concat("loading ", quantity_text(slots.size(), "slot"), " from the append-only log of process ", hex(writer)));
+  LogLoading loading(view_, store_, fiber_, survey, wanted, cut);
+  loading.run([&](Slot slot) { loaded_[slot] = {wanted_.at(slot).epoch, writer, cut}; });
+  has_loaded_ = true;
+  if (loading.failed().empty()) return;
+  trouble_ = loading.trouble();
+  log_.error(trouble_);
+  survey.withdraw(loading.failed(), trouble_);
+}
+
+}  // namespace chainring::node

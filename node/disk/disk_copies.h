@@ -1,0 +1,124 @@
+// The copies of slots in this node's directory, except for the log that this process writes
+// (docs/design/persistence.md). It describes them to the leader, loads sealed slots from them, and removes them when no
+// chain can need them. It never touches the files of another node or cluster.
+//
+// Thread-safety: none; one owner. The arguments of the constructor outlive it.
+#pragma once
+
+#include "node/disk/copy_name.h"
+#include "node/disk/disk_budget.h"
+#include "node/disk/disk_fiber.h"
+#include "node/disk/log_survey.h"
+
+namespace chainring::node {
+
+class DiskCopies {
+ public:
+  // `disk` may be null.
+  DiskCopies(const NodeView& view, Store& store, DiskBudget& budget, Log& log, BackgroundDisk* disk)
+      : view_(view), store_(store), budget_(budget), log_(log), fiber_(view, disk), has_listed_(disk == nullptr) {}
+  ~DiskCopies() { cancel(); }
+  DiskCopies(const DiskCopies&) = delete;
+  DiskCopies& operator=(const DiskCopies&) = delete;
+
+  // Whether the leader asks for the logs (Grant::wants_logs). Call it with each grant.
+  void set_wanted(bool wanted);
+  // The view has a new cluster map. REQUIRES: the store has not applied it yet.
+  void follow_table();
+  // This process begins to write a file.
+  void add_own(const CopyName& name, uint64_t number);
+  // Each turn.
+  void work() {
+    if (fiber_.is_running() || plan_due_) advance();
+  }
+  void stop();  // the process is about to exit
+  [[nodiscard]] Micros next_tick() const {
+    return plan_due_ && !fiber_.is_running() ? view_.now.mono : fiber_.next_tick();
+  }
+
+  [[nodiscard]] bool has_listed() const { return has_listed_; }  // the report names the copies in the directory
+  // Whether it loads complete copies, or has yet to look for them.
+  [[nodiscard]] bool searches() const { return !has_looked_ || task_ == &DiskCopies::search; }
+  [[nodiscard]] bool is_loading() const { return !wanted_.empty(); }
+  [[nodiscard]] bool reads_save() const { return !unverified_.empty(); }
+  [[nodiscard]] uint64_t bytes_read() const { return fiber_.bytes_read(); }
+  // The highest mark in the surveyed logs; 0 for none. New logs go on from there, even if the clock was set back.
+  [[nodiscard]] protocol::Cut last_mark() const { return last_mark_; }
+  void add_to(protocol::DiskReport& report) const;
+  // Whether the report has news for the leader, so that a heartbeat should be sent at once.
+  [[nodiscard]] bool take_report_due() { return std::exchange(report_due_, false); }
+
+ private:
+  using Task = void (DiskCopies::*)();
+  struct Copy {
+    std::set<uint64_t> files;
+    std::optional<LogSurvey> survey;
+    bool is_used = false;  // this process has written or loaded it
+  };
+  // Where a sealed slot comes from.
+  struct Source {
+    Epoch epoch = 0;
+    uint64_t id = 0;        // CopyName::id
+    protocol::Cut cut = 0;  // 0 for a save, and LogSurvey::kAllRecords for a complete log
+    friend bool operator==(const Source&, const Source&) = default;
+  };
+
+  void advance();
+  void plan();
+  void begin(Task task);
+  void cancel();
+  void want(Slot first, Slot last, const Source& source);
+  [[nodiscard]] bool is_to_load(Slot slot, Epoch epoch) const;
+  [[nodiscard]] bool is_own(const CopyName& name) const;
+  [[nodiscard]] bool is_of_chain(const CopyName& name, const protocol::TableRange& range) const;
+  [[nodiscard]] bool is_complete(const CopyName& name, const Copy& copy, Slot slot) const;
+  [[nodiscard]] std::string why_incomplete() const;
+  void end_search();
+
+  // These run on the fiber.
+  void list();
+  void look();
+  void survey();
+  void search();
+  void load_chosen();
+  void load_save(const CopyName& name, Copy& copy, uint64_t number, const std::vector<Slot>& slots);
+  void load_log(LogSurvey& survey, const std::vector<Slot>& slots, protocol::Cut cut);
+
+  // Which copies go, in spare_copies.cc.
+  [[nodiscard]] bool may_count(const CopyName& name) const;
+  [[nodiscard]] bool is_spare(const CopyName& name, const Copy& copy) const;
+  [[nodiscard]] std::vector<CopyName> needless() const;
+  void remove_needless();  // on the fiber
+
+  const NodeView& view_;
+  Store& store_;
+  DiskBudget& budget_;
+  Log& log_;
+  DiskFiber fiber_;
+  bool has_listed_;
+  bool has_looked_ = false;  // since the registration, after which no earlier process writes
+  bool has_surveyed_ = false;
+  bool has_loaded_ = false;
+  bool plan_due_ = true;
+  bool report_due_ = false;
+  bool is_wanted_ = false;
+  bool is_stopped_ = false;
+  bool was_tight_ = false;
+
+  Task task_ = nullptr;
+  std::map<Slot, Source> wanted_;  // the slots that the task is to load
+  std::vector<Slot> unverified_;   // loaded from a file whose checksum is still to come
+  SlotProgress progress_;
+
+  std::map<CopyName, Copy> copies_;  // also those of other nodes and clusters
+  std::map<Slot, Source> loaded_;    // while they are sealed
+  std::set<Epoch> searched_;
+  TableVersion loading_for_ = 0;  // LogStart::id, like the next one
+  TableVersion loaded_for_ = 0;
+  protocol::Cut last_mark_ = 0;
+  std::string unreadable_;                          // why the directory could not be read
+  std::string trouble_;                             // why a sealed slot has no complete copy
+  std::optional<TableVersion> last_loss_at_start_;  // as the first cluster map of this process had it
+};
+
+}  // namespace chainring::node
