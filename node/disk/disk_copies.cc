@@ -221,6 +221,7 @@ void DiskCopies::search() {
     for (const auto& [number, slots] : by_file) {
       progress_.total = static_cast<uint32_t>(wanted_.size());
       copy.survey ? load_log(*copy.survey, slots, LogSurvey::kAllRecords) : load_save(name, copy, number, slots);
+      copy.is_used = has_loaded_ = trouble_.empty();
     }
   }
   end_search();
@@ -267,7 +268,7 @@ void DiskCopies::load_chosen() {
 }
 
 // Loads those of the slots that the file has.
-void DiskCopies::load_save(const CopyName& name, Copy& copy, uint64_t number, const std::vector<Slot>& slots) {
+void DiskCopies::load_save(const CopyName& name, const Copy& copy, uint64_t number, const std::vector<Slot>& slots) {
   const std::string file = name.file(number);
   if (!copy.files.contains(number)) {
     if (trouble_.empty()) trouble_ = concat(file, " is not in ", view_.settings.text(Setting::dir));
@@ -303,7 +304,6 @@ void DiskCopies::load_save(const CopyName& name, Copy& copy, uint64_t number, co
     store_.chains().learner().take_loaded(read[i], source.epoch, summaries[i]);
     store_.prepared.read_notes_of(read[i]);
   }
-  copy.is_used = has_loaded_ = true;
 }
 
 void DiskCopies::load_log(LogSurvey& survey, const std::vector<Slot>& slots, protocol::Cut cut) {
@@ -318,7 +318,6 @@ void DiskCopies::load_log(LogSurvey& survey, const std::vector<Slot>& slots, pro
       concat("loading ", quantity_text(slots.size(), "slot"), " from the append-only log of process ", hex(writer)));
   LogLoading loading(view_, store_, fiber_, survey, wanted, cut);
   loading.run([&](Slot slot) { loaded_[slot] = {wanted_.at(slot).epoch, writer, cut}; });
-  has_loaded_ = true;
   if (loading.failed().empty()) return;
   trouble_ = loading.trouble();
   log_.error(trouble_);

@@ -53,7 +53,7 @@ class DiskCopies {
   struct Copy {
     std::set<uint64_t> files;
     std::optional<LogSurvey> survey;
-    bool is_used = false;  // this process has written or loaded it
+    bool is_used = false;  // this process has written it, or has loaded it without a fault
   };
   // Where a sealed slot comes from.
   struct Source {
@@ -81,7 +81,7 @@ class DiskCopies {
   void survey();
   void search();
   void load_chosen();
-  void load_save(const CopyName& name, Copy& copy, uint64_t number, const std::vector<Slot>& slots);
+  void load_save(const CopyName& name, const Copy& copy, uint64_t number, const std::vector<Slot>& slots);
   void load_log(LogSurvey& survey, const std::vector<Slot>& slots, protocol::Cut cut);
 
   // Which copies go, in spare_copies.cc.
@@ -98,7 +98,7 @@ class DiskCopies {
   bool has_listed_;
   bool has_looked_ = false;  // since the registration, after which no earlier process writes
   bool has_surveyed_ = false;
-  bool has_loaded_ = false;
+  bool has_loaded_ = false;  // a complete copy
   bool plan_due_ = true;
   bool report_due_ = false;
   bool is_wanted_ = false;
