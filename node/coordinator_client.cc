@@ -143,7 +143,9 @@ void CoordinatorClient::tick(bool stopping) {
     link_.link().send(protocol::FrameType::learned, learned);
   }
   if (moved_keys_check_.take_due() || (regular && moved_keys_check_.under_way())) {
-    link_.link().send(protocol::FrameType::rules_checked, moved_keys_check_.statement(chains, view_.self));
+    const MovedKeysCheck::Marks marks{append_log_.marks(), append_log_.synced_marks()};
+    link_.link().send(protocol::FrameType::rules_checked,
+                      moved_keys_check_.statement(chains, view_.table, view_.self, marks));
   }
 }
 

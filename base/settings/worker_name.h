@@ -6,9 +6,11 @@
 // Thread-safety: pure functions.
 #pragma once
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/settings/settings.h"
 #include "base/text.h"
@@ -38,6 +40,30 @@ struct WorkerName {
 [[nodiscard]] inline int worker_number(std::string_view name, std::string_view parent) {
   const std::optional<WorkerName> parsed = parse_worker_name(name);
   return parsed && parsed->parent == parent ? parsed->number : 0;
+}
+
+// In the next two, `parents` has the names of the nodes that are taken to have workers [name-covers-workers].
+
+// Whether the name that an operator has given stands for the member.
+[[nodiscard]] inline bool name_covers(std::string_view given, std::string_view member,
+                                      const std::vector<std::string>& parents) {
+  return given == member || (worker_number(member, given) != 0 && std::ranges::count(parents, given) != 0);
+}
+
+// The options that declare these members gone, such as " --gone n1 --gone n2". Several workers of a node take one.
+[[nodiscard]] inline std::string gone_options(const std::vector<std::string>& members,
+                                              const std::vector<std::string>& parents) {
+  std::string options;
+  for (const std::string& member : members) {
+    const std::string_view parent = parse_worker_name(member).value_or(WorkerName{member, 0}).parent;
+    const auto is_covered = [&](const std::string& other) { return name_covers(parent, other, parents); };
+    if (std::ranges::count_if(members, is_covered) < 2) {
+      append_text(options, " --gone ", member);
+    } else if (&*std::ranges::find_if(members, is_covered) == &member) {
+      append_text(options, " --gone ", parent);
+    }
+  }
+  return options;
 }
 
 }  // namespace chainring

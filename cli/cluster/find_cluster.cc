@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "cli/cluster/control_socket.h"
+#include "cli/cluster/coordinator_survey.h"
 #include "cli/config/config_file.h"
 #include "cli/config/environment.h"
 #include "cli/config/toml_text.h"
@@ -22,6 +23,7 @@ namespace {
 constexpr char kDefaultHost[] = "127.0.0.1";
 constexpr uint16_t kDefaultPort = 7379;
 constexpr Millis kFindUpTimeout = 5000;
+constexpr Millis kFindLeaderTimeout = 5000;
 constexpr Millis kTryTimeout = 1000;
 constexpr size_t kFilesMax = 100;  // of one host
 
@@ -195,6 +197,20 @@ Result<FoundCluster> find_cluster(const ClusterOptions& options) {
   found.endpoint = with_options(std::move(found.endpoint), options, *environment);
   found.peer_secret = first_of(environment->peer_secret, found.peer_secret);
   return found;
+}
+
+Result<FoundCluster> find_cluster_for_users(const ClusterOptions& options) {
+  Result<FoundCluster> found = find_cluster(options);
+  if (!found || ask_coordinator(found->endpoint).state.empty()) return found;
+  if (std::optional<RedisEndpoint> leader = find_leader(found->endpoint, kFindLeaderTimeout)) {
+    found->endpoint = *std::move(leader);
+    found->origin = "the leading coordinator";
+  }
+  // If the login fails there, the command itself explains why.
+  if (const SurveyedCoordinator asked = ask_coordinator(found->endpoint); asked.state.empty() || asked.has_cluster)
+    return found;
+  return Status(ErrorCode::unavailable, concat("the coordinator at ", found->endpoint.host, ':', found->endpoint.port,
+                                               " does not know the users of the cluster; see `chainring status`"));
 }
 
 Result<RedisEndpoint> find_login(const LoginOptions& options) {

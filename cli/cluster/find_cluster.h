@@ -41,6 +41,10 @@ struct FoundCluster {
 // first process that answers of those that the configuration files of this host name. Then comes 127.0.0.1:7379,
 // unless the default directory belongs to a cluster. The coordinators in CHAINRING_COORDINATORS are the last resort.
 [[nodiscard]] Result<FoundCluster> find_cluster(const ClusterOptions& options);
+// The same for a command that reads the users, which each process lists from its own copy. A coordinator's copy may be
+// empty or outdated, so the leader takes its place [any-coordinator]. Without a leader, an empty coordinator is an
+// error.
+[[nodiscard]] Result<FoundCluster> find_cluster_for_users(const ClusterOptions& options);
 
 // The login of a command whose options name all processes. The peer secret comes from the environment or from the files
 // of this host's services. The result has no address; see RedisEndpoint::at().

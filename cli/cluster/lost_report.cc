@@ -4,6 +4,7 @@
 #include <set>
 
 #include "base/quantity.h"
+#include "base/settings/worker_name.h"
 #include "base/text.h"
 #include "base/text_table.h"
 #include "coordinator/report/log_text.h"
@@ -17,7 +18,31 @@ std::string explain_state(const LostReport::Member& member) {
                 " s; if its process is alive, its slots are served again when it reconnects");
 }
 
+bool names_a_holder(const LostReport& report, const std::string& name) {
+  return std::ranges::any_of(report.members,
+                             [&](const auto& member) { return is_declared_gone(report, {name}, member.name); });
+}
+
 }  // namespace
+
+bool is_declared_gone(const LostReport& report, const std::vector<std::string>& gone, std::string_view member) {
+  const auto parents = report.with_workers.value_or(std::vector<std::string>());
+  return std::ranges::any_of(gone, [&](const std::string& name) { return name_covers(name, member, parents); });
+}
+
+std::vector<std::string> gone_holders(std::vector<std::string> gone, const LostReport& report) {
+  for (const std::string& keeper : report.may_have_kept.value_or(std::vector<std::string>())) {
+    std::erase_if(gone, [&](const std::string& name) {
+      return name == keeper || (is_declared_gone(report, {name}, keeper) && !names_a_holder(report, name));
+    });
+  }
+  return gone;
+}
+
+std::string gone_advice(const LostReport& report, const std::vector<std::string>& members) {
+  return concat("If they will never run again, add",
+                gone_options(members, report.with_workers.value_or(std::vector<std::string>())));
+}
 
 std::string to_text(const LostReport& report) {
   TextTable table({"MEMBER", "NODE", "ADDRESS", "SLOTS", "STATE"});
@@ -34,8 +59,7 @@ SlotsToEmpty slots_to_empty(const LostReport& report, const std::vector<std::str
   const auto is_given_up = [&](int64_t id) {
     const auto member = std::find_if(report.members.begin(), report.members.end(),
                                      [&](const LostReport::Member& listed) { return listed.id == id; });
-    return member == report.members.end() || member->state == "gone" ||
-           std::find(gone.begin(), gone.end(), member->name) != gone.end();
+    return member == report.members.end() || member->state == "gone" || is_declared_gone(report, gone, member->name);
   };
   SlotsToEmpty given;
   int64_t first = 0, next = -1;  // the current run of neighbouring slots is [first, next)
@@ -75,15 +99,13 @@ std::vector<std::string> awaited_nodes(const LostReport& report, const std::vect
   for (const LostReport::Member& member : report.members) {
     if (member.state != "gone" && holders.contains(member.id)) names.insert(member.name);
   }
-  for (const std::string& name : gone) names.erase(name);
+  std::erase_if(names, [&](const std::string& name) { return is_declared_gone(report, gone, name); });
   return {names.begin(), names.end()};
 }
 
 std::string_view first_unknown_name(const std::vector<std::string>& gone, const LostReport& report) {
-  const auto unknown = std::find_if(gone.begin(), gone.end(), [&](const std::string& name) {
-    return std::none_of(report.members.begin(), report.members.end(),
-                        [&](const LostReport::Member& member) { return member.name == name; });
-  });
+  const auto unknown =
+      std::find_if(gone.begin(), gone.end(), [&](const std::string& name) { return !names_a_holder(report, name); });
   return unknown == gone.end() ? std::string_view() : *unknown;
 }
 

@@ -20,6 +20,14 @@ using coordinator::LostReport;
 // Lists for people the nodes that held the slots that are not served, and their append-only logs.
 [[nodiscard]] std::string to_text(const LostReport& report);
 
+// Whether one of the names that an operator has given stands for this member [name-covers-workers].
+[[nodiscard]] bool is_declared_gone(const LostReport& report, const std::vector<std::string>& gone,
+                                    std::string_view member);
+// The names in `gone` for the leader, which need not give up a node that has only kept older copies.
+[[nodiscard]] std::vector<std::string> gone_holders(std::vector<std::string> gone, const LostReport& report);
+// The sentence that says how to declare these members gone.
+[[nodiscard]] std::string gone_advice(const LostReport& report, const std::vector<std::string>& members);
+
 // The slots that can be served empty: each member of their chains is gone, or is absent and listed in `gone`.
 struct SlotsToEmpty {
   std::vector<std::string> slots;  // "0-5460", "7"

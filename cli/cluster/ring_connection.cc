@@ -3,29 +3,27 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "cli/cluster/coordinator_survey.h"
 
 namespace chainring::cli {
 namespace {
 
+constexpr std::string_view kNotLeader = "NOTLEADER ";
 constexpr std::string_view kOrSecret = ", or put the peer secret into CHAINRING_PEER_SECRET";
 
 }  // namespace
 
 std::optional<RedisEndpoint> leader_in(std::string_view error, const RedisEndpoint& asked) {
-  const size_t space = error.rfind(' ');
-  const size_t colon = error.rfind(':');
-  if (!error.starts_with("NOTLEADER ") || colon == std::string_view::npos || colon < space) return std::nullopt;
-  const std::optional<int64_t> port = parse_int(error.substr(colon + 1));
-  if (!port || *port < 1 || *port > 65535 || colon == space + 1) return std::nullopt;
-  return asked.at(std::string(error.substr(space + 1, colon - space - 1)), *port);
+  return error.starts_with(kNotLeader) ? parse_leader(error.substr(error.rfind(' ') + 1), asked) : std::nullopt;
 }
 
 std::string explain_error(const Status& error) {
   const std::string_view message = without_error_code(error.message());
   // A router answers CLUSTERDOWN to any command that it cannot deliver. For RING commands the leader is missing.
-  if (message.starts_with("CLUSTERDOWN") || message.find("have no leader") != std::string_view::npos) {
+  if (message.starts_with("CLUSTERDOWN") || message.starts_with(kNotLeader) ||
+      message.find("have no leader") != std::string_view::npos) {
     return "no leading coordinator is reachable; a majority of the coordinators must be running and able to reach each "
-           "other. If their disks are lost for good, see `chainring recover --help`";
+           "other. `chainring status` shows which of them are running";
   }
   if (message.starts_with("NOAUTH")) {
     return concat(message,
@@ -57,11 +55,20 @@ Result<RedisReply> RingConnection::command(const std::vector<std::string>& words
     return answer;
   }
   Result<RedisReply> answer = ask_at(endpoint_, words, timeout);
-  if (answer) return answer;
-  leader_ = leader_in(answer.status().message(), endpoint_);
-  if (!leader_) return answer;
-  client_.reset();
-  return ask_at(*leader_, words, timeout);
+  if (!answer.status().message().starts_with(kNotLeader)) return answer;
+  // A coordinator that is empty, removed or cut off names no leader, or a former one [any-coordinator].
+  for (const bool searches : {false, true}) {
+    leader_ = searches ? find_leader(endpoint_, std::min(timeout, kReplyTimeout))
+                       : leader_in(answer.status().message(), endpoint_);
+    if (!leader_) continue;
+    client_.reset();
+    answer = ask_at(*leader_, words, timeout);
+    const bool is_wrong = !client_ || answer.status().message().starts_with(kNotLeader);
+    if (answer || answer.status().code() != ErrorCode::unavailable || !is_wrong) break;
+    client_.reset();
+    leader_.reset();
+  }
+  return answer;
 }
 
 Result<RedisReply> RingConnection::ask_at(const RedisEndpoint& endpoint, const std::vector<std::string>& words,

@@ -1,5 +1,5 @@
 // Sends commands about the ring or locks to a router or a coordinator. It reconnects after the loss of a connection or
-// a leader. When a coordinator names another one as the leader, it asks the leader. Thread-safety: none; one owner.
+// a leader. When a coordinator does not lead, it finds the leader and asks there. Thread-safety: none; one owner.
 // Every call blocks for a few seconds at most, unless it is given a longer time.
 #pragma once
 
@@ -42,7 +42,7 @@ class RingConnection {
 
   const RedisEndpoint endpoint_;
   const std::string origin_;
-  std::optional<RedisEndpoint> leader_;  // as named by the coordinator at `endpoint_`
+  std::optional<RedisEndpoint> leader_;  // if `endpoint_` is a coordinator that does not lead
   std::optional<RedisClient> client_;
   bool has_connected_ = false;
 };

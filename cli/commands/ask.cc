@@ -24,6 +24,11 @@ std::string escaped_lines(const std::string& text) {
   return escaped.empty() ? "\n" : escaped;
 }
 
+// ACL LOG is about the process that is asked.
+bool is_about_users(const std::vector<std::string>& words) {
+  return words.size() > 1 && equals_ignoring_case(words[0], "acl") && !equals_ignoring_case(words[1], "log");
+}
+
 }  // namespace
 
 std::string reply_lines(const RedisReply& reply, bool escapes) {
@@ -35,7 +40,7 @@ std::string reply_lines(const RedisReply& reply, bool escapes) {
 }
 
 int run_ask(const AskCommand& command) {
-  Result<FoundCluster> found = find_cluster(command);
+  Result<FoundCluster> found = is_about_users(command.words) ? find_cluster_for_users(command) : find_cluster(command);
   if (!found) return fail_command("ask", found.status().message());
   found->endpoint.db = command.db;
   RingConnection cluster(found->endpoint, found->origin);

@@ -11,8 +11,8 @@
 namespace chainring::cli {
 namespace {
 
-constexpr Millis kRulesReplyTimeout = 5000;
-constexpr int kAttemptsMax = 400;  // while the nodes are still checking their keys against a change
+constexpr Millis kRulesReplyTimeout = 15'000;  // the leader's reply waits for the append-only logs
+constexpr int kAttemptsMax = 400;              // while the nodes are still checking their keys against a change
 constexpr std::string_view kStillChecking = "TRYAGAIN the keys are still being checked";
 constexpr timespec kPause{0, 250'000'000};
 
@@ -30,16 +30,14 @@ std::vector<std::string> request_of(const RulesCommand& command) {
 }
 
 // Repeats the request while the answer is "unavailable". That is safe: a rule is added or removed only once.
-Result<RedisReply> ask(const RulesCommand& command, RedisEndpoint endpoint) {
+Result<RedisReply> ask(const RulesCommand& command, const RedisEndpoint& endpoint) {
   Result<RedisReply> answer = Status(ErrorCode::unavailable, "no answer");
   for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
-    Result<RedisClient> client = RedisClient::connect(endpoint, kRulesReplyTimeout);
-    if (!client) return client.status();
+    RingConnection ring(endpoint);
     const bool has_begun = answer.status().message().starts_with(kStillChecking);
-    answer = client->command(request_of(command));
+    answer = ring.command(request_of(command), kRulesReplyTimeout);
     if (answer && has_begun) answer->integer = 1;  // the change may have ended between two attempts
-    if (answer || answer.status().code() != ErrorCode::unavailable) break;
-    if (auto leader = leader_in(answer.status().message(), endpoint)) endpoint = *std::move(leader);
+    if (answer || answer.status().code() != ErrorCode::unavailable || !ring.has_connected()) break;
     ::nanosleep(&kPause, nullptr);
   }
   return answer;

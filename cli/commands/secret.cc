@@ -324,7 +324,7 @@ Status check_user_exists(const SecretCommand& command, const FoundCluster& found
 }  // namespace
 
 int run_secret(const SecretCommand& command) {
-  const Result<FoundCluster> found = find_cluster(command);
+  const Result<FoundCluster> found = find_cluster_for_users(command);
   if (!found) return secret_failed(command, found.status().message());
   if (const Status known = check_user_exists(command, *found); !known.ok()) {
     return secret_failed(command, known.message());

@@ -85,11 +85,10 @@ Result<LossProposal> propose_kept(const LostReport& report, const std::vector<Lo
   for (const LostReport::Member& member : report.members) {
     if (holders.contains(member.id) && member.state != "gone") awaited.push_back(member.name);
   }
-  std::erase_if(awaited, [&](const std::string& name) { return std::ranges::count(gone, name) > 0; });
+  std::erase_if(awaited, [&](const std::string& name) { return is_declared_gone(report, gone, name); });
   if (!awaited.empty()) {
-    return no_proposal(printable(concat("later data may be at ", join_with(", ", awaited),
-                                        ". Wait for these nodes. If they will never run again, add --gone ",
-                                        join_with(" --gone ", awaited))));
+    return no_proposal(printable(concat("later data may be at ", join_with(", ", awaited), ". Wait for these nodes. ",
+                                        gone_advice(report, awaited))));
   }
   std::string text = "\n";
   int64_t others = report.slots;
@@ -112,9 +111,8 @@ Result<LossProposal> propose_older(const LostReport& report, const std::vector<s
   if (wait && wait->next.empty()) return no_proposal(concat(printable(wait->text), "; try again afterwards"));
   if (const std::vector<std::string> awaited = awaited_nodes(report, gone); !awaited.empty()) {
     return no_proposal(concat("the latest data may be at ", join_with(", ", awaited),
-                              ". Wait for these nodes, or restart them with their directories. If they will never run "
-                              "again, add --gone ",
-                              join_with(" --gone ", awaited)));
+                              ". Wait for these nodes, or restart them with their directories. ",
+                              gone_advice(report, awaited)));
   }
   if (wait && gone.empty() && wait->in_no_log == wait->slots)
     return no_proposal(concat("no running node has a log of these slots: ", printable(wait->next)));
@@ -122,8 +120,9 @@ Result<LossProposal> propose_older(const LostReport& report, const std::vector<s
                             " will be loaded from the latest logs of the running nodes, even if these do not count.\n");
   if (wait && wait->oldest_ms)
     append_text(text, "The data goes back to about ", coordinator::utc_text(*wait->oldest_ms), ".\n");
-  append_text(text,
-              "Later writes are then lost permanently. If a log does not count, a transaction may be there by half.\n");
+  append_text(
+      text, "Later writes are then lost permanently. If a log does not count, a transaction may be there by half.\n",
+      "Keys that do not fit the present placement rules or lock patterns are dropped, and the nodes log a warning.\n");
   if (wait && wait->in_no_log > 0) {
     append_text(text, "No running node has found a log of ", wait->in_no_log,
                 " of these slots so far. Without one, they stay unavailable.\n");
@@ -131,18 +130,12 @@ Result<LossProposal> propose_older(const LostReport& report, const std::vector<s
   return LossProposal{std::move(text), "Serve them from these logs?", {"SERVE-OLDER"}, "the slots are being loaded"};
 }
 
-// The leader need not give up a node that is in none of the chains.
-std::vector<std::string> gone_holders(std::vector<std::string> gone, const LostReport& report) {
-  if (report.may_have_kept) {
-    for (const std::string& name : *report.may_have_kept) std::erase(gone, name);
-  }
-  return gone;
-}
-
 Result<LossProposal> propose(const ServeLostCommand& command, const LostReport& report) {
   const std::vector<std::string> holders = gone_holders(command.gone, report);
   if (const std::string_view unknown = first_unknown_name(holders, report); !unknown.empty())
-    return no_proposal(concat("--gone ", unknown, ": no node of this name held any of these slots"));
+    return no_proposal(concat("--gone ", unknown,
+                              ": no node of this name held any of these slots. If some workers of that node are "
+                              "running, name the absent ones"));
   return command.from_older_logs ? propose_older(report, command.gone) : propose_empty(report, command.gone);
 }
 

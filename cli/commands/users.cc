@@ -101,7 +101,7 @@ int load_users(const UsersCommand& command, const std::vector<std::string>& line
 }  // namespace
 
 int run_users(const UsersCommand& command) {
-  const Result<FoundCluster> found = find_cluster(command);
+  const Result<FoundCluster> found = find_cluster_for_users(command);
   if (!found) return users_failed(found.status().message());
   RingConnection ring(found->endpoint, found->origin);
   const Result<std::vector<std::string>> lines = ask_user_lines(ring);

@@ -311,11 +311,12 @@ struct LostReport {
   std::optional<LogWaitReport> log_wait;
   std::optional<std::vector<Kept>> kept = {};                  // outdated copies that RING SERVE-OLDER would serve
   std::optional<std::vector<std::string>> may_have_kept = {};  // names of absent nodes
+  std::optional<std::vector<std::string>> with_workers = {};   // names of absent nodes that stand for their workers
 };
 BOOST_DESCRIBE_STRUCT(LostReport::Chain, (), (first, last, epoch, lost, saved, members, logged))
 BOOST_DESCRIBE_STRUCT(LostReport::Member, (), (id, name, host, port, state, slots, lapsed_ms))
 BOOST_DESCRIBE_STRUCT(LostReport::Kept, (), (first, last, node))
-BOOST_DESCRIBE_STRUCT(LostReport, (), (chains, slots, lost, members, log_wait, kept, may_have_kept))
+BOOST_DESCRIBE_STRUCT(LostReport, (), (chains, slots, lost, members, log_wait, kept, may_have_kept, with_workers))
 
 // The reply to RING RECOVER PLAN.
 struct RecoveryReport {

@@ -1,10 +1,12 @@
 #include "coordinator/requests/lost_slots.h"
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <optional>
 #include <set>
 
+#include "base/settings/worker_name.h"
 #include "base/text.h"
 #include "coordinator/report/json.h"
 #include "coordinator/report/reports.h"
@@ -38,6 +40,23 @@ Result<NodeNames> parse_gone(std::span<const std::string_view> args) {
   if (!equals_ignoring_case(args[0], "gone")) return refused("only GONE and node names may follow");
   if (args.size() == 1) return refused("GONE must be followed by node names");
   return NodeNames(args.begin() + 1, args.end());
+}
+
+// Replaces the name of a node by the names of those of its workers that hold these parts [name-covers-workers].
+NodeNames holders_named(const RingState& ring, const std::vector<TableRange>& parts, const NodeNames& given) {
+  const std::vector<std::string> parents = absent_parents(ring.members());
+  NodeNames holders, named;
+  for (const TableRange& part : parts) {
+    for (const MemberId id : basis(part)) {
+      if (const Member* const holder = ring.member(id)) holders.insert(holder->listed.name);
+    }
+  }
+  for (const std::string_view name : given) {
+    const auto is_covered = [&](std::string_view holder) { return name_covers(name, holder, parents); };
+    std::ranges::copy_if(holders, std::inserter(named, named.end()), is_covered);
+    if (std::ranges::none_of(holders, is_covered)) named.insert(name);
+  }
+  return named;
 }
 
 // The parsed arguments of SERVE-EMPTY.
@@ -111,7 +130,8 @@ bool is_log_awaited(const RingState& ring, const LeaseBook& leases, Micros now, 
 // The members of these parts that the operator's names give up, by ascending id. The error says why one of the members
 // may still have the data.
 Result<std::vector<MemberId>> members_to_give_up(const RingState& ring, const LeaseBook& leases, Micros now,
-                                                 const std::vector<TableRange>& parts, const NodeNames& gone) {
+                                                 const std::vector<TableRange>& parts, const NodeNames& given) {
+  const NodeNames gone = holders_named(ring, parts, given);
   std::set<MemberId> given_up;
   NodeNames unknown = gone;
   for (const TableRange& part : parts) {
@@ -132,7 +152,8 @@ Result<std::vector<MemberId>> members_to_give_up(const RingState& ring, const Le
 
 // Refuses unless the operator has named every node that does not run and may have a log of these parts.
 Status check_awaited_logs(const RingState& ring, const LeaseBook& leases, Micros now,
-                          const std::vector<TableRange>& parts, const NodeNames& gone) {
+                          const std::vector<TableRange>& parts, const NodeNames& given) {
+  const NodeNames gone = holders_named(ring, parts, given);
   std::set<MemberId> members;
   for (const TableRange& part : parts) members.insert(part.chain.begin(), part.chain.end());
   for (const MemberId id : members) {
@@ -184,6 +205,8 @@ std::string lost_json(const RingState& ring, const LeaseBook& leases, Micros now
                               holder->gone() ? "gone" : "absent", slots, lapsed_ms});
   }
   if (auto names = absent_keepers(ring); report.slots > 0 && !names.empty()) report.may_have_kept = std::move(names);
+  if (auto names = absent_parents(ring.members()); report.slots > 0 && !names.empty())
+    report.with_workers = std::move(names);
   return json_of(report);
 }
 

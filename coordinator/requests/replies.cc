@@ -11,6 +11,8 @@ constexpr std::string_view kTooBusy = "TRYAGAIN the coordinators are overloaded;
 
 std::string Replies::not_leader_error() const {
   const std::string leader = host_and_port(group_.leader_address());
+  if (leader.empty() && group_.replica().founded() && group_.role() != GroupRole::voter)
+    return "-NOTLEADER this coordinator does not vote, and knows no leader; ask another coordinator or a router\r\n";
   return leader.empty() ? "-NOTLEADER the coordinators have no leader at the moment; try again\r\n"
                         : concat("-NOTLEADER this coordinator does not lead; ask ", leader, "\r\n");
 }

@@ -13,8 +13,10 @@ namespace {
 using protocol::CommandId;
 using protocol::ReplyWriter;
 
-// A request that waits for longer is answered with "ask again": a router does not wait forever for a silent leader.
+// A change of the rules that takes longer is answered with "ask again".
 constexpr int64_t kAnswerHeartbeatsMax = 3;
+// With append-only logs, each change takes as long as they need to settle [rules-after-logs].
+constexpr Micros kLogsSettleWithin = static_cast<Micros>(protocol::kCutWindow + 3) * kMicrosPerSecond;
 constexpr size_t kPendingRepliesMax = 1024;
 constexpr std::string_view kStillLooking =
     "TRYAGAIN the keys are still being checked; send the command again to get the result";
@@ -236,11 +238,9 @@ void RingRequests::shut_down(const Origin& origin, std::span<const std::string_v
   stoppers_.emplace(*index, Stopper{origin, restarts});
 }
 
-// RING SHUTDOWN is answered when the nodes have saved. Routers would give it up without a message now and then.
-void RingRequests::answer_stoppers() {
+// RING SHUTDOWN is answered when the nodes have saved.
+void RingRequests::answer_stoppers(bool tells) {
   const Saving saving = ring_.stopped() ? saving_of(ring_) : Saving::failed;
-  const bool tells = env_.now.mono >= tell_stoppers_at_;
-  if (tells) tell_stoppers_at_ = env_.now.mono + env_.micros(Setting::heartbeat_ms);
   std::erase_if(stoppers_, [&](const auto& waiting) {
     const auto& [origin, restarts] = waiting.second;
     const bool awaits_link = restarts && saving == Saving::done && !are_all_linked(ring_, peers_);
@@ -347,7 +347,9 @@ void RingRequests::applied(raft::Index index, const std::optional<LockOutcome>& 
   const TableVersion change = ring_.rules_change().since;
   if (outcome && !outcome->expired && outcome->reply.resp.empty() &&
       pending_rules_replies_.size() < kPendingRepliesMax) {
-    const Micros patience = kAnswerHeartbeatsMax * env_.micros(Setting::heartbeat_ms);
+    const auto has_log = [&](const auto& range) { return ring_.stop().append_logs.any_of(range.chain); };
+    const Micros patience = kAnswerHeartbeatsMax * env_.micros(Setting::heartbeat_ms) +
+                            (std::ranges::any_of(ring_.ranges(), has_log) ? kLogsSettleWithin : 0);
     pending_rules_replies_.push_back({waiting.mapped(), change, env_.now.mono + patience});
     return;
   }
@@ -372,9 +374,13 @@ void RingRequests::on_rules_outcome(const RulesOutcomeEntry& outcome) {
   });
 }
 
+// A router lets a request time out unless it hears of it now and then.
 void RingRequests::tick() {
-  if (!stoppers_.empty()) answer_stoppers();
+  const bool tells = env_.now.mono >= tell_at_;
+  if (tells) tell_at_ = env_.now.mono + env_.micros(Setting::heartbeat_ms);
+  if (!stoppers_.empty()) answer_stoppers(tells);
   std::erase_if(pending_rules_replies_, [&](const PendingRulesReply& pending) {
+    if (tells && pending.origin.link != kNoConn) replies_.answer(pending.origin, ReplyStatus::in_line, {});
     if (env_.now.mono < pending.until) return false;
     replies_.error(pending.origin, kStillLooking);
     return true;
@@ -382,7 +388,7 @@ void RingRequests::tick() {
 }
 
 Micros RingRequests::next_tick() const {
-  Micros next = stoppers_.empty() ? kNever : tell_stoppers_at_;
+  Micros next = stoppers_.empty() && pending_rules_replies_.empty() ? kNever : tell_at_;
   for (const PendingRulesReply& pending : pending_rules_replies_) next = std::min(next, pending.until);
   return next;
 }

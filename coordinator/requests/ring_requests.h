@@ -55,7 +55,7 @@ class RingRequests {
 
   void reshard(const LockRequest& request, ReshardEntry change);
   void shut_down(const Origin& origin, std::span<const std::string_view> args);
-  void answer_stoppers();
+  void answer_stoppers(bool tells);
   [[nodiscard]] bool may_plan_loss(const LockRequest& request);
   void propose_loss(const LockRequest& request, auto entry);
   void serve_empty(const LockRequest& request, std::span<const std::string_view> args);
@@ -72,7 +72,7 @@ class RingRequests {
   const RingState& ring_ = state_.ring();
   std::map<raft::Index, Origin> proposed_;
   std::map<raft::Index, Stopper> stoppers_;
-  Micros tell_stoppers_at_ = 0;
+  Micros tell_at_ = 0;  // when the routers of waiting requests are next told to wait on
   bool restart_due_ = false;
   bool has_ordered_restart_ = false;  // this process is about to exit
   std::vector<PendingRulesReply> pending_rules_replies_;

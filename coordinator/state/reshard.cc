@@ -1,5 +1,6 @@
 #include "coordinator/state/reshard.h"
 
+#include <map>
 #include <set>
 #include <utility>
 
@@ -78,26 +79,33 @@ std::vector<ReshardEntry> parts_of(const ReshardEntry& entry, const Members& mem
   return parts;
 }
 
-// Whether the members with the names of this node's workers look like the workers of a dead machine: all are absent,
-// and they share a failure host.
-bool has_absent_workers(std::string_view node, const Members& members) {
-  std::set<std::string_view> hosts;
-  for (const Member& member : members) {
-    if (member.gone() || worker_number(member.listed.name, node) == 0) continue;
-    if (member.is_there()) return false;
-    hosts.insert(member.listed.failure_host);
-  }
-  return hosts.size() == 1;
-}
-
 }  // namespace
 
-ReshardEntry for_workers(ReshardEntry entry, const Members& members, uint32_t workers) {
-  if (workers == 0) {
-    const Member* const named = members.newest(entry.name);
-    const bool means_one = named != nullptr && (named->placed || named->is_there());
-    if (means_one || !has_absent_workers(entry.name, members)) return entry;
+// A member that is gone may be from before its node moved to another host. So its host counts only if all are gone.
+std::vector<std::string> absent_parents(const Members& members) {
+  std::map<std::string_view, std::map<int, const Member*>> newest_by_parent;
+  for (const Member& member : members) {
+    if (const auto worker = parse_worker_name(member.listed.name))
+      newest_by_parent[worker->parent][worker->number] = &member;
   }
+  std::vector<std::string> parents;
+  for (auto& [parent, newest] : newest_by_parent) {
+    if (members.newest(worker_name(parent, 0)) != nullptr) continue;  // pods are numbered from 0, and workers from 1
+    const Member* const single = members.newest(parent);
+    if (single != nullptr && (single->placed || single->is_there())) newest[0] = single;
+    std::set<std::string_view> hosts, former_hosts;
+    bool runs = false;
+    for (const auto& [number, member] : newest) {
+      runs = runs || member->is_there();
+      (member->gone() ? former_hosts : hosts).insert(member->listed.failure_host);
+    }
+    if (!runs && (hosts.empty() ? former_hosts : hosts).size() == 1) parents.emplace_back(parent);
+  }
+  return parents;
+}
+
+ReshardEntry for_workers(ReshardEntry entry, const Members& members, uint32_t workers) {
+  if (workers == 0 && std::ranges::count(absent_parents(members), entry.name) == 0) return entry;
   if (entry.verb == ReshardVerb::add && workers != 0) {
     entry.verb = ReshardVerb::add_workers;
     entry.value = workers;

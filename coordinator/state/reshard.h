@@ -26,6 +26,11 @@ struct RingChange {
   void fields(auto& a) { a(text, undo, undo_copies); }
 };
 
+// The nodes whose names stand for their workers although none of these runs [name-covers-workers]. Running workers
+// report what they are. Members that do not run are taken for workers if they have such names, and share a failure
+// host.
+[[nodiscard]] std::vector<std::string> absent_parents(const Members& members);
+
 // Turns a request that names a node with workers into one for all of them, and returns any other request unchanged.
 // `workers` is the number that the node's running workers report, or 0 if none does. The leader calls this before it
 // proposes the entry, because heartbeats are not replicated.

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "base/quantity.h"
+#include "base/settings/worker_name.h"
 #include "base/text.h"
 #include "coordinator/group/cluster_clock.h"
 #include "coordinator/ring/kept_book.h"
@@ -21,7 +22,7 @@ constexpr int64_t kLossToldForMs = int64_t{24} * 3600 * 1000;
 constexpr Millis kCertificateWarningMs = Millis{14} * 24 * 3600 * 1000;
 
 // The members whose return the slots wait for that nobody serves: they hold them, and no later process has their names.
-std::vector<std::string_view> find_awaited(const RingState& ring, const StatusFacts& facts) {
+std::vector<std::string> find_awaited(const RingState& ring, const StatusFacts& facts) {
   std::set<MemberId> there;
   for (size_t i = 0; i < ring.members().size(); ++i) {
     if (facts.lease_ms[i] > 0) there.insert(ring.members()[i].listed.id);
@@ -32,7 +33,7 @@ std::vector<std::string_view> find_awaited(const RingState& ring, const StatusFa
     const bool stands = std::none_of(chain.begin(), chain.end(), [&](MemberId id) { return there.contains(id); });
     if (stands) holders.insert(chain.begin(), chain.end());
   }
-  std::vector<std::string_view> names;
+  std::vector<std::string> names;
   for (const MemberId id : holders) {
     const Member* const member = ring.member(id);
     if (member != nullptr && !member->gone() && !ring.members().superseded(*member))
@@ -68,11 +69,9 @@ void find_unserved_slots(const RingState& ring, const StatusFacts& facts, std::v
   if (const std::optional<LogWaitReport>& wait = facts.log_wait; wait && !wait->next.empty())
     problems.push_back({wait->state == "stuck" ? "no_log_counts" : "slots_standing", wait->text, wait->next});
   if (const int64_t standing = slots.standing - facts.stop.sealed - facts.stop.unsealed_in_logs; standing > 0) {
-    std::string names, words;
-    for (const std::string_view name : find_awaited(ring, facts)) {
-      append_text(names, names.empty() ? "" : ", ", name);
-      append_text(words, " --gone ", name);
-    }
+    const std::vector<std::string> awaited = find_awaited(ring, facts);
+    std::string names, words = gone_options(awaited, absent_parents(ring.members()));
+    for (const std::string& name : awaited) append_text(names, names.empty() ? "" : ", ", name);
     if (facts.stop.unsealed > 0) {
       append_text(words, "; ", facts.stop.unsealed, " of these slots are saved, and keep their keys either way");
     }

@@ -64,6 +64,12 @@ class AppendLog final : private ChainLog {
   // Whether report() has a new state, so that a heartbeat should be sent at once.
   [[nodiscard]] bool take_report_due() { return std::exchange(report_due_, false); }
   [[nodiscard]] Figures figures() const;
+  // Counts the rises of the cut number, from 1, even while the log is off.
+  [[nodiscard]] uint64_t marks() const { return marks_; }
+  // How many of them are on the disk. If the log does not count, no start depends on that, so it is all of them.
+  [[nodiscard]] uint64_t synced_marks() const {
+    return writer_ && report_.state == protocol::LogState::counts ? writer_->synced_marks() : marks_;
+  }
 
   // For simulations, whose values are small.
   void set_waiting_bytes_max(uint64_t bytes) { waiting_bytes_max_ = bytes; }

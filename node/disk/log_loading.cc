@@ -1,13 +1,16 @@
 #include "node/disk/log_loading.h"
 
 #include "base/activity.h"
+#include "base/quantity.h"
 #include "base/text.h"
+#include "base/utf8.h"
 
 namespace chainring::node {
 namespace {
 
 constexpr size_t kBytesPerElement = 16;  // of ops, for the pace of the fiber
 constexpr size_t kWalkedKeysAtOnce = 1000;
+constexpr size_t kDroppedKeyBytesMax = 128;  // in the warning
 
 // Replaces the hexadecimal position at the end of a text. It is called for every item, so it allocates nothing.
 void set_position(std::string& text, LogPosition position) {
@@ -132,7 +135,14 @@ void LogLoading::clear(Slot slot) {
   slots_[slot] = {};
 }
 
+std::string LogLoading::dropped_keys_text() const {
+  if (dropped_keys_ == 0) return {};
+  return concat("dropped ", quantity_text(dropped_keys_, "key"), " such as '", printable(dropped_example_),
+                "', because the append-only log is older than a change of the placement rules or lock patterns");
+}
+
 // The rules could change only because these keys had been deleted, later than the log knows.
+// Only a log that does not count can be so old [rules-after-logs].
 void LogLoading::drop_misplaced_keys(Slot slot) {
   engine::Database& database = *store_.database();
   const auto is_misplaced = [&](std::string_view key) {
@@ -157,7 +167,9 @@ void LogLoading::drop_misplaced_keys(Slot slot) {
     engine::TextScratch scratch;
     for (const std::string& key : misplaced) {
       for (uint8_t db = 0; db < engine::kDatabaseCount; ++db) {
-        if (database.view(slot, key, db, scratch)) engine::append_op(drops, {engine::OpCode::drop, db, key, {}});
+        if (!database.view(slot, key, db, scratch)) continue;
+        if (dropped_keys_++ == 0) dropped_example_ = key.substr(0, kDroppedKeyBytesMax);
+        engine::append_op(drops, {engine::OpCode::drop, db, key, {}});
       }
     }
     const Status applied = database.apply(slot, drops);

@@ -28,6 +28,8 @@ class LogLoading final : private LogVisitor {
   // After run(): the slots that could not be loaded, and why the first of them could not.
   [[nodiscard]] const std::vector<Slot>& failed() const { return failed_; }
   [[nodiscard]] const std::string& trouble() const { return trouble_; }
+  // After run(): a warning about the keys that the present rules have no place for, or an empty text.
+  [[nodiscard]] std::string dropped_keys_text() const;
 
  private:
   struct Progress {
@@ -60,6 +62,8 @@ class LogLoading final : private LogVisitor {
   std::string activity_;  // what a crash handler says about the item that is being applied
   std::vector<Slot> failed_;
   std::string trouble_;
+  size_t dropped_keys_ = 0;
+  std::string dropped_example_;
 };
 
 }  // namespace chainring::node

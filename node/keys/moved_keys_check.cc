@@ -13,6 +13,14 @@ namespace {
 constexpr size_t kExampleBytesMax = 128;
 constexpr Millis kRecheckInterval = 100;
 
+// Whether a crash may bring the slot back from a log without an operator. The node of such a log raises the cut number.
+bool may_start_from_log(const ring::Table& table, Slot slot) {
+  return std::ranges::any_of(table.range(slot).chain, [&](MemberId member) {
+    const protocol::LogState state = log_status_of(table.message().logs, member).state;
+    return state == protocol::LogState::counts || state == protocol::LogState::starting;
+  });
+}
+
 }  // namespace
 
 void MovedKeysCheck::follow(const ring::Table& table) {
@@ -89,8 +97,10 @@ void MovedKeysCheck::work(const engine::Database* database, const Chains& chains
 bool MovedKeysCheck::take_due() { return std::exchange(due_, false); }
 
 // A key may be missing because of a removal that is not committed yet, and come back with the next head. So a slot is
-// stated only when all that was applied during its check is committed.
-protocol::RulesChecked MovedKeysCheck::statement(const Chains& chains, MemberId self) const {
+// stated only when all that was applied during its check is committed. The key would also come back with a start
+// from the logs, until every possible cut lies after its removal [rules-after-logs].
+protocol::RulesChecked MovedKeysCheck::statement(const Chains& chains, const ring::Table& table, MemberId self,
+                                                 Marks marks) {
   ASSERT(under_way(), "there is a change to speak of");
   protocol::RulesChecked statement;
   statement.member = self;
@@ -99,10 +109,12 @@ protocol::RulesChecked MovedKeysCheck::statement(const Chains& chains, MemberId 
   statement.example = example_;
   for (uint32_t at = 0; at < kSlotCount; ++at) {
     const auto slot = static_cast<Slot>(at);
-    const Checked& checked = checked_[slot];
+    Checked& checked = checked_[slot];
     if (checked.epoch == 0 || !chains.heads(slot, checked.epoch)) continue;
     const Chains::View view = chains.view(slot);
     if (view.epoch != checked.epoch || view.committed < checked.through) continue;
+    if (checked.marks == 0) checked.marks = marks.written;
+    if (marks.synced <= checked.marks + protocol::kCutWindow && may_start_from_log(table, slot)) continue;
     protocol::append_run(statement.runs, protocol::LearnedRun{slot, slot, checked.epoch});
   }
   return statement;

@@ -20,6 +20,12 @@ namespace chainring::node {
 
 class MovedKeysCheck {
  public:
+  // As AppendLog counts them.
+  struct Marks {
+    uint64_t written = 0;
+    uint64_t synced = 0;
+  };
+
   // A new table was applied. Begins anew for another change, and checks slots again that have a new epoch.
   void follow(const ring::Table& table);
 
@@ -32,8 +38,10 @@ class MovedKeysCheck {
   [[nodiscard]] bool under_way() const { return change_ != 0; }
   // Whether statement() has changed since the last call.
   [[nodiscard]] bool take_due();
+  // Call it for each heartbeat too, because it leaves a slot out until the logs have settled [rules-after-logs].
   // REQUIRES: under_way().
-  [[nodiscard]] protocol::RulesChecked statement(const Chains& chains, MemberId self) const;
+  [[nodiscard]] protocol::RulesChecked statement(const Chains& chains, const ring::Table& table, MemberId self,
+                                                 Marks marks);
 
  private:
   // A slot that was checked to its end under `epoch`, when its records up to `through` were applied.
@@ -41,6 +49,7 @@ class MovedKeysCheck {
     Epoch epoch = 0;
     Sequence through = 0;
     Millis again_at = 0;  // when the last key that is waited for expires; 0: there is none
+    uint64_t marks = 0;   // that were written when those records were seen to be committed; 0: they are not yet
   };
 
   void look_at(const engine::Database& database, const protocol::Placement& placement, Slot slot, std::string_view key,

@@ -1,6 +1,6 @@
 """The coordinators change while clients lock and write: locks stay held, tokens grow, the cluster serves on.
 
-[majority-stays] [readmit-one]"""
+[majority-stays] [readmit-one] [any-coordinator]"""
 
 import os
 import pathlib
@@ -128,6 +128,18 @@ class ChangeTheGroup(unittest.TestCase):
             self.assertEqual([client.call("LOCK", "TOKEN", lock, "me") for lock in HELD], tokens)
             self.assertIsNone(client.call("LOCK", "ACQUIRE", HELD[0], "you", "TTL", 1000))
 
+    def check_commands_reach_leader(self, cluster, port):
+        def output(*words):
+            run = subprocess.run([BINARY, *words], env=cluster.peer_environment(), capture_output=True, text=True,
+                                 timeout=60, check=False)
+            self.assertNotIn("recover", run.stderr)
+            return run.stdout
+        at = f"--port={port}"
+        wait_for("the status", lambda: '"leader"' in output("status", at, "--json"), 20)
+        wait_for("the rules", lambda: "bull:" in output("rules", "list", at), 20)
+        wait_for("a new user", lambda: "OK" in output("ask", at, "ACL", "SETUSER", f"user{port}"), 20)
+        wait_for("the users", lambda: f"user{port}" in output("ask", at, "ACL", "USERS"), 20)
+
     def test_a_lost_directory_is_readmitted_without_an_operator(self):
         with Readmitting() as cluster:
             wait_for("the cluster to serve", cluster.is_whole, 60)
@@ -163,10 +175,13 @@ class ChangeTheGroup(unittest.TestCase):
             rest = [name for name in ("c1", "c2", "c3", "c4") if name != removed]
             wait_for("three voters", lambda: voters(cluster) == rest, 20)
             self.assertNotEqual(cluster.status()["leader"], removed)
+            port = fourth.port if removed == "c4" else cluster.endpoints()[removed][1]
+            self.check_commands_reach_leader(cluster, port)
             self.check_held(cluster, tokens)
 
             lost = [name for name in rest if name not in ("c4", cluster.status()["leader"])][0]
             self.lose_directory(cluster, lost)
+            self.check_commands_reach_leader(cluster, cluster.endpoints()[lost][1])
             change_group(cluster, "ADD", lost, f"127.0.0.1:{cluster.endpoints()[lost][1]}")
             wait_for("three voters again", lambda: voters(cluster) == rest, 20)
             self.check_held(cluster, tokens)

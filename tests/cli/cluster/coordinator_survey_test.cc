@@ -39,4 +39,19 @@ TEST_CASE("survey_text: names who runs, and what to start while there is no majo
   CHECK(survey_text({}).empty());
 }
 
+TEST_CASE("survey_text: recommends no recovery while a leader may have the cluster", "[any-coordinator]") {
+  std::vector<SurveyedCoordinator> found = parse_coordinators("c1=h:1,c2=h:2,c3=h:3", {"asked", 1, ""});
+  found[0].state = "waiting";
+  CHECK_FALSE(contains(survey_text(found), "recover"));
+  found[1].state = "follower";
+  CHECK(contains(survey_text(found), "Start c3 again"));
+  found[1].state = "waiting";
+  CHECK(contains(survey_text(found), "chainring recover"));
+  found[2].state = "leader";
+  found[2].leader = "h:3";
+  found[2].has_cluster = true;
+  CHECK(contains(survey_text(found), "They have a leader at h:3"));
+  CHECK_FALSE(contains(survey_text(found), "recover"));
+}
+
 }  // namespace chainring::cli

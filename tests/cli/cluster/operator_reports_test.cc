@@ -51,6 +51,23 @@ TEST_CASE("slots_to_empty: slots of which everybody is gone, or absent and named
   CHECK(slots_to_empty(LostReport(), {"n2"}).slots.empty());
 }
 
+TEST_CASE("is_declared_gone: the name of a node covers its workers", "[name-covers-workers]") {
+  using Names = std::vector<std::string>;
+  LostReport report = lost_example();
+  report.members[1].name = "n2-1";
+  report.members[2].name = "n2-2";
+  report.chains[2].logged = true;
+  report.may_have_kept = Names{"n2-3", "n4-1"};
+  CHECK(first_unknown_name({"n2"}, report) == "n2");
+  CHECK(gone_advice(report, {"n2-1", "n2-2"}).ends_with("add --gone n2-1 --gone n2-2"));
+  report.with_workers = Names{"n2", "n4"};
+  CHECK(first_unknown_name({"n2", "n2-1"}, report).empty());
+  CHECK(slots_to_empty(report, {"n2"}).count == 22);
+  CHECK(awaited_nodes(report, {"n2"}).empty());
+  CHECK(gone_holders({"n2", "n4"}, report) == Names{"n2"});
+  CHECK(gone_advice(report, {"n2-1", "n1", "n2-2", "n4-1"}).ends_with("add --gone n2 --gone n1 --gone n4-1"));
+}
+
 TEST_CASE("first_unknown_name: the name that no node of the report has") {
   const LostReport report = lost_example();
   CHECK(first_unknown_name({}, report).empty());

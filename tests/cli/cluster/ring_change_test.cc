@@ -150,6 +150,7 @@ TEST_CASE("explained: a missing leader is no missing slot, and addresses are ask
     const std::string text = explain_error(Status(ErrorCode::unavailable, error));
     CHECK(text.starts_with("no leading coordinator is reachable"));
     CHECK(text.find("--host") == std::string::npos);
+    CHECK(text.find("recover") == std::string::npos);
   }
   CHECK(explain_error(Status(ErrorCode::invalid_argument, "ERR n9 is not in the ring")) == "n9 is not in the ring");
   const std::string unreachable = explain_error(Status(ErrorCode::unavailable, "cannot connect to h:1: refused"));

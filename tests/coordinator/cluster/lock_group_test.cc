@@ -552,6 +552,18 @@ TEST_CASE("Coordinator: LOCK INFO names the client behind a router, and LOCK BRE
   CHECK(group.warned("the lock 'lock:a' of the owner 'me'"));
 }
 
+TEST_CASE("Locks in a group: the reply to a change of the patterns waits as long as logs need to settle") {
+  Locking group;
+  for (const char* name : {"n1", "n2", "n3"}) group.node(name).log_report = {1, protocol::LogState::counts};
+  REQUIRE(group.within(5 * kMicrosPerSecond, [&] { return group.all_served(); }));
+  FrameClient& link = group.link_to_leader();
+  const uint64_t id = link.send("RING LOCKS ADD **:lock", 1, 1, protocol::kRequestRing);
+  group.pass(6 * kMicrosPerSecond);
+  CHECK(link.reply(id) == concat(static_cast<int>(protocol::ReplyStatus::in_line), " "));
+  group.pass(2 * kMicrosPerSecond);
+  CHECK_THAT(link.reply(id), Catch::Contains("TRYAGAIN the keys are still being checked"));
+}
+
 TEST_CASE("Locks in a group: a pattern makes names locks under every leader, and stays while a lock matches it",
           "[lock-patterns]") {
   Locking group;

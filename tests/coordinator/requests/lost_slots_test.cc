@@ -56,6 +56,30 @@ TEST_CASE("plan_serve_empty: who has a lease, or is only absent, is not given up
   REQUIRE(planned->runs == std::vector<IntendedRun>{{0, 4, {3}}, {7, 7, {3}}});
 }
 
+TEST_CASE("plan_serve_empty: the name of a node covers its absent workers", "[name-covers-workers]") {
+  RingFixture f(1, 2);
+  const auto add_absent = [&](const char* name, const char* host) {
+    RegisterEntry entry = register_entry(name, 100 + ++f.added);
+    entry.failure_host = host;
+    f.ring.apply(entry);
+    f.set_state(static_cast<MemberId>(f.added), MemberState::absent);
+  };
+  for (const char* name : {"w-1", "w-2", "w-3"}) add_absent(name, "host-w");
+  f.activate(f.intend({{0, 4, {2}}, {5, 9, {3}}, {10, kSlotCount - 1, {1}}}, true));
+  f.let_leases_end();
+  f.grant({1});
+  const std::vector<std::string_view> args = {"0-9", "GONE", "w"};
+  const auto plan = [&] { return plan_serve_empty(f.ring, f.leases, f.now, args); };
+  REQUIRE(plan().ok());
+  CHECK(plan()->gone == Chain{2, 3});
+  CHECK(contains(lost_json(f.ring, f.leases, f.now, {}, {}), R"("with_workers":["w"])"));
+
+  SECTION("but not nodes on several hosts") { add_absent("w-4", "another"); }
+  SECTION("but not pods") { add_absent("w-0", "host-w"); }
+  SECTION("but not while one of them runs") { f.set_state(4, MemberState::joining); }
+  CHECK_FALSE(plan().ok());
+}
+
 TEST_CASE("plan_serve_empty: what makes no sense is refused with what does") {
   LostFixture f;
   REQUIRE(contains(f.why_not({"5-4"}), "is not a slot"));

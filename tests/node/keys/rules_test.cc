@@ -160,7 +160,7 @@ TEST_CASE("MovedKeysCheck.work: no key is passed over when the slot before it st
   apply_table(
       {{0, 4, 1, {kSelf}, 0, {}, {}}, {5, 5, 1, {kSelf}, 2, {kSelf}, {}}, {6, kSlotCount - 1, 1, {kSelf}, 0, {}, {}}});
   check.work(&database, chains, table.placement(), 100'000, 0);
-  CHECK(check.statement(chains, kSelf).found);
+  CHECK(check.statement(chains, table, kSelf, {}).found);
 }
 
 TEST_CASE("Node: names a key that would be moved, in whatever database it is") {
