@@ -4,6 +4,7 @@
 #include <map>
 
 #include "base/quantity.h"
+#include "base/settings/worker_name.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "coordinator/report/log_text.h"
@@ -132,23 +133,18 @@ void add_older_logs(const RingState& ring, const SealPlanner::Reports& reports, 
   }
 }
 
-// "n1, n2", or "--gone n1 --gone n2" with a space before it.
-std::string listed_names(const std::vector<std::string>& names, std::string_view before, std::string_view between) {
-  std::string text;
-  for (const std::string& name : names) append_text(text, text.empty() ? before : between, name);
-  return text;
-}
-
-void explain_awaiting(LogWait& wait) {
+void explain_awaiting(const RingState& ring, LogWait& wait) {
+  std::string names;
+  for (const std::string& name : wait.awaited) append_text(names, names.empty() ? "" : ", ", name);
   wait.state = "waiting";
   wait.text = concat("no running node holds ", quantity_text(wait.slots, "slot"),
                      ", and the append-only logs are used only when all their nodes have been started again: they wait "
                      "for ",
-                     listed_names(wait.awaited, "", ", "));
+                     names);
   wait.next = concat(
       "start these nodes with their directories, unless they only hang or are cut off; if they will never run again, "
       "run chainring serve-older",
-      listed_names(wait.awaited, " --gone ", " --gone "));
+      gone_options(wait.awaited, absent_parents(ring.members())));
 }
 
 void explain_stuck(LogWait& wait) {
@@ -192,7 +188,7 @@ std::optional<LogWait> log_wait(const RingState& ring, const StartPlanner& plann
     for (const auto& [id, needed] : writers) wait.logs.push_back(judge_log_of(ring, reports, *ring.member(id), needed));
     add_older_logs(ring, reports, writers, waiting, wait);
     std::ranges::stable_sort(wait.logs, {}, &LogLine::node);
-    is_stuck ? explain_stuck(wait) : explain_awaiting(wait);
+    is_stuck ? explain_stuck(wait) : explain_awaiting(ring, wait);
   } else if (progress.phase == awaiting || progress.phase == surveying) {
     wait.state = "reading";
     wait.text = concat("the nodes are reading their append-only logs, to find the latest one for ",

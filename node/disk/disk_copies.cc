@@ -318,6 +318,7 @@ void DiskCopies::load_log(LogSurvey& survey, const std::vector<Slot>& slots, pro
       concat("loading ", quantity_text(slots.size(), "slot"), " from the append-only log of process ", hex(writer)));
   LogLoading loading(view_, store_, fiber_, survey, wanted, cut);
   loading.run([&](Slot slot) { loaded_[slot] = {wanted_.at(slot).epoch, writer, cut}; });
+  if (const std::string dropped = loading.dropped_keys_text(); !dropped.empty()) log_.warning(dropped);
   if (loading.failed().empty()) return;
   trouble_ = loading.trouble();
   log_.error(trouble_);
