@@ -1,4 +1,7 @@
-"""Today's program opens all that released programs stored: the archives in testdata/, made by released_record.py."""
+"""Today's program opens all that released programs stored: the archives in testdata/.
+
+released_record.py and released_endings_record.py have made them.
+"""
 
 import json
 import pathlib
@@ -33,7 +36,7 @@ class ReleasedFolder:
         replies = self.recorded["replies"]
         with Cluster(*self.recorded["options"], port=self.recorded["port"],
                      directory=str(self.folder / "cluster")) as cluster:
-            wait_for("a status without problems", lambda: cluster.status()["problems"] == [])
+            wait_for("a status without problems", lambda: cluster.status()["problems"] == [], 120, every=0.2)
             status = cluster.status()
             self.assertEqual((status["cluster_id"], status["copies"]), (self.recorded["cluster_id"], 2))
             self.expect_replies(cluster, replies)
@@ -57,16 +60,8 @@ class ReleasedFolder:
         self.start_and_restart()
 
 
-class Release955918a(ReleasedFolder, unittest.TestCase):
-    """Snapshots of format 7. This release saved no keys."""
-
-    RELEASE = "955918a"
-
-
-class Release42a8783(ReleasedFolder, unittest.TestCase):
-    """Snapshots of format 9, saved slots, and an export."""
-
-    RELEASE = "42a8783"
+class SavedFolder(ReleasedFolder):
+    """The nodes have saved their keys in a graceful shutdown."""
 
     def expect_import(self, paths, groups):
         with Cluster("--nodes", 1, "--copies", 1, "--coordinators", 1, "--lease-ms", 2000) as cluster:
@@ -74,6 +69,21 @@ class Release42a8783(ReleasedFolder, unittest.TestCase):
                                  stderr=subprocess.STDOUT, text=True, timeout=120, check=False)
             self.assertEqual(run.returncode, 0, run.stdout)
             self.expect_replies(cluster, groups)
+
+    def test_the_saved_slots_are_imported_whole(self):
+        self.expect_import(sorted(self.folder.glob("cluster/n*/data")), ("keys",))
+
+
+class Release955918a(ReleasedFolder, unittest.TestCase):
+    """Snapshots of format 7. This release saved no keys."""
+
+    RELEASE = "955918a"
+
+
+class Release42a8783(SavedFolder, unittest.TestCase):
+    """Snapshots of format 9, saved slots, and an export."""
+
+    RELEASE = "42a8783"
 
     def test_the_saved_slots_count_when_a_snapshot_has_their_seal(self):
         for coordinator in list((self.folder / "shutdown-in-snapshot").iterdir()):
@@ -84,8 +94,29 @@ class Release42a8783(ReleasedFolder, unittest.TestCase):
     def test_the_export_is_imported_whole(self):
         self.expect_import([self.folder / "export.rdb"], ("keys", "exported"))
 
-    def test_the_saved_slots_are_imported_whole(self):
-        self.expect_import(sorted(self.folder.glob("cluster/n*/data")), ("keys",))
+
+class Release25af709Stop(SavedFolder, unittest.TestCase):
+    RELEASE = "25af709-stop"
+
+
+class Release25af709Crash(ReleasedFolder, unittest.TestCase):
+    RELEASE = "25af709-crash"
+
+
+class Release25af709WorkersStop(SavedFolder, unittest.TestCase):
+    RELEASE = "25af709-workers-stop"
+
+
+class Release25af709WorkersCrash(ReleasedFolder, unittest.TestCase):
+    RELEASE = "25af709-workers-crash"
+
+
+class Release25af709NoLeader(SavedFolder, unittest.TestCase):
+    RELEASE = "25af709-no-leader"
+
+
+class Release25af709NoLeaderNoLog(SavedFolder, unittest.TestCase):
+    RELEASE = "25af709-no-leader-no-log"
 
 
 if __name__ == "__main__":

@@ -1,0 +1,97 @@
+"""Records the directories that a released program leaves after each way of stopping, for released_test.py:
+
+    tests/disk/build_released.sh 25af709 build/released
+    CHAINRING_BINARY=build/released/build/cli/chainring PYTHONPATH=tests/cluster \\
+        python3 -B tests/disk/released_endings_record.py 25af709
+
+It writes one archive to testdata/ for each of the ENDINGS, with the same layout as those of released_record.py. The
+release must have append-only logs, workers and users.
+"""
+
+import json
+import os
+import signal
+import sys
+import tarfile
+
+from harness import alive, wait_for
+from log_files import files_of, last_mark
+from logged_cluster import PATIENCE_SECONDS, LoggedCluster
+from loss_test import kill_all
+from released_record import (HERE, PORT, SNAPSHOT_ENTRIES, add_placement_rule, answer, enter_own_network,
+                             log_until_snapshot, write_at_coordinators, write_keys)
+
+LEFT_OUT = ("/log", "/output", "/pid", "/config.toml", ".json")  # They name paths, and `up` writes them again.
+
+
+def stop(cluster):
+    assert cluster.stop(within=PATIENCE_SECONDS) == 0, cluster.lines
+
+
+def stop_without_leader(cluster):
+    pids = cluster.pids()
+    os.kill(cluster.process.pid, signal.SIGSTOP)
+    kill_all([*map(cluster.pid, ("c1", "c2", "c3")), cluster.process.pid])  # The death of `up` makes the nodes save.
+    wait_for("the final saves", lambda: not any(map(alive, pids)), PATIENCE_SECONDS)
+
+
+def crash(cluster):
+    def marks():
+        return [last_mark(path.read_bytes()) for path in files_of(cluster.folder)]
+
+    def family(pid):
+        with open(f"/proc/{pid}/task/{pid}/children", encoding="ascii") as children:
+            return [*(one for child in children.read().split() for one in family(int(child))), pid]
+
+    wanted = max(marks()) + 2
+    wait_for("all writes to be before the cut", lambda: min(marks()) >= wanted, PATIENCE_SECONDS, every=0.2)
+    kill_all(family(cluster.process.pid))
+
+
+# How the cluster stops, the workers of each node, and the setting appendonly.
+ENDINGS = {"stop": (stop, 1, "yes"), "crash": (crash, 1, "yes"),
+           "workers-stop": (stop, 2, "yes"), "workers-crash": (crash, 2, "yes"),
+           "no-leader": (stop_without_leader, 1, "yes"), "no-leader-no-log": (stop_without_leader, 1, "no")}
+
+
+def record(cluster):
+    with cluster.client(timeout=PATIENCE_SECONDS) as client:
+        add_placement_rule(client)
+        reads = {"keys": write_keys(client), "coordinators": [("RING", "RULES", "LIST"), ("ACL", "LIST")]}
+        for name, setting in (("in_snapshot", ("maxmemory", "1gb")), ("in_log", ("slowlog-max-len", 77))):
+            exported, others = write_at_coordinators(client, name)
+            client.call("CONFIG", "SET", *setting)
+            client.call("ACL", "SETUSER", name, "on", f">password-{name}", "~data:*", "+@read")
+            reads["coordinators"] += [*exported, *others, ("CONFIG", "GET", setting[0]),
+                                      ("AUTH", name, f"password-{name}"), ("RESET",)]
+            if name == "in_snapshot":
+                client.call("ACL", "SETUSER", "dismissed", "on", ">password")
+                log_until_snapshot(client, cluster.folder)
+        client.call("ACL", "DELUSER", "dismissed")
+        return {"port": PORT, "options": cluster.options, "cluster_id": cluster.status()["cluster_id"],
+                "last_token": client.call("LOCK", "TOKEN", "lock:in_log", "owner of in_log"),
+                "replies": {group: [(command, answer(client, command)) for command in commands]
+                            for group, commands in reads.items()}}
+
+
+def is_kept(entry):
+    return not entry.name.endswith(LEFT_OUT) and "/log." not in entry.name  # The latter are the messages of workers.
+
+
+def main():
+    if len(sys.argv) != 2:
+        sys.exit(__doc__)
+    enter_own_network()
+    for name, (end, workers, appendonly) in ENDINGS.items():
+        with LoggedCluster(3, "--snapshot-entries", SNAPSHOT_ENTRIES, "--workers", workers, appendonly=appendonly,
+                           copies=2, coordinators=3, port=PORT) as cluster:
+            recorded = cluster.folder / "recorded.json"
+            recorded.write_text(json.dumps(record(cluster), indent=1), encoding="utf-8")
+            end(cluster)
+            with tarfile.open(HERE / "testdata" / f"{sys.argv[1]}-{name}.tar.xz", "w:xz") as archive:
+                archive.add(recorded, recorded.name)
+                archive.add(cluster.folder, "cluster", filter=lambda entry: entry if is_kept(entry) else None)
+
+
+if __name__ == "__main__":
+    main()
