@@ -16,6 +16,9 @@ add_test(NAME "torture: two pauses and a death" COMMAND ${CMAKE_CURRENT_SOURCE_D
 # It runs alone because its cluster has the default lease.
 set_tests_properties("torture: two pauses and a death" PROPERTIES
   TIMEOUT 600 RUN_SERIAL ON ENVIRONMENT "${environment}")
+add_test(NAME "torture: operator" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh
+  --operator --actions "users,recover,functions,shutdown" --seed 1 --data-mb 4)
+set_tests_properties("torture: operator" PROPERTIES TIMEOUT 600 COST 30 ENVIRONMENT "${environment}")
 add_test(NAME "torture: the checks" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/self_test.py)
 set_tests_properties("torture: the checks" PROPERTIES
   ENVIRONMENT "${environment};PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/cluster")
@@ -23,4 +26,5 @@ set_tests_properties("torture: the checks" PROPERTIES
 chainring_test_needs("torture" EXTENDED PACKAGES iproute2 iptables strace)
 chainring_test_needs("torture: two pauses and a death" EXTENDED PACKAGES iproute2 iptables)
 chainring_test_needs("torture: power cuts" EXTENDED PACKAGES iproute2 iptables)
+chainring_test_needs("torture: operator" EXTENDED WAITS PACKAGES iproute2)
 chainring_test_needs("torture: the checks" EXTENDED)

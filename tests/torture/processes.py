@@ -120,6 +120,15 @@ class Member(Server):
         super().__init__(name, host, port, directory, lambda own: [
             BINARY, role, "--name", name, "--bind", host.address, "--port", str(port), "--dir", own, *options])
 
+    def option(self, name):
+        return self.command[self.command.index(name) + 1]
+
+    def set_option(self, name, value):
+        """It applies from the next start."""
+        if name not in self.command:
+            self.command += [name, ""]
+        self.command[self.command.index(name) + 1] = str(value)
+
     def start(self, **more):
         super().start(env={**os.environ, **SECRETS}, **more)
 
@@ -178,6 +187,9 @@ class Disk:
         self.filler = os.path.join(directory, "filler")
         os.makedirs(directory, exist_ok=True)
         run("mount", "-t", "tmpfs", "-o", f"size={size}", "tmpfs", directory)
+
+    def resize(self, size):
+        run("mount", "-o", f"remount,size={size}", self.directory)
 
     def fill(self):
         with open(self.filler, "wb", buffering=0) as file:
@@ -248,8 +260,9 @@ class Cluster:
             one = copy.copy(node)
             one.name, one.port = f"{node.name}-{number + 1}", node.port + number
             return one
-        return [worker(node, number) if self.workers_each > 1 else node
-                for node in nodes or self.role("node") for number in range(self.workers_each)]
+        counts = {node: int(node.option("--workers")) for node in nodes or self.role("node")}
+        return [worker(node, number) if count > 1 else node
+                for node, count in counts.items() for number in range(count)]
 
     def serves(self):
         """Whether a router can read all slots."""

@@ -19,7 +19,9 @@ import tempfile
 import threading
 import time
 
+import actions
 import faults
+import operations
 import power_cuts
 import sickness
 from audit import Auditor, fill, limit_memory, told_by_nodes
@@ -292,6 +294,8 @@ def parse_options():
                       help="set appendonly yes, and kill all processes at once in every incident")
     mode.add_argument("--sick", action="store_true",
                       help=f"make hosts sick for a long time; the kinds are: {', '.join(sickness.KINDS)}")
+    mode.add_argument("--operator", action="store_true",
+                      help=f"take an operator's actions on small disks; the kinds are: {', '.join(actions.KINDS)}")
     parser.add_argument("--kinds", help=f"kinds of incidents, separated by commas; all are: {', '.join(faults.ALL)}; "
                                         f"with --power-cuts they say when the cut comes: {', '.join(power_cuts.KINDS)}")
     parser.add_argument("--keys", type=int, default=50_000, help="how many keys are there from the beginning")
@@ -299,17 +303,25 @@ def parse_options():
     parser.add_argument("--markdown", metavar="FILE", type=argparse.FileType("w"),
                         help="write the table to this file as well, for docs/benchmarks.md")
     parser.add_argument("--keep", action="store_true", help="keep logs and histories in any case")
-    of_sick = sickness.add_options(parser.add_argument_group("options of --sick"))
+    of_modes = {name: module.add_options(parser.add_argument_group(f"options of --{name}"))
+                for name, module in (("sick", sickness), ("operator", operations))}
     options = parser.parse_args()
-    for option in of_sick:
-        if not options.sick and getattr(options, option.dest) != option.default:
-            parser.error(f"{option.option_strings[0]} needs --sick")
-    if min(options.workers, options.ballast_mb, options.copy_seconds) < 1:
-        parser.error("--workers, --ballast-mb and --copy-seconds must be at least 1")
+    for name, of_mode in of_modes.items():
+        for option in of_mode:
+            if not getattr(options, name) and getattr(options, option.dest) != option.default:
+                parser.error(f"{option.option_strings[0]} needs --{name}")
+    if min(options.workers, options.ballast_mb, options.copy_seconds, options.data_mb) < 1:
+        parser.error("--workers, --ballast-mb, --copy-seconds and --data-mb must be at least 1")
     options.full_cache = options.full_cache or not options.sick
-    if options.power_cuts and (options.pause or options.markdown):
-        parser.error("--power-cuts cannot be combined with --pause or --markdown")
-    known = power_cuts.KINDS if options.power_cuts else sickness.KINDS if options.sick else faults.ALL
+    if (options.power_cuts or options.operator) and (options.pause or options.markdown):
+        parser.error("--power-cuts and --operator cannot be combined with --pause or --markdown")
+    if options.actions:
+        if options.kinds or options.rounds is not None:
+            parser.error("--actions cannot be combined with --kinds or --rounds")
+        options.kinds, options.rounds = options.actions, 1
+    options.mode, known = ((power_cuts.PowerCuts, power_cuts.KINDS) if options.power_cuts else
+                           (operations.Operator, actions.KINDS) if options.operator else
+                           (SickHosts, sickness.KINDS) if options.sick else (Torture, faults.ALL))
     options.kinds = list(known) if options.kinds is None else options.kinds.split(",")
     unknown = [kind for kind in options.kinds if kind not in known]
     if unknown:
@@ -332,8 +344,7 @@ def main():
     directory = tempfile.mkdtemp(prefix="chainring-torture-")
     length = f"{options.minutes} minutes" if options.rounds is None else f"{options.rounds} rounds"
     print(f"seed {options.seed}, {length}, logs and histories in {directory}", flush=True)
-    mode = power_cuts.PowerCuts if options.power_cuts else SickHosts if options.sick else Torture
-    torture, status = mode(options, directory), 1
+    torture, status = options.mode(options, directory), 1
     try:
         status = torture.run()
     except KeyboardInterrupt:
