@@ -46,7 +46,7 @@ class Contents:
         self.listings, self.passwords, self.results, self.settings = {}, {}, {}, {}
 
     def fill(self, client):
-        client.call("ACL", "SETUSER", "default", f">{PASSWORD}")  # so that `users save` includes this user
+        client.call("ACL", "SETUSER", "default", f">{PASSWORD}", ">spare")  # `users save` omits an unchanged `default`.
         call_all(client, [("RPUSH", queue, "job") for queue in QUEUES])
         for keys in batches(self.keys):
             self.write(client, keys)
