@@ -7,9 +7,10 @@ pkg_check_modules(HIREDIS REQUIRED IMPORTED_TARGET hiredis)
 set_property(TARGET PkgConfig::HIREDIS PROPERTY INTERFACE_COMPILE_OPTIONS "")
 
 # Everything but the roles and main(), so that tests need not link them. Of the coordinator it uses only report/,
-# and the limits on locks.
+# and the limits on locks. Of the node it uses only the readers of its files.
 chainring_library(cli
-  LINK chainring_coordinator chainring_session chainring_engine chainring_io chainring_protocol chainring_base
+  LINK chainring_node chainring_coordinator chainring_session chainring_engine chainring_io chainring_protocol
+    chainring_base
   PRIVATE CLI11::CLI11 Boost::json PkgConfig::HIREDIS ZLIB::ZLIB
   EXCEPT host/allocator.cc host/large_pages.cc host/no_allocator.cc main.cc role/roles.cc write_manual.cc)
 chainring_embed(cli kPageHtml page/page.html page/page.css page/elements.js page/ring.js page/load.js page/page.js)

@@ -347,7 +347,7 @@ Result<Invocation> role_invocation(Role role, SettingOptions& options) {
   if (Status resolved = options.resolve(command.settings, given); !resolved.ok()) return resolved;
   command.from_environment = options.from_environment();
   command.from_secret_files = options.from_secret_files();
-  command.is_port_given = given.contains(Setting::port);
+  command.given = std::move(given);
   command.warnings = options.warnings();
   return Invocation(std::move(command));
 }

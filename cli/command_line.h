@@ -24,7 +24,7 @@ struct RoleCommand {
   std::set<Setting> from_environment;
   std::vector<std::string> warnings;         // for the log
   std::set<Setting> from_secret_files = {};  // a part of from_environment
-  bool is_port_given = false;
+  std::set<Setting> given = {};              // by an option, the file or the environment
 };
 
 struct UpCommand {

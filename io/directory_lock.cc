@@ -2,26 +2,14 @@
 
 #include <fcntl.h>
 #include <sys/file.h>
-#include <sys/stat.h>
 
 #include <cerrno>
-#include <cstring>
 
 #include "base/text.h"
+#include "io/directory.h"
 
 namespace chainring::io {
 namespace {
-
-constexpr mode_t kOwnerOnly = 0700;
-
-ErrorCode code_of(int error) {
-  return error == EACCES || error == EPERM || error == EROFS ? ErrorCode::permission_denied : ErrorCode::io_error;
-}
-
-Status directory_error(const std::string& directory, std::string_view what, int error) {
-  return Status(code_of(error), concat("cannot ", what, " the directory ", directory, ": ", std::strerror(error),
-                                       "; make it writable for this user or give another with --dir"));
-}
 
 // The process that wrote the lock file last; 0 when the file does not say.
 int64_t holder_of(int fd) {
@@ -31,19 +19,6 @@ int64_t holder_of(int fd) {
 }
 
 }  // namespace
-
-Status make_directory(const std::string& directory) {
-  for (size_t end = 0; end != std::string::npos;) {
-    end = directory.find('/', end + 1);
-    const std::string part = directory.substr(0, end);
-    if (::mkdir(part.c_str(), kOwnerOnly) == 0 || errno == EEXIST || errno == EISDIR) continue;
-    return directory_error(directory, "make", errno);
-  }
-  struct stat status{};
-  if (::stat(directory.c_str(), &status) != 0) return directory_error(directory, "use", errno);
-  if (!S_ISDIR(status.st_mode)) return directory_error(directory, "use", ENOTDIR);
-  return {};
-}
 
 Result<DirectoryLock> DirectoryLock::take(const std::string& directory, std::string_view file_name) {
   if (Status made = make_directory(directory); !made.ok()) return made;

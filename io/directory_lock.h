@@ -29,7 +29,4 @@ class DirectoryLock {
   Fd file_;
 };
 
-// Creates the directory and its missing parents.
-[[nodiscard]] Status make_directory(const std::string& directory);
-
 }  // namespace chainring::io

@@ -12,6 +12,7 @@
 
 #include "base/text.h"
 #include "base/utf8.h"
+#include "io/directory.h"
 #include "io/fd.h"
 #include "io/log_queue.h"
 
@@ -84,8 +85,8 @@ class LogSink {
 
   [[nodiscard]] Status open() {
     if (options_.file.empty()) return {};
-    std::error_code ignored;  // opening the file reports the error
-    std::filesystem::create_directories(std::filesystem::path(options_.file).parent_path(), ignored);
+    // The directory may also be that of the data. Opening the file reports an error.
+    static_cast<void>(make_directory(std::filesystem::path(options_.file).parent_path(), 0777));
     Fd file(::open(options_.file.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666));
     if (!file.is_open()) {
       return {ErrorCode::io_error, concat("cannot write the log ", options_.file, ": ", std::strerror(errno),

@@ -1,6 +1,5 @@
 #include "io/real_disk.h"
 
-#include <dirent.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -11,6 +10,7 @@
 #include <cstring>
 
 #include "base/text.h"
+#include "io/directory.h"
 #include "io/real_clock.h"
 
 namespace chainring::io {
@@ -125,20 +125,10 @@ Result<std::string> RealDisk::read_part(std::string_view name, uint64_t offset, 
 }
 
 Result<std::vector<std::string>> RealDisk::list() const {
-  const std::unique_ptr<DIR, int (*)(DIR*)> stream(::opendir(directory_.c_str()), &::closedir);
-  if (stream == nullptr) return error("list", "", errno);
-  std::vector<std::string> names;
-  errno = 0;
-  while (const dirent* entry = ::readdir(stream.get())) {
-    const std::string_view name = entry->d_name;
-    struct stat status{};
-    const bool there = ::fstatat(directory_fd_.number(), entry->d_name, &status, AT_SYMLINK_NOFOLLOW) == 0;
-    if (there && S_ISREG(status.st_mode) && name != kLockFileName) names.emplace_back(name);
-    errno = 0;
-  }
-  if (errno != 0) return error("list", "", errno);
-  std::sort(names.begin(), names.end());
-  return names;
+  Result<DirectoryListing> listing = list_directory(directory_);
+  if (!listing) return listing.status();
+  std::erase(listing->files, std::string_view(kLockFileName));
+  return std::move(listing->files);
 }
 
 Status RealDisk::rename(std::string_view from, std::string_view to) {

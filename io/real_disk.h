@@ -23,7 +23,7 @@ class RealDisk final : public Disk {
 
   [[nodiscard]] Result<std::unique_ptr<DiskFile>> open(std::string_view name) override;
   [[nodiscard]] Result<std::string> read_part(std::string_view name, uint64_t offset, size_t bytes_max) const override;
-  [[nodiscard]] Result<std::vector<std::string>> list() const override;  // regular files, without the lock file
+  [[nodiscard]] Result<std::vector<std::string>> list() const override;  // as list_directory(), but no lock file
   [[nodiscard]] Status rename(std::string_view from, std::string_view to) override;
   [[nodiscard]] Status remove(std::string_view name) override;
   [[nodiscard]] Status sync_directory() override;

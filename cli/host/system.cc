@@ -10,14 +10,19 @@
 #include <memory>
 
 #include "base/text.h"
+#include "io/directory.h"
 #include "io/fd.h"
 
 namespace chainring::cli {
 namespace {
 
 Status file_error(std::string_view what, const std::string& path) {
-  return Status(errno == ENOENT ? ErrorCode::not_found : ErrorCode::io_error,
-                concat("cannot ", what, ' ', path, ": ", std::strerror(errno)));
+  const int error = errno;
+  struct stat link{};
+  const bool is_broken_link = error == ENOENT && ::lstat(path.c_str(), &link) == 0 && S_ISLNK(link.st_mode);
+  return Status(
+      error == ENOENT && !is_broken_link ? ErrorCode::not_found : ErrorCode::io_error,
+      concat("cannot ", what, ' ', path, ": ", is_broken_link ? "it is a broken symbolic link" : std::strerror(error)));
 }
 
 bool write_all(int fd, std::string_view bytes) {
@@ -47,7 +52,7 @@ Status write_atomically(const std::string& path, std::string_view contents, cons
     if (!write_all(fd.number(), contents) || ::fdatasync(fd.number()) != 0) return file_error("write", unfinished);
   }
   if (::rename(unfinished.c_str(), path.c_str()) != 0) return file_error("write", path);
-  return {};
+  return io::sync_parent(path);
 }
 
 }  // namespace

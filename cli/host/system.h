@@ -11,7 +11,7 @@ namespace chainring::cli {
 // The path of the running program; empty when the system does not know it.
 [[nodiscard]] std::string own_executable();
 
-// The contents of a file; not_found when it does not exist.
+// The contents of a file; not_found when it does not exist. A broken symbolic link is another error.
 [[nodiscard]] Result<std::string> read_file(const std::string& path);
 
 // Returns a function that gives the file's next piece each time, and none at the end. It keeps the file open.
@@ -19,6 +19,7 @@ using FilePieces = std::function<Result<std::string>()>;
 [[nodiscard]] Result<FilePieces> read_pieces(const std::string& path);
 
 // Replaces the file atomically: after a crash it has either the old or the new contents. Only its owner can read it.
+// After a successful call, the new contents survive a power cut.
 [[nodiscard]] Status write_file(const std::string& path, std::string_view contents);
 
 enum class ReadableBy { as_before, group };

@@ -19,6 +19,7 @@
 #include "cli/config/mistyped_variables.h"
 #include "cli/host/client_socket.h"
 #include "cli/host/machine.h"
+#include "cli/host/node_files.h"
 #include "cli/host/own_address.h"
 #include "cli/host/process_log.h"
 #include "cli/host/redis_leftovers.h"
@@ -294,7 +295,7 @@ std::string names_from_environment(const RoleCommand& command) {
 // Whoever sets CHAINRING_PORT for a role may expect it to listen there.
 void explain_port_variable(const RoleCommand& command, Log& log) {
   const std::string value = read_variable(kCommandPortVariable).value_or("");
-  if (value.empty() || command.is_port_given || value == command.settings.text(Setting::port)) return;
+  if (value.empty() || command.given.contains(Setting::port) || value == command.settings.text(Setting::port)) return;
   log.info(concat(kCommandPortVariable, " is the port that commands connect to; to listen on it, use --port ", value));
 }
 
@@ -347,6 +348,7 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
   if (!parent) {  // the parent of a worker has logged these
     for (const std::string& warning : mistyped_variable_warnings()) log.warning(warning);
     for (const std::string& warning : redis_leftover_warnings(settings)) log.warning(warning);
+    if (const std::string warning = keep_own_log_on(settings, command.given); !warning.empty()) log.warning(warning);
   }
   explain_port_variable(command, log);
   if (io::is_private_name(bind)) log.warning(concat("bind: '", bind, kPrivateName));

@@ -9,7 +9,9 @@
 #include "base/utf8.h"
 #include "cli/console/phrases.h"
 #include "cli/transfer/file_survey.h"
+#include "cli/transfer/input/directory_search.h"
 #include "cli/transfer/input/manifest.h"
+#include "cli/transfer/node_logs.h"
 
 namespace chainring::cli {
 namespace {
@@ -17,8 +19,11 @@ namespace {
 namespace fs = std::filesystem;
 using RecordKind = engine::RdbRecord::Kind;
 
-constexpr size_t kSlotFilesMax = 100'000;
 constexpr int kSlotDirectoryDepthMax = 2;  // chainring-data/n1/data
+// Copies that end within this time can replace each other.
+constexpr Millis kSameEndMillisMax = 1000;
+// The nodes of one graceful shutdown may close their logs so far apart.
+constexpr Millis kSameShutdownMillisMax = 60'000;
 
 // "0-255 300"
 std::string slot_runs_text(const ImportSlots& slots) {
@@ -98,9 +103,12 @@ class ImportPlanner {
   struct Damaged {
     Status fault;
     std::optional<Epoch> epoch;
+    Millis ends_at = 0;  // the copy went at least up to this time of keys
   };
 
   Status add_file(const std::string& path, FileRole role) {
+    if (role == FileRole::alone && node::LogFileName::parse(fs::path(path).filename().string()))
+      return in_file(path, {ErrorCode::invalid_argument, "it is a part of a node's log; import the whole directory"});
     const Result<InputFile> input = open_input(path, [&](size_t bytes) { checks_.on_progress(bytes_read_ += bytes); });
     return input ? add_input(*input, role) : input.status();
   }
@@ -114,10 +122,12 @@ class ImportPlanner {
   }
 
   Status add_directories(const std::vector<std::string>& directories) {
+    DirectorySearch search([this](const auto& directory, const auto& files) { return find_copies(directory, files); });
     for (const std::string& directory : directories) {
-      if (Status listed = list(directory, kSlotDirectoryDepthMax); !listed.ok()) return listed;
+      if (Status listed = search.visit(directory, kSlotDirectoryDepthMax); !listed.ok()) return listed;
     }
-    if (candidates_.empty()) {
+    for (const Status& fault : search.unreadable()) damaged_.push_back({fault, std::nullopt});
+    if (candidates_.empty() && logs_.found.empty()) {
       if (!damaged_.empty()) return damaged_.front().fault;
       return {ErrorCode::not_found,
               "no node has saved slots there; give the nodes' `dir`, an append-only directory, or a file by its name"};
@@ -125,39 +135,40 @@ class ImportPlanner {
     std::sort(candidates_.begin(), candidates_.end(), [](const Candidate& a, const Candidate& b) {
       return std::tie(b.head.epoch, a.path) < std::tie(a.head.epoch, b.path);
     });
-    for (const Candidate& other : candidates_) {
-      if (other.head.cluster_id == candidates_.front().head.cluster_id) continue;
-      return {ErrorCode::invalid_argument,
-              printable(concat(candidates_.front().path, " and ", other.path, " come from different clusters"))};
-    }
+    if (Status same = check_clusters(); !same.ok()) return same;
     return add_newest();
   }
 
-  // Subdirectories count only if the directory itself has no files of a node.
-  Status list(const std::string& directory, int depth) {
-    const size_t known = candidates_.size();
-    std::vector<std::string> subdirectories;
-    std::error_code error;
-    for (fs::directory_iterator entry(directory, error), end; !error && entry != end; entry.increment(error)) {
-      std::error_code ignored;
-      const bool descends = depth > 0 && entry->is_directory(ignored);
-      if (!descends && (entry->path().extension() != ".rdb" || !entry->is_regular_file(ignored))) continue;
-      if (++listed_ > kSlotFilesMax)
-        return {ErrorCode::resource_exhausted, concat("more than ", kSlotFilesMax, " files")};
-      if (descends) {
-        subdirectories.push_back(entry->path().string());
-      } else if (Status read = read_head(entry->path().string()); !read.ok()) {
-        damaged_.push_back({read, std::nullopt});
-      }
+  // A node never removes the logs of a cluster to which it belonged earlier, so later slot files overrule them.
+  Status check_clusters() {
+    std::map<uint64_t, std::string> examples;
+    for (const Candidate& candidate : candidates_) {
+      examples.try_emplace(candidate.head.cluster_id, candidate.path);
+      newest_end_ = std::max(newest_end_, candidate.head.time);
     }
-    if (error) return in_file(directory, {ErrorCode::io_error, error.message()});
-    if (candidates_.size() > known) return {};
-    for (const std::string& subdirectory : subdirectories) {
-      Status listed = list(subdirectory, depth - 1);
-      if (!listed.ok() && listed.code() != ErrorCode::io_error) return listed;
-      if (!listed.ok()) damaged_.push_back({listed, std::nullopt});
+    std::erase_if(logs_.found, [&](const NodeLog& log) {
+      if (examples.contains(log.last_file.cluster_id) || log.survey.report().ends_at >= newest_end_) return false;
+      plan_.warnings.push_back(concat("skipped ", printable(log.path()), ": it is the log of an earlier cluster"));
+      return true;
+    });
+    for (const NodeLog& log : logs_.found) {
+      examples.try_emplace(log.last_file.cluster_id, log.path());
+      newest_end_ = std::max(newest_end_, log.survey.report().ends_at);
     }
-    return {};
+    if (examples.size() < 2) return {};
+    return {ErrorCode::invalid_argument, printable(concat(examples.begin()->second, " and ", examples.rbegin()->second,
+                                                          " come from different clusters"))};
+  }
+
+  // Returns whether the directory has files of a node.
+  bool find_copies(const fs::path& directory, const std::vector<std::string>& files) {
+    const size_t known = candidates_.size() + logs_.found.size();
+    for (const std::string& name : files) {
+      if (!name.ends_with(".rdb")) continue;
+      if (Status read = read_head(directory / name); !read.ok()) damaged_.push_back({read, std::nullopt});
+    }
+    logs_.add(directory, files);
+    return candidates_.size() + logs_.found.size() > known;
   }
 
   Status read_head(const std::string& path) {
@@ -173,27 +184,57 @@ class ImportPlanner {
     return {};
   }
 
-  // REQUIRES: there are candidates, the newest first.
+  // Adds the missing slots that logs have beyond this time of keys.
+  void add_logs(Millis after) {
+    logs_.convert(~covered_, after, [&](const InputFile& file, const NodeLog& log, std::span<const Slot> slots) {
+      if (Status added = add_input(file, FileRole::slots); !added.ok()) return added;
+      const protocol::SurveyedLog& report = log.survey.report();
+      for (const Slot slot : slots) {
+        const Millis end = log.end_of(slot).value_or(0);
+        oldest_end_ = std::min(oldest_end_, end);
+        earlier_[slot] = end < std::max(report.ends_at, newest_end_ - kSameShutdownMillisMax);
+        unclosed_[slot] = !report.is_closed;
+      }
+      return Status();
+    });
+  }
+
+  void add_slot_file(const Candidate& file, Epoch newest) {
+    const ImportSlots before = covered_;
+    if (Status added = add_file(file.path, FileRole::slots); !added.ok())
+      damaged_.push_back({added, file.head.epoch, file.head.time});
+    if (file.head.epoch < newest) earlier_ |= covered_ & ~before;
+    if (logs_.found.empty() || covered_ == before) return;  // logs have no epochs, so only they are compared by time
+    oldest_end_ = std::min(oldest_end_, file.head.time);
+    if (file.head.time < newest_end_ - kSameShutdownMillisMax) earlier_ |= covered_ & ~before;
+  }
+
+  // REQUIRES: the newest candidate is the first.
   Status add_newest() {
-    const Epoch newest = candidates_.front().head.epoch;
+    const Epoch newest = candidates_.empty() ? 0 : candidates_.front().head.epoch;
     Epoch oldest_read = newest;
-    ImportSlots of_newest;
     for (const Candidate& candidate : candidates_) {
+      add_logs(candidate.head.time);
       if (covered_.all()) break;
       oldest_read = candidate.head.epoch;
-      if (Status added = add_file(candidate.path, FileRole::slots); !added.ok())
-        damaged_.push_back({added, oldest_read});
-      if (oldest_read == newest) of_newest = covered_;
+      add_slot_file(candidate, newest);
     }
-    for (const auto& [fault, epoch] : damaged_) {
-      if (!covered_.all() || oldest_read < epoch.value_or(newest)) {
+    add_logs(INT64_MIN);
+    for (const NodeLog& log : logs_.found) {
+      const protocol::SurveyedLog& report = log.survey.report();
+      if (report.trouble.empty()) continue;
+      damaged_.push_back({in_file(log.directory, {ErrorCode::corrupt, report.trouble}), std::nullopt, report.ends_at});
+    }
+    for (const auto& [fault, epoch, ends_at] : damaged_) {
+      if (!covered_.all() || oldest_read < epoch.value_or(newest) || oldest_end_ < ends_at - kSameEndMillisMax) {
         return {fault.code(), concat(fault.message(), "; add a directory with another copy, or move the file away")};
       }
       plan_.warnings.push_back(concat("skipped ", fault.message(), "; all slots are in other files"));
     }
     plan_.missing_slots = kSlotCount - covered_.count();
     warn_of(~covered_, "without a file");
-    warn_of(covered_ & ~of_newest, "from an earlier shutdown than the others");
+    warn_of(earlier_, "from an earlier shutdown than the others");
+    warn_of(unclosed_, "from the log of a crashed or running node, which may lack the latest writes");
     return {};
   }
 
@@ -206,9 +247,10 @@ class ImportPlanner {
   ImportPlan plan_;
   std::vector<Candidate> candidates_;
   std::vector<Damaged> damaged_;
-  ImportSlots covered_, noted_;
+  NodeLogs logs_{[this](size_t bytes) { checks_.on_progress(bytes_read_ += bytes); }};
+  ImportSlots covered_, noted_, earlier_, unclosed_;
+  Millis newest_end_ = 0, oldest_end_ = INT64_MAX;  // times of keys: of all copies, and of those that are imported
   uint64_t bytes_read_ = 0;
-  size_t listed_ = 0;
   bool has_earlier_server_ = false;  // the plan already has the data of one server
 };
 

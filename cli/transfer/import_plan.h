@@ -54,8 +54,8 @@ struct ImportChecks {
 // Each of the `paths` is an RDB file, an append-only file, an append-only directory or its manifest, or "-". Files may
 // be compressed with gzip. As in Redis, an incomplete command or transaction at the end of the last file is left out.
 //
-// Otherwise all `paths` are directories with the files of nodes, of which each slot's newest counts. A damaged one
-// among these is passed over only when all slots have whole files that are as new.
+// Otherwise all `paths` are directories with the slot files or logs of nodes, of which each slot's newest counts.
+// A damaged one among these is passed over only when all slots have whole files that are as new.
 [[nodiscard]] Result<ImportPlan> plan_import(const std::vector<std::string>& paths, const ImportChecks& checks);
 // The plan for the RDB file that a server has sent to its replica.
 [[nodiscard]] Result<ImportPlan> plan_snapshot(const InputFile& snapshot, const ImportChecks& checks);

@@ -11,7 +11,7 @@
 #include "cli/config/mistyped_variables.h"
 #include "cli/host/client_socket.h"
 #include "cli/host/system.h"
-#include "io/directory_lock.h"
+#include "io/directory.h"
 #include "io/net/socket.h"
 #include "io/stop_signal.h"
 

@@ -13,6 +13,7 @@
 #include "cli/up/probe.h"
 #include "cli/up/stop_outcome.h"
 #include "engine/rdb/backup_file.h"
+#include "io/directory.h"
 #include "io/real_clock.h"
 
 namespace chainring::cli {
@@ -29,11 +30,12 @@ std::vector<std::string> find_backups(const ClusterPlan& plan, std::string_view 
   std::vector<std::pair<fs::file_time_type, std::string>> found;
   for (const PlannedProcess& process : plan.processes) {
     if (process.role != kRouterRole) continue;
-    std::error_code failed, ignored;
-    for (fs::directory_iterator entry(data_directory(process), failed), end; !failed && entry != end;
-         entry.increment(failed)) {
-      const std::string file = entry->path().filename().string();
-      if (file == name || file.starts_with(kept)) found.emplace_back(entry->last_write_time(ignored), entry->path());
+    const Result<io::DirectoryListing> listing = io::list_directory(data_directory(process));
+    if (!listing) continue;
+    for (const std::string& file : listing->files) {
+      const std::string path = concat(data_directory(process), '/', file);
+      std::error_code ignored;
+      if (file == name || file.starts_with(kept)) found.emplace_back(fs::last_write_time(path, ignored), path);
     }
   }
   std::ranges::sort(found, std::greater());

@@ -14,6 +14,7 @@
 #include "cli/config/mistyped_variables.h"
 #include "cli/console/phrases.h"
 #include "cli/console/secret_input.h"
+#include "cli/host/node_files.h"
 #include "cli/host/redis_leftovers.h"
 #include "cli/host/service_manager.h"
 #include "cli/host/signals.h"
@@ -102,6 +103,16 @@ Status apply_port(const ClusterShape& shape, Settings& settings) {
   if (settings.number(Setting::tls_port) == 0) return {};
   const Status set = settings.set(Setting::port, std::to_string(shape.port));
   return set.ok() ? settings.validate() : set;
+}
+
+// The logs of one node keep the log on for all, including the nodes that are added later [old-logs-stay].
+void keep_logs_on(UpCommand& up, const ClusterPlan& plan, const UpOutput& output) {
+  const auto has_logs = [](const PlannedProcess& process) {
+    return process.role == kNodeRole && may_have_logs(data_directory(process), process.name);
+  };
+  if (std::ranges::none_of(plan.processes, has_logs)) return;
+  if (const std::string warning = keep_log_on(up.settings, up.given); !warning.empty()) output.warning(warning);
+  up.given.insert(Setting::appendonly);
 }
 
 // Words in capitals stand for what `up` cannot know.
@@ -418,6 +429,7 @@ int run_up(UpCommand command) {
     return kDone;
   }
   (*children_lock)->share_with_children();
+  keep_logs_on(command, cluster.plan(), output);
   if (Status prepared = cluster.prepare(command); !prepared.ok()) return fail(prepared);
   if (!*remembered) {  // written only now, so that a failed start leaves no cluster.toml that the next one contradicts
     if (Status written = write_file(shape_file, to_toml(*shape)); !written.ok()) return fail(written);

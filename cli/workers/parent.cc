@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "cli/config/mistyped_variables.h"
 #include "cli/host/core_count.h"
+#include "cli/host/node_files.h"
 #include "cli/host/own_address.h"
 #include "cli/host/process_log.h"
 #include "cli/host/redis_leftovers.h"
@@ -56,7 +57,7 @@ class WorkerParent {
     locks_.push_back(*std::move(own));
     const Status waiting(ErrorCode::unavailable, "the workers of an earlier process are still shutting down");
     for (bool is_first = true; !signals_.stop_asked(); is_first = false) {
-      Result<io::DirectoryLock> shared = io::DirectoryLock::take(directory, concat('.', name, ".workers.lock"));
+      Result<io::DirectoryLock> shared = io::DirectoryLock::take(directory, workers_lock_name(name));
       if (shared) {
         locks_.emplace_back(*std::move(shared)).share_with_children();
         break;
@@ -71,7 +72,7 @@ class WorkerParent {
 
   Status serve() {
     for (bool has_served = false; !signals_.stop_asked();) {
-      pool_.set_taking_over(takeover_ && takeover_->next_step() != kNever);
+      pool_.set_taking_over(takeover_ && !takeover_->is_complete());
       if (Status checked = pool_.check(io::read_mono()); !checked.ok()) return checked;
       if (pool_.is_stopping()) break;
       if (takeover_) takeover_->advance(io::read_mono());
@@ -134,7 +135,8 @@ int parent_failed(const Settings& settings, const Status& status, Log* log, int 
 
 bool needs_workers(const Settings& settings) {
   if (settings.role() == kCoordinatorRole || is_worker_process()) return false;
-  return worker_count(settings) > 1 || (settings.role() == kNodeRole && remembered_workers(settings) > 1);
+  if (worker_count(settings) > 1) return true;
+  return settings.role() == kNodeRole && (remembered_workers(settings) > 1 || has_files_of_workers(settings));
 }
 
 int run_workers(const RoleCommand& command, const std::vector<std::string>& arguments) {
@@ -149,6 +151,7 @@ int run_workers(const RoleCommand& command, const std::vector<std::string>& argu
                   quantity_text(plan->size(), "worker")));
   for (const std::string& warning : mistyped_variable_warnings()) log.warning(warning);
   for (const std::string& warning : redis_leftover_warnings(settings)) log.warning(warning);
+  if (const std::string warning = keep_own_log_on(settings, command.given); !warning.empty()) log.warning(warning);
   if (Status found = complete_announced_host(settings, log); !found.ok()) return parent_failed(settings, found, &log);
   const Status outcome = WorkerParent(settings, arguments, log).run(*std::move(plan));
   if (outcome.ok()) {

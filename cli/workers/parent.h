@@ -10,7 +10,7 @@
 namespace chainring::cli {
 
 // Whether this process has to be a parent of workers. That is also so for a node with one worker that had several
-// before, until it has taken over their slots.
+// before, until it has taken over their slots and removed their files.
 [[nodiscard]] bool needs_workers(const Settings& settings);
 
 // Runs until all workers have exited, and returns the exit status. `arguments` is the command line without the

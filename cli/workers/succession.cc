@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/ids.h"
 #include "base/settings/worker_name.h"
 
 namespace chainring::cli {
@@ -74,7 +75,6 @@ SuccessionStep succession_step(const NodeMembers& members, const StatusReport& r
     const StatusReport::Member* const member = newest_member(report, name);
     const bool has_slots = is_in_a_chain(report, name);
     if (members.started.contains(name)) {
-      // It deletes its saved files when all chains are complete, so it runs until nothing moves any more.
       if (has_own_lease(member) && !member->placed && !has_slots && report.reshard.idle()) step.stop.push_back(name);
     } else if (member != nullptr && member->lease_ms > 0) {
       waits = true;  // a process that the parent has not started may be running under this name
@@ -86,6 +86,38 @@ SuccessionStep succession_step(const NodeMembers& members, const StatusReport& r
   step.changes = changes_of_place(members, report);
   step.is_complete = step.changes.empty() && step.start.empty() && members.started.empty();
   return step;
+}
+
+bool is_left_over(const NodeFile& file, const NodeMembers& members, const StatusReport& report) {
+  const StatusReport::Loss loss = report.last_loss.value_or(StatusReport::Loss());
+  for (const std::string& name : members.present) {
+    const StatusReport::Member* const worker = newest_member(report, name);
+    if (name == file.member || (worker != nullptr && loss.slots > 0 && worker->id <= loss.last_member)) return false;
+  }
+  // Another node may share the directory, and have a name like that of a worker.
+  const StatusReport::Member* const member = newest_member(report, file.member);
+  if (member != nullptr && (member->placed || member->lease_ms > 0)) return false;
+  return report.cluster_id.starts_with(file.cluster) && !is_in_a_chain(report, file.member);
+}
+
+bool can_spare_files(const StatusReport& report) {
+  if (report.slots.served != kSlotCount || report.stop.state != "none") return false;
+  std::set<std::string> placed, heard, logging;
+  bool has_logs = false;
+  for (const StatusReport::Member& member : report.members) {
+    if (member.state == "gone") continue;
+    if (member.placed) placed.insert(member.name);
+    if (member.state == "up" && has_own_lease(&member)) heard.insert(member.name);
+    if (member.log == "counts") logging.insert(member.name);
+    has_logs = has_logs || (member.log && member.lease_ms > 0);
+  }
+  const size_t whole = std::min(static_cast<size_t>(report.copies), placed.size());
+  return std::ranges::all_of(report.ranges, [&](const StatusReport::Range& range) {
+    const auto is_heard = [&](const std::string& name) { return heard.contains(name); };
+    const auto logs = [&](const std::string& name) { return logging.contains(name); };
+    return range.chain.size() >= whole && std::ranges::all_of(range.chain, is_heard) &&
+           (!has_logs || std::ranges::any_of(range.chain, logs));
+  });
 }
 
 }  // namespace chainring::cli

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "cli/cluster/ring_change.h"
+#include "cli/host/node_files.h"
 
 namespace chainring::cli {
 
@@ -30,5 +31,12 @@ struct SuccessionStep {
   bool is_complete = false;              // the present workers have the node's place, if it has one, and nobody else
 };
 [[nodiscard]] SuccessionStep succession_step(const NodeMembers& members, const StatusReport& report);
+
+// Whether the file is of a former member in the cluster of this report, and no chain or process uses that member's name
+// [workers-take-over]. No file is, if slots have restarted empty since the present workers registered.
+[[nodiscard]] bool is_left_over(const NodeFile& file, const NodeMembers& members, const StatusReport& report);
+// Whether the cluster is so healthy that it cannot need such files. A node asks the same before it removes the logs of
+// its earlier processes [old-logs-stay].
+[[nodiscard]] bool can_spare_files(const StatusReport& report);
 
 }  // namespace chainring::cli

@@ -7,15 +7,18 @@
 #include <system_error>
 #include <utility>
 
+#include "base/quantity.h"
 #include "base/text.h"
 #include "cli/cluster/find_cluster.h"
 #include "cli/host/system.h"
 #include "io/real_clock.h"
+#include "io/real_disk.h"
 
 namespace chainring::cli {
 namespace {
 
 constexpr Micros kTakeoverStepInterval = kMicrosPerSecond / 4;
+constexpr Micros kFileRemovalInterval = kMicrosPerSecond;
 constexpr Micros kTakeoverAnswerPoll = 20 * kMicrosPerMilli;
 constexpr Millis kTakeoverReplyTimeout = 1000;  // a step that times out is repeated
 
@@ -23,8 +26,11 @@ std::string workers_file(const Settings& node) {
   return concat(node.text(Setting::dir), '/', node.text(Setting::name), ".workers");
 }
 
+}  // namespace
+
 // Sends the changes in their order, and returns the status after them. It blocks.
-Result<StatusReport> change_and_report(const RedisEndpoint& worker, const std::vector<RingChange>& changes) {
+Result<Takeover::Answer> Takeover::change_and_report(const RedisEndpoint& worker,
+                                                     const std::vector<RingChange>& changes) {
   Result<RedisClient> client = RedisClient::connect(worker, kTakeoverReplyTimeout);
   if (!client) return client.status();
   for (const RingChange& change : changes) {
@@ -34,15 +40,44 @@ Result<StatusReport> change_and_report(const RedisEndpoint& worker, const std::v
   }
   const Result<RedisReply> reply = client->command({"RING", "STATUS", "JSON"});
   if (!reply) return reply.status();
-  return parse_status(reply->text);
+  Result<StatusReport> report = parse_status(reply->text);
+  if (!report) return report.status();
+  return Answer{*std::move(report)};
 }
 
-}  // namespace
+// It blocks. The files are listed first, so that the status knows every process that has written one.
+Result<Takeover::Answer> Takeover::remove_files(const RedisEndpoint& worker, const NodeMembers& members,
+                                                const std::string& directory) {
+  Result<std::vector<NodeFile>> files = list_node_files(directory, members.node);
+  if (!files) return files.status().code() == ErrorCode::io_error ? Result<Answer>(files.status()) : Answer();
+  Result<Answer> answer = change_and_report(worker, {});
+  if (!answer) return answer;
+  std::erase_if(*files, [&](const NodeFile& file) { return !is_left_over(file, members, answer->report); });
+  answer->files_left = files->size();
+  if (files->empty() || !can_spare_files(answer->report)) return answer;
+  const auto disk = io::RealDisk::open_shared(directory);
+  if (!disk) return disk.status();
+  for (const NodeFile& file : *files) {
+    if (Status removed = (*disk)->remove(file.name); !removed.ok()) return removed;
+  }
+  if (Status synced = (*disk)->sync_directory(); !synced.ok()) return synced;
+  answer->files_removed = std::exchange(answer->files_left, 0);
+  return answer;
+}
 
-// A damaged file stands for any number.
+std::string workers_lock_name(std::string_view node) { return concat('.', node, ".workers.lock"); }
+
+bool has_files_of_workers(const Settings& node) {
+  const std::string directory(node.text(Setting::dir)), name(node.text(Setting::name));
+  if (::access(concat(directory, '/', workers_lock_name(name)).c_str(), F_OK) != 0) return false;
+  const Result<std::vector<NodeFile>> files = list_node_files(directory, name);
+  return files && std::ranges::any_of(*files, [&](const NodeFile& file) { return file.member != name; });
+}
+
+// A damaged or unreadable file stands for any number.
 int remembered_workers(const Settings& node) {
   const Result<std::string> text = read_file(workers_file(node));
-  if (!text) return 0;
+  if (!text) return ::access(workers_file(node).c_str(), F_OK) == 0 ? kWorkersMax : 0;
   const uint64_t number = parse_uint(text->substr(0, text->find('\n'))).value_or(kWorkersMax);
   return static_cast<int>(std::min<uint64_t>(number, kWorkersMax));
 }
@@ -69,7 +104,7 @@ void Takeover::remember(int workers) {
 
 void Takeover::advance(Micros now) {
   if (now < next_step_) return;
-  next_step_ = now + kTakeoverStepInterval;
+  next_step_ = now + (is_complete_ ? kFileRemovalInterval : kTakeoverStepInterval);
   Status status;
   if (!answer_.valid()) {
     if (const std::optional<Address> worker = pool_.serving_address()) status = ask(*worker);
@@ -79,7 +114,9 @@ void Takeover::advance(Micros now) {
   }
   if (answer_.valid()) next_step_ = now + kTakeoverAnswerPoll;
   if (!status.ok() && std::exchange(trouble_, status.message()) != status.message()) {
-    log_.warning(concat("cannot update the node's members in the ring yet: ", without_error_code(status.message())));
+    log_.warning(concat(is_complete_ ? "cannot remove the files of former members yet: "
+                                     : "cannot update the node's members in the ring yet: ",
+                        without_error_code(status.message())));
   }
 }
 
@@ -87,7 +124,9 @@ void Takeover::advance(Micros now) {
 Status Takeover::ask(const Address& worker) {
   RedisEndpoint endpoint = parent_login(pool_.settings()).at(worker.host, worker.port);
   try {
-    answer_ = std::async(std::launch::async, change_and_report, std::move(endpoint), changes_);
+    answer_ = is_complete_ ? std::async(std::launch::async, remove_files, std::move(endpoint), members_,
+                                        std::string(pool_.settings().text(Setting::dir)))
+                           : std::async(std::launch::async, change_and_report, std::move(endpoint), changes_);
   } catch (const std::system_error& error) {
     changes_.clear();
     return {ErrorCode::resource_exhausted, concat("cannot start a thread: ", error.what())};
@@ -95,15 +134,21 @@ Status Takeover::ask(const Address& worker) {
   return {};
 }
 
-Status Takeover::step(const Result<StatusReport>& report) {
+Status Takeover::step(const Result<Answer>& answer) {
   const std::vector<RingChange> sent = std::exchange(changes_, {});
-  if (!report) return report.status();
+  if (!answer) return answer.status();
+  if (is_complete_) {
+    if (answer->files_removed > 0)
+      log_.info(concat("removed ", quantity_text(answer->files_removed, "file"), " of former members"));
+    if (answer->files_left == 0) next_step_ = kNever;
+    return {};
+  }
   for (const RingChange& change : sent) {
     log_.info(concat("the number of workers has changed; resharding: ", change.text()));
   }
 
   std::erase_if(members_.started, [&](const std::string& name) { return !pool_.has(name); });
-  const SuccessionStep next = succession_step(members_, *report);
+  const SuccessionStep next = succession_step(members_, answer->report);
   for (const std::string& name : next.stop) pool_.retire(name);
   for (const std::string& name : next.start) {
     if (Status started = start_former(name); !started.ok()) return started;
@@ -112,7 +157,7 @@ Status Takeover::step(const Result<StatusReport>& report) {
   if (!changes_.empty()) next_step_ = 0;  // they are sent before the report grows old
   if (!next.is_complete) return {};
   remember(workers_);
-  next_step_ = kNever;
+  is_complete_ = true;
   return {};
 }
 

@@ -97,6 +97,7 @@ Status WorkerPool::start(Worker& worker, Micros now) {
   if (!ends) return ends.status();
   SettingValues settings = worker.plan.settings;
   settings.insert(changed_.begin(), changed_.end());
+  if (settings_.flag(Setting::appendonly)) settings.emplace("appendonly", "yes");  // [old-logs-stay]
   for (const SettingSpec& spec : setting_table()) {  // the arguments have only asterisks in their place
     if (spec.type == SettingType::secret) settings.emplace(spec.name, settings_.text(spec.id));
   }

@@ -1,62 +1,35 @@
 #include "node/disk/log_loading.h"
 
-#include "base/activity.h"
-#include "base/text.h"
-
 namespace chainring::node {
 namespace {
 
-constexpr size_t kBytesPerElement = 16;  // of ops, for the pace of the fiber
 constexpr size_t kWalkedKeysAtOnce = 1000;
-
-// Replaces the hexadecimal position at the end of a text. It is called for every item, so it allocates nothing.
-void set_position(std::string& text, LogPosition position) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  for (size_t i = 1; i <= 2 * sizeof(position); ++i, position >>= 4) text[text.size() - i] = kDigits[position & 0xf];
-}
 
 }  // namespace
 
 LogLoading::LogLoading(const NodeView& view, Store& store, DiskFiber& fiber, const LogSurvey& survey,
                        std::vector<Wanted> wanted, protocol::Cut cut)
-    : view_(view),
+    : LogReplay(LogInput::of(fiber), survey, *store.database(), cut),
+      view_(view),
       store_(store),
       fiber_(fiber),
       survey_(survey),
       wanted_(std::move(wanted)),
-      cut_(survey.cut_for(cut)),
-      slots_(kSlotCount),
-      activity_(concat("a record of the append-only log; to load its slot up to it, start this node with "
-                       "--appendonly-stop-at ",
-                       place_text(survey.report().writer, 0))) {
-  for (const Wanted& one : wanted_) {
-    const std::optional<LogSurvey::Span> span = survey_.span_of(one.slot, cut_);
-    if (!span) {
-      fail(one.slot, "the log does not have it");
-      continue;
-    }
-    slots_[one.slot].span = *span;
-    begins_at_ = std::min(begins_at_, span->copy_begins_at);
-    stops_at_ = std::max(stops_at_, span->stops_at);
-  }
-}
+      cut_(survey.cut_for(cut)) {}
 
 LogLoading::~LogLoading() {
   for (const Wanted& one : wanted_) {
-    if (slots_[one.slot].span.stops_at != 0) clear(one.slot);
+    if (has(one.slot)) LogLoading::clear(one.slot);
   }
 }
 
 void LogLoading::run(const std::function<void(Slot)>& loaded) {
-  const LogPosition end = read_log(fiber_, survey_.files_from(begins_at_), *this);
+  std::vector<Slot> slots(wanted_.size());
+  std::ranges::transform(wanted_, slots.begin(), &Wanted::slot);
+  replay(std::move(slots));
   const bool has_same_rules = survey_.has_rules_from(cut_, encode(view_.table.message().rules));
   for (const Wanted& one : wanted_) {
-    const Progress& progress = slots_[one.slot];
-    if (progress.span.stops_at == 0) continue;
-    if (!progress.is_copied || end < progress.span.stops_at) {
-      fail(one.slot, "the log has become shorter");
-      continue;
-    }
+    if (!has(one.slot)) continue;
     if (!has_same_rules) drop_misplaced_keys(one.slot);
     finish(one);
     loaded(one.slot);
@@ -64,72 +37,21 @@ void LogLoading::run(const std::function<void(Slot)>& loaded) {
   }
 }
 
-// Records that came during the copy count only as a part of it.
-bool LogLoading::on_item(const LogItem& item, LogPosition position, Millis /*time*/) {
-  if (item.type == LogItemType::mark) mark_ = item.mark.number;
-  Progress& progress = slots_[item.head.slot];
-  const LogSurvey::Span& span = progress.span;
-  const bool is_of_copy =
-      item.type == LogItemType::copy_begin || item.type == LogItemType::copy_ops || item.type == LogItemType::copy_end;
-  const bool counts = is_of_copy ? position >= span.copy_begins_at && position <= span.copy_ends_at
-                                 : item.type == LogItemType::record && position > span.copy_ends_at;
-  if (!counts || position >= span.stops_at) return position < stops_at_;
-  if (!is_of_copy && mark_ - std::min(mark_, item.age) >= cut_) {
-    progress.span.stops_at = position;  // [one-cut]
-    return true;
-  }
-  set_position(activity_, position);
-  if (const Status applied = apply(item, progress); !applied.ok())
-    fail(item.head.slot, concat(applied.message(), ", in ", activity_));
-  fiber_.pacer().pace(cost_of() + (item.type == LogItemType::copy_begin ? 0 : item.bytes.size() / kBytesPerElement));
-  return true;
+void LogLoading::on_copy_begin() {
+  store_.memory.choose_compression(slots_begun_++, static_cast<uint32_t>(wanted_.size()));
 }
 
-void LogLoading::on_gap(LogPosition position, std::string_view damage) {
-  for (const Wanted& one : wanted_) {
-    const LogSurvey::Span& span = slots_[one.slot].span;
-    if (span.copy_begins_at <= position && position < span.stops_at)
-      fail(one.slot, damage.empty() ? "a file of the log has disappeared" : damage);
-  }
+void LogLoading::on_copy_end(Slot slot, const protocol::SlotSummary& summary) {
+  store_.chains().senders().restore(slot, summary.senders, summary.forgotten_us);
 }
 
-Status LogLoading::apply(const LogItem& item, Progress& progress) {
-  const Activity activity(activity_.c_str());
-  const Slot slot = item.head.slot;
-  if (item.type == LogItemType::record) return apply_record(item, progress);
-  if (item.type == LogItemType::copy_ops) return store_.database()->apply(slot, item.bytes);
-  if (item.type == LogItemType::copy_begin) {
-    store_.memory.choose_compression(slots_begun_++, static_cast<uint32_t>(wanted_.size()));
-    return {};
-  }
-  const auto summary = decode<protocol::SlotSummary>(item.bytes);
-  if (!summary) return {ErrorCode::corrupt, "the end of a copy is malformed"};
-  store_.chains().senders().restore(slot, summary->senders, summary->forgotten_us);
-  progress = {progress.span, true, summary->sequence, summary->time};
-  return {};
-}
-
-Status LogLoading::apply_record(const LogItem& item, Progress& progress) {
-  const protocol::RecordHead& head = item.head;
-  if (!progress.is_copied || head.sequence != progress.sequence + 1)
-    return {ErrorCode::corrupt, concat("record ", head.sequence, " follows record ", progress.sequence)};
-  if (Status applied = store_.database()->apply(head.slot, item.bytes); !applied.ok()) return applied;
-  if (head.sender != 0) store_.chains().senders().record_all(head, item.earlier, item.reply);
-  progress.sequence = head.sequence;
-  progress.time = head.time;
-  return {};
-}
-
-void LogLoading::fail(Slot slot, std::string_view why) {
-  if (trouble_.empty()) trouble_ = concat("slot ", slot, " could not be loaded: ", why);
-  failed_.push_back(slot);
-  clear(slot);
+void LogLoading::on_record(const LogItem& item) {
+  if (item.head.sender != 0) store_.chains().senders().record_all(item.head, item.earlier, item.reply);
 }
 
 void LogLoading::clear(Slot slot) {
-  store_.database()->clear_slot(slot);
+  LogReplay::clear(slot);
   store_.chains().senders().clear(slot);
-  slots_[slot] = {};
 }
 
 // The rules could change only because these keys had been deleted, later than the log knows.
@@ -167,7 +89,7 @@ void LogLoading::drop_misplaced_keys(Slot slot) {
 }
 
 void LogLoading::finish(const Wanted& wanted) {
-  const Progress progress = std::exchange(slots_[wanted.slot], {});
+  const Progress progress = take(wanted.slot);
   protocol::SlotSummary summary = store_.chains().summary(wanted.slot);
   summary.sequence = progress.sequence;
   summary.time = progress.time;

@@ -1,15 +1,15 @@
-// The second reading of an append-only log, which loads sealed slots from it [log-loading].
+// Loads sealed slots from an append-only log into a node's store [log-loading].
 //
 // Thread-safety: none; it lives within the work of a DiskFiber, and may throw engine::GivenUp. Its destructor removes
 // the slots that it has not finished. The arguments of the constructor outlive it.
 #pragma once
 
-#include "node/disk/log_survey.h"
+#include "node/disk/log_replay.h"
 #include "node/store/store.h"
 
 namespace chainring::node {
 
-class LogLoading final : private LogVisitor {
+class LogLoading final : public LogReplay {
  public:
   struct Wanted {
     Slot slot = 0;
@@ -25,24 +25,12 @@ class LogLoading final : private LogVisitor {
 
   // Calls `loaded` for each slot as soon as the chains have it.
   void run(const std::function<void(Slot)>& loaded);
-  // After run(): the slots that could not be loaded, and why the first of them could not.
-  [[nodiscard]] const std::vector<Slot>& failed() const { return failed_; }
-  [[nodiscard]] const std::string& trouble() const { return trouble_; }
 
  private:
-  struct Progress {
-    LogSurvey::Span span;  // zeros: no item is applied, because the slot is not wanted, has failed or is finished
-    bool is_copied = false;
-    Sequence sequence = 0;
-    Millis time = 0;
-  };
-
-  bool on_item(const LogItem& item, LogPosition position, Millis time) override;
-  void on_gap(LogPosition position, std::string_view damage) override;
-  [[nodiscard]] Status apply(const LogItem& item, Progress& progress);
-  [[nodiscard]] Status apply_record(const LogItem& item, Progress& progress);
-  void fail(Slot slot, std::string_view why);
-  void clear(Slot slot);
+  void on_copy_begin() override;
+  void on_copy_end(Slot slot, const protocol::SlotSummary& summary) override;
+  void on_record(const LogItem& item) override;
+  void clear(Slot slot) override;
   void drop_misplaced_keys(Slot slot);
   void finish(const Wanted& wanted);
 
@@ -52,14 +40,7 @@ class LogLoading final : private LogVisitor {
   const LogSurvey& survey_;
   const std::vector<Wanted> wanted_;
   const protocol::Cut cut_;
-  protocol::Cut mark_ = 0;  // the last one that was read
-  std::vector<Progress> slots_;
-  LogPosition begins_at_ = UINT64_MAX;
-  LogPosition stops_at_ = 0;
   uint32_t slots_begun_ = 0;
-  std::string activity_;  // what a crash handler says about the item that is being applied
-  std::vector<Slot> failed_;
-  std::string trouble_;
 };
 
 }  // namespace chainring::node

@@ -9,8 +9,8 @@ namespace {
 // The frames of one file.
 class FrameReader {
  public:
-  FrameReader(DiskFiber& fiber, const LogFileName& name)
-      : fiber_(fiber), next_bytes_(fiber.read(name.text())), place_{name.frame_seed(), 0} {}
+  FrameReader(const LogInput& input, const LogFileName& name)
+      : input_(input), next_bytes_(input.read(name.text())), place_{name.frame_seed(), 0} {}
 
   // Returns nothing at the end of the file, and at a broken frame. Lifetime of the payload: until the next call.
   std::optional<LogFrame> next() {
@@ -45,10 +45,10 @@ class FrameReader {
   void skip(size_t bytes) {
     taken_ += bytes;
     place_.position += bytes;
-    fiber_.pacer().pace(1 + bytes / 256);
+    input_.pacer.pace(1 + bytes / 256);
   }
 
-  DiskFiber& fiber_;
+  const LogInput& input_;
   DiskFiber::FileBytes next_bytes_;
   FramePlace place_;  // of the unread bytes
   std::string buffer_;
@@ -59,10 +59,10 @@ class FrameReader {
 
 class LogReading {
  public:
-  LogReading(DiskFiber& fiber, LogVisitor& visitor) : fiber_(fiber), visitor_(visitor) {}
+  LogReading(const LogInput& input, LogVisitor& visitor) : input_(input), visitor_(visitor) {}
 
   void read_file(const LogFileName& name) {
-    FrameReader frames(fiber_, name);
+    FrameReader frames(input_, name);
     Status outcome;
     for (bool is_first = true; outcome.ok() && !has_ended_; is_first = false) {
       const std::optional<LogFrame> frame = frames.next();
@@ -106,7 +106,7 @@ class LogReading {
     return {};
   }
 
-  DiskFiber& fiber_;
+  const LogInput& input_;
   LogVisitor& visitor_;
   LogItem item_;
   LogPosition position_ = 0;
@@ -115,8 +115,8 @@ class LogReading {
 
 }  // namespace
 
-LogPosition read_log(DiskFiber& fiber, std::span<const LogFileName> files, LogVisitor& visitor) {
-  LogReading reading(fiber, visitor);
+LogPosition read_log(const LogInput& input, std::span<const LogFileName> files, LogVisitor& visitor) {
+  LogReading reading(input, visitor);
   for (const LogFileName& name : files) {
     if (!reading.has_ended()) reading.read_file(name);
   }

@@ -1,6 +1,6 @@
 // Reads the items of an append-only log, file after file [log-loading]. The bytes are untrusted.
 //
-// Thread-safety: none; it runs within the work of a DiskFiber, and may throw engine::GivenUp. Memory: the longest
+// Thread-safety: none; whatever the input throws passes through. Memory: the longest
 // frame, or the rest of a file that has a broken frame.
 #pragma once
 
@@ -10,6 +10,17 @@
 #include "node/disk/log_format.h"
 
 namespace chainring::node {
+
+// Where the bytes of a log come from. A node reads them on a fiber, and `chainring import` reads them directly.
+struct LogInput {
+  std::function<DiskFiber::FileBytes(const std::string& file)> read;
+  engine::Pacer& pacer;
+
+  // Lifetime: within the work of the fiber. Reading may throw engine::GivenUp.
+  [[nodiscard]] static LogInput of(DiskFiber& fiber) {
+    return {[&fiber](const std::string& file) { return fiber.read(file); }, fiber.pacer()};
+  }
+};
 
 class LogVisitor {
  public:
@@ -23,6 +34,6 @@ class LogVisitor {
 
 // Returns the position after the last item that was read. A write that a crash has cut off is no gap.
 // REQUIRES: the files are of one log, in ascending order.
-LogPosition read_log(DiskFiber& fiber, std::span<const LogFileName> files, LogVisitor& visitor);
+LogPosition read_log(const LogInput& input, std::span<const LogFileName> files, LogVisitor& visitor);
 
 }  // namespace chainring::node

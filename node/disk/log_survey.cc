@@ -9,10 +9,10 @@ constexpr size_t kKeptMarksMax = 1024;  // far more than protocol::kCutWindow
 
 }  // namespace
 
-LogSurvey::LogSurvey(DiskFiber& fiber, std::vector<LogFileName> files, std::vector<LogPosition> stop_at)
+LogSurvey::LogSurvey(const LogInput& input, std::vector<LogFileName> files, std::vector<LogPosition> stop_at)
     : files_(std::move(files)), stop_at_(std::move(stop_at)), slots_(kSlotCount) {
   report_.writer = files_.front().writer;
-  report_.length = read_log(fiber, files_, *this);
+  report_.length = read_log(input, files_, *this);
   list_marks();
   list_slots();
 }

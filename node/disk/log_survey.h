@@ -20,9 +20,11 @@ class LogSurvey final : private LogVisitor {
     LogPosition stops_at = 0;
   };
 
-  // Reads the files within the work of the fiber. `stop_at` has items that must not be applied [log-stop-at].
+  // Reads the files. `stop_at` has items that must not be applied [log-stop-at].
   // REQUIRES: there are files, of one log, in ascending order.
-  LogSurvey(DiskFiber& fiber, std::vector<LogFileName> files, std::vector<LogPosition> stop_at);
+  LogSurvey(const LogInput& input, std::vector<LogFileName> files, std::vector<LogPosition> stop_at);
+  LogSurvey(DiskFiber& fiber, std::vector<LogFileName> files, std::vector<LogPosition> stop_at)
+      : LogSurvey(LogInput::of(fiber), std::move(files), std::move(stop_at)) {}
 
   [[nodiscard]] const protocol::SurveyedLog& report() const { return report_; }
   // These slots could not be loaded, so the log is not offered for them any more.

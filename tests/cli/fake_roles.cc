@@ -13,7 +13,7 @@
 #include "base/text.h"
 #include "cli/host/system.h"
 #include "cli/role/roles.h"
-#include "io/directory_lock.h"
+#include "io/directory.h"
 #include "io/real_clock.h"
 #include "protocol/resp.h"
 #include "tests/cli/fake_ring.h"

@@ -1,11 +1,12 @@
 """Nodes and routers that run as several processes: --workers.
 
-[workers-take-over] [workers-keep-sockets] [workers-agree] [early-failover]
+[workers-take-over] [workers-keep-sockets] [workers-agree] [early-failover] [old-logs-stay]
 """
 
 import contextlib
 import json
 import os
+import pathlib
 import shutil
 import signal
 import socket
@@ -406,6 +407,22 @@ class SavedSlots(unittest.TestCase):
             self.assertEqual(machines.read(), KEYS)
             wait_for("the takeover to end", lambda: not os.path.exists(machines.path("n1", "n1.workers")))
             self.assertEqual(set(machines.workers("n1")), {"n1"})
+
+    def test_the_files_of_former_workers_go_and_the_log_stays_on(self):
+        with Machines(nodes=1, copies=1) as machines:
+            machines.start_node("n1", 1, "--appendonly", "yes")
+            cluster = machines.settle("n1")["cluster_id"]
+            self.assertEqual(machines.stop("n1"), 0)
+            # This is what an earlier release, or a crash after the takeover, has left of two workers.
+            former = {f"n1-1-log-{cluster}-f-1.aof", f"n1-2-{cluster}.map", "n1-2.unfinished"}
+            others = {".n1.workers.lock", "n1-1-log-abc-f-1.aof", f"n2-{cluster}.map"}
+            for name in former | others:
+                pathlib.Path(machines.path("n1", name)).touch()
+            machines.start_node("n1", 1)
+            wait_for("the removal", lambda: "removed 3 files of former members" in machines.log("n1"), 60)
+            self.assertEqual((former | others) & set(os.listdir(machines.path("n1"))), others)
+            with Client(machines.node_ports["n1"]) as client:
+                self.assertEqual(client.call("CONFIG", "GET", "appendonly"), [b"appendonly", b"yes"])
 
 
 class UnderUp(unittest.TestCase):

@@ -181,6 +181,16 @@ class Import(Transfer):
         self.assertEqual(self.ours.call("DBSIZE"), 100)
         self.assertGreaterEqual(self.ours.call("RING", "TOKENS"), 2**41)
 
+    def test_the_logs_of_stopped_nodes_are_imported(self):
+        with Cluster("--nodes", 3, "--copies", 2, "--coordinators", 1, "--appendonly", "yes") as old:
+            with old.client() as client:
+                client.pipeline([("SET", number, number) for number in range(100)])
+                client.pipeline([("DEL", 0), ("PEXPIREAT", 1, LATER), ("RPUSH", "list", *ELEMENTS), ("LPOP", "list")])
+            old.stop()
+            self.file = old.directory
+            self.assertNotIn("warning", self.load())
+        self.assertEqual(self.ours.pipeline([("DBSIZE",), ("PEXPIRETIME", 1), ("LLEN", "list")]), [100, LATER, 3999])
+
     def test_several_files_gzip_and_standard_input(self):
         files = []
         for name in ("a", "b", "c"):

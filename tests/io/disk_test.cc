@@ -3,6 +3,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "io/directory.h"
 #include "tests/io/support.h"
 
 namespace chainring::io {
@@ -54,6 +55,16 @@ TEST_CASE("RealDisk: list, rename and remove") {
   CHECK(disk->rename("b", "d").code() == ErrorCode::not_found);
   CHECK(disk->read("b").status().code() == ErrorCode::not_found);
   CHECK(disk->read("b").status().message().find(directory.path() + "/b") != std::string_view::npos);
+}
+
+TEST_CASE("RealDisk.list: has symbolic links to files, and entries that cannot be examined") {
+  const TempDirectory directory;
+  const auto disk = open_disk(directory.path());
+  REQUIRE(disk->open("file").ok());
+  std::filesystem::create_symlink("file", directory.path() + "/link");
+  std::filesystem::create_symlink("unmounted", directory.path() + "/broken");
+  std::filesystem::create_symlink(".", directory.path() + "/folder");
+  CHECK((*disk->list() == std::vector<std::string>{"broken", "file", "link"}));
 }
 
 TEST_CASE("RealDisk: one directory, one process, the lock goes with its holder") {

@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "cli/transfer/input/input_file.h"
+#include "io/directory.h"
 #include "protocol/resp.h"
 
 namespace chainring::cli {
@@ -48,10 +49,10 @@ bool has_name_of_part(const std::filesystem::path& file) {
 std::vector<std::filesystem::path> find_files(const std::filesystem::path& directory,
                                               bool (*is_wanted)(const std::filesystem::path&)) {
   std::vector<std::filesystem::path> found;
-  std::error_code error;
-  for (std::filesystem::directory_iterator entry(directory, error), end; !error && entry != end;
-       entry.increment(error)) {
-    if (is_wanted(entry->path())) found.push_back(entry->path());
+  if (const Result<io::DirectoryListing> listing = io::list_directory(directory)) {
+    for (const std::string& name : listing->files) {
+      if (is_wanted(name)) found.push_back(directory / name);
+    }
   }
   return found;
 }

@@ -261,4 +261,19 @@ TEST_CASE("chainring up: SIGHUP reaches the children, which open their logs anew
   CHECK(up.wait() == 0);
 }
 
+TEST_CASE("chainring up: the log of one node keeps appendonly on for all, unless it is no", "[old-logs-stay]") {
+  const bool is_off = GENERATE(false, true);
+  const TempDirectory directory;
+  std::filesystem::create_directories(directory.path() + "/data/n2/data");
+  std::ofstream(directory.path() + "/data/n2/data/n2-log-a-b-1.aof") << "x";
+  std::vector<std::string> arguments = up_arguments(directory, free_port());
+  if (is_off) arguments.emplace_back("--appendonly=no");
+  Program up(arguments);
+  REQUIRE(until_ready(up));
+  up.signal(SIGINT);
+  CHECK(up.wait() == 0);
+  CHECK(contains(up.err, is_off ? "are deleted" : "the log stays on"));
+  CHECK(contains(*read_file(directory.path() + "/data/n1/config.toml"), "appendonly = true") != is_off);
+}
+
 }  // namespace chainring::cli

@@ -81,4 +81,38 @@ TEST_CASE_METHOD(SuccessionFixture, "succession_step: other nodes and idle nodes
   CHECK_FALSE(step().is_complete);
 }
 
+TEST_CASE_METHOD(SuccessionFixture, "is_left_over: only the files of unused names in this cluster are",
+                 "[workers-take-over]") {
+  members = node_members("n1", 1, 0);
+  report.cluster_id = "ab";
+  list("n1", true, true).id = 7;
+  list("n1-2", false, false);
+  NodeFile file{NodeFile::Kind::log, 1, "n1-2", "ab", ""};
+  report.last_loss = {.slots = 1, .last_member = 6};
+  REQUIRE(is_left_over(file, members, report));
+  SECTION("a present worker") { file.member = "n1"; }
+  SECTION("another cluster") { file.cluster = "cd"; }
+  SECTION("a running process") { list("n1-2", true, false); }
+  SECTION("a node of the ring") { list("n1-2", false, true); }
+  SECTION("a member of a chain") { give_slots({"n1-2"}); }
+  SECTION("a loss since the start") { report.last_loss = {.slots = 1, .last_member = 7}; }
+  CHECK_FALSE(is_left_over(file, members, report));
+}
+
+TEST_CASE_METHOD(SuccessionFixture, "can_spare_files: only while all slots are served and safe",
+                 "[workers-take-over]") {
+  report.copies = 3;
+  report.slots.served = 16384;
+  list("n1", true, true).log = "counts";
+  list("n2", true, true);
+  give_slots({"n1", "n2"});
+  REQUIRE(can_spare_files(report));
+  SECTION("a slot is lost") { --report.slots.served; }
+  SECTION("slots are sealed") { report.stop.state = "saving"; }
+  SECTION("a copy is missing") { list("n3", false, true); }
+  SECTION("no log counts") { list("n1", true, true).log = "behind"; }
+  SECTION("a new leader has not heard a member") { list("n2", true, true).renewed = false; }
+  CHECK_FALSE(can_spare_files(report));
+}
+
 }  // namespace chainring::cli

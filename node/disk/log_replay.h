@@ -1,0 +1,59 @@
+// The second reading of an append-only log, which applies slots from it to a database [log-loading].
+//
+// Thread-safety: none; whatever the input throws passes through. The database and the survey outlive it.
+#pragma once
+
+#include "engine/database.h"
+#include "node/disk/log_survey.h"
+
+namespace chainring::node {
+
+class LogReplay : private LogVisitor {
+ public:
+  LogReplay(LogInput input, const LogSurvey& survey, engine::Database& database, protocol::Cut cut);
+
+  // Afterwards, each of the slots is in the database, or it is empty and has failed.
+  // REQUIRES: it is the first call, and the database has nothing of these slots.
+  void replay(std::vector<Slot> wanted);
+  [[nodiscard]] bool has(Slot slot) const { return slots_[slot].span.stops_at != 0; }
+  // The slots that could not be loaded, and why the first of them could not.
+  [[nodiscard]] const std::vector<Slot>& failed() const { return failed_; }
+  [[nodiscard]] const std::string& trouble() const { return trouble_; }
+
+ protected:
+  struct Progress {
+    LogSurvey::Span span;  // zeros: no item is applied, because the slot is not wanted, has failed or was taken
+    bool is_copied = false;
+    Sequence sequence = 0;
+    Millis time = 0;
+  };
+
+  // For what a node keeps of a slot outside its database.
+  virtual void on_copy_begin() {}
+  virtual void on_copy_end(Slot /*slot*/, const protocol::SlotSummary& /*summary*/) {}
+  virtual void on_record(const LogItem& /*item*/) {}
+  virtual void clear(Slot slot);
+
+  [[nodiscard]] Progress take(Slot slot) { return std::exchange(slots_[slot], {}); }
+
+ private:
+  bool on_item(const LogItem& item, LogPosition position, Millis time) override;
+  void on_gap(LogPosition position, std::string_view damage) override;
+  [[nodiscard]] Status apply(const LogItem& item, Progress& progress);
+  [[nodiscard]] Status apply_record(const LogItem& item, Progress& progress);
+  void fail(Slot slot, std::string_view why);
+
+  const LogInput input_;
+  const LogSurvey& survey_;
+  engine::Database& database_;
+  const protocol::Cut cut_;
+  std::vector<Slot> wanted_;
+  protocol::Cut mark_ = 0;  // the last one that was read
+  std::vector<Progress> slots_;
+  LogPosition stops_at_ = 0;
+  std::string activity_;  // what a crash handler says about the item that is being applied
+  std::vector<Slot> failed_;
+  std::string trouble_;
+};
+
+}  // namespace chainring::node
