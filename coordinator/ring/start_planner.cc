@@ -12,20 +12,6 @@ using protocol::CopyRun;
 using protocol::DiskCopy;
 using protocol::LogSource;
 
-// The log whose last mark is the cut, or nullptr when all logs are read to their ends [one-cut].
-const DiskCopy* log_that_ends_first(const std::set<const DiskCopy*>& logs) {
-  if (logs.size() < 2) return nullptr;
-  protocol::Cut lowest = 0;
-  for (const DiskCopy* const log : logs) lowest = std::max(lowest, log->lowest_cut);
-  const DiskCopy* first = nullptr;
-  for (const DiskCopy* const log : logs) {
-    if (log->is_closed || log->last_mark < lowest) continue;
-    if (first == nullptr || std::tie(log->last_mark, log->marked_at) < std::tie(first->last_mark, first->marked_at))
-      first = log;
-  }
-  return first;
-}
-
 bool can_serve(const protocol::DiskReport& report) {
   return report.ending == protocol::Ending::no && !report.is_stalled;
 }
@@ -367,7 +353,7 @@ protocol::LogStart StartPlanner::start_for(const std::vector<Choice>& choices, c
   for (const Choice& choice : choices) {
     if (kept_cut(choice) == nullptr) logs.insert(choice.offer.copy);
   }
-  const DiskCopy* const first = log_that_ends_first(logs);
+  const DiskCopy* const first = protocol::log_that_ends_first(logs);
 
   for (const Choice& choice : choices) {
     const Offer& offer = choice.offer;

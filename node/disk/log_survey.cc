@@ -9,10 +9,10 @@ constexpr size_t kKeptMarksMax = 1024;  // far more than protocol::kCutWindow
 
 }  // namespace
 
-LogSurvey::LogSurvey(DiskFiber& fiber, std::vector<LogFileName> files, std::vector<LogPosition> stop_at)
+LogSurvey::LogSurvey(const LogInput& input, std::vector<LogFileName> files, std::vector<LogPosition> stop_at)
     : files_(std::move(files)), stop_at_(std::move(stop_at)), slots_(kSlotCount) {
   report_.writer = files_.front().writer;
-  report_.length = read_log(fiber, files_, *this);
+  report_.length = read_log(input, files_, *this);
   list_marks();
   list_slots();
 }
@@ -22,6 +22,7 @@ void LogSurvey::on_file(const LogFileHead& head) { heads_.push_back(head); }
 bool LogSurvey::on_item(const LogItem& item, LogPosition position, Millis time) {
   report_.ends_at = std::max(report_.ends_at, time);
   report_.is_closed = item.type == LogItemType::closed;
+  ends_sealed_ = item.type == LogItemType::sealed || (ends_sealed_ && item.type != LogItemType::record);
   History& history = slots_[item.head.slot];
   if (!stop_at_.empty() && std::ranges::count(stop_at_, position) != 0) {
     if (item.type == LogItemType::record) history.refused.push_back(position);
@@ -52,7 +53,7 @@ bool LogSurvey::on_item(const LogItem& item, LogPosition position, Millis time) 
 
 void LogSurvey::on_gap(LogPosition position, std::string_view damage) {
   if (!damage.empty()) report_.trouble = damage;
-  report_.is_closed = false;
+  report_.is_closed = ends_sealed_ = false;
   for (History& history : slots_) end_history(history, position);
 }
 
@@ -91,6 +92,12 @@ void LogSurvey::list_slots() {
     protocol::append_run(report_.slots, protocol::CopyRun{slot, slot, slots_[slot].until},
                          [](const auto& a, const auto& b) { return a.until == b.until; });
   }
+}
+
+void LogSurvey::close_at_last_seal() {
+  if (!ends_sealed_) return;
+  report_.is_closed = true;
+  highest_cut_ = protocol::kNoCut;
 }
 
 bool LogSurvey::is_complete(Slot slot, uint64_t seal) const {

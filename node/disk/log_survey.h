@@ -20,14 +20,18 @@ class LogSurvey final : private LogVisitor {
     LogPosition stops_at = 0;
   };
 
-  // Reads the files within the work of the fiber. `stop_at` has items that must not be applied [log-stop-at].
+  // Reads the files. `stop_at` has items that must not be applied [log-stop-at].
   // REQUIRES: there are files, of one log, in ascending order.
-  LogSurvey(DiskFiber& fiber, std::vector<LogFileName> files, std::vector<LogPosition> stop_at);
+  LogSurvey(const LogInput& input, std::vector<LogFileName> files, std::vector<LogPosition> stop_at);
+  LogSurvey(DiskFiber& fiber, std::vector<LogFileName> files, std::vector<LogPosition> stop_at)
+      : LogSurvey(LogInput::of(fiber), std::move(files), std::move(stop_at)) {}
 
   [[nodiscard]] const protocol::DiskCopy& report() const { return report_; }
   // These slots could not be loaded, so the log is not offered for them any more.
   void withdraw(std::span<const Slot> slots, std::string why);
 
+  // For a reader without a cluster map: the log counts as closed if no record follows its last seal.
+  void close_at_last_seal();
   // Whether the log has every record that its writer has applied to the slot, which has this seal [complete-copy].
   [[nodiscard]] bool is_complete(Slot slot, uint64_t seal) const;
   static constexpr protocol::Cut kAllRecords = protocol::kNoCut - 1;  // the cut for such slots
@@ -75,6 +79,7 @@ class LogSurvey final : private LogVisitor {
   std::deque<std::pair<LogMark, LogPosition>> marks_;  // the last ones
   protocol::Cut highest_cut_ = protocol::kNoCut;
   std::vector<uint64_t> seals_;
+  bool ends_sealed_ = false;
   std::string rules_;
   LogPosition rules_since_ = 0;
   protocol::DiskCopy report_;

@@ -50,10 +50,10 @@ void MemberLinks::update() {
 }
 
 // A later incarnation may answer at its address. That takes each link for the only one from this node, and would close
-// the one that is meant for it.
+// the one that is meant for it. So may a process with another name, when a node has changed its number of workers.
 bool MemberLinks::is_gone(MemberId member) const {
   const protocol::TableMember* const listed = view_.table.member(member);
-  return listed == nullptr || listed->state == protocol::MemberState::gone;
+  return listed == nullptr || listed->state == protocol::MemberState::gone || ring::contains(displaced_, member);
 }
 
 void MemberLinks::note_open(MemberId member, ConnId link) {
@@ -111,6 +111,14 @@ void MemberLinks::follow_table() {
   std::vector<const protocol::TableMember*> members;
   members.reserve(view_.table.message().members.size());
   for (const protocol::TableMember& member : view_.table.message().members) members.push_back(&member);
+  displaced_.clear();
+  for (const protocol::TableMember* const one : members) {
+    const auto has_its_address = [&](const protocol::TableMember* other) {
+      return other->id > one->id && other->port == one->port && other->host == one->host;
+    };
+    if (one->state == protocol::MemberState::absent && std::ranges::any_of(members, has_its_address))
+      displaced_.push_back(one->id);
+  }
   if (!witnesses_.follow(members)) return;
   const std::vector<MemberId> watched = witnesses_.watched_by(view_.self);
   std::erase_if(watched_, [&](const auto& one) { return !std::ranges::binary_search(watched, one.first); });

@@ -83,6 +83,7 @@ class MemberLinks {
   std::map<MemberId, ConnId> open_;        // links that were up at the last update()
   std::map<MemberId, Micros> asked_for_;   // by link_to(), and until when
   std::vector<ConnId> closed_;
+  std::vector<MemberId> displaced_;  // absent members whose addresses later members have
   ring::Witnesses witnesses_;
   std::map<MemberId, RoundTrips> watched_;
   std::vector<MemberId> wanted_;  // scratch memory

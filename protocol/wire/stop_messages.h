@@ -4,6 +4,7 @@
 #pragma once
 
 #include <algorithm>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -87,6 +88,10 @@ struct DiskCopy {
     return run == slots.end() || run->first > slot ? nullptr : &*run;
   }
 };
+
+// The log whose last mark is the cut, or nullptr when all logs are read to their ends [one-cut].
+[[nodiscard]] const DiskCopy* log_that_ends_first(const std::set<const DiskCopy*>& logs);
+
 inline constexpr size_t kReportedCopiesMax = 64;
 // A start goes on without a disk that has not answered for so long, if other disks have the slots [stalled-disk].
 inline constexpr Micros kDiskStallsAfter = 5 * kMicrosPerSecond;

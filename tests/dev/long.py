@@ -33,7 +33,8 @@ def seed_steps(record):
     first = record.first_seed()
     steps = [["sim", *options.split(), "--first", str(first + number * seeds), "--seeds", str(seeds)]
              for number in range(ROUNDS) for options, seeds in SIMULATIONS]
-    return steps + [["torture", *kind, "--minutes", "10", "--seed", str(first)] for kind in ([], ["--power-cuts"])]
+    kinds = ([], ["--power-cuts"], ["--sick"], ["--operator"])
+    return steps + [["torture", *kind, "--minutes", "10", "--seed", str(first)] for kind in kinds]
 
 
 # The steps of each part, as arguments of ./dev.
