@@ -82,7 +82,7 @@ void Coordinator::run_as_leader() {
     env_.log.warning(concat("the time of keys was ", clock_text(-ahead),
                             " the coordinators' clocks for a minute, and has been set to them"));
   }
-  founder_.tick();
+  founder_.tick(locks_.time());
   if (!group_.ready()) return;
   group_changes_.tick();
   leader_.check_orderly_stop();
@@ -274,6 +274,8 @@ void Coordinator::on_peer_frame(ConnId conn, Peer& peer, const protocol::Frame& 
       locks_.give_back(*grant);
     return;
   }
+  if (frame.type == FrameType::statement) return founder_.on_statement(frame.payload);
+  founder_.ask_for_statement(conn, peer);
   if (frame.type == FrameType::heartbeat) return grants_.on_heartbeat(conn, peer, frame.payload);
   if (frame.type == FrameType::subscribe) return grants_.on_subscribe(conn, peer, frame.payload);
   leader_.on_statement(peer, frame);

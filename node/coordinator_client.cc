@@ -86,6 +86,7 @@ void CoordinatorClient::on_shared(const protocol::Shared& said) {
   store_.scripts.learn(said.scripts);
   if (view_.quarantine.follow(said.crashes)) abort_quarantined();
   view_.paused_until = said.pause_ms == 0 ? 0 : view_.now.mono + said.pause_ms * kMicrosPerMilli;
+  view_.kept_settings = said.kept();
   view_.token_generation = said.token_generation;
   store_.expiry_stop.follow(said.expiry_stops_at, view_.serving() ? view_.key_time() : 0);
 }
@@ -182,6 +183,8 @@ void CoordinatorClient::send_heartbeat() {
   heartbeat.load = load();
   heartbeat.time_ms = view_.key_time();
   heartbeat.shared_revision = view_.shared_revision;
+  heartbeat.kept_scripts = view_.kept_scripts.version;
+  heartbeat.former_users = map_file_.former_users();
   heartbeat.wanted_scripts = store_.scripts.wanted();
   if (const ResumableExecution* run = store_.executions.longest_function())
     heartbeat.functions.push_back(description_of(*run, view_.now.mono));

@@ -247,6 +247,10 @@ void Node::on_coordinator_frame(const protocol::Frame& frame) {
   if (frame.type == protocol::FrameType::status) return sessions_.facts().on_status(frame.payload, view_.now.mono);
   if (frame.type == protocol::FrameType::cut) return on_cut(frame.payload);
   if (saver_.is_final()) return;
+  if (frame.type == protocol::FrameType::statement_wanted) {
+    coordinator_link_.link().send(protocol::FrameType::statement, table_statement(view_, sessions_.users().list()));
+    return;
+  }
   coordinator_.heard();
   switch (frame.type) {
     case protocol::FrameType::grant:
@@ -268,6 +272,9 @@ void Node::on_coordinator_frame(const protocol::Frame& frame) {
       break;
     case protocol::FrameType::crashed:
       return coordinator_.on_crash_report(frame.payload);
+    case protocol::FrameType::kept_scripts:
+      if (auto kept = decode<protocol::KeptScripts>(frame.payload)) view_.kept_scripts = *std::move(kept);
+      break;
     case protocol::FrameType::name_taken:
       if (const auto taken = decode<protocol::NameTaken>(frame.payload); taken && view_.self == kNoMember) {
         end(peer::name_taken(view_.identity, {taken->host, taken->port}));

@@ -273,6 +273,7 @@ void Router::retry_operations() {
 
 void Router::on_leader_frame(const protocol::Frame& frame) {
   if (frame.type == protocol::FrameType::status) return clients_.facts().on_status(frame.payload, now_.mono);
+  if (frame.type == protocol::FrameType::statement_wanted) return leader_.send_statement(clients_.users().list());
   leader_.heard(now_.mono);
   if (frame.type == protocol::FrameType::table) return apply_table(frame.payload);
   if (frame.type == protocol::FrameType::routers) return sentinel_.on_list(frame.payload);
@@ -295,7 +296,7 @@ void Router::on_leader_frame(const protocol::Frame& frame) {
   } else if (frame.type == protocol::FrameType::shared) {
     const auto shared = decode<protocol::Shared>(frame.payload);
     if (!shared) return;
-    leader_.confirm_shared(shared->revision, now_.mono);
+    leader_.confirm_shared(*shared, now_.mono);
     eval_texts_.set_flushes(shared->scripts.flushes);
     quarantine_.follow(shared->crashes);
     clients_.follow(*shared);

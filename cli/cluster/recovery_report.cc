@@ -5,6 +5,40 @@
 #include "base/text_table.h"
 
 namespace chainring::cli {
+namespace {
+
+void append_names(std::string& out, std::string_view heading, const std::vector<std::string>& names) {
+  if (names.empty()) return;
+  append_text(out, heading, '\n');
+  for (const std::string& name : names) append_text(out, "  ", name, '\n');
+}
+
+void append_shared(std::string& out, const RecoveryReport::Shared& shared) {
+  append_names(out, "These users come back. Check that none of them has been deleted:", shared.user_names);
+  append_names(out, "These settings will be in force in the whole cluster:", shared.settings);
+  append_names(out, "These function libraries come back:", shared.libraries);
+  if (shared.scripts > 0) append_text(out, quantity_text(shared.scripts, "script comes", "scripts come"), " back.\n");
+  if (shared.settings_lost) {
+    out.append(
+        "LOST: all settings from CONFIG SET, such as maxmemory, because no process has them. Set them again "
+        "afterwards.\n");
+  }
+  if (shared.scripts_outdated) {
+    out.append(
+        "LOST: the latest functions and scripts, because none of these nodes has a current copy. Check FUNCTION LIST "
+        "afterwards.\n");
+  }
+  if (shared.libraries_lost > 0 || shared.scripts_lost > 0) {
+    append_text(out, "LOST: ", quantity_text(shared.libraries_lost, "function library", "function libraries"), " and ",
+                quantity_text(shared.scripts_lost, "script"), ", which did not fit into the nodes' copy.\n");
+    append_names(out, "Load these libraries again afterwards:", shared.lost_library_names);
+  }
+  out.append(
+      "NOT CONTINUED: any CLIENT PAUSE, hold on expiry, unfinished change of the rules, unfinished resharding, or "
+      "pause of resharding.\n");
+}
+
+}  // namespace
 
 std::string to_text(const RecoveryReport& report) {
   TextTable table({"NODE", "MAP", "SLOTS"});
@@ -36,6 +70,7 @@ std::string to_text(const RecoveryReport& report) {
                     : " The nodes that were not asked may know later changes, so check ACL LIST afterwards.",
                 '\n');
   }
+  if (report.shared) append_shared(out, *report.shared);
   append_text(out,
               "LOST: all locks, whoever holds them. New locks get greater fencing tokens than all earlier ones.\n");
   return out;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/bytes.h"
+#include "base/settings/worker_name.h"
 #include "base/text.h"
 #include "cli/cluster/coordinator_survey.h"
 #include "cli/cluster/recovery_report.h"
@@ -29,6 +30,19 @@ std::vector<std::string> recover_words(std::string_view verb, const std::vector<
   std::vector<std::string> words{"RECOVER", std::string(verb)};
   words.insert(words.end(), statements.begin(), statements.end());
   return words;
+}
+
+// Adds the other workers of the node that has given this statement. The workers of a node have consecutive ports.
+void add_workers(Settings::NamedAddress at, std::string_view bytes, std::vector<Settings::NamedAddress>& nodes) {
+  const auto statement = decode<protocol::TableStatement>(bytes);
+  if (!statement || statement->workers < 2 || statement->workers > kWorkersMax) return;
+  const std::optional<WorkerName> worker = parse_worker_name(statement->name);
+  if (!worker) return;
+  at.port = static_cast<uint16_t>(at.port - (worker->number - 1));
+  for (uint32_t i = 0; i < statement->workers; ++i, ++at.port) {
+    const auto is_same = [&](const Settings::NamedAddress& one) { return one.host == at.host && one.port == at.port; };
+    if (std::ranges::none_of(nodes, is_same)) nodes.push_back(at);
+  }
 }
 
 class Recover {
@@ -61,13 +75,16 @@ class Recover {
  private:
   // A node that refuses must not count as absent, because it may be the one that knows of users [users-recovered].
   Status ask_nodes() {
-    for (const Settings::NamedAddress& at : command_.nodes) {
+    std::vector<Settings::NamedAddress> nodes = command_.nodes;
+    for (size_t next = 0; next < nodes.size();) {
+      const Settings::NamedAddress at = nodes[next++];  // a copy, because the list grows
       const std::string where = concat(at.host, ':', at.port);
       Result<RedisClient> client = RedisClient::connect(login_.at(at.host, at.port), kRecoverReplyTimeout);
       const Result<RedisReply> answer =
           client ? client->command({"RING", "TABLE"}) : Result<RedisReply>(client.status());
       if (answer) {
         statements_.push_back(without_repeated_users(answer->text));
+        add_workers(at, answer->text, nodes);
       } else if (answer.status().message().starts_with("NOPERM")) {
         return {ErrorCode::permission_denied, concat("node at ", where, ": ", answer.status().message())};
       } else {

@@ -42,6 +42,9 @@ struct Peer {
   bool has_newer_map = false;      // it is a node that is not registered for that reason [newer-map-refused]
   bool logged_as_foreign = false;  // it is a coordinator outside the group, and that was logged
 
+  std::optional<protocol::ScriptsVersion> kept_scripts;  // that a node has, or was sent; nullopt: it has not said
+  bool is_asked_for_statement = false;
+
   // Whether it has no lease, and asks the leader whether its users are the newest [admin-needs-contact].
   [[nodiscard]] bool relies_on_queries() const {
     return who.role == PeerRole::router || who.role == PeerRole::coordinator;

@@ -329,6 +329,12 @@ struct RecoveryReport {
   struct Range {
     int64_t first = 0, last = 0;
   };
+  // What comes back of the state that all processes share [shared-recovered]. docs/status.md explains the fields.
+  struct Shared {
+    std::vector<std::string> settings, libraries, lost_library_names, user_names;
+    uint64_t libraries_lost = 0, scripts = 0, scripts_lost = 0;
+    bool settings_lost = false, scripts_outdated = false;
+  };
   std::string cluster_id;
   uint64_t generation = 0;  // that would be bootstrapped
   uint64_t version = 0;     // of the newest cluster map, with which that generation starts
@@ -339,11 +345,15 @@ struct RecoveryReport {
   // Both are set only if the cluster has had users [users-recovered].
   std::optional<uint64_t> users;   // how many come back, with `default`
   std::optional<bool> users_lost;  // true: no node has the newest list, so `default` will be off
+  std::optional<Shared> shared;    // earlier releases do not report it
 };
 BOOST_DESCRIBE_STRUCT(RecoveryReport::Node, (), (name, version, slots, from_disk))
 BOOST_DESCRIBE_STRUCT(RecoveryReport::Range, (), (first, last))
+BOOST_DESCRIBE_STRUCT(RecoveryReport::Shared, (),
+                      (settings, settings_lost, libraries, libraries_lost, lost_library_names, scripts, scripts_lost,
+                       scripts_outdated, user_names))
 BOOST_DESCRIBE_STRUCT(RecoveryReport, (),
                       (cluster_id, generation, version, lease_ms, stated, silent, uncovered, uncovered_slots, users,
-                       users_lost))
+                       users_lost, shared))
 
 }  // namespace chainring::coordinator

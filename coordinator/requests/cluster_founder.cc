@@ -2,13 +2,14 @@
 
 #include "base/check.h"
 #include "base/text.h"
-#include "coordinator/requests/recovery.h"
+#include "peer/statement_proof.h"
 #include "protocol/lock_keys.h"
 #include "protocol/placement_rules.h"
 
 namespace chainring::coordinator {
 
 constexpr uint64_t kGeneration = 1;  // of a newly founded cluster
+constexpr size_t kHeardClustersMax = 16;
 
 void ClusterFounder::begin() { settings_index_ = 0; }
 
@@ -18,9 +19,10 @@ SettingsEntry ClusterFounder::own_settings() const {
 
 // The first leader founds the cluster with its own settings. Later leaders propose the settings that an operator may
 // change, when theirs differ.
-void ClusterFounder::tick() {
+void ClusterFounder::tick(Millis lock_time) {
   if (group_.is_pending(settings_index_)) return;
-  if (waits_for_recovery()) return check_recovery();
+  if (waits_for_recovery()) return check_recovery(lock_time);
+  heard_.clear();
   std::optional<raft::Index> index;
   if (!ring_.founded()) {
     index = group_.propose(FoundWithRulesEntry{founding_entry(), founding_rules()});
@@ -53,6 +55,23 @@ bool ClusterFounder::waits_for_recovery() const {
   return group_.leading() && !ring_.founded() && env_.settings.text(Setting::founding) == "recover";
 }
 
+void ClusterFounder::ask_for_statement(ConnId conn, Peer& peer) {
+  if (waits_for_recovery() && !std::exchange(peer.is_asked_for_statement, true))
+    env_.send(conn, FrameType::statement_wanted, protocol::Ping{});
+}
+
+void ClusterFounder::on_statement(std::string_view payload) {
+  const auto statement = decode<protocol::TableStatement>(payload);
+  if (!statement || !waits_for_recovery()) return;
+  const uint64_t cluster_id = statement->table.cluster_id;
+  if (heard_.size() < kHeardClustersMax || heard_.contains(cluster_id)) keep_newest(*statement, heard_[cluster_id]);
+}
+
+void ClusterFounder::add_heard(Recovery& recovery) const {
+  if (const auto heard = heard_.find(recovery.table.cluster_id); heard != heard_.end())
+    add_statement(heard->second, recovery);
+}
+
 void ClusterFounder::recover(const LockRequest& request, bool is_built_in) {
   const auto refuse = [&](std::string_view why) { replies_.error(request.origin, concat("ERR ", why)); };
   if (!group_.leading()) return replies_.answer(request.origin, ReplyStatus::not_leader, {});
@@ -66,8 +85,10 @@ void ClusterFounder::recover(const LockRequest& request, bool is_built_in) {
   if (const Status allowed = check_sender(args.subspan(1), is_built_in, env_.settings, env_.now.wall); !allowed.ok()) {
     return replies_.error(request.origin, allowed.message());
   }
-  const Result<Recovery> recovery = evaluate_statements(args.subspan(1));
+  Result<Recovery> recovery = evaluate_statements(args.subspan(1));
   if (!recovery.ok()) return refuse(recovery.status().message());
+  add_heard(*recovery);
+  if (recovery->users && !is_built_in) return replies_.error(request.origin, peer::kOnlyBuiltInRecovers);
   const bool anyway = equals_ignoring_case(args[0], "found-anyway");
   if (equals_ignoring_case(args[0], "plan")) {
     std::string body;
@@ -84,8 +105,7 @@ void ClusterFounder::recover(const LockRequest& request, bool is_built_in) {
   }
   const Micros wait =
       std::max(recovery->lease_us, env_.micros(Setting::lease_ms)) + env_.micros(Setting::drift_margin_ms);
-  recovery_ = PendingRecovery{request.origin, recover_entry(*recovery, founding_entry()), recovery->users,
-                              env_.now.mono + wait};
+  recovery_ = PendingRecovery{request.origin, *recovery, env_.now.mono + wait};
   env_.log.warning(concat("an operator bootstraps generation ", recovery->generation,
                           " of the cluster from cluster map ", recovery->table.version, "; all earlier locks are lost",
                           recovery->has_lost_users ? ", and so are all users" : ""));
@@ -93,12 +113,11 @@ void ClusterFounder::recover(const LockRequest& request, bool is_built_in) {
 
 // By then every node that holds a lease of the lost coordinators has ceased to serve, including nodes that were not
 // asked for their table [next-generation].
-void ClusterFounder::check_recovery() {
+void ClusterFounder::check_recovery(Millis lock_time) {
   if (!recovery_ || env_.now.mono < recovery_->due) return;
-  const PendingRecovery& pending = *recovery_;
-  const auto index = pending.users
-                         ? requests_.propose(pending.origin, RecoverWithUsersEntry{pending.entry, *pending.users})
-                         : requests_.propose(pending.origin, pending.entry);
+  PendingRecovery& pending = *recovery_;
+  add_heard(pending.recovery);  // a process may have connected during the wait
+  const auto index = requests_.propose(pending.origin, first_entry(pending.recovery, founding_entry(), lock_time));
   if (index) settings_index_ = *index;
   recovery_.reset();
 }

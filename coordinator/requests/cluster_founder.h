@@ -4,6 +4,9 @@
 // Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
 #pragma once
 
+#include <map>
+
+#include "coordinator/requests/recovery.h"
 #include "coordinator/requests/ring_requests.h"
 
 namespace chainring::coordinator {
@@ -15,18 +18,22 @@ class ClusterFounder {
                  Replies& replies)
       : env_(env), ring_(ring), group_(group), requests_(requests), replies_(replies) {}
 
-  void begin();  // of a leadership
-  void tick();   // REQUIRES: this coordinator leads
+  void begin();                 // of a leadership
+  void tick(Millis lock_time);  // REQUIRES: this coordinator leads
   [[nodiscard]] Micros next_tick() const { return recovery_ ? recovery_->due : kNever; }
   void recover(const LockRequest& request, bool is_built_in);
   void resign();
+
+  // Routers, and nodes that the operator does not list, may know newer users or settings than the listed nodes. So a
+  // leader that waits for a recovery asks each process that connects.
+  void ask_for_statement(ConnId conn, Peer& peer);
+  void on_statement(std::string_view payload);
 
  private:
   // The founding of the next generation. It waits until no lease of the last generation can be valid [next-generation].
   struct PendingRecovery {
     Origin origin;
-    RecoverEntry entry;
-    std::optional<std::vector<std::string>> users;  // see Recovery
+    Recovery recovery;
     Micros due = 0;
   };
 
@@ -34,7 +41,8 @@ class ClusterFounder {
   [[nodiscard]] FoundEntry founding_entry() const;
   [[nodiscard]] std::vector<std::string> founding_rules() const;
   [[nodiscard]] bool waits_for_recovery() const;
-  void check_recovery();
+  void add_heard(Recovery& recovery) const;
+  void check_recovery(Millis lock_time);
 
   const Environment& env_;
   const RingState& ring_;
@@ -42,7 +50,8 @@ class ClusterFounder {
   RingRequests& requests_;
   Replies& replies_;
   std::optional<PendingRecovery> recovery_;
-  raft::Index settings_index_ = 0;  // of the last entry that was proposed
+  std::map<uint64_t, protocol::TableStatement> heard_;  // the newest of what the processes have stated, by cluster
+  raft::Index settings_index_ = 0;                      // of the last entry that was proposed
 };
 
 }  // namespace chainring::coordinator

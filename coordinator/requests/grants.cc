@@ -37,7 +37,7 @@ void Grants::on_heartbeat(ConnId conn, Peer& peer, std::string_view payload) {
   if (group_.ended()) return;
   peer.host = heartbeat->host;
   peer.port = heartbeat->port;
-  if (refuse_newer_map(conn, peer, *heartbeat)) return;
+  if (refuse_newer_map(conn, peer, *heartbeat) || shared_.locks_out_for(*heartbeat)) return;
   map_check_.on_heard(heartbeat->name, ring_.version());
   user_feed_.send(conn);  // a node that has a cluster map must know whether there are users [users-recovered]
   peers_.on_table_version(conn, peer, heartbeat->applied);
@@ -58,6 +58,7 @@ void Grants::on_heartbeat(ConnId conn, Peer& peer, std::string_view payload) {
   peer.secrets = heartbeat->secrets;
   peer.certificate_ends_ms = heartbeat->certificate_ends_ms;
   peer.shared_revision = known_revision(heartbeat->shared_revision);
+  if (!peer.kept_scripts) peer.kept_scripts = heartbeat->kept_scripts;
   peer.functions = heartbeat->functions;
   pending_grants_.push_back({conn, *std::move(heartbeat)});
 }
@@ -118,7 +119,11 @@ bool Grants::refuse_newer_map(ConnId conn, Peer& peer, const protocol::Heartbeat
   const std::vector<protocol::KeptMap>& maps = heartbeat.disk.maps;
   const auto kept = std::ranges::find(maps, ring_.cluster_id(), &protocol::KeptMap::cluster_id);
   if (kept == maps.end() || ring_.members().find(heartbeat.incarnation) != nullptr) return false;
-  if (!peer.has_newer_map && !map_check_.is_unknown(heartbeat.name, *kept, ring_.version())) return false;
+  const protocol::FormerUsers& former = heartbeat.former_users;  // a change of users makes no new map
+  const bool has_newer_users =
+      former.cluster_id == ring_.cluster_id() && former.note.revision > state_.users_revision();
+  if (!peer.has_newer_map && !has_newer_users && !map_check_.is_unknown(heartbeat.name, *kept, ring_.version()))
+    return false;
   if (!std::exchange(peer.has_newer_map, true)) {
     env_.log.error(concat("node ", heartbeat.name,
                           " is refused, because these coordinators have never had the cluster map ", kept->version,
@@ -171,6 +176,7 @@ void Grants::grant(ConnId conn, const protocol::Heartbeat& heartbeat) {
                                         heartbeat.joins && !member->placed && leader_.scaler().will_add(ring_, *member),
                                         leader_.mover().progress().without_room.contains(member->listed.id)};
   send_grant(conn, member->listed.id, heartbeat.sent_at, readiness_.judge_node(*member, facts, env_.now.mono));
+  shared_.send_kept_scripts(conn);
 }
 
 void Grants::send_grant(ConnId conn, MemberId member, Micros sent_at, const protocol::Readiness& readiness) {

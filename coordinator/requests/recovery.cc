@@ -6,9 +6,11 @@
 #include <utility>
 
 #include "base/text.h"
+#include "base/utf8.h"
 #include "coordinator/report/json.h"
 #include "coordinator/state/ranges.h"
 #include "coordinator/state/refusal.h"
+#include "engine/script/catalogue.h"
 #include "peer/statement_proof.h"
 #include "protocol/users/users.h"
 #include "protocol/wire/frame.h"
@@ -66,20 +68,60 @@ Status check_newest(const TableMessage& newest, bool any_from_disk) {
 }
 
 // An older list than the newest one that any node has known could bring back a right that was taken away.
-void choose_users(const std::vector<TableStatement>& statements, Recovery& recovery) {
-  protocol::UsersNote known;
-  const protocol::UserList* newest = &statements.front().users;
-  for (const TableStatement& statement : statements) {
-    known = known.merged_with(statement.newest_users).merged_with(protocol::UsersNote::of(statement.users));
-    if (statement.users.revision > newest->revision) newest = &statement.users;
-  }
+void choose_users(Recovery& recovery) {
+  const protocol::UsersNote known = recovery.newest.newest_users;
+  const protocol::UserList* const newest = &recovery.newest.users;
   if (!known.is_in_use) return;
   recovery.has_lost_users = protocol::UsersNote::of(*newest) != known;
   recovery.users =
       recovery.has_lost_users ? std::vector{protocol::User(std::string(protocol::kDefaultUser)).line()} : newest->lines;
 }
 
+// The map files of earlier releases have no settings. Without `appendonly yes`, the nodes would delete their logs.
+protocol::KeptSettings settings_of(const Recovery& recovery) {
+  if (recovery.newest.settings.revision == 0 && recovery.has_logs) return {.values = {{"appendonly", "yes"}}};
+  return recovery.newest.settings;
+}
+
+RecoveryReport::Shared shared_report(const Recovery& recovery) {
+  const protocol::KeptSettings settings = settings_of(recovery);
+  const protocol::KeptScripts& kept = recovery.newest.scripts;
+  RecoveryReport::Shared report;
+  for (const protocol::SharedSetting& one : settings.values)
+    report.settings.push_back(concat(one.name, ' ', printable(one.value)));
+  report.settings_lost = settings.revision == 0;
+  for (const std::string& encoded : kept.libraries) {
+    if (const auto library = decode<engine::FunctionLibrary>(encoded)) report.libraries.push_back(library->name);
+  }
+  report.libraries_lost = kept.version.library_count - report.libraries.size();
+  report.lost_library_names = kept.omitted;
+  report.scripts = kept.scripts.size();
+  report.scripts_lost = kept.version.script_count - report.scripts;
+  report.scripts_outdated = kept.version.revision == 0 ||
+                            kept.version < protocol::ScriptsVersion{settings.scripts_revision, settings.library_count};
+  if (recovery.users && !recovery.has_lost_users) {
+    for (const std::string& line : *recovery.users)
+      report.user_names.push_back(printable(protocol::name_in_line(line)));
+  }
+  return report;
+}
+
 }  // namespace
+
+void keep_newest(const TableStatement& statement, TableStatement& newest) {
+  newest.newest_users =
+      newest.newest_users.merged_with(statement.newest_users).merged_with(protocol::UsersNote::of(statement.users));
+  if (statement.users.revision > newest.users.revision) newest.users = statement.users;
+  if (statement.settings.version() > newest.settings.version()) newest.settings = statement.settings;
+  if (statement.scripts.version > newest.scripts.version) newest.scripts = statement.scripts;
+}
+
+void add_statement(const TableStatement& statement, Recovery& recovery) {
+  keep_newest(statement, recovery.newest);
+  choose_users(recovery);
+  const auto is_on = [](const protocol::LogStatus& log) { return log.state != protocol::LogState::off; };
+  if (statement.is_from_disk || std::ranges::any_of(statement.table.logs, is_on)) recovery.has_logs = true;
+}
 
 Status check_sender(std::span<const std::string_view> statements, bool is_built_in, const Settings& settings,
                     Millis now) {
@@ -93,8 +135,9 @@ Status check_sender(std::span<const std::string_view> statements, bool is_built_
     }
     if (is_built_in || !has_secret) continue;
     if (has_users) return refused(std::string(peer::kOnlyBuiltInRecovers));
-    // Nothing can be recovered from statements without a map alone.
-    if (statement->table.version != 0 && !peer::is_signed(*statement, peer::PeerSecrets(settings), now)) {
+    // A statement without a cluster adds nothing to a recovery.
+    const bool counts = statement->table.version != 0 || statement->table.cluster_id != 0;
+    if (counts && !peer::is_signed(*statement, peer::PeerSecrets(settings), now)) {
       return refused(concat("NOPERM the reply of ", statement->name, " to RING TABLE was not signed in the last ",
                             peer::kStatementAgeMsMax / (60 * kMillisPerSecond),
                             " minutes by a node with the peer-secret of these coordinators; check that secret and the "
@@ -126,11 +169,11 @@ Result<Recovery> evaluate_statements(std::span<const std::string_view> statement
     recovery.lease_us = std::max(recovery.lease_us, statement.lease_us);
     last_generation = std::max(last_generation, statement.token_generation);  // [tokens-go-on]
     asked[statement.incarnation] = &statement;
+    if (statement.table.cluster_id == recovery.table.cluster_id) add_statement(statement, recovery);
   }
   if (last_generation >= kGenerationMax)
     return refused("the cluster has reached the last generation that fits into a fencing token");
   recovery.generation = last_generation + 1;
-  choose_users(parsed, recovery);
   std::set<MemberId> present;
   for (const protocol::TableMember& member : recovery.table.members) {
     if (asked.contains(member.incarnation) || restarted.contains(member.name)) present.insert(member.id);
@@ -170,6 +213,15 @@ RecoverEntry recover_entry(const Recovery& recovery, FoundEntry own) {
   return entry;
 }
 
+RecoverWithSharedEntry first_entry(const Recovery& recovery, FoundEntry own, Millis lock_time) {
+  return {.recover = recover_entry(recovery, std::move(own)),
+          .has_users = recovery.users.has_value(),
+          .users = recovery.users.value_or(std::vector<std::string>()),
+          .settings = settings_of(recovery),
+          .scripts = recovery.newest.scripts,
+          .time = lock_time};
+}
+
 std::string recovery_json(const Recovery& recovery) {
   RecoveryReport report;
   report.cluster_id = hex(recovery.table.cluster_id);
@@ -178,6 +230,7 @@ std::string recovery_json(const Recovery& recovery) {
   report.lease_ms = recovery.lease_us / kMicrosPerMilli;
   report.stated = recovery.stated;
   report.silent = recovery.silent;
+  report.shared = shared_report(recovery);
   if (recovery.users) {
     report.users = protocol::count_users(*recovery.users);
     report.users_lost = recovery.has_lost_users;

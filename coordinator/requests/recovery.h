@@ -32,11 +32,18 @@ struct Recovery {
   Micros lease_us = 0;                            // the longest lease that any of them was granted
   std::optional<std::vector<std::string>> users;  // the lines of the first list; nullopt: there never were users
   bool has_lost_users = false;                    // no node has the newest list, so `users` only switches `default` off
+  protocol::TableStatement newest;  // only the users, settings and scripts, each from the process that knew best
+  bool has_logs = false;            // some node has an append-only log
 };
 
 // `statements` are the nodes' replies to RING TABLE. The error names a statement that cannot be used, and why. A lease
 // that is still valid, for example, shows that a coordinator lives.
 [[nodiscard]] Result<Recovery> evaluate_statements(std::span<const std::string_view> statements);
+
+// Replaces the users, settings and scripts of `newest` where the statement has newer ones.
+void keep_newest(const protocol::TableStatement& statement, protocol::TableStatement& newest);
+// The same for a recovery. REQUIRES: the statement is about its cluster.
+void add_statement(const protocol::TableStatement& statement, Recovery& recovery);
 
 // Checks that the sender may recover from these statements [users-recovered]. The built-in user always may. For others,
 // the nodes must have signed them shortly before `now`, and the cluster must never have had users. The error is the
@@ -44,8 +51,10 @@ struct Recovery {
 [[nodiscard]] Status check_sender(std::span<const std::string_view> statements, bool is_built_in,
                                   const Settings& settings, Millis now);
 
-// The first entry of the next generation. `own` is the entry with which this coordinator would found a new cluster.
+// The ring of the next generation. `own` is the entry with which this coordinator would found a new cluster.
 [[nodiscard]] RecoverEntry recover_entry(const Recovery& recovery, FoundEntry own);
+// The first entry of the next generation: that ring, and what all processes share.
+[[nodiscard]] RecoverWithSharedEntry first_entry(const Recovery& recovery, FoundEntry own, Millis lock_time);
 
 // The reply to RING RECOVER PLAN (docs/status.md).
 [[nodiscard]] std::string recovery_json(const Recovery& recovery);

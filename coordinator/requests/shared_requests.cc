@@ -10,6 +10,9 @@ namespace chainring::coordinator {
 namespace {
 
 constexpr size_t kWaitingUserChangesMax = 1024;
+// These limit the copies of the scripts for all nodes together, because a client may load thousands in a row.
+constexpr size_t kKeptBytesPerMicroMax = 8;
+constexpr Micros kKeptBurst = kMicrosPerSecond / 2;
 constexpr std::string_view kUsersNeedSecret =
     "ERR users need a peer secret: without one, whoever knows requirepass can pass for a node. Set it with "
     "`chainring secret`";
@@ -147,7 +150,12 @@ void SharedRequests::replicate_crashes(const session::Quarantine& heard) {
 // A process may still go by what has changed. So the answer waits until all have said that they know.
 void SharedRequests::applied(raft::Index index, const LockOutcome& outcome) {
   const uint64_t revision = state_.shared_revision();
-  if (std::exchange(sent_revision_, revision) != revision && group_.leading()) broadcast();
+  const protocol::ScriptsVersion before = std::exchange(sent_scripts_, state_.scripts().version());
+  if (before != sent_scripts_ && group_.leading()) {
+    for (const Member& member : state_.ring().members()) send_kept_scripts(peers_.link_of(member.listed.incarnation));
+  }
+  const bool has_new_library = before.library_count != sent_scripts_.library_count;
+  if ((std::exchange(sent_revision_, revision) != revision || has_new_library) && group_.leading()) broadcast();
   const auto waiting = proposed_.extract(index);
   if (waiting.empty()) return;
   const LockRequest& request = waiting.mapped();
@@ -183,6 +191,7 @@ protocol::Shared SharedRequests::shared() const {
   said.revision = state_.shared_revision();
   said.scripts.revision = state_.scripts().revision();
   said.scripts.flushes = state_.scripts().flushes();
+  said.scripts.library_count = state_.scripts().version().library_count;
   said.settings = settings.settings();
   said.resets = settings.resets();
   said.crashes = state_.crashes().reports(group_.leading() ? locks_.time() : state_.lock_time());
@@ -200,6 +209,38 @@ void SharedRequests::send(ConnId conn, Micros asked_at, const std::vector<std::s
   said.pauses_all = state_.shared_settings().pauses_all();
   if (said.pause_ms > 0) said.readers = state_.scripts().readers();
   env_.send(conn, FrameType::shared, said);
+}
+
+void SharedRequests::send_kept_scripts(ConnId conn) {
+  Peer* const peer = peers_.find(conn);
+  const protocol::ScriptsVersion version = state_.scripts().version();
+  if (peer == nullptr || peer->kept_scripts.value_or(version) == version) return;
+  const size_t unsent = env_.transport.unsent(conn);
+  if (kept_scripts_paid_at_ > env_.now.mono + kKeptBurst || unsent > protocol::KeptScripts::kBytesMax / 2) return;
+  if (kept_scripts_.version != version) kept_scripts_ = state_.scripts().kept();
+  peer->kept_scripts = version;
+  env_.send(conn, FrameType::kept_scripts, kept_scripts_);
+  const size_t bytes = std::min(state_.scripts().bytes(), protocol::KeptScripts::kBytesMax);
+  kept_scripts_paid_at_ =
+      std::max(kept_scripts_paid_at_, env_.now.mono) + static_cast<Micros>(bytes / kKeptBytesPerMicroMax);
+}
+
+// One node's disk must not stop a cluster that serves. A cluster without a peer secret cannot have users
+// [secret-first].
+bool SharedRequests::locks_out_for(const protocol::Heartbeat& newcomer) {
+  const protocol::FormerUsers& former = newcomer.former_users;
+  const RingState& ring = state_.ring();
+  if (!former.note.is_in_use || former.cluster_id == ring.cluster_id() || !ring.ranges().empty()) return false;
+  if (ring.members().find(newcomer.incarnation) != nullptr || env_.settings.text(Setting::peer_secret).empty())
+    return false;
+  if (lockout_index_ != 0) return group_.is_pending(lockout_index_);
+  if (group_.is_pending(users_index_)) return true;
+  lockout_index_ = users_index_ = group_.propose(state_.users().plan_lockout()).value_or(0);
+  if (lockout_index_ == 0) return true;
+  env_.log.error(concat("node ", newcomer.name, " comes from cluster ", hex(former.cluster_id),
+                        ", whose users this new cluster lacks. All users are switched off, so no client can log in: "
+                        "see docs/operations/recovery.md"));
+  return true;
 }
 
 // When this process may be ignored that does not know of the revision: now, or when it has been silent for long enough.
@@ -263,6 +304,7 @@ void SharedRequests::resign() {
   lapse_index_ = 0;
   proposed_crash_ = 0;
   users_index_ = 0;
+  lockout_index_ = 0;
   for (const LockRequest& one : std::exchange(user_changes_, {}))
     replies_.answer(one.origin, ReplyStatus::not_leader, {});
   for (const auto& [index, one] : std::exchange(proposed_, {})) replies_.answer(one.origin, ReplyStatus::unsettled, {});

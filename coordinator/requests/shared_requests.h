@@ -46,6 +46,10 @@ class SharedRequests {
   [[nodiscard]] protocol::Shared shared() const;  // without a pause
   // With the scripts that a node has asked for at that time of its own.
   void send(ConnId conn, Micros asked_at = 0, const std::vector<std::string>& wanted_scripts = {});
+  // Sends a node the functions and scripts if its copy is outdated, unless too many bytes were sent of late.
+  void send_kept_scripts(ConnId conn);
+  // Whether the registration of this node has to wait until all users are switched off [users-missed].
+  [[nodiscard]] bool locks_out_for(const protocol::Heartbeat& newcomer);
 
  private:
   // The answer to a command that changed what all processes share.
@@ -78,10 +82,14 @@ class SharedRequests {
   std::map<raft::Index, LockRequest> proposed_;
   std::vector<SharedAnswer> answers_;
   uint64_t sent_revision_ = 1;
-  raft::Index unpause_index_ = 0;   // of the entry that end_pause_after_restart() has proposed
-  raft::Index users_index_ = 0;     // of the last change of users
-  raft::Index lapse_index_ = 0;     // of the entry that end_lapsed_hold() has proposed
-  raft::Index proposed_crash_ = 0;  // the last entry of replicate_crashes()
+  protocol::ScriptsVersion sent_scripts_;
+  protocol::KeptScripts kept_scripts_;  // cached
+  Micros kept_scripts_paid_at_ = 0;     // when the copies that were sent so far are within their rate
+  raft::Index lockout_index_ = 0;       // of the entry that locks_out_for() has proposed
+  raft::Index unpause_index_ = 0;       // of the entry that end_pause_after_restart() has proposed
+  raft::Index users_index_ = 0;         // of the last change of users
+  raft::Index lapse_index_ = 0;         // of the entry that end_lapsed_hold() has proposed
+  raft::Index proposed_crash_ = 0;      // the last entry of replicate_crashes()
 };
 
 }  // namespace chainring::coordinator

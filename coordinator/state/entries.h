@@ -72,6 +72,7 @@ enum class EntryType : uint8_t {
   recover_with_users = 64,
   scale = 65,
   serve_kept = 66,
+  recover_with_shared = 72,
 };
 
 // Settings that an operator changes by restarting the coordinators with other values; the leader proposes its own.
@@ -123,13 +124,25 @@ struct RecoverEntry {
   }
 };
 
-// Replaces RecoverEntry if the cluster has had users. They are in the same entry, so the next generation never exists
-// without them [users-recovered].
+// Released programs have logged this in the place of RecoverEntry if the cluster had users.
 struct RecoverWithUsersEntry {
   static constexpr EntryType kType = EntryType::recover_with_users;
   RecoverEntry recover;
   std::vector<std::string> lines;  // as in protocol::UserList
   void fields(auto& a) { a(recover, lines); }
+};
+
+// A recovery with all that the processes share. It is one entry, so the next generation never exists without its users
+// or its settings [users-recovered, shared-recovered].
+struct RecoverWithSharedEntry {
+  static constexpr EntryType kType = EntryType::recover_with_shared;
+  RecoverEntry recover;
+  bool has_users = false;
+  std::vector<std::string> users;  // as in protocol::UserList
+  protocol::KeptSettings settings;
+  protocol::KeptScripts scripts;
+  Millis time = 0;  // the leader's lock time
+  void fields(auto& a) { a(recover, has_users, users, settings, scripts, time); }
 };
 
 // The next list of coordinators [cluster-identity]. It changes nothing when its version is not the next one, or when it

@@ -1,6 +1,7 @@
 #include "coordinator/state/script_space.h"
 
 #include <optional>
+#include <tuple>
 #include <utility>
 
 #include "base/check.h"
@@ -19,6 +20,8 @@ using protocol::CommandId;
 using protocol::ReplyWriter;
 
 constexpr std::string_view kEngine = "LUA";
+constexpr size_t kOmittedNamesMax = 100;
+constexpr size_t kOmittedNameBytesMax = 128;
 
 // SYNC and ASYNC are the same here.
 bool is_flush_mode(std::span<const std::string_view> args) {
@@ -314,6 +317,38 @@ protocol::Scripts::Known ScriptSpace::find(const std::string& name) const {
     }
   }
   return found;
+}
+
+protocol::KeptScripts ScriptSpace::kept() const {
+  protocol::KeptScripts copy{version()};
+  size_t room = protocol::KeptScripts::kBytesMax;
+  for (const auto& [name, library] : catalogue_.libraries()) {
+    std::string encoded = library->code.size() <= room ? encode(*library) : std::string();
+    if (!encoded.empty() && encoded.size() <= room) {
+      room -= encoded.size();
+      copy.libraries.push_back(std::move(encoded));
+    } else if (copy.omitted.size() < kOmittedNamesMax) {
+      copy.omitted.push_back(name.substr(0, kOmittedNameBytesMax));
+    }
+  }
+  // Each script that is looked at takes some room, which bounds the time of this loop.
+  for (const auto& [sha1, text] : catalogue_.scripts()) {
+    if (room < sha1.size()) break;
+    room -= sha1.size();
+    if (text->size() > room) continue;
+    room -= text->size();
+    copy.scripts.push_back(*text);
+  }
+  return copy;
+}
+
+// All of them were in one catalogue, so none is refused.
+void ScriptSpace::recover(const protocol::KeptScripts& copy, uint64_t first_revision) {
+  revision_ = first_revision;
+  for (const std::string& encoded : copy.libraries) {
+    if (const auto library = decode<engine::FunctionLibrary>(encoded)) std::ignore = load(*library, true);
+  }
+  for (const std::string& text : copy.scripts) std::ignore = catalogue_.add_script(text);
 }
 
 void ScriptSpace::write(ByteWriter& writer) const {

@@ -34,6 +34,13 @@ class ScriptSpace {
   // For nodes: what is loaded under a name, see protocol::Scripts.
   [[nodiscard]] protocol::Scripts::Known find(const std::string& name) const;
 
+  // The copy that nodes keep for a recovery. Libraries get its room before scripts do [shared-recovered].
+  [[nodiscard]] protocol::KeptScripts kept() const;
+  void recover(const protocol::KeptScripts& copy, uint64_t first_revision);
+  [[nodiscard]] protocol::ScriptsVersion version() const {
+    return {revision_, catalogue_.libraries().size(), catalogue_.script_count()};
+  }
+
   // Those that have declared that they only read, as protocol::Scripts::Known::name, sorted.
   [[nodiscard]] std::vector<std::string> readers() const { return catalogue_.readers(); }
 

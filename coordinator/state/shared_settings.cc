@@ -72,6 +72,11 @@ void SharedSettings::set(const protocol::SharedSetting& setting) {
   at->value = setting.value;
 }
 
+void SharedSettings::recover(const protocol::KeptSettings& kept) {
+  for (const protocol::SharedSetting& setting : kept.values) set(setting);
+  resets_ = kept.resets;
+}
+
 std::string SharedSettings::apply(const SharedEntry& entry) {
   ++revision_;
   switch (entry.verb) {

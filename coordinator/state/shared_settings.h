@@ -25,6 +25,7 @@ class SharedSettings {
  public:
   // Returns the reply.
   std::string apply(const SharedEntry& entry);
+  void recover(const protocol::KeptSettings& kept);  // [shared-recovered]
   // Scripts that only read may run during a pause. So processes have to hear of those that are loaded meanwhile.
   void note_changed_scripts(Millis time) {
     if (pause_left(time) > 0) ++revision_;

@@ -87,8 +87,9 @@ Result<Applied> State::apply(uint64_t index, std::string_view entry) {
                         CoordinatorsEntry, StopLapsedEntry, RulesEntry, RulesOutcomeEntry, StopEntry, SealEntry,
                         SavedEntry, LogsFoundEntry, CrashSealEntry, QuarantineEntry, FoundWithRulesEntry,
                         ExpiryHoldEntry, RaiseTokensEntry, LogStateEntry, LogLengthsEntry, LogStartEntry,
-                        ServeOlderEntry, UsersEntry, RecoverWithUsersEntry, ScaleEntry, ServeKeptEntry>(
-                 type, reader, [&](const auto& decoded) { return run(index, decoded, applied); })) {
+                        ServeOlderEntry, UsersEntry, RecoverWithUsersEntry, ScaleEntry, ServeKeptEntry,
+                        RecoverWithSharedEntry>(type, reader,
+                                                [&](const auto& decoded) { return run(index, decoded, applied); })) {
     return corrupt(index, "it is malformed, or of a type that this program does not know");
   }
   applied.table_changed = ring_.version() != table_before;
@@ -220,6 +221,20 @@ bool State::run(uint64_t index, const RecoverWithUsersEntry& entry, Applied& app
   const bool was_founded = ring_.founded();
   run(index, entry.recover, applied);
   if (!was_founded && ring_.founded()) users_.recover(entry.lines, ring_.generation());
+  return true;
+}
+
+bool State::run(uint64_t index, const RecoverWithSharedEntry& entry, Applied& applied) {
+  if (ring_.founded()) return true;
+  run(index, entry.recover, applied);
+  if (!ring_.founded()) return true;
+  if (entry.has_users) users_.recover(entry.users, ring_.generation());
+  shared_settings_.recover(entry.settings);
+  // This makes the shared revision greater than any that a process can have.
+  scripts_.recover(entry.scripts, ring_.generation() << kGenerationShift);
+  for (const protocol::CrashReport& crash : entry.settings.crashes) {
+    if (!crash.lifted) run(index, plan_quarantine(crash, entry.time), applied);
+  }
   return true;
 }
 

@@ -128,6 +128,7 @@ class State {
   bool run(uint64_t index, const ScriptsEntry& entry, Applied& applied);
   bool run(uint64_t index, const SharedEntry& entry, Applied& applied);
   bool run(uint64_t index, const RecoverWithUsersEntry& entry, Applied& applied);
+  bool run(uint64_t index, const RecoverWithSharedEntry& entry, Applied& applied);
   bool run(uint64_t index, const UsersEntry& entry, Applied& applied);
   bool run(uint64_t index, const QuarantineEntry& entry, Applied& applied);
   bool run(uint64_t index, const ExpiryHoldEntry& entry, Applied& applied);

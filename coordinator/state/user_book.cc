@@ -65,6 +65,16 @@ Result<UsersEntry> UserBook::plan(const LockCommand& command, protocol::NewChann
   return entry;
 }
 
+UsersEntry UserBook::plan_lockout() const {
+  constexpr std::string_view kOff[] = {"off"};
+  UsersEntry entry{.lines = {User(std::string(kDefaultUser)).line()}, .revokes = true};
+  for (const std::string& line : list_.lines) {
+    Result<User> user = User::parse(line);
+    if (user.ok() && user->name() != kDefaultUser && user->apply(kOff).ok()) entry.lines.push_back(user->line());
+  }
+  return entry;
+}
+
 // Taking `default` over always revokes, because the processes may have had different passwords.
 void UserBook::plan_user(const User& user, UsersEntry& entry) const {
   std::string line = user.line();

@@ -17,6 +17,8 @@ class UserBook {
   // The entry for a command as session::prepare_user_change() has made it. An error is the text for the client. Only
   // the leader calls it. REQUIRES: protocol::changes_users(), and no other such entry waits to be applied.
   [[nodiscard]] Result<UsersEntry> plan(const LockCommand& command, protocol::NewChannels channels) const;
+  // The entry that switches all users off, and takes all rights and passwords from `default` [users-missed].
+  [[nodiscard]] UsersEntry plan_lockout() const;
   // `generation` is that of the cluster.
   void apply(const UsersEntry& entry, uint64_t generation);
   // Begins a recovered generation with these lines, of which there may be none [users-recovered].

@@ -72,6 +72,7 @@ class Catalogue {
 
   using Libraries = std::map<std::string, std::shared_ptr<const FunctionLibrary>, std::less<>>;
   [[nodiscard]] const Libraries& libraries() const { return libraries_; }
+  [[nodiscard]] const auto& scripts() const { return scripts_; }  // the texts by their SHA-1
   [[nodiscard]] size_t script_count() const { return scripts_.size(); }
   [[nodiscard]] size_t bytes() const { return bytes_; }
 

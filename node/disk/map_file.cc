@@ -29,26 +29,38 @@ void MapFile::plan() {
   if (view_.self == kNoMember || view_.lease.length() == 0) return;
   const auto stored = stored_.find(view_.identity.cluster_id);
   const bool is_wanted = view_.settings.flag(Setting::appendonly);
-  if (stored == stored_.end() ? is_wanted : is_outdated(stored->second)) {
-    fiber_.start([this] { write(newest_map()); });
-  } else if (stored != stored_.end() && !is_wanted) {
+  const bool has_table = stored != stored_.end() && stored->second.table.version != 0;
+  const bool is_due = stored == stored_.end() ? view_.users.is_in_use : is_outdated(stored->second);
+  if (is_due || (is_wanted && !has_table)) {
+    fiber_.start([this, with_table = is_wanted || has_table] { write(newest_map(with_table)); });
+  } else if (has_table && !is_wanted) {
     fiber_.start([this] { remove_unless_logs_remain(); });
   }
 }
 
 bool MapFile::is_outdated(const StoredMap& stored) const {
+  if (stored.serial != serial_ || stored.users.merged_with(view_.users) != stored.users) return true;
+  if (stored.table.version == 0) return false;
+  const protocol::ScriptsVersion& scripts = view_.kept_scripts.version;
   return stored.table.version != view_.table.version() || stored.token_generation < view_.token_generation ||
-         stored.serial != serial_ || stored.users.merged_with(view_.users) != stored.users;
+         stored.settings.version() != view_.kept_settings.version() ||
+         (scripts.revision != 0 && stored.scripts.version != scripts);
 }
 
-// The node may not have the users of its earlier process yet, and the file must not forget them meanwhile.
-StoredMap MapFile::newest_map() const {
+// The node may not have the users and scripts of its earlier process yet, and the file must not forget them meanwhile.
+StoredMap MapFile::newest_map(bool with_table) const {
   const auto stored = stored_.find(view_.identity.cluster_id);
-  return {.serial = serial_,
-          .lease_us = view_.lease.length(),
-          .token_generation = view_.token_generation,
-          .table = view_.table.message(),
-          .users = stored == stored_.end() ? view_.users : stored->second.users.merged_with(view_.users)};
+  const bool is_first = stored == stored_.end();
+  StoredMap map{.serial = serial_,
+                .lease_us = view_.lease.length(),
+                .users = is_first ? view_.users : stored->second.users.merged_with(view_.users)};
+  map.table.cluster_id = view_.identity.cluster_id;
+  if (!with_table) return map;
+  map.token_generation = view_.token_generation;
+  map.table = view_.table.message();
+  map.settings = view_.kept_settings;
+  map.scripts = is_first || view_.kept_scripts.version.revision != 0 ? view_.kept_scripts : stored->second.scripts;
+  return map;
 }
 
 void MapFile::warn_of_other_clusters() {
@@ -63,7 +75,9 @@ void MapFile::warn_of_other_clusters() {
 
 void MapFile::add_to(protocol::DiskReport& report) const {
   if (view_.self != kNoMember) return;
-  for (const auto& [cluster_id, map] : stored_) report.maps.push_back({cluster_id, map.table.version, map.is_refused});
+  for (const auto& [cluster_id, map] : stored_) {
+    if (map.table.version != 0) report.maps.push_back({cluster_id, map.table.version, map.is_refused});
+  }
 }
 
 // The mark outlasts this process, because the version of the coordinators' map may catch up with that of the file.
@@ -89,7 +103,9 @@ void MapFile::read_files() {
   }
   has_read_ = true;
   if (stored_.empty()) return;
-  for (const auto& [cluster_id, map] : stored_) found_clusters_.insert(cluster_id);
+  for (const auto& [cluster_id, map] : stored_) {
+    if (map.table.version != 0) found_clusters_.insert(cluster_id);
+  }
   const StoredMap& last = std::ranges::max_element(stored_, {}, serial_of_file)->second;
   serial_ = last.serial + 1;
   found_ = protocol::TableStatement{.wire_version = protocol::kWireVersion,
@@ -98,8 +114,12 @@ void MapFile::read_files() {
                                     .lease_us = last.lease_us,
                                     .table = last.table,
                                     .token_generation = last.token_generation,
-                                    .is_from_disk = true,
-                                    .newest_users = last.users};
+                                    .is_from_disk = last.table.version != 0,
+                                    .newest_users = last.users,
+                                    .settings = last.settings,
+                                    .scripts = last.scripts};
+  former_users_ = {last.table.cluster_id, last.users};
+  if (last.table.version == 0) return;
   log_.info(concat("found cluster map ", last.table.version, " of cluster ", hex(last.table.cluster_id), " in ",
                    view_.settings.text(Setting::dir)));
 }
@@ -113,6 +133,7 @@ void MapFile::read_file(const std::string& name, uint64_t cluster_id) {
   });
   Result<StoredMap> map = read.ok() ? parse_map_file(*bytes) : Result<StoredMap>(read);
   if (!map || map->table.cluster_id != cluster_id) {
+    former_users_ = {cluster_id, {.is_in_use = true}};  // the file may have told of users
     return log_.warning(concat("ignoring the cluster map in ", name, ": ",
                                map ? "it is from another cluster than its name says" : map.status().message()));
   }
@@ -146,6 +167,7 @@ void MapFile::remove_unless_logs_remain() {
   };
   const Result<std::set<std::string>> present = fiber_.list();
   if (!present || std::ranges::any_of(*present, is_own_log)) return;
+  if (const StoredMap note = newest_map(false); note.users.is_in_use) return write(note);
   const std::string name = map_file_name(view_.identity.id, cluster_id);
   if (!present->contains(name) || fiber_.run([name](Disk& disk) { return disk.remove(name); }).ok())
     stored_.erase(cluster_id);

@@ -2,6 +2,9 @@
 // file when the coordinators' disks are lost. The file also shows when their directories have been put back
 // [newer-map-refused]. Each cluster has a file of its own, and those of other clusters are never changed.
 //
+// The file also has what all processes share [shared-recovered]. A node without a log keeps a file only if the cluster
+// has users, and that file has no map [users-missed].
+//
 // Thread-safety: none; one owner. The arguments of the constructor outlive it.
 #pragma once
 
@@ -33,6 +36,7 @@ class MapFile {
   // Whether add_to() reports the files of the directory.
   [[nodiscard]] bool has_read() const { return has_read_; }
   void add_to(protocol::DiskReport& report) const;
+  [[nodiscard]] const protocol::FormerUsers& former_users() const { return former_users_; }
 
   // The leader does not register this node, because of the map in its file.
   void on_refusal(const protocol::MapRefusal& refusal);
@@ -42,7 +46,7 @@ class MapFile {
   void plan();
   void warn_of_other_clusters();
   [[nodiscard]] bool is_outdated(const StoredMap& stored) const;
-  [[nodiscard]] StoredMap newest_map() const;
+  [[nodiscard]] StoredMap newest_map(bool with_table) const;
 
   // These run on the fiber.
   void read_files();
@@ -55,6 +59,7 @@ class MapFile {
   Log& log_;
   BackgroundDisk* const disk_;
   DiskFiber fiber_;
+  protocol::FormerUsers former_users_;
   bool has_read_;
   bool is_refused_ = false;
   bool has_failed_ = false;  // the last write

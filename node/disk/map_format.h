@@ -16,7 +16,8 @@
 
 namespace chainring::node {
 
-inline constexpr uint32_t kMapFormat = 2;
+inline constexpr uint32_t kMapFormat = 3;
+inline constexpr uint32_t kMapFormatWithoutShared = 2;
 inline constexpr uint32_t kMapFormatWithoutUsers = 1;
 
 struct StoredMap {
@@ -25,12 +26,15 @@ struct StoredMap {
   Micros lease_us = 0;
   uint64_t token_generation = 0;
   bool is_refused = false;            // coordinators of the map's generation have lacked it [newer-map-refused]
-  protocol::TableMessage table = {};  // only its logged_fields()
+  protocol::TableMessage table = {};  // only its logged_fields(); only the cluster id if the node has no log
   protocol::UsersNote users = {};     // never a name or a hash [users-recovered]
+  protocol::KeptSettings settings = {};
+  protocol::KeptScripts scripts = {};
   void fields(auto& a) {
     a(format, serial, lease_us, token_generation, is_refused);
     table.logged_fields(a);
     if (format > kMapFormatWithoutUsers) a(users);
+    if (format > kMapFormatWithoutShared) a(settings, scripts);
   }
 };
 

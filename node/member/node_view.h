@@ -63,6 +63,10 @@ struct NodeView {
   uint64_t token_generation = 0;   // a recovery has to begin above it [tokens-go-on]
   protocol::UsersNote users;       // about the list that the node's clients are judged by [users-recovered]
   session::Quarantine quarantine;  // requests that have crashed a process [crash-once]
+
+  // These are only kept for a recovery [shared-recovered].
+  protocol::KeptSettings kept_settings;
+  protocol::KeptScripts kept_scripts;
 };
 
 }  // namespace chainring::node

@@ -21,6 +21,15 @@ constexpr size_t kListedKeysMax = 100'000;
 
 bool is_slot(int64_t number) { return number >= 0 && number < int64_t{kSlotCount}; }
 
+// REQUIRES: the node has stated this cluster.
+protocol::KeptScripts scripts_of_cluster(const NodeView& view, uint64_t cluster_id) {
+  const std::optional<protocol::TableStatement>& on_disk = view.map_on_disk;
+  if (view.kept_scripts.version.revision != 0) return view.kept_scripts;
+  return on_disk && on_disk->table.cluster_id == cluster_id ? on_disk->scripts : protocol::KeptScripts();
+}
+
+}  // namespace
+
 // The map in the node's directory and the users in its memory may be of different clusters [users-recovered].
 protocol::TableStatement table_statement(const NodeView& view, const protocol::UserList& users) {
   protocol::TableStatement statement{
@@ -29,15 +38,19 @@ protocol::TableStatement table_statement(const NodeView& view, const protocol::U
   const std::optional<protocol::TableStatement>& on_disk = view.map_on_disk;
   if (on_disk && view.table.version() == 0) statement = *on_disk;
   const uint64_t cluster_id = statement.table.cluster_id;
-  if (on_disk && on_disk->table.cluster_id == cluster_id) statement.newest_users = on_disk->newest_users;
+  if (on_disk && on_disk->table.cluster_id == cluster_id) {
+    statement.newest_users = on_disk->newest_users;
+    statement.settings = on_disk->settings;
+  }
   if (statement.table.version != 0 && cluster_id == view.identity.cluster_id) {
     statement.newest_users = statement.newest_users.merged_with(protocol::UsersNote::of(users));
     statement.users = users;
+    if (view.kept_settings.revision != 0) statement.settings = view.kept_settings;
   }
+  statement.workers = static_cast<uint32_t>(view.settings.number(Setting::workers));
+  statement.scripts = {};
   return statement;
 }
-
-}  // namespace
 
 void ClusterCommands::follow_table() {
   protocol::TableMember self;
@@ -56,6 +69,7 @@ void ClusterCommands::answer_ring_table(const session::ClientRequest& request) {
   if (has_users && !clients_.logins().is_built_in(request.ticket.client)) {
     return clients_.complete(request.ticket, protocol::error_reply(peer::kOnlyBuiltInRecovers));
   }
+  if (statement.table.version != 0) statement.scripts = scripts_of_cluster(view_, statement.table.cluster_id);
   // A proof allows guesses of the secret, so only a statement that needs one gets it.
   if (!has_users && statement.table.version != 0 && !view_.settings.text(Setting::peer_secret).empty()) {
     peer::sign_statement(statement, peer::PeerSecrets(view_.settings), view_.now.wall);

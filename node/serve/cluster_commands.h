@@ -9,6 +9,9 @@
 
 namespace chainring::node {
 
+// What this node knows for a recovery, without a signature and without the scripts.
+[[nodiscard]] protocol::TableStatement table_statement(const NodeView& view, const protocol::UserList& users);
+
 class ClusterCommands {
  public:
   ClusterCommands(const NodeView& view, const Store& store, session::Clients& clients)

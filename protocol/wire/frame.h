@@ -94,6 +94,10 @@ enum class FrameType : uint16_t {
   // Like ping and pong, but a witness measures their time.
   timed_ping = 70,  // node -> node: Ping
   timed_pong = 71,  // the other way: Ping
+  // For a recovery.
+  kept_scripts = 80,      // coordinator -> node: KeptScripts
+  statement_wanted = 81,  // coordinator -> node, router: Ping
+  statement = 82,         // the other way: TableStatement
 };
 
 // Header: payload length u32, type u16, zero u16; little-endian.

@@ -22,6 +22,7 @@
 #include "protocol/wire/health_messages.h"
 #include "protocol/wire/load_messages.h"
 #include "protocol/wire/readiness_messages.h"
+#include "protocol/wire/recovery_messages.h"
 #include "protocol/wire/status_messages.h"
 #include "protocol/wire/stop_messages.h"
 #include "protocol/wire/user_messages.h"
@@ -175,10 +176,13 @@ struct Heartbeat {
   WitnessReport witness = {};
   std::vector<LearnedRun> kept = {};  // each with the last epoch in which it was up to date [kept-copy]
   Micros sync_time = 0;               // of its append-only log
+  ScriptsVersion kept_scripts = {};
+  FormerUsers former_users = {};
   void fields(auto& a) {
     a(name, incarnation, host, port, failure_host, failure_zone, weight, sent_at, applied, leaving, room,
       silent_members, load, shared_revision, wanted_scripts, functions, time_ms, secrets, disk, log,
       certificate_ends_ms, joins, machine, witness, kept, sync_time);
+    a(kept_scripts, former_users);
   }
 };
 
@@ -194,15 +198,8 @@ struct Scripts {
   uint64_t flushes = 0;   // how often all scripts were forgotten
   Micros asked_at = 0;    // copied from the heartbeat
   std::vector<Known> known;
-  void fields(auto& a) { a(revision, flushes, asked_at, known); }
-};
-
-// A setting that a client has changed for the whole cluster, by CONFIG SET at a router.
-struct SharedSetting {
-  std::string name;
-  std::string value;
-  void fields(auto& a) { a(name, value); }
-  friend bool operator==(const SharedSetting&, const SharedSetting&) = default;
+  uint64_t library_count = 0;
+  void fields(auto& a) { a(revision, flushes, asked_at, known, library_count); }
 };
 
 // What all processes share [shared-settings]. To a node it comes before the Grant. The users come before it.
@@ -218,6 +215,10 @@ struct Shared {
   // The time of keys after which no deadline counts as passed; INT64_MAX: expiry is not held [import-holds-expiry].
   Millis expiry_stops_at = INT64_MAX;
   uint64_t token_generation = 0;  // the high bits of the fencing tokens [tokens-go-on]
+
+  [[nodiscard]] KeptSettings kept() const {
+    return {revision, scripts.revision, scripts.library_count, resets, settings, crashes};
+  }
   void fields(auto& a) {
     a(revision, scripts, settings, resets, pause_ms, pauses_all, readers, crashes, expiry_stops_at, token_generation);
   }
@@ -236,20 +237,6 @@ struct Grant {
   void fields(auto& a) { a(member, sent_at, lease_us, wall_ms, generation, wants_logs, readiness); }
 };
 
-// What is left of a UserList where its hashes must not be kept [users-recovered].
-struct UsersNote {
-  uint64_t revision = 0;
-  bool is_in_use = false;
-
-  [[nodiscard]] static UsersNote of(const UserList& list) { return {list.revision, list.is_in_use()}; }
-  // A cluster that has had users never ceases to have them.
-  [[nodiscard]] UsersNote merged_with(const UsersNote& other) const {
-    return {other.revision > revision ? other.revision : revision, is_in_use || other.is_in_use};
-  }
-  friend bool operator==(const UsersNote&, const UsersNote&) = default;
-  void fields(auto& a) { a(revision, is_in_use); }
-};
-
 // The newest table that a node has applied. Recovery founds the cluster's next generation from these statements
 // [next-generation].
 struct TableStatement {
@@ -264,10 +251,13 @@ struct TableStatement {
   Millis signed_at = 0;                  // by the node's wall clock
   std::vector<std::string> proofs = {};  // peer/statement_proof.h
   UsersNote newest_users = {};           // the newest list that the node has known, by its memory or its map file
+  uint32_t workers = 0;                  // as in NodeLoad
+  KeptSettings settings = {};
+  KeptScripts scripts = {};
   UserList users = {};  // the list that it still has. It comes last, because SLOWLOG shows how an argument begins.
   void fields(auto& a) {
     a(wire_version, name, incarnation, lease_us, lease_left_us, table, token_generation, is_from_disk);
-    a(signed_at, proofs, newest_users, users);
+    a(signed_at, proofs, newest_users, workers, settings, scripts, users);
   }
 };
 

@@ -40,6 +40,14 @@ void LeaderLink::log_outage(Micros now) {
                       asked.host, ":", asked.port, "; `chainring status` shows which coordinators run"));
 }
 
+void LeaderLink::send_statement(const protocol::UserList& users) {
+  protocol::TableStatement statement;
+  statement.table.cluster_id = table_.message().cluster_id;
+  statement.settings = shared_;
+  statement.users = users;
+  links_.tell_leader(protocol::FrameType::statement, statement);
+}
+
 void LeaderLink::subscribe(Micros now) {
   subscribe_at_ = now + heartbeat();
   for (const auto& report : quarantine_.unconfirmed()) links_.tell_leader(protocol::FrameType::crashed, report);
@@ -56,7 +64,7 @@ void LeaderLink::subscribe(Micros now) {
   message.version = table_.version();
   message.secrets = peer::secret_marks(settings_);
   message.certificate_ends_ms = links_.transport().certificate_ends_ms();
-  message.shared_revision = shared_revision_;
+  message.shared_revision = shared_.revision;
   for (const Lane* lane : links_.silent_node_lanes(now)) {
     if (dispatcher_.waits_for(*lane)) message.silent_members.push_back(lane->member());
   }

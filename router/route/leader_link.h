@@ -32,9 +32,11 @@ class LeaderLink {
   [[nodiscard]] bool serves() const { return !draining_ && links_.reaches_a_node(); }
   void heard(Micros now) { heard_at_ = now; }
   // The router has this revision of what all processes share. The leader waits to hear that [shared-settings].
-  void confirm_shared(uint64_t revision, Micros now) {
-    if (std::exchange(shared_revision_, revision) != revision) subscribe_at_ = now;
+  void confirm_shared(const protocol::Shared& shared, Micros now) {
+    if (std::exchange(shared_, shared.kept()).revision != shared.revision) subscribe_at_ = now;
   }
+  // Tells a leader that waits for a recovery what this router knows [shared-recovered].
+  void send_statement(const protocol::UserList& users);
   // The router has this revision of the users, and asks from now on whether it is the newest. 0: there are no users.
   void confirm_users(uint64_t revision, Micros now) {
     users_revision_ = revision;
@@ -60,7 +62,7 @@ class LeaderLink {
   Incarnation incarnation_ = 0;
   uint16_t port_ = 0;
   bool draining_ = false;
-  uint64_t shared_revision_ = 0;
+  protocol::KeptSettings shared_;
   uint64_t users_revision_ = 0;
   Micros subscribe_at_ = 0;
   Micros report_times_at_ = 0;

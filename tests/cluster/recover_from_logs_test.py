@@ -1,6 +1,6 @@
 """All processes crash, and the coordinators' directories are lost or put back. The nodes have append-only logs.
 
-[map-on-disk] [newer-map-refused]"""
+[map-on-disk] [newer-map-refused] [shared-recovered]"""
 
 import shutil
 import struct
@@ -62,6 +62,7 @@ class RecoverFromLogs(unittest.TestCase):
         run = subprocess.run(words, capture_output=True, text=True, timeout=120, check=False)
         self.assertEqual(run.returncode, 0, run.stdout + run.stderr)
         self.assertIn("chainring serve-older", run.stdout)
+        self.assertNotIn("NOT ASKED", run.stdout)
 
         def waits_for_operator():
             status = wait_for("the status", cluster.status)
@@ -75,11 +76,11 @@ class RecoverFromLogs(unittest.TestCase):
         self.assertEqual(cluster.settle()["generation"], 2)
         self.assertEqual(cluster.ask([("MGET", *KEYS)]), [[value.encode()] * len(KEYS)])
 
-    def start_nodes(self, cluster):
-        before = {name: cluster.log(name).count("found cluster map") for name in NODES}
+    def start_nodes(self, cluster, workers=1):
+        wanted = {name: cluster.log(name).count("found cluster map") + workers for name in NODES}
         cluster.start(*NODES, "r1")
         wait_for("the nodes to read their cluster maps",
-                 lambda: all(cluster.log(name).count("found cluster map") > before[name] for name in NODES), 60)
+                 lambda: all(cluster.log(name).count("found cluster map") >= wanted[name] for name in NODES), 60)
 
     def test_data_comes_back_also_after_empty_coordinators_have_begun_a_new_cluster(self):
         with logged_cluster() as cluster:
@@ -101,6 +102,27 @@ class RecoverFromLogs(unittest.TestCase):
             self.start_nodes(cluster)
             self.recover(cluster, "old")
             self.assertGreater(cluster.ask([("LOCK", "ACQUIRE", "lock:a", "you", "TTL", 1000)])[0][0], token)
+
+    def test_settings_and_functions_come_back_from_the_directories_of_workers(self):
+        with Supervisor(coordinators=1, node_options=("--workers", 2)) as cluster:
+            cluster.settle()
+            library = "#!lua name=jobs\nredis.register_function('one', function() return 1 end)"
+            cluster.ask([("SET", key, "v") for key in KEYS])
+            sha1 = cluster.ask([("SCRIPT", "LOAD", "return 2"), ("FUNCTION", "LOAD", library)])[0]
+            cluster.ask([("CONFIG", "SET", "appendonly", "yes", "maxmemory", 987654321)])
+
+            def is_on_disk():
+                members = cluster.settle()["members"]
+                maps = [path for path in cluster.directory.rglob("*.map") if library.encode() in path.read_bytes()]
+                return len(maps) == 6 and all(member.get("log") == "counts" for member in members)
+            wait_for("the files of the workers", is_on_disk, 60, 0.1)
+            cluster.kill(*cluster.ports)
+            self.start_nodes(cluster, workers=2)
+            self.recover(cluster, "v")
+            self.assertEqual(cluster.ask([("FCALL", "one", 0), ("EVALSHA", sha1, 0), ("CONFIG", "GET", "maxmemory")]),
+                             [1, 2, [b"maxmemory", b"987654321"]])
+            wait_for("the new logs", lambda: all(
+                member.get("log") == "counts" for member in cluster.settle()["members"] if member["slots"]), 60, 0.1)
 
     def test_coordinators_that_were_put_back_get_no_node_until_they_are_replaced(self):
         with logged_cluster() as cluster:

@@ -1,6 +1,6 @@
 """A cluster with users loses its coordinator. Nobody gains a right, and its operator gets in again.
 
-[users-recovered]"""
+[users-recovered] [users-missed] [shared-recovered]"""
 
 import contextlib
 import os
@@ -11,7 +11,7 @@ import subprocess
 import unittest
 
 from harness import BINARY, Client, RedisError, wait_for
-from recover_from_logs_test import kept_version
+from recover_from_logs_test import kept_version, refused_nodes
 from supervisor import NODES, Supervisor
 
 PASSWORD = "the-password-of-default"
@@ -53,13 +53,26 @@ class ClusterWithUsers(Supervisor):
         with self.client("app") as client:
             assert client.call("SET", "key", "the-value") == "OK"
 
-    def dismiss_while_n3_hears_nothing(self):
-        """The coordinator restarts, so that the change cannot wait on a link to n3. Returns the status."""
-        os.kill(self.running["n3"].pid, signal.SIGSTOP)
+    def send_signal(self, number, *names):
+        for name in names:
+            os.kill(self.running[name].pid, number)
+
+    def has_note(self, name, changes):
+        """Whether the node's map file has the revision of the users after so many changes."""
+        note = struct.pack("<Q?", (1 << 40) + changes, True)
+        return any(note in path.read_bytes() for path in (self.directory / name).glob("*.map"))
+
+    def dismiss_unheard_by(self, *names):
+        """The coordinator restarts, so that the change cannot wait on a link to these nodes."""
+        self.send_signal(signal.SIGSTOP, *names)
         self.kill("c1")
         self.start("c1")
         wait_for("the coordinator", self.status, 60, 0.1)
         self.operate("ACL", "DELUSER", "dismissed")
+
+    def dismiss_while_n3_hears_nothing(self):
+        """Returns the status."""
+        self.dismiss_unheard_by("n3")
 
         def failover():
             status = self.status()
@@ -118,12 +131,13 @@ class RecoverUsers(unittest.TestCase):
     def assert_statements_refused(self, cluster):
         self.assertEqual([str(reply)[:6] for reply in cluster.statements()], ["NOPERM"] * len(NODES))
 
-    def test_the_newest_users_come_back_although_a_node_has_missed_a_revocation(self):
+    def test_the_newest_users_come_back_although_only_the_router_knows_of_a_revocation(self):
         with ClusterWithUsers() as cluster:
             cluster.add_users()
-            cluster.dismiss_while_n3_hears_nothing()
+            cluster.dismiss_unheard_by(*NODES)
+            self.assertEqual(cluster.run("ask", "CONFIG", "SET", "acllog-max-len", 71, at="r1").returncode, 0)
             cluster.replace_coordinator()
-            os.kill(cluster.running["n3"].pid, signal.SIGCONT)
+            cluster.send_signal(signal.SIGCONT, *NODES)
 
             self.assert_statements_refused(cluster)
             refused = cluster.recover(ONLY_PASSWORD)
@@ -134,11 +148,12 @@ class RecoverUsers(unittest.TestCase):
             self.assertIn("truncated", str(cluster.send_recover("PLAN", ["nothing"])))
             with cluster.client("default", "c1") as early:
                 early.send(early.encode(("CONFIG", "SET", "slowlog-max-len", 77)))
-                self.assert_done(cluster.recover(), "2 users come back")
+                self.assert_done(cluster.recover(), "users come back")
                 self.assertRegex(str(early.read()), "^(NOPERM|CLUSTERDOWN)")
             cluster.await_value("app")
             self.assertRegex(cluster.read_key("default"), "^NOPERM")
             self.assertRegex(cluster.read_key("dismissed"), "^WRONGPASS")
+            self.assertIn("71", cluster.operate("CONFIG", "GET", "acllog-max-len"))
 
             # The users are in the log of the new coordinator, and a revocation reaches the processes as before.
             cluster.kill("c1")
@@ -154,19 +169,17 @@ class RecoverUsers(unittest.TestCase):
             saved = cluster.directory / "users.acl"
             self.assert_done(cluster.run("users", "save", saved), "saved 2 users")
 
-            # A map file ends with the revision of the users, and with whether there are any. There were four changes.
             def has_note(name):
-                path = cluster.directory / name / f"{name}-{status['cluster_id']}.map"
                 has_map = kept_version(cluster, name, status["cluster_id"]) >= status["version"]
-                return has_map and path.read_bytes().endswith(struct.pack("<Q?", (1 << 40) + 4, True))
+                return has_map and cluster.has_note(name, 4)
 
             def has_key(name):
                 with contextlib.suppress(FileNotFoundError):  # an old log has just been removed
                     return any(b"the-value" in path.read_bytes() for path in (cluster.directory / name).glob("*.aof"))
                 return False
             wait_for("the nodes' files", lambda: all(has_note(name) and has_key(name) for name in ("n1", "n2")), 60)
-            cluster.kill("c1", "n1", "n2")
-            cluster.start("n1", "n2")
+            cluster.kill("c1", "r1", "n1", "n2")
+            cluster.start("r1", "n1", "n2")
             os.kill(cluster.running["n3"].pid, signal.SIGCONT)
             wait_for("the maps", lambda: all("found cluster map" in cluster.log(name) for name in ("n1", "n2")), 60)
             cluster.replace_coordinator()
@@ -184,6 +197,34 @@ class RecoverUsers(unittest.TestCase):
             self.assertEqual(cluster.run("serve-older", "--yes").returncode, 0)
             cluster.await_value("app")
             self.assertRegex(cluster.read_key("dismissed"), "^WRONGPASS")
+
+    def test_a_new_cluster_on_the_nodes_directories_lets_only_the_operator_in(self):
+        with ClusterWithUsers() as cluster:
+            cluster.add_users()
+            wait_for("the nodes' files", lambda: all(cluster.has_note(name, 3) for name in NODES), 60)
+            cluster.kill(*cluster.ports)
+            shutil.rmtree(cluster.directory / "c1")
+            cluster.start("c1", "r1")
+            wait_for("the coordinator", cluster.status, 60, 0.1)
+            cluster.operate("ACL", "SETUSER", "app", "on", f">{LOGINS['app']}", "~*", "+@all")
+            cluster.start(*NODES)
+            wait_for("the slots", lambda: cluster.run("ask", "SET", "key", "the-value", at="r1").returncode == 0, 60)
+            for user in LOGINS:
+                self.assertRegex(str(cluster.read_key(user)), "^WRONGPASS")
+            cluster.operate("ACL", "SETUSER", "app", "on")
+            cluster.await_value("app")
+
+    def test_coordinators_from_before_a_revocation_get_no_node(self):
+        with ClusterWithUsers("--appendonly", "yes") as cluster:
+            cluster.add_users()
+            shutil.copytree(cluster.directory / "c1", cluster.directory / "backup")
+            cluster.operate("ACL", "DELUSER", "dismissed")
+            wait_for("the nodes' files", lambda: all(cluster.has_note(name, 4) for name in NODES), 60)
+            cluster.kill(*cluster.ports)
+            shutil.rmtree(cluster.directory / "c1")
+            (cluster.directory / "backup").rename(cluster.directory / "c1")
+            cluster.start(*cluster.ports)
+            wait_for("all nodes to be refused", lambda: refused_nodes(cluster) == list(NODES), 60, 0.1)
 
     def test_the_password_recovers_a_cluster_without_users_from_signed_statements(self):
         with ClusterWithUsers() as cluster:

@@ -34,6 +34,11 @@ void check_payload(protocol::FrameType type, std::string_view payload) {
   switch (type) {
     case raft:
       break;  // tests/raft
+    case kept_scripts:
+      return check_message<protocol::KeptScripts>(payload);
+    case statement:
+      return check_message<protocol::TableStatement>(payload);
+    case statement_wanted:
     case ping:
     case pong:
     case timed_ping:

@@ -39,6 +39,15 @@ void get_big(Scene& scene, ConnId router, uint64_t first, uint64_t end) {
   scene.turn();
 }
 
+TEST_CASE("Node: an absent member is not dialled when a later one with another name has its address") {
+  Scene scene;
+  scene.other_state = protocol::MemberState::absent;
+  scene.edit_table = [](protocol::TableMessage& table) { table.members[2].port = table.members[1].port; };
+  scene.serve({kSelf, kThird});
+  const auto is_at_that_port = [](const auto& dial) { return dial.address.port == 7400 + kOther; };
+  CHECK(std::ranges::count_if(scene.net.dials(), is_at_that_port) == 1);
+}
+
 TEST_CASE("Node: a member that is gone is not dialled, since a later one may have its address", "[new-incarnation]") {
   const auto state = GENERATE(protocol::MemberState::absent, protocol::MemberState::gone);
   Scene scene;

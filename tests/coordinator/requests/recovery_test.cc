@@ -294,6 +294,52 @@ TEST_CASE("evaluate_statements: the users are lost if a node has known a newer l
   CHECK(lines[0].ends_with(" -@all"));
 }
 
+State recovered_state(const Recovery& recovery) {
+  State state;
+  REQUIRE(state.apply(1, encode_entry(first_entry(recovery, found_entry(), 1000))).ok());
+  REQUIRE(state.restore(state.snapshot()).ok());
+  return state;
+}
+
+TEST_CASE("first_entry: the newest settings, quarantines and scripts come back", "[shared-recovered]") {
+  ScriptSpace loaded;
+  const std::string too_long(protocol::KeptScripts::kBytesMax + 1, ' ');
+  loaded.apply({ScriptsVerb::load_library, encode(engine::FunctionLibrary{"huge", too_long, {}})});
+  loaded.apply({ScriptsVerb::load_library, encode(engine::FunctionLibrary{"jobs", "code", {}})});
+  loaded.apply({ScriptsVerb::load_script, too_long});
+  loaded.apply({ScriptsVerb::load_script, "return 1"});
+  Lost lost;
+  TableStatement one = lost.of(1), other = lost.of(2);
+  one.settings = {.revision = 4, .values = {{"appendonly", "no"}}};
+  one.scripts = loaded.kept();
+  other.settings = {.revision = 5, .values = {{"maxmemory", "7"}}, .crashes = {{1, "n1", "get", 2, 500, false}}};
+  Recovery recovery = GENERATE(true, false) ? *weigh({one, other}) : *weigh({other, one});
+
+  const State state = recovered_state(recovery);
+  CHECK(state.shared_settings().settings() == other.settings.values);
+  CHECK(state.shared_revision() >> kGenerationShift == 2);
+  CHECK(state.scripts().catalogue().libraries().contains("jobs"));
+  CHECK(state.scripts().catalogue().script_count() == 1);
+  CHECK(state.crashes().refused(1499).size() == 1);
+  CHECK_FALSE(state.users().is_in_use());
+  CHECK(says(recovery_json(recovery), R"(["jobs"],"libraries_lost":1,"lost_library_names":["huge"])"));
+  CHECK(says(recovery_json(recovery), R"("scripts":1,"scripts_lost":1,"scripts_outdated":false)"));
+
+  other.settings = {.revision = 6, .scripts_revision = 2};
+  add_statement(other, recovery);
+  CHECK(says(recovery_json(recovery), R"("scripts_outdated":true)"));
+}
+
+TEST_CASE("first_entry: the log stays on when the settings are lost", "[shared-recovered]") {
+  TableStatement statement = Lost().of(2);
+  CHECK(recovered_state(*weigh({statement})).shared_settings().settings().empty());
+  statement.is_from_disk = true;
+  const Recovery recovery = *weigh({statement});
+  CHECK(recovered_state(recovery).shared_settings().settings() ==
+        std::vector<protocol::SharedSetting>{{"appendonly", "yes"}});
+  CHECK(says(recovery_json(recovery), R"("settings_lost":true)"));
+}
+
 TEST_CASE("check_sender: a client needs recent statements that nodes have signed", "[users-recovered]") {
   Lost lost;
   TableStatement statement = lost.of(1);
@@ -315,6 +361,8 @@ TEST_CASE("check_sender: a client needs recent statements that nodes have signed
 
   statement.table = {};  // a node that has just started signs nothing
   CHECK(sender_refusal(statement, false).empty());
+  statement.table.cluster_id = lost.ring.cluster_id();
+  CHECK(says(sender_refusal(statement, false), "not signed"));
 }
 
 TEST_CASE("check_sender: only the built-in user recovers a cluster that has had users", "[users-recovered]") {

@@ -127,6 +127,8 @@ std::string sample(EntryType type) {
       return numbered_entry<UsersEntry>();
     case EntryType::recover_with_users:
       return numbered_entry<RecoverWithUsersEntry>();
+    case EntryType::recover_with_shared:
+      return numbered_entry<RecoverWithSharedEntry>();
     case EntryType::scale:
       return numbered_entry<ScaleEntry>();
   }

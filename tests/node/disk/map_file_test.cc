@@ -75,6 +75,31 @@ TEST_CASE("MapFile: the file says which list of users was the newest, and never 
   CHECK(parse_map_file(f.disk.contents(f.name))->users == note);
 }
 
+TEST_CASE("MapFile: the file follows the settings and the scripts", "[shared-recovered]") {
+  WrittenMap f;
+  f.first.rig.view.kept_scripts = {.version = {1, 0, 1}, .scripts = {"return 1"}};
+  f.first.pass();
+  CHECK(parse_map_file(f.disk.contents(f.name))->scripts.scripts.size() == 1);
+  f.first.rig.view.kept_settings = {.revision = 2, .values = {{"maxmemory", "7"}}};
+  f.first.pass();
+  f.second.rig.apply_map();  // the next process has no scripts yet
+  f.second.pass();
+  CHECK(f.second.found.value_or(protocol::TableStatement{}).settings.values == f.first.rig.view.kept_settings.values);
+  CHECK(parse_map_file(f.disk.contents(f.name))->scripts.scripts.size() == 1);
+}
+
+TEST_CASE("MapFile: without a log, the file says only that there are users", "[users-missed]") {
+  WrittenMap f;
+  f.first.rig.set(Setting::appendonly, "no");
+  if (GENERATE(true, false)) f.first.pass();  // this removes the file
+  f.first.rig.view.users = {7, true};
+  f.first.pass(5 * kSecond);
+  CHECK(f.second.find().empty());
+  CHECK(f.second.file.former_users().cluster_id == kCluster);
+  CHECK(f.second.file.former_users().note == f.first.rig.view.users);
+  CHECK_FALSE(f.second.found.value_or(protocol::TableStatement{}).is_from_disk);
+}
+
 TEST_CASE("MapFile: a failed write keeps the earlier map, and is repeated") {
   WrittenMap f;
   f.disk.set_full(true);
@@ -93,6 +118,7 @@ TEST_CASE("MapFile: a damaged file is ignored") {
   f.disk.replace_contents(f.name, bytes);
   CHECK(f.second.find().empty());
   CHECK_FALSE(f.second.found);
+  CHECK(f.second.file.former_users().note.is_in_use);
 }
 
 TEST_CASE("MapFile: a refusal outlasts the process", "[newer-map-refused]") {

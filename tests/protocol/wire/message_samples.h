@@ -30,6 +30,8 @@ void for_each_message(Visit visit) {
   visit("Grant", FrameType::grant, Grant{});
   visit("Shared", FrameType::shared,
         Shared{.settings = {SharedSetting{}}, .readers = {{}}, .crashes = {CrashReport{}}});
+  visit("KeptScripts", FrameType::kept_scripts, KeptScripts{});
+  visit("TableStatement", FrameType::statement, TableStatement{});
   visit("CrashReport", FrameType::crashed, CrashReport{});
   visit("ExitNotice", FrameType::exited, ExitNotice{});
   visit("TableMessage", FrameType::table, TableMessage{});
