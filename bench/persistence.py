@@ -27,7 +27,7 @@ from loads import COPIES, Effort, Figures, Row, alternate, fill, running, send_b
 from servers import Chainring, Peer, PeerServer, Process, Server
 from tables import OURS, Comparison
 
-from harness import Client, Cluster, RedisError, alive, free_base_port, wait_for  # servers.py has put it on the path
+from harness import BINARY, Client, Cluster, RedisError, alive, free_base_port, wait_for  # on the path by servers.py
 
 LOGGING = ("--appendonly", "yes", "--appendfsync", "everysec")
 MIN_SIZE, NEVER = "auto-aof-rewrite-min-size", str(1 << 40)
@@ -207,6 +207,41 @@ def start(peer: Peer, options: argparse.Namespace) -> list[Comparison]:
     return [table]
 
 
+def time_restarts(program: str, appendonly: str, keys: int) -> Iterator[tuple[str, float]]:
+    def launch() -> float:
+        begun = time.perf_counter()
+        cluster.launch()
+        wait_for_a_write(cluster.port, cluster.process)
+        seconds = time.perf_counter() - begun
+        if (found := Server(cluster.port, []).keys()) <= keys:
+            sys.exit(f"bench: {program} has {found} of {keys} keys after its start")
+        return seconds
+    cluster = Cluster("--coordinators", 1, "--appendonly", appendonly)
+    cluster.program = program
+    with cluster:
+        write_distinct_keys(cluster.port, 0, keys)
+        begun = time.perf_counter()
+        cluster.stop(signal.SIGTERM, LONG_SECONDS)
+        yield "graceful stop", time.perf_counter() - begun
+        yield "start after it", launch()
+        kill_with_children([cluster.process])
+        if appendonly == "yes":
+            yield "start after a crash", launch()
+            kill_with_children([cluster.process])
+
+
+def restarts(before: str, options: argparse.Namespace) -> list[Comparison]:
+    keys = int(10_000_000 * options.scale)
+    table = Comparison("restarts", f"Seconds with {keys:,} keys", ("appendonly", "step"), True)
+    programs = {OURS: BINARY, "before": before}
+    for number in range(options.rounds):
+        for appendonly in ("no", "yes"):
+            for name in reversed(programs) if number % 2 else programs:
+                for step, seconds in time_restarts(programs[name], appendonly, keys):
+                    table.add((appendonly, step), name, seconds)
+    return [table]
+
+
 PARTS = {part.__name__: part for part in (writes, rewrite, start)}
 
 
@@ -219,18 +254,19 @@ def main() -> None:
     parser.add_argument("--rate", type=servers.positive, default=20_000, help="SETs a second during a rewrite")
     parser.add_argument("--valkey", metavar="PATH", help="the peer; by default the current Valkey")
     parser.add_argument("--before", metavar="PROGRAM",
-                        help="compare writes with `appendonly no` to those of another chainring program instead")
+                        help="compare with another chainring program: writes without a log, or the part `start`")
     options = parser.parse_args()
     if unknown := [part for part in options.parts if part not in PARTS]:
         parser.error(f"there is no part '{unknown[0]}'; the parts are {', '.join(PARTS)}")
     if not options.scale >= 0.01:
         parser.error("--scale must be at least 0.01")
     if options.before:
-        if options.parts or not os.access(options.before, os.X_OK):
-            parser.error("--before takes the path of a program, and no part")
+        if options.parts not in ([], ["start"]) or not os.access(options.before, os.X_OK):
+            parser.error("--before takes the path of a program, and no other part than start")
         print(f"Measured on {servers.describe([])}. Rounds: {options.rounds}.\n", flush=True)
-        sides = [Chainring(COPIES), Chainring(COPIES, name="before", program=os.path.abspath(options.before))]
-        for table in writes_of(sides, Effort(options.rounds, options.scale)):
+        before, effort = os.path.abspath(options.before), Effort(options.rounds, options.scale)
+        sides = [Chainring(COPIES), Chainring(COPIES, name="before", program=before)]
+        for table in restarts(before, options) if options.parts else writes_of(sides, effort):
             print(table.table(), flush=True)
         return
     try:
