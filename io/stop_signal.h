@@ -9,4 +9,12 @@ namespace chainring::io {
 
 inline constexpr int kStopSignal = SIGUSR2;
 
+// For a process that is about to exit. The signal may come again, and must not kill it before its log is written.
+inline void block_stop_signal() {
+  sigset_t stop;
+  sigemptyset(&stop);
+  sigaddset(&stop, kStopSignal);
+  pthread_sigmask(SIG_BLOCK, &stop, nullptr);
+}
+
 }  // namespace chainring::io

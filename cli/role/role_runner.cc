@@ -34,6 +34,7 @@
 #include "io/logger.h"
 #include "io/loop.h"
 #include "io/real_clock.h"
+#include "io/stop_signal.h"
 #include "protocol/wire/frame.h"
 #include "session/quarantine/quarantine.h"
 #include "session/version.h"
@@ -394,6 +395,7 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
       },
       tls_metrics);
   const Status outcome = loop.run(process);
+  io::block_stop_signal();
   log.write_counts();
   if (!outcome.ok()) return fail(settings, outcome, &log);
   log.info("graceful shutdown complete");

@@ -51,4 +51,16 @@ std::optional<LogLengthsEntry> LogBook::take_lengths(Micros now) {
   return entry.lengths.empty() ? std::nullopt : std::optional(entry);
 }
 
+// Only the note before the last one is demanded, so each log gets two.
+std::optional<LogLengthsEntry> LogBook::lengths_of(const SavedEntry& saves) const {
+  LogLengthsEntry entry;
+  for (const protocol::Saved& saved : saves.saved) {
+    const auto report = reports_.find(saved.member);
+    if (report == reports_.end() || report->second.synced == 0) continue;
+    entry.lengths.push_back({saved.member, report->second.synced - 1});
+    entry.lengths.push_back({saved.member, report->second.synced});
+  }
+  return entry.lengths.empty() ? std::nullopt : std::optional(entry);
+}
+
 }  // namespace chainring::coordinator

@@ -30,6 +30,8 @@ class LogBook {
   [[nodiscard]] std::vector<LogStateEntry> news();
   // Returns an entry once in kLengthsEvery, while there are logs.
   [[nodiscard]] std::optional<LogLengthsEntry> take_lengths(Micros now);
+  // The entry after which the logs of these members count only if they reach their saves [complete-copy].
+  [[nodiscard]] std::optional<LogLengthsEntry> lengths_of(const SavedEntry& saves) const;
 
  private:
   const RingState& ring_;

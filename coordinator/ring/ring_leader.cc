@@ -223,7 +223,9 @@ void RingLeader::propose_plan(Millis lock_time) {
   propose_part(plan.states);
   propose_part(from_disk.start);
   propose_part(plan.intention);
-  propose_part(seal_planner_.news());
+  const std::optional<SavedEntry> saves = seal_planner_.news();
+  if (saves) propose_part(log_book_.lengths_of(*saves));
+  propose_part(saves);
   if (last) deny_leases(plan.gone, *last);
   if (last) log_plan(plan);
   // Moves are planned only when nothing is urgent, and when it is settled which nodes are in the ring.

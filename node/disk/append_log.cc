@@ -89,6 +89,7 @@ void AppendLog::write_mark() {
   writer_->set_reserve(budget_.reserve());
   append_item(writer_->items(), LogItemType::mark, 0, mark_);
   sync();
+  writer_->check_files(1);
 }
 
 void AppendLog::follow_table() {
@@ -134,6 +135,7 @@ bool AppendLog::has_all(std::span<const Slot> slots) const {
 
 void AppendLog::write_seal(uint64_t id) {
   holds_seal_ = true;
+  writer_->check_files(SIZE_MAX);
   append_item(writer_->items(), LogItemType::sealed, 0, id);
   saved_to_ = writer_->position();
   sync();
@@ -141,6 +143,7 @@ void AppendLog::write_seal(uint64_t id) {
 
 void AppendLog::close() {
   if (std::exchange(is_closed_, true) || !is_writing()) return;
+  writer_->check_files(SIZE_MAX);
   append_item(writer_->items(), LogItemType::closed, 0);
   saved_to_ = writer_->position();
   sync();

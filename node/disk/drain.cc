@@ -71,7 +71,7 @@ Micros Drain::next_tick() const {
 
 Drain::Step Drain::update() {
   if (saver_.is_final()) return saver_.is_saving() ? Step::go_on : Step::exit;
-  if (!is_in_a_chain()) return Step::exit;
+  if (!is_in_a_chain()) return saver_.may_retry() ? Step::final_save : Step::exit;
   update_schedule();
   if (saver_.saves() && has_no_leader() && !saver_.is_saving()) return Step::final_save;
   if (saving_until_ == 0 && !view_.table.message().saves) {

@@ -38,6 +38,7 @@ void LogWriter::open(uint64_t room, Micros now) {
   opened_at_ = syncing_ = ++flushed_;  // the gap
   batch_.assign(kBatchHeadBytes, '\0');
   create_file(room, now);
+  first_file_ = name_.number;
 }
 
 // Closing a file may wait for the disk, so a job does that.
@@ -96,6 +97,21 @@ void LogWriter::sync(Millis time, uint64_t marks, Micros now) {
   if (std::exchange(syncing_, flushed_) == flushed_) return;
   Submitted& submitted = submit([](Disk&, Stream& stream) { return stream.sync(); });
   submitted = {submitted.job, now, flushed_, marks};
+}
+
+void LogWriter::check_files(size_t count) {
+  for (count = std::min(count, files_.size()); count > 0; --count) {
+    const File& file = files_[checks_++ % files_.size()];
+    if (file.number < first_file_) continue;
+    LogFileName name = name_;
+    name.number = file.number;
+    submit([text = name.text(), bytes = file.bytes](Disk& disk, Stream&) {
+      const Result<std::string> last = disk.read_part(text, bytes, 1);
+      // Other errors, such as a lack of descriptors, say nothing about the file.
+      const bool is_lost = last ? last->empty() : last.status().code() == ErrorCode::not_found;
+      return is_lost ? Status(ErrorCode::corrupt, text + " was removed or shortened") : Status();
+    });
+  }
 }
 
 void LogWriter::remove_files(uint64_t first, uint64_t last) {

@@ -28,6 +28,9 @@ class LogWriter {
   void sync(Millis time, uint64_t marks, Micros now);  // `marks` counts the marks so far
   void begin_file(Micros now);                         // REQUIRES: sync() was the last call
 
+  // Fails the log if somebody has removed or shortened one of its files. It looks at `count` of them, in turns.
+  // REQUIRES: it is open.
+  void check_files(size_t count);
   // Removes the files with these numbers, one at a time. REQUIRES: none of them is being written.
   void remove_files(uint64_t first, uint64_t last);
   // Looks at what the disk has done. The functions below change only then.
@@ -85,6 +88,8 @@ class LogWriter {
   Micros last_sync_took_ = 0;
 
   std::deque<File> files_;
+  uint64_t first_file_ = 0;  // since open()
+  size_t checks_ = 0;
   std::deque<uint64_t> to_remove_;
   std::shared_ptr<const BackgroundDisk::Job> removal_;
 };

@@ -136,6 +136,8 @@ void SlotSaver::save(const CopyName& name, const protocol::Seal& seal) {
 Status SlotSaver::write_files(const CopyName& name, const protocol::Seal& seal) {
   std::deque<FileWriter> writers;
   Status outcome;
+  std::vector<std::string> files;
+  const uint64_t reserve = uses_reserve_ ? 0 : budget_.reserve();
   const auto settle = [&](size_t left) {
     for (; writers.size() > left; writers.pop_front()) {
       fiber_.await([&] { return writers.front().idle(); });
@@ -145,12 +147,13 @@ Status SlotSaver::write_files(const CopyName& name, const protocol::Seal& seal) 
   for (auto next = slots_.begin(); next != slots_.end() && outcome.ok(); settle(kUnsyncedFilesMax)) {
     const uint32_t first = *next - *next % CopyName::kSlotsPerFile;
     copies_.add_own(name, first);
-    FileWriter& writer = writers.emplace_back(*disk_, name.file(first), unfinished_save_name(name.node));
+    FileWriter& writer =
+        writers.emplace_back(*disk_, files.emplace_back(name.file(first)), unfinished_save_name(name.node));
     const engine::SlotFileHead head{view_.identity.cluster_id, seal.id, seal.epoch, seal.time};
     engine::SlotFileWriter out(*store_.database(), fiber_.pacer(), head, [&](std::string bytes) {
       saving_.bytes += bytes.size();
       bytes_saved_ += bytes.size();
-      writer.append(std::move(bytes), uses_reserve_ ? 0 : budget_.reserve());
+      writer.append(std::move(bytes), reserve);
       fiber_.await([&] { return writer.has_room(); });
     });
     for (; next != slots_.end() && *next < first + CopyName::kSlotsPerFile; ++next) {
@@ -167,6 +170,10 @@ Status SlotSaver::write_files(const CopyName& name, const protocol::Seal& seal) 
     writer.finish();
   }
   settle(0);  // [saved-is-synced]
+  lacked_reserve_ = reserve != 0 && !outcome.ok() && outcome.code() == ErrorCode::resource_exhausted;
+  for (const std::string& file : files) {  // the next attempt needs their room
+    if (lacked_reserve_) disk_->submit([file](Disk& disk) { return disk.remove(file); });
+  }
   return outcome;
 }
 

@@ -34,6 +34,8 @@ class SlotSaver {
   }
   // The process was asked to exit. Its keys now matter more than the reserve of the disk.
   void use_reserve() { uses_reserve_ = true; }
+  // Whether the last save has failed for lack of room, and a final save may fit into the reserve.
+  [[nodiscard]] bool may_retry() const { return lacked_reserve_ && saves() && !is_saving() && !has_saved_all(); }
   // Closes the log, and saves every slot for which a chain may name this process, unless it is saved under a seal
   // [final-save]. REQUIRES: saves(), !is_saving(), the slots never change again, and no further table is applied.
   void begin_final_save();
@@ -83,6 +85,7 @@ class SlotSaver {
   DiskFiber fiber_;
   bool plan_due_ = false;
   bool uses_reserve_ = false;
+  bool lacked_reserve_ = false;
   bool is_final_ = false;
   bool report_due_ = false;
 

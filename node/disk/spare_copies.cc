@@ -26,6 +26,21 @@ bool all_chains_are_whole(const protocol::TableMessage& table) {
                               [&](const auto& one) { return one.next_epoch != 0 || one.chain.size() < whole; });
 }
 
+// When no disk of a chain has room for a new log beside the old one, its newest member removes its old log first. The
+// others keep theirs until the new log of that member counts.
+bool makes_room_first(const NodeView& view) {
+  const auto is_behind = [&](MemberId id) {
+    return log_status_of(view.table.message().logs, id).state == protocol::LogState::behind;
+  };
+  bool is_needed = false;
+  for (const protocol::TableRange& range : view.table.message().ranges) {
+    if (!ring::contains(range.chain, view.self) || !std::ranges::all_of(range.chain, is_behind)) continue;
+    if (range.chain.size() == 1 || std::ranges::max(range.chain) != view.self) return false;
+    is_needed = true;
+  }
+  return is_needed;
+}
+
 }  // namespace
 
 // Whether some slots may come back from this copy without an operator, now or when they are sealed.
@@ -47,7 +62,8 @@ bool DiskCopies::is_spare(const CopyName& name, const Copy& copy) const {
 
   const auto is_on = [](const protocol::LogStatus& log) { return log.state != protocol::LogState::off; };
   const bool wants_logs = view_.settings.flag(Setting::appendonly) || std::ranges::any_of(table.logs, is_on);
-  if (all_slots_are_served(view_)) return !wants_logs || all_chains_have_logs(view_.table);
+  if (all_slots_are_served(view_))
+    return !wants_logs || all_chains_have_logs(view_.table) || (budget_.is_tight() && makes_room_first(view_));
   // A start that is cut short again and again must not leave a log each time.
   if (!copy.survey || !copy.survey->report().trouble.empty() || table.log_start.is_older || table.log_start.is_doubtful)
     return false;

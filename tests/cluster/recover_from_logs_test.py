@@ -77,10 +77,11 @@ class RecoverFromLogs(unittest.TestCase):
         self.assertEqual(cluster.ask([("MGET", *KEYS)]), [[value.encode()] * len(KEYS)])
 
     def start_nodes(self, cluster, workers=1):
-        wanted = {name: cluster.log(name).count("found cluster map") + workers for name in NODES}
+        def found():
+            return sum(path.read_bytes().count(b"found cluster map") for path in cluster.directory.glob("n*.log*"))
+        wanted = found() + workers * len(NODES)
         cluster.start(*NODES, "r1")
-        wait_for("the nodes to read their cluster maps",
-                 lambda: all(cluster.log(name).count("found cluster map") >= wanted[name] for name in NODES), 60)
+        wait_for("the nodes to read their cluster maps", lambda: found() >= wanted, 60)
 
     def test_data_comes_back_also_after_empty_coordinators_have_begun_a_new_cluster(self):
         with logged_cluster() as cluster:

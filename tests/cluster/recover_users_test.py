@@ -35,10 +35,10 @@ class ClusterWithUsers(Supervisor):
         except RedisError as error:
             return [error]
 
-    def operate(self, *words):
-        """Sends a command to the coordinator as the built-in user."""
+    def operate(self, *words, at="c1"):
+        """Sends a command as the built-in user."""
         def attempt():
-            run = subprocess.run([BINARY, "ask", "--host", "127.0.0.1", "--port", str(self.ports["c1"]), *words],
+            run = subprocess.run([BINARY, "ask", "--host", "127.0.0.1", "--port", str(self.ports[at]), *words],
                                  capture_output=True, text=True, timeout=120, check=False)
             return None if "TRYAGAIN the first user" in run.stderr else run
         run = wait_for("all processes to be reachable", attempt, 60, 0.1)
@@ -135,7 +135,7 @@ class RecoverUsers(unittest.TestCase):
         with ClusterWithUsers() as cluster:
             cluster.add_users()
             cluster.dismiss_unheard_by(*NODES)
-            self.assertEqual(cluster.run("ask", "CONFIG", "SET", "acllog-max-len", 71, at="r1").returncode, 0)
+            cluster.operate("CONFIG", "SET", "acllog-max-len", "71", at="r1")
             cluster.replace_coordinator()
             cluster.send_signal(signal.SIGCONT, *NODES)
 
@@ -208,7 +208,8 @@ class RecoverUsers(unittest.TestCase):
             wait_for("the coordinator", cluster.status, 60, 0.1)
             cluster.operate("ACL", "SETUSER", "app", "on", f">{LOGINS['app']}", "~*", "+@all")
             cluster.start(*NODES)
-            wait_for("the slots", lambda: cluster.run("ask", "SET", "key", "the-value", at="r1").returncode == 0, 60)
+            wait_for("the slots", lambda: (cluster.status() or {}).get("slots", {}).get("served") == 16384, 60, 0.1)
+            cluster.operate("SET", "key", "the-value", at="r1")
             for user in LOGINS:
                 self.assertRegex(str(cluster.read_key(user)), "^WRONGPASS")
             cluster.operate("ACL", "SETUSER", "app", "on")

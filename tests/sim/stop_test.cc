@@ -49,11 +49,50 @@ TEST_CASE("Stop: a log that has the only save stays when appendonly is switched 
   CHECK(scene.keys() == StopScene::kKeys);
 }
 
+TEST_CASE("Stop: logs that were removed while the nodes ran do not pass for a save", "[complete-copy]") {
+  StopScene scene(3, {.nodes = 3, .routers = 1, .saves = true, .logs = true});
+  for (const size_t node : {0, 1, 2}) {
+    for (const auto& [name, bytes] : scene.disk(node).files()) REQUIRE(scene.disk(node).remove(name).ok());
+  }
+  REQUIRE(scene.say({"RING", "SHUTDOWN"}) == "OK");
+  scene.cut_power();
+  scene.start_all();
+  scene.settle();
+  CHECK(scene.keys() == StopScene::kKeys);
+}
+
+TEST_CASE("Stop: a log from just before it needs an operator", "[complete-copy][log-lengths]") {
+  StopScene scene(1, {.nodes = 3, .routers = 1, .saves = true, .logs = true});
+  const testing::SimDisk::Files earlier = scene.disk(0).files();
+  REQUIRE(scene.say({"RING", "SHUTDOWN"}) == "OK");
+  scene.cut_power();
+  scene.disk(0).restore(earlier);
+  scene.start_all();
+  scene.wait_for_status("no append-only log counts");
+}
+
+TEST_CASE("Stop: the logs count again after a start on disks that have room for only one log", "[disk-budget]") {
+  StopScene scene(3, {.nodes = 3, .routers = 1, .saves = true, .logs = true});
+  for (int i = 0; i < 200; ++i) REQUIRE(scene.say({"SET", concat("large", i), std::string(10'000, 'v')}) == "OK");
+  REQUIRE(scene.say({"RING", "SHUTDOWN"}) == "OK");
+  scene.cut_power();
+  for (const size_t node : {0, 1, 2}) scene.disk(node).set_capacity(uint64_t{20} << 20);
+  scene.start_all();
+  scene.settle();
+  scene.wait([&] {
+    const auto counts = [&](MemberId id) {
+      return scene.ring().stop().append_logs.state_of(id) == protocol::LogState::counts;
+    };
+    return std::ranges::all_of(scene.ring().range_of(0).chain, counts);
+  });
+  CHECK(scene.hosts().node(scene.node(0))->append_log().figures().times_behind > 0);
+}
+
 TEST_CASE("Stop: a save leaves the reserve of the disk free, unless the node has to exit", "[disk-budget]") {
   StopScene scene(1);
   scene.disk(1).set_capacity(uint64_t{16} << 20);
   CHECK_THAT(scene.say({"RING", "SHUTDOWN"}), Catch::Contains("n2 could not save: the disk has less than 16 MiB"));
-  scene.settle();
+  if (GENERATE(false, true)) scene.settle();
   scene.end(scene.hosts().nodes());
   scene.start_all();
   scene.settle();

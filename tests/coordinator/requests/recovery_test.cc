@@ -83,7 +83,7 @@ TEST_CASE("evaluate_statements: tells who was not asked and which slots nobody o
   REQUIRE(recovery->silent[0].name == "n2");
   REQUIRE(recovery->silent[0].slots == kSlotCount);
   REQUIRE(says(recovery_json(*recovery), R"("silent":[{"name":"n2","version":0,"slots":16384},{"name":"n3")"));
-  REQUIRE(says(recovery_json(*recovery), R"("uncovered":[{"first":100,"last":16383}],"uncovered_slots":16284})"));
+  REQUIRE(says(recovery_json(*recovery), R"("uncovered":[{"first":100,"last":16383}],"uncovered_slots":16284,)"));
   // Who was started again is another incarnation, and holds nothing.
   TableStatement again = lost.of(2);
   again.incarnation = 999;

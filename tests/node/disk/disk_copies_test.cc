@@ -196,9 +196,12 @@ TEST_CASE("DiskCopies: starts that are cut short leave no growing pile of logs",
   }
 }
 
-TEST_CASE("DiskCopies: the last spare copy goes when room is short, but not one that may count", "[disk-budget]") {
+TEST_CASE("DiskCopies: the last spare copy goes when room is short, but not one that may count",
+          "[disk-budget][old-logs-stay]") {
   CountedLog f;
-  f.disk.set_capacity(f.first.budget.reserve() + f.first.budget.data() * 3);
+  f.first.write({"SET", LogRig::key(0, 1), std::string(200'000, 'v')});
+  f.first.pass(kSecond);
+  f.disk.set_capacity(f.first.budget.reserve() + f.first.budget.data() * 4);
   f.second.map.copies = 2;
   f.second.survey();
   f.second.load();
