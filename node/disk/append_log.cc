@@ -1,6 +1,7 @@
 #include "node/disk/append_log.h"
 
 #include "base/text.h"
+#include "node/disk/full_disks.h"
 
 namespace chainring::node {
 namespace {
@@ -12,6 +13,7 @@ constexpr Micros kFlushWithin = 10 * kMicrosPerMilli;
 constexpr size_t kBatchBytes = size_t{256} << 10;
 // Removing a larger file would keep the disk's thread from the syncs for too long.
 constexpr uint64_t kLogFileBytes = uint64_t{64} << 20;
+constexpr uint64_t kIdleLogBytesMax = uint64_t{64} << 10;  // the marks of about an hour
 constexpr uint64_t kWaitingBytesMin = uint64_t{16} << 20;
 // Copied in one turn, while clients wait for this node's turns, and while they do not.
 constexpr size_t kCopiedBytesInService = size_t{8} << 10;
@@ -263,12 +265,14 @@ void AppendLog::stop_writing() {
 }
 
 // The files of a failed attempt to catch up are of no use. The earlier ones may be the last copy on any disk, so they
-// make room only when other logs count for all slots.
+// make room only when other logs count for all slots, or when they are themselves what has filled the disks.
 void AppendLog::give_up(std::string why) {
   const bool was_retry = pass_ && pass_->follows_gap && noted_.state != LogState::counts && !holds_seal_;
   const uint64_t first_file = was_retry ? pass_->first_file : 0;
   stop_writing();
-  if (was_retry && all_chains_have_logs(view_.table)) {
+  const bool has_filled_disk =
+      budget_.is_tight() && writer_->bytes_in_files() > 2 * store_.memory.used_bytes() + kIdleLogBytesMax;
+  if (was_retry && (all_chains_have_logs(view_.table) || (has_filled_disk && makes_room_first(view_)))) {
     writer_->remove_files(0, UINT64_MAX);
   } else if (was_retry && (first_file > 1 || writer_->synced() == 0)) {
     writer_->remove_files(first_file, UINT64_MAX);
@@ -340,7 +344,10 @@ void AppendLog::check_pass() {
   }
   const auto least = static_cast<uint64_t>(view_.settings.number(Setting::auto_aof_rewrite_min_size));
   const bool has_doubled = writer_->bytes_in_files() >= std::max(least, 2 * copier_->base_bytes());
-  if ((!has_doubled && !budget_.calls_for_pass()) || !copier_->may_begin_pass()) return;
+  // A node that has left the ring must not keep its former values for ever.
+  const bool is_void = copier_->base_bytes() == 0 && !copier_->has_work() &&
+                       writer_->bytes_in_files() > kIdleLogBytesMax && all_chains_have_logs(view_.table);
+  if ((!has_doubled && !is_void && !budget_.calls_for_pass()) || !copier_->may_begin_pass()) return;
   begin_file();
   copier_->begin_pass();
   pass_ = Pass{writer_->file_number(), false, std::nullopt};

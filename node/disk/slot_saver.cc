@@ -37,7 +37,15 @@ void SlotSaver::follow_table() {
 
 void SlotSaver::advance() {
   if (!is_saving()) return plan();
-  const Status stuck = fiber_.advance();
+  Status stuck = fiber_.advance();
+  // RING SHUTDOWN does not wait for a disk that is known to be bad, if other members have saved its slots.
+  const auto is_saved_elsewhere = [&](const protocol::TableRange& range) {
+    if (range.epoch != saving_.epoch || !ring::contains(range.chain, view_.self)) return true;
+    return std::ranges::any_of(range.chain, [&](MemberId id) { return view_.seal_of(range)->is_saved_by(id); });
+  };
+  if (fiber_.is_stalled() && !uses_reserve_ && append_log_.report().state == protocol::LogState::behind &&
+      std::ranges::all_of(view_.table.message().ranges, is_saved_elsewhere))
+    stuck = {ErrorCode::io_error, "the disk does not answer"};
   if (stuck.ok()) return;
   fiber_.cancel();
   end_saving(stuck);

@@ -2,6 +2,7 @@
 #include "base/text.h"
 #include "node/disk/append_log.h"
 #include "node/disk/disk_copies.h"
+#include "node/disk/full_disks.h"
 
 namespace chainring::node {
 namespace {
@@ -24,21 +25,6 @@ bool all_chains_are_whole(const protocol::TableMessage& table) {
   const size_t whole = std::min<size_t>(table.copies, std::ranges::count_if(table.members, stays));
   return std::ranges::none_of(table.ranges,
                               [&](const auto& one) { return one.next_epoch != 0 || one.chain.size() < whole; });
-}
-
-// When no disk of a chain has room for a new log beside the old one, its newest member removes its old log first. The
-// others keep theirs until the new log of that member counts.
-bool makes_room_first(const NodeView& view) {
-  const auto is_behind = [&](MemberId id) {
-    return log_status_of(view.table.message().logs, id).state == protocol::LogState::behind;
-  };
-  bool is_needed = false;
-  for (const protocol::TableRange& range : view.table.message().ranges) {
-    if (!ring::contains(range.chain, view.self) || !std::ranges::all_of(range.chain, is_behind)) continue;
-    if (range.chain.size() == 1 || std::ranges::max(range.chain) != view.self) return false;
-    is_needed = true;
-  }
-  return is_needed;
 }
 
 }  // namespace

@@ -88,6 +88,23 @@ TEST_CASE("Stop: the logs count again after a start on disks that have room for 
   CHECK(scene.hosts().node(scene.node(0))->append_log().figures().times_behind > 0);
 }
 
+TEST_CASE("Stop: one disk that hangs does not hold RING SHUTDOWN up", "[stalled-disk]") {
+  StopScene scene(3, {.nodes = 3, .routers = 1, .saves = true, .logs = true});
+  const Micros asked_at = scene.world().now();
+  scene.stall_disk(scene.node(0), 100 * kMicrosPerSecond);
+  CHECK(scene.say({"RING", "SHUTDOWN"}) == "OK");
+  CHECK(scene.world().now() - asked_at < 2 * protocol::kDiskStallsAfter);
+}
+
+TEST_CASE("Logs: count again after a burst of writes has filled all disks", "[superseded-logs-go]") {
+  StopScene scene(3, {.nodes = 3, .routers = 1, .saves = true, .logs = true});
+  for (const size_t node : {0, 1, 2}) scene.disk(node).set_capacity(uint64_t{22} << 20);
+  const auto writes = [&] { return scene.say({"SET", "a", std::string(20'000, 'v')}) == "OK"; };
+  scene.wait([&] { return !writes(); });
+  scene.wait(writes);
+  CHECK(scene.hosts().node(scene.node(0))->append_log().figures().times_behind > 0);
+}
+
 TEST_CASE("Stop: a save leaves the reserve of the disk free, unless the node has to exit", "[disk-budget]") {
   StopScene scene(1);
   scene.disk(1).set_capacity(uint64_t{16} << 20);

@@ -207,9 +207,9 @@ TEST_CASE("DiskCopies: the last spare copy goes when room is short, but not one 
   f.second.load();
   const bool serves = GENERATE(false, true);
   if (serves) f.second.serve_loaded();
-  f.second.set(Setting::workers, "4");
   f.second.pass(2 * kSecond);
   REQUIRE(log_files(f.disk).size() == 2);
+  f.second.set(Setting::workers, "4");
   f.second.copies.set_wanted(false);
   f.second.pass(kSecond);
   CHECK(log_files(f.disk).size() == (serves ? 1 : 2));
@@ -241,6 +241,15 @@ TEST_CASE("DiskBudget: a log is rewritten while there is room, and too little ro
     node.pass(kSecond / 10);
   }
   CHECK(node.log.figures().times_behind == 0);
+}
+
+TEST_CASE("AppendLog: a node without slots does not keep its former values", "[log-passes]") {
+  CountedLog f;
+  f.first.write({"SET", LogRig::key(0, 1), std::string(200'000, 'v')});
+  f.first.range() = {0, LogRig::kLastSlot, 5, {LogRig::kPeer}, 0, {}, {}};
+  f.first.apply_map();
+  f.first.pass(10 * kSecond);
+  for (const auto& [name, bytes] : f.disk.files()) CHECK(bytes.find("vvvv") == std::string::npos);
 }
 
 TEST_CASE("DiskCopies: stay until all chains are whole again and have logs", "[old-logs-stay]") {
