@@ -110,9 +110,10 @@ class Plain(Commands):
         self.cluster.client(password="the-password").close()
 
     def test_a_tunnel_sees_neither_a_proof_nor_a_command(self):
-        seen = bytearray()
+        connections = []
 
         def pass_on(near):
+            connections.append(seen := bytearray())
             with socket.create_connection(("127.0.0.1", self.port)) as far:
                 while data := (source := select.select([near, far], [], [])[0][0]).recv(65536):
                     seen.extend(data)
@@ -121,8 +122,8 @@ class Plain(Commands):
         with Listener(pass_on) as tunnel:
             done = run("ask", "--port", tunnel.port, "ACL", "WHOAMI", CHAINRING_PEER_SECRET=secret_of(self.cluster))
         self.assertEqual(self.output(done), "chainring")
-        self.assertEqual(seen.count(b"PEER"), 1)  # the first request
-        self.assertNotIn(b"WHOAMI", seen)
+        self.assertEqual(max(seen.count(b"PEER") for seen in connections), 1)  # the first request
+        self.assertNotIn(b"WHOAMI", b"".join(connections))
 
     def test_a_server_that_does_not_prove_the_secret_gets_no_command(self):
         seen = bytearray()

@@ -17,7 +17,7 @@ WITH_THE_LOST_PASSWORD = [("AUTH", REQUIREPASS), ("PING",), ("CONFIG", "GET", "m
 
 def begin_with_the_lost_password(port):
     """Returns the client once the process has its requests, or None while the process does not listen."""
-    with contextlib.suppress(ConnectionRefusedError):
+    with contextlib.suppress(ConnectionError):  # `up` listens at each port for a moment, to see that it is free
         client = Client(port, 60)
         client.send(b"".join(map(Client.encode, WITH_THE_LOST_PASSWORD)))
         client.read()
