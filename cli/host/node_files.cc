@@ -1,6 +1,7 @@
 #include "cli/host/node_files.h"
 
 #include <algorithm>
+#include <tuple>
 
 #include "base/settings/worker_name.h"
 #include "io/directory.h"
