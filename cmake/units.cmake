@@ -25,7 +25,7 @@ chainring_unit(hot node node/member node/serve node/channels node/disk/append_lo
   node/disk/log_writer.cc)
 chainring_unit(hottest node/store node/chain node/deduplication node/execution node/limits)
 chainring_unit(hot node/transaction node/keys)
-chainring_unit(warm node/disk)
+chainring_unit(hot node/disk)
 
 chainring_unit(hot coordinator coordinator/locks coordinator/group/cluster_clock.cc coordinator/group/group_links.cc
   coordinator/group/peers.cc coordinator/group/raft_group.cc coordinator/requests/replies.cc coordinator/state/state.cc)

@@ -48,6 +48,7 @@ void CoordinatorClient::on_grant(std::string_view payload) {
   grants_.answered(view_.now.mono);
   has_grant_on_link_ = true;
   view_.readiness.on_verdict(grant->readiness);
+  disk_budget_.set_makes_room_first(grant->makes_room_first);
   disk_copies_.set_wanted(grant->wants_logs);
 }
 
@@ -174,6 +175,7 @@ void CoordinatorClient::send_heartbeat() {
   map_file_.add_to(heartbeat.disk);
   heartbeat.disk.is_stalled |= !has_read_directory();
   heartbeat.log = append_log_.report();
+  heartbeat.log.has_outdated |= disk_copies_.has_log();
   heartbeat.sync_time = heartbeat.log.state == protocol::LogState::counts ? append_log_.figures().last_sync_took : 0;
   heartbeat.room = store_.memory.copy_room();
   heartbeat.silent_members = member_links_.silent_members();

@@ -103,7 +103,7 @@ void Node::turn(Now now, std::span<const NetEvent> events) {
     store_.defragmenter.work(*allocator, now.mono);
   }
   if (!store_.chains().broken().ok()) end(store_.chains().broken());
-  if (stopping_ && sessions_.count() == 0 && !append_log_.is_closing()) finished_ = true;
+  if (stopping_ && sessions_.count() == 0 && !append_log_.is_closing() && !map_file_.is_closing()) finished_ = true;
 }
 
 Micros Node::next_wake() const {
@@ -140,6 +140,7 @@ void Node::check_drain() {
   stopping_ = true;
   disk_copies_.stop();
   append_log_.close();
+  map_file_.close(drain_.deadline());
   if (outcome_.ok()) outcome_ = saver_.outcome();
   log_.info("stopping: closing client connections");
   transport_.stop_listening();

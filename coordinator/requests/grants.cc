@@ -181,9 +181,10 @@ void Grants::grant(ConnId conn, const protocol::Heartbeat& heartbeat) {
 
 void Grants::send_grant(ConnId conn, MemberId member, Micros sent_at, const protocol::Readiness& readiness) {
   const Millis time = group_.clock().at(env_.now);
-  env_.send(conn, FrameType::grant,
-            protocol::Grant{member, sent_at, leases_.lease_us(), time, ring_.generation(),
-                            leader_.start_planner().wants_logs(), readiness});
+  env_.send(
+      conn, FrameType::grant,
+      protocol::Grant{member, sent_at, leases_.lease_us(), time, ring_.generation(),
+                      leader_.start_planner().wants_logs(), readiness, leader_.log_book().makes_room_first(member)});
 }
 
 void Grants::register_member(ConnId conn, const protocol::Heartbeat& heartbeat) {

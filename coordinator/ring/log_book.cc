@@ -23,6 +23,23 @@ bool LogBook::withholds_lease(MemberId member) const {
          report->second.change > note->status.change;
 }
 
+bool LogBook::makes_room_first(MemberId member) const {
+  const AppendLogs& logs = ring_.stop().append_logs;
+  if (logs.state_of(member) != protocol::LogState::behind) return false;
+  const auto keeps_its_log = [&](MemberId id) {
+    const auto report = reports_.find(id);
+    return id != member && report != reports_.end() && report->second.has_outdated && ring_.member(id)->is_there();
+  };
+  const auto counts = [&](MemberId id) { return logs.state_of(id) == protocol::LogState::counts; };
+  bool is_needed = false;
+  for (const protocol::TableRange& range : ring_.ranges()) {
+    if (std::ranges::count(range.chain, member) == 0 || std::ranges::any_of(range.chain, counts)) continue;
+    if (std::ranges::max(range.chain) != member || std::ranges::none_of(range.chain, keeps_its_log)) return false;
+    is_needed = true;
+  }
+  return is_needed;
+}
+
 std::vector<LogStateEntry> LogBook::news() {
   std::vector<LogStateEntry> entries;
   std::erase_if(changed_, [&](MemberId id) {

@@ -26,6 +26,9 @@ class LogBook {
 
   // Whether the member's log still counts by the replicated state, although the member has said that it does not.
   [[nodiscard]] bool withholds_lease(MemberId member) const;
+  // When no disk of a chain has room for a new log beside the old one, its newest member removes its old log first. It
+  // does so only while another running member still has one [superseded-logs-go].
+  [[nodiscard]] bool makes_room_first(MemberId member) const;
   // The changes of state that are not committed yet.
   [[nodiscard]] std::vector<LogStateEntry> news();
   // Returns an entry once in kLengthsEvery, while there are logs.

@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/load_ahead.h"
 #include "engine/change/pieces.h"
 #include "engine/change/staging.h"
 #include "engine/keyspace/compressed_value.h"
@@ -15,10 +16,13 @@ namespace {
 
 using Part = CopyCursor::Part;
 
+constexpr size_t kUsualEntryLines = 3;  // of the processor's cache
+
 // Gives the key its value, whatever it was before. Of a long value it is only the beginning.
-void add_beginning(const Entry& entry, Part& part, size_t piece_bytes, KeyOps ops) {
+// `payload` is scratch memory.
+void add_beginning(const Entry& entry, Part& part, size_t piece_bytes, KeyOps ops, std::string& payload) {
   part = {true, {}};
-  std::string payload;
+  payload.clear();
   ByteWriter writer(payload);
   writer(entry.deadline(), entry.type());
   if (entry.type() == ValueType::string) {
@@ -87,7 +91,7 @@ class Copy {
   [[nodiscard]] size_t bytes_made() const { return ops_on(0, {}).size(); }
   void pass(const Op& op) { ops_on(op.db, op.key).add(op.code, op.payload); }
   void put(uint8_t db, const Entry& entry, Part& part) {
-    add_beginning(entry, part, cursor_.piece_bytes, ops_on(db, entry.key()));
+    add_beginning(entry, part, cursor_.piece_bytes, ops_on(db, entry.key()), payload_);
   }
   void send_piece(uint8_t db, const Entry& entry, Part& part) {
     add_more(entry, part, cursor_.piece_bytes, ops_on(db, entry.key()));
@@ -106,6 +110,8 @@ class Copy {
   CopyCursor& cursor_;
   std::string& out_;
   LongOps* long_ops_;
+  std::string payload_;
+  std::vector<Entry*> bucket_;
 };
 
 void Copy::send_whole(uint8_t db, const Entry& entry) {
@@ -134,8 +140,10 @@ uint32_t Copy::send_bucket() {
     std::erase_if(cursor_.sent_early, [&](const CopyCursor::Key& key) { return key.first < cursor_.db; });
     return 0;
   }
-  std::vector<Entry*> found;
+  std::vector<Entry*>& found = bucket_;
+  found.clear();
   const uint64_t next = keyspace->table.scan(cursor_.position, found);
+  for (const Entry* entry : found) load_lines_ahead(entry, kUsualEntryLines);
   // When the table has shrunk since the last call, the bucket begins before the cursor, with keys that the copy has.
   std::erase_if(found, [&](const Entry* entry) { return has(cursor_.db, entry->key()) != Has::nothing; });
   // A long value is sent first and alone. The walk passes the bucket when all keys of it have been sent.
@@ -331,7 +339,8 @@ void copy_piece(const Entry& entry, const Key& key, Part& part, size_t bytes, st
   const size_t begin = out.size();
   for (uint64_t nanos = 0; !part.place.end && out.size() - begin < bytes && nanos < kPieceNanos;) {
     const size_t before = ops.size();
-    (part.begun ? add_more : add_beginning)(entry, part, bytes, out);
+    std::string payload;
+    part.begun ? add_more(entry, part, bytes, out) : add_beginning(entry, part, bytes, out, payload);
     nanos += nanos_to_apply(std::string_view(ops).substr(before), kPieceNanos);
   }
 }

@@ -1,7 +1,6 @@
 #include "node/disk/append_log.h"
 
 #include "base/text.h"
-#include "node/disk/full_disks.h"
 
 namespace chainring::node {
 namespace {
@@ -227,6 +226,7 @@ void AppendLog::change_to(LogState state, std::string trouble) {
   report_.trouble = std::move(trouble);
   if (before == state) return;
   ++report_.change;
+  report_.has_outdated = before == LogState::counts && state == LogState::behind && serves_slots_;
   report_due_ = true;
   if (state == LogState::behind) ++counted_.times_behind;
   if (state == LogState::off) log_.info("the append-only log is switched off, and its files are removed");
@@ -271,8 +271,9 @@ void AppendLog::give_up(std::string why) {
   const uint64_t first_file = was_retry ? pass_->first_file : 0;
   stop_writing();
   const bool has_filled_disk =
-      budget_.is_tight() && writer_->bytes_in_files() > 2 * store_.memory.used_bytes() + kIdleLogBytesMax;
-  if (was_retry && (all_chains_have_logs(view_.table) || (has_filled_disk && makes_room_first(view_)))) {
+      budget_.needs_room_of_old_logs() && writer_->bytes_in_files() > 2 * store_.memory.used_bytes() + kIdleLogBytesMax;
+  if (was_retry && (all_chains_have_logs(view_.table) || has_filled_disk)) {
+    report_.has_outdated = false;
     writer_->remove_files(0, UINT64_MAX);
   } else if (was_retry && (first_file > 1 || writer_->synced() == 0)) {
     writer_->remove_files(first_file, UINT64_MAX);

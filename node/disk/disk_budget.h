@@ -26,6 +26,7 @@ class DiskBudget {
   void measure();  // call it several times a second
   void note_log(const LogUse& use) { log_ = use; }
   void note_old_copies(bool exist) { has_old_copies_ = exist; }
+  void set_makes_room_first(bool makes) { makes_room_first_ = makes; }  // as the latest Grant says
 
   // A cautious estimate of the size of one copy of the node's slots.
   [[nodiscard]] uint64_t data() const;
@@ -35,6 +36,8 @@ class DiskBudget {
   [[nodiscard]] bool calls_for_pass() const;
   // Whether one more copy of the slots may not fit.
   [[nodiscard]] bool is_tight() const { return room() < data() + while_settling_; }
+  // Whether outdated logs have to go, although no log counts for some of their slots [superseded-logs-go].
+  [[nodiscard]] bool needs_room_of_old_logs() const { return makes_room_first_ && view_.serving() && is_tight(); }
   // How much more free space this process needs; 0 if it has enough.
   [[nodiscard]] uint64_t shortfall() const;
 
@@ -53,6 +56,7 @@ class DiskBudget {
   uint64_t in_files_at_free_ = 0;
   uint64_t while_settling_ = 0;  // the records that come until the files before a pass can go
   bool has_old_copies_ = false;
+  bool makes_room_first_ = false;
 };
 
 }  // namespace chainring::node

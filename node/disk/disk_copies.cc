@@ -10,7 +10,7 @@ namespace chainring::node {
 
 void DiskCopies::set_wanted(bool wanted) {
   const bool is_tight = budget_.is_tight();
-  plan_due_ |= std::exchange(was_tight_, is_tight) != is_tight;
+  plan_due_ |= std::exchange(was_tight_, is_tight) != is_tight || (budget_.needs_room_of_old_logs() && has_log());
   if (std::exchange(is_wanted_, wanted) != wanted && wanted) plan_due_ = report_due_ = true;
 }
 
@@ -119,6 +119,13 @@ void DiskCopies::begin(Task task) {
 
 bool DiskCopies::is_own(const CopyName& name) const {
   return name.node == view_.identity.id && name.is_of_cluster(view_.identity.cluster_id);
+}
+
+bool DiskCopies::has_log() const {
+  return std::ranges::any_of(copies_, [&](const auto& one) {
+    const auto& [name, copy] = one;
+    return name.kind == CopyName::Kind::log && is_own(name) && (!copy.survey || !copy.survey->report().slots.empty());
+  });
 }
 
 // Whether the copy was written for the range's seal [files-by-epoch], or by a member of its chain [log-of-the-chain].

@@ -41,6 +41,7 @@ class DiskCopies {
   [[nodiscard]] bool searches() const { return !has_looked_ || task_ == &DiskCopies::search; }
   [[nodiscard]] bool is_loading() const { return !wanted_.empty(); }
   [[nodiscard]] bool reads_save() const { return !unverified_.empty(); }
+  [[nodiscard]] bool has_log() const;  // of an earlier process, unless it is known to have no slots
   [[nodiscard]] uint64_t bytes_read() const { return fiber_.bytes_read(); }
   // The highest mark in the surveyed logs; 0 for none. New logs go on from there, even if the clock was set back.
   [[nodiscard]] protocol::Cut last_mark() const { return last_mark_; }

@@ -33,6 +33,7 @@ class LogLoading final : public LogReplay {
   void on_copy_end(Slot slot, const protocol::SlotSummary& summary) override;
   void on_record(const LogItem& item) override;
   void clear(Slot slot) override;
+  void look_ahead_at(std::span<const engine::KeyPlace> keys) const override { store_.chains().look_ahead(keys); }
   void drop_misplaced_keys(Slot slot);
   void finish(const Wanted& wanted);
 

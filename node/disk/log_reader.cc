@@ -1,7 +1,10 @@
 #include "node/disk/log_reader.h"
 
+#include <array>
+
 #include "base/text.h"
 #include "base/world/log_frame.h"
+#include "engine/table/key_place.h"
 
 namespace chainring::node {
 namespace {
@@ -96,19 +99,28 @@ class LogReading {
     ByteReader reader(frame.payload);
     Millis time = 0;
     reader(time);
-    while (!reader.rest().empty() && !has_ended_) {
-      const size_t left = reader.rest().size();
-      if (frame.type != kLogBatchFrame || !read_item(reader, item_))
-        return {ErrorCode::corrupt, concat("the item at ", position_, " is malformed")};
-      has_ended_ = !visitor_.on_item(item_, position_, time);
-      position_ += left - reader.rest().size();
+    bool is_whole = frame.type == kLogBatchFrame || reader.rest().empty();
+    while (is_whole && !reader.rest().empty() && !has_ended_) {
+      std::array<size_t, engine::kLookedAheadMax> sizes{};
+      size_t count = 0;
+      while (is_whole && count < items_.size() && !reader.rest().empty()) {
+        const size_t left = reader.rest().size();
+        is_whole = read_item(reader, items_[count]);
+        if (is_whole) sizes[count++] = left - reader.rest().size();
+      }
+      visitor_.look_ahead({items_.data(), count});
+      for (size_t i = 0; i < count && !has_ended_; ++i) {
+        has_ended_ = !visitor_.on_item(items_[i], position_, time);
+        position_ += sizes[i];
+      }
     }
-    return {};
+    if (is_whole || has_ended_) return {};
+    return {ErrorCode::corrupt, concat("the item at ", position_, " is malformed")};
   }
 
   const LogInput& input_;
   LogVisitor& visitor_;
-  LogItem item_;
+  std::array<LogItem, engine::kLookedAheadMax> items_;
   LogPosition position_ = 0;
   bool has_ended_ = false;
 };

@@ -26,6 +26,8 @@ class LogVisitor {
  public:
   virtual ~LogVisitor() = default;
   virtual void on_file(const LogFileHead& head) { static_cast<void>(head); }
+  // The next calls of on_item() are for these items, which are at most engine::kLookedAheadMax.
+  virtual void look_ahead(std::span<const LogItem> /*items*/) {}
   // `time` is that of the item's batch. Returns false to end the reading.
   [[nodiscard]] virtual bool on_item(const LogItem& item, LogPosition position, Millis time) = 0;
   // Items are missing from this position on. `damage` is empty when a file merely does not continue the one before.

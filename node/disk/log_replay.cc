@@ -1,6 +1,9 @@
 #include "node/disk/log_replay.h"
 
+#include <array>
+
 #include "base/activity.h"
+#include "base/load_ahead.h"
 #include "base/text.h"
 
 namespace chainring::node {
@@ -8,10 +11,10 @@ namespace {
 
 constexpr size_t kBytesPerElement = 16;  // of ops, for the pace of the fiber
 
-// Replaces the hexadecimal position at the end of a text. It is called for every item, so it allocates nothing.
+// Raises the hexadecimal position at the end of a text. It is called for every item, so it allocates nothing.
 void set_position(std::string& text, LogPosition position) {
   constexpr std::string_view kDigits = "0123456789abcdef";
-  for (size_t i = 1; i <= 2 * sizeof(position); ++i, position >>= 4) text[text.size() - i] = kDigits[position & 0xf];
+  for (char* digit = &text.back(); position != 0; position >>= 4) *digit-- = kDigits[position & 0xf];
 }
 
 }  // namespace
@@ -44,6 +47,20 @@ void LogReplay::replay(std::vector<Slot> wanted) {
     const Progress& progress = slots_[slot];
     if (has(slot) && (!progress.is_copied || end < progress.span.stops_at)) fail(slot, "the log has become shorter");
   }
+}
+
+// Records come in the order of time, so each one touches memory that is far from the last. Most have a single op.
+void LogReplay::look_ahead(std::span<const LogItem> items) {
+  std::array<engine::KeyPlace, engine::kLookedAheadMax> keys;
+  size_t count = 0;
+  for (const LogItem& item : items) load_whole(slots_[item.head.slot]);
+  for (const LogItem& item : items) {
+    if (item.type != LogItemType::record || !slots_[item.head.slot].is_copied) continue;
+    engine::Op op;
+    ByteReader{item.bytes}(op.code, op.db, op.key);
+    if (op.db < engine::kDatabaseCount) keys[count++] = {database_.hash_of(op.key), item.head.slot, op.db};
+  }
+  if (count > 1) look_ahead_at({keys.data(), count});
 }
 
 // Records that came during the copy count only as a part of it.

@@ -33,10 +33,12 @@ class LogReplay : private LogVisitor {
   virtual void on_copy_end(Slot /*slot*/, const protocol::SlotSummary& /*summary*/) {}
   virtual void on_record(const LogItem& /*item*/) {}
   virtual void clear(Slot slot);
+  virtual void look_ahead_at(std::span<const engine::KeyPlace> keys) const { database_.look_ahead(keys); }
 
   [[nodiscard]] Progress take(Slot slot) { return std::exchange(slots_[slot], {}); }
 
  private:
+  void look_ahead(std::span<const LogItem> items) override;
   bool on_item(const LogItem& item, LogPosition position, Millis time) override;
   void on_gap(LogPosition position, std::string_view damage) override;
   [[nodiscard]] Status apply(const LogItem& item, Progress& progress);

@@ -14,10 +14,17 @@ void MapFile::work() {
   if (disk_ == nullptr) return;
   if (!fiber_.is_running()) return plan();
   const Status stuck = fiber_.advance();
+  if (!fiber_.is_running()) return plan();
   if (stuck.ok()) return;
   log_.warning(concat("the cluster map could not be read or written: ", stuck.message()));
   fiber_.cancel();
   has_read_ = true;
+}
+
+void MapFile::close(Micros deadline) {
+  closes_by_ = std::min(deadline, view_.now.mono + kWriteEvery);
+  next_write_at_ = 0;
+  work();
 }
 
 void MapFile::plan() {

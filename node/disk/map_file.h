@@ -32,6 +32,10 @@ class MapFile {
   // Each turn. A write that has to wait begins in a later turn, at the latest with the next heartbeat.
   void work();
   [[nodiscard]] Micros next_tick() const { return fiber_.next_tick(); }
+  // The process is about to exit, so a write that is due begins at once. The exit waits for it until `deadline`, and
+  // for kWriteEvery at most.
+  void close(Micros deadline);
+  [[nodiscard]] bool is_closing() const { return fiber_.is_running() && view_.now.mono < closes_by_; }
 
   // Whether add_to() reports the files of the directory.
   [[nodiscard]] bool has_read() const { return has_read_; }
@@ -64,6 +68,7 @@ class MapFile {
   bool is_refused_ = false;
   bool has_failed_ = false;  // the last write
   Micros next_write_at_ = 0;
+  Micros closes_by_ = 0;
   uint64_t serial_ = 1;                   // above those of all files that were found
   std::map<uint64_t, StoredMap> stored_;  // by cluster, as the files have them
   std::optional<StoredMap> refused_;      // still to be written

@@ -2,7 +2,6 @@
 #include "base/text.h"
 #include "node/disk/append_log.h"
 #include "node/disk/disk_copies.h"
-#include "node/disk/full_disks.h"
 
 namespace chainring::node {
 namespace {
@@ -49,7 +48,7 @@ bool DiskCopies::is_spare(const CopyName& name, const Copy& copy) const {
   const auto is_on = [](const protocol::LogStatus& log) { return log.state != protocol::LogState::off; };
   const bool wants_logs = view_.settings.flag(Setting::appendonly) || std::ranges::any_of(table.logs, is_on);
   if (all_slots_are_served(view_))
-    return !wants_logs || all_chains_have_logs(view_.table) || (budget_.is_tight() && makes_room_first(view_));
+    return !wants_logs || all_chains_have_logs(view_.table) || budget_.needs_room_of_old_logs();
   // A start that is cut short again and again must not leave a log each time.
   if (!copy.survey || !copy.survey->report().trouble.empty() || table.log_start.is_older || table.log_start.is_doubtful)
     return false;

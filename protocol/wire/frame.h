@@ -17,7 +17,7 @@ namespace chainring::protocol {
 
 // Both ends of a link must have the same one. A change of the messages, or of the entries of the coordinators' log,
 // takes the next number; tests compare recorded bytes of both.
-inline constexpr uint32_t kWireVersion = 30;
+inline constexpr uint32_t kWireVersion = 31;
 
 // Pinned: a number on the wire never changes its meaning.
 enum class FrameType : uint16_t {

@@ -41,9 +41,10 @@ struct LogStatus {
 struct LogReport {
   uint32_t change = 0;  // counts the changes of `state`
   LogState state = LogState::off;
-  uint64_t synced = 0;       // the length of the log that is synced, since the process began [log-lengths]
-  std::string trouble = {};  // why the log is behind
-  void fields(auto& a) { a(change, state, synced, trouble); }
+  uint64_t synced = 0;        // the length of the log that is synced, since the process began [log-lengths]
+  std::string trouble = {};   // why the log is behind
+  bool has_outdated = false;  // the directory has a log with slots that counts no more [superseded-logs-go]
+  void fields(auto& a) { a(change, state, synced, trouble, has_outdated); }
 };
 
 // A cluster map that an earlier process has left in the node's directory [map-on-disk].

@@ -234,7 +234,8 @@ struct Grant {
   uint64_t generation = 0;  // generation of the cluster whose coordinators granted it [cluster-identity]
   bool wants_logs = false;  // the node is to survey the logs of earlier processes, and to report them
   Readiness readiness = {};
-  void fields(auto& a) { a(member, sent_at, lease_us, wall_ms, generation, wants_logs, readiness); }
+  bool makes_room_first = false;  // the node may remove its outdated logs, if they fill its disk [superseded-logs-go]
+  void fields(auto& a) { a(member, sent_at, lease_us, wall_ms, generation, wants_logs, readiness, makes_room_first); }
 };
 
 // The newest table that a node has applied. Recovery founds the cluster's next generation from these statements

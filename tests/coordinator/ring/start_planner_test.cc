@@ -160,6 +160,19 @@ TEST_CASE("LogBook: withholds the lease until it is committed that a log no long
   CHECK(f.ring.table().logs == std::vector<protocol::LogStatus>{{1, 2, LogState::behind}});
 }
 
+TEST_CASE("LogBook: lets no node remove the last outdated log of a chain", "[superseded-logs-go]") {
+  RingFixture f(3);
+  f.place({1, 2, 3});
+  LogBook book(f.ring);
+  for (const MemberId id : {1, 2, 3})
+    book.on_report(id, {.change = 1, .state = LogState::behind, .has_outdated = id == 3});
+  for (const LogStateEntry& entry : book.news()) f.ring.apply(entry);
+  CHECK_FALSE(book.makes_room_first(3));
+  book.on_report(1, {.change = 1, .state = LogState::behind, .has_outdated = true});
+  CHECK(book.makes_room_first(3));
+  CHECK_FALSE(book.makes_room_first(1));
+}
+
 TEST_CASE("LogBook: notes the lengths of the logs at regular times", "[log-lengths]") {
   RingFixture f(1);
   LogBook book(f.ring);

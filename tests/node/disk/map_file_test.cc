@@ -88,6 +88,19 @@ TEST_CASE("MapFile: the file follows the settings and the scripts", "[shared-rec
   CHECK(parse_map_file(f.disk.contents(f.name))->scripts.scripts.size() == 1);
 }
 
+TEST_CASE("MapFile: an exit writes the last change, and does not wait long for the disk", "[shared-recovered]") {
+  WrittenMap f;
+  f.first.rig.apply_map();
+  f.first.pass(kSecond / 10);
+  f.first.rig.view.kept_scripts = {.version = {1, 0, 1}, .scripts = {"return 1"}};
+  const bool disk_works = f.first.rig.disk_works = GENERATE(true, false);
+  f.first.file.close(kNever);
+  CHECK(f.first.file.is_closing());
+  f.first.pass(disk_works ? kSecond / 10 : kSecond);
+  CHECK_FALSE(f.first.file.is_closing());
+  CHECK(parse_map_file(f.disk.contents(f.name))->scripts.scripts.empty() != disk_works);
+}
+
 TEST_CASE("MapFile: without a log, the file says only that there are users", "[users-missed]") {
   WrittenMap f;
   f.first.rig.set(Setting::appendonly, "no");
