@@ -1,20 +1,15 @@
-"""What a full cache costs in memory and CPU time, beside peers.
+"""What a full cache costs in memory, beside peers.
 
 The tables:
   resident  Values grow from 400 B to 150 kB, while some small keys stay in use. The table shows the growth of resident
             memory over maxmemory. Chainring runs three nodes with three copies, and its largest node counts.
   bytes     The table shows the resident bytes for each key of 16 bytes with a value of 32 bytes, without and with a
             TTL. Chainring runs a lone node.
-  cpu       redis-benchmark writes and reads far more keys than the cache can hold. The table shows the server's CPU
-            time for each request. Chainring runs a lone node.
 """
 
 import argparse
-import contextlib
 import os
 import random
-import statistics
-import subprocess
 import sys
 import time
 from collections.abc import Callable, Sequence
@@ -40,13 +35,6 @@ KEY_BYTES = 16
 VALUE_BYTES = 32
 TTL_SECONDS = 86_400
 REHASH_SECONDS = 2
-
-CPU_VALUE_BYTES = (64, 1_000)
-CPU_PIPELINE = 16
-KEYSPACE_OVER_CAPACITY = 10
-KEY_OVERHEAD_BYTES = 64  # This estimate serves only to size the keyspace.
-BACKGROUND_SECONDS = 0.2
-RANDOM_DIGITS = "__rand_int__"  # redis-benchmark replaces each of these by a random number of the same length.
 
 
 class Growth:
@@ -184,75 +172,14 @@ def bytes_table(peers: Sequence[Peer], options: argparse.Namespace) -> None:
                   + (f"{figures[0][0] / best:>16.2f}" if best > 0 else ""), flush=True)
 
 
-def run_benchmark(server: Server, words: Sequence[str], keyspace: int, requests: int) -> None:
-    run = subprocess.run(["redis-benchmark", "-p", str(server.port), "-n", str(requests), "-P", str(CPU_PIPELINE),
-                          "-r", str(keyspace), "-q", *words], capture_output=True, text=True, timeout=600, check=False)
-    if run.returncode != 0 or "rror" in run.stdout + run.stderr:
-        sys.exit(f"bench: redis-benchmark {words[0]}: {(run.stderr or run.stdout)[-300:]}")
-
-
-def cpu_per_request(server: Server, words: Sequence[str], keyspace: int, requests: int) -> float:
-    """Returns nanoseconds. Work that the server does shortly after its replies counts too."""
-    pid = server.processes[0].pid
-    before = machine.cpu_nanoseconds(pid)
-    run_benchmark(server, words, keyspace, requests)
-    time.sleep(BACKGROUND_SECONDS)
-    return (machine.cpu_nanoseconds(pid) - before) / requests
-
-
-def fill(server: Server, words: Sequence[str], keyspace: int) -> None:
-    """Writes until the server has evicted half as many keys as it holds."""
-    for _ in range(100):
-        run_benchmark(server, words, keyspace, max(1_000, keyspace // KEYSPACE_OVER_CAPACITY // 4))
-        if 2 * server.processes[0].info("evicted_keys") >= server.keys():
-            return
-    sys.exit("bench: the cache does not become full")
-
-
-def cpu_rows(sides: Sequence[Side], size: int, options: argparse.Namespace) -> None:
-    keyspace = KEYSPACE_OVER_CAPACITY * options.maxmemory_mb * MB // (size + KEY_OVERHEAD_BYTES)
-    # Each write has other digits. One constant value would compress to almost nothing.
-    value = (RANDOM_DIGITS * (size // len(RANDOM_DIGITS))).ljust(size, "x")
-    commands = {"SET": ("SET", f"key:{RANDOM_DIGITS}", value), "GET": ("GET", f"key:{RANDOM_DIGITS}")}
-    figures: dict[str, list[list[float]]] = {name: [[] for _ in sides] for name in commands}
-    with contextlib.ExitStack() as stack:
-        running = [stack.enter_context(side.start(*servers.cache_settings(options.maxmemory_mb))) for side in sides]
-        for server in running:
-            fill(server, commands["SET"], keyspace)
-        turns = list(enumerate(running))
-        for _ in range(options.rounds):
-            for name, words in commands.items():
-                for at, server in turns:
-                    figures[name][at].append(cpu_per_request(server, words, keyspace, options.requests))
-            turns.reverse()
-        held = [server.keys() for server in running]
-    for name, by_side in figures.items():
-        for at, (side, values) in enumerate(zip(sides, by_side)):
-            median = statistics.median(values)
-            print(f"{size:>7,} {name:<9}{side.name:<16}{held[at]:>10,}{median:>9,.0f}"
-                  f"{f'{min(values):,.0f}-{max(values):,.0f}':>16}"
-                  + (f"{statistics.median(by_side[0]) / median:>19.2f}" if at else ""), flush=True)
-
-
-def cpu_table(peers: Sequence[Peer], options: argparse.Namespace) -> None:
-    print(f"\ncpu: nanoseconds of CPU time for each request to a full cache of {options.maxmemory_mb} MB; "
-          f"pipeline {CPU_PIPELINE}, {options.rounds} rounds of {options.requests:,} requests, "
-          f"compress-strings {options.compress_strings}.")
-    print(f"{'value':>7} {'command':<9}{'server':<16}{'keys held':>10}{'median':>9}{'range':>16}"
-          f"{'Chainring over it':>19}")
-    sides = (Chainring(1, "--compress-strings", options.compress_strings), *peers)
-    for size in CPU_VALUE_BYTES:
-        cpu_rows(sides, size, options)
-
-
-TABLES = {"resident": resident_table, "bytes": bytes_table, "cpu": cpu_table}
+TABLES = {"resident": resident_table, "bytes": bytes_table}
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("tables", nargs="*", metavar="TABLE", help=f"of {', '.join(TABLES)}; all by default")
     servers.add_peer_option(parser)
-    parser.add_argument("--maxmemory-mb", type=positive, default=64, help="resident and cpu; default: %(default)s")
+    parser.add_argument("--maxmemory-mb", type=positive, default=64, help="resident; default: %(default)s")
     parser.add_argument("--step-seconds", type=positive, default=4,
                         help="resident: the least time for each size of values; default: %(default)s")
     parser.add_argument("--wait", type=positive, default=30,
@@ -260,11 +187,6 @@ def main() -> None:
     parser.add_argument("--stable-seconds", type=positive, default=10,
                         help="resident: stop waiting once memory has been stable so long; default: %(default)s")
     parser.add_argument("--keys", type=positive, action="append", help="bytes: repeatable; default: 1000000")
-    parser.add_argument("--rounds", type=positive, default=5, help="cpu; default: %(default)s")
-    parser.add_argument("--requests", type=positive, default=300_000,
-                        help="cpu: requests in each measurement; default: %(default)s")
-    parser.add_argument("--compress-strings", choices=("yes", "no"), default="yes",
-                        help="cpu: Chainring's setting; default: %(default)s")
     options = parser.parse_args()
     if not set(options.tables) <= TABLES.keys():
         parser.error(f"the tables are {', '.join(TABLES)}")

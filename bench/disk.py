@@ -19,12 +19,13 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "cluster"))
 import machine  # noqa: E402
+from generator import CONSTANT_SET, Load, send  # noqa: E402
 from harness import BINARY, Client, Cluster, RedisError, RedisServer, wait_for  # noqa: E402
+from servers import Server  # noqa: E402
 
-BATCHES = os.environ["BATCHES_BINARY"]
 LONG_SECONDS = 1800
 CONNECTIONS, BATCH = 2, 10
-VALUE_BYTES = 64  # as `batches` writes them
+VALUE_BYTES = len(CONSTANT_SET[-1])
 COLUMNS = ("import, keys/s", "backup, s", "p99 without, ms", "p99 with backup, ms", "p99 with / without", "stop, s",
            "start, s")
 
@@ -55,16 +56,9 @@ def wait_for_keys(port, keys):
 
 def under_load(port, options, action):
     """(seconds of the action, p99 of the SETs meanwhile in ms)"""
-    numbers = (port, CONNECTIONS, BATCH, 2 ** 62, options.keys, 0, options.rate / CONNECTIONS / BATCH)
-    with subprocess.Popen([BATCHES, *map(str, numbers)], stdout=subprocess.PIPE, text=True) as load:
-        try:
-            seconds = timed(action)
-        finally:
-            load.send_signal(signal.SIGINT)
-        printed = load.stdout.read()
-    if load.returncode != 0:
-        sys.exit("bench: the load has failed")
-    return seconds, float(printed.split()[3]) / 1000
+    load = Load(batch=BATCH, connections=CONNECTIONS, keys=options.keys, rate=int(options.rate), write=CONSTANT_SET)
+    figures = send(Server(port, []), load, during=action)
+    return figures["seconds"], figures["p99"] / 1000
 
 
 def measure_backup(port, options, directory):

@@ -21,12 +21,8 @@ def cpu_seconds(pid):
 
 
 def cpu_nanoseconds(pid):
-    """The same, finer, of the threads that the process has now."""
-    total = 0
-    for thread in os.listdir(f"/proc/{pid}/task"):
-        with open(f"/proc/{pid}/task/{thread}/schedstat", encoding="ascii") as file:
-            total += int(file.read().split()[0])
-    return total
+    """The same, finer. The number of the clock is what clock_getcpuclockid() returns, which Python lacks."""
+    return time.clock_gettime_ns(~pid << 3 | 2)
 
 
 def age_seconds(pid: int) -> float:

@@ -32,7 +32,3 @@ def installed(package: str, version: str, program: str, name: str | None = None)
 def current(product: str, version: str | None = None) -> str | None:
     """The path of "redis" or "valkey", or None if it is not installed and micromamba is missing."""
     return installed(f"{product}-server", version or VERSIONS[product], f"{product}-server", product)
-
-
-def all_current() -> list[str]:
-    return [program for program in map(current, VERSIONS) if program]

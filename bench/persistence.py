@@ -18,19 +18,22 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 import peers
 import servers
-from loads import COPIES, Effort, Figures, Row, alternate, fill, running, send_batches, with_three_copies, writes_of
-from servers import Chainring, Peer, PeerServer, Process, Server
+from generator import CONSTANT_SET, Load, fill, send
+from servers import Chainring, Peer, PeerServer, Process, Replicated, Server
+from slices import Figures
 from tables import OURS, Comparison
 
 from harness import BINARY, Client, Cluster, RedisError, alive, free_base_port, wait_for  # on the path by servers.py
 
+COPIES = 3
 LOGGING = ("--appendonly", "yes", "--appendfsync", "everysec")
 MIN_SIZE, NEVER = "auto-aof-rewrite-min-size", str(1 << 40)
+WRITE_SECONDS = 2
 QUIET_SECONDS = 2
 LONG_SECONDS = 600
 POLL_SECONDS = 0.02
@@ -46,10 +49,28 @@ def is_rewriting(process: Process) -> bool:
     return process.info("aof_rewrite_in_progress") != 0
 
 
+def take_turns(peer: Peer, keys: int, rounds: int) -> Iterator[tuple[str, Server]]:
+    """Yields each side once in each round. The sides have all keys, and do not rewrite their logs by themselves."""
+    sides = Chainring(COPIES), Replicated(peer, COPIES - 1)
+    with servers.running(sides, *LOGGING, f"--{MIN_SIZE}", NEVER) as started:
+        for server in started.values():
+            fill(server, Load(keys=keys, write=CONSTANT_SET))
+        for number in range(rounds):
+            yield from reversed(started.items()) if number % 2 else started.items()
+
+
 def writes(peer: Peer, options: argparse.Namespace) -> list[Comparison]:
-    sides = with_three_copies([peer])
-    return writes_of(sides, Effort(options.rounds, options.scale), *LOGGING, f"--{MIN_SIZE}", NEVER,
-                     shapes=((1, 1), (8, 16), (8, 100)))
+    """Short slices would miss the syncs, which come once a second."""
+    rate = Comparison("writes", "Writes a second", ("connections", "batch"), False)
+    cpu = Comparison("writes cpu", "CPU time of all processes for each write, in us", rate.keys, True)
+    keys = int(1_000_000 * options.scale)
+    for side, server in take_turns(peer, keys, options.rounds):
+        for connections, batch in ((1, 1), (8, 16), (8, 100)):
+            load = Load(batch=batch, connections=connections, keys=keys, write=CONSTANT_SET)
+            figures = send(server, load, WRITE_SECONDS)
+            rate.add((str(connections), str(batch)), side, figures["rate"])
+            cpu.add((str(connections), str(batch)), side, figures["cpu"])
+    return [rate, cpu]
 
 
 def rewrite_logs(server: Server) -> None:
@@ -69,36 +90,27 @@ def rewrite_logs(server: Server) -> None:
 def measure_rewrite(keys: int, rate: int, server: Server) -> Figures:
     # A node begins a pass only when its log has doubled. One write for each key is about enough for that.
     def has_doubled() -> bool:
-        send_batches(server, connections=1, batch=20_000, requests=keys * 5 // 4, keys=keys, seconds_max=LONG_SECONDS)
+        fill(server, load)
         return all(process.info("aof_current_size") > 2 * process.info("aof_base_size")
                    for process in server.processes)
 
-    def timed_rewrite() -> None:
-        begun = time.perf_counter()
-        rewrite_logs(server)
-        figures["seconds"] = time.perf_counter() - begun
-
-    figures: Figures = {}
+    load = Load(batch=10, connections=2, keys=keys, rate=rate, write=CONSTANT_SET)
     wait_for("the logs to double", has_doubled, LONG_SECONDS)
     os.sync()  # so that neither side pays for the bytes that were written before
-    send = functools.partial(send_batches, server, connections=2, batch=10, requests=DISTINCT, keys=keys, rate=rate)
-    figures["quiet"] = send(seconds_max=QUIET_SECONDS)["p99"]
-    return send(seconds_max=0, meanwhile=timed_rewrite) | figures
+    quiet = send(server, load, QUIET_SECONDS)["p99"]
+    return send(server, load, during=lambda: rewrite_logs(server)) | {"quiet": quiet}
 
 
 def rewrite(peer: Peer, options: argparse.Namespace) -> list[Comparison]:
-    effort = Effort(options.rounds, options.scale)
-    keys = effort.of(1_000_000)
+    keys = int(1_000_000 * options.scale)
     table = Comparison("rewrite", f"Rewriting the logs of {keys:,} keys, at {options.rate:,} SETs a second",
                        ("figure",), True)
     names = {"p99": "p99 during the rewrite, us", "p99.9": "p99.9 during the rewrite, us",
              "quiet": "p99 without a rewrite, us", "seconds": "duration of the rewrite, s"}
-    loads: dict[Row, Callable[[Server], Figures]] = {(): functools.partial(measure_rewrite, keys, options.rate)}
-    with running(with_three_copies([peer]), *LOGGING, f"--{MIN_SIZE}", NEVER) as started:
-        fill(started, keys)
-        for _, side, figures in alternate("rewrite", started, loads, effort):
-            for figure, name in names.items():
-                table.add((name,), side, figures[figure])
+    for side, server in take_turns(peer, keys, options.rounds):
+        figures = measure_rewrite(keys, options.rate, server)
+        for figure, name in names.items():
+            table.add((name,), side, figures[figure])
     return [table]
 
 
@@ -159,8 +171,8 @@ def peer_processes(peer: Peer, ports: Sequence[int], directory: pathlib.Path) ->
 
 
 def write_distinct_keys(port: int, replicas: int, keys: int) -> None:
-    send_batches(Server(port, [], replicas=replicas), connections=2, batch=5000, requests=keys, keys=DISTINCT,
-                 seconds_max=LONG_SECONDS)
+    load = Load(batch=5000, connections=2, keys=DISTINCT, write=CONSTANT_SET)
+    send(Server(port, [], replicas=replicas), load, requests=keys)
     time.sleep(5)  # the longest loss that Chainring allows itself
 
 
@@ -250,23 +262,21 @@ def main() -> None:
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("parts", nargs="*", metavar="PART", help="all by default")
     parser.add_argument("--rounds", type=servers.positive, default=3, help="3 by default")
-    parser.add_argument("--scale", type=float, default=1, help="multiplies the numbers of keys and requests")
+    parser.add_argument("--scale", type=float, default=1, help="multiplies the numbers of keys")
     parser.add_argument("--rate", type=servers.positive, default=20_000, help="SETs a second during a rewrite")
     parser.add_argument("--valkey", metavar="PATH", help="the peer; by default the current Valkey")
     parser.add_argument("--before", metavar="PROGRAM",
-                        help="compare with another chainring program: writes without a log, or the part `start`")
+                        help="in the part `start`, compare with another chainring program")
     options = parser.parse_args()
     if unknown := [part for part in options.parts if part not in PARTS]:
         parser.error(f"there is no part '{unknown[0]}'; the parts are {', '.join(PARTS)}")
     if not options.scale >= 0.01:
         parser.error("--scale must be at least 0.01")
     if options.before:
-        if options.parts not in ([], ["start"]) or not os.access(options.before, os.X_OK):
-            parser.error("--before takes the path of a program, and no other part than start")
+        if options.parts != ["start"] or not os.access(options.before, os.X_OK):
+            parser.error("--before takes the path of a program, and needs the part start alone")
         print(f"Measured on {servers.describe([])}. Rounds: {options.rounds}.\n", flush=True)
-        before, effort = os.path.abspath(options.before), Effort(options.rounds, options.scale)
-        sides = [Chainring(COPIES), Chainring(COPIES, name="before", program=before)]
-        for table in restarts(before, options) if options.parts else writes_of(sides, effort):
+        for table in restarts(os.path.abspath(options.before), options):
             print(table.table(), flush=True)
         return
     try:

@@ -11,21 +11,19 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "cluster"))
 import machine  # noqa: E402
+from generator import Load, fill, send  # noqa: E402
 from harness import Cluster  # noqa: E402
+from servers import Server  # noqa: E402
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..")
 DATA = os.path.join(ROOT, "build", "profile.data")
 LEAST_PERCENT = 0.7
 
 
-def load(options, port):
-    """A process that loads the cluster until it is ended."""
-    if options.reads:
-        return subprocess.Popen(["redis-benchmark", "-p", str(port), "-n", "1000000000", "-P", str(options.batch), "-c",
-                                 str(options.connections), "-r", str(options.keys), "GET", "key:__rand_int__"],
-                                stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-    return subprocess.Popen([os.environ["BATCHES_BINARY"], str(port), str(options.connections), str(options.batch),
-                             str(10**12), str(options.keys), "0", "0"])
+def record(pids, seconds):
+    command = ["perf", "record", "-q", "-g", "-F", "999", "-o", DATA, "-p", ",".join(pids), "--", "sleep", str(seconds)]
+    if subprocess.run(command, check=False).returncode != 0:
+        sys.exit("profile: perf cannot record here; it needs root, or kernel.perf_event_paranoid of 1 or less")
 
 
 def report(*options):
@@ -45,18 +43,11 @@ def main():
     parser.add_argument("--reads", action="store_true")
     options = parser.parse_args()
     with Cluster("--copies", options.copies) as cluster:
-        subprocess.run([os.environ["BATCHES_BINARY"], str(cluster.port), "1", "1000", str(2 * options.keys),
-                        str(options.keys), "0", "0"], check=True, stdout=subprocess.DEVNULL)
+        server = Server(cluster.port, [])
+        load = Load(0 if options.reads else 100, options.batch, options.connections, options.keys)
+        fill(server, load)
         pids = [str(cluster.pid(name)) for name, (role, _) in cluster.endpoints().items() if role == options.role]
-        client = load(options, cluster.port)
-        try:
-            recording = subprocess.run(["perf", "record", "-q", "-g", "-F", "999", "-o", DATA, "-p", ",".join(pids),
-                                        "--", "sleep", str(options.seconds)], check=False)
-        finally:
-            client.kill()
-            client.wait()
-    if recording.returncode != 0:
-        sys.exit("profile: perf cannot record here; it needs root, or kernel.perf_event_paranoid of 1 or less")
+        send(server, load, during=lambda: record(pids, options.seconds))
     print(f"{machine.describe()}; {'reads' if options.reads else 'writes'} in batches of {options.batch}\n")
     report("--sort", "dso")
     report("--sort", "symbol", "--percent-limit", str(LEAST_PERCENT))

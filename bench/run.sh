@@ -1,16 +1,18 @@
 #!/usr/bin/env bash
-# ./dev bench [PART...] [--quick] [--write]: speed beside the current Redis and Valkey; --help lists the parts.
-# ./dev bench hops: allocations and copies on each hop of a write, and the least that the hops could take.
+# ./dev bench [PART...] [--seconds S] [--before PROGRAM] [--write]: speed beside Redis; --help lists the parts.
+# ./dev bench count [--only instructions]: instructions, system calls and wake-ups for each request and role.
+# ./dev bench zones: the latency of reads in three zones, and the bytes that cross zones, beside Redis.
+# ./dev bench hops: allocations and copies on each hop of a write.
 # ./dev bench transactions [--rounds N]: EXEC and scripts over several slots, beside those in one.
 # ./dev bench several [CASE...]: what touches several slots or takes long, and what others wait, beside redis-server.
 # ./dev bench messages [--rounds N]: PUBLISH to many listeners and BLPOP by many workers, beside redis-server.
 # ./dev bench locks [PART...] [--quick]: locks beside --etcd PATH and --valkey PATH, failover, snapshots; see --help.
-# ./dev bench reads [--rounds N] [--seconds S]: reads from any member beside reads from the head.
+# ./dev bench reads [--seconds S]: reads from any member beside reads from the head.
 # ./dev bench pipe [--rounds N] [--requests N]: what a reader waits while another client fills the server.
 # ./dev bench memory [WORD...]: bytes that values of every type take, beside redis-server.
 # ./dev bench hits [HISTORY...]: hit ratios of a full cache, beside each --peer PATH.
 # ./dev bench hits --trace FILE...: the same for real traces on three copies, also beside LRU, S3-FIFO and the optimum.
-# ./dev bench cache [resident|bytes|cpu]: resident memory, bytes for each key and CPU time, beside each --peer PATH.
+# ./dev bench cache [resident|bytes]: resident memory and bytes for each key, beside each --peer PATH.
 # ./dev bench large [KIND...]: what others wait for a value of ten million elements, or for one element of 100 MB.
 # ./dev bench disk [--keys N]: import, backup under load, orderly stop and start, beside redis-server.
 # ./dev bench persistence [PART...]: writes, rewrites and the start after a crash with appendonly yes, beside Valkey.
@@ -54,12 +56,11 @@ if [[ ${1:-} == security || ${1:-} == reconnects ]]; then
   exec /usr/bin/python3 "bench/$1.py" "${@:2}"  # this Python sees Debian's python3-cryptography
 fi
 if [[ ${1:-} == hops ]]; then
-  cmake --build build/release --target relay write_hops >&2
-  export RELAY_BINARY=$PWD/build/release/bench/load/relay HOPS_BINARY=$PWD/build/release/tests/sim/write_hops
+  cmake --build build/release --target write_hops >&2
+  exec build/release/tests/sim/write_hops
 fi
-if [[ (${1:-} == disk || ${1:-} == persistence) && -z ${BATCHES_BINARY:-} ]]; then
-  cmake --build build/release --target batches >&2
-  export BATCHES_BINARY=$PWD/build/release/bench/load/batches
+if [[ ${1:-} == zones ]]; then
+  PYTHONPATH=tests/cluster:tests/torture exec python3 bench/zones.py "${@:2}"
 fi
 if [[ ${1:-} == transactions ]]; then
   cmake --build build/release --target transactions >&2
@@ -78,10 +79,13 @@ if [[ ${1:-} == several ]]; then
   export NODE_PATH=$PWD/build/clients/node_modules
 fi
 case ${1:-} in
-  hops | transactions | several | messages | locks | reads | pipe | memory | hits | cache | large | disk | persistence)
+  transactions | several | messages | locks | pipe | memory | hits | cache | large)
     exec python3 "bench/$1.py" "${@:2}"
     ;;
 esac
-cmake --build build/release --target batches constant >&2
-export BATCHES_BINARY=$PWD/build/release/bench/load/batches CONSTANT_BINARY=$PWD/build/release/bench/load/constant
-exec python3 bench/rivals.py "$@"
+if [[ -z ${BATCHES_BINARY:-} ]]; then cmake --build build/release --target batches >&2; fi
+export BATCHES_BINARY=${BATCHES_BINARY:-$PWD/build/release/bench/load/batches}
+case ${1:-} in
+  count | reads | disk | persistence) exec python3 "bench/$1.py" "${@:2}" ;;
+esac
+exec python3 bench/speed.py "$@"

@@ -20,8 +20,10 @@ from collections.abc import Iterator, Mapping, Sequence
 import machine
 import peers
 import servers
-from loads import COPIES, STRINGS, Effort, Figures, send_command, warm_up
+from commands import KEYS, benchmark
+from generator import CONSTANT_SET, KEY
 from servers import Chainring, Peer, Server, Side
+from slices import Figures
 from tables import markdown, number
 
 from certificates import Authority  # servers.py has put both on the path
@@ -31,7 +33,8 @@ NO_USERS, BEFORE, WITH_USERS, LIMITED, BY_TLS = ("default, no users", "default, 
                                                  "default, with users", "a user with three patterns", "default, by TLS")
 # The keys of the requests match the last pattern.
 LIMITED_USER = ("ACL", "SETUSER", "app", "on", ">app", "+@all", "~session:*", "~cart:*", "~key:*")
-LOADS = [(name, pipeline) for pipeline in (1, 16) for name in ("GET, 64 bytes", "SET, 64 bytes")]
+STRINGS = {"GET, 64 bytes": ("GET", KEY), "SET, 64 bytes": CONSTANT_SET}
+LOADS = [(name, pipeline) for pipeline in (1, 16) for name in STRINGS]
 SHORT_RUN = 3200  # requests; each connection sends some
 IDLE_CONNECTIONS = 2000
 
@@ -46,15 +49,22 @@ class Way:
     def measure(self, words: Sequence[str], count: int, pipeline: int) -> Figures:
         """A short run is subtracted from the long one, so that the handshakes of the connections do not count."""
         def totals(sent: int) -> tuple[float, float]:
-            figures = send_command([*self.options, *words], sent, pipeline, self.server)
-            return figures["cpu"] * sent, sent / figures["rate"]
+            before = sum(self.server.cpu_microseconds().values())
+            rate = benchmark(self.server.port, [*self.options, *words], sent, pipeline)
+            return sum(self.server.cpu_microseconds().values()) - before, sent / rate
         (short_cpu, short_seconds), (cpu, seconds) = totals(SHORT_RUN), totals(SHORT_RUN + count)
         return {"cpu": (cpu - short_cpu) / count, "rate": count / max(seconds - short_seconds, 0.001)}
 
 
+def warm_up(*started: Server) -> None:
+    """Creates the keys, so that the first round is like the others."""
+    for server in started:
+        benchmark(server.port, CONSTANT_SET, 3 * KEYS, 100)
+
+
 class Setup:
     def __init__(self, options: argparse.Namespace, peer: Peer, folder: str) -> None:
-        self.effort = Effort(options.rounds, options.scale)
+        self.rounds, self.scale = options.rounds, options.scale
         self.before = options.before and os.path.abspath(options.before)
         self.peer = peer
         self.authority = Authority(folder)
@@ -72,7 +82,7 @@ class Setup:
         plain, encrypted = stack.enter_context(self.with_tls(with_users))
         with Client(plain.port) as client:
             client.call(*LIMITED_USER)
-        warm_up({NO_USERS: first, WITH_USERS: plain})
+        warm_up(first, plain)
         return {NO_USERS: Way(first), WITH_USERS: Way(plain), LIMITED: Way(plain, ("--user", "app", "-a", "app")),
                 BY_TLS: Way(encrypted, ("--tls", "--cacert", self.authority.cert))}
 
@@ -105,16 +115,16 @@ def requests(title: str, nodes: int, setup: Setup) -> str:
         ways = {(ours.name, client): way for client, way in setup.ways(stack, ours, Chainring(nodes)).items()}
         if setup.before:
             ways[ours.name, BEFORE] = Way(stack.enter_context(Chainring(nodes, program=setup.before).start()))
-            warm_up({BEFORE: ways[ours.name, BEFORE].server})
+            warm_up(ways[ours.name, BEFORE].server)
         for client, way in setup.ways(stack, Peer(setup.peer.program), setup.peer).items():
             ways[setup.peer.name, client] = way
         samples: dict[tuple[str, int, str, str], list[Figures]] = {
             (*load, *name): [] for load in LOADS for name in ways if name[1] != BY_TLS or load[1] == 1}
-        for done in range(setup.effort.rounds):
-            print(f"{title}: round {done + 1} of {setup.effort.rounds}", file=sys.stderr, flush=True)
+        for done in range(setup.rounds):
+            print(f"{title}: round {done + 1} of {setup.rounds}", file=sys.stderr, flush=True)
             for key in reversed(samples) if done % 2 else samples:
                 request, pipeline, side, client = key
-                count = setup.effort.of(100_000 if pipeline == 1 else 600_000)
+                count = int(setup.scale * (100_000 if pipeline == 1 else 600_000))
                 samples[key].append(ways[side, client].measure(STRINGS[request], count, pipeline))
     return table(title, samples, ours.name, setup.peer.name)
 
@@ -124,7 +134,7 @@ def node(setup: Setup) -> str:
 
 
 def router(setup: Setup) -> str:
-    return requests("Three copies behind a router, beside the peer without replicas", COPIES, setup)
+    return requests("Three copies behind a router, beside the peer without replicas", 3, setup)
 
 
 def kilobytes_of_each(server: Server, connections: int, authority: Authority | None) -> float:
@@ -142,7 +152,7 @@ def kilobytes_of_each(server: Server, connections: int, authority: Authority | N
 def idle(setup: Setup) -> str:
     most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
-    connections = setup.effort.of(IDLE_CONNECTIONS)
+    connections = int(setup.scale * IDLE_CONNECTIONS)
     rows = []
     for side in (Chainring(1), setup.peer):
         with setup.with_tls(side) as (plain, _):

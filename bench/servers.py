@@ -13,13 +13,13 @@ import re
 import shutil
 import subprocess
 import sys
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "cluster"))
 import machine  # noqa: E402
 from harness import BINARY, Client, Cluster, RedisServer, free_base_port, wait_for  # noqa: E402
-from peers import all_current  # noqa: E402
-from tables import CONSTANT, OURS  # noqa: E402
+from peers import VERSIONS, current  # noqa: E402
+from tables import OURS  # noqa: E402
 
 
 @dataclasses.dataclass(frozen=True)
@@ -43,13 +43,13 @@ class Server:
 
     port: int
     processes: Sequence[Process]
-    others: Mapping[str, Sequence[int]] = dataclasses.field(default_factory=dict)  # pids without data, by role
+    others: Sequence[int] = ()  # the pids of the processes without data
     replicas: int = 0  # for which a client has to WAIT before its writes are on all copies
 
-    def cpu_microseconds(self) -> dict[str, float]:
-        """The CPU time so far, by role. The processes that hold data have the role "node"."""
-        pids: dict[str, Sequence[int]] = {"node": [process.pid for process in self.processes], **self.others}
-        return {role: sum(map(machine.cpu_nanoseconds, of_role)) / 1000 for role, of_role in pids.items()}
+    def cpu_microseconds(self) -> dict[int, float]:
+        """The CPU time so far, by pid."""
+        pids = [*(process.pid for process in self.processes), *self.others]
+        return {pid: machine.cpu_nanoseconds(pid) / 1000 for pid in pids}
 
     def keys(self) -> int:
         with Client(self.port) as client:
@@ -87,7 +87,7 @@ class Chainring(Side):
         with cluster:
             nodes = [Process(port, cluster.pid(name))
                      for name, (role, port) in cluster.endpoints().items() if role == "node"]
-            others = {role: [cluster.pid(name)] for name, (role, _) in cluster.endpoints().items() if role != "node"}
+            others = [cluster.pid(name) for name, (role, _) in cluster.endpoints().items() if role != "node"]
             yield Server(nodes[0].port if self.nodes == 1 else cluster.port, nodes, others)
 
 
@@ -140,37 +140,24 @@ class Replicated(Side):
             yield Server(master.port, processes, replicas=self.replicas)
 
 
-class Constant(Side):
-    """The server of load/constant.cc, which answers OK to everything."""
-
-    name = CONSTANT
-
-    @contextlib.contextmanager
-    def start(self, *settings: str) -> Iterator[Server]:
-        with subprocess.Popen([os.environ["CONSTANT_BINARY"], str(self.port)]) as process:
-            try:
-                wait_for("the server with a constant answer", self.answers)
-                yield Server(self.port, [Process(self.port, process.pid)])
-            finally:
-                process.terminate()
-
-    def answers(self) -> bool:
-        try:
-            with Client(self.port) as client:
-                return client.call("PING") == "OK"
-        except OSError:
-            return False
+@contextlib.contextmanager
+def running(sides: Iterable[Side], *settings: str) -> Iterator[dict[str, Server]]:
+    with contextlib.ExitStack() as stack:
+        yield {side.name: stack.enter_context(side.start(*settings)) for side in sides}
 
 
-def add_peer_option(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--peer", action="append", metavar="PATH",
-                        help="a redis-server or valkey-server to compare with; repeatable; 'debian' is Debian's "
-                             "redis-server; 'none' runs Chainring alone (default: the current Redis and Valkey if "
-                             "micromamba is installed, otherwise Debian's)")
+def add_peer_option(parser: argparse.ArgumentParser, *defaults: str) -> None:
+    parser.set_defaults(default_peers=defaults or VERSIONS)
+    parser.add_argument("--peer", action="append",
+                        help="'redis' or 'valkey' for the current version, 'debian' for Debian's redis-server, the "
+                             f"path of a server, or 'none'; repeatable (default: {' and '.join(defaults or VERSIONS)} "
+                             "if micromamba is installed, otherwise debian)")
 
 
 def chosen_peers(parser: argparse.ArgumentParser, options: argparse.Namespace) -> list[Peer]:
-    programs = options.peer or all_current() or ["debian"]
+    named = [(current(name) or parser.error(f"--peer {name} needs micromamba")) if name in VERSIONS else name
+             for name in options.peer or ()]
+    programs = named or [program for program in map(current, options.default_peers) if program] or ["debian"]
     if programs == ["none"]:
         return []
     if "none" in programs:

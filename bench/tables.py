@@ -1,4 +1,4 @@
-"""The results of bench/rivals.py as Markdown tables, and their places in the manual.
+"""The results of benchmarks as Markdown tables, and their places in the manual.
 
 A generated part of a page stands between two comments, `<!-- bench: NAME -->` and `<!-- end -->`.
 """
@@ -9,7 +9,6 @@ import statistics
 from collections.abc import Mapping, Sequence
 
 OURS = "Chainring"
-CONSTANT = "constant answer"  # the limit of this machine; it is shown, but it is no peer
 
 Samples = dict[str, list[float]]  # of each side, one for each round
 
@@ -40,14 +39,11 @@ class Comparison:
         return statistics.median(self.rows[row][side])
 
     def best_peer(self, row: tuple[str, ...]) -> str:
-        peers = [side for side in self.rows[row] if side not in (OURS, CONSTANT)]
+        peers = [side for side in self.rows[row] if side != OURS]
         return (min if self.lower_is_better else max)(peers, key=lambda side: self.median(row, side))
 
     def ratio(self, row: tuple[str, ...]) -> float:
         return self.median(row, OURS) / self.median(row, self.best_peer(row))
-
-    def wins(self, row: tuple[str, ...]) -> bool:
-        return self.ratio(row) < 1 if self.lower_is_better else self.ratio(row) > 1
 
     def spread(self, row: tuple[str, ...]) -> float:
         """The difference between the highest and the lowest round over the median. Only the ratio's sides count."""
@@ -60,29 +56,6 @@ class Comparison:
                  f"{self.spread(row):.0%}" if len(self.rows[row][OURS]) > 1 else ""] for row in self.rows]
         better = "Lower" if self.lower_is_better else "Higher"
         return f"{self.title}. {better} is better.\n\n" + markdown([*self.keys, *sides, "ratio", "spread"], rows)
-
-
-@dataclasses.dataclass(frozen=True)
-class Headline:
-    """A row of the README's table."""
-
-    measurement: str
-    comparison: str
-    row: tuple[str, ...]
-    settings: str  # of the peer
-
-
-def headline_table(headlines: Sequence[Headline], comparisons: Mapping[str, Comparison]) -> str:
-    """Each row has the best peer. The better figure is bold."""
-    rows = []
-    for headline in headlines:
-        comparison, row = comparisons[headline.comparison], headline.row
-        peer = comparison.best_peer(row)
-        figures = [number(comparison.median(row, side)) for side in (OURS, peer)]
-        better = 0 if comparison.wins(row) else 1
-        figures[better] = f"**{figures[better]}**"
-        rows.append([headline.measurement, *figures, f"{peer}, {headline.settings}"])
-    return markdown(["measurement", OURS, "best peer", "that peer and its settings"], rows)
 
 
 def replace_parts(page: str, parts: Mapping[str, str]) -> str:

@@ -5,21 +5,17 @@ target_link_libraries(load PUBLIC chainring_protocol)
 add_executable(cluster_load EXCLUDE_FROM_ALL main.cc)
 target_link_libraries(cluster_load PRIVATE load chainring_io)
 
-# The clients of bench/loads.py, bench/transactions.py, bench/messages.py and bench/locks.py.
-pkg_check_modules(HIREDIS REQUIRED IMPORTED_TARGET hiredis)
+# The load generator of bench/generator.py.
 add_executable(batches EXCLUDE_FROM_ALL batches.cc)
+target_include_directories(batches PRIVATE ${PROJECT_SOURCE_DIR})
+
+# The clients of bench/transactions.py, bench/messages.py and bench/locks.py.
+pkg_check_modules(HIREDIS REQUIRED IMPORTED_TARGET hiredis)
 add_executable(transactions EXCLUDE_FROM_ALL transactions.cc)
 add_executable(messages EXCLUDE_FROM_ALL messages.cc)
 add_executable(lock_pairs EXCLUDE_FROM_ALL lock_pairs.cc lock_wire.cc)
-foreach(client batches transactions messages lock_pairs)
+foreach(client transactions messages lock_pairs)
   target_link_libraries(${client} PRIVATE PkgConfig::HIREDIS)
   # The linter judges a header by the options of the source that is named most like it.
   target_include_directories(${client} PRIVATE ${PROJECT_SOURCE_DIR})
-endforeach()
-
-pkg_check_modules(URING REQUIRED IMPORTED_TARGET liburing)
-add_executable(constant EXCLUDE_FROM_ALL constant.cc)
-add_executable(relay EXCLUDE_FROM_ALL relay.cc)
-foreach(program constant relay)
-  target_link_libraries(${program} PRIVATE PkgConfig::URING)
 endforeach()

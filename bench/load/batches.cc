@@ -1,157 +1,223 @@
-// batches PORT CONNECTIONS BATCH REQUESTS KEYS WAIT RATE [VALUE_BYTES READS_PER_WRITE]: SETs and GETs of random keys.
+// The load generator of bench/generator.py, whose class Load explains the arguments:
 //
-// Each connection sends a batch of requests, and waits for all its replies before it sends the next one. If WAIT is not
-// 0, a batch that has a SET ends with a WAIT for so many replicas. If RATE is not 0, each connection is due to send so
-// many batches a second. Latency then counts from when a batch was due, so a stall shows in all batches that it delays.
+//   batches PORT CONNECTIONS BATCH KEYS IN_ORDER WRITE_PERCENT REPLICAS RATE VALUE_BYTES READ_WORD... -- WRITE_WORD...
 //
-// SIGINT ends it early. It prints the requests, the seconds, and the p50, p99 and p99.9 of a batch in microseconds.
+// It connects, and prints "ready". Each line "SECONDS REQUESTS" on its standard input then runs one slice of the load,
+// which ends at either limit or at SIGINT. When all replies have arrived, it prints the requests, the seconds, and the
+// p50, p99 and p99.9 of a batch in microseconds. An error reply ends the program.
+
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/epoll.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <array>
+#include <cerrno>
 #include <chrono>
 #include <csignal>
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
-#include <memory>
+#include <iostream>
 #include <random>
 #include <stdexcept>
 #include <string>
+#include <string_view>
+#include <system_error>
 #include <thread>
 #include <vector>
-
-#include <hiredis/hiredis.h>
 
 namespace {
 
 using Clock = std::chrono::steady_clock;
+using Seconds = std::chrono::duration<double>;
+using Words = std::vector<std::string>;
+
+constexpr std::string_view kKeyNumber = "__rand_int__";
+constexpr std::string_view kRandomValue = "__value__";
+constexpr size_t kDistinctValues = 1 << 20;
+constexpr int kSilenceMsMax = 120'000;
 
 volatile std::sig_atomic_t interrupted = 0;
 
 struct Options {
-  int port = 0;
-  int connections = 1;
-  int batch = 1;
-  uint64_t requests = 100'000;
-  uint64_t keys = 1'000'000;
-  int wait = 0;
-  double rate = 0;  // batches a second on each connection; 0: at once
-  size_t value_bytes = 64;
-  uint64_t reads_per_write = 0;
+  explicit Options(const Words& words) {
+    auto next = words.begin();
+    const auto separator = std::find(next, words.end(), "--");
+    for (uint64_t* number :
+         {&port, &connections, &batch, &keys, &in_order, &write_percent, &replicas, &rate, &value_bytes}) {
+      if (next == separator || separator == words.end()) throw std::runtime_error("arguments are missing");
+      *number = std::stoull(*next++);
+    }
+    if (connections == 0 || batch == 0 || keys == 0) throw std::runtime_error("the load is empty");
+    read.assign(next, separator);
+    write.assign(separator + 1, words.end());
+  }
+
+  uint64_t port = 0;
+  uint64_t connections = 0;
+  uint64_t batch = 0;
+  uint64_t keys = 0;
+  uint64_t in_order = 0;
+  uint64_t write_percent = 0;
+  uint64_t replicas = 0;
+  uint64_t rate = 0;
+  uint64_t value_bytes = 0;
+  Words read;
+  Words write;
 };
 
 struct Connection {
-  std::unique_ptr<redisContext, decltype(&redisFree)> context{nullptr, redisFree};
-  Clock::time_point sent;
-  int replies = 0;  // that the batch in flight gets
+  int socket = -1;
+  Clock::time_point due;  // of the batch in flight
+  int64_t missing = 0;    // replies, and elements of arrays
+  std::string input;
 };
 
-void check(bool good, const redisContext* context) {
-  if (!good) throw std::runtime_error(context == nullptr ? "no connection" : context->errstr);
+void check(bool good, const char* call) {
+  if (!good) throw std::system_error(errno, std::generic_category(), call);
 }
 
-class Load {
+// Removes the complete replies from the input. It allocates nothing, because the servers share the cores with it.
+void skip_replies(Connection& from) {
+  const std::string& input = from.input;
+  size_t at = 0;
+  for (size_t end = input.find('\n'); end != std::string::npos; end = input.find('\n', at)) {
+    const char type = input[at];
+    if (type == '-') throw std::runtime_error(input.substr(at, end - at));
+    const int64_t length = type == '$' || type == '*' ? std::strtoll(&input[at + 1], nullptr, 10) : -1;
+    if (type == '$' && length >= 0) end += static_cast<size_t>(length) + 2;
+    if (end >= input.size()) break;
+    if (type == '*' && length > 0) from.missing += length;
+    --from.missing;
+    at = end + 1;
+  }
+  from.input.erase(0, at);
+}
+
+class Generator {
  public:
-  explicit Load(const Options& options)
-      : options_(options), connections_(static_cast<size_t>(options.connections)), value_(options.value_bytes, 'x') {
+  explicit Generator(const Words& arguments) : options_(arguments), connections_(options_.connections) {
+    while (values_.size() < kDistinctValues + options_.value_bytes) values_ += static_cast<char>(random_());
+    sockaddr_in address{};
+    address.sin_family = AF_INET;
+    address.sin_port = htons(static_cast<uint16_t>(options_.port));
+    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    const int yes = 1;
     for (Connection& one : connections_) {
-      one.context.reset(redisConnect("127.0.0.1", options.port));
-      check(one.context && one.context->err == 0, one.context.get());
+      one.socket = socket(AF_INET, SOCK_STREAM, 0);
+      check(connect(one.socket, reinterpret_cast<sockaddr*>(&address), sizeof address) == 0, "connect");
+      check(setsockopt(one.socket, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes) == 0, "setsockopt");
+      epoll_event event{EPOLLIN, {&one}};
+      check(epoll_ctl(poller_, EPOLL_CTL_ADD, one.socket, &event) == 0, "epoll_ctl");
     }
   }
 
-  void run() {
+  void run_slice(Seconds time_max, uint64_t requests_max) {
+    sent_ = 0;
+    latencies_.clear();
     const auto begun = Clock::now();
-    auto due = begun;
-    for (uint64_t sent = 0; sent < options_.requests;) {
-      if (options_.rate > 0) {
-        std::this_thread::sleep_until(due);
-      }
-      for (Connection& one : connections_) {
-        send(one);
-        if (options_.rate > 0) one.sent = due;
-        sent += static_cast<uint64_t>(options_.batch);
-      }
-      for (Connection& one : connections_) receive(one);
-      if (options_.rate > 0) {
-        due += std::chrono::duration_cast<Clock::duration>(std::chrono::duration<double>(1 / options_.rate));
-      }
-      sent_ = sent;
-      if (interrupted != 0) break;
-    }
-    seconds_ = std::chrono::duration<double>(Clock::now() - begun).count();
-  }
-
-  void report() {
-    std::sort(took_.begin(), took_.end());
-    std::printf("%llu %.6f %.1f %.1f %.1f\n", static_cast<unsigned long long>(sent_), seconds_, took_[took_.size() / 2],
-                took_[took_.size() * 99 / 100], took_[took_.size() * 999 / 1000]);
+    const auto continues = [&] { return interrupted == 0 && sent_ < requests_max && Clock::now() - begun < time_max; };
+    do {
+      const Seconds offset(options_.rate == 0 ? 0 : static_cast<double>(sent_) / static_cast<double>(options_.rate));
+      const auto due = begun + std::chrono::duration_cast<Clock::duration>(offset);
+      std::this_thread::sleep_until(due);
+      for (Connection& one : connections_) send_batch(one, due);
+      await_replies([&] { return options_.rate == 0 && continues(); });
+    } while (continues());
+    interrupted = 0;
+    std::cout << sent_ << ' ' << Seconds(Clock::now() - begun).count();
+    std::sort(latencies_.begin(), latencies_.end());
+    for (const size_t permille : {500U, 990U, 999U})
+      std::cout << ' ' << latencies_[latencies_.size() * permille / 1000];
+    std::cout << std::endl;
   }
 
  private:
-  void send(Connection& to) {
-    redisContext* const context = to.context.get();
-    bool must_wait = false;
-    for (int i = 0; i < options_.batch; ++i) {
-      const std::string key = "key:" + std::to_string(random_() % options_.keys);
-      const bool writes = random_() % (options_.reads_per_write + 1) == 0;
-      const int appended =
-          writes ? redisAppendCommand(context, "SET %b %b", key.data(), key.size(), value_.data(), value_.size())
-                 : redisAppendCommand(context, "GET %b", key.data(), key.size());
-      check(appended == REDIS_OK, context);
-      must_wait = must_wait || (writes && options_.wait > 0);
+  void append_request(const Words& words) {
+    output_.append("*").append(std::to_string(words.size())).append("\r\n");
+    for (std::string_view word : words) {
+      std::string number;
+      if (word == kRandomValue) {
+        word = std::string_view(values_).substr(random_() % kDistinctValues, options_.value_bytes);
+      } else if (word.ends_with(kKeyNumber)) {
+        word.remove_suffix(kKeyNumber.size());
+        number = std::to_string((options_.in_order != 0 ? next_key_++ : random_()) % options_.keys);
+      }
+      output_.append("$").append(std::to_string(word.size() + number.size())).append("\r\n");
+      output_.append(word).append(number).append("\r\n");
     }
-    if (must_wait) check(redisAppendCommand(context, "WAIT %d 0", options_.wait) == REDIS_OK, context);
-    to.replies = options_.batch + (must_wait ? 1 : 0);
-    to.sent = Clock::now();
-    for (int done = 0; done == 0;) check(redisBufferWrite(context, &done) == REDIS_OK, context);
   }
 
-  void receive(Connection& from) {
-    for (int i = 0; i < from.replies; ++i) {
-      void* reply = nullptr;
-      check(redisGetReply(from.context.get(), &reply) == REDIS_OK, from.context.get());
-      const std::unique_ptr<redisReply, decltype(&freeReplyObject)> owned(static_cast<redisReply*>(reply),
-                                                                          freeReplyObject);
-      if (owned->type == REDIS_REPLY_ERROR) throw std::runtime_error(owned->str);
+  void send_batch(Connection& to, Clock::time_point due) {
+    output_.clear();
+    bool must_wait = false;
+    for (uint64_t i = 0; i < options_.batch; ++i) {
+      const bool writes = random_() % 100 < options_.write_percent;
+      append_request(writes ? options_.write : options_.read);
+      must_wait = must_wait || (writes && options_.replicas > 0);
     }
-    took_.push_back(std::chrono::duration<double, std::micro>(Clock::now() - from.sent).count());
+    if (must_wait) append_request(wait_);
+    to.missing = static_cast<int64_t>(options_.batch) + (must_wait ? 1 : 0);
+    to.due = due;
+    sent_ += options_.batch;
+    for (std::string_view rest = output_; !rest.empty();) {
+      const ssize_t written = send(to.socket, rest.data(), rest.size(), MSG_NOSIGNAL);
+      check(written > 0, "send");
+      rest.remove_prefix(static_cast<size_t>(written));
+    }
+  }
+
+  // Returns when no batch is in flight. While `sends_more()` holds, each answered batch is followed by another one.
+  void await_replies(const auto& sends_more) {
+    std::array<epoll_event, 64> events{};
+    for (size_t in_flight = connections_.size(); in_flight > 0;) {
+      const int ready = epoll_wait(poller_, events.data(), static_cast<int>(events.size()), kSilenceMsMax);
+      if (ready == 0) throw std::runtime_error("the server does not answer");
+      check(ready > 0 || errno == EINTR, "epoll_wait");
+      for (int i = 0; i < ready; ++i) {
+        Connection& from = *static_cast<Connection*>(events[static_cast<size_t>(i)].data.ptr);
+        const ssize_t received = read(from.socket, buffer_.data(), buffer_.size());
+        if (received <= 0) throw std::runtime_error("the server has closed a connection");
+        from.input.append(buffer_.data(), static_cast<size_t>(received));
+        skip_replies(from);
+        if (from.missing > 0) continue;
+        const auto now = Clock::now();
+        latencies_.push_back(std::chrono::duration<double, std::micro>(now - from.due).count());
+        if (sends_more()) {
+          send_batch(from, now);
+        } else {
+          --in_flight;
+        }
+      }
+    }
   }
 
   const Options options_;
+  const Words wait_{"WAIT", std::to_string(options_.replicas), "0"};
+  const int poller_ = epoll_create1(0);
   std::vector<Connection> connections_;
-  const std::string value_;
   std::mt19937_64 random_{1};
-  std::vector<double> took_;
+  std::string values_;
+  std::string output_;
+  std::array<char, 1 << 16> buffer_{};
+  std::vector<double> latencies_;
+  uint64_t next_key_ = 0;
   uint64_t sent_ = 0;
-  double seconds_ = 0;
 };
 
 }  // namespace
 
 int main(int argc, char** argv) {
-  if (argc != 8 && argc != 10) {
-    std::fprintf(stderr,
-                 "usage: batches PORT CONNECTIONS BATCH REQUESTS KEYS WAIT RATE [VALUE_BYTES READS_PER_WRITE]\n");
-    return 2;
-  }
-  const auto number = [&](int index) { return std::strtoull(argv[index], nullptr, 10); };
-  Options options;
-  options.port = static_cast<int>(number(1));
-  options.connections = static_cast<int>(number(2));
-  options.batch = static_cast<int>(number(3));
-  options.requests = number(4);
-  options.keys = std::max<uint64_t>(number(5), 1);
-  options.wait = static_cast<int>(number(6));
-  options.rate = std::strtod(argv[7], nullptr);
-  if (argc == 10) {
-    options.value_bytes = number(8);
-    options.reads_per_write = number(9);
-  }
   std::signal(SIGINT, [](int) { interrupted = 1; });
   try {
-    Load load(options);
-    load.run();
-    load.report();
+    Generator generator(Words(argv + 1, argv + argc));
+    std::cout << "ready" << std::endl;
+    double seconds = 0;
+    uint64_t requests = 0;
+    while (std::cin >> seconds >> requests) generator.run_slice(Seconds(seconds), requests);
   } catch (const std::exception& error) {
     std::fprintf(stderr, "batches: %s\n", error.what());
     return 1;

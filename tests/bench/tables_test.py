@@ -1,29 +1,25 @@
-"""The tables of bench/rivals.py name the best peer, show the rows that Chainring loses, and fit their pages."""
+"""The tables of bench/tables.py compare with the best peer, and fit their pages."""
 
 import pathlib
 import unittest
 
-from tables import CONSTANT, OURS, Comparison, Headline, headline_table, number, replace_parts
+from tables import OURS, Comparison, number, replace_parts
 
 ROW = ("GET",)
 
 
 def measured(lower_is_better):
     comparison = Comparison("get", "Figures", ("request",), lower_is_better)
-    for side, values in ((OURS, (3, 2, 4)), ("Redis", (2, 2, 2)), ("Valkey", (6, 6, 6)), (CONSTANT, (1, 1, 1))):
+    for side, values in ((OURS, (3, 2, 4)), ("Redis", (2, 2, 2)), ("Valkey", (6, 6, 6))):
         for value in values:
             comparison.add(ROW, side, value)
     return comparison
 
 
 class Tables(unittest.TestCase):
-    def test_the_ratio_is_to_the_best_peer_and_not_to_the_constant_answer(self):
-        self.assertIn("| GET | 3.00 | 2.00 | 6.00 | 1.00 | 1.50 | 67% |", measured(lower_is_better=True).table())
+    def test_the_ratio_is_to_the_best_peer(self):
+        self.assertIn("| GET | 3.00 | 2.00 | 6.00 | 1.50 | 67% |", measured(lower_is_better=True).table())
         self.assertIn("| 0.50 | 67% |", measured(lower_is_better=False).table())
-
-    def test_a_headline_marks_the_better_figure_even_if_it_is_the_peer(self):
-        table = headline_table([Headline("GETs", "get", ROW, "alone")], {"get": measured(lower_is_better=False)})
-        self.assertIn("| GETs | 3.00 | **6.00** | Valkey, alone |", table)
 
     def test_numbers_keep_three_digits(self):
         self.assertEqual([number(one) for one in (0.5, 9.999, 42.42, 99.99, 1234.5)],
