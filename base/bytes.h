@@ -105,8 +105,11 @@ class ByteReader {
         ((std::memcpy(&values, bytes, sizeof(T)), bytes += sizeof(T)), ...);
         return;
       }
+      fail();
+      ((values = T()), ...);
+    } else {
+      (get(values), ...);
     }
-    (get(values), ...);
   }
 
   [[nodiscard]] bool failed() const { return failed_; }
@@ -126,7 +129,7 @@ class ByteReader {
       fail();
       return {};
     }
-    const std::string_view bytes = in_.substr(0, size);
+    const std::string_view bytes(in_.data(), size);
     in_.remove_prefix(size);
     return bytes;
   }
@@ -136,7 +139,7 @@ class ByteReader {
   }
 
  private:
-  uint64_t long_varint() {
+  [[gnu::noinline]] uint64_t long_varint() {
     uint64_t value = 0;
     for (int shift = 0; shift < 64; shift += 7) {
       if (in_.empty()) break;
@@ -177,6 +180,10 @@ class ByteReader {
   void get(std::vector<T>& items) {
     const uint64_t count = varint();
     items.clear();
+    if (count != 0) get_items(items, count);
+  }
+  template <class T>
+  [[gnu::noinline]] void get_items(std::vector<T>& items, uint64_t count) {
     if (count > in_.size()) return fail();  // every element takes at least one byte
     items.reserve(count < 1024 ? count : 1024);
     for (uint64_t i = 0; i < count && !failed_; ++i) get(items.emplace_back());

@@ -41,14 +41,11 @@ class Fifo {
     ASSERT(!empty(), "pop_front() of an empty queue");
     // Frees the memory that the item owned. Assigning an empty string would keep the buffer of the old one.
     [[maybe_unused]] const T popped = std::move(items_[front_++]);
-    if (front_ == items_.size()) {
+    if (empty() && items_.capacity() <= kKeptItemsMax) {
       items_.clear();
-      if (items_.capacity() > kKeptItemsMax) items_.shrink_to_fit();
       front_ = 0;
-    } else if (front_ >= 32 && front_ * 2 >= items_.size()) {
-      items_.erase(items_.begin(), items_.begin() + static_cast<ptrdiff_t>(front_));
-      front_ = 0;
-      if (items_.capacity() > kKeptItemsMax && items_.capacity() / 4 > items_.size()) items_.shrink_to_fit();
+    } else if (empty() || (front_ >= 32 && front_ * 2 >= items_.size())) {
+      drop_popped();
     }
   }
   // REQUIRES: index < size() for [], index <= size() for insert().
@@ -69,6 +66,12 @@ class Fifo {
   [[nodiscard]] auto end() const { return items_.end(); }
 
  private:
+  [[gnu::noinline]] void drop_popped() {
+    items_.erase(items_.begin(), begin());
+    front_ = 0;
+    if (items_.capacity() > kKeptItemsMax && items_.capacity() > 4 * items_.size()) items_.shrink_to_fit();
+  }
+
   std::vector<T> items_;
   size_t front_ = 0;
 };

@@ -49,4 +49,9 @@ void SharedBytes::share(std::string_view bytes) {
   *share_ = {copy, *copy};
 }
 
+void SharedBytes::free_storage() {
+  copy_.shrink_to_fit();
+  share_.reset();
+}
+
 }  // namespace chainring

@@ -51,8 +51,7 @@ class SharedBytes {
   // A little storage is kept for the next assign().
   void clear() {
     copy_.clear();
-    if (copy_.capacity() > kReusedBytesMax) copy_.shrink_to_fit();
-    share_.reset();
+    if (copy_.capacity() > kReusedBytesMax || share_) free_storage();
   }
 
   [[nodiscard]] std::string_view view() const { return share_ ? share_->bytes : std::string_view(copy_); }
@@ -66,6 +65,7 @@ class SharedBytes {
     std::string_view bytes;
   };
   void share(std::string_view bytes);
+  void free_storage();
 
   std::string copy_;
   std::unique_ptr<Share> share_;

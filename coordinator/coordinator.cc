@@ -35,17 +35,22 @@ session::RoleFacts coordinator_facts(session::RoleFacts facts) {
 Coordinator::Coordinator(Settings settings, Transport& transport, raft::ReplicaDisks disks, Random& random,
                          chainring::Log& log, session::RoleFacts facts)
     : env_{std::move(settings), transport, disks.directory, disks.log, disks.snapshots, random, log},
-      clients_(env_.settings, transport, random, log, *this, coordinator_facts(std::move(facts))) {}
+      clients_(env_.settings, transport, random, log, *this, coordinator_facts(std::move(facts))) {
+  fill_agenda();
+}
 
 Status Coordinator::start(Now now) {
   env_.now = now;
   Status started = group_.start(*this);
   clients_.set_port(group_.port());
+  agenda_.review();
   return started;
 }
 
 void Coordinator::turn(Now now, std::span<const NetEvent> events) {
   env_.now = now;
+  agenda_.begin_turn(now.mono);
+  if (events.empty()) agenda_.wake(kRing);
   quarantine_.begin_turn(now.mono);
   clients_.begin_turn(now);
   peers_.update_table_feeds();
@@ -53,9 +58,8 @@ void Coordinator::turn(Now now, std::span<const NetEvent> events) {
   if (group_.leading()) locks_.tick(cluster_now());
   for (const NetEvent& event : events) on_event(event);
   group_.tick_links();
-  peers_.relays().tick(now.mono);
-  clients_.flush(now);
-  if (group_.leading()) run_as_leader();
+  wake_parts_with_work();
+  agenda_.work();
   group_.flush();
   group_.sync_roster();
   user_feed_.follow();
@@ -74,9 +78,11 @@ void Coordinator::turn(Now now, std::span<const NetEvent> events) {
   state_.locks().free_some(kFreedLocksPerTurnMax);
   if (asked_to_end_at_ != kNever && !stopping()) end_unless_needed();
   if (stopping() && (!group_.leading() || now.mono >= stop_at_)) group_.end(Status());
+  if (!finished()) agenda_.end_turn();
 }
 
-void Coordinator::run_as_leader() {
+void Coordinator::lead_locks() {
+  if (!group_.leading()) return;
   group_.replica().set_heartbeat_note(locks_.time());
   if (const Millis ahead = group_.clock().steer(env_.now); std::abs(ahead) >= ClusterClock::kOddFrom) {
     env_.log.warning(concat("the time of keys was ", clock_text(-ahead),
@@ -89,6 +95,10 @@ void Coordinator::run_as_leader() {
   locks_.end_turn();
   grants_.begin_round();
   grants_.push_router_list();
+}
+
+void Coordinator::lead_ring() {
+  if (!group_.ready()) return;
   shared_.end_pause_after_restart();  // before the entries that let slots be served again
   leader_.on_pattern_verdict(locks_.pattern_verdict());
   leader_.advance(locks_.time());
@@ -108,10 +118,7 @@ Micros Coordinator::next_wake() const {
   if (finished()) return kNever;
   if (state_.locks().has_garbage() || (group_.leading() && group_.wants_turn())) return env_.now.mono;
   const Micros end = asked_to_end_at_ == kNever || stopping() ? stop_at_ : std::min(stays_until_, exit_by_);
-  const Micros next = std::min({group_.next_tick(), clients_.next_tick(), peers_.next_tick(), end});
-  if (!group_.leading()) return next;
-  return std::min({next, founder_.next_tick(), leader_.next_tick(), locks_.next_tick(), group_changes_.next_tick(),
-                   ring_requests_.next_tick(), shared_.next_tick(), group_.ready() ? grants_.next_tick() : kNever});
+  return std::min({group_.next_tick(), agenda_.next_wake(), end});
 }
 
 void Coordinator::request_stop(Now now) {
@@ -121,6 +128,7 @@ void Coordinator::request_stop(Now now) {
   exit_by_ = stop_deadline(env_.settings, now.mono);
   stays_until_ = now.mono + 2 * env_.micros(Setting::heartbeat_ms);  // others may be asked at the same time
   group_.announce_end();
+  agenda_.wake_all();
   end_unless_needed();
 }
 
@@ -202,6 +210,7 @@ void Coordinator::on_status_wanted(ConnId conn, std::string_view payload) {
 }
 
 void Coordinator::on_event(const NetEvent& event) {
+  if (event.kind != NetEvent::Kind::input || peers_.find(event.conn) == nullptr) agenda_.wake_all();
   if (event.kind == NetEvent::Kind::accepted) return clients_.accepted(event.conn, env_.now);
   if (group_.links().owns(event.conn)) {
     return group_.links().on_event(
@@ -252,6 +261,7 @@ void Coordinator::on_peer_event(const NetEvent& event, Peer& peer) {
 }
 
 void Coordinator::on_peer_frame(ConnId conn, Peer& peer, const protocol::Frame& frame) {
+  if (frame.type != FrameType::request && frame.type != FrameType::raft) agenda_.wake_all();
   if (frame.type == FrameType::status_wanted) return on_status_wanted(conn, frame.payload);
   if (frame.type == FrameType::users_query) return user_feed_.on_query(conn, peer, frame.payload);
   // A follower keeps the report, too: it may be the next leader.
@@ -474,6 +484,7 @@ int64_t Coordinator::replicas(std::span<const session::Place>) const {
 
 void Coordinator::run(LockRequest request) {
   const protocol::CommandSpec& command = *request.spec;
+  if (!command.has(protocol::kTakesKeys | protocol::kLockCommand)) agenda_.wake_all();
   if (SharedRequests::takes(command)) return shared_.run(std::move(request));
   if (command.id == CommandId::ring || command.id == CommandId::lock) {
     const std::string_view unknown = request.command().args[1].substr(0, 128);
@@ -494,6 +505,7 @@ void Coordinator::apply(const raft::Entry& entry) {
   const bool founded_before = state_.ring().founded();
   const Result<Applied> applied = state_.apply(entry.index, entry.data);
   if (!applied.ok()) return group_.end(applied.status());
+  if (!applied->locks) agenda_.wake_all();
   if (group_.leading() && !founded_before) leader_.on_founded();
   if (applied->table_changed) table_changed();
   if (!founded_before && state_.ring().founded()) {
@@ -507,6 +519,7 @@ void Coordinator::apply(const raft::Entry& entry) {
 }
 
 void Coordinator::table_changed() {
+  agenda_.wake_all();
   leader_.table_changed();
   grants_.table_changed();
   const RingState& ring = state_.ring();
@@ -552,6 +565,7 @@ Status Coordinator::restore(std::string_view snapshot) {
 }
 
 void Coordinator::leadership(bool leading, raft::Term term, raft::ServerId leader) {
+  agenda_.wake_all();
   if (group_.leading() && !(leading && term == group_.term())) {
     group_.resign();
     grants_.resign();

@@ -8,6 +8,7 @@
 // calls come from one event loop. Transport, the disks, Random and Log are not owned and outlive it.
 #pragma once
 
+#include "base/world/agenda.h"
 #include "coordinator/requests/cluster_founder.h"
 #include "coordinator/requests/grants.h"
 #include "coordinator/requests/group_change_service.h"
@@ -23,6 +24,7 @@ class Coordinator final : public Process, private raft::StateMachine, private se
   [[nodiscard]] Status start(Now now) override;
   void turn(Now now, std::span<const NetEvent> events) override;
   [[nodiscard]] Micros next_wake() const override;
+  [[nodiscard]] std::string_view overslept() const override { return agenda_.overslept(); }
   void request_stop(Now now) override;
   [[nodiscard]] uint64_t stop_progress() const override { return stays_until_; }
   [[nodiscard]] bool finished() const override { return group_.ended().has_value(); }
@@ -43,6 +45,10 @@ class Coordinator final : public Process, private raft::StateMachine, private se
   [[nodiscard]] uint16_t port() const { return group_.port(); }
 
  private:
+  enum Part : uint8_t { kClients, kLeading, kRing };
+
+  void fill_agenda();
+  void wake_parts_with_work();
   void on_event(const NetEvent& event);
   void on_peer_event(const NetEvent& event, Peer& peer);
   void on_peer_frame(ConnId conn, Peer& peer, const protocol::Frame& frame);
@@ -61,7 +67,8 @@ class Coordinator final : public Process, private raft::StateMachine, private se
   void follow_rules();
   [[nodiscard]] bool refuse_quarantined(const Origin& origin, const session::RawRequest& request,
                                         protocol::Sent sent = protocol::Sent::once);
-  void run_as_leader();
+  void lead_locks();
+  void lead_ring();
   void order_restart();
   void exit_for_restart();
   void end_unless_needed();
@@ -75,7 +82,10 @@ class Coordinator final : public Process, private raft::StateMachine, private se
   void begin_snapshot() override;
   [[nodiscard]] Piece continue_snapshot(std::string& out) override { return state_.continue_snapshot(out); }
   [[nodiscard]] Status restore(std::string_view snapshot) override;
-  void read_ready(uint64_t context) override { grants_.end_round(context, group_.leading()); }
+  void read_ready(uint64_t context) override {
+    agenda_.wake(kRing);
+    grants_.end_round(context, group_.leading());
+  }
   void read_failed(uint64_t context) override { grants_.end_round(context, false); }
   void leadership(bool leading, raft::Term term, raft::ServerId leader) override;
 
@@ -112,6 +122,7 @@ class Coordinator final : public Process, private raft::StateMachine, private se
   protocol::RequestParser parser_;
   // What the lock service was last told: the rules in force, and the beginning of their change.
   std::optional<std::pair<std::vector<std::string>, TableVersion>> followed_rules_;
+  Agenda agenda_;
   uint64_t followed_shared_revision_ = 1;  // by this process itself
   uint64_t proposed_digest_ = 0;           // the index of the last mark that was proposed
   Micros asked_to_end_at_ = kNever;

@@ -4,6 +4,7 @@
 
 #include <cmath>
 #include "base/check.h"
+#include "base/short_bytes.h"
 #include "base/text.h"
 #include "engine/absent_keys.h"
 #include "engine/change/apply.h"
@@ -68,7 +69,16 @@ void Call::bulk_paced(std::string_view text) {
   const size_t payload_bytes = payload.size() + more_payload.size();
   const size_t bytes = kShortOpHeaderBytes + key.text.size() + payload_bytes;
   if (out.empty() && out.capacity() < bytes) out.reserve(bytes);  // most commands have one op
-  append_op_header(out, code, key.db, key.text, payload_bytes);
+  if (constexpr size_t kShortKey = 100; key.text.size() <= kShortKey) {
+    ShortBytes<kShortKey + 2 * kVarintBytesMax> header;
+    header.fixed(code);
+    header.fixed(key.db);
+    header.text(key.text);
+    header.varint(payload_bytes);
+    out.append(header.bytes());
+  } else {
+    append_op_header(out, code, key.db, key.text, payload_bytes);
+  }
   out.append(payload);
   if (!more_payload.empty()) out.append(more_payload);
   step(key.text.size() + payload_bytes);
@@ -103,12 +113,13 @@ Entry* Call::find_as_stored(const Key& key) {
   return entry;
 }
 
-Entry* Call::find_to_read(const Key& key, Use use) {
-  Entry* entry = use == Use::touch ? find(key) : find_as_stored(key);
+[[gnu::flatten]] Entry* Call::find_to_read(const Key& key, Use use) {
+  Entry* entry = find_as_stored(key);
   ++(entry == nullptr ? statistics.misses : statistics.hits);
   if (entry == nullptr) {
     if (context.found_absent != nullptr) context.found_absent->add(key.db, key.hash);
   } else if (use == Use::touch) {
+    if (entry->has_compressed_elements()) store.expand_elements(key, *entry);
     store.note_access(entry);
   }
   return entry;
@@ -198,7 +209,7 @@ void Call::protect_if_found_absent(const Key& key) {
   if (context.found_absent->take(key.db, key.hash)) protect(key);
 }
 
-void Call::remove(const Key& key) {
+[[gnu::noinline]] void Call::remove(const Key& key) {
   store.remove(key);
   ops.add(key.slot, {OpCode::drop, key.db, key.text, {}});
 }

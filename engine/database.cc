@@ -105,7 +105,9 @@ void Database::execute(const protocol::CommandSpec& command, std::span<const std
   scratch.clear();
   Call call{command, args, context, reply, state_->store, state_->statistics, ops, scratch, state_->scripts};
   call.first_hash = context.key_hash;
-  run_with_events(call, handler);
+  if (context.events != 0) return run_with_events(call, handler);
+  handler(call);
+  call.finish();
 }
 
 void Database::look_ahead(std::span<const KeyPlace> keys) const { state_->store.look_ahead(keys); }

@@ -122,7 +122,7 @@ void Loop::turn_http(Now now) {
 }
 
 void Loop::wait(Micros deadline, Micros wait_max) {
-  const Micros now = read_mono();
+  const Micros now = read_mono_for_wait();
   if (const Micros began = std::exchange(turned_at_, 0); began != 0) worked_ = now - began;
   const Micros left = network_->has_events() || deadline <= now ? 0 : deadline - now;
   poller_.note_time(now);

@@ -20,18 +20,19 @@ Micros read_micros(clockid_t clock) {
   return time.tv_sec * kMicrosPerSecond + time.tv_nsec / 1000;
 }
 
+std::atomic<Micros> known_sleep = 0;
+
 // How long the machine has been suspended since it was started. Two clocks tell it, which cannot be read at one moment:
 // a little more than before is the time between the two readings. Much more is a suspension, unless the process stood
 // still between them; then they are read again.
 Micros time_asleep() {
   constexpr Micros kLeast = kMicrosPerMilli;
-  static std::atomic<Micros> known = 0;
   for (;;) {
     const Micros awake = read_micros(CLOCK_MONOTONIC);
     const Micros asleep = read_micros(CLOCK_BOOTTIME) - awake;
-    Micros before = known.load(std::memory_order_relaxed);
+    Micros before = known_sleep.load(std::memory_order_relaxed);
     if (asleep < before + kLeast) return before;
-    if (read_micros(CLOCK_MONOTONIC) - awake < kLeast / 2) known.compare_exchange_strong(before, asleep);
+    if (read_micros(CLOCK_MONOTONIC) - awake < kLeast / 2) known_sleep.compare_exchange_strong(before, asleep);
   }
 }
 
@@ -43,6 +44,8 @@ Micros read_mono() {
   const Micros awake = read_micros(CLOCK_MONOTONIC_RAW);
   return awake + time_asleep();
 }
+
+Micros read_mono_for_wait() { return read_micros(CLOCK_MONOTONIC_RAW) + known_sleep.load(std::memory_order_relaxed); }
 
 Now read_clocks() {
   const Micros mono = read_mono();

@@ -13,4 +13,8 @@ namespace chainring::io {
 [[nodiscard]] Now read_clocks();
 [[nodiscard]] Micros read_mono();
 
+// The same as read_mono() with a third of the work. It misses a suspension of the machine since the last read_mono(),
+// so no lease may depend on it.
+[[nodiscard]] Micros read_mono_for_wait();
+
 }  // namespace chainring::io

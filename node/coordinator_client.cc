@@ -71,6 +71,7 @@ bool CoordinatorClient::adopt_table(const protocol::TableMessage& message) {
   view_.identity.cluster_id = message.cluster_id;
   view_.table = *std::move(table);
   chains_change_ = std::ranges::any_of(message.ranges, [](const auto& range) { return range.next_epoch != 0; });
+  has_learners_ = std::ranges::any_of(message.ranges, [](const auto& range) { return !range.goal.empty(); });
   view_.self = view_.member_of(view_.identity.incarnation);
   return true;
 }

@@ -45,6 +45,7 @@ class CoordinatorClient {
   // Sends what is due. Call it once in a turn. `stopping`: the node is only waiting for its clients to close.
   void tick(bool stopping);
   [[nodiscard]] Micros next_tick() const { return std::min(heartbeat_at_, link_.next_tick()); }
+  [[nodiscard]] bool chains_change() const { return chains_change_ || has_learners_; }  // by the cluster map
   void send_soon() { heartbeat_due_ = true; }  // the next tick() sends a heartbeat
   void send_cut();                             // the view's cut number [one-cut]
   void give_up_lease() { view_.lease.give_up(); }
@@ -92,6 +93,7 @@ class CoordinatorClient {
   Log& log_;
   Micros heartbeat_at_ = 0;  // of the next regular one
   bool heartbeat_due_ = false;
+  bool has_learners_ = false;
   bool chains_change_ = false;  // the cluster map intends new chains
   Micros started_at_ = 0;
   Micros heard_at_ = 0;

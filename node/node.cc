@@ -43,6 +43,7 @@ Node::Node(Settings settings, Transport& transport, Random& random, Log& log, se
   view_.machine = sessions_.facts().machine;
   store_.apply_settings(view_.settings, log);
   store_.committer.use_listeners(channels_, channels_);
+  fill_agenda();
 }
 
 Status Node::start(Now now) {
@@ -59,66 +60,39 @@ Status Node::start(Now now) {
   }
   sessions_.set_port(view_.port);
   coordinator_.start();
+  agenda_.review();
   return Status();
 }
 
 void Node::turn(Now now, std::span<const NetEvent> events) {
   view_.now = now;
+  agenda_.begin_turn(now.mono);
+  if (std::exchange(was_serving_, view_.serving()) != view_.serving()) agenda_.wake_all();
   view_.quarantine.begin_turn(now.mono);
   store_.chains().note_time(now.mono);
   store_.statistics.begin_turn(now.worked);
-  store_.memory.set_may_evict(may_change_values());
+  if (store_.memory.evicts()) store_.memory.set_may_evict(may_change_values());
   if (store_.memory.evicts() && store_.database() != nullptr) store_.database()->note_time(view_.key_time());
   ++view_.turn;
   if (append_log_.needs_marks() && view_.cut.tick(view_.key_time(), now.mono)) spread_cut();
   sessions_.begin_turn(now);
-  const std::vector<ConnId> waiting_links = accepted_links_.take_waiting();
-  direct_clients_.continue_walk();
+  if (accepted_links_.any_waiting()) unread_links_ = accepted_links_.take_waiting();
+  if (direct_clients_.has_walks()) direct_clients_.continue_walk();
   for (const NetEvent& event : events) {
     on_event(event);
     if (finished_) return;
   }
-  continue_executions();
-  accepted_links_.resume(waiting_links);
-  direct_clients_.give_up_replies();
-  call_waiters();
-  // May execute requests that were held back, so it comes before the steps that handle ops.
-  sessions_.flush(now);
-  channels_.update();
-  expire();
-  evict();
-  member_links_.update();
-  accepted_links_.tick();
-  copy_to_learners();
-  check_rules();
-  work_on_disk();
-  check_memory();
-  coordinator_.tick(stopping_);
-  direct_clients_.leader_requests().tick(coordinator_link_);
-  member_links_.send_messages();
+  wake_parts_with_work();
+  const bool has_worked = agenda_.work();
+  if (has_worked || store_.chains().has_messages()) member_links_.send_messages();
   store_.memory.update_backpressure();
-  check_drain();
-  store_.memory.free_some(now.mono);
-  if (Allocator* const allocator = sessions_.facts().allocator; allocator != nullptr && !saver_.is_at_work()) {
-    store_.defragmenter.work(*allocator, now.mono);
-  }
+  if (drain_.has_begun()) check_drain();
+  if (has_worked) wake_parts_with_work();
+  agenda_.wake_by(kAcks, store_.chains().next_message_at());
+  if (store_.chains().next_message_at() == kNever) agenda_.cancel(kAcks);
+  agenda_.end_turn();
   if (!store_.chains().broken().ok()) end(store_.chains().broken());
   if (stopping_ && sessions_.count() == 0 && !append_log_.is_closing() && !map_file_.is_closing()) finished_ = true;
-}
-
-Micros Node::next_wake() const {
-  const Micros now = view_.now.mono;
-  Micros next = std::min({coordinator_.next_tick(), direct_clients_.next_tick(), requests_.next_tick(), next_expiry(),
-                          drain_.next_tick(), saver_.next_tick(), append_log_.next_tick(), disk_copies_.next_tick(),
-                          map_file_.next_tick(), accepted_links_.next_tick(), member_links_.next_tick(),
-                          transactions_.next_tick(), channels_.next_tick(), router_requests_.next_give_up(),
-                          store_.chains().next_message_at(), store_.blocking.waiters().next_call()});
-  if (view_.table.has_ranges()) next = std::min(next, store_.eviction.next_work(now));
-  if (!saver_.is_at_work()) next = std::min(next, store_.defragmenter.next_work());
-  if (copying_goes_on_) next = std::min(next, std::max(copy_rate_.next(now), copy_pace_.next(now)));
-  next = std::min(next, store_.memory.next_freeing(now));
-  const bool at_once = store_.executions.any_ready() || accepted_links_.any_waiting() || moved_keys_check_.has_work();
-  return at_once ? now : next;
 }
 
 void Node::request_stop(Now now) {
@@ -129,10 +103,10 @@ void Node::request_stop(Now now) {
   saver_.use_reserve();
   coordinator_.send_soon();  // the heartbeat carries the request to leave
   check_drain();
+  agenda_.wake_by(kCoordinators, 0);
 }
 
 void Node::check_drain() {
-  if (!drain_.has_begun()) return drain_.warn_of_long_save();
   if (stopping_) return;
   const Drain::Step step = drain_.update();
   if (step == Drain::Step::final_save) begin_final_save();
@@ -191,11 +165,13 @@ void Node::end(Status why) {
 }
 
 void Node::on_event(const NetEvent& event) {
+  if (event.kind != NetEvent::Kind::input) agenda_.wake_all();
   if (event.kind == NetEvent::Kind::accepted) {
     if (stopping_) return transport_.close(event.conn);
     return sessions_.accepted(event.conn, view_.now);
   }
   if (coordinator_link_.owns(event.conn)) {
+    agenda_.wake_all();
     coordinator_.on_event(event);
     coordinator_link_.frames(view_.now.mono, [this](const protocol::Frame& frame) { on_coordinator_frame(frame); });
     return;
@@ -207,6 +183,13 @@ void Node::on_event(const NetEvent& event) {
 }
 
 void Node::on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId via, const protocol::Frame& frame) {
+  using protocol::FrameType;
+  if (Eviction::handles(frame.type)) {
+    agenda_.wake(kEviction);
+    return store_.eviction.on_frame(from, frame.type, frame.payload, view_.now.mono);
+  }
+  if (frame.type != FrameType::records && frame.type != FrameType::ack && frame.type != FrameType::ack_wanted)
+    agenda_.wake_all();
   if (frame.type == protocol::FrameType::cut) return on_cut(frame.payload);
   if (frame.type == protocol::FrameType::users) return apply_users(frame.payload);
   if (ChannelBroker::handles(frame.type)) return channels_.on_frame(peer.incarnation, via, frame);
@@ -215,7 +198,6 @@ void Node::on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId v
     return;
   }
   if (frame.type == protocol::FrameType::crashed) return coordinator_.on_crash_report(frame.payload);
-  if (Eviction::handles(frame.type)) return store_.eviction.on_frame(from, frame.type, frame.payload, view_.now.mono);
   if (!Chains::handles(frame.type)) return;  // frames of later versions are ignored
   const Status taken = store_.chains().on_frame(from, frame.type, frame.payload);
   if (!taken.ok()) log_.warning(concat("from node ", peer.id, ": ", taken.message()));
@@ -233,12 +215,17 @@ void Node::spread_cut() {
   coordinator_.send_cut();
 }
 
-void Node::work_on_disk() {
+void Node::work_on_files() {
   disk_copies_.work();
   saver_.work();
   if (view_.cut.hear(disk_copies_.last_mark(), view_.now.mono)) spread_cut();
-  append_log_.work();
   map_file_.work();
+  if (!drain_.has_begun()) drain_.warn_of_long_save();
+}
+
+void Node::work_on_log() {
+  append_log_.work();
+  if (append_log_.has_report_due()) agenda_.wake_all();
   store_.memory.set_waits_for_disk(append_log_.brakes());
   store_.prepared.set_waits_for_disk(append_log_.brakes());
 }
@@ -412,9 +399,9 @@ void Node::check_memory() {
   const protocol::CopyRoom before = memory.copy_room();
   memory.check(view_.now.mono);
   accepted_links_.tell_memory_state(memory.memory_state());
-  metrics_.note_memory();
   const protocol::CopyRoom room = memory.copy_room();
   if (room == before) return;
+  agenda_.wake_all();
   coordinator_.send_soon();  // the coordinators give slots to members that have room
   if (room == protocol::CopyRoom::none && store_.chains().learner().learns()) {
     log_.warning(concat("not enough memory for more slots: ", memory.used_bytes(), " bytes used, maxmemory is ",
@@ -445,7 +432,9 @@ void Node::call_waiters() {
 void Node::continue_executions() {
   if (store_.busy.any() && !view_.serving()) store_.executions.abort_all();
   store_.executions.resume();
-  append_log_.copy();
+}
+
+void Node::continue_transactions() {
   for (const ConnId link : member_links_.take_closed()) {
     transactions_.link_closed(link);
     channels_.link_closed(link);

@@ -1,8 +1,8 @@
 // A data node: one member of the ring, run by one event loop on one thread.
 //
 // Node constructs the components and connects them; the list of its members shows which component uses which. It passes
-// each network event to the component that handles it, and turn() fixes the order of the work in one iteration of the
-// loop. It also drives the background work (expiry, eviction and copies for new replicas) and the shutdown.
+// each network event to the component that handles it, and its agenda fixes the order of the work in one iteration of
+// the loop. It also drives the background work (expiry, eviction and copies for new replicas) and the shutdown.
 //
 // It uses no socket, file, clock or thread directly, so the simulator can run it. Thread-safety: none; all calls come
 // from the event loop. Transport, Random and Log are not owned and outlive it.
@@ -11,6 +11,7 @@
 #include <span>
 #include <string>
 
+#include "base/world/agenda.h"
 #include "node/coordinator_client.h"
 #include "node/limits/copy_pace.h"
 #include "node/limits/copy_rate.h"
@@ -24,7 +25,8 @@ class Node final : public Process, private PeerFrameHandler {
 
   [[nodiscard]] Status start(Now now) override;
   void turn(Now now, std::span<const NetEvent> events) override;
-  [[nodiscard]] Micros next_wake() const override;
+  [[nodiscard]] Micros next_wake() const override { return agenda_.next_wake(); }
+  [[nodiscard]] std::string_view overslept() const override { return agenda_.overslept(); }
   void request_stop(Now now) override;
   [[nodiscard]] uint64_t stop_progress() const override {
     return saver_.bytes_saved() + disk_copies_.bytes_read() + store_.chains().copies().bytes_sent();
@@ -53,6 +55,31 @@ class Node final : public Process, private PeerFrameHandler {
   [[nodiscard]] const ring::Table& table() const { return view_.table; }
 
  private:
+  enum Part : uint8_t {
+    kExecutions,
+    kLogCopy,
+    kTransactions,
+    kUnreadLinks,
+    kWaiters,
+    kClients,
+    kChannels,
+    kExpiry,
+    kEviction,
+    kLinks,
+    kFiles,
+    kLog,
+    kMemory,
+    kCoordinators,
+    kAcks
+  };
+
+  // ---- in node_agenda.cc
+  void fill_agenda();
+  void add_request_parts();
+  void add_background_parts();
+  void wake_parts_with_work();
+  [[nodiscard]] bool has_unusual_work() const;
+
   [[nodiscard]] Status why_not_serving(Now now) const;
 
   // ---- life
@@ -60,8 +87,10 @@ class Node final : public Process, private PeerFrameHandler {
   void on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId via, const protocol::Frame& frame) override;
   void on_cut(std::string_view payload);
   void spread_cut();
-  void work_on_disk();
+  void work_on_files();
+  void work_on_log();
   void continue_executions();
+  void continue_transactions();
   void call_waiters();
   void check_drain();
   void begin_final_save();
@@ -124,6 +153,9 @@ class Node final : public Process, private PeerFrameHandler {
   NodeMetrics metrics_{view_,         store_,        requests_,       direct_clients_, router_requests_,
                        transactions_, member_links_, accepted_links_, append_log_,     disk_budget_};
 
+  Agenda agenda_;
+  std::vector<ConnId> unread_links_;  // that used up their share of the last turn
+  bool was_serving_ = false;
   Micros expire_at_ = 0;
   CopyRate copy_rate_;
   CopyPace copy_pace_;

@@ -133,6 +133,7 @@ void NodeMetrics::write(Now now, MetricsWriter& out) const {
   out.value(Metric::node_requests_bounced, routed.bounced);
   out.value(Metric::node_member_reads, store_.member_reads());
   out.value(Metric::node_reads_referred, routed.referred);
+  out.value(Metric::cross_zone_bytes, member_links_.cross_zone_bytes());
   out.seconds(Metric::node_lease_left, view_.lease.left(now.mono));
   slots_and_keys(store_, out);
   out.value(Metric::node_data_max, store_.memory.max());

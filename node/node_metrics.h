@@ -28,7 +28,7 @@ class NodeMetrics {
         disk_budget_(disk_budget) {}
 
   // Call it at the end of each turn.
-  void note_memory() { memory_peak_ = std::max(memory_peak_, store_.memory.used_bytes()); }
+  void note_memory(uint64_t used_bytes) { memory_peak_ = std::max(memory_peak_, used_bytes); }
   void info(std::string_view section, session::InfoWriter& out) const;
   void write(Now now, MetricsWriter& out) const;
 

@@ -36,6 +36,36 @@ Micros handshake_timeout(Micros last_took) { return std::clamp(2 * last_took, kH
 
 std::string host_of(const std::string& address) { return address.substr(0, address.rfind(':')); }
 
+[[gnu::noinline]] bool take_piece(PieceReceiver& pieces, protocol::Frame frame,
+                                  const std::function<void(const protocol::Frame&)>& on_frame) {
+  std::shared_ptr<const std::string> owner;
+  if (pieces.add(frame, owner) == protocol::FrameState::error) return false;
+  on_frame(frame);
+  return true;
+}
+
+[[gnu::flatten]] bool consume_until(Transport& transport, ConnId conn,
+                                    const std::function<void(const protocol::Frame&)>& on_frame, PieceReceiver* pieces,
+                                    const auto& is_closed) {
+  // The input is read once. Bytes that arrive later come with a later event, so a peer cannot keep this turn going for
+  // ever.
+  const std::string_view input = transport.input(conn);
+  std::string_view rest = input;
+  for (protocol::Frame frame; !rest.empty(); rest.remove_prefix(frame.size)) {
+    const protocol::FrameState state = protocol::parse_frame(rest, frame);
+    if (state == protocol::FrameState::error) return false;
+    if (state == protocol::FrameState::need_more) break;
+    if (frame.type != protocol::FrameType::piece || pieces == nullptr) {
+      on_frame(frame);
+    } else if (!take_piece(*pieces, frame, on_frame)) {
+      return false;
+    }
+    if (is_closed()) return true;  // on_frame has closed the connection
+  }
+  if (rest.size() < input.size()) transport.consume(conn, input.size() - rest.size());
+  return true;
+}
+
 }  // namespace
 
 bool LoggedRefusals::is_new(std::string_view peer, std::string_view why) {
@@ -85,24 +115,7 @@ void send_pong(Transport& transport, ConnId conn, protocol::FrameType type) {
 
 bool consume_frames(Transport& transport, ConnId conn, const std::function<void(const protocol::Frame&)>& on_frame,
                     PieceReceiver* pieces) {
-  // The input is read once. Bytes that arrive later come with a later event, so a peer cannot keep this turn going for
-  // ever.
-  const std::string_view input = transport.input(conn);
-  size_t taken = 0;
-  for (;;) {
-    protocol::Frame frame;
-    const protocol::FrameState state = protocol::parse_frame(input.substr(taken), frame);
-    if (state == protocol::FrameState::error) return false;
-    if (state == protocol::FrameState::need_more) break;
-    std::shared_ptr<const std::string> owner;
-    const bool is_piece = frame.type == protocol::FrameType::piece && pieces != nullptr;
-    if (is_piece && pieces->add(frame, owner) == protocol::FrameState::error) return false;
-    on_frame(frame);
-    if (transport.output(conn) == nullptr) return true;  // on_frame has closed the connection, and its input is gone
-    taken += frame.size;
-  }
-  if (taken > 0) transport.consume(conn, taken);
-  return true;
+  return consume_until(transport, conn, on_frame, pieces, [&] { return transport.input(conn).empty(); });
 }
 
 Micros BackOff::next(Random& random) {
@@ -281,7 +294,7 @@ void PeerLink::update_relay_history(Micros now) {
 
 bool PeerLink::frames(Micros now, const std::function<void(const protocol::Frame&)>& on_frame) {
   if (!up_) return true;
-  if (consume_frames(transport_, conn_, on_frame, &pieces_)) return true;
+  if (consume_until(transport_, conn_, on_frame, &pieces_, [this] { return !up_; })) return true;
   fail("the other end sent a malformed frame", now);
   return false;
 }

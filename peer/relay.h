@@ -44,6 +44,7 @@ class Relays {
   [[nodiscard]] bool owns(ConnId conn) const { return other_end_.contains(conn); }
   void on_event(const NetEvent& event, Micros now);  // REQUIRES: owns(event.conn)
   void tick(Micros now);
+  [[nodiscard]] bool any() const { return !circuits_.empty(); }
   [[nodiscard]] Micros next_tick() const;
   [[nodiscard]] size_t count() const { return circuits_.size(); }
 

@@ -17,18 +17,6 @@ std::vector<std::string> parse_lock_prefixes(std::string_view setting) {
   return prefixes;
 }
 
-bool is_lock_key(std::string_view key, const std::vector<std::string>& prefixes) {
-  if (key.empty()) return false;
-  const std::string_view tag = hash_tag(key);
-  // Every request passes here, and the first byte settles it for most keys without a call of memcmp().
-  for (const std::string& prefix : prefixes) {
-    if (prefix.empty()) continue;
-    if ((key[0] == prefix[0] && key.starts_with(prefix)) || (tag[0] == prefix[0] && tag.starts_with(prefix)))
-      return true;
-  }
-  return false;
-}
-
 std::string too_many_lock_keys() {
   return concat("ERR a command or transaction may name at most ", kLockKeysMax, " lock keys");
 }

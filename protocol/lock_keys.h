@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "protocol/placement_rules.h"
+#include "protocol/slot.h"
 
 namespace chainring::protocol {
 
@@ -16,7 +17,19 @@ namespace chainring::protocol {
 [[nodiscard]] std::vector<std::string> parse_lock_prefixes(std::string_view setting);
 
 // Whether the key, or its {hash tag}, begins with one of the prefixes. Empty prefixes are ignored.
-[[nodiscard]] bool is_lock_key(std::string_view key, const std::vector<std::string>& prefixes);
+// `tag` is hash_tag(key). For most keys the first byte settles it, without a call of memcmp().
+[[nodiscard]] inline bool has_lock_prefix(std::string_view key, std::string_view tag,
+                                          const std::vector<std::string>& prefixes) {
+  if (key.empty()) return false;
+  for (const std::string& prefix : prefixes) {
+    if (key[0] != prefix[0] && tag[0] != prefix[0]) continue;
+    if (!prefix.empty() && (key.starts_with(prefix) || tag.starts_with(prefix))) return true;
+  }
+  return false;
+}
+[[nodiscard]] inline bool is_lock_key(std::string_view key, const std::vector<std::string>& prefixes) {
+  return has_lock_prefix(key, hash_tag(key), prefixes);
+}
 // The same, or whether a lock pattern in force matches [lock-patterns].
 [[nodiscard]] inline bool is_lock_key(std::string_view key, const std::vector<std::string>& prefixes,
                                       const Placement& placement) {

@@ -66,9 +66,11 @@ class PlacementRules {
   [[nodiscard]] bool empty() const { return rules_.empty(); }
   // The bytes that decide the slot: the {tag}, else the tag of the first rule that matches, else the whole key.
   [[nodiscard]] std::string_view tag_of(std::string_view key) const;
-  [[nodiscard]] Slot slot_of(std::string_view key) const {
+  [[nodiscard]] Slot slot_of(std::string_view key) const { return slot_of(key, hash_tag(key)); }
+  // REQUIRES: `tag` is hash_tag(key).
+  [[nodiscard]] Slot slot_of(std::string_view key, std::string_view tag) const {
     const bool may_match = !key.empty() && first_bytes_[static_cast<uint8_t>(key[0])];
-    return may_match ? protocol::slot_of_tag(tag_of(key)) : protocol::slot_of(key);
+    return slot_of_tag(may_match ? tag_of(key) : tag);
   }
   // Whether a lock pattern matches. Keys that begin with a lock prefix are locks, too (protocol/lock_keys.h).
   [[nodiscard]] bool makes_lock(std::string_view key) const { return !lock_rules_.empty() && matches_lock_rule(key); }
@@ -94,6 +96,7 @@ class Placement {
 
   // The one way from a key to its slot.
   [[nodiscard]] Slot slot_of(std::string_view key) const { return in_force_.slot_of(key); }
+  [[nodiscard]] Slot slot_of(std::string_view key, std::string_view tag) const { return in_force_.slot_of(key, tag); }
   [[nodiscard]] bool changing() const { return changing_; }
   [[nodiscard]] bool makes_lock(std::string_view key) const { return in_force_.makes_lock(key); }
   // Whether the change that is under way would make the key a lock, or data again.

@@ -52,17 +52,9 @@ uint16_t crc16(std::string_view bytes) {
   return static_cast<uint16_t>(crc);
 }
 
-std::string_view hash_tag(std::string_view key) {
-  const size_t open = key.find('{');
-  if (open == std::string_view::npos) return key;
-  const size_t close = key.find('}', open + 1);
-  if (close == std::string_view::npos || close == open + 1) return key;
-  return key.substr(open + 1, close - open - 1);
-}
+[[gnu::flatten]] Slot slot_of_tag(std::string_view tag) { return static_cast<Slot>(crc16(tag) % kSlotCount); }
 
-Slot slot_of_tag(std::string_view tag) { return static_cast<Slot>(crc16(tag) % kSlotCount); }
-
-Slot slot_of(std::string_view key) { return slot_of_tag(hash_tag(key)); }
+[[gnu::flatten]] Slot slot_of(std::string_view key) { return slot_of_tag(hash_tag(key)); }
 
 uint64_t key_hash(std::string_view key) { return XXH3_64bits(key.data(), key.size()); }
 

@@ -16,7 +16,13 @@ namespace chainring::protocol {
 [[nodiscard]] uint16_t crc16(std::string_view bytes);
 // The bytes that decide the slot: the part between the first '{' and the next '}' when it is not empty, else the whole
 // key.
-[[nodiscard]] std::string_view hash_tag(std::string_view key);
+[[nodiscard]] inline std::string_view hash_tag(std::string_view key) {
+  const size_t open = key.find('{');
+  if (open == std::string_view::npos) return key;
+  const size_t close = key.find('}', open + 1);
+  if (close == std::string_view::npos || close == open + 1) return key;
+  return key.substr(open + 1, close - open - 1);
+}
 // By Redis' rule alone. Code that serves requests uses a Placement (protocol/placement_rules.h), which also applies the
 // placement rules.
 [[nodiscard]] Slot slot_of(std::string_view key);

@@ -21,7 +21,8 @@ class Backpressure {
   Backpressure(session::Clients& clients, Links& links, Dispatcher& dispatcher, const Settings& settings)
       : clients_(clients), links_(links), dispatcher_(dispatcher), settings_(settings) {}
 
-  void hold(session::ClientId client, HoldCause cause) {
+  [[nodiscard]] bool holds_any() const { return !by_cause_.empty(); }
+  [[gnu::noinline]] void hold(session::ClientId client, HoldCause cause) {
     by_cause_[cause].push_back(client);
     clients_.hold(client, cause.reason);
   }

@@ -47,6 +47,7 @@ void Diagnostics::metrics(MetricsWriter& out) const {
   out.value(Metric::router_reads, dispatcher_.reads().at_heads, {"head"});
   out.value(Metric::router_reads, dispatcher_.reads().at_others, {"other"});
   out.value(Metric::router_reads_referred, dispatcher_.reads().referred);
+  out.value(Metric::cross_zone_bytes, links_.cross_zone_bytes());
   out.value(Metric::router_retries, dispatcher_.retries());
   out.value(Metric::router_timeouts, dispatcher_.timeouts());
   out.value(Metric::router_wide, operations_.wide_count());

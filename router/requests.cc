@@ -11,7 +11,6 @@
 #include "router/operation/split.h"
 #include "router/peer/every_router.h"
 #include "router/script/scripts_command.h"
-#include "session/diagnostics/monitors.h"
 #include "session/pubsub/tracking.h"
 
 namespace chainring::router {
@@ -69,44 +68,44 @@ Requests::Requests(session::Clients& clients, Links& links, Dispatcher& dispatch
       sentinel_(sentinel),
       lock_prefixes_(protocol::parse_lock_prefixes(settings.text(Setting::lock_prefixes))) {}
 
-void Requests::begin_turn() {
-  replica_reads_allowed_ = settings_.text(Setting::read_from) == "any";
+void Requests::settings_changed() {
+  timeout_ = settings_.number(Setting::request_timeout_ms) * kMicrosPerMilli;
+  dispatcher_.set_reads_anywhere(settings_.text(Setting::read_from) == "any");
   dispatcher_.set_read_locality(static_cast<size_t>(settings_.number(Setting::read_locality)));
   const int64_t slow_after = settings_.number(Setting::slowlog_log_slower_than);
   dispatcher_.set_slow_after(slow_after < 0 ? kNever : slow_after);
-  dispatcher_.begin_turn(now_.mono);
-  dispatcher_.set_monitored(clients_.monitors().active());
 }
 
-void Requests::end_turn() {
+void Requests::start_operations() {
   std::erase_if(scripts_again_,
                 [this](const auto& script) { return !clients_.is_held(script.first, session::HoldReason::execution); });
   operations_.start_waiting();
 }
 
-Micros Requests::deadline() const {
-  return now_.mono + settings_.number(Setting::request_timeout_ms) * kMicrosPerMilli;
-}
-
-void Requests::look_ahead(std::span<session::ParsedRequest> requests) {
-  if (requests.size() < 2) return;
-  std::array<Place, session::RequestBatch::kRequestsMax> slots{};
+// No cluster map is applied within a batch, so these places hold until the requests are sent.
+[[gnu::flatten]] void Requests::look_ahead(std::span<session::ParsedRequest> requests) {
+  std::array<Place, session::RequestBatch::kRequestsMax> places{};
   size_t count = 0;
-  for (const session::ParsedRequest& request : requests) {
-    const bool has_key = request.command != nullptr && request.command->first_key == 1 && request.args.size() > 1;
-    if (has_key) slots[count++] = table_.placement().slot_of(request.args[1]);
+  for (session::ParsedRequest& request : requests) {
+    request.is_placed =
+        request.command != nullptr && request.command->has(protocol::kOneKey) && request.args.size() > 1;
+    if (request.is_placed) places[count++] = request.slot = placing().place_of(request.args[1]);
   }
-  dispatcher_.look_ahead({slots.data(), count});
+  if (count > 1) dispatcher_.look_ahead({places.data(), count});
 }
 
-void Requests::request(const session::ClientRequest& request) {
-  backpressure_.throttle(request.ticket.client, [&] { start(request, deadline()); });
+[[gnu::flatten]] void Requests::request(const session::ClientRequest& request) {
+  backpressure_.throttle(request.ticket.client, [&] {
+    if (!request.is_placed || request.tracks || !request.guard.empty()) return start(request, deadline());
+    if (protocol::may_write(*request.command)) request.written->add(request.slot);
+    forward(request, request.slot, request.bytes, deadline());
+  });
 }
 
-void Requests::start(const session::ClientRequest& request, Micros deadline) {
+[[gnu::noinline]] void Requests::start(const session::ClientRequest& request, Micros deadline) {
   const protocol::CommandSpec& command = *request.command;
   if (command.id == protocol::CommandId::explain) {
-    return diagnostics_.explain(request, placing().place_of(request.args[1]), replica_reads_allowed_);
+    return diagnostics_.explain(request, placing().place_of(request.args[1]), dispatcher_.reads_anywhere());
   }
   if (protocol::is_sentinel_query(command.id)) return sentinel_.request(clients_, request);
   if (protocol::is_backup(command.id)) return exports_.request(request, deadline);
@@ -140,8 +139,7 @@ void Requests::start(const session::ClientRequest& request, Micros deadline) {
     case Plan::Kind::one_place:
       return start_at_one_place(request, deadline);
     case Plan::Kind::split:
-      return operations_.begin(
-          operations_.make<Split>(request, plan_, deadline, replica_reads_allowed_ && !request.tracks));
+      return operations_.begin(operations_.make<Split>(request, plan_, deadline, !request.tracks));
     case Plan::Kind::spans:
       return start_spanning(request, deadline);
     case Plan::Kind::all_slots:
@@ -163,21 +161,28 @@ void Requests::start_at_one_place(const session::ClientRequest& request, Micros 
     return begin_alone<ScriptsCommand>(request, deadline, eval_texts_);
   }
   const Place place = plan_.keys.empty() && is_slot(plan_.place) ? served_slot() : plan_.place;
-  uint16_t flags = flags_of(request);
   std::string_view bytes = request.bytes;
   if (protocol::runs_script(command)) {
     if (!plan_.keys.empty() && spanning_scripts_.spans(request.args[1])) return start_spanning(request, deadline);
     bytes = eval_texts_.with_text(request, place);
     // One that has not run yet may turn out to use keys of other slots, and one without keys may use others each time.
     if (plan_.keys.empty() || !spanning_scripts_.stays(request.args[1])) {
-      return begin_alone<FirstRun>(request, deadline, place, flags, bytes, spanning_scripts_);
+      return begin_alone<FirstRun>(request, deadline, place, flags_of(request), bytes, spanning_scripts_);
     }
   }
-  const bool anywhere = replica_reads_allowed_ && !request.tracks;  // only heads tell of changes
-  if (anywhere && any_member_answers(command)) flags |= protocol::kRequestAnyMember;
+  forward(request, place, bytes, deadline);
+}
+
+void Requests::forward(const session::ClientRequest& request, Place place, std::string_view bytes, Micros deadline) {
+  const protocol::CommandSpec& command = *request.command;
+  uint16_t flags = flags_of(request);
+  if (!request.tracks && any_member_answers(command))
+    flags |= protocol::kRequestAnyMember;  // only heads tell of changes
+  const session::Rank rank = place == kRingPlace ? session::Rank::none : session::rank_of(command);
+  const std::string_view key = command.first_key == 1 ? request.args[1] : std::string_view();
   const Recipient to{request.ticket};
   const uint64_t client = request.names_client ? request.ticket.client : 0;
-  dispatcher_.submit({place, request.db, flags, bytes, to, deadline, request.alone, client}, now_.mono);
+  dispatcher_.submit({place, request.db, flags, bytes, to, deadline, request.alone, client, rank, key}, now_.mono);
 }
 
 // A script may use data whatever keys it names.
@@ -203,7 +208,7 @@ void Requests::submit_guarded(std::string_view guard_name, Dispatcher::Submissio
 }
 
 // Nobody waits for the replies. The messages leave before the client hears of its script.
-void Requests::publish_lock_messages(std::string_view& reply) {
+[[gnu::noinline]] void Requests::publish_lock_messages(std::string_view& reply) {
   for (const protocol::LockMessage& message : protocol::take_messages(reply)) {
     const std::string_view args[] = {message.sharded ? "SPUBLISH" : "PUBLISH", message.channel, message.text};
     const uint16_t flags = protocol::request_flags(protocol::RespVersion::resp2, true);
@@ -219,7 +224,7 @@ void Requests::answered(const Recipient& to, Ending ending, std::string_view rep
   operations_.retire_if_finished(operation);
 }
 
-void Requests::extend_deadline(Outstanding& request) {
+[[gnu::noinline]] void Requests::extend_deadline(Outstanding& request) {
   dispatcher_.wait_on(request, deadline());
   operations_.extend_waiting(request.to.ticket.client, deadline());
 }
@@ -247,6 +252,7 @@ void Requests::transaction(const session::ClientTransaction& transaction) {
   Dispatcher::Submission request{transaction.place,   transaction.db,       flags,
                                  transaction.payload, {transaction.ticket}, deadline()};
   if (transaction.names_client) request.client = client;
+  if (transaction.writes) request.rank = session::Rank::message;
   if (!transaction.guard.empty() && transaction.writes && (is_slot(transaction.place) || transaction.runs_scripts)) {
     request.alone = transaction.alone;
     if (!is_slot(request.place)) request.place = served_slot();

@@ -32,8 +32,10 @@ class Requests final : public session::Backend, public Dispatcher::Receiver {
            EvalTexts& eval_texts, WaitingKeys& waiting_keys, session::LockWaits& lock_waits, Channels& channels,
            OtherRouters& other_routers, Diagnostics& diagnostics, Sentinel& sentinel);
 
-  void begin_turn();
-  void end_turn();
+  void settings_changed() override;
+  // Starts the operations that have waited. Call it in every turn while has_operations().
+  void start_operations();
+  [[nodiscard]] bool has_operations() const { return operations_.need_ticks() || !scripts_again_.empty(); }
   [[nodiscard]] Exports& exports() { return exports_; }
   [[nodiscard]] Placing placing() const { return {lock_prefixes_, table_.placement()}; }
   void set_lock_prefixes(const std::vector<std::string>& prefixes) { lock_prefixes_ = prefixes; }
@@ -86,7 +88,8 @@ class Requests final : public session::Backend, public Dispatcher::Receiver {
     return clients_.address_of(to.ticket.client);
   }
 
-  [[nodiscard]] Micros deadline() const;
+  [[nodiscard]] Micros deadline() const { return now_.mono + timeout_; }
+  void forward(const session::ClientRequest& request, Place place, std::string_view bytes, Micros deadline);
   void start(const session::ClientRequest& request, Micros deadline);
   // These three REQUIRE that the request is in plan_.
   void start_at_one_place(const session::ClientRequest& request, Micros deadline);
@@ -121,7 +124,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver {
   Sentinel& sentinel_;
   Exports exports_{clients_, operations_};
   ExpiryHolds expiry_holds_{operations_};
-  bool replica_reads_allowed_ = true;  // whether the setting read-from is "any", as of this turn
+  Micros timeout_ = 0;  // request-timeout-ms
   std::vector<std::string> lock_prefixes_;
   Plan plan_;
   protocol::RequestParser parser_;  // for requests that are routed again

@@ -30,7 +30,10 @@ Router::Router(Settings settings, Transport& transport, Random& random, Log& log
       links_(transport, random, log, settings_, *this),
       dispatcher_(links_, requests_, quarantine_, random),
       sentinel_port_(sentinel_, settings_, transport, random, log),
-      operations_({links_, dispatcher_, table_, random, clients_}, now_) {}
+      operations_({links_, dispatcher_, table_, random, clients_}, now_) {
+  requests_.settings_changed();
+  fill_agenda();
+}
 
 Status Router::start(Now now) {
   now_ = now;
@@ -44,38 +47,28 @@ Status Router::start(Now now) {
   requests_.exports().start(now);
   leader_.start(identity_.incarnation, settings_.announced_port(port_), now.mono);
   links_.tick(now.mono, identity_);
+  agenda_.review();
   return {};
 }
 
 void Router::turn(Now now, std::span<const NetEvent> events) {
   now_ = now;
+  agenda_.begin_turn(now.mono);
   quarantine_.begin_turn(now.mono);
-  requests_.begin_turn();
+  dispatcher_.begin_turn(now.mono);
   clients_.begin_turn(now);
-  sentinel_port_.clients().begin_turn(now);
   for (const NetEvent& event : events) on_event(event);
-  leader_.tick(now.mono);
-  links_.tick(now.mono, identity_);
-  if (std::exchange(links_opened_, false)) retry_operations();  // once, since it looks at all slots
-  dispatcher_.tick(now.mono);
-  operations_.for_each_wide([&](Operation& operation) { operation.tick(now.mono); });
-  backpressure_.tick();
-  if (hand_over_.tick(now.mono)) close_ports();
-  clients_.flush(now);
-  sentinel_port_.flush(now);
-  sentinel_.tick(now.mono);
-  channels_.announce_listeners(now.mono);
-  other_routers_.tick(now.mono);
-  requests_.end_turn();
-  free_pages_.limit(clients_.facts().allocator, settings_.memory_budget(), now.mono);
-  lock_waits_.tick(now.mono);
-  links_.end_batches();
+  wake_parts_with_work();
+  if (agenda_.work()) wake_parts_with_work();
+  agenda_.wake_by(kLinks, links_.end_turn(now.mono));
+  agenda_.end_turn();
 }
 
 void Router::on_event(const NetEvent& event) {
   if (event.kind == NetEvent::Kind::accepted) return accept(event.conn);
   if (links_.on_event(event, now_.mono, identity_)) return;
   session::Clients& owner = sentinel_port_.clients().owns(event.conn) ? sentinel_port_.clients() : clients_;
+  if (&owner != &clients_) agenda_.wake_all();
   if (owner.on_event(event, now_) == session::Clients::Outcome::handled) return;
   if (std::string* out = transport_.output(event.conn)) {
     protocol::ReplyWriter(*out, protocol::RespVersion::resp2)
@@ -85,20 +78,15 @@ void Router::on_event(const NetEvent& event) {
 }
 
 void Router::accept(ConnId conn) {
+  agenda_.wake_all();
   if (ports_closed()) return transport_.close(conn);
   (sentinel_port_.has_accepted(conn) ? sentinel_port_.clients() : clients_).accepted(conn, now_);
-}
-
-Micros Router::next_wake() const {
-  return std::min({clients_.next_tick(), links_.next_tick(), dispatcher_.next_tick(), operations_.next_tick(),
-                   channels_.next_tick(), other_routers_.next_tick(), leader_.next_tick(),
-                   backpressure_.next_tick(now_.mono), lock_waits_.next_tick(), sentinel_.next_tick(),
-                   sentinel_port_.clients().next_tick(), hand_over_.next_tick()});
 }
 
 void Router::request_stop(Now now) {
   now_ = now;
   if (stopping()) return;
+  agenda_.wake_by(kLinks, 0);
   const Micros timeout = settings_.number(Setting::drain_timeout_ms) * kMicrosPerMilli;
   stop_by_ = std::min(now.mono + timeout, stop_deadline(settings_, now.mono));  // [stop-in-time]
   const Micros limit = stop_by_ - now.mono;
@@ -135,12 +123,15 @@ Status Router::readiness(Now now) const {
 // ---- links
 
 void Router::on_frame(Lane& lane, const protocol::Frame& frame) {
+  if (frame.type == protocol::FrameType::reply) return on_reply(lane, frame.payload);
+  if (frame.type == protocol::FrameType::write_reply) return on_write_replies(frame.payload);
+  on_other_frame(lane, frame);
+}
+
+[[gnu::noinline]] void Router::on_other_frame(Lane& lane, const protocol::Frame& frame) {
+  agenda_.wake_all();
   if (&lane == &links_.leader()) on_leader_frame(frame);
   switch (frame.type) {
-    case protocol::FrameType::reply:
-      return on_reply(lane, frame.payload);
-    case protocol::FrameType::write_reply:
-      return on_write_replies(frame.payload);
     case protocol::FrameType::lock_wait_reply:
       return lock_waits_.on_reply(frame.payload, now_.mono);
     case protocol::FrameType::slots_reply:
@@ -172,11 +163,12 @@ void Router::on_frame(Lane& lane, const protocol::Frame& frame) {
   }
 }
 
-void Router::on_reply(Lane& lane, std::string_view payload) {
+[[gnu::flatten]] void Router::on_reply(Lane& lane, std::string_view payload) {
   protocol::Reply reply;
   std::string_view body;
   if (!protocol::split_payload(payload, reply, body)) return log_.warning("a peer sent a reply without a header");
-  dispatcher_.look_ahead(lane, reply.id);
+  if (&lane == &links_.leader()) leader_.heard(now_.mono);
+  if (lane.is_worth_loading(reply.id)) dispatcher_.look_ahead(lane, reply.id);
   const bool waits_on = reply.status == protocol::ReplyStatus::in_line;
   InFlight* const item = waits_on ? lane.find(reply.id) : lane.take(reply.id);
   if (item == nullptr) return;  // the request was given up
@@ -186,16 +178,19 @@ void Router::on_reply(Lane& lane, std::string_view payload) {
   }
   auto& request = static_cast<Outstanding&>(*item);
   if (waits_on) return requests_.extend_deadline(request);
-  if (reply.status == protocol::ReplyStatus::not_leader) {
-    // When no leader is named, the answer to the next Subscribe tells more.
-    if (Address leader = peer::parse_address(body); !leader.host.empty()) links_.set_leader_hint(std::move(leader));
-  }
+  if (reply.status == protocol::ReplyStatus::not_leader) on_not_leader(body);
   if (reply.status == protocol::ReplyStatus::done) note_answer(lane, request);
   if (request.place == kLockPlace) requests_.publish_lock_messages(body);
   dispatcher_.on_reply(request, reply, body, now_.mono);
 }
 
-void Router::on_write_replies(std::string_view items) {
+// When no leader is named, the answer to the next Subscribe tells more.
+[[gnu::noinline]] void Router::on_not_leader(std::string_view address) {
+  agenda_.wake_all();
+  if (Address leader = peer::parse_address(address); !leader.host.empty()) links_.set_leader_hint(std::move(leader));
+}
+
+[[gnu::flatten]] void Router::on_write_replies(std::string_view items) {
   protocol::WriteReply reply;
   for (std::string_view body; protocol::take_item(items, reply, body);) on_write_reply(reply, body);
   if (!items.empty()) log_.warning("a peer sent a reply without a header");
@@ -205,7 +200,8 @@ void Router::on_write_replies(std::string_view items) {
 void Router::on_write_reply(const protocol::WriteReply& reply, std::string_view body) {
   Lane* const head = links_.member_lane(reply.head);
   if (head == nullptr) return;
-  dispatcher_.look_ahead(*head, reply.id);
+  head->note_use();
+  if (head->is_worth_loading(reply.id)) dispatcher_.look_ahead(*head, reply.id);
   InFlight* const item = head->find(reply.id);
   if (item == nullptr || item->kind != InFlight::Kind::request) return;
   auto& request = static_cast<Outstanding&>(*item);
@@ -215,10 +211,14 @@ void Router::on_write_reply(const protocol::WriteReply& reply, std::string_view 
   dispatcher_.on_reply(request, {reply.id, reply.epoch, reply.status}, body, now_.mono);
 }
 
-// Apart: waiting here, until the slot had a head, and waiting for the node.
 void Router::note_answer(Lane& lane, const Outstanding& request) {
+  lane.times().add(request.is_write(), now_.mono - request.sent_at);
+  if (monitors_latency_) note_latency(lane, request);
+}
+
+// Apart: waiting here, until the slot had a head, and waiting for the node.
+[[gnu::noinline]] void Router::note_latency(const Lane& lane, const Outstanding& request) {
   const Micros took = now_.mono - request.sent_at;
-  lane.times().add(request.is_write(), took);
   const Micros waited = request.sent_at - request.came_at;
   if (std::max(took, waited) < kMicrosPerMilli) return;
   clients_.latency_events().note("wait-slot", {}, waited);
@@ -240,7 +240,7 @@ void Router::on_slots_reply(Lane& lane, std::string_view payload) {
 }
 
 // The operation is not removed here: other calls of it may be about to be lost, too.
-void Router::on_item_lost(InFlight& item, const Lane& lane) {
+[[gnu::noinline]] void Router::on_item_lost(InFlight& item, const Lane& lane) {
   if (item.kind == InFlight::Kind::request) {
     return dispatcher_.on_lost(static_cast<Outstanding&>(item), lane, now_.mono);
   }
@@ -249,6 +249,7 @@ void Router::on_item_lost(InFlight& item, const Lane& lane) {
 }
 
 void Router::on_open(Lane& lane) {
+  agenda_.wake_all();
   if (&lane == &links_.leader()) leader_.subscribe(now_.mono);
   dispatcher_.on_open(now_.mono);
   links_opened_ = true;

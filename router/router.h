@@ -7,6 +7,7 @@
 // Thread-safety: none; all calls come from one event loop. Transport, Random and Log are not owned and outlive it.
 #pragma once
 
+#include "base/world/agenda.h"
 #include "base/world/process.h"
 #include "router/free_pages.h"
 #include "router/requests.h"
@@ -25,7 +26,8 @@ class Router final : public Process, private Links::Handler {
 
   [[nodiscard]] Status start(Now now) override;
   void turn(Now now, std::span<const NetEvent> events) override;
-  [[nodiscard]] Micros next_wake() const override;
+  [[nodiscard]] Micros next_wake() const override { return agenda_.next_wake(); }
+  [[nodiscard]] std::string_view overslept() const override { return agenda_.overslept(); }
   void request_stop(Now now) override;
   [[nodiscard]] bool finished() const override;
   [[nodiscard]] Status outcome() const override { return outcome_; }
@@ -43,8 +45,14 @@ class Router final : public Process, private Links::Handler {
   [[nodiscard]] size_t outstanding() const { return dispatcher_.outstanding(); }
 
  private:
+  enum Part : uint8_t { kLinks, kDispatcher, kOperations, kClients, kSentinel, kMessages, kWaiting, kLockWaits };
+
+  void fill_agenda();
+  void wake_parts_with_work();
+
   // ---- Links::Handler
   void on_frame(Lane& lane, const protocol::Frame& frame) override;
+  void on_change() override { agenda_.wake_all(); }
   void on_open(Lane& lane) override;
   void on_broken(Lane& lane, const std::vector<InFlight*>& items) override;
   void on_silent(Lane& lane) override { dispatcher_.on_silent(lane, now_.mono); }
@@ -54,12 +62,15 @@ class Router final : public Process, private Links::Handler {
   void on_event(const NetEvent& event);
   void accept(ConnId conn);
   void close_ports();
+  void on_other_frame(Lane& lane, const protocol::Frame& frame);
   void on_leader_frame(const protocol::Frame& frame);
   void on_reply(Lane& lane, std::string_view payload);
+  void on_not_leader(std::string_view address);
   void on_write_replies(std::string_view items);
   void on_write_reply(const protocol::WriteReply& reply, std::string_view body);
   void on_slots_reply(Lane& lane, std::string_view payload);
   void note_answer(Lane& lane, const Outstanding& request);
+  void note_latency(const Lane& lane, const Outstanding& request);
   void on_item_lost(InFlight& item, const Lane& lane);
   void apply_table(std::string_view payload);
   void apply_users(std::string_view payload);
@@ -74,6 +85,8 @@ class Router final : public Process, private Links::Handler {
   Now now_;                    // the time of the present turn
   bool links_opened_ = false;  // in this turn
   Micros stop_by_ = kNever;    // of a graceful shutdown
+  Agenda agenda_;
+  bool monitors_latency_ = false;  // as of the last turn that woke all parts
   Status outcome_;
   FreePages free_pages_;
   ring::Table table_;

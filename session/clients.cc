@@ -3,7 +3,6 @@
 #include "protocol/command/backup.h"
 #include "protocol/command/sentinel.h"
 #include "protocol/users/script_refusals.h"
-#include "protocol/wire/frame.h"
 #include "session/client/admission.h"
 #include "session/client/limits.h"
 #include "session/commands/commands.h"
@@ -12,7 +11,6 @@
 #include "session/users/judge.h"
 #include "session/users/revocations.h"
 #include "session/users/user_changes.h"
-#include "session/version.h"
 
 namespace chainring::session {
 namespace {
@@ -47,6 +45,11 @@ bool concerns_whole_cluster(const CommandSpec& command) {
 bool goes_to_backend(const RoleTraits& role, const CommandSpec& command) {
   if (!role.is_sentinel) return role.fronts_cluster && concerns_whole_cluster(command);
   return command.id == CommandId::info || command.id == CommandId::role || protocol::is_sentinel_query(command.id);
+}
+
+// The Backend writes the SLOWLOG entry if it forwards the request, or if it holds the client while it works on it.
+bool backend_logs_slow(const RoleTraits& role, const Client& client) {
+  return role.fronts_cluster || (client.holds.any() && !client.awaited);
 }
 
 HandlerTable make_table() {
@@ -118,6 +121,7 @@ size_t Clients::count() const { return connections_->by_id().size(); }
 
 void Clients::accepted(ConnId conn, Now now) {
   now_ = now;
+  is_unusual_ = true;
   if (Client* const client = limits_->accept(conn)) logins_->log_out(*client);
 }
 
@@ -127,6 +131,7 @@ Clients::Outcome Clients::on_event(const NetEvent& event, Now now) {
   if (found == nullptr) return Outcome::handled;
   Client& client = *found;
   client.active_at = now.mono;
+  is_unusual_ |= event.kind != NetEvent::Kind::input || client.state.watched_for_end;
   auto outcome = Outcome::handled;
   switch (event.kind) {
     case NetEvent::Kind::input:
@@ -154,6 +159,7 @@ Clients::Outcome Clients::on_event(const NetEvent& event, Now now) {
 
 void Clients::forget(Client& client) {
   const ClientId id = client.id;
+  is_unusual_ = true;
   limits_->withdraw(client);
   monitors_->remove(id);
   blocked_->forget(id);
@@ -193,7 +199,7 @@ void Clients::wind_up() {
 // Returns the requests at the front of `input`: a batch, or else one, or none.
 std::span<const ParsedRequest> Clients::parse(Client& client, std::string_view input) {
   batch_.clear();
-  for (std::string_view rest = input; client.login.authenticated;) {  // others have lower limits
+  for (std::string_view rest = input; client.login.authenticated && !rest.empty();) {  // others have lower limits
     if (!batch_.add(rest, client.options.db)) break;
   }
   if (!batch_.requests().empty()) {
@@ -228,14 +234,14 @@ Clients::Outcome Clients::serve(Client& client) {
   while (verdict == Verdict::executed) {
     if (!client.state.stalled) connections_->hold_for_backlog(client);
     if (client.state.dead || client.state.closing || client.state.stalled) break;
-    if (parsed.empty() || !client.login.authenticated) parsed = parse(client, input.substr(taken));
-    if (parsed.empty()) break;
-    if (client.share.used_up()) {
-      client.parser.next();
+    if (taken == input.size() && !client.state.ended && !winding_up_) break;
+    if (client.share.used_up() && taken < input.size()) {
       connections_->hold(client, HoldReason::turn);
       waiting_for_turn_.push_back(client.id);
       break;
     }
+    if (parsed.empty() || !client.login.authenticated) parsed = parse(client, input.substr(taken));
+    if (parsed.empty()) break;
     const ParsedRequest& request = parsed.front();
     parsed = parsed.subspan(1);
     const size_t size = request.bytes.size();
@@ -270,12 +276,22 @@ bool Clients::follows_earlier_requests(const Client& client, const CommandSpec& 
   return command.has(protocol::kNoAuth) && users_.is_in_use();
 }
 
-Clients::Verdict Clients::execute(Client& client, const ParsedRequest& request) {
+// No check of screen() can stop a plain command of a client that has all rights and is in its usual state.
+bool Clients::needs_screening(const Client& client, const ParsedRequest& request) const {
+  const CommandSpec* const command = request.command;
+  return command == nullptr || !command->has(protocol::kPlain) ||
+         !protocol::arity_fits(*command, request.args.size()) || !client.state.asked || client.peer_words != nullptr ||
+         !client.login.authenticated || client.listens || env_.role.is_sentinel || !judge_->allows_all(client) ||
+         pauses_->any();
+}
+
+// Returns nothing if the request may run now.
+[[gnu::noinline]] std::optional<Clients::Verdict> Clients::screen(Client& client, const ParsedRequest& request) {
   const CommandSpec* const command = request.command;
   const auto args = request.args;
   if (client.peer_words != nullptr) return shake_hands(client, args);
   if (!client.state.asked) {
-    client.state.asked = true;
+    client.state.asked = is_unusual_ = true;
     if (command != nullptr && command->id == CommandId::peer) return shake_hands(client, args);
     if (!is_admitted(client)) return Verdict::executed;
   }
@@ -300,26 +316,42 @@ Clients::Verdict Clients::execute(Client& client, const ParsedRequest& request) 
     connections_->hold(client, HoldReason::order);
     return Verdict::postponed;
   }
+  if (error.empty()) return std::nullopt;
   client.options.skip_this = std::exchange(client.options.skip_next, false);
-  if (error.empty()) {
-    connections_->set_running(command->id);
-    dispatch(client, request);
-    connections_->set_running(CommandId::count_);
-  } else {
-    if (command != nullptr) ++connections_->counters().rejected[static_cast<size_t>(command->id)];
-    connections_->answer_error(client, Transactions::fail(client, command, error));
-  }
+  if (command != nullptr) ++connections_->counters().rejected[static_cast<size_t>(command->id)];
+  connections_->answer_error(client, Transactions::fail(client, command, error));
   return Verdict::executed;
 }
 
-void Clients::dispatch(Client& client, const ParsedRequest& request) {
+[[gnu::flatten]] Clients::Verdict Clients::execute(Client& client, const ParsedRequest& request) {
+  if (const std::optional<Verdict> verdict =
+          needs_screening(client, request) ? screen(client, request) : std::nullopt) {
+    is_unusual_ = true;
+    return *verdict;
+  }
+  const CommandSpec& command = *request.command;
+  client.options.skip_this = std::exchange(client.options.skip_next, false);
+  client.last_command = &command;
+  if (!client.transaction.open()) client.login.changes_own_user = false;
+  Connections& connections = *connections_;
+  ++connections.counters().commands;
+  ++connections.counters().calls[static_cast<size_t>(command.id)];
+  connections.set_running(command.id);
+  if (command.has(protocol::kPlain) && request.bytes[0] == '*' && !client.transaction.open() && !monitors_->active()) {
+    hand_over(client, request, request.bytes);
+    if (!backend_logs_slow(env_.role, client)) slow_log_->note_answered_at_once(client.id, request.args);
+  } else {
+    dispatch(client, request);
+  }
+  connections.set_running(CommandId::count_);
+  return Verdict::executed;
+}
+
+[[gnu::noinline]] void Clients::dispatch(Client& client, const ParsedRequest& request) {
   const CommandSpec& command = *request.command;
   const auto args = request.args;
-  client.last_command = &command;
-  ++connections_->counters().commands;
-  ++connections_->counters().calls[static_cast<size_t>(command.id)];
+  is_unusual_ = true;
   if (monitors_->active()) monitors_->show(command, args, client.options.db, env_.transport.peer_name(client.conn));
-  if (!client.transaction.open()) client.login.changes_own_user = false;
   if (command.id == CommandId::exec) return transactions_->exec(client);
   if (protocol::changes_users(command)) return change_users(client, request);
   if (client.transaction.open() && !acts_at_once(command.id)) return transactions_->queue(client, command, args);
@@ -337,8 +369,7 @@ void Clients::dispatch(Client& client, const ParsedRequest& request) {
   const Handler handler = gathered ? nullptr : find_handler(command.id);
   if (handler == nullptr) {
     ask_backend(client, request);
-    // The Backend writes the SLOWLOG entry if it forwards the request, or if it holds the client while it works on it.
-    if (!gathered && (env_.role.fronts_cluster || (client.holds.any() && !client.awaited))) return;
+    if (!gathered && backend_logs_slow(env_.role, client)) return;
     return slow_log_->note_answered_at_once(client.id, args);
   }
   scratch_.clear();
@@ -380,11 +411,18 @@ void Clients::ask_backend(Client& client, const ParsedRequest& request) {
     const Result<protocol::LockCall> call = protocol::parse_lock_call(command, args);
     if (call.ok() && call->wait > 0) return blocked_->wait_for_lock(client, command, args);
   }
+  hand_over(client, request, bytes);
+}
+
+void Clients::hand_over(Client& client, const ParsedRequest& request, std::string_view bytes) {
+  const CommandSpec& command = *request.command;
+  const auto args = request.args;
   ClientRequest asked = connections_->request_of(client, connections_->open_position(client), command, args, bytes);
   asked.names_client = tracking_->tracks(client.id);
   asked.tracks = asked.names_client && tracking_->track_request(asked.ticket, command, args);
   asked.key_hash = request.key_hash;
   asked.slot = request.slot;
+  asked.is_placed = request.is_placed;
   connections_->ask(client, asked);
 }
 
@@ -402,16 +440,19 @@ void Clients::complete_in_output(Ticket ticket, std::string& out, size_t begin) 
   connections_->complete(client, ticket.position, reply, &out);
 }
 
-void Clients::complete(Ticket ticket, std::string_view reply) {
+[[gnu::flatten]] void Clients::complete(Ticket ticket, std::string_view reply) {
   Client* const client = connections_->find_alive(ticket.client);
   if (client == nullptr) return;
-  if (client->awaited && client->awaited->position == ticket.position) {
-    if (client->awaited->what == Awaited::For::blocking) return blocked_->on_reply(*client, reply);
-    if (client->awaited->what == Awaited::For::redirect) return tracking_->on_found(*client, reply);
-    return transactions_->on_reply(*client, reply);
-  }
+  if (client->awaited && client->awaited->position == ticket.position) return complete_awaited(*client, reply);
   if (tracking_->clients() > 0) return tracking_->complete(*client, ticket.position, reply);
   connections_->complete(*client, ticket.position, reply);
+}
+
+[[gnu::noinline]] void Clients::complete_awaited(Client& client, std::string_view reply) {
+  is_unusual_ = true;
+  if (client.awaited->what == Awaited::For::blocking) return blocked_->on_reply(client, reply);
+  if (client.awaited->what == Awaited::For::redirect) return tracking_->on_found(client, reply);
+  transactions_->on_reply(client, reply);
 }
 
 void Clients::push(ClientId client, std::string_view bytes) { connections_->push(client, bytes); }
@@ -465,6 +506,10 @@ void Clients::begin_turn(Now now) {
   connections_->counters().longest_turn = std::max(connections_->counters().longest_turn, now.worked);
   if (now.worked >= kMicrosPerMilli) latency_events_->note("execution", {}, now.worked);
   ++turn_;
+  if (!waiting_for_turn_.empty()) end_turn_holds();
+}
+
+[[gnu::noinline]] void Clients::end_turn_holds() {
   for (const ClientId id : std::exchange(waiting_for_turn_, {})) {
     if (Client* const client = connections_->find(id)) connections_->release(*client, HoldReason::turn);
   }
@@ -474,6 +519,7 @@ void Clients::resume_all() {
   for (const ClientId id : connections_->take_resuming()) {
     Client* client = connections_->find(id);
     if (client == nullptr) continue;
+    is_unusual_ |= client->awaited.has_value();
     while (!client->state.dead && client->awaited && client->awaited->reply) transactions_->continue_exec(*client);
     client->state.resuming = false;
     if (client->state.dead || client->state.closing || client->holds.any()) continue;
@@ -495,6 +541,7 @@ void Clients::flush(Now now) {
   if (winding_up_) {  // for all that wait the time is up
     for (const Client* client : connections_->oldest_first()) blocked_->unblock(client->id);
   }
+  is_unusual_ |= blocked_->next_tick() <= now.mono;
   blocked_->tick(pauses_->holds_writes());
   sleepers_->tick(*slow_log_);
   resume_all();
@@ -508,72 +555,14 @@ void Clients::flush(Now now) {
   }
 }
 
+bool Clients::has_work() const {
+  return connections_->next_tick() == 0 || !waiting_for_turn_.empty() || limits_->has_too_much_memory();
+}
+
 Micros Clients::next_tick() const {
   if (!waiting_for_turn_.empty() || (end_by_ != kNever && !winding_up_)) return 0;
   return std::min({connections_->next_tick(), limits_->next_tick(subscriptions_->clients() > 0), pauses_->next_tick(),
                    logins_->next_tick(), judge_->next_tick(), blocked_->next_tick(), sleepers_->next_tick(), end_by_});
-}
-
-// ---- settings and figures ---------------------------------------------------------------------------------------
-
-void Clients::follow(const protocol::Shared& shared) {
-  if (overrides_->apply(shared.settings, env_.settings, env_.log)) settings_changed();
-  if (std::exchange(resets_, shared.resets) != shared.resets) reset_statistics();
-  pauses_->apply(shared);
-}
-
-bool Clients::follow(protocol::UserList list) {
-  if (list.revision <= users_.list().revision) return false;
-  follow(std::make_shared<const protocol::Users>(std::move(list), *users_.users()));
-  return true;
-}
-
-void Clients::follow(std::shared_ptr<const protocol::Users> users) {
-  const bool needed_password = env_.password_needed();
-  users_.set(std::move(users));
-  revocations_->follow(needed_password);
-}
-
-void Clients::set_own_settings(RoleFacts::SettingPairs pairs) {
-  for (size_t i = 0; i + 1 < pairs.size(); i += 2) {
-    const SettingSpec* const spec = find_setting(pairs[i]);
-    ASSERT(spec != nullptr, "another worker has accepted the name");
-    if (const Status set = env_.settings.set(spec->id, pairs[i + 1]); !set.ok()) env_.log.warning(set.message());
-  }
-  overrides_->note_own(pairs, env_.settings);
-  settings_changed();
-}
-
-void Clients::settings_changed() {
-  for (const auto& [id, client] : connections_->by_id()) {
-    logins_->set_user(*client, client->login.user);
-    logins_->set_authenticated(*client, client->login.authenticated);
-  }
-  env_.backend.settings_changed();
-  if (facts_.settings_changed) facts_.settings_changed(env_.settings);
-}
-
-void Clients::reset_statistics() {
-  connections_->counters() = {};
-  env_.backend.reset_stats();
-}
-
-void Clients::metrics(Now now, MetricsWriter& out) const {
-  out.value(Metric::build_info, 1, {kChainringVersion, env_.role.name, env_.settings.text(Setting::name)});
-  out.value(Metric::wire_version, protocol::kWireVersion);
-  out.seconds(Metric::uptime, now.mono - facts_.started_at);
-  out.seconds(Metric::longest_turn, connections_->counters().longest_turn);
-  if (facts_.figures != nullptr) {
-    out.seconds(Metric::process_cpu, facts_.figures->cpu_user, {"user"});
-    out.seconds(Metric::process_cpu, facts_.figures->cpu_system, {"system"});
-    out.value(Metric::process_memory, static_cast<uint64_t>(facts_.figures->rss_bytes));
-    out.value(Metric::open_files, facts_.figures->open_files);
-    out.value(Metric::open_files_max, facts_.figures->open_files_max);
-  }
-  out.value(Metric::clients, count());
-  out.value(Metric::clients_max, static_cast<uint64_t>(env_.settings.number(Setting::maxclients)));
-  out.value(Metric::client_memory, connections_->client_memory());
-  connections_->counters().write_metrics(out);
 }
 
 }  // namespace chainring::session

@@ -135,6 +135,11 @@ class Clients {
   // monotonic; for idle timeouts and CLIENT PAUSE; a time in the past means at once
   [[nodiscard]] Micros next_tick() const;
 
+  // A role may leave out flush() until next_tick(), unless one of these two returns true. The second says that clients
+  // have done more than send plain commands (protocol::kPlain), so that any part of the role may have work.
+  [[nodiscard]] bool has_work() const;
+  [[nodiscard]] bool take_unusual() { return std::exchange(is_unusual_, false); }
+
   // Backpressure from the Backend [memory-backpressure, read-fallback]: while a client is held, none of its bytes are
   // parsed or read. Each hold() needs a release() of its own. Clients that are gone are ignored. They never call the
   // Backend.
@@ -192,12 +197,17 @@ class Clients {
   Outcome serve(Client& client);
   [[nodiscard]] std::span<const ParsedRequest> parse(Client& client, std::string_view input);
   Verdict execute(Client& client, const ParsedRequest& request);
+  [[nodiscard]] bool needs_screening(const Client& client, const ParsedRequest& request) const;
+  [[nodiscard]] std::optional<Verdict> screen(Client& client, const ParsedRequest& request);
   Verdict shake_hands(Client& client, std::span<const std::string_view> args);
   [[nodiscard]] bool is_admitted(Client& client);
   [[nodiscard]] bool follows_earlier_requests(const Client& client, const protocol::CommandSpec& command) const;
   void dispatch(Client& client, const ParsedRequest& request);
   void change_users(Client& client, const ParsedRequest& request);
   void ask_backend(Client& client, const ParsedRequest& request);
+  void hand_over(Client& client, const ParsedRequest& request, std::string_view bytes);
+  void complete_awaited(Client& client, std::string_view reply);
+  void end_turn_holds();
   void resume_all();
   void wind_up();
   void forget(Client& client);
@@ -226,6 +236,7 @@ class Clients {
   const std::unique_ptr<Sleepers> sleepers_;
   const std::unique_ptr<Transactions> transactions_;
   uint64_t turn_ = 0;
+  bool is_unusual_ = false;
   std::vector<ClientId> waiting_for_turn_;
   std::vector<std::string> peer_args_;
   uint64_t resets_ = 0;      // see protocol::Shared

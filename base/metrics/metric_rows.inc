@@ -166,6 +166,9 @@ METRIC(router_reads, "chainring_router_reads_total", counter, kRouter, .labels =
     .doc = "Read-only requests, by the replica that they were sent to: head, other.")
 METRIC(router_reads_referred, "chainring_router_reads_referred_total", counter, kRouter,
     .doc = "Reads that a replica returned because the head has to answer them.")
+METRIC(cross_zone_bytes, "chainring_cross_zone_bytes_total", counter, kNode | kRouter,
+    .doc = "Bytes that crossed zones. A router counts its requests and the answers of nodes, and a node counts the "
+           "records, acknowledgements and copies that it sends. Both ends need a failure-zone.")
 METRIC(router_retries, "chainring_router_retries_total", counter, kRouter,
     .doc = "Requests that had to be retried because they were returned or lost.")
 METRIC(router_timeouts, "chainring_router_timeouts_total", counter, kRouter,

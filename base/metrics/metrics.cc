@@ -100,6 +100,7 @@ std::string labels_text(const MetricSpec& spec, ValueOf&& value_of) {
 
 std::string role_names(uint8_t roles) {
   if (roles == kRoles) return "all";
+  if (roles == (kNode | kRouter)) return "node, router";
   return roles == kNode ? "node" : roles == kRouter ? "router" : "coordinator";
 }
 

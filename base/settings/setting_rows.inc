@@ -95,11 +95,12 @@ SETTING(tls_prefer_server_ciphers, "tls-prefer-server-ciphers", boolean, tls, .i
     .doc = "Whether the server's order of ciphers counts instead of the client's.")
 SETTING(tls_session_caching, "tls-session-caching", boolean, tls, .initial = "yes", .live = true,
     .doc = "Accepted for compatibility with Redis. TLS sessions are never resumed.")
-SETTING(failure_host, "failure-host", text, cluster, .roles = kNode,
-    .doc = "The name of the machine of this node. Copies of a slot go to different machines. Empty means the "
-           "announced host.")
-SETTING(failure_zone, "failure-zone", text, cluster, .roles = kNode,
-    .doc = "The zone of this node. Copies of a slot go to different zones if there are enough zones.")
+SETTING(failure_host, "failure-host", text, cluster, .roles = kNode | kRouter,
+    .doc = "The name of the machine of this process. Copies of a slot go to different machines, and a router "
+           "prefers to read from its own. Empty means the announced host.")
+SETTING(failure_zone, "failure-zone", text, cluster, .roles = kNode | kRouter,
+    .doc = "The zone of this process. Copies of a slot go to different zones if there are enough zones, and a router "
+           "prefers to read from its own.")
 SETTING(weight, "weight", integer, cluster, .roles = kNode, .initial = "100", .least = 1, .greatest = kNodeWeightMax,
     .doc = "The node's share of the slots, relative to the weights of the other nodes. Each worker has this weight.")
 SETTING(join, "join", boolean, cluster, .roles = kNode, .initial = "no", .everyday = true,
@@ -282,7 +283,7 @@ SETTING(read_locality, "read-locality", integer, clients, .roles = kRouter, .ini
     .live = true,
     .doc = "With read-from any, a router prefers the head until it has this many more requests in flight than another "
            "replica. With 0, reads are spread at any load. Reads of a slot with several requests in flight are always "
-           "spread.")
+           "spread. This applies among the nearest replicas: see failure-zone.")
 SETTING(lock_count_max, "lock-count-max", integer, cluster, .roles = kCoordinator, .initial = "1000000", .least = 1,
     .greatest = 100000000, .doc = "The maximum number of locks. Use the same value on all coordinators.")
 SETTING(loglevel, "loglevel", choice, logging, .initial = "info", .choices = "debug|info|warning|error|verbose|notice",

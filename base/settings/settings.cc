@@ -354,8 +354,6 @@ void Settings::limit_clients(int64_t most) {
   ASSERT(set(S::maxclients, std::to_string(most)).ok(), "there is room for one client");
 }
 
-std::string_view Settings::text(Setting id) const { return values_[static_cast<size_t>(id)]; }
-
 int64_t Settings::number(Setting id) const {
   const SettingType type = spec_of(id).type;
   ASSERT(type != SettingType::text && type != SettingType::choice && type != SettingType::address_list &&

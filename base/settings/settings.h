@@ -179,4 +179,6 @@ class Settings {
 // Parses "name=host:port", "host:port" or "name=[::1]:port"; nullopt for anything else and for bad names.
 [[nodiscard]] std::optional<Settings::NamedAddress> parse_address(std::string_view text);
 
+inline std::string_view Settings::text(Setting id) const { return values_[static_cast<size_t>(id)]; }
+
 }  // namespace chainring

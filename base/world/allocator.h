@@ -18,6 +18,8 @@ class Allocator {
 
   // Resident memory that holds no block. The call takes about 0.1 ms.
   [[nodiscard]] virtual Unused unused() = 0;
+  // The bytes that the calling thread has allocated and freed so far. unused() changes little while they do.
+  [[nodiscard]] virtual uint64_t turnover() = 0;
   // Moves a block out of a sparse page, and returns its new address. Other blocks stay, and their address is returned.
   // REQUIRES: the block came from malloc() or operator new, and its bytes may be copied to move it.
   [[nodiscard]] virtual void* repack(void* block) = 0;

@@ -36,6 +36,9 @@ class Process {
   // The monotonic time at which turn() must be called even without events, or kNever. The loop asks after each turn.
   [[nodiscard]] virtual Micros next_wake() const = 0;
 
+  // For checkers: see Agenda::overslept().
+  [[nodiscard]] virtual std::string_view overslept() const { return {}; }
+
   // Begins an orderly stop (SIGTERM). finished() turns true when it is done.
   virtual void request_stop(Now now) = 0;
   // Changes while a stop that may take long gets on, so that the service manager can be asked for more time.

@@ -71,6 +71,8 @@ class Jemalloc final : public Allocator {
     if (mallctlnametomib("experimental.utilization.batch_query", query_.data(), &query_length_) != 0) query_length_ = 0;
   }
 
+  uint64_t turnover() override { return read_figure("thread.allocated") + read_figure("thread.deallocated"); }
+
   Unused unused() override {
     uint64_t epoch = 1;  // writing it refreshes the figures
     mallctl("epoch", nullptr, nullptr, &epoch, sizeof epoch);

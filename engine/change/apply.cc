@@ -19,7 +19,7 @@ struct Application {
   const Op& op;
 
   [[nodiscard]] Key key() const { return store.key_in(slot, op.key, op.db); }
-  [[nodiscard]] Status fault(std::string_view why) const { return corrupt(slot, op, why); }
+  [[nodiscard, gnu::noinline]] Status fault(std::string_view why) const { return corrupt(slot, op, why); }
   [[nodiscard]] uint64_t text_bytes_max() const { return op.db == kNotesDatabase ? kNoteBytesMax : kStringBytesMax; }
 
   [[nodiscard]] Status put() const {
@@ -110,9 +110,11 @@ struct Application {
 
   [[nodiscard]] Status run() const {
     if (op.key.size() > kStringBytesMax) return fault("the key is too long");
+    return op.code == OpCode::set ? set(op.payload, kNoDeadline) : run_other();
+  }
+
+  [[nodiscard, gnu::noinline]] Status run_other() const {
     switch (op.code) {
-      case OpCode::set:
-        return set(op.payload, kNoDeadline);
       case OpCode::put:
         return put();
       case OpCode::clear_database:
@@ -150,16 +152,21 @@ struct Application {
   }
 };
 
+[[gnu::noinline]] Status malformed_ops(Slot slot) {
+  if (slot >= kSlotCount) return {ErrorCode::corrupt, concat("ops for slot ", slot, ", which is none")};
+  return {ErrorCode::corrupt, concat("ops in slot ", slot, " are cut short or malformed")};
+}
+
 }  // namespace
 
-Status apply_ops(KeyStore& store, Slot slot, std::string_view ops) {
-  if (slot >= kSlotCount) return {ErrorCode::corrupt, concat("ops for slot ", slot, ", which is none")};
+[[gnu::flatten]] Status apply_ops(KeyStore& store, Slot slot, std::string_view ops) {
+  if (slot >= kSlotCount) return malformed_ops(slot);
   ByteReader reader(ops);
   while (!reader.complete()) {
     Op op;
     reader(op);
     if (reader.failed() || op.db >= kKeyspaceCount) {
-      return {ErrorCode::corrupt, concat("ops in slot ", slot, " are cut short or malformed")};
+      return malformed_ops(slot);
     }
     if (Status status = Application{store, slot, op}.run(); !status) return status;
   }

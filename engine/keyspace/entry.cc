@@ -318,6 +318,15 @@ Entry* Entry::rebuilt(Entry* entry, std::string_view key, Millis deadline, bool 
   return fresh;
 }
 
+bool Entry::replace_short_text(std::string_view text) {
+  const bool is_beside_key = encoding() == Encoding::embedded || encoding() == Encoding::packed;
+  if (type() != ValueType::string || timed() || !is_beside_key || text.size() != value_size_) return false;
+  int64_t integer = 0;
+  if (shape_of_text(key(), text, false, integer).encoding != encoding()) return false;
+  put_bytes(beside_key(), text);
+  return true;
+}
+
 Entry* Entry::with_text(Entry* entry, std::string_view text, Millis deadline) {
   int64_t integer = 0;
   const Shape shape = shape_of_text(entry->key(), text, deadline != kNoDeadline, integer);

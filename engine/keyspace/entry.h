@@ -152,6 +152,9 @@ class Entry {
   // What an entry with a compressed string has beside that string.
   [[nodiscard]] static size_t bytes_around_compressed(size_t key_size, bool timed);
 
+  // Replaces a short string without a TTL by one of the same length. Returns false, and does nothing,
+  // otherwise.
+  [[nodiscard]] bool replace_short_text(std::string_view text);
   // Reshaping.
   [[nodiscard]] static Entry* with_text(Entry* entry, std::string_view text, Millis deadline);
   [[nodiscard]] static Entry* with_deadline(Entry* entry, Millis deadline);

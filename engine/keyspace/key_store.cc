@@ -59,7 +59,7 @@ Keyspace& KeyStore::keyspace_for_writing(Slot slot, uint8_t db) {
   return keys != nullptr ? *keys : make_keyspace(slot, db);
 }
 
-Keyspace& KeyStore::make_keyspace(Slot slot, uint8_t db) {
+[[gnu::noinline]] Keyspace& KeyStore::make_keyspace(Slot slot, uint8_t db) {
   auto& keys = slots_[slot];
   if (keys == nullptr) keys = std::make_unique<SlotKeys>(context_.hash_seed);
   if (db == 0) return keys->first;
@@ -164,9 +164,17 @@ void KeyStore::install(const Key& key, Entry* entry) {
   change.learn(entry);
 }
 
-void KeyStore::set(const Key& key, std::string_view text, Millis deadline) {
+// A string that takes the place of one of its size changes no figure of its keyspace.
+[[gnu::flatten, gnu::noinline]] void KeyStore::set(const Key& key, std::string_view text, Millis deadline) {
   Keyspace& keys = keyspace_for_writing(key.slot, key.db);
   HashedPointer<Entry>* const place = keys.table.place(key.hash, key.text);
+  if (place != nullptr && undo_ == nullptr && deadline == kNoDeadline && (*place)->replace_short_text(text))
+    return note_access(*place);
+  set_at(keys, place, key, text, deadline);
+}
+
+[[gnu::noinline]] void KeyStore::set_at(Keyspace& keys, HashedPointer<Entry>* place, const Key& key,
+                                        std::string_view text, Millis deadline) {
   // What replaces a compressed string is mostly no more in use than that was.
   const bool seldom_used = place == nullptr || ((*place)->encoding() == Encoding::compressed && !expands_one());
   Entry* const compressed = compresses_new_ && seldom_used ? make_compressed(key, text, deadline) : nullptr;

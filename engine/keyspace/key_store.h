@@ -198,6 +198,7 @@ class KeyStore {
   class Change;  // engine/keyspace/keyspace_change.h
 
   [[nodiscard]] Keyspace& keyspace_for_writing(Slot slot, uint8_t db);
+  void set_at(Keyspace& keys, HashedPointer<Entry>* place, const Key& key, std::string_view text, Millis deadline);
   [[nodiscard, gnu::noinline]] Keyspace& make_keyspace(Slot slot, uint8_t db);
   void install(const Key& key, Entry* entry);  // whatever the key held
   // Whether a compressed string is to be expanded now: its use is one of many.

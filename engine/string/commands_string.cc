@@ -28,7 +28,7 @@ bool has_text(const Entry& entry, std::string_view text) {
   return entry.type() == ValueType::string && entry.text(scratch) == text;
 }
 
-void get(Call& call) {
+[[gnu::flatten]] void get(Call& call) {
   const Key key = call.key(1);
   const Entry* entry = call.find_to_read(key);
   if (!call.is_string_or_absent(entry)) return;

@@ -60,7 +60,7 @@ void Acceptor::pause(int error) {
                       lacks_files ? "; raise the limit of open files (ulimit -n) or lower maxclients" : ""));
 }
 
-void Acceptor::resume() {
+[[gnu::noinline]] void Acceptor::resume() {
   paused_until_ = kNever;
   for (Socket& socket : sockets_) socket.watch->set(EV_READ);
 }

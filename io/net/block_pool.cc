@@ -13,7 +13,7 @@ Block allocate(size_t size) {
 
 size_t class_of(size_t size) { return static_cast<size_t>(std::countr_zero(size / kBlockBytesMin)); }
 
-bool is_pooled(size_t size) { return size >= kBlockBytesMin && size <= kBlockBytesMax && std::has_single_bit(size); }
+bool is_pooled(size_t size) { return size >= kBlockBytesMin && size <= kBlockBytesMax && (size & (size - 1)) == 0; }
 
 }  // namespace
 

@@ -1,6 +1,8 @@
 #include "io/net/connection.h"
 
 #include <sys/socket.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -14,11 +16,12 @@ constexpr size_t kReadBytesMax = kBlockBytesMax;   // per connection and turn, s
 constexpr size_t kSendBytesMax = size_t{2} << 20;  // the same; the system takes more as long as the other end reads
 constexpr size_t kEncryptedBytesMax = size_t{512} << 10;  // the same with TLS, where each byte takes more time
 
-// recv() with its outcome as an enum; `count` is valid for Received::bytes.
+// recv() with its outcome as an enum; `count` is valid for Received::bytes. The C library's recv() and send() would
+// spend two atomic operations on the cancellation of threads, which we never use.
 Connection::Received receive_from(int fd, char* at, size_t size, size_t& count) {
   ssize_t got = 0;
   do {
-    got = ::recv(fd, at, size, 0);
+    got = ::syscall(SYS_recvfrom, fd, at, size, 0, nullptr, nullptr);
   } while (got < 0 && errno == EINTR);
   if (got > 0) {
     count = static_cast<size_t>(got);
@@ -58,7 +61,7 @@ Connection::Received Connection::receive_into(Block& block, size_t& count) const
   return receive_from(fd.number(), block.memory.get(), block.size, count);
 }
 
-Connection::Received Connection::discard() {
+[[gnu::noinline]] Connection::Received Connection::discard() {
   char unwanted[64 * 1024];
   size_t count = 0;
   return receive_from(fd.number(), unwanted, sizeof unwanted, count);
@@ -68,7 +71,7 @@ std::string_view Connection::next_text() const {
   return (sealed_.empty() ? std::string_view(output) : sealed_[0].view()).substr(sent, kSendBytesMax);
 }
 
-void Connection::seal_output() {
+[[gnu::noinline]] void Connection::seal_output() {
   if (output.empty()) return;
   sealed_bytes_ += output.size();
   sealed_.push_back(SharedBytes(*offer(std::exchange(output, {}))));
@@ -83,6 +86,10 @@ void Connection::append_shared(std::string_view bytes) {
 // REQUIRES: bytes <= next_text().size().
 void Connection::drop_text(size_t bytes) {
   sent += bytes;
+  if (sealed_.empty() && sent == output.size()) {
+    sent = 0;
+    return output.clear();
+  }
   if (!sealed_.empty() && sent == sealed_.front().size()) {
     sealed_bytes_ -= std::exchange(sent, 0);
     sealed_.pop_front();
@@ -98,7 +105,8 @@ ssize_t Connection::send_next(bool more) const {
   const std::string_view bytes = next_output();
   ssize_t taken = 0;
   do {
-    taken = ::send(fd.number(), bytes.data(), bytes.size(), MSG_NOSIGNAL | (more ? MSG_MORE : 0));
+    taken = ::syscall(SYS_sendto, fd.number(), bytes.data(), bytes.size(), MSG_NOSIGNAL | (more ? MSG_MORE : 0),
+                      nullptr, 0);
   } while (taken < 0 && errno == EINTR);
   return taken < 0 ? -errno : taken;
 }
@@ -135,7 +143,7 @@ bool Connection::has_own_records() const {
 }
 
 // Only a little is encrypted ahead, so that large bytes stay shared among the connections that have not sent them yet.
-bool Connection::encrypt_output() {
+[[gnu::noinline]] bool Connection::encrypt_output() {
   if (!tls->leaving.empty()) return true;
   while (encrypted_bytes_ < std::min(unsent(), kOutputLowWater)) {
     const std::string_view text = next_text().substr(0, kOutputLowWater - encrypted_bytes_);
@@ -150,7 +158,7 @@ bool Connection::encrypt_output() {
   return true;
 }
 
-Connection::Sent Connection::send_records() {
+[[gnu::noinline]] Connection::Sent Connection::send_records() {
   for (size_t total = 0; total < kEncryptedBytesMax; total += kOutputLowWater) {
     if (!encrypt_output()) return Sent::failed;
     const Sent outcome = note_sent(send_next(false));
@@ -160,7 +168,7 @@ Connection::Sent Connection::send_records() {
   return Sent::part;
 }
 
-Connection::Sent Connection::note_records_sent(size_t bytes) {
+[[gnu::noinline]] Connection::Sent Connection::note_records_sent(size_t bytes) {
   tls->note_sent(bytes);
   encrypted_bytes_ = std::min(encrypted_bytes_, tls->unsent_records().size());
   const bool is_all = !has_output();

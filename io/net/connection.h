@@ -40,6 +40,7 @@ class Connection {
   // Whether its process may still use the id.
   [[nodiscard]] bool alive() const { return state == State::open || state == State::connecting; }
   [[nodiscard]] bool is_dialled() const { return accepted_at == 0; }
+  [[nodiscard]] bool is_link() const { return is_dialled() || peer_socket.is_marked(); }  // between two processes
   [[nodiscard]] bool is_in_handshake() const { return tls != nullptr && tls->is_in_handshake(); }
   // Counts the bytes of the process, and not what TLS adds to them.
   [[nodiscard]] size_t unsent() const { return sealed_bytes_ + output.size() - sent + encrypted_bytes_; }

@@ -72,14 +72,15 @@ std::span<const NetEvent> Network::begin_turn(Micros now) {
       close_with_event(*connection);
     }
   }
-  resume_ends();
+  ends_in_turn_ = 0;
+  if (!put_off_ends_.empty()) resume_ends();
   if (options_.tls != nullptr) options_.tls->refresh();
   turn_events_.clear();
   turn_events_.swap(pending_events_);
   return turn_events_;
 }
 
-void Network::finish_turn() {
+[[gnu::flatten]] void Network::finish_turn() {
   if (!closed_.empty()) begin_waiting_handshakes();  // a closed connection may have had a place
   size_t delayed = 0;
   first_delay_ends_ = kNever;
@@ -196,7 +197,7 @@ void Network::dial(Connection& connection, const SocketAddress& address) {
   watch_writable(connection, true);
 }
 
-void Network::finish_connect(Connection& connection) {
+[[gnu::noinline]] void Network::finish_connect(Connection& connection) {
   if (!is_connected(connection.fd.number())) return close_with_event(connection);
   connection.state = Connection::State::open;
   connection.waits_for_writable = false;
@@ -212,7 +213,7 @@ void Network::finish_connect(Connection& connection) {
 
 // ---- input
 
-void Network::on_ready(Connection& connection, int events) {
+[[gnu::flatten]] void Network::on_ready(Connection& connection, int events) {
   if (connection.state == Connection::State::connecting) return finish_connect(connection);
   if (connection.peer_ended && has_failed(connection.fd.number())) return close_with_event(connection);
   if ((events & EV_READ) != 0 && !connection.peer_ended) receive(connection);
@@ -235,10 +236,14 @@ void Network::receive(Connection& connection) {
 // Closes the connection when there is none.
 bool Network::has_room_for_input(Connection& connection, size_t more_bytes) {
   if (input_capacity_ + more_bytes <= options_.input_bytes_max) return true;
+  close_for_its_input(connection);
+  return false;
+}
+
+[[gnu::noinline]] void Network::close_for_its_input(Connection& connection) {
   log_.stranger_warning(concat("closing the connection of ", connection.peer_name,
                                ": the input of all connections reached ", options_.input_bytes_max, " bytes"));
   close_with_event(connection);
-  return false;
 }
 
 void Network::on_received(Connection& connection, Connection::Received received) {
@@ -265,8 +270,8 @@ void Network::on_received(Connection& connection, Connection::Received received)
 }
 
 // The end of a link is never put off, because a failover may be waiting for it.
-bool Network::put_off_end(Connection& connection) {
-  if (connection.is_dialled() || connection.peer_socket.is_marked()) return false;
+[[gnu::noinline]] bool Network::put_off_end(Connection& connection) {
+  if (connection.is_link()) return false;
   if (++ends_in_turn_ <= options_.ends_per_turn_max) return false;
   connection.end_is_put_off = true;
   put_off_ends_.push_back(connection.id);
@@ -275,8 +280,7 @@ bool Network::put_off_end(Connection& connection) {
 }
 
 // The next receive finds their ends again.
-void Network::resume_ends() {
-  ends_in_turn_ = 0;
+[[gnu::noinline]] void Network::resume_ends() {
   for (size_t i = 0; i < options_.ends_per_turn_max && !put_off_ends_.empty(); ++i) {
     if (Connection* const connection = find_any(put_off_ends_.front())) {
       connection->end_is_put_off = false;
@@ -286,7 +290,7 @@ void Network::resume_ends() {
   }
 }
 
-void Network::on_input_end(Connection& connection) {
+[[gnu::noinline]] void Network::on_input_end(Connection& connection) {
   if (!connection.half_close_allowed) return close_with_event(connection);
   connection.peer_ended = true;
   update_watch(connection);
@@ -300,7 +304,7 @@ void Network::allow_half_close(ConnId conn, bool allowed) {
   if (!allowed && connection->peer_ended) close_with_event(*connection);
 }
 
-void Network::on_discarded(Connection& connection, Connection::Received received) {
+[[gnu::noinline]] void Network::on_discarded(Connection& connection, Connection::Received received) {
   if (received == Connection::Received::bytes || received == Connection::Received::nothing) return;
   const bool failed = received == Connection::Received::failed;
   if (failed || connection.state == Connection::State::lingering) return close_silently(connection);
@@ -308,12 +312,12 @@ void Network::on_discarded(Connection& connection, Connection::Received received
   update_watch(connection);
 }
 
-std::string_view Network::input(ConnId conn) const {
+[[gnu::flatten]] std::string_view Network::input(ConnId conn) const {
   const Connection* connection = find(conn);
   return connection == nullptr ? std::string_view() : connection->input.bytes();
 }
 
-void Network::consume(ConnId conn, size_t bytes) {
+[[gnu::flatten]] void Network::consume(ConnId conn, size_t bytes) {
   Connection* connection = find(conn);
   if (connection == nullptr) {
     ASSERT(bytes == 0, "a dead connection has no input to consume");
@@ -321,6 +325,7 @@ void Network::consume(ConnId conn, size_t bytes) {
   }
   connection->input.consume(bytes);
   if (connection->input.size() > 0 || connection->in_emptied_list) return;
+  if (ring_ == nullptr && connection->is_link() && connection->input.capacity() <= kBlockBytesMin) return;
   connection->in_emptied_list = true;
   emptied_.push_back(connection);
 }
@@ -345,15 +350,19 @@ void Network::release_input(Connection& connection) {
 
 // ---- output
 
-std::string* Network::output(ConnId conn) {
+[[gnu::flatten]] std::string* Network::output(ConnId conn) {
   Connection* connection = find(conn);
   if (connection == nullptr) return nullptr;
-  if (connection->output.capacity() <= kInlineCapacity && connection->output.empty() && !spare_outputs_.empty()) {
-    connection->output = std::move(spare_outputs_.back());
+  return connection->in_flush_list ? &connection->output : begin_output(*connection);
+}
+
+[[gnu::noinline]] std::string* Network::begin_output(Connection& connection) {
+  if (connection.output.capacity() <= kInlineCapacity && connection.output.empty() && !spare_outputs_.empty()) {
+    connection.output = std::move(spare_outputs_.back());
     spare_outputs_.pop_back();
   }
-  schedule_flush(*connection);
-  return &connection->output;
+  schedule_flush(connection);
+  return &connection.output;
 }
 
 void Network::write(ConnId conn, std::string_view bytes) {
@@ -374,7 +383,7 @@ void Network::end_delay(ConnId conn) {
   if (Connection* const connection = find(conn)) connection->delayed_until = 0;
 }
 
-size_t Network::unsent(ConnId conn) const {
+[[gnu::flatten]] size_t Network::unsent(ConnId conn) const {
   const Connection* connection = find(conn);
   return connection == nullptr ? 0 : connection->unsent();
 }
@@ -431,11 +440,12 @@ void Network::on_output_sent(Connection& connection) {
   queue_event(NetEvent::Kind::drained, connection.id);
 }
 
-// A connection without waiting output keeps no buffer.
+// A client without waiting output keeps no buffer. Links are few and busy, so they keep a small one.
 void Network::recycle_output(Connection& connection) {
   connection.output.clear();
   connection.sent = 0;
   const size_t capacity = connection.output.capacity();
+  if (capacity <= kBlockBytesMin && connection.is_link()) return;
   if (capacity > kSpareOutputBytesMax || spare_outputs_.size() >= kSpareOutputsMax) {
     std::string().swap(connection.output);
   } else if (capacity > kInlineCapacity) {
@@ -472,7 +482,7 @@ void Network::close_after_flush(ConnId conn) {
 
 // Closing a socket with unread input sends a reset, which can destroy our last reply before the other end has read it.
 // So the sending side is closed first, and further input is read and discarded for a while.
-void Network::begin_lingering_close(Connection& connection) {
+[[gnu::noinline]] void Network::begin_lingering_close(Connection& connection) {
   connection.state = Connection::State::lingering;
   if (is_surplus(connection)) {  // it gets no time, as others need its descriptor
     static_cast<void>(connection.discard());
@@ -482,12 +492,12 @@ void Network::begin_lingering_close(Connection& connection) {
   set_deadline(connection, kLingerTimeout);
 }
 
-void Network::close_with_event(Connection& connection) {
+[[gnu::noinline]] void Network::close_with_event(Connection& connection) {
   if (connection.alive()) queue_event(NetEvent::Kind::closed, connection.id);
   close_silently(connection);
 }
 
-void Network::close_silently(Connection& connection) {
+[[gnu::noinline]] void Network::close_silently(Connection& connection) {
   connection.state = Connection::State::closed;
   if (connection.receiving) to_cancel_.push_back(connection.id);
   if (connection.watch != nullptr) connection.watch->set(0);
@@ -563,7 +573,7 @@ void Network::watch_writable(Connection& connection, bool wanted) {
 
 // A socket at its end stays readable, so that the loop would spin: from then on only changes are watched for, to
 // notice a failure.
-void Network::update_watch(Connection& connection) {
+[[gnu::noinline]] void Network::update_watch(Connection& connection) {
   const bool connecting = connection.state == Connection::State::connecting;
   // A handshake goes on even if the process does not read.
   const bool wants_input =
@@ -583,7 +593,7 @@ void Network::update_watch(Connection& connection) {
   connection.watch->set(events);
 }
 
-void Network::set_deadline(Connection& connection, Micros delay) {
+[[gnu::noinline]] void Network::set_deadline(Connection& connection, Micros delay) {
   connection.deadline = now_ + delay;
   deadlines_.push(Deadline{connection.deadline, connection.id});
 }

@@ -175,6 +175,7 @@ class Network final : public Transport {
   void on_ready(Connection& connection, int events);
   void receive(Connection& connection);
   [[nodiscard]] bool has_room_for_input(Connection& connection, size_t more_bytes);
+  void close_for_its_input(Connection& connection);
   void on_received(Connection& connection, Connection::Received received);
   [[nodiscard]] bool put_off_end(Connection& connection);
   void resume_ends();
@@ -184,6 +185,7 @@ class Network final : public Transport {
   void take_resolved();
   void dial(Connection& connection, const SocketAddress& address);
   void finish_connect(Connection& connection);
+  std::string* begin_output(Connection& connection);
   void flush(Connection& connection);
   void on_sent(Connection& connection, size_t unsent_before, Connection::Sent sent);
   void on_output_sent(Connection& connection);

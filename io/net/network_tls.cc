@@ -50,7 +50,7 @@ void Network::expect_tls(Connection& connection) {
       !connection.is_tcp || (options_.tls->accepts_plain() && connection.accepted_at != tls_port_);
 }
 
-void Network::receive_records(Connection& connection) {
+[[gnu::noinline]] void Network::receive_records(Connection& connection) {
   Block block = pool_.take(connection.tls->stage == Stage::established ? kBlockBytesMax : kBlockBytesMin);
   size_t count = 0;
   const Connection::Received received = connection.receive_into(block, count);
@@ -130,7 +130,7 @@ bool Network::has_credentials_for(Connection& connection) {
 
 // ---- the handshake
 
-void Network::begin_waiting_handshakes() {
+[[gnu::noinline]] void Network::begin_waiting_handshakes() {
   for (HandshakeLane* const lane : {&peer_lane_, &client_lane_}) {
     for (ConnId conn = lane->give_place(); conn != kNoConn; conn = lane->give_place()) {
       Connection& connection = *find_any(conn);
@@ -200,7 +200,7 @@ void Network::on_handshake_step(HandshakeStep step) {
 }
 
 // Returns false if the connection is broken.
-bool Network::send_handshake(Connection& connection) {
+[[gnu::noinline]] bool Network::send_handshake(Connection& connection) {
   TlsLayer& tls = *connection.tls;
   const std::string_view records = tls.unsent_records();
   if (records.empty()) return true;
@@ -240,7 +240,7 @@ void Network::on_handshake_refused(Connection& connection) {
   dial(connection, tls.dialled);
 }
 
-void Network::fail_handshake(Connection& connection, const TlsFailure& failure) {
+[[gnu::noinline]] void Network::fail_handshake(Connection& connection, const TlsFailure& failure) {
   options_.tls->count_failure(failure.reason);
   const std::string line = concat("the TLS handshake with ", connection.peer_name, " failed: ", failure.text);
   // The log limits each place in the code by itself, so that frequent failures of one kind do not hide the others.
@@ -290,7 +290,7 @@ void Network::decrypt(Connection& connection, std::string_view records) {
 }
 
 // Returns whether the output of the process may be sent now. No byte of it leaves during a handshake.
-bool Network::prepare_tls_output(Connection& connection) {
+[[gnu::noinline]] bool Network::prepare_tls_output(Connection& connection) {
   if (connection.state == Connection::State::closed) return false;
   if (connection.tls->stage == Stage::established) return true;
   const bool is_closing = connection.state == Connection::State::flushing;

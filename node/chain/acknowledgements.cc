@@ -37,7 +37,10 @@ void Acknowledgements::committed(Slot slot, BatchId batch, Micros committed_at) 
 }
 
 void Acknowledgements::count_down(BatchId id, ReceivedBatches::Batch& batch) {
-  if (--batch.uncommitted > 0) return;
+  if (--batch.uncommitted == 0) make_due(id, batch);
+}
+
+[[gnu::noinline]] void Acknowledgements::make_due(BatchId id, const ReceivedBatches::Batch& batch) {
   if (!any_due()) first_at_ = batch.committed_at;
   due_batches_.push_back({batch.from, batch.number, batch.committed_at});
   received_.end(id);
@@ -53,7 +56,7 @@ void Acknowledgements::split_batches() {
   while (!received_.empty()) split(received_.oldest());
 }
 
-void Acknowledgements::add(Slot slot, Micros committed_at) {
+[[gnu::noinline]] void Acknowledgements::add(Slot slot, Micros committed_at) {
   SlotState& state = slots_[slot];
   if (state.ack_place != 0) {
     due_[state.ack_place - 1].committed_at = committed_at;
@@ -66,7 +69,7 @@ void Acknowledgements::add(Slot slot, Micros committed_at) {
 }
 
 // The item is sent even if the slot stops before that, because the acknowledgement of the record's batch is, too.
-void Acknowledgements::add_unanswered(Slot slot, Sequence record) {
+[[gnu::noinline]] void Acknowledgements::add_unanswered(Slot slot, Sequence record) {
   const SlotState& state = slots_[slot];
   unanswered_.emplace_back(state.predecessor, protocol::AckItem{slot, state.epoch, record, false, {record}});
   add_at_once(slot);

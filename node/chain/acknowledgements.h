@@ -59,6 +59,9 @@ class Acknowledgements {
   // Somebody waits until this record is committed: the members behind this one are asked to acknowledge it at once.
   void want(Slot slot, Sequence record);
 
+  [[nodiscard]] bool has_messages() const {
+    return !wanted_.empty() || (any_due() && (at_once_ || now_ >= first_at_ + kWait));
+  }
   // When send() has to be called because of an acknowledgement; kNever for none.
   [[nodiscard]] Micros due() const { return !any_due() ? kNever : at_once_ ? -kNever : first_at_ + kWaitMax; }
   // Call it behind the turn's records, which it may ask about.
@@ -102,6 +105,7 @@ class Acknowledgements {
 
   [[nodiscard]] bool any_due() const { return !due_.empty() || !due_batches_.empty(); }
   void count_down(BatchId id, ReceivedBatches::Batch& batch);
+  void make_due(BatchId id, const ReceivedBatches::Batch& batch);
   void split(BatchId id);
   void send_wanted(Outgoing& out);
 

@@ -4,12 +4,19 @@
 #include "base/text.h"
 
 namespace chainring::node {
+namespace {
+
+[[gnu::noinline]] Status not_applicable(const protocol::RecordHead& head, const Status& why) {
+  return {ErrorCode::corrupt,
+          concat("record ", head.sequence, " of slot ", head.slot, " cannot be applied: ", why.message())};
+}
+
+}  // namespace
 
 bool Applier::apply(SlotState& state, const protocol::RecordHead& head, const RecordBody& body) {
   ASSERT(head.sequence == state.applied + 1, "records are applied strictly in sequence");
   if (Status applied = observer_.apply(head.slot, body.ops); !applied.ok()) {
-    broken_ = Status(ErrorCode::corrupt, concat("record ", head.sequence, " of slot ", head.slot,
-                                                " cannot be applied: ", applied.message()));
+    broken_ = not_applicable(head, applied);
     return false;
   }
   if (head.sender != 0) senders_.record_all(head, body.earlier, body.reply);
@@ -48,7 +55,7 @@ void Applier::forget_first(SlotState& state) {
   state.pending.pop_front();
 }
 
-void Applier::answer_as_head(const RecordQueue::Record& record, bool committed) {
+[[gnu::noinline]] void Applier::answer_as_head(const RecordQueue::Record& record, bool committed) {
   RecordBody body;
   ByteReader reader(record.body());
   const bool whole = read_body(reader, body);

@@ -53,7 +53,7 @@ void Backlog::begin(Slot slot) {
   }
 }
 
-void Backlog::add(const protocol::RecordHead& head, std::string_view body) {
+[[gnu::noinline]] void Backlog::add(const protocol::RecordHead& head, std::string_view body) {
   const size_t bytes = body.size() + 2 * sizeof(StoredRecord);  // a vector may be half empty
   if (bytes_ + bytes > bytes_max_) return give_up(head.slot);
   const SlotState& state = slots_[head.slot];

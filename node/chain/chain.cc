@@ -21,16 +21,6 @@ static_assert(Outgoing::kBatchBytes + kOpsBytesMax + kAroundOpsBytesMax <= proto
 
 // ---- at the head ----------------------------------------------------------------------------------------------------
 
-bool Chains::heads(Slot slot, Epoch epoch) const {
-  ASSERT(slot < kSlotCount, "slots are judged where requests enter");
-  return slots_[slot].heads() && epoch <= slots_[slot].epoch;
-}
-
-bool Chains::takes_request(Slot slot, Epoch epoch) const {
-  const SlotState& state = slots_[slot];
-  return heads(slot, epoch) && (epoch == state.epoch || epoch >= state.heads_since);  // mostly without that cache line
-}
-
 std::vector<protocol::SlotRange> Chains::headed(std::span<const protocol::SlotRange> wanted) const {
   std::vector<protocol::SlotRange> ranges;
   for (const protocol::SlotRange& range : wanted) {
@@ -42,9 +32,7 @@ std::vector<protocol::SlotRange> Chains::headed(std::span<const protocol::SlotRa
   return ranges;
 }
 
-Millis Chains::execution_time(Slot slot, Millis now) const { return no_earlier(slots_[slot].last_time, now); }
-
-Sequence Chains::append(const LocalRecord& record) {
+[[gnu::flatten]] Sequence Chains::append(const LocalRecord& record) {
   ASSERT(heads(record.slot, 0), "only the active head makes records");
   SlotState& state = slots_[record.slot];
   ASSERT(record.time == no_earlier(state.last_time, record.time), "time within a slot never goes back [head-expires]");
@@ -172,7 +160,7 @@ Status Chains::on_records(MemberId from, std::string_view payload) {
   return Status();
 }
 
-bool Chains::take_records(MemberId from, ByteReader& reader, size_t records) {
+[[gnu::flatten]] bool Chains::take_records(MemberId from, ByteReader& reader, size_t records) {
   for (size_t left = records; left > 0;) {
     const size_t count = std::min(left, read_records_.size());
     for (size_t i = 0; i < count; ++i) {
@@ -198,7 +186,7 @@ void Chains::look_ahead_at_records(size_t count) const {
   look_ahead({keys.data(), count});
 }
 
-void Chains::look_ahead(std::span<const engine::KeyPlace> keys) const {
+[[gnu::noinline]] void Chains::look_ahead(std::span<const engine::KeyPlace> keys) const {
   for (const engine::KeyPlace& key : keys) {
     load_whole(slots_[key.slot]);
     senders_.load_table(key.slot);
@@ -230,7 +218,7 @@ void Chains::on_record(MemberId from, const protocol::RecordHead& head, const Re
 
 // Records that bring this member to where others are, before the epoch that it has promised is active [stop-promise].
 // They are answered to nobody: another member of the next chain may not have them yet [tail-answers].
-void Chains::on_levelling(const protocol::RecordHead& head, const RecordBody& body) {
+[[gnu::noinline]] void Chains::on_levelling(const protocol::RecordHead& head, const RecordBody& body) {
   SlotState& state = slots_[head.slot];
   const bool promised = head.epoch == state.promised && state.promised > state.epoch;
   const bool whole = !state.learning || state.learning->copied;
@@ -240,7 +228,8 @@ void Chains::on_levelling(const protocol::RecordHead& head, const RecordBody& bo
 }
 
 // Every record that the source sends is committed, since the source is the tail.
-void Chains::on_record_as_learner(MemberId from, const protocol::RecordHead& head, const RecordBody& body) {
+[[gnu::noinline]] void Chains::on_record_as_learner(MemberId from, const protocol::RecordHead& head,
+                                                    const RecordBody& body) {
   SlotState& state = slots_[head.slot];
   const Learning& learning = *state.learning;
   if (!state.follows() || !learning.copied || from != learning.source || head.epoch != learning.epoch) return;
@@ -311,7 +300,7 @@ Status Chains::on_ack(MemberId from, std::string_view payload) {
   return Status();
 }
 
-void Chains::on_batch_ack(MemberId from, const protocol::BatchAck& ack) {
+[[gnu::flatten]] void Chains::on_batch_ack(MemberId from, const protocol::BatchAck& ack) {
   const std::vector<SentBatches::Record> records = out_.sent().take(from, ack.number);
   for (size_t i = 0; i < records.size(); ++i) {
     load_slots_ahead(slots_, i, records.size(), [&](size_t k) { return records[k].slot; });
@@ -405,20 +394,10 @@ std::vector<ChainMessage> Chains::take_messages() {
   std::vector<ChainMessage> messages = copies_.take_messages();
   out_.flush_records();
   learner_.send(out_);
-  acknowledgements_.send(out_);
+  if (acknowledgements_.has_messages()) acknowledgements_.send(out_);
   if (messages.empty()) return out_.take();
   for (ChainMessage& message : out_.take()) messages.push_back(std::move(message));
   return messages;
-}
-
-Chains::View Chains::view(Slot slot) const {
-  const SlotState& state = slots_[slot];
-  View view{state.epoch,    state.promised,
-            state.applied,  state.committed,
-            state.member,   state.member && state.predecessor == kNoMember,
-            state.active(), state.learning != nullptr};
-  if (!state.pending.empty()) view.newest_came_under = state.pending.last().head.epoch;
-  return view;
 }
 
 }  // namespace chainring::node

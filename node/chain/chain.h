@@ -121,6 +121,8 @@ class Chains {
 
   // The messages of this turn, batched by neighbour.
   [[nodiscard]] std::vector<ChainMessage> take_messages();
+  // Whether records or acknowledgements are ready. Copies and requests for them do not count.
+  [[nodiscard]] bool has_messages() const { return out_.any() || acknowledgements_.has_messages(); }
   // When take_messages() will have an acknowledgement that waits now; kNever for none.
   [[nodiscard]] Micros next_message_at() const { return acknowledgements_.due(); }
 
@@ -201,5 +203,27 @@ class Chains {
   Micros now_ = 0;
   uint32_t cut_ = 0;
 };
+
+inline bool Chains::heads(Slot slot, Epoch epoch) const {
+  ASSERT(slot < kSlotCount, "slots are judged where requests enter");
+  return slots_[slot].heads() && epoch <= slots_[slot].epoch;
+}
+
+inline bool Chains::takes_request(Slot slot, Epoch epoch) const {
+  const SlotState& state = slots_[slot];
+  return heads(slot, epoch) && (epoch == state.epoch || epoch >= state.heads_since);  // mostly without that cache line
+}
+
+inline Chains::View Chains::view(Slot slot) const {
+  const SlotState& state = slots_[slot];
+  View view{state.epoch,    state.promised,
+            state.applied,  state.committed,
+            state.member,   state.member && state.predecessor == kNoMember,
+            state.active(), state.learning != nullptr};
+  if (!state.pending.empty()) view.newest_came_under = state.pending.last().head.epoch;
+  return view;
+}
+
+inline Millis Chains::execution_time(Slot slot, Millis now) const { return no_earlier(slots_[slot].last_time, now); }
 
 }  // namespace chainring::node

@@ -72,8 +72,8 @@ void CopySource::on_learn(Slot slot, Epoch epoch, MemberId learner, TableVersion
   if (std::exchange(at->second.requested_since, since) != 0) begin(at->second);
 }
 
-void CopySource::applied(const protocol::RecordHead& head, const RecordBody& body,
-                         const std::function<void(MemberId)>& follower) {
+[[gnu::noinline]] void CopySource::applied(const protocol::RecordHead& head, const RecordBody& body,
+                                           const std::function<void(MemberId)>& follower) {
   const Slot slot = head.slot;
   const size_t bytes = sizeof(StoredRecord) + body.bytes.size();
   for (auto at = streams_.lower_bound({slot, 0}); at != streams_.end() && at->first.first == slot; ++at) {

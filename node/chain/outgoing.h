@@ -42,12 +42,7 @@ class Outgoing {
     ASSERT(to != kNoMember, "records go to somebody");
     auto batch = std::find_if(batches_.begin(), batches_.end(),
                               [&](const Batch& one) { return one.to == to && one.position == position; });
-    if (batch == batches_.end()) batch = batches_.insert(batches_.end(), Batch{to, position});
-    if (batch->records.empty()) {
-      batch->records.reserve(batch->last_records);
-      batch->payload.reserve(std::clamp(2 * batch->last_bytes, kReservedBytesMin, kReservedBytesMax));
-      batch->payload.assign(sizeof(uint64_t) + kCountBytes, '\0');
-    }
+    if (batch == batches_.end() || batch->records.empty()) batch = begin_batch(batch, to, position);
     batch->records.push_back({head.slot, head.epoch, head.sequence});
     ByteWriter{batch->payload}(head);
     ++records_;
@@ -67,15 +62,19 @@ class Outgoing {
   }
   void add(ChainMessage message) { messages_.push_back(std::move(message)); }
   // Asks the predecessor, once, for the records behind those that are applied.
-  void request_gap(Slot slot, SlotState& state) {
+  [[gnu::noinline]] void request_gap(Slot slot, SlotState& state) {
     if (std::exchange(state.gap_requested, true)) return;
     add(state.predecessor, ChainMessage::Way::accepted, protocol::FrameType::gap,
         protocol::Gap{slot, state.epoch, state.applied + 1});
   }
   // Ends the frames of records. What is added next comes behind them.
   void flush_records() {
-    for (Batch& batch : batches_) flush(batch);
+    if (!std::exchange(has_records_, false)) return;
+    for (Batch& batch : batches_) {
+      if (!batch.records.empty()) flush(batch);
+    }
   }
+  [[nodiscard]] bool any() const { return has_records_ || !messages_.empty(); }
   [[nodiscard]] std::vector<ChainMessage> take() {
     flush_records();
     return std::exchange(messages_, {});
@@ -102,16 +101,25 @@ class Outgoing {
     size_t last_bytes = 0;
   };
 
-  void flush(Batch& batch) {
-    if (batch.records.empty()) return;
+  using BatchAt = std::vector<Batch>::iterator;
+
+  [[gnu::noinline]] BatchAt begin_batch(BatchAt batch, MemberId to, uint8_t position) {
+    if (batch == batches_.end()) batch = batches_.insert(batches_.end(), Batch{to, position});
+    batch->records.reserve(batch->last_records);
+    batch->payload.reserve(std::clamp(2 * batch->last_bytes, kReservedBytesMin, kReservedBytesMax));
+    batch->payload.assign(sizeof(uint64_t) + kCountBytes, '\0');
+    has_records_ = true;
+    return batch;
+  }
+  [[gnu::noinline]] void flush(Batch& batch) {
     batch.last_records = batch.records.size();
     batch.last_bytes = batch.payload.size();
-    std::string front = encode(sent_.add(batch.to, std::exchange(batch.records, {})));
+    const uint64_t number = sent_.add(batch.to, std::exchange(batch.records, {}));
+    std::memcpy(batch.payload.data(), &number, sizeof number);
     for (size_t i = 0; i < kCountBytes; ++i) {
       const uint64_t bits = (batch.last_records >> (7 * i)) & 0x7f;
-      front.push_back(static_cast<char>(i + 1 < kCountBytes ? bits | 0x80 : bits));
+      batch.payload[sizeof number + i] = static_cast<char>(i + 1 < kCountBytes ? bits | 0x80 : bits);
     }
-    front.copy(batch.payload.data(), front.size());
     ChainMessage& message = messages_.emplace_back();
     message.to = batch.to;
     message.payload = std::exchange(batch.payload, {});
@@ -122,6 +130,7 @@ class Outgoing {
   size_t open_ = 0;  // the batch of the record that was begun last
   std::vector<ChainMessage> messages_;
   uint64_t records_ = 0;
+  bool has_records_ = false;  // in any batch
 };
 
 }  // namespace chainring::node

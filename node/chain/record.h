@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/short_bytes.h"
 #include "protocol/wire/chain_messages.h"
 
 namespace chainring::node {
@@ -36,20 +37,32 @@ struct RecordBody {
 }
 
 // The same for a whole record.
-[[nodiscard]] inline bool read_record(ByteReader& reader, protocol::RecordHead& head, RecordBody& body) {
+[[nodiscard, gnu::flatten]] inline bool read_record(ByteReader& reader, protocol::RecordHead& head, RecordBody& body) {
   reader(head);
   if (!read_body(reader, body) || head.slot >= kSlotCount || head.sequence == 0) return false;
   return (head.sender == 0) == (head.number == 0);
 }
 
 // Appends a body of these keys, and of the answers and ops in `body`; then `body` has its bytes.
-inline void write_body(std::string& out, std::span<const uint64_t> key_hashes, RecordBody& body) {
+[[gnu::flatten]] inline void write_body(std::string& out, std::span<const uint64_t> key_hashes, RecordBody& body) {
   const size_t from = out.size();
   ByteWriter writer(out);
-  writer.varint(key_hashes.size());
-  const size_t hashes_at = out.size() - from;
-  for (const uint64_t hash : key_hashes) writer(hash);
-  writer(body.earlier, body.reply, body.ops);
+  size_t hashes_at = 1;
+  if (constexpr size_t kShortReply = 24;
+      key_hashes.size() == 1 && body.earlier.empty() && body.reply.size() <= kShortReply) {
+    ShortBytes<2 * kShortReply> front;
+    front.varint(1);
+    front.fixed(key_hashes[0]);
+    front.varint(0);
+    front.text(body.reply);
+    front.varint(body.ops.size());
+    out.append(front.bytes()).append(body.ops);
+  } else {
+    writer.varint(key_hashes.size());
+    hashes_at = out.size() - from;
+    for (const uint64_t hash : key_hashes) writer(hash);
+    writer(body.earlier, body.reply, body.ops);
+  }
   body.bytes = std::string_view(out).substr(from);
   body.key_hashes = body.bytes.substr(hashes_at, key_hashes.size_bytes());
 }

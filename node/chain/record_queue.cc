@@ -43,7 +43,7 @@ RecordQueue::Record& RecordQueue::push_back(const protocol::RecordHead& head, co
   return *record;
 }
 
-void RecordQueue::add_to_index(const Record& record) {
+[[gnu::noinline]] void RecordQueue::add_to_index(const Record& record) {
   for_each_hash(hashes_of(record), [&](uint64_t hash) { (*index_)[hash] = record.head.sequence; });
 }
 

@@ -59,7 +59,9 @@ class ChannelBroker final : public engine::Audience, public KeyObserver {
   void release(Slot slot, const Destination& to, std::string_view encoded) override;
   [[nodiscard]] int64_t listeners(std::string_view channel, bool sharded) override;
   // Nobody hears events while nobody listens to anything.
-  [[nodiscard]] uint32_t events() const override { return listeners_.empty() ? 0 : listeners_.events(); }
+  [[nodiscard]] uint32_t events() const override {
+    return listeners_.events() == 0 || listeners_.empty() ? 0 : listeners_.events();
+  }
 
   // For clients that cache keys.
   [[nodiscard]] bool observes() const override { return invalidations_.any() || listeners_.any_prefix(); }
@@ -71,6 +73,7 @@ class ChannelBroker final : public engine::Audience, public KeyObserver {
 
   // Call it once in a turn, behind Clients::flush().
   void update();
+  [[nodiscard]] bool has_invalidations() const { return invalidations_.any_pending(); }  // for update()
   [[nodiscard]] Micros next_tick() const;
 
  private:

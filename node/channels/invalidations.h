@@ -42,6 +42,7 @@ class Invalidations {
     bool all = false;
     std::vector<Key> keys;
   };
+  [[nodiscard]] bool any_pending() const { return !pending_.empty(); }
   [[nodiscard]] std::map<ConnId, Told> take() { return std::exchange(pending_, {}); }
 
  private:

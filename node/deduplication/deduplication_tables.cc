@@ -8,12 +8,30 @@ void DeduplicationTables::change(Slot slot, Change&& change) {
   bytes_ -= table.bytes();
   change(table);
   bytes_ += table.bytes();
-  if (has_due_[slot] || table.senders() == 0) return;
-  has_due_[slot] = true;
-  due_.emplace(table.first_silent_at(), slot);
+  if (!has_due_[slot] && table.senders() != 0) schedule(slot);
 }
 
-void DeduplicationTables::record(const protocol::RecordHead& head, uint64_t number, std::string_view reply) {
+[[gnu::noinline]] void DeduplicationTables::schedule(Slot slot) {
+  has_due_[slot] = true;
+  due_.emplace(tables_[slot].first_silent_at(), slot);
+}
+
+bool DeduplicationTables::has_room_for_read(Slot slot, size_t reply_bytes) {
+  constexpr size_t kLongReadBytesMax = size_t{4} << 20;  // of all slots
+  if (tables_[slot].bytes() + reply_bytes > SlotDeduplication::kRepliesBytesMax / 2) return false;
+  if (reply_bytes < LongReplies::kLongFrom) return true;
+  limit_long_replies({});
+  return long_replies_.bytes() < kLongReadBytesMax;
+}
+
+[[gnu::flatten]] void DeduplicationTables::record(const protocol::RecordHead& head, uint64_t number,
+                                                  std::string_view reply) {
+  if (tables_[head.slot].repeat_answer(head, number, reply, now_)) return;
+  record_other(head, number, reply);
+}
+
+[[gnu::noinline]] void DeduplicationTables::record_other(const protocol::RecordHead& head, uint64_t number,
+                                                         std::string_view reply) {
   change(head.slot, [&](SlotDeduplication& table) {
     table.record(head.sender, number, head.answered_below, head.sequence, reply, now_);
   });

@@ -44,6 +44,8 @@ class DeduplicationTables {
   // may be sent when record `needs` is committed.
   void note(Slot slot, Incarnation sender, uint64_t number, uint64_t answered_below, Sequence needs,
             std::string_view reply);
+  // Whether the reply of a read can be remembered with little memory, and without crowding out others [numbered-reads].
+  [[nodiscard]] bool has_room_for_read(Slot slot, size_t reply_bytes);
   // See SlotDeduplication::take_unrecorded().
   [[nodiscard]] std::vector<protocol::EarlierAnswer> take_unrecorded(Slot slot, Incarnation sender,
                                                                      uint64_t answered_below) {
@@ -68,6 +70,8 @@ class DeduplicationTables {
   // Changes the slot's table, and keeps bytes_ and due_ up to date.
   template <class Change>
   void change(Slot slot, Change&& change);
+  void record_other(const protocol::RecordHead& head, uint64_t number, std::string_view reply);
+  void schedule(Slot slot);
   void limit_long_replies(const LongReplies::Reply& added);
 
   std::vector<SlotDeduplication> tables_;

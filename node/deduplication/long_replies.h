@@ -27,9 +27,10 @@ class LongReplies {
   // makes it forget one. A reply that the slot has forgotten by itself counts until all older ones are gone.
   template <class IsKnown, class Forget>
   void add(const Reply& reply, IsKnown&& is_known, Forget&& forget) {
-    if (reply.bytes < kLongFrom) return;
-    replies_.push_back(reply);
-    bytes_ += reply.bytes;
+    if (reply.bytes >= kLongFrom) {
+      replies_.push_back(reply);
+      bytes_ += reply.bytes;
+    }
     while (replies_.size() > 1) {
       const Reply oldest = replies_.front();
       if (is_known(oldest)) {
@@ -40,6 +41,7 @@ class LongReplies {
       replies_.pop_front();
     }
   }
+  [[nodiscard]] size_t bytes() const { return bytes_; }
 
  private:
   Fifo<Reply> replies_;

@@ -91,17 +91,27 @@ size_t SlotDeduplication::Sender::place_of(uint64_t number) const {
   return first;
 }
 
-// As a rule, a sender has received the only answer that the slot keeps for it, and the next reply is the same: +OK.
-bool SlotDeduplication::Sender::replace_only(const Remembered& answer) {
-  if (answers.size() != 1 || answers[0].number >= answered_below || answer.number < answered_below) return false;
-  Answer& only = answers[0];
-  if (only.reply != answer.reply) return false;
-  only.number = answer.number;
-  only.sequence = answer.sequence;
-  only.recorded = answer.recorded;
-  unrecorded = answer.recorded ? 0 : 1;
-  kept_from = std::min(kept_from, answer.number);
-  return true;
+bool SlotDeduplication::repeat_answer(const protocol::RecordHead& head, uint64_t number, std::string_view reply,
+                                      Micros now) {
+  constexpr size_t kShortReplyBytesMax = 15;  // which a std::string keeps in place
+  for (Sender& known : senders_) {
+    if (known.id != head.sender) continue;
+    const uint64_t answered_below = std::max(known.answered_below, head.answered_below);
+    if (known.answers.size() != 1 || is_silent(known, now) || number < answered_below) return false;
+    Answer& only = known.answers[0];
+    if (only.number >= answered_below || only.reply.size() != reply.size() || reply.size() > kShortReplyBytesMax)
+      return false;
+    only.number = number;
+    only.sequence = head.sequence;
+    only.recorded = true;
+    known.unrecorded = 0;
+    known.kept_from = std::min(known.kept_from, number);
+    known.answered_below = answered_below;
+    known.wrote_at = known.recorded_at = now;
+    reply.copy(only.reply.data(), reply.size());
+    return true;
+  }
+  return false;
 }
 
 // Numbers come in order, except for retries after a failover. So the place is nearly always the end.
@@ -154,7 +164,6 @@ void SlotDeduplication::add(Incarnation sender, uint64_t answered_below, const R
   known.wrote_at = now;
   if (answer.recorded) known.recorded_at = now;
   known.answered_below = std::max(known.answered_below, answered_below);
-  if (known.replace_only(answer)) return;
   bytes_ -= known.bytes();
   known.insert(answer);
   bytes_ += known.bytes();

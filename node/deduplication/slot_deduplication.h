@@ -62,6 +62,11 @@ class SlotDeduplication {
   void record(Incarnation sender, uint64_t number, uint64_t answered_below, Sequence sequence, std::string_view reply,
               Micros now);
 
+  // As a rule, a sender has received the only answer that the slot keeps for it, and the next one is as short. This
+  // records it in place then, so that bytes() does not change. Otherwise it returns false, and does nothing.
+  [[nodiscard]] bool repeat_answer(const protocol::RecordHead& head, uint64_t number, std::string_view reply,
+                                   Micros now);
+
   // Remembers the answer to a write that ran here and changed nothing, so that it has no record of its own. The answer
   // depends on the record `sequence`. It is sent with the sender's next record (take_unrecorded). Otherwise the next
   // head could know a later write of a client, and run this earlier one after it. REQUIRES: as for record().
@@ -125,7 +130,6 @@ class SlotDeduplication {
     [[nodiscard]] size_t place_of(uint64_t number) const;  // the index of the first answer whose number is not below
     [[nodiscard]] size_t bytes() const { return sizeof(Sender) + answers.allocated_bytes() + reply_bytes; }
     void insert(const Remembered& answer);
-    [[nodiscard]] bool replace_only(const Remembered& answer);
     void forget_oldest();
     void drop_oldest_replies();
     void drop_reply(size_t place);

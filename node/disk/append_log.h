@@ -73,6 +73,8 @@ class AppendLog final : private ChainLog {
   [[nodiscard]] bool needs_marks() const { return is_writing() && (view_.serving() || has_unmarked_records_); }
   [[nodiscard]] bool brakes() const { return brakes_; }  // as of work() [log-brakes]
   [[nodiscard]] const protocol::LogReport& report() const { return report_; }
+  [[nodiscard]] bool is_in_use() const { return report_.change != 0; }  // it is on, or has been
+  [[nodiscard]] bool has_report_due() const { return report_due_; }
   // Whether report() has a new state, so that a heartbeat should be sent at once.
   [[nodiscard]] bool take_report_due() { return std::exchange(report_due_, false); }
   [[nodiscard]] Figures figures() const;

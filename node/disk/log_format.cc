@@ -1,7 +1,6 @@
 #include "node/disk/log_format.h"
 
-#include <array>
-
+#include "base/short_bytes.h"
 #include "base/text.h"
 #include "node/disk/name_parts.h"
 
@@ -10,25 +9,6 @@ namespace {
 
 constexpr std::string_view kLogMark = "-log";
 constexpr std::string_view kLogExtension = ".aof";
-
-// Collects the numbers of a record, so that they are appended at once.
-class RecordNumbers {
- public:
-  template <class Number>
-  void fixed(Number value) {
-    std::memcpy(bytes_.data() + size_, &value, sizeof(value));
-    size_ += sizeof(value);
-  }
-  void varint(uint64_t value) {
-    for (; value >= 0x80; value >>= 7) bytes_[size_++] = static_cast<char>(value | 0x80);
-    bytes_[size_++] = static_cast<char>(value);
-  }
-  [[nodiscard]] std::string_view bytes() const { return {bytes_.data(), size_}; }
-
- private:
-  std::array<char, 72> bytes_{};
-  size_t size_ = 0;
-};
 
 void read_record_item(ByteReader& reader, LogItem& item) {
   protocol::RecordHead& head = item.head;
@@ -62,7 +42,7 @@ std::optional<LogFileName> LogFileName::parse(std::string_view name) {
 }
 
 void append_record_item(std::string& out, const protocol::RecordHead& head, const RecordBody& body, uint64_t age) {
-  RecordNumbers numbers;
+  ShortBytes<72> numbers;
   numbers.fixed(LogItemType::record);
   numbers.fixed(head.slot);
   numbers.varint(head.sequence);

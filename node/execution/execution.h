@@ -53,9 +53,10 @@ struct RequestContext {
   Incarnation sender = 0;  // [run-once]; 0 for this node's own clients
   uint64_t number = 0;
   uint64_t answered_below = 0;
-  bool tail_answers = false;  // when the request is a write [tail-answers]
-  bool all_answered = false;  // the sender's writes below answered_below are committed
-  size_t bytes = 0;           // of the request
+  bool tail_answers = false;     // when the request is a write [tail-answers]
+  bool may_lose_number = false;  // a read that can be sent again without its number [numbered-reads]
+  bool all_answered = false;     // the sender's writes below answered_below are committed
+  size_t bytes = 0;              // of the request
   Millis now = 0;
 
   bool scan_ends = false;  // see engine::ExecContext
@@ -125,6 +126,7 @@ class KeyObserver : public ReplyReceiver {
 
 // The position of the request's key if it names exactly one, as most do; otherwise 0. The arity need not fit.
 [[nodiscard]] inline size_t only_key_of(const protocol::CommandSpec& command, std::span<const std::string_view> args) {
+  if (command.has(protocol::kOneKey) && args.size() > 1) return 1;
   if (protocol::runs_script(command)) {
     const size_t count_at = command.search.from;
     return args.size() > count_at + 1 && args[count_at] == "1" ? count_at + 1 : 0;

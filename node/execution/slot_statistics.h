@@ -29,7 +29,7 @@ class SlotStatistics {
   };
 
   // In this turn a request was executed.
-  void note(Slot slot, protocol::CommandId command, size_t bytes_in, size_t bytes_out) {
+  [[gnu::always_inline]] void note(Slot slot, protocol::CommandId command, size_t bytes_in, size_t bytes_out) {
     ++requests_[static_cast<size_t>(command)];
     add({slot, command, kRequestWork + work_of(bytes_in + bytes_out), capped(bytes_in), capped(bytes_out)});
   }

@@ -37,6 +37,7 @@ class MemberLevels {
   };
 
   void on_level(MemberId member, const protocol::MemoryLevel& level, Micros now);
+  [[nodiscard]] bool any() const { return !members_.empty(); }
   [[nodiscard]] std::map<MemberId, Member>& members() { return members_; }
   [[nodiscard]] bool has_work() const;
 

@@ -22,6 +22,7 @@ Micros MemberLinks::next_tick() const {
 }
 
 void MemberLinks::update() {
+  has_changed_ = false;
   std::vector<MemberId>& wanted = wanted_ = store_.chains().membership().wanted_links();
   const auto want = [&](MemberId member) {
     const auto at = std::ranges::lower_bound(wanted, member);
@@ -94,6 +95,7 @@ std::optional<ConnId> MemberLinks::link_to(MemberId member) {
   if (const auto at = links_.find(member); at != links_.end() && at->second->up()) return at->second->conn();
   if (is_gone(member)) return std::nullopt;
   if (const ConnId conn = link_from(view_.table.member(member)->incarnation); conn != kNoConn) return conn;
+  has_changed_ = true;
   asked_for_[member] = view_.now.mono + kAskedForMin;
   return std::nullopt;
 }
@@ -111,6 +113,11 @@ void MemberLinks::follow_table() {
   std::vector<const protocol::TableMember*> members;
   members.reserve(view_.table.message().members.size());
   for (const protocol::TableMember& member : view_.table.message().members) members.push_back(&member);
+  in_other_zones_.clear();
+  for (const protocol::TableMember* const one : members) {
+    if (one->is_in_other_zone_than(view_.settings.text(Setting::failure_zone))) in_other_zones_.push_back(one->id);
+  }
+  std::ranges::sort(in_other_zones_);
   displaced_.clear();
   for (const protocol::TableMember* const one : members) {
     const auto has_its_address = [&](const protocol::TableMember* other) {
@@ -159,8 +166,9 @@ bool MemberLinks::on_event(const NetEvent& event) {
   const MemberId member = at->first;
   peer::PeerLink& link = *at->second;
   const peer::PeerLink::Change change = link.on_event(event, view_.now.mono, view_.identity);
-  const protocol::TableMember* listed = view_.table.member(member);
   if (change == peer::PeerLink::Change::up) {
+    has_changed_ = true;
+    const protocol::TableMember* listed = view_.table.member(member);
     if (listed == nullptr || link.theirs().incarnation != listed->incarnation) {
       link.drop(view_.now.mono);  // the node was restarted, and is a new, empty member [new-incarnation]
       return true;
@@ -183,6 +191,7 @@ bool MemberLinks::on_event(const NetEvent& event) {
     }
     handler_.on_peer_frame(link.theirs(), member, event.conn, frame);
   });
+  has_changed_ |= !link.up();
   return true;
 }
 
@@ -211,6 +220,7 @@ void MemberLinks::send_messages() {
     // Without a link the message is dropped. Its content is sent again when the link comes up.
     if (out == nullptr) continue;
     protocol::append_frame(*out, message.type, [&](std::string& body) { body.append(message.payload); });
+    if (std::ranges::binary_search(in_other_zones_, message.to)) cross_zone_bytes_ += message.payload.size();
     const bool copies = message.type == protocol::FrameType::copy_part || message.type == protocol::FrameType::catch_up;
     if (copies && copies_[message.to].sent(message.payload.size(), view_.now.mono)) {
       protocol::append_frame(*out, protocol::FrameType::ping, protocol::Ping{}, {});

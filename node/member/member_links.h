@@ -34,8 +34,11 @@ class MemberLinks {
   MemberLinks(const NodeView& view, Store& store, PeerFrameHandler& handler, Transport& transport, Random& random)
       : view_(view), store_(store), handler_(handler), transport_(transport), random_(random) {}
 
-  // Dials the members that the chains want links to, and closes the other links. Call it once in a turn.
+  // Dials the members that the chains want links to, and closes the other links.
   void update();
+  // Whether a link was asked for, or has come up or gone down, and not all concerned have heard of it.
+  [[nodiscard]] bool has_news() const { return has_changed_ || !closed_.empty(); }
+  [[nodiscard]] uint64_t cross_zone_bytes() const { return cross_zone_bytes_; }
   [[nodiscard]] Micros next_tick() const;
   // Returns false when the event is of no link that this node has dialled to a member.
   [[nodiscard]] bool on_event(const NetEvent& event);
@@ -83,6 +86,9 @@ class MemberLinks {
   std::map<MemberId, ConnId> open_;        // links that were up at the last update()
   std::map<MemberId, Micros> asked_for_;   // by link_to(), and until when
   std::vector<ConnId> closed_;
+  bool has_changed_ = false;              // since update()
+  std::vector<MemberId> in_other_zones_;  // ascending
+  uint64_t cross_zone_bytes_ = 0;
   std::vector<MemberId> displaced_;  // absent members whose addresses later members have
   ring::Witnesses witnesses_;
   std::map<MemberId, RoundTrips> watched_;

@@ -58,6 +58,7 @@ class ReplyFrames {
     return transport_.unsent(link) + (found == links_.end() ? 0 : found->second.waiting_bytes());
   }
 
+  [[nodiscard]] bool has_pieces() const { return !links_.empty(); }
   [[nodiscard]] bool has_pieces_due() const {
     return std::any_of(links_.begin(), links_.end(),
                        [this](const auto& one) { return one.second.is_due(transport_, one.first); });

@@ -120,17 +120,18 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
     state = protocol::parse_frame(input.substr(taken), frame);
     if (state != protocol::FrameState::ready) break;
     peer.waits_for_turn = !peer.is_router() && member_bytes >= kMemberBytesPerTurn;
-    if (peer.waits_for_turn || !may_take(conn, peer)) break;
+    const size_t unsent = peer.is_router() ? transport_.unsent(conn) : 0;
+    if (peer.waits_for_turn || (peer.is_router() && !may_take(conn, peer, unsent))) break;
     member_bytes += frame.type == FrameType::copy_part ? kCopyWeight * frame.size : frame.size;
     if (frame.type == FrameType::request) {
       if (take_requests(conn, peer, frame.payload)) continue;
       break;
     }
-    const size_t unsent = transport_.unsent(conn);
     std::shared_ptr<const std::string> owner;
     const bool is_piece = frame.type == FrameType::piece;
     if (is_piece && peer.pieces.add(frame, owner) == protocol::FrameState::error) return false;
     on_frame(conn, peer, frame);
+    if (!peer.is_router()) continue;
     peer.share.add_request(frame.size);
     peer.share.add_reply(std::max(transport_.unsent(conn), unsent) - unsent);
   }
@@ -145,10 +146,10 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
   return state != protocol::FrameState::error;
 }
 
-bool AcceptedLinks::may_take(ConnId conn, Peer& peer) {
-  if (!peer.is_router()) return true;
+[[gnu::always_inline]] inline bool AcceptedLinks::may_take(ConnId conn, Peer& peer, size_t unsent) {
   store_.memory.update_backpressure();
-  if (is_full(conn) || store_.memory.backpressure()) return false;
+  const bool is_backed_up = reply_frames_.has_pieces() ? is_full(conn) : unsent > RouterRequests::kReplyBacklogMax;
+  if (is_backed_up || store_.memory.backpressure()) return false;
   peer.waits_for_turn = peer.share.used_up();
   return !peer.waits_for_turn;
 }
@@ -166,7 +167,7 @@ bool AcceptedLinks::take_requests(ConnId conn, Peer& peer, std::string_view item
       const size_t before = std::exchange(unsent, transport_.unsent(conn));
       peer.share.add_request(request.size);
       peer.share.add_reply(std::max(unsent, before) - before);
-      if (peer.batch_taken < items.size() && !may_take(conn, peer)) return false;
+      if (peer.batch_taken < items.size() && !may_take(conn, peer, unsent)) return false;
     }
   }
   peer.batch_taken = 0;

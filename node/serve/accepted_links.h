@@ -51,6 +51,9 @@ class AcceptedLinks {
   [[nodiscard]] bool any_waiting() const { return !waiting_.empty(); }
 
   void tick();
+  [[nodiscard]] bool needs_ticks() const {
+    return reply_frames_.has_pieces() || (relays_.any() && relays_.next_tick() != kNever);
+  }  // in every turn
   [[nodiscard]] Micros next_tick() const {
     return reply_frames_.has_pieces_due() ? view_.now.mono : relays_.next_tick();
   }
@@ -91,7 +94,7 @@ class AcceptedLinks {
 
   void on_peer_event(const NetEvent& event, Peer& peer);
   [[nodiscard]] bool take_frames(ConnId conn, Peer& peer);  // false when they are malformed
-  [[nodiscard]] bool may_take(ConnId conn, Peer& peer);
+  [[nodiscard]] bool may_take(ConnId conn, Peer& peer, size_t unsent);
   [[nodiscard]] bool take_requests(ConnId conn, Peer& peer, std::string_view items);
   void on_frame(ConnId conn, Peer& peer, const protocol::Frame& frame);
   void pass_on(ConnId conn, const Peer& peer, const protocol::Frame& frame);  // what a router says to others

@@ -54,8 +54,7 @@ DirectClients::DirectClients(const NodeView& view, Settings& settings, Store& st
 Micros DirectClients::next_tick() const {
   if (!walks_due_.empty()) return view_.now.mono;
   const Micros oldest = store_.committer.outbox().oldest_of_clients();
-  return std::min(
-      {clients_.next_tick(), leader_.next_tick(), oldest == kNever ? kNever : oldest + view_.request_timeout()});
+  return std::min(leader_.next_tick(), oldest == kNever ? kNever : oldest + view_.request_timeout());
 }
 
 int64_t DirectClients::replicas(std::span<const session::Place> written) const {
@@ -325,7 +324,6 @@ DirectClients::Walk* DirectClients::walk_of(const session::Ticket& ticket) {
 }
 
 void DirectClients::continue_walk() {
-  if (walks_due_.empty()) return;
   const auto walk = walks_.find(walks_due_.front());
   walks_due_.pop_front();
   if (walk == walks_.end()) return;

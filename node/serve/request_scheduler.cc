@@ -44,6 +44,7 @@ OwnedRequest::OwnedRequest(const Request& request)
 // A direct client is held while a request of it is parked. Reads for any member and over many slots have no order.
 // Nor have those of an export: a write before them may wait for the pause that the export holds [still-export].
 void RequestScheduler::submit(Request& request) {
+  is_unusual_ |= request.command == nullptr || !request.command->has(protocol::kPlain) || request.waiter != 0;
   const bool behind = !queues_.empty() && !request.to.any_member && request.slot != protocol::kNoSlot &&
                       !is_export(request) && queues_.contains({request.slot, request.to.link, 0});
   if (behind && request.source->admit(request) == RequestSource::Admission::answered) return;
@@ -85,7 +86,7 @@ bool RequestScheduler::refuse_quarantined(const Request& request) {
 }
 
 // Over many slots a router gets an answer for those that are idle, and asks again for the others.
-bool RequestScheduler::is_busy(const Request& request) const {
+[[gnu::always_inline]] inline bool RequestScheduler::is_busy(const Request& request) const {
   if (request.slot != protocol::kNoSlot) return store_.busy.contains(request.slot);
   return request.is_direct() && store_.busy.any();
 }
@@ -153,11 +154,16 @@ std::optional<Wait> RequestScheduler::wait_for_script(const Request& request, st
   return std::nullopt;
 }
 
-std::optional<Wait> RequestScheduler::run_command(Request& request, bool in_turn) {
+[[gnu::always_inline]] inline std::optional<Wait> RequestScheduler::run_command(Request& request, bool in_turn) {
   const protocol::CommandSpec& command = *request.command;
   if (is_paused(request) && sessions_.pauses().counts_as_write(command, request.args)) {
     return Wait{HoldReason::pause, view_.shared_revision};
   }
+  return command.has(protocol::kPlain) ? execute(request, in_turn) : run_special(request, in_turn);
+}
+
+[[gnu::noinline]] std::optional<Wait> RequestScheduler::run_special(Request& request, bool in_turn) {
+  const protocol::CommandSpec& command = *request.command;
   if (is_export(request) && equals_ignoring_case(request.args[3], "settled")) {
     const bool waits = has_writes_under_way(request.slot);
     store_.committer.answer(request, 0, waits ? "-TRYAGAIN writes are still in flight\r\n" : "+OK\r\n");
@@ -177,6 +183,11 @@ std::optional<Wait> RequestScheduler::run_command(Request& request, bool in_turn
     std::string name = store_.scripts.missing(command, request.args, *store_.database(), request.to.came_at);
     if (!name.empty()) return wait_for_script(request, std::move(name));
   }
+  return execute(request, in_turn);
+}
+
+[[gnu::always_inline]] inline std::optional<Wait> RequestScheduler::execute(Request& request, bool in_turn) {
+  const protocol::CommandSpec& command = *request.command;
   if (view_.table.lacks_log(request.slot) && may_change_keys(command, request.args)) return wait_for_log();
   if (!in_turn && store_.locks().any(request.slot)) {
     if (const auto ticket = store_.line_up(request)) return in_line_at(request.slot, *ticket);

@@ -123,6 +123,8 @@ class RequestScheduler {
   // Goes on with parked requests, up to a limit, and gives up those that are late. Call it once in a turn, behind
   // LongExecutions::resume().
   void run_parked();
+  // Whether it has run anything but plain commands (protocol::kPlain) since the last call.
+  [[nodiscard]] bool take_unusual() { return std::exchange(is_unusual_, false); }
   [[nodiscard]] Micros next_tick() const;
   // Drops what is parked of a link, or with kNoConn of a client. REQUIRES: no request is being run.
   void forget(ConnId link, session::ClientId client = 0);
@@ -168,6 +170,8 @@ class RequestScheduler {
   [[nodiscard]] bool has_writes_under_way(Slot slot) const;
   // `in_turn`: it has waited in line for its keys, and may go.
   [[nodiscard]] std::optional<Wait> run_command(Request& request, bool in_turn);
+  [[nodiscard]] std::optional<Wait> run_special(Request& request, bool in_turn);
+  [[nodiscard]] std::optional<Wait> execute(Request& request, bool in_turn);
   [[nodiscard]] std::optional<Wait> run_transaction(Request& request, bool in_turn);
   [[nodiscard]] std::optional<Wait> read_slots(const Request& request, const Wait* over);
   [[nodiscard]] std::optional<Wait> write_slots(const Request& request, const Wait* over);
@@ -193,6 +197,7 @@ class RequestScheduler {
   size_t large_bytes_ = 0;
   uint64_t noted_changes_ = 0;
   uint64_t checked_as_of_ = 0;  // changes() when run_parked() began last
+  bool is_unusual_ = false;
   Micros check_at_ = kNever;
 };
 

@@ -49,7 +49,7 @@ std::string malformed(const Request& request) {
 
 }  // namespace
 
-std::span<const RouterRequests::Parsed> RouterRequests::parse_batch(std::string_view items) {
+[[gnu::flatten]] std::span<const RouterRequests::Parsed> RouterRequests::parse_batch(std::string_view items) {
   batch_.clear();
   size_t count = 0;
   for (; count < parsed_.size() && !items.empty(); ++count) {
@@ -65,7 +65,7 @@ std::span<const RouterRequests::Parsed> RouterRequests::parse_batch(std::string_
   return {parsed_.data(), count};
 }
 
-bool RouterRequests::parse(Request& request, const session::ParsedRequest* batched) {
+[[gnu::always_inline]] inline bool RouterRequests::parse(Request& request, const session::ParsedRequest* batched) {
   if (batched != nullptr) {
     request.args = batched->args;
     request.command = batched->command;
@@ -110,13 +110,15 @@ void RouterRequests::submit(const Sender& sender, const Parsed& parsed) {
       (!Store::executes(request.command->id) && request.command->routing != protocol::Routing::channel)) {
     return answer(sender.link, head.id, head.slot, ReplyStatus::done, protocol::error_reply(malformed(request)));
   }
+  request.may_lose_number = head.number != 0 && request.command->has(protocol::kReadonly) &&
+                            (head.flags & (protocol::kRequestWrite | protocol::kRequestResent)) == 0;
   request.anywhere = true;
   request.looks = request.command->id == CommandId::lindex;
   if (request.has(protocol::kRequestWaits)) request.waiter = head.client;
   requests_.submit(request);
 }
 
-RequestSource::Admission RouterRequests::admit(Request& request) {
+[[gnu::flatten]] RequestSource::Admission RouterRequests::admit(Request& request) {
   request.stays = keeps_early_ && early_bytes_ < kEarlyBytesMax;
   if (has_other_users(request)) {
     send_back(request, ReplyStatus::bounced);
@@ -145,7 +147,7 @@ bool RouterRequests::has_other_users(const Request& request) const {
 
 // Whether this member cannot execute the request now. Later requests must not overtake a bounced request of the same
 // slot [client-order].
-bool RouterRequests::must_bounce(const Request& request) {
+[[gnu::always_inline]] inline bool RouterRequests::must_bounce(const Request& request) {
   Sender& sender = senders_.at(request.to.link);
   const auto bounced = sender.bounced.find(request.slot);
   const bool behind = bounced != sender.bounced.end() && request.to.attempt <= bounced->second;
@@ -155,7 +157,7 @@ bool RouterRequests::must_bounce(const Request& request) {
 }
 
 // Whether this member may answer a read of the slot [lease-check, reply-waits], as its head or not.
-bool RouterRequests::may_read(const Request& request) const {
+[[gnu::always_inline]] inline bool RouterRequests::may_read(const Request& request) const {
   const Chains::View view = store_.chains().view(request.slot);
   return view_.serving() && view.active && request.epoch <= view.epoch;
 }
@@ -164,19 +166,23 @@ std::optional<Wait> RouterRequests::after_try(Request& request, bool taken) {
   if (!taken) {
     send_back(request, ReplyStatus::misplaced);
   } else if (request.waiter != 0 && store_.blocking.came_early()) {
-    if (early_.empty()) give_up_early_at_ = view_.now.mono + kEarlyKeptFor;
-    const KeyWaiters::Turn turn{request.slot, {request.to.link, request.waiter}};
-    if (const auto earlier = early_.extract(turn)) early_bytes_ -= earlier.mapped().payload.size();
-    early_.try_emplace(turn, request);
-    early_bytes_ += request.payload.size();
+    keep_early(request);
   } else {
     ++counts_.requests[static_cast<size_t>(request.command != nullptr ? request.command->id : CommandId::exec)];
   }
   return std::nullopt;
 }
 
+[[gnu::noinline]] void RouterRequests::keep_early(const Request& request) {
+  if (early_.empty()) give_up_early_at_ = view_.now.mono + kEarlyKeptFor;
+  const KeyWaiters::Turn turn{request.slot, {request.to.link, request.waiter}};
+  if (const auto earlier = early_.extract(turn)) early_bytes_ -= earlier.mapped().payload.size();
+  early_.try_emplace(turn, request);
+  early_bytes_ += request.payload.size();
+}
+
 // Reads for any member have no order among the requests of their slot, so they do not change its attempts.
-void RouterRequests::send_back(Slot slot, const Destination& to, ReplyStatus status) {
+[[gnu::noinline]] void RouterRequests::send_back(Slot slot, const Destination& to, ReplyStatus status) {
   if (slot == protocol::kNoSlot) return release_all(to, {}, "*0\r\n");
   if (to.any_member && status != ReplyStatus::spans) {
     ++counts_.referred;
@@ -298,19 +304,21 @@ void RouterRequests::answer(ConnId link, uint64_t request, Slot slot, ReplyStatu
 // What a request has taken beyond the turn in which it came, it has waited.
 void RouterRequests::request_took(Micros took) {
   counts_.durations.add(took);
-  if (took >= kMicrosPerMilli) sessions_.latency_events().note("wait-chain", {}, took);
+  if (took >= kMicrosPerMilli && sessions_.latency_events().is_on())
+    sessions_.latency_events().note("wait-chain", {}, took);
 }
 
-std::string* RouterRequests::begin_reply(const RequestContext& requested) {
+[[gnu::flatten]] std::string* RouterRequests::begin_reply(const RequestContext& requested) {
   std::string* const out = transport_.output(requested.to.link);
   if (out == nullptr) return nullptr;
   frame_begin_ = out->size();
   const protocol::Reply reply{requested.to.request, store_.chains().epoch(requested.slot), ReplyStatus::done};
-  protocol::append_frame(*out, protocol::FrameType::reply, [&](std::string& body) { ByteWriter{body}(reply); });
+  protocol::begin_frame(*out, protocol::FrameType::reply, reply);
   return out;
 }
 
-void RouterRequests::end_reply(const RequestContext& requested, std::string& out, size_t /*begin*/, bool leaves) {
+[[gnu::flatten]] void RouterRequests::end_reply(const RequestContext& requested, std::string& out, size_t /*begin*/,
+                                                bool leaves) {
   if (!leaves) return out.resize(frame_begin_);
   protocol::end_frame(out, frame_begin_);
   request_took(view_.now.mono - requested.to.came_at);
@@ -323,7 +331,7 @@ void RouterRequests::release(Slot slot, const Destination& to, std::string_view 
 
 // The tail answers only while the sender takes its replies [tail-answers]. Otherwise the head does, which also stops
 // reading that sender's requests [memory-backpressure].
-bool RouterRequests::answer_for(MemberId head, const WriteAnswer& answer) {
+[[gnu::flatten]] bool RouterRequests::answer_for(MemberId head, const WriteAnswer& answer) {
   if (answer.sender != answers_to_ || answers_.full()) end_answers();
   if (answers_.empty()) {
     const ConnId link = links_.link_from(answer.sender);
@@ -334,7 +342,7 @@ bool RouterRequests::answer_for(MemberId head, const WriteAnswer& answer) {
   return true;
 }
 
-void RouterRequests::end_answers() {
+[[gnu::noinline]] void RouterRequests::end_answers() {
   if (!answers_.empty()) answers_.end(transport_.output(links_.link_from(answers_to_)));
 }
 

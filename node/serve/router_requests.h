@@ -119,6 +119,7 @@ class RouterRequests final : private RequestSource, private AnswerSink {
   [[nodiscard]] bool may_read(const Request& request) const;
   [[nodiscard]] bool must_bounce(const Request& request);
   void send_back(Slot slot, const Destination& to, protocol::ReplyStatus status);
+  void keep_early(const Request& request);
   void try_early(KeyWaiters::Turn turn);
 
   void answer(ConnId link, uint64_t request, Slot slot, protocol::ReplyStatus status, std::string_view body);

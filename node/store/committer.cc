@@ -32,6 +32,8 @@ void Committer::settle(const RequestContext& requested, Millis time, const engin
     if (publishes || ops.noted(engine::Ops::kEvent)) send_messages(requested.slot, needs, record.ops);
     note_read(requested, key_hashes);
     if (record.request != 0 && needs > chains_.committed(requested.slot)) return;
+  } else if (requested.may_lose_number && !chains_.senders().has_room_for_read(requested.slot, reply.size())) {
+    return requested.to.receiver->undone(requested.slot, requested.to, std::nullopt);
   } else {
     note_read(requested, key_hashes);
     needs = rests_on(requested, key_hashes);
@@ -154,7 +156,7 @@ void Committer::reply_over(std::vector<protocol::SlotRange> slots, protocol::Slo
   outbox_.hold_all(needs, std::move(slots), to, reply);
 }
 
-void Committer::send_messages(Slot slot, Sequence record, std::string_view ops) {
+[[gnu::noinline]] void Committer::send_messages(Slot slot, Sequence record, std::string_view ops) {
   engine::for_each_op(ops, [&](const engine::Op& op, std::string_view) {
     const engine::OpCode code = engine::effective_code(op);
     if (!engine::is_message(code)) return;

@@ -10,6 +10,8 @@ namespace {
 constexpr uint64_t kSparseParts = 16;
 constexpr uint64_t kSparseBytesMin = 1 << 20;
 constexpr Micros kMeasureInterval = 100 * kMicrosPerMilli;
+constexpr uint64_t kAskAfterBytes = 8 << 20;
+constexpr Micros kAskInterval = 3 * kMicrosPerSecond;
 // A step takes about a quarter of a millisecond, and so about a third of a processor.
 constexpr size_t kRepackedKeysPerStep = 1000;
 constexpr Micros kStepInterval = kMicrosPerMilli / 2;
@@ -31,6 +33,7 @@ void Defragmenter::work(Allocator& allocator, Micros now) {
     if (!is_running()) {
       least_sparse_bytes_ = UINT64_MAX;
       measure_at_ = now;
+      ask_from_ = 0;
       work_at_ = now + pause_;
     }
   }
@@ -40,9 +43,15 @@ void Defragmenter::work(Allocator& allocator, Micros now) {
 }
 
 void Defragmenter::measure(Allocator& allocator, Micros now) {
-  const Allocator::Unused unused = allocator.unused();
-  if (unused.in_free_pages > free_bytes_max_) allocator.purge(false);
-  sparse_bytes_ = unused.in_sparse_pages + engine::unused_block_bytes();
+  // Asking makes the allocator merge all its statistics, which would be most of the work of a quiet node.
+  const uint64_t turnover = allocator.turnover();
+  if (turnover >= ask_from_ || now >= ask_at_ || unused_.in_free_pages > free_bytes_max_) {
+    ask_from_ = turnover + std::min(kAskAfterBytes, free_bytes_max_);
+    ask_at_ = now + kAskInterval;
+    unused_ = allocator.unused();
+    if (unused_.in_free_pages > free_bytes_max_) allocator.purge(false);
+  }
+  sparse_bytes_ = unused_.in_sparse_pages + engine::unused_block_bytes();
   if (is_running()) return;
   least_sparse_bytes_ = std::min(least_sparse_bytes_, sparse_bytes_);
   const uint64_t tolerated = std::max(database_->memory_bytes() / kSparseParts, kSparseBytesMin);

@@ -26,7 +26,7 @@ class Defragmenter {
   [[nodiscard]] Micros next_work() const { return is_running() ? work_at_ : kNever; }
 
   [[nodiscard]] bool is_running() const { return slot_ < kSlotCount; }
-  [[nodiscard]] uint64_t sparse_bytes() const { return sparse_bytes_; }  // at most 100 ms old
+  [[nodiscard]] uint64_t sparse_bytes() const { return sparse_bytes_; }  // at most a few seconds old
 
  private:
   void measure(Allocator& allocator, Micros now);
@@ -37,6 +37,9 @@ class Defragmenter {
   const BusySlots& busy_;
   bool moves_ = true;
   uint64_t free_bytes_max_ = UINT64_MAX;
+  Allocator::Unused unused_;
+  uint64_t ask_from_ = 0;  // the turnover at which unused_ is outdated
+  Micros ask_at_ = 0;      // and the time
   uint64_t sparse_bytes_ = 0;
   uint64_t least_sparse_bytes_ = 0;  // since the last pass
   uint32_t slot_ = kSlotCount;       // at which the pass stands

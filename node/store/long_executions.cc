@@ -242,7 +242,7 @@ void LongExecutions::abort_all() {
   while (!suspended_.empty()) abort(*suspended_.front());
 }
 
-void LongExecutions::abort_in(Slot slot) {
+[[gnu::noinline]] void LongExecutions::abort_in(Slot slot) {
   if (ResumableExecution* run = run_of(slot)) abort(*run);
 }
 

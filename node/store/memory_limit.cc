@@ -14,7 +14,6 @@ using protocol::MemoryNeed;
 // read until half of the limit is free.
 constexpr size_t kUncommittedBytesMax = size_t{256} << 20;
 constexpr size_t kHeldBytesMax = size_t{64} << 20;
-constexpr size_t kInFlightBytesHarmless = size_t{1} << 20;  // no memory budget sets a lower limit
 // The target is one part in so many below maxmemory. That part takes the writes that arrive during a round.
 constexpr uint64_t kSlackParts = 64;
 // A round evicts at most one part in so many, so that the next one can compare the heads again.
@@ -41,11 +40,9 @@ bool is_near_limit(uint64_t bytes, uint64_t max, bool was_near) {
 
 }  // namespace
 
-void MemoryLimit::update_backpressure() {
+void MemoryLimit::decide_backpressure() {
   const size_t uncommitted = chains_.uncommitted_bytes();
   const size_t held = committer_.outbox().bytes();
-  const bool is_usual = !backpressure_ && !may_evict_ && !waits_for_disk_;
-  if (uncommitted + held < kInFlightBytesHarmless && is_usual) return;
   const auto is_too_much = [this](size_t bytes, size_t usual_max) {
     const size_t max = std::min(usual_max, in_flight_max_);
     return bytes > (backpressure_ ? max / 2 : max);

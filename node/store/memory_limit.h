@@ -63,7 +63,11 @@ class MemoryLimit {
   // disk.
   [[nodiscard]] bool backpressure() const { return backpressure_; }
   // Call it before each request, because one batch of requests may ask for any number of long replies.
-  void update_backpressure();
+  void update_backpressure() {
+    const bool is_usual = !backpressure_ && !may_evict_ && !waits_for_disk_;
+    if (!is_usual || chains_.uncommitted_bytes() + committer_.outbox().bytes() >= kInFlightBytesHarmless)
+      decide_backpressure();
+  }
   void on_backpressure_change(std::function<void()> notify) { notify_ = std::move(notify); }
   void set_in_flight_max(size_t bytes) { in_flight_max_ = bytes; }  // see MemoryBudget
   void set_waits_for_disk(bool waits) { waits_for_disk_ = waits; }  // [log-brakes]
@@ -93,6 +97,12 @@ class MemoryLimit {
 
   // ---- once in a turn
 
+  // Whether eviction and the calls below need every turn. Far from the limit, every heartbeat is enough.
+  [[nodiscard]] bool needs_watching(uint64_t used) const {
+    return (max_ != 0 && used > max_ / 2) || evicts() || member_levels_.any() ||
+           (database_ && database_->garbage_bytes() != 0);
+  }
+
   // Under `noeviction`, this member's acknowledgements say when it is near the limit, and the heads of its slots then
   // refuse writes that need memory. Long before that, copies of slots that are not served here yet wait (CopyRoom).
   void check(Micros now);
@@ -102,6 +112,9 @@ class MemoryLimit {
   [[nodiscard]] Micros next_freeing(Micros now) const { return freeing_goes_on_ ? std::max(now, free_at_) : kNever; }
 
  private:
+  static constexpr size_t kInFlightBytesHarmless = size_t{1} << 20;  // no memory budget sets a lower limit
+
+  void decide_backpressure();
   // Under `noeviction`, the backlog gives way to everything else.
   [[nodiscard]] uint64_t needed_bytes() const { return used_bytes() - chains_.backlog().bytes(); }
   [[nodiscard]] bool is_full() const { return max_ != 0 && needed_bytes() > max_; }

@@ -16,7 +16,7 @@ Outbox::Queue::iterator Outbox::insert(Slot slot, Sequence needs, Held held) {
   return queue.emplace_hint(queue.end(), needs, std::move(held));  // most replies need the newest record
 }
 
-Outbox::Held Outbox::take(Slot slot, Queue::iterator at) {
+[[gnu::noinline]] Outbox::Held Outbox::take(Slot slot, Queue::iterator at) {
   Held held = std::move(at->second);
   slots_[slot].erase(at);
   --count_;
@@ -63,7 +63,7 @@ void Outbox::dropped(Slot slot, bool outlived) {
   while (!queue.empty()) settle(slot, take(slot, queue.begin()), outlived);
 }
 
-void Outbox::settle(Slot slot, const Held& held, bool survived) {
+[[gnu::noinline]] void Outbox::settle(Slot slot, const Held& held, bool survived) {
   if (held.group != 0) return settle_in_group(held.group, slot, survived);
   forget_client(held.to);
   if (survived) {
@@ -94,10 +94,6 @@ Outbox::Group Outbox::take_group(uint64_t group) {
   bytes_ -= taken.reply.size();
   for (const auto& [slot, held] : taken.waiting) static_cast<void>(take(slot, held));
   return taken;
-}
-
-Micros Outbox::oldest_of_clients() const {
-  return clients_.empty() ? kNever : std::get<Micros>(clients_.begin()->first);
 }
 
 void Outbox::give_up_clients(Micros came_by) {

@@ -81,4 +81,8 @@ class Outbox {
   size_t bytes_ = 0;
 };
 
+inline Micros Outbox::oldest_of_clients() const {
+  return clients_.empty() ? kNever : std::get<Micros>(clients_.begin()->first);
+}
+
 }  // namespace chainring::node

@@ -23,7 +23,7 @@ void PreparedWrites::refresh_notes(Slot slot) {
   if (std::exchange(note_changes_, database_->note_changes()) != database_->note_changes()) read_notes_of(slot);
 }
 
-void PreparedWrites::read_notes_of(Slot slot) {
+[[gnu::noinline]] void PreparedWrites::read_notes_of(Slot slot) {
   SlotNotes notes = read_notes(*database_, slot);
   locks_.set_recorded(slot, std::move(notes.locks));
   if (notes.decisions.empty()) {

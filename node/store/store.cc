@@ -129,10 +129,11 @@ void Store::look_ahead_at(std::span<session::ParsedRequest> requests) const {
     const size_t only_key = only_key_of(*request.command, request.args);
     if (only_key == 0 && request.command->first_key != 1) continue;
     const std::string_view key = request.args[std::max<size_t>(only_key, 1)];
-    if (count > 0 && key == before) {  // it is the same when a list is filled
+    const uint64_t hash = database_->hash_of(key);
+    if (count > 0 && hash == keys[count - 1].hash && key == before) {  // it is the same when a list is filled
       repeats = true;
     } else {
-      keys[count++] = {database_->hash_of(key), rules_.placement.slot_of(key), request.db};
+      keys[count++] = {hash, rules_.placement.slot_of(key), request.db};
     }
     before = key;
     request.slot = keys[count - 1].slot;
@@ -178,12 +179,15 @@ Store::KeysAt Store::find_keys(const protocol::CommandSpec& command, std::span<c
   return first == slot ? KeysAt::here : KeysAt::elsewhere;
 }
 
-bool Store::find_keys(const Execution& execution) {
-  key_hashes_.clear();
-  if (!execution.key_hash) return find_keys(*execution.command, execution.args, execution.slot) == KeysAt::here;
-  key_hashes_.push_back(*execution.key_hash);
-  key_positions_.clear();
-  key_positions_.push_back(only_key_of(*execution.command, execution.args));
+[[gnu::always_inline]] inline bool Store::find_keys(const Execution& execution) {
+  if (!execution.key_hash) {
+    key_hashes_.clear();
+    return find_keys(*execution.command, execution.args, execution.slot) == KeysAt::here;
+  }
+  if (key_hashes_.size() != 1) key_hashes_.resize(1);
+  if (key_positions_.size() != 1) key_positions_.resize(1);
+  key_hashes_[0] = *execution.key_hash;
+  key_positions_[0] = only_key_of(*execution.command, execution.args);
   return true;
 }
 
@@ -270,7 +274,7 @@ bool Store::reads_small_value(const Execution& execution) const {
          database_->is_small({key_hashes_.front(), execution.slot, execution.db}, execution.args[1]);
 }
 
-bool Store::may_take_long(const Execution& execution) const {
+[[gnu::always_inline]] inline bool Store::may_take_long(const Execution& execution) const {
   const bool reads_string =
       execution.command->has(protocol::kLongWithString) ||
       (execution.args.size() > 3 && protocol::may_compare_digest(*execution.command, execution.args));
@@ -285,6 +289,11 @@ bool Store::execute(const Execution& execution) {
          "commands run at the head, one after the other");
   if (!find_keys(execution)) return false;
   if (touches_unknown_keys(*execution.command)) key_hashes_.clear();  // any key of the slot
+  if (execution.command->has(protocol::kReadonly) && execution.command->has(protocol::kOneKey) &&
+      execution.bytes <= kShortRequestBytesMax && execution.waiter == 0) {
+    run(execution);  // none of the checks below can refuse it
+    return true;
+  }
   const uint64_t bytes = bytes_of(execution.args);
   if (execution.command->id == protocol::CommandId::watch) {
     watch(execution);
@@ -313,19 +322,7 @@ bool Store::has_turn(const Execution& execution) {
   return false;
 }
 
-engine::ExecContext Store::context_for(const RequestContext& requested) const {
-  engine::ExecContext context;
-  context.now = chains_.execution_time(requested.slot, requested.now);
-  context.expiry_stops_at = expiry_stop.at();
-  context.random = &random_;
-  context.db = requested.db;
-  context.slot = requested.slot;
-  context.audience = committer.audience();
-  context.events = context.audience == nullptr ? 0 : context.audience->events();
-  return context;
-}
-
-void Store::run(const Execution& execution) {
+[[gnu::always_inline]] inline void Store::run(const Execution& execution) {
   const std::array here = {protocol::SlotRange{execution.slot, execution.slot}};
   engine::ExecContext context = context_for(execution);
   if (may_take_long(execution)) return executions.start(execution, context, key_hashes_, false);
@@ -336,7 +333,8 @@ void Store::run(const Execution& execution) {
 }
 
 // A read writes its reply into its connection's output, unless that may become too large to be copied out again.
-bool Store::run_and_reply(const Execution& execution, const engine::ExecContext& context) {
+[[gnu::always_inline]] inline bool Store::run_and_reply(const Execution& execution,
+                                                        const engine::ExecContext& context) {
   const bool at_once = execution.command->has(protocol::kReadonly) && execution.number == 0 && execution.waiter == 0 &&
                        !execution.tracks && database_->slot_bytes(execution.slot, execution.db) <= kCopiedBytesMax;
   std::string* const out = at_once ? execution.to.receiver->begin_reply(execution) : nullptr;

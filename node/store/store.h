@@ -193,4 +193,16 @@ class Store final : private ChainObserver {
                             memory};
 };
 
+[[gnu::always_inline]] inline engine::ExecContext Store::context_for(const RequestContext& requested) const {
+  engine::ExecContext context;
+  context.now = chains_.execution_time(requested.slot, requested.now);
+  context.expiry_stops_at = expiry_stop.at();
+  context.random = &random_;
+  context.db = requested.db;
+  context.slot = requested.slot;
+  context.audience = committer.audience();
+  context.events = context.audience == nullptr ? 0 : context.audience->events();
+  return context;
+}
+
 }  // namespace chainring::node

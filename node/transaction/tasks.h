@@ -29,6 +29,7 @@ class Tasks {
 
   // Lets each task that is ready go on once, and takes what they use from `budget`. Returns whether there was one.
   bool run(size_t& budget);
+  [[nodiscard]] bool empty() const { return tasks_.empty(); }
   [[nodiscard]] bool any_ready() const;
 
   // The task whose work calls this.

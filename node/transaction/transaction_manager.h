@@ -46,6 +46,11 @@ class TransactionManager final : private Messenger {
   void use_leader_link(ConnId link);
   // Call it in each turn behind its events, and before requests that wait for locked keys.
   void work();
+  // Whether this node leads a transaction, takes part in one, or has a note of one.
+  [[nodiscard]] bool is_active() const {
+    return !tasks_.empty() || !to_self_.empty() || leader_.under_way() > 0 || !store_.locks().empty() ||
+           store_.prepared.any_decided() || !store_.prepared.decisions().empty();
+  }
   [[nodiscard]] Micros next_tick() const;
 
   [[nodiscard]] TransactionLeader& leader() { return leader_; }

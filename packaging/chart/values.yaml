@@ -74,7 +74,8 @@ nodes:
   # of a node to its volume: allow 100 s for each GB.
   # Coordinators get the same time, because they stay while the nodes save.
   terminationGracePeriodSeconds: 120
-  # Whether the copies of a slot go to different zones. The zone is read from the pod's label
+  # Whether the copies of a slot go to different zones, and routers read from their own zone.
+  # The zone is read from the pod's label
   # topology.kubernetes.io/zone, so switch this on only if your Kubernetes gives that label to pods.
   zoneFromPodLabel: false
   settings: {}

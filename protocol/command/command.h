@@ -98,6 +98,9 @@ enum CommandFlag : uint64_t {
   // Ours: the table derives these from the other fields, so a row does not state them.
   kSubcommand = 1ull << 40,  // is declared as "container|name"
   kTakesKeys = 1ull << 41,   // has key positions or a key search, and not kNamesChannels
+  kPlain = 1ull << 42,       // works on the keys that it names, never blocks, and is no concern of the session
+  kOneKey = 1ull << 43,      // is plain, and its first argument is its only key
+  kSignals = 1ull << 44,     // can wake a blocked client, or free an ordinary lock [signals-wait]
 };
 
 // The type of value that a command works on. Bitmaps and HyperLogLogs are strings, and geo indexes are sorted sets.

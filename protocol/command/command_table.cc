@@ -22,12 +22,33 @@ constexpr CommandSpec kRows[] = {
 #undef COMMAND
 };
 
+constexpr bool is_plain(const CommandSpec& row) {
+  const bool by_keys = row.routing == Routing::slot || row.routing == Routing::split_sum ||
+                       row.routing == Routing::split_values || row.routing == Routing::split_ok;
+  return by_keys && row.has(kTakesKeys) && row.has(kWrite | kReadonly) && row.search.kind != Search::sort &&
+         !row.has(kBlocking | kNoMandatoryKeys | kContainer | kSubcommand | kClusterOnly) &&
+         row.id != CommandId::watch && row.id != CommandId::explain;
+}
+
+constexpr bool signals(const CommandSpec& row) {
+  using Id = CommandId;
+  constexpr std::array kIds = {Id::lpush,  Id::rpush,     Id::lpushx, Id::rpushx, Id::linsert,
+                               Id::lmove,  Id::rpoplpush, Id::xadd,   Id::zadd,   Id::zincrby,
+                               Id::del,    Id::unlink,    Id::getdel, Id::delex,  Id::delifeq,
+                               Id::rename, Id::renamenx,  Id::copy,   Id::move};
+  return row.has(kNoMandatoryKeys | kStoresResult) || std::ranges::count(kIds, row.id) > 0;
+}
+
 // The rows with their derived flags, sorted by name.
 constexpr std::array<CommandSpec, kCommandCount> sorted_rows() {
   std::array<CommandSpec, kCommandCount> table = std::to_array(kRows);
   for (CommandSpec& row : table) {
     if (std::count(row.name.begin(), row.name.end(), '|') > 0) row.flags |= kSubcommand;
     if ((row.first_key != 0 || row.search.kind != Search::none) && !row.has(kNamesChannels)) row.flags |= kTakesKeys;
+    if (is_plain(row)) row.flags |= kPlain;
+    if (is_plain(row) && row.first_key == 1 && row.last_key == 1 && row.search.kind == Search::none)
+      row.flags |= kOneKey;
+    if (signals(row)) row.flags |= kSignals;
   }
   std::sort(table.begin(), table.end(), [](const CommandSpec& a, const CommandSpec& b) { return a.name < b.name; });
   return table;

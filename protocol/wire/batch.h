@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "protocol/wire/frame.h"
 #include "protocol/wire/messages.h"
@@ -36,24 +37,42 @@ class Batch {
   template <class Message>
   void add(Message message, std::string_view body) {
     message.body_bytes = static_cast<uint32_t>(body.size());
-    ByteWriter writer(items_);
-    writer(message);
-    writer.raw(body);
+    auto write = [this]<class... Field>(const Field&... fields) {
+      if constexpr (PlainNumbers<Field...>) {
+        char* at = extend((sizeof(Field) + ...));
+        ((std::memcpy(at, &fields, sizeof(Field)), at += sizeof(Field)), ...);
+      } else {
+        (append_encoded(fields), ...);
+      }
+    };
+    message.fields(write);
+    append(body);
   }
-  [[nodiscard]] bool empty() const { return items_.empty(); }
-  [[nodiscard]] bool full() const { return items_.size() >= kFullBytes; }
-  [[nodiscard]] size_t bytes() const { return items_.size(); }
+  [[nodiscard]] bool empty() const { return size_ == 0; }
+  [[nodiscard]] bool full() const { return size_ >= kFullBytes; }
+  [[nodiscard]] size_t bytes() const { return size_; }
 
   // Appends the frame to a link's output, and begins the next batch. With nullptr, the items are dropped.
   void end(std::string* out) {
-    if (out != nullptr) append_frame(*out, type_, [this](std::string& payload) { payload.append(items_); });
-    items_.clear();
-    if (items_.capacity() > 4 * kFullBytes) items_.shrink_to_fit();
+    if (out != nullptr)
+      append_frame(*out, type_, [this](std::string& payload) { payload.append(room_.data(), size_); });
+    size_ = 0;
+    if (room_.size() > 4 * kFullBytes) room_ = std::vector<char>();
   }
 
  private:
+  [[nodiscard]] char* extend(size_t bytes) {
+    size_ += bytes;
+    if (size_ > room_.size()) grow();
+    return room_.data() + size_ - bytes;
+  }
+  [[gnu::noinline]] void grow() { room_.resize(size_ + kFullBytes / 4); }
+  void append(std::string_view bytes) { bytes.copy(extend(bytes.size()), bytes.size()); }
+  [[gnu::noinline]] void append_encoded(const auto& field) { append(encode(field)); }
+
   FrameType type_;
-  std::string items_;
+  std::vector<char> room_;  // begins with the items
+  size_t size_ = 0;
 };
 
 }  // namespace chainring::protocol

@@ -124,7 +124,18 @@ struct Piece {
 enum class FrameState { need_more, ready, error };
 // Looks for one frame at the front of `input`. `error` (too long, or non-zero padding) means that the stream can no
 // longer be trusted: close the connection.
-[[nodiscard]] FrameState parse_frame(std::string_view input, Frame& frame);
+[[nodiscard, gnu::flatten]] inline FrameState parse_frame(std::string_view input, Frame& frame) {
+  if (input.size() < kFrameHeaderBytes) return FrameState::need_more;
+  ByteReader header(input.substr(0, kFrameHeaderBytes));
+  uint32_t payload = 0;
+  uint16_t padding = 0;
+  header(payload, frame.type, padding);
+  if (payload > kFramePayloadMax || padding != 0) return FrameState::error;
+  frame.size = kFrameHeaderBytes + payload;
+  if (input.size() < frame.size) return FrameState::need_more;
+  frame.payload = input.substr(kFrameHeaderBytes, payload);
+  return FrameState::ready;
+}
 
 // Decodes the message at the front of a payload. `tail` is the rest of the payload. Returns false when the message is
 // malformed.
@@ -140,7 +151,8 @@ template <class Message>
 inline void end_frame(std::string& out, size_t start) {
   const size_t payload = out.size() - start - kFrameHeaderBytes;
   ASSERT(payload <= kFramePayloadMax, "frames are built within their limit");
-  for (size_t i = 0; i < 4; ++i) out[start + i] = static_cast<char>((payload >> (8 * i)) & 0xff);
+  const auto length = static_cast<uint32_t>(payload);
+  std::memcpy(&out[start], &length, sizeof length);
 }
 // Appends a frame whose payload is written by `write`, without copying it a second time.
 template <class Write>
@@ -157,6 +169,13 @@ void append_frame(std::string& out, FrameType type, const Message& message, std:
     ByteWriter{body}(message);
     body.append(tail);
   });
+}
+
+// Appends the header of a frame and a message in one step. end_frame() follows.
+template <class Message>
+void begin_frame(std::string& out, FrameType type, Message message) {
+  auto write = [&](const auto&... fields) { ByteWriter{out}(uint32_t{0}, type, uint16_t{0}, fields...); };
+  message.fields(write);  // REQUIRES: it names all its fields in one call
 }
 
 }  // namespace chainring::protocol

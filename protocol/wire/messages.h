@@ -45,6 +45,9 @@ struct TableMember {
   uint32_t weight = 100;
   MemberState state = MemberState::joining;
   void fields(auto& a) { a(id, name, incarnation, host, port, failure_host, failure_zone, weight, state); }
+  [[nodiscard]] bool is_in_other_zone_than(std::string_view zone) const {
+    return !zone.empty() && !failure_zone.empty() && zone != failure_zone;
+  }
   friend bool operator==(const TableMember&, const TableMember&) = default;
 };
 
@@ -413,7 +416,7 @@ struct Request {
   uint16_t flags = 0;           // of RequestFlag
   uint32_t attempt = 0;         // counts the attempts for this slot on this link; see [client-order] and docs/wire.md
   Epoch epoch = 0;              // of the slot as the sender knows it; for the coordinators' leader its term
-  uint64_t number = 0;          // numbers the sender's writes to this slot, from 1; 0 for a read
+  uint64_t number = 0;          // numbers the sender's writes to this slot, from 1; 0 for most reads [numbered-reads]
   uint64_t answered_below = 0;  // all writes of the sender to this slot with lower numbers are answered
   uint64_t client = 0;          // a waiter, or a client that tracks keys
   uint32_t body_bytes = kRestOfFrame;

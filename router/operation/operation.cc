@@ -53,7 +53,7 @@ void Operation::submit_leg(uint32_t leg, Place place, uint16_t leg_flags, std::s
                            uint64_t client) {
   ++open_legs_;
   services_.dispatcher.submit({place, db_, leg_flags, bytes, Recipient{ticket_, this, leg}, deadline_, alone_,
-                               client == 0 ? own_client_ : client},
+                               client == 0 ? own_client_ : client, rank_},
                               now);
 }
 

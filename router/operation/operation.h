@@ -125,6 +125,7 @@ class Operation : public session::LegOwner {
 
   // Sends a request to one place, under the operation's deadline.
   enum class Leg : uint8_t { write, read, read_anywhere };  // read_anywhere: any member may answer, see Dispatcher
+  void set_rank(session::Rank rank) { rank_ = rank; }       // of its legs; one that runs alone needs none
   void submit_leg(uint32_t leg, Place place, Leg kind, std::string_view bytes, Micros now);
   void submit_leg(uint32_t leg, Place place, uint16_t flags, std::string_view bytes, Micros now, uint64_t client = 0);
   // Calls one head for many slots, with a command that writes nothing. REQUIRES: lane.open().
@@ -140,6 +141,7 @@ class Operation : public session::LegOwner {
   const bool alone_;           // all earlier requests of its client were answered before it began
   const bool tracks_;          // see session::ClientRequest
   const uint64_t own_client_;  // 0, or its client, which tracks keys
+  session::Rank rank_ = session::Rank::none;
 
  private:
   void reply_to_client(std::string_view reply);
@@ -182,6 +184,7 @@ class Operations {
       retire_if_finished(operation);
     }
   }
+  [[nodiscard]] bool need_ticks() const { return !wide_.empty() || !waiting_.empty(); }
   [[nodiscard]] size_t wide_count() const { return wide_.size(); }
   [[nodiscard]] Micros next_tick() const;
 

@@ -40,6 +40,7 @@ Split::Split(Services& services, const session::ClientRequest& request, const Pl
     : Operation(services, request, deadline, Reach::some_places),
       kind_(kind_of(*request.command, allow_replica_reads)),
       merge_(merge_of(*request.command), kind_ == Leg::write, keys_by_leg(plan)) {
+  set_rank(session::rank_of(*request.command));
   const auto step = static_cast<size_t>(request.command->step);  // a key and its value, if it has one
   requests_.reserve(request.bytes.size() + kUsualLegs * (request.args[0].size() + 16));
   boost::container::small_vector<std::string_view, 8> args;

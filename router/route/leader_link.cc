@@ -1,7 +1,6 @@
 #include "router/route/leader_link.h"
 
 #include "base/text.h"
-#include "peer/peer_secrets.h"
 
 namespace chainring::router {
 
@@ -62,7 +61,7 @@ void LeaderLink::subscribe(Micros now) {
   message.serves = serves();
   message.sent_at = now;
   message.version = table_.version();
-  message.secrets = peer::secret_marks(settings_);
+  message.secrets = secret_marks_.of(settings_);
   message.certificate_ends_ms = links_.transport().certificate_ends_ms();
   message.shared_revision = shared_.revision;
   for (const Lane* lane : links_.silent_node_lanes(now)) {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "base/outage.h"
+#include "peer/secret_marks_cache.h"
 #include "router/route/links.h"
 #include "session/sender/dispatcher.h"
 
@@ -64,6 +65,7 @@ class LeaderLink {
   bool draining_ = false;
   protocol::KeptSettings shared_;
   uint64_t users_revision_ = 0;
+  peer::SecretMarksCache secret_marks_;
   Micros subscribe_at_ = 0;
   Micros report_times_at_ = 0;
   Micros times_period_ends_ = 0;

@@ -16,18 +16,30 @@ std::set<MemberId> members_in_chains(const ring::Table& table) {
   return members;
 }
 
+// Machines in different zones may have the same name.
+Lane::Distance distance_to(const protocol::TableMember& member, const Settings& settings) {
+  const std::string_view zone = settings.text(Setting::failure_zone), host = settings.text(Setting::failure_host);
+  if (member.is_in_other_zone_than(zone)) return Lane::Distance::far;
+  if (host.empty() ? member.host == settings.announced_host() : member.failure_host == host)
+    return Lane::Distance::host;
+  return !zone.empty() && member.failure_zone == zone ? Lane::Distance::zone : Lane::Distance::far;
+}
+
 }  // namespace
 
-Links::NodeLink::NodeLink(Transport& transport, Random& random, const protocol::TableMember& member)
+Links::NodeLink::NodeLink(Links& links, const protocol::TableMember& member)
     : incarnation(member.incarnation),
-      link(transport, random, peer::PeerTarget{peer::PeerRole::node}, Address{member.host, member.port}),
-      lane(transport, member.id) {}
+      link(links.transport_, links.random_, peer::PeerTarget{peer::PeerRole::node}, Address{member.host, member.port}),
+      lane(links.transport_, member.id, &links.used_, distance_to(member, links.settings_)) {
+  lane.crosses_zones = member.is_in_other_zone_than(links.settings_.text(Setting::failure_zone));
+}
 
 Links::Links(Transport& transport, Random& random, Log& log, const Settings& settings, Handler& handler)
     : Lanes(transport),
       transport_(transport),
       random_(random),
       log_(log),
+      settings_(settings),
       handler_(handler),
       coordinators_(transport, random, log, settings),
       on_leader_frame_([this](const protocol::Frame& frame) { handler_.on_frame(leader_, frame); }) {}
@@ -47,8 +59,10 @@ void Links::index_chains(const ring::Table& table) {
 }
 
 Lane* Links::member_lane(MemberId member) const {
+  if (last_found_ != nullptr && last_found_->member() == member) return last_found_;
   const auto found = nodes_.find(member);
-  return found == nodes_.end() ? nullptr : &found->second->lane;
+  last_found_ = found == nodes_.end() ? nullptr : &found->second->lane;
+  return last_found_;
 }
 
 std::vector<Lane*> Links::open_node_lanes() const {
@@ -81,8 +95,9 @@ std::vector<const Lane*> Links::silent_node_lanes(Micros now) const {
 
 Links::NodeLink& Links::add_node(const protocol::TableMember& member) {
   auto& node = nodes_[member.id];
-  node = std::make_unique<NodeLink>(transport_, random_, member);
+  node = std::make_unique<NodeLink>(*this, member);
   node->on_frame = [this, lane = &node->lane](const protocol::Frame& frame) {
+    if (lane->crosses_zones) cross_zone_bytes_ += frame.size;
     if (frame.type == protocol::FrameType::piece) return lane->note_piece();
     if (frame.type == protocol::FrameType::cut) return on_cut(frame.payload);
     handler_.on_frame(*lane, frame);
@@ -132,6 +147,7 @@ void Links::apply_table(const ring::Table& table, Micros now) {
     NodeLink& node = *entry.second;
     by_conn_.erase(node.indexed);
     if (node.lane.open()) handler_.on_broken(node.lane, node.lane.close());
+    last_found_ = nullptr;
     return true;
   });
 }
@@ -150,14 +166,17 @@ bool Links::on_event(const NetEvent& event, Micros now, const peer::PeerIdentity
     update_leader_lane();
     if (leader_.open()) coordinators_.frames(now, on_leader_frame_);
     update_leader_lane();
+    if (!leader_.open()) handler_.on_change();
     return true;
   }
   const auto found = by_conn_.find(event.conn);
   if (found == by_conn_.end()) return false;
   NodeLink& node = *found->second;
   node.link.on_event(event, now, ours);
-  update_connection(node, now);
+  if (event.kind != NetEvent::Kind::input || !node.lane.open()) update_connection(node, now);
   if (node.lane.open() && !node.link.frames(now, node.on_frame)) update_connection(node, now);
+  node.lane.note_use();
+  if (!node.lane.open()) handler_.on_change();
   return true;
 }
 
@@ -204,14 +223,23 @@ void Links::check_reachability(Micros now) {
   }
 }
 
-void Links::end_batches() {
-  for (const auto& [id, node] : nodes_) node->lane.end_batch();
+Micros Links::end_turn(Micros now) {
+  Micros next = kNever;
+  for (auto at = used_.begin(); at != used_.end();) {
+    auto& lane = static_cast<NodeLane&>(*at++);
+    if (lane.has_batch()) lane.end_batch();
+    lane.note_time(now);
+    if (lane.crosses_zones) cross_zone_bytes_ += lane.take_sent_bytes();
+    next = std::min(next, lane.has_pieces() && lane.has_pieces_due() ? now : lane.next_silence_check());
+    if (!lane.has_pieces()) lane.unlink();
+  }
+  return next;
 }
 
 Micros Links::next_tick() const {
   Micros next = coordinators_.next_tick();
   for (const auto& [id, node] : nodes_) {
-    if (node->lane.has_pieces_due() || node->lane.has_batch()) return 0;
+    if (node->lane.has_pieces_due()) return 0;
     if (!node->gone) next = std::min({next, node->link.next_tick(), node->lane.next_silence_check()});
   }
   return next;

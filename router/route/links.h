@@ -3,13 +3,13 @@
 // Thread-safety: none. Transport, Random, Log and the Handler are not owned and outlive it.
 #pragma once
 
+#include <boost/unordered/unordered_flat_map.hpp>
 #include <functional>
 #include <map>
 #include <memory>
 #include <optional>
 #include <set>
 #include <span>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -33,6 +33,8 @@ class Links final : public session::Lanes {
    public:
     virtual ~Handler() = default;
     virtual void on_frame(Lane& lane, const protocol::Frame& frame) = 0;
+    // Something else has happened on a link than that frames came, so tick() may have work.
+    virtual void on_change() = 0;
     virtual void on_open(Lane& lane) = 0;
     // The link broke. `items` were in flight on it, in that order. The lane may be destroyed after the call.
     virtual void on_broken(Lane& lane, const std::vector<InFlight*>& items) = 0;
@@ -57,8 +59,10 @@ class Links final : public session::Lanes {
   // Returns whether the event was one of these links'.
   bool on_event(const NetEvent& event, Micros now, const peer::PeerIdentity& ours);
   void tick(Micros now, const peer::PeerIdentity& ours);
-  // Sends the requests of this turn, in one batch for each node.
-  void end_batches();
+  // Sends the requests of this turn, in one batch for each node. It visits only the lanes that were used, and returns
+  // when these need tick().
+  [[nodiscard]] Micros end_turn(Micros now);
+  [[nodiscard]] uint64_t cross_zone_bytes() const { return cross_zone_bytes_; }
   [[nodiscard]] Micros next_tick() const;
 
   [[nodiscard]] bool has_lapsed(MemberId member) const override { return !live_.contains(member); }
@@ -99,11 +103,15 @@ class Links final : public session::Lanes {
   void suspect_leader(Micros now);
 
  private:
+  struct NodeLane : Lane {
+    using Lane::Lane;
+    bool crosses_zones = false;
+  };
   struct NodeLink {
-    NodeLink(Transport& transport, Random& random, const protocol::TableMember& member);
+    NodeLink(Links& links, const protocol::TableMember& member);
     const Incarnation incarnation;
     peer::PeerLink link;
-    Lane lane;
+    NodeLane lane;
     ConnId indexed = kNoConn;   // its key in by_conn_
     unsigned relays_tried = 0;  // members that were tried as relays since it was last dialled directly
     size_t first_relay = 0;     // drawn
@@ -123,7 +131,10 @@ class Links final : public session::Lanes {
   Transport& transport_;
   Random& random_;
   Log& log_;
+  const Settings& settings_;
   Handler& handler_;
+  Lane::List used_;  // the lanes of nodes that have sent or received in this turn
+  uint64_t cross_zone_bytes_ = 0;
   peer::CoordinatorLink coordinators_;
   std::function<void(const protocol::Frame&)> on_leader_frame_;
   struct LeaderHint {
@@ -133,9 +144,10 @@ class Links final : public session::Lanes {
   std::optional<LeaderHint> leader_hint_;
   std::map<MemberId, std::unique_ptr<NodeLink>> nodes_;
   std::set<MemberId> live_;  // of the table
-  std::unordered_map<ConnId, NodeLink*> by_conn_;
-  protocol::Cut cut_ = 0;  // the highest cut number that a node has sent [one-cut]
-  Micros lease_ = 0;       // 0: nothing is expected
+  boost::unordered_flat_map<ConnId, NodeLink*> by_conn_;
+  mutable Lane* last_found_ = nullptr;  // by member_lane()
+  protocol::Cut cut_ = 0;               // the highest cut number that a node has sent [one-cut]
+  Micros lease_ = 0;                    // 0: nothing is expected
   Micros granted_at_ = 0;
   // Since when this router has heard them without a pause as long as lease_; kNever while it does not hear them.
   Micros reachable_since_ = 0;         // any peer

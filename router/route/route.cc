@@ -136,8 +136,4 @@ void route(const CommandSpec& command, Args args, const Placing& placing, Plan& 
   refuse(protocol::errors::unknown_command(args[0], args.data() + 1, args.size() - 1), plan);
 }
 
-bool any_member_answers(const CommandSpec& command) {
-  return !command.has(protocol::kHeadOnly) && protocol::reads_named_keys(command);
-}
-
 }  // namespace chainring::router

@@ -29,7 +29,9 @@ struct Placing {
   const protocol::Placement& placement;
 
   [[nodiscard]] Place place_of(std::string_view key) const {
-    return protocol::is_lock_key(key, lock_prefixes, placement) ? kLockPlace : placement.slot_of(key);
+    const std::string_view tag = protocol::hash_tag(key);
+    const bool is_lock = protocol::has_lock_prefix(key, tag, lock_prefixes) || placement.makes_lock(key);
+    return is_lock ? kLockPlace : placement.slot_of(key, tag);
   }
 };
 
@@ -74,6 +76,8 @@ void route(const protocol::CommandSpec& command, std::span<const std::string_vie
 
 // Whether any member of a chain answers the command as the head would. Not so for commands that tell how one member
 // keeps a value (its memory, when it was last used), or that change this.
-[[nodiscard]] bool any_member_answers(const protocol::CommandSpec& command);
+[[nodiscard]] inline bool any_member_answers(const protocol::CommandSpec& command) {
+  return !command.has(protocol::kHeadOnly) && protocol::reads_named_keys(command);
+}
 
 }  // namespace chainring::router

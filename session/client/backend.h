@@ -48,8 +48,9 @@ struct ClientRequest {
   // cannot tell.
   bool tracks = false;
   bool names_client = false;              // the client tracks keys; its own changes are told behind the replies to them
-  std::optional<uint64_t> key_hash = {};  // these two as Backend::look_ahead() has set them
+  std::optional<uint64_t> key_hash = {};  // these three as Backend::look_ahead() has set them
   Slot slot = 0;
+  bool is_placed = false;
   std::string_view guard = {};  // the name of its connection, if that is guarded [guarded-connection]
 };
 

@@ -23,6 +23,7 @@ Client& Connections::add(ConnId conn) {
 }
 
 void Connections::erase(Client& client) {
+  current_ = nullptr;
   discount(client);
   by_id_.erase(client.id);
   by_conn_.erase(by_conn_.find(client.conn));
@@ -56,42 +57,51 @@ Awaited Connections::take_awaited(Client& client) {
 
 void Connections::complete(Client& client, uint64_t position, std::string_view reply, std::string* written,
                            const std::function<void()>* behind) {
-  if (reply.starts_with('-')) {
-    counters_.count_error(reply);
-    counters_.count_failed(client.arrivals.command_at(position));
-  }
+  if (reply.starts_with('-')) count_error(client, position, reply);
   ++client.completed;
   client.share.add_reply(reply.size());
   if (!client.replies.is_first(position)) {
     client.replies.keep(position, reply);
     add_memory(client, reply.size());
-  } else if (std::string* out = written != nullptr ? written : env_.transport.output(client.conn)) {
-    ReplyOutput output{env_.transport, client.conn, out, written != nullptr};
-    client.replies.send(position, reply, output);
-    const size_t added = output.added;
-    client.arrivals.left(
-        client.replies.head(), env_.now.mono, [this](CommandId command, Micros duration, uint64_t times) {
-          counters_.count_answered(command, duration, times);
-          if (duration < kMicrosPerMilli || command == CommandId::count_) return;
-          latency_.note(protocol::command(command).has(protocol::kFast) ? "fast-command" : "command", {}, duration);
-        });
-    // The replies to a pipeline come from several nodes. They leave in one packet, as they would from Redis.
-    if (client.arrivals.is_within_pipeline() && !client.state.stalled) {
-      client.state.output_delayed = true;
-      env_.transport.delay_output(client.conn, added);
-    } else {
-      end_delay(client);
-    }
-    client.memory.output_bytes += added;
-    add_memory(client, added);
-    counters_.net_output_bytes += added;
-  } else {
+  } else if (!send_replies(client, position, reply, written)) {
     return;  // the connection is gone, and its `closed` event is about to come
   }
   if (behind != nullptr) (*behind)();
   check_output(client);
   if (client.state.closing) remove_if_done(client);
-  if (client.state.stalled) release_for_backlog(client);
+  if (client.state.stalled && client.holds.any()) release_for_backlog(client);
+}
+
+[[gnu::noinline]] void Connections::count_error(const Client& client, uint64_t position, std::string_view reply) {
+  counters_.count_error(reply);
+  counters_.count_failed(client.arrivals.command_at(position));
+}
+
+// Sends the client's first reply, and those that have waited for it.
+[[gnu::noinline, gnu::flatten]] bool Connections::send_replies(Client& client, uint64_t position,
+                                                               std::string_view reply, std::string* written) {
+  std::string* const out = written != nullptr ? written : env_.transport.output(client.conn);
+  if (out == nullptr) return false;
+  ReplyOutput output{env_.transport, client.conn, out, written != nullptr};
+  client.replies.send(position, reply, output);
+  const size_t added = output.added;
+  client.arrivals.left(
+      client.replies.head(), env_.now.mono, [this](CommandId command, Micros duration, uint64_t times) {
+        counters_.count_answered(command, duration, times);
+        if (duration < kMicrosPerMilli || command == CommandId::count_ || !latency_.is_on()) return;
+        latency_.note(protocol::command(command).has(protocol::kFast) ? "fast-command" : "command", {}, duration);
+      });
+  // The replies to a pipeline come from several nodes. They leave in one packet, as they would from Redis.
+  if (client.arrivals.is_within_pipeline() && !client.state.stalled) {
+    client.state.output_delayed = true;
+    env_.transport.delay_output(client.conn, added);
+  } else {
+    end_delay(client);
+  }
+  client.memory.output_bytes += added;
+  add_memory(client, added);
+  counters_.net_output_bytes += added;
+  return true;
 }
 
 void Connections::end_delay(Client& client) {
@@ -134,7 +144,7 @@ void Connections::check_output(Client& client) {
   }
 }
 
-void Connections::enforce_output_limit(Client& client, const OutputLimit& limit) {
+[[gnu::noinline]] void Connections::enforce_output_limit(Client& client, const OutputLimit& limit) {
   const auto waiting = [&client] { return client.memory.output_bytes + client.replies.waiting_bytes(); };
   const auto reaches = [&](uint64_t bound) { return bound > 0 && waiting() >= bound; };
   if (must_log_in(client) && reaches(kOutputBeforeLoginMax)) {
@@ -160,7 +170,7 @@ void Connections::enforce_output_limit(Client& client, const OutputLimit& limit)
   kill(client);
 }
 
-void Connections::hold(Client& client, HoldReason reason) {
+[[gnu::noinline]] void Connections::hold(Client& client, HoldReason reason) {
   client.holds.add(reason);
   end_delay(client);
   if (!std::exchange(client.state.stalled, true)) env_.transport.set_reading(client.conn, false);
@@ -170,7 +180,7 @@ void Connections::release(Client& client, HoldReason reason) {
   if (client.holds.remove(reason) && !client.holds.any()) resume_later(client);
 }
 
-void Connections::release_for_backlog(Client& client) {
+[[gnu::noinline]] void Connections::release_for_backlog(Client& client) {
   if (client.replies.pending() == 0) release(client, HoldReason::order);
   if (client.replies.pending() <= kPendingRepliesMax / 2) release(client, HoldReason::pipeline);
   if (client.memory.output_bytes + client.replies.waiting_bytes() <= kOutputBytesSoftMax)
@@ -196,7 +206,7 @@ void Connections::close_before_login(Client& client, std::string_view why) {
 }
 
 // While much output waits the client stays, and with it the limits on its output. Its `drained` event calls this again.
-void Connections::remove_if_done(Client& client) {
+[[gnu::noinline]] void Connections::remove_if_done(Client& client) {
   if (!client.state.closing || client.state.dead || client.replies.pending() > 0) return;
   if (env_.transport.unsent(client.conn) > kOutputLowWater) return;
   client.state.dead = true;

@@ -31,7 +31,8 @@ class Connections {
   [[nodiscard]] Client* find(ClientId id) const {
     if (current_ != nullptr && current_->id == id) return current_;
     const auto found = by_id_.find(id);
-    return found == by_id_.end() ? nullptr : found->second;
+    current_ = found == by_id_.end() ? nullptr : found->second;
+    return current_;
   }
   [[nodiscard]] Client* find_alive(ClientId id) const {
     Client* const client = find(id);
@@ -63,7 +64,6 @@ class Connections {
   void ask(Client& client, const ClientRequest& request) {
     current_ = &client;
     env_.backend.request(request);
-    current_ = nullptr;
   }
   void wait_for_reply(Client& client, Awaited awaited);  // holds the client until take_awaited()
   Awaited take_awaited(Client& client);
@@ -113,6 +113,8 @@ class Connections {
   [[nodiscard]] WatchCounts& watch_counts() { return watch_counts_; }
 
  private:
+  [[nodiscard]] bool send_replies(Client& client, uint64_t position, std::string_view reply, std::string* written);
+  void count_error(const Client& client, uint64_t position, std::string_view reply);
   void end_delay(Client& client);
   // With so many requests under way a client is not read any more, until half of them have been answered.
   static constexpr size_t kPendingRepliesMax = 1024;
@@ -134,7 +136,7 @@ class Connections {
   WatchCounts watch_counts_;  // outlives the clients
   boost::unordered_flat_map<ConnId, std::unique_ptr<Client>> by_conn_;
   boost::unordered_flat_map<ClientId, Client*> by_id_;
-  Client* current_ = nullptr;  // whose request is with the Backend; saves look-ups
+  mutable Client* current_ = nullptr;  // that was looked up or served last
   protocol::CommandId running_ = protocol::CommandId::count_;
   ClientId last_id_;
   std::vector<Dead> dead_;

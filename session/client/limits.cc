@@ -67,6 +67,8 @@ void Limits::close_for_its_query(Client& client) {
   connections_.kill(client);
 }
 
+bool Limits::has_too_much_memory() const { return connections_.counted_memory() > memory_max_; }
+
 // Closes the biggest clients first, until the others fit. The count is never too small: it still contains output that
 // has left since the last check. So the exact figures are needed only when the count is over the limit.
 void Limits::evict_clients() {
@@ -75,7 +77,8 @@ void Limits::evict_clients() {
   const int64_t asked = set < 0 ? budget.data / 100 * -set : set;
   const int64_t bytes = asked == 0 ? budget.clients : std::min(asked, budget.clients);
   const size_t limit = std::max(static_cast<size_t>(bytes), kClientMemoryLimitMin);
-  if (connections_.counted_memory() <= limit) return;
+  memory_max_ = limit;
+  if (!has_too_much_memory()) return;
   std::vector<Client*> evictable;
   for (const auto& [id, client] : connections_.by_id()) {
     connections_.account(*client);

@@ -21,6 +21,7 @@ class Limits {
   void close_for_its_query(Client& client);
   // Call both once in a turn.
   void check_timeouts();
+  [[nodiscard]] bool has_too_much_memory() const;
   void evict_clients();
   [[nodiscard]] Micros next_tick(bool any_subscribers) const;
 
@@ -32,7 +33,8 @@ class Limits {
   Connections& connections_;
   size_t admitted_ = 0;
   Micros full_until_ = 0;
-  Micros check_at_ = 0;  // next check of idle times and of soft limits
+  size_t memory_max_ = 0;  // of all clients, as of the last evict_clients()
+  Micros check_at_ = 0;    // next check of idle times and of soft limits
 };
 
 }  // namespace chainring::session

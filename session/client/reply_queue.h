@@ -1,8 +1,7 @@
 // Puts the replies of one client into the order of its requests.
 //
 // A position is opened for each request. The reply of the first open position goes straight to the output; a reply that
-// comes early waits here. Open positions without a reply take no memory, so a client whose replies come in order costs
-// two counters.
+// comes early waits here. A client whose replies come in order needs no memory for that.
 //
 // What is pushed to a client, and answers no request, comes behind all replies that came before it, also those that
 // wait. Otherwise a client could cache an old value after the message that it is outdated [invalidation-order].
@@ -11,17 +10,18 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
+#include <bit>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "base/check.h"
-#include "base/fifo.h"
 #include "base/shared_bytes.h"
 #include "base/world/transport.h"
-#include "session/client/turn_share.h"
 
 namespace chainring::session {
 
@@ -54,7 +54,7 @@ class ReplyQueue {
   [[nodiscard]] size_t pending() const { return next_ - head_; }
   // The first position whose reply has not left.
   [[nodiscard]] uint64_t head() const { return head_; }
-  [[nodiscard]] size_t waiting_count() const { return waiting_.size(); }
+  [[nodiscard]] size_t waiting_count() const { return std::max(waiting_below_, head_) - head_; }
   [[nodiscard]] size_t waiting_bytes() const { return waiting_bytes_; }
   [[nodiscard]] bool is_first(uint64_t position) const { return position == head_; }
 
@@ -66,16 +66,17 @@ class ReplyQueue {
     ASSERT(!waiting.answered, "a request is answered once");
     waiting.answered = true;
     if (waiting.muted) return;
-    waiting.reply.assign(reply);
     waiting_bytes_ += reply.size();
+    if (reply.size() > waiting.short_reply.size()) return more_of(waiting).reply.assign(reply);
+    waiting.short_bytes = static_cast<uint8_t>(reply.copy(waiting.short_reply.data(), reply.size()));
   }
 
   // Appends the pushed bytes to `out`, or puts them behind the last reply that waits.
   template <class Out>
   void push(std::string_view bytes, Out& out) {
-    for (size_t i = waiting_.size(); i-- > 0;) {
-      if (!waiting_[i].answered) continue;
-      waiting_[i].pushed.append(bytes);
+    for (uint64_t position = waiting_below_; position-- > head_;) {
+      if (!cell(position).answered) continue;
+      more_of(cell(position)).pushed.append(bytes);
       waiting_bytes_ += bytes.size();
       return;
     }
@@ -87,44 +88,64 @@ class ReplyQueue {
   void send(uint64_t position, std::string_view reply, Out& out) {
     check_open(position);
     ASSERT(is_first(position), "only the first reply can leave");
-    ++head_;
-    if (waiting_.empty()) {
-      out.append(reply);
-      return;
+    if (position >= waiting_below_ || !std::exchange(cell(position).muted, false)) out.append(reply);
+    for (++head_; head_ < waiting_below_ && cell(head_).answered; ++head_) {
+      Waiting& waiting = cell(head_);
+      out.append(std::string_view(waiting.short_reply.data(), waiting.short_bytes));
+      waiting_bytes_ -= std::exchange(waiting.short_bytes, 0);
+      waiting.answered = waiting.muted = false;
+      if (waiting.more != nullptr) send_more(waiting, out);
     }
-    if (!waiting_.front().muted) out.append(reply);
-    waiting_.pop_front();
-    while (!waiting_.empty() && waiting_.front().answered) {
-      out.append(waiting_.front().reply.view());
-      if (!waiting_.front().pushed.empty()) out.append(waiting_.front().pushed);
-      waiting_bytes_ -= waiting_.front().reply.size() + waiting_.front().pushed.size();
-      waiting_.pop_front();
-      ++head_;
-    }
+    if (head_ == next_ && cells_ != 0) resize(0);
   }
 
  private:
-  struct Waiting {
-    SharedBytes reply;   // empty when it is muted
-    std::string pushed;  // behind it
+  struct More {
+    SharedBytes reply;   // unless it is short
+    std::string pushed;  // behind the reply
+  };
+  struct Waiting {  // two cache lines
+    std::unique_ptr<More> more;
     bool answered = false;
     bool muted = false;
+    uint8_t short_bytes = 0;
+    std::array<char, 117> short_reply;
   };
 
   void check_open(uint64_t position) const {
     ASSERT(position >= head_, "a request is answered once");
     ASSERT(position < next_, "only a request that came is answered");
   }
+  [[nodiscard]] Waiting& cell(uint64_t position) { return ring_[position & (cells_ - 1)]; }
   Waiting& waiting_at(uint64_t position) {
-    const size_t index = position - head_;
-    if (waiting_.empty()) waiting_.reserve(std::min(pending(), kTurnRequestsMax));
-    while (waiting_.size() <= index) waiting_.push_back({});
-    return waiting_[index];
+    if (position - head_ >= cells_) resize(std::bit_ceil(std::max<size_t>(pending(), position - head_ + 1)));
+    waiting_below_ = std::max(waiting_below_, position + 1);
+    return cell(position);
+  }
+  [[gnu::noinline]] void resize(size_t cells) {
+    std::unique_ptr<Waiting[]> ring = cells == 0 ? nullptr : std::make_unique_for_overwrite<Waiting[]>(cells);
+    for (uint64_t position = head_; position < waiting_below_; ++position)
+      ring[position & (cells - 1)] = std::move(cell(position));
+    ring_ = std::move(ring);
+    cells_ = cells;
+  }
+  [[gnu::noinline]] static More& more_of(Waiting& waiting) {
+    if (waiting.more == nullptr) waiting.more = std::make_unique<More>();
+    return *waiting.more;
+  }
+  template <class Out>
+  [[gnu::noinline]] void send_more(Waiting& waiting, Out& out) {
+    const std::unique_ptr<More> more = std::move(waiting.more);
+    out.append(more->reply.view());
+    if (!more->pushed.empty()) out.append(more->pushed);
+    waiting_bytes_ -= more->reply.size() + more->pushed.size();
   }
 
-  uint64_t head_ = 0;      // the first position whose reply has not left
-  uint64_t next_ = 0;      // the position of the next request
-  Fifo<Waiting> waiting_;  // of the positions from head_ on, up to the last that has something to keep
+  uint64_t head_ = 0;                // the first position whose reply has not left
+  uint64_t next_ = 0;                // the position of the next request
+  uint64_t waiting_below_ = 0;       // no later position has anything to keep
+  std::unique_ptr<Waiting[]> ring_;  // for the positions from head_ on; it is freed when all are answered
+  size_t cells_ = 0;                 // 0, or a power of two
   size_t waiting_bytes_ = 0;
 };
 

@@ -26,6 +26,7 @@ struct ParsedRequest {
   // Set by a node that looks ahead: the request names only one key, which has this hash and is served in `slot`.
   std::optional<uint64_t> key_hash = {};
   Slot slot = 0;
+  bool is_placed = false;  // set by a router that looks ahead: the command has one key, whose place is in `slot`
 };
 
 class RequestBatch {
@@ -44,8 +45,15 @@ class RequestBatch {
   void clear() { count_ = arg_count_ = 0; }
 
  private:
-  [[nodiscard]] const protocol::CommandSpec* command_of(std::span<const std::string_view> args) const;
+  static constexpr int kKnownNameBits = 6;
+  struct KnownName {
+    uint64_t name = 0;  // its bytes and its length
+    const protocol::CommandSpec* command = nullptr;
+  };
 
+  [[nodiscard]] const protocol::CommandSpec* command_of(std::span<const std::string_view> args);
+
+  std::array<KnownName, size_t{1} << kKnownNameBits> known_;
   std::array<ParsedRequest, kRequestsMax> requests_;
   std::array<std::string_view, kArgsMax> args_;
   size_t count_ = 0;

@@ -38,10 +38,12 @@ int64_t RecentRate::per_second() const {
   return std::accumulate(samples_.begin(), samples_.end(), int64_t{0}) / static_cast<int64_t>(kSamples);
 }
 
-void RecentPeak::see(uint64_t value, Micros now) {
+[[gnu::noinline]] void RecentPeak::raise(uint64_t value, Micros now) {
   const int64_t second = now / kMicrosPerSecond;
   Slot& slot = slots_[static_cast<size_t>(second) % kSlots];
   slot = {second, slot.second == second ? std::max(slot.value, value) : value};
+  newest_peak_ = slot.value;
+  newest_ends_ = (second + 1) * kMicrosPerSecond;
 }
 
 uint64_t RecentPeak::peak(Micros now) const {

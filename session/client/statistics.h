@@ -33,7 +33,9 @@ class RecentRate {
 // The greatest value of the last 8 seconds, as Redis keeps it for INFO clients.
 class RecentPeak {
  public:
-  void see(uint64_t value, Micros now);
+  void see(uint64_t value, Micros now) {
+    if (value > newest_peak_ || now >= newest_ends_) raise(value, now);
+  }
   [[nodiscard]] uint64_t peak(Micros now) const;
 
  private:
@@ -42,6 +44,10 @@ class RecentPeak {
     int64_t second = -1;
     uint64_t value = 0;
   };
+  void raise(uint64_t value, Micros now);
+
+  uint64_t newest_peak_ = 0;
+  Micros newest_ends_ = 0;
   std::array<Slot, kSlots> slots_{};
 };
 

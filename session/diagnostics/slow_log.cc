@@ -29,7 +29,8 @@ std::vector<std::string_view> without_secrets(std::span<const std::string_view> 
 
 }  // namespace
 
-void SlowLog::note(Ticket ticket, std::span<const std::string_view> args, Micros duration, std::string_view server) {
+[[gnu::noinline]] void SlowLog::note(Ticket ticket, std::span<const std::string_view> args, Micros duration,
+                                     std::string_view server) {
   Entry entry{next_id_++, env_.now.wall, duration, shortened(without_secrets(args)), {}, {}};
   if (const Client* const client = connections_.find(ticket.client)) {
     entry.address = env_.transport.peer_name(client->conn);

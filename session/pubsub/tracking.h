@@ -60,6 +60,7 @@ class Tracking {
 
   // These keys have changed: clients that cache them are told to forget them.
   void invalidate(const protocol::Invalidated& invalidated);
+  [[nodiscard]] bool has_redirected() const { return !redirected_.empty(); }
   // What clients of other processes are to be told instead of those here that cache the keys, since the last call.
   [[nodiscard]] std::vector<protocol::Redirected> take_redirected() { return std::exchange(redirected_, {}); }
   // Tells a client of this process. Returns false when it is not here.

@@ -71,7 +71,7 @@ const Quarantine::Entry* Quarantine::find(const RequestDigest& digest) const {
   return newest == entries_.rend() ? nullptr : &*newest;
 }
 
-const Quarantine::Entry* Quarantine::hash_and_find(const RawRequest& request) const {
+[[gnu::noinline]] const Quarantine::Entry* Quarantine::hash_and_find(const RawRequest& request) const {
   const std::string_view command = request.command();
   const auto has_command = [command](const Entry& entry) {
     return entry.report.command == command && !entry.report.lifted;

@@ -18,7 +18,11 @@ class AnswerTimes {
   // `recent` times are those of the present period and the one before it.
   static constexpr Micros kPeriod = 10 * kMicrosPerSecond;
 
-  void add(bool write, Micros took) { all_[index(write)].add(took); }
+  void add(bool write, Micros took) {
+    all_[index(write)].add(took);
+    if (!write) last_read_ = took;
+  }
+  [[nodiscard]] Micros last_read() const { return last_read_; }
   void begin_period() {
     before_last_ = last_;
     last_ = all_;
@@ -45,6 +49,7 @@ class AnswerTimes {
   OfBoth all_;
   OfBoth last_;  // all_, when the present period began
   OfBoth before_last_;
+  Micros last_read_ = 0;
 };
 
 }  // namespace chainring::session

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <set>
 
 #include "base/check.h"
 #include "base/text.h"
@@ -14,8 +13,6 @@ namespace {
 
 // A slot with so many requests under way at once is hot: the whole chain shares its reads.
 constexpr uint32_t kHotFrom = 4;
-// Reads leave a silent member only in chains of this length, so that one member has not run them.
-constexpr size_t kSparesOneFrom = 3;
 
 // See protocol::kRequestAddressed.
 struct AddressedRequest : protocol::Request {
@@ -52,6 +49,8 @@ Outstanding& Dispatcher::keep(const Submission& submission) {
   }
   request.alone = submission.alone;
   request.holds = false;
+  request.was_sent = false;
+  request.rank = submission.place == kLockPlace ? std::max(submission.rank, Rank::lock) : submission.rank;
   request.number = 0;
   request.to = submission.to;
   request.client = submission.client;
@@ -61,6 +60,7 @@ Outstanding& Dispatcher::keep(const Submission& submission) {
 
 void Dispatcher::discard(SlotQueue& queue, Outstanding& request) {
   queue.remove(request);
+  order_.remove(request);
   pool_.remove(request);
   misplaced_ -= request.misplaced ? 1 : 0;
   forbidden_ -= request.is_forbidden ? 1 : 0;
@@ -88,23 +88,61 @@ void Dispatcher::look_ahead(Lane& lane, uint64_t id) {
   for_each_request([this](const Outstanding& request) { load_ahead(&queues_[request.place]); });
 }
 
-void Dispatcher::submit(const Submission& submission, Micros now) {
-  const bool is_transaction = (submission.flags & protocol::kRequestTransaction) != 0;
-  if (const Quarantine::Entry* const crash = quarantine_.find(RawRequest{submission.bytes, is_transaction})) {
-    refused_.emplace_back(submission.to, protocol::error_reply(quarantine_.refusal(*crash)));
-    return;
+[[gnu::noinline]] bool Dispatcher::refuse_at_once(const Submission& submission) {
+  const RawRequest raw{submission.bytes, (submission.flags & protocol::kRequestTransaction) != 0};
+  std::string error;
+  if (const Quarantine::Entry* const crash = quarantine_.find(raw)) {
+    error = quarantine_.refusal(*crash);
+  } else if (judge_ != nullptr && revoked_at_ != 0) {
+    error = judge_->refusal_now(submission.to.ticket, raw);
   }
-  if (judge_ != nullptr && revoked_at_ != 0) {
-    const std::string error = judge_->refusal_now(submission.to.ticket, {submission.bytes, is_transaction});
-    if (!error.empty()) return static_cast<void>(refused_.emplace_back(submission.to, protocol::error_reply(error)));
-  }
-  SlotQueue& queue = queues_[submission.place];
+  if (!error.empty()) refused_.emplace_back(submission.to, protocol::error_reply(error));
+  return !error.empty();
+}
+
+[[gnu::flatten, gnu::noinline]] void Dispatcher::submit(const Submission& submission, Micros now) {
+  if ((!quarantine_.empty() || revoked_at_ != 0) && refuse_at_once(submission)) return;
   Outstanding& request = keep(submission);
   request.came_at = now;
+  order_.add(request, submission.key);
+  if (!request.deferred) return enqueue(request, now);
+  parked_bytes_ += request.cost();
+}
+
+void Dispatcher::enqueue(Outstanding& request, Micros now) {
+  SlotQueue& queue = queues_[request.place];
+  if (queue.empty()) request.alone = true;
   queue.append(request);
   if (queue.order_constraint(request).kind == SlotQueue::OrderConstraint::Kind::none) request.alone = true;
   if (!try_replica_read(queue, request)) queue_for_head(queue, request, now);
   if (request.out() && request.lane->is_congested()) congested_member_ = request.lane->member();
+}
+
+// What may have happened to the request while it was deferred is handled as for a parked one.
+void Dispatcher::release(Outstanding& request, Micros now) {
+  if (request.misplaced || is_refused(request) || receiver_.is_behind_script(request.to)) {
+    park_deferred(request, now);
+    next_retry_ = now;
+    return;
+  }
+  order_.end_deferral(request);
+  parked_bytes_ -= request.cost();
+  enqueue(request, now);
+}
+
+void Dispatcher::park_deferred(Outstanding& request, Micros now) {
+  order_.end_deferral(request);
+  queues_[request.place].append(request);
+  queues_.park(queues_[request.place], now);
+}
+
+// The deferred requests of its client wait as long. They are extended once, however many requests they wait for.
+void Dispatcher::wait_on(Outstanding& request, Micros deadline) {
+  pool_.extend(request, deadline);
+  if (request.pipeline == nullptr) return;
+  auto& deferred = request.pipeline->deferred;
+  if (deferred.empty() || deferred.front().deadline >= deadline) return;
+  for (Outstanding& behind : deferred) pool_.extend(behind, deadline);
 }
 
 void Dispatcher::send(SlotQueue& queue, Outstanding& request, Lane& lane) {
@@ -116,13 +154,20 @@ void Dispatcher::send(SlotQueue& queue, Outstanding& request, Lane& lane) {
   }
   queue.sent(request);
   request.sent_at = now_;
-  // A head that seems to be alone may know of a tail by now, to which this router has closed the link.
-  const Lane& tail = *lanes_.chain(request.place).back();
-  const bool head_answers = !tail.open() || &tail == &lane;
-  request.tail = head_answers ? lane.member() : tail.member();
-  if (request.is_write() && head_answers) header.flags |= protocol::kRequestHeadAnswers;
-  if (!request.is_write()) ++(&lane == lanes_.lane(request.place) ? reads_.at_heads : reads_.at_others);
+  const std::span<Lane* const> chain = lanes_.chain(request.place);
+  if (request.is_write()) {
+    // A head that seems to be alone may know of a tail by now, to which this router has closed the link.
+    const Lane& tail = *chain.back();
+    const bool head_answers = !tail.open() || &tail == &lane;
+    request.tail = head_answers ? lane.member() : tail.member();
+    if (head_answers) header.flags |= protocol::kRequestHeadAnswers;
+  }
+  if ((request.flags & protocol::kRequestWrite) == 0) ++(&lane == chain.front() ? reads_.at_heads : reads_.at_others);
   if (is_slot(request.place)) return lane.send_in_batch(request, header, request.bytes);
+  send_to_leader(request, header, lane);
+}
+
+[[gnu::noinline]] void Dispatcher::send_to_leader(Outstanding& request, protocol::Request header, Lane& lane) {
   if (request.place == kLockPlace && request.is_write()) {
     AddressedRequest addressed{header, receiver_.address_of(request.to)};
     addressed.flags |= protocol::kRequestAddressed;
@@ -148,7 +193,7 @@ void Dispatcher::queue_for_head(SlotQueue& queue, Outstanding& request, Micros n
 // order of the head [client-order], or when no other member can be asked.
 Lane* Dispatcher::reader_for(const SlotQueue& queue, Outstanding& read, const Lane* but) {
   const std::span<Lane* const> chain = lanes_.chain(read.place);
-  if (!read.may_be_replica_read() || chain.size() < 2) return nullptr;
+  if (!read.may_be_replica_read() || chain.size() < 2 || !reads_anywhere_) return nullptr;
   if (queue.has_unknown_outcome() || is_refused(read)) return nullptr;
   const SlotQueue::OrderConstraint order_constraint = queue.order_constraint(read);
   if (order_constraint.kind == SlotQueue::OrderConstraint::Kind::none) {
@@ -173,6 +218,7 @@ bool Dispatcher::try_replica_read(SlotQueue& queue, Outstanding& read) {
 // Sends the waiting requests, up to a write that has to wait for a read of its client.
 void Dispatcher::send_waiting(SlotQueue& queue, Lane& lane, Micros now) {
   queues_.unpark(queue);
+  if (is_slot(queues_.place_of(queue))) queue.number_reads();
   for (Outstanding& request : queue.requests()) {
     if (!request.waits()) continue;
     if (queue.must_wait(request)) return queues_.drain(queue, now);
@@ -181,19 +227,33 @@ void Dispatcher::send_waiting(SlotQueue& queue, Lane& lane, Micros now) {
   }
 }
 
-void Dispatcher::on_reply(Outstanding& request, const protocol::Reply& reply, std::string_view body, Micros now) {
+[[gnu::flatten]] void Dispatcher::on_reply(Outstanding& request, const protocol::Reply& reply, std::string_view body,
+                                           Micros now) {
   SlotQueue& queue = queues_[request.place];
-  if (request.replica_read) return on_replica_reply(queue, request, reply, body, now);
+  const bool is_outdated = is_slot(request.place) && reply.epoch < queue.epoch();  // [lease-check]
+  const bool overtakes = !request.replica_read && !request.is_write() && queue.would_overtake(request);
+  const bool is_usable = reply.status == protocol::ReplyStatus::done && !is_outdated && !overtakes;
+  if (!is_usable || !take_answer(queue, request, reply.epoch, body))
+    return on_refusal(queue, request, reply, body, now);
+  if (queue.parked()) advance_parked(queue, now);
+}
+
+// The reply cannot go to the client.
+[[gnu::noinline]] void Dispatcher::on_refusal(SlotQueue& queue, Outstanding& request, const protocol::Reply& reply,
+                                              std::string_view body, Micros now) {
+  if (request.replica_read) {
+    if (reply.status == protocol::ReplyStatus::ask_head) ++reads_.referred;
+    redirect_to_head(queue, request, now);
+    return advance_parked(queue, now);
+  }
   switch (reply.status) {
     case protocol::ReplyStatus::done:
-      if (is_slot(request.place) && reply.epoch < queue.epoch()) break;  // [lease-check]
-      if (!request.is_write() && queue.would_overtake(request)) break;
-      if (!take_answer(queue, request, reply.epoch, body)) break;
-      return advance_parked(queue, now);
+      break;
     case protocol::ReplyStatus::expired:  // the head gave it up, or it may have run and its answer was not kept
       queue.came_back(request);
       queue.note_unknown_outcome();
-      finish(queue, request, Ending::unknown, unknown_reply_);
+      request.is_numbered_read() ? finish(queue, request, Ending::not_run, not_run_reply_)
+                                 : finish(queue, request, Ending::unknown, unknown_reply_);
       return advance_parked(queue, now);
     case protocol::ReplyStatus::spans:
       queue.bounced(request);
@@ -214,6 +274,7 @@ void Dispatcher::on_reply(Outstanding& request, const protocol::Reply& reply, st
       take_back(queue, request);
       parked_bytes_ += request.cost();
       queues_.park(queue, now);
+      if (request.is_numbered_read() && !request.may_have_run) queue.take_number_back(request);
       retry_held_reads(queue, request, now);
       if (queue.bounced(request)) {
         RetryTimer& retry = queues_.retry_of(queue);
@@ -231,16 +292,6 @@ void Dispatcher::on_reply(Outstanding& request, const protocol::Reply& reply, st
   }
   take_back(queue, request);
   run_again(queue, request, now);
-}
-
-void Dispatcher::on_replica_reply(SlotQueue& queue, Outstanding& read, const protocol::Reply& reply,
-                                  std::string_view body, Micros now) {
-  const bool done = reply.status == protocol::ReplyStatus::done && reply.epoch >= queue.epoch();  // [lease-check]
-  if (!done || !take_answer(queue, read, reply.epoch, body)) {
-    if (reply.status == protocol::ReplyStatus::ask_head) ++reads_.referred;
-    redirect_to_head(queue, read, now);
-  }
-  advance_parked(queue, now);
 }
 
 // Passes the answer on. The answer to a read is held while earlier requests of its client for this slot are not
@@ -312,77 +363,6 @@ void Dispatcher::retry_held_reads(SlotQueue& queue, Outstanding& request, Micros
   }
 }
 
-// A read is moved to another member only once: a request that made two members silent is not tried at a third. In a
-// chain of two it is not moved at all, because the silent member may be about to crash in it [crash-once]. When a read
-// moves, the later requests of its client for that slot move with it. They wait for the head when no other member may
-// answer.
-void Dispatcher::on_silent(Lane& lane, Micros now) {
-  std::set<std::pair<Place, ClientId>> moved;
-  for (InFlight* const item : lane.in_flight()) {
-    if (item->kind != InFlight::Kind::request || item->lane != &lane) continue;
-    auto& read = static_cast<Outstanding&>(*item);
-    SlotQueue& queue = queues_[read.place];
-    const std::pair whose(read.place, read.to.ticket.client);
-    const bool follows = moved.contains(whose);
-    if (read.is_write() || (read.was_lost() && !follows)) continue;
-    if (lanes_.chain(read.place).size() < kSparesOneFrom) continue;
-    if (lanes_.lane(read.place) != &lane) {
-      if (!read.replica_read) continue;
-      read.lost(lane.member());
-      redirect_to_head(queue, read, now);
-    } else {
-      Lane* const other = read.was_lost() ? nullptr : reader_for(queue, read, &lane);
-      if (other == nullptr && !follows) continue;
-      read.lost(lane.member());
-      take_back(queue, read);
-      if (other != nullptr) {
-        read.replica_read = true;
-        send(queue, read, *other);
-      } else {
-        queue_for_head(queue, read, now);
-      }
-      retry_held_reads(queue, read, now);
-      moved.insert(whose);
-    }
-    advance_parked(queue, now);
-  }
-}
-
-void Dispatcher::on_lost(Outstanding& request, const Lane& lane, Micros now) {
-  SlotQueue& queue = queues_[request.place];
-  const bool was_replica_read = request.replica_read;
-  const bool may_be_replica_read = !request.was_lost() && lanes_.lane(request.place) == &lane;
-  take_back(queue, request);
-  // A member that went on answering and has lapsed all the same was cut off from the coordinators. No request caused
-  // that.
-  if (lane.silent() || !lanes_.has_lapsed(lane.member())) request.lost(lane.member());
-  if (!may_be_replica_read || !try_replica_read(queue, request)) {
-    if (!was_replica_read) return run_again(queue, request, now);
-    queue_for_head(queue, request, now);
-  }
-  retry_held_reads(queue, request, now);
-  advance_parked(queue, now);
-}
-
-// The tail of a chain answers its writes, so answers may be lost: on the link that broke, or (nullptr) because another
-// member is the tail than the router thought. The head is asked again, by the numbers of the writes [head-owes].
-void Dispatcher::ask_heads_again(const Lane* broken, Micros now) {
-  std::vector<Outstanding*> writes;
-  for (Outstanding& request : pool_) {
-    if (!request.out() || !request.is_write() || !is_slot(request.place)) continue;
-    const auto another_answers = [&] {
-      return request.tail != lanes_.chain(request.place).back()->member() && request.tail != request.lane->member();
-    };
-    if (broken == nullptr ? another_answers() : request.tail == broken->member()) writes.push_back(&request);
-  }
-  for (Outstanding* const write : writes) {
-    if (!write->out()) continue;  // it was given up with another one
-    SlotQueue& queue = queues_[write->place];
-    take_back(queue, *write);
-    run_again(queue, *write, now);
-  }
-}
-
 // For a request that was in flight in the order of the place and has been taken back.
 void Dispatcher::run_again(SlotQueue& queue, Outstanding& request, Micros now) {
   parked_bytes_ += request.cost();
@@ -398,7 +378,7 @@ void Dispatcher::run_again(SlotQueue& queue, Outstanding& request, Micros now) {
 }
 
 // Does whatever can be done for a parked place now.
-void Dispatcher::advance_parked(SlotQueue& queue, Micros now) {
+[[gnu::noinline]] void Dispatcher::advance_parked(SlotQueue& queue, Micros now) {
   if (!queue.parked() || queue.out() > 0) return;  // this is called again when those come back
   if (misplaced_ > 0) return_misplaced(queue);
   if (receiver_.has_scripts_again()) postpone_behind_scripts(queue);
@@ -461,6 +441,7 @@ void Dispatcher::give_back(SlotQueue& queue, Outstanding& request, Take&& take) 
   const SharedBytes bytes = std::exchange(request.bytes, {});
   const protocol::UserRef user = request.user;
   Submission anew{request.place, request.db, request.flags, bytes, request.to, request.deadline, false, request.client};
+  anew.rank = request.rank;
   anew.user = &user;
   Outstanding* const freed = queue.freed_by(request);
   discard(queue, request);
@@ -490,11 +471,11 @@ void Dispatcher::finish(SlotQueue& queue, Outstanding& request, Ending ending, s
   Outstanding* const freed = queue.freed_by(request);
   discard(queue, request);
   receiver_.answered(to, ending, reply);
-  answer_held(queue, freed);
+  if (freed != nullptr) answer_held(queue, freed);
 }
 
 // Answers `freed` and the held reads that waited for it; nullptr for none.
-void Dispatcher::answer_held(SlotQueue& queue, Outstanding* freed) {
+[[gnu::noinline]] void Dispatcher::answer_held(SlotQueue& queue, Outstanding* freed) {
   while (freed != nullptr) {
     Outstanding& read = *freed;
     freed = queue.freed_by(read);
@@ -505,56 +486,10 @@ void Dispatcher::answer_held(SlotQueue& queue, Outstanding* freed) {
   }
 }
 
-void Dispatcher::on_open(Micros now) {
-  queues_.for_each_parked([&](SlotQueue& queue) {
-    queues_.retry_of(queue).retry_now(now);
-    advance_parked(queue, now);
-  });
-}
-
-// This delays all requests, and runs for each of some dozen tables while slots move. So it touches only the queues that
-// the table concerns: all queues together are far larger than a cache.
-void Dispatcher::on_table(const protocol::TableMessage& table, bool anew, Micros now) {
-  queues_.learn_epochs(table, anew);
-  std::vector<Place> out;
-  for (const Outstanding& request : pool_) {
-    if (request.out() && is_slot(request.place)) out.push_back(request.place);
-  }
-  std::sort(out.begin(), out.end());
-  out.erase(std::unique(out.begin(), out.end()), out.end());
-  for (const Place place : out) {
-    SlotQueue& queue = queues_[place];
-    if (queue.out() + queue.replica_reads() > 0) follow_chain(queue, now);
-  }
-  ask_heads_again(nullptr, now);
-  on_open(now);
-}
-
-// Takes back requests that are in flight at members that do not serve the place any more. Such a member can only bounce
-// what it has not executed, or not answer at all.
-void Dispatcher::follow_chain(SlotQueue& queue, Micros now) {
-  const std::span<Lane* const> chain = lanes_.chain(queues_.place_of(queue));
-  Lane* const head = chain.empty() ? nullptr : chain.front();
-  for (Outstanding& request : queue.requests()) {
-    if (!request.out()) continue;
-    if (request.lane == head) continue;
-    const bool was_replica_read = request.replica_read;
-    if (was_replica_read && std::find(chain.begin(), chain.end(), request.lane) != chain.end()) continue;
-    const MemberId member = request.lane->member();
-    if (request.lane->silent() || lanes_.has_lapsed(member)) request.lost(member);
-    take_back(queue, request);
-    if (request.was_lost() || !try_replica_read(queue, request)) {
-      request.may_have_run = true;
-      parked_bytes_ += request.cost();
-      queues_.park(queue, now);
-    }
-    retry_held_reads(queue, request, now);
-  }
-}
-
 void Dispatcher::give_up(Outstanding& request, Micros now) {
   SlotQueue& queue = queues_[request.place];
   ASSERT(!request.held, "what an answer is held for is given up before it");
+  if (request.deferred) park_deferred(request, now);
   if (request.out()) {
     request.lane->forget(request, !request.is_write());
     queue.came_back(request);
@@ -569,8 +504,8 @@ void Dispatcher::give_up(Outstanding& request, Micros now) {
 
 // Answers the request with the error that says why it was abandoned. REQUIRES: it is neither in flight nor parked.
 void Dispatcher::finish_unanswered(SlotQueue& queue, Outstanding& request) {
-  const bool unknown = request.is_write() && request.may_have_run;
-  if (unknown) queue.note_unknown_outcome();
+  if (request.is_write() && request.may_have_run) queue.note_unknown_outcome();
+  const bool unknown = request.is_write() && request.may_have_run && !request.is_numbered_read();
   const Quarantine::Entry* const crash = quarantine_.find(request.raw());
   if (request.is_forbidden && !unknown) {
     finish(queue, request, Ending::replied, protocol::error_reply(protocol::errors::kRightRevoked));
@@ -588,6 +523,9 @@ void Dispatcher::tick(Micros now) {
     for (const auto& [to, error] : std::exchange(refused_, {})) receiver_.answered(to, Ending::replied, error);
   }
   while (pool_.next_deadline() <= now) give_up(*pool_.begin(), now);
+  if (order_.has_changes()) {
+    for (Outstanding* const request : order_.take_free()) release(*request, now);
+  }
   if (next_retry_ > now) return;
   next_retry_ = kNever;
   queues_.for_each_parked([&](SlotQueue& queue) { advance_parked(queue, now); });

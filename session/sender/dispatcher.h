@@ -23,6 +23,7 @@
 #include "session/quarantine/quarantine.h"
 #include "session/sender/lanes.h"
 #include "session/sender/outstanding.h"
+#include "session/sender/pipeline_order.h"
 #include "session/sender/reader.h"
 #include "session/sender/slot_queue.h"
 
@@ -43,6 +44,8 @@ class Dispatcher {
     Micros deadline;
     bool alone = false;   // all earlier requests of the client have been answered
     uint64_t client = 0;  // see protocol::Request
+    Rank rank = Rank::none;
+    std::string_view key = {};  // its only key, if the caller knows it
     // Of a request that begins again: Outstanding::user, which outlasts its client. Not owned.
     const protocol::UserRef* user = nullptr;
   };
@@ -75,6 +78,8 @@ class Dispatcher {
 
   // How strongly reads prefer heads from now on, see choose_reader(). Reads of a hot slot never prefer the head.
   void set_read_locality(size_t answers) { read_locality_ = answers; }
+  void set_reads_anywhere(bool allowed) { reads_anywhere_ = allowed; }  // otherwise they all go to heads
+  [[nodiscard]] bool reads_anywhere() const { return reads_anywhere_; }
 
   // From how long on a request is slow.
   void set_slow_after(Micros duration) { slow_after_ = duration; }
@@ -103,7 +108,7 @@ class Dispatcher {
 
   void on_reply(Outstanding& request, const protocol::Reply& reply, std::string_view body, Micros now);
   // The head of its place has said that the request is under way: it is given up at `deadline`, and not earlier.
-  void wait_on(Outstanding& request, Micros deadline) { pool_.extend(request, deadline); }
+  void wait_on(Outstanding& request, Micros deadline);
   // The link of `lane` broke: `request` was in flight on it and will not be answered.
   void on_lost(Outstanding& request, const Lane& lane, Micros now);
   // The link of `lane` broke, and on_lost() was called for what was in flight on it.
@@ -132,9 +137,11 @@ class Dispatcher {
   }
   [[nodiscard]] size_t misplaced() const { return misplaced_; }  // of what is outstanding
 
-  // Gives up requests whose deadline has passed, and probes the parked places whose wait is over.
+  // Gives up requests whose deadline has passed, sends deferred ones, and probes the parked places whose wait is over.
   void tick(Micros now);
-  [[nodiscard]] Micros next_tick() const { return refused_.empty() ? std::min(next_retry_, pool_.next_deadline()) : 0; }
+  [[nodiscard]] Micros next_tick() const {
+    return refused_.empty() && !order_.has_changes() ? std::min(next_retry_, pool_.next_deadline()) : 0;
+  }
 
   [[nodiscard]] size_t parked_bytes() const { return parked_bytes_; }
   [[nodiscard]] size_t parked_places() const { return queues_.parked(); }
@@ -161,14 +168,19 @@ class Dispatcher {
   }
   [[nodiscard]] bool look_up_crash(Outstanding& request) const;
   void give_up_refused(SlotQueue& queue);
+  [[nodiscard]] bool refuse_at_once(const Submission& submission);
+  void enqueue(Outstanding& request, Micros now);
+  void release(Outstanding& request, Micros now);
+  void park_deferred(Outstanding& request, Micros now);
+  void send_to_leader(Outstanding& request, protocol::Request header, Lane& lane);
+  void on_refusal(SlotQueue& queue, Outstanding& request, const protocol::Reply& reply, std::string_view body,
+                  Micros now);
   Outstanding& keep(const Submission& submission);
   void discard(SlotQueue& queue, Outstanding& request);
   void send(SlotQueue& queue, Outstanding& request, Lane& lane);
   void queue_for_head(SlotQueue& queue, Outstanding& request, Micros now);
   [[nodiscard]] bool try_replica_read(SlotQueue& queue, Outstanding& read);
   [[nodiscard]] Lane* reader_for(const SlotQueue& queue, Outstanding& read, const Lane* but);
-  void on_replica_reply(SlotQueue& queue, Outstanding& read, const protocol::Reply& reply, std::string_view body,
-                        Micros now);
   void redirect_to_head(SlotQueue& queue, Outstanding& read, Micros now);
   void take_back(SlotQueue& queue, Outstanding& request);
   void retry_held_reads(SlotQueue& queue, Outstanding& request, Micros now);
@@ -201,12 +213,14 @@ class Dispatcher {
   const Judge* judge_ = nullptr;  // nullptr while the cluster has no users
   uint64_t revoked_at_ = 0;       // as of the last follow_users()
   size_t read_locality_ = 0;
+  bool reads_anywhere_ = true;
   Micros slow_after_ = kNever;
   uint16_t more_flags_ = 0;  // of each request
   Micros now_ = 0;           // of this turn
   SlotQueues queues_;
   Micros next_retry_ = kNever;  // no later than the first retry that is due among the places that can be probed
   RequestPool pool_;
+  PipelineOrder order_;
   std::vector<std::pair<Recipient, std::string>> refused_;  // by submit(), with their errors; tick() answers them
   std::optional<MemberId> congested_member_;
   size_t parked_bytes_ = 0;

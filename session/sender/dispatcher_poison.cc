@@ -25,7 +25,7 @@ Dispatcher::PoisonCheck Dispatcher::check_poison(Outstanding& request, Micros no
 }
 
 // A parked request is checked often, so it is hashed only once for each version of the list.
-bool Dispatcher::look_up_crash(Outstanding& request) const {
+[[gnu::noinline]] bool Dispatcher::look_up_crash(Outstanding& request) const {
   if (std::exchange(request.quarantine_version, quarantine_.version()) != quarantine_.version()) {
     request.quarantined = quarantine_.find(request.raw()) != nullptr;
   }

@@ -33,10 +33,16 @@ void Lane::send_in_batch(InFlight& item, protocol::Request& header, std::string_
   }
   header.id = add_in_flight(item);
   const size_t before = batch_.bytes();
+  if (before == 0) note_use();
   batch_.add(header, bytes);
   backlog_ += protocol::kFrameHeaderBytes + batch_.bytes() - before;
   if (batch_.full()) end_batch();
   if (is_congested()) backlog_ = transport_.unsent(conn_) + batch_.bytes();
+}
+
+[[gnu::noinline]] void Lane::end_batch() {
+  sent_bytes_ += batch_.bytes();
+  if (has_batch()) batch_.end(transport_.output(conn_));
 }
 
 std::span<InFlight* const> Lane::next_answered(uint64_t id) {
@@ -56,18 +62,6 @@ uint64_t Lane::add_in_flight(InFlight& item) {
   return item.id;
 }
 
-InFlight* Lane::take(uint64_t id) {
-  active_since_check_ = true;
-  silent_ = false;
-  return replace(id, nullptr);
-}
-
-InFlight* Lane::find(uint64_t id) const {
-  if (id < first_id_ || id - first_id_ >= window_.size()) return nullptr;
-  InFlight* const item = window_[id - first_id_];
-  return item == &forgotten_ ? nullptr : item;
-}
-
 void Lane::forget(InFlight& item, bool owed) {
   ASSERT(item.lane == this, "what is forgotten is out here");
   static_cast<void>(replace(item.id, owed ? &forgotten_ : nullptr));
@@ -81,26 +75,11 @@ std::vector<InFlight*> Lane::in_flight() const {
 }
 
 bool Lane::check_silence(Micros now) {
-  if (active_since_check_ || unanswered_ == 0) inactive_since_ = now;
-  active_since_check_ = false;
+  note_time(now);
   if (now < next_silence_check()) return false;
   inactive_since_ = now;
   silent_ = true;
   return true;
-}
-
-// Puts `by` in the place of what was sent with this id, and returns that; nullptr when it was answered or forgotten.
-InFlight* Lane::replace(uint64_t id, InFlight* by) {
-  if (id < first_id_ || id - first_id_ >= window_.size()) return nullptr;
-  InFlight* const item = std::exchange(window_[id - first_id_], by);
-  if (item != nullptr && by == nullptr) --unanswered_;
-  while (!window_.empty() && window_.front() == nullptr) {
-    window_.pop_front();
-    ++first_id_;
-  }
-  if (item == nullptr || item == &forgotten_) return nullptr;
-  item->lane = nullptr;
-  return item;
 }
 
 }  // namespace chainring::session

@@ -24,18 +24,28 @@ namespace chainring::session {
 // Bytes that may wait to leave on one link. Beyond it, clients whose requests go to that link are held back.
 inline constexpr size_t kLaneBacklogMax = size_t{4} * 1024 * 1024;
 
-class Lane {
+class Lane : public boost::intrusive::list_base_hook<boost::intrusive::link_mode<boost::intrusive::auto_unlink>> {
  public:
+  using List = boost::intrusive::list<Lane, boost::intrusive::constant_time_size<false>>;
+  // How far the other end is from this process [nearest-copy].
+  enum class Distance : uint8_t { host, zone, far };
+
   // A peer that owes answers and has given none for so long is silent: it is frozen, cut off, or busy with one long
   // command. A distant peer can look silent too. That is harmless, because a read moves only once for silence.
   static constexpr Micros kSilentAfter = 50 * kMicrosPerMilli;
 
-  // `member` is kNoMember for the lane to the coordinators' leader.
-  Lane(Transport& transport, MemberId member) : transport_(transport), member_(member) {}
+  // `member` is kNoMember for the lane to the coordinators' leader. The lane joins the list `used` whenever it sends.
+  Lane(Transport& transport, MemberId member, List* used = nullptr, Distance distance = Distance::far)
+      : transport_(transport), member_(member), distance_(distance), used_(used) {}
   Lane(const Lane&) = delete;
   Lane& operator=(const Lane&) = delete;
 
   [[nodiscard]] MemberId member() const { return member_; }
+  [[nodiscard]] Distance distance() const { return distance_; }
+  void note_use() {
+    if (!is_linked() && used_ != nullptr) used_->push_back(*this);
+  }
+  [[nodiscard]] size_t take_sent_bytes() { return std::exchange(sent_bytes_, 0); }  // of requests
   [[nodiscard]] bool open() const { return conn_ != kNoConn; }
   [[nodiscard]] ConnId conn() const { return conn_; }
 
@@ -57,9 +67,7 @@ class Lane {
   // The same for a request to a node. It joins the lane's batch, which leaves at end_batch() or before any other frame.
   void send_in_batch(InFlight& item, protocol::Request& header, std::string_view bytes);
   // Call it at the end of each turn.
-  void end_batch() {
-    if (has_batch()) batch_.end(transport_.output(conn_));
-  }
+  void end_batch();
   [[nodiscard]] bool has_batch() const { return !batch_.empty(); }
 
   // Sends a message about a slot that has no reply. REQUIRES: open().
@@ -69,6 +77,7 @@ class Lane {
   }
 
   // Large frames leave for nodes in pieces, see PieceSender.
+  [[nodiscard]] bool has_pieces() const { return !pieces_.empty(); }
   [[nodiscard]] bool has_pieces_due() const { return pieces_.is_due(transport_, conn_); }
   void send_pieces() { pieces_.send(transport_, conn_); }
   // A piece of a reply has come: the other end is not silent.
@@ -88,6 +97,7 @@ class Lane {
   // The items from this id on whose replies are likely to come next, so that the caller can load them into the cache.
   // No item is returned twice, and some may be nullptr. Lifetime: until the next change.
   [[nodiscard]] std::span<InFlight* const> next_answered(uint64_t id);
+  [[nodiscard]] bool is_worth_loading(uint64_t id) const { return id >= loaded_below_ && unanswered_ > 1; }
   // Takes the item out of flight; its reply will be ignored. `owed`: a reply will come by this link all the same. Those
   // to writes may come from elsewhere [tail-answers]. REQUIRES: item.lane == this.
   void forget(InFlight& item, bool owed);
@@ -99,8 +109,11 @@ class Lane {
   // Whether the other end was found silent and has answered nothing since. A closed lane keeps the value that it had
   // when it closed.
   [[nodiscard]] bool silent() const { return silent_; }
-  // Call it once a turn, after the turn's replies were taken. Returns whether the other end is silent; true comes again
-  // every kSilentAfter.
+  // Call it at the end of each turn in which the lane has sent or received.
+  void note_time(Micros now) {
+    if (std::exchange(active_since_check_, false) || unanswered_ == 0) inactive_since_ = now;
+  }
+  // Returns whether the other end is silent; true comes again every kSilentAfter.
   [[nodiscard]] bool check_silence(Micros now);
   [[nodiscard]] Micros next_silence_check() const { return unanswered_ == 0 ? kNever : inactive_since_ + kSilentAfter; }
 
@@ -117,7 +130,10 @@ class Lane {
 
  private:
   template <class Message>
-  void write(peer::PieceSender::Order order, protocol::FrameType type, const Message& message, std::string_view tail) {
+  [[gnu::noinline]] void write(peer::PieceSender::Order order, protocol::FrameType type, const Message& message,
+                               std::string_view tail) {
+    note_use();
+    sent_bytes_ += tail.size();
     end_batch();
     if (pieces_.takes(order, tail) && member_ != kNoMember) {
       pieces_.add(order, type, encode(message), tail);
@@ -136,6 +152,9 @@ class Lane {
 
   Transport& transport_;
   const MemberId member_;
+  const Distance distance_;
+  List* const used_;
+  size_t sent_bytes_ = 0;
   ConnId conn_ = kNoConn;
   size_t backlog_ = 0;  // counts what has left, too, until that would make it congested
   protocol::Batch batch_{protocol::FrameType::request};
@@ -153,5 +172,31 @@ class Lane {
   bool active_since_check_ = false;  // one of these two has happened since the last check_silence()
   bool silent_ = false;
 };
+
+inline InFlight* Lane::take(uint64_t id) {
+  active_since_check_ = true;
+  silent_ = false;
+  return replace(id, nullptr);
+}
+
+inline InFlight* Lane::find(uint64_t id) const {
+  if (id < first_id_ || id - first_id_ >= window_.size()) return nullptr;
+  InFlight* const item = window_[id - first_id_];
+  return item == &forgotten_ ? nullptr : item;
+}
+
+// Puts `by` in the place of what was sent with this id, and returns that; nullptr when it was answered or forgotten.
+inline InFlight* Lane::replace(uint64_t id, InFlight* by) {
+  if (id < first_id_ || id - first_id_ >= window_.size()) return nullptr;
+  InFlight* const item = std::exchange(window_[id - first_id_], by);
+  if (item != nullptr && by == nullptr) --unanswered_;
+  while (!window_.empty() && window_.front() == nullptr) {
+    window_.pop_front();
+    ++first_id_;
+  }
+  if (item == nullptr || item == &forgotten_) return nullptr;
+  item->lane = nullptr;
+  return item;
+}
 
 }  // namespace chainring::session

@@ -114,9 +114,4 @@ void LockWaits::tick(Micros now) {
   });
 }
 
-Micros LockWaits::next_tick() const {
-  if (waits_.empty()) return kNever;
-  return std::min(by_give_up_.begin()->first, retry_at_ == 0 ? kNever : retry_at_);
-}
-
 }  // namespace chainring::session

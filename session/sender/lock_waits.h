@@ -35,6 +35,7 @@ class LockWaits {
   void on_reply(std::string_view payload, Micros now);
   // Call it at the end of each turn. Sends what is due, and gives up where no leader has answered in time.
   void tick(Micros now);
+  [[nodiscard]] bool any() const { return !waits_.empty(); }
   [[nodiscard]] Micros next_tick() const;
 
  private:
@@ -69,5 +70,10 @@ class LockWaits {
   uint64_t last_id_ = 0;
   Micros retry_at_ = 0;  // 0: no bounce is being waited out
 };
+
+inline Micros LockWaits::next_tick() const {
+  if (waits_.empty()) return kNever;
+  return std::min(by_give_up_.begin()->first, retry_at_ == 0 ? kNever : retry_at_);
+}
 
 }  // namespace chainring::session

@@ -21,6 +21,7 @@
 namespace chainring::session {
 
 class Lane;
+struct Pipeline;
 
 // The base of what a role makes of several requests, its *legs*.
 class LegOwner {};
@@ -32,6 +33,16 @@ enum class Ending : uint8_t {
   replied,  // the reply comes from a node or from the leader, or is the refusal that they would give [crash-once]
   not_run,  // given up; it was not executed, or it was a read. The reply is the error that says so
   unknown,  // given up; it may have been executed. The reply is the error that says so
+};
+
+// A write waits for its client's earlier writes of lower ranks [signals-wait].
+enum class Rank : uint8_t {
+  ordinary,
+  building,  // an ordinary write that follows a waiting signal on its key, such as HSET after DEL
+  signal,    // it can wake a blocked client, or free an ordinary lock
+  lock,      // a write to a Raft lock
+  message,   // PUBLISH, or a transaction
+  none,      // it waits for no other place, and no other place waits for it
 };
 
 // The receiver of the reply: a leg of `operation` when that is set, otherwise the client of `ticket`.
@@ -55,17 +66,21 @@ struct InFlight {
 struct Outstanding : InFlight {
   Outstanding() : InFlight(Kind::request) {}
 
-  ListHook queue_hook;     // in the list of its place, in order of arrival
+  ListHook queue_hook;     // in the list of its place, in order of arrival, or among the deferred requests
   ListHook deadline_hook;  // in the list of all requests, by deadline
   Place place = 0;
   uint8_t db = 0;
-  uint16_t flags = 0;             // of protocol::RequestFlag
-  bool may_have_run = false;      // it was in flight, and neither an answer nor a bounce will tell whether it ran
-  bool misplaced = false;         // the placement rules in force put its keys in another place
-  bool alone = false;             // when it came, its client had no earlier unanswered request for this place
-  bool replica_read = false;      // in flight as a read for any member: it is not part of the head's order
-  bool held = false;              // a read whose answer is in `answer` and waits for earlier requests of its client
-  bool holds = false;             // a held read waits for this request, or did
+  uint16_t flags = 0;         // of protocol::RequestFlag
+  bool may_have_run = false;  // it was in flight, and neither an answer nor a bounce will tell whether it ran
+  bool misplaced = false;     // the placement rules in force put its keys in another place
+  bool alone = false;         // when it came, its client had no earlier unanswered request for this place
+  bool replica_read = false;  // in flight as a read for any member: it is not part of the head's order
+  bool held = false;          // a read whose answer is in `answer` and waits for earlier requests of its client
+  bool holds = false;         // a held read waits for this request, or did
+  bool deferred = false;      // see PipelineOrder, as for the next two
+  bool builds = false;
+  Rank rank = Rank::none;
+  bool was_sent = false;
   uint16_t unknown_outcomes = 0;  // unknown outcomes in its place when it was sent last, see SlotQueue
   uint32_t attempt = 0;           // the attempt under which it was sent last [client-order]
   uint64_t number = 0;            // the number of a write [run-once]
@@ -86,6 +101,9 @@ struct Outstanding : InFlight {
   bool quarantined = false;
   bool is_forbidden = false;  // its user has lost the right to it, so it is not sent again [requests-state-revision]
   protocol::UserRef user;     // see Judge::user_of_scripts()
+  Pipeline* pipeline = nullptr;
+  ListHook rank_hook;     // among the pipeline's writes of its rank
+  uint64_t key_hash = 0;  // of a deferred request
 
   void lost(MemberId member) {
     if (member != lost_at[0] && member != lost_at[1]) lost_at = {member, lost_at[0]};
@@ -95,8 +113,10 @@ struct Outstanding : InFlight {
   [[nodiscard]] bool out() const { return lane != nullptr; }
   // Neither in flight, nor answered, nor just taken from a broken link.
   [[nodiscard]] bool waits() const { return !out() && !replica_read && !held; }
-  [[nodiscard]] bool is_write() const { return (flags & protocol::kRequestWrite) != 0; }
-  [[nodiscard]] bool may_be_replica_read() const { return (flags & protocol::kRequestAnyMember) != 0; }
+  // A read with a number is sent and retried as a write [numbered-reads].
+  [[nodiscard]] bool is_write() const { return number != 0 || (flags & protocol::kRequestWrite) != 0; }
+  [[nodiscard]] bool is_numbered_read() const { return number != 0 && (flags & protocol::kRequestWrite) == 0; }
+  [[nodiscard]] bool may_be_replica_read() const { return (flags & protocol::kRequestAnyMember) != 0 && number == 0; }
   [[nodiscard]] RawRequest raw() const { return {bytes, (flags & protocol::kRequestTransaction) != 0}; }
   // What it adds to the limit on parked bytes.
   [[nodiscard]] size_t cost() const { return bytes.size() + sizeof(Outstanding); }
@@ -107,7 +127,7 @@ class RequestPool {
  public:
   // The other fields are as the last user has left them.
   Outstanding& add(Micros deadline) {
-    if (free_.empty()) free_.push_back(&slab_.emplace_back());
+    if (free_.empty()) grow();
     Outstanding& request = *free_.back();
     free_.pop_back();
     insert(request, deadline);
@@ -137,6 +157,7 @@ class RequestPool {
   [[nodiscard]] auto end() const { return by_deadline_.end(); }
 
  private:
+  [[gnu::noinline]] void grow() { free_.push_back(&slab_.emplace_back()); }
   // Looks from the end: only requests of operations, and those that are routed again, began earlier.
   void insert(Outstanding& request, Micros deadline) {
     request.deadline = deadline;

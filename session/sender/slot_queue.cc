@@ -1,6 +1,7 @@
 #include "session/sender/slot_queue.h"
 
 #include <algorithm>
+#include <boost/unordered/unordered_flat_set.hpp>
 
 #include "base/check.h"
 
@@ -18,11 +19,42 @@ void SlotQueue::append(Outstanding& request) {
 void SlotQueue::remove(Outstanding& request) {
   ASSERT(!request.out() && !request.held, "what is out or held is taken back before it is removed");
   if (!request.is_write()) --reads_;
-  auto next = requests_.erase(requests_.iterator_to(request));
+  settle_number(request);
+  requests_.erase(requests_.iterator_to(request));
+}
+
+void SlotQueue::settle_number(Outstanding& request) {
   if (request.number != answered_below_) return;
+  auto next = std::next(requests_.iterator_to(request));
   // There is no unanswered write before it, so the next write behind it is the lowest. Each request is passed once.
   while (next != requests_.end() && !next->is_write()) ++next;
   answered_below_ = next == requests_.end() ? next_number_ : next->number;
+}
+
+void SlotQueue::number_reads() {
+  if (reads_ == 0) return;
+  boost::unordered_flat_set<ClientId> writers;
+  auto first = requests_.end();
+  for (; first != requests_.begin(); --first) {
+    Outstanding& request = *std::prev(first);
+    if (request.is_write()) {
+      if (request.was_sent) break;
+      next_number_ = request.number;
+      writers.insert(request.to.ticket.client);
+    } else if (!request.was_sent && request.may_be_replica_read() && writers.contains(request.to.ticket.client)) {
+      request.number = next_number_;
+      --reads_;
+    }
+  }
+  for (; first != requests_.end(); ++first) {
+    if (first->is_write()) first->number = next_number_++;
+  }
+}
+
+void SlotQueue::take_number_back(Outstanding& read) {
+  settle_number(read);
+  read.number = 0;
+  ++reads_;
 }
 
 bool SlotQueue::waits_for_read(const Outstanding& write) const {
@@ -132,6 +164,7 @@ protocol::Request SlotQueue::header(Place place, const Outstanding& request) con
 }
 
 void SlotQueue::sent(Outstanding& request) {
+  request.was_sent = true;
   request.attempt = attempt_;
   request.unknown_outcomes = unknown_outcomes_;
   ++(request.replica_read ? replica_reads_ : out_);
@@ -172,7 +205,7 @@ void SlotQueues::learn_epochs(const protocol::TableMessage& table, bool anew) {
   }
 }
 
-void SlotQueues::park(SlotQueue& queue, Micros now) {
+[[gnu::noinline]] void SlotQueues::park(SlotQueue& queue, Micros now) {
   if (queue.parked()) return;
   queue.park();
   Parking& parking = parking_[index_of(queue)];

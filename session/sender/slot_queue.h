@@ -48,6 +48,11 @@ class alignas(64) SlotQueue {
   static constexpr size_t kLookBackMax = 256;
   [[nodiscard]] bool waits_for_read(const Outstanding& write) const;
 
+  // Gives a number to each waiting read for which a write would have to wait, so that both can be in flight together
+  // [numbered-reads]. Only the numbers of requests that were never sent change for that.
+  void number_reads();
+  void take_number_back(Outstanding& read);  // REQUIRES: it is a numbered read that has not run
+
   // What the client's nearest earlier request, of those neither answered nor held, demands of this one [client-order].
   struct OrderConstraint {
     enum class Kind : uint8_t {
@@ -133,6 +138,8 @@ class alignas(64) SlotQueue {
   [[nodiscard]] const Requests& requests() const { return requests_; }
 
  private:
+  void settle_number(Outstanding& request);
+
   Requests requests_;
   uint64_t next_number_ = 1;
   uint64_t answered_below_ = 1;

@@ -25,10 +25,11 @@ class Pauses {
   void pause(const PauseRequest& asked);
   void unpause();
   void apply(const protocol::Shared& shared);
+  [[nodiscard]] bool any() const { return (own_.until | shared_.until) != 0; }
   // Whether the request has to wait now.
   [[nodiscard]] bool holds(const Client& client, const protocol::CommandSpec& command,
                            std::span<const std::string_view> args) const {
-    return (own_.until | shared_.until) != 0 && holds_during_pause(client, command, args);
+    return any() && holds_during_pause(client, command, args);
   }
   // Whether CLIENT PAUSE WRITE would hold the command back.
   [[nodiscard]] bool counts_as_write(const protocol::CommandSpec& command,

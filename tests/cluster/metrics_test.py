@@ -12,7 +12,7 @@ from harness import Cluster, RedisError, SharedCluster, wait_for
 HTTP_OFFSET = 1000
 DOCS = os.path.join(os.path.dirname(__file__), "../../docs/metrics.md")
 # Each metric and who has it, from the page that is generated from the declarations.
-DECLARED = re.compile(r"^\| `(chainring_\w+)` \| (\w+) \| ([\w ]*) \| (all|node|router|coordinator) \|", re.MULTILINE)
+DECLARED = re.compile(r"^\| `(chainring_\w+)` \| (\w+) \| ([\w ]*) \| ([a-z, ]+) \|", re.MULTILINE)
 
 
 def get(port, path, method="GET"):
@@ -96,7 +96,7 @@ class Metrics(SharedCluster):
             client.call("PING")
         for role, name in (("router", "r1"), ("node", head), ("coordinator", leader)):
             with self.subTest(role=role):
-                wanted = {metric: kind for metric, kind, _, of in declared if of in ("all", role)}
+                wanted = {metric: kind for metric, kind, _, of in declared if of == "all" or role in of}
                 self.assertEqual(parse(self.metrics(name))[0], wanted)
 
     def test_what_was_done_is_counted_where_it_was_done(self):

@@ -15,6 +15,8 @@ namespace {
 // It finds no sparse page. AddressSanitizer would not let it move a block of operator new by malloc().
 class CountingAllocator final : public Allocator {
  public:
+  uint64_t turned_over = 0;
+  uint64_t turnover() override { return turned_over += uint64_t{1} << 30; }
   Unused unused() override { return {}; }
   void* repack(void* block) override {
     ++blocks;

@@ -228,6 +228,20 @@ TEST_CASE("Node: a router's link that was not read for long is closed, and what 
   CHECK(scene.net.state(member) == FakeTransport::State::open);  // chains have numbers and epochs
 }
 
+TEST_CASE("Node: a read with a number is answered alike when it comes again", "[numbered-reads]") {
+  Scene scene;
+  const ConnId router = scene.router();
+  scene.serve({kSelf});
+  const auto read = [&](uint64_t id, uint64_t number) { scene.ask(router, id, {"GET", "a"}, number); };
+  read(1, 1);
+  scene.ask(router, 2, {"SETRANGE", "a", "600000", "x"}, 2);
+  read(3, 1);
+  CHECK(scene.replies(router) == Said{"1 0 1 $-1\r\n", "2 0 1 :600001\r\n", "3 0 1 $-1\r\n"});
+  read(4, 3);  // this reply is too long to be remembered
+  scene.ask(router, 5, {"SET", "a", "1"}, 4);
+  CHECK(scene.replies(router) == Said{"4 1 1 ", "5 1 1 "});
+}
+
 TEST_CASE("Node: a FLUSHALL of a slot that comes twice runs once", "[run-once]") {
   Scene scene;
   const ConnId router = scene.router();

@@ -57,7 +57,10 @@ class Scene {
     own_incarnation_ = accept(coordinator, kCoordinatorPeer).incarnation;
   }
 
-  void turn() { node.turn(now, net.take_events()); }
+  void turn() {
+    node.turn(now, net.take_events());
+    if (!node.finished() && !node.overslept().empty()) FAIL("this part is not woken in time: " << node.overslept());
+  }
   // Runs turns as long as the node wants one at once, as after a turn in which a connection has had its share.
   void settle() {
     turn();

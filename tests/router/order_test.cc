@@ -127,7 +127,8 @@ class World {
       if (value.empty()) {
         protocol::append_request(pipeline, std::vector<std::string_view>{"GET", key});
       } else {
-        protocol::append_request(pipeline, std::vector<std::string_view>{"APPEND", key, value});
+        protocol::append_request(pipeline,
+                                 std::vector<std::string_view>{random_.percent(25) ? "RPUSH" : "APPEND", key, value});
       }
       client.sent.push_back({slot, std::move(value)});
     }
@@ -183,7 +184,7 @@ class World {
     } else if (request.header.number < truth.answered_below) {
       return rig_.reply(member, request.header.id, {}, truth.epoch, ReplyStatus::expired);
     } else {
-      truth.log.push_back(request.args.back());
+      if (request.args.front() != "GET") truth.log.push_back(request.args.back());  // [numbered-reads]
       held.body = concat(":", truth.log.size(), "\r\n");
       truth.answers[request.header.number] = held.body;
     }

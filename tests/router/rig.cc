@@ -9,6 +9,8 @@
 #include "protocol/slot.h"
 #include "protocol/wire/frame.h"
 
+#include <catch2/catch.hpp>
+
 namespace chainring::test {
 namespace {
 
@@ -53,6 +55,7 @@ void Rig::turn() {
     const std::vector<NetEvent> events = transport.take_events();
     if (events.empty() && i > 0 && router->next_wake() > now_.mono) return;
     router->turn(now_, events);
+    if (!router->overslept().empty()) FAIL("this part is not woken in time: " << router->overslept());
     for (Peer& peer : peers_) read_peer(peer);
   }
   check_failed(__FILE__, __LINE__, "turn", "the router comes to rest");

@@ -38,8 +38,10 @@ Nothing here may depend on the number of nodes or routers, or scaling would rest
 {{- end -}}
 {{- if eq .role "node" -}}
   {{- $_ := set $fixed "CHAINRING_JOIN" true -}}
-  {{- $_ = set $fields "CHAINRING_FAILURE_HOST" "spec.nodeName" -}}
-  {{- if $own.zoneFromPodLabel -}}
+{{- end -}}
+{{- if ne .role "coordinator" -}}
+  {{- $_ := set $fields "CHAINRING_FAILURE_HOST" "spec.nodeName" -}}
+  {{- if $values.nodes.zoneFromPodLabel -}}
     {{- $_ = set $fields "CHAINRING_FAILURE_ZONE" "metadata.labels['topology.kubernetes.io/zone']" -}}
   {{- end -}}
 {{- end -}}

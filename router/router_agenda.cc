@@ -1,0 +1,67 @@
+// The part of Router that says which parts work in a turn, and in which order (docs/design/event-loop.md).
+#include "router/router.h"
+#include "session/client/latency_events.h"
+#include "session/diagnostics/monitors.h"
+#include "session/pubsub/tracking.h"
+
+namespace chainring::router {
+
+void Router::fill_agenda() {
+  using enum Agenda::Wakes;
+  const auto tend_links = [this] {
+    leader_.tick(now_.mono);
+    links_.tick(now_.mono, identity_);
+    if (std::exchange(links_opened_, false)) retry_operations();  // once, since it looks at all slots
+  };
+  agenda_.add(kLinks, {"links", all, tend_links, [this] { return std::min(leader_.next_tick(), links_.next_tick()); }});
+  agenda_.add(kDispatcher, {"dispatcher", itself, [this] { dispatcher_.tick(now_.mono); },
+                            [this] { return dispatcher_.next_tick(); }});
+
+  const auto continue_operations = [this] {
+    operations_.for_each_wide([&](Operation& operation) { operation.tick(now_.mono); });
+    backpressure_.tick();
+    if (hand_over_.tick(now_.mono)) close_ports();
+  };
+  const auto operations_due = [this] { return std::min(backpressure_.next_tick(now_.mono), hand_over_.next_tick()); };
+  agenda_.add(kOperations, {"operations", all, continue_operations, operations_due});
+
+  const auto serve_clients = [this] {
+    clients_.flush(now_);
+    wake_parts_with_work();
+  };
+  agenda_.add(kClients, {"clients", itself, serve_clients, [this] { return clients_.next_tick(); }});
+
+  const auto serve_sentinel = [this] {
+    sentinel_port_.clients().begin_turn(now_);
+    sentinel_port_.flush(now_);
+    sentinel_.tick(now_.mono);
+  };
+  const auto sentinel_due = [this] { return std::min(sentinel_.next_tick(), sentinel_port_.clients().next_tick()); };
+  agenda_.add(kSentinel, {"sentinel", all, serve_sentinel, sentinel_due});
+
+  const auto send_messages = [this] {
+    channels_.announce_listeners(now_.mono);
+    other_routers_.tick(now_.mono);
+    dispatcher_.set_monitored(clients_.monitors().active());
+    monitors_latency_ = clients_.latency_events().is_on();
+    free_pages_.limit(clients_.facts().allocator, settings_.memory_budget(), now_.mono);
+  };
+  const auto messages_due = [this] { return std::min(channels_.next_tick(), other_routers_.next_tick()); };
+  agenda_.add(kMessages, {"messages", all, send_messages, messages_due});
+  agenda_.add(kWaiting, {"waiting operations", all, [this] { requests_.start_operations(); },
+                         [this] { return operations_.next_tick(); }});
+  agenda_.add(kLockWaits,
+              {"lock waits", all, [this] { lock_waits_.tick(now_.mono); }, [this] { return lock_waits_.next_tick(); }});
+}
+
+// This is all that plain requests and their replies can cause [always-woken]. Any other event has woken all parts.
+void Router::wake_parts_with_work() {
+  if (clients_.take_unusual() || requests_.has_operations() || backpressure_.holds_any() || stopping())
+    return agenda_.wake_all();
+  if (clients_.has_work()) agenda_.wake(kClients);
+  if (clients_.tracking().has_redirected()) agenda_.wake(kMessages);
+  if (lock_waits_.any()) agenda_.wake(kLockWaits);
+  agenda_.wake_by(kDispatcher, dispatcher_.next_tick());
+}
+
+}  // namespace chainring::router

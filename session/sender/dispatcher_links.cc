@@ -1,0 +1,133 @@
+// The part of Dispatcher that moves requests when links break or fall silent, and when chains change.
+#include <algorithm>
+#include <set>
+
+#include "session/sender/dispatcher.h"
+
+namespace chainring::session {
+namespace {
+
+// Reads leave a silent member only in chains of this length, so that one member has not run them.
+constexpr size_t kSparesOneFrom = 3;
+
+}  // namespace
+
+// A read is moved to another member only once: a request that made two members silent is not tried at a third. In a
+// chain of two it is not moved at all, because the silent member may be about to crash in it [crash-once]. When a read
+// moves, the later requests of its client for that slot move with it. They wait for the head when no other member may
+// answer.
+void Dispatcher::on_silent(Lane& lane, Micros now) {
+  std::set<std::pair<Place, ClientId>> moved;
+  for (InFlight* const item : lane.in_flight()) {
+    if (item->kind != InFlight::Kind::request || item->lane != &lane) continue;
+    auto& read = static_cast<Outstanding&>(*item);
+    SlotQueue& queue = queues_[read.place];
+    const std::pair whose(read.place, read.to.ticket.client);
+    const bool follows = moved.contains(whose);
+    if (read.is_write() || (read.was_lost() && !follows)) continue;
+    if (lanes_.chain(read.place).size() < kSparesOneFrom) continue;
+    if (lanes_.lane(read.place) != &lane) {
+      if (!read.replica_read) continue;
+      read.lost(lane.member());
+      redirect_to_head(queue, read, now);
+    } else {
+      Lane* const other = read.was_lost() ? nullptr : reader_for(queue, read, &lane);
+      if (other == nullptr && !follows) continue;
+      read.lost(lane.member());
+      take_back(queue, read);
+      if (other != nullptr) {
+        read.replica_read = true;
+        send(queue, read, *other);
+      } else {
+        queue_for_head(queue, read, now);
+      }
+      retry_held_reads(queue, read, now);
+      moved.insert(whose);
+    }
+    advance_parked(queue, now);
+  }
+}
+
+void Dispatcher::on_lost(Outstanding& request, const Lane& lane, Micros now) {
+  SlotQueue& queue = queues_[request.place];
+  const bool was_replica_read = request.replica_read;
+  const bool may_be_replica_read = !request.was_lost() && lanes_.lane(request.place) == &lane;
+  take_back(queue, request);
+  // A member that went on answering and has lapsed all the same was cut off from the coordinators. No request caused
+  // that.
+  if (lane.silent() || !lanes_.has_lapsed(lane.member())) request.lost(lane.member());
+  if (!may_be_replica_read || !try_replica_read(queue, request)) {
+    if (!was_replica_read) return run_again(queue, request, now);
+    queue_for_head(queue, request, now);
+  }
+  retry_held_reads(queue, request, now);
+  advance_parked(queue, now);
+}
+
+// The tail of a chain answers its writes, so answers may be lost: on the link that broke, or (nullptr) because another
+// member is the tail than the router thought. The head is asked again, by the numbers of the writes [head-owes].
+void Dispatcher::ask_heads_again(const Lane* broken, Micros now) {
+  std::vector<Outstanding*> writes;
+  for (Outstanding& request : pool_) {
+    if (!request.out() || !request.is_write() || !is_slot(request.place)) continue;
+    const auto another_answers = [&] {
+      return request.tail != lanes_.chain(request.place).back()->member() && request.tail != request.lane->member();
+    };
+    if (broken == nullptr ? another_answers() : request.tail == broken->member()) writes.push_back(&request);
+  }
+  for (Outstanding* const write : writes) {
+    if (!write->out()) continue;  // it was given up with another one
+    SlotQueue& queue = queues_[write->place];
+    take_back(queue, *write);
+    run_again(queue, *write, now);
+  }
+}
+
+void Dispatcher::on_open(Micros now) {
+  queues_.for_each_parked([&](SlotQueue& queue) {
+    queues_.retry_of(queue).retry_now(now);
+    advance_parked(queue, now);
+  });
+}
+
+// This delays all requests, and runs for each of some dozen tables while slots move. So it touches only the queues that
+// the table concerns: all queues together are far larger than a cache.
+void Dispatcher::on_table(const protocol::TableMessage& table, bool anew, Micros now) {
+  queues_.learn_epochs(table, anew);
+  std::vector<Place> out;
+  for (const Outstanding& request : pool_) {
+    if (request.out() && is_slot(request.place)) out.push_back(request.place);
+  }
+  std::sort(out.begin(), out.end());
+  out.erase(std::unique(out.begin(), out.end()), out.end());
+  for (const Place place : out) {
+    SlotQueue& queue = queues_[place];
+    if (queue.out() + queue.replica_reads() > 0) follow_chain(queue, now);
+  }
+  ask_heads_again(nullptr, now);
+  on_open(now);
+}
+
+// Takes back requests that are in flight at members that do not serve the place any more. Such a member can only bounce
+// what it has not executed, or not answer at all.
+void Dispatcher::follow_chain(SlotQueue& queue, Micros now) {
+  const std::span<Lane* const> chain = lanes_.chain(queues_.place_of(queue));
+  Lane* const head = chain.empty() ? nullptr : chain.front();
+  for (Outstanding& request : queue.requests()) {
+    if (!request.out()) continue;
+    if (request.lane == head) continue;
+    const bool was_replica_read = request.replica_read;
+    if (was_replica_read && std::find(chain.begin(), chain.end(), request.lane) != chain.end()) continue;
+    const MemberId member = request.lane->member();
+    if (request.lane->silent() || lanes_.has_lapsed(member)) request.lost(member);
+    take_back(queue, request);
+    if (request.was_lost() || !try_replica_read(queue, request)) {
+      request.may_have_run = true;
+      parked_bytes_ += request.cost();
+      queues_.park(queue, now);
+    }
+    retry_held_reads(queue, request, now);
+  }
+}
+
+}  // namespace chainring::session

@@ -1,0 +1,72 @@
+// Which requests of a client wait for its earlier writes to other places [signals-wait].
+//
+// A request that has to wait is *deferred*. It is not in the queue of its place yet, so other clients pass it. The
+// later requests of its own client for that place are deferred too [client-order]. The order outlasts the client's
+// connection.
+//
+// Thread-safety: none. Ownership: the requests are the caller's, and stay until remove().
+#pragma once
+
+#include <array>
+#include <boost/unordered/unordered_flat_map.hpp>
+#include <memory>
+#include <vector>
+
+#include "session/sender/outstanding.h"
+
+namespace chainring::session {
+
+// The unanswered writes and the deferred requests of one client. All lists are in the order of the client's requests.
+struct Pipeline {
+  template <ListHook Outstanding::* hook>
+  using List = boost::intrusive::list<Outstanding, boost::intrusive::member_hook<Outstanding, ListHook, hook>,
+                                      boost::intrusive::constant_time_size<false>>;
+  static constexpr size_t kRanks = static_cast<size_t>(Rank::none);
+
+  ClientId client = 0;
+  size_t requests = 0;  // that point to it
+  bool has_changed = false;
+  std::array<List<&Outstanding::rank_hook>, kRanks> writes;
+  List<&Outstanding::queue_hook> deferred;
+  boost::unordered_flat_map<Place, uint32_t> deferred_at;  // how many
+};
+
+class PipelineOrder {
+ public:
+  // Sets `request.deferred`. `key` is the only key of the request, or empty.
+  void add(Outstanding& request, std::string_view key) {
+    if (request.rank != Rank::none || deferred_ != 0) add_to_pipeline(request, key);
+  }
+  // The request was answered or given up. REQUIRES: it is not deferred.
+  void remove(Outstanding& request) {
+    if (request.pipeline != nullptr) remove_from_pipeline(request);
+  }
+  void end_deferral(Outstanding& request);
+
+  [[nodiscard]] bool has_changes() const { return !changed_.empty(); }
+  // The deferred requests that may leave now, in their order. The caller ends their deferral.
+  [[nodiscard]] std::vector<Outstanding*> take_free();
+
+ private:
+  void add_to_pipeline(Outstanding& request, std::string_view key);
+  void remove_from_pipeline(Outstanding& request);
+  [[nodiscard]] Pipeline* find(ClientId client);
+  Pipeline& begin_pipeline(ClientId client);
+  void defer(Pipeline& pipeline, Outstanding& request, std::string_view key);
+  void note_change(Pipeline& pipeline);
+
+  boost::unordered_flat_map<ClientId, std::unique_ptr<Pipeline>> pipelines_;
+  size_t sweep_from_ = 0;     // at this number of pipelines, those without requests are removed
+  Pipeline* last_ = nullptr;  // that was looked up
+  std::vector<ClientId> changed_;
+  size_t deferred_ = 0;
+};
+
+// The rank of a command with keys, or of PUBLISH. The Dispatcher raises it for locks.
+[[nodiscard]] inline Rank rank_of(const protocol::CommandSpec& command) {
+  if (!protocol::may_write(command)) return Rank::none;
+  if (protocol::publishes(command)) return Rank::message;
+  return command.has(protocol::kSignals) ? Rank::signal : Rank::ordinary;
+}
+
+}  // namespace chainring::session

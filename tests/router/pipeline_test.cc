@@ -1,0 +1,147 @@
+// Which requests of a pipeline wait for which, and where reads go.
+#include "base/text.h"
+#include "tests/router/rig.h"
+
+#include <catch2/catch.hpp>
+
+namespace chainring::router {
+namespace {
+
+using Heard = std::vector<std::string>;
+
+// One client of a router with one node.
+struct Pipelined {
+  explicit Pipelined(std::string_view commands) {
+    rig.publish(rig.table({1}));
+    client = rig.connect();
+    rig.send(client, commands);
+  }
+  // The names and keys of the requests that have arrived since the last call.
+  Heard heard(MemberId member = 1) {
+    Heard names;
+    for (const test::Arrived& one : rig.requests(member)) {
+      names.push_back(one.args.empty() ? "EXEC" : concat(one.args[0], ' ', one.args[1]));
+      headers[names.back()] = one.header;
+    }
+    return names;
+  }
+  Heard answer(const std::string& name) {
+    rig.reply(1, headers.at(name).id, "+OK\r\n");
+    return heard();
+  }
+
+  test::Rig rig;
+  ConnId client = kNoConn;
+  std::map<std::string, protocol::Request> headers;
+};
+
+TEST_CASE("Router: a signal waits for the earlier writes of its client", "[signals-wait]") {
+  const std::string signal = GENERATE("RPUSH q 1", "PUBLISH q 1", "PUBLISH a 1", "DEL q", "UNLINK q r", "XADD q * f v",
+                                      "MULTI\r\nSET q 1\r\nEXEC");
+  Pipelined f(concat("MSET a 1 b 2\r\n", signal, "\r\n"));
+  CHECK(f.heard().size() == 2);
+  CHECK(f.answer("MSET b").empty());
+  CHECK_FALSE(f.answer("MSET a").empty());
+}
+
+TEST_CASE("Router: the release of a Raft lock waits for a push, too", "[signals-wait]") {
+  Pipelined f("RPUSH q 1\r\nDEL lock:a\r\n");
+  CHECK(f.heard() == Heard{"RPUSH q"});
+  CHECK(f.heard(kNoMember).empty());
+  f.answer("RPUSH q");
+  CHECK(f.heard(kNoMember) == Heard{"DEL lock:a"});
+}
+
+TEST_CASE("Router: only its client's requests for its slot wait behind a signal", "[signals-wait][client-order]") {
+  Pipelined f("SET a 1\r\nRPUSH q 1\r\nSET b 1\r\nLPUSH q 2\r\nLLEN q\r\nGET c\r\n");
+  f.rig.send(f.rig.connect(), "LPOP q\r\n");
+  CHECK(f.heard() == Heard{"SET a", "SET b", "GET c", "LPOP q"});
+  CHECK(f.answer("SET a") == Heard{"RPUSH q"});
+  CHECK(f.answer("SET b") == Heard{"LPUSH q", "LLEN q"});
+}
+
+TEST_CASE("Router: signals wait neither for each other, nor for reads, nor for their own slot", "[signals-wait]") {
+  CHECK(Pipelined("GET a\r\nDEL b\r\nRPUSH c 1\r\nSET {q}x 1\r\nRPUSH q 1\r\n").heard().size() == 5);
+}
+
+TEST_CASE("Router: keys that a pipeline rebuilds do not wait for each other, but a signal waits for them",
+          "[signals-wait]") {
+  Pipelined f("DEL a\r\nSADD a 1\r\nDEL b\r\nSADD b 1\r\nDEL c\r\nSADD c 1\r\nDEL mutex\r\n");
+  CHECK(f.heard() == Heard{"DEL a", "SADD a"});
+  CHECK(f.answer("SADD a") == Heard{"DEL b", "SADD b", "DEL c", "SADD c"});
+  CHECK(f.answer("SADD b").empty());
+  CHECK(f.answer("SADD c") == Heard{"DEL mutex"});
+}
+
+TEST_CASE("Router: a waiting signal outlasts its client, and times out with the write before it", "[signals-wait]") {
+  Pipelined f("SET a 1\r\nRPUSH q 1\r\n");
+  CHECK(f.heard() == Heard{"SET a"});
+  SECTION("the client is gone") {
+    f.rig.send(f.client, "POST /\r\n");  // the router closes it for that
+    CHECK(f.answer("SET a") == Heard{"RPUSH q"});
+  }
+  SECTION("the write is never answered") {
+    f.rig.advance(60'000);
+    CHECK(f.rig.read(f.client) == test::kUnknown + test::kDown);
+    CHECK(f.heard().empty());
+    CHECK(f.rig.router->outstanding() == 0);
+  }
+}
+
+TEST_CASE("Router: reads between the writes of a pipeline get numbers, and leave with them", "[numbered-reads]") {
+  Pipelined f("GET a\r\nSET a 1\r\nSTRLEN a\r\nINCR a\r\nTTL a\r\n");
+  CHECK(f.heard() == Heard{"GET a"});
+  CHECK(f.answer("GET a") == Heard{"SET a", "STRLEN a", "INCR a", "TTL a"});
+  CHECK(f.headers["STRLEN a"].number == 2);
+  CHECK(f.headers["INCR a"].number == 3);
+  CHECK(f.headers["TTL a"].number == 0);
+  f.answer("SET a");
+  SECTION("a read that may have run keeps its number") {
+    f.rig.break_link(1);
+    f.rig.advance(200);
+    CHECK(f.heard() == Heard{"STRLEN a"});
+    CHECK(f.headers["STRLEN a"].number == 2);
+  }
+  SECTION("a read that was bounced loses it") {
+    for (const char* name : {"STRLEN a", "INCR a", "TTL a"}) f.rig.bounce(1, f.headers[name].id);
+    f.rig.advance(20);
+    CHECK(f.heard() == Heard{"STRLEN a"});
+    CHECK(f.headers["STRLEN a"].number == 0);
+    CHECK(f.answer("STRLEN a") == Heard{"INCR a", "TTL a"});
+  }
+}
+
+TEST_CASE("Router: reads from its own host, then from its zone, while that member keeps up", "[nearest-copy]") {
+  test::Rig rig({.settings = {{Setting::failure_host, "h3"}, {Setting::failure_zone, "near"}}});
+  protocol::TableMessage table = rig.chain_table({1, 2, 3});
+  for (protocol::TableMember& member : table.members) {
+    member.failure_host = concat('h', member.id);
+    member.failure_zone = member.id == 1 ? "far" : "near";
+  }
+  rig.publish(table);
+  const auto read = [&](int count) {
+    for (int i = 0; i < count; ++i) rig.request(rig.connect(), {"GET", "a"});
+  };
+  read(100);
+  const std::vector<test::Arrived> first = rig.requests(3);
+  REQUIRE(first.size() == 100);
+  SECTION("it cannot be reached") {
+    for (const test::Arrived& one : first) rig.reply(3, one.header.id, "$-1\r\n");
+    rig.accept_links(false);
+    rig.break_link(3);
+    read(10);
+    CHECK(rig.requests(2).size() == 10);
+  }
+  SECTION("it is overloaded for a while") {
+    rig.advance(20);
+    rig.reply(3, first[0].header.id, "$-1\r\n");
+    read(10);
+    CHECK(rig.requests(3).empty());
+    for (const test::Arrived& one : first) rig.reply(3, one.header.id, "$-1\r\n");
+    read(1);
+    CHECK(rig.requests(3).size() == 1);
+  }
+}
+
+}  // namespace
+}  // namespace chainring::router
