@@ -252,7 +252,7 @@ void Requests::transaction(const session::ClientTransaction& transaction) {
   Dispatcher::Submission request{transaction.place,   transaction.db,       flags,
                                  transaction.payload, {transaction.ticket}, deadline()};
   if (transaction.names_client) request.client = client;
-  if (transaction.writes) request.rank = session::Rank::message;
+  if (transaction.writes) request.rank = session::Rank::transaction;
   if (!transaction.guard.empty() && transaction.writes && (is_slot(transaction.place) || transaction.runs_scripts)) {
     request.alone = transaction.alone;
     if (!is_slot(request.place)) request.place = served_slot();

@@ -206,6 +206,7 @@ std::span<const ParsedRequest> Clients::parse(Client& client, std::string_view i
     env_.backend.look_ahead(batch_.requests());
     return batch_.requests();
   }
+  if (input.empty()) client.parser.next();  // a connection that has failed has lost the part that was parsed
   const RequestParser::State state = client.parser.parse(input);
   if (state == RequestParser::State::ready) {
     const auto args = client.parser.args();

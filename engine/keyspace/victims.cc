@@ -80,6 +80,9 @@ Victims find_victims(const KeyStore& store, std::span<const protocol::SlotRange>
   ranked.reserve(sample.size());
   uint64_t sampled_bytes = 0;
   for (const SampledKey& key : sample) {
+    // A large sample does not stay in the nearest cache.
+    if (const size_t ahead = ranked.size() + kLookedAheadMax; ahead < sample.size())
+      __builtin_prefetch(sample[ahead].entry);
     const uint64_t entry_bytes = key.entry->memory_bytes();
     sampled_bytes += entry_bytes;
     ranked.push_back({coldness_by_policy(store.uses(), *key.entry, entry_bytes, random),

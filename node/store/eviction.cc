@@ -1,6 +1,7 @@
 #include "node/store/eviction.h"
 
 #include <algorithm>
+#include <array>
 #include <set>
 
 #include "base/bytes.h"
@@ -19,6 +20,16 @@ constexpr Micros kSampleLifetime = 10 * kMicrosPerMilli;
 constexpr Micros kHistoryFitInterval = 100 * kMicrosPerMilli;
 constexpr size_t kReadsPerReportMax = 1024;
 constexpr Micros kReadReportInterval = 5 * kMicrosPerMilli;
+
+// Loads what the evictions of the last victims in the list are going to touch. Returns how many these are.
+size_t load_victims(const Chains& chains, std::span<const engine::Victim> victims) {
+  std::array<engine::KeyPlace, engine::kLookedAheadMax> keys;
+  size_t count = 0;
+  for (const engine::Victim& victim : victims.last(std::min(victims.size(), keys.size())))
+    keys[count++] = {victim.hash, victim.slot, victim.db};
+  chains.look_ahead({keys.data(), count});
+  return count;
+}
 
 }  // namespace
 
@@ -179,12 +190,15 @@ void Eviction::pay_debt(const ring::Table& table, MemberId member, size_t& keys_
   MemberLevels::Member& owed = levels.members().at(member);
   Shared& shared = shared_.at(member);
   std::vector<engine::Victim>& victims = shared.victims.keys;
+  size_t loaded = 0;
   for (bool may_sample = true; owed.debt > 0 && keys_left > 0;) {
     if (victims.empty() || victims.back().coldness < owed.level.least_coldness) {
       if (!std::exchange(may_sample, false)) owed.debt = 0;
       if (owed.debt > 0) sample(shared, owed.debt, now);
+      loaded = 0;
       continue;
     }
+    loaded = (loaded == 0 ? load_victims(chains_, victims) : loaded) - 1;
     const engine::Victim victim = victims.back();
     victims.pop_back();
     if (busy_.contains(victim.slot) || locks_.any(victim.slot) || !chains_.heads(victim.slot, 0)) {

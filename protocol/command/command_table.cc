@@ -35,7 +35,7 @@ constexpr bool signals(const CommandSpec& row) {
   constexpr std::array kIds = {Id::lpush,  Id::rpush,     Id::lpushx, Id::rpushx, Id::linsert,
                                Id::lmove,  Id::rpoplpush, Id::xadd,   Id::zadd,   Id::zincrby,
                                Id::del,    Id::unlink,    Id::getdel, Id::delex,  Id::delifeq,
-                               Id::rename, Id::renamenx,  Id::copy,   Id::move};
+                               Id::rename, Id::renamenx,  Id::copy,   Id::move,   Id::sort};
   return row.has(kNoMandatoryKeys | kStoresResult) || std::ranges::count(kIds, row.id) > 0;
 }
 

@@ -45,7 +45,7 @@ class Dispatcher {
     bool alone = false;   // all earlier requests of the client have been answered
     uint64_t client = 0;  // see protocol::Request
     Rank rank = Rank::none;
-    std::string_view key = {};  // its only key, if the caller knows it
+    std::string_view key = {};  // its first key, if the caller knows it
     // Of a request that begins again: Outstanding::user, which outlasts its client. Not owned.
     const protocol::UserRef* user = nullptr;
   };

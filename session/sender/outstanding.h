@@ -38,11 +38,13 @@ enum class Ending : uint8_t {
 // A write waits for its client's earlier writes of lower ranks [signals-wait].
 enum class Rank : uint8_t {
   ordinary,
-  building,  // an ordinary write that follows a waiting signal on its key, such as HSET after DEL
-  signal,    // it can wake a blocked client, or free an ordinary lock
-  lock,      // a write to a Raft lock
-  message,   // PUBLISH, or a transaction
-  none,      // it waits for no other place, and no other place waits for it
+  building,  // it follows a waiting write of a higher rank on its hash tag, such as HSET after DEL
+  transaction,
+  push,     // it can wake a blocked client
+  release,  // it can free an ordinary lock
+  lock,     // a write to a Raft lock
+  message,  // PUBLISH
+  none,     // it waits for no other place, and no other place waits for it
 };
 
 // The receiver of the reply: a leg of `operation` when that is set, otherwise the client of `ticket`.
@@ -103,7 +105,7 @@ struct Outstanding : InFlight {
   protocol::UserRef user;     // see Judge::user_of_scripts()
   Pipeline* pipeline = nullptr;
   ListHook rank_hook;     // among the pipeline's writes of its rank
-  uint64_t key_hash = 0;  // of a deferred request
+  uint64_t tag_hash = 0;  // of the key of a deferred request; 0: it is not known
 
   void lost(MemberId member) {
     if (member != lost_at[0] && member != lost_at[1]) lost_at = {member, lost_at[0]};

@@ -10,7 +10,7 @@ namespace {
 constexpr size_t kIdlePipelines = 2048;  // about so many are kept for the next writes of their clients
 // A search ends after so many requests that have to wait. The next change of the pipeline begins another one.
 constexpr size_t kPassedRequestsMax = 1024;
-// How far a write looks back for a signal on its key, among the deferred requests.
+// How far a write looks back for a signal on its hash tag, among the deferred requests.
 constexpr size_t kBuiltWithin = 64;
 
 uint64_t position_of(const Outstanding& request) { return request.to.ticket.position; }
@@ -28,14 +28,16 @@ size_t awaited_ranks(const Outstanding& request) {
 }
 
 // Without this, each pair of DEL and HSET in a pipeline would wait for the pair before it.
-void join_signals_on_its_key(Pipeline& pipeline, Outstanding& write) {
+void join_signals_on_its_tag(Pipeline& pipeline, Outstanding& write) {
   size_t left = kBuiltWithin;
   for (auto before = pipeline.deferred.rbegin(); before != pipeline.deferred.rend() && left > 0; ++before, --left) {
-    if (before->key_hash != write.key_hash || (before->rank != Rank::signal && !before->builds)) continue;
-    write.rank = Rank::building;
+    const bool has_other_tag = before->tag_hash != write.tag_hash && before->tag_hash != 0 && write.tag_hash != 0;
+    if (before->place != write.place || has_other_tag || before->rank > Rank::release) continue;
+    if (before->rank <= write.rank && !(before->builds && write.rank == Rank::ordinary)) continue;
     write.builds = true;
-    if (std::exchange(before->builds, true)) return;
+    if (std::exchange(before->builds, true)) break;
   }
+  if (write.builds) write.rank = Rank::building;
 }
 
 // The oldest unanswered write of one rank, and the oldest one that has another place than that.
@@ -90,8 +92,9 @@ void PipelineOrder::add_to_pipeline(Outstanding& request, std::string_view key) 
 }
 
 [[gnu::noinline]] void PipelineOrder::defer(Pipeline& pipeline, Outstanding& request, std::string_view key) {
-  request.key_hash = protocol::key_hash(key);
-  if (request.rank == Rank::ordinary && !key.empty()) join_signals_on_its_key(pipeline, request);
+  request.tag_hash = key.empty() ? 0 : protocol::key_hash(protocol::hash_tag(key));
+  if (request.rank < Rank::release && pipeline.deferred_at.contains(request.place))
+    join_signals_on_its_tag(pipeline, request);
   request.deferred = true;
   insert_in_order(pipeline.deferred, request);
   ++pipeline.deferred_at[request.place];

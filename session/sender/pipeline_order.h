@@ -33,7 +33,7 @@ struct Pipeline {
 
 class PipelineOrder {
  public:
-  // Sets `request.deferred`. `key` is the only key of the request, or empty.
+  // Sets `request.deferred`. `key` is the first key of the request, or empty.
   void add(Outstanding& request, std::string_view key) {
     if (request.rank != Rank::none || deferred_ != 0) add_to_pipeline(request, key);
   }
@@ -66,7 +66,11 @@ class PipelineOrder {
 [[nodiscard]] inline Rank rank_of(const protocol::CommandSpec& command) {
   if (!protocol::may_write(command)) return Rank::none;
   if (protocol::publishes(command)) return Rank::message;
-  return command.has(protocol::kSignals) ? Rank::signal : Rank::ordinary;
+  if (!command.has(protocol::kSignals)) return Rank::ordinary;
+  using Id = protocol::CommandId;
+  const Id id = command.id;
+  const bool deletes = id == Id::del || id == Id::unlink || id == Id::getdel || id == Id::delex || id == Id::delifeq;
+  return deletes || protocol::runs_script(command) ? Rank::release : Rank::push;
 }
 
 }  // namespace chainring::session

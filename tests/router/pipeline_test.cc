@@ -44,6 +44,20 @@ TEST_CASE("Router: a signal waits for the earlier writes of its client", "[signa
   CHECK_FALSE(f.answer("MSET a").empty());
 }
 
+TEST_CASE("Router: a push waits for a transaction, and a deletion for both", "[signals-wait]") {
+  Pipelined f("MULTI\r\nSET a 1\r\nEXEC\r\nRPUSH q 1\r\nDEL mutex\r\n");
+  CHECK(f.heard() == Heard{"EXEC"});
+  f.rig.reply(1, f.headers["EXEC"].id, "*1\r\n+OK\r\n");
+  CHECK(f.heard() == Heard{"RPUSH q"});
+  CHECK(f.answer("RPUSH q") == Heard{"DEL mutex"});
+}
+
+TEST_CASE("Router: a bulk load that deletes and fills the keys of hash tags streams", "[signals-wait]") {
+  Pipelined f("SET a 1\r\nDEL b c\r\nRPUSH b 1\r\nINCR c\r\nZADD {d}z 1 a\r\nINCR {d}n\r\nDEL e\r\nRPUSH e 1\r\n");
+  CHECK(f.heard() == Heard{"SET a"});
+  CHECK(f.answer("SET a").size() == 8);
+}
+
 TEST_CASE("Router: the release of a Raft lock waits for a push, too", "[signals-wait]") {
   Pipelined f("RPUSH q 1\r\nDEL lock:a\r\n");
   CHECK(f.heard() == Heard{"RPUSH q"});
@@ -60,7 +74,7 @@ TEST_CASE("Router: only its client's requests for its slot wait behind a signal"
   CHECK(f.answer("SET b") == Heard{"LPUSH q", "LLEN q"});
 }
 
-TEST_CASE("Router: signals wait neither for each other, nor for reads, nor for their own slot", "[signals-wait]") {
+TEST_CASE("Router: a push waits for no other signal, no read, and no write to its own slot", "[signals-wait]") {
   CHECK(Pipelined("GET a\r\nDEL b\r\nRPUSH c 1\r\nSET {q}x 1\r\nRPUSH q 1\r\n").heard().size() == 5);
 }
 

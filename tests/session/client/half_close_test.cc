@@ -14,6 +14,18 @@ using State = test::FakeTransport::State;
 
 }  // namespace
 
+TEST_CASE("Clients: a connection may fail in the midst of a request, while it has events waiting") {
+  Rig rig;
+  const ConnId conn = rig.connect();
+  rig.transport.receive(conn, "*3\r\n$3\r\nSET\r\n");
+  rig.turn();
+  rig.transport.disconnect(conn);
+  rig.clients.on_event({GENERATE(NetEvent::Kind::input, NetEvent::Kind::ended), conn}, {});
+  rig.turn();
+  CHECK(rig.backend.seen.empty());
+  CHECK(rig.clients.count() == 0);
+}
+
 TEST_CASE("Clients: a client that has closed its sending side gets every reply, and then the end") {
   Rig rig;
   rig.backend.at_once = false;
