@@ -162,11 +162,12 @@ void Links::on_exit(Incarnation exited, Micros now) {
 
 bool Links::on_event(const NetEvent& event, Micros now, const peer::PeerIdentity& ours) {
   if (coordinators_.owns(event.conn)) {
+    const Micros due = coordinators_.next_tick();
     coordinators_.on_event(event, now, ours);
     update_leader_lane();
     if (leader_.open()) coordinators_.frames(now, on_leader_frame_);
     update_leader_lane();
-    if (!leader_.open()) handler_.on_change();
+    if (!leader_.open() || coordinators_.next_tick() < due) handler_.on_change();
     return true;
   }
   const auto found = by_conn_.find(event.conn);

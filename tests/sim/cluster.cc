@@ -92,10 +92,13 @@ Cluster::Cluster(const ClusterPlan& plan)
       })) {
   hosts_.add_second_node();
   fault_injector_.on_coordinators_lost = [this] { coordinators_lost(); };
-  world_.after_turn = [this](HostId host) {
-    if (hosts_.is_node(host)) fault_injector_.note_turn(host);
+  // This comes before the output is sent, because an event tells the process when that has made room.
+  world_.code_ended = [this](HostId host) {
     if (const Process& process = *world_.process(host); !process.finished() && !process.overslept().empty())
       violate(concat("[always-woken] a part has work and is not woken: ", process.overslept()));
+  };
+  world_.after_turn = [this](HostId host) {
+    if (hosts_.is_node(host)) fault_injector_.note_turn(host);
     invariants_.after_turn(host);
     if (!invariants_.violation().empty()) violate(invariants_.violation());
     if (hosts_.is_node(host) && hosts_.shape().logs) violate(loads_.after_turn(host));
