@@ -129,7 +129,7 @@ class ByteReader {
       fail();
       return {};
     }
-    const std::string_view bytes(in_.data(), size);
+    const std::string_view bytes(in_.data(), size);  // NOLINT(*-stringview-data-usage): the size is given
     in_.remove_prefix(size);
     return bytes;
   }
