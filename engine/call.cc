@@ -4,7 +4,6 @@
 
 #include <cmath>
 #include "base/check.h"
-#include "base/short_bytes.h"
 #include "base/text.h"
 #include "engine/absent_keys.h"
 #include "engine/change/apply.h"
@@ -69,16 +68,7 @@ void Call::bulk_paced(std::string_view text) {
   const size_t payload_bytes = payload.size() + more_payload.size();
   const size_t bytes = kShortOpHeaderBytes + key.text.size() + payload_bytes;
   if (out.empty() && out.capacity() < bytes) out.reserve(bytes);  // most commands have one op
-  if (constexpr size_t kShortKey = 100; key.text.size() <= kShortKey) {
-    ShortBytes<kShortKey + 2 * kVarintBytesMax> header;
-    header.fixed(code);
-    header.fixed(key.db);
-    header.text(key.text);
-    header.varint(payload_bytes);
-    out.append(header.bytes());
-  } else {
-    append_op_header(out, code, key.db, key.text, payload_bytes);
-  }
+  append_op_header(out, code, key.db, key.text, payload_bytes);
   out.append(payload);
   if (!more_payload.empty()) out.append(more_payload);
   step(key.text.size() + payload_bytes);

@@ -89,7 +89,9 @@ size_t Database::State::remove_expired(const Key& key, const Entry& entry, Milli
 }
 
 Database::Database(DatabaseOptions options) : state_(std::make_unique<State>(options.hash_seed)) {}
-Database::~Database() = default;
+Database::~Database() {
+  if (!frees_keys_) std::ignore = state_.release();
+}
 
 void Database::execute(const protocol::CommandSpec& command, std::span<const std::string_view> args,
                        const ExecContext& context, protocol::ReplyWriter& reply, Ops& ops) {

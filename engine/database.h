@@ -117,6 +117,8 @@ class Database {
  public:
   explicit Database(DatabaseOptions options);
   ~Database();
+  // Makes the destructor free nothing. A process that is about to exit saves a second for each few million keys.
+  void leave_keys_to_exit() { frees_keys_ = false; }
   Database(const Database&) = delete;
   Database& operator=(const Database&) = delete;
 
@@ -314,6 +316,7 @@ class Database {
  private:
   struct State;
   std::unique_ptr<State> state_;
+  bool frees_keys_ = true;
 };
 
 }  // namespace chainring::engine

@@ -22,6 +22,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/ids.h"
+#include "base/short_bytes.h"
 #include "engine/long_texts.h"
 #include "engine/value_type.h"
 
@@ -94,6 +95,15 @@ inline void append_op(std::string& out, const Op& op) { ByteWriter{out}(op); }
 }
 // All of an op but the bytes of its payload, which the caller appends.
 inline void append_op_header(std::string& out, OpCode code, uint8_t db, std::string_view key, size_t payload_bytes) {
+  if (constexpr size_t kShortKey = 100; key.size() <= kShortKey) {  // one append is enough
+    ShortBytes<kShortKey + 2 * kVarintBytesMax> header;
+    header.fixed(code);
+    header.fixed(db);
+    header.text(key);
+    header.varint(payload_bytes);
+    out.append(header.bytes());
+    return;
+  }
   ByteWriter writer(out);
   writer(code, db, key);
   writer.varint(payload_bytes);

@@ -43,6 +43,16 @@ std::string checked(std::string_view name) {
   return std::string(name);
 }
 
+// Large files are written once and read at the next start, so the page cache need not keep them. Giving their pages
+// back in steps lets the kernel reuse a few pages, instead of taking gigabytes from a machine that the data has filled.
+constexpr uint64_t kCacheStepBytes = uint64_t{4} << 20;
+
+// The kernel drops the clean pages before `end`, and begins to write the dirty ones, which a later step drops.
+void release_cache(const Fd& file, uint64_t begin, uint64_t end) {
+  if (begin / kCacheStepBytes == end / kCacheStepBytes) return;
+  ::posix_fadvise(file.number(), 0, static_cast<off_t>(end - end % kCacheStepBytes), POSIX_FADV_DONTNEED);
+}
+
 class RealFile final : public DiskFile {
  public:
   RealFile(Fd fd, std::string path, std::shared_ptr<RealDisk::SyncDurations> sync_durations)
@@ -54,6 +64,8 @@ class RealFile final : public DiskFile {
       if (written < 0 && errno == EINTR) continue;
       if (written < 0) return disk_error("write", path_, errno);
       bytes.remove_prefix(static_cast<size_t>(written));
+      release_cache(fd_, appended_, appended_ + static_cast<uint64_t>(written));
+      appended_ += static_cast<uint64_t>(written);
     }
     return {};
   }
@@ -76,6 +88,7 @@ class RealFile final : public DiskFile {
 
  private:
   Fd fd_;
+  uint64_t appended_ = 0;
   std::string path_;
   std::shared_ptr<RealDisk::SyncDurations> sync_durations_;  // shared with the RealDisk and its other files
 };
@@ -121,6 +134,7 @@ Result<std::string> RealDisk::read_part(std::string_view name, uint64_t offset, 
     filled += static_cast<size_t>(got);
   }
   bytes.resize(filled);
+  release_cache(fd, offset, offset + filled);
   return bytes;
 }
 

@@ -46,6 +46,10 @@ Node::Node(Settings settings, Transport& transport, Random& random, Log& log, se
   fill_agenda();
 }
 
+Node::~Node() {
+  if (sessions_.facts().leaves_keys_to_exit && store_.database() != nullptr) store_.database()->leave_keys_to_exit();
+}
+
 Status Node::start(Now now) {
   view_.now = now;
   const std::string host(view_.settings.text(Setting::bind));
@@ -88,8 +92,8 @@ void Node::turn(Now now, std::span<const NetEvent> events) {
   store_.memory.update_backpressure();
   if (drain_.has_begun()) check_drain();
   if (has_worked) wake_parts_with_work();
-  agenda_.wake_by(kAcks, store_.chains().next_message_at());
-  if (store_.chains().next_message_at() == kNever) agenda_.cancel(kAcks);
+  const Micros acks_at = store_.chains().next_message_at();
+  acks_at == kNever ? agenda_.cancel(kAcks) : agenda_.wake_by(kAcks, acks_at);
   agenda_.end_turn();
   if (!store_.chains().broken().ok()) end(store_.chains().broken());
   if (stopping_ && sessions_.count() == 0 && !append_log_.is_closing() && !map_file_.is_closing()) finished_ = true;

@@ -22,6 +22,7 @@ namespace chainring::node {
 class Node final : public Process, private PeerFrameHandler {
  public:
   Node(Settings settings, Transport& transport, Random& random, Log& log, session::RoleFacts facts = {});
+  ~Node() override;
 
   [[nodiscard]] Status start(Now now) override;
   void turn(Now now, std::span<const NetEvent> events) override;

@@ -262,7 +262,7 @@ Clients::Outcome Clients::serve(Client& client) {
 }
 
 // Decides at a client's first request whether it is served. Otherwise it is told why not, and closed.
-bool Clients::is_admitted(Client& client) {
+[[gnu::noinline]] bool Clients::is_admitted(Client& client) {
   const std::string_view error = denial(env_, env_.transport.origin(client.conn));
   if (error.empty()) return limits_->admit(client);
   connections_->close_after_replies(client);
@@ -277,17 +277,8 @@ bool Clients::follows_earlier_requests(const Client& client, const CommandSpec& 
   return command.has(protocol::kNoAuth) && users_.is_in_use();
 }
 
-// No check of screen() can stop a plain command of a client that has all rights and is in its usual state.
-bool Clients::needs_screening(const Client& client, const ParsedRequest& request) const {
-  const CommandSpec* const command = request.command;
-  return command == nullptr || !command->has(protocol::kPlain) ||
-         !protocol::arity_fits(*command, request.args.size()) || !client.state.asked || client.peer_words != nullptr ||
-         !client.login.authenticated || client.listens || env_.role.is_sentinel || !judge_->allows_all(client) ||
-         pauses_->any();
-}
-
 // Returns nothing if the request may run now.
-[[gnu::noinline]] std::optional<Clients::Verdict> Clients::screen(Client& client, const ParsedRequest& request) {
+std::optional<Clients::Verdict> Clients::screen(Client& client, const ParsedRequest& request) {
   const CommandSpec* const command = request.command;
   const auto args = request.args;
   if (client.peer_words != nullptr) return shake_hands(client, args);
@@ -296,28 +287,40 @@ bool Clients::needs_screening(const Client& client, const ParsedRequest& request
     if (command != nullptr && command->id == CommandId::peer) return shake_hands(client, args);
     if (!is_admitted(client)) return Verdict::executed;
   }
-  if (command == nullptr && is_http(args[0])) {
+  if (const Refused why = why_refused(env_, client, command, args.size()); why != Refused::no)
+    return refuse(client, request, refusal_text(why, command, args));
+  if (!judge_->allows_all(client)) {
+    if (const std::optional<Verdict> verdict = check_rights(client, request)) return verdict;
+  }
+  if (pauses_->holds(client, *command, args)) return postpone(client, HoldReason::pause);
+  if (follows_earlier_requests(client, *command) && client.replies.pending() > 0)
+    return postpone(client, HoldReason::order);
+  return std::nullopt;
+}
+
+[[gnu::noinline]] std::optional<Clients::Verdict> Clients::check_rights(Client& client, const ParsedRequest& request) {
+  if (judge_->hold_back(client, *request.command, request.args)) return Verdict::postponed;
+  client.last_command = request.command;  // ACL LOG shows it
+  const std::string error = judge_->refusal(client, *request.command, request.args);
+  if (error.empty()) return std::nullopt;
+  return refuse(client, request, error);
+}
+
+[[gnu::noinline]] Clients::Verdict Clients::postpone(Client& client, HoldReason reason) {
+  connections_->hold(client, reason);
+  return Verdict::postponed;
+}
+
+[[gnu::noinline]] Clients::Verdict Clients::refuse(Client& client, const ParsedRequest& request,
+                                                   const std::string& error) {
+  const CommandSpec* const command = request.command;
+  if (command == nullptr && is_http(request.args[0])) {
     env_.log.stranger_warning(
         concat("closed ", env_.transport.peer_name(client.conn),
                ": it sent an HTTP request to the Redis port, possibly a cross-protocol attack from a web page"));
     connections_->kill(client);
     return Verdict::executed;
   }
-  std::string error = refusal(env_, client, command, args);
-  if (error.empty() && !judge_->allows_all(client)) {
-    if (judge_->hold_back(client, *command, args)) return Verdict::postponed;
-    client.last_command = command;  // ACL LOG shows it
-    error = judge_->refusal(client, *command, args);
-  }
-  if (error.empty() && pauses_->holds(client, *command, args)) {
-    connections_->hold(client, HoldReason::pause);
-    return Verdict::postponed;
-  }
-  if (error.empty() && follows_earlier_requests(client, *command) && client.replies.pending() > 0) {
-    connections_->hold(client, HoldReason::order);
-    return Verdict::postponed;
-  }
-  if (error.empty()) return std::nullopt;
   client.options.skip_this = std::exchange(client.options.skip_next, false);
   if (command != nullptr) ++connections_->counters().rejected[static_cast<size_t>(command->id)];
   connections_->answer_error(client, Transactions::fail(client, command, error));
@@ -325,8 +328,7 @@ bool Clients::needs_screening(const Client& client, const ParsedRequest& request
 }
 
 [[gnu::flatten]] Clients::Verdict Clients::execute(Client& client, const ParsedRequest& request) {
-  if (const std::optional<Verdict> verdict =
-          needs_screening(client, request) ? screen(client, request) : std::nullopt) {
+  if (const std::optional<Verdict> verdict = screen(client, request)) {
     is_unusual_ = true;
     return *verdict;
   }

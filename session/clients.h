@@ -77,6 +77,9 @@ struct RoleFacts {
   Micros started_at = 0;  // monotonic
   const ProcessFigures* figures = nullptr;
   Allocator* allocator = nullptr;  // not owned; nullptr in the simulator and under sanitizers
+  // The process exits when the role ends. The kernel then frees the keys at once, for which the role would need
+  // seconds.
+  bool leaves_keys_to_exit = false;
 };
 
 // RoleFacts::client_ids_from. The ids stay below 2^53, so that every client library can hold them.
@@ -197,8 +200,10 @@ class Clients {
   Outcome serve(Client& client);
   [[nodiscard]] std::span<const ParsedRequest> parse(Client& client, std::string_view input);
   Verdict execute(Client& client, const ParsedRequest& request);
-  [[nodiscard]] bool needs_screening(const Client& client, const ParsedRequest& request) const;
   [[nodiscard]] std::optional<Verdict> screen(Client& client, const ParsedRequest& request);
+  [[nodiscard]] std::optional<Verdict> check_rights(Client& client, const ParsedRequest& request);
+  Verdict postpone(Client& client, HoldReason reason);
+  Verdict refuse(Client& client, const ParsedRequest& request, const std::string& error);
   Verdict shake_hands(Client& client, std::span<const std::string_view> args);
   [[nodiscard]] bool is_admitted(Client& client);
   [[nodiscard]] bool follows_earlier_requests(const Client& client, const protocol::CommandSpec& command) const;

@@ -71,7 +71,7 @@ struct OperatorLogin {
 
 // Answers the first request of a peer by a nonce. The peer's second request has to prove that it knows the secret.
 // Until then it is a client beyond maxclients, which has a second to finish.
-Clients::Verdict Clients::shake_hands(Client& client, std::span<const std::string_view> args) {
+[[gnu::noinline]] Clients::Verdict Clients::shake_hands(Client& client, std::span<const std::string_view> args) {
   const bool is_second = client.peer_words != nullptr;
   if (!is_second) peer_args_.assign(args.begin(), args.end());
   if (peer::is_operator_request(is_second ? *client.peer_words : peer_args_)) {

@@ -26,6 +26,7 @@ Result<std::unique_ptr<Process>> make_server(RoleParts parts) {
     parts.log.warning(concat("this process saves no data: ", disk.status().message()));
   }
   parts.facts.allocator = program_allocator();
+  parts.facts.leaves_keys_to_exit = parts.facts.allocator != nullptr;  // a sanitizer would report them as leaks
   return std::unique_ptr<Process>(
       new NodeOrRouter(parts.settings, parts.transport, parts.random, parts.log, std::move(parts.facts)));
 }

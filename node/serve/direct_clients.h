@@ -36,7 +36,7 @@ class DirectClients final : private session::Backend, private RequestSource {
   [[nodiscard]] const LeaderRequests& leader_requests() const { return leader_; }
 
   [[nodiscard]] bool has_walks() const { return !walks_due_.empty(); }
-  // Runs the next part of one walk. Call it once in a turn.
+  // Runs the next part of one walk. Call it once in a turn. REQUIRES: has_walks().
   void continue_walk();
   // Gives up replies whose records were not committed in time. Call it once in a turn, behind the acknowledgements that
   // came in it.

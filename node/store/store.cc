@@ -263,7 +263,10 @@ bool Store::may_go(Slot slot, uint64_t ticket, Millis now) {
 // ---- commands -------------------------------------------------------------------------------------------------------
 
 // The bound follows from what the engine promises of ops (Database::execute).
-bool Store::fits_record(const Execution& execution, uint64_t bytes) const {
+bool Store::fits_record(const Execution& execution) const {
+  static_assert(kShortRequestBytesMax * 3 * (1 + kAroundArgBytes) <= kOpsBytesMax);
+  if (execution.bytes <= kShortRequestBytesMax) return true;
+  uint64_t bytes = bytes_of(execution.args);
   for (const size_t position : key_positions_) bytes += 2 * (execution.args[position].size() + kAroundArgBytes);
   return bytes <= kOpsBytesMax;
 }
@@ -289,18 +292,12 @@ bool Store::execute(const Execution& execution) {
          "commands run at the head, one after the other");
   if (!find_keys(execution)) return false;
   if (touches_unknown_keys(*execution.command)) key_hashes_.clear();  // any key of the slot
-  if (execution.command->has(protocol::kReadonly) && execution.command->has(protocol::kOneKey) &&
-      execution.bytes <= kShortRequestBytesMax && execution.waiter == 0) {
-    run(execution);  // none of the checks below can refuse it
-    return true;
-  }
-  const uint64_t bytes = bytes_of(execution.args);
   if (execution.command->id == protocol::CommandId::watch) {
     watch(execution);
   } else if (execution.command->has(protocol::kDenyOom) &&
-             !memory.admits(execution.slot, stored_bytes(execution, bytes))) {
+             !memory.admits(execution.slot, stored_bytes(execution, bytes_of(execution.args)))) {
     committer.refuse(execution, protocol::errors::kOutOfMemory);
-  } else if (!fits_record(execution, bytes)) {
+  } else if (!fits_record(execution)) {
     memory.count_too_large();
     committer.refuse(execution, kCommandTooLong);
   } else if (execution.waiter == 0 || has_turn(execution)) {

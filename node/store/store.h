@@ -141,7 +141,7 @@ class Store final : private ChainObserver {
   [[nodiscard]] std::optional<uint64_t> line_up(const RequestContext& requested,
                                                 TransactionLocks::Use use);  // for key_hashes_
   // Whether the command's ops fit a record. REQUIRES: find_keys() has found its keys.
-  [[nodiscard]] bool fits_record(const Execution& execution, uint64_t bytes) const;
+  [[nodiscard]] bool fits_record(const Execution& execution) const;
   // Whether it may look at so many elements that it gets a stack of its own. REQUIRES: find_keys() has found its keys.
   [[nodiscard]] bool may_take_long(const Execution& execution) const;
   [[nodiscard]] bool reads_small_value(const Execution& execution) const;

@@ -2,46 +2,37 @@
 
 #include "base/text.h"
 #include "protocol/command/differences.h"
-#include "protocol/command/sentinel.h"
 #include "session/client/connections.h"
 
 namespace chainring::session {
-namespace {
 
-using protocol::CommandId;
-using protocol::CommandSpec;
-
-// In RESP2 a client that listens cannot tell replies from messages, so it may send little else.
-bool may_run_while_listening(CommandId id) {
-  return changes_subscriptions(protocol::command(id)) || id == CommandId::ping || id == CommandId::quit ||
-         id == CommandId::reset;
+bool may_run_while_listening(const protocol::CommandSpec& command) {
+  using Id = protocol::CommandId;
+  return changes_subscriptions(command) || command.id == Id::ping || command.id == Id::quit || command.id == Id::reset;
 }
 
-}  // namespace
-
-std::string refusal(const Environment& env, const Client& client, const CommandSpec* command,
-                    std::span<const std::string_view> args) {
-  if (command == nullptr) return protocol::unknown_command(args);
-  const bool cluster_disabled = !env.role.speaks_cluster && command->has(protocol::kClusterOnly) && args.size() > 1;
-  const bool is_container = command->has(protocol::kContainer);
-  if (is_container && args.size() > 1 && !cluster_disabled) return protocol::unknown_command(args);
-  if (!cluster_disabled && !protocol::arity_fits(*command, args.size())) {
-    return protocol::errors::wrong_arity(command->name);
+[[gnu::noinline]] std::string refusal_text(Refused why, const protocol::CommandSpec* command,
+                                           std::span<const std::string_view> args) {
+  switch (why) {
+    case Refused::unknown:
+      return protocol::unknown_command(args);
+    case Refused::arity:
+      return protocol::errors::wrong_arity(command->name);
+    case Refused::no_login:
+      return std::string(protocol::errors::kNoAuth);
+    case Refused::sentinel_port:
+      return concat("ERR unknown command '", command->name,
+                    "' on a Sentinel port; send it to the address that SENTINEL GET-MASTER-ADDR-BY-NAME returns");
+    case Refused::no_cluster:
+      return "ERR This instance has cluster support disabled";
+    case Refused::listening:
+      return concat("ERR Can't execute '", command->name,
+                    "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context");
+    case Refused::late_handshake:
+      return "ERR PEER must be the first request of a connection";
+    case Refused::no:
+      break;
   }
-  const bool needs_auth = !command->has(protocol::kNoAuth);
-  if (needs_auth && !client.login.authenticated && env.password_needed()) return std::string(protocol::errors::kNoAuth);
-  if (env.role.is_sentinel && !protocol::runs_on_sentinel_port(command->id)) {
-    return concat("ERR unknown command '", command->name,
-                  "' on a Sentinel port; send it to the address that SENTINEL GET-MASTER-ADDR-BY-NAME returns");
-  }
-  if (!env.role.speaks_cluster && command->has(protocol::kClusterOnly)) {
-    return "ERR This instance has cluster support disabled";
-  }
-  if (client.listens && client.options.resp == protocol::RespVersion::resp2 && !may_run_while_listening(command->id)) {
-    return concat("ERR Can't execute '", command->name,
-                  "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context");
-  }
-  if (command->id == CommandId::peer) return "ERR PEER must be the first request of a connection";
   return {};
 }
 

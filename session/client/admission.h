@@ -3,6 +3,7 @@
 // Thread-safety: none; plain functions over the caller's values.
 #pragma once
 
+#include "protocol/command/sentinel.h"
 #include "session/client/client.h"
 
 namespace chainring::session {
@@ -10,8 +11,31 @@ namespace chainring::session {
 // The error for a client that may not come in this way [safe-defaults, one-port]; empty for none.
 [[nodiscard]] std::string_view denial(const Environment& env, const ConnOrigin& origin);
 
-// The error that the request gets instead of being executed; empty for none. `command` is nullptr if it is unknown.
-[[nodiscard]] std::string refusal(const Environment& env, const Client& client, const protocol::CommandSpec* command,
-                                  std::span<const std::string_view> args);
+enum class Refused : uint8_t { no, unknown, arity, no_login, sentinel_port, no_cluster, listening, late_handshake };
+
+// In RESP2 a client that listens cannot tell replies from messages, so it may send little else.
+[[nodiscard]] bool may_run_while_listening(const protocol::CommandSpec& command);
+
+// Whether a request of so many words is refused, and why. `command` is nullptr if it is unknown.
+[[nodiscard]] inline Refused why_refused(const Environment& env, const Client& client,
+                                         const protocol::CommandSpec* command, size_t words) {
+  if (command == nullptr) return Refused::unknown;
+  const bool lacks_cluster = command->has(protocol::kClusterOnly) && !env.role.speaks_cluster;
+  if (!lacks_cluster || words == 1) {
+    if (command->has(protocol::kContainer) && words > 1) return Refused::unknown;
+    if (!protocol::arity_fits(*command, words)) return Refused::arity;
+  }
+  if (!client.login.authenticated && !command->has(protocol::kNoAuth) && env.password_needed())
+    return Refused::no_login;
+  if (env.role.is_sentinel && !protocol::runs_on_sentinel_port(command->id)) return Refused::sentinel_port;
+  if (lacks_cluster) return Refused::no_cluster;
+  if (client.listens && client.options.resp == protocol::RespVersion::resp2 && !may_run_while_listening(*command))
+    return Refused::listening;
+  return command->id == protocol::CommandId::peer ? Refused::late_handshake : Refused::no;
+}
+
+// The error for such a request. REQUIRES: why_refused() has returned `why` for it.
+[[nodiscard]] std::string refusal_text(Refused why, const protocol::CommandSpec* command,
+                                       std::span<const std::string_view> args);
 
 }  // namespace chainring::session

@@ -30,8 +30,8 @@ class LatencyEvents {
 
   explicit LatencyEvents(const Environment& env) : env_(env) {}
 
-  // The event `name` + `of` has taken so long.
   [[nodiscard]] bool is_on() const { return env_.settings.number(Setting::latency_monitor_threshold) != 0; }
+  // The event `name` + `of` has taken so long.
   [[gnu::noinline]] void note(std::string_view name, std::string_view of, Micros duration) {
     const int64_t threshold = env_.settings.number(Setting::latency_monitor_threshold);
     const int64_t ms = duration / kMicrosPerMilli;

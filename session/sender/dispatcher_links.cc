@@ -76,7 +76,7 @@ void Dispatcher::ask_heads_again(const Lane* broken, Micros now) {
     if (broken == nullptr ? another_answers() : request.tail == broken->member()) writes.push_back(&request);
   }
   for (Outstanding* const write : writes) {
-    if (!write->out()) continue;  // it was given up with another one
+    if (!write->out()) continue;  // it has failed with another one
     SlotQueue& queue = queues_[write->place];
     take_back(queue, *write);
     run_again(queue, *write, now);

@@ -37,7 +37,7 @@ class PipelineOrder {
   void add(Outstanding& request, std::string_view key) {
     if (request.rank != Rank::none || deferred_ != 0) add_to_pipeline(request, key);
   }
-  // The request was answered or given up. REQUIRES: it is not deferred.
+  // The request was answered, or has failed. REQUIRES: it is not deferred.
   void remove(Outstanding& request) {
     if (request.pipeline != nullptr) remove_from_pipeline(request);
   }

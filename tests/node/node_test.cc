@@ -242,6 +242,20 @@ TEST_CASE("Node: a read with a number is answered alike when it comes again", "[
   CHECK(scene.replies(router) == Said{"4 1 1 ", "5 1 1 "});
 }
 
+TEST_CASE("Node: all slots together remember few long replies of reads", "[numbered-reads]") {
+  Scene scene;
+  const ConnId router = scene.router();
+  scene.serve({kSelf});
+  size_t answered = 0;
+  for (uint64_t i = 1; i <= 20; ++i) {
+    const std::string key = "key" + std::to_string(i);
+    scene.ask(router, 2 * i, {"SETRANGE", key, "400000", "x"}, 1);
+    scene.ask(router, 2 * i + 1, {"GET", key}, 2);
+    answered += scene.replies(router).at(1).size() > 400000 ? 1 : 0;
+  }
+  CHECK(answered == 11);  // the last of them reaches 4 MiB
+}
+
 TEST_CASE("Node: a FLUSHALL of a slot that comes twice runs once", "[run-once]") {
   Scene scene;
   const ConnId router = scene.router();

@@ -1,4 +1,4 @@
-// Scenes in which a member of a chain stands still or dies in the midst of a client's pipeline.
+// Scenes in which a member of a chain freezes or dies in the midst of a client's pipeline.
 #include "base/text.h"
 #include "tests/sim/scene.h"
 
