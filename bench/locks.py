@@ -185,6 +185,8 @@ def make_parser() -> argparse.ArgumentParser:
                         help="the numbers of clients in the parts own and contended (default: 1 16 256)")
     parser.add_argument("--rounds", type=positive, help=f"the number of rounds (default: {DEFAULTS['rounds']})")
     parser.add_argument("--seconds", type=float, help=f"the length of a measurement (default: {DEFAULTS['seconds']})")
+    parser.add_argument("--sync-ms", type=positive, metavar="MS",
+                        help="replace each sync by a pause of this length; etcd is then left out")
     parser.add_argument("--locks", type=positive, help=f"the locks in a snapshot (default: {DEFAULTS['locks']:,})")
     parser.add_argument("--snapshot-rounds", type=positive, default=1,
                         help="the number of rounds of the part snapshot (default: 1)")
@@ -208,6 +210,10 @@ def main() -> None:
         parser.error(f"the parts are {', '.join(PARTS)}")
     if options.seconds < 0 or not os.path.isdir(options.dir):
         parser.error("--seconds must be positive, and --dir must be a directory")
+    if options.sync_ms:
+        library = os.path.join(os.path.dirname(os.environ["LOCK_PAIRS_BINARY"]), "libslow_sync.so")
+        os.environ.update(LD_PRELOAD=library, SYNC_MICROS=str(options.sync_ms * 1000))
+        options.etcd = "none"  # Go calls the kernel directly
     tempfile.tempdir = os.path.abspath(options.dir)
     options.port = options.port or free_base_port()
     try:

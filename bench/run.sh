@@ -71,7 +71,7 @@ if [[ ${1:-} == messages ]]; then
   export MESSAGES_BINARY=$PWD/build/release/bench/load/messages
 fi
 if [[ ${1:-} == locks && -z ${LOCK_PAIRS_BINARY:-} ]]; then
-  cmake --build build/release --target lock_pairs >&2
+  cmake --build build/release --target lock_pairs slow_sync >&2
   export LOCK_PAIRS_BINARY=$PWD/build/release/bench/load/lock_pairs
 fi
 if [[ ${1:-} == several ]]; then

@@ -6,15 +6,21 @@
 
 namespace chainring::io {
 
+DiskThread::DiskThread(std::shared_ptr<Disk> disk, std::function<void()> on_done)
+    : disk_(std::move(disk)), on_done_(std::move(on_done)) {
+  ::sem_init(&has_jobs_, 0, 0);
+}
+
 DiskThread::~DiskThread() {
-  stop_.request_stop();
+  ::sem_post(&has_jobs_);
   if (thread_.joinable()) thread_.join();
+  ::sem_destroy(&has_jobs_);
 }
 
 void DiskThread::enqueue(std::shared_ptr<Job> job) {
   if (!thread_.joinable()) {
     try {
-      thread_ = start_thread([this] { work(stop_.get_token()); });
+      thread_ = start_thread([this] { work(); });
     } catch (const std::system_error&) {
       return job->run(*disk_);  // a long turn is better than data that is not saved
     }
@@ -23,18 +29,19 @@ void DiskThread::enqueue(std::shared_ptr<Job> job) {
     const std::scoped_lock lock(mutex_);
     jobs_.push_back(std::move(job));
   }
-  has_jobs_.notify_one();
+  ::sem_post(&has_jobs_);
 }
 
-void DiskThread::work(const std::stop_token& stop) {
-  std::unique_lock lock(mutex_);
-  while (has_jobs_.wait(lock, stop, [this] { return !jobs_.empty(); })) {
+void DiskThread::work() {
+  for (;;) {
+    if (::sem_wait(&has_jobs_) != 0) continue;  // a signal has come
+    std::unique_lock lock(mutex_);
+    if (jobs_.empty()) return;
     const std::shared_ptr<Job> job = std::move(jobs_.front());
     jobs_.pop_front();
     lock.unlock();
     job->run(*disk_);
     if (on_done_) on_done_();
-    lock.lock();
   }
 }
 

@@ -3,7 +3,8 @@
 // Thread-safety: none; one owner.
 #pragma once
 
-#include <condition_variable>
+#include <semaphore.h>
+
 #include <mutex>
 #include <thread>
 
@@ -14,20 +15,20 @@ namespace chainring::io {
 class DiskThread final : public BackgroundDisk {
  public:
   // `on_done` is called after each job, on the disk's thread. It may be empty.
-  explicit DiskThread(std::shared_ptr<Disk> disk, std::function<void()> on_done = {})
-      : disk_(std::move(disk)), on_done_(std::move(on_done)) {}
+  explicit DiskThread(std::shared_ptr<Disk> disk, std::function<void()> on_done = {});
   ~DiskThread() override;
 
  private:
   void enqueue(std::shared_ptr<Job> job) override;
-  void work(const std::stop_token& stop);
+  void work();
 
   const std::shared_ptr<Disk> disk_;
   const std::function<void()> on_done_;
   std::mutex mutex_;
-  std::condition_variable_any has_jobs_;
+  // Counts the jobs, and one more for the end. It takes one system call on each side. A condition variable takes more,
+  // and std::counting_semaphore yields several times before it sleeps.
+  sem_t has_jobs_{};
   std::deque<std::shared_ptr<Job>> jobs_;
-  std::stop_source stop_;
   std::thread thread_;  // from the first job on
 };
 

@@ -66,16 +66,7 @@ void Loop::watch_readable(int fd, std::function<bool()> on_readable) {
 }
 
 std::function<void()> Loop::waker() {
-  if (!wake_watch_) {
-    wake_fd_ = Fd(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
-    ASSERT(wake_fd_.is_open(), "the system has a descriptor left at the start");
-    const auto reset = [this](int) {
-      eventfd_t count = 0;
-      ::eventfd_read(wake_fd_.number(), &count);
-    };
-    wake_watch_.emplace(poller_, wake_fd_.number(), reset).set(EV_READ);
-  }
-  return [fd = wake_fd_.number()] { ::eventfd_write(fd, 1); };
+  return [fd = network_->wake_descriptor()] { ::eventfd_write(fd, 1); };
 }
 
 Status Loop::run(Process& process) {

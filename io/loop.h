@@ -47,6 +47,8 @@ class Loop {
   // Any thread may call that function while the Loop lives.
   [[nodiscard]] std::function<void()> waker();
 
+  void time_short_waits() { poller_.time_short_waits(); }
+
   // Starts the process and drives it until finished(). Returns process.outcome().
   [[nodiscard]] Status run(Process& process);
 
@@ -72,8 +74,6 @@ class Loop {
   std::unique_ptr<HttpEndpoint> http_;  // nullptr: HTTP is off
   std::list<Watch> signals_;
   std::optional<Watch> readable_watch_;
-  Fd wake_fd_;  // from the first waker() on
-  std::optional<Watch> wake_watch_;
   Micros turned_at_ = 0;         // when the turn began that has not ended yet; 0: there is none
   Micros worked_ = 0;            // how long the process' last turn took
   int stop_signals_ = 0;         // SIGTERM and SIGINT

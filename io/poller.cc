@@ -2,9 +2,9 @@
 
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
+#include <sys/timerfd.h>
 
 #include "base/check.h"
-#include "io/fd.h"
 
 namespace chainring::io {
 namespace {
@@ -26,11 +26,23 @@ void end_wait(int, short, void* timer_ends) { *static_cast<Micros*>(timer_ends) 
 Poller::Poller()
     : base_(make_base(), event_base_free), timer_(evtimer_new(base_.get(), end_wait, &timer_ends_), event_free) {}
 
+void Poller::time_short_waits() {
+  exact_fd_ = Fd(::timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC));
+  if (!exact_fd_.is_open()) return;
+  exact_timer_.reset(event_new(base_.get(), exact_fd_.number(), EV_READ | EV_ET | EV_PERSIST, end_wait, &timer_ends_));
+  event_add(exact_timer_.get(), nullptr);
+}
+
 void Poller::wait(Micros at_most) {
+  constexpr Micros kShortWait = 8 * kMicrosPerMilli;
   if (at_most > 0 && timer_ends_ != now_ + at_most) {
     timer_ends_ = now_ + at_most;
     const timeval time{at_most / kMicrosPerSecond, at_most % kMicrosPerSecond};
     evtimer_add(timer_.get(), &time);
+    if (exact_timer_ != nullptr && at_most < kShortWait) {
+      const itimerspec exact{{}, {0, at_most * 1000}};
+      ::timerfd_settime(exact_fd_.number(), 0, &exact, nullptr);
+    }
   }
   const int result = event_base_loop(base_.get(), at_most > 0 ? EVLOOP_ONCE : EVLOOP_ONCE | EVLOOP_NONBLOCK);
   ASSERT(result >= 0, "libevent knows its own descriptors");

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "base/time.h"
+#include "io/fd.h"
 
 namespace chainring::io {
 
@@ -20,6 +21,8 @@ class Poller {
   // Waits until a Watch is ready or `at_most` is over, and calls those that are ready. The time is exact to one tick of
   // the kernel, some milliseconds: libevent's precise timer would take a system call more in each turn.
   void wait(Micros at_most);
+  // From now on, waits of less than two ticks are exact. Each of them costs a system call more.
+  void time_short_waits();
   // The time at which the next wait() begins. Most waits end at the same time as the last, and keep its timer.
   void note_time(Micros now) { now_ = now; }
   // Finds a descriptor that is readable while a Watch is ready; -1 when there is none.
@@ -31,6 +34,8 @@ class Poller {
 
   std::unique_ptr<event_base, void (*)(event_base*)> base_;
   Event timer_;
+  Fd exact_fd_;
+  Event exact_timer_{nullptr, event_free};
   Micros now_ = 0;
   Micros timer_ends_ = kNever;  // kNever: it is not set
 };

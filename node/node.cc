@@ -329,7 +329,7 @@ void Node::apply_table(const protocol::TableMessage& message) {
   }
   direct_clients_.forget_keys_elsewhere();
   sessions_.overrides().adopt_lock_prefixes(message.lock_prefixes, view_.settings, log_);
-  moved_keys_check_.follow(view_.table);
+  moved_keys_check_.follow(view_.table, store_.rules().gate);
   coordinator_.confirm_table();
 }
 
@@ -415,9 +415,10 @@ void Node::check_memory() {
 
 // A key that an execution has removed comes back when that is undone.
 void Node::check_rules() {
-  if (store_.busy.any()) return;
-  moved_keys_check_.work(store_.database(), store_.chains(), view_.table.placement(), kCheckedKeysPerTurnMax,
-                         store_.expiry_stop.limit(view_.key_time()));
+  if (store_.busy.any() || !moved_keys_check_.under_way()) return;
+  const KeyRules& rules = store_.rules();
+  moved_keys_check_.work({*store_.database(), store_.chains(), store_.locks(), rules.placement, rules.gate},
+                         kCheckedKeysPerTurnMax, view_.now.mono);
 }
 
 // Tells clients that wait in blocking commands whose turn it is.

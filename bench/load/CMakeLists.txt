@@ -19,3 +19,4 @@ foreach(client transactions messages lock_pairs)
   # The linter judges a header by the options of the source that is named most like it.
   target_include_directories(${client} PRIVATE ${PROJECT_SOURCE_DIR})
 endforeach()
+add_library(slow_sync MODULE EXCLUDE_FROM_ALL slow_sync.cc)

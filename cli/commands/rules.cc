@@ -38,7 +38,8 @@ Result<RedisReply> ask(const RulesCommand& command, const RedisEndpoint& endpoin
     answer = ring.command(request_of(command), kRulesReplyTimeout);
     if (answer && has_begun) answer->integer = 1;  // the change may have ended between two attempts
     if (answer || answer.status().code() != ErrorCode::unavailable || !ring.has_connected()) break;
-    ::nanosleep(&kPause, nullptr);
+    // A refusal during a pause would be missed, and the next attempt would begin the change again.
+    if (!answer.status().message().starts_with(kStillChecking)) ::nanosleep(&kPause, nullptr);
   }
   return answer;
 }

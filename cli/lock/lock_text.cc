@@ -40,6 +40,7 @@ LockReport parse_lock_info(std::string name, const RedisReply& reply) {
     if (field == "address") lock.address = value.text;
     if (field == "holders") lock.holders = value.integer;
     if (field == "waiters") lock.waiters = value.integer;
+    if (field == "pinned_ms") lock.pinned = value.integer;
   }
   return lock;
 }
@@ -48,8 +49,8 @@ std::string lock_table(const std::vector<LockReport>& locks) {
   TextTable table({"NAME", "OWNER", "TOKEN", "TTL", "HELD", "CLIENT", "WAITERS"});
   for (const LockReport& lock : locks) {
     table.add({lock.name, lock.holders > 1 ? concat('(', lock.holders, " holders)") : or_dash(lock.owner),
-               concat(lock.token), lock_time_text(lock.ttl), lock_time_text(lock.held), or_dash(lock.address),
-               concat(lock.waiters)});
+               concat(lock.token), lock.pinned > 0 ? "pinned" : lock_time_text(lock.ttl), lock_time_text(lock.held),
+               or_dash(lock.address), concat(lock.waiters)});
   }
   return table.text();
 }
@@ -64,6 +65,9 @@ std::string to_text(const LockReport& lock) {
   append_text(out, "address: ", printable(or_dash(lock.address)), '\n');
   append_text(out, "holders: ", lock.holders, '\n');
   append_text(out, "waiters: ", lock.waiters, '\n');
+  if (lock.pinned > 0)
+    append_text(out, "pinned:  for ", lock_time_text(lock.pinned),
+                ", by a guarded write or transaction that has not ended\n");
   return out;
 }
 

@@ -22,6 +22,7 @@ struct LockReport {
   int64_t client = 0;   // its id; 0: not known
   std::string address;  // of the client; empty: not known
   int64_t holders = 1, waiters = 0;
+  Millis pinned = 0;  // for how long a transaction has pinned it; 0: none has, or only for a moment
 };
 
 // Unknown fields are ignored, and missing ones keep their defaults.

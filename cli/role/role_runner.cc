@@ -337,6 +337,7 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
   follow_peer_settings(tls, settings);
   network.tls = &tls;
   io::Loop loop(log, network);
+  if (settings.role() == kCoordinatorRole && !loop.transport().has_ring()) loop.time_short_waits();  // [gathered-entry]
   session::CrashFrame crash_frame(io::read_entropy(), concat(role_name(settings.role()), ' ', name));
   const Incarnation incarnation = settings.role() == kNodeRole ? own_incarnation() : 0;
   const io::CrashHandler crash_handler(name, log_file, io::log_format(settings.text(Setting::log_format)),

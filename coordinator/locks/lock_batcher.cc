@@ -43,6 +43,15 @@ bool LockBatcher::add_if_repeated(const LockRequest& request) {
   return true;
 }
 
+bool LockBatcher::may_pass(const RequestTag& tag) const {
+  constexpr size_t kPassingMax = DeduplicationTable::kAnswersMax / 4;
+  static_assert(kPassingMax * kPassingReplyBytesMax <= DeduplicationTable::kAnswerBytesMax / 4);
+  if (!tag.numbered()) return true;
+  const auto proposed = proposed_below_.find(tag.sender);
+  return (proposed == proposed_below_.end() || tag.number >= proposed->second) && !has_copy_of(tag) &&
+         tag.number - tag.answered_below < kPassingMax;
+}
+
 void LockBatcher::note_number(const RequestTag& tag) {
   numbers_.emplace(tag.sender, tag.number);
   const auto [sender, is_new] = answered_below_.try_emplace(tag.sender, 0);
@@ -58,6 +67,7 @@ void LockBatcher::add(const LockRequest& request, LockResult result) {
   PendingAnswer answer{request.origin, request.resp};
   if (result.end == End::spans) answer.status = ReplyStatus::spans;
   if (result.end == End::misplaced) answer.status = ReplyStatus::misplaced;
+  answer.client = request.client;
   answer.is_numbered = is_numbered;
   answer.has_written = has_changed && (protocol::may_write(*request.spec) || request.is_transaction());
   if (!result.broken.empty())
@@ -112,7 +122,12 @@ LockBatch LockBatcher::entry(Millis time) {
 }
 
 std::vector<PendingAnswer> LockBatcher::end_logged() {
-  for (const auto& [sender, answered_below] : answered_below_) unlogged_.forget_answers(sender);
+  proposed_below_ = answered_below_;
+  for (const auto& [sender, number] : numbers_) proposed_below_[sender] = std::max(proposed_below_[sender], number + 1);
+  for (auto& [sender, below] : proposed_below_) {
+    for (const auto& [number, answer] : unlogged_.of(sender)) below = std::max(below, number + 1);
+    unlogged_.forget_answers(sender);
+  }
   return abandon();
 }
 

@@ -28,6 +28,7 @@ struct PendingAnswer {
   std::unique_ptr<protocol::LockGiveBack> give_back = {};  // of a new grant to a waiter
   std::unique_ptr<LockRequest> walk = {};                  // it is not answered then, but begins
   std::string broken = {};                                 // see LockResult
+  uint64_t client = 0;                                     // see LockRequest
 };
 
 class LockBatcher {
@@ -40,6 +41,10 @@ class LockBatcher {
   void set_time(Millis time) { unlogged_.advance(time); }
   // Whether another copy of the numbered write is in this batch.
   [[nodiscard]] bool has_copy_of(const RequestTag& tag) const { return numbers_.contains({tag.sender, tag.number}); }
+  // Whether a request may be answered before the last entry is applied, and before lower numbers have run
+  // [early-answers]. That entry must not know its number, and its answer must not push those numbers out of the table.
+  [[nodiscard]] bool may_pass(const RequestTag& tag) const;
+  static constexpr size_t kPassingReplyBytesMax = 64;  // of a numbered request
   // If the request has run before, it adds the answer of that time and returns true.
   [[nodiscard]] bool add_if_repeated(const LockRequest& request);
   // A result that ends in a conflict or in a line adds only its effect.
@@ -66,6 +71,7 @@ class LockBatcher {
   const DeduplicationTable& logged_;
   DeduplicationTable unlogged_;  // answers that no log entry has yet
   uint64_t unlogged_batches_ = 0;
+  std::map<Incarnation, uint64_t> proposed_below_;  // by sender: the last entry knows no number from this one on
   // Of the batch.
   std::vector<LockBatch::Request> requests_;
   std::vector<PendingAnswer> answers_;

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <boost/unordered/unordered_flat_set.hpp>
 #include <cstdint>
+#include <map>
 #include <set>
 #include <span>
 #include <string>
@@ -86,7 +87,7 @@ struct LockNames {
   bool removes_pattern = false;  // the change of the rules that is under way does
 
   [[nodiscard]] bool contains(std::string_view key) const { return protocol::is_lock_key(key, prefixes, placement); }
-  // Whether the name is about to become data. Such a lock may be read and released, but not granted or renewed.
+  // Whether the name is about to become data. Its holder may renew and release such a lock, but nobody gets a free one.
   [[nodiscard]] bool is_leaving(std::string_view key) const {
     return removes_pattern && placement.would_change_kind(key) && !protocol::is_lock_key(key, prefixes);
   }
@@ -117,7 +118,14 @@ struct LockContext {
   std::multiset<uint64_t> reserved = {};            // by transactions over several slots, before they vote
   boost::unordered_flat_set<uint64_t> wanted = {};  // by requests that wait; they come before new transactions
   bool has_news = false;                            // something has happened that waiting requests may wait for
+  std::map<LockKey, Micros> lasting_pins = {};      // with the time at which this leader first saw them [pins-shown]
 
+  // Whether the request looks at pinned locks, instead of waiting for their transactions.
+  [[nodiscard]] bool ignores_pins(const LockRequest& request) const {
+    if (lasting_pins.empty()) return false;
+    if (request.spec->id != protocol::CommandId::lock_info) return request.spec->id == protocol::CommandId::lock_list;
+    return lasting_pins.contains(LockKey(request.db, request.command().args[2]));
+  }
   [[nodiscard]] Millis time() const { return clock.at(now.mono); }
   // Whether a transaction over several slots uses the lock.
   [[nodiscard]] bool is_claimed(uint64_t key_hash) const { return reserved.contains(key_hash) || space.pins(key_hash); }

@@ -88,7 +88,8 @@ bool LockLines::is_first(Place place, uint8_t db, const protocol::LockCall& call
     return std::all_of(line.places.begin(), line.places.lower_bound(place), [&](Place earlier) {
       context_.looks.take(1);
       const Waiter& waiter = waiters_.at(earlier);
-      return is_passed_over(waiter) || (waiter.call.names.size() > 1 && has_kept_long(line));
+      return is_passed_over(waiter) ||
+             (waiter.call.names.size() > 1 && context_.now.mono >= keeps_until(line, earlier));
     });
   });
 }
@@ -131,8 +132,9 @@ std::optional<LockLines::Place> LockLines::find_granted(Lines::iterator at, Lock
     if (std::ranges::all_of(waiter.call.names, is_available) && is_first(place, db, waiter.call, trial)) return place;
     is_kept = true;
     line.kept_since = std::min(line.kept_since, now);
-    if (!has_kept_long(line)) again = std::min(again, line.kept_since + kKeepsFor);
-    if (!has_kept_long(line) || waiter.call.names.size() == 1) break;
+    const Micros until = keeps_until(line, place);
+    if (now < until) again = std::min(again, until);
+    if (now < until || waiter.call.names.size() == 1) break;
   }
   if (!is_kept) line.kept_since = kNever;
   // An owner of a shared lock that has expired is removed when this batch is applied.

@@ -20,7 +20,8 @@ class LockLines {
  public:
   static constexpr size_t kWaitersMax = 65536;
   static constexpr size_t kBytesMax = size_t{64} << 20;  // of their requests
-  // A waiter for several names keeps a free one from later waiters for so long. Then one of them may pass.
+  // A waiter for several names keeps a free one from later waiters for as long as it has already waited, and at
+  // least for this time. Then one of them may pass. So each pass doubles the time, which soon exceeds any holder's.
   static constexpr Micros kKeepsFor = kMicrosPerSecond;
   // How often a line is looked at in which waiters of a silent router were passed over.
   static constexpr Micros kSilenceRecheck = 50 * kMicrosPerMilli;
@@ -70,8 +71,8 @@ class LockLines {
 
   [[nodiscard]] bool is_passed_over(const Waiter& waiter) const;
   [[nodiscard]] bool is_first(Place place, uint8_t db, const protocol::LockCall& call, LockTrial& trial) const;
-  [[nodiscard]] bool has_kept_long(const Line& line) const {
-    return line.kept_since != kNever && context_.now.mono >= line.kept_since + kKeepsFor;
+  [[nodiscard]] static Micros keeps_until(const Line& line, Place place) {
+    return line.kept_since == kNever ? kNever : line.kept_since + std::max(kKeepsFor, line.kept_since - place.first);
   }
   [[nodiscard]] bool wait_for_transactions(const LockKey& key, const Waiter& waiter);
   [[nodiscard]] std::optional<Place> find_granted(Lines::iterator at, LockTrial& trial);

@@ -422,15 +422,19 @@ void LockParticipant::tick(Micros now) {
 }
 
 void LockParticipant::ask_for_outcomes() {
-  std::vector<TransactionId> parts = space_.parts();
-  for (const TransactionId& id : parts) {
-    if (std::find(present_.begin(), present_.end(), id) == present_.end()) continue;
+  const Micros now = context_.now.mono;
+  std::erase_if(present_, [this](const auto& part) { return !space_.has_part(part.first); });
+  for (const TransactionId& id : space_.parts()) {
+    const auto [part, is_new] = present_.try_emplace(id, now);
+    if (is_new) continue;
     const ConnId link = context_.host.link_of_head(id.home);
     if (link != kNoConn) {
       context_.host.send(link, FrameType::ask_outcome, encode(protocol::AskOutcome{id, {kLockPart}}));
     }
+    if (now - part->second < kPinLasts) continue;
+    for (LockKey& lock : space_.locks_of_part(id))
+      context_.has_news |= context_.lasting_pins.try_emplace(std::move(lock), part->second).second;
   }
-  present_ = std::move(parts);
 }
 
 }  // namespace chainring::coordinator

@@ -36,6 +36,8 @@ class LockParticipant {
   static constexpr Micros kReservedMax = 3 * kMicrosPerSecond;
   // How long a walk waits for pinned locks. Their transaction may wait for a key that the walk's own one holds.
   static constexpr Micros kWalkWaitMax = 500 * kMicrosPerMilli;
+  // A healthy transaction pins its locks for two commits. A pin that is older than this is shown [pins-shown].
+  static constexpr Micros kPinLasts = kMicrosPerSecond;
   // Of all attempts, with their queued steps and kept changes. Beyond them the vote is `busy`.
   static constexpr size_t kAttemptsMax = 4096;
   static constexpr size_t kBytesMax = size_t{64} << 20;
@@ -153,7 +155,7 @@ class LockParticipant {
   std::vector<Attempt> proposed_;  // these two are in the entry in flight
   std::vector<Ending> proposed_endings_;
   std::deque<Fenced> fenced_;
-  std::vector<TransactionId> present_;  // the parts at the last tick
+  std::map<TransactionId, Micros> present_;  // the parts at the last tick, and when they were first seen
   Micros ask_at_ = 0;
 };
 

@@ -31,6 +31,9 @@ struct Origin {
 // Identifies a wait: the incarnation of its sender and its id there, or 0 and a client that is connected here.
 using WaiterId = std::pair<Incarnation, uint64_t>;
 
+// Identifies a client's connection: the link of its sender, and its id there.
+using ClientKey = std::pair<ConnId, uint64_t>;
+
 // A command or a transaction. Owns its arguments.
 struct LockRequest {
   LockRequest(Origin from, const protocol::CommandSpec& command, std::span<const std::string_view> arguments)
@@ -63,6 +66,7 @@ struct LockRequest {
   // Of a LOCK RELEASE that gives a grant back: Lock::changed of its first name must be this [waiter-leaves].
   uint64_t gives_back = 0;
 
+  [[nodiscard]] ClientKey client_key() const { return {origin.link, client}; }
   // REQUIRES: !is_transaction().
   [[nodiscard]] LockCommand command() const { return {spec, views_, db, resp}; }
   [[nodiscard]] bool is_transaction() const { return spec->id == protocol::CommandId::exec; }

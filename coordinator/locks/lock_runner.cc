@@ -220,7 +220,10 @@ std::string LockRunner::token(const LockCommand& command) {
 }
 
 std::string LockRunner::info(const LockCommand& command) {
-  const Lock* const lock = trial_.committed(command.db, command.args[2]);
+  const auto pin = context_.lasting_pins.find(LockKey(command.db, command.args[2]));
+  const bool is_pinned = pin != context_.lasting_pins.end();
+  const Lock* const lock =
+      is_pinned ? context_.space.find(command.db, command.args[2]) : trial_.committed(command.db, command.args[2]);
   if (lock == nullptr) return null_reply(command.resp);
   engine::TextScratch scratch;
   const engine::KeyView held = *context_.space.value(command.db, lock->name, scratch);
@@ -230,18 +233,19 @@ std::string LockRunner::info(const LockCommand& command) {
     writer.bulk(name);
     writer.integer(static_cast<int64_t>(value));
   };
-  writer.map(8);
+  writer.map(is_pinned ? 9 : 8);
   writer.bulk("owner");
   writer.bulk(held.text);
   writer.bulk("token");
   writer.id(lock->token);
-  number("ttl_ms", held.deadline == INT64_MAX ? -1 : held.deadline - trial_.now());
+  number("ttl_ms", held.deadline == INT64_MAX ? -1 : std::max<Millis>(0, held.deadline - trial_.now()));
   number("held_ms", std::max<Millis>(0, trial_.now() - lock->granted_at));
   number("client", lock->client);
   writer.bulk("address");
   writer.bulk(lock->address);
   number("waiters", lines_.count(command.db, lock->name));
-  number("holders", trial_.look(command.db, lock->name).holders);
+  number("holders", is_pinned ? context_.space.pinned_holders(*lock) : trial_.look(command.db, lock->name).holders);
+  if (is_pinned) number("pinned_ms", (context_.now.mono - pin->second) / kMicrosPerMilli);
   return reply;
 }
 

@@ -33,7 +33,7 @@ class LockRunner {
       : context_(context), trial_(trial), lines_(lines) {}
 
   // `is_next`: the request comes from a line, where it was its turn. REQUIRES: it was not refused, it is no walk, and
-  // none of the locks that it names is pinned.
+  // none of the locks that it names is pinned, unless it ignores pins.
   [[nodiscard]] LockResult run(const LockRequest& request, bool is_next = false);
 
  private:

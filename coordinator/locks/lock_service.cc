@@ -68,6 +68,8 @@ void LockService::resign() {
   for (const LockRequest& waiter : lines_.take_all()) host.answer(waiter.origin, ReplyStatus::not_leader, {});
   while (!queue_.empty()) turn_away(queue_.begin(), ReplyStatus::not_leader);
   walks_.resign();
+  ahead_.clear();
+  context_.lasting_pins.clear();
   participant_.resign();
   batcher_.resign();
   unpinned_.clear();
@@ -95,6 +97,7 @@ void LockService::tick(Now now) {
 
 void LockService::submit(LockRequest request) {
   LockHost& host = context_.host;
+  gathering_.came(request.client_key());
   if (request.spec->id == CommandId::lock_help) {
     return host.answer(request.origin, ReplyStatus::done, lock_help(request.resp));
   }
@@ -186,16 +189,15 @@ Micros LockService::next_time_entry() const {
 Micros LockService::next_tick() const {
   if (walks_.has_work()) return context_.now.mono;
   if (context_.in_flight != 0) return participant_.next_tick();
-  const Micros next = std::min(participant_.next_tick(), removal_.next_tick());
-  if (held_reply_bytes_ >= kHeldReplyBytesMax) return next;
-  if (context_.has_news || participant_.has_entries()) return context_.now.mono;
-  return std::min({next, lines_.next_tick(), next_time_entry()});
+  return std::min({participant_.next_tick(), removal_.next_tick(), next_batch()});
 }
 
-bool LockService::is_batch_due() const {
-  return held_reply_bytes_ < kHeldReplyBytesMax &&
-         (context_.has_news || participant_.has_entries() ||
-          context_.now.mono >= std::min(lines_.next_tick(), next_time_entry()));
+// A transaction holds keys at the nodes, so its entries wait for nobody.
+Micros LockService::next_batch() const {
+  if (context_.in_flight != 0 || held_reply_bytes_ >= kHeldReplyBytesMax) return kNever;
+  if (participant_.has_entries()) return context_.now.mono;
+  const Micros due = context_.has_news ? context_.now.mono : std::min(lines_.next_tick(), next_time_entry());
+  return std::max(due, gathering_.ends_at());
 }
 
 bool LockService::has_room() const {
@@ -205,9 +207,8 @@ bool LockService::has_room() const {
 
 void LockService::end_turn() {
   walks_.work();
-  if (context_.in_flight != 0) return;
-  removal_.work();
-  if (!is_batch_due()) return;
+  if (context_.in_flight == 0) removal_.work();
+  if (context_.now.mono < next_batch()) return answer_early();
   const bool had_wanted = !context_.wanted.empty();
   // Any answer may rest on an expiry then, so the time is committed first [lock-time].
   const bool has_expired = context_.space.earliest_deadline() <= time();
@@ -217,14 +218,19 @@ void LockService::end_turn() {
       context_.now.mono >= next_time_entry()) {
     propose();
   } else if (has_answers) {
-    held_reply_bytes_ += batcher_.reply_bytes();
-    unconfirmed_.push_back({++context_.last_round, batcher_.reply_bytes(), {}});
-    unconfirmed_.back().answers = batcher_.end_unlogged();
+    answer_after_round();
   }
   if (had_wanted) participant_.continue_after_requests();
 }
 
+void LockService::answer_after_round() {
+  held_reply_bytes_ += batcher_.reply_bytes();
+  unconfirmed_.push_back({++context_.last_round, batcher_.reply_bytes(), {}});
+  unconfirmed_.back().answers = batcher_.end_unlogged();
+}
+
 void LockService::run_batch() {
+  ahead_.clear();
   context_.has_news = false;
   context_.wanted.clear();
   Pass pass(context_, lines_);
@@ -260,6 +266,7 @@ bool LockService::must_wait(const Queued& queued, const Pass& pass) const {
   if (request.spec->id == CommandId::lock_flush) {
     return pass.has_skipped || context_.space.oldest_part() != 0 || !context_.reserved.empty();
   }
+  if (context_.ignores_pins(request)) return false;
   if (!request.is_transaction() && request.command().walks()) return pass.has_skipped;
   return std::ranges::any_of(
       queued.key_hashes, [this](uint64_t hash) { return context_.is_claimed(hash) || context_.wanted.contains(hash); });
@@ -268,6 +275,7 @@ bool LockService::must_wait(const Queued& queued, const Pass& pass) const {
 bool LockService::run(Queue::iterator at, Pass& pass) {
   LockRequest& request = at->request;
   context_.looks.take(at->key_hashes.size());
+  if (!pass.is_early) ahead_.add(request, {});
   if (batcher_.add_if_repeated(request)) {
     if (batcher_.last_status() == ReplyStatus::spans) bounce_later_on_link(at);
     return true;
@@ -284,6 +292,9 @@ bool LockService::run(Queue::iterator at, Pass& pass) {
   }
   LockResult result = pass.runner.run(request);
   const End end = result.end;
+  const bool is_long = request.tag.numbered() && result.reply.size() > LockBatcher::kPassingReplyBytesMax;
+  if (pass.is_early && (end != End::answered || !result.effect.empty() || is_long)) return false;
+  if (!result.effect.empty()) ahead_.add(request, at->key_hashes);
   if (end == End::answered && !pass.trial.refusals().all().empty()) {
     context_.host.script_ran(request.origin, {.refused = pass.trial.refusals().all(), .omits_reads = true});
   }
@@ -361,7 +372,10 @@ void LockService::applied(uint64_t index, const AppliedBatch& applied) {
   if (index != context_.in_flight) return;
   context_.in_flight = 0;
   if (!queue_.empty() || !context_.wanted.empty()) context_.has_news = true;
+  ahead_.clear();
+  gathering_.committed(context_.now.mono - proposed_at_, context_.now.mono);
   for (PendingAnswer& pending : std::exchange(proposed_, {})) {
+    if (pending.has_written && pending.client != 0) gathering_.answered({pending.origin.link, pending.client});
     if (pending.applied) {
       const AppliedBatch::Request& result = applied.requests.at(*pending.applied);
       pending.reply = result.reply;
@@ -369,7 +383,10 @@ void LockService::applied(uint64_t index, const AppliedBatch& applied) {
     }
     answer(pending);
   }
-  for (const auto& [db, name] : std::exchange(unpinned_, {})) lines_.note_change(db, name);
+  for (const LockKey& lock : std::exchange(unpinned_, {})) {
+    lines_.note_change(lock.first, lock.second);
+    context_.lasting_pins.erase(lock);
+  }
   if (flushes_) lines_.note_any_change();
   participant_.applied(applied);
 }

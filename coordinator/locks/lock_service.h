@@ -3,7 +3,7 @@
 // Requests stand in one queue. When no entry is in flight, the leader runs them in their order on the committed state,
 // rolls them back, and proposes what they changed as one entry [one-entry]. Their replies wait for its commit. If they
 // changed nothing, the replies wait for a round of read-index instead [free-poll]. What arrives meanwhile forms the
-// next batch.
+// next batch [gathered-entry], unless it changes nothing and can be answered at once [early-answers].
 //
 // A request whose lock is claimed by a transaction over several slots stays in the queue, and so do later requests on
 // its locks [client-order]. A batch ends when the work of a turn is used up, because nodes would lose their leases
@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "coordinator/locks/lock_batcher.h"
+#include "coordinator/locks/lock_gathering.h"
 #include "coordinator/locks/lock_participant.h"
 #include "coordinator/locks/lock_pollers.h"
 #include "coordinator/locks/lock_walks.h"
@@ -66,11 +67,29 @@ class LockService {
   // Clients that stand in a line, and those that poll.
   [[nodiscard]] size_t waiters() const { return lines_.count() + pollers_.count(); }
   [[nodiscard]] const PatternVerdict& pattern_verdict() const { return removal_.verdict(); }
+  [[nodiscard]] const std::map<LockKey, Micros>& lasting_pins() const { return context_.lasting_pins; }
 
  private:
   struct Queued {
     LockRequest request;
     std::vector<uint64_t> key_hashes;
+    uint64_t seen_in = 0;  // the number of the Ahead that has it
+  };
+  // The requests that a newer one would pass: those of the entry in flight, and those that stay in the queue.
+  struct Ahead {
+    uint64_t number = 1;
+    boost::unordered_flat_set<ClientKey> clients = {};
+    boost::unordered_flat_set<uint64_t> locks = {};  // by protocol::key_hash()
+
+    void add(const LockRequest& request, std::span<const uint64_t> key_hashes) {
+      clients.insert(request.client_key());
+      locks.insert(key_hashes.begin(), key_hashes.end());
+    }
+    void clear() {
+      ++number;
+      clients.clear();
+      locks.clear();
+    }
   };
   using Queue = std::list<Queued>;
   struct Unconfirmed {
@@ -85,12 +104,17 @@ class LockService {
     bool has_skipped = false;                                    // a request stays in the queue
     std::set<std::pair<ConnId, session::ClientId>> halted = {};  // origins whose LOCK FLUSH does
     bool has_flushed = false;
+    bool is_early = false;  // a request that changes something stays in the queue
 
     Pass(LockContext& context, const LockLines& lines)
         : trial(context, context.time()), runner(context, trial, lines) {}
   };
 
-  [[nodiscard]] bool is_batch_due() const;
+  // ---- in lock_service_early.cc
+  void answer_early();
+  [[nodiscard]] bool may_run_early(const Queued& queued) const;
+
+  [[nodiscard]] Micros next_batch() const;
   [[nodiscard]] bool has_room() const;
   void run_batch();
   [[nodiscard]] bool must_wait(const Queued& queued, const Pass& pass) const;
@@ -99,6 +123,7 @@ class LockService {
   void serve_lines(Pass& pass);
   void add_to_batch(const LockRequest& request, LockResult result);
   void propose();
+  void answer_after_round();
   [[nodiscard]] Micros next_time_entry() const;
 
   void answer(PendingAnswer& pending);
@@ -111,6 +136,8 @@ class LockService {
   LockBatcher batcher_;
   LockLines lines_{context_};
   LockWalks walks_{context_};
+  LockGathering gathering_;
+  Ahead ahead_;
   PatternRemoval removal_{context_};
   LockParticipant participant_{context_};
   LockPollers pollers_;

@@ -132,6 +132,7 @@ class LockSpace {
   [[nodiscard]] bool is_pinned(uint8_t db, std::string_view key) const {
     return !pinned_.empty() && pinned_.contains(LockKey(db, key));
   }
+  [[nodiscard]] uint64_t pinned_holders(const Lock& lock) const;  // REQUIRES: it is pinned
   // Parts are numbered as they come, on each coordinator for itself. 0: there is none.
   [[nodiscard]] uint64_t oldest_part() const;
   [[nodiscard]] uint64_t newest_part() const { return last_part_; }

@@ -98,6 +98,11 @@ std::vector<LockKey> LockSpace::locks_of_part(const TransactionId& id) const {
   return at == parts_.end() ? std::vector<LockKey>() : at->second.locks;
 }
 
+uint64_t LockSpace::pinned_holders(const Lock& lock) const {
+  if (!lock.shared) return 1;
+  return pinned_values_->elements_of(protocol::slot_of(lock.name), lock.name, lock.db, engine::ValueType::hash);
+}
+
 void LockSpace::show_pinned(Millis now) {
   for (const auto& [db, name] : pinned_) {
     if (find(db, name) == nullptr) continue;

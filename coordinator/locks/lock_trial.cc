@@ -321,13 +321,17 @@ LockTrial::Kept LockTrial::keep() {
   }
   Changes changes = collect(kept);
   const std::optional<LockGrant>& grant = kept.effect.grant;
+  // A holder may also create helper keys, as Redisson does when it releases a lock [lock-patterns].
+  const bool is_of_holder = std::ranges::any_of(changes, [this](const auto& change) {
+    const auto& [db, name] = change.first;
+    return context_.names.is_leaving(name) && before_unit(db, name).exists;
+  });
   int64_t more = 0, more_bytes = 0;
   for (auto& [key, lock] : changes) {
     const Changed before = before_unit(key.first, key.second);
     measure(key, lock, kept.effect);
     lock.shared = lock.exists && (grant && grant->is_new ? grant->shared : lock.shared && before.shared);
-    const bool shrinks = before.exists && lock.bytes < before.bytes;
-    if (lock.exists && !shrinks && context_.names.is_leaving(key.second))
+    if (lock.exists && !is_of_holder && context_.names.is_leaving(key.second))
       throw Stop{Why::refused, std::string(kLeaving)};
     if (lock.bytes > kLockElementsBytesMax && lock.bytes > before.bytes) {
       throw Stop{Why::refused, lock_value_too_long(kLockElementsBytesMax)};

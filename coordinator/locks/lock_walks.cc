@@ -17,7 +17,6 @@ using protocol::ReplyWriter;
 
 constexpr int64_t kScanCountMax = 10'000;
 constexpr uint64_t kStepsPerLook = 64;  // steps of a pattern match that take about as long as one look
-constexpr size_t kShownKeyBytesMax = 128;
 constexpr std::string_view kTooManyWalks =
     "TRYAGAIN too many KEYS, LOCK LIST, SCAN and RANDOMKEY wait at the coordinators; the command was not executed";
 
@@ -89,11 +88,22 @@ void LockWalks::add(LockRequest request) {
 // The client of a part that was pinned before the walk came may have its answer already [prepared-hidden].
 bool LockWalks::may_begin(const Walk& walk) const {
   const uint64_t oldest_part = context_.space.oldest_part();
-  return context_.space.earliest_deadline() > walk.came_at && (oldest_part == 0 || oldest_part > walk.newest_part);
+  return context_.space.earliest_deadline() > walk.came_at &&
+         (oldest_part == 0 || context_.ignores_pins(walk.request) || oldest_part > walk.newest_part);
+}
+
+// LOCK LIST passes the walks that wait for a lasting pin [pins-shown].
+std::list<LockWalks::Walk>::const_iterator LockWalks::next_walk() const {
+  if (walks_.empty() || may_begin(walks_.front())) return walks_.begin();
+  if (context_.lasting_pins.empty()) return walks_.end();
+  const auto list =
+      std::ranges::find_if(walks_, [this](const Walk& walk) { return context_.ignores_pins(walk.request); });
+  return list != walks_.end() && may_begin(*list) ? list : walks_.end();
 }
 
 void LockWalks::work() {
   for (LookBudget looks; looks.left > 0 && has_work(); looks.take(1)) {
+    walks_.splice(walks_.begin(), walks_, next_walk());
     Walk& walk = walks_.front();
     const std::optional<std::string> reply = advance(walk, looks);
     if (!reply) return;
@@ -186,29 +196,29 @@ void PatternRemoval::begin() {
   waits_until_ = 0;
   works_at_ = 0;
   next_place_ = 0;
-  met_any_ = false;
+  met_ = {};
 }
 
 void PatternRemoval::work() {
   if (context_.now.mono < next_tick()) return;
   LockSpace& space = context_.space;
-  if (waits_until_ == 0) waits_until_ = context_.time() + protocol::kLockPatternWait;
+  if (waits_until_ == 0) waits_until_ = context_.now.mono + protocol::kHoldersWait;
   // A transaction that has voted may still create its locks. A lock that it has created gets a later place.
   for (const protocol::TransactionId& id : space.parts()) {
-    for (const auto& [db, name] : space.locks_of_part(id)) met_any_ = met_any_ || context_.names.is_leaving(name);
+    for (const auto& [db, name] : space.locks_of_part(id)) {
+      if (context_.names.is_leaving(name) && space.find(db, name) == nullptr) met_.add(name);
+    }
   }
   LookBudget looks;
   for (Lock* lock = space.table().first_from(next_place_); lock != nullptr; lock = space.table().after(*lock)) {
     next_place_ = lock->place;
     if (looks.left == 0) return;
     looks.take(4);  // patterns are matched several times
-    if (!context_.names.is_leaving(lock->name)) continue;
-    met_any_ = true;
-    if (space.deadline(lock->db, lock->name) <= waits_until_) continue;
-    verdict_ = {false, lock->name.substr(0, kShownKeyBytesMax)};
-    return;
+    if (context_.names.is_leaving(lock->name)) met_.add(lock->name);
   }
-  verdict_.is_open = std::exchange(met_any_, false);
+  verdict_.is_open = met_.any() && context_.now.mono < waits_until_;
+  if (met_.any() && !verdict_.is_open) verdict_.in_the_way = met_.text();
+  met_ = {};
   next_place_ = 0;
   works_at_ = context_.now.mono + kRecheckInterval;
 }

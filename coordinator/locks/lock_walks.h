@@ -4,13 +4,14 @@
 // Volatile. Thread-safety: none; one owner. The context is not owned and outlives them.
 #pragma once
 
-#include <deque>
+#include <list>
 #include <optional>
 #include <string>
 
 #include "coordinator/locks/lock_context.h"
 #include "protocol/glob.h"
 #include "protocol/reply.h"
+#include "protocol/rules_change.h"
 
 namespace chainring::coordinator {
 
@@ -26,7 +27,7 @@ class LockWalks {
   // REQUIRES: the leadership was confirmed after the request came, and the earlier requests are answered.
   void add(LockRequest request);
   void work();  // once in a turn
-  [[nodiscard]] bool has_work() const { return !walks_.empty() && may_begin(walks_.front()); }
+  [[nodiscard]] bool has_work() const { return next_walk() != walks_.end(); }
   // Whether the first walk waits until expired locks are removed [lock-time].
   [[nodiscard]] bool awaits_expiry() const {
     return !walks_.empty() && context_.space.earliest_deadline() <= walks_.front().came_at;
@@ -47,6 +48,7 @@ class LockWalks {
     protocol::ReplySize size{kLockReplyBytesMax};
   };
 
+  [[nodiscard]] std::list<Walk>::const_iterator next_walk() const;
   [[nodiscard]] bool may_begin(const Walk& walk) const;
   // These return nullopt when more locks remain.
   [[nodiscard]] std::optional<std::string> advance(Walk& walk, LookBudget& looks);
@@ -54,21 +56,22 @@ class LockWalks {
   [[nodiscard]] std::string scan(const LockCommand& command, LookBudget& looks);
 
   LockContext& context_;
-  std::deque<Walk> walks_;
+  std::list<Walk> walks_;
   uint64_t looks_owed_ = 0;
 };
 
 // What the locks say to the change of the rules that is under way [lock-patterns].
 struct PatternVerdict {
   bool is_open = false;                   // matching locks are looked for, or waited for
-  std::optional<std::string> in_the_way;  // a lock that would become data, and does not expire soon
+  std::optional<std::string> in_the_way;  // locks that would become data, as protocol::KeysInTheWay lists them
   friend bool operator==(const PatternVerdict&, const PatternVerdict&) = default;
 };
 
-// Looks for the locks that only a pattern makes locks which is being removed. No new ones are granted meanwhile.
+// Looks for the locks that only a pattern makes locks which is being removed. Their holders are served
+// meanwhile, but no new ones are granted.
 class PatternRemoval {
  public:
-  static constexpr Micros kRecheckInterval = 250 * kMicrosPerMilli;
+  static constexpr Micros kRecheckInterval = 50 * kMicrosPerMilli;
 
   explicit PatternRemoval(LockContext& context) : context_(context) {}
 
@@ -80,10 +83,10 @@ class PatternRemoval {
  private:
   LockContext& context_;
   PatternVerdict verdict_;
-  Millis waits_until_ = 0;  // in lock time
+  Micros waits_until_ = 0;
   Micros works_at_ = 0;
   uint64_t next_place_ = 0;
-  bool met_any_ = false;  // in this walk
+  protocol::KeysInTheWay met_;  // in this walk
 };
 
 }  // namespace chainring::coordinator

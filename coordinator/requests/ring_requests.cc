@@ -6,6 +6,7 @@
 #include "coordinator/report/status_text.h"
 #include "coordinator/requests/lost_slots.h"
 #include "coordinator/status/reshard_plan.h"
+#include "protocol/rules_change.h"
 
 namespace chainring::coordinator {
 namespace {
@@ -348,7 +349,7 @@ void RingRequests::applied(raft::Index index, const std::optional<LockOutcome>& 
   if (outcome && !outcome->expired && outcome->reply.resp.empty() &&
       pending_rules_replies_.size() < kPendingRepliesMax) {
     const auto has_log = [&](const auto& range) { return ring_.stop().append_logs.any_of(range.chain); };
-    const Micros patience = kAnswerHeartbeatsMax * env_.micros(Setting::heartbeat_ms) +
+    const Micros patience = protocol::kHoldersWait + kAnswerHeartbeatsMax * env_.micros(Setting::heartbeat_ms) +
                             (std::ranges::any_of(ring_.ranges(), has_log) ? kLogsSettleWithin : 0);
     pending_rules_replies_.push_back({waiting.mapped(), change, env_.now.mono + patience});
     return;

@@ -56,8 +56,8 @@ std::optional<RulesOutcomeEntry> RulesCheck::decide(const RingState& ring, const
   outcome.change = change_;
   outcome.planned_on = ring.ranges_version();
   if (locks.in_the_way) {
-    outcome.refusal = concat("a lock matches the pattern and does not expire within a minute: '",
-                             shown(*locks.in_the_way), "'. Release it, and try again");
+    outcome.refusal = concat("a lock matches the pattern and is still held: '", shown(*locks.in_the_way),
+                             "'. Try again when all such keys are released");
     return outcome;
   }
   const bool of_locks = std::ranges::count_if(ring.rules(), protocol::is_lock_rule) !=
@@ -65,9 +65,9 @@ std::optional<RulesOutcomeEntry> RulesCheck::decide(const RingState& ring, const
   for (const auto& [member, statement] : statements_) {
     if (statement.change != change_ || !statement.found) continue;
     if (of_locks) {
-      outcome.refusal =
-          concat("a key matches the pattern and does not expire within a minute: '", shown(statement.example),
-                 "'. Delete it in every database that has it, or choose a narrower pattern");
+      outcome.refusal = concat(
+          "a key matches the pattern and still exists: '", shown(statement.example),
+          "'. Try again when all such keys are released or deleted in every database, or choose a narrower pattern");
       return outcome;
     }
     outcome.refusal = concat("the rules would move existing keys to other slots, such as '", shown(statement.example),
@@ -89,7 +89,7 @@ std::optional<RulesOutcomeEntry> RulesCheck::decide(const RingState& ring, const
         });
   }
   if (complete) return outcome;
-  const Micros gives_up_at = since_ + kPatience + (of_locks ? protocol::kLockPatternWait * kMicrosPerMilli : 0);
+  const Micros gives_up_at = since_ + kPatience;
   if (now < gives_up_at) {
     next_check_ = gives_up_at;
     return std::nullopt;

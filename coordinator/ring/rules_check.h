@@ -20,7 +20,7 @@ namespace chainring::coordinator {
 class RulesCheck {
  public:
   // A change that cannot be decided for so long, because slots are not served, is given up. When slots are lost, it is
-  // given up at once. A change of the lock patterns gets the time on top that it may wait for keys to expire.
+  // given up at once.
   static constexpr Micros kPatience = 60 * kMicrosPerSecond;
   // A new leader gives members at least so long to find it and to repeat their statements.
   static constexpr Micros kHearsAllWithin = 5 * kMicrosPerSecond;

@@ -278,6 +278,11 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
   facts.locks.without_ttl = state_.locks().count_without_ttl();
   facts.locks.waiters = locks_.waiters();
   facts.locks.token = state_.locks().last_token();
+  for (const auto& [key, since] : locks_.lasting_pins()) {
+    const Lock* const lock = state_.locks().find(key.first, key.second);
+    if (age_ms(since) > facts.pins.oldest_ms)
+      facts.pins = {locks_.lasting_pins().size(), age_ms(since), lock == nullptr ? 0 : lock->token};
+  }
   facts.sees_redlock = redlock_.applies();
   facts.settings = state_.shared_settings().settings();
   facts.pause_ms = state_.shared_settings().pause_left(lock_time);

@@ -61,9 +61,14 @@ struct StatusFacts {
   std::map<std::string, Millis> certificate_left_ms;  // by the names of processes that have one; negative: expired
   std::set<std::string> with_newer_map;               // names of nodes that are refused [newer-map-refused]
   StatusReport::Locks locks;                          // without protected_keys, which comes from `loads`
-  bool sees_redlock = false;                          // see RedlockHint
-  std::vector<protocol::SharedSetting> settings;      // that clients have set for all processes [shared-settings]
-  Millis pause_ms = 0;                                // what is left of CLIENT PAUSE
+  struct LastingPins {
+    size_t count = 0;
+    Millis oldest_ms = 0;
+    uint64_t oldest_token = 0;  // 0: that lock is free
+  } pins;
+  bool sees_redlock = false;                      // see RedlockHint
+  std::vector<protocol::SharedSetting> settings;  // that clients have set for all processes [shared-settings]
+  Millis pause_ms = 0;                            // what is left of CLIENT PAUSE
   bool expiry_held = false;
   std::vector<protocol::CrashReport> quarantined;  // one for each request that is refused [crash-once]
   StopStatus stop;

@@ -144,6 +144,15 @@ void find_lock_problems(const RingState& ring, const StatusFacts& facts, std::ve
                                "a sixteenth of maxmemory at ", names, ", so locks among them can be evicted"),
                         "let the coordinators keep your locks (chainring lock pattern add), or raise maxmemory"});
   }
+  if (const auto& pins = facts.pins; pins.count > 0) {  // the status shows no names of locks [page-is-public]
+    problems.push_back(
+        {"locks_pinned",
+         concat("unfinished guarded writes or transactions have pinned ", quantity_text(pins.count, "lock"),
+                " for up to ", pins.oldest_ms / kMillisPerSecond, " s",
+                pins.oldest_token == 0 ? "" : concat(", such as the one with the token ", pins.oldest_token),
+                "; a pinned lock does not expire, and nobody can renew or release it"),
+         "chainring lock list names the locks; the pins end when the nodes serve all slots again"});
+  }
   if (!facts.sees_redlock) return;
   problems.push_back({"redlock_on_one_cluster",
                       "SET NX often fails with the same value that the key already holds: a Redlock client may be "

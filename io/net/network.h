@@ -85,6 +85,8 @@ class Network final : public Transport {
   // For the loop. A turn is wait(), begin_turn(), the process' turn, and finish_turn().
   // Waits for anything that the Poller watches, and for these connections.
   void wait(Micros at_most);
+  // An eventfd that this Network owns. Each write to it, by any thread, ends the present or the next wait().
+  [[nodiscard]] int wake_descriptor();
   [[nodiscard]] bool has_ring() const { return ring_ != nullptr; }
   // Why there is none, although the options ask for it.
   [[nodiscard]] const std::string& ring_trouble() const { return ring_trouble_; }
@@ -145,6 +147,7 @@ class Network final : public Transport {
   void take_held_blocks();
   void ask_ring();
   void take_from_ring();
+  void watch_wake_descriptor();
   void on_ring_received(SocketRing::Received& received);
   void take_block(Connection& connection, Block block, size_t count);
   void take_block_of_records(Connection& connection, Block block, size_t count);
@@ -237,6 +240,8 @@ class Network final : public Transport {
   BlockPool pool_;
   std::unique_ptr<SocketRing> ring_;  // nullptr: the Poller does it all
   std::string ring_trouble_;
+  Fd wake_fd_;  // from the first wake_descriptor() on
+  std::optional<Watch> wake_watch_;
   std::vector<Leaving> leaving_;
   std::vector<ConnId> to_receive_;
   std::vector<ConnId> to_cancel_;

@@ -1,4 +1,6 @@
 // The part of Network that waits, receives and sends through io_uring.
+#include <sys/eventfd.h>
+
 #include <algorithm>
 #include <cerrno>
 
@@ -25,6 +27,21 @@ void Network::open_ring() {
   } else {
     ring_trouble_ = ring.status().message();
   }
+}
+
+int Network::wake_descriptor() {
+  if (!wake_fd_.is_open()) {
+    wake_fd_ = Fd(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
+    ASSERT(wake_fd_.is_open(), "the system has a descriptor left at the start");
+    watch_wake_descriptor();
+  }
+  return wake_fd_.number();
+}
+
+// Both ways report each write, so nobody has to read the counter.
+void Network::watch_wake_descriptor() {
+  if (ring_ != nullptr) return ring_->wake_on(wake_fd_.number());
+  wake_watch_.emplace(poller_, wake_fd_.number(), [](int) {}).set(EV_READ | EV_ET);
 }
 
 void Network::wait(Micros at_most) {
@@ -85,6 +102,7 @@ void Network::leave_ring() {
   to_cancel_.clear();
   ring_.reset();
   open_ring();
+  if (wake_fd_.is_open()) watch_wake_descriptor();
   log_.warning(
       concat("io_uring lost socket completions because the kernel was out of memory; connections closed: ", ended));
 }

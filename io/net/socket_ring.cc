@@ -11,6 +11,7 @@
 #include <cstring>
 #include <new>
 #include <span>
+#include <utility>
 
 #include "base/check.h"
 #include "base/text.h"
@@ -29,6 +30,7 @@ constexpr std::ptrdiff_t kManyEnds = 4;  // in one call; fewer are the usual com
 
 // The upper bits of what a completion is known by. A ConnId never has them.
 enum class Kind : uint64_t { receive, send, other, cancel };
+constexpr uint64_t kWakeNumber = 1;  // of the kind `other`
 constexpr unsigned kKindShift = 62;
 constexpr uint64_t kNumberMask = (uint64_t{1} << kKindShift) - 1;
 
@@ -155,6 +157,11 @@ void SocketRing::wait(Micros at_most) {
     entry.user_data = name(Kind::other, 0);
     waits_for_others_ = true;
   }
+  if (wake_fd_ >= 0 && !std::exchange(waits_for_wakes_, true)) {
+    io_uring_sqe& entry = next_entry();
+    io_uring_prep_poll_multishot(&entry, wake_fd_, POLLIN);
+    entry.user_data = name(Kind::other, kWakeNumber);
+  }
   if (at_most <= 0) {
     io_uring_submit_and_get_events(ring_.get());
   } else {
@@ -198,6 +205,10 @@ void SocketRing::take_completions() {
         unsent_.push_back({number, completion->res});
         break;
       case Kind::other:
+        if (number == kWakeNumber) {
+          waits_for_wakes_ = (completion->flags & IORING_CQE_F_MORE) != 0;
+          break;
+        }
         waits_for_others_ = false;
         has_other_events_ = true;
         break;

@@ -47,6 +47,9 @@ class SocketRing {
   // Ends a receive. Without this the socket would stay open after its descriptor is closed.
   void cancel_receive(ConnId conn);
 
+  // From now on each write to this eventfd ends a wait().
+  void wake_on(int fd) { wake_fd_ = fd; }
+
   // Waits until something was received or could not be sent, other events are there, a signal comes, or `at_most` is
   // over. Sends are done when this returns.
   void wait(Micros at_most);
@@ -75,6 +78,8 @@ class SocketRing {
   std::unique_ptr<char, FreeDeleter> offered_memory_;
   io_uring_buf_ring* offered_ = nullptr;
   std::unique_ptr<io_uring, RingDeleter> ring_;  // goes first, so that nothing is received any more
+  int wake_fd_ = -1;
+  bool waits_for_wakes_ = false;
   bool waits_for_others_ = false;
   bool has_other_events_ = false;
   std::vector<Received> received_;

@@ -12,6 +12,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "engine/database.h"
+#include "node/keys/moved_keys_gate.h"
 #include "protocol/command/command.h"
 #include "protocol/placement_rules.h"
 #include "protocol/wire/channel_messages.h"
@@ -28,6 +29,9 @@ struct KeyRules {
   std::vector<std::string> texts;  // of the placement rules
   uint64_t number = 0;             // counts their changes
   std::vector<std::string> lock_prefixes;
+  mutable MovedKeysGate gate = {};  // it notes what passes
+
+  [[nodiscard]] bool holds_back(std::string_view key) const { return gate.stops(placement, key); }
 };
 
 class ReplyReceiver;

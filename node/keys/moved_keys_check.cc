@@ -10,8 +10,20 @@
 namespace chainring::node {
 namespace {
 
-constexpr size_t kExampleBytesMax = 128;
-constexpr Millis kRecheckInterval = 100;
+// Each turn looks at the keys that are waited for. So many are a cache's data rather than locks.
+constexpr size_t kHeldSlotsMax = 1024;
+
+bool may_create_moved_key(const MovedKeysCheck::Keys& keys, Slot slot) {
+  return keys.locks.any(slot) && keys.gate.passed.contains(slot);
+}
+
+bool is_in_any_database(const engine::Database& database, Slot slot, std::string_view key) {
+  engine::TextScratch scratch;
+  for (uint8_t db = 0; db < engine::kDatabaseCount; ++db) {
+    if (database.view(slot, key, db, scratch)) return true;
+  }
+  return false;
+}
 
 // Whether a crash may bring the slot back from a log without an operator. The node of such a log raises the cut number.
 bool may_start_from_log(const ring::Table& table, Slot slot) {
@@ -23,73 +35,75 @@ bool may_start_from_log(const ring::Table& table, Slot slot) {
 
 }  // namespace
 
-void MovedKeysCheck::follow(const ring::Table& table) {
+void MovedKeysCheck::follow(const ring::Table& table, MovedKeysGate& gate) {
   const TableVersion change = table.message().rules_change;
   if (change != change_) {
     *this = MovedKeysCheck{};
+    gate = {};
     change_ = change;
     due_ = change != 0;
     if (change != 0) checked_.resize(kSlotCount);
   }
-  if (change_ == 0 || found_) return;
+  if (change_ == 0 || found_.any()) return;
   slot_ = 0;
   has_work_ = true;
 }
 
-// Nobody can prolong such a key any more. One that has expired is waited for until the head has removed it, and so is
-// one that only a transaction in flight has.
-void MovedKeysCheck::look_at(const engine::Database& database, const protocol::Placement& placement, Slot slot,
-                             std::string_view key, Millis now) {
-  if (found_ || !placement.would_move(key)) return;
-  Millis expires_at = now + kRecheckInterval;
-  engine::TextScratch scratch;
-  for (uint8_t db = 0; db < engine::kDatabaseCount; ++db) {
-    if (const auto held = database.view(slot, key, db, scratch)) expires_at = std::max(expires_at, held->deadline);
+void MovedKeysCheck::work(const Keys& keys, size_t keys_max, Micros now) {
+  check_held(keys, now);
+  for (size_t left = keys_max; has_work_ && slot_ < kSlotCount; ++slot_) {
+    const auto slot = static_cast<Slot>(slot_);
+    if (!keys.chains.heads(slot, 0) || checked_[slot].epoch == keys.chains.epoch(slot) || held_.contains(slot))
+      continue;
+    if (left == 0 || !walk(keys, slot, left, now)) return;
   }
-  if (placement.would_change_kind(key) && expires_at <= std::max(waits_until_, now + kRecheckInterval)) {
-    checked_[slot].again_at = std::max(checked_[slot].again_at, expires_at);
-    return;
-  }
-  found_ = true;
-  example_ = key.substr(0, kExampleBytesMax);
+  due_ |= std::exchange(has_work_, false);
 }
 
-void MovedKeysCheck::work(const engine::Database* database, const Chains& chains, const protocol::Placement& placement,
-                          size_t keys_max, Millis now) {
-  if (!has_work_ && now >= again_at_ && !found_) {
-    again_at_ = INT64_MAX;
-    slot_ = 0;
+bool MovedKeysCheck::walk(const Keys& keys, Slot slot, size_t& keys_left, Micros now) {
+  const Chains::View view = keys.chains.view(slot);
+  const std::pair walked{slot, view.epoch};
+  if (std::exchange(cursor_of_, walked) != walked) cursor_ = {};
+  keys.gate.closed[slot] = true;
+  const auto look = [&](std::string_view key) {
+    if (keys.placement.would_move(key)) held_.try_emplace(slot, key);
+  };
+  keys_left -= std::min(keys_left, 1 + keys.database.walk(slot, cursor_, keys_left, look));
+  if (cursor_.at_end()) for_each_locked_key(keys.database, slot, look);  // [pinned-keys]
+  const bool moves_data = held_.contains(slot) && !keys.placement.would_change_kind(held_.at(slot));
+  if (may_create_moved_key(keys, slot)) held_.try_emplace(slot, keys.gate.passed.at(slot));
+  if (!held_.contains(slot) && !cursor_.at_end()) return false;
+  cursor_of_ = {};
+  if (!held_.contains(slot)) {
+    checked_[slot] = {view.epoch, view.applied};
+    return true;
+  }
+  keys.gate.closed[slot] = false;
+  Micros& since = checked_[slot].held_since;
+  since = std::min(since, now);
+  if (moves_data || held_.size() > kHeldSlotsMax || now - since >= protocol::kHoldersWait) refuse();
+  return true;
+}
+
+// A slot is walked again as soon as its key is gone, before the next client takes the lock.
+void MovedKeysCheck::check_held(const Keys& keys, Micros now) {
+  std::erase_if(held_, [&](const auto& one) {
+    const auto& [slot, key] = one;
+    if (keys.chains.heads(slot, 0) &&
+        (is_in_any_database(keys.database, slot, key) || may_create_moved_key(keys, slot)))
+      return false;
+    slot_ = std::min<uint32_t>(slot_, slot);
     has_work_ = true;
-  }
-  if (!has_work_ || database == nullptr) return;
-  if (waits_until_ == 0) waits_until_ = now + protocol::kLockPatternWait;
-  for (size_t left = keys_max; slot_ < kSlotCount; ++slot_) {
-    const auto slot = static_cast<Slot>(slot_);
-    if (!chains.heads(slot, 0)) continue;
-    const Chains::View view = chains.view(slot);
-    if (checked_[slot].epoch == view.epoch) continue;
-    const std::pair walked{slot, view.epoch};
-    if (checked_[slot].again_at > now && cursor_of_ != walked) {
-      again_at_ = std::min(again_at_, checked_[slot].again_at);
-      continue;
-    }
-    if (std::exchange(cursor_of_, walked) != walked) {
-      cursor_ = {};
-      checked_[slot].again_at = 0;
-    }
-    if (left == 0) return;
-    const auto look = [&](std::string_view key) { look_at(*database, placement, slot, key, now); };
-    left -= std::min(left, 1 + database->walk(slot, cursor_, left, look));
-    if (cursor_.at_end()) for_each_locked_key(*database, slot, look);  // [pinned-keys]
-    if (found_) break;
-    if (!cursor_.at_end()) return;
-    cursor_of_ = {};
-    if (checked_[slot].again_at == 0) {
-      checked_[slot] = {view.epoch, view.applied};
-    } else {
-      again_at_ = std::min(again_at_, checked_[slot].again_at);
-    }
-  }
+    return true;
+  });
+  const auto is_overdue = [&](const auto& one) {
+    return now - checked_[one.first].held_since >= protocol::kHoldersWait;
+  };
+  if (std::ranges::any_of(held_, is_overdue)) refuse();
+}
+
+void MovedKeysCheck::refuse() {
+  for (const auto& [slot, key] : std::exchange(held_, {})) found_.add(key);
   has_work_ = false;
   due_ = true;
 }
@@ -105,8 +119,11 @@ protocol::RulesChecked MovedKeysCheck::statement(const Chains& chains, const rin
   protocol::RulesChecked statement;
   statement.member = self;
   statement.change = change_;
-  statement.found = found_;
-  statement.example = example_;
+  statement.found = found_.any();
+  statement.example = found_.text();
+  // Keys that stop being locks were never in a node's log.
+  const bool frees_locks = std::ranges::count_if(table.message().next_rules, protocol::is_lock_rule) <
+                           std::ranges::count_if(table.message().rules, protocol::is_lock_rule);
   for (uint32_t at = 0; at < kSlotCount; ++at) {
     const auto slot = static_cast<Slot>(at);
     Checked& checked = checked_[slot];
@@ -114,7 +131,8 @@ protocol::RulesChecked MovedKeysCheck::statement(const Chains& chains, const rin
     const Chains::View view = chains.view(slot);
     if (view.epoch != checked.epoch || view.committed < checked.through) continue;
     if (checked.marks == 0) checked.marks = marks.written;
-    if (marks.synced <= checked.marks + protocol::kCutWindow && may_start_from_log(table, slot)) continue;
+    if (marks.synced <= checked.marks + protocol::kCutWindow && may_start_from_log(table, slot) && !frees_locks)
+      continue;
     protocol::append_run(statement.runs, protocol::LearnedRun{slot, slot, checked.epoch});
   }
   return statement;

@@ -1,9 +1,9 @@
 // Searches the slots that this node heads for keys that a change of the placement rules would move ([agreed-slot];
 // docs/design/ring-changes.md).
 //
-// Once this node knows the change, it writes no such key any more. So one walk over a slot finds every such key, and
-// when it finds none, there will be none under this epoch. A key that would become a lock is waited for if it
-// expires soon, and its slot is walked again then [lock-patterns].
+// A slot is closed to such keys before its walk begins. So one walk finds every such key, and when it finds none, there
+// will be none under this epoch. A slot with a key that would become a lock is opened again, so that the holder can
+// renew and release it. The slot is walked again when that key is gone [lock-patterns].
 //
 // Pure. Thread-safety: none; one owner.
 #pragma once
@@ -14,6 +14,9 @@
 #include "engine/copying_cursor.h"
 #include "engine/database.h"
 #include "node/chain/chain.h"
+#include "node/keys/moved_keys_gate.h"
+#include "node/keys/transaction_locks.h"
+#include "protocol/rules_change.h"
 #include "ring/table.h"
 
 namespace chainring::node {
@@ -26,13 +29,20 @@ class MovedKeysCheck {
     uint64_t synced = 0;
   };
 
-  // A new table was applied. Begins anew for another change, and checks slots again that have a new epoch.
-  void follow(const ring::Table& table);
+  struct Keys {
+    const engine::Database& database;
+    const Chains& chains;
+    const TransactionLocks& locks;
+    const protocol::Placement& placement;
+    MovedKeysGate& gate;
+  };
 
-  // Checks about `keys_max` more keys. `database` is nullptr while there is none. `now` is the time of keys.
-  // Call it in each turn: only has_work() asks for a turn at once.
-  void work(const engine::Database* database, const Chains& chains, const protocol::Placement& placement,
-            size_t keys_max, Millis now);
+  // A new table was applied. Begins anew for another change, and checks slots again that have a new epoch.
+  void follow(const ring::Table& table, MovedKeysGate& gate);
+
+  // Checks about `keys_max` more keys. Call it in each turn: only has_work() asks for a turn at once.
+  // REQUIRES: no execution is suspended.
+  void work(const Keys& keys, size_t keys_max, Micros now);
   [[nodiscard]] bool has_work() const { return has_work_; }
 
   [[nodiscard]] bool under_way() const { return change_ != 0; }
@@ -48,22 +58,22 @@ class MovedKeysCheck {
   struct Checked {
     Epoch epoch = 0;
     Sequence through = 0;
-    Millis again_at = 0;  // when the last key that is waited for expires; 0: there is none
-    uint64_t marks = 0;   // that were written when those records were seen to be committed; 0: they are not yet
+    Micros held_since = kNever;  // when a walk first met a key that is waited for
+    uint64_t marks = 0;          // that were written when those records were seen to be committed; 0: they are not yet
   };
 
-  void look_at(const engine::Database& database, const protocol::Placement& placement, Slot slot, std::string_view key,
-               Millis now);
+  // Returns whether the slot's walk has ended. It takes its work from `keys_left`.
+  [[nodiscard]] bool walk(const Keys& keys, Slot slot, size_t& keys_left, Micros now);
+  void check_held(const Keys& keys, Micros now);
+  void refuse();
 
   TableVersion change_ = 0;
-  Millis waits_until_ = 0;        // at most, for keys to expire; 0 before the first walk
-  Millis again_at_ = INT64_MAX;   // the earliest of all slots
   std::vector<Checked> checked_;  // by slot; empty when there is no change
   uint32_t slot_ = 0;             // where the walk is
   engine::CopyCursor cursor_;
   std::pair<Slot, Epoch> cursor_of_;  // the slot and epoch that cursor_ belongs to
-  std::string example_;
-  bool found_ = false;
+  std::map<Slot, std::string> held_;  // the slots that wait, each for one key
+  protocol::KeysInTheWay found_;      // with any, the change is refused
   bool has_work_ = false;
   bool due_ = false;
 };

@@ -169,7 +169,7 @@ Store::KeysAt Store::find_keys(const protocol::CommandSpec& command, std::span<c
   Slot first = slot;
   for (const size_t position : key_positions_) {
     const std::string_view key = args[position];
-    if (rules_.placement.would_move(key)) return KeysAt::unsettled;
+    if (rules_.holds_back(key)) return KeysAt::unsettled;
     if (rules_.placement.makes_lock(key)) return KeysAt::elsewhere;  // its sender has an older table [lock-patterns]
     const Slot of_key = rules_.placement.slot_of(key);
     if (position == key_positions_.front()) first = of_key;
@@ -214,7 +214,7 @@ bool Store::unsettled(const protocol::Transaction& transaction) {
     key_positions_.clear();
     protocol::key_positions(*command.spec, command.args, key_positions_);
     for (const size_t position : key_positions_) {
-      if (rules_.placement.would_move(command.args[position])) return true;
+      if (rules_.holds_back(command.args[position])) return true;
     }
   }
   return false;
@@ -352,6 +352,7 @@ bool Store::has_turn(const Execution& execution) {
 bool Store::read(const Execution& execution, Millis margin) {
   ASSERT(chains_.view(execution.slot).active, "a member of the chain reads");
   ASSERT(execution.command->has(protocol::kReadonly), "only the head writes");
+  if (rules_.placement.changing()) return false;  // only the head knows whether moved keys are still served
   if (!find_keys(execution)) return false;
   if (locks_.any(execution.slot) && locks_.hides(execution.slot, key_hashes_)) return false;
   engine::ExecContext context = context_for(execution);

@@ -47,7 +47,7 @@ class Store final : private ChainObserver {
 
   // Runs the command. Its reply is sent now, or when the records that it depends on are committed. Returns
   // false, and does nothing, when the placement rules put one of its keys into another slot, or when a change of the
-  // rules that is under way would move one: such a key is not served by any node meanwhile. What takes long may be
+  // rules that is under way holds one back (MovedKeysGate). What takes long may be
   // suspended: then the slot is busy. REQUIRES: chains().heads(slot, 0), it is not busy, the arity fits,
   // executes(command).
   [[nodiscard]] bool execute(const Execution& execution);
@@ -100,6 +100,7 @@ class Store final : private ChainObserver {
 
   [[nodiscard]] engine::Database* database() { return database_.get(); }  // nullptr before the first table
   [[nodiscard]] const engine::Database* database() const { return database_.get(); }
+  [[nodiscard]] const KeyRules& rules() const { return rules_; }
   [[nodiscard]] Chains& chains() { return chains_; }
   [[nodiscard]] const Chains& chains() const { return chains_; }
   [[nodiscard]] TransactionLocks& locks() { return locks_; }

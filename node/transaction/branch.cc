@@ -277,13 +277,16 @@ void Branch::lock_named(const Step& step, const engine::ParsedStep& parsed, Part
   for (const std::string_view key : parsed.keys) {
     hashes.push_back(store_.database()->hash_of(key));
     if (step.db == engine::kGuestDatabase || store_.provisional->is_guest(step.slot, id_, key)) continue;
-    if (placement.would_move(key) || placement.makes_lock(key) || placement.slot_of(key) != step.slot) {
+    if (store_.rules().holds_back(key) || placement.makes_lock(key) || placement.slot_of(key) != step.slot) {
       give_up(Verdict::moved);
     }
     own.push_back(key);
   }
   const bool whole_slot = parsed.command != nullptr && protocol::covers_keyspace(*parsed.command);
   const bool claimed_more = (whole_slot || !hashes.empty()) && lock(step, hashes);
+  // The slot may have been closed while this step waited.
+  if (std::ranges::any_of(own, [&](std::string_view key) { return store_.rules().holds_back(key); }))
+    give_up(Verdict::moved);
   if (claimed_more && (whole_slot || !own.empty())) {
     // [transaction-time]: any earlier record of the slot may have removed one of these keys because it had expired.
     const Millis last_record = std::min(store_.chains().last_execution(step.slot), clock_of(step.slot));

@@ -20,11 +20,12 @@ enum class Refused : uint8_t { no, unknown, arity, no_login, sentinel_port, no_c
 [[nodiscard]] inline Refused why_refused(const Environment& env, const Client& client,
                                          const protocol::CommandSpec* command, size_t words) {
   if (command == nullptr) return Refused::unknown;
-  const bool lacks_cluster = command->has(protocol::kClusterOnly) && !env.role.speaks_cluster;
-  if (!lacks_cluster || words == 1) {
-    if (command->has(protocol::kContainer) && words > 1) return Refused::unknown;
-    if (!protocol::arity_fits(*command, words)) return Refused::arity;
+  bool lacks_cluster = false;
+  if (command->has(protocol::kClusterOnly | protocol::kContainer)) [[unlikely]] {
+    lacks_cluster = command->has(protocol::kClusterOnly) && !env.role.speaks_cluster;
+    if (command->has(protocol::kContainer) && words > 1 && !lacks_cluster) return Refused::unknown;
   }
+  if (!protocol::arity_fits(*command, words) && (!lacks_cluster || words == 1)) return Refused::arity;
   if (!client.login.authenticated && !command->has(protocol::kNoAuth) && env.password_needed())
     return Refused::no_login;
   if (env.role.is_sentinel && !protocol::runs_on_sentinel_port(command->id)) return Refused::sentinel_port;

@@ -63,21 +63,23 @@ class Patterns(PatternTest):
         self.assertEqual(self.patterns(), [PATTERN])
         self.assertEqual(self.client.call("LOCK", "RENEW", NAME, "ann", "TTL", LONG_MS)[0], token)
 
-    def test_during_a_removal_holders_can_release_and_nobody_can_acquire(self):
-        self.change_pattern("ADD", PATTERN)
-        self.hold(NAME, "ann", ttl=50_000)
-        ann = self.connect("r2")
+    def test_a_holder_renews_its_lock_during_a_change(self):
+        def change(verb):
+            with self.assertRaisesRegex(RedisError, NAME):
+                self.change_pattern(verb, PATTERN)
+            refused.append(verb)
 
-        def renewal_is_refused():
-            reply = ann.pipeline([("LOCK", "RENEW", NAME, "ann", "TTL", 50_000)])[0]
-            return isinstance(reply, RedisError) and reply
-        with Threads() as threads:
-            threads.start(self.change_pattern, "REMOVE", PATTERN)
-            self.assert_error(threads.wait_for("the removal to begin", renewal_is_refused), "^TRYAGAIN")
-            self.assert_error(ann.pipeline([("LOCK", "ACQUIRE", "job:8:mutex", "bob", "TTL", 1000)])[0], "^TRYAGAIN")
-            self.assertEqual(ann.call("GET", NAME), b"ann")
-            self.assertEqual(ann.call("LOCK", "RELEASE", NAME, "ann"), 1)
-        self.assertFalse(self.is_lock(NAME))
+        def renew_until_refused():
+            self.assertEqual(ann.call("SET", NAME, "ann", "IFEQ", "ann", "PX", 50_000), "OK")
+            return verb in refused
+        ann, refused = self.connect("r2"), []
+        for verb in ("ADD", "REMOVE"):
+            self.assertEqual(ann.call("SET", NAME, "ann", "NX", "PX", 50_000), "OK")
+            with Threads() as threads:
+                threads.start(change, verb)
+                threads.wait_for("the refusal", renew_until_refused)
+            self.assertEqual(ann.call("DELIFEQ", NAME, "ann"), 1)
+            self.change_pattern(verb, PATTERN)
 
     def test_the_command_line(self):
         def output(*words):
@@ -135,6 +137,14 @@ class UnderContention(PatternTest):
         def wait_for_grants():
             enough = len(self.tenures) + 20
             threads.wait_for("more grants", lambda: len(self.tenures) >= enough)
+
+        def is_changed():  # On a slow machine a holder may outlast the change's patience.
+            try:
+                self.change_pattern(verb, PATTERN)
+                return True
+            except RedisError as error:
+                self.assertIn(NAME, str(error))
+                return False
         with Threads() as threads:
             for number, router in enumerate(["r1", "r2"] * 2):
                 threads.start(self.contend, self.connect(router), number, threads.ending)
@@ -144,7 +154,7 @@ class UnderContention(PatternTest):
                 if held:
                     self.abandon.release()
                     threads.wait_for("a holder that stays", lambda: self.abandoned.acquire(blocking=False))
-                self.change_pattern(verb, PATTERN)
+                threads.wait_for("the change", is_changed)
                 self.assertEqual(self.is_lock(NAME), verb == "ADD")
             wait_for_grants()
         tenures = sorted(tenure for tenure in self.tenures if tenure[0] < tenure[1])

@@ -299,6 +299,25 @@ TEST_CASE("LockLines: a waiter keeps a free name from later ones for a second, a
   CHECK(f.reply(both) == granted(3, 60000));
 }
 
+TEST_CASE("LockLines: a waiter for several names is passed only a few times", "[all-names]") {
+  const Millis hold = GENERATE(3000, 60'000);
+  LockFixture f;
+  int owners = 0;
+  const auto take = [&](char name) {
+    return f.wait(concat("LOCK ACQUIRE lock:", name, ' ', ++owners, " TTL ", hold, " WAIT 9000000"));
+  };
+  take('a');
+  f.pass(hold / 2);
+  take('b');
+  const uint64_t both = f.wait("LOCK ACQUIRE lock:a both TTL 100 WAIT 9000000 WITH lock:b");
+  for (int i = 0; i < 10; ++i) {
+    take('a');
+    take('b');
+  }
+  for (Millis waited = 0; waited < 4 * hold && f.reply(both) == "none"; waited += 100) f.pass(100);
+  CHECK(f.reply(both).starts_with("*2"));
+}
+
 TEST_CASE("LockLines: whatever waiters ask for, no lock has two holders and all are served", "[all-names][lock-line]") {
   const uint64_t seed = GENERATE(range<uint64_t>(1, 30));
   CAPTURE(seed);

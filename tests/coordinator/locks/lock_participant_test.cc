@@ -582,4 +582,23 @@ TEST_CASE("Locks in a transaction: a part that begins or ends during a snapshot 
   CHECK((restored.snapshot() == expected));
 }
 
+TEST_CASE("Locks in a transaction: LIST and INFO answer when a pin lasts, and all else waits", "[pins-shown]") {
+  Spanning f;
+  f.run(GENERATE("SET lock:a me PX 500", "LOCK ACQUIRE lock:a me TTL 500 SHARED"));
+  f.prepare(1, {"EXISTS lock:a"});
+  f.settle();
+  const uint64_t keys = f.submit("KEYS *"), exists = f.submit("EXISTS lock:a");
+  const uint64_t list = f.submit("LOCK LIST"), info = f.submit("LOCK INFO lock:a");
+  f.pass(100);
+  CHECK(f.reply(list) == "none");
+  f.pass(LockParticipant::kPinLasts / kMicrosPerMilli);
+  CHECK(f.reply(list) == "*1\r\n$6\r\nlock:a\r\n");
+  CHECK(f.reply(info).ends_with("holders\r\n:1\r\n$9\r\npinned_ms\r\n:1000\r\n"));
+  CHECK(f.reply(keys) == "none");
+  CHECK(f.reply(exists) == "none");
+  f.end(1, true);
+  CHECK(f.await(exists) == ":0\r\n");
+  CHECK(f.service.lasting_pins().empty());
+}
+
 }  // namespace chainring::coordinator

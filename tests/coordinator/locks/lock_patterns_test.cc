@@ -50,19 +50,22 @@ TEST_CASE("Lock patterns: a router with an older table takes its request elsewhe
   CHECK(f.run("SET job:lock me NX", 1) == kOk);
 }
 
-TEST_CASE("Lock patterns: while one is removed its locks are read and released, but not granted or renewed",
+TEST_CASE("Lock patterns: while one is removed its locks are renewed and released, but not granted",
           "[lock-patterns]") {
   Patterned f;
   f.follow(true, true);
   f.run("LOCK ACQUIRE job:lock me TTL 5000");
   const uint64_t waiter = f.wait("LOCK ACQUIRE job:lock you TTL 100 WAIT 9000");
   f.follow(true, false);
-  for (const char* line : {"SET other:lock me NX", "LOCK ACQUIRE other:lock me TTL 5", "LOCK RENEW job:lock me TTL 5",
-                           "PERSIST job:lock", "HSET other:lock field 1", "COPY job:lock other:lock"}) {
+  for (const char* line : {"SET other:lock me NX", "LOCK ACQUIRE other:lock me TTL 5", "HSET other:lock field 1",
+                           "COPY job:lock other:lock"}) {
     CAPTURE(line);
     CHECK(f.run(line).starts_with("-TRYAGAIN the pattern"));
   }
   CHECK(f.run("SET lock:also:lock me") == kOk);  // its prefix keeps it a lock
+  CHECK(f.run("LOCK RENEW job:lock me TTL 6000") == granted(1, 6000));
+  CHECK(f.exec({"PEXPIRE job:lock 7000", "SET {job:lock}:helper 1 PX 10"}) == "*2\r\n:1\r\n+OK\r\n");
+  f.pass(10);
   CHECK(f.run("GET job:lock") == "$2\r\nme\r\n");
   CHECK(f.verdict() == PatternVerdict{true, std::nullopt});
   CHECK(f.run("LOCK RELEASE job:lock me") == ":1\r\n");
@@ -71,23 +74,23 @@ TEST_CASE("Lock patterns: while one is removed its locks are read and released, 
   CHECK(f.verdict() == PatternVerdict{false, std::nullopt});
 }
 
-TEST_CASE("Lock patterns: a removal waits for locks that expire within a minute, and is refused for others",
-          "[lock-patterns]") {
+TEST_CASE("Lock patterns: a removal waits for locks that go soon, and is refused for others", "[lock-patterns]") {
   Patterned f;
   f.limit_locks(100'000);
   f.follow(true, true);
   for (uint64_t i = 0; i < LookBudget::kPerTurn / 2; ++i) f.submit(concat("SET lock:", i, " me"));  // for several turns
   f.db = 3;
-  f.run(concat("SET job:lock me PX ", protocol::kLockPatternWait));
+  f.run("SET job:lock me PX 500");
   f.follow(true, false);
   CHECK(f.verdict() == PatternVerdict{true, std::nullopt});
-  f.pass(protocol::kLockPatternWait);
+  f.pass(500);
   f.pass(PatternRemoval::kRecheckInterval / kMicrosPerMilli);
   CHECK(f.verdict() == PatternVerdict{false, std::nullopt});
 
   f.follow(true, true);
-  f.run(concat("SET job:lock me", GENERATE(false, true) ? concat(" PX ", protocol::kLockPatternWait + 1) : ""));
+  f.run(concat("SET job:lock me", GENERATE(false, true) ? " PX 3000" : ""));
   f.follow(true, false);
+  f.pass(protocol::kHoldersWait / kMicrosPerMilli);
   CHECK(f.verdict() == PatternVerdict{false, "job:lock"});
 }
 
@@ -100,6 +103,7 @@ TEST_CASE("Lock patterns: a removal sees the grant that was in flight when it be
   f.turn();
   CHECK(f.verdict().is_open);
   f.settle();
+  f.pass(protocol::kHoldersWait / kMicrosPerMilli);
   CHECK(f.verdict().in_the_way == "job:lock");
 }
 

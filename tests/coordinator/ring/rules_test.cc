@@ -137,14 +137,13 @@ TEST_CASE("RulesCheck.decide: a key that would be moved ends the change, and is 
   CHECK(f.ring.rules().empty());
 }
 
-TEST_CASE("RulesCheck.decide: a lock pattern waits for keys that expire, and is refused for others",
-          "[lock-patterns]") {
+TEST_CASE("RulesCheck.decide: a lock pattern is refused for a key that a node has found", "[lock-patterns]") {
   Fixture f;
   f.ring.apply(RulesEntry{RulesVerb::add, protocol::kLockRuleMark + std::string("**:lock")});
   CHECK_FALSE(f.judge().has_value());
-  CHECK(f.check.next_check() == f.now + RulesCheck::kPatience + protocol::kLockPatternWait * kMicrosPerMilli);
+  CHECK(f.check.next_check() == f.now + RulesCheck::kPatience);
   f.check.on_statement({2, f.ring.rules_change().since, true, "job:lock", {}});
-  CHECK(contains_text(f.judge().value().refusal, "does not expire within a minute: 'job:lock'"));
+  CHECK(contains_text(f.judge().value().refusal, "still exists: 'job:lock'"));
 }
 
 TEST_CASE("RulesCheck.decide: a lock pattern is removed only when no lock matches it", "[lock-patterns]") {

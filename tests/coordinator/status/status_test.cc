@@ -203,6 +203,17 @@ TEST_CASE("find_problems: protected keys beyond their share where keys are evict
   CHECK(mentions(problems[1].next, "one address"));
 }
 
+TEST_CASE("find_problems: a pin that lasts is named by its token", "[pins-shown]") {
+  StatusFixture f;
+  f.facts.lease_ms = {1, 1, 1};
+  f.facts.coordinators.pop_back();
+  f.facts.pins = {2, 7000, 4711};
+  const std::vector<StatusProblem> problems = find_problems(f.ring, f.facts);
+  REQUIRE(problems.size() == 1);
+  CHECK(problems[0].kind == "locks_pinned");
+  CHECK(mentions(problems[0].what, "2 locks for up to 7 s, such as the one with the token 4711"));
+}
+
 TEST_CASE("status_report: it suggests a rule for many transactions of all nodes together, until that is in force") {
   StatusFixture f;
   f.facts.loads[1].rule_candidates = {{"shop:(*):**", false, 600}, {"rare:(*):**", false, 999}};

@@ -21,8 +21,10 @@ TEST_CASE("MovedKeysCheck.statement: waits until no start from the log can bring
   rig.map.next_rules = {"bull:(*):**"};
   rig.apply_map();
   MovedKeysCheck check;
-  check.follow(rig.view.table);
-  check.work(rig.store.database(), rig.store.chains(), rig.view.table.placement(), 100'000, 0);
+  MovedKeysGate gate;
+  check.follow(rig.view.table, gate);
+  check.work({*rig.store.database(), rig.store.chains(), rig.store.locks(), rig.view.table.placement(), gate}, 100'000,
+             0);
   const auto is_stated = [&] {
     const MovedKeysCheck::Marks marks{rig.log.marks(), rig.log.synced_marks()};
     return !check.statement(rig.store.chains(), rig.view.table, rig.view.self, marks).runs.empty();

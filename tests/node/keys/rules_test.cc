@@ -141,6 +141,8 @@ TEST_CASE("MovedKeysCheck.work: no key is passed over when the slot before it st
   testing::Log content;
   Chains chains(content);
   MovedKeysCheck check;
+  MovedKeysGate gate;
+  const TransactionLocks locks;
   protocol::TableMessage message;
   message.rules_change = 1;
   message.next_rules = kBull;
@@ -152,14 +154,14 @@ TEST_CASE("MovedKeysCheck.work: no key is passed over when the slot before it st
     message.ranges = std::move(ranges);
     table = *ring::Table::from_message(message);
     REQUIRE(chains.membership().apply_table(table, kSelf, 1).ok());
-    check.follow(table);
+    check.follow(table, gate);
   };
   apply_table({{0, kSlotCount - 1, 0, {}, 1, {kSelf}, {}}});
   apply_table({{0, kSlotCount - 1, 1, {kSelf}, 0, {}, {}}});
-  check.work(&database, chains, table.placement(), 60, 0);
+  check.work({database, chains, locks, table.placement(), gate}, 60, 0);
   apply_table(
       {{0, 4, 1, {kSelf}, 0, {}, {}}, {5, 5, 1, {kSelf}, 2, {kSelf}, {}}, {6, kSlotCount - 1, 1, {kSelf}, 0, {}, {}}});
-  check.work(&database, chains, table.placement(), 100'000, 0);
+  check.work({database, chains, locks, table.placement(), gate}, 100'000, 0);
   CHECK(check.statement(chains, table, kSelf, {}).found);
 }
 
@@ -216,13 +218,12 @@ struct AddingPattern {
   const std::vector<std::string> pattern = {concat(protocol::kLockRuleMark, "**:lock")};
 };
 
-TEST_CASE_METHOD(AddingPattern, "Node: a lock pattern waits for the matching keys that expire within a minute",
-                 "[lock-patterns]") {
-  CHECK(scene.say(client, "SET job:lock me PX 1000") == "+OK\r\n");
+TEST_CASE_METHOD(AddingPattern, "Node: a lock pattern waits for the matching keys that go soon", "[lock-patterns]") {
+  CHECK(scene.say(client, "SET job:lock me PX 300") == "+OK\r\n");
   scene.say(client, "SELECT 3");
-  CHECK(scene.say(client, "SET job:lock me PX 3000") == "+OK\r\n");
+  CHECK(scene.say(client, "SET job:lock me PX 700") == "+OK\r\n");
   begin();
-  scene.pass(2900 * kMicrosPerMilli);
+  scene.pass(600 * kMicrosPerMilli);
   const auto waiting = checked(scene);
   REQUIRE(waiting.has_value());
   CHECK_FALSE(waiting->found);
@@ -234,14 +235,17 @@ TEST_CASE_METHOD(AddingPattern, "Node: a lock pattern waits for the matching key
   CHECK(covers_all(*done, 1));
 }
 
-TEST_CASE_METHOD(AddingPattern, "Node: a lock pattern is refused for a matching key that lives longer than a minute",
-                 "[lock-patterns]") {
-  CHECK(scene.say(client, GENERATE("SET job:lock me", "SET job:lock me PX 61000")) == "+OK\r\n");
+TEST_CASE_METHOD(AddingPattern, "Node: a lock pattern is refused for a matching key that stays", "[lock-patterns]") {
+  CHECK(scene.say(client, GENERATE("SET job:lock me", "SET job:lock me PX 3000")) == "+OK\r\n");
+  scene.say(client, "SET other:lock me");
   begin();
+  REQUIRE_FALSE(checked(scene).value().found);
+  CHECK(scene.say(client, "PEXPIRE job:lock 3000") == ":1\r\n");
+  scene.pass(2 * protocol::kHoldersWait);
   const auto statement = checked(scene);
   REQUIRE(statement.has_value());
   CHECK(statement->found);
-  CHECK(statement->example == "job:lock");
+  CHECK_THAT(statement->example, Catch::Contains("job:lock") && Catch::Contains("other:lock"));
 }
 
 TEST_CASE_METHOD(AddingPattern, "Node: a placement rule waits for no key to expire") {
@@ -251,11 +255,13 @@ TEST_CASE_METHOD(AddingPattern, "Node: a placement rule waits for no key to expi
   CHECK(checked(scene).value().found);
 }
 
-TEST_CASE_METHOD(AddingPattern, "Node: a key that becomes a lock is served neither during the change nor after it",
+TEST_CASE_METHOD(AddingPattern,
+                 "Node: a key that becomes a lock is served neither after the search of its slot nor after the change",
                  "[lock-patterns]") {
   const ConnId early = scene.router(0xa1), late = scene.router(0xa2);
   const Slot slot = protocol::slot_of("job:lock");
   begin();
+  REQUIRE(covers_all(checked(scene).value(), 1));
   CHECK(scene.say(client, "SET job:lock me NX").empty());
   ask_in(scene, early, 1, slot, {"SET", "job:lock", "other", "NX"});
   finish();

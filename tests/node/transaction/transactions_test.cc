@@ -478,4 +478,22 @@ TEST_CASE("Participant: a key that a lock pattern has made a lock is not written
   CHECK(part.step(1, {"SET", "job:lock", "me"}) == "moved");
 }
 
+TEST_CASE("Participant: a slot is not reported free of matching keys while an open transaction may create one",
+          "[lock-patterns]") {
+  Part part;
+  part.scene.say(part.client, "SET job:lock me");
+  part.scene.next_rules = std::vector{concat(protocol::kLockRuleMark, "**:lock")};
+  part.scene.table(1, {kSelf});
+  part.scene.settle();
+  CHECK(part.step(1, {"EXISTS", "{job:lock}:helper"}) == ":0\r\n");
+  CHECK(part.scene.say(part.client, "DEL job:lock") == ":1\r\n");
+  part.scene.pass(200 * kMicrosPerMilli);
+  size_t runs = 0;
+  for (const Frame& frame : part.scene.frames(part.scene.coordinator)) {
+    if (frame.type == FrameType::rules_checked)
+      runs = decode<protocol::RulesChecked>(frame.payload).value().runs.size();
+  }
+  CHECK(runs == 2);  // the slots before it, and those after it
+}
+
 }  // namespace chainring::node::test

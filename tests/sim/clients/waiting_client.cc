@@ -26,10 +26,17 @@ void WaitingClient::call() {
   if (claim_.grant.token != 0) return call_as_holder();
   if (!claim_.names.empty()) return acquire();
   const uint64_t choice = random_.below(100);
-  if (choice < 25) return ask(Call::other, {"SET", std::string(kPatternKey), "taken", "NX", "PX", "400"});
+  if (choice < (holds_pattern_key_ ? 70 : 25)) return use_pattern_key();
   if (choice < 35) return ask(Call::other, {"SET", concat("kept:", random_.below(kProtectedKeys)), "taken", "NX"});
   begin_claim();
   acquire();
+}
+
+void WaitingClient::use_pattern_key() {
+  const std::string key(kPatternKey), owner = concat("w", plan_.id);
+  if (!holds_pattern_key_) return ask(Call::pattern_key, {"SET", key, owner, "NX", "PX", "400"});
+  if (random_.percent(10)) return ask(Call::pattern_key, {"DELIFEQ", key, owner});
+  ask(Call::pattern_key, {"SET", key, owner, "IFEQ", owner, "PX", "400"});
 }
 
 void WaitingClient::begin_claim() {
@@ -109,6 +116,9 @@ void WaitingClient::lost() {
 void WaitingClient::take_reply(const protocol::ReplyValue& reply) {
   const Call what = std::exchange(what_, Call::other);
   if (std::exchange(is_named_, false)) set_up({"CLIENT", "SETNAME", ""});
+  if (what == Call::pattern_key && std::exchange(holds_pattern_key_, reply.text == "OK") &&
+      reply.text.starts_with("TRYAGAIN the pattern"))
+    complain("could not renew or release its lock while a pattern was removed");  // [holders-served]
   if (reply.kind == Kind::error) {
     if (what == Call::write && reply.text.starts_with("FENCED")) return note_gone();
     if (accepts(reply) && what == Call::acquire) claim_.is_unsure = true;

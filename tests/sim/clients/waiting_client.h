@@ -1,7 +1,7 @@
 // A simulated client that waits in line for locks: for one, for two at once, or for a place in a semaphore. While it
 // holds a lock it renews it and makes guarded writes. Now and then it misbehaves as real clients do: it hangs up and
-// asks again elsewhere, it lets its lock expire, or it writes after that. It also takes a lock under a name that an
-// operator turns from data into a Raft lock and back, and makes protected keys.
+// asks again elsewhere, it lets its lock expire, or it writes after that. It also takes and renews a lock under a name
+// that an operator turns from data into a Raft lock and back, and makes protected keys.
 //
 // Thread-safety: none.
 #pragma once
@@ -26,7 +26,7 @@ class WaitingClient final : public RouterClient {
   using RouterClient::RouterClient;
 
  private:
-  enum class Call : uint8_t { other, acquire, renew, token, release, write, length, list };
+  enum class Call : uint8_t { other, acquire, renew, token, release, write, length, list, pattern_key };
   // One owner, from its first request until the client forgets it.
   struct Claim {
     std::vector<std::string> names;  // empty: there is no claim
@@ -46,6 +46,7 @@ class WaitingClient final : public RouterClient {
   void lost() override;
 
   void ask(Call what, const Command& command);
+  void use_pattern_key();
   void begin_claim();
   void acquire();
   void call_as_holder();
@@ -59,6 +60,7 @@ class WaitingClient final : public RouterClient {
 
   Call what_ = Call::other;
   Claim claim_;
+  bool holds_pattern_key_ = false;
   bool is_named_ = false;  // the connection has the name of a guard
 };
 
