@@ -74,9 +74,9 @@ struct TravellingKey {
   // Only the key's own deadline can be told by another clock.
   [[nodiscard]] Status check_clock() const {
     if (context.wall_ahead == 0) return {};
-    TextScratch scratch;
-    const std::optional<KeyView> view = database.view(slot, name, db, scratch);
-    if (!view || database.deadline_of(slot, name, db) == view->deadline) return {};
+    const KeyStore& store = database.store();
+    const Entry* const entry = store.find(store.key_in(slot, name, db));
+    if (entry == nullptr || !entry->has_expiring_elements()) return {};
     return {ErrorCode::invalid_argument, "ERR a hash with fields that expire cannot move between locks and other keys"};
   }
 

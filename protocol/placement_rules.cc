@@ -9,6 +9,7 @@ namespace chainring::protocol {
 namespace {
 
 constexpr char kSegmentEnd = ':';
+constexpr size_t kLongNameStepsMax = size_t{1} << 20;  // for all lock patterns together; a few milliseconds
 
 Status refused(std::string_view pattern, std::string_view why) {
   constexpr size_t kShownBytesMax = 64;
@@ -74,10 +75,11 @@ struct PlacementRule::Walk {
 
 // Wildcards before the last `**` need not be tried again with other lengths, because that `**` can match whatever they
 // could. Among the `*` after it only the last one is tried again: all of them end at the same ':' at the latest.
-std::optional<std::string_view> PlacementRule::tag_of(std::string_view key) const {
-  if (key.size() > kPlacementKeyBytesMax) return std::nullopt;
+template <class MayGoOn>
+std::optional<std::string_view> PlacementRule::match(std::string_view key, MayGoOn may_go_on) const {
   Walk now, within, anything;
   for (;;) {
+    if (!may_go_on()) return std::nullopt;
     if (now.part == parts_.size()) {
       if (now.at == key.size()) break;
     } else if (const Part& part = parts_[now.part]; part.kind != Kind::literal) {
@@ -115,6 +117,21 @@ std::optional<std::string_view> PlacementRule::tag_of(std::string_view key) cons
   return key.substr(now.open, now.close - now.open);
 }
 
+std::optional<std::string_view> PlacementRule::tag_of(std::string_view key) const {
+  if (key.size() > kPlacementKeyBytesMax) return std::nullopt;
+  return match(key, [] { return true; });
+}
+
+// The literal end of the pattern is compared first, so that `**:lock` rules out a name of any length at once.
+bool PlacementRule::may_fit(std::string_view name, size_t& steps) const {
+  std::string_view rest = name;
+  for (auto part = parts_.rbegin() + 1; part != parts_.rend() && part->kind == Kind::literal; ++part) {
+    if (!rest.ends_with(part->byte)) return false;
+    rest.remove_suffix(1);
+  }
+  return match(name, [&steps] { return steps > 0 && --steps > 0; }) || steps == 0;
+}
+
 std::bitset<256> PlacementRule::first_bytes() const {
   const Part& first = parts_.at(parts_.front().kind == Kind::open ? 1 : 0);
   std::bitset<256> bytes;
@@ -140,6 +157,14 @@ bool PlacementRules::matches_lock_rule(std::string_view key) const {
   const std::string_view tag = hash_tag(key);
   return std::ranges::any_of(lock_rules_, [&](const PlacementRule& rule) {
     return rule.tag_of(key) || (tag.size() != key.size() && rule.tag_of(tag));
+  });
+}
+
+bool PlacementRules::may_fit_lock_rule(std::string_view key) const {
+  const std::string_view tag = hash_tag(key);
+  size_t steps = kLongNameStepsMax;
+  return std::ranges::any_of(lock_rules_, [&](const PlacementRule& rule) {
+    return rule.may_fit(key, steps) || (tag.size() != key.size() && rule.may_fit(tag, steps));
   });
 }
 

@@ -9,6 +9,9 @@
 // A lock pattern is a rule of another kind [lock-patterns]. It has no parentheses, and the keys that match it, whole or
 // by their {tag}, are in no slot but at the coordinators. Lists of rules have it with kLockRuleMark in front.
 //
+// Rules and patterns apply to names of at most kPlacementKeyBytesMax. That limit cannot change, because it has decided
+// where stored keys are. A longer name that fits a lock pattern is refused [long-lock-names].
+//
 // Thread-safety: immutable values. Cost: none for a key whose first byte begins no rule. A rule with wildcards takes at
 // most kPlacementKeyBytesMax squared steps, and hardly ever more than the key's length.
 #pragma once
@@ -32,8 +35,9 @@ inline constexpr size_t kPlacementRulesMax = 64;
 inline constexpr size_t kPlacementPatternBytesMax = 256;
 inline constexpr size_t kPlacementKeyBytesMax = 512;  // longer keys match no rule
 inline constexpr char kLockRuleMark = ')';            // no other rule can begin with it
-// A change of the lock patterns waits for matching keys that expire within this time, and is refused for others.
-inline constexpr Millis kLockPatternWait = 60 * kMillisPerSecond;
+inline constexpr std::string_view kTooLongForPattern =
+    "ERR a name that matches a lock pattern may have at most 512 bytes; shorten it, or begin it with one of the "
+    "lock-prefixes";
 
 [[nodiscard]] inline bool is_lock_rule(std::string_view rule) { return rule.starts_with(kLockRuleMark); }
 
@@ -44,6 +48,9 @@ class PlacementRule {
 
   // The tag of a key that matches. Lifetime: the key's.
   [[nodiscard]] std::optional<std::string_view> tag_of(std::string_view key) const;
+  // Whether a name of any length fits the pattern. It subtracts its work from `steps`, and returns true when they run
+  // out. REQUIRES: the rule is a lock pattern.
+  [[nodiscard]] bool may_fit(std::string_view name, size_t& steps) const;
   // The bytes with which a key that matches can begin.
   [[nodiscard]] std::bitset<256> first_bytes() const;
 
@@ -54,6 +61,11 @@ class PlacementRule {
     char byte;  // of a literal
   };
   struct Walk;
+
+  // Calls may_go_on() before each step, and finds no match once that returns false.
+  template <class MayGoOn>
+  [[nodiscard]] std::optional<std::string_view> match(std::string_view key, MayGoOn may_go_on) const;
+
   std::vector<Part> parts_;
 };
 
@@ -74,9 +86,15 @@ class PlacementRules {
   }
   // Whether a lock pattern matches. Keys that begin with a lock prefix are locks, too (protocol/lock_keys.h).
   [[nodiscard]] bool makes_lock(std::string_view key) const { return !lock_rules_.empty() && matches_lock_rule(key); }
+  // Whether only its length keeps a lock pattern from making the key a lock. This takes a bounded number of steps, and
+  // is also true of a name for which they are not enough. REQUIRES: the key is no lock.
+  [[nodiscard]] bool is_too_long_for_pattern(std::string_view key) const {
+    return key.size() > kPlacementKeyBytesMax && !lock_rules_.empty() && may_fit_lock_rule(key);
+  }
 
  private:
   [[nodiscard]] bool matches_lock_rule(std::string_view key) const;
+  [[nodiscard]] bool may_fit_lock_rule(std::string_view key) const;
 
   std::vector<PlacementRule> rules_;
   std::vector<PlacementRule> lock_rules_;
@@ -99,6 +117,9 @@ class Placement {
   [[nodiscard]] Slot slot_of(std::string_view key, std::string_view tag) const { return in_force_.slot_of(key, tag); }
   [[nodiscard]] bool changing() const { return changing_; }
   [[nodiscard]] bool makes_lock(std::string_view key) const { return in_force_.makes_lock(key); }
+  [[nodiscard]] bool is_too_long_for_pattern(std::string_view key) const {
+    return in_force_.is_too_long_for_pattern(key);
+  }
   // Whether the change that is under way would make the key a lock, or data again.
   [[nodiscard]] bool would_change_kind(std::string_view key) const {
     return changing_ && next_.makes_lock(key) != in_force_.makes_lock(key);

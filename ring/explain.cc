@@ -21,6 +21,10 @@ std::string reason_of(const Table& table, std::string_view key) {
     }
   }
   const std::string_view tag = protocol::PlacementRules().tag_of(key);
+  if (tag == key && key.size() > protocol::kPlacementKeyBytesMax) {
+    return concat("the whole key, because no rule applies to a key of more than ", protocol::kPlacementKeyBytesMax,
+                  " bytes");
+  }
   return tag == key ? "the whole key" : concat("its tag '", tag, "'");
 }
 

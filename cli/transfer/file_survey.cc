@@ -121,8 +121,8 @@ Status FileSurvey::take_key(const engine::RdbRecord& record) {
                         ", but the highest database of Chainring is ", engine::kDatabaseCount - 1));
   }
   if (record.first) ++keys;
-  if (record.first && record.deadline > checks_.now && !fits_lock(record) && checks_.locks.has(record.key)) {
-    if (!checks_.skip_unsupported) return in_file(file.input.path, too_large_for_lock(record.key));
+  if (record.first && record.deadline > checks_.now && checks_.locks.has(record.key) && !checks_.locks.fits(record)) {
+    if (!checks_.skip_unsupported) return in_file(file.input.path, checks_.locks.too_large(record.key));
     checks_.on_skipped(concat("skipping the key ", quoted_name(record.key), " in database ", record.db,
                               ", which is too large for a lock"));
   }
@@ -159,8 +159,9 @@ Status FileSurvey::take_command(std::span<const std::string_view> words) const {
                    "old server rewrite its file with BGREWRITEAOF, or import its RDB file")};
   }
   // The size of a lock that other commands build is known only at the end of the replay.
-  const bool is_large = command->spec->id == protocol::CommandId::set && !fits_lock(words[1], words[2]);
-  return is_large && !checks_.skip_unsupported && checks_.locks.has(words[1]) ? too_large_for_lock(words[1]) : Status();
+  const bool is_large = command->spec->id == protocol::CommandId::set && checks_.locks.has(words[1]) &&
+                        !checks_.locks.fits(words[1], words[2]);
+  return is_large && !checks_.skip_unsupported ? checks_.locks.too_large(words[1]) : Status();
 }
 
 }  // namespace chainring::cli

@@ -14,22 +14,32 @@ constexpr size_t kImportedLockBytesMax = coordinator::kLockCommandBytesMax / 2;
 
 }  // namespace
 
-bool LockNames::has(std::string_view key) const { return protocol::is_lock_key(key, prefixes, placement); }
-
-bool fits_lock(std::string_view name, std::string_view string_value) {
-  return name.size() <= coordinator::kLockKeyBytesMax && string_value.size() <= coordinator::kLockValueBytesMax;
+bool LockNames::has(std::string_view key) const {
+  return protocol::is_lock_key(key, prefixes, placement) || placement.is_too_long_for_pattern(key);
 }
 
-bool fits_lock(const engine::RdbRecord& record) {
+bool LockNames::fits(std::string_view name, std::string_view string_value) const {
+  return protocol::is_lock_key(name, prefixes, placement) && name.size() <= coordinator::kLockKeyBytesMax &&
+         string_value.size() <= coordinator::kLockValueBytesMax;
+}
+
+bool LockNames::fits(const engine::RdbRecord& record) const {
   const engine::RdbValue& value = record.value;
   if (!record.last) return false;
-  if (value.type == engine::ValueType::string) return fits_lock(record.key, value.text);
+  if (value.type == engine::ValueType::string) return fits(record.key, value.text);
   size_t bytes = 0;
   for (size_t i = 0; i < value.elements.size(); ++i) bytes += value.elements[i].size();
-  return bytes <= kImportedLockBytesMax && fits_lock(record.key, "");
+  return bytes <= kImportedLockBytesMax && fits(record.key, "");
 }
 
-Status too_large_for_lock(std::string_view name) {
+Status LockNames::too_large(std::string_view name) const {
+  if (!protocol::is_lock_key(name, prefixes, placement)) {
+    return {ErrorCode::invalid_argument,
+            concat("the key ", quoted_name(name), " matches a lock pattern, but its name has more than ",
+                   protocol::kPlacementKeyBytesMax,
+                   " bytes; rename the key, add the pattern after the import, or add --skip-unsupported to leave the "
+                   "key out")};
+  }
   return {ErrorCode::invalid_argument,
           concat("the key ", quoted_name(name),
                  " has the name of a Raft lock, but is too large for a lock; rename the key, use a cluster with other "

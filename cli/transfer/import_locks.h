@@ -18,17 +18,17 @@ namespace chainring::cli {
 
 // Which names are locks in the cluster.
 struct LockNames {
+  // Also true of a name that is too long for its lock pattern. Such a key never fits [long-lock-names].
   [[nodiscard]] bool has(std::string_view key) const;
+  // Whether the key of this record can be written as a lock. REQUIRES: it is the first record of the key.
+  [[nodiscard]] bool fits(const engine::RdbRecord& record) const;
+  [[nodiscard]] bool fits(std::string_view name, std::string_view string_value) const;
+  // The error for a key that does not fit. REQUIRES: has(name).
+  [[nodiscard]] Status too_large(std::string_view name) const;
 
   std::vector<std::string> prefixes;
   protocol::Placement placement{};  // has the lock patterns, and the placement rules
 };
-
-// Whether the key of this record can be written as a lock. REQUIRES: it is the first record of the key.
-[[nodiscard]] bool fits_lock(const engine::RdbRecord& record);
-[[nodiscard]] bool fits_lock(std::string_view name, std::string_view string_value);
-// The error for a key that does not fit.
-[[nodiscard]] Status too_large_for_lock(std::string_view name);
 
 // Locks expire by their own clock, which an import cannot hold, and FLUSHALL and SWAPDB do not affect them. So while
 // commands are replayed, each lock is an ordinary key under a stand-in name, on which every command works as it did at

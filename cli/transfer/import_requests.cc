@@ -7,6 +7,8 @@
 #include "base/bytes.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "engine/absent_keys.h"
+#include "engine/rdb/rdb_format.h"
 #include "protocol/resp.h"
 
 namespace chainring::cli {
@@ -17,16 +19,21 @@ using engine::RdbRecord;
 using engine::ValueType;
 
 constexpr size_t kKeysPerScript = 128;
+static_assert(kKeysPerScript <= engine::AbsentKeys::kKeysMax);
+// A script that begins like this has found its keys absent, so it protects them when it creates them [protected-keys].
+constexpr std::string_view kProtectsKeys =
+    "for _, key in ipairs(KEYS) do while redis.call('EXISTS', key) == 1 do redis.call('UNLINK', key) end end ";
 constexpr std::string_view kWritesKeys =
     "for i, key in ipairs(KEYS) do "
     "local command, value, deadline = ARGV[3 * i - 2], ARGV[3 * i - 1], ARGV[3 * i] "
-    "if command == 'SET' then redis.call('SET', key, value, 'PXAT', deadline) "
+    "if command == 'SET' and deadline == '0' then redis.call('SET', key, value) "
+    "elseif command == 'SET' then redis.call('SET', key, value, 'PXAT', deadline) "
     "else redis.call('RESTORE', key, deadline, value, 'ABSTTL', 'REPLACE') end end";
 constexpr size_t kElementsPerRequest = 1024;  // even, so that a field stays with its value
 constexpr size_t kStringPieceBytes = size_t{512} << 10;
 constexpr size_t kGatheredKeyBytesMax = 1024;           // of its name and its value
 constexpr size_t kGatheredBytesMax = size_t{32} << 20;  // in memory, and in the file since the oldest
-constexpr std::string_view kLargeLocks = "keys with one of the lock-prefixes that are too large for a lock";
+constexpr std::string_view kLargeLocks = "keys with the name of a lock that are too large for a lock";
 
 std::string stream_id_text(const engine::RdbStreamId& id) { return concat(id.ms, '-', id.sequence); }
 
@@ -119,6 +126,9 @@ void ImportRequests::add(const RdbRecord& record, const ImportFile& file) {
     case RdbRecord::Kind::unsupported:
       end_key();
       return totals_.skip(kUnsupportedKeys, record.key);
+    case RdbRecord::Kind::aux:
+      protects_next_ = record.key == engine::kAuxProtected;
+      return;
     default:  // no command sets what the others say
       return;
   }
@@ -126,6 +136,7 @@ void ImportRequests::add(const RdbRecord& record, const ImportFile& file) {
 
 void ImportRequests::begin_key(const RdbRecord& record) {
   end_key();
+  const bool is_protected = std::exchange(protects_next_, false);
   if (++keys_seen_ <= options_.from.keys) return;
   while (!gathered_.empty() &&
          std::max(gathered_bytes_, record.offset - gathered_.front().offset) > kGatheredBytesMax) {
@@ -137,7 +148,7 @@ void ImportRequests::begin_key(const RdbRecord& record) {
   if (record.db == 0 && name_ == kImportProgressKey) return totals_.skip("the progress of another import", name_);
   if (options_.locks.has(name_)) {
     if (options_.stand_ins == nullptr) {
-      if (!fits_lock(record)) return totals_.skip(kLargeLocks, name_);  // the plan has allowed that
+      if (!options_.locks.fits(record)) return totals_.skip(kLargeLocks, name_);  // the plan has allowed that
       lock_ = record;
       return;
     }
@@ -145,6 +156,7 @@ void ImportRequests::begin_key(const RdbRecord& record) {
     name_ = LockStandIns::name_for(name_);
   }
   writes_ = true;
+  protects_ = is_protected;
   lasts_ = record.deadline == kNoDeadline;
   ++totals_.keys;
 }
@@ -154,7 +166,7 @@ void ImportRequests::end_key() {
   lock_.reset();
   sent_.keys = std::max(sent_.keys, keys_seen_);
   if (lasts_ && !fields_expire_) ++sent_.lasting;
-  writes_ = lasts_ = fields_expire_ = false;
+  writes_ = protects_ = lasts_ = fields_expire_ = false;
   length_ = 0;
 }
 
@@ -165,7 +177,7 @@ void ImportRequests::gather(const RdbRecord& record, Slot slot) {
   ByteWriter writer(strings);
   const bool is_string = record.value.type == ValueType::string;
   writer(name_, is_string, is_string ? std::string_view(record.value.text) : std::string_view(record.payload),
-         record.deadline);
+         record.deadline, protects_);
   gathered_bytes_ += strings.size() - before;
 }
 
@@ -173,17 +185,21 @@ void ImportRequests::write_oldest_gathered() {
   const std::string strings = std::exchange(by_slot_[gathered_.front().slot], {});
   for (ByteReader reader(strings); !reader.complete();) {
     words_ = {"MSET"};
-    std::vector<GatheredKey> others;
-    while (!reader.complete() && words_.size() < kElementsPerRequest && others.size() < kKeysPerScript) {
+    std::vector<GatheredKey> others, protected_keys;
+    while (!reader.complete() && words_.size() < kElementsPerRequest &&
+           others.size() + protected_keys.size() < kKeysPerScript) {
       GatheredKey key;
-      reader(key.name, key.is_string, key.value, key.deadline);
-      if (key.is_string && key.deadline == kNoDeadline) {
+      reader(key.name, key.is_string, key.value, key.deadline, key.is_protected);
+      if (key.is_protected) {
+        protected_keys.push_back(key);
+      } else if (key.is_string && key.deadline == kNoDeadline) {
         words_.insert(words_.end(), {key.name, key.value});
       } else {
         others.push_back(key);
       }
     }
     write_together(others);
+    write_together(protected_keys);
     if (words_.size() > 1) send_words(words_);
   }
   gathered_bytes_ -= strings.size();
@@ -192,22 +208,33 @@ void ImportRequests::write_oldest_gathered() {
 
 // A node remembers the answer to each request that was in flight in a slot, until the slot's next write [run-once].
 // With a request for each key, these answers would take much of the memory that the keys need.
+// REQUIRES: all of the keys are protected, or none is.
 void ImportRequests::write_together(std::span<const GatheredKey> keys) {
   std::vector<std::string> deadlines;
   for (const GatheredKey& key : keys) deadlines.push_back(concat(key.deadline == kNoDeadline ? 0 : key.deadline));
-  if (keys.size() == 1) {
+  if (keys.size() == 1 && !keys[0].is_protected) {
     const GatheredKey& key = keys[0];
     return key.is_string ? send({"SET", key.name, key.value, "PXAT", deadlines[0]})
                          : send({"RESTORE", key.name, deadlines[0], key.value, "ABSTTL", "REPLACE"});
   }
   if (keys.empty()) return;
   const std::string count = concat(keys.size());
-  Words words = {"EVAL", kWritesKeys, count};
+  const std::string script = concat(keys[0].is_protected ? kProtectsKeys : "", kWritesKeys);
+  Words words = {"EVAL", script, count};
   for (const GatheredKey& key : keys) words.push_back(key.name);
   for (size_t i = 0; i < keys.size(); ++i) {
     words.insert(words.end(), {keys[i].is_string ? "SET" : "RESTORE", keys[i].value, deadlines[i]});
   }
   send_words(words);
+}
+
+// Sends a command that creates the key at hand, or adds to its value.
+void ImportRequests::send_value(std::span<const std::string_view> words, Check check) {
+  if (!std::exchange(protects_, false)) return send_words(words, check);
+  const std::string script = concat(kProtectsKeys, "return redis.call(unpack(ARGV))");
+  Words call = {"EVAL", script, "1", name_};
+  call.insert(call.end(), words.begin(), words.end());
+  send_words(call, check);
 }
 
 void ImportRequests::write_whole(const RdbRecord& record, Check check) {
@@ -221,7 +248,7 @@ void ImportRequests::write_whole(const RdbRecord& record, Check check) {
     words_ = {"RESTORE", name_, deadline, record.payload, "ABSTTL"};
     if (check != Check::lock) words_.emplace_back("REPLACE");
   }
-  send_words(words_, check);
+  send_value(words_, check);
 }
 
 void ImportRequests::write_piece(const RdbRecord& record, const ImportFile& file) {
@@ -243,7 +270,7 @@ void ImportRequests::write_piece(const RdbRecord& record, const ImportFile& file
 
 void ImportRequests::write_string(std::string_view text) {
   for (size_t at = 0; at < text.size(); at += kStringPieceBytes)
-    send({"APPEND", name_, text.substr(at, kStringPieceBytes)});
+    send_value(Words{"APPEND", name_, text.substr(at, kStringPieceBytes)});
   length_ += text.size();
 }
 
@@ -256,7 +283,7 @@ void ImportRequests::write_elements(std::string_view command, const engine::RdbV
       if (value.type == ValueType::zset) words_.emplace_back(scores.emplace_back(shortest_text(value.scores[i])));
       words_.emplace_back(value.elements[i]);
     }
-    send_words(words_);
+    send_value(words_);
   }
   length_ += value.type == ValueType::hash ? count / 2 : count;
 }
@@ -272,7 +299,7 @@ void ImportRequests::write_entries(const RdbRecord& record, const ImportFile& fi
       empty.stream.last = {};
       empty.stream.entries_added = 0;
     }
-    send({"RESTORE", name_, "0", engine::write_payload(empty)});
+    send_value(Words{"RESTORE", name_, "0", engine::write_payload(empty)});
   }
   const engine::RdbStream& stream = record.value.stream;
   for (const engine::RdbStream::Entry& entry : stream.entries) {

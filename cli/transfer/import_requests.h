@@ -7,6 +7,8 @@
 // Small keys are gathered by slot, 32 MiB of them at most, and are written together by MSET or by a script. One request
 // is one record for its chain, and most of the cost of a small key is that of its record.
 //
+// A key that the file marks as protected is created by a script that has found it absent [protection-travels].
+//
 // Thread-safety: none. Pure.
 #pragma once
 
@@ -80,6 +82,7 @@ class ImportRequests {
     bool is_string = true;
     std::string_view value;  // the text of a string, or else a payload for RESTORE
     Millis deadline = 0;
+    bool is_protected = false;
   };
   using Words = std::vector<std::string_view>;
 
@@ -89,6 +92,7 @@ class ImportRequests {
   void gather(const engine::RdbRecord& record, Slot slot);
   void write_oldest_gathered();
   void write_together(std::span<const GatheredKey> keys);
+  void send_value(std::span<const std::string_view> words, Check check = Check::no_error);
   void write_whole(const engine::RdbRecord& record, Check check);
   void write_piece(const engine::RdbRecord& record, const ImportFile& file);
   void write_string(std::string_view text);
@@ -108,6 +112,7 @@ class ImportRequests {
   uint64_t keys_seen_ = 0;
   ImportPosition sent_, acknowledged_;  // the keys before these are sent or gathered; are answered
   uint64_t db_ = 0;
+  bool protects_next_ = false;                    // the file has marked the next key
   Words words_;                                   // kept for its memory
   std::vector<std::string> by_slot_{kSlotCount};  // by slot: the encoded GatheredKeys; all are of `db_`
   std::deque<Gathered> gathered_;                 // the oldest first
@@ -115,7 +120,8 @@ class ImportRequests {
 
   // Of the key at hand:
   std::string name_;
-  bool writes_ = false;  // it goes to a slot
+  bool writes_ = false;    // it goes to a slot
+  bool protects_ = false;  // it is protected, and no request has created it yet
   bool lasts_ = false;
   bool fields_expire_ = false;
   uint64_t length_ = 0;                    // of its pieces so far

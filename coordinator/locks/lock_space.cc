@@ -196,9 +196,10 @@ void LockSpace::apply_grant(const LockGrant& grant, Grantee grantee, AppliedBatc
     const Lock* const before = find(grant.db, name);
     Lock* const lock = follow(grant.db, name, before == nullptr ? 0 : before->value_bytes, grantee);
     ASSERT(lock != nullptr, "what is granted exists");
+    engine::TextScratch scratch;
+    lock->shared = value(grant.db, name, scratch)->type == engine::ValueType::hash;  // [shared-travels]
     if (!grant.is_new) continue;
     lock->token = grantee.token;
-    lock->shared = grant.shared;
     note_client(*lock, grantee);
   }
   const Lock& first = *find(grant.db, grant.names.front());

@@ -28,7 +28,8 @@ struct Lock {
   std::string address;
   uint32_t snapshot = 0;  // the number of the last snapshot that has it or does not need it; not replicated
   uint8_t db = 0;
-  bool shared = false;  // it is a hash of owners and their tokens [shared-locks]
+  // LOCK has granted or renewed it as a shared lock, so its fields need not be examined [shared-travels].
+  bool shared = false;
   boost::intrusive::set_member_hook<boost::intrusive::link_mode<boost::intrusive::normal_link>,
                                     boost::intrusive::optimize_size<true>>
       by_place;

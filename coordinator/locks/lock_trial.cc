@@ -4,7 +4,9 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "engine/hash/hash_value.h"
 #include "engine/keyspace/entry.h"
+#include "engine/keyspace/key_store.h"
 #include "engine/step.h"
 #include "protocol/resp.h"
 #include "protocol/slot.h"
@@ -28,6 +30,7 @@ constexpr size_t kKeysPerWalkMax = 4096;
 constexpr uint64_t kMeasuredBytesMax = 4096;
 // As long as any real one, so that a lock has the same size with it.
 constexpr uint64_t kStandInToken = uint64_t{1} << 52;
+constexpr uint64_t kTokenMin = (uint64_t{1} << kTokenGenerationShift) + 1;  // the first generation is 1
 constexpr size_t kShownOwnerBytesMax = 128;
 
 constexpr std::string_view kTooLong = "ERR time limit for lock keys exceeded; rolled back";
@@ -91,7 +94,7 @@ Status LockTrial::admit(std::string_view key, uint8_t db) {
     return {ErrorCode::invalid_argument, "ERR Script attempted to access a lock together with other keys; rolled back"};
   }
   if (key.size() > kLockKeyBytesMax) return {ErrorCode::invalid_argument, lock_key_too_long()};
-  if (space_.is_pinned(db, key)) {
+  if (space_.is_pinned(db, key) || lacks_token(db, key)) {
     stop_ = Stop{Why::conflict, {}, protocol::key_hash(key)};
     return {ErrorCode::unavailable, "TRYAGAIN a transaction over several slots uses this lock"};
   }
@@ -105,6 +108,15 @@ void LockTrial::pace(size_t elements) {
 }
 
 std::string LockTrial::execute(const LockCommand& command, size_t reply_bytes_max, bool may_span) {
+  if (!lacking_tokens_.empty()) {
+    for (const std::string_view key : command.keys()) {
+      if (lacks_token(command.db, key)) throw Stop{Why::conflict, {}, protocol::key_hash(key)};
+    }
+  }
+  return call_engine(command, reply_bytes_max, may_span);
+}
+
+std::string LockTrial::call_engine(const LockCommand& command, size_t reply_bytes_max, bool may_span) {
   may_span_ = may_span;
   std::string reply;
   protocol::ReplyWriter writer(reply, command.resp);
@@ -116,7 +128,7 @@ std::string LockTrial::execute(const LockCommand& command, size_t reply_bytes_ma
 }
 
 void LockTrial::run(CommandId id, uint8_t db, std::span<const std::string_view> args) {
-  static_cast<void>(execute({&protocol::command(id), args, db}, kLockReplyBytesMax));
+  static_cast<void>(call_engine({&protocol::command(id), args, db}, kLockReplyBytesMax));
 }
 
 void LockTrial::repeat(const LockChanges& earlier) {
@@ -196,10 +208,29 @@ LockTrial::Holding LockTrial::look(uint8_t db, std::string_view name, std::strin
   engine::TextScratch scratch;
   const std::optional<engine::KeyView> held = space_.value(db, name, scratch);
   if (!held) return {};
-  if (held->type != engine::ValueType::hash || !before_unit(db, name).shared) {
+  if (held->type != engine::ValueType::hash || !(before_unit(db, name).shared || has_only_grants(db, name))) {
     return {true, false, held->type == engine::ValueType::string && held->text == owner, 1};
   }
   return {true, true, space_.shared_token(db, name, owner, now_) != 0, count_holders(db, name)};
+}
+
+// A shared lock is recognized by its contents, because only they pass through DUMP and RDB files [shared-travels].
+bool LockTrial::has_only_grants(uint8_t db, std::string_view name) {
+  const engine::KeyStore& store = database_.store();
+  engine::HashIterator fields(store.find(store.key(name, db))->value());
+  size_t seen = 0;
+  bool is_grant = true;
+  for (engine::HashValue::Field field; is_grant && fields.next(field); ++seen) {
+    const uint64_t token = parse_uint(field.value).value_or(0);
+    is_grant = field.deadline != engine::kNoDeadline && token >= kTokenMin && token <= space_.last_token();
+  }
+  context_.looks.take(seen / kElementsPerLook);
+  return is_grant;
+}
+
+// A command of the engine has to wait for the real token, or it could return or copy the stand-in.
+bool LockTrial::lacks_token(uint8_t db, std::string_view name) const {
+  return !lacking_tokens_.empty() && lacking_tokens_.contains(LockKey(db, name));
 }
 
 uint64_t LockTrial::count_holders(uint8_t db, std::string_view name) {
@@ -207,7 +238,7 @@ uint64_t LockTrial::count_holders(uint8_t db, std::string_view name) {
     return database_.elements_of(protocol::slot_of(name), name, db, engine::ValueType::hash);
   }
   const std::string_view count[] = {"HLEN", name};  // it leaves out owners that have expired
-  const std::string holders = execute({&protocol::command(CommandId::hlen), count, db}, kLockReplyBytesMax);
+  const std::string holders = call_engine({&protocol::command(CommandId::hlen), count, db}, kLockReplyBytesMax);
   std::string_view reply = holders;
   return static_cast<uint64_t>(protocol::take_number(':', reply).value_or(0));
 }
@@ -225,8 +256,9 @@ const Lock* LockTrial::committed(uint8_t db, std::string_view name) {
 
 uint64_t LockTrial::token_of(uint8_t db, std::string_view name, std::string_view owner) {
   const Lock* const lock = committed(db, name);
-  if (lock == nullptr || !look(db, name, owner).by_owner) return 0;
-  return lock->shared ? space_.shared_token(db, name, owner, now_) : lock->token;
+  const Holding held = lock == nullptr ? Holding() : look(db, name, owner);
+  if (!held.by_owner) return 0;
+  return held.shared ? space_.shared_token(db, name, owner, now_) : lock->token;
 }
 
 void LockTrial::check_guard(const LockCommand& guard) {
@@ -347,6 +379,9 @@ LockTrial::Kept LockTrial::keep() {
   kept.added = growth(more, 0);
   kept.added_bytes = growth(more_bytes, 0);
   context_.looks.take(changes.size());
+  if (grant && grant->is_new && grant->shared) {
+    for (const std::string& name : grant->names) lacking_tokens_.emplace(grant->db, name);
+  }
   for (auto& [key, lock] : changes) changed_.insert_or_assign(std::move(key), lock);
   kept_.append(undo_);
   begin_unit();

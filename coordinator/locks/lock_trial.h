@@ -62,6 +62,7 @@ class LockTrial final : private engine::ScriptHost, private engine::Pacer, priva
   // The calls that were refused since run_as().
   [[nodiscard]] const protocol::ScriptRefusals& refusals() const { return refusals_; }
   // Runs a command of the engine, and returns its reply. `may_span`: its sender can begin it again over several slots.
+  // Stops with a conflict at a shared lock to which this trial has added an owner.
   [[nodiscard]] std::string execute(const LockCommand& command, size_t reply_bytes_max, bool may_span = false);
   // REQUIRES: refuse_lock_step() has not refused it.
   [[nodiscard]] protocol::StepResult run_step(const protocol::Step& step);
@@ -109,9 +110,12 @@ class LockTrial final : private engine::ScriptHost, private engine::Pacer, priva
   [[nodiscard]] bool takes_all() const override { return true; }
 
   [[nodiscard]] engine::ExecContext context_for(uint8_t db, size_t reply_bytes_max);
+  [[nodiscard]] std::string call_engine(const LockCommand& command, size_t reply_bytes_max, bool may_span = false);
   void run(protocol::CommandId id, uint8_t db, std::span<const std::string_view> args);
   [[nodiscard]] Changed before_unit(uint8_t db, std::string_view name) const;
   [[nodiscard]] uint64_t count_holders(uint8_t db, std::string_view name);  // of a shared lock
+  [[nodiscard]] bool has_only_grants(uint8_t db, std::string_view name);    // REQUIRES: the lock is a hash
+  [[nodiscard]] bool lacks_token(uint8_t db, std::string_view name) const;
   [[nodiscard]] Changes collect(Kept& kept);
   void measure(const LockKey& key, Changed& lock, LockEffect& effect);
   void begin_unit();
@@ -124,6 +128,7 @@ class LockTrial final : private engine::ScriptHost, private engine::Pacer, priva
   boost::unordered_flat_map<LockKey, Changed> changed_;
   int64_t added_ = 0;  // by the units that were kept; negative when they have freed more
   int64_t added_bytes_ = 0;
+  std::set<LockKey> lacking_tokens_;  // shared locks in which a new owner has a stand-in for its token
   std::string scratch_;
   std::set<LockKey> found_by_steps_;
   // Of the unit.

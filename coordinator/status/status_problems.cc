@@ -157,7 +157,7 @@ void find_lock_problems(const RingState& ring, const StatusFacts& facts, std::ve
   problems.push_back({"redlock_on_one_cluster",
                       "SET NX often fails with the same value that the key already holds: a Redlock client may be "
                       "treating several routers of this cluster as independent servers, and never gets its majority",
-                      "give that client one address, or another database at each address"});
+                      "give that client one address, or another key prefix at each address"});
 }
 
 void find_missing_room(const RingState& ring, const StatusFacts& facts, std::vector<StatusProblem>& problems) {

@@ -142,6 +142,7 @@ class SlotExport {
       if (std::exchange(selected_, db) != db) write_select(bulk_.writer(), db);
       key_ = entry->key();
       ++keys_;
+      if (entry->is_protected()) write_aux(bulk_.writer(), kAuxProtected, {});  // [protection-travels]
       timed_hashes_ += write_record(bulk_.writer(), *entry, field_clock(call_));
       bulk_.check_size();
     }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/keys/long_names.h"
 #include "protocol/lock_keys.h"
 
 namespace chainring::node {
@@ -31,7 +32,7 @@ void ScriptKeys::begin(const Surroundings& surroundings, Slot slot, std::vector<
   out_of_memory_ = out_of_memory;
 }
 
-Status ScriptKeys::admit(std::string_view key, uint8_t /*db*/) {
+Status ScriptKeys::admit(std::string_view key, uint8_t db) {
   const bool is_lock = protocol::is_lock_key(key, around_->rules.lock_prefixes, around_->rules.placement);
   const Slot slot = around_->rules.placement.slot_of(key);
   if (!is_lock && around_->rules.holds_back(key)) {
@@ -39,6 +40,9 @@ Status ScriptKeys::admit(std::string_view key, uint8_t /*db*/) {
   } else if (!is_lock && slot == slot_) {
     const uint64_t hash = around_->database->hash_of(key);
     if (!around_->locks.any(slot) || has(hash) || around_->locks.admits_found(slot, hash)) {
+      if (is_refused_name(*around_->database, around_->rules.placement, slot, db, key)) {
+        return {ErrorCode::invalid_argument, std::string(protocol::kTooLongForPattern)};
+      }
       note(hash);
       return {};
     }

@@ -4,6 +4,7 @@
 
 #include "base/activity.h"
 #include "base/text.h"
+#include "node/keys/long_names.h"
 #include "node/limits/encoding_limits.h"
 
 namespace chainring::node {
@@ -137,7 +138,8 @@ void Store::look_ahead_at(std::span<session::ParsedRequest> requests) const {
     }
     before = key;
     request.slot = keys[count - 1].slot;
-    const bool is_settled = !rules_.placement.changing() && !rules_.placement.makes_lock(key);
+    const bool is_settled = !rules_.placement.changing() && !rules_.placement.makes_lock(key) &&
+                            key.size() <= protocol::kPlacementKeyBytesMax;
     if (only_key != 0 && is_settled) request.key_hash = keys[count - 1].hash;
   }
   if (count > 1) chains_.look_ahead({keys.data(), count});
@@ -287,6 +289,18 @@ bool Store::reads_small_value(const Execution& execution) const {
          (database_->may_have_long_elements(execution.slot, execution.db) && !key_positions_.empty());
 }
 
+[[gnu::noinline]] bool Store::has_refused_name(const protocol::CommandSpec& command,
+                                               std::span<const std::string_view> args, Slot slot, uint8_t db) {
+  const auto is_long_name = [](std::string_view arg) { return arg.size() > protocol::kPlacementKeyBytesMax; };
+  if (!protocol::may_write(command) || protocol::publishes(command) || std::ranges::none_of(args, is_long_name))
+    return false;
+  key_positions_.clear();
+  protocol::key_positions(command, args, key_positions_);
+  return std::ranges::any_of(key_positions_, [&](size_t position) {
+    return is_refused_name(*database_, rules_.placement, slot, db, args[position]);
+  });
+}
+
 bool Store::execute(const Execution& execution) {
   ASSERT(chains_.heads(execution.slot, 0) && !busy.contains(execution.slot),
          "commands run at the head, one after the other");
@@ -294,6 +308,9 @@ bool Store::execute(const Execution& execution) {
   if (touches_unknown_keys(*execution.command)) key_hashes_.clear();  // any key of the slot
   if (execution.command->id == protocol::CommandId::watch) {
     watch(execution);
+  } else if (!execution.key_hash &&
+             has_refused_name(*execution.command, execution.args, execution.slot, execution.db)) {
+    committer.refuse(execution, protocol::kTooLongForPattern);  // look_ahead_at() leaves a long key without its hash
   } else if (execution.command->has(protocol::kDenyOom) &&
              !memory.admits(execution.slot, stored_bytes(execution, bytes_of(execution.args)))) {
     committer.refuse(execution, protocol::errors::kOutOfMemory);
@@ -397,7 +414,12 @@ std::string Store::refusal(const protocol::Transaction& transaction, const Reque
   ASSERT(keys != KeysAt::unsettled, "that was asked before");
   if (keys != KeysAt::here) return std::string(keys == KeysAt::apart ? protocol::errors::kCrossSlot : kOtherRules);
   uint64_t bytes = 0;
-  for (const protocol::QueuedCommand& command : transaction.commands) bytes += bytes_of(command.args);
+  for (const protocol::QueuedCommand& command : transaction.commands) {
+    if (has_refused_name(*command.spec, command.args, requested.slot, command.db)) {
+      return concat(protocol::errors::kExecAbort, protocol::kTooLongForPattern);
+    }
+    bytes += bytes_of(command.args);
+  }
   if ((transaction.flags() & protocol::kDenyOom) == 0 || memory.admits(requested.slot, bytes)) return {};
   return concat(protocol::errors::kExecAbort, protocol::errors::kOutOfMemory);
 }

@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "engine/script/host.h"
+#include "node/keys/long_names.h"
 #include "node/store/prepared_writes.h"
 
 namespace chainring::node {
@@ -323,6 +324,18 @@ bool Branch::has_room(const Step& step, const engine::ParsedStep& parsed, Part& 
   return part.has_room;
 }
 
+// [long-lock-names]. A guest is checked when its value returns to its own slot.
+void Branch::check_names(const Step& step, const engine::ParsedStep& parsed) {
+  const bool writes = parsed.command == nullptr ? step.kind == Kind::write : protocol::may_write(*parsed.command);
+  if (!writes || step.db == engine::kGuestDatabase) return;
+  for (const std::string_view key : parsed.keys) {
+    if (is_refused_name(*store_.database(), view_.table.placement(), step.slot, step.db, key) &&
+        !store_.provisional->is_guest(step.slot, id_, key)) {
+      give_up(Verdict::refused, protocol::kTooLongForPattern);
+    }
+  }
+}
+
 protocol::StepResult Branch::execute(const Step& step, const engine::ParsedStep& parsed, const Part& part) {
   const Slot slot = step.slot;
   ProvisionalChanges& provisional = *store_.provisional;
@@ -341,6 +354,7 @@ protocol::StepResult Branch::execute(const Step& step, const engine::ParsedStep&
     return result;
   }
   if (step.db == engine::kGuestDatabase) change.guests.emplace(step.args[0]);
+  check_names(step, parsed);
 
   PatternKeys patterns(store_.scripts.catalogue(), [&](std::string_view key) {
     return change.guests.contains(key) || part.shown.contains(hash_in_db(step.db, database.hash_of(key)));

@@ -74,6 +74,7 @@ class Branch {
   bool lock(const Step& step, std::span<const uint64_t> keys);  // returns whether it has claimed a new key
   void lock_marked(const Step& step, Part& part);
   void lock_named(const Step& step, const engine::ParsedStep& parsed, Part& part);
+  void check_names(const protocol::Step& step, const engine::ParsedStep& parsed);
   void note_shown(const Step& step, std::string_view key, Part& part);
   [[nodiscard]] bool has_room(const Step& step, const engine::ParsedStep& parsed, Part& part);
   [[nodiscard]] protocol::StepResult execute(const Step& step, const engine::ParsedStep& parsed, const Part& part);

@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "protocol/lock_keys.h"
+#include "protocol/placement_rules.h"
 #include "protocol/reply.h"
 
 namespace chainring::protocol {
@@ -113,6 +114,11 @@ std::optional<ConnectionGuard> parse_guard_name(std::string_view connection_name
 }
 
 std::string not_a_lock(std::string_view key) {
+  if (key.size() > kPlacementKeyBytesMax) {
+    return concat("ERR '", key.substr(0, kShownKeyBytesMax),
+                  "' is not a lock key: it begins with none of the lock-prefixes, and a name that matches a lock ",
+                  "pattern may have at most ", kPlacementKeyBytesMax, " bytes");
+  }
   return concat("ERR '", key.substr(0, kShownKeyBytesMax),
                 "' is not a lock key: it begins with none of the lock-prefixes, and matches no lock pattern. ",
                 "`chainring lock pattern add` makes other names locks");

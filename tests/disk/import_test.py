@@ -1,4 +1,6 @@
-"""`chainring import` and `chainring export`, with files that a real redis-server has written."""
+"""`chainring import` and `chainring export`, with files that a real redis-server has written.
+
+[protection-travels][shared-travels][long-lock-names]"""
 
 import contextlib
 import gzip
@@ -12,6 +14,7 @@ import tempfile
 import threading
 import unittest
 
+from caches import figures
 from dump_test import KEY, VALUES, contents
 from harness import BINARY, Client, Cluster, RedisError, RedisServer, SharedCluster, run_cli, wait_for
 
@@ -80,6 +83,38 @@ class Transfer(SharedCluster):
 
 
 class Import(Transfer):
+    def test_an_export_keeps_protected_keys_and_shared_locks(self):
+        creates = "redis.call('EXISTS', KEYS[1]) redis.call(ARGV[1], KEYS[1], unpack(ARGV, 2))"
+        values = [("SET", "ann"), ("SET", "ann", "PXAT", LATER), ("SET", "x" * 2000), ("SET", os.urandom(2 << 20)),
+                  ("HSET", "ann", 1), ("RPUSH", *ELEMENTS), ("XADD", "1-1", *ELEMENTS)]
+        for number, (command, *words) in enumerate(values):
+            self.ours.call("EVAL", creates, 1, f"{{t}}held{number}", command, *words)
+            self.ours.call(command, f"{{t}}plain{number}", *words)
+        token, _ = self.ours.call("LOCK", "ACQUIRE", "lock:s", "ann", "TTL", 600_000, "SHARED")
+        self.chainring("export", self.file)
+        self.redis.call("DEBUG", "RELOAD", "NOSAVE")
+        self.assertEqual(self.redis.call("DBSIZE"), 2 * len(values) + 1)
+        self.flush()
+        self.ours.call("SET", "{t}held0", "data")
+        self.load("--replace")
+        for number in range(len(values)):
+            for read in ("DUMP", "PEXPIRETIME"):
+                self.assertEqual(*self.ours.pipeline([(read, f"{{t}}held{number}"), (read, f"{{t}}plain{number}")]))
+        self.assertEqual(max(figures(self.cluster, "protected_keys")), len(values))
+        self.ours.call("DEL", *self.ours.call("KEYS", "{t}held*"))
+        self.assertEqual(max(figures(self.cluster, "protected_keys")), 0)
+        self.assertEqual(self.ours.call("LOCK", "RENEW", "lock:s", "ann", "TTL", 600_000)[0], token)
+        self.assertEqual(self.ours.call("LOCK", "RELEASE", "lock:s", "ann"), 1)
+
+    def test_a_name_that_is_too_long_for_its_lock_pattern_is_refused(self):
+        self.chainring("lock", "pattern", "add", "jobs:**")
+        self.addCleanup(self.chainring, "lock", "pattern", "remove", "jobs:**")
+        self.save("SET a 1", f"SET jobs:{'x' * 600} ann")
+        self.assertIn("more than 512 bytes", self.load(status=1))
+        self.assertEqual(self.ours.call("DBSIZE"), 0)
+        self.assertIn("too large for a lock", self.load("--skip-unsupported"))
+        self.assertEqual(self.ours.call("KEYS", "*"), [b"a"])
+
     def test_the_move_from_a_living_redis_brings_all_types_databases_and_functions(self):
         for db, (commands, _) in enumerate(VALUES.values()):
             self.save(f"SELECT {db}", *commands, f"PEXPIREAT {KEY} {LATER + db}")

@@ -172,6 +172,24 @@ TEST_CASE("PlacementRules: a lock pattern matches the whole key or its tag, and 
   CHECK(rules.slot_of("bull:q:1") == slot_of("q"));
 }
 
+TEST_CASE("PlacementRules.is_too_long_for_pattern: a long name or tag that fits is noticed", "[long-lock-names]") {
+  const PlacementRules rules = rules_of({")**:lock", ")mutex:**", "bull:(*):**"});
+  const std::string text(GENERATE(size_t{512}, size_t{5000}, size_t{4} << 20), 'x');
+  for (const std::string& key : {text + ":lock", "mutex:" + text, "queue:{mutex:" + text + "}", "mutex:{a}" + text}) {
+    CHECK(rules.is_too_long_for_pattern(key));
+  }
+  for (const std::string& key : {text + ":locks", "bull:q:" + text, "{a}" + text}) {
+    CHECK_FALSE(rules.is_too_long_for_pattern(key));
+  }
+  CHECK(rules.makes_lock("{mutex:a}" + text));
+}
+
+TEST_CASE("PlacementRules.is_too_long_for_pattern: a name that takes too many steps counts", "[long-lock-names]") {
+  const PlacementRules rules = rules_of({")**" + std::string(100, 'a') + "b**"});
+  CHECK_FALSE(rules.is_too_long_for_pattern(std::string(4096, 'a')));
+  CHECK(rules.is_too_long_for_pattern(std::string(size_t{1} << 20, 'a')));
+}
+
 TEST_CASE("PlacementRules.slot_of: a key matches whatever its rule begins with") {
   for (const char* pattern : {"a:(*)", "(a):*", "*:(*)", "(*):b", "**(b)", "\\a:(*)"}) {
     const PlacementRules rules = rules_of({"other:(*)", pattern});

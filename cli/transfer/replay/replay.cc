@@ -221,7 +221,7 @@ Status Replay::write_locks_of(uint64_t db, std::span<const std::string_view> nam
   RecordWriter writer(target_.router(), std::move(options), totals_);
   for (engine::RdbRecord& record : *records) {
     record.db = db;
-    if (!skip_unsupported_ && !fits_lock(record)) return too_large_for_lock(record.key);
+    if (!skip_unsupported_ && !target_.locks().fits(record)) return target_.locks().too_large(record.key);
     if (Status added = writer.add(record, {}); !added.ok()) return added;
   }
   return writer.add(engine::RdbRecord(), {});

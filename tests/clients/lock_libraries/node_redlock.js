@@ -56,9 +56,25 @@ async function threeAddresses(checks) {
   checks.equal('EXISTS afterwards', await data.exists(name), 0);
 }
 
+// The scripts select database 0, as those of @sesamecare-oss/redlock do.
+async function selectingScripts(checks) {
+  const selecting = (script) => `redis.pcall('SELECT', 0) ${script}`;
+  const options = { ...ONCE, lockScript: selecting, extendScript: selecting, unlockScript: selecting };
+  const byDatabase = new Redlock(ports.map((port, db) => connect(port, db)), options);
+  await checks.refused('a database for each address', byDatabase.lock(name, TTL_MS), 'Exceeded');
+  const servers = ports.map((port, at) => new Redis({ port, host: '127.0.0.1', keyPrefix: `${name}:${at}:` }));
+  const redlock = new Redlock(servers, options);
+  const lock = await redlock.lock('job', TTL_MS);
+  await checks.refused('a second holder', redlock.lock('job', TTL_MS), 'Exceeded');
+  await lock.extend(TTL_MS);
+  await lock.unlock();
+  checks.equal('keys after unlock', (await data.keys(`${name}:?:job`)).length, 0);
+}
+
 new Checks(`node-redlock on ${name}`).run(async (checks) => {
   await checks.step('one address', () => holding(checks, [routers[0]]));
   await checks.step('a database for each address', () => holding(checks, ports.map((port, db) => connect(port, db))));
+  await checks.step('a key prefix for each address', () => selectingScripts(checks));
   await checks.step('a waiter follows an expired holder', () => expiring(checks));
   await checks.step('contending clients', () => contending(checks));
   await checks.step('three addresses of one database give no majority', () => threeAddresses(checks));

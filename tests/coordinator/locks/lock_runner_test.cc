@@ -78,6 +78,41 @@ TEST_CASE("LOCK ACQUIRE: a shared lock and an exclusive one exclude each other, 
   CHECK(f.run("LOCK ACQUIRE lock:s me TTL 100") == granted(5, 100));
 }
 
+TEST_CASE("LOCK RENEW: the holders keep a shared lock that is renamed, copied or moved", "[shared-travels]") {
+  const auto [line, name] = GENERATE(table<std::string_view, std::string_view>(
+      {{"RENAME lock:s lock:t", "lock:t"},
+       {"RENAMENX lock:s {lock:s}t", "{lock:s}t"},
+       {"COPY lock:s lock:t", "lock:t"},
+       {"MOVE lock:s 1", "lock:s"},
+       {"EVAL redis.call('restore',KEYS[1],0,redis.call('dump','lock:s')) 1 lock:t", "lock:t"}}));
+  CAPTURE(line);
+  LockFixture first, restored;
+  first.submit("LOCK ACQUIRE lock:s one TTL 100 SHARED");
+  first.submit("LOCK ACQUIRE lock:s two TTL 300 SHARED");
+  if (GENERATE(false, true)) first.settle();
+  REQUIRE_FALSE(first.run(line).starts_with('-'));
+  restored.restore(first.state.snapshot());
+  LockFixture& f = GENERATE(false, true) ? restored : first;
+  f.db = line.starts_with("MOVE") ? 1 : 0;
+  CHECK(f.run(concat("LOCK TOKEN ", name, " two")) == concat(":", kTokenBase + 2, "\r\n"));
+  CHECK(f.run(concat("LOCK ACQUIRE ", name, " three TTL 100 SHARED MOST 2")) == kNil);
+  CHECK(f.run(concat("LOCK RELEASE ", name, " two")) == ":1\r\n");
+  CHECK(f.run(concat("LOCK RENEW ", name, " one TTL 900")) == granted(1, 900));
+  f.pass(899);
+  CHECK(f.run(concat("LOCK ACQUIRE ", name, " three TTL 100")) == kNil);
+  CHECK(f.run(concat("LOCK RELEASE ", name, " one")) == ":1\r\n");
+  CHECK(f.run(concat("EXISTS ", name)) == ":0\r\n");
+}
+
+TEST_CASE("LOCK ACQUIRE: a hash is no shared lock unless each field has a token and a TTL", "[shared-travels]") {
+  LockFixture f;
+  REQUIRE(f.run(concat("HSETEX lock:h PX 500 FIELDS 1 me ", kTokenBase + 1)) == ":1\r\n");
+  f.run(GENERATE(concat("HSET lock:h you ", kTokenBase + 1), concat("HSETEX lock:h PX 500 FIELDS 1 you 1"),
+                 concat("HSETEX lock:h PX 500 FIELDS 1 you ", kTokenBase + 2)));
+  CHECK(f.run("LOCK ACQUIRE lock:h they TTL 100 SHARED") == kNil);
+  CHECK(f.run("LOCK RELEASE lock:h me") == ":0\r\n");
+}
+
 TEST_CASE("LOCK ACQUIRE: MOST admits the asker while fewer owners hold the lock", "[shared-locks]") {
   LockFixture f;
   f.submit("LOCK ACQUIRE lock:s one TTL 100 SHARED MOST 2");
