@@ -77,6 +77,8 @@ struct LockRunCommand : ClusterOptions {
   std::string name;
   int db = 0;
   bool wait = false;
+  std::optional<Millis> timeout;  // limits the wait
+  bool quiet = false;
   Millis ttl = 10 * kMillisPerSecond;
   Millis at_least = 0;               // the lock stays held for this long after the grant
   std::vector<std::string> command;  // the program and its arguments; not empty

@@ -15,6 +15,7 @@
 #include "cli/config/toml_text.h"
 #include "cli/host/system.h"
 #include "peer/peer_secrets.h"
+#include "protocol/command/words.h"
 #include "protocol/users/user.h"
 
 namespace chainring::cli {
@@ -184,9 +185,8 @@ Result<FoundCluster> find_by_place(const ClusterOptions& options) {
   return up;
 }
 
-}  // namespace
-
-Result<FoundCluster> find_cluster(const ClusterOptions& options) {
+// REQUIRES: the options name at most one host.
+Result<FoundCluster> find_one_address(const ClusterOptions& options) {
   const Result<EnvironmentSecrets> environment = read_environment_secrets();
   if (!environment) return environment.status();
   Result<FoundCluster> placed = find_by_place(options);
@@ -197,6 +197,52 @@ Result<FoundCluster> find_cluster(const ClusterOptions& options) {
   found.endpoint = with_options(std::move(found.endpoint), options, *environment);
   found.peer_secret = first_of(environment->peer_secret, found.peer_secret);
   return found;
+}
+
+// The options for each entry of their list of hosts.
+Result<std::vector<ClusterOptions>> split_hosts(const ClusterOptions& options) {
+  std::vector<ClusterOptions> each;
+  const std::string list = options.host.value_or("");
+  for (const std::string_view word : protocol::split_words(list, ',')) {
+    const std::string_view entry = trimmed(word);
+    if (entry.empty()) continue;
+    ClusterOptions& one = each.emplace_back(options);
+    one.host = entry;
+    if (std::ranges::count(entry, ':') != 1 && !entry.starts_with('['))
+      continue;  // a bare IPv6 address has more colons
+    const std::optional<Settings::NamedAddress> address = parse_address(entry);
+    if (!address)
+      return Status(ErrorCode::invalid_argument, concat("--host: '", printable(entry), "' is not HOST or HOST:PORT"));
+    one.host = address->host;
+    one.port = address->port;
+  }
+  if (each.empty()) each.push_back(options);
+  return each;
+}
+
+}  // namespace
+
+Result<std::vector<FoundCluster>> find_addresses(const ClusterOptions& options) {
+  const Result<std::vector<ClusterOptions>> each = split_hosts(options);
+  if (!each) return each.status();
+  std::vector<FoundCluster> addresses;
+  for (const ClusterOptions& one : *each) {
+    Result<FoundCluster> found = find_one_address(one);
+    if (!found) return found.status();
+    addresses.push_back(*std::move(found));
+  }
+  return addresses;
+}
+
+Result<FoundCluster> find_cluster(const ClusterOptions& options) {
+  const Result<std::vector<FoundCluster>> addresses = find_addresses(options);
+  if (!addresses) return addresses.status();
+  // The last address needs no probe, because the command itself reports a failure there.
+  return *std::find_if(addresses->begin(), addresses->end() - 1, [](const FoundCluster& found) {
+    Result<RedisClient> client = RedisClient::connect(found.endpoint, kTryTimeout);
+    const Status status = client ? client->command({"PING"}).status() : client.status();
+    return status.ok() || status.code() == ErrorCode::invalid_argument;
+  });
 }
 
 Result<FoundCluster> find_cluster_for_users(const ClusterOptions& options) {

@@ -23,7 +23,7 @@ struct LoginOptions {
 
 // Which cluster a command is about, as the options and the environment say.
 struct ClusterOptions : LoginOptions {
-  std::optional<std::string> host;  // of a router or a coordinator
+  std::optional<std::string> host;  // of a router or a coordinator, or a list such as "a,b:7380"
   std::optional<uint16_t> port;
   std::string directory = "./chainring-data";  // where `chainring up` may run; CHAINRING_DIR replaces it
   bool directory_given = false;                // by --dir
@@ -40,11 +40,15 @@ struct FoundCluster {
 // answers there [dir-is-binding]. Without either it is the cluster that `up` runs in the default directory, or the
 // first process that answers of those that the configuration files of this host name. Then comes 127.0.0.1:7379,
 // unless the default directory belongs to a cluster. The coordinators in CHAINRING_COORDINATORS are the last resort.
+// From a list of hosts, it takes the first that answers.
 [[nodiscard]] Result<FoundCluster> find_cluster(const ClusterOptions& options);
 // The same for a command that reads the users, which each process lists from its own copy. A coordinator's copy may be
 // empty or outdated, so the leader takes its place [any-coordinator]. Without a leader, an empty coordinator is an
 // error.
 [[nodiscard]] Result<FoundCluster> find_cluster_for_users(const ClusterOptions& options);
+
+// Like find_cluster(), but returns every entry of a list of hosts, in order. The result is not empty.
+[[nodiscard]] Result<std::vector<FoundCluster>> find_addresses(const ClusterOptions& options);
 
 // The login of a command whose options name all processes. The peer secret comes from the environment or from the files
 // of this host's services. The result has no address; see RedisEndpoint::at().

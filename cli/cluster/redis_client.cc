@@ -105,7 +105,8 @@ Status RedisClient::lost_connection(const Status& error) const {
   return {error.code(), concat(error.message(), "; ", kMayNeedTls, was_secret_refused_ ? kSecretRefusedNote : "")};
 }
 
-Result<RedisReply> RedisClient::command(const std::vector<std::string>& arguments) {
+Result<RedisReply> RedisClient::command(const std::vector<std::string>& arguments,
+                                        const std::function<bool()>& keeps_waiting) {
   // The commands that connect also print, and treat a closed pipe as an error.
   std::signal(SIGPIPE, SIG_IGN);
   std::string request, input;
@@ -120,7 +121,8 @@ Result<RedisReply> RedisClient::command(const std::vector<std::string>& argument
     if (*moved) {
       moved_at = io::read_mono();
     } else if (io::read_mono() - moved_at >= timeout_ * kMicrosPerMilli) {
-      return Status(ErrorCode::outcome_unknown, std::string(kNoAnswerInTime));
+      if (!keeps_waiting || !keeps_waiting()) return Status(ErrorCode::outcome_unknown, std::string(kNoAnswerInTime));
+      moved_at = io::read_mono();
     }
     redisReader* const reader = context_->reader;
     if (redisReaderFeed(reader, input.data(), input.size()) != REDIS_OK ||

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -59,8 +60,10 @@ class RedisClient {
 
   // An error reply becomes an error. Its code is unavailable when the command was not executed and may work later,
   // outcome_unknown when the server does not know the outcome, and otherwise invalid_argument. When the connection is
-  // lost during a command the code is outcome_unknown, and the client cannot be used again.
-  [[nodiscard]] Result<RedisReply> command(const std::vector<std::string>& arguments);
+  // lost during a command the code is outcome_unknown, and the client cannot be used again. Whenever the timeout
+  // passes, `keeps_waiting` may start it again by returning true.
+  [[nodiscard]] Result<RedisReply> command(const std::vector<std::string>& arguments,
+                                           const std::function<bool()>& keeps_waiting = {});
 
   // For pipelines and streams. Waits for at most `wait` until bytes can move. Then it removes from `out` what the
   // connection takes, and appends to `in` what has come. Returns whether any moved. REQUIRES: all replies are read

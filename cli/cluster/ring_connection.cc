@@ -46,15 +46,16 @@ std::string explain_error(const Status& error) {
   return concat(message, "\ngive a router or a coordinator of a running cluster with --host and --port");
 }
 
-Result<RedisReply> RingConnection::command(const std::vector<std::string>& words, Millis timeout) {
+Result<RedisReply> RingConnection::command(const std::vector<std::string>& words, Millis timeout,
+                                           const std::function<bool()>& keeps_waiting) {
   if (leader_) {
-    Result<RedisReply> answer = ask_at(*leader_, words, timeout);
+    Result<RedisReply> answer = ask_at(*leader_, words, timeout, keeps_waiting);
     if (answer || answer.status().code() == ErrorCode::invalid_argument) return answer;
     client_.reset();
     leader_.reset();  // the next call asks `endpoint_` for the current leader
     return answer;
   }
-  Result<RedisReply> answer = ask_at(endpoint_, words, timeout);
+  Result<RedisReply> answer = ask_at(endpoint_, words, timeout, keeps_waiting);
   if (!answer.status().message().starts_with(kNotLeader)) return answer;
   // A coordinator that is empty, removed or cut off names no leader, or a former one [any-coordinator].
   for (const bool searches : {false, true}) {
@@ -62,7 +63,7 @@ Result<RedisReply> RingConnection::command(const std::vector<std::string>& words
                        : leader_in(answer.status().message(), endpoint_);
     if (!leader_) continue;
     client_.reset();
-    answer = ask_at(*leader_, words, timeout);
+    answer = ask_at(*leader_, words, timeout, keeps_waiting);
     const bool is_wrong = !client_ || answer.status().message().starts_with(kNotLeader);
     if (answer || answer.status().code() != ErrorCode::unavailable || !is_wrong) break;
     client_.reset();
@@ -72,7 +73,7 @@ Result<RedisReply> RingConnection::command(const std::vector<std::string>& words
 }
 
 Result<RedisReply> RingConnection::ask_at(const RedisEndpoint& endpoint, const std::vector<std::string>& words,
-                                          Millis timeout) {
+                                          Millis timeout, const std::function<bool()>& keeps_waiting) {
   if (!client_) {
     Result<RedisClient> client = RedisClient::connect(endpoint, std::min(timeout, kReplyTimeout));
     if (!client) {
@@ -84,7 +85,7 @@ Result<RedisReply> RingConnection::ask_at(const RedisEndpoint& endpoint, const s
     has_connected_ = true;
   }
   client_->set_timeout(timeout);
-  Result<RedisReply> reply = client_->command(words);
+  Result<RedisReply> reply = client_->command(words, keeps_waiting);
   if (!reply && reply.status().code() == ErrorCode::outcome_unknown) client_.reset();
   return reply;
 }

@@ -21,8 +21,9 @@ class RingConnection {
       : endpoint_(std::move(endpoint)), origin_(std::move(origin)) {}
 
   // Errors are those of RedisClient::command(), and unavailable when no connection could be made. So only
-  // outcome_unknown leaves open whether a change was made. REQUIRES: timeout > 0.
-  [[nodiscard]] Result<RedisReply> command(const std::vector<std::string>& words, Millis timeout = kReplyTimeout);
+  // outcome_unknown leaves open whether a change was made. `keeps_waiting` is passed on. REQUIRES: timeout > 0.
+  [[nodiscard]] Result<RedisReply> command(const std::vector<std::string>& words, Millis timeout = kReplyTimeout,
+                                           const std::function<bool()>& keeps_waiting = {});
   // Sends `RING` with these words, and returns the reply's text.
   [[nodiscard]] Result<std::string> ask(const std::vector<std::string>& words);
   [[nodiscard]] Result<ReshardReport> reshard();
@@ -38,7 +39,7 @@ class RingConnection {
 
  private:
   [[nodiscard]] Result<RedisReply> ask_at(const RedisEndpoint& endpoint, const std::vector<std::string>& words,
-                                          Millis timeout);
+                                          Millis timeout, const std::function<bool()>& keeps_waiting);
 
   const RedisEndpoint endpoint_;
   const std::string origin_;

@@ -1,50 +1,47 @@
-// Runs a command in a process group of its own, and kills that group at a deadline [run-kills-first].
+// Runs a job, which is a command with all its descendants, and ends it before its lease does [run-kills-first].
 //
-// A second child, the watchdog, keeps the deadline. So the group also dies in time while this process is blocked or
-// stopped, and it dies at once when this process is killed. Processes that leave the group are out of reach.
+// The calling process is the wrapper. It renews the lease, and may block while it does. Its child, the watchdog, starts
+// the command and enforces the deadline. Both are child subreapers, so either one finds the whole job when the other is
+// killed. The command stays in the wrapper's process group, so the terminal and the shell treat them as one job.
 //
-// Thread-safety: none. A program starts at most one Job, on its only thread. Times are those of io::read_mono().
+// Thread-safety: none. A program runs at most one job, on its only thread. Times are those of io::read_mono().
 #pragma once
 
-#include <sys/types.h>
-
-#include <csignal>
+#include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/result.h"
-#include "base/time.h"
-#include "io/fd.h"
+#include "cli/lock/lease.h"
 
 namespace chainring::cli {
 
-class Job {
- public:
-  struct End {
-    int status;        // as a shell reports it: 128 + the signal, 126 if it cannot be run, 127 if it is not found
-    bool by_deadline;  // the watchdog has killed the group
-  };
+inline constexpr int kSignalStatusBase = 128;  // a shell adds this to the signal that has killed a command
 
-  // The command inherits the environment and the standard streams. From then on, signals that ask this process to end
-  // are blocked, and wait() forwards them. REQUIRES: `command` is not empty.
-  [[nodiscard]] static Result<Job> start(const std::vector<std::string>& command, Micros deadline);
+struct Job {
+  // Takes the current lease and returns the next one, or nullopt if the lock is gone. An error leads to a retry.
+  using Renew = std::function<Result<std::optional<Lease>>(const Lease&)>;
 
-  void set_deadline(Micros deadline);
-  // Waits until `until` at most, and may return earlier. Returns whether the command has ended.
-  [[nodiscard]] bool wait(Micros until);
-  // Kills all that is left of the group, and waits for the command. REQUIRES: it is the last call.
-  [[nodiscard]] End finish();
-
- private:
-  Job() = default;
-  [[nodiscard]] bool has_ended() const;
-  void continue_if_stopped();
-
-  sigset_t signals_{};
-  pid_t command_ = 0;  // also the id of the group
-  pid_t watchdog_ = 0;
-  io::Fd to_watchdog_;
-  io::Fd terminal_;  // open when the command has been given the terminal
+  std::vector<std::string> command;
+  Lease lease;
+  // How long leftover processes may run after the command has exited, and the longest time from SIGTERM to SIGKILL.
+  Micros grace;
+  Renew renew;
+  Renew renew_in_watchdog;  // runs in a forked process, so it must share no connection with `renew`
 };
+
+struct JobEnd {
+  enum class Cause { finished, leftovers_terminated, not_renewed, lock_gone, watchdog_killed };
+  Cause cause;
+  int status;        // as a shell reports it: 128 + the signal, 126 if it cannot be run, 127 if it is not found
+  bool interrupted;  // Ctrl-C has ended the command
+  Lease lease;       // the latest one
+};
+
+// Returns when no process of the job is left, even if one of them cannot be signalled. The command inherits the
+// environment and the open files. SIGINT, SIGTERM, SIGHUP and SIGQUIT are forwarded to the job, and stay blocked
+// afterwards. REQUIRES: the command is not empty, and all leases have the same TTL.
+[[nodiscard]] Result<JobEnd> run_job(const Job& job);
 
 }  // namespace chainring::cli

@@ -36,6 +36,10 @@ Result<Invocation> run_invocation(const LockArguments& given) {
   command.db = given.common.db;
   if (Status read = read_duration("--ttl", given.ttl, command.ttl); !read.ok()) return read;
   if (Status read = read_duration("--at-least", given.at_least, command.at_least); !read.ok()) return read;
+  if (given.timeout) {
+    command.wait = true;
+    if (Status read = read_duration("--timeout", given.timeout, command.timeout.emplace()); !read.ok()) return read;
+  }
   if (command.ttl < Lease::kTtlMin) return wrong_run(concat("--ttl must be at least ", Lease::kTtlMin, "ms"));
   return Invocation(std::move(command));
 }

@@ -21,7 +21,7 @@ struct LockArguments {
   RulesCommand pattern;  // `of_locks` is set when the verb is `pattern`
   bool runs = false;     // the verb is `run`
   LockRunCommand run;
-  std::optional<std::string> ttl, at_least;
+  std::optional<std::string> ttl, at_least, timeout;
   std::vector<std::string> stray;  // words after the name that do not follow a `--`
 };
 

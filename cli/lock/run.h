@@ -1,5 +1,5 @@
-// `chainring lock run` runs a command while it holds a lock. The command is dead before another client can get that
-// lock [run-kills-first].
+// `chainring lock run` runs a command while it holds a lock. The command and all its descendants are dead before
+// another client can get that lock [run-kills-first].
 // Thread-safety: none; the call blocks, and changes the signal mask and the environment of the process.
 #pragma once
 
@@ -11,6 +11,7 @@ namespace chainring::cli {
 inline constexpr int kNoCluster = 69, kLockTaken = 75, kLockLost = 76;
 
 // Returns the exit status: that of the command, one of the above, or kFailed when the cluster refuses the request.
+// If Ctrl-C has ended the command, this process releases the lock and dies from SIGINT.
 [[nodiscard]] int run_under_lock(const LockRunCommand& command);
 
 }  // namespace chainring::cli

@@ -28,8 +28,9 @@ void add_login_options(CommandBuilder to, LoginOptions& options) {
 }
 
 void add_cluster_options(CommandBuilder to, ClusterOptions& options) {
-  to.add_option("--host", options.host,
-                "The host of a router or a coordinator. [$CHAINRING_HOST, or the local cluster]")
+  to.add_option(
+        "--host", options.host,
+        "The host of a router or a coordinator, or a list such as a,b:7380. [$CHAINRING_HOST, or the local cluster]")
       .envname("CHAINRING_HOST")
       .type_name("HOST");
   OptionBuilder port =

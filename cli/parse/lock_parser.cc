@@ -39,13 +39,17 @@ void LockParser::add_run() {
   run.add_option("NAME", given_.common.name, "The name of the lock.").required();
   run.add_option("COMMAND", given_.stray, "The program and its arguments. Put -- before them.");
   run.add_flag("--wait", given_.run.wait, "Wait for the lock if it is taken.");
+  run.add_option("--timeout", given_.timeout, "Wait for the lock, but only for this long.").type_name("DURATION");
+  run.add_flag("--quiet", given_.run.quiet, "Print nothing if the lock is taken.");
   run.add_option("--ttl", given_.ttl, "How long the lock lasts without a renewal. [10s]").type_name("DURATION");
   run.add_option("--at-least", given_.at_least, "Keep the lock for this long, even if the command exits earlier.")
       .type_name("DURATION");
   run.footer(
-      "The lock is renewed after each third of its TTL. If that fails, the command's process group is killed before\n"
-      "another client can get the lock. When the command exits, the rest of its group is killed too. The command\n"
-      "finds CHAINRING_LOCK, CHAINRING_LOCK_OWNER and CHAINRING_LOCK_TOKEN in its environment.\n"
+      "The lock is renewed after each third of its TTL. If that fails, the command and all its descendants get\n"
+      "SIGTERM and then SIGKILL before another client can get the lock. With several addresses, as in\n"
+      "--host a,b:7380, a failed request is repeated at the next one. Processes that outlive the command may finish\n"
+      "under the lock for 10 seconds, or for the TTL if that is longer. The command finds CHAINRING_LOCK,\n"
+      "CHAINRING_LOCK_OWNER and CHAINRING_LOCK_TOKEN in its environment.\n"
       "Exit status: that of the command, or 75 (the lock is taken), 76 (it was lost), 69 (no cluster answers).");
 }
 

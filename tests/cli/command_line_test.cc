@@ -106,6 +106,8 @@ TEST_CASE("parse_command_line: lock run passes on all that follows -- unchanged"
   const auto full = parsed<LockRunCommand>(
       {"lock", "--port", "7000", "run", "--wait", "lock:a", "--ttl", "3s", "--at-least", "2m", "--db", "1", "--", "x"});
   CHECK((full.port == 7000 && full.wait && full.ttl == 3000 && full.at_least == 120'000 && full.db == 1));
+  const auto limited = parsed<LockRunCommand>({"lock", "run", "lock:a", "--timeout", "2s", "--quiet", "--", "x"});
+  CHECK((limited.wait && limited.timeout == 2000 && limited.quiet && !full.timeout && !full.quiet));
 }
 
 TEST_CASE("parse_command_line: lock run needs a command after --, and durations with a unit") {

@@ -33,6 +33,18 @@ TEST_CASE("clusters_in: this host's router and coordinator, then the others, wit
   CHECK(clusters_in(directory.path())[0].endpoint.password == "by env");
 }
 
+TEST_CASE("find_addresses: each host of a list may have a port of its own") {
+  ClusterOptions options;
+  options.host = "a, b:7380,::1,[::1]:7381";
+  options.port = 7000;
+  const Result<std::vector<FoundCluster>> addresses = find_addresses(options);
+  std::string all;
+  for (const FoundCluster& found : *addresses) append_text(all, found.endpoint.host, ' ', found.endpoint.port, ';');
+  CHECK(all == "a 7000;b 7380;::1 7000;::1 7381;");
+  options.host = "a,b:x";
+  CHECK(find_addresses(options).status().message() == "--host: 'b:x' is not HOST or HOST:PORT");
+}
+
 TEST_CASE("find_cluster: the options win, and a password that is given") {
   ClusterOptions options;
   options.host = "10.0.0.9";

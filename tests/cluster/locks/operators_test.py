@@ -1,8 +1,10 @@
 """What operators and cron use: LOCK INFO, BREAK and HELP, the status, and `chainring lock`."""
 
+import contextlib
 import itertools
 import os
 import pathlib
+import select
 import signal
 import socket
 import subprocess
@@ -97,19 +99,38 @@ class CommandLine(LockTest):
 
 
 class Run(LockTest):
-    # This command has a child, prints the child's pid, and runs until its input is closed.
-    WITH_A_CHILD = "exec 3<&0; cat <&3 & echo $!; wait"
+    # This command has a child in another session, prints the child's pid, and runs until its input is closed.
+    WITH_A_CHILD = "exec 3<&0; setsid cat <&3 & echo $!; wait"
 
-    def start(self, script, *options, port=None):
+    def start(self, script, *options, port=None, **popen):
         command = [BINARY, "lock", "run", "lock:job", "--port", str(port or self.port), *options, "--",
                    "sh", "-c", script]
-        process = self.enterContext(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
+        process = self.enterContext(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
+                                                     **popen))
         self.addCleanup(process.kill)
         return process
 
     def finish(self, process):
         output = process.communicate(timeout=PATIENCE_SECONDS)[0]
         return process.returncode, output
+
+    def both_routers(self):
+        return "--host", f"127.0.0.1:{self.cluster.endpoints()['r2'][1]},127.0.0.1"
+
+    @contextlib.contextmanager
+    def frozen(self, pid):
+        os.kill(pid, signal.SIGSTOP)
+        try:
+            yield
+        finally:
+            os.kill(pid, signal.SIGCONT)
+
+    def wait_for_renewal(self):
+        def expiry():
+            info = self.info("lock:job")
+            return info["held_ms"] + info["ttl_ms"]
+        before = expiry()
+        wait_for("a renewal", lambda: expiry() > before + 500)
 
     def test_the_command_holds_the_lock_and_its_status_is_passed_on(self):
         process = self.start("echo $CHAINRING_LOCK $CHAINRING_LOCK_OWNER $CHAINRING_LOCK_TOKEN; cat; exit 3")
@@ -134,27 +155,70 @@ class Run(LockTest):
     def test_it_renews_and_a_broken_lock_gives_76(self):
         process = self.start(self.WITH_A_CHILD, "--ttl", "3s")
         child = int(process.stdout.readline())
-
-        def is_renewed():
-            info = self.info("lock:job")
-            return info["held_ms"] + info["ttl_ms"] > 3500
-        wait_for("a renewal", is_renewed)
+        self.wait_for_renewal()
         self.client.call("LOCK", "BREAK", "lock:job")
         self.assertEqual(process.wait(PATIENCE_SECONDS), 76)
-        wait_for("the command's child to be killed", lambda: not alive(child))
+        self.assertFalse(alive(child))
 
     def test_the_command_is_dead_before_the_next_holder_gets_the_lock(self):
         process = self.start(self.WITH_A_CHILD, "--ttl", "3s", port=self.cluster.endpoints()["r2"][1])
         child = int(process.stdout.readline())
         successor = self.enqueue("lock:job", "bob")
-        router = self.cluster.pid("r2")
-        os.kill(router, signal.SIGSTOP)
-        try:
+        with self.frozen(self.cluster.pid("r2")):
             successor.token()
             self.assertFalse(alive(child))
-        finally:
-            os.kill(router, signal.SIGCONT)
         self.assertEqual(process.wait(PATIENCE_SECONDS), 76)
+
+    def test_a_frozen_process_group_leaves_no_survivor(self):
+        process = self.start(f"trap '' TERM; {self.WITH_A_CHILD}", "--ttl", "3s", start_new_session=True)
+        child = int(process.stdout.readline())
+        successor = self.enqueue("lock:job", "bob")
+        os.killpg(process.pid, signal.SIGSTOP)
+        successor.token()
+        self.assertFalse(alive(child))
+        self.assertEqual(process.wait(PATIENCE_SECONDS), 76)
+
+    def test_a_holder_and_a_waiter_move_on_from_a_frozen_router(self):
+        holder = self.start("echo; cat", "--ttl", "6s", *self.both_routers())
+        holder.stdout.readline()
+        waiter = self.start("echo ran", "--wait", *self.both_routers())
+        self.wait_for_waiters("lock:job", 1)
+        with self.frozen(self.cluster.pid("r2")):
+            self.assertEqual(self.cli("info", "lock:job", *self.both_routers()).returncode, 0)
+            self.wait_for_renewal()
+            self.assertEqual(self.finish(holder), (0, ""))
+            self.assertEqual(self.finish(waiter), (0, "ran\n"))
+
+    def test_a_limited_wait_gives_75_and_can_be_quiet(self):
+        self.hold("lock:job", "ann")
+        process = self.start("echo ran", "--timeout", "50ms", "--quiet", stderr=subprocess.STDOUT)
+        self.assertEqual(self.finish(process), (75, ""))
+
+    def test_job_control_and_ctrl_c_work_on_a_terminal(self):
+        keyboard, terminal = os.openpty()
+        shell = subprocess.Popen(["setsid", "--ctty", "bash", "--norc", "--noediting", "+o", "history", "-ib"],
+                                 stdin=terminal, stdout=terminal, stderr=terminal,
+                                 preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))
+        os.close(terminal)
+        self.addCleanup(shell.wait, PATIENCE_SECONDS)
+        self.addCleanup(os.close, keyboard)
+
+        def press(keys, expected):
+            os.write(keyboard, keys.encode())
+            screen = ""
+            while expected not in screen:
+                self.assertTrue(select.select([keyboard], [], [], PATIENCE_SECONDS)[0], screen)
+                screen += os.read(keyboard, 4096).decode()
+
+        press("PS1=status=\\$?.\n", "status=0.")
+        press(f"'{BINARY}' lock run lock:job --port {self.port} --ttl 3s -- tr a-z A-Z &\n", "Stopped")
+        press("fg\none\n", "ONE")
+        press("\x1a", "Stopped")
+        self.wait_for_renewal()
+        press("bg\n", "Stopped")  # it reads from the terminal again
+        press("fg\ntwo\n", "TWO")
+        press("\x03", "status=130.")
+        self.assertIsNone(self.info("lock:job"))
 
     def test_no_cluster_gives_69(self):
         with socket.socket() as deaf:  # it owns a port and does not listen
