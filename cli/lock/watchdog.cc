@@ -92,7 +92,7 @@ class Watchdog {
   }
 
   [[noreturn]] void exec_command(const sigset_t& mask) {
-    if (state_.lease().step(io::read_mono()) >= RunStep::terminate) {
+    if (state_.due_step(io::read_mono()) >= RunStep::terminate) {
       state_.cause = JobEnd::Cause::not_renewed;
       ::_exit(kCannotRun);
     }
@@ -119,12 +119,13 @@ class Watchdog {
 
   void enforce(Micros now) {
     const Lease lease = state_.lease();
+    const RunStep step = lease.step(now);
     if (state_.is_lock_gone) {  // another owner may hold it already
       state_.cause = JobEnd::Cause::lock_gone;
       kill_at_ = now;
-    } else if (lease.step(now) >= RunStep::terminate || !wrapper_.is_open()) {
+    } else if (step >= RunStep::terminate || !wrapper_.is_open()) {
       state_.cause = JobEnd::Cause::not_renewed;
-      if (lease.step(now) != RunStep::kill) terminate(now);
+      if (step != RunStep::kill) terminate(now);
       kill_at_ = std::min(kill_at_, lease.kill_at());
     } else if (command_ == 0 && now < forwarded_until_) {  // the user wants the whole job to end
       terminate(now);
@@ -190,11 +191,11 @@ class Watchdog {
 }  // namespace
 
 void JobState::keep_lock(const Job::Renew& renew) {
-  if (const Micros now = io::read_mono(); !is_lock_gone && now >= retry_at && lease().step(now) != RunStep::go_on) {
+  if (const Micros now = io::read_mono(); !is_lock_gone && now >= retry_at && due_step(now) != RunStep::go_on) {
     const Result<std::optional<Lease>> answer = renew(lease());
     if (!answer) {
       retry_at = io::read_mono() + Lease::kRetryPause;
-    } else if (const std::optional<Lease>& next = *answer) {
+    } else if (const auto& next = *answer) {
       // The other process may have stored a later lease meanwhile.
       for (Micros old = lease_start; old < next->start() && !lease_start.compare_exchange_weak(old, next->start());) {
       }

@@ -20,6 +20,7 @@ struct JobState {
   explicit JobState(const Lease& first) : ttl(first.ttl()), lease_start(first.start()) {}
 
   [[nodiscard]] Lease lease() const { return {lease_start, ttl}; }
+  [[nodiscard]] RunStep due_step(Micros now) const { return lease().step(now); }
   // Renews the lease if that is due, and reports `out_of_reach` once. It may block.
   void keep_lock(const Job::Renew& renew);
 
