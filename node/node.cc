@@ -417,8 +417,12 @@ void Node::check_memory() {
 void Node::check_rules() {
   if (store_.busy.any() || !moved_keys_check_.under_way()) return;
   const KeyRules& rules = store_.rules();
+  const bool was_overdue = rules.gate.is_overdue;
   moved_keys_check_.work({*store_.database(), store_.chains(), store_.locks(), rules.placement, rules.gate},
                          kCheckedKeysPerTurnMax, view_.now.mono);
+  if (rules.gate.is_overdue == was_overdue) return;
+  requests_.note_change();
+  agenda_.wake_all();
 }
 
 // Tells clients that wait in blocking commands whose turn it is.

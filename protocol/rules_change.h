@@ -12,7 +12,12 @@ namespace chainring::protocol {
 
 // A change of the lock patterns waits so long for a matching lock to be released. Most locks are held for a moment, so
 // a busy application can keep running. Nobody gets a free matching name meanwhile, so the time is short.
-inline constexpr Micros kHoldersWait = kMicrosPerSecond;
+inline constexpr Micros kHoldersWait = 200 * kMicrosPerMilli;
+// When adding a pattern takes longer than this, requests for free matching names fail instead of waiting. They would
+// hold up the renewals behind them on a shared connection [holders-served].
+inline constexpr Micros kFreeNamesWait = 2 * kHoldersWait;
+inline constexpr std::string_view kPatternIsBeingAdded =
+    "TRYAGAIN the pattern that makes this name a lock is being added; nothing was executed";
 
 // The first few keys, for a refusal that puts the whole text between single quotes.
 class KeysInTheWay {

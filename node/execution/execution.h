@@ -12,7 +12,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "engine/database.h"
-#include "node/keys/moved_keys_gate.h"
+#include "node/execution/moved_keys_gate.h"
 #include "protocol/command/command.h"
 #include "protocol/placement_rules.h"
 #include "protocol/wire/channel_messages.h"
@@ -32,6 +32,7 @@ struct KeyRules {
   mutable MovedKeysGate gate = {};  // it notes what passes
 
   [[nodiscard]] bool holds_back(std::string_view key) const { return gate.stops(placement, key); }
+  [[nodiscard]] bool refuses(std::string_view key) const { return gate.refuses(placement, key); }
 };
 
 class ReplyReceiver;

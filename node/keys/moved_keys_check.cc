@@ -50,6 +50,8 @@ void MovedKeysCheck::follow(const ring::Table& table, MovedKeysGate& gate) {
 }
 
 void MovedKeysCheck::work(const Keys& keys, size_t keys_max, Micros now) {
+  began_at_ = std::min(began_at_, now);
+  keys.gate.is_overdue = now - began_at_ >= protocol::kFreeNamesWait;
   check_held(keys, now);
   for (size_t left = keys_max; has_work_ && slot_ < kSlotCount; ++slot_) {
     const auto slot = static_cast<Slot>(slot_);

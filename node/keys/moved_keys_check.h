@@ -14,7 +14,7 @@
 #include "engine/copying_cursor.h"
 #include "engine/database.h"
 #include "node/chain/chain.h"
-#include "node/keys/moved_keys_gate.h"
+#include "node/execution/moved_keys_gate.h"
 #include "node/keys/transaction_locks.h"
 #include "protocol/rules_change.h"
 #include "ring/table.h"
@@ -68,6 +68,7 @@ class MovedKeysCheck {
   void refuse();
 
   TableVersion change_ = 0;
+  Micros began_at_ = kNever;
   std::vector<Checked> checked_;  // by slot; empty when there is no change
   uint32_t slot_ = 0;             // where the walk is
   engine::CopyCursor cursor_;

@@ -36,6 +36,7 @@ Status ScriptKeys::admit(std::string_view key, uint8_t db) {
   const bool is_lock = protocol::is_lock_key(key, around_->rules.lock_prefixes, around_->rules.placement);
   const Slot slot = around_->rules.placement.slot_of(key);
   if (!is_lock && around_->rules.holds_back(key)) {
+    if (around_->rules.refuses(key)) return {ErrorCode::unavailable, std::string(protocol::kPatternIsBeingAdded)};
     unsettled_ = true;
   } else if (!is_lock && slot == slot_) {
     const uint64_t hash = around_->database->hash_of(key);

@@ -210,6 +210,16 @@ Store::KeysAt Store::find_keys(const protocol::Transaction& transaction, Slot sl
   return KeysAt::here;
 }
 
+[[gnu::noinline]] bool Store::refuse_overdue(const RequestContext& requested, const protocol::CommandSpec& command,
+                                             std::span<const std::string_view> args) {
+  key_positions_.clear();
+  protocol::key_positions(command, args, key_positions_);
+  if (std::ranges::none_of(key_positions_, [&](size_t position) { return rules_.refuses(args[position]); }))
+    return false;
+  committer.refuse(requested, protocol::kPatternIsBeingAdded);
+  return true;
+}
+
 bool Store::unsettled(const protocol::Transaction& transaction) {
   if (!rules_.placement.changing()) return false;
   for (const protocol::QueuedCommand& command : transaction.commands) {
@@ -267,7 +277,7 @@ bool Store::may_go(Slot slot, uint64_t ticket, Millis now) {
 // The bound follows from what the engine promises of ops (Database::execute).
 bool Store::fits_record(const Execution& execution) const {
   static_assert(kShortRequestBytesMax * 3 * (1 + kAroundArgBytes) <= kOpsBytesMax);
-  if (execution.bytes <= kShortRequestBytesMax) return true;
+  if (execution.bytes != 0 && execution.bytes <= kShortRequestBytesMax) return true;
   uint64_t bytes = bytes_of(execution.args);
   for (const size_t position : key_positions_) bytes += 2 * (execution.args[position].size() + kAroundArgBytes);
   return bytes <= kOpsBytesMax;
@@ -304,7 +314,7 @@ bool Store::reads_small_value(const Execution& execution) const {
 bool Store::execute(const Execution& execution) {
   ASSERT(chains_.heads(execution.slot, 0) && !busy.contains(execution.slot),
          "commands run at the head, one after the other");
-  if (!find_keys(execution)) return false;
+  if (!find_keys(execution)) return refuse_overdue(execution, *execution.command, execution.args);
   if (touches_unknown_keys(*execution.command)) key_hashes_.clear();  // any key of the slot
   if (execution.command->id == protocol::CommandId::watch) {
     watch(execution);
@@ -427,7 +437,10 @@ std::string Store::refusal(const protocol::Transaction& transaction, const Reque
 bool Store::execute(const protocol::Transaction& transaction, const RequestContext& requested) {
   ASSERT(chains_.heads(requested.slot, 0) && !busy.contains(requested.slot),
          "transactions run at the head, one by one");
-  if (unsettled(transaction)) return false;
+  if (unsettled(transaction)) {
+    return std::ranges::any_of(transaction.commands,
+                               [&](const auto& one) { return refuse_overdue(requested, *one.spec, one.args); });
+  }
   if (const std::string why = refusal(transaction, requested); !why.empty()) {
     committer.refuse(requested, why);
     return true;

@@ -137,6 +137,9 @@ class Store final : private ChainObserver {
   [[nodiscard]] KeysAt find_keys(const protocol::Transaction& transaction, Slot slot, std::string& error);
   // Whether a change of the placement rules under way would move one of the transaction's keys.
   [[nodiscard]] bool unsettled(const protocol::Transaction& transaction);
+  // Answers the request and returns true, if the command has a key that may wait no longer for a new lock pattern.
+  [[nodiscard]] bool refuse_overdue(const RequestContext& requested, const protocol::CommandSpec& command,
+                                    std::span<const std::string_view> args);
   // The error when the transaction cannot be executed; else empty. Fills key_hashes_.
   [[nodiscard]] std::string refusal(const protocol::Transaction& transaction, const RequestContext& requested);
   [[nodiscard]] std::optional<uint64_t> line_up(const RequestContext& requested,

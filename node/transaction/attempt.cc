@@ -37,6 +37,8 @@ Slot Attempt::locate(std::string_view key) {
   fiber_->pace(cost_of(key.size()) / 4);
   const protocol::Placement& placement = view_.table.placement();
   const bool is_lock = view_.table.is_lock(key);
+  if (!is_lock && store_.rules().refuses(key))
+    give_up({protocol::Vote::Verdict::refused, std::string(protocol::kPatternIsBeingAdded)});
   if (!is_lock && store_.rules().holds_back(key)) give_up({protocol::Vote::Verdict::moved, {}, true});
   const Slot slot = is_lock ? protocol::kLockPart : placement.slot_of(key);
   const uint64_t hash = is_lock ? protocol::key_hash(key) : store_.database()->hash_of(key);

@@ -278,6 +278,7 @@ void Branch::lock_named(const Step& step, const engine::ParsedStep& parsed, Part
   for (const std::string_view key : parsed.keys) {
     hashes.push_back(store_.database()->hash_of(key));
     if (step.db == engine::kGuestDatabase || store_.provisional->is_guest(step.slot, id_, key)) continue;
+    if (store_.rules().refuses(key)) give_up(Verdict::refused, protocol::kPatternIsBeingAdded);
     if (store_.rules().holds_back(key) || placement.makes_lock(key) || placement.slot_of(key) != step.slot) {
       give_up(Verdict::moved);
     }

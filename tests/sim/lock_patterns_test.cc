@@ -13,13 +13,13 @@ TEST_CASE("Lock pattern: a holder renews its lock throughout a change, which suc
   scene.wait([&] { return scene.is_whole("job:1"); });
   const auto ask = [&](const Command& command) { return scene.ask(1, {command}).value(); };
   if (removes) REQUIRE(ask({"RING", "LOCKS", "ADD", "job:**"}).integer == 1);
-  REQUIRE(ask({"SET", "job:1", "ann", "NX", "PX", "300"}).text == "OK");
-  const Command renewal = {"EVAL", "redis.call('EXISTS', KEYS[2]) return redis.call('PEXPIRE', KEYS[1], 300)", "2",
+  REQUIRE(ask({"SET", "job:1", "ann", "NX", "PX", "150"}).text == "OK");
+  const Command renewal = {"EVAL", "redis.call('EXISTS', KEYS[2]) return redis.call('PEXPIRE', KEYS[1], 150)", "2",
                            "job:1", spans_slots ? "elsewhere" : "{job:1}:helper"};
 
   const PipelineCaller& change = scene.begin(0, {{"RING", "LOCKS", removes ? "REMOVE" : "ADD", "job:**"}});
-  for (int renewals = 0; releases ? renewals < 5 : !change.reply(); ++renewals) {
-    scene.world().run_until(scene.world().now() + 80 * kMicrosPerMilli);
+  for (int renewals = 0; releases ? renewals < 3 : !change.reply(); ++renewals) {
+    scene.world().run_until(scene.world().now() + 20 * kMicrosPerMilli);
     REQUIRE(ask(renewal).integer == 1);
     REQUIRE(ask({"SET", "job:1", "bob", "NX"}).kind == protocol::ReplyValue::Kind::null);
   }

@@ -80,10 +80,10 @@ TEST_CASE("Lock patterns: a removal waits for locks that go soon, and is refused
   f.follow(true, true);
   for (uint64_t i = 0; i < LookBudget::kPerTurn / 2; ++i) f.submit(concat("SET lock:", i, " me"));  // for several turns
   f.db = 3;
-  f.run("SET job:lock me PX 500");
+  f.run("SET job:lock me PX 100");
   f.follow(true, false);
   CHECK(f.verdict() == PatternVerdict{true, std::nullopt});
-  f.pass(500);
+  f.pass(100);
   f.pass(PatternRemoval::kRecheckInterval / kMicrosPerMilli);
   CHECK(f.verdict() == PatternVerdict{false, std::nullopt});
 

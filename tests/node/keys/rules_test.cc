@@ -219,11 +219,11 @@ struct AddingPattern {
 };
 
 TEST_CASE_METHOD(AddingPattern, "Node: a lock pattern waits for the matching keys that go soon", "[lock-patterns]") {
-  CHECK(scene.say(client, "SET job:lock me PX 300") == "+OK\r\n");
+  CHECK(scene.say(client, "SET job:lock me PX 30") == "+OK\r\n");
   scene.say(client, "SELECT 3");
-  CHECK(scene.say(client, "SET job:lock me PX 700") == "+OK\r\n");
+  CHECK(scene.say(client, "SET job:lock me PX 70") == "+OK\r\n");
   begin();
-  scene.pass(600 * kMicrosPerMilli);
+  scene.pass(60 * kMicrosPerMilli);
   const auto waiting = checked(scene);
   REQUIRE(waiting.has_value());
   CHECK_FALSE(waiting->found);
@@ -235,7 +235,8 @@ TEST_CASE_METHOD(AddingPattern, "Node: a lock pattern waits for the matching key
   CHECK(covers_all(*done, 1));
 }
 
-TEST_CASE_METHOD(AddingPattern, "Node: a lock pattern is refused for a matching key that stays", "[lock-patterns]") {
+TEST_CASE_METHOD(AddingPattern, "Node: a lock pattern is refused for a matching key that stays",
+                 "[lock-patterns][holders-served]") {
   CHECK(scene.say(client, GENERATE("SET job:lock me", "SET job:lock me PX 3000")) == "+OK\r\n");
   scene.say(client, "SET other:lock me");
   begin();
@@ -257,7 +258,7 @@ TEST_CASE_METHOD(AddingPattern, "Node: a placement rule waits for no key to expi
 
 TEST_CASE_METHOD(AddingPattern,
                  "Node: a key that becomes a lock is served neither after the search of its slot nor after the change",
-                 "[lock-patterns]") {
+                 "[lock-patterns][agreed-slot]") {
   const ConnId early = scene.router(0xa1), late = scene.router(0xa2);
   const Slot slot = protocol::slot_of("job:lock");
   begin();
@@ -275,6 +276,17 @@ TEST_CASE_METHOD(AddingPattern,
   scene.send(scene.coordinator, protocol::FrameType::reply, protocol::Reply{1, 0, protocol::ReplyStatus::done},
              "+OK\r\n");
   CHECK(scene.say(client, "PING") == "+OK\r\n+PONG\r\n");
+}
+
+TEST_CASE_METHOD(AddingPattern, "Node: a request for a free name does not hold up its connection during a long change",
+                 "[holders-served]") {
+  begin();
+  REQUIRE(covers_all(checked(scene).value(), 1));
+  CHECK(scene.say(client, GENERATE("SET job:lock me NX", "EVAL \"redis.call('SET', 'job:lock', 1)\" 0")).empty());
+  CHECK(scene.say(client, "PING").empty());
+  scene.pass(2 * protocol::kFreeNamesWait);
+  CHECK_THAT(scene.net.take_output(client), Catch::StartsWith("-TRYAGAIN the pattern") && Catch::EndsWith("+PONG\r\n"));
+  CHECK(scene.node.store().database()->counts().keys == 0);
 }
 
 }  // namespace

@@ -487,7 +487,7 @@ TEST_CASE("Participant: a slot is not reported free of matching keys while an op
   part.scene.settle();
   CHECK(part.step(1, {"EXISTS", "{job:lock}:helper"}) == ":0\r\n");
   CHECK(part.scene.say(part.client, "DEL job:lock") == ":1\r\n");
-  part.scene.pass(200 * kMicrosPerMilli);
+  part.scene.pass(protocol::kHoldersWait / 2);
   size_t runs = 0;
   for (const Frame& frame : part.scene.frames(part.scene.coordinator)) {
     if (frame.type == FrameType::rules_checked)

@@ -117,7 +117,7 @@ void WaitingClient::take_reply(const protocol::ReplyValue& reply) {
   const Call what = std::exchange(what_, Call::other);
   if (std::exchange(is_named_, false)) set_up({"CLIENT", "SETNAME", ""});
   if (what == Call::pattern_key && std::exchange(holds_pattern_key_, reply.text == "OK") &&
-      reply.text.starts_with("TRYAGAIN the pattern"))
+      reply.text.find("is being removed") != std::string::npos)
     complain("could not renew or release its lock while a pattern was removed");  // [holders-served]
   if (reply.kind == Kind::error) {
     if (what == Call::write && reply.text.starts_with("FENCED")) return note_gone();

@@ -10,6 +10,7 @@
 #include <string>
 
 #include "protocol/placement_rules.h"
+#include "protocol/rules_change.h"
 
 namespace chainring::node {
 
@@ -17,8 +18,14 @@ struct MovedKeysGate {
   std::bitset<kSlotCount> closed;
   // The beginning of a moved key that has passed, by slot. A transaction in that slot may still create the key.
   std::map<Slot, std::string> passed;
+  bool is_overdue = false;  // the change has lasted for protocol::kFreeNamesWait
 
-  // Whether a request for the key has to wait until the change has ended.
+  // Whether a request for the key fails with protocol::kPatternIsBeingAdded. Then stops() is true as well.
+  [[nodiscard]] bool refuses(const protocol::Placement& placement, std::string_view key) const {
+    return is_overdue && placement.would_change_kind(key) && !placement.makes_lock(key) &&
+           closed[placement.slot_of(key)];
+  }
+  // Whether a request for the key must not run before the change has ended.
   [[nodiscard]] bool stops(const protocol::Placement& placement, std::string_view key) {
     constexpr size_t kKeptBytesMax = 128;
     if (!placement.would_move(key)) return false;
