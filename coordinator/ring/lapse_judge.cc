@@ -13,7 +13,7 @@ constexpr Micros kDoubtForMax = 3 * kDoubtFor;
 void LapseJudge::begin(Micros now) {
   doubts_.clear();
   missed_hosts_.clear();
-  began_at_ = checked_at_ = next_check_ = now;
+  began_at_ = tries_until_ = checked_at_ = next_check_ = now;
 }
 
 bool LapseJudge::judge(Micros now, const PresenceOf& presence_of) {
@@ -131,6 +131,7 @@ std::string_view LapseJudge::take_reason_to_hand_over(Micros now) {
                                                            : "";
   if (reason.empty()) return {};
   may_hand_over_at_ = handovers_.begin({}, now);
+  tries_until_ = now + kDoubtFor;
   missed_hosts_.clear();
   return reason;
 }

@@ -43,6 +43,8 @@ class LapseJudge {
   // Why another coordinator should lead; empty if there is no reason. The next reason comes only after a growing wait,
   // so that the leadership does not circle when all hosts are slow.
   [[nodiscard]] std::string_view take_reason_to_hand_over(Micros now);
+  // The network that was the reason may also make a handover fail. So it is repeated for as long as a doubt lasts.
+  [[nodiscard]] bool tries_to_hand_over(Micros now) const { return now < tries_until_; }
 
  private:
   struct Doubt {
@@ -72,6 +74,7 @@ class LapseJudge {
   Micros began_at_ = 0;
   Micros checked_at_ = 0;
   Micros next_check_ = 0;
+  Micros tries_until_ = 0;
   GrowingWaits handovers_;  // these two outlast a leadership
   Micros may_hand_over_at_ = 0;
 };

@@ -379,7 +379,7 @@ void RingLeader::check_lapses() {
   };
   if (lapses_.judge(env_.now.mono, presence_of)) schedule_checks();
   const std::string_view reason = lapses_.take_reason_to_hand_over(env_.now.mono);
-  if (reason.empty() || !group_.hand_over()) return;
+  if (!lapses_.tries_to_hand_over(env_.now.mono) || !group_.hand_over() || reason.empty()) return;
   env_.log.warning(concat("this coordinator hands its leadership over, because ", reason,
                           "; check the network and the load of its own host"));
 }

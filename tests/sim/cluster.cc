@@ -261,6 +261,14 @@ RunReport Cluster::run() {
 void Cluster::finish_with_clients() {
   wait(kAnsweredWithin, "faults stopped, and their effects do not end", [this] { return world_.at_rest(); });
   run_for(kKnownWithin);  // so that the routers know that all is well
+  const auto is_short = [this](HostId host) {
+    return hosts_.node(host) != nullptr && hosts_.node(host)->store().memory.max() != 0;
+  };
+  if (hosts_.shape().evicts) {
+    wait(kAnsweredWithin, "faults stopped, and a node does not get its memory back",
+         [&] { return std::ranges::none_of(hosts_.nodes(), is_short); });
+    run_for(kKnownWithin);  // so that the heads know of it
+  }
   notebook_.at_rest_from = world_.now();
   notebook_.no_errors_from = std::min(notebook_.no_errors_from, notebook_.at_rest_from);
   run_for(kGoesOnFor);

@@ -98,6 +98,10 @@ TEST_CASE("LapseJudge: a leader that misses two hosts hands over, but not again 
   CHECK(f.hands_over());
   CHECK_FALSE(f.hands_over());
   CHECK_FALSE(f.leases.lapsed(2, f.now));
+  CHECK(f.lapses.tries_to_hand_over(f.now + kDoubtFor - 1));
+  CHECK_FALSE(f.lapses.tries_to_hand_over(f.now + kDoubtFor));
+  f.lapses.begin(f.now);
+  CHECK_FALSE(f.lapses.tries_to_hand_over(f.now));
 }
 
 TEST_CASE("LapseJudge: a leader whose grants are late hands over, unless all is slow", "[leader-doubts-itself]") {
