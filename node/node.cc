@@ -413,16 +413,16 @@ void Node::check_memory() {
   }
 }
 
-// A key that an execution has removed comes back when that is undone.
 void Node::check_rules() {
-  if (store_.busy.any() || !moved_keys_check_.under_way()) return;
+  if (!moved_keys_check_.under_way()) return;
   const KeyRules& rules = store_.rules();
-  const bool was_overdue = rules.gate.is_overdue;
+  if (moved_keys_check_.note_time(rules.gate, view_.now.mono)) {
+    requests_.note_change();
+    agenda_.wake_all();
+  }
+  if (store_.busy.any()) return;  // a key that an execution has removed comes back when that is rolled back
   moved_keys_check_.work({*store_.database(), store_.chains(), store_.locks(), rules.placement, rules.gate},
                          kCheckedKeysPerTurnMax, view_.now.mono);
-  if (rules.gate.is_overdue == was_overdue) return;
-  requests_.note_change();
-  agenda_.wake_all();
 }
 
 // Tells clients that wait in blocking commands whose turn it is.

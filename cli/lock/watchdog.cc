@@ -20,6 +20,7 @@
 #include "cli/host/child.h"
 #include "cli/lock/descendants.h"
 #include "io/real_clock.h"
+#include "io/thread.h"
 
 namespace chainring::cli {
 namespace {
@@ -38,7 +39,7 @@ class Watchdog {
     start_command(mask);
     while (reap()) {
       enforce(io::read_mono());
-      if (needs_stand_in() && !stand_in_.joinable()) stand_in_ = std::thread([this] { renew_for_wrapper(); });
+      if (needs_stand_in() && !stand_in_.joinable()) stand_in_ = io::start_thread([this] { renew_for_wrapper(); });
       wait();
     }
     ::_exit(status_);

@@ -369,6 +369,9 @@ void LockService::confirmed(uint64_t round) {
 }
 
 void LockService::applied(uint64_t index, const AppliedBatch& applied) {
+  // An entry of the previous leader can end a pin too.
+  std::erase_if(context_.lasting_pins,
+                [this](const auto& pin) { return !context_.space.is_pinned(pin.first.first, pin.first.second); });
   if (index != context_.in_flight) return;
   context_.in_flight = 0;
   if (!queue_.empty() || !context_.wanted.empty()) context_.has_news = true;
@@ -383,10 +386,7 @@ void LockService::applied(uint64_t index, const AppliedBatch& applied) {
     }
     answer(pending);
   }
-  for (const LockKey& lock : std::exchange(unpinned_, {})) {
-    lines_.note_change(lock.first, lock.second);
-    context_.lasting_pins.erase(lock);
-  }
+  for (const LockKey& lock : std::exchange(unpinned_, {})) lines_.note_change(lock.first, lock.second);
   if (flushes_) lines_.note_any_change();
   participant_.applied(applied);
 }

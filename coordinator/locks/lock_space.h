@@ -132,6 +132,9 @@ class LockSpace {
   [[nodiscard]] bool is_pinned(uint8_t db, std::string_view key) const {
     return !pinned_.empty() && pinned_.contains(LockKey(db, key));
   }
+  // A shared lock is recognized by its contents, because only they pass through DUMP and RDB files [shared-travels].
+  // Adds the number of fields that it has read to `seen`. REQUIRES: the lock is a hash. It may be pinned.
+  [[nodiscard]] bool has_only_grants(uint8_t db, std::string_view name, size_t& seen) const;
   [[nodiscard]] uint64_t pinned_holders(const Lock& lock) const;  // REQUIRES: it is pinned
   // Parts are numbered as they come, on each coordinator for itself. 0: there is none.
   [[nodiscard]] uint64_t oldest_part() const;

@@ -3,13 +3,18 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/text.h"
 #include "coordinator/locks/lock_space.h"
+#include "engine/hash/hash_value.h"
 #include "engine/keyspace/entry.h"
+#include "engine/keyspace/key_store.h"
 #include "engine/ops.h"
 #include "protocol/slot.h"
 
 namespace chainring::coordinator {
 namespace {
+
+constexpr uint64_t kTokenMin = (uint64_t{1} << kTokenGenerationShift) + 1;  // the first generation is 1
 
 void move_value(engine::Database& from, engine::Database& to, const LockKey& key) {
   const auto& [db, name] = key;
@@ -98,9 +103,22 @@ std::vector<LockKey> LockSpace::locks_of_part(const TransactionId& id) const {
   return at == parts_.end() ? std::vector<LockKey>() : at->second.locks;
 }
 
+bool LockSpace::has_only_grants(uint8_t db, std::string_view name, size_t& seen) const {
+  const engine::KeyStore& store = (is_pinned(db, name) ? pinned_values_ : database_)->store();
+  engine::HashIterator fields(store.find(store.key(name, db))->value());
+  bool is_grant = true;
+  for (engine::HashValue::Field field; is_grant && fields.next(field); ++seen) {
+    const uint64_t token = parse_uint(field.value).value_or(0);
+    is_grant = field.deadline != engine::kNoDeadline && token >= kTokenMin && token <= last_token();
+  }
+  return is_grant;
+}
+
 uint64_t LockSpace::pinned_holders(const Lock& lock) const {
-  if (!lock.shared) return 1;
-  return pinned_values_->elements_of(protocol::slot_of(lock.name), lock.name, lock.db, engine::ValueType::hash);
+  const uint64_t fields =
+      pinned_values_->elements_of(protocol::slot_of(lock.name), lock.name, lock.db, engine::ValueType::hash);
+  size_t seen = 0;
+  return fields != 0 && (lock.shared || has_only_grants(lock.db, lock.name, seen)) ? fields : 1;
 }
 
 void LockSpace::show_pinned(Millis now) {

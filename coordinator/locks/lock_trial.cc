@@ -4,7 +4,6 @@
 
 #include "base/check.h"
 #include "base/text.h"
-#include "engine/hash/hash_value.h"
 #include "engine/keyspace/entry.h"
 #include "engine/keyspace/key_store.h"
 #include "engine/step.h"
@@ -30,7 +29,6 @@ constexpr size_t kKeysPerWalkMax = 4096;
 constexpr uint64_t kMeasuredBytesMax = 4096;
 // As long as any real one, so that a lock has the same size with it.
 constexpr uint64_t kStandInToken = uint64_t{1} << 52;
-constexpr uint64_t kTokenMin = (uint64_t{1} << kTokenGenerationShift) + 1;  // the first generation is 1
 constexpr size_t kShownOwnerBytesMax = 128;
 
 constexpr std::string_view kTooLong = "ERR time limit for lock keys exceeded; rolled back";
@@ -214,18 +212,11 @@ LockTrial::Holding LockTrial::look(uint8_t db, std::string_view name, std::strin
   return {true, true, space_.shared_token(db, name, owner, now_) != 0, count_holders(db, name)};
 }
 
-// A shared lock is recognized by its contents, because only they pass through DUMP and RDB files [shared-travels].
 bool LockTrial::has_only_grants(uint8_t db, std::string_view name) {
-  const engine::KeyStore& store = database_.store();
-  engine::HashIterator fields(store.find(store.key(name, db))->value());
   size_t seen = 0;
-  bool is_grant = true;
-  for (engine::HashValue::Field field; is_grant && fields.next(field); ++seen) {
-    const uint64_t token = parse_uint(field.value).value_or(0);
-    is_grant = field.deadline != engine::kNoDeadline && token >= kTokenMin && token <= space_.last_token();
-  }
+  const bool is_shared = space_.has_only_grants(db, name, seen);
   context_.looks.take(seen / kElementsPerLook);
-  return is_grant;
+  return is_shared;
 }
 
 // A command of the engine has to wait for the real token, or it could return or copy the stand-in.

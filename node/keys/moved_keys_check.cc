@@ -49,9 +49,12 @@ void MovedKeysCheck::follow(const ring::Table& table, MovedKeysGate& gate) {
   has_work_ = true;
 }
 
-void MovedKeysCheck::work(const Keys& keys, size_t keys_max, Micros now) {
+bool MovedKeysCheck::note_time(MovedKeysGate& gate, Micros now) {
   began_at_ = std::min(began_at_, now);
-  keys.gate.is_overdue = now - began_at_ >= protocol::kFreeNamesWait;
+  return now - began_at_ >= protocol::kFreeNamesWait && !std::exchange(gate.is_overdue, true);
+}
+
+void MovedKeysCheck::work(const Keys& keys, size_t keys_max, Micros now) {
   check_held(keys, now);
   for (size_t left = keys_max; has_work_ && slot_ < kSlotCount; ++slot_) {
     const auto slot = static_cast<Slot>(slot_);

@@ -40,6 +40,9 @@ class MovedKeysCheck {
   // A new table was applied. Begins anew for another change, and checks slots again that have a new epoch.
   void follow(const ring::Table& table, MovedKeysGate& gate);
 
+  // Returns whether the gate has just become overdue. Call it in each turn. REQUIRES: under_way().
+  [[nodiscard]] bool note_time(MovedKeysGate& gate, Micros now);
+
   // Checks about `keys_max` more keys. Call it in each turn: only has_work() asks for a turn at once.
   // REQUIRES: no execution is suspended.
   void work(const Keys& keys, size_t keys_max, Micros now);

@@ -152,10 +152,10 @@ class Store final : private ChainObserver {
   // Whether a blocking command may take elements now. If not, it is answered, or has come early.
   [[nodiscard]] bool has_turn(const Execution& execution);
   void run(const Execution& execution);  // after all checks
-  // Returns whether the reply has left. Else it is in reply_, and the ops are in ops_.
   // Whether the command may write, and names a key that cannot be created [long-lock-names].
   [[nodiscard]] bool has_refused_name(const protocol::CommandSpec& command, std::span<const std::string_view> args,
                                       Slot slot, uint8_t db);
+  // Returns whether the reply has left. Else it is in reply_, and the ops are in ops_.
   [[nodiscard]] bool run_and_reply(const Execution& execution, const engine::ExecContext& context);
   void watch(const Execution& execution);
   // Removes expired keys of the slot. Returns false when there were too many to remove them all.

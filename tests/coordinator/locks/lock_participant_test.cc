@@ -601,4 +601,34 @@ TEST_CASE("Locks in a transaction: LIST and INFO answer when a pin lasts, and al
   CHECK(f.service.lasting_pins().empty());
 }
 
+TEST_CASE("Locks in a transaction: INFO counts the holders of a pinned shared lock that was renamed", "[pins-shown]") {
+  Spanning f;
+  f.run("LOCK ACQUIRE lock:b me TTL 5000 SHARED");
+  f.run("LOCK ACQUIRE lock:b you TTL 5000 SHARED");
+  REQUIRE(f.run("RENAME lock:b lock:a") == "+OK\r\n");
+  f.prepare(1, {"EXISTS lock:a"});
+  f.settle();
+  const uint64_t info = f.submit("LOCK INFO lock:a");
+  f.pass(100);
+  f.pass(LockParticipant::kPinLasts / kMicrosPerMilli);
+  CHECK(f.reply(info).find("holders\r\n:2\r\n") != std::string::npos);
+}
+
+TEST_CASE("Locks in a transaction: an outcome that the previous leader logged ends a lasting pin", "[pins-shown]") {
+  Spanning f;
+  f.run("SET lock:a me PX 5000");
+  f.prepare(1, {"EXISTS lock:a"});
+  f.settle();
+  f.pass(100);
+  f.pass(LockParticipant::kPinLasts / kMicrosPerMilli);
+  REQUIRE(f.service.lasting_pins().size() == 1);
+  LockBatch batch;
+  batch.time = f.time();
+  batch.outcomes.push_back({Spanning::id(1), true});
+  const Applied applied = f.apply(encode_entry(LockBatchEntry{batch}));
+  f.service.applied(f.index, *applied.locks);
+  CHECK(f.service.lasting_pins().empty());
+  CHECK(f.run("LOCK INFO lock:a").ends_with("holders\r\n:1\r\n"));
+}
+
 }  // namespace chainring::coordinator
