@@ -52,7 +52,7 @@ void Operator::turn(Now now, std::span<const NetEvent> events) {
     transport_.consume(conn_, extent.size);
     take(reply);
     waits_ = false;
-    const Micros think_most = on_duty_ ? kDutyAgain : plan_.think_most;
+    const Micros think_most = on_duty_ ? kDutyAgain : plan_.think_most / (pattern_changes_left_ > 0 ? 4 : 1);
     ask_at_ = now.mono + static_cast<Micros>(random_.below(static_cast<uint64_t>(think_most)));
   }
   if (up_ && !waits_ && now.mono >= ask_at_) ask();
@@ -60,6 +60,7 @@ void Operator::turn(Now now, std::span<const NetEvent> events) {
 
 void Operator::take(const protocol::ReplyValue& reply) {
   if (reply.kind != protocol::ReplyValue::Kind::error && (on_duty_ || !retired_)) ++(granted_.*asked_);
+  if (reply.kind != protocol::ReplyValue::Kind::error && changes_pattern_) has_pattern_ = !has_pattern_;
 }
 
 // Some of the requests are refused, with "in the ring already" or "no change is under way". That is intended.
@@ -67,7 +68,13 @@ std::vector<std::string> Operator::draw_request() {
   if (retired_) return {"RING", "RESUME"};
   const std::string& node = plan_.nodes[random_.below(plan_.nodes.size())];
   const uint64_t choice = random_.below(leaves_the_rules_ ? 100 : 150);
-  if (choice >= 120) return {"RING", "LOCKS", random_.percent(55) ? "ADD" : "REMOVE", std::string(kLockPattern)};
+  // Holders make most changes of the pattern fail. So they come in series, or a removal would seldom meet a lock.
+  if (choice >= 120 && pattern_changes_left_ == 0) pattern_changes_left_ = 4;
+  if (pattern_changes_left_ > 0) {
+    --pattern_changes_left_;
+    changes_pattern_ = true;
+    return {"RING", "LOCKS", has_pattern_ ? "REMOVE" : "ADD", std::string(kLockPattern)};
+  }
   if (choice >= 100) return {"RING", "RULES", random_.percent(50) ? "ADD" : "REMOVE", std::string(kPlacementRule)};
   if (choice < 35) return {"RING", "ADD", node};
   if (choice < 55) return {"RING", "REMOVE", node};
@@ -81,6 +88,7 @@ std::vector<std::string> Operator::draw_request() {
 void Operator::ask() {
   std::vector<std::string> words = duties_ == nullptr ? std::vector<std::string>() : duties_->next();
   on_duty_ = !words.empty();
+  changes_pattern_ = false;
   if (!on_duty_) words = draw_request();
   asked_ = on_duty_                                     ? &Granted::of_duty
            : words[1] == "RULES" || words[1] == "LOCKS" ? &Granted::of_placement_rules

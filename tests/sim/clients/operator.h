@@ -69,6 +69,9 @@ class Operator final : public Process {
   bool waits_ = false;
   bool retired_ = false;
   bool leaves_the_rules_ = false;
+  int pattern_changes_left_ = 0;
+  bool changes_pattern_ = false;  // the open request does
+  bool has_pattern_ = false;      // as far as the replies have told
   Duties* duties_ = nullptr;
   bool on_duty_ = false;                 // whether the open request is a duty
   uint64_t Granted::* asked_ = nullptr;  // the counter to increase when the open request is granted
