@@ -376,6 +376,18 @@ groups:
           summary: "The {{ $labels.setting }} of {{ $labels.instance }} has expired or expires within two days"
           description: Once it has expired, clients cannot connect by TLS. Replace the file, which needs no restart.
 
+      # It is silent unless you record the limit. The Helm chart records both series for its scheduled backups.
+      - alert: ChainringBackupTooOld
+        expr: >-
+          cluster:backup_age_max_seconds
+          unless on (cluster) (cluster:backup_age_seconds <= on (cluster) cluster:backup_age_max_seconds)
+          unless on (cluster) cluster:stopped_in_order == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "No backup is known to have succeeded in the last {{ $value | humanizeDuration }}"
+          description: Read the log of the last backup job. If it has succeeded, check that kube-state-metrics is scraped.
+
       - alert: ChainringNotWatched
         expr: >-
           (absent(up{job="chainring-coordinator"}) or absent(up{job="chainring-node"})

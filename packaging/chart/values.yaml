@@ -1,4 +1,5 @@
 # The manual is docs/operations/kubernetes.md. Only auth.existingSecret has no usable default.
+# These values request 2.8 CPUs on three machines. values-trial.yaml fits one small machine.
 
 image:
   # The image that you have built from the Containerfile, with the host of your registry in front.
@@ -52,6 +53,11 @@ coordinators:
   nodeSelector: {}
   tolerations: []
   priorityClassName: ""
+  # These lists are added to the pod as they are. The mounts are for the container of Chainring.
+  extraVolumes: []
+  extraVolumeMounts: []
+  extraContainers: []
+  initContainers: []
 
 nodes:
   # The number of pods. Raise it to scale up. To scale down, lower `wanted` first.
@@ -84,6 +90,10 @@ nodes:
   nodeSelector: {}
   tolerations: []
   priorityClassName: ""
+  extraVolumes: []
+  extraVolumeMounts: []
+  extraContainers: []
+  initContainers: []
 
 routers:
   # With 0, only clients that speak the Redis Cluster protocol can use the cluster.
@@ -102,6 +112,49 @@ routers:
   nodeSelector: {}
   tolerations: []
   priorityClassName: ""
+  extraVolumes: []
+  extraVolumeMounts: []
+  extraContainers: []
+  initContainers: []
+
+# Scheduled backups of all keys, locks, functions and users, on a volume that outlasts the release.
+backup:
+  enabled: false
+  schedule: "17 3 * * *"
+  timeZone: Etc/UTC
+  # Whether the schedule is paused, as it should be during a restore.
+  suspend: false
+  # The number of backups that stay. The last one before a data loss stays in addition.
+  keep: 7
+  # Whether writes are paused during a backup, so that it shows one point in time.
+  still: false
+  # A backup that takes longer, with all its retries, is aborted.
+  timeoutSeconds: 7200
+  # ChainringBackupTooOld fires when no backup has succeeded for so long. Change it together with the schedule.
+  alertAfterHours: 26
+  storage:
+    # It must hold the uncompressed data of the whole cluster `keep` times, and once more.
+    size: 10Gi
+    className: ""
+  accessMode: ReadWriteOnce
+  # The name of a PersistentVolumeClaim of your own, instead of `storage`. Two releases must not share one.
+  existingClaim: ""
+  # Whether SAVE and BGSAVE write to this volume. Otherwise they fail. On several machines, it needs ReadWriteMany.
+  mountInRouters: false
+  # The limit of memory, of which only 64Mi are requested. A restore needs room for the largest key.
+  memory: 1Gi
+  cpu: 50m
+  cpuLimit: ""
+  podAnnotations: {}
+  podLabels: {}
+  nodeSelector: {}
+  tolerations: []
+  priorityClassName: ""
+  extraVolumes: []
+  extraVolumeMounts: []
+  # These run in the pod of the Deployment, and not in the jobs. They can mount the volume `backups` to upload its files.
+  extraContainers: []
+  initContainers: []
 
 # The Service of the routers, to which clients connect.
 service:
@@ -150,7 +203,7 @@ tls:
 
 # These objects need the Prometheus Operator.
 monitoring:
-  # A PodMonitor for all pods, and a PrometheusRule that records how many routers there should be.
+  # A PodMonitor for all pods, and a PrometheusRule that records the wanted routers and the age of the backups.
   podMonitor: false
   # A PrometheusRule with the alerts. They cover all clusters that one Prometheus watches, so one release is enough.
   alerts: false
@@ -166,6 +219,33 @@ settings: {}
 
 # The user and group of the processes, which also own the volumes. null leaves them to the platform, as OpenShift needs.
 userId: 10001
+
+# RuntimeDefault usually forbids io_uring, which the processes then do without. For a profile of your own, give the type
+# Localhost and a localhostProfile.
+seccompProfile:
+  type: RuntimeDefault
+
+# The service account of all pods. Chainring itself never uses the Kubernetes API.
+serviceAccount:
+  create: false
+  # Empty means the name of the release's objects with `create`, and otherwise the default account of the namespace.
+  name: ""
+  annotations: {}
+  # Whether the pods get a token, for an extra container that needs one.
+  automountToken: false
+
+# Limits who can connect to coordinators, nodes and routers. The pods of the release always can.
+networkPolicy:
+  enabled: false
+  # Who may reach the Redis ports of routers and nodes, written as the `from` of a NetworkPolicy. An empty list means
+  # nobody. The default is every pod of the namespace.
+  clients:
+    - podSelector: {}
+  # The same for the HTTP ports, which serve the metrics and the dashboard.
+  monitoring:
+    - podSelector: {}
+  # Further ingress rules, such as for the port of an extra container.
+  extraIngress: []
 
 # The beginning of the names of all objects. Empty means RELEASE-chainring, or RELEASE if that contains "chainring".
 fullnameOverride: ""

@@ -74,6 +74,11 @@ class ApiServer(contextlib.ExitStack):
                 raise AssertionError("kube-apiserver has not started:\n" + "\n".join(logs))
             threading.Event().wait(0.5)
 
+    def start_controllers(self, *names):
+        """Returns their process. The pods that they make stay pending."""
+        return self._launch("kube-controller-manager", "--kubeconfig=kubeconfig", "--secure-port=0",
+                            "--leader-elect=false", f"--controllers={','.join(names)}")
+
     def run(self, program, *words, stdin=""):
         """Runs helm or kubectl against this server. Neither sees the configuration of the user."""
         command = [tools.path(program), "--kubeconfig", self.home / "kubeconfig", *words]

@@ -3,6 +3,7 @@
 import dataclasses
 import json
 import pathlib
+import re
 import subprocess
 import sys
 import unittest
@@ -33,14 +34,17 @@ def chart_values(values):
             "auth": {"existingSecret": "auth"},
             "updateStrategy": "OnDelete" if values.on_delete else "RollingUpdate",
             "timing": {"leaseMs": values.lease_ms, "requestTimeoutMs": values.request_timeout_ms},
+            "backup": {"enabled": values.backups > 0, "keep": values.backups or 1, "accessMode": "ReadWriteMany",
+                       "mountInRouters": values.routers_save},
             "coordinators": role("coordinator", readmit=values.readmit),
             "nodes": role("node", replicas=values.nodes, wanted=values.wanted_nodes, workers=values.workers,
                           terminationGracePeriodSeconds=values.grace_seconds),
             "routers": role("router", preStopSeconds=values.pre_stop_seconds)}
 
 
-def render(values, secrets):
-    done = subprocess.run([tools.path("helm"), "template", release.NAME, CHART, "--namespace", NAMESPACE, "--values=-"],
+def render(values, secrets, *options):
+    command = [tools.path("helm"), "template", release.NAME, CHART, "--namespace", NAMESPACE]
+    done = subprocess.run([*command, "--values=-", *options],
                           input=json.dumps(values), capture_output=True, text=True, timeout=120, check=False)
     assert done.returncode == 0, done.stderr
     return manifests.describe([one for one in yaml.safe_load_all(done.stdout) if one], secrets)
@@ -52,7 +56,8 @@ class Agreement(unittest.TestCase):
     def test_the_suite_describes_the_release_as_the_chart_does(self):
         changed = release.Values(image="next", nodes=5, wanted_nodes=4, grace_seconds=17, pre_stop_seconds=2,
                                  lease_ms=2500, request_timeout_ms=20000, copy_rate=1000, repair_after_ms=5000,
-                                 routers_drain_ms=500, on_delete=True, readmit=True, workers=2)
+                                 routers_drain_ms=500, on_delete=True, readmit=True, workers=2, backups=3,
+                                 routers_save=True)
         for values in (release.Values(), changed):
             with self.subTest(values):
                 suite, chart = release.describe(values), render(chart_values(values), release.SECRETS)
@@ -64,9 +69,10 @@ class FromTheChart:
     """Makes a scene use the chart, with the chart's own timing."""
 
     short_grace_seconds = 10  # the least that the chart allows
+    options = ()  # of Helm
 
     def describe(self, values):
-        return render({**chart_values(values), "timing": {}}, release.SECRETS)
+        return render({**chart_values(values), "timing": {}}, release.SECRETS, *self.options)
 
 
 class WithTlsAndLogs:
@@ -83,7 +89,7 @@ class WithTlsAndLogs:
 
     def describe(self, values):
         return render({**chart_values(values), "timing": {}, "appendonly": True, "tls": {"existingSecret": "tls"}},
-                      self.secrets)
+                      self.secrets, *self.options)
 
 
 class Restart(FromTheChart, rollouts_test.Restart):
@@ -114,6 +120,70 @@ class Upgrade(FromTheChart, rollouts_test.Upgrade):
 
         self.upgrade(on_delete=True)
         self.replace_all_pods()
+
+
+class Restore(FromTheChart, rollouts_test.Restore):
+    options = ("--values", CHART / "values-trial.yaml")
+
+
+class Recovery(FromTheChart, Scene):
+    """The steps are those of docs/operations/kubernetes.md and docs/operations/recovery.md."""
+
+    def test_after_kubectl_scale_has_taken_nodes_with_data_away(self):
+        self.install(nodes=5, grace_seconds=self.short_grace_seconds)
+        self.command("wait", "--nodes", 5, "--timeout", 120)
+        self.set_copy_rate(COPY_BYTES // 600)  # the nodes cannot hand their slots over in time
+        self.cluster.scale(self.cluster.release.nodes, 2)
+        self.cluster.wait("the nodes to end", lambda: len(self.nodes) == 2)
+        self.upgrade()
+        self.set_copy_rate(0)
+        self.command("wait", "--nodes", 5, "--timeout", 120)
+        self.assert_nothing_is_lost()
+
+    def set_copy_rate(self, rate):
+        with self.client() as client:
+            client.call("CONFIG", "SET", "copy-rate", rate)
+
+    def test_a_node_and_a_coordinator_lose_their_volumes(self):
+        self.install()
+        lost = [self.node(1), self.coordinator(1)]
+        self.cluster.lose(lost)
+        self.cluster.delete_claims(lost)
+        self.cluster.pending.clear()
+        advice = self.cluster.wait("the advice of the status", lambda: re.search(
+            r"RING COORDINATOR ADD \S+ \S+:\d+", self.coordinator(0).execute("chainring", "status").stdout))
+        self.command("ask", *advice[0].split())
+        self.cluster.wait_for_rollout()
+        self.assert_nothing_is_lost()
+
+    def test_all_coordinators_lose_their_volumes(self):
+        self.install(workers=2, grace_seconds=self.short_grace_seconds)
+        nodes = self.nodes
+        self.recover()
+        self.finish_recovery()
+        self.assertEqual(self.nodes, nodes)
+
+    def recover(self):
+        self.options = ("--set", "coordinators.settings.founding=recover")
+        self.upgrade(on_delete=True)
+        coordinators = self.cluster.release.coordinators
+        old = self.cluster.pods(coordinators)
+        self.cluster.scale(coordinators, 0)
+        self.cluster.delete_claims(old)
+        self.cluster.pending.clear()
+        self.cluster.scale(coordinators, 3)
+        self.cluster.wait("all pods to run", lambda: sum(len(pod.answers) > 15 for pod in self.cluster.pods()) == 8)
+        addresses = ",".join(f"{node.address}:{release.PORTS['node']}" for node in self.nodes)
+        self.command("recover", "--yes", "--nodes", addresses,
+                     "--coordinators", coordinators.template.environment["CHAINRING_COORDINATORS"])
+
+    def finish_recovery(self):
+        self.command("wait", "--timeout", 120)
+        self.options = ()
+        self.upgrade(on_delete=False)
+        self.cluster.wait_for_rollout()
+        self.token = None  # a recovery loses all locks
+        self.assert_nothing_is_lost()
 
 
 class RareChanges(FromTheChart, Scene):
@@ -152,6 +222,29 @@ class ReinstallWithTlsAndLogs(WithTlsAndLogs, Reinstall):
 
 class UpgradeWithTlsAndLogs(WithTlsAndLogs, Upgrade):
     pass
+
+
+class RestoreWithTlsAndLogs(WithTlsAndLogs, Restore):
+    options = ("--set", "routers.workers=2,nodes.workers=2,backup.still=true,tls.authClients=optional")
+
+
+class RecoveryWithTlsAndLogs(WithTlsAndLogs, Recovery):
+    def test_the_nodes_have_restarted_too(self):
+        self.install(grace_seconds=self.short_grace_seconds)
+        self.wait_until_the_keys_are_in_the_logs()
+        self.cluster.lose(self.cluster.pods(self.cluster.release.coordinators) + self.nodes)
+        self.recover()
+        self.cluster.wait("the logs to be offered",
+                          lambda: "serve-older" in self.coordinator(0).execute("chainring", "status").stdout)
+        self.command("serve-older", "--yes")
+        self.finish_recovery()
+
+    def wait_until_the_keys_are_in_the_logs(self):
+        """A crash loses the last second, so this waits until some later writes have reached each disk."""
+        for marker in ("first marker", "second marker", "third marker"):
+            self.command("ask", "SET", "marker", marker, pod=self.routers[0])
+            for folder in (self.cluster.claim(node.name) for node in self.nodes):
+                self.cluster.wait(marker, lambda: subprocess.call(["grep", "-rqs", marker, folder]) == 0)
 
 
 if __name__ == "__main__":

@@ -11,27 +11,40 @@ import unittest
 
 import yaml
 
+import promtool
 import tools
 from api_server import ApiServer
+from harness import wait_for
 
 CHART = tools.ROOT / "packaging/chart"
 SECRET = {"auth": {"existingSecret": "secrets"}}
+RELEASED = "25af709"  # the commit of the oldest chart from which an upgrade must work
+BACKUP = {"backup": {"enabled": True}}
+SIDECAR = {"image": "other", "securityContext": {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}}}
+EXTRAS = {"extraVolumes": [{"name": "extra", "emptyDir": {}}],
+          "extraVolumeMounts": [{"name": "extra", "mountPath": "/extra"}],
+          "extraContainers": [{"name": "beside", **SIDECAR}], "initContainers": [{"name": "before", **SIDECAR}]}
 EVERYTHING = {
+    "backup": {"enabled": True, "still": True, "mountInRouters": True, "accessMode": "ReadWriteMany", **EXTRAS},
+    "serviceAccount": {"create": True, "annotations": {"role": "cache"}},
+    "seccompProfile": {"type": "Localhost", "localhostProfile": "io-uring.json"},
+    "networkPolicy": {"enabled": True, "extraIngress": [{"ports": [{"port": 9121}]}]},
     "image": {"tag": "other", "pullSecrets": ["registry"]}, "appendonly": True, "maxmemoryPolicy": "allkeys-lru",
-    "coordinators": {"replicas": 5, "readmit": True, "storage": {"className": "fast"}},
+    "coordinators": {"replicas": 5, "readmit": True, "storage": {"className": "fast"}, **EXTRAS},
     "nodes": {"replicas": 6, "wanted": 5, "workers": 3, "cpu": 3, "cpuLimit": 4, "zoneFromPodLabel": True,
               "settings": {"copy-rate": 50000000, "loglevel": "debug"}, "podLabels": {"team": "shop"},
               "podAnnotations": {"note": "a: b"}, "nodeSelector": {"pool": "memory"},
-              "tolerations": [{"key": "cache", "operator": "Exists"}]},
-    "routers": {"replicas": 3, "workers": 2, "settings": {"lock-prefixes": "$(HOME):", "io-uring": False}},
+              "tolerations": [{"key": "cache", "operator": "Exists"}], **EXTRAS},
+    "routers": {"replicas": 3, "workers": 2, "settings": {"lock-prefixes": "$(HOME):", "io-uring": False}, **EXTRAS},
     "service": {"type": "LoadBalancer", "port": 6379, "annotations": {"internal": "true"}},
     "spread": {"zones": "required"}, "tls": {"existingSecret": "certificate", "authClients": "yes"},
     "monitoring": {"podMonitor": True, "alerts": True, "labels": {"release": "prometheus"}},
     "settings": {"loglevel": "warning"}}
-TRIAL = {"copies": 1, "coordinators": {"replicas": 1}, "nodes": {"replicas": 1}, "disruptionBudgets": False,
+TRIAL = yaml.safe_load((CHART / "values-trial.yaml").read_text(encoding="utf-8"))
+LEAST = {"copies": 1, "coordinators": {"replicas": 1}, "nodes": {"replicas": 1}, "disruptionBudgets": False,
          "routers": {"replicas": 0, "preStopSeconds": 0}, "spread": {"machines": "preferred"}, "userId": None,
          "updateStrategy": "OnDelete", "fullnameOverride": "x" * 36}
-VARIANTS = {"defaults": {}, "everything": EVERYTHING, "trial": TRIAL}
+VARIANTS = {"defaults": {}, "everything": EVERYTHING, "least": LEAST, "trial": TRIAL | BACKUP}
 
 # (values, a part of the error)
 REFUSED = [
@@ -58,6 +71,11 @@ REFUSED = [
     ({"settings": {"requirepass": "open"}}, "is a secret"),
     ({"nodes": {"settings": {"announce-host": "elsewhere"}}}, "sets announce-host itself"),
     ({"fullnameOverride": "x" * 37}, "at most 36"),
+    ({**BACKUP, "routers": {"replicas": 0}}, "needs a router"),
+    ({"backup": {"keep": 0}}, "keep"),
+    ({"backup": {"mountInRouters": True}}, "needs backup.enabled"),
+    ({"backup": {"enabled": True, "mountInRouters": True}}, "ReadWriteMany"),
+    ({"seccompProfile": {"type": "Localhost"}}, "localhostProfile"),
 ]
 
 server = ApiServer()
@@ -86,8 +104,9 @@ def rendered(values, namespace="shop"):
 
 def pod_templates(objects):
     """{role: template}"""
-    return {one["metadata"]["labels"]["app.kubernetes.io/component"]: one["spec"]["template"]
-            for one in objects if one["kind"] in ("StatefulSet", "Deployment")}
+    return {one["metadata"]["labels"]["app.kubernetes.io/component"]:
+            one["spec"].get("jobTemplate", one)["spec"]["template"]
+            for one in objects if one["kind"] in ("StatefulSet", "Deployment", "CronJob")}
 
 
 def environment(template):
@@ -177,6 +196,45 @@ class Rendering(unittest.TestCase):
         self.assertEqual(objects["PrometheusRule", "cache-chainring-size"]["spec"]["groups"][0]["rules"], [
             {"record": "cluster:routers_wanted", "expr": "vector(6)", "labels": {"cluster": "shop/cache-chainring"}}])
 
+    def test_the_alarm_for_backups_follows_the_cron_job(self):
+        objects = rendered({"backup": {"enabled": True, "alertAfterHours": 1}, "monitoring": {"podMonitor": True}})
+        name, = (name for kind, name in objects if kind == "CronJob")
+
+        def case(minutes, fires, **times):
+            series = {f'kube_cronjob_{metric}{{namespace="shop",cronjob="{name}"}}': f"{time}+0x400"
+                      for metric, time in times.items()}
+            firing = 'count by (cluster) (ALERTS{alertname="ChainringBackupTooOld",alertstate="firing"})'
+            return promtool.case(series, minutes, {firing: ['{cluster="shop/cache-chainring"}'] if fires else []})
+
+        with tempfile.NamedTemporaryFile("w") as rules:
+            yaml.safe_dump(objects["PrometheusRule", "cache-chainring-size"]["spec"], rules)
+            promtool.play([case(50, False, created=0), case(80, True, created=0), case(20, True),
+                           case(80, False, created=0, status_last_successful_time=3000),
+                           case(80, True, created=0, status_last_successful_time=60)],
+                          [rules.name, str(CHART / "alarms.yml")], "2m")
+
+    def test_every_pod_gets_the_extras(self):
+        for role, template in pod_templates(rendered(EVERYTHING).values()).items():
+            with self.subTest(role):
+                pod = template["spec"]
+                self.assertEqual(pod["containers"][1:], [] if role == "backup-job" else EXTRAS["extraContainers"])
+                self.assertEqual(pod["initContainers"], EXTRAS["initContainers"])
+                self.assertIn(*EXTRAS["extraVolumes"], pod["volumes"])
+                self.assertIn(*EXTRAS["extraVolumeMounts"], pod["containers"][0]["volumeMounts"])
+                self.assertEqual(pod["securityContext"]["seccompProfile"], EVERYTHING["seccompProfile"])
+                self.assertEqual(pod["serviceAccountName"], "cache-chainring")
+                self.assertFalse(pod["automountServiceAccountToken"])
+
+    def test_the_network_policies_open_only_the_ports_that_others_need(self):
+        def ports(**policy):
+            objects = rendered({"networkPolicy": {"enabled": True, **policy}, "settings": {"sentinel-port": 26379},
+                                "nodes": {"workers": 2, "settings": {"replica-port-offset": 2000}}})
+            return [[port["port"] for rule in objects["NetworkPolicy", f"cache-chainring-{role}"]["spec"]["ingress"][1:]
+                     for port in rule["ports"]] for role in ("coordinator", "node", "router")]
+
+        self.assertEqual(ports(monitoring=[]), [[], [7401, 9401, 9402], [7379, 26379]])
+        self.assertEqual(ports(clients=[]), [[8301], [8401, 8402], [8379]])
+
 
 class Admission(unittest.TestCase):
     def test_the_objects_and_their_pods_are_admitted_as_restricted(self):
@@ -187,7 +245,9 @@ class Admission(unittest.TestCase):
                 # The definitions of the Prometheus Operator's kinds are not installed.
                 objects = [one for one in rendered(values, name).values() if "monitoring." not in one["apiVersion"]]
                 pods = [self.pod_of(role, template) for role, template in pod_templates(objects).items()]
-                self.assertEqual(len(pods), 3)
+                self.assertEqual(len(pods), 5 if "backup" in values else 3)
+                if accounts := [one for one in objects if one["kind"] == "ServiceAccount"]:
+                    succeeded(kubectl("apply", objects=accounts))
                 succeeded(kubectl(*dry_run, objects=objects + pods))
 
                 pods[0]["spec"]["containers"][0]["securityContext"]["allowPrivilegeEscalation"] = True
@@ -198,12 +258,14 @@ class Admission(unittest.TestCase):
         """The pod that a controller would make."""
         pod = {"apiVersion": "v1", "kind": "Pod", **copy.deepcopy(template)}
         pod["metadata"]["name"] = role
-        if role != "router":
+        if role in ("coordinator", "node"):
             pod["spec"]["volumes"].append({"name": "data", "persistentVolumeClaim": {"claimName": f"data-{role}"}})
         return pod
 
 
-class Upgrades(unittest.TestCase):
+class Installed(unittest.TestCase):
+    """Each test begins with a release that has the default values."""
+
     numbers = itertools.count()
 
     def setUp(self):
@@ -212,8 +274,8 @@ class Upgrades(unittest.TestCase):
                           "--from-literal=peer-secret=two"))
         succeeded(self.upgrade({}))
 
-    def upgrade(self, values, chart=CHART):
-        return helm("upgrade", "--install", "cache", chart, *self.namespace, values=values)
+    def upgrade(self, values, chart=CHART, options=()):
+        return helm("upgrade", "--install", "cache", chart, *self.namespace, *options, values=values)
 
     def stored(self, *what):
         return json.loads(succeeded(kubectl("get", *what, *self.namespace, "--output=json")))
@@ -228,6 +290,69 @@ class Upgrades(unittest.TestCase):
     def assert_refused(self, run, reason):
         self.assertNotEqual(run.returncode, 0)
         self.assertIn(reason, run.stderr)
+
+
+class WithControllers(Installed):
+    @classmethod
+    def setUpClass(cls):
+        cls.addClassCleanup(server.start_controllers("statefulset", "job").kill)
+
+    def wait_for_pods(self, count, component):
+        def pods():
+            found = self.stored("pods", "--selector", f"app.kubernetes.io/component={component}")["items"]
+            return found if len(found) == count else None
+        return wait_for(f"{count} pods of {component}", pods, 120, 0.5)
+
+    def test_pending_pods_return_with_the_new_values(self):
+        self.wait_for_pods(3, "node")
+        succeeded(self.upgrade(TRIAL))
+        succeeded(kubectl("wait", "statefulset/cache-chainring-node", "--for=jsonpath={.status.observedGeneration}=2",
+                          *self.namespace))
+        succeeded(kubectl("delete", "pod", "cache-chainring-node-0", *self.namespace))
+        container, = self.wait_for_pods(3, "node")[0]["spec"]["containers"]
+        self.assertEqual(container["resources"]["requests"], TRIAL["nodes"])
+
+    def test_a_backup_can_be_started_by_hand(self):
+        succeeded(self.upgrade(BACKUP))
+        succeeded(kubectl("create", "job", "now", "--from=cronjob/cache-chainring-backup", *self.namespace))
+        self.wait_for_pods(1, "backup-job")
+
+
+class Upgrades(Installed):
+    def test_the_released_chart_can_be_upgraded_with_its_own_values(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        subprocess.run(["git", "-C", tools.ROOT, "archive", "--output", folder / "old.tar", RELEASED, "packaging"],
+                       check=True)
+        shutil.unpack_archive(folder / "old.tar", folder)
+        for apply in ("--server-side=true", "--server-side=false"):  # Helm 3 has only the second way
+            with self.subTest(apply):
+                succeeded(server.run("helm", "uninstall", "cache", *self.namespace))
+                succeeded(self.upgrade({}, folder / "packaging/chart", [apply]))
+                old = self.templates()
+                for strategy in ("OnDelete", "RollingUpdate", "OnDelete"):
+                    succeeded(self.upgrade({"updateStrategy": strategy}, options=[apply, "--reuse-values"]))
+                succeeded(self.upgrade(BACKUP, options=[apply]))
+                for role in ("coordinator", "node"):
+                    self.assertEqual(self.templates()[role], old[role])
+
+    def test_helm_takes_the_replicas_back_after_kubectl_scale(self):
+        succeeded(kubectl("scale", "statefulset", "cache-chainring-node", "--replicas=2", *self.namespace))
+        self.assert_refused(self.upgrade({}), "conflict")
+        succeeded(self.upgrade({}, options=["--force-conflicts"]))
+        self.assertEqual(self.sizes(), (3, "3"))
+        succeeded(self.upgrade({"nodes": {"replicas": 4}}))
+
+    def test_the_claim_of_the_backups_outlasts_the_release_and_the_claims_of_its_data(self):
+        succeeded(self.upgrade(BACKUP))
+        claim = self.stored("pvc", "cache-chainring-backup")
+        succeeded(self.upgrade({}))
+        succeeded(self.upgrade(BACKUP))
+        succeeded(server.run("helm", "uninstall", "cache", *self.namespace))
+        succeeded(kubectl("delete", "pvc", "--selector=app.kubernetes.io/instance=cache", *self.namespace))
+        self.assertNotIn("WARNING", succeeded(self.upgrade(BACKUP)))
+        after = self.stored("pvc", "cache-chainring-backup")["metadata"]
+        self.assertEqual((after["uid"], after.get("deletionTimestamp")), (claim["metadata"]["uid"], None))
+        self.assertIn("lower backup.keep", succeeded(self.upgrade({"backup": {"enabled": True, "keep": 30}})))
 
     def test_scaling_changes_no_pod_and_goes_down_only_in_two_steps(self):
         templates = self.templates()

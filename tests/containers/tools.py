@@ -16,6 +16,7 @@ PACKAGES = {
     "helm": ("kubernetes-helm", "4.2"),
     "kubectl": ("kubernetes-client", "1.34"),
     "kube-apiserver": ("kubernetes-server", "1.34"),
+    "kube-controller-manager": ("kubernetes-server", "1.34"),
     "etcd": ("etcd", "3.4"),
     "docker-compose": ("docker-compose", "5.5"),
     "actionlint": ("actionlint", "1.7"),

@@ -95,6 +95,10 @@ def dead(*instances):
     return {**alive, **downs}
 
 
+def with_backups(**seconds):
+    return healthy() | {f"cluster:backup_{name}_seconds": f"{value}+0{ALWAYS}" for name, value in seconds.items()}
+
+
 def without_job(job, of=None):
     return {name: values for name, values in (of or healthy()).items() if f'job="{job}"' not in name}
 
@@ -180,6 +184,9 @@ CASES = [
     ("the authorities have one day left", changed(str(DAY), '"tls-ca-cert-file"'),
      ["ChainringCertificateAboutToExpire"]),
     ("a certificate has expired", changed("0", '"tls-cert-file"', '"n1"'), ["ChainringCertificateAboutToExpire"]),
+    ("the backup is a day old", with_backups(age=DAY, age_max=2 * DAY), []),
+    ("the backup is too old", with_backups(age=3 * DAY, age_max=2 * DAY), ["ChainringBackupTooOld"]),
+    ("the age of the backup is unknown", with_backups(age_max=2 * DAY), ["ChainringBackupTooOld"]),
     ("the routers are no targets", without_job("chainring-router"), ["ChainringNotWatched"]),
     ("there are no routers", without_job("chainring-router", of=changed("0", "coordinator_routers")), []),
 ]

@@ -20,7 +20,8 @@ class Key:
 
 @dataclasses.dataclass(frozen=True)
 class Claim:
-    """A volume that belongs to the pod's name, and outlives the pod and the release."""
+    """A volume that outlives the pod and the release. Without a name of its own, it belongs to the pod's name."""
+    name: str | None = None
 
 
 @dataclasses.dataclass(frozen=True)
@@ -49,12 +50,13 @@ class Template:
     arguments: tuple[str, ...]
     environment: dict[str, str | Field | Key]  # a text may refer to an earlier variable as $(NAME)
     mounts: dict[str, Claim | EmptyDir | Files]  # by their paths
-    readiness: Probe
-    liveness: Probe
+    readiness: Probe | None  # only a Tool has no probes
+    liveness: Probe | None
     memory_bytes: int  # the program can read this limit, but the model does not enforce it
     grace_seconds: int
     pre_stop_seconds: int = 0
     annotations: dict[str, str] = dataclasses.field(default_factory=dict)
+    command: tuple[str, ...] = ("chainring",)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -77,6 +79,13 @@ class Deployment:
 
 
 @dataclasses.dataclass(frozen=True)
+class Tool:
+    """A pod that serves nothing, such as that of a CronJob. A scene starts it when it needs it."""
+    name: str
+    template: Template
+
+
+@dataclasses.dataclass(frozen=True)
 class Service:
     """It sends each new connection to one of the ready routers."""
     name: str
@@ -91,6 +100,7 @@ class Release:
     routers: Deployment
     service: Service
     sources: dict[str, dict[str, str]]  # the ConfigMaps and Secrets, by their names
+    tools: dict[str, Tool]  # by their components
 
     @property
     def workloads(self):
@@ -98,4 +108,4 @@ class Release:
 
     def with_workloads(self, change):
         """A copy in which the function `change` has been applied to each workload."""
-        return Release(*map(change, self.workloads), self.service, self.sources)
+        return Release(*map(change, self.workloads), self.service, self.sources, self.tools)

@@ -5,7 +5,8 @@ It fails on whatever the model would play differently from Kubernetes, so that n
 
 import math
 
-from description import Claim, Deployment, EmptyDir, Field, Files, Key, Probe, Release, Service, StatefulSet, Template
+from description import (Claim, Deployment, EmptyDir, Field, Files, Key, Probe, Release, Service, StatefulSet, Template,
+                         Tool)
 
 MEMORY_UNITS = {"Mi": 1 << 20, "Gi": 1 << 30}
 USER = 10001
@@ -23,7 +24,9 @@ def describe(objects, secrets):
 
     sources = secrets | {one["metadata"]["name"]: one["data"] for one in of_kind("ConfigMap")}
     services = {one["metadata"]["name"]: one["spec"] for one in of_kind("Service")}
-    by_role = {container_of(one)["args"][0]: one for one in of_kind("StatefulSet") + of_kind("Deployment")}
+    jobs = [one | one["spec"]["jobTemplate"] for one in of_kind("CronJob")]
+    by_role = {one["metadata"]["labels"]["app.kubernetes.io/component"]: one
+               for one in of_kind("StatefulSet") + of_kind("Deployment") + jobs}
     routers = by_role["router"]
     (name, service), = ((name, spec) for name, spec in services.items() if selects(spec, routers))
     port, = service["ports"]
@@ -31,7 +34,9 @@ def describe(objects, secrets):
                    nodes=stateful_set(by_role["node"], services, sources),
                    routers=deployment(routers, sources),
                    service=Service(name, port["port"], port_number(port["targetPort"], container_of(routers))),
-                   sources=sources)
+                   sources=sources,
+                   tools={role: Tool(one["metadata"]["name"], template(one, sources))
+                          for role, one in by_role.items() if "ports" not in container_of(one)})
 
 
 def container_of(workload):
@@ -52,7 +57,9 @@ def stateful_set(workload, services, sources):
     spec = workload["spec"]
     service = services[spec["serviceName"]]
     require(spec.get("podManagementPolicy") == "Parallel", "the pods of a StatefulSet start in parallel")
-    require("rollingUpdate" not in spec["updateStrategy"], "a StatefulSet replaces all its pods, one at a time")
+    require(spec["updateStrategy"]["type"] == "OnDelete"
+            or spec["updateStrategy"].get("rollingUpdate") == {"partition": 0},
+            "a StatefulSet replaces all its pods, one at a time, and makes every pod from the newest template")
     require(set(spec.get("persistentVolumeClaimRetentionPolicy", {}).values()) <= {"Retain"}, "claims are retained")
     require(service.get("clusterIP") == "None" and service.get("publishNotReadyAddresses")
             and selects(service, workload), "a headless Service names the pods of a StatefulSet, ready or not")
@@ -73,7 +80,7 @@ def deployment(workload, sources):
 def template(workload, sources):
     pod, container = workload["spec"]["template"]["spec"], container_of(workload)
     require(not workload["spec"].get("minReadySeconds"), "only the readiness probe gates a rollout")
-    require("command" not in container and "envFrom" not in container, "a container has neither command nor envFrom")
+    require("envFrom" not in container, "a container has no envFrom")
     require(pod["securityContext"]["runAsUser"] == USER and container["securityContext"]["readOnlyRootFilesystem"],
             f"a container has the user {USER} and a read-only root")
     liveness = probe(container, "livenessProbe")
@@ -81,6 +88,7 @@ def template(workload, sources):
     memory = container["resources"]["limits"]["memory"]
     return Template(
         image=container["image"].rpartition(":")[2],
+        command=tuple(container.get("command", Template.command)),
         arguments=tuple(container["args"]),
         environment={one["name"]: value_of(one) for one in container["env"]},
         mounts={one["mountPath"]: volume_of(one, workload, sources) for one in container["volumeMounts"]},
@@ -93,6 +101,8 @@ def template(workload, sources):
 
 
 def probe(container, kind):
+    if kind not in container:
+        return None
     request = container[kind]["httpGet"]
     return Probe(request["path"], port_number(request["port"], container), tls=request.get("scheme") == "HTTPS")
 
@@ -115,6 +125,8 @@ def volume_of(mount, workload, sources):
         return Claim()
     volume, = (one for one in spec["template"]["spec"]["volumes"] if one["name"] == mount["name"])
     match volume:
+        case {"persistentVolumeClaim": {"claimName": name}}:
+            return Claim(name)
         case {"emptyDir": _}:
             return EmptyDir()
         case {"secret": {"secretName": name} as files} | {"configMap": {"name": name} as files}:

@@ -15,10 +15,10 @@ import threading
 import time
 from dataclasses import replace
 
-from description import NAMESPACE, Deployment
+from description import NAMESPACE, Deployment, StatefulSet
 from harness import wait_for
 from network import make_private
-from pod import Pod
+from pod import Pod, ToolPod
 
 RECONCILE_EVERY_SECONDS = 0.05
 NAMES_LATE_SECONDS = 1.0
@@ -132,6 +132,26 @@ class Orchestrator:
             return replace(workload, template=replace(workload.template, annotations=annotations))
         self.apply(self.release.with_workloads(restarted))
 
+    def start_tool(self, component):
+        """Returns the new pod, and does not wait."""
+        with self._lock:
+            tool = self.release.tools[component]
+            pod = ToolPod(self, tool, f"{tool.name}-x{len(self.history)}")
+            self.history.append(pod)
+            pod.start()
+            return pod
+
+    def scale(self, workload, replicas):
+        """Does what `kubectl scale` does. It does not wait."""
+        self.apply(self.release.with_workloads(
+            lambda one: replace(one, replicas=replicas) if one.name == workload.name else one))
+
+    def delete_claims(self, pods):
+        """Waits until these deleted pods are gone, and then deletes the claims that belong to their names."""
+        self.wait("the pods to end", lambda: all(pod.gone for pod in pods))
+        for pod in pods:
+            shutil.rmtree(self.claim(pod.name))
+
     def pods(self, workload=None):
         """The pods that exist, also those that are terminating."""
         return [pod for pod in list(self.history)
@@ -174,7 +194,7 @@ class Orchestrator:
             moments = {"started": pod.started_at, "ready": pod.ready_at, "deleted": pod.deleted_at,
                        "ended": pod.ended_at}
             life = ", ".join(f"{event} at {moment - began:.1f} s" for event, moment in moments.items() if moment)
-            state = f"exit status {pod.exit_status}" if pod.ended_at else pod.ask(pod.template.readiness.path)
+            state = f"exit status {pod.exit_status}" if pod.ended_at else pod.state()
             yield f"---- {pod.name} at {pod.address}: {life}; {state}"
             yield from pod.log().splitlines()[-lines:]
 
@@ -190,14 +210,14 @@ class Orchestrator:
         self._threads.append(threading.Thread(target=run, daemon=True))
         self._threads[-1].start()
 
-    def claim(self, pod_name):
-        folder = self.folder / f"claim-{pod_name}"
+    def claim(self, name):
+        folder = self.folder / f"claim-{name}"
         folder.mkdir(exist_ok=True)
         return folder
 
     def names_of(self, pod):
         """The DNS names of a pod. The last one is the full name."""
-        if isinstance(pod.workload, Deployment):
+        if not isinstance(pod.workload, StatefulSet):
             return []
         labels = [pod.name, pod.workload.service, NAMESPACE, "svc", "cluster.local"]
         return [".".join(labels[:count]) for count in range(2, len(labels) + 1)]

@@ -75,7 +75,7 @@ class ProjectedVolume:
 class Pod:
     """Its own thread runs it from start() until it is `gone`. Other threads may read its fields and call its methods.
 
-    `cluster` is the Orchestrator. `workload` is the StatefulSet or Deployment as it was when the pod was made.
+    `cluster` is the Orchestrator. `workload` is the StatefulSet, Deployment or Tool as it was when the pod was made.
     """
 
     def __init__(self, cluster, workload, name):
@@ -119,6 +119,9 @@ class Pod:
 
     def log(self):
         return (self._folder / "log").read_text(errors="replace")
+
+    def state(self):
+        return self.ask(self.template.readiness.path)
 
     def ask(self, path):
         """Returns the HTTP status and the text of the answer. The status is None if there is no answer."""
@@ -173,15 +176,18 @@ class Pod:
             run(*self._host.inside("ip", "route", "add", "default", "via", GATEWAY))  # which forwards nothing
             self.address = self._host.address
             self._start_container(self._make_root())
-            self._await_start()
-            self._watch_container()
-            if not self.terminating and not self.was_killed:  # a kubelet would start it again, and hide the fault
-                raise AssertionError(f"{self.name} has ended by itself, with the status {self._process.returncode}")
+            self._supervise()
             self._stop_container()
         finally:
             self.ended_at = time.monotonic()
             self._host.remove()
             self.gone = True
+
+    def _supervise(self):
+        self._await_start()
+        self._watch_container()
+        if not self.terminating and not self.was_killed:  # a kubelet would start it again, and hide the fault
+            raise AssertionError(f"{self.name} has ended by itself, with the status {self._process.returncode}")
 
     def _make_root(self):
         """Returns the mounts, as container.sh takes them."""
@@ -196,8 +202,8 @@ class Pod:
         for number, (path, volume) in enumerate(sorted(self.template.mounts.items())):
             folder = self._folder / f"volume{number}"
             match volume:
-                case Claim():
-                    folder = self.cluster.claim(self.name)
+                case Claim(name):
+                    folder = self.cluster.claim(name or self.name)
                 case EmptyDir():
                     folder.mkdir()
                 case Files(source):
@@ -232,9 +238,10 @@ class Pod:
         self._update_names()
         variables = self._variables()
         self._environment = {**IMAGE_ENVIRONMENT, "HOSTNAME": self.name, **variables}
+        words = self.template.command + self.template.arguments
         namespaces = ["unshare", "--cgroup", "--mount", "--uts", "--pid", "--fork", "--kill-child"]
-        command = self._host.inside(*namespaces, CONTAINER, self._root, self.name, *mounts, "--", "chainring",
-                                    *(expand(word, variables) for word in self.template.arguments))
+        command = self._host.inside(*namespaces, CONTAINER, self._root, self.name, *mounts, "--",
+                                    *(expand(word, variables) for word in words))
         self.started_at = time.monotonic()
         with open(self._folder / "log", "ab") as log:
             self._process = subprocess.Popen(command, env=self._environment, stdin=subprocess.DEVNULL, stdout=log,
@@ -294,3 +301,17 @@ class Pod:
             with contextlib.suppress(subprocess.TimeoutExpired):
                 self._process.wait(min(left, PROBE_EVERY_SECONDS))
             self._update_files()
+
+
+class ToolPod(Pod):
+    """It is ready as soon as its command runs, and that command may exit."""
+
+    def state(self):
+        return "running"
+
+    def _supervise(self):
+        while not self.terminating and self._process.poll() is None:
+            with contextlib.suppress(OSError, IndexError):
+                program = pathlib.Path(f"/proc/{self._pid()}/comm").read_text().strip()
+                self.ready = program == self.template.command[0]
+            self._run_until(time.monotonic() + PROBE_EVERY_SECONDS)

@@ -4,15 +4,18 @@ containers/chart_pods_test.py checks that the two agree.
 """
 
 import dataclasses
+import pathlib
 
 from description import (NAMESPACE, Claim, Deployment, EmptyDir, Field, Files, Probe, Release, Service, StatefulSet,
-                         Template)
+                         Template, Tool)
 
 NAME = "chainring"
 PASSWORD = "password of the clients"
 SECRETS = {"auth": {"password": PASSWORD, "peer-secret": "secret of the peers"}}
 PORTS = {"coordinator": 7301, "node": 7401, "router": 7379}
 MEMORY_MIB = {"coordinator": 256, "node": 1024, "router": 256}
+BACKUP = f"{NAME}-backup"
+BACKUP_SCRIPT = pathlib.Path(__file__).resolve().parents[2] / "packaging/chart/backup.sh"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -31,6 +34,8 @@ class Values:
     routers_drain_ms: int = 25000
     on_delete: bool = False
     readmit: bool = False
+    backups: int = 0  # how many are kept; 0 switches them off
+    routers_save: bool = False
 
     def settings(self, role):
         """Further settings. io_uring is off because the seccomp profile of real pods forbids it."""
@@ -42,12 +47,26 @@ def describe(values):
     def stateful_set(role, replicas):
         return StatefulSet(f"{NAME}-{role}", replicas, _template(role, values), f"{NAME}-{role}", values.on_delete)
 
+    script = {BACKUP: {"backup.sh": BACKUP_SCRIPT.read_text()}} if values.backups else {}
     return Release(
         coordinators=stateful_set("coordinator", 3),
         nodes=stateful_set("node", values.nodes),
         routers=Deployment(f"{NAME}-router", 2, _template("router", values), surge=2 if values.on_delete else 1),
         service=Service(NAME, PORTS["router"], PORTS["router"]),
-        sources={**SECRETS, f"{NAME}-size": {"nodes": str(values.wanted_nodes or values.nodes)}})
+        sources={**SECRETS, **script, f"{NAME}-size": {"nodes": str(values.wanted_nodes or values.nodes)}},
+        tools=_backup_tools(values) if values.backups else {})
+
+
+def _backup_tools(values):
+    settings = _settings("router", values)
+    login = {variable(name): settings[name] for name in ("coordinators", "peer-secret-file", "requirepass-file")}
+    mounts = {"/backups": Claim(BACKUP), "/etc/chainring-backup": Files(BACKUP), "/etc/chainring-auth": Files("auth")}
+    idle = Template(image=values.image, command=("sleep",), arguments=("infinity",), mounts=mounts,
+                    environment=login | {"TMPDIR": "/backups"}, readiness=None, liveness=None, memory_bytes=1 << 30,
+                    grace_seconds=1)
+    job = dataclasses.replace(idle, command=("bash", "/etc/chainring-backup/backup.sh"),
+                              arguments=(str(values.backups),))
+    return {"backup": Tool(BACKUP, idle), "backup-job": Tool(BACKUP, job)}
 
 
 def _template(role, values):
@@ -57,6 +76,8 @@ def _template(role, values):
     mounts = {"/data": EmptyDir() if is_router else Claim(), "/etc/chainring-auth": Files("auth")}
     if role == "coordinator":
         mounts["/etc/chainring-size"] = Files(f"{NAME}-size")
+    if is_router and values.routers_save:
+        mounts["/backups"] = Claim(BACKUP)
     return Template(
         image=values.image,
         arguments=(role, "--port", str(PORTS[role])),
@@ -89,4 +110,4 @@ def _settings(role, values):
         "coordinator": {"initial-nodes": 3, "copies": 3, "node-count-file": "/etc/chainring-size/nodes",
                         "readmit-coordinator": "yes" if values.readmit else "no"},
         "node": {"workers": values.workers, "join": "yes", "failure-host": Field("spec.nodeName")},
-        "router": {"workers": 1}}[role]
+        "router": {"workers": 1, "dir": "/backups", "failure-host": Field("spec.nodeName")}}[role]

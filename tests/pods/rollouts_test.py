@@ -1,13 +1,17 @@
-"""The life of a release under writing clients: restarts, scaling, a new installation and an upgrade.
+"""The life of a release under writing clients: restarts, scaling, a new installation, an upgrade and a restore.
 
 containers/chart_pods_test.py plays the same scenes with the chart's own manifests.
 
 [writes-stay] [ready-with-copies] [ready-coordinator] [join-together] [count-removes] [orderly-stop] [stop-in-time]
+[backup-kept]
 """
+
+import os
 
 import release
 import side_by_side
-from scene import COPY_BYTES, Scene
+from harness import RedisError
+from scene import COPY_BYTES, HELD_LOCK, Scene
 
 # When the whole cluster stops, routers hold their clients' requests for as long as they may drain.
 WITH_OUTAGE = release.Values(routers_drain_ms=500)
@@ -153,6 +157,49 @@ class Upgrade(Scene):
 
     def is_a_new_router_refused(self):
         return any("peer refused" in pod.log() for pod in self.routers if pod.template.image == "next")
+
+
+class Restore(Scene):
+    """The steps are those of docs/operations/kubernetes.md."""
+
+    values = WITH_OUTAGE
+
+    def back_up(self):
+        """Runs the job, and returns the new backup's name without its suffix."""
+        job = self.cluster.start_tool("backup-job")
+        self.cluster.wait("the backup", lambda: job.gone)
+        self.assertEqual(job.exit_status, 0, job.log())
+        return max(self.cluster.claim(release.BACKUP).glob("backup-*.rdb")).stem
+
+    def test_a_backup_outlasts_all_other_volumes_and_the_backups_of_the_empty_cluster(self):
+        self.install(backups=1)
+        volume = self.cluster.claim(release.BACKUP)
+        for old in ("backup-20200101T000000Z.rdb", "backup-20200101T000000Z.acl", "chainring-export-1.part", "my.rdb"):
+            (volume / old).touch()
+            os.utime(volume / old, (0, 0))
+        with self.client() as client:
+            client.call("ACL", "SETUSER", "shop", "on", ">password of the shop", "~*", "+@read")
+            self.assertRaisesRegex(RedisError, "cannot write to its dir", client.call, "SAVE")
+        good = self.back_up()
+        self.assertCountEqual(os.listdir(volume), [f"{good}.rdb", f"{good}.acl", "latest.rdb", "my.rdb"])
+
+        self.cluster.uninstall()
+        self.cluster.delete_claims(self.cluster.history)
+        self.upgrade(routers_save=True)
+        self.cluster.wait_for_rollout()
+        self.assertNotEqual(self.back_up(), good)
+
+        pod = self.cluster.start_tool("backup")
+        self.cluster.wait("the pod with the backups", lambda: pod.ready)
+        self.command("import", "--flush", f"/backups/{good}.rdb", pod=pod)
+        self.command("users", "load", "--yes", f"/backups/{good}.acl", pod=pod)
+        with self.client() as client:
+            old_token, self.token = self.token, client.call("LOCK", "TOKEN", *HELD_LOCK)
+            self.assertGreater(self.token, old_token)
+            self.assertEqual(client.call("SAVE"), "OK")
+            self.assertEqual(client.call("AUTH", "shop", "password of the shop"), "OK")
+        self.assertIn("dump.rdb", os.listdir(volume))
+        self.assert_nothing_is_lost()
 
 
 if __name__ == "__main__":

@@ -71,9 +71,9 @@ class Scene(unittest.TestCase):
     def add_incompatible_image(self, tag):
         self.cluster.images[tag] = incompatible_program(tempfile.mkdtemp(dir=self.cluster.folder))
 
-    def command(self, *words):
-        """Runs `chainring WORDS` in the pod of the first coordinator, as the manual does. It must succeed."""
-        done = self.coordinator(0).execute("chainring", *words)
+    def command(self, *words, pod=None):
+        """Runs `chainring WORDS` in that pod or in the first coordinator's, as the manual does. It must succeed."""
+        done = (pod or self.coordinator(0)).execute("chainring", *words)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         return done.stdout
 

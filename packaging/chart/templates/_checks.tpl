@@ -60,6 +60,18 @@
 {{- if and (ne .Values.tls.authClients "no") (not .Values.tls.existingSecret) -}}
   {{- fail "tls.authClients needs tls.existingSecret." -}}
 {{- end -}}
+
+{{- with .Values.backup -}}
+  {{- if and .enabled (not $.Values.routers.replicas) -}}
+    {{- fail "backup.enabled needs a router, which makes the export. Raise routers.replicas." -}}
+  {{- end -}}
+  {{- if and .mountInRouters (not .enabled) -}}
+    {{- fail "backup.mountInRouters needs backup.enabled." -}}
+  {{- end -}}
+  {{- if and .mountInRouters (ne .accessMode "ReadWriteMany") (eq $.Values.spread.machines "required") -}}
+    {{- fail "backup.mountInRouters needs backup.accessMode=ReadWriteMany, because the routers run on several machines." -}}
+  {{- end -}}
+{{- end -}}
 {{- end -}}
 
 {{/*
@@ -71,8 +83,8 @@ only those who run `helm upgrade`.
   {{- $installed := .metadata.annotations -}}
   {{- $replicas := int $.Values.nodes.replicas -}}
   {{- if lt $replicas (int .data.nodes) -}}
-    {{- fail (printf "%s nodes hold data, so nodes.replicas cannot be %d yet. First upgrade with nodes.wanted=%d and the present replicas, and run `chainring wait --nodes %d`."
-      .data.nodes $replicas $replicas $replicas) -}}
+    {{- fail (printf "%s nodes hold data, so nodes.replicas cannot be %d yet. First upgrade with nodes.wanted=%d and nodes.replicas=%s, and run `chainring wait --nodes %d`."
+      .data.nodes $replicas $replicas .data.nodes $replicas) -}}
   {{- end -}}
   {{- $wire := get $installed "chainring/wire-version" -}}
   {{- if and (ne $wire (index $.Chart.Annotations "chainring/wire-version")) (ne $.Values.updateStrategy "OnDelete") -}}

@@ -39,6 +39,10 @@ Nothing here may depend on the number of nodes or routers, or scaling would rest
 {{- if eq .role "node" -}}
   {{- $_ := set $fixed "CHAINRING_JOIN" true -}}
 {{- end -}}
+{{- if eq .role "router" -}}
+  {{- /* Without a volume there, SAVE fails, instead of writing a file that vanishes with the pod. */ -}}
+  {{- $_ := set $fixed "CHAINRING_DIR" "/backups" -}}
+{{- end -}}
 {{- if ne .role "coordinator" -}}
   {{- $_ := set $fields "CHAINRING_FAILURE_HOST" "spec.nodeName" -}}
   {{- if $values.nodes.zoneFromPodLabel -}}

@@ -53,3 +53,10 @@ app.kubernetes.io/managed-by: {{ .top.Release.Service }}
 {{- define "chainring.clusterLabel" -}}
 {{- .Values.monitoring.cluster | default (printf "%s/%s" .Release.Namespace (include "chainring.name" .)) -}}
 {{- end -}}
+
+{{/* Empty for the default account of the namespace. */}}
+{{- define "chainring.serviceAccount" -}}
+{{- with .Values.serviceAccount -}}
+{{- if .name }}{{ .name }}{{ else if .create }}{{ include "chainring.name" $ }}{{ end -}}
+{{- end -}}
+{{- end -}}

@@ -5,39 +5,16 @@
 {{- $port := include "chainring.port" .role -}}
 {{- $grace := int (ternary $values.routers $values.nodes (eq .role "router")).terminationGracePeriodSeconds -}}
 {{- $scheme := ternary "HTTP" "HTTPS" (empty (include "chainring.onlyTls" .top)) -}}
-metadata:
-  labels:
-    {{- merge (include "chainring.selector" . | fromYaml) $own.podLabels | toYaml | nindent 4 }}
-  {{- with $own.podAnnotations }}
-  annotations:
-    {{- toYaml . | nindent 4 }}
-  {{- end }}
+{{- $saves := and (eq .role "router") ($values.backup).mountInRouters -}}
+{{- $it := dict "top" .top "role" .role "own" $own -}}
+{{ include "chainring.podMetadata" $it }}
 spec:
-  automountServiceAccountToken: false
-  # The variables of a Service whose name begins with chainring would look like settings.
-  enableServiceLinks: false
+  {{- include "chainring.podFields" $it | nindent 2 }}
   terminationGracePeriodSeconds: {{ $grace }}
-  securityContext:
-    runAsNonRoot: true
-    {{- with $values.userId }}
-    runAsUser: {{ int64 . }}
-    runAsGroup: {{ int64 . }}
-    fsGroup: {{ int64 . }}
-    {{- end }}
-    fsGroupChangePolicy: OnRootMismatch
-    seccompProfile:
-      type: RuntimeDefault
-  {{- with $values.image.pullSecrets }}
-  imagePullSecrets:
-    {{- range . }}
-    - name: {{ quote . }}
-    {{- end }}
-  {{- end }}
   {{- include "chainring.placement" . | nindent 2 }}
   containers:
     - name: chainring
-      image: {{ printf "%s:%s" $values.image.repository ($values.image.tag | default .top.Chart.AppVersion) | quote }}
-      imagePullPolicy: {{ $values.image.pullPolicy }}
+      {{- include "chainring.containerFields" .top | nindent 6 }}
       args: [{{ .role }}, --port, {{ quote $port }}]
       env:
         {{- include "chainring.environment" (dict "top" .top "role" .role "grace" $grace) | trim | nindent 8 }}
@@ -78,30 +55,27 @@ spec:
           cpu: {{ quote . }}
           {{- end }}
           memory: {{ quote $own.memory }}
-      securityContext:
-        allowPrivilegeEscalation: false
-        readOnlyRootFilesystem: true
-        capabilities:
-          drop: [ALL]
-      terminationMessagePolicy: FallbackToLogsOnError
       # Whole directories are mounted, because Kubernetes does not update a file that is mounted by subPath.
       volumeMounts:
         - { name: data, mountPath: /data }
-        - { name: auth, mountPath: /etc/chainring-auth, readOnly: true }
+        {{- include "chainring.commonMounts" $it | nindent 8 }}
+        {{- if $saves }}
+        - { name: backups, mountPath: /backups }
+        {{- end }}
         {{- if $values.tls.existingSecret }}
         - { name: tls, mountPath: /etc/chainring-tls, readOnly: true }
         {{- end }}
         {{- if eq .role "coordinator" }}
         - { name: size, mountPath: /etc/chainring-size, readOnly: true }
         {{- end }}
+    {{- with $own.extraContainers }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
   volumes:
-    - name: auth
-      secret:
-        secretName: {{ quote $values.auth.existingSecret }}
-        defaultMode: 288  # 0440
-        items:
-          - { key: {{ quote $values.auth.passwordKey }}, path: password }
-          - { key: {{ quote $values.auth.peerSecretKey }}, path: peer-secret }
+    {{- include "chainring.commonVolumes" $it | nindent 4 }}
+    {{- if $saves }}
+    {{- include "chainring.backupVolume" .top | nindent 4 }}
+    {{- end }}
     {{- with $values.tls.existingSecret }}
     - name: tls
       secret:
@@ -118,10 +92,9 @@ spec:
     {{- end }}
 {{- end -}}
 
-{{/* The fields of a pod that say where it may run. Takes the same dict. */}}
+{{/* The fields of a pod that spread a role over machines and zones. Takes the same dict. */}}
 {{- define "chainring.placement" -}}
 {{- $spread := .top.Values.spread -}}
-{{- $own := get .top.Values (printf "%ss" .role) -}}
 affinity:
   podAntiAffinity:
     {{- if and (eq $spread.machines "required") (ne .role "router") }}
@@ -146,9 +119,4 @@ topologySpreadConstraints:
     labelSelector:
       matchLabels:
         {{- include "chainring.selector" . | nindent 8 }}
-{{- range $field := list "nodeSelector" "tolerations" "priorityClassName" }}
-{{- with get $own $field }}
-{{ dict $field . | toYaml }}
-{{- end }}
-{{- end }}
 {{- end -}}

@@ -57,6 +57,22 @@ spec:
           expr: vector({{ mul .Values.routers.replicas .Values.routers.workers }})
           labels:
             cluster: {{ include "chainring.clusterLabel" . | quote }}
+    {{- if (.Values.backup).enabled }}
+    {{- $cronJob := printf `{namespace=%q, cronjob="%s-backup"}` .Release.Namespace $name }}
+    # These metrics come from kube-state-metrics. Until the first backup, the age counts from the installation.
+    - name: chainring-backup
+      rules:
+        - record: cluster:backup_age_seconds
+          expr: >-
+            time() - (max(kube_cronjob_status_last_successful_time{{ $cronJob }})
+            or max(kube_cronjob_created{{ $cronJob }}))
+          labels:
+            cluster: {{ include "chainring.clusterLabel" . | quote }}
+        - record: cluster:backup_age_max_seconds
+          expr: vector({{ mul .Values.backup.alertAfterHours 3600 }})
+          labels:
+            cluster: {{ include "chainring.clusterLabel" . | quote }}
+    {{- end }}
 {{- end }}
 {{- if .Values.monitoring.alerts }}
 ---

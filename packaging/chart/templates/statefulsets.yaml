@@ -17,6 +17,11 @@ spec:
   podManagementPolicy: Parallel
   updateStrategy:
     type: {{ $.Values.updateStrategy }}
+    {{- if eq $.Values.updateStrategy "RollingUpdate" }}
+    # Without this, a pod that is deleted during a stuck rollout returns with the old template.
+    rollingUpdate:
+      partition: 0
+    {{- end }}
   persistentVolumeClaimRetentionPolicy:
     whenDeleted: Retain
     whenScaled: Retain
