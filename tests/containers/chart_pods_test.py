@@ -167,7 +167,7 @@ class Recovery(FromTheChart, Scene):
         self.options = ("--set", "coordinators.settings.founding=recover")
         self.upgrade(on_delete=True)
         coordinators = self.cluster.release.coordinators
-        old = self.cluster.pods(coordinators)
+        old = [pod for pod in self.cluster.history if pod.workload.name == coordinators.name]
         self.cluster.scale(coordinators, 0)
         self.cluster.delete_claims(old)
         self.cluster.pending.clear()
