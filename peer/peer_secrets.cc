@@ -3,6 +3,7 @@
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 
+#include <algorithm>
 #include <array>
 #include <cstring>
 #include <set>
@@ -10,12 +11,14 @@
 #include "base/check.h"
 #include "base/hex_bytes.h"
 #include "base/text.h"
+#include "protocol/users/user.h"
 
 namespace chainring::peer {
 namespace {
 
 constexpr size_t kDigestBytes = 32;
 constexpr size_t kNonceDigits = 32;
+constexpr size_t kStrongSecretBytesMin = 16;
 
 // The HMAC-SHA256 of the parts. Each part goes with its length, so that no two lists of parts give the same text.
 std::string hmac(std::string_view key, std::string_view label, std::span<const std::string> parts) {
@@ -51,6 +54,10 @@ uint64_t mark_of(const std::vector<std::string>& keys, std::string_view label, s
   return mark;
 }
 
+uint64_t mark_of_passwords(const Settings& settings, const std::vector<std::string>& passwords) {
+  return mark_of(PeerSecrets(settings).accepted(), "mark of passwords", passwords);
+}
+
 }  // namespace
 
 std::vector<std::string> PeerSecrets::accepted() const {
@@ -75,8 +82,22 @@ std::string peer_proof(std::string_view secret, std::string_view side, std::span
 
 protocol::SecretMarks secret_marks(const Settings& settings) {
   return {mark_of(texts_of(settings, Setting::peer_secret, Setting::peer_secret_previous), "mark of secrets", {}),
-          mark_of(PeerSecrets(settings).accepted(), "mark of passwords",
-                  texts_of(settings, Setting::requirepass, Setting::requirepass_previous))};
+          mark_of_passwords(settings, texts_of(settings, Setting::requirepass, Setting::requirepass_previous))};
+}
+
+bool has_weak_secret(const Settings& settings, std::span<const std::string> user_lines) {
+  const std::vector<std::string> passwords = texts_of(settings, Setting::requirepass, Setting::requirepass_previous);
+  for (const std::string& secret : texts_of(settings, Setting::peer_secret, Setting::peer_secret_previous)) {
+    if (secret.size() < kStrongSecretBytesMin || std::ranges::count(passwords, secret) > 0) return true;
+    const std::string rule = concat(" #", protocol::hash_password(secret));
+    const auto has_rule = [&](const std::string& line) { return line.find(rule) != std::string::npos; };
+    if (std::ranges::any_of(user_lines, has_rule)) return true;
+  }
+  return false;
+}
+
+bool is_mark_of_peer_secret(const Settings& settings, uint64_t password_mark) {
+  return password_mark == mark_of_passwords(settings, {std::string(settings.text(Setting::peer_secret))});
 }
 
 std::string draw_nonce(const PeerSecrets& secrets, Random& random) {

@@ -41,6 +41,12 @@ class PeerSecrets {
 // secret of the cluster cannot even try guesses of its password on the marks.
 [[nodiscard]] protocol::SecretMarks secret_marks(const Settings& settings);
 
+// Whether peer-secret or the previous one is short, or is also a password in the settings or in these lines of ACL
+// LIST.
+[[nodiscard]] bool has_weak_secret(const Settings& settings, std::span<const std::string> user_lines);
+// Whether this is the SecretMarks::password of a process whose only password is the peer-secret of these settings.
+[[nodiscard]] bool is_mark_of_peer_secret(const Settings& settings, uint64_t password_mark);
+
 // A number that is used once, in hex. Who does not know the secret cannot predict it, even from other numbers that
 // `random` has drawn.
 [[nodiscard]] std::string draw_nonce(const PeerSecrets& secrets, Random& random);

@@ -10,19 +10,18 @@
 namespace chainring::cli {
 
 std::vector<ConfigLine> config_lines(std::string_view text) {
-  if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
+  constexpr std::string_view kLeadingMark = "\xef\xbb\xbf";
   std::vector<ConfigLine> lines;
-  size_t number = 0;
-  for (size_t begin = 0; begin < text.size();) {
-    const size_t end = std::min(text.find('\n', begin), text.size());
-    const std::string_view line = trimmed(text.substr(begin, end - begin));
-    begin = end + 1;
-    ++number;
+  for (size_t number = 1; !text.empty(); ++number) {
+    if (text.starts_with(kLeadingMark)) text.remove_prefix(kLeadingMark.size());
+    const size_t end = std::min(text.find_first_of("\r\n"), text.size());
+    const std::string_view line = trimmed(text.substr(0, end));
+    text.remove_prefix(std::min(end + (text.substr(end).starts_with("\r\n") ? 2 : 1), text.size()));
     if (line.empty() || line.front() == '#') continue;
     const size_t key_end = std::min(line.find_first_of(" \t="), line.size());
     const std::string_view rest = trimmed(line.substr(key_end));
     const bool assigns = rest.starts_with('=');
-    lines.push_back({number, line.substr(0, key_end), assigns ? trimmed(rest.substr(1)) : rest, assigns});
+    lines.push_back({number, line, line.substr(0, key_end), assigns ? trimmed(rest.substr(1)) : rest, assigns});
   }
   return lines;
 }

@@ -11,11 +11,13 @@ namespace chainring::cli {
 
 struct ConfigLine {
   size_t number;
+  std::string_view text;  // all of it, without the blanks around it
   std::string_view key, value;
   bool assigns;  // "key = value", as in TOML; otherwise "key value", as in a redis.conf
 };
 
-// Leaves out blank lines and comments. Lifetime: views into `text`.
+// Leaves out blank lines, comments and byte-order marks. A line ends with LF, CR or both.
+// Lifetime: views into `text`.
 [[nodiscard]] std::vector<ConfigLine> config_lines(std::string_view text);
 
 // Whether some line gives a setting in the way of Redis, and none in the way of TOML.

@@ -6,6 +6,7 @@
 #include "base/settings/redis_settings.h"
 #include "base/text.h"
 #include "cli/host/system.h"
+#include "io/showable_path.h"
 
 namespace chainring::cli {
 namespace {
@@ -84,6 +85,7 @@ Result<std::optional<SettingVariable>> find_setting_variable(const SettingSpec& 
 
 Result<std::string> setting_value(const SettingVariable& variable) {
   if (!variable.names_file) return variable.value;
+  if (Status checked = io::check_showable_path(variable.name, variable.value); !checked.ok()) return checked;
   Result<std::string> secret = read_secret_file(variable.value);
   if (!secret) return Status(ErrorCode::invalid_argument, concat(variable.name, ": ", secret.status().message()));
   return secret;

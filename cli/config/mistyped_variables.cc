@@ -31,10 +31,24 @@ bool is_named_like_service_link(std::string_view name) {
   return name.ends_with("_SERVICE_HOST") || has("_SERVICE_PORT") || (has("_PORT_") && has("_TCP"));
 }
 
+// Images of Redis and Valkey protect a server by these variables, which begin with REDIS_ or VALKEY_.
+constexpr std::pair<std::string_view, std::string_view> kProtectionsOfImages[] = {
+    {"ACLFILE", "; use `chainring users load` instead"},
+    {"DISABLE_COMMANDS", "; forbid the commands with ACL SETUSER instead"},
+    {"TLS_ENABLED", "; set tls-cert-file instead"},
+    {"ARGS", "; give its options on the command line instead"},
+    {"EXTRA_FLAGS", "; give its options on the command line instead"}};
+
 // What was probably meant, as the end of a sentence. It is empty if the variable is not mistyped.
 std::string hint_for_variable(std::string_view name) {
+  const auto is_of_image = [name](std::string_view end) {
+    return name == concat("REDIS_", end) || name == concat("VALKEY_", end);
+  };
+  for (const auto& [end, hint] : kProtectionsOfImages) {
+    if (is_of_image(end)) return std::string(hint);
+  }
   // Images of Redis and Valkey take the password from such variables.
-  if (name == "REDIS_PASSWORD" || name == "VALKEY_PASSWORD" || name == "CHAINRING_PASSWORD") {
+  if (is_of_image("PASSWORD") || is_of_image("PASSWORD_FILE") || name == "CHAINRING_PASSWORD") {
     const bool has_own = read_variable("CHAINRING_REQUIREPASS") || read_variable("CHAINRING_REQUIREPASS_FILE");
     return has_own ? "" : "; did you mean 'CHAINRING_REQUIREPASS'?";
   }

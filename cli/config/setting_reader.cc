@@ -14,7 +14,11 @@
 namespace chainring::cli {
 namespace {
 
+constexpr std::string_view kUnshownSetting = "unknown setting; it is not shown, because it may be a part of a secret";
+
 std::string unknown_setting_text(std::string_view name, Role role) {
+  if (to_lower(name).find_first_not_of("abcdefghijklmnopqrstuvwxyz-_.") != std::string::npos)
+    return std::string(kUnshownSetting);
   std::vector<std::string_view> names;
   for (const SettingSpec& spec : setting_table()) {
     if ((spec.roles & role) != 0 && !spec.fixed) names.push_back(spec.name);
@@ -41,7 +45,7 @@ void SettingReader::apply(const SettingOrigin& origin, std::string_view name, st
   given_.insert(spec->id);
   // `up` passes its settings on in TOML, and its children should not all repeat its note.
   const bool may_come_from_up = origin.kind == SettingOrigin::Kind::toml && settings_.role() != kUpCommand;
-  if (!spec->idle || may_come_from_up) return;
+  if (!spec->idle || (may_come_from_up && !concerns_security(spec->name))) return;
   if (spec->id == Setting::stop_writes_on_bgsave_error && settings_.flag(spec->id)) {
     notes_.push_back(concat(origin.prefix, spec->name,
                             ": it has no effect; a node whose disk fails keeps accepting "
@@ -52,6 +56,7 @@ void SettingReader::apply(const SettingOrigin& origin, std::string_view name, st
 }
 
 void SettingReader::apply_quoted(const SettingOrigin& origin, std::string_view name, std::string_view quoted) {
+  if (!is_setting_name(name) && quoted.empty()) return refuse(origin, kUnshownSetting);  // the rest of a wrapped line
   if (!is_setting_name(name)) return refuse(origin, unknown_setting_text(name, settings_.role()));
   const std::optional<std::vector<std::string>> words = split_as_configuration(quoted);
   if (!words) return refuse(origin, concat(name, ": the quotation marks do not match"));

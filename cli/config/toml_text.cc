@@ -30,9 +30,14 @@ TomlEntry::Value value_of(const toml::node& node) {
   return {};
 }
 
+// toml++ quotes what it could not read, which may be a password without quotation marks.
+std::string_view without_excerpt(std::string_view description) {
+  return description.substr(0, std::min(description.find(", saw '"), description.find(": '")));
+}
+
 Status parse_error(std::string_view text, const toml::parse_result& parsed, const std::string& file) {
-  const std::string_view why =
-      is_utf8(text) ? parsed.error().description() : "the text is not UTF-8; save the file in that encoding";
+  const std::string_view why = is_utf8(text) ? without_excerpt(parsed.error().description())
+                                             : "the text is not UTF-8; save the file in that encoding";
   return Status(ErrorCode::invalid_argument, concat(file, ':', parsed.error().source().begin.line, ": ", why));
 }
 

@@ -7,10 +7,12 @@
 #include <utility>
 
 #include "base/hex_bytes.h"
-#include "base/settings/settings.h"
+#include "base/settings/redis_settings.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "cli/config/config_lines.h"
+#include "cli/config/setting_reader.h"
+#include "cli/config/toml_text.h"
 #include "cli/console/phrases.h"
 #include "protocol/wire/user_messages.h"
 
@@ -22,6 +24,8 @@ using protocol::User;
 using Words = std::vector<std::string>;
 
 constexpr size_t kMistakesShownMax = 20;
+constexpr size_t kNotesMax = 1000;
+constexpr std::string_view kChannelsSetting = "acl-pubsub-default";
 constexpr size_t kFirstRule = 2;  // behind "user" and the name
 constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf", kQuotationMarks = "\"'";
 // The no-break space, the narrow one, the zero-width space and the byte-order mark. Copied text has them.
@@ -78,13 +82,9 @@ bool is_prompt(const Words& words) {
 // Leaves out blank lines, comments and prompts.
 std::vector<FileLine> lines_of_file(std::string_view text) {
   std::vector<FileLine> lines;
-  for (size_t number = 1; !text.empty(); ++number) {
-    std::string_view one = text.substr(0, text.find_first_of("\r\n"));
-    text.remove_prefix(one.size());
-    text.remove_prefix(text.starts_with("\r\n") ? 2 : std::min<size_t>(1, text.size()));
-    if (one.starts_with(kByteOrderMark)) one.remove_prefix(kByteOrderMark.size());
-    FileLine line{number, std::string(one), split_at(" \t", one)};
-    if (line.words.empty() || line.words.front().starts_with('#') || is_prompt(line.words)) continue;
+  for (const ConfigLine& one : config_lines(text)) {
+    FileLine line{one.number, std::string(one.text), split_at(" \t", one.text)};
+    if (is_prompt(line.words)) continue;
     undo_numbering(line);
     lines.push_back(std::move(line));
   }
@@ -147,24 +147,53 @@ bool looks_like_setting(const FileLine& line) {
          !User("probe").apply(as_rule).ok();
 }
 
-bool names_other_file(const FileLine& line) { return line.begins_with("aclfile") || line.begins_with("include"); }
-
 bool is_known_setting(const FileLine& line) {
-  return looks_like_setting(line) && (names_other_file(line) || find_setting(to_lower(line.words.front())) != nullptr);
+  return !line.begins_with("user") && looks_like_setting(line) && is_setting_name(line.words.front());
+}
+
+// The command's new name is a secret. REQUIRES: looks_like_setting().
+std::string note_about_renaming(const FileLine& line) {
+  const std::string name = to_lower(unquoted(line.words[1]));
+  if (protocol::find_command(name) == nullptr) return "rename-command is not applied; it names no command of Chainring";
+  return concat("rename-command is not applied, so users may still run ", to_upper(name), "; to forbid that, add -",
+                name, " to the rules of each user, including default");
+}
+
+// What the operator must know about a setting that is not loaded. It is empty if that takes no protection away.
+std::string note_about_setting(const FileLine& line) {
+  const std::string name = to_lower(line.words.front());
+  if (!is_setting_name(name)) return "the line is not read, because it is neither a user nor a known setting";
+  if (!concerns_security(name)) return {};
+  if (name == "rename-command") return note_about_renaming(line);
+  if (name == "requirepass") return "requirepass is not read; `chainring password` sets that password";
+  if (name == "aclfile" || name == "include")
+    return "the file that this line names is not read, so its users are left out";
+  return concat(name, " is not read, because this command loads only users; see docs/settings.md");
+}
+
+// Reads a line with acl-pubsub-default as a process would.
+Result<NewChannels> channels_of_line(const FileLine& line) {
+  Settings settings(kRouterRole);
+  std::set<Setting> given;
+  SettingReader reader(settings, given);
+  const std::string value = join_with(" ", Words(line.words.begin() + 1, line.words.end()));
+  reader.apply_quoted({SettingOrigin::Kind::redis_conf, ""}, line.words.front(), value.substr(0, value.find('#')));
+  if (!reader.finish().ok()) return mistake("acl-pubsub-default must be allchannels or resetchannels");
+  return settings.text(Setting::acl_pubsub_default) == "allchannels" ? NewChannels::all : NewChannels::none;
 }
 
 class UsersFileReader {
  public:
   UsersFileReader(std::string_view text, std::string_view file, NewChannels channels)
-      : file_(file), lines_(lines_of_file(text)), channels_(channels) {
-    for (const FileLine& line : lines_) {
-      if (!line.begins_with("acl-pubsub-default")) continue;
-      const bool has_all = to_lower(line.text).find("allchannels") < line.text.find('#');
-      channels_ = has_all ? NewChannels::all : NewChannels::none;
-    }
-  }
+      : file_(file), lines_(lines_of_file(text)), channels_(channels) {}
 
   Result<UsersFile> read() && {
+    for (const FileLine& line : lines_) {
+      if (!line.begins_with(kChannelsSetting)) continue;
+      const Result<NewChannels> channels = channels_of_line(line);
+      if (!channels) return mistake(at_line(line, channels.status().message()));
+      channels_ = *channels;
+    }
     Words mistakes;
     for (const FileLine& line : lines_) {
       const Status taken = line.begins_with("user") ? take_user(line) : skip_setting(line);
@@ -196,12 +225,11 @@ class UsersFileReader {
     if (!is_configuration_ || !looks_like_setting(line)) {
       return mistake("the line does not begin with `user` and a blank; write each user on one line, as ACL LIST does");
     }
-    if (read_.notes.size() == kMistakesShownMax) return {};
-    if (names_other_file(line)) {
-      read_.notes.push_back(at_line(line, "the file that this line names is not read, so its users are left out"));
-    } else if (line.begins_with("requirepass")) {
-      read_.notes.push_back(at_line(line, "requirepass is not read; `chainring password` sets that password"));
-    }
+    const std::string note = note_about_setting(line);
+    if (note.empty() || line.begins_with(kChannelsSetting)) return {};
+    if (read_.notes.size() == kNotesMax)
+      return mistake("too many lines are not read; put the users into a file of their own");
+    read_.notes.push_back(at_line(line, note));
     return {};
   }
 

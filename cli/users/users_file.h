@@ -21,7 +21,7 @@ inline constexpr size_t kUsersFileBytesMax = size_t{16} << 20;
 
 struct UsersFile {
   std::vector<protocol::User> users;  // in the order of the file
-  std::vector<std::string> notes;     // about lines that concern users, but were not read
+  std::vector<std::string> notes;     // one for each line that may concern security, but was not read
 };
 
 // `channels` applies unless the file sets acl-pubsub-default. The error has one line for each of the first mistakes,

@@ -53,7 +53,7 @@ void CertificateWatch::run() {
     if (is_settled && (stamp != loaded_stamp || retries)) loaded = load_certificates(options);
     lock.lock();
     if (!loaded || watches != watches_) continue;
-    retry_in = !loaded->ok() || read_clocks().wall < (*loaded)->valid_from ? kRetryIntervals : 0;
+    retry_in = !loaded->ok() || read_clocks().wall < (*loaded)->validity.from ? kRetryIntervals : 0;
     loaded_stamp_ = stamp;
     result_ = std::move(loaded);
     has_result_ = true;

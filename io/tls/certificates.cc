@@ -6,15 +6,19 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <ctime>
+#include <filesystem>
 #include <sstream>
 #include <system_error>
 
+#include "base/settings/shown_value.h"
 #include "base/text.h"
-#include "base/utf8.h"
+#include "io/real_clock.h"
+#include "io/showable_path.h"
 
 namespace chainring::io {
 namespace {
+
+constexpr size_t kAuthoritiesMax = 10000;  // no further file of tls-ca-cert-dir is read ahead of a handshake
 
 struct TlsVersion {
   std::string_view name;
@@ -28,12 +32,13 @@ constexpr TlsVersion kTlsVersions[] = {{"TLSv1", TLS1_VERSION, SSL_OP_NO_TLSv1},
 
 Status unusable(std::string_view setting, std::string_view value, std::string_view why) {
   ERR_clear_error();
-  return {ErrorCode::invalid_argument, concat(setting, ": cannot use '", printable(value), "': ", why)};
+  return {ErrorCode::invalid_argument, concat(setting, ": cannot use '", shown_value(value), "': ", why)};
 }
 
 // OpenSSL would wait forever for a named pipe, and does not look at a directory before it needs a certificate.
 Status check_path(std::string_view setting, const std::string& path, mode_t type) {
   struct stat found{};
+  if (Status checked = check_showable_path(setting, path); !checked.ok()) return checked;
   if (::stat(path.c_str(), &found) != 0) return unusable(setting, path, std::generic_category().message(errno));
   if ((found.st_mode & S_IFMT) == type) return {};
   return unusable(setting, path, type == S_IFDIR ? "it is not a directory" : "it is not a regular file");
@@ -121,30 +126,62 @@ Status load_authorities(SSL_CTX* context, const CertificateOptions& options) {
   return {};
 }
 
-Millis wall_time_of(const ASN1_TIME* time) {
-  std::tm parts{};
-  return ASN1_TIME_to_tm(time, &parts) == 1 ? Millis{::timegm(&parts)} * 1000 : 0;
+// OpenSSL looks only at files with names such as 5ed36f99.0.
+bool is_hashed_name(const std::filesystem::path& file) {
+  constexpr size_t kHashedStemBytes = 8;
+  const std::string name = file.filename().string();
+  return name.find_first_not_of("0123456789abcdef") == kHashedStemBytes && name[kHashedStemBytes] == '.' &&
+         parse_uint(name.substr(kHashedStemBytes + 1)).has_value();
 }
 
-Certificates with_times(const TlsContext& context) {
-  const X509* const own = SSL_CTX_get0_certificate(context.get());
-  Certificates loaded{context, wall_time_of(X509_get0_notBefore(own)), wall_time_of(X509_get0_notAfter(own)), {}};
-  STACK_OF(X509)* chain = nullptr;
-  SSL_CTX_get0_chain_certs(context.get(), static_cast<void*>(&chain));
-  for (int i = 0; i < sk_X509_num(chain); ++i) {
-    loaded.valid_from = std::max(loaded.valid_from, wall_time_of(X509_get0_notBefore(sk_X509_value(chain, i))));
-    loaded.valid_until = std::min(loaded.valid_until, wall_time_of(X509_get0_notAfter(sk_X509_value(chain, i))));
+CertificateList authorities_of(const TlsContext& context, const std::string& directory) {
+  CertificateList all;
+  STACK_OF(X509)* const in_file = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(context.get()));
+  for (int i = 0; i < sk_X509_num(in_file); ++i) all.emplace_back(sk_X509_value(in_file, i), X509_free);
+  sk_X509_free(in_file);
+  std::error_code error;
+  for (std::filesystem::directory_iterator file(directory, error), end; file != end && all.size() < kAuthoritiesMax;
+       file.increment(error)) {
+    if (is_hashed_name(file->path())) read_certificates(file->path().string(), all);
   }
-  STACK_OF(X509)* const authorities = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(context.get()));
-  for (int i = 0; i < sk_X509_num(authorities); ++i) {
-    const Millis until = wall_time_of(X509_get0_notAfter(sk_X509_value(authorities, i)));
-    loaded.authorities_until = std::max(loaded.authorities_until.value_or(0), until);
+  return all;
+}
+
+Certificates describe_context(const TlsContext& context, const CertificateList& authorities) {
+  Certificates loaded{context, served_validity(context, authorities, read_clocks().wall)};
+  loaded.is_limited_by_authority = loaded.validity.until < validity_of(SSL_CTX_get0_certificate(context.get())).until;
+  for (const std::shared_ptr<X509>& authority : authorities) {
+    loaded.authorities.insert(public_key_of(authority.get()));
+    loaded.authorities_until = std::max(loaded.authorities_until.value_or(0), validity_of(authority.get()).until);
   }
-  sk_X509_pop_free(authorities, X509_free);
   return loaded;
 }
 
+bool offers_version(SSL_CTX* context, const TlsVersion& version) {
+  return version.number >= SSL_CTX_get_min_proto_version(context) &&
+         (SSL_CTX_get_options(context) & version.switch_off) == 0;
+}
+
 }  // namespace
+
+bool Certificates::offers_protocol_of(const SSL* session) const {
+  const auto* const version = std::ranges::find(kTlsVersions, SSL_version(session), &TlsVersion::number);
+  if (version == std::end(kTlsVersions) || !offers_version(context.get(), *version)) return false;
+  const uint32_t used = SSL_CIPHER_get_id(SSL_get_current_cipher(session));
+  const STACK_OF(SSL_CIPHER)* const ciphers = SSL_CTX_get_ciphers(context.get());
+  for (int i = 0; i < sk_SSL_CIPHER_num(ciphers); ++i) {
+    if (SSL_CIPHER_get_id(sk_SSL_CIPHER_value(ciphers, i)) == used) return true;
+  }
+  return false;
+}
+
+std::string Certificates::versions() const {
+  std::string names;
+  for (const TlsVersion& version : kTlsVersions) {
+    if (offers_version(context.get(), version)) append_text(names, names.empty() ? "" : " ", version.name);
+  }
+  return names;
+}
 
 CertificateOptions CertificateOptions::of(const Settings& settings) {
   const auto text = [&settings](Setting id) { return std::string(settings.text(id)); };
@@ -167,7 +204,7 @@ Result<Certificates> load_certificates(const CertificateOptions& options) {
   for (const auto step : {choose_ciphers, load_own_certificate, load_authorities}) {
     if (Status done = step(context->get(), options); !done.ok()) return done;
   }
-  Certificates loaded = with_times(*context);
+  Certificates loaded = describe_context(*context, authorities_of(*context, options.ca_cert_dir));
   ERR_clear_error();  // a load that succeeds may leave errors, which would be taken for those of a connection
   return loaded;
 }

@@ -9,6 +9,7 @@
 #include "base/result.h"
 #include "base/settings/settings.h"
 #include "base/time.h"
+#include "io/tls/chain.h"
 #include "io/tls/context.h"
 
 namespace chainring::io {
@@ -32,12 +33,15 @@ struct CertificateOptions {
 
 struct Certificates {
   TlsContext context;
-  // Times of the wall clock. The first two hold for the process' own certificate, together with its chain.
-  Millis valid_from = 0;
-  Millis valid_until = 0;
-  std::optional<Millis> authorities_until;  // when the last one in ca_cert_file expires
+  Validity validity;                             // of the chain that is served [chain-as-served]
+  bool is_limited_by_authority = false;          // the process' own certificate lasts longer than its chain
+  AuthorityKeys authorities = {};                // of ca_cert_file and ca_cert_dir
+  std::optional<Millis> authorities_until = {};  // when the last of them expires, by the wall clock
 
-  [[nodiscard]] bool is_valid_at(Millis wall) const { return valid_from <= wall && wall < valid_until; }
+  // Whether the context would agree on the version and the cipher of this session. REQUIRES: its handshake is done.
+  [[nodiscard]] bool offers_protocol_of(const ssl_st* session) const;
+  // The names of the versions that the context offers.
+  [[nodiscard]] std::string versions() const;
 };
 
 // The message of an error begins with the name of the setting. An expired certificate is no error.

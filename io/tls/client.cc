@@ -13,6 +13,7 @@
 
 #include "base/text.h"
 #include "io/real_clock.h"
+#include "io/showable_path.h"
 #include "io/tls/session.h"
 
 namespace chainring::io {
@@ -20,8 +21,10 @@ namespace {
 
 constexpr size_t kClientChunkBytes = 64 * 1024;
 
-Status unusable_client_file(std::string_view what, std::string_view path) {
-  return {ErrorCode::invalid_argument, concat("cannot load ", what, " '", path, "': ", take_openssl_error())};
+Status unusable_client_file(std::string_view what, const std::string& path) {
+  const std::string why = take_openssl_error();
+  if (Status checked = check_showable_path(concat("cannot load ", what, " '...'"), path); !checked.ok()) return checked;
+  return {ErrorCode::invalid_argument, concat("cannot load ", what, " '", path, "': ", why)};
 }
 
 Result<TlsContext> make_client_context(const TlsClientOptions& options) {
@@ -36,7 +39,9 @@ Result<TlsContext> make_client_context(const TlsClientOptions& options) {
     return unusable_client_file("the certificate authorities in", options.ca_dir);
   }
   if (options.verifies && options.ca_file.empty() && options.ca_dir.empty()) SSL_CTX_set_default_verify_paths(context);
-  if (options.cert_file.empty()) return made;
+  if (options.cert_file.empty() && options.key_file.empty()) return made;
+  if (options.cert_file.empty())
+    return Status(ErrorCode::invalid_argument, "a private key is given without its certificate");
   const bool has_certificate = SSL_CTX_use_certificate_chain_file(context, options.cert_file.c_str()) == 1;
   if (!has_certificate) {
     return unusable_client_file("the certificate", options.cert_file);

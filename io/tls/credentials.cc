@@ -26,9 +26,18 @@ std::string utc_text(Millis wall) {
 
 std::string describe_validity(const Certificates& certificates, std::string_view file, Millis wall) {
   const std::string subject = concat("tls-cert-file: the certificate in '", printable(file), "' ");
-  if (wall < certificates.valid_from) return concat(subject, "is not valid before ", utc_text(certificates.valid_from));
-  return concat(subject, wall < certificates.valid_until ? "is valid until " : "expired at ",
-                utc_text(certificates.valid_until));
+  if (wall < certificates.validity.from)
+    return concat(subject, "is not valid before ", utc_text(certificates.validity.from));
+  return concat(subject, wall < certificates.validity.until ? "is valid until " : "expired at ",
+                utc_text(certificates.validity.until),
+                certificates.is_limited_by_authority ? " (the end of an authority in its chain)" : "");
+}
+
+// It is the same on every machine, and 0 for an empty text.
+uint32_t setting_mark(std::string_view text) {
+  uint32_t mark = 0;
+  for (const char c : text) mark = mark * 31 + static_cast<unsigned char>(c);
+  return mark;
 }
 
 }  // namespace
@@ -41,6 +50,7 @@ Status TlsCredentials::load(const CertificateOptions& options) {
   std::string stamp = stamp_files(options);
   if (options.cert_file.empty()) {
     certificates_.reset();
+    logged_refusal_.clear();
   } else {
     try {
       if (watch_ == nullptr) watch_ = std::make_unique<CertificateWatch>(watch_interval_);
@@ -61,6 +71,7 @@ void TlsCredentials::follow(const CertificateOptions& options) {
   logged_refusal_ = loaded.message();
   log_.error(concat("the TLS settings have changed, but the previous certificates stay in use: ", logged_refusal_));
   options_ = options;
+  ++revision_;
   if (watch_ != nullptr) watch_->watch(options, {});
 }
 
@@ -70,18 +81,32 @@ TlsSession::ClientCertificate TlsCredentials::client_certificate() const {
                                              : TlsSession::ClientCertificate::required;
 }
 
+TlsState TlsCredentials::state() const {
+  const uint32_t links = encrypts_links_ ? 1 : 0, ports = accepts_plain_ ? 0 : 1;
+  if (!certificates_) return {0, !logged_refusal_.empty(), {0, 0, 0, 0, 0, 0, links, ports}};
+  const bool uses_authorities = client_certificate() != TlsSession::ClientCertificate::ignored;
+  return {certificates_->validity.until,
+          !logged_refusal_.empty(),
+          {1, static_cast<uint32_t>(client_certificate()), uses_authorities ? authorities_mark_ : 0,
+           setting_mark(certificates_->versions()), setting_mark(options_.ciphers), setting_mark(options_.ciphersuites),
+           links, ports}};
+}
+
 Status TlsCredentials::adopt(Result<Certificates> loaded, const std::string& cert_file) {
   if (!loaded) return loaded.status();
   const Millis wall = read_clocks().wall;
   const std::string validity = describe_validity(*loaded, cert_file, wall);
-  if (loaded->is_valid_at(wall)) {
+  if (loaded->validity.includes(wall)) {
     log_.info(validity);
-  } else if (certificates_ && certificates_->is_valid_at(wall)) {
+  } else if (certificates_ && certificates_->validity.includes(wall)) {
     return {ErrorCode::invalid_argument, validity};
   } else {
     log_.error(concat(validity, ", so clients will refuse it; replace the file, which needs no restart"));
   }
   certificates_ = *std::move(loaded);
+  ++revision_;
+  authorities_mark_ = 0;
+  for (const std::string& key : certificates_->authorities) authorities_mark_ ^= setting_mark(key);
   logged_refusal_.clear();
   return {};
 }
@@ -113,7 +138,7 @@ void TlsCredentials::metrics(Millis wall, MetricsWriter& out) const {
   const auto write_left = [&](Millis until, std::string_view setting) {
     out.seconds(Metric::tls_certificate_left, std::max<Millis>(until - wall, 0) * kMicrosPerMilli, {setting});
   };
-  write_left(certificates_->valid_until, "tls-cert-file");
+  write_left(certificates_->validity.until, "tls-cert-file");
   if (certificates_->authorities_until) write_left(*certificates_->authorities_until, "tls-ca-cert-file");
 }
 

@@ -12,6 +12,7 @@
 
 #include "base/log.h"
 #include "base/metrics/metrics.h"
+#include "base/world/tls_state.h"
 #include "io/tls/certificates.h"
 #include "io/tls/peer_key.h"
 #include "io/tls/session.h"
@@ -40,8 +41,13 @@ class TlsCredentials {
   // nullptr: clients cannot use TLS.
   [[nodiscard]] TlsContext context() const { return certificates_ ? certificates_->context : nullptr; }
   [[nodiscard]] TlsSession::ClientCertificate client_certificate() const;
-  // When the certificate expires, by the wall clock; 0 without a certificate.
-  [[nodiscard]] Millis valid_until() const { return certificates_ ? certificates_->valid_until : 0; }
+  // Whether a client may keep this established session [stricter-reaches-all].
+  [[nodiscard]] bool admits(const TlsSession& session, TlsSession::ClientCertificate demand) const {
+    return !certificates_ || session.meets(*certificates_, demand);
+  }
+  // It grows whenever the certificates or their options change.
+  [[nodiscard]] uint64_t revision() const { return revision_; }
+  [[nodiscard]] TlsState state() const;
 
   // The secrets that peers may have, the preferred one first.
   void set_peer_secrets(std::vector<std::string> secrets);
@@ -67,6 +73,8 @@ class TlsCredentials {
   std::optional<Certificates> certificates_;
   std::unique_ptr<CertificateWatch> watch_;  // from the first certificate on
   std::string logged_refusal_;               // why the changed files are not used
+  uint64_t revision_ = 0;
+  uint32_t authorities_mark_ = 0;  // of certificates_, which may have hundreds of them
   std::vector<std::string> peer_secrets_;
   std::vector<PeerKey> peer_keys_;
   bool encrypts_links_ = false;

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "io/tls/certificates.h"
 
 namespace chainring::io {
 namespace {
@@ -16,6 +17,11 @@ namespace {
 constexpr char kPeerSuite[] = "TLS_AES_128_GCM_SHA256";
 constexpr std::array<unsigned char, 2> kPeerSuiteCode = {0x13, 0x01};
 constexpr size_t kAnswerBytesMax = 4096;
+
+// SSL_get_error() takes any error in the thread's queue for one of this session. Looking is cheaper than clearing.
+void forget_earlier_errors() {
+  if (ERR_peek_error() != 0) ERR_clear_error();
+}
 
 bool is_certificate_alert(int alert) {
   return (alert >= SSL_AD_BAD_CERTIFICATE && alert <= SSL_AD_CERTIFICATE_UNKNOWN) || alert == SSL_AD_UNKNOWN_CA ||
@@ -175,7 +181,7 @@ bool TlsSession::name_host() {
 }
 
 TlsSession::Progress TlsSession::shake_hands(std::string_view& arrived, std::string& leaving) {
-  ERR_clear_error();
+  forget_earlier_errors();
   if (ssl_ == nullptr && !set_up()) {
     failure_ = {TlsFailure::Reason::protocol, concat("OpenSSL cannot start a session: ", take_openssl_error())};
     return Progress::failed;
@@ -226,6 +232,7 @@ void TlsSession::note_failure() {
 TlsSession::Decrypted TlsSession::decrypt(std::string_view& arrived, std::span<char> space) {
   Decrypted decrypted;
   arrived_ = arrived;
+  forget_earlier_errors();
   const int result = SSL_read_ex(ssl_.get(), space.data(), space.size(), &decrypted.bytes);
   arrived = std::exchange(arrived_, {});
   if (arrived.empty() && key_updates_ <= kKeyUpdatesMax) key_updates_ = 0;
@@ -237,12 +244,21 @@ TlsSession::Decrypted TlsSession::decrypt(std::string_view& arrived, std::span<c
   return {0, Decrypted::End::failed};
 }
 
+bool TlsSession::meets(const Certificates& present, ClientCertificate demand) const {
+  const bool has_certificate = SSL_get0_peer_certificate(ssl_.get()) != nullptr;
+  if (demand == ClientCertificate::required && !has_certificate) return false;
+  if (present.context == context_) return true;
+  const bool is_checked = has_certificate && demand != ClientCertificate::ignored;
+  return present.offers_protocol_of(ssl_.get()) && (!is_checked || is_still_trusted(ssl_.get(), present.authorities));
+}
+
 bool TlsSession::has_text() const { return SSL_pending(ssl_.get()) > 0; }
 
 bool TlsSession::encrypt(std::string_view text, std::string& leaving) {
   size_t at = leaving.size();
   size_t written = 0;
   leaving_ = &leaving;
+  forget_earlier_errors();
   const int result = SSL_write_ex(ssl_.get(), text.data(), text.size(), &written);
   leaving_ = nullptr;
   if (result != 1) {
@@ -256,6 +272,7 @@ bool TlsSession::encrypt(std::string_view text, std::string& leaving) {
 
 void TlsSession::close(std::string& leaving) {
   leaving_ = &leaving;
+  forget_earlier_errors();
   if (SSL_shutdown(ssl_.get()) < 0) ERR_clear_error();
   leaving_ = nullptr;
   if (record_key_) ++record_key_->sequence;

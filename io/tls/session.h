@@ -22,6 +22,8 @@ struct ssl_st;
 
 namespace chainring::io {
 
+struct Certificates;
+
 struct TlsFailure {
   // The labels of the metric tls_handshakes_failed.
   enum class Reason : uint8_t { certificate, peer_key, timeout, closed, protocol, count_ };
@@ -69,6 +71,9 @@ class TlsSession {
   [[nodiscard]] bool encrypt(std::string_view text, std::string& leaving);
   // Appends the alert which says that this end sends no more.
   void close(std::string& leaving);
+  // Whether the client of this accepted session may stay under these settings [stricter-reaches-all]. It reads no file
+  // and verifies no signature.
+  [[nodiscard]] bool meets(const Certificates& present, ClientCertificate demand) const;
 
   [[nodiscard]] bool has_peer_key() const { return peer_key_.has_value(); }
   // For the record after all that were encrypted so far. Only a session with the peers' key has it.

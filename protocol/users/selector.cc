@@ -28,6 +28,10 @@ Status Selector::apply(std::string_view rule) {
   if (rule.starts_with('+') || rule.starts_with('-')) return commands_.apply(rule);
   if (is("allcommands")) return commands_.apply("+@all");
   if (is("nocommands")) return commands_.apply("-@all");
+  if (is("alldbs")) return {};  // Valkey writes it into every line
+  if (is("resetdbs") || equals_ignoring_case(rule.substr(0, 3), "db=")) {
+    return {ErrorCode::invalid_argument, "A user cannot be limited to some databases; use key patterns instead"};
+  }
   if (is("allkeys") || is("~*")) {
     reset_keys(KeyAccess::both);
   } else if (is("resetkeys")) {

@@ -55,7 +55,32 @@ void Revocations::shut_out(Client& client, bool answers) {
   connections_.close_after_replies(client);
 }
 
+void Revocations::follow_settings() {
+  const auto begins = [](bool& before, bool now) { return !std::exchange(before, now) && now; };
+  const bool demands_tls = begins(demanded_certificates_, env_.settings.demands_client_certificates());
+  const bool protects = begins(was_protected_, env_.settings.flag(Setting::protected_mode));
+  const bool demands_login = std::exchange(was_open_to_all_, env_.is_open_to_all()) && !env_.is_open_to_all();
+  if (!demands_tls && !protects && !demands_login) return;
+  for (Client* const client : connections_.oldest_first()) {
+    if (client->login.is_built_in || client->state.dead || client->peer_words != nullptr) continue;
+    // A client that has sent nothing may still begin TLS, and is checked at its first request.
+    const bool is_denied = client->state.asked && !denial(env_, env_.transport.origin(client->conn)).empty();
+    if (is_denied || (demands_login && env_.password_needed())) turn_away(*client);
+  }
+}
+
+// The client gets the replies to what it has begun, because it may have changed the setting itself.
+void Revocations::turn_away(Client& client) {
+  if (client.listens || !blocked_.request_of(client.id).empty()) return connections_.kill(client);
+  monitors_.remove(client.id);
+  connections_.close_after_replies(client);
+  turned_away_.push_back(client.id);
+}
+
 void Revocations::review_logins() {
+  for (; !turned_away_.empty(); turned_away_.pop_back()) {
+    if (Client* const client = connections_.find_alive(turned_away_.back())) connections_.remove_if_done(*client);
+  }
   for (const ClientId id : logins_.take_newly_limited()) {
     if (Client* const client = connections_.find_alive(id)) review(*client);
   }

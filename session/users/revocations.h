@@ -25,12 +25,15 @@ class Revocations {
 
   // Call it when the known users have changed. `needed_password`: Environment::password_needed() before the change.
   void follow(bool needed_password);
+  // Call it when the settings have changed. It closes the clients that they now keep out [stricter-reaches-all].
+  void follow_settings();
   // A client must not keep what it has begun as another user. Call it once in a turn.
   void review_logins();
 
  private:
   void follow(Client& client, bool was_logged_in);
   void shut_out(Client& client, bool answers);
+  void turn_away(Client& client);
   void review(Client& client);
   [[nodiscard]] bool may_listen(const Client& client) const;
   [[nodiscard]] bool may_track(const Client& client) const;
@@ -42,6 +45,11 @@ class Revocations {
   Subscriptions& subscriptions_;
   Tracking& tracking_;
   BlockedClients& blocked_;
+  // As the settings were at the last follow_settings().
+  bool demanded_certificates_ = env_.settings.demands_client_certificates();
+  bool was_protected_ = env_.settings.flag(Setting::protected_mode);
+  bool was_open_to_all_ = env_.is_open_to_all();
+  std::vector<ClientId> turned_away_;  // in this turn
 };
 
 }  // namespace chainring::session

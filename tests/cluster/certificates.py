@@ -58,20 +58,25 @@ class Certificate:
 
 
 class Authority:
-    """Its certificate is the PEM file at the path `cert`, which is FOLDER/NAME.crt."""
+    """Its certificate is the PEM file at the path `cert`, which is FOLDER/NAME.crt.
 
-    def __init__(self, folder, name="authority", days=3650):
+    With an `issuer` it is an intermediate. With `like` it has the subject and the key of that authority.
+    """
+
+    def __init__(self, folder, name="authority", days=3650, issuer=None, like=None):
         self._folder = pathlib.Path(folder)
         self._folder.mkdir(parents=True, exist_ok=True)
-        self._key = ec.generate_private_key(ec.SECP256R1())
-        self._name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])
+        self._key = like._key if like else ec.generate_private_key(ec.SECP256R1())
+        self._subject = like._subject if like else name
+        self._name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, self._subject)])
+        issuer = issuer or self
         usage = x509.KeyUsage(digital_signature=True, content_commitment=False, key_encipherment=False,
                               data_encipherment=False, key_agreement=False, key_cert_sign=True, crl_sign=True,
                               encipher_only=False, decipher_only=False)
-        self.pem = (_builder(name, self._key, days, -365).issuer_name(self._name)
+        self.pem = (_builder(self._subject, self._key, days, -365).issuer_name(issuer._name)
                     .add_extension(x509.BasicConstraints(ca=True, path_length=None), critical=True)
                     .add_extension(usage, critical=True)
-                    .sign(self._key, hashes.SHA256()).public_bytes(PEM))
+                    .sign(issuer._key, hashes.SHA256()).public_bytes(PEM))
         self.cert = str(self._folder / f"{name}.crt")
         replace_file(self.cert, self.pem)
 

@@ -1,6 +1,7 @@
 """TLS with real processes: for clients, for HTTP, and between the processes of a cluster.
 
-[tls-in-io] [handshakes-beside] [one-port] [peers-by-key] [no-resumption] [certificates-reload] [early-failover]"""
+[tls-in-io] [handshakes-beside] [one-port] [peers-by-key] [no-resumption] [certificates-reload] [early-failover]
+[chain-as-served] [stricter-reaches-all]"""
 
 import concurrent.futures
 import contextlib
@@ -24,13 +25,13 @@ BY_TCP = ("--local-sockets", "no")  # Unix sockets are never encrypted
 DAY = 24 * 3600
 
 
-def metrics(port, context=None):
+def metrics(port, context=None, path="/metrics"):
     """The metrics of the process that has this port for clients. With a context, they come by HTTPS."""
     address = ("127.0.0.1", port + HTTP_OFFSET)
     connection = (http.client.HTTPSConnection(*address, timeout=30, context=context) if context
                   else http.client.HTTPConnection(*address, timeout=30))
     with contextlib.closing(connection):
-        connection.request("GET", "/metrics")
+        connection.request("GET", path)
         return connection.getresponse().read().decode()
 
 
@@ -39,6 +40,13 @@ def is_served(port, context=None):
     try:
         with Client(port, tls=context) as client:
             return client.call("PING") == "PONG"
+    except OSError:
+        return False
+
+
+def is_open(client):
+    try:
+        return client.call("PING") == "PONG"
     except OSError:
         return False
 
@@ -219,6 +227,76 @@ class LoneRouter(TlsCase):
         self.assertTrue(is_served(self.port, newcomer))
         self.assertEqual(self.days_left("tls-ca-cert-file"), 1000)
 
+    def test_expiry_is_that_of_the_chain_which_a_client_would_build(self):
+        root = self.authority
+        issuer = Authority(self.folder, "issuer", days=20, issuer=root)
+        expired = Authority(self.folder, "expired", days=-1, issuer=root, like=issuer)
+        old_root = Authority(self.folder, "old", days=-1)
+        cross = Authority(self.folder, "cross", days=-1, issuer=old_root, like=root)
+        leaf = issuer.issue("leaf")
+        chain, bundle = self.folder / "chain.crt", self.folder / "bundle.crt"
+        self.start(*self.server.options())
+
+        def renew(served, trusted):
+            replace_file(chain, pathlib.Path(leaf.cert).read_bytes() + b"".join(one.pem for one in served))
+            replace_file(bundle, b"".join(one.pem for one in trusted))
+            return str(self.configure("tls-cert-file", chain, "tls-key-file", leaf.key, "tls-ca-cert-file", bundle))
+
+        self.assertIn("expired at", renew([], [expired, root]))
+        self.assertIn("expired at", renew([expired], [issuer, root]))
+        for served, trusted in (([], [issuer, root]), ([], [expired, issuer, root]), ([expired, issuer], [root]),
+                                ([issuer, old_root], [root]), ([issuer, cross], [old_root, root])):
+            self.assertEqual(renew(served, trusted), "OK")
+            self.assertTrue(is_served(self.port, self.anonymous))
+            self.assertEqual(self.days_left(), 20)
+
+        hashed = self.folder / "hashed"
+        Authority(hashed, days=10, issuer=root, like=issuer)
+        subprocess.run(["openssl", "rehash", hashed], check=True)
+        self.assertEqual(self.configure("tls-cert-file", leaf.cert, "tls-ca-cert-dir", hashed), "OK")
+        self.assertTrue(is_served(self.port, self.anonymous))
+        self.assertEqual(self.days_left(), 10)
+
+    def test_a_stricter_setting_closes_only_the_connections_that_it_forbids(self):
+        other = Authority(self.folder, "other")
+        both = self.folder / "both.crt"
+        replace_file(both, self.authority.pem + other.pem)
+        self.start(*self.server.options()[:4], "--tls-ca-cert-file", both, "--tls-auth-clients", "optional")
+        old = self.authority.context(self.authority.issue("old"))
+        old.maximum_version = ssl.TLSVersion.TLSv1_2
+        reissued = Authority(self.folder, "reissued", like=self.authority)
+        steps = ((self.anonymous, "tls-auth-clients", "yes"), (old, "tls-protocols", "TLSv1.3"),
+                 (self.authority.context(other.issue("stranger")), "tls-ca-cert-file", reissued.cert),
+                 (self.certified, "tls-ciphersuites", "TLS_AES_128_GCM_SHA256"))
+        clients = [self.enterContext(Client(self.port, tls=step[0])) for step in steps]
+        for _, setting, strict in steps:
+            self.assertTrue(all(map(is_open, clients)), setting)
+            self.assertEqual(clients[0].call("CONFIG", "SET", setting, strict), "OK")
+            self.assertFalse(is_open(clients.pop(0)), setting)
+
+    def test_a_stricter_setting_reaches_the_sentinel_port(self):
+        self.start("--sentinel-port", self.port - 2, "--sentinel-auth", "no", "--requirepass", "word")
+        with Client(self.port - 2) as idle, Client(self.port) as operator:
+            self.assertTrue(is_open(idle))
+            operator.call("AUTH", "word")
+            operator.call("CONFIG", "SET", "sentinel-auth", "yes")
+            self.assertEqual(idle.socket.recv(1), b"")
+
+    def test_a_command_names_the_options_that_it_ignores_and_repeats_no_secret(self):
+        secret = {"CHAINRING_PEER_SECRET": "a-long-secret-of-the-router"}
+        self.start(*self.server.options(), **secret)
+        for words, text in ((("ask", "--password", "hunter2", "PING"), "ignores --password"),
+                            (("ask", "--cacert", self.authority.cert, "PING"), "ignores --cacert"),
+                            (("status", "--user", "a", "--key", self.server.key), "without its certificate"),
+                            (("status", "--user", "a", "--cert", self.server.cert, "--key", "hunter2"), "a path"),
+                            (("status", "--host", "redis://a:hunter2@127.0.0.1"), "expected HOST"),
+                            (("status", "-a", "hunter2"), "not expected: -a"),
+                            (("status", "--password", "my", "hunter2"), "not expected")):
+            run = subprocess.run([BINARY, words[0], "--port", str(self.port), *words[1:]], env={**os.environ, **secret},
+                                 capture_output=True, text=True, timeout=60, check=False)
+            self.assertIn(text, run.stderr)
+            self.assertNotIn("hunter2", run.stdout + run.stderr)
+
 
 class Clusters(TlsCase):
     def start(self, *options, **more):
@@ -294,6 +372,33 @@ class Clusters(TlsCase):
         wait_for("the new certificate", lambda: is_served(self.ports["r1"], self.anonymous), 60)
         with self.cluster.client(tls=self.anonymous) as client:
             self.assertEqual(client.call("GET", "kept"), b"value")
+
+    def test_the_status_shows_other_settings_a_refused_renewal_and_a_weak_secret(self):
+        secret = "a-long-secret-of-the-cluster"
+        self.start(*PATIENT, "--routers", 2, *self.server.options(), environment={"CHAINRING_PEER_SECRET": secret})
+        client = self.enterContext(self.cluster.client())
+
+        def said(kind):
+            status = json.loads(client.call("RING", "STATUS", "JSON"))
+            return "".join(one["what"] for one in status["problems"] + status["warnings"] if one["kind"] == kind)
+
+        self.assertEqual(said("tls_settings_differ") + said("renewal_refused") + said("peer_secret_weak"), "")
+        client.call("CONFIG", "SET", "tls-protocols", "TLSv1.3")
+        wait_for("the difference", lambda: said("tls_settings_differ").endswith("of r2 in tls-protocols"))
+        client.call("ACL", "SETUSER", "app", f">{secret}")
+        self.assertTrue(said("peer_secret_weak"))
+        self.authority.issue("server", days=-1)
+        wait_for("the refusal", lambda: said("renewal_refused").endswith("c1, c2, c3, n1, n2, n3, r1, r2"), 60)
+        wait_for("the page", lambda: "renewal_refused" in metrics(self.ports["r1"], path="/status.json"))
+        self.assertNotIn("peer_secret_weak", metrics(self.ports["r1"], path="/status.json"))
+        client.call("ACL", "DELUSER", "app")
+        self.assertFalse(said("peer_secret_weak"))
+        client.call("CONFIG", "SET", "requirepass", secret)
+        wait_for("the password of one router", lambda: said("peer_secret_weak"))
+
+    def test_the_status_warns_of_a_short_secret(self):
+        self.start("--nodes", 1, "--copies", 1, "--coordinators", 1, environment={"CHAINRING_PEER_SECRET": "short"})
+        self.assertIn("WARNING: the peer secret is short", self.cluster.command("status").stdout)
 
     def test_a_handshake_that_hangs_holds_up_neither_the_node_nor_its_peers(self):
         # OpenSSL looks for an authority in a file that is named after it. Here that file is a pipe.

@@ -67,6 +67,9 @@ TEST_CASE("parse_users_file: a mistake is named by its line, and no word of the 
       {"user b on <hunter2", "word 4 is not valid"},
       {"user b on #hunter2", "word 4 is not valid"},
       {"user b >hunter2 +@nosuch", "word 4 is not valid: Unknown command"},
+      {"user b >hunter2 db=0,1", "word 4 is not valid: A user cannot be limited to some databases"},
+      {"user b >hunter2 (resetdbs +get)", "cannot be limited to some databases"},
+      {"acl-pubsub-default hunter2", "must be allchannels or resetchannels"},
       {"user b (>hunter2)", "is not valid"},
       {"user b \"(hunter2': hunter2\"", "lacks its closing parenthesis"},
       {"user b \">hunter2", "do not match"},
@@ -114,6 +117,24 @@ TEST_CASE("users_file_text: every user is read back as it was", "[no-aclfile]") 
                                           line_by_rules("\"b\"", {"~\"k\"", "&it's\\", "(\"~'x'\" \"&a)\" +get)"}),
                                           line_by_rules(">c", {"~a\x01\xc2\xa0"}), line_by_rules("#", {"~\xff"})};
   CHECK(lines_read(users_file_text(lines), NewChannels::all) == lines);
+}
+
+TEST_CASE("parse_users_file: the lines of Valkey are read") {
+  CHECK(
+      lines_read("user a on alldbs -@all +commandlog|get -client|capa +clusterscan (~b alldbs -script|show)") ==
+      std::vector{line_by_rules("a", {"on", "+commandlog|get", "-client|capa", "+clusterscan", "(~b -script|show)"})});
+}
+
+TEST_CASE("parse_users_file: every line about security that is not read has a note") {
+  const std::string line =
+      GENERATE("rename-command FLUSHALL \"\"", "RENAME-COMMAND config hunter2", "protected-mode yes",
+               "tls-auth-clients yes", "bind ::1", "enable-debug-command no", "masterauth hunter2", "usr b >hunter2");
+  std::string text = "user a\nsave 60 1\n";
+  for (int i = 0; i < 30; ++i) append_text(text, line, '\n');
+  const Result<UsersFile> file = parse_users_file(text, "f", NewChannels::none);
+  REQUIRE(file.ok());
+  REQUIRE(file->notes.size() == 30);
+  CHECK_THAT(file->notes[0], StartsWith("f:3: ") && !Contains("hunter2"));
 }
 
 }  // namespace

@@ -10,7 +10,7 @@ namespace {
 // How many whole days the certificate in use has left.
 int64_t days_left(const TlsCredentials& credentials) {
   constexpr Millis kDayMs = Millis{24} * 3600 * 1000;
-  return (credentials.valid_until() - read_clocks().wall + kDayMs / 2) / kDayMs;
+  return (credentials.state().certificate_ends_ms - read_clocks().wall + kDayMs / 2) / kDayMs;
 }
 
 }  // namespace
@@ -57,7 +57,7 @@ TEST_CASE("TlsCredentials.load: a certificate that is not valid now never replac
   CHECK_THAT(std::string(tls.credentials.load(write_certificate(early.path(), 2, 9)).message()),
              Catch::Contains("is not valid before"));
   CHECK(days_left(tls.credentials) == 30);
-  CHECK(tls.net().certificate_ends_ms() == tls.credentials.valid_until());
+  CHECK(tls.net().tls_state().certificate_ends_ms == tls.credentials.state().certificate_ends_ms);
 }
 
 TEST_CASE("TlsCredentials.follow: certificates are demanded even while the files cannot be loaded",
@@ -86,8 +86,38 @@ TEST_CASE("TlsCredentials: changed files are loaded, unless they are damaged", "
   REQUIRE(tls.world.until([&] { return tls.has_logged("the previous certificates stay in use: tls-cert-file"); }));
   SecureClient client(tls.port);
   CHECK(tls.world.until([&] { return client.pump(); }));
+  CHECK(tls.credentials.state().is_renewal_refused);
   write_certificate(tls.directory.path(), -1, 90);
   CHECK(tls.world.until([&] { return days_left(tls.credentials) == 90; }));
+  CHECK_FALSE(tls.credentials.state().is_renewal_refused);
+}
+
+TEST_CASE("TlsCredentials.load: a secret in place of a path is not repeated", "[no-secret-logged]") {
+  TlsWorld tls;
+  CertificateOptions options = write_certificate(tls.directory.path());
+  options.key_file =
+      GENERATE("-----BEGIN PRIVATE KEY-----\nhunter2", "/tmp/-----BEGIN hunter2", "hunter2", "/hunter2/x=");
+  CHECK_THAT(std::string(tls.credentials.load(options).message()),
+             Catch::Contains("a path is expected") && !Catch::Contains("hunter2"));
+}
+
+TEST_CASE("TlsCredentials: a demand for certificates reaches a handshake that has begun, and spares peers",
+          "[stricter-reaches-all]") {
+  TlsWorld tls;
+  tls.load_certificate();
+  const auto peer = tls.accept_peer();
+  SecureClient client(tls.port);
+  client.say_hello();
+  REQUIRE(tls.world.until([&] {
+    client.socket.receive();
+    return !client.socket.received.empty();
+  }));
+  CertificateOptions options = tls.credentials.options();
+  options.auth_clients = "yes";
+  options.ca_cert_file = options.cert_file;
+  REQUIRE(tls.credentials.load(options).ok());
+  CHECK(tls.world.until([&] { return client.pump() && tls.has_logged("have become stricter"); }));
+  CHECK(tls.net().origin(peer.second).is_tls);
 }
 
 }  // namespace chainring::io

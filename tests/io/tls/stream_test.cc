@@ -1,4 +1,5 @@
 // With TLS, a connection keeps all promises of the Transport.
+#include <openssl/err.h>
 #include <openssl/ssl.h>
 
 #include "base/shared_bytes.h"
@@ -243,6 +244,15 @@ TEST_CASE("Network with TLS: a link that came with a certificate gets no last wo
   CHECK(send_last_words("last words"));
   CHECK(client.socket.receive());
   CHECK(client.socket.received.empty());
+}
+
+TEST_CASE("TlsSession.decrypt: an error that other code has left in OpenSSL's queue does not end the session") {
+  TlsWorld tls;
+  const auto peer = tls.accept_peer();
+  std::string_view begun_record = "\x17\x03";
+  char space[1];
+  ERR_raise(ERR_LIB_SSL, ERR_R_INTERNAL_ERROR);
+  CHECK(peer.first->session.decrypt(begun_record, space).end == TlsSession::Decrypted::End::none);
 }
 
 }  // namespace chainring::io

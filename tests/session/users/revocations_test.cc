@@ -137,4 +137,22 @@ TEST_CASE("Revocations: no client of another machine becomes a default that need
   CHECK_FALSE(rig.open(app));
 }
 
+TEST_CASE("Revocations: a stricter setting closes the plain clients of other machines", "[stricter-reaches-all]") {
+  UsersRig rig;
+  const bool is_local = GENERATE(false, true);
+  const std::string setting = GENERATE("tls-auth-clients", "protected-mode");
+  rig.transport.origin_of_all.is_local = is_local;
+  const std::vector<std::string_view> lax = {"tls-auth-clients", "no",   "protected-mode", "no",
+                                             "tls-cert-file",    "a.crt"};
+  rig.clients.set_own_settings(lax);
+  rig.tell({});
+  const ConnId served = rig.connect(), silent = rig.connect();
+  REQUIRE(rig.ask(served, "PING") == "+PONG\r\n");
+  const std::vector<std::string_view> strict = {setting, "yes"};
+  rig.clients.set_own_settings(strict);
+  rig.turn();
+  CHECK(rig.open(served) == is_local);
+  CHECK_THAT(rig.ask(silent, "PING"), Catch::StartsWith(is_local ? "+PONG" : "-DENIED"));
+}
+
 }  // namespace chainring::session

@@ -1,0 +1,46 @@
+// Judges chains of certificates: the one that a process serves, and those that its clients have shown.
+//
+// Thread-safety: safe, because a certificate never changes.
+#pragma once
+
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/time.h"
+#include "io/tls/context.h"
+
+struct ssl_st;
+struct x509_st;
+
+namespace chainring::io {
+
+using CertificateList = std::vector<std::shared_ptr<x509_st>>;
+// An authority is known by its public key, which stays when its certificate is issued again.
+using AuthorityKeys = std::set<std::string>;
+
+// Times of the wall clock.
+struct Validity {
+  Millis from = 0;
+  Millis until = 0;
+
+  [[nodiscard]] bool includes(Millis wall) const { return from <= wall && wall < until; }
+  friend bool operator==(const Validity&, const Validity&) = default;
+};
+
+// Appends the certificates of a PEM file. It appends nothing unless the path names a regular file that can be read.
+void read_certificates(const std::string& path, CertificateList& list);
+
+[[nodiscard]] std::string public_key_of(const x509_st* certificate);
+[[nodiscard]] Validity validity_of(const x509_st* certificate);
+
+// When clients accept the chain that the context serves [chain-as-served]. Of several such periods, it returns the
+// first that has not ended at `wall`, or else the last. `authorities` are those that the context trusts. It reads files
+// of the system's authorities. REQUIRES: the context has a certificate.
+[[nodiscard]] Validity served_validity(const TlsContext& context, const CertificateList& authorities, Millis wall);
+
+// Whether the authorities by which the handshake has accepted the client's certificate are all among `trusted`.
+[[nodiscard]] bool is_still_trusted(const ssl_st* session, const AuthorityKeys& trusted);
+
+}  // namespace chainring::io
