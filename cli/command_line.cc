@@ -10,7 +10,9 @@
 #include <sstream>
 
 #include "base/ids.h"
+#include "base/settings/shown_value.h"
 #include "base/text.h"
+#include "cli/config/secret_arguments.h"
 #include "cli/config/setting_options.h"
 #include "cli/console/phrases.h"
 #include "cli/console/suggest.h"
@@ -320,23 +322,25 @@ std::string without_credentials(std::string text, const std::vector<std::string>
   return text;
 }
 
-// The value of a mistyped option may be a password, so this names only the option.
-std::string describe_parse_error(const CLI::App& app, const CLI::ParseError& error) {
-  if (dynamic_cast<const CLI::ExtrasError*>(&error) != nullptr) {
-    for (const std::string& argument : app.remaining(true)) {
-      if (argument.size() <= 2 || !argument.starts_with("--")) continue;
-      return concat("The following argument was not expected: ", argument.substr(0, argument.find_first_of("= ")));
-    }
+// The value of a mistyped option may be a password, so this names only the option. A stray word may be the second half
+// of a secret that the command line has.
+std::string describe_parse_error(const CLI::App& app, const CLI::ParseError& error, bool has_secret) {
+  if (dynamic_cast<const CLI::ExtrasError*>(&error) == nullptr) return error.what();
+  for (const std::string& argument : app.remaining(true)) {
+    if (argument.size() < 2 || argument == "--" || !argument.starts_with('-')) continue;
+    const size_t name_end = argument.starts_with("--") ? argument.find_first_of("= ") : 2;
+    return concat("The following argument was not expected: ", argument.substr(0, name_end));
   }
-  return error.what();
+  return has_secret ? "An argument was not expected. It is not shown, because it may be a secret" : error.what();
 }
 
-Status usage_error(const CLI::App& app, const CLI::ParseError& error, const std::vector<std::string>& arguments) {
+Status usage_error(const CLI::App& app, const CLI::ParseError& error, const std::vector<std::string>& arguments,
+                   bool has_secret) {
   const CLI::App& place = chosen(app);
   const bool unknown = dynamic_cast<const CLI::ExtrasError*>(&error) != nullptr ||
                        dynamic_cast<const CLI::RequiredError*>(&error) != nullptr;
   return Status(ErrorCode::invalid_argument,
-                concat(without_credentials(describe_parse_error(app, error), arguments),
+                concat(without_credentials(describe_parse_error(app, error, has_secret), arguments),
                        unknown ? hint_for_unknown(place, arguments) : "", "\ntry: ", path_of(place), " --help"));
 }
 
@@ -366,8 +370,9 @@ Status choose_host_of_up(UpCommand& up) {
 Result<std::vector<Settings::NamedAddress>> parse_addresses(std::string_view option, const std::string& text) {
   Settings settings(kNodeRole);
   if (Status set = settings.set(Setting::coordinators, text); !set.ok() || text.empty()) {
-    return Status(ErrorCode::invalid_argument,
-                  concat(option, ": '", text, "' is not host:port,host:port\n", "try: chainring recover --help"));
+    return Status(
+        ErrorCode::invalid_argument,
+        concat(option, ": '", shown_value(text), "' is not host:port,host:port\n", "try: chainring recover --help"));
   }
   return settings.addresses(Setting::coordinators);
 }
@@ -526,7 +531,9 @@ Result<Invocation> parse_command_line(const std::vector<std::string>& arguments)
     return Invocation(ShowText{text.str()});
   } catch (const CLI::ParseError& error) {
     parser.list_settings_of_roles();
-    return usage_error(parser.app, error, own);
+    const bool has_secret =
+        parser.password->parsed() || parser.secret->parsed() || without_secrets(arguments) != arguments;
+    return usage_error(parser.app, error, own, has_secret);
   }
   return invocation(parser);
 }

@@ -192,7 +192,7 @@ void CoordinatorClient::send_heartbeat() {
   if (const ResumableExecution* run = store_.executions.longest_function())
     heartbeat.functions.push_back(description_of(*run, view_.now.mono));
   heartbeat.secrets = secret_marks_.of(view_.settings);
-  heartbeat.certificate_ends_ms = transport_.certificate_ends_ms();
+  heartbeat.tls = transport_.tls_state();
   link_.link().send(protocol::FrameType::heartbeat, heartbeat);
 }
 

@@ -10,7 +10,12 @@
 namespace chainring::router {
 namespace {
 
-session::RoleFacts router_facts(session::RoleFacts facts, Random& random) {
+session::RoleFacts router_facts(session::RoleFacts facts, Random& random, std::function<void()> settings_changed) {
+  facts.settings_changed = [own = std::move(settings_changed),
+                            outer = std::move(facts.settings_changed)](const Settings& settings) {
+    own();
+    if (outer) outer(settings);
+  };
   facts.role = session::kRouterTraits;
   if (facts.run_id.empty()) facts.run_id = draw_hex_id(random);
   facts.client_ids_from = session::draw_client_ids(random);
@@ -26,7 +31,8 @@ Router::Router(Settings settings, Transport& transport, Random& random, Log& log
       identity_(peer::own_identity(peer::PeerRole::router, settings_, random)),
       requests_(clients_, links_, dispatcher_, table_, settings_, now_, operations_, backpressure_, eval_texts_,
                 waiting_keys_, lock_waits_, channels_, other_routers_, diagnostics_, sentinel_),
-      clients_(settings_, transport, random, log, requests_, router_facts(std::move(facts), random)),
+      clients_(settings_, transport, random, log, requests_,
+               router_facts(std::move(facts), random, [this] { sentinel_port_.clients().settings_changed(); })),
       links_(transport, random, log, settings_, *this),
       dispatcher_(links_, requests_, quarantine_, random),
       sentinel_port_(sentinel_, settings_, transport, random, log),

@@ -43,6 +43,7 @@ void Clients::settings_changed() {
     logins_->set_user(*client, client->login.user);
     logins_->set_authenticated(*client, client->login.authenticated);
   }
+  revocations_->follow_settings();
   env_.backend.settings_changed();
   if (facts_.settings_changed) facts_.settings_changed(env_.settings);
 }

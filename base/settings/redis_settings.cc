@@ -148,6 +148,13 @@ constexpr std::string_view kSettingsWithSeveralWords[] = {"bind",
                                                           "slaveof",
                                                           "user"};
 
+// Those that concerns_security() knows neither by their rows nor by their prefixes.
+constexpr std::string_view kOtherSecuritySettings[] = {
+    "aclfile",        "bind",          "bind-source-addr", "hide-user-data-from-log",
+    "include",        "loadmodule",    "rename-command",   "sanitize-dump-payload",
+    "sentinel",       "sentinel-auth", "socket-mark-id",   "unixsocketgroup",
+    "unixsocketperm", "user"};
+
 bool lists_redis_name(const RedisSetting& row, std::string_view name) {
   return std::ranges::any_of(row.names(), [&](std::string_view one) { return equals_ignoring_case(one, name); });
 }
@@ -180,6 +187,15 @@ const RedisSetting* find_redis_setting(std::string_view name, std::string_view v
 
 bool takes_several_words(std::string_view name) {
   return std::ranges::count(kSettingsWithSeveralWords, to_lower(name)) > 0;
+}
+
+bool concerns_security(std::string_view name) {
+  const SettingSpec* const own = find_setting(name);
+  const RedisSetting* const of_redis = find_redis_setting(name);
+  const std::string lower = to_lower(name);
+  return (own != nullptr && own->subject == SettingSubject::access) || (of_redis != nullptr && of_redis->secret) ||
+         lower.starts_with("tls-") || lower.starts_with("enable-") ||
+         std::ranges::count(kOtherSecuritySettings, lower) > 0;
 }
 
 bool is_setting_name(std::string_view name) {

@@ -42,6 +42,9 @@ struct RedisSetting {
 // Whether redis-server takes several words as the value of this setting, as in `save 60 1`.
 [[nodiscard]] bool takes_several_words(std::string_view name);
 
+// Whether this setting of Chainring or of Redis limits access, or has to do with TLS or a secret.
+[[nodiscard]] bool concerns_security(std::string_view name);
+
 // Whether the name is that of a setting of Chainring or of Redis.
 [[nodiscard]] bool is_setting_name(std::string_view name);
 

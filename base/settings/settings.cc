@@ -7,6 +7,7 @@
 #include "base/settings/loopback.h"
 #include "base/settings/output_limits.h"
 #include "base/settings/process_name.h"
+#include "base/settings/shown_value.h"
 #include "base/settings/size.h"
 #include "base/text.h"
 #include "base/utf8.h"
@@ -71,7 +72,8 @@ const SettingSpec& spec_of(Setting id) { return kTable[static_cast<size_t>(id)];
 
 template <class... Why>
 Status refuse(const SettingSpec& spec, std::string_view given, const Why&... why) {
-  return Status(ErrorCode::invalid_argument, concat(spec.name, ": '", printable(given), "' is not allowed: ", why...));
+  return Status(ErrorCode::invalid_argument,
+                concat(spec.name, ": '", shown_value(given), "' is not allowed: ", why...));
 }
 
 // The parts between separators. An empty text has none.

@@ -17,6 +17,7 @@
 
 #include "base/result.h"
 #include "base/time.h"
+#include "base/world/tls_state.h"
 
 namespace chainring {
 
@@ -96,8 +97,7 @@ class Transport {
 
   [[nodiscard]] virtual ConnOrigin origin(ConnId /*conn*/) const { return {}; }
 
-  // When the certificate expires that this process shows to its clients, in Unix time. 0: it has none.
-  [[nodiscard]] virtual int64_t certificate_ends_ms() const { return 0; }
+  [[nodiscard]] virtual TlsState tls_state() const { return {}; }
 
   // Whether an accepted connection has taken one of the last places, which this process needs for itself. It is to be
   // told so, and closed at once.

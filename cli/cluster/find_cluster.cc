@@ -93,6 +93,7 @@ FoundCluster found_with(std::string_view host, int64_t port, const auto& secret,
 RedisEndpoint with_options(RedisEndpoint endpoint, const LoginOptions& options, const EnvironmentSecrets& environment) {
   endpoint.user = options.user;
   endpoint.tls = options.tls;
+  endpoint.typed_options = options.typed_options;
   const bool is_default = options.user.empty() || options.user == protocol::kDefaultUser;
   endpoint.password = first_of(options.password, is_default ? first_of(environment.password, endpoint.password) : "");
   std::vector<std::string> secrets;
@@ -203,6 +204,10 @@ Result<FoundCluster> find_one_address(const ClusterOptions& options) {
 Result<std::vector<ClusterOptions>> split_hosts(const ClusterOptions& options) {
   std::vector<ClusterOptions> each;
   const std::string list = options.host.value_or("");
+  if (list.find('@') != std::string::npos) {
+    return Status(ErrorCode::invalid_argument,
+                  "--host: expected HOST or HOST:PORT; give the login with --user and REDISCLI_AUTH");
+  }
   for (const std::string_view word : protocol::split_words(list, ',')) {
     const std::string_view entry = trimmed(word);
     if (entry.empty()) continue;

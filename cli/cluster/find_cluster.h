@@ -19,6 +19,7 @@ struct LoginOptions {
   std::string user;  // empty: the built-in user if the peer secret can be read, and otherwise the default user
   std::string password;
   TlsOptions tls;
+  std::string typed_options{};  // as in RedisEndpoint
 };
 
 // Which cluster a command is about, as the options and the environment say.

@@ -38,6 +38,7 @@ struct RedisEndpoint {
   std::string user{};  // empty: the built-in user if one of `peer_secrets` fits, and otherwise the default user
   std::vector<std::string> peer_secrets{};  // the likeliest comes first; only the first four count
   TlsOptions tls{};
+  std::string typed_options{};  // the names of those on the command line that a login by the peer secret does not use
 };
 
 }  // namespace chainring::cli

@@ -2,6 +2,8 @@
 
 #include <sys/socket.h>
 
+#include <atomic>
+#include <cstdio>
 #include <optional>
 #include <utility>
 
@@ -34,6 +36,16 @@ OtherEnd other_end_of(int socket) {
 bool lacks_built_in_user(std::string_view error) {
   return error.starts_with("ERR peer refused") || error.starts_with("ERR unknown command") ||
          error.starts_with("NOAUTH");
+}
+
+// A command may connect many times, and says this once.
+void warn_of_unused_options(const std::string& names) {
+  static std::atomic<bool> has_warned = false;
+  if (names.empty() || has_warned.exchange(true)) return;
+  std::fprintf(stderr,
+               "chainring: the command has logged in by the peer secret, so it ignores %s; add --user to log in as a "
+               "client does\n",
+               names.c_str());
 }
 
 }  // namespace
@@ -156,6 +168,7 @@ class RedisClient::Login {
 
 Result<RedisClient> RedisClient::connect(const RedisEndpoint& endpoint, Millis timeout) {
   Result<RedisClient> client = Login(endpoint, timeout).run();
+  if (client && client->is_built_in_user()) warn_of_unused_options(endpoint.typed_options);
   if (!client || endpoint.db == 0) return client;
   if (const auto selected = client->command({"SELECT", concat(endpoint.db)}); !selected) return selected.status();
   return client;

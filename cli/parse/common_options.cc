@@ -7,9 +7,13 @@
 namespace chainring::cli {
 
 void add_login_options(CommandBuilder to, LoginOptions& options) {
-  const auto add = [&to](const char* name, std::string& value, const char* type, const char* variable,
-                         const char* doc) {
-    to.add_option(name, value, doc).envname(variable).type_name(type).group("Login");
+  const auto add = [&](const char* name, std::string& value, const char* type, const char* variable, const char* doc) {
+    const auto set = [to, name, &value, &options](const std::string& given) {
+      value = given;
+      if (&value == &options.user || !to.was_typed(name)) return;
+      options.typed_options.append(options.typed_options.empty() ? "" : ", ").append(name);
+    };
+    to.add_option_function(name, set, doc).envname(variable).type_name(type).group("Login");
   };
   add("--user", options.user, "NAME", "CHAINRING_USER",
       "The user to log in as. [$CHAINRING_USER, or the built-in user if the peer secret can be read, or default]");

@@ -28,6 +28,7 @@
 #include "io/directory_lock.h"
 #include "io/fatal_log.h"
 #include "io/real_clock.h"
+#include "io/showable_path.h"
 #include "io/stop_signal.h"
 
 namespace chainring::cli {
@@ -93,6 +94,8 @@ Status make_tls_paths_absolute(Settings& settings) {
   for (const Setting id :
        {Setting::tls_cert_file, Setting::tls_key_file, Setting::tls_ca_cert_file, Setting::tls_ca_cert_dir}) {
     if (settings.text(id).empty()) continue;
+    const std::string_view name = setting_table()[static_cast<size_t>(id)].name;
+    if (Status checked = io::check_showable_path(name, std::string(settings.text(id))); !checked.ok()) return checked;
     if (Status set = settings.set(id, std::filesystem::absolute(settings.text(id)).string()); !set.ok()) return set;
   }
   return {};

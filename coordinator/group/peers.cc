@@ -85,7 +85,7 @@ void Peers::on_coordinator_frame(ConnId conn, Peer& peer, const protocol::Frame&
     peer.is_blank = theirs->is_blank;
     peer.sync_time = theirs->sync_time;
     peer.secrets = theirs->secrets;
-    peer.certificate_ends_ms = theirs->certificate_ends_ms;
+    peer.tls = theirs->tls;
     group_.on_probe(*theirs);
     env_.send(conn, FrameType::probe, group_.probe());
     // A leader that waits for RING RECOVER has no list of coordinators yet.

@@ -24,7 +24,7 @@ struct Peer {
   protocol::NodeLoad load;                 // of a node
   std::vector<protocol::NodeTimes> times;  // of a router: how long nodes take to answer it
   protocol::SecretMarks secrets;           // as it told last
-  Millis certificate_ends_ms = 0;          // the same; 0: it has no certificate
+  std::optional<TlsState> tls;             // the same
   uint64_t disk_id = 0;                    // of a coordinator; 0: not known yet
   Micros sync_time = 0;                    // of the log of a node or a coordinator
   bool is_blank = false;                   // of a coordinator: as in protocol::Probe

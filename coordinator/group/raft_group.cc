@@ -88,7 +88,7 @@ protocol::Probe RaftGroup::probe() const {
           clock_.known() ? clock_.at(env_.now) : 0,
           secrets_,
           ending_,
-          env_.transport.certificate_ends_ms(),
+          env_.transport.tls_state(),
           identity_.founders.empty() && (!has_log || replica_->core()->log().last_index() == 0),
           has_log ? sync_time() : 0};
 }

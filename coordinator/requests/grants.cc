@@ -56,7 +56,7 @@ void Grants::on_heartbeat(ConnId conn, Peer& peer, std::string_view payload) {
   peer.machine = heartbeat->machine;
   peer.sync_time = heartbeat->sync_time;
   peer.secrets = heartbeat->secrets;
-  peer.certificate_ends_ms = heartbeat->certificate_ends_ms;
+  peer.tls = heartbeat->tls;
   peer.shared_revision = known_revision(heartbeat->shared_revision);
   if (!peer.kept_scripts) peer.kept_scripts = heartbeat->kept_scripts;
   peer.functions = heartbeat->functions;
@@ -74,7 +74,7 @@ void Grants::on_subscribe(ConnId conn, Peer& peer, std::string_view payload) {
   peer.host = subscribe->host;
   peer.port = subscribe->port;
   peer.secrets = subscribe->secrets;
-  peer.certificate_ends_ms = subscribe->certificate_ends_ms;
+  peer.tls = subscribe->tls;
   if (subscribe->tells_times) peer.times = subscribe->times;
   protocol::Readiness readiness{protocol::Readiness::State::undecided};
   if (peers_.may_subscribe(conn, peer, subscribe->version)) {

@@ -163,9 +163,9 @@ void RingRequests::run(const LockRequest& request, Millis lock_time) {
       break;
     case CommandId::ring_status:
       if (args.size() == 1) {
-        writer.verbatim(to_text(status_report(ring_, reporter_.status_facts(lock_time))));
+        writer.verbatim(to_text(reporter_.report_after_login(lock_time)));
       } else if (args.size() == 2 && equals_ignoring_case(args[1], "json")) {
-        writer.bulk(json_of(status_report(ring_, reporter_.status_facts(lock_time))));
+        writer.bulk(json_of(reporter_.report_after_login(lock_time)));
       } else {
         writer.error(protocol::errors::kSyntax);
       }

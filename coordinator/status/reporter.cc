@@ -11,6 +11,7 @@
 #include "coordinator/status/presence.h"
 #include "coordinator/status/sickness_status.h"
 #include "peer/coordinator_list.h"
+#include "peer/peer_secrets.h"
 #include "raft/configuration.h"
 #include "raft/raft.h"
 #include "session/quarantine/request_digest.h"
@@ -215,18 +216,31 @@ void Reporter::log_stop() {
 
 void Reporter::add_credentials(StatusFacts& facts) const {
   facts.users = user_count(state_.users());
-  const auto add_certificate = [&](const std::string& name, Millis ends) {
-    if (ends > 0) facts.certificate_left_ms[name] = ends - env_.now.wall;
+  const auto add_certificate = [&](const std::string& name, const TlsState& tls) {
+    if (tls.certificate_ends_ms > 0) facts.certificate_left_ms[name] = tls.certificate_ends_ms - env_.now.wall;
+    if (tls.is_renewal_refused) facts.with_refused_renewal.insert(name);
   };
-  add_certificate(group_.self().id, env_.transport.certificate_ends_ms());
+  add_certificate(group_.self().id, env_.transport.tls_state());
   const bool requirepass_counts = !state_.users().has(protocol::kDefaultUser);  // [default-taken-over]
   for (const auto& [conn, peer] : peers_.all()) {
-    add_certificate(peer.who.id, peer.certificate_ends_ms);
+    if (peer.tls) add_certificate(peer.who.id, *peer.tls);
+    if (peer.tls && peer.who.role == PeerRole::router) facts.router_tls[peer.who.id] = peer.tls->marks;
     if (peer.secrets == protocol::SecretMarks{}) continue;  // it has not told yet
     if (peer.secrets.peer_secret != group_.secrets().peer_secret) facts.other_peer_secret.insert(peer.who.id);
     if (requirepass_counts && peer.secrets.password != group_.secrets().password)
       facts.other_password.insert(peer.who.id);
   }
+}
+
+StatusReport Reporter::report_after_login(Millis lock_time) const {
+  StatusFacts facts = status_facts(lock_time);
+  facts.has_weak_secret = peer::has_weak_secret(env_.settings, state_.user_list().lines);
+  for (const auto& [conn, peer] : peers_.all()) {
+    // A process may have another requirepass than the leader.
+    const bool is_other = peer.secrets.password != group_.secrets().password;
+    facts.has_weak_secret |= is_other && peer::is_mark_of_peer_secret(env_.settings, peer.secrets.password);
+  }
+  return status_report(ring_, facts);
 }
 
 void Reporter::add_health(StatusFacts& facts) const {

@@ -21,6 +21,8 @@ class Reporter {
 
   void end_turn() { memory_peak_ = std::max(memory_peak_, state_.snapshot_bytes()); }
   [[nodiscard]] StatusFacts status_facts(Millis lock_time) const;  // REQUIRES: RaftGroup::ready()
+  // For RING STATUS. It also has the warning that HTTP must not show. REQUIRES: RaftGroup::ready().
+  [[nodiscard]] StatusReport report_after_login(Millis lock_time) const;
   // The number of workers of this node, as those report it that have a link to this coordinator; 0: none of them has.
   [[nodiscard]] uint32_t workers_of(std::string_view node) const;
   [[nodiscard]] std::optional<LogWait> waits_for_logs() const;  // REQUIRES: RaftGroup::ready()

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "coordinator/status/load.h"
 #include "coordinator/status/rule_suggestions.h"
+#include "coordinator/status/security_status.h"
 #include "coordinator/status/shared_machines.h"
 #include "coordinator/status/sickness_status.h"
 #include "coordinator/status/status_problems.h"
@@ -165,6 +166,7 @@ StatusSummary status_summary(const RingState& ring, const StatusFacts& facts) {
   status.problems = find_problems(ring, facts);
   status.warnings = warn_of_shared_machines(ring, facts);
   add_sickness(ring, facts, status.problems, status.warnings);
+  find_security_warnings(facts, status.warnings);
   status.suggestions = suggest_rules(ring.rules(), facts);
   status.shut_down = ring.stopped();
   return status;

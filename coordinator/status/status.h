@@ -59,6 +59,9 @@ struct StatusFacts {
   std::set<std::string> other_password, other_peer_secret;
   uint64_t users = 1;                                 // with `default`
   std::map<std::string, Millis> certificate_left_ms;  // by the names of processes that have one; negative: expired
+  std::set<std::string> with_refused_renewal;         // names of processes
+  std::map<std::string, TlsState::Marks> router_tls;  // by name
+  bool has_weak_secret = false;                       // never set for HTTP, which has no login [page-is-public]
   std::set<std::string> with_newer_map;               // names of nodes that are refused [newer-map-refused]
   StatusReport::Locks locks;                          // without protected_keys, which comes from `loads`
   struct LastingPins {

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "coordinator/group/cluster_clock.h"
 #include "coordinator/ring/kept_book.h"
+#include "coordinator/status/security_status.h"
 #include "engine/eviction/eviction.h"
 #include "raft/quorum.h"
 #include "ring/table.h"
@@ -19,7 +20,6 @@ namespace {
 
 // Long enough for an operator to see it.
 constexpr int64_t kLossToldForMs = int64_t{24} * 3600 * 1000;
-constexpr Millis kCertificateWarningMs = Millis{14} * 24 * 3600 * 1000;
 
 // The members whose return the slots wait for that nobody serves: they hold them, and no later process has their names.
 std::vector<std::string> find_awaited(const RingState& ring, const StatusFacts& facts) {
@@ -295,45 +295,6 @@ void find_odd_clocks(const StatusFacts& facts, std::vector<StatusProblem>& probl
   }
 }
 
-// While the peer secrets differ, the marks of the passwords say nothing (peer/peer_secrets.h).
-void find_other_secrets(const StatusFacts& facts, std::vector<StatusProblem>& problems) {
-  const bool passwords = facts.other_peer_secret.empty();
-  const std::set<std::string>& others = passwords ? facts.other_password : facts.other_peer_secret;
-  if (others.empty()) return;
-  std::string names;
-  for (const std::string& name : others) append_text(names, names.empty() ? "" : ", ", name);
-  if (passwords) {
-    problems.push_back({"passwords_differ",
-                        concat("the client password is not the same everywhere: ", names, " and the leader ",
-                               facts.leader, " accept different ones"),
-                        "run chainring password to give all processes the same one"});
-  } else {
-    problems.push_back({"peer_secrets_differ",
-                        concat("the peer secret is not the same everywhere: ", names, " and the leader ", facts.leader,
-                               " accept different ones, and may refuse each other when they reconnect"),
-                        "run chainring secret to give all processes the same one"});
-  }
-}
-
-void find_ending_certificates(const StatusFacts& facts, std::vector<StatusProblem>& problems) {
-  constexpr Millis kHour = 3600 * kMillisPerSecond, kDay = 24 * kHour;
-  std::string names;
-  Millis least = kCertificateWarningMs;
-  for (const auto& [name, left] : facts.certificate_left_ms) {
-    if (left >= kCertificateWarningMs) continue;
-    append_text(names, names.empty() ? "" : ", ", name);
-    least = std::min(least, left);
-  }
-  if (names.empty()) return;
-  const std::string time =
-      least < 2 * kDay ? quantity_text(least / kHour + 1, "hour") : quantity_text(least / kDay + 1, "day");
-  problems.push_back(
-      {"certificate_ending",
-       concat("the TLS certificates of these processes need renewal: ", names, ". The first one ",
-              least <= 0 ? "has expired" : concat("expires within ", time)),
-       "replace the files that tls-cert-file and tls-key-file name; they are read again within a minute"});
-}
-
 }  // namespace
 
 std::vector<StatusProblem> find_problems(const RingState& ring, const StatusFacts& facts) {
@@ -351,8 +312,7 @@ std::vector<StatusProblem> find_problems(const RingState& ring, const StatusFact
   find_lock_problems(ring, facts, problems);
   find_missing_coordinators(facts, problems);
   find_odd_clocks(facts, problems);
-  find_other_secrets(facts, problems);
-  find_ending_certificates(facts, problems);
+  find_security_problems(facts, problems);
   return problems;
 }
 

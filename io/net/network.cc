@@ -61,6 +61,7 @@ std::span<const NetEvent> Network::begin_turn(Micros now) {
   now_ = now;
   ++turn_;
   if (now >= acceptor_.paused_until()) acceptor_.resume();
+  if (options_.tls != nullptr) follow_credentials();
   while (!deadlines_.empty() && deadlines_.top().at <= now) {
     const Deadline due = deadlines_.top();
     deadlines_.pop();
@@ -74,7 +75,6 @@ std::span<const NetEvent> Network::begin_turn(Micros now) {
   }
   ends_in_turn_ = 0;
   if (!put_off_ends_.empty()) resume_ends();
-  if (options_.tls != nullptr) options_.tls->refresh();
   turn_events_.clear();
   turn_events_.swap(pending_events_);
   return turn_events_;

@@ -111,7 +111,7 @@ class Network final : public Transport {
   [[nodiscard]] uint64_t backlog_sent(ConnId conn) const override;
   [[nodiscard]] uint16_t accepted_at(ConnId conn) const override;
   [[nodiscard]] ConnOrigin origin(ConnId conn) const override;
-  [[nodiscard]] int64_t certificate_ends_ms() const override;
+  [[nodiscard]] TlsState tls_state() const override;
   [[nodiscard]] bool is_surplus(ConnId conn) const override;
   void set_reading(ConnId conn, bool reading) override;
   void probe_after(ConnId conn, int seconds) override;
@@ -173,6 +173,9 @@ class Network final : public Transport {
   void decrypt(Connection& connection, std::string_view records);
   [[nodiscard]] bool prepare_tls_output(Connection& connection);
   void retire_tls(Connection& connection);
+  [[nodiscard]] TlsSession::ClientCertificate client_certificate() const;
+  [[nodiscard]] bool is_tls_admitted(const TlsLayer& tls) const;
+  void follow_credentials();
 
   bool on_accepted(Accepted accepted);  // an Acceptor::Taker
   void on_ready(Connection& connection, int events);
@@ -250,7 +253,8 @@ class Network final : public Transport {
 
   HandshakeLane peer_lane_;
   HandshakeLane client_lane_;
-  uint16_t tls_port_ = 0;  // see listen_for_tls()
+  uint16_t tls_port_ = 0;      // see listen_for_tls()
+  uint64_t tls_revision_ = 0;  // of the credentials, when the open connections were last checked
 };
 
 }  // namespace chainring::io

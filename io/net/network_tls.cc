@@ -24,6 +24,9 @@ constexpr char kUnknownKeyAlert = 115;
 // Before it is answered, a client sends one record, and at most some early data, which is refused.
 constexpr size_t kWaitingBytesMax = 2 * kRecordTextBytesMax + 1024;
 constexpr size_t kTextSpaceBytesMin = 4096;
+// Closing thousands of connections in one turn would cost a node its lease.
+constexpr int64_t kShutOutAtOnceMax = 128;
+constexpr Micros kShutOutInterval = 10 * kMicrosPerMilli;
 
 // A fatal alert before any key exists. The socket is new, so the system has room for it.
 void send_alert(int socket, char alert) {
@@ -136,10 +139,8 @@ bool Network::has_credentials_for(Connection& connection) {
       Connection& connection = *find_any(conn);
       if (!has_credentials_for(connection)) continue;  // they may have changed while it waited
       TlsLayer& tls = *connection.tls;
-      const auto client_certificate =
-          options_.checks_clients ? options_.tls->client_certificate() : TlsSession::ClientCertificate::ignored;
       tls.session = tls.is_peer ? std::make_unique<TlsSession>(TlsSession::Side::accepts, *find_named_key(tls))
-                                : std::make_unique<TlsSession>(options_.tls->context(), client_certificate);
+                                : std::make_unique<TlsSession>(options_.tls->context(), client_certificate());
       set_handshake_deadline(connection);
       run_handshake_step(connection);
     }
@@ -213,6 +214,9 @@ void Network::on_handshake_step(HandshakeStep step) {
 
 void Network::establish(Connection& connection) {
   TlsLayer& tls = *connection.tls;
+  if (!is_tls_admitted(tls)) {
+    return fail_handshake(connection, {Reason::protocol, "the TLS settings have become stricter since it began"});
+  }
   tls.stage = Stage::established;
   lane_of(tls).leave(connection.id);
   options_.tls->count_handshake();
@@ -311,6 +315,27 @@ void Network::retire_tls(Connection& connection) {
   if (tls.session != nullptr) lane.discard(std::move(tls.session));
 }
 
+TlsSession::ClientCertificate Network::client_certificate() const {
+  return options_.checks_clients ? options_.tls->client_certificate() : TlsSession::ClientCertificate::ignored;
+}
+
+bool Network::is_tls_admitted(const TlsLayer& tls) const {
+  return tls.is_peer || options_.tls->admits(*tls.session, client_certificate());
+}
+
+// Closes the TLS connections that could not be made any more [stricter-reaches-all].
+void Network::follow_credentials() {
+  options_.tls->refresh();
+  if (std::exchange(tls_revision_, options_.tls->revision()) == options_.tls->revision()) return;
+  int64_t count = 0;
+  for (const std::unique_ptr<Connection>& connection : connections_) {
+    if (connection == nullptr || connection->state != Connection::State::open || connection->tls == nullptr) continue;
+    if (connection->tls->stage != Stage::established || is_tls_admitted(*connection->tls)) continue;
+    set_deadline(*connection, count++ / kShutOutAtOnceMax * kShutOutInterval);
+  }
+  if (count > 0) log_.info(concat("closing the TLS connections that the new settings do not allow: ", count));
+}
+
 void Network::close_plain_links() {
   for (const std::unique_ptr<Connection>& connection : connections_) {
     if (connection != nullptr && connection->state == Connection::State::open && connection->is_dialled() &&
@@ -327,7 +352,7 @@ ConnOrigin Network::origin(ConnId conn) const {
   return {connection->is_local, is_tls, is_tls && connection->tls->session->has_peer_key()};
 }
 
-int64_t Network::certificate_ends_ms() const { return options_.tls == nullptr ? 0 : options_.tls->valid_until(); }
+TlsState Network::tls_state() const { return options_.tls == nullptr ? TlsState() : options_.tls->state(); }
 
 void Network::tls_metrics(MetricsWriter& out) const {
   uint64_t by_certificate = 0;

@@ -16,6 +16,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
+#include "base/world/tls_state.h"
 #include "protocol/resp.h"
 #include "protocol/wire/crash_messages.h"
 #include "protocol/wire/eviction_messages.h"
@@ -172,7 +173,7 @@ struct Heartbeat {
   SecretMarks secrets = {};
   DiskReport disk = {};
   LogReport log = {};
-  Millis certificate_ends_ms = 0;  // Unix time; 0: the process has no certificate
+  TlsState tls = {};
 
   bool joins = false;    // the setting `join`
   uint64_t machine = 0;  // equal for all processes under one running kernel; 0: not known
@@ -183,8 +184,8 @@ struct Heartbeat {
   FormerUsers former_users = {};
   void fields(auto& a) {
     a(name, incarnation, host, port, failure_host, failure_zone, weight, sent_at, applied, leaving, room,
-      silent_members, load, shared_revision, wanted_scripts, functions, time_ms, secrets, disk, log,
-      certificate_ends_ms, joins, machine, witness, kept, sync_time);
+      silent_members, load, shared_revision, wanted_scripts, functions, time_ms, secrets, disk, log, tls, joins,
+      machine, witness, kept, sync_time);
     a(kept_scripts, former_users);
   }
 };
@@ -292,15 +293,15 @@ struct Subscribe {
   bool tells_times = false;           // about once a second
   std::vector<NodeTimes> times = {};  // of nodes that were asked of late
   SecretMarks secrets = {};
-  uint16_t sentinel_port = 0;      // 0: it has none
-  bool serves = false;             // clients should be sent to it: it reaches a node, and it does not drain
-  Micros sent_at = 0;              // the Grant that answers it has the same value
-  Millis certificate_ends_ms = 0;  // as in Heartbeat
+  uint16_t sentinel_port = 0;  // 0: it has none
+  bool serves = false;         // clients should be sent to it: it reaches a node, and it does not drain
+  Micros sent_at = 0;          // the Grant that answers it has the same value
+  TlsState tls = {};
   std::vector<MemberId> unlinked_members = {};  // of the chains in that table [ready-router]
 
   void fields(auto& a) {
     a(name, incarnation, host, port, version, shared_revision, silent_members, tells_times, times, secrets);
-    a(sentinel_port, serves, sent_at, certificate_ends_ms, unlinked_members);
+    a(sentinel_port, serves, sent_at, tls, unlinked_members);
   }
 };
 
@@ -558,12 +559,12 @@ struct Probe {
   Millis wall_ms = 0;    // its wall clock
   Millis time_ms = 0;    // the time of keys, as it carries it on [head-expires]; 0: not known
   SecretMarks secrets = {};
-  bool ending = false;             // it was asked to end
-  Millis certificate_ends_ms = 0;  // as in Heartbeat
-  bool is_blank = false;           // its directory has never held an entry of a Raft log [readmit-one]
-  Micros sync_time = 0;            // how long its disk has taken of late
+  bool ending = false;  // it was asked to end
+  TlsState tls = {};
+  bool is_blank = false;  // its directory has never held an entry of a Raft log [readmit-one]
+  Micros sync_time = 0;   // how long its disk has taken of late
   void fields(auto& a) {
-    a(name, disk_id, founded, cluster_id, host, port, list, wall_ms, time_ms, secrets, ending, certificate_ends_ms);
+    a(name, disk_id, founded, cluster_id, host, port, list, wall_ms, time_ms, secrets, ending, tls);
     a(is_blank, sync_time);
   }
 };

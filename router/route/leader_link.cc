@@ -62,7 +62,7 @@ void LeaderLink::subscribe(Micros now) {
   message.sent_at = now;
   message.version = table_.version();
   message.secrets = secret_marks_.of(settings_);
-  message.certificate_ends_ms = links_.transport().certificate_ends_ms();
+  message.tls = links_.transport().tls_state();
   message.shared_revision = shared_.revision;
   for (const Lane* lane : links_.silent_node_lanes(now)) {
     if (dispatcher_.waits_for(*lane)) message.silent_members.push_back(lane->member());
