@@ -40,6 +40,40 @@ bool changes_data(const protocol::CommandSpec& spec) {
   return spec.has(protocol::kWrite) && !spec.has(protocol::kLockCommand | protocol::kRingCommand);
 }
 
+// The number of words of the option of XADD or XTRIM at this position. It is 0 at the id, which the fields follow.
+size_t stream_option_size(std::span<const std::string_view> words, size_t at) {
+  if (at + 1 >= words.size()) return 0;
+  size_t size = 0;
+  if (is_one_of(words[at], {"nomkstream", "keepref", "delref", "acked"})) size = 1;
+  if (is_one_of(words[at], {"limit", "idmpauto"})) size = 2;
+  if (is_one_of(words[at], {"idmp"})) size = 3;
+  if (is_one_of(words[at], {"maxlen", "minid"})) size = is_one_of(words[at + 1], {"=", "~"}) ? 3 : 2;
+  return std::min(size, words.size() - at);
+}
+
+// Redis logs an XADD with the id that it has chosen. If the id is still `*`, then Redis has recognized the message as a
+// duplicate, and has neither added nor trimmed anything.
+bool is_duplicate_message(CommandId id, std::span<const std::string_view> words) {
+  if (id != CommandId::xadd) return false;
+  bool is_idempotent = false;
+  size_t at = 2;
+  while (const size_t size = stream_option_size(words, at)) {
+    is_idempotent = is_idempotent || is_one_of(words[at], {"idmp", "idmpauto"});
+    at += size;
+  }
+  return is_idempotent && at < words.size() && words[at] == "*";
+}
+
+// This option of Valkey is the only one of a write that changes its result, and that Chainring lacks.
+// tests/compare/imports.py checks that.
+bool searches_polygon(std::span<const std::string_view> words) {
+  if (!equals_ignoring_case(words[0], "geosearchstore")) return false;
+  for (size_t at = 3; at < words.size(); at += equals_ignoring_case(words[at], "frommember") ? 2 : 1) {
+    if (equals_ignoring_case(words[at], "bypolygon")) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 Result<LoggedCommand> classify_logged(std::span<const std::string_view> words) {
@@ -48,6 +82,8 @@ Result<LoggedCommand> classify_logged(std::span<const std::string_view> words) {
   const protocol::CommandSpec* spec = protocol::find_command(words);
   if (spec == nullptr || !protocol::arity_fits(*spec, words.size())) return LoggedCommand{Kind::unsupported};
   if (spec->id != CommandId::select && !changes_data(*spec)) return LoggedCommand{Kind::unsupported};
+  if (searches_polygon(words)) return LoggedCommand{Kind::unsupported};
+  if (is_duplicate_message(spec->id, words)) return LoggedCommand{Kind::left_out};
   LoggedCommand command{spec->id == CommandId::select ? Kind::select : Kind::write, spec};
   for (const std::string_view named : named_databases(spec->id, words)) {
     const uint64_t db = parse_uint(named).value_or(engine::kDatabaseCount);
@@ -64,7 +100,8 @@ Result<LoggedCommand> classify_logged(std::span<const std::string_view> words) {
 Status unsupported_command(std::span<const std::string_view> words) {
   // Redis before 7.0 may log a script instead of its writes.
   const bool is_script = is_one_of(words[0], {"eval", "evalsha"});
-  return {ErrorCode::invalid_argument, concat("the command ", quoted_name(words[0]), " cannot be imported; ",
+  return {ErrorCode::invalid_argument, concat("the command ", quoted_name(words[0]),
+                                              searches_polygon(words) ? " with BYPOLYGON" : "", " cannot be imported; ",
                                               is_script ? "let the old server rewrite its file with BGREWRITEAOF"
                                                         : "add --skip-unsupported to leave such commands out")};
 }
@@ -83,16 +120,12 @@ std::optional<size_t> replaced_key(const protocol::CommandSpec& spec, std::span<
 // options for deduplication beside the id that it has chosen.
 void remove_replica_options(const protocol::CommandSpec& spec, std::vector<std::string_view>& words) {
   if (spec.id != CommandId::xadd && spec.id != CommandId::xtrim) return;
-  for (size_t i = 2; i + 1 < words.size();) {
-    if (is_one_of(words[i], {"limit", "idmpauto", "idmp"})) {
-      const size_t end = std::min(words.size(), i + (equals_ignoring_case(words[i], "idmp") ? 3 : 2));
-      words.erase(words.begin() + static_cast<ptrdiff_t>(i), words.begin() + static_cast<ptrdiff_t>(end));
-    } else if (is_one_of(words[i], {"maxlen", "minid"})) {
-      i += is_one_of(words[i + 1], {"=", "~"}) ? 3 : 2;
-    } else if (is_one_of(words[i], {"nomkstream", "keepref", "delref", "acked"})) {
-      ++i;
+  size_t at = 2;
+  while (const size_t size = stream_option_size(words, at)) {
+    if (is_one_of(words[at], {"limit", "idmpauto", "idmp"})) {
+      words.erase(words.begin() + static_cast<ptrdiff_t>(at), words.begin() + static_cast<ptrdiff_t>(at + size));
     } else {
-      return;  // this is the id, and the fields follow
+      at += size;
     }
   }
 }

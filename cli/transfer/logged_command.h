@@ -16,8 +16,8 @@ namespace chainring::cli {
 
 struct LoggedCommand {
   enum class Kind : uint8_t {
-    left_out,     // it changes no data, like PING and PUBLISH, or it is MULTI or EXEC
-    unsupported,  // Chainring does not have it, or it is no write; such a command is never sent
+    left_out,     // it changes no data, like PING, PUBLISH and a duplicate XADD, or it is MULTI or EXEC
+    unsupported,  // Chainring does not have it or an option of it, or it is no write; such a command is never sent
     select,
     write,
   };

@@ -14,7 +14,7 @@ namespace {
 using protocol::CommandId;
 
 enum class Combination { unite, intersect, subtract };
-enum class Aggregate { sum, min, max };
+enum class Aggregate { sum, min, max, count };
 enum class Result { reply, stored, counted };
 
 // A sorted set, or a plain set, whose members have the score 1.
@@ -42,10 +42,6 @@ class Source {
     SetIterator members(set_);
     for (std::string_view member; members.next(member);) visit(member, 1.0);
   }
-  [[nodiscard]] double weighted(double score) const {
-    const double value = weight * score;
-    return std::isnan(value) ? 0 : value;  // infinity times 0
-  }
 
   double weight = 1;
 
@@ -65,6 +61,10 @@ struct CombineQuery {
 
   [[nodiscard]] bool parse(Call& call, size_t numkeys);
   [[nodiscard]] double join(double a, double b) const;
+  // What a member with this score contributes. It is not a number for infinity times 0.
+  [[nodiscard]] double weighted(const Source& source, double score) const {
+    return aggregate == Aggregate::count ? source.weight : source.weight * score;
+  }
 
  private:
   [[nodiscard]] bool read_sources(Call& call, size_t first_key, size_t keys);
@@ -72,11 +72,12 @@ struct CombineQuery {
   [[nodiscard]] bool parse_option(Call& call, size_t& at);
 };
 
+double zero_if_nan(double score) { return std::isnan(score) ? 0 : score; }
+
 double CombineQuery::join(double a, double b) const {
   if (aggregate == Aggregate::min) return b < a ? b : a;
   if (aggregate == Aggregate::max) return b > a ? b : a;
-  const double sum = a + b;
-  return std::isnan(sum) ? 0 : sum;  // of two infinities
+  return zero_if_nan(a + b);  // of two infinities
 }
 
 bool CombineQuery::read_sources(Call& call, size_t first_key, size_t keys) {
@@ -110,6 +111,8 @@ bool CombineQuery::parse_option(Call& call, size_t& at) {
       aggregate = Aggregate::min;
     } else if (call.option(at, "max")) {
       aggregate = Aggregate::max;
+    } else if (call.option(at, "count")) {
+      aggregate = Aggregate::count;
     } else {
       call.reply.error(protocol::errors::kSyntax);
       return false;
@@ -157,12 +160,12 @@ void intersect(Call& call, const CombineQuery& query, Take&& take) {
   bool goes_on = true;
   smallest.visit_all([&](std::string_view member, double first_score) {
     if (!goes_on) return;
-    double score = smallest.weighted(first_score);
+    double score = zero_if_nan(query.weighted(smallest, first_score));
     for (size_t i = 1; i < query.sources.size(); ++i) {
       call.step();
       const auto other = query.sources[i].score(member);
       if (!other) return;
-      score = query.join(score, query.sources[i].weight * *other);
+      score = query.join(score, query.weighted(query.sources[i], *other));
     }
     goes_on = take(member, score);
   });
@@ -179,7 +182,7 @@ void combine(Call& call, const CombineQuery& query, NewZset& made) {
       source.visit_all([&](std::string_view member, double score) {
         call.step();
         const ZsetItem* other = made->find(member);
-        const double value = source.weighted(score);
+        const double value = zero_if_nan(query.weighted(source, score));
         made->set(member, other == nullptr ? value : query.join(other->score(), value));
       });
     }

@@ -58,6 +58,18 @@ TEST_CASE("ReplayRequests.add: removes the options of streams that only a replic
   CHECK(run.add({"XTRIM x MAXLEN = 2 LIMIT 100 DELREF"}) == "XTRIM x MAXLEN = 2 DELREF;");
 }
 
+TEST_CASE("ReplayRequests.add: a message that the source has recognized as a duplicate is left out", "[import-once]") {
+  Replayed run;
+  CHECK(run.add({"XADD x IDMP p i * f 1", "xadd x MAXLEN ~ 1 LIMIT 5 idmpauto p DELREF * f 1"}).empty());
+  CHECK(run.add({"XADD x IDMP * * 7-0 * *", "XADD x * idmpauto p * 1"}) == "XADD x 7-0 * *;XADD x * idmpauto p * 1;");
+}
+
+TEST_CASE("ReplayRequests.add: an option that Chainring lacks is named") {
+  Replayed run;
+  CHECK(contains(run.add({"GEOSEARCHSTORE a b ASC BYPOLYGON 3 0 0 0 1 1 1"}), "with BYPOLYGON cannot be imported"));
+  CHECK(run.add({"GEOSEARCHSTORE a b FROMMEMBER bypolygon BYRADIUS 1 m"}).starts_with("GEOSEARCHSTORE"));
+}
+
 TEST_CASE("ReplayRequests.add: a command that is unknown or no write is never sent") {
   Replayed strict, skipping(true);
   for (const char* command :

@@ -300,4 +300,13 @@ TEST_CASE("ops of sorted sets with any payload are applied or refused, alike on 
   }
 }
 
+TEST_CASE("sorted sets: AGGREGATE COUNT adds up the weights of the sets that have a member") {
+  Session s;
+  s.Line("zadd {t}a inf x 0 y");
+  s.Line("sadd {t}b x");
+  CHECK(s.Line("zunionstore {t}c 2 {t}a {t}b aggregate count") == ":2\r\n");
+  CHECK(s.Line("zmscore {t}c x y") == "*2\r\n$1\r\n2\r\n$1\r\n1\r\n");
+  CHECK(s.Line("zinter 2 {t}a {t}b weights 2 3 aggregate count withscores") == "*2\r\n$1\r\nx\r\n$1\r\n5\r\n");
+}
+
 }  // namespace chainring::engine
