@@ -403,7 +403,7 @@ Result<Invocation> invocation(Parser& parser) {
   if (parser.password->parsed()) return Invocation(parser.password_command);
   if (parser.secret->parsed()) return Invocation(parser.secret_command);
   if (parser.transfer.in.parsed()) return parser.transfer.import_invocation();
-  if (parser.transfer.out.parsed()) return Invocation(parser.transfer.export_command);
+  if (parser.transfer.out.parsed()) return parser.transfer.export_invocation();
   if (parser.restart->parsed()) return Invocation(parser.restart_command);
   if (parser.recover->parsed()) return recover_invocation(parser);
   if (parser.reshard->parsed()) return parser.reshard_parser.invocation();

@@ -13,6 +13,7 @@
 #include "cli/cluster/find_cluster.h"
 #include "cli/cluster/ring_change.h"
 #include "cli/command_doc.h"
+#include "engine/rdb/rdb_format.h"
 
 namespace chainring::cli {
 
@@ -143,6 +144,7 @@ struct ImportCommand : ClusterOptions {
 struct ExportCommand : ClusterOptions {
   std::string file;    // "-" for standard output
   bool still = false;  // writes pause meanwhile
+  engine::RdbVersion format;
 };
 
 struct ShowText {  // --help, --version

@@ -23,9 +23,25 @@ TransferParser::TransferParser(CommandBuilder app)
       .required();
   add_cluster_options(out, export_command);
   out.add_flag("--still", export_command.still, "Pause all writes during the export, to get a point-in-time backup.");
+  out.add_option("--format", export_format,
+                 "The oldest server that must load the file: redis-7.0, redis-7.4 or valkey-9. The last two keep the "
+                 "TTLs of hash fields there. [redis-7.0]")
+      .type_name("NAME");
   out.footer(
       "The cluster keeps serving during the export. Without --still, the file may contain only a part of a\n"
-      "transaction that spans several slots. `chainring import` and redis-server 7.0 or later can load the file.");
+      "transaction that spans several slots. `chainring import` can load the file in every format.");
+}
+
+Result<Invocation> TransferParser::export_invocation() {
+  if (export_format == "redis-7.4") {
+    export_command.format = {engine::RdbDialect::redis, engine::kRdbFieldDeadlinesVersion};
+  } else if (export_format == "valkey-9") {
+    export_command.format = {engine::RdbDialect::valkey, engine::kRdbValkeyVersion};
+  } else if (export_format && export_format != "redis-7.0") {
+    return Status(ErrorCode::invalid_argument,
+                  "--format must be redis-7.0, redis-7.4 or valkey-9\ntry: chainring export --help");
+  }
+  return Invocation(export_command);
 }
 
 void TransferParser::add_import_options() {

@@ -15,6 +15,7 @@ struct TransferParser {
   void add_import_options();
 
   Result<Invocation> import_invocation();
+  Result<Invocation> export_invocation();
 
   CommandBuilder in;
   CommandBuilder out;
@@ -22,6 +23,7 @@ struct TransferParser {
   TlsOptions from_tls;
   ImportCommand import_command;
   ExportCommand export_command;
+  std::optional<std::string> export_format;
 };
 
 }  // namespace chainring::cli

@@ -41,6 +41,8 @@ TEST_CASE("parse_command_line: import takes paths, and export one file") {
   CHECK(in.paths == std::vector<std::string>{"n1", "n2"});
   CHECK(in.replace);
   CHECK(parsed<ExportCommand>({"export", "--still", "a.rdb"}).still);
+  CHECK(parsed<ExportCommand>({"export", "--format", "valkey-9", "a.rdb"}).format.number == 80);
+  CHECK(contains(refused({"export", "--format", "redis", "a.rdb"}), "must be redis-7.0, redis-7.4 or valkey-9"));
   CHECK(contains(refused({"import"}), "PATH is required"));
   CHECK(contains(refused({"export", "a.rdb", "b.rdb"}), "try: chainring export --help"));
 }
