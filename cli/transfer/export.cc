@@ -6,7 +6,6 @@
 #include <cstdio>
 #include <cstring>
 #include <filesystem>
-#include <functional>
 
 #include "base/text.h"
 #include "cli/command_error.h"
@@ -18,6 +17,7 @@
 #include "cli/transfer/router_client.h"
 #include "cli/transfer/sync_stream.h"
 #include "engine/rdb/backup_file.h"
+#include "engine/rdb/file_conversion.h"
 #include "io/entropy.h"
 #include "io/real_clock.h"
 #include "io/real_disk.h"
@@ -26,6 +26,7 @@ namespace chainring::cli {
 namespace {
 
 constexpr Millis kInterruptCheckEvery = 100;
+constexpr engine::RdbVersion kRoutersFormat;
 
 // Where the file is to be: a symbolic link stays, and nothing but a file is replaced.
 Result<std::filesystem::path> export_target(const std::string& file) {
@@ -49,35 +50,69 @@ Status configure_sync(RedisClient& router, bool still) {
   return status;
 }
 
-// Gives `write` the next bytes of the file, or none, at least every kInterruptCheckEvery. Returns the file's size.
-Result<int64_t> receive_file(RedisClient router, SyncStream& stream,
-                             const std::function<Status(std::string_view)>& write) {
-  ProgressDisplay display(ProgressDisplay::Start::delayed);
-  std::string_view request = "*1\r\n$4\r\nSYNC\r\n";
-  int64_t size = 0;
-  Micros heard_at = io::read_mono();
-  for (std::string input; !stream.whole(); input.clear()) {
-    const Result<bool> moved = router.exchange(request, input, kInterruptCheckEvery);
-    if (!moved) return stream.failure().empty() ? moved.status() : Status(ErrorCode::unavailable, stream.failure());
-    const Micros now = io::read_mono();
-    if (*moved) heard_at = now;
-    if (now - heard_at > kRouterSilenceMax * kMicrosPerMilli) return router_is_silent();
-    const Result<std::string> piece = stream.feed(input);
-    if (!piece) return piece.status();
-    if (Status written = write(*piece); !written.ok()) return written;
-    size += static_cast<int64_t>(piece->size());
-    if (size > 0 && display.due(now)) display.show(concat("exporting  ", bytes_text(size)), now);
+// The file that a router sends in answer to SYNC.
+class Download {
+ public:
+  Download(RedisClient router, SyncStream& stream) : router_(std::move(router)), stream_(stream) {}
+
+  // Returns the next bytes, or none at the end. While it waits, it gives `write` no bytes every kInterruptCheckEvery.
+  Result<std::string> next(const engine::RdbSink& write) {
+    Micros heard_at = io::read_mono();
+    for (std::string input; !stream_.whole(); input.clear()) {
+      if (Status goes_on = write(""); !goes_on.ok()) return goes_on;
+      const Result<bool> moved = router_.exchange(request_, input, kInterruptCheckEvery);
+      if (!moved) return stream_.failure().empty() ? moved.status() : Status(ErrorCode::unavailable, stream_.failure());
+      const Micros now = io::read_mono();
+      if (*moved) heard_at = now;
+      if (now - heard_at > kRouterSilenceMax * kMicrosPerMilli) return router_is_silent();
+      Result<std::string> piece = stream_.feed(input);
+      if (!piece || !piece->empty()) return piece;
+    }
+    return std::string();
   }
+
+ private:
+  RedisClient router_;
+  SyncStream& stream_;
+  std::string_view request_ = "*1\r\n$4\r\nSYNC\r\n";  // what is not sent yet
+};
+
+Status pass_unchanged(const engine::RdbSource& source, const engine::RdbSink& sink) {
+  for (;;) {
+    const Result<std::string> piece = source();
+    if (!piece || piece->empty()) return piece.status();
+    if (Status written = sink(*piece); !written.ok()) return written;
+  }
+}
+
+// Gives `write` the next bytes of the file, or none, at least every kInterruptCheckEvery. Returns the file's size.
+Result<int64_t> receive_file(RedisClient router, SyncStream& stream, engine::RdbVersion format,
+                             const engine::RdbSink& write) {
+  ProgressDisplay display(ProgressDisplay::Start::delayed);
+  int64_t size = 0;
+  const engine::RdbSink sink = [&](std::string_view piece) {
+    size += static_cast<int64_t>(piece.size());
+    const Micros now = io::read_mono();
+    if (size > 0 && display.due(now)) display.show(concat("exporting  ", bytes_text(size)), now);
+    return write(piece);
+  };
+  Download download(std::move(router), stream);
+  const engine::RdbSource source = [&] { return download.next(sink); };
+  Status status = format == kRoutersFormat ? pass_unchanged(source, sink) : engine::convert_file(source, format, sink);
+  if (!status.ok()) return status;
   return size;
 }
 
-std::string export_report(const SyncStream& stream, std::string_view file, int64_t size, Micros took) {
+std::string export_report(const SyncStream& stream, const ExportCommand& command, int64_t size, Micros took) {
+  const std::string file = command.file == "-" ? "standard output" : command.file;
   const std::optional<uint64_t> keys = stream.closing_number("chainring-keys");
   std::string report = concat("exported ", keys ? quantity_text(*keys, "key") : "all keys", " to ", file, ": ",
                               bytes_text(size), " in ", duration_text(took), '\n');
-  if (const uint64_t hashes = stream.closing_number("chainring-hashes-with-deadlines").value_or(0); hashes > 0) {
+  const uint64_t hashes = stream.closing_number("chainring-hashes-with-deadlines").value_or(0);
+  if (hashes > 0 && command.format == kRoutersFormat) {
     append_text(report, "hashes with field TTLs: ", hashes,
-                "; `chainring import` restores these TTLs, but Redis loads the hashes without them\n");
+                "; `chainring import` restores these TTLs, but Redis loads the hashes without them\n",
+                "to keep them there, add --format redis-7.4 or --format valkey-9\n");
   }
   return report;
 }
@@ -111,7 +146,7 @@ Status export_file(const ExportCommand& command) {
   const auto file = disk.open(unfinished);
   if (!file) return file.status();
   SyncStream stream;
-  const Result<int64_t> size = receive_file(*std::move(router), stream, [&](std::string_view piece) {
+  const Result<int64_t> size = receive_file(*std::move(router), stream, command.format, [&](std::string_view piece) {
     return interrupts.wait(0) ? (*file)->append(piece) : Status(ErrorCode::unavailable, "interrupted");
   });
   Status status = size ? (*file)->sync() : size.status();
@@ -121,7 +156,7 @@ Status export_file(const ExportCommand& command) {
     return {status.code(), concat(status.message(), "; ", command.file, " was not written")};
   }
   status = disk.sync_directory();
-  if (status.ok()) print_now(export_report(stream, command.file, *size, io::read_mono() - begun));
+  if (status.ok()) print_now(export_report(stream, command, *size, io::read_mono() - begun));
   return status;
 }
 
@@ -134,12 +169,13 @@ Status export_to_standard_output(const ExportCommand& command) {
   if (!router) return router.status();
   if (Status configured = configure_sync(*router, command.still); !configured.ok()) return configured;
   SyncStream stream;
-  const Result<int64_t> size = receive_file(*std::move(router), stream, [](std::string_view piece) -> Status {
-    if (std::fwrite(piece.data(), 1, piece.size(), stdout) == piece.size() && std::fflush(stdout) == 0) return {};
-    return {ErrorCode::io_error, concat("cannot write to standard output: ", std::strerror(errno))};
-  });
+  const Result<int64_t> size =
+      receive_file(*std::move(router), stream, command.format, [](std::string_view piece) -> Status {
+        if (std::fwrite(piece.data(), 1, piece.size(), stdout) == piece.size() && std::fflush(stdout) == 0) return {};
+        return {ErrorCode::io_error, concat("cannot write to standard output: ", std::strerror(errno))};
+      });
   if (!size) return {size.status().code(), concat(size.status().message(), "; the output is incomplete")};
-  std::fputs(export_report(stream, "standard output", *size, io::read_mono() - begun).c_str(), stderr);
+  std::fputs(export_report(stream, command, *size, io::read_mono() - begun).c_str(), stderr);
   return {};
 }
 

@@ -279,8 +279,9 @@ class Export(Transfer):
             self.ours.call("HEXPIRE", key, 1000, "FIELDS", 1, "f")
         self.ours.call("EXPIRE", "lock:hash", 2000)
         self.ours.call("FUNCTION", "LOAD", LIBRARY.format(42))
-        for options in ((), ("--still",)):
-            self.assertRegex(self.chainring("export", self.file, *options), r"exported 3 keys .*\n.* field TTLs: 3;")
+        for options in ((), ("--still",), ("--format", "redis-7.4"), ("--format", "valkey-9")):
+            warning = "$" if "--format" in options else ".* field TTLs: 3;"
+            self.assertRegex(self.chainring("export", self.file, *options), r"exported 3 keys .*\n" + warning)
             self.flush()
             self.assertIn("imported 2 keys, 1 lock and 1 function library", self.load())
             self.assertIn(self.ours.call("TTL", "lock:hash"), range(1800, 2003))
