@@ -8,6 +8,7 @@
 #include "engine/absent_keys.h"
 #include "engine/change/apply.h"
 #include "engine/change/copying.h"
+#include "engine/change/events.h"
 #include "engine/change/pieces.h"
 #include "engine/string/float_text.h"
 
@@ -91,7 +92,9 @@ Entry* Call::find_as_stored(const Key& key) {
   Entry* entry = store.find(key);
   if (entry == nullptr || !entry->expired(context.expiry_time())) return entry;
   ++statistics.expired;
-  statistics.expired_elements += entry->elements_expired_with_key(context.expiry_time());
+  const uint64_t fields = entry->elements_expired_with_key(context.expiry_time());
+  statistics.expired_elements += fields;
+  if (fields > 0) note_expired_fields(*this, key);
   if (context.events != 0) ops.mark(key.slot);
   remove(key);
   return nullptr;

@@ -79,8 +79,9 @@ size_t Database::State::remove_expired(const Key& key, const Entry& entry, Milli
     ops.bytes_of(key.slot).append(removals);
     statistics.expired_elements += removed;
     if (store.find(key)->elements() > 0) return removed;
-  } else {
-    statistics.expired_elements += entry.elements_expired_with_key(now);
+  } else if (const uint64_t fields = entry.elements_expired_with_key(now); fields > 0) {
+    statistics.expired_elements += fields;
+    ops.add(key.slot, expired_fields_op(key));
   }
   ops.add(key.slot, {OpCode::drop, key.db, key.text, {}});
   store.remove(key);

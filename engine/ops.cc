@@ -58,6 +58,8 @@ void Ops::cut_back(const Sizes& sizes) {
     slots_.pop_back();
   }
   for (size_t i = 0; i < sizes.size(); ++i) slots_[i].bytes.resize(sizes[i]);
+  // Only commands of one slot mark their ops.
+  std::erase_if(marked_, [&](size_t place) { return sizes.empty() || place >= sizes.front(); });
 }
 
 bool may_end_waiting(OpCode code) {

@@ -9,6 +9,7 @@
 #include "engine/audience.h"
 #include "engine/hash/hash_ops.h"
 #include "engine/stream/changes.h"
+#include "engine/zset/score.h"
 
 namespace chainring::engine {
 namespace {
@@ -36,12 +37,43 @@ bool has(Args args, size_t from, std::string_view word) {
 bool removes_elements(const CommandSpec& command) {
   const bool has_elements = command.type == DataType::list || command.type == DataType::set ||
                             command.type == DataType::hash || command.type == DataType::sorted_set;
-  return has_elements && !command.has(protocol::kStoresResult);
+  const bool may_store = command.id == CommandId::georadius || command.id == CommandId::georadiusbymember;
+  return has_elements && !may_store && !command.has(protocol::kStoresResult);
+}
+
+bool sets_many_strings(CommandId id) {
+  return id == CommandId::mset || id == CommandId::msetnx || id == CommandId::msetex;
+}
+
+bool names_both_ends(CommandId id) { return id == CommandId::lmove || id == CommandId::blmove; }
+
+bool moves_list_element(CommandId id) {
+  return names_both_ends(id) || id == CommandId::rpoplpush || id == CommandId::brpoplpush;
+}
+
+// The two events of such a command.
+std::string_view pop_event(CommandId id, Args args) {
+  return names_both_ends(id) && equals_ignoring_case(args[3], "left") ? "lpop" : "rpop";
+}
+std::string_view push_event(CommandId id, Args args) {
+  return names_both_ends(id) && equals_ignoring_case(args[4], "right") ? "rpush" : "lpush";
+}
+
+// Whether LMPOP or one of its kind pops at this end. The end is the last word, unless COUNT and a number follow.
+bool pops_at(Args args, std::string_view end) {
+  return equals_ignoring_case(args[args.size() - (parse_int(args.back()) ? 3 : 1)], end);
+}
+
+// The options of ZADD end at the first score.
+bool increments_score(Args args) {
+  const auto is_score = [](std::string_view word) { return parse_score(word).has_value(); };
+  return has({args.begin(), std::find_if(args.begin() + 2, args.end(), is_score)}, 2, "incr");
 }
 
 // The event's name for a key that the command has changed; empty for none.
 std::string_view name_of(const CommandSpec& command, Args args, std::string_view key) {
-  const auto left = [&](size_t arg) { return equals_ignoring_case(args[arg], "left"); };
+  if (moves_list_element(command.id))
+    return key == args[1] ? pop_event(command.id, args) : push_event(command.id, args);
   switch (command.id) {
     case CommandId::set:
     case CommandId::setnx:
@@ -81,14 +113,7 @@ std::string_view name_of(const CommandSpec& command, Args args, std::string_view
       return "rpop";
     case CommandId::lmpop:
     case CommandId::blmpop:
-      return has(args, 1, "left") ? "lpop" : "rpop";
-    case CommandId::lmove:
-    case CommandId::blmove:
-      if (key == args[1]) return left(3) ? "lpop" : "rpop";
-      return left(4) ? "lpush" : "rpush";
-    case CommandId::rpoplpush:
-    case CommandId::brpoplpush:
-      return key == args[1] ? "rpop" : "lpush";
+      return pops_at(args, "left") ? "lpop" : "rpop";
     case CommandId::smove:
       return key == args[1] ? "srem" : "sadd";
     case CommandId::hmset:
@@ -98,7 +123,7 @@ std::string_view name_of(const CommandSpec& command, Args args, std::string_view
     case CommandId::hgetdel:
       return "hdel";
     case CommandId::zadd:
-      return has(args, 2, "incr") ? "zincr" : "zadd";
+      return increments_score(args) ? "zincr" : "zadd";
     case CommandId::zincrby:
       return "zincr";
     case CommandId::geoadd:
@@ -112,7 +137,7 @@ std::string_view name_of(const CommandSpec& command, Args args, std::string_view
       return "zpopmin";
     case CommandId::zmpop:
     case CommandId::bzmpop:
-      return has(args, 1, "min") ? "zpopmin" : "zpopmax";
+      return pops_at(args, "min") ? "zpopmin" : "zpopmax";
     case CommandId::xackdel:
     case CommandId::xdelex:
       return "xdel";
@@ -158,6 +183,13 @@ std::string_view field_deadline_event(const Op& op) {
   return deadline == kNoDeadline ? "hpersist" : "hexpire";
 }
 
+// A hash whose last field expires counts as deleted. `before` is the event of the op before this one.
+KeyEvent expiry_event(const Op& op, const KeyEvent& before) {
+  if (op.code == kHashRemove) return {kHashEvent, "hexpired", op.db, op.key};
+  const bool is_emptied = before.event_class == kHashEvent && before.db == op.db && before.key == op.key;
+  return is_emptied ? KeyEvent{kGenericEvent, "del", op.db, op.key} : KeyEvent{kExpiredEvent, "expired", op.db, op.key};
+}
+
 // What one command did to a key.
 struct Change {
   uint8_t db = 0;
@@ -167,14 +199,15 @@ struct Change {
   std::optional<Millis> deadline = std::nullopt;  // that it was given
   bool deadline_alone = false;                    // an op changed only the deadline
   std::string_view field_event = {};              // field_deadline_event() of its last op on fields
+  bool rest_expired = false;                      // the command left only fields that had expired
 };
 
 class Collector {
  public:
   Collector(Call& call, std::string_view ops, size_t offset) : call_(call), ops_(ops), offset_(offset) {}
 
-  // Events in their order.
-  [[nodiscard]] std::vector<KeyEvent> events();
+  // Events in their order. `reply` has the first two bytes of the command's reply.
+  [[nodiscard]] std::vector<KeyEvent> events(std::string_view reply);
 
  private:
   void note(const Op& op, bool marked);
@@ -183,7 +216,8 @@ class Collector {
     events_.push_back({event_class, name, db == kGuestDatabase ? call_.context.db : db, key});
   }
   void add_own(const Change& change);
-  [[nodiscard]] bool made_to_expire() const;
+  void note_expiry(const Op& op);
+  void complete_changes(std::string_view reply);
 
   Call& call_;
   const std::string_view ops_;
@@ -191,15 +225,16 @@ class Collector {
   std::vector<Change> changes_;
   std::vector<KeyEvent> events_;
   std::optional<bool> changes_deadline_;  // found once, because a command may have many keys and many options
+  bool in_expired_fields_ = false;        // the ops remove fields that have expired
 };
 
 Change& Collector::change(uint8_t db, std::string_view key) {
   // Commands that come back to a key have only a few.
   constexpr ptrdiff_t kRecent = 8;
-  const auto recent = changes_.end() - std::min(kRecent, std::ssize(changes_));
+  const auto older = changes_.rbegin() + std::min(kRecent, std::ssize(changes_));
   const auto known =
-      std::find_if(recent, changes_.end(), [&](const Change& one) { return one.db == db && one.key == key; });
-  return known != changes_.end() ? *known : changes_.emplace_back(Change{db, key});
+      std::find_if(changes_.rbegin(), older, [&](const Change& one) { return one.db == db && one.key == key; });
+  return known != older ? *known : changes_.emplace_back(Change{db, key});
 }
 
 // `marked`: see Ops::mark().
@@ -220,7 +255,9 @@ void Collector::note(const Op& op, bool marked) {
   if (marked && op.code == stream_op(StreamOp::set_consumer)) {
     return add(kStreamEvent, "xgroup-createconsumer", op.db, op.key);
   }
-  if (marked) return add(kExpiredEvent, "expired", op.db, op.key);
+  if (marked || in_expired_fields_) return note_expiry(op);
+  const bool sets_key = op.code == OpCode::set || op.code == OpCode::put;
+  if (sets_key && sets_many_strings(call_.command.id)) changes_.push_back({op.db, op.key});  // also a repeated key
   Change& changed = change(op.db, op.key);
   changed.dropped = op.code == OpCode::drop;
   if (op.code == stream_op(StreamOp::trim) || op.code == stream_op(StreamOp::erase)) changed.lost_entries = true;
@@ -234,11 +271,23 @@ void Collector::note(const Op& op, bool marked) {
   if (!changed.dropped && sets_field_deadlines(call_.command.id)) changed.field_event = field_deadline_event(op);
 }
 
+// See note_expired_fields() for the order of the ops.
+void Collector::note_expiry(const Op& op) {
+  in_expired_fields_ = op.code == kHashRemove && !op.payload.empty();
+  if (in_expired_fields_) return;
+  if (op.code == kHashRemove && !changes_.empty() && changes_.back().key == op.key) {
+    changes_.back().rest_expired = true;
+    return;
+  }
+  const KeyEvent event = expiry_event(op, events_.empty() ? KeyEvent() : events_.back());
+  add(event.event_class, event.name, event.db, event.key);
+}
+
 void Collector::add_own(const Change& change) {
   const CommandSpec& command = call_.command;
   std::string_view name = name_of(command, call_.args, change.key);
   if (command.id == CommandId::getex) name = {};
-  if (!change.field_event.empty() && (command.id != CommandId::hsetex || change.field_event == "hdel")) name = {};
+  if (!change.field_event.empty() && command.id != CommandId::hsetex) name = {};
   if (!changes_deadline_) changes_deadline_ = changes_deadline(command, call_.args);
   const bool has_new_deadline =
       change.deadline && (*changes_deadline_ || (command.id == CommandId::increx && change.deadline_alone));
@@ -252,24 +301,33 @@ void Collector::add_own(const Change& change) {
   add(kGenericEvent, change.deadline == kNoDeadline ? "persist" : "expire", change.db, change.key);
 }
 
-// SET with a deadline that is over leaves nothing, but Redis tells it like any other.
-bool Collector::made_to_expire() const {
-  return call_.args.size() > 3 && call_.reply.out().ends_with("+OK\r\n") &&
-         std::all_of(changes_.begin(), changes_.end(), [](const Change& change) { return change.dropped; });
+// Redis has events for some changes that cancel each other out, and for which we make no op.
+void Collector::complete_changes(std::string_view reply) {
+  const CommandId id = call_.command.id;
+  const bool rotates = moves_list_element(id) && call_.args[1] == call_.args[2];
+  const bool sets_fields = id == CommandId::hsetex && reply == ":1";
+  const bool sets_expired_key = id == CommandId::set && reply == "+O" && (changes_.empty() || changes_[0].dropped);
+  if (sets_expired_key) changes_.assign(1, {.db = call_.context.db, .key = call_.args[1], .deadline = 0});
+  if (reply.starts_with('-') || (!rotates && !sets_fields && id != CommandId::ltrim)) return;
+  const Key key = call_.key(1);
+  const bool exists = call_.store.find(key) != nullptr;
+  if (rotates && exists) add(kListEvent, push_event(id, call_.args), key.db, key.text);
+  if (!changes_.empty()) return;
+  if (sets_fields) {  // their deadline has passed
+    changes_.push_back({.db = key.db, .key = key.text, .dropped = !exists, .field_event = "hdel"});
+  } else if (exists) {
+    changes_.push_back({key.db, key.text});
+  }
 }
 
-std::vector<KeyEvent> Collector::events() {
+std::vector<KeyEvent> Collector::events(std::string_view reply) {
   size_t at = offset_;
   for_each_op(ops_, [&](const Op& op, std::string_view bytes) {
     call_.step();
     note(op, call_.ops.marked_at(at));
     at += bytes.size();
   });
-  if (call_.command.id == CommandId::set && made_to_expire()) {
-    add(kStringEvent, "set", call_.context.db, call_.args[1]);
-    add(kGenericEvent, "expire", call_.context.db, call_.args[1]);
-    return std::move(events_);
-  }
+  complete_changes(reply);
   // To or from a guest, a key is renamed by a copy and a removal.
   if ((call_.command.id == CommandId::rename || call_.command.id == CommandId::renamenx) && !changes_.empty()) {
     add(kGenericEvent, "rename_from", call_.context.db, call_.args[1]);
@@ -280,6 +338,7 @@ std::vector<KeyEvent> Collector::events() {
     call_.step();
     if (!protocol::may_write(call_.command)) continue;  // PFCOUNT keeps what it has counted
     if (!change.dropped || removes_elements(call_.command)) add_own(change);
+    if (change.rest_expired) add(kHashEvent, "hexpired", change.db, change.key);
     if (change.dropped) add(kGenericEvent, "del", change.db, change.key);
   }
   return std::move(events_);
@@ -296,6 +355,24 @@ void tell_event(uint32_t wanted, const KeyEvent& event,
   if ((wanted & kKeyeventChannel) != 0) publish(concat("__keyevent@", event.db, "__:", name), event.key);
 }
 
+void for_each_removal_event(std::string_view ops, KeyspaceEvent cause,
+                            const std::function<void(const KeyEvent&)>& visit) {
+  KeyEvent event;
+  for_each_op(ops, [&](const Op& op, std::string_view) {
+    if (op.code != OpCode::drop && op.code != kHashRemove) return;
+    event = cause == kExpiredEvent ? expiry_event(op, event) : KeyEvent{cause, "evicted", op.db, op.key};
+    visit(event);
+  });
+}
+
+Op expired_fields_op(const Key& key) { return {kHashRemove, key.db, key.text, {}}; }
+
+[[gnu::noinline]] void note_expired_fields(Call& call, const Key& key) {
+  if (call.context.events == 0) return;
+  call.ops.mark(key.slot);
+  call.ops.add(key.slot, expired_fields_op(key));
+}
+
 void run_with_events(Call& call, Handler handler) {
   const uint32_t wanted = call.context.events;
   if (wanted == 0 || protocol::runs_script(call.command)) {
@@ -304,16 +381,18 @@ void run_with_events(Call& call, Handler handler) {
   }
   const Slot slot = call.context.slot.value_or(0);
   const size_t before = call.ops.empty() ? 0 : call.ops.bytes_of(slot).size();
+  const size_t reply_begin = call.reply.out().size();
   handler(call);
   call.finish();
-  if (call.ops.empty() && call.command.id != CommandId::set) return;
+  if (call.ops.empty() && !protocol::may_write(call.command)) return;
+  const std::string reply = call.reply.out().substr(std::min(reply_begin, call.reply.out().size()), 2);
   std::string made;
   if (!call.ops.empty()) {
     // Its own copy: the ops move when they grow.
     const std::string_view ops = call.ops.bytes_of(slot);
     call.append(made, ops.substr(before));
   }
-  for (const KeyEvent& event : Collector(call, made, before).events()) {
+  for (const KeyEvent& event : Collector(call, made, before).events(reply)) {
     call.step();
     tell_event(wanted, event, [&](std::string_view channel, std::string_view message) {
       if (call.context.audience->listeners(channel, false) == 0) return;

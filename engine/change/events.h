@@ -1,7 +1,7 @@
 // Keyspace events: messages that tell which keys a command has changed, on the channels that Redis gives them. They are
 // ops of the command's record, like those of PUBLISH (engine/audience.h), and made only for channels with listeners.
 //
-// They follow from the command and its ops, so no handler knows of them.
+// They follow from the command and its ops, so a handler only marks the ops whose cause cannot be seen.
 //
 // Thread-safety: none.
 #pragma once
@@ -28,6 +28,16 @@ struct KeyEvent {
 // Calls publish(channel, message) for each channel on which the event is told. `wanted`: of KeyspaceEvent.
 void tell_event(uint32_t wanted, const KeyEvent& event,
                 const std::function<void(std::string_view channel, std::string_view message)>& publish);
+
+// Calls visit() for each event of ops that expiry or eviction has made. `cause` is kExpiredEvent or kEvictedEvent.
+void for_each_removal_event(std::string_view ops, KeyspaceEvent cause,
+                            const std::function<void(const KeyEvent&)>& visit);
+
+// The op that says that fields of a hash have expired. It names no field, so it changes nothing.
+[[nodiscard]] Op expired_fields_op(const Key& key);
+// A command calls this when it finds that fields have expired: after the ops that remove them, the first of which it
+// has marked, or else before it removes the whole key.
+void note_expired_fields(Call& call, const Key& key);
 
 // Runs the handler, and adds the events that context.events asks for.
 void run_with_events(Call& call, Handler handler);

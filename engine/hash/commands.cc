@@ -1,5 +1,6 @@
 // Hashes: changing fields. commands_read.cc has reading, commands_deadlines.cc fields that expire.
 #include "base/text.h"
+#include "engine/change/events.h"
 #include "engine/hash/fields.h"
 #include "engine/hash/hash_ops.h"
 #include "engine/keyspace/many_elements.h"
@@ -20,7 +21,10 @@ const Entry* find_hash(Call& call, const Key& key, size_t first, size_t step, bo
     if (hash.find(call.args[i], found, scratch) && found.deadline <= call.context.expiry_time())
       expired.add(call, call.args[i]);
   }
-  if (expired.count() > 0) call.change(key, kHashRemove, expired.texts());
+  if (expired.count() == 0) return entry;
+  if (call.context.events != 0) call.ops.mark(key.slot);
+  call.change(key, kHashRemove, expired.texts());
+  note_expired_fields(call, key);
   call.statistics.expired_elements += expired.count();
   return entry;  // there is a field that has not expired, else the key would have been removed
 }
@@ -35,6 +39,7 @@ void remove_if_expired(Call& call, const Key& key) {
   const Entry* entry = call.store.find(key);
   if (entry->elements() > 0 && !entry->expired(call.context.expiry_time())) return;
   call.statistics.expired_elements += entry->elements_expired_with_key(call.context.expiry_time());
+  if (entry->elements() > 0) note_expired_fields(call, key);
   call.remove(key);
 }
 

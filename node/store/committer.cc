@@ -69,11 +69,9 @@ void Committer::append_removals(const engine::Ops& ops, Millis now, KeyspaceEven
 
 void Committer::tell_removals(Slot slot, Sequence record, std::string_view ops, KeyspaceEvent event) {
   const uint32_t wanted = audience_ == nullptr ? 0 : audience_->events();
-  if ((wanted & event) == 0) return;
-  const std::string_view name = event == kExpiredEvent ? "expired" : "evicted";
-  engine::for_each_op(ops, [&](const engine::Op& op, std::string_view) {
-    if (op.code != engine::OpCode::drop) return;
-    engine::tell_event(wanted, {event, name, op.db, op.key}, [&](std::string_view channel, std::string_view message) {
+  if (wanted == 0) return;
+  engine::for_each_removal_event(ops, event, [&](const engine::KeyEvent& removal) {
+    engine::tell_event(wanted, removal, [&](std::string_view channel, std::string_view message) {
       send_message(slot, record, {.channel = channel, .message = message});
     });
   });

@@ -49,6 +49,18 @@ class Told {
     return told;
   }
 
+  // The events of the expiry that no command causes.
+  std::string expire() {
+    Ops ops;
+    const protocol::SlotRange slot[] = {{5, 5}};
+    database_.expire(slot, now, SIZE_MAX, ops);
+    std::string told;
+    for_each_removal_event(ops.bytes_of(5), kExpiredEvent, [&](const KeyEvent& event) {
+      append_text(told, told.empty() ? "" : ", ", event.db, ' ', event.name, ' ', event.key);
+    });
+    return told;
+  }
+
   Millis now = 1'000'000'000'000;
   AllEars ears;
 
@@ -159,6 +171,17 @@ constexpr std::pair<std::string_view, std::string_view> kRecorded[] = {
     {"msetnx q1 1 q2 2", "0 set q1, 0 set q2"},
     {"unlink q1 q2", "0 del q1, 0 del q2"},
     {"del a b", "0 del b"},
+    {"mset a 1 a 2", "0 set a, 0 set a"},
+    {"rpush left 1", "0 rpush left"},
+    {"rpoplpush left left", "0 lpush left, 0 rpop left"},
+    {"rpush left 2", "0 rpush left"},
+    {"lmove left left left right", "0 rpush left, 0 lpop left"},
+    {"lmove left left up down", ""},
+    {"ltrim left 0 -1", "0 ltrim left"},
+    {"ltrim nokey 0 -1", ""},
+    {"lmpop 1 left right count 1", "0 rpop left"},
+    {"zadd z 1 incr", "0 zadd z"},
+    {"georadius g 50 50 1 m store gs", "0 del gs"},
 };
 
 }  // namespace
@@ -174,6 +197,7 @@ TEST_CASE("keyspace events: each command tells what Redis tells") {
 TEST_CASE("keyspace events: the newer commands tell what Redis 8.8 tells") {
   Told told;
   CHECK(told.events("msetex 2 a 1 b keepttl ex 10") == "0 expire a, 0 set a, 0 expire b, 0 set b");
+  CHECK(told.events("msetex 2 b 1 b 2 ex 10") == "0 expire b, 0 set b, 0 expire b, 0 set b");
   CHECK(told.events("msetex 2 a 1 c 2 keepttl") == "0 set a, 0 set c");
   CHECK(told.events("increx a ex 20 enx") == "0 incrby a");
   CHECK(told.events("increx a persist") == "0 incrby a, 0 persist a");
@@ -188,6 +212,31 @@ TEST_CASE("keyspace events: the newer commands tell what Redis 8.8 tells") {
   CHECK(told.events("hpexpire h 10 fields 1 a") == "0 hexpire h");
   CHECK(told.events("hexpire h 0 fields 1 a") == "0 hdel h");
   CHECK(told.events("hgetex h pxat 1 fields 1 b") == "0 hdel h, 0 del h");
+  CHECK(told.events("hsetex h pxat 1 fields 1 a 1") == "0 hset h, 0 hdel h, 0 del h");
+}
+
+TEST_CASE("keyspace events: fields that expire cause hexpired, and the last one also del") {
+  Told told;
+  told.events("hsetex h px 10 fields 1 a 1");
+  told.events("hsetex h px 20 fields 1 b 1");
+  told.now += 10;
+  SECTION("unseen") {
+    CHECK(told.expire() == "0 hexpired h");
+    told.now += 10;
+    CHECK(told.expire() == "0 hexpired h, 0 del h");
+  }
+  SECTION("the key expires itself") {
+    told.events("pexpire h 1");
+    told.now += 1;
+    CHECK(told.expire() == "0 expired h");
+  }
+  SECTION("a write replaces the field") { CHECK(told.events("hset h a 2") == "0 hexpired h, 0 hset h"); }
+  SECTION("a write misses the field") { CHECK(told.events("hdel h a") == "0 hexpired h"); }
+  SECTION("a write leaves only that field") { CHECK(told.events("hdel h b") == "0 hdel h, 0 hexpired h, 0 del h"); }
+  SECTION("a read finds no field") {
+    told.now += 10;
+    CHECK(told.events("hget h a") == "0 hexpired h, 0 del h");
+  }
 }
 
 TEST_CASE("keyspace events: a key that is found to have expired, also by a read, and only what is wanted") {
