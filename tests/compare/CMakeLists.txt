@@ -9,11 +9,15 @@ set(environment "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONDONTWRITEBYTECO
 
 add_test(NAME "compare: sequences" COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/compare.py)
 add_test(NAME "compare: several slots"
-  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/compare.py --slots several --keyspace --count 100)
+  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/compare.py --slots several --keyspace --count 100
+    --only replies)
 add_test(NAME "compare: conversations"
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/conversations_test.py)
+add_test(NAME "compare: imports"
+  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/imports.py string hash zset stream generic --count 100)
 add_test(NAME "compare: users" COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/users.py --recorded)
-set_tests_properties("compare: sequences" "compare: several slots" "compare: conversations" "compare: users"
+set(extended "compare: sequences" "compare: several slots" "compare: imports" "compare: users")
+set_tests_properties(${extended} "compare: conversations"
   PROPERTIES TIMEOUT 600 COST 30 ENVIRONMENT "${environment}")
-chainring_test_needs("compare: sequences" "compare: several slots" "compare: conversations" "compare: users")
-chainring_test_needs("compare: sequences" "compare: several slots" "compare: users" EXTENDED)
+chainring_test_needs(${extended} "compare: conversations")
+chainring_test_needs(${extended} EXTENDED)

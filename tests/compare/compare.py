@@ -9,9 +9,12 @@
     ./dev compare --slots several        the same sequences with each key in a slot of its own, through the router
     ./dev compare --oracle valkey        against the current Valkey or Redis instead of Debian's redis-server
     ./dev compare users                  ACL rules and requests, against Redis 7.2 (users.py)
+    ./dev compare imports                the data after an import and after an export (imports.py)
+    ./dev compare --only events          only the keyspace events
 
 It starts its own redis-server and its own cluster. Sequences are played at a node and through a router, in RESP2 and in
 RESP3, taking turns by their seeds. A sequence that differs is shortened until nothing more can be left out.
+Then a fifth of the sequences is played again to compare their keyspace events, and at last those of expiry.
 """
 
 import argparse
@@ -31,6 +34,7 @@ os.environ.setdefault("CHAINRING_BINARY", str(PROGRAMS / "cli/chainring"))
 sys.path.insert(0, str(TESTS / "cluster"))
 
 import documented
+import events
 import grammar
 import lines
 import oracles
@@ -220,6 +224,38 @@ class Comparison:
         return difference
 
 
+class EventComparison(Comparison):
+    """Compares the keyspace events of sequences whose replies are alike. Chainring's are heard at the router.
+
+    A command on several slots may publish from any of them, so its events have no fixed order. Sequences for one slot
+    are therefore played at the node, which refuses a request that names another slot by mistake.
+    """
+
+    def __init__(self, of_replies):
+        self.where = "router" if of_replies.several_slots else "node"
+        super().__init__(of_replies.redis, {self.where: of_replies.servers[self.where]})
+        self.several_slots = of_replies.several_slots
+        self.listeners = [events.Listener(server.address) for server in (self.redis, of_replies.servers["router"])]
+
+    def play(self, units, where, version, expires=False):
+        units = [unit for unit in units
+                 if not any(documented.has_other_events(sequences.name_of(one), one) for one in unit.commands())]
+        requests = self._placed([documented.safe_for_reference(one) for unit in units for one in unit.requests()])
+        keys, = self._placed([sequences.KEYS])
+        answers, heard = [], []
+        for server, listener in zip((self.redis, self.servers[where]), self.listeners):
+            server.ask(version, *self._placed(CLEAN))
+            listener.take(keys)
+            answers.append(server.ask(version, *requests))
+            if expires:
+                listener.await_expiry()
+            heard.append(listener.take(keys))
+        expected, got = map(sorted, heard) if self.several_slots else heard
+        if expected == got or not sequences.have_same_effect(requests, *answers):
+            return None
+        return events.Difference(requests, expected, got)
+
+
 def docs_of(server):
     def plain(reply):
         kind, value = reply
@@ -266,11 +302,24 @@ def compare_family(comparison, generator, family, seeds, most):
         if kind in found:
             continue
         shortest = comparison.shorten(units, where, version, difference)
+        if kind == events.NAME:  # only the shortest sequence shows which command is to blame
+            kind = kind, sequences.name_of([one for one in shortest.requests if one != [b"EXEC"]][-1])
+            if kind in found:
+                continue
         found[kind] = describe(where, version, shortest, f"{family} --seed {seed}")
         print(found[kind] + "\n", flush=True)
         if len(found) >= most:
             break
     return found
+
+
+def compare_expiry(comparison, commands):
+    """Returns the number of differences."""
+    cases = [case for case in events.EXPIRING if all(sequences.name_of(request) in commands for request in case)]
+    played = [comparison.play([sequences.Unit("multi", case)], comparison.where, 2, expires=True) for case in cases]
+    found = [describe(comparison.where, 2, difference, "expiry") for difference in played if difference]
+    print(*found, f"events of expiry: {len(cases)} cases, {len(found)} differences", sep="\n")
+    return len(found)
 
 
 class EngineServer:
@@ -319,7 +368,7 @@ def run(arguments, comparison):
     if comparison.several_slots:
         del comparison.servers["node"]  # it answers CROSSSLOT, as in Redis Cluster
     if arguments.play:
-        return play_file(comparison, arguments.play)
+        return play_file(EventComparison(comparison) if arguments.only == "events" else comparison, arguments.play)
     anywhere = next(iter(comparison.servers.values()))
     commands = grammar.commands_of(oracles.played(docs_of(comparison.redis)))
     generator = sequences.Generator(commands_of_both(commands, anywhere), commands, arguments.keyspace)
@@ -330,7 +379,21 @@ def run(arguments, comparison):
     if arguments.seed is not None:
         seeds = [arguments.seed]
     total = 0
-    for family in families:
+    if arguments.only != "events":
+        total += compare_families(arguments, comparison, generator, {family: family for family in families}, seeds)
+        seeds = seeds[::5]
+    if arguments.only != "replies" and not arguments.engine:
+        comparison = EventComparison(comparison)
+        titles = {family: f"{family}-events" for family in families if family != "connection"}
+        total += compare_families(arguments, comparison, generator, titles, seeds)
+        total += compare_expiry(comparison, generator.commands)
+    return 1 if total else 0
+
+
+def compare_families(arguments, comparison, generator, titles, seeds):
+    """titles: {family: its name in the output}. Returns the number of kinds of differences."""
+    total = 0
+    for family, title in titles.items():
         if not generator.has(family):
             print(f"{family}: no commands yet")
             continue
@@ -339,11 +402,11 @@ def run(arguments, comparison):
             server.ask(2, [b"FLUSHALL"])
         found = compare_family(comparison, generator, family, seeds, arguments.most)
         total += len(found)
-        print(f"{family}: {len(generator.by_family[family])} commands, {len(seeds)} sequences, "
+        print(f"{title}: {len(generator.by_family[family])} commands, {len(seeds)} sequences, "
               f"{len(found)} kinds of differences, {time.monotonic() - begun:.1f} s", flush=True)
         if arguments.out:
-            write_findings(pathlib.Path(arguments.out), family, found)
-    return 1 if total else 0
+            write_findings(pathlib.Path(arguments.out), title, found)
+    return total
 
 
 def write_findings(folder, family, found):
@@ -361,6 +424,7 @@ def main():
     parser.add_argument("--play", metavar="FILE", help="play a sequence as it was printed")
     parser.add_argument("--most", type=int, default=20, help="end a family after so many kinds of differences [20]")
     parser.add_argument("--out", metavar="FOLDER", help="write found-FAMILY.md there")
+    parser.add_argument("--only", choices=("replies", "events"), help="what to compare [both]")
     parser.add_argument("--engine", action="store_true", help="play at the engine alone")
     parser.add_argument("--slots", choices=("one", "several"), default="one", help="where the keys are [one]")
     parser.add_argument("--keyspace", action="store_true", help="KEYS, SCAN and their like in MULTI and scripts too")
@@ -369,6 +433,8 @@ def main():
     arguments = parser.parse_args()
     if arguments.engine and arguments.slots == "several":
         parser.error("keys in several slots need a cluster")
+    if arguments.engine and arguments.only == "events":
+        parser.error("keyspace events need a cluster")
     for family in arguments.families:
         if family not in sequences.FAMILIES:
             parser.error(f"there is no family '{family}'; these are: {', '.join(sequences.FAMILIES)}")

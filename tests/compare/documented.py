@@ -123,6 +123,8 @@ def is_changed_in_8(name, request):
     words = [word.lower() for word in request]
     if oracles.current == "valkey" and name.startswith(("z", "geo")) and b"0x10" in words:
         return True  # it refuses hexadecimal floating-point numbers
+    if oracles.current != "redis" and (b"aggregate", b"count") in zip(words, words[1:]):
+        return True  # only Redis 8.8 has it
     if name == "xread":  # 7.0 refuses the id "+", which stands for the last entry
         return not reference_is_8 and b"+" in words
     if name == "xreadgroup":  # Redis ignores CLAIM for the streams that follow one whose id is not ">"
@@ -168,6 +170,23 @@ def as_in_valkey(reply):
         value = re.sub(rb" script: \w+, on ", b" script: on ", value).replace(b"Lua redis lib command", b"Command")
         value = re.sub(rb"\b(Redis|Valkey|redis lib|redis|server)[ .]", b"", value)
     return kind, value
+
+
+def has_other_events(name, request):
+    """Whether the reference may publish other keyspace events for this request."""
+    words = [word.lower() for word in request]
+    if name == "bitfield":  # Redis has no event if all writes fail, although the string may have grown
+        return b"fail" in words
+    if name == "msetex" and oracles.current == "valkey":  # it publishes `expire` after `set`, and Redis before
+        return True
+    if oracles.current == "redis" and name not in ("set", "msetex"):
+        return False
+    # The servers disagree about a deadline that has passed. Redis 7.0 stores the key first, 8.8 deletes it at once, and
+    # Valkey publishes `expired` or `hexpired`.
+    times = [after for word, after in zip(words, words[1:]) if word in (b"exat", b"pxat", b"ex", b"px")]
+    if oracles.current == "valkey" and "expire" in name:
+        times = words[words.index(name.encode()):][2:3]
+    return any(re.fullmatch(rb"-\d+|\d\d?", time) for time in times)
 
 
 def safe_for_reference(request):

@@ -18,7 +18,6 @@ NOT_PLAYED = {
     "debian": {},
     "redis": {
         "xadd": ({"IDMP", "IDMPAUTO"}, _LACKING),
-        **dict.fromkeys(("zinter", "zinterstore", "zunion", "zunionstore"), ({"COUNT"}, _LACKING)),
     },
     "valkey": {
         **dict.fromkeys(("geosearch", "geosearchstore"), ({"BYPOLYGON"}, _LACKING)),

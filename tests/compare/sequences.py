@@ -249,6 +249,14 @@ def first_difference(requests, one, other):
         return None
 
 
+def have_same_effect(requests, one, other):
+    """Whether the replies are alike, and show no documented difference after which the keys differ."""
+    try:
+        return _first_difference(requests, one, other) is None
+    except _PartedWays:
+        return False
+
+
 def _first_difference(requests, one, other):
     queued = None
     before = None
