@@ -46,7 +46,7 @@ COMMAND(zincrby, "zincrby", "key increment member", 4, kWrite | kDenyOom | kFast
   .summary = "Adds a number to the score of a member. A missing member counts as 0.", .categories = "sortedset",
   .key_use = "RW access update")
 COMMAND(zinter, "zinter",
-  "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>] [WITHSCORES]", -3,
+  "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>] [WITHSCORES]", -3,
   kReadonly | kMovableKeys | kLongRunning, Routing::slot, .search = {Search::count, 1}, .type = DataType::sorted_set,
   .group = Group::sorted_set, .since = "6.2.0",
   .complexity = "O(N*K+M*log(M)) where N is the size of the smallest set, K the number of sets and M the size of the "
@@ -58,7 +58,7 @@ COMMAND(zintercard, "zintercard", "numkeys key [key ...] [LIMIT limit]", -3, kRe
   .summary = "Counts the members that all sorted sets have, up to a limit.", .categories = "sortedset",
   .key_use = "RO access")
 COMMAND(zinterstore, "zinterstore",
-  "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>]", -4,
+  "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>]", -4,
   kWrite | kDenyOom | kMovableKeys | kLongRunning | kStoresResult, Routing::slot, .first_key = 1, .last_key = 1,
   .step = 1, .search = {Search::count, 2}, .type = DataType::sorted_set, .group = Group::sorted_set, .since = "2.0.0",
   .complexity = "O(N*K+M*log(M)) where N is the size of the smallest set, K the number of sets and M the size of the "
@@ -166,13 +166,13 @@ COMMAND(zscore, "zscore", "key member", 3, kReadonly | kFast, Routing::slot, .fi
   .type = DataType::sorted_set, .group = Group::sorted_set, .since = "1.2.0", .complexity = "O(1)",
   .summary = "Returns the score of a member.", .categories = "sortedset", .key_use = "RO access")
 COMMAND(zunion, "zunion",
-  "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>] [WITHSCORES]", -3,
+  "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>] [WITHSCORES]", -3,
   kReadonly | kMovableKeys | kLongRunning, Routing::slot, .search = {Search::count, 1}, .type = DataType::sorted_set,
   .group = Group::sorted_set, .since = "6.2.0",
   .complexity = "O(N+M*log(M)) where N is the number of members of all sets and M that of the result",
   .summary = "Returns the members that any of the sorted sets has.", .categories = "sortedset", .key_use = "RO access")
 COMMAND(zunionstore, "zunionstore",
-  "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>]", -4,
+  "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>]", -4,
   kWrite | kDenyOom | kMovableKeys | kLongRunning | kStoresResult, Routing::slot, .first_key = 1, .last_key = 1,
   .step = 1, .search = {Search::count, 2}, .type = DataType::sorted_set, .group = Group::sorted_set, .since = "2.0.0",
   .complexity = "O(N+M*log(M)) where N is the number of members of all sets and M that of the result",
