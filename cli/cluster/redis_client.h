@@ -54,6 +54,8 @@ class RedisClient {
   [[nodiscard]] static Result<RedisClient> connect_local(const std::string& path, Millis timeout);
 
   [[nodiscard]] bool is_built_in_user() const { return is_built_in_user_; }
+  // Whether a password was sent to a server that has none.
+  [[nodiscard]] bool was_password_needless() const { return was_password_needless_; }
 
   // Limits each later command. REQUIRES: timeout > 0.
   void set_timeout(Millis timeout) { timeout_ = timeout; }
@@ -89,6 +91,7 @@ class RedisClient {
   std::string where_;  // "host:port"; empty for a Unix socket
   bool has_had_reply_ = false;
   bool is_built_in_user_ = false;
+  bool was_password_needless_ = false;
   bool was_secret_refused_ = false;  // errors that keep the client out say so
 };
 

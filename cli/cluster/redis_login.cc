@@ -156,7 +156,11 @@ class RedisClient::Login {
                                           : client.command({"AUTH", endpoint_.user, endpoint_.password});
     // A server without a password takes commands all the same.
     const bool needs_none = !answer && answer.status().message().find("without any password") != std::string::npos;
+    client.was_password_needless_ = needs_none;
     if (answer || needs_none) return client;
+    if (answer.status().message().starts_with("ERR unknown command")) {  // this reply quotes the password
+      return Status(ErrorCode::invalid_argument, "the server does not know the command AUTH");
+    }
     if (!endpoint_.password.empty() || !answer.status().message().starts_with("WRONGPASS")) return answer.status();
     return Status(answer.status().code(), concat(answer.status().message(), " No password was given."));
   }
