@@ -1,5 +1,6 @@
 #include "cli/transfer/replay/replay.h"
 
+#include <algorithm>
 #include <array>
 
 #include "base/quantity.h"
@@ -83,12 +84,24 @@ Status with_restart_advice(const Status& failure) {
                                  "\nthe cluster has incomplete data; run the import again with --flush")};
 }
 
-Replay::Replay(ImportTarget& target, bool skip_unsupported)
+Replay::Replay(ImportTarget& target, bool skip_unsupported, Evictions evictions)
     : target_(target),
       skip_unsupported_(skip_unsupported),
-      pipeline_(target.router(), [this](std::string_view reply) { return requests_.on_reply(reply); }),
+      evictions_(evictions),
+      pipeline_(target.router(), [this](std::string_view reply) { return on_reply(reply); }),
       requests_(target.locks(), skip_unsupported, stand_ins_, totals_,
                 [this](std::span<const std::string_view> words) { pipeline_.add(words); }) {}
+
+Status Replay::on_reply(std::string_view reply) {
+  // Redis gives most of these errors no code of their own.
+  constexpr std::array<std::string_view, 4> kMissesKey = {"-ERR no such key", "-ERR index out of range", "-NOGROUP",
+                                                          "-ERR The XGROUP subcommand requires the key"};
+  Status status = requests_.on_reply(reply);
+  if (status.ok() || evictions_ == Evictions::fail) return status;
+  if (std::ranges::none_of(kMissesKey, [&](std::string_view error) { return reply.starts_with(error); })) return status;
+  if (missed_key_.ok()) missed_key_ = status;
+  return {};
+}
 
 Status Replay::check_empty(bool flush) {
   if (target_.locks().has(LockStandIns::name_for("lock"))) {
@@ -179,7 +192,9 @@ Status Replay::watch() {
 Status Replay::check_evictions() {
   const Result<uint64_t> evicted = target_.evicted_keys();
   if (!evicted) return evicted.status();
-  if (std::exchange(evicted_, *evicted) >= *evicted) return {};
+  evicted_since_begin_ += *evicted - std::min(*evicted, std::exchange(evicted_, *evicted));
+  if (evicted_since_begin_ == 0) return missed_key_;
+  if (evictions_ == Evictions::allowed) return {};
   return {ErrorCode::resource_exhausted, "keys were evicted during the import; raise maxmemory, or add nodes"};
 }
 

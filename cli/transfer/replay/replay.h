@@ -2,7 +2,8 @@
 //
 // From begin() to finish() nothing expires in the cluster, because a later command may extend a TTL that has passed by
 // now [import-holds-expiry]. The hold belongs to the router connection. The replay fails if the hold had a gap, or if a
-// key was evicted. It cannot be resumed, because commands such as INCR must not run twice [import-once].
+// key was evicted without permission. It cannot be resumed, because commands such as INCR must not run twice
+// [import-once].
 //
 // Thread-safety: none; the calls block. After an error, no further call is allowed.
 #pragma once
@@ -23,8 +24,11 @@ namespace chainring::cli {
 
 class Replay {
  public:
+  // With `allowed`, the caller mends the keys that commands have changed after their eviction [import-evicts].
+  enum class Evictions : uint8_t { fail, allowed };
+
   // Lifetime: the target must outlive the object.
-  Replay(ImportTarget& target, bool skip_unsupported);
+  Replay(ImportTarget& target, bool skip_unsupported, Evictions evictions = Evictions::fail);
 
   // Fails if the cluster has keys and `flush` is false. It changes nothing.
   [[nodiscard]] Status check_empty(bool flush);
@@ -39,23 +43,31 @@ class Replay {
   // The keys and libraries are counted in the cluster. REQUIRES: finish() has succeeded.
   [[nodiscard]] ImportTotals totals();
 
+  // Brings evicted_keys() up to date. REQUIRES: all requests are answered.
+  [[nodiscard]] Status check_evictions();
+  [[nodiscard]] uint64_t evicted_keys() const { return evicted_since_begin_; }
+  [[nodiscard]] const LockStandIns& stand_ins() const { return stand_ins_; }
+
  private:
+  [[nodiscard]] Status on_reply(std::string_view reply);
   [[nodiscard]] Status load(const ImportFile& file);
   [[nodiscard]] Status write_locks();
   [[nodiscard]] Status write_locks_of(uint64_t db, std::span<const std::string_view> names, ImportOptions options);
   [[nodiscard]] ImportOptions import_options() const;
   [[nodiscard]] bool is_time_to_watch();
-  // REQUIRES of these two: all requests are answered.
+  // REQUIRES: all requests are answered.
   [[nodiscard]] Status watch();
-  [[nodiscard]] Status check_evictions();
 
   ImportTarget& target_;
   const bool skip_unsupported_;
+  const Evictions evictions_;
   LockStandIns stand_ins_;
   ImportTotals totals_;
   Pipeline pipeline_;
   ReplayRequests requests_;
   uint64_t evicted_ = 0;  // the cluster's counter at the last look
+  uint64_t evicted_since_begin_ = 0;
+  Status missed_key_;  // the first refusal that an eviction would explain
   uint64_t steps_ = 0;
   Micros watch_at_ = 0;
 };
