@@ -139,6 +139,7 @@ struct ImportCommand : ClusterOptions {
   bool flush = false;                 // empty the cluster first
   bool skip_unsupported = false;
   bool cut_over = false;  // do not ask before the old server is closed
+  bool scan = false;      // copy by SCAN and DUMP even if the server could be followed
 };
 
 struct ExportCommand : ClusterOptions {

@@ -39,7 +39,8 @@ chainring_unit(hot router router/export router/operation router/peer router/rout
 chainring_unit(cold cli cli/config cli/console cli/parse)
 chainring_unit(cold cli/commands cli/cluster cli/lock cli/users)
 chainring_unit(cold cli/up cli/host cli/page cli/workers)
-chainring_unit(warm cli/transfer cli/transfer/follow cli/transfer/input cli/transfer/replay)
+chainring_unit(warm cli/transfer cli/transfer/follow cli/transfer/input cli/transfer/replay cli/transfer/scan
+  cli/transfer/source)
 
 chainring_unit(warm tests/sim/clients tests/sim/faults tests/sim/power)
 chainring_unit(test tests/base tests/base/metrics tests/base/settings)

@@ -7,7 +7,7 @@
 
 #include "base/text.h"
 #include "cli/parse/common_options.h"
-#include "cli/transfer/follow/server_url.h"
+#include "cli/transfer/source/server_url.h"
 
 namespace chainring::cli {
 
@@ -51,7 +51,7 @@ void TransferParser::add_import_options() {
           .type_name("FILE");
   OptionBuilder from =
       in.add_option("--from", from_url,
-                    concat("Follow the server at redis://[user@]host[:port] as a replica, and cut over. "
+                    concat("Copy from the server or Redis Cluster at redis://[user@]host[:port], and cut over. "
                            "rediss:// uses TLS. [credentials: $",
                            kFromUserVariable, ", $", kFromPasswordVariable, ']'))
           .type_name("URL")
@@ -74,7 +74,9 @@ void TransferParser::add_import_options() {
   in.add_flag("--skip-unsupported", import_command.skip_unsupported,
               "Leave out and list the keys and commands that Chainring does not support, instead of failing.");
   in.add_flag("--cut-over", import_command.cut_over,
-              "With --from: close the old server for writes as soon as the import has caught up, without asking.")
+              "With --from: cut over without asking, and fail if the cluster has missed writes.")
+      .needs(from);
+  in.add_flag("--scan", import_command.scan, "With --from: copy by SCAN and DUMP, even if the server allows PSYNC.")
       .needs(from);
   in.footer(
       "The command reads files of Redis up to 8.8, Valkey up to 9.1 and Chainring, also if they are compressed with\n"
@@ -104,6 +106,7 @@ Result<Invocation> TransferParser::import_invocation() {
   if (from_tls.is_used() && !server->tls.enabled) {
     return misused("--from-cacert, --from-cert, --from-key and --from-sni need a URL that begins with rediss://");
   }
+  if (!from_tls.key.empty() && from_tls.cert.empty()) return misused("--from-key needs --from-cert");
   from_tls.enabled = server->tls.enabled;
   server->tls = from_tls;
   import_command.from = *std::move(server);

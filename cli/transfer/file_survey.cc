@@ -136,6 +136,8 @@ void FileSurvey::take_aux(std::string_view name, std::string_view text) {
   uint64_t bound = 0;
   if (name == "aof-base") {
     is_base_ = text == "1";
+  } else if (name == "repl-stream-db") {
+    file.stream_db = parse_uint(text).value_or(0);
   } else if (name == "chainring-token-bound") {
     bound = parse_uint(text).value_or(0);
   } else if (name == "chainring-origin") {  // "cluster_id version last_loss"

@@ -12,6 +12,7 @@
 #include "cli/transfer/import_target.h"
 #include "cli/transfer/pipeline.h"
 #include "cli/transfer/replay/replay.h"
+#include "cli/transfer/scan/scan_copy.h"
 #include "io/real_clock.h"
 
 namespace chainring::cli {
@@ -19,8 +20,6 @@ namespace {
 
 constexpr uint64_t kNoteEveryKeys = 10'000;
 constexpr Micros kNoteEvery = 100 * kMicrosPerMilli;
-
-void import_warns(std::string_view text) { print_error("import", concat("warning: ", text)); }
 
 Result<ImportPosition> find_start(ImportTarget& target, const ImportPlan& plan, bool replace) {
   const Result<uint64_t> present = target.key_count();
@@ -60,12 +59,13 @@ class ImportRun {
         from_(options.from.keys),
         noted_(from_) {}
 
-  Result<ImportTotals> run(bool flushed) {
+  Result<ImportTotals> run(const ImportCommand& command) {
     const Status status = write_all();
     if (status.ok()) return totals_;
+    if (command.from) return with_restart_advice(status);
     return Status(status.code(), concat(status.message(), '\n', requests_.acknowledged().keys, " of ",
                                         quantity_text(plan_.keys, "key"), " imported; run the same command again",
-                                        flushed ? " without --flush" : "", " to resume"));
+                                        command.flush ? " without --flush" : "", " to resume"));
   }
 
  private:
@@ -115,9 +115,7 @@ class ImportRun {
 void warn_of_evictions(ImportTarget& target, uint64_t before) {
   const Result<uint64_t> after = target.evicted_keys();
   if (!after) return import_warns(concat("it is unknown whether keys were evicted: ", after.status().message()));
-  if (*after > before)
-    import_warns(concat(quantity_text(*after - before, "key was", "keys were"),
-                        " evicted during the import; raise maxmemory, or add nodes"));
+  if (*after > before) warn_of_evicted(*after - before);
 }
 
 Result<ImportTotals> write_snapshots(ImportTarget& target, const ImportPlan& plan, const ImportCommand& command) {
@@ -125,7 +123,7 @@ Result<ImportTotals> write_snapshots(ImportTarget& target, const ImportPlan& pla
   if (!options) return options.status();
   const Result<uint64_t> evicted = target.evicted_keys();
   if (!evicted) return evicted.status();
-  Result<ImportTotals> totals = ImportRun(target.router(), plan, *options).run(command.flush);
+  Result<ImportTotals> totals = ImportRun(target.router(), plan, *options).run(command);
   if (totals) warn_of_evictions(target, *evicted);
   return totals;
 }
@@ -153,12 +151,49 @@ Status import_files(ImportTarget& target, const ImportCommand& command) {
                                        " are missing; import again with --replace and the directories of all nodes")};
 }
 
+Status import_by_scan(ImportTarget& target, Source& source, const ImportCommand& command) {
+  const Micros begun = io::read_mono();
+  print_now(
+      "copying by SCAN and DUMP; the old server stays open, and the copy misses writes that it gets from now on\n");
+  ScanCopy copy(target, source);
+  const Result<std::vector<InputFile>> files = copy.read();
+  if (!files) return with_nothing_written(files.status());
+  const Result<ImportPlan> plan =
+      target.plan(command.skip_unsupported, [&](const ImportChecks& checks) { return plan_snapshots(*files, checks); });
+  if (!plan) return plan.status();
+  const Result<ImportTotals> totals = write_snapshots(target, *plan, command);
+  if (!totals) return totals.status();
+  print_now(totals->text(duration_text(io::read_mono() - begun)));
+  source.warn_of_stale_replica();
+  Status unchanged = copy.check_unchanged();
+  if (unchanged.ok()) print_now("no key has changed during the copy; point the clients at Chainring now\n");
+  if (unchanged.ok() || command.cut_over) return unchanged;
+  import_warns(unchanged.message());
+  return {};
+}
+
+Status import_from_server(ImportTarget& target, const ImportCommand& command) {
+  const Result<uint64_t> present = target.key_count();
+  if (!present) return present.status();
+  if (*present > 0 && !command.flush) {
+    return {ErrorCode::already_exists, concat("the cluster has ", quantity_text(*present, "key"),
+                                              ", but --from needs an empty cluster; add --flush to empty it first")};
+  }
+  Result<Source> source = Source::find(*command.from);
+  if (!source) return source.status();
+  if (!command.scan) {
+    const Result<bool> followed = follow_source(target, *source, command);
+    if (!followed || *followed) return followed.status();
+  }
+  return import_by_scan(target, *source, command);
+}
+
 }  // namespace
 
 int run_import(const ImportCommand& command) {
   Result<ImportTarget> target = ImportTarget::connect(command);
   Status status = target.status();
-  if (target) status = command.from ? follow_server(*target, *command.from, command) : import_files(*target, command);
+  if (target) status = command.from ? import_from_server(*target, command) : import_files(*target, command);
   return status.ok() ? kDone : fail_command("import", status.message());
 }
 

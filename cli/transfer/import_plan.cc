@@ -262,9 +262,11 @@ Result<ImportPlan> plan_import(const std::vector<std::string>& paths, const Impo
   return std::move(planner).finish();
 }
 
-Result<ImportPlan> plan_snapshot(const InputFile& snapshot, const ImportChecks& checks) {
+Result<ImportPlan> plan_snapshots(const std::vector<InputFile>& snapshots, const ImportChecks& checks) {
   ImportPlanner planner(checks);
-  if (Status added = planner.add_input(snapshot, FileRole::snapshot); !added.ok()) return added;
+  for (const InputFile& snapshot : snapshots) {
+    if (Status added = planner.add_input(snapshot, FileRole::snapshot); !added.ok()) return added;
+  }
   return std::move(planner).finish();
 }
 

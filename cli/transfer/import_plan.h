@@ -26,6 +26,7 @@ struct ImportFile {
   InputFile input;
   bool has_rdb = true;
   uint64_t commands_end = 0;  // the offset up to which its commands are imported; 0 if it has none
+  uint64_t stream_db = 0;     // in which the stream behind a snapshot begins; a replica sends no SELECT first
   ImportSlots left_out;       // slots that come from other files
   // The streams that take several records, by their offset, without their entries.
   std::map<uint64_t, engine::RdbStream> long_streams;
@@ -57,8 +58,8 @@ struct ImportChecks {
 // Otherwise all `paths` are directories with the slot files or logs of nodes, of which each slot's newest counts.
 // A damaged one among these is passed over only when all slots have whole files that are as new.
 [[nodiscard]] Result<ImportPlan> plan_import(const std::vector<std::string>& paths, const ImportChecks& checks);
-// The plan for the RDB file that a server has sent to its replica.
-[[nodiscard]] Result<ImportPlan> plan_snapshot(const InputFile& snapshot, const ImportChecks& checks);
+// The plan for RDB files from running servers. It has one file for each, in their order.
+[[nodiscard]] Result<ImportPlan> plan_snapshots(const std::vector<InputFile>& snapshots, const ImportChecks& checks);
 
 // Gives `take` the records, with payloads and with the one of kind `end`, but for those of slots that are left out.
 // Then gives `take_command` the commands. Stops at the first error. Refuses a file that has changed since the plan.

@@ -50,6 +50,18 @@ Result<protocol::PlacementRules> rules_and_lock_patterns(RedisClient& router) {
 
 }  // namespace
 
+void import_warns(std::string_view text) { print_error("import", concat("warning: ", text)); }
+
+void warn_of_evicted(uint64_t keys) {
+  if (keys == 0) return;
+  import_warns(
+      concat(quantity_text(keys, "key was", "keys were"), " evicted during the import; raise maxmemory, or add nodes"));
+}
+
+Status with_nothing_written(const Status& failure) {
+  return {failure.code(), concat(failure.message(), "\nnothing was written")};
+}
+
 Result<ImportTarget> ImportTarget::connect(const ClusterOptions& options) {
   Result<RedisClient> router = connect_to_router(options);
   if (!router) return router.status();
@@ -123,8 +135,8 @@ Result<ImportPlan> ImportTarget::plan(bool skip_unsupported, const MakePlan& mak
   };
   Result<ImportPlan> made = make(checks);
   display.end();
-  if (!made) return Status(made.status().code(), concat(made.status().message(), "\nnothing was written"));
-  for (const std::string& warning : made->warnings) print_error("import", concat("warning: ", warning));
+  if (!made) return with_nothing_written(made.status());
+  for (const std::string& warning : made->warnings) import_warns(warning);
   for (const std::string& module : made->modules) {
     print_now(concat("note: skipped data of the module type '", module, "' that belongs to no key\n"));
   }

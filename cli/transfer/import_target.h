@@ -13,6 +13,13 @@
 
 namespace chainring::cli {
 
+// Prints a warning to standard error.
+void import_warns(std::string_view text);
+// Prints nothing for 0.
+void warn_of_evicted(uint64_t keys);
+// Tells the operator that a failure has left the cluster as it was.
+[[nodiscard]] Status with_nothing_written(const Status& failure);
+
 class ImportTarget {
  public:
   // Fails if another import is connected to the cluster.

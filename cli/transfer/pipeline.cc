@@ -22,7 +22,12 @@ void Pipeline::exchange_until(size_t requests, size_t bytes) {
   while (status_.ok() && (!unsent.empty() || unanswered_.size() > requests || unanswered_bytes_ > bytes)) {
     const Result<bool> moved = client_.exchange(unsent, in_, kRouterSilenceMax);
     status_ = moved.status();
-    if (moved) status_ = *moved ? take_replies() : router_is_silent();
+    if (!moved) break;
+    if (*moved) {
+      status_ = take_replies();
+    } else {
+      status_ = peer_ == Peer::router ? router_is_silent() : Status(ErrorCode::outcome_unknown, "it does not respond");
+    }
   }
   out_.clear();
   gathered_ = 0;
@@ -33,8 +38,10 @@ Status Pipeline::take_replies() {
   std::string_view rest = in_;
   for (auto reply = scanner_.scan(rest); reply.state != State::need_more; reply = scanner_.scan(rest)) {
     if (reply.state == State::error || unanswered_.empty())
-      return {ErrorCode::corrupt, "the router sent an invalid reply"};
+      return {ErrorCode::corrupt, peer_ == Peer::router ? "the router sent an invalid reply"
+                                                        : "it sent an invalid reply, or a value of more than 1 GiB"};
     if (Status taken = on_reply_(rest.substr(0, reply.size)); !taken.ok()) {
+      if (peer_ != Peer::router) return taken;
       if (!rest.starts_with("-NOPERM")) return taken;
       return {taken.code(),
               concat(taken.message(), "\nthe user may not send this ", printable(to_upper(unanswered_.front().command)),

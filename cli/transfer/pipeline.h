@@ -19,7 +19,9 @@ class Pipeline {
  public:
   // Gets each reply as RESP, in the order of the requests. It may not call the pipeline.
   using OnReply = std::function<Status(std::string_view reply)>;
-  Pipeline(RedisClient& client, OnReply on_reply) : client_(client), on_reply_(std::move(on_reply)) {}
+  enum class Peer : uint8_t { router, old_server };  // for the wording of errors
+  Pipeline(RedisClient& client, OnReply on_reply, Peer peer = Peer::router)
+      : client_(client), on_reply_(std::move(on_reply)), peer_(peer) {}
 
   void add(std::span<const std::string_view> request);
   void drain() { exchange_until(0, 0); }
@@ -44,6 +46,7 @@ class Pipeline {
 
   RedisClient& client_;
   const OnReply on_reply_;
+  const Peer peer_;
   std::string out_, in_;
   size_t gathered_ = 0;  // requests in `out_`
   std::deque<Unanswered> unanswered_;

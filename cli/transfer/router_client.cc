@@ -1,5 +1,6 @@
 #include "cli/transfer/router_client.h"
 
+#include <cstdio>
 #include <cstdlib>
 
 #include "base/text.h"
@@ -18,6 +19,8 @@ Status router_is_silent() {
 }
 
 Result<RedisClient> connect_to_router(const ClusterOptions& options) {
+  if (!options.tls.key.empty() && options.tls.cert.empty())
+    return Status(ErrorCode::invalid_argument, "--key needs --cert");
   const Result<FoundCluster> cluster = find_cluster(options);
   if (!cluster) return cluster.status();
   const FoundCluster& found = *cluster;
@@ -25,6 +28,9 @@ Result<RedisClient> connect_to_router(const ClusterOptions& options) {
   const auto explained = [&](const Status& error) { return Status(error.code(), ring.explain(error)); };
   Result<RedisClient> client = RedisClient::connect(found.endpoint, kRouterCommandTimeout);
   if (!client) return explained(client.status());
+  if (client->was_password_needless() && !options.password.empty()) {
+    std::fputs("chainring: the password had no effect, because the cluster has none\n", stderr);
+  }
   const Result<RedisReply> info = client->command({"INFO", "server"});
   if (!info) return explained(info.status());
   if (info->text.find("chainring_role:router") != std::string::npos) return client;

@@ -75,6 +75,7 @@ TEST_CASE("parse_command_line: import --from takes a user before the @, and TLS 
   CHECK((from.tls.enabled && !in.tls.is_used()));
   CHECK(parsed<ImportCommand>({"import", "--from", "redis://secret@old"}).from.value_or(from).user.empty());
   CHECK(contains(refused({"import", "--from", "redis://old", "--from-cacert", "old.crt"}), "rediss://"));
+  CHECK(contains(refused({"import", "--from", "rediss://old", "--from-key", "own.key"}), "needs --from-cert"));
 }
 
 TEST_CASE("parse_command_line: ask takes options, and then any words") {

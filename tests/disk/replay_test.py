@@ -212,7 +212,7 @@ class Writer(threading.Thread):
         wait_for("more writes", lambda: self.writes >= goal, 120)
 
 
-class Following(Replaying):
+class FromServer(Replaying):
     def follow(self, *options, credentials="", environment=None):
         self.output = pathlib.Path(self.server.directory, "import.txt")
         url = f"redis://{credentials}127.0.0.1:{self.server.port}"
@@ -231,6 +231,8 @@ class Following(Replaying):
         self.assertEqual(self.importer.returncode, status, self.output.read_text())
         return self.output.read_text()
 
+
+class Following(FromServer):
     def test_a_server_under_load_survives_a_cut_link_and_a_killed_node(self):
         self.save("CONFIG SET repl-backlog-size 64mb", "DEBUG POPULATE 5000")
         writer = Writer(self.server.port)
@@ -304,14 +306,6 @@ class Following(Replaying):
         self.follow()
         self.assertIn("add --cut-over", self.finish(status=1))
         self.assertEqual(self.redis.call("SET", "late", 1), "OK")
-
-    def test_servers_whose_writes_cannot_be_stopped_are_refused_at_once(self):
-        self.redis.call("ACL", "SETUSER", "ann", "on", ">p", "+@all", "-config|set")
-        self.follow("--cut-over", credentials="ann:p@")
-        self.assertIn("the cut-over needs CONFIG", self.finish(status=1))
-        self.redis.call("REPLICAOF", "127.0.0.1", self.server.port)
-        self.follow("--cut-over")
-        self.assertIn("it is a replica", self.finish(status=1))
 
 
 if __name__ == "__main__":

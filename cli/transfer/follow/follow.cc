@@ -1,6 +1,7 @@
 #include "cli/transfer/follow/follow.h"
 
 #include <algorithm>
+#include <deque>
 #include <optional>
 #include <utility>
 
@@ -10,9 +11,9 @@
 #include "cli/console/interrupt.h"
 #include "cli/console/print.h"
 #include "cli/console/progress_display.h"
-#include "cli/transfer/follow/replica_link.h"
-#include "cli/transfer/follow/server_url.h"
+#include "cli/transfer/follow/followed_stream.h"
 #include "cli/transfer/replay/replay.h"
+#include "cli/transfer/source/server_url.h"
 #include "io/real_clock.h"
 
 namespace chainring::cli {
@@ -26,6 +27,9 @@ constexpr Micros kShortRoundMax = 250 * kMicrosPerMilli;
 constexpr Micros kSteadyRoundMax = 2 * kMicrosPerSecond;
 // So long the old server stays closed while the rest of its stream does not arrive.
 constexpr Micros kCutOverSilenceMax = 10 * kMicrosPerSecond;
+// The writers of an open server count as stopped after this time without a write. It also lets a replica catch up.
+constexpr Micros kQuietTime = kMicrosPerSecond;
+constexpr Micros kQuietWaitMax = 5 * kMicrosPerSecond;
 
 Status no_answer_possible() {
   return {ErrorCode::invalid_argument,
@@ -35,73 +39,121 @@ Status no_answer_possible() {
 
 class Follower {
  public:
-  Follower(ImportTarget& target, const RedisEndpoint& server, const ImportCommand& command)
-      : target_(target), server_(server), command_(command), old_(server), replay_(target, command.skip_unsupported) {}
+  Follower(ImportTarget& target, Source& source, const ImportCommand& command)
+      : target_(target),
+        source_(source),
+        command_(command),
+        replay_(target, command.skip_unsupported, Replay::Evictions::allowed) {}
+
+  // Returns when all servers have accepted PSYNC, or with the reason why one has not.
+  Status connect() {
+    for (OldServer& server : source_.servers()) {
+      if (Status usable = server.check_followable(); !usable.ok()) return server.fault(usable);
+      const Result<std::shared_ptr<TemporaryFile>> commands = TemporaryFile::create();
+      if (!commands) return commands.status();
+      streams_.emplace_back(server, *commands,
+                            FollowedStream::Destination{target_, replay_, repair_, source_.servers().size() > 1});
+    }
+    for (FollowedStream& stream : streams_) {
+      for (ReplicaLink::State state; !state.is_accepted; state = stream.link().state()) {
+        if (!state.failure.ok()) return stream.server().fault(state.failure);
+        target_.keep_alive();
+        stream.link().wait_beyond(UINT64_MAX, kFollowPollEvery);
+      }
+    }
+    return {};
+  }
 
   Status run() {
     if (Status empty = replay_.check_empty(command_.flush); !empty.ok()) return empty;
-    if (Status usable = old_.check(); !usable.ok()) return at_server(usable);
     if (!command_.cut_over && answer_.is_impossible()) return no_answer_possible();
-    const Result<std::shared_ptr<TemporaryFile>> commands = TemporaryFile::create();
-    if (!commands) return commands.status();
-    ReplicaLink link(server_, *commands);
+    choose_cut_over();
     Status status;
     {
-      const Result<ImportPlan> plan = receive_snapshot(link);
+      const Result<ImportPlan> plan = receive_snapshots();
       if (!plan) return plan.status();
       status = replay_.begin(*plan, command_.flush);
     }
-    if (status.ok()) status = follow(link);
-    if (status.ok()) status = cut_over(link);
-    return status.ok() ? status : with_restart_advice(status);
+    if (status.ok()) {
+      print_now("the snapshot is imported; replaying the writes since then\n");
+      status = closes_ ? follow_and_close() : follow_until_quiet();
+    }
+    display_.end();
+    if (!status.ok()) return with_restart_advice(status);
+    print_now(replay_.totals().text(duration_text(io::read_mono() - begun_)));
+    warn_of_evicted(replay_.evicted_keys());
+    source_.warn_of_stale_replica();
+    if (closes_ || is_quiet_) return {};
+    return {ErrorCode::unavailable,
+            "clients still write to the old server, and the cluster misses their writes from now on; for an exact "
+            "copy, stop the writers and run the import again with --flush"};
   }
 
  private:
-  [[nodiscard]] Status at_server(const Status& fault) const {
-    return {fault.code(), concat("the server at ", address_text(server_), ": ", without_error_code(fault.message()))};
+  void choose_cut_over() {
+    for (OldServer& server : source_.servers()) {
+      const Status closable = server.check_closable();
+      if (closable.ok()) continue;
+      closes_ = false;
+      print_now(concat(server.fault(closable).message(),
+                       "\nthe import cannot close it for writes, so you have to stop the writers for the cut-over\n"));
+      break;
+    }
+    if (source_.servers().front().told("slave_read_only") == "0") {
+      import_warns("the replica accepts writes of its own, and the import misses those that follow its snapshot");
+    }
+    if (closes_ && std::ranges::any_of(source_.servers(), &OldServer::is_before_redis_7)) {
+      import_warns(
+          "Redis 6 may let scripts write while it is closed; stop the clients that run them before the cut-over");
+    }
   }
 
-  Result<ImportPlan> receive_snapshot(ReplicaLink& link) {
-    print_now(concat("receiving a snapshot from ", address_text(server_), '\n'));
+  Result<InputFile> receive_snapshot(FollowedStream& stream) {
+    const std::string address = address_text(stream.server().endpoint());
+    print_now(concat("receiving a snapshot from ", address, '\n'));
     ProgressDisplay display(ProgressDisplay::Start::delayed);
-    ReplicaLink::State state = link.state();
-    for (; !state.snapshot; state = link.state()) {
-      if (!state.failure.ok())
-        return at_server({state.failure.code(), concat(state.failure.message(), "\nnothing was written")});
+    for (;; stream.link().wait_beyond(UINT64_MAX, kFollowPollEvery)) {
+      const ReplicaLink::State state = stream.link().state();
+      if (state.snapshot) return InputFile{concat("the snapshot of ", address), state.snapshot};
+      if (!state.failure.ok()) return with_nothing_written(stream.server().fault(state.failure));
       target_.keep_alive();
       const Micros now = io::read_mono();
       if (display.due(now))
         display.show(concat("receiving  ", bytes_text(static_cast<int64_t>(state.snapshot_bytes))), now);
-      link.wait_beyond(UINT64_MAX, kFollowPollEvery);
     }
-    display.end();
-    link.release_snapshot();
-    reader_ = CommandReader(state.begin);
-    const InputFile snapshot{concat("the snapshot of ", address_text(server_)), state.snapshot};
-    return target_.plan(command_.skip_unsupported,
-                        [&](const ImportChecks& checks) { return plan_snapshot(snapshot, checks); });
+  }
+
+  Result<ImportPlan> receive_snapshots() {
+    std::vector<InputFile> snapshots;
+    for (FollowedStream& stream : streams_) {
+      const Result<InputFile> snapshot = receive_snapshot(stream);
+      if (!snapshot) return snapshot.status();
+      snapshots.push_back(*snapshot);
+    }
+    if (Status stable = source_.check_slots(); !stable.ok()) return with_nothing_written(stable);
+    Result<ImportPlan> plan = target_.plan(
+        command_.skip_unsupported, [&](const ImportChecks& checks) { return plan_snapshots(snapshots, checks); });
+    for (size_t i = 0; plan && i < streams_.size(); ++i) streams_[i].begin(plan->files[i]);
+    return plan;
   }
 
   // Returns when the import has caught up, and the operator wants the cut-over.
-  Status follow(ReplicaLink& link) {
-    print_now("the snapshot is imported; replaying the writes since then\n");
+  Status follow() {
     Micros last_round = kSteadyRoundMax;
     for (bool wanted = command_.cut_over;;) {
       const Micros begun = io::read_mono();
-      const Result<StreamPosition> end = old_.position();
-      // The link decides for how long a server may be unreachable.
-      if (!end && end.status().code() != ErrorCode::unavailable) return at_server(end.status());
-      const Result<bool> reached = replay_to(link, end ? *end : link.state().end);
+      const Result<bool> reached = replay_round();
       if (!reached) return reached.status();
       const Micros round = io::read_mono() - begun;
       const bool is_steady = round >= std::exchange(last_round, round) && round <= kSteadyRoundMax;
-      const bool caught_up = end && *reached && (round <= kShortRoundMax || is_steady);
+      const bool caught_up = *reached && (round <= kShortRoundMax || is_steady);
       if (caught_up && wanted) return {};
       if (caught_up && !std::exchange(asking_, true)) {
         display_.end();
-        print_now("caught up; the import keeps following the old server\nClose it for writes and cut over now? [y/N] ");
+        print_now(concat("caught up; the import keeps following the old server\n",
+                         closes_ ? "Close it for writes and cut over now?" : "Stop its writers first. Cut over now?",
+                         " [y/N] "));
       }
-      if (!end || !*reached) link.wait_beyond(reader_.fed(), kFollowPollEvery);
       if (wanted || !asking_) continue;
       const PolledConsent::Answer answer = answer_.poll(kFollowPollEvery);
       if (answer == PolledConsent::Answer::input_ended) return no_answer_possible();
@@ -110,45 +162,49 @@ class Follower {
     }
   }
 
-  // Replays the stream up to `end`, and waits for the replies. Returns false if `end` belongs to another stream
-  // than the link does. The link then either learns the new id when it reconnects, or fails.
-  Result<bool> replay_to(ReplicaLink& link, const StreamPosition& end) {
+  // Returns whether the cluster has all that each server had written when the round began.
+  Result<bool> replay_round() {
+    bool reached_all = true;
+    for (FollowedStream& stream : streams_) {
+      const Result<StreamPosition> end = stream.server().position();
+      // Until the cut-over, the link decides for how long a server may be unreachable.
+      if (!end && (interrupts_ || end.status().code() != ErrorCode::unavailable)) {
+        return stream.server().fault(end.status());
+      }
+      const Result<bool> reached = replay_to(stream, end ? *end : stream.link().state().end);
+      if (!reached) return reached.status();
+      if (end && *reached) continue;
+      reached_all = false;
+      stream.link().wait_beyond(stream.replayed(), kFollowPollEvery);
+    }
+    if (Status settled = replay_.settle(); !settled.ok()) return settled;
+    report_resumptions();
+    return reached_all;
+  }
+
+  // Replays the stream up to `end`. Returns false if `end` belongs to another stream than the link does. The link then
+  // either learns the new id when it reconnects, or fails.
+  Result<bool> replay_to(FollowedStream& stream, const StreamPosition& end) {
     const Micros begun = io::read_mono();
     for (Micros moved_at = begun;;) {
-      const ReplicaLink::State state = link.state();
-      if (!state.failure.ok()) return at_server(state.failure);
-      report_resumptions(state.resumptions);
-      if (state.end.id != end.id || reader_.fed() >= end.offset) {
-        if (Status settled = replay_.settle(); !settled.ok()) return settled;
-        return state.end.id == end.id;
-      }
+      const ReplicaLink::State state = stream.link().state();
+      if (!state.failure.ok()) return stream.server().fault(state.failure);
+      if (state.end.id != end.id || stream.replayed() >= end.offset) return state.end.id == end.id;
       const Micros now = io::read_mono();
       if (interrupts_ && !interrupts_->wait(0)) return Status(ErrorCode::unavailable, "interrupted");
       if (interrupts_ && now - moved_at > kCutOverSilenceMax) {
-        return at_server({ErrorCode::unavailable, "the end of its stream has not arrived"});
+        return stream.server().fault({ErrorCode::unavailable, "the end of its stream has not arrived"});
       }
       if (now - begun > (asking_ ? kSteadyRoundMax : kShortRoundMax) && display_.due(now)) {
-        const auto behind = static_cast<int64_t>(std::max(end.offset, state.end.offset) - reader_.fed());
+        const auto behind = static_cast<int64_t>(std::max(end.offset, state.end.offset) - stream.replayed());
         withdraw_question();
         display_.show(concat("replaying  ", bytes_text(behind), " behind"), now);
       }
-      const uint64_t before = reader_.fed();
-      if (Status replayed = replay_piece(link, state.end.offset); !replayed.ok()) return replayed;
-      if (reader_.fed() > before) moved_at = io::read_mono();
+      const bool has_more = stream.replayed() < state.end.offset;
+      if (!has_more) stream.link().wait_beyond(state.end.offset, kFollowPollEvery);
+      if (Status done = has_more ? stream.replay_piece(state.end.offset) : replay_.settle(); !done.ok()) return done;
+      if (has_more) moved_at = io::read_mono();
     }
-  }
-
-  Status replay_piece(ReplicaLink& link, uint64_t stored_end) {
-    if (reader_.fed() == stored_end) {
-      link.wait_beyond(stored_end, kFollowPollEvery);
-      return replay_.settle();
-    }
-    const Result<std::string> piece = link.read(reader_.fed(), stored_end);
-    if (!piece) return piece.status();
-    Status added;
-    const Status read =
-        reader_.feed(*piece, [&](std::span<const std::string_view> words) { return added = replay_.add(words); });
-    return read.ok() || !added.ok() ? added : at_server(read);
   }
 
   // Ends the line of the question. It is asked again when the import has caught up.
@@ -156,69 +212,131 @@ class Follower {
     if (std::exchange(asking_, false)) print_now("\n");
   }
 
-  void report_resumptions(uint64_t count) {
+  void report_resumptions() {
+    uint64_t count = 0;
+    for (FollowedStream& stream : streams_) count += stream.link().state().resumptions;
     if (std::exchange(resumptions_, count) == count) return;
     display_.end();
     withdraw_question();
     print_now("the link to the old server broke, and was resumed without loss\n");
   }
 
-  Status cut_over(ReplicaLink& link) {
-    display_.end();
-    if (Status read = old_.read_settings(); !read.ok()) return at_server(read);
-    interrupts_.emplace();
-    // This line comes first, so that the operator has it even if the process is killed.
-    print_now(
-        concat("closing the old server for writes; this command opens it again:\n  ", old_.reopen_command(), '\n'));
-    const Micros closed_at = io::read_mono();
-    const Status status = close_and_finish(link);
-    display_.end();
-    if (!status.ok())
-      return {status.code(), concat("the cut-over failed: ", without_error_code(status.message()), '\n', reopen())};
-    const Millis paused = (io::read_mono() - closed_at) / kMicrosPerMilli;
-    print_now(concat("cut over in ", paused, " ms; point the clients at Chainring now\n"));
-    print_now(replay_.totals().text(duration_text(io::read_mono() - begun_)));
+  Status follow_until_quiet() {
+    for (;;) {
+      if (Status followed = follow(); !followed.ok()) return followed;
+      if (Status waited = wait_for_quiet(); !waited.ok()) return waited;
+      display_.end();
+      if (is_quiet_ || command_.cut_over) break;
+      print_now("clients still write to the old server, so the import has not cut over\n");
+    }
+    if (Status finished = finish(); !finished.ok()) return finished;
+    if (!is_quiet_) return {};
+    print_now("cut over; point the clients at Chainring now\n");
+    print_now("the old server was not closed, and the cluster misses any later writes to it\n");
     return {};
   }
 
-  Status close_and_finish(ReplicaLink& link) {
-    if (Status closed = old_.close(); !closed.ok()) return at_server(closed);
-    const Result<StreamPosition> end = old_.position();
-    if (!end) return at_server(end.status());
-    const Result<bool> reached = replay_to(link, *end);
-    if (!reached) return reached.status();
-    if (!*reached) return at_server({ErrorCode::unavailable, "it has restarted, or another server has replaced it"});
-    if (Status finished = replay_.finish(); !finished.ok()) return finished;
-    const Status still_closed = old_.check_closed();
-    return still_closed.ok() ? still_closed : at_server(still_closed);
+  [[nodiscard]] uint64_t client_writes() const {
+    uint64_t count = 0;
+    for (const FollowedStream& stream : streams_) count += stream.client_writes();
+    return count;
   }
 
-  // Returns what the operator has to know.
+  Status wait_for_quiet() {
+    const Micros begun = io::read_mono();
+    for (Micros written_at = begun; !is_quiet_ && written_at - begun < kQuietWaitMax;) {
+      streams_.front().link().wait_beyond(UINT64_MAX, kFollowPollEvery);
+      const uint64_t before = client_writes();
+      const Micros asked_at = io::read_mono();
+      const Result<bool> reached = replay_round();
+      if (!reached) return reached.status();
+      if (client_writes() != before) written_at = io::read_mono();
+      is_quiet_ = *reached && asked_at - written_at >= kQuietTime;
+    }
+    return {};
+  }
+
+  Status at_each_server(Status (OldServer::*step)()) {
+    for (OldServer& server : source_.servers()) {
+      if (Status done = (server.*step)(); !done.ok()) return server.fault(done);
+    }
+    return {};
+  }
+
+  Status follow_and_close() {
+    if (Status followed = follow(); !followed.ok()) return followed;
+    display_.end();
+    if (Status read = at_each_server(&OldServer::read_settings); !read.ok()) return read;
+    interrupts_.emplace();
+    // These lines come first, so that the operator has them even if the process is killed.
+    print_now(streams_.size() == 1 ? "closing the old server for writes; this command opens it again:\n"
+                                   : "closing the old servers for writes; these commands open them again:\n");
+    for (const OldServer& server : source_.servers()) print_now(concat("  ", server.reopen_command(), '\n'));
+    const Micros closed_at = io::read_mono();
+    const Status status = close_and_finish();
+    display_.end();
+    if (!status.ok())
+      return {status.code(), concat("the cut-over failed: ", without_error_code(status.message()), reopen())};
+    const Millis paused = (io::read_mono() - closed_at) / kMicrosPerMilli;
+    print_now(concat("cut over in ", paused, " ms; point the clients at Chainring now\n"));
+    return {};
+  }
+
+  Status close_and_finish() {
+    if (Status closed = at_each_server(&OldServer::close); !closed.ok()) return closed;
+    const Result<bool> reached = replay_round();
+    if (!reached) return reached.status();
+    if (!*reached) return {ErrorCode::unavailable, "the old server has restarted, or another server has replaced it"};
+    if (Status finished = finish(); !finished.ok()) return finished;
+    return at_each_server(&OldServer::check_closed);
+  }
+
+  // REQUIRES: the last round is replayed.
+  Status finish() {
+    Status status = source_.check_slots();
+    if (status.ok()) status = replay_.check_evictions();
+    if (status.ok() && replay_.evicted_keys() > 0) status = repair_.run(source_, replay_);
+    return status.ok() ? replay_.finish() : status;
+  }
+
+  // Returns the lines that the operator has to read.
   std::string reopen() {
-    const Status opened = old_.reopen();
-    if (opened.ok()) return "the old server accepts writes again";
-    return concat("the old server may still REFUSE WRITES (", opened.message(), "); open it with:\n  ",
-                  old_.reopen_command());
+    std::string lines;
+    for (OldServer& server : source_.servers()) {
+      const Status opened = server.reopen();
+      if (opened.ok()) continue;
+      append_text(lines, "\nthe old server may still REFUSE WRITES (", opened.message(), "); open it with:\n  ",
+                  server.reopen_command());
+    }
+    return lines.empty() ? "\nthe old server accepts writes again" : lines;
   }
 
   ImportTarget& target_;
-  const RedisEndpoint& server_;
+  Source& source_;
   const ImportCommand& command_;
   const Micros begun_ = io::read_mono();
-  OldServer old_;
   Replay replay_;
-  CommandReader reader_;  // its offsets are those of the old server
+  EvictionRepair repair_;
+  std::deque<FollowedStream> streams_;  // one for each server
   PolledConsent answer_;
-  bool asking_ = false;  // the question is the last output, and has no answer yet
+  bool closes_ = true;     // the import can close all servers
+  bool is_quiet_ = false;  // it cannot, but their writers have stopped
+  bool asking_ = false;    // the question is the last output, and has no answer yet
   ProgressDisplay display_;
-  std::optional<Interrupts> interrupts_;  // from the cut-over on
+  std::optional<Interrupts> interrupts_;  // from when the servers are closed
   uint64_t resumptions_ = 0;              // that are reported
 };
 
 }  // namespace
 
-Status follow_server(ImportTarget& target, const RedisEndpoint& server, const ImportCommand& command) {
-  return Follower(target, server, command).run();
+Result<bool> follow_source(ImportTarget& target, Source& source, const ImportCommand& command) {
+  Follower follower(target, source, command);
+  if (const Status connected = follower.connect(); !connected.ok()) {
+    print_now(concat("cannot follow as a replica: ", connected.message(), '\n'));
+    return false;
+  }
+  if (Status done = follower.run(); !done.ok()) return done;
+  return true;
 }
 
 }  // namespace chainring::cli

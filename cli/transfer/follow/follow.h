@@ -1,16 +1,19 @@
-// `chainring import --from`: follows a running Redis or Valkey server as a replica, and cuts over to the cluster.
+// `chainring import --from`: follows running Redis or Valkey servers as a replica, and cuts over to the cluster.
 //
-// The cut-over closes the old server for writes, replays its stream to the end, and writes the locks [cut-over]. The
-// command that reopens the server is printed before it is closed. If the cut-over fails, the import reopens it.
+// The cut-over closes the old servers for writes, replays their streams to the end, and writes the locks [cut-over].
+// The commands that reopen the servers are printed before they are closed. If the cut-over fails, the import reopens
+// them. If a server cannot be closed, the operator stops the writers instead [operator-cuts-over].
 //
-// Thread-safety: none. It blocks SIGINT and SIGTERM from the cut-over on.
+// Thread-safety: none. It blocks SIGINT and SIGTERM before it closes a server.
 #pragma once
 
 #include "cli/command_line.h"
 #include "cli/transfer/import_target.h"
+#include "cli/transfer/source/source.h"
 
 namespace chainring::cli {
 
-[[nodiscard]] Status follow_server(ImportTarget& target, const RedisEndpoint& server, const ImportCommand& command);
+// Returns false if a server does not accept the import as a replica. It has then printed why, and written nothing.
+[[nodiscard]] Result<bool> follow_source(ImportTarget& target, Source& source, const ImportCommand& command);
 
 }  // namespace chainring::cli

@@ -1,5 +1,6 @@
 #include "cli/transfer/follow/replica_link.h"
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 
@@ -20,6 +21,8 @@ constexpr Micros kAcknowledgeEvery = 100 * kMicrosPerMilli;
 constexpr Micros kLinkSilenceMax = 60 * kMicrosPerSecond;
 constexpr Micros kReconnectTimeMax = 60 * kMicrosPerSecond;
 constexpr int kSnapshotAttemptsMax = 3;
+constexpr Millis kArrivalPrecision = 10;
+constexpr size_t kArrivalsMax = 500'000;
 constexpr size_t kPsyncReplyBytesMax = 4096;
 constexpr uint64_t kUnreadCommandBytesMax = uint64_t{64} << 30;
 constexpr uint64_t kDiscardEveryBytes = uint64_t{16} << 20;
@@ -73,17 +76,38 @@ void ReplicaLink::release_snapshot() {
   update([](State& state) { state.snapshot.reset(); });
 }
 
-Result<std::string> ReplicaLink::read(uint64_t offset, uint64_t end) {
+Result<ReplicaLink::Piece> ReplicaLink::read(uint64_t offset, uint64_t end) {
   const uint64_t begin = state().begin;
   if (offset - begin >= discarded_ + kDiscardEveryBytes) commands_->discard_before(discarded_ = offset - begin);
-  return commands_->read(offset - begin, end - begin);
+  std::unique_lock lock(mutex_);
+  while (arrivals_.front().end <= offset) arrivals_.pop_front();
+  const Arrival arrival = arrivals_.front();
+  lock.unlock();
+  Result<std::string> bytes = commands_->read(offset - begin, std::min(end, arrival.end) - begin);
+  if (!bytes) return bytes.status();
+  return Piece{*std::move(bytes), arrival.at};
+}
+
+void ReplicaLink::note_arrival(uint64_t end) {
+  const Millis now = io::read_clocks().wall;
+  update([&](State& state) {
+    state.end.offset = end;
+    // Bytes that lose their own time get a later one, so no TTL becomes shorter.
+    const bool is_close = !arrivals_.empty() && arrivals_.back().at / kArrivalPrecision == now / kArrivalPrecision;
+    if (is_close || arrivals_.size() == kArrivalsMax) arrivals_.pop_back();
+    arrivals_.push_back({end, now});
+  });
 }
 
 void ReplicaLink::run() {
   broken_at_ = io::read_mono();
   Status failure = use_one_connection();
+  int hang_ups = 0;
   while (!stopping_ && may_pass(failure) && (has_snapshot_ || snapshots_begun_ < kSnapshotAttemptsMax) &&
          io::read_mono() - broken_at_ < kReconnectTimeMax) {
+    // Some proxies refuse a command by closing the connection.
+    if (snapshots_begun_ == 0 && failure.code() == ErrorCode::outcome_unknown) ++hang_ups;
+    if (hang_ups == kSnapshotAttemptsMax) break;
     std::unique_lock lock(mutex_);
     changed_.wait_for(lock, std::chrono::milliseconds(kLinkPollEvery), [&] { return stopping_.load(); });
     lock.unlock();
@@ -143,6 +167,7 @@ Status ReplicaLink::receive_snapshot(RedisClient& client, std::string_view reply
   const Result<std::shared_ptr<TemporaryFile>> file = TemporaryFile::create();
   if (!file) return file.status();
   ++snapshots_begun_;
+  update([](State& state) { state.is_accepted = true; });
   SyncStream stream(SyncStream::Sender::redis);
   for (std::string_view nothing;;) {
     const Result<std::string> piece = stream.feed(input);
@@ -177,7 +202,7 @@ Status ReplicaLink::receive_commands(RedisClient& client, std::string& input) {
       if (Status written = commands_->append(input); !written.ok()) return written;
       offset += input.size();
       input.clear();
-      update([&](State& state) { state.end.offset = offset; });
+      note_arrival(offset);
     }
     if (const Micros now = io::read_mono(); unsent.empty() && now >= acknowledge_at) {
       acknowledgement.clear();

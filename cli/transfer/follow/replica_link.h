@@ -7,13 +7,14 @@
 
 #include <atomic>
 #include <condition_variable>
+#include <deque>
 #include <memory>
 #include <mutex>
 #include <string>
 #include <thread>
 
-#include "cli/transfer/follow/old_server.h"
 #include "cli/transfer/input/temporary_file.h"
+#include "cli/transfer/source/old_server.h"
 
 namespace chainring::cli {
 
@@ -21,11 +22,16 @@ class ReplicaLink {
  public:
   struct State {
     Status failure;                           // once it is set, the link has stopped for good
+    bool is_accepted = false;                 // the server has agreed to send a snapshot
     uint64_t snapshot_bytes = 0;              // received so far
     std::shared_ptr<TemporaryFile> snapshot;  // set from when it is complete until release_snapshot()
     uint64_t begin = 0;                       // the offset at which the commands begin; set with `snapshot`
     StreamPosition end;                       // of the commands that are stored
     uint64_t resumptions = 0;                 // how often the server has continued after a broken link
+  };
+  struct Piece {
+    std::string bytes;
+    Millis arrived_at = 0;  // a time of day
   };
 
   // `commands` must be empty.
@@ -40,10 +46,15 @@ class ReplicaLink {
   void wait_beyond(uint64_t offset, Millis how_long);
   void release_snapshot();
   // The next stored commands from `offset` on, up to `end` at most. Those before `offset` cannot be read again.
-  // REQUIRES: the snapshot is complete, and begin <= offset <= end.
-  [[nodiscard]] Result<std::string> read(uint64_t offset, uint64_t end);
+  // REQUIRES: the snapshot is complete, and begin <= offset < end <= state().end.offset.
+  [[nodiscard]] Result<Piece> read(uint64_t offset, uint64_t end);
 
  private:
+  struct Arrival {
+    uint64_t end;  // an offset
+    Millis at;
+  };
+
   // The following functions run on the link's thread. The codes unavailable and outcome_unknown mean that another
   // connection may succeed.
   void run();
@@ -53,6 +64,7 @@ class ReplicaLink {
   [[nodiscard]] Status receive_commands(RedisClient& client, std::string& input);
   // Exchanges bytes once. Fails if the link is stopping, or if the server has been silent for too long.
   [[nodiscard]] Status exchange(RedisClient& client, std::string_view& output, std::string& input);
+  void note_arrival(uint64_t end);
   void update(const auto& change);
 
   const RedisEndpoint server_;
@@ -61,7 +73,8 @@ class ReplicaLink {
   std::atomic<uint64_t> discarded_ = 0;  // bytes of `commands_`
   std::mutex mutex_;
   std::condition_variable changed_;
-  State state_;  // guarded by `mutex_`
+  State state_;                   // guarded by `mutex_`
+  std::deque<Arrival> arrivals_;  // of the unread commands; guarded by `mutex_`
 
   // Only the link's thread uses these.
   bool has_snapshot_ = false;

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/cluster/coordinator_survey.h"
 #include "cli/cluster/redis_client.h"
 
 namespace chainring::cli {
@@ -25,9 +26,27 @@ class OldServer {
  public:
   explicit OldServer(RedisEndpoint endpoint) : endpoint_(std::move(endpoint)) {}
 
-  // Checks that the server can be followed, and that close() will be allowed.
-  [[nodiscard]] Status check();
-  // The present end of its stream. Fails with invalid_argument if the server is a replica.
+  [[nodiscard]] const RedisEndpoint& endpoint() const { return endpoint_; }
+  // Puts the server's address before the message. The errors of the other methods do not have it.
+  [[nodiscard]] Status fault(const Status& error) const;
+  // Connects again once if the connection is lost, so the command must be safe to repeat.
+  [[nodiscard]] Result<RedisReply> ask(const std::vector<std::string>& words);
+
+  // Logs in, and reads INFO if the user may. All methods below require that it has succeeded.
+  [[nodiscard]] Status examine();
+  // A field of that INFO, or an empty text.
+  [[nodiscard]] std::string told(std::string_view name) const { return info_field(info_, name); }
+  // Both are false if the server has not told.
+  [[nodiscard]] bool is_replica() const { return told("role") == "slave"; }
+  [[nodiscard]] bool is_before_redis_7() const { return major_version().value_or(7) < 7; }
+  // Whether a password was given although the server has none.
+  [[nodiscard]] bool ignores_password() const { return client_ && client_->was_password_needless(); }
+
+  // Checks what following needs, except for PSYNC itself.
+  [[nodiscard]] Status check_followable();
+  // Checks that close() will be allowed, and will stop the writes.
+  [[nodiscard]] Status check_closable();
+  // The present end of its stream. Fails with invalid_argument if a master has become a replica.
   [[nodiscard]] Result<StreamPosition> position();
 
   // Reads the settings that close() changes and reopen() restores.
@@ -42,12 +61,15 @@ class OldServer {
   [[nodiscard]] std::string reopen_command() const;
 
  private:
-  // Connects again once if the connection is lost, so the command must be safe to repeat.
-  [[nodiscard]] Result<RedisReply> ask(const std::vector<std::string>& words);
-  [[nodiscard]] Result<uint64_t> setting(const std::string& name);
-  [[nodiscard]] std::vector<std::string> config_set(uint64_t replicas, uint64_t lag) const;
+  using Commands = std::vector<std::vector<std::string>>;
 
-  const RedisEndpoint endpoint_;
+  [[nodiscard]] std::optional<uint64_t> major_version() const;
+  [[nodiscard]] Status run(const Commands& commands);
+  [[nodiscard]] Result<uint64_t> setting(const std::string& name);
+  [[nodiscard]] Commands config_set(uint64_t replicas, uint64_t lag) const;
+
+  RedisEndpoint endpoint_;
+  std::string info_;
   std::optional<RedisClient> client_;
   uint64_t replicas_ = 0, lag_ = 0;  // min-replicas-to-write and min-replicas-max-lag of the open server
 };

@@ -1,24 +1,17 @@
-#include "cli/transfer/follow/old_server.h"
+#include "cli/transfer/source/old_server.h"
 
 #include "base/text.h"
 #include "base/utf8.h"
 #include "cli/console/phrases.h"
-#include "cli/transfer/follow/server_url.h"
+#include "cli/transfer/source/server_url.h"
 
 namespace chainring::cli {
 namespace {
 
 constexpr Millis kOldServerTimeout = 15'000;
-constexpr uint64_t kFollowedMajorVersionMin = 7;  // earlier servers send some TTLs as relative times
+constexpr uint64_t kFollowedMajorVersionMin = 6;  // earlier servers may send scripts instead of their writes
 constexpr uint64_t kUnreachableReplicas = 1'000'000;
 constexpr char kReplicasSetting[] = "min-replicas-to-write", kLagSetting[] = "min-replicas-max-lag";
-
-std::string_view info_field(std::string_view info, std::string_view name) {
-  const size_t at = info.find(concat('\n', name, ':'));
-  if (at == std::string_view::npos) return {};
-  info.remove_prefix(at + name.size() + 2);
-  return info.substr(0, info.find('\r'));
-}
 
 Status not_followed(std::string message) { return {ErrorCode::invalid_argument, std::move(message)}; }
 
@@ -58,47 +51,59 @@ Result<RedisReply> OldServer::ask(const std::vector<std::string>& words) {
   Result<RedisClient> connected = connect_to_old_server(endpoint_);
   if (!connected) return connected.status();
   Result<RedisReply> reply = connected->command(words);
-  if (reply) client_ = *std::move(connected);
+  if (reply || reply.status().code() != ErrorCode::outcome_unknown) client_ = *std::move(connected);
   return reply;
 }
 
-Status OldServer::check() {
+Status OldServer::fault(const Status& error) const {
+  return {error.code(), concat("the server at ", address_text(endpoint_), ": ", without_error_code(error.message()))};
+}
+
+Status OldServer::examine() {
   const Result<RedisReply> info = ask({"INFO"});
-  if (!info && info.status().message().starts_with("NOAUTH")) {
+  const std::string error(info.status().message());
+  if (error.starts_with("NOAUTH")) {
     return {ErrorCode::permission_denied, concat("it needs a password; put it into ", kFromPasswordVariable)};
   }
+  if (error.starts_with("NOPERM") || error.starts_with("ERR unknown command")) return {};
   if (!info) return with_tls_advice(info.status());
-  if (!info_field(info->text, "chainring_role").empty()) {
-    return not_followed("it is a Chainring process, which has no replication stream; use chainring export");
-  }
-  const std::string_view version = info_field(info->text, "redis_version");
-  if (parse_uint(version.substr(0, version.find('.'))).value_or(0) < kFollowedMajorVersionMin) {
-    return not_followed(concat("its version is '", printable(version),
-                               "', but --from needs Redis 7.0 or later, or Valkey; import an RDB file instead"));
-  }
-  if (info_field(info->text, "cluster_enabled") == "1") {
-    return not_followed(
-        "it is a node of a Redis Cluster, which --from cannot follow; import the RDB files of all masters instead");
-  }
-  if (const Result<StreamPosition> end = position(); !end) return end.status();
+  info_ = info->text;
+  if (!told("chainring_role").empty()) return not_followed("it is a Chainring process; use chainring export");
+  if (!told("sentinel_masters").empty()) return not_followed("it is a Sentinel; give --from the master or a replica");
+  return {};
+}
+
+std::optional<uint64_t> OldServer::major_version() const {
+  const std::string version = info_field(info_, "redis_version");
+  return parse_uint(version.substr(0, version.find('.')));
+}
+
+Status OldServer::check_followable() {
+  if (info_.empty()) return not_followed("it refuses INFO");
+  if (major_version().value_or(0) >= kFollowedMajorVersionMin) return position().status();
+  return not_followed(concat("its version '", printable(told("redis_version")), "' is older than Redis 6"));
+}
+
+Status OldServer::check_closable() {
+  if (is_replica()) return not_followed("it is a replica");
   // Setting the present value changes nothing, and shows whether the user may do it.
   const Result<uint64_t> replicas = setting(kReplicasSetting);
   const Status allowed =
       replicas ? ask({"CONFIG", "SET", kReplicasSetting, concat(*replicas)}).status() : replicas.status();
   if (allowed.ok()) return {};
-  return {allowed.code(), concat("the cut-over needs CONFIG GET and CONFIG SET: ", allowed.message())};
+  return {allowed.code(), concat("it refuses CONFIG GET or CONFIG SET: ", without_error_code(allowed.message()))};
 }
 
 Result<StreamPosition> OldServer::position() {
   const Result<RedisReply> info = ask({"INFO", "replication"});
   // A server that runs a long script answers BUSY for a while.
   if (!info) return Status(ErrorCode::unavailable, std::string(info.status().message()));
-  if (info_field(info->text, "role") != "master") {
-    return not_followed("it is a replica, so the cut-over could not stop the writes; give --from the master");
+  if (!is_replica() && info_field(info->text, "role") != "master") {
+    return not_followed("it is not a master any more, so the cut-over could not stop the writes");
   }
   const std::optional<uint64_t> offset = parse_uint(info_field(info->text, "master_repl_offset"));
   if (!offset) return not_followed("it does not report its replication offset");
-  return StreamPosition{std::string(info_field(info->text, "master_replid")), *offset};
+  return StreamPosition{info_field(info->text, "master_replid"), *offset};
 }
 
 Result<uint64_t> OldServer::setting(const std::string& name) {
@@ -121,16 +126,25 @@ Status OldServer::read_settings() {
 }
 
 // A lag of 0 switches the check of the replicas off, so only then the lag has to change as well.
-std::vector<std::string> OldServer::config_set(uint64_t replicas, uint64_t lag) const {
-  std::vector<std::string> words = {"CONFIG", "SET", kReplicasSetting, concat(replicas)};
-  if (lag_ == 0) words.insert(words.end(), {kLagSetting, concat(lag)});
-  return words;
+OldServer::Commands OldServer::config_set(uint64_t replicas, uint64_t lag) const {
+  Commands commands(1, {"CONFIG", "SET", kReplicasSetting, concat(replicas)});
+  if (lag_ != 0) return commands;
+  if (is_before_redis_7()) commands.push_back({"CONFIG", "SET"});  // it takes one setting at a time
+  commands.back().insert(commands.back().end(), {kLagSetting, concat(lag)});
+  return commands;
+}
+
+Status OldServer::run(const Commands& commands) {
+  for (const std::vector<std::string>& words : commands) {
+    if (const Result<RedisReply> reply = ask(words); !reply) return reply.status();
+  }
+  return {};
 }
 
 // CLIENT PAUSE would not do, because it ends by itself.
-Status OldServer::close() { return ask(config_set(kUnreachableReplicas, 1)).status(); }
+Status OldServer::close() { return run(config_set(kUnreachableReplicas, 1)); }
 
-Status OldServer::reopen() { return ask(config_set(replicas_, lag_)).status(); }
+Status OldServer::reopen() { return run(config_set(replicas_, lag_)); }
 
 Status OldServer::check_closed() {
   const Result<uint64_t> replicas = setting(kReplicasSetting);
@@ -141,10 +155,13 @@ Status OldServer::check_closed() {
 std::string OldServer::reopen_command() const {
   const bool needs_password = !endpoint_.password.empty();
   const TlsOptions& tls = endpoint_.tls;
-  return concat("redis-cli -h ", endpoint_.host, " -p ", endpoint_.port, tls.is_used() ? " --tls" : "",
-                shell_option("--cacert", tls.cacert), shell_option("--cert", tls.cert), shell_option("--key", tls.key),
-                shell_option("--sni", tls.sni), shell_option("--user", endpoint_.user),
-                needs_password ? " --askpass " : " ", join_with(" ", config_set(replicas_, lag_)));
+  const std::string client = concat(
+      "redis-cli -h ", endpoint_.host, " -p ", endpoint_.port, tls.is_used() ? " --tls" : "",
+      shell_option("--cacert", tls.cacert), shell_option("--cert", tls.cert), shell_option("--key", tls.key),
+      shell_option("--sni", tls.sni), shell_option("--user", endpoint_.user), needs_password ? " --askpass " : " ");
+  std::vector<std::string> lines;
+  for (const auto& words : config_set(replicas_, lag_)) lines.push_back(client + join_with(" ", words));
+  return join_with(" && ", lines);
 }
 
 }  // namespace chainring::cli

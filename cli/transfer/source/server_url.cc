@@ -1,4 +1,4 @@
-#include "cli/transfer/follow/server_url.h"
+#include "cli/transfer/source/server_url.h"
 
 #include <algorithm>
 #include <cctype>
@@ -46,11 +46,7 @@ Status parse_host_and_port(std::string_view text, RedisEndpoint& server) {
   const bool is_ipv6 = text.starts_with('[') && text.find(']') != std::string_view::npos;
   const size_t host_end = is_ipv6 ? text.find(']') + 1 : std::min(text.find(':'), text.size());
   server.host = is_ipv6 ? text.substr(1, host_end - 2) : text.substr(0, host_end);
-  const auto is_allowed = [](unsigned char c) {
-    return std::isalnum(c) != 0 || std::string_view(".-_:%").find(static_cast<char>(c)) != std::string_view::npos;
-  };
-  if (server.host.empty() || !std::ranges::all_of(server.host, is_allowed))
-    return invalid_url("the URL has no valid host");
+  if (!is_valid_host(server.host)) return invalid_url("the URL has no valid host");
   server.port = kRedisPort;
   if (host_end == text.size()) return {};
   const uint64_t port = text[host_end] == ':' ? parse_uint(text.substr(host_end + 1)).value_or(0) : 0;
@@ -78,6 +74,13 @@ Result<RedisEndpoint> parse_server_url(std::string_view url, const std::string& 
   }
   if (Status parsed = parse_host_and_port(url, server); !parsed.ok()) return parsed;
   return server;
+}
+
+bool is_valid_host(std::string_view host) {
+  const auto is_allowed = [](unsigned char c) {
+    return std::isalnum(c) != 0 || std::string_view(".-_:%").find(static_cast<char>(c)) != std::string_view::npos;
+  };
+  return !host.empty() && std::ranges::all_of(host, is_allowed);
 }
 
 std::string address_text(const RedisEndpoint& server) {

@@ -18,6 +18,9 @@ inline constexpr char kFromPasswordVariable[] = "CHAINRING_FROM_PASSWORD";
 [[nodiscard]] Result<RedisEndpoint> parse_server_url(std::string_view url, const std::string& user,
                                                      const std::string& password);
 
+// Whether it has only the characters of names and addresses, which are safe in a shell.
+[[nodiscard]] bool is_valid_host(std::string_view host);
+
 // "host:port", for messages.
 [[nodiscard]] std::string address_text(const RedisEndpoint& server);
 
