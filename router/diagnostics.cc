@@ -5,6 +5,7 @@
 #include "ring/explain.h"
 #include "router/route/router_readiness.h"
 #include "session/client/limits.h"
+#include "session/diagnostics/port_statistics.h"
 #include "session/diagnostics/slow_log.h"
 
 namespace chainring::router {
@@ -133,6 +134,9 @@ void Diagnostics::info(std::string_view section, session::InfoWriter& out) const
       out.field(concat("db", db), concat("keys=", sum.keys, ",expires=", sum.expires, ",avg_ttl=", average_ttl,
                                          ",subexpiry=", sum.subexpiry));
     }
+  } else if (section == "reads") {
+    out.field("from_heads", static_cast<int64_t>(dispatcher_.reads().at_heads));
+    out.field("from_others", static_cast<int64_t>(dispatcher_.reads().at_others));
   } else if (section == "append-log") {
     append_logs_info(table_, out);
   } else if (section == "chainring") {
@@ -144,8 +148,9 @@ void Diagnostics::info(std::string_view section, session::InfoWriter& out) const
     out.field("chainring_nodes_linked", static_cast<int64_t>(links_.open_node_lanes().size()));
     out.field("chainring_outstanding", static_cast<int64_t>(dispatcher_.outstanding()));
     out.field("chainring_parked_bytes", static_cast<int64_t>(dispatcher_.parked_bytes()));
-    out.field("chainring_reads_from_heads", static_cast<int64_t>(dispatcher_.reads().at_heads));
-    out.field("chainring_reads_from_others", static_cast<int64_t>(dispatcher_.reads().at_others));
+    const auto& of_port = clients_.statistics().sum().numbers;
+    out.field("chainring_reads_from_heads", of_port[session::PortFigures::kReadsFromHeads]);
+    out.field("chainring_reads_from_others", of_port[session::PortFigures::kReadsFromOthers]);
     for (const Lane* const lane : links_.open_node_lanes()) {
       const protocol::AnswerTimes reads = lane->times().recent(false);
       const protocol::AnswerTimes writes = lane->times().recent(true);

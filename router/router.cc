@@ -1,5 +1,6 @@
 #include "router/router.h"
 
+#include "base/hex_id.h"
 #include "base/settings/stop_deadline.h"
 #include "base/text.h"
 #include "peer/name_taken.h"
@@ -87,6 +88,7 @@ void Router::accept(ConnId conn) {
   agenda_.wake_all();
   if (ports_closed()) return transport_.close(conn);
   (sentinel_port_.has_accepted(conn) ? sentinel_port_.clients() : clients_).accepted(conn, now_);
+  hand_over_.on_accepted(conn);
 }
 
 void Router::request_stop(Now now) {
@@ -97,11 +99,10 @@ void Router::request_stop(Now now) {
   stop_by_ = std::min(now.mono + timeout, stop_deadline(settings_, now.mono));  // [stop-in-time]
   const Micros limit = stop_by_ - now.mono;
   requests_.exports().request_stop(now.mono);
-  leader_.begin_draining(now.mono);
+  hand_over_.begin(now.mono, links_.lease(), limit / 2);  // the rest is for the requests in flight
   sentinel_.tick(now.mono);
-  if (!sentinel_.choice().has_others()) return close_ports();
+  if (!hand_over_.in_progress()) return close_ports();
   log_.info("stopping: sending Sentinel clients to the other routers");
-  hand_over_.begin(now.mono + std::min(links_.lease(), limit / 2));  // the rest is for the requests in flight
 }
 
 void Router::close_ports() {

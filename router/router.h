@@ -107,7 +107,7 @@ class Router final : public Process, private Links::Handler {
   Diagnostics diagnostics_{clients_, links_, dispatcher_, table_, operations_, settings_};
   Sentinel sentinel_{clients_, links_, leader_, settings_, log_};
   SentinelPort sentinel_port_;
-  HandOver hand_over_{clients_, sentinel_.choice()};
+  HandOver hand_over_{clients_, sentinel_, leader_};
   Operations operations_;  // last: operations use the other parts when they are destroyed
 };
 

@@ -20,9 +20,8 @@ void Router::fill_agenda() {
   const auto continue_operations = [this] {
     operations_.for_each_wide([&](Operation& operation) { operation.tick(now_.mono); });
     backpressure_.tick();
-    if (hand_over_.tick(now_.mono)) close_ports();
   };
-  const auto operations_due = [this] { return std::min(backpressure_.next_tick(now_.mono), hand_over_.next_tick()); };
+  const auto operations_due = [this] { return backpressure_.next_tick(now_.mono); };
   agenda_.add(kOperations, {"operations", all, continue_operations, operations_due});
 
   const auto serve_clients = [this] {
@@ -32,11 +31,14 @@ void Router::fill_agenda() {
   agenda_.add(kClients, {"clients", itself, serve_clients, [this] { return clients_.next_tick(); }});
 
   const auto serve_sentinel = [this] {
+    if (hand_over_.tick(now_.mono)) close_ports();
     sentinel_port_.clients().begin_turn(now_);
     sentinel_port_.flush(now_);
     sentinel_.tick(now_.mono);
   };
-  const auto sentinel_due = [this] { return std::min(sentinel_.next_tick(), sentinel_port_.clients().next_tick()); };
+  const auto sentinel_due = [this] {
+    return std::min({hand_over_.next_tick(), sentinel_.next_tick(), sentinel_port_.clients().next_tick()});
+  };
   agenda_.add(kSentinel, {"sentinel", all, serve_sentinel, sentinel_due});
 
   const auto send_messages = [this] {

@@ -97,7 +97,8 @@ Clients::Clients(Settings& settings, Transport& transport, Random& random, Log& 
       sleepers_(std::make_unique<Sleepers>(env_, *connections_)),
       transactions_(std::make_unique<Transactions>(
           env_, *connections_, *tracking_,
-          [this](const Client& client, auto args) { return run(client.id, args, client.options.resp); })) {
+          [this](const Client& client, auto args) { return run(client.id, args, client.options.resp); })),
+      statistics_(std::make_unique<PortStatistics>(*this)) {
   // Without a peer secret there are no users to wait for [secret-first].
   if (settings.text(Setting::peer_secret).empty()) users_.note_leader();
   if (facts_.take_config_setter) facts_.take_config_setter([this](auto pairs) { set_own_settings(pairs); });
@@ -467,6 +468,7 @@ bool Clients::is_next(Ticket ticket) const {
 
 void Clients::script_ran(Ticket ticket, const protocol::ScriptRan& ran) {
   monitors_->show_script(ran);
+  for (const protocol::ScriptRan::Failure& failure : ran.failed) connections_->counters().count_in_script(failure);
   if (!ran.omits_reads) tracking_->script_read(ticket, ran);
   const Client* const client = ran.refused.empty() ? nullptr : connections_->find(ticket.client);
   for (const protocol::ScriptRan::Refusal& refusal : ran.refused) {
@@ -537,6 +539,7 @@ void Clients::resume_all() {
 void Clients::flush(Now now) {
   now_ = now;
   connections_->recent().sample(connections_->counters(), now.mono);
+  statistics_->tick(now.mono);
   pauses_->tick();
   logins_->tick();
   judge_->tick();
@@ -565,7 +568,8 @@ bool Clients::has_work() const {
 Micros Clients::next_tick() const {
   if (!waiting_for_turn_.empty() || (end_by_ != kNever && !winding_up_)) return 0;
   return std::min({connections_->next_tick(), limits_->next_tick(subscriptions_->clients() > 0), pauses_->next_tick(),
-                   logins_->next_tick(), judge_->next_tick(), blocked_->next_tick(), sleepers_->next_tick(), end_by_});
+                   logins_->next_tick(), judge_->next_tick(), blocked_->next_tick(), sleepers_->next_tick(),
+                   statistics_->next_tick(), end_by_});
 }
 
 }  // namespace chainring::session

@@ -28,6 +28,7 @@ class Limits;
 class Logins;
 class Monitors;
 class Pauses;
+class PortStatistics;
 class RefusalLog;
 class Revocations;
 class SettingOverrides;
@@ -36,6 +37,7 @@ class SlowLog;
 class Subscriptions;
 class Tracking;
 class Transactions;
+class WorkerBoard;
 
 // Facts of the role and its process. The views and `figures` outlive the Clients.
 struct RoleFacts {
@@ -76,6 +78,7 @@ struct RoleFacts {
   uint64_t (*read_entropy)() = nullptr;
   Micros started_at = 0;  // monotonic
   const ProcessFigures* figures = nullptr;
+  WorkerBoard* board = nullptr;    // not owned; nullptr unless the process is a worker of a router
   Allocator* allocator = nullptr;  // not owned; nullptr in the simulator and under sanitizers
   // The process exits when the role ends. The kernel then frees the keys at once, for which the role would need
   // seconds.
@@ -193,6 +196,7 @@ class Clients {
   [[nodiscard]] BlockedClients& blocked() const { return *blocked_; }
   [[nodiscard]] Pauses& pauses() const { return *pauses_; }
   [[nodiscard]] SettingOverrides& overrides() const { return *overrides_; }
+  [[nodiscard]] PortStatistics& statistics() const { return *statistics_; }
 
  private:
   enum class Verdict { executed, postponed, peer };
@@ -240,11 +244,11 @@ class Clients {
   const std::unique_ptr<SettingOverrides> overrides_;
   const std::unique_ptr<Sleepers> sleepers_;
   const std::unique_ptr<Transactions> transactions_;
+  const std::unique_ptr<PortStatistics> statistics_;
   uint64_t turn_ = 0;
   bool is_unusual_ = false;
   std::vector<ClientId> waiting_for_turn_;
   std::vector<std::string> peer_args_;
-  uint64_t resets_ = 0;      // see protocol::Shared
   Micros end_by_ = kNever;   // of end_by()
   bool winding_up_ = false;  // nothing more is read
   RequestBatch batch_;       // of the client that is being served

@@ -11,7 +11,7 @@ namespace chainring::session {
 
 void Clients::follow(const protocol::Shared& shared) {
   if (overrides_->apply(shared.settings, env_.settings, env_.log)) settings_changed();
-  if (std::exchange(resets_, shared.resets) != shared.resets) reset_statistics();
+  if (statistics_->follow_resets(shared.resets)) reset_statistics();
   pauses_->apply(shared);
 }
 
@@ -49,7 +49,7 @@ void Clients::settings_changed() {
 }
 
 void Clients::reset_statistics() {
-  connections_->counters() = {};
+  statistics_->reset();
   env_.backend.reset_stats();
 }
 

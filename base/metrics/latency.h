@@ -54,7 +54,7 @@ class LatencyHistogram {
   [[nodiscard]] uint64_t sum_us() const { return sum_us_; }
 
   // This part of all durations was not longer, in microseconds: as if those of a bucket were spread over it evenly. 0
-  // when nothing was counted. REQUIRES: 0 < part <= 1.
+  // when nothing was counted. REQUIRES: 0 <= part <= 1.
   [[nodiscard]] double quantile(double part) const {
     double left = part * static_cast<double>(count());
     double begin = 0;
@@ -66,6 +66,11 @@ class LatencyHistogram {
       begin = end;
     }
     return 0;
+  }
+
+  void fields(auto& a) {
+    for (uint64_t& count : counts_) a(count);
+    a(sum_us_);
   }
 
  private:

@@ -121,7 +121,7 @@ constexpr RedisSetting kRedisSettings[] = {
      "commandlog-large-reply-max-len commandlog-large-request-max-len commandlog-reply-larger-than "
      "commandlog-request-larger-than commandlog-slow-execution-max-len crash-log-enabled crash-memcheck-enabled "
      "disable-thp dual-channel-replication-enabled extended-redis-compatibility hash-seed ignore-warnings "
-     "io-threads-do-reads jemalloc-bg-thread key-memory-histograms latency-tracking latency-tracking-info-percentiles "
+     "io-threads-do-reads jemalloc-bg-thread key-memory-histograms "
      "locale-collate log-timestamp-format lookahead max-new-connections-per-cycle max-new-tls-connections-per-cycle "
      "min-replicas-max-lag min-slaves-max-lag mptcp oom-score-adj oom-score-adj-values prefetch-batch-max-size "
      "proc-title-template propagation-error-behavior rdb-del-sync-files rdb-version-check rdma-bind "

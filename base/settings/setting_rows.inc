@@ -308,6 +308,12 @@ SETTING(latency_monitor_threshold, "latency-monitor-threshold", integer, logging
     .live = true,
     .doc = "LATENCY LATEST, HISTORY, GRAPH and DOCTOR report commands that take at least this many milliseconds. 0 "
            "disables them.")
+SETTING(latency_tracking, "latency-tracking", boolean, logging, .initial = "yes", .live = true, .shared = true,
+    .doc = "Whether the durations of each command are recorded, for INFO latencystats, LATENCY HISTOGRAM and the "
+           "metrics.")
+SETTING(latency_tracking_info_percentiles, "latency-tracking-info-percentiles", text, logging,
+    .initial = "50 99 99.9", .live = true, .shared = true,
+    .doc = "The percentiles that INFO latencystats shows, with spaces between them.")
 SETTING(replica_read_only, "replica-read-only", boolean, cluster, .initial = "yes", .fixed = true,
     .doc = "Replicas always refuse writes from clients. Only the head of a chain accepts them.")
 SETTING(cluster_enabled, "cluster-enabled", boolean, cluster, .initial = "no", .fixed = true,

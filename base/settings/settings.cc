@@ -6,6 +6,7 @@
 #include "base/settings/keyspace_events.h"
 #include "base/settings/loopback.h"
 #include "base/settings/output_limits.h"
+#include "base/settings/percentiles.h"
 #include "base/settings/process_name.h"
 #include "base/settings/shown_value.h"
 #include "base/settings/size.h"
@@ -246,6 +247,13 @@ Status Settings::set(Setting id, std::string_view value) {
       }
       if (id == S::unixsocketperm && !parse_permissions(value)) {
         return refuse(spec, value, "expected an octal number from 0 to 777");
+      }
+      if (id == S::latency_tracking_info_percentiles) {
+        const auto percentiles = parse_percentiles(value);
+        if (!percentiles) return refuse(spec, value, "expected at most ", kPercentilesMax, " numbers from 0 to 100");
+        canonical.clear();
+        for (const double one : *percentiles)
+          append_text(canonical, canonical.empty() ? "" : " ", percentile_text(one));
       }
       if (id == S::notify_keyspace_events) {
         const auto events = parse_keyspace_events(value);

@@ -375,6 +375,7 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
     follow_tls_settings(tls, loop.transport(), now);
   };
   facts.load_files = [&](const Settings& next, auto pairs) { return load_named_certificates(tls, next, pairs); };
+  if (parent) facts.board = parent->board();
   if (parent) share_settings(*parent, loop, facts);
   if (parent) facts.on_restart = [&] { parent->report_restart(); };
   Pages pages(std::string(role_name(settings.role())), name);

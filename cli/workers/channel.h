@@ -12,10 +12,12 @@
 #include "base/result.h"
 #include "cli/workers/worker_plan.h"
 #include "io/fd.h"
+#include "session/diagnostics/worker_board.h"
 
 namespace chainring::cli {
 
-// Tells a process that it is a worker. The value lists descriptors: its end of the channel, then its listening sockets.
+// Tells a process that it is a worker. The value lists descriptors: its end of the channel, the memory of the board if
+// there is one, and its listening sockets.
 inline constexpr char kWorkerVariable[] = "CHAINRING_WORKER";
 
 // Names and values of settings in turn, as CONFIG SET takes them.
@@ -26,8 +28,9 @@ using SettingList = std::vector<std::string>;
 struct MessageToWorker {
   bool acknowledges = false;  // the parent has taken the worker's last settings, before those of this message
   SettingList settings;
-  std::string not_ready = {};  // why some worker is not ready; empty: all are
-  void fields(auto& a) { a(acknowledges, settings, not_ready); }
+  std::string not_ready = {};              // why some worker is not ready; empty: all are
+  session::WorkerBoard::Facts board = {};  // in the first message to the worker of a router; else it has no places
+  void fields(auto& a) { a(acknowledges, settings, not_ready, board); }
 };
 
 struct MessageToParent {

@@ -37,6 +37,10 @@ class WorkerParent {
     const bool is_node = pool_.settings().role() == kNodeRole;
     if (Status locked = is_node ? lock_directory() : Status(); !locked.ok() || signals_.stop_asked()) return locked;
     const auto workers = static_cast<int>(plan.size());
+    if (!is_node) {
+      if (Status opened = pool_.open_board(static_cast<uint32_t>(workers), io::read_mono()); !opened.ok())
+        return opened;
+    }
     for (PlannedWorker& worker : plan) {
       if (Status added = pool_.add(std::move(worker)); !added.ok()) return added;
     }

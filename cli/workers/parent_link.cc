@@ -29,13 +29,19 @@ Result<std::unique_ptr<ParentLink>> ParentLink::inherit(Settings& settings) {
     ASSERT(spec != nullptr, "the parent is the same program");
     if (Status set = settings.set(spec->id, first->settings[i + 1]); !set.ok()) return set;
   }
+  std::unique_ptr<SharedBoard> board;
+  if (first->board.places > 0 && descriptors >> fd) {
+    Result<std::unique_ptr<SharedBoard>> mapped = SharedBoard::map(io::Fd(fd), first->board);
+    if (!mapped) return mapped.status();
+    board = *std::move(mapped);
+  }
   std::vector<io::Listener> listeners;
   while (descriptors >> fd) {
     Result<io::Listener> listener = io::inherit_listener(io::Fd(fd));
     if (!listener) return listener.status();
     listeners.push_back(*std::move(listener));
   }
-  return std::make_unique<ParentLink>(std::move(channel), std::move(listeners));
+  return std::make_unique<ParentLink>(std::move(channel), std::move(listeners), std::move(board));
 }
 
 Result<io::Listener> ParentLink::take_listener(const Address& address) {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "cli/workers/channel.h"
+#include "cli/workers/shared_board.h"
 #include "io/net/socket.h"
 
 namespace chainring::cli {
@@ -25,10 +26,11 @@ class ParentLink {
   // Takes over what the parent has passed to this process, and changes `settings` to those of this worker.
   // REQUIRES: is_worker_process().
   [[nodiscard]] static Result<std::unique_ptr<ParentLink>> inherit(Settings& settings);
-  ParentLink(WorkerChannel channel, std::vector<io::Listener> listeners)
-      : channel_(std::move(channel)), listeners_(std::move(listeners)) {}
+  ParentLink(WorkerChannel channel, std::vector<io::Listener> listeners, std::unique_ptr<SharedBoard> board = nullptr)
+      : channel_(std::move(channel)), listeners_(std::move(listeners)), board_(std::move(board)) {}
 
   [[nodiscard]] int fd() const { return channel_.fd(); }
+  [[nodiscard]] session::WorkerBoard* board() const { return board_.get(); }  // nullptr for the worker of a node
   // Hands out the parent's socket for this port, once. The port 0 stands for unixsocket.
   [[nodiscard]] Result<io::Listener> take_listener(const Address& address);
 
@@ -54,6 +56,7 @@ class ParentLink {
 
   WorkerChannel channel_;
   std::vector<io::Listener> listeners_;
+  std::unique_ptr<SharedBoard> board_;
   std::string trouble_ = "it is starting";
   std::string not_ready_ = "it is starting";
   std::string any_not_ready_ = "the workers are starting";

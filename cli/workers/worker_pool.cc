@@ -4,8 +4,11 @@
 
 #include <algorithm>
 
+#include "base/hex_id.h"
 #include "base/text.h"
 #include "cli/host/client_socket.h"
+#include "cli/workers/shared_board.h"
+#include "io/entropy.h"
 #include "io/stop_signal.h"
 
 namespace chainring::cli {
@@ -57,6 +60,15 @@ Result<std::vector<io::Listener>> WorkerPool::open_router_listeners(const Planne
   return listeners;
 }
 
+Status WorkerPool::open_board(uint32_t workers, Micros now) {
+  Result<io::Fd> memory = SharedBoard::create(workers);
+  if (!memory) return memory.status();
+  board_memory_ = *std::move(memory);
+  SeededRandom random(io::read_entropy());
+  board_ = {.places = workers, .run_id = draw_hex_id(random), .started_at = now};
+  return {};
+}
+
 Status WorkerPool::add(PlannedWorker plan) {
   Result<std::vector<io::Listener>> listeners =
       settings_.role() == kRouterRole ? open_router_listeners(plan) : open_node_listeners(plan);
@@ -77,7 +89,7 @@ Status WorkerPool::add(PlannedWorker plan) {
   plan.settings["replica-port-offset"] = settings_.text(Setting::replica_port_offset);
   plan.settings["sentinel-port"] = settings_.text(Setting::sentinel_port);
   plan.settings["unixsocket"] = settings_.text(Setting::unixsocket);
-  workers_.push_back({std::move(plan), *std::move(listeners)});
+  workers_.push_back({std::move(plan), *std::move(listeners), static_cast<uint32_t>(workers_.size())});
   return {};
 }
 
@@ -101,7 +113,9 @@ Status WorkerPool::start(Worker& worker, Micros now) {
   for (const SettingSpec& spec : setting_table()) {  // the arguments have only asterisks in their place
     if (spec.type == SettingType::secret) settings.emplace(spec.name, settings_.text(spec.id));
   }
-  if (!ends->first.send(MessageToWorker{false, to_list(settings)})) {
+  MessageToWorker first{.settings = to_list(settings), .board = board_};
+  first.board.own_place = worker.place;
+  if (!ends->first.send(first)) {
     return {ErrorCode::resource_exhausted, "cannot send its settings to it"};
   }
   ChildCommand command{.executable = "/proc/self/exe",
@@ -111,6 +125,7 @@ Status WorkerPool::start(Worker& worker, Micros now) {
                        .inherited = {ends->second.fd()},
                        .own_group = false};
   command.arguments.insert(command.arguments.end(), arguments_.begin(), arguments_.end());
+  if (board_memory_.is_open()) command.inherited.push_back(board_memory_.number());
   for (const io::Listener& listener : worker.listeners) command.inherited.push_back(listener.fd.number());
   if (socket_file_) command.inherited.push_back(socket_file_->listener().number());
   for (char** variable = environ; *variable != nullptr; ++variable) command.environment.emplace_back(*variable);

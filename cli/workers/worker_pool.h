@@ -34,6 +34,8 @@ class WorkerPool {
   // The parent's settings, with what clients have set at its workers.
   [[nodiscard]] const Settings& settings() const { return settings_; }
 
+  // Lets the workers of a router see each other's statistics. REQUIRES: no worker was added yet, and so many will be.
+  [[nodiscard]] Status open_board(uint32_t workers, Micros now);
   // Opens the listening sockets of a worker, which the next check() starts.
   [[nodiscard]] Status add(PlannedWorker plan);
   // Asks one worker for a graceful shutdown. It leaves the pool when it has exited.
@@ -69,6 +71,7 @@ class WorkerPool {
   struct Worker {
     PlannedWorker plan;
     std::vector<io::Listener> listeners;
+    uint32_t place = 0;  // on the board
     SupervisedChild child{kRestarts};
     Incarnation incarnation = 0;  // of the last process of a node's worker
     WorkerChannel channel = {};
@@ -99,6 +102,8 @@ class WorkerPool {
   Log& log_;
   std::optional<io::SocketFile> socket_file_;  // unixsocket, from which all workers of a router accept
   std::list<Worker> workers_;
+  io::Fd board_memory_;
+  session::WorkerBoard::Facts board_;
   ExitNotices exit_notices_;
   SettingValues changed_;  // by CONFIG SET at any worker; workers that start later get these
   std::string not_ready_;  // why some worker is not ready; empty: all are

@@ -19,6 +19,17 @@ void RouterBook::on_report(ConnId link, const protocol::ListedRouter& router, bo
   if (processes_.insert_or_assign(link, Process{router, now}).second) due_at_ = now;
 }
 
+void RouterBook::on_assignments(std::span<const protocol::Assignment> proposed, Micros now) {
+  for (const protocol::Assignment& proposal : proposed) {
+    if (proposal.group >= protocol::kHostGroupsMax) continue;
+    Assigned& assigned = assigned_[proposal.group];
+    assigned.renewed_at = now;
+    if (assigned.router != protocol::kNoRouter) continue;
+    assigned.router = proposal.router;
+    due_at_ = now;
+  }
+}
+
 void RouterBook::on_closed(ConnId link) {
   if (processes_.erase(link) > 0) due_at_ = 0;
 }
@@ -26,6 +37,7 @@ void RouterBook::on_closed(ConnId link) {
 void RouterBook::clear() {
   processes_.clear();
   addresses_.clear();
+  assigned_.clear();
   list_ = {};
   complete_at_ = updated_at_ = due_at_ = kNever;
 }
@@ -40,10 +52,12 @@ bool RouterBook::update(Micros now) {
   due_at_ = now + heartbeat_;
   find_addresses_that_are_up(now);
   update_states(now);
+  update_assignments(now);
   protocol::RouterList list{now >= complete_at_, {}};
   for (const auto& [key, entry] : addresses_) {
     list.routers.push_back({key.first, key.second, entry.sentinel_port, entry.state});
   }
+  for (const auto& [group, assigned] : assigned_) list.assignments.push_back({group, assigned.router});
   if (!list.complete) due_at_ = std::min(due_at_, complete_at_);
   updated_at_ = now;
   if (list == list_) return false;
@@ -86,6 +100,18 @@ void RouterBook::update_states(Micros now) {
   }
   std::erase_if(addresses_,
                 [&](const auto& address) { return !address.second.is_up && now - address.second.since >= memory; });
+}
+
+void RouterBook::update_assignments(Micros now) {
+  std::erase_if(assigned_,
+                [&](const auto& group) { return now - group.second.renewed_at >= protocol::Assignment::kKeptFor; });
+  std::map<uint64_t, bool> is_up;
+  for (const auto& [key, entry] : addresses_) is_up[protocol::address_id({key.first, key.second})] = entry.is_up;
+  for (auto& [group, assigned] : assigned_) {
+    const auto known = is_up.find(assigned.router);
+    const bool is_lost = known == is_up.end() ? now >= complete_at_ : !known->second;
+    if (is_lost) assigned.router = protocol::kNoRouter;
+  }
 }
 
 Micros RouterBook::recovery_time(int failures) const {

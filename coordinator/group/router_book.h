@@ -5,10 +5,13 @@
 // closes, or when it has been silent for a lease. An address that has been down is `recovering` until it has stayed up
 // for kRecoveryLeases. That time doubles with each further failure [sentinel-no-storm].
 //
+// Routers propose the router for a group of hosts. The first proposal holds until that router is down [sentinel-stays].
+//
 // Thread-safety: none; one owner. All times are monotonic. Limits: protocol::kListedRoutersMax addresses.
 #pragma once
 
 #include <map>
+#include <span>
 #include <utility>
 
 #include "base/time.h"
@@ -26,6 +29,7 @@ class RouterBook {
 
   // The process on this link has sent its heartbeat. `router.state` is ignored.
   void on_report(ConnId link, const protocol::ListedRouter& router, bool serves, Micros now);
+  void on_assignments(std::span<const protocol::Assignment> proposed, Micros now);
   void on_closed(ConnId link);
   // Forgets everything, because the leadership has ended.
   void clear();
@@ -49,15 +53,21 @@ class RouterBook {
     int failures = 0;
     bool is_up = true;
   };
+  struct Assigned {
+    uint64_t router = protocol::kNoRouter;
+    Micros renewed_at = 0;
+  };
 
   void find_addresses_that_are_up(Micros now);
   void update_states(Micros now);
+  void update_assignments(Micros now);
   [[nodiscard]] Micros recovery_time(int failures) const;
 
   const Micros lease_;
   const Micros heartbeat_;
   std::map<ConnId, Process> processes_;  // those that serve
   std::map<Key, Entry> addresses_;
+  std::map<protocol::HostGroup, Assigned> assigned_;
   protocol::RouterList list_;
   Micros complete_at_ = kNever;  // kNever: no router has reported yet
   Micros updated_at_ = kNever;

@@ -295,8 +295,10 @@ bool LockService::run(Queue::iterator at, Pass& pass) {
   const bool is_long = request.tag.numbered() && result.reply.size() > LockBatcher::kPassingReplyBytesMax;
   if (pass.is_early && (end != End::answered || !result.effect.empty() || is_long)) return false;
   if (!result.effect.empty()) ahead_.add(request, at->key_hashes);
-  if (end == End::answered && !pass.trial.refusals().all().empty()) {
-    context_.host.script_ran(request.origin, {.refused = pass.trial.refusals().all(), .omits_reads = true});
+  const auto& failed = pass.trial.failed_calls().all();
+  if (end == End::answered && (!pass.trial.refusals().all().empty() || !failed.empty())) {
+    context_.host.script_ran(request.origin,
+                             {.refused = pass.trial.refusals().all(), .omits_reads = true, .failed = failed});
   }
   if (end == End::conflict) at->key_hashes.push_back(result.key_hash);
   if (end == End::answered && !request.is_transaction() && !request.origin.waits && !result.reply.starts_with('-')) {

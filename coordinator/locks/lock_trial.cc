@@ -79,6 +79,7 @@ engine::ExecContext LockTrial::context_for(uint8_t db, size_t reply_bytes_max) {
 void LockTrial::run_as(protocol::UserRef user) {
   user_ = std::move(user);
   refusals_.clear();
+  failed_calls_.clear();
 }
 
 bool LockTrial::leaves_for_all_slots() {

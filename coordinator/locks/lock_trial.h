@@ -61,6 +61,7 @@ class LockTrial final : private engine::ScriptHost, private engine::Pacer, priva
   void run_as(protocol::UserRef user);
   // The calls that were refused since run_as().
   [[nodiscard]] const protocol::ScriptRefusals& refusals() const { return refusals_; }
+  [[nodiscard]] const engine::FailedCalls& failed_calls() const { return failed_calls_; }
   // Runs a command of the engine, and returns its reply. `may_span`: its sender can begin it again over several slots.
   // Stops with a conflict at a shared lock to which this trial has added an owner.
   [[nodiscard]] std::string execute(const LockCommand& command, size_t reply_bytes_max, bool may_span = false);
@@ -102,6 +103,7 @@ class LockTrial final : private engine::ScriptHost, private engine::Pacer, priva
   [[nodiscard]] const engine::Catalogue& catalogue() const override { return context_.host.scripts(); }
   [[nodiscard]] protocol::UserRef user() const override { return user_; }
   void refused(const protocol::Denial& denial) override { refusals_.note(denial); }
+  void calls_failed(const engine::FailedCalls& failed) override { failed_calls_.append(failed); }
   [[nodiscard]] bool out_of_memory() const override { return space_.bytes() >= kLockBytesMax; }
   [[nodiscard]] size_t replicas() const override { return context_.host.replicas(); }
   [[nodiscard]] Status admit(std::string_view key, uint8_t db) override;
@@ -134,6 +136,7 @@ class LockTrial final : private engine::ScriptHost, private engine::Pacer, priva
   // Of the unit.
   protocol::UserRef user_;
   protocol::ScriptRefusals refusals_;
+  engine::FailedCalls failed_calls_;
   engine::Undo undo_;
   engine::Ops ops_;
   std::optional<LockGrant> grant_;

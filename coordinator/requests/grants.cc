@@ -82,6 +82,7 @@ void Grants::on_subscribe(ConnId conn, Peer& peer, std::string_view payload) {
     if (!peer.tables.wanted()) new_routers_.push_back(conn);
     peers_.on_table_version(conn, peer, subscribe->version);
     routers_.on_report(conn, {peer.host, peer.port, subscribe->sentinel_port}, subscribe->serves, env_.now.mono);
+    routers_.on_assignments(subscribe->assignments, env_.now.mono);
   }
   leader_.accuse({true, subscribe->incarnation}, subscribe->silent_members);
   peer.shared_revision = known_revision(subscribe->shared_revision);

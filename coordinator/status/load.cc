@@ -9,6 +9,9 @@ bool tells_load(const Member& member, const StatusFacts& facts) {
   return member.is_there() && facts.loads.contains(member.listed.id);
 }
 
+// The memory of a spare node is of no use to the cluster. A node that is leaving may still hold slots.
+bool is_in_ring(const Member& member) { return member.placed || member.listed.state == protocol::MemberState::leaving; }
+
 Figures sum_of(std::span<const MemberId> members, const StatusFacts& facts) {
   Figures sum;
   LatencyHistogram times;
@@ -38,7 +41,7 @@ Figures figures_of(MemberId member, const StatusFacts& facts) { return sum_of({&
 Figures cluster_figures(const RingState& ring, const StatusFacts& facts) {
   std::vector<MemberId> members;
   for (const Member& member : ring.members()) {
-    if (tells_load(member, facts)) members.push_back(member.listed.id);
+    if (is_in_ring(member) && tells_load(member, facts)) members.push_back(member.listed.id);
   }
   return sum_of(members, facts);
 }

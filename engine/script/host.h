@@ -10,6 +10,7 @@
 
 #include "base/result.h"
 #include "engine/script/catalogue.h"
+#include "engine/script/failed_calls.h"
 #include "protocol/command/command.h"
 #include "protocol/resp.h"
 #include "protocol/users/users.h"
@@ -45,6 +46,8 @@ class ScriptHost {
   [[nodiscard]] virtual protocol::UserRef user() const = 0;
   // The script has tried a call that its user may not make. It may catch the error and go on.
   virtual void refused(const protocol::Denial& /*denial*/) {}
+  // The script has ended, and these of its calls have got an error.
+  virtual void calls_failed(const FailedCalls& /*failed*/) {}
   // A command of the script is about to use this key, declared or not [used-keys]. An error ends the script: all that
   // it did is undone, and the error's message is the reply. The host may note which slot the key is in, and let the
   // script run there. A key that is admitted is in ExecContext::slot, if there is one.

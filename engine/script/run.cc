@@ -94,11 +94,20 @@ Run::Run(Call& call, Interpreter& interpreter, std::string_view name, uint8_t fl
 void Run::execute(const Script& script) {
   script_ = &script;
   execute(run_script);
+  report_failed_calls();
 }
 
 void Run::execute(const std::shared_ptr<const FunctionLibrary>& library) {
   library_ = library;
   execute(run_function);
+  report_failed_calls();
+}
+
+// A script that was undone may run again, and would then be counted twice.
+void Run::report_failed_calls() {
+  if (failed_calls_.all().empty() || host_ == nullptr || interpreter_.ended()) return;
+  failed_calls_.note_reply(std::string_view(call_.reply.out()).substr(reply_begin_));
+  host_->calls_failed(failed_calls_);
 }
 
 void Run::execute(lua_CFunction body) {
@@ -202,7 +211,8 @@ int Run::call(lua_State* lua, bool raises) {
   Interpreter::Room& room = interpreter_.room;
   std::string_view error = read_arguments(lua);
   const protocol::CommandSpec* command = error.empty() ? protocol::find_command(room.args) : nullptr;
-  if (error.empty()) error = refusal(command);
+  const bool is_call = error.empty();
+  if (is_call) error = refusal(command);
   if (error.empty() && executor_ == nullptr && covers_all_slots(*command)) {
     if (host_ != nullptr && host_->leaves_for_all_slots()) {
       refuse(kOtherSlot);
@@ -211,7 +221,8 @@ int Run::call(lua_State* lua, bool raises) {
     if (context_.slots.empty()) error = "ERR This command needs all slots, but the script runs in one slot";
     if (!Database::runs(command->id)) error = kNotAllowed;
   }
-  if (error.empty()) {
+  const bool runs = error.empty();
+  if (runs) {
     if (!may_touch_keys(*command) || !run_command(*command)) return interpreter_.end(lua);
     lua_settop(lua, 0);  // as many arguments as unpack() gives leave no room for the reply
     if (!room.reply.starts_with('-')) {
@@ -221,6 +232,7 @@ int Run::call(lua_State* lua, bool raises) {
     }
     error = std::string_view(room.reply).substr(1, room.reply.size() - 3);
   }
+  if (is_call) failed_calls_.note(command, runs, error);
   push_error(lua, error);
   return raises ? lua_error(lua) : 1;
 }

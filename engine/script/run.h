@@ -58,6 +58,7 @@ class Run final : public Activity, private Pacer {
   [[nodiscard]] bool give_way(size_t elements);
 
   void execute(lua_CFunction body);
+  void report_failed_calls();
   static int run_script(lua_State* lua);
   static int run_function(lua_State* lua);
   void push_arguments(lua_State* lua, size_t from, size_t to);
@@ -86,6 +87,7 @@ class Run final : public Activity, private Pacer {
   const Script* script_ = nullptr;
   std::shared_ptr<const FunctionLibrary> library_;
 
+  FailedCalls failed_calls_;
   AbsentKeys found_absent_;
   ExecContext context_;  // of the commands that it calls; SELECT changes it
   protocol::RespVersion version_ = protocol::RespVersion::resp2;

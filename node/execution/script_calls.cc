@@ -18,6 +18,7 @@ constexpr size_t kAroundWordBytes = 32;
 void ScriptCalls::begin_calls(protocol::UserRef user, bool notes_reads, bool notes_calls) {
   user_ = std::move(user);
   refusals_.clear();
+  failed_calls_.clear();
   notes_reads_ = notes_reads;
   notes_calls_ = notes_calls;
   read_all_ = false;
@@ -52,7 +53,8 @@ bool ScriptCalls::ran(protocol::ScriptRan& ran) const {
   ran.read.assign(read_.begin(), read_.end());
   for (const Noted& called : called_) ran.calls.push_back({called.db, called.request});
   ran.refused = refusals_.all();
-  return notes_reads_ || !called_.empty() || !ran.refused.empty();
+  ran.failed = failed_calls_.all();
+  return notes_reads_ || !called_.empty() || !ran.refused.empty() || !ran.failed.empty();
 }
 
 // In a transaction it stands alone.

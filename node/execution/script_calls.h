@@ -1,5 +1,5 @@
 // Whose the scripts of one request are [scripts-judged]. It notes what they read and call, for clients that cache keys
-// and for MONITOR [used-keys], and what they were refused, for ACL LOG.
+// and for MONITOR [used-keys], what they were refused, for ACL LOG, and their errors, for INFO.
 //
 // Thread-safety: none. Limits: of very many keys it says that all were read; of very many calls it leaves some out.
 #pragma once
@@ -27,6 +27,7 @@ class ScriptCalls : public engine::ScriptHost {
 
   [[nodiscard]] protocol::UserRef user() const final { return user_; }
   void refused(const protocol::Denial& denial) final { refusals_.note(denial); }
+  void calls_failed(const engine::FailedCalls& failed) final { failed_calls_.append(failed); }
   void calls(const protocol::CommandSpec& command, std::span<const std::string_view> args, uint8_t db) override;
 
  private:
@@ -37,6 +38,7 @@ class ScriptCalls : public engine::ScriptHost {
 
   protocol::UserRef user_;
   protocol::ScriptRefusals refusals_;
+  engine::FailedCalls failed_calls_;
   bool notes_reads_ = false;
   bool notes_calls_ = false;
   bool read_all_ = false;

@@ -184,7 +184,7 @@ void Committer::tell_calls(RequestContext& requested, const ScriptCalls& script,
     }
     observer_->keys_read(requested.slot, read, {requested.to.link, requested.client});
   }
-  if (requested.tracks || !ran.refused.empty()) requested.tail_answers = false;
+  if (requested.tracks || !ran.refused.empty() || !ran.failed.empty()) requested.tail_answers = false;
   observer_->script_ran(requested.to, std::move(ran));
 }
 

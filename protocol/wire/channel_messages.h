@@ -88,13 +88,23 @@ struct ScriptRan {
     std::string object;
     void fields(auto& a) { a(reason, object); }
   };
+  // Calls of one command that have ended with the same error (engine/script/failed_calls.h).
+  struct Failure {
+    std::string command;   // empty: it is unknown
+    bool has_run = false;  // false: it was rejected before
+    std::string error;     // its beginning
+    uint64_t calls = 0;
+    uint64_t caught = 0;  // of these errors, so many are not in the script's reply
+    void fields(auto& a) { a(command, has_run, error, calls, caught); }
+  };
   uint64_t request = 0;   // its id on the link
   bool read_all = false;  // more keys than can be named
   std::vector<std::string_view> read = {};
   std::vector<Call> calls = {};
   std::vector<Refusal> refused = {};
   bool omits_reads = false;  // `read` says nothing, because the coordinators do not note what scripts read
-  void fields(auto& a) { a(request, read_all, read, calls, refused, omits_reads); }
+  std::vector<Failure> failed = {};
+  void fields(auto& a) { a(request, read_all, read, calls, refused, omits_reads, failed); }
 };
 
 // A client caches keys, and has asked that another one, of another router, is told of their changes (CLIENT TRACKING

@@ -24,6 +24,7 @@
 #include "protocol/wire/load_messages.h"
 #include "protocol/wire/readiness_messages.h"
 #include "protocol/wire/recovery_messages.h"
+#include "protocol/wire/router_messages.h"
 #include "protocol/wire/status_messages.h"
 #include "protocol/wire/stop_messages.h"
 #include "protocol/wire/user_messages.h"
@@ -298,10 +299,11 @@ struct Subscribe {
   Micros sent_at = 0;          // the Grant that answers it has the same value
   TlsState tls = {};
   std::vector<MemberId> unlinked_members = {};  // of the chains in that table [ready-router]
+  std::vector<Assignment> assignments = {};     // that the router proposes or renews
 
   void fields(auto& a) {
     a(name, incarnation, host, port, version, shared_revision, silent_members, tells_times, times, secrets);
-    a(sentinel_port, serves, sent_at, tls, unlinked_members);
+    a(sentinel_port, serves, sent_at, tls, unlinked_members, assignments);
   }
 };
 

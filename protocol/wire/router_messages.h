@@ -8,6 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "base/time.h"
+
 namespace chainring::protocol {
 
 // An address at which clients reach a router. The workers of a router share one.
@@ -27,12 +29,33 @@ struct ListedRouter {
 
 inline constexpr size_t kListedRoutersMax = 1024;
 
+// A hash of the router's address. It is never kNoRouter.
+[[nodiscard]] uint64_t address_id(const ListedRouter& router);
+inline constexpr uint64_t kNoRouter = 0;
+
+// The hosts of clients are hashed into groups, which bounds the number of assignments.
+using HostGroup = uint16_t;
+inline constexpr size_t kHostGroupsMax = 8192;
+
+// The router to which the Sentinel clients of a group of hosts are sent [sentinel-stays].
+struct Assignment {
+  // Routers repeat the assignments of connected hosts this often, and the leader forgets those that nobody repeats.
+  static constexpr Micros kRenewedEvery = 10 * kMicrosPerSecond;
+  static constexpr Micros kKeptFor = 6 * kRenewedEvery;
+
+  HostGroup group = 0;
+  uint64_t router = kNoRouter;  // its address_id(); kNoRouter: the group has lost its router, and needs another
+  void fields(auto& a) { a(group, router); }
+  friend bool operator==(const Assignment&, const Assignment&) = default;
+};
+
 struct RouterList {
   // False while a new leader waits for the routers to find it. The receiver then keeps what it knew about routers that
   // the list does not mention.
   bool complete = false;
   std::vector<ListedRouter> routers;
-  void fields(auto& a) { a(complete, routers); }
+  std::vector<Assignment> assignments = {};
+  void fields(auto& a) { a(complete, routers, assignments); }
   friend bool operator==(const RouterList&, const RouterList&) = default;
 };
 

@@ -1,5 +1,6 @@
 #include "router/export/export.h"
 
+#include "base/hex_id.h"
 #include "base/quantity.h"
 #include "session/client/connections.h"
 #include "session/users/refusal_log.h"

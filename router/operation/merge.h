@@ -105,6 +105,9 @@ class NodeFigures {
   // Values that are not numbers cannot be added up and are left out. The memory of a host counts once, and scripts,
   // which all nodes share, as often as the node says that knows the most.
   void add(std::string_view section, std::string_view text, std::string_view host);
+  void set(std::string_view section, std::string_view name, int64_t value) {
+    sections_[std::string(section)][std::string(name)] = value;
+  }
 
   [[nodiscard]] const std::map<std::string, int64_t, std::less<>>* section(std::string_view name) const;
   [[nodiscard]] const std::map<uint32_t, Keyspace>& keyspace() const { return keyspace_; }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "session/diagnostics/port_statistics.h"
 
 namespace chainring::router {
 namespace {
@@ -34,12 +35,13 @@ bool NodeInfo::wants(std::string_view section) const {
 
 void NodeInfo::start(Micros now) {
   give_up_at_ = std::min(deadline_, now + kInfoWaitMax);
+  if (wants("stats")) services_.clients.statistics().learn_of_nodes();
   for (Lane* const lane : services_.links.open_node_lanes()) {
     const protocol::TableMember* const node = services_.table.member(lane->member());
     for (const NodeSection& section : kNodeSections) {
       if (!wants(section.name)) continue;
       const auto tag = static_cast<uint32_t>(asked_.size());
-      asked_.push_back({section.name, node == nullptr ? std::string() : node->host});
+      asked_.push_back({section.name, node == nullptr ? std::string() : node->host, lane->member()});
       send_call(*lane, tag, services_.table.headed_by(lane->member()), request_bytes(section.request));
       ++missing_;
     }
@@ -47,10 +49,29 @@ void NodeInfo::start(Micros now) {
   if (missing_ == 0) finish();
 }
 
-void NodeInfo::call_answered(SlotsCall& call, const protocol::SlotsReply&, std::string_view body, Micros) {
+void NodeInfo::call_answered(SlotsCall& call, const protocol::SlotsReply&, std::string_view body, Micros now) {
   const Asked& asked = asked_.at(call.tag);
-  if (const std::optional<std::string> text = text_of_reply(body)) figures_.add(asked.section, *text, asked.host);
+  if (const std::optional<std::string> text = text_of_reply(body)) {
+    figures_.add(asked.section, *text, asked.host);
+    if (asked.section == "stats") note_counters(asked.member, *text, now);
+  }
   end_call();
+}
+
+void NodeInfo::note_counters(MemberId member, std::string_view stats, Micros now) {
+  const protocol::TableMember* const node = services_.table.member(member);
+  if (node == nullptr || stats.empty()) return;
+  session::InfoWriter fields;
+  fields.out() = stats;
+  session::NodeCounters::Counts counts{};
+  for (size_t i = 0; i < counts.size(); ++i) counts[i] = fields.number(session::NodeCounters::kNames[i]).value_or(0);
+  services_.clients.statistics().nodes().note(node->name, member, counts, now);
+}
+
+void NodeInfo::finish() {
+  const session::NodeCounters::Counts sums = services_.clients.statistics().nodes().sums();
+  for (size_t i = 0; i < sums.size(); ++i) figures_.set("stats", session::NodeCounters::kNames[i], sums[i]);
+  answer(render_(figures_));
 }
 
 }  // namespace chainring::router

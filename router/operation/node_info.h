@@ -38,7 +38,8 @@ class NodeInfo final : public Operation {
   void end_call() {
     if (--missing_ == 0) finish();
   }
-  void finish() { answer(render_(figures_)); }
+  void note_counters(MemberId member, std::string_view stats, Micros now);
+  void finish();
 
   const std::vector<std::string> sections_;
   const Render render_;
@@ -46,6 +47,7 @@ class NodeInfo final : public Operation {
   struct Asked {
     std::string_view section;
     std::string host;
+    MemberId member;
   };
   std::vector<Asked> asked_;  // a call's tag is its index here
   size_t missing_ = 0;

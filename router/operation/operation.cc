@@ -128,13 +128,6 @@ Micros Operations::next_tick() const {
   return next;
 }
 
-std::string draw_hex_id(Random& random) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string id;
-  for (int i = 0; i < 40; ++i) id.push_back(kDigits[random.below(kDigits.size())]);
-  return id;
-}
-
 std::string request_bytes(std::span<const std::string_view> args) {
   std::string bytes;
   protocol::append_request(bytes, args);

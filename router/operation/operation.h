@@ -202,8 +202,6 @@ class Operations {
   List waiting_;             // that have not begun, in order of arrival
 };
 
-// 40 hex digits.
-[[nodiscard]] std::string draw_hex_id(Random& random);
 // `args` as the bytes of a request.
 [[nodiscard]] std::string request_bytes(std::span<const std::string_view> args);
 

@@ -58,7 +58,8 @@ void LeaderLink::subscribe(Micros now) {
   message.host = settings_.announced_host();
   message.port = port_;
   message.sentinel_port = static_cast<uint16_t>(settings_.number(Setting::sentinel_port));
-  message.serves = serves();
+  message.serves = !draining_ && links_.reaches_a_node();
+  if (proposals_) message.assignments = proposals_();
   message.sent_at = now;
   message.version = table_.version();
   message.secrets = secret_marks_.of(settings_);

@@ -4,6 +4,8 @@
 // Thread-safety: none. What the constructor gets is not owned and outlives it.
 #pragma once
 
+#include <functional>
+
 #include "base/outage.h"
 #include "peer/secret_marks_cache.h"
 #include "router/route/links.h"
@@ -24,13 +26,14 @@ class LeaderLink {
 
   void start(Incarnation incarnation, uint16_t port, Micros now);
   void subscribe(Micros now);
+  // Each heartbeat carries the assignments that this function returns.
+  using Proposals = std::function<std::vector<protocol::Assignment>()>;
+  void set_proposals(Proposals proposals) { proposals_ = std::move(proposals); }
   // Tells the leader at once that no more clients should be sent to this router.
   void begin_draining(Micros now) {
     draining_ = true;
     subscribe(now);
   }
-  // Whether clients should be sent to this router.
-  [[nodiscard]] bool serves() const { return !draining_ && links_.reaches_a_node(); }
   void heard(Micros now) { heard_at_ = now; }
   // The router has this revision of what all processes share. The leader waits to hear that [shared-settings].
   void confirm_shared(const protocol::Shared& shared, Micros now) {
@@ -60,6 +63,7 @@ class LeaderLink {
   const ring::Table& table_;
   const Settings& settings_;
   Log& log_;
+  Proposals proposals_;
   Incarnation incarnation_ = 0;
   uint16_t port_ = 0;
   bool draining_ = false;

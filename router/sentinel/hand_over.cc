@@ -1,22 +1,140 @@
 #include "router/sentinel/hand_over.h"
 
 #include "protocol/command/sentinel.h"
+#include "session/client/blocked_clients.h"
 #include "session/client/connections.h"
+#include "session/settings/pause.h"
 
 namespace chainring::router {
+namespace {
+
+// A write that has to wait for a node's failover is answered within this time.
+constexpr int64_t kAnsweringSpansMax = 4;
+// Delivering and reporting together take one more span, and so do switching and closing each.
+constexpr int64_t kHandOverSpansMax = kAnsweringSpansMax + 3;
+// Writes wait during these times, so they must stay below the timeouts of clients, however long a lease is.
+constexpr Micros kDeliveryMicrosMax = 100 * kMicrosPerMilli;
+constexpr Micros kReactionMicrosMax = 500 * kMicrosPerMilli;
+// The end of a connection is seen only after all its input. A paused client that sends more is closed.
+constexpr size_t kPausedInputBytesMax = size_t{16} << 20;
+
+}  // namespace
+
+void HandOver::begin(Micros now, Micros lease, Micros limit) {
+  began_at_ = now;
+  if (!choice_.has_others() || !choice_.has_assignments()) {
+    span_ = std::min(lease, limit);
+    leader_.begin_draining(now);
+    return enter(choice_.has_others() ? Phase::closing : Phase::none, now);
+  }
+  span_ = std::min(lease, limit / kHandOverSpansMax);
+  before_ = choice_;
+  for (const auto& [id, client] : clients_.connections().by_id()) {
+    if (follows_sentinels(*client)) unsettled_.try_emplace(id);
+  }
+  enter(Phase::answering, now);
+  pause_clients(now);
+}
+
+void HandOver::enter(Phase phase, Micros now) {
+  const Micros reaction = std::min(span_ / 2, kReactionMicrosMax);
+  phase_ = phase;
+  interrupt_at_ = kNever;
+  switch (phase) {
+    case Phase::answering:
+      clients_.pauses().pause_leaving();
+      interrupt_at_ = now + reaction;
+      phase_ends_at_ = now + kAnsweringSpansMax * span_;
+      break;
+    case Phase::delivering:
+      phase_ends_at_ = now + std::min(span_ / 8, kDeliveryMicrosMax);
+      break;
+    case Phase::reporting:
+      leader_.begin_draining(now);
+      phase_ends_at_ = began_at_ + (kAnsweringSpansMax + 1) * span_;
+      break;
+    case Phase::switching:
+      sentinel_.withdraw();
+      phase_ends_at_ = now + reaction;
+      break;
+    case Phase::closing:
+    case Phase::none:
+      sentinel_.withdraw();
+      clients_.pauses().unpause_leaving();
+      phase_ends_at_ = phase == Phase::none ? kNever : now + span_;
+      break;
+  }
+}
 
 bool HandOver::tick(Micros now) {
   if (!in_progress()) return false;
-  if (now >= ends_at_ || !choice_.has_others()) {
-    ends_at_ = kNever;
-    return true;
+  const auto ends = [&](Phase phase, bool is_done = false) {
+    return phase_ == phase && (is_done || now >= phase_ends_at_);
+  };
+  const bool is_alone = !choice_.has_others();
+  if (phase_ != Phase::closing) drop_abandoned_writes();
+  if (phase_ == Phase::answering) pause_clients(now);
+  if (ends(Phase::answering, unsettled_.empty() || is_alone)) enter(Phase::delivering, now);
+  if (ends(Phase::delivering)) enter(Phase::reporting, now);
+  if (ends(Phase::reporting, !choice_.others_name_self() || is_alone)) enter(Phase::switching, now);
+  if (ends(Phase::switching)) enter(Phase::closing, now);
+  if (ends(Phase::closing, is_alone)) enter(Phase::none, now);
+  if (phase_ == Phase::closing) close_busy_clients(now);
+  return !in_progress();
+}
+
+// A connection does not say how it has found this router, so its host decides.
+bool HandOver::follows_sentinels(const session::Client& client) const {
+  const std::string address = clients_.address_of(client.id);
+  return choice_.is_assigned(address) && same_address(before_.router_for(address), before_.self());
+}
+
+void HandOver::on_accepted(ConnId conn) {
+  if (!in_progress() || phase_ == Phase::closing) return;
+  if (session::Client* const client = clients_.connections().on(conn))
+    client->state.leaving = follows_sentinels(*client);
+}
+
+void HandOver::pause_clients(Micros now) {
+  if (now >= interrupt_at_) interrupt_at_ = kNever;
+  for (auto at = unsettled_.begin(); at != unsettled_.end();) {
+    session::Client* const client = clients_.connections().find_alive(at->first);
+    at = client == nullptr || settle(*client, at->second) ? unsettled_.erase(at) : std::next(at);
   }
-  if (choice_.others_name_self()) return false;  // a client that was closed now might be sent back here
+}
+
+// Returns whether the client is paused, and all that it has begun before is answered. A library sends a whole pipeline
+// again, so the pause begins between two pipelines if it can.
+bool HandOver::settle(session::Client& client, std::optional<uint64_t>& paused_from) {
+  Transport& transport = clients_.env().transport;
+  clients_.blocked().unblock(client.id);
+  const bool is_idle = client.replies.pending() == 0 && transport.input(client.conn).empty();
+  if (!paused_from && (is_idle || interrupt_at_ == kNever)) {
+    client.state.leaving = true;
+    paused_from = client.replies.head() + client.replies.pending();
+  }
+  return paused_from && client.replies.head() >= *paused_from && transport.unsent(client.conn) <= kOutputLowWater;
+}
+
+void HandOver::drop_abandoned_writes() {
+  Transport& transport = clients_.env().transport;
+  for (const auto& [id, client] : clients_.connections().by_id()) {
+    if (!client->state.leaving || client->state.closing || !client->holds.has(session::HoldReason::pause)) continue;
+    if (client->state.ended || transport.input(client->conn).size() > kPausedInputBytesMax) {
+      clients_.connections().close_after_replies(*client);
+      clients_.connections().remove_if_done(*client);
+    } else {
+      transport.set_reading(client->conn, true);
+    }
+  }
+}
+
+void HandOver::close_busy_clients(Micros now) {
+  if (choice_.others_name_self()) return;  // a client that was closed now might be sent back here
   unlisted_at_ = std::min(unlisted_at_, now);
   for (const auto& [id, client] : clients_.connections().by_id()) {
     if (can_close(*client)) clients_.connections().close_after_replies(*client);
   }
-  return false;
 }
 
 // A client that has connected since this router was unlisted does not follow the Sentinels, and would only come back.

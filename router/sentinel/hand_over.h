@@ -1,37 +1,68 @@
-// The first phase of a router's graceful shutdown, in which its clients move to the other routers [sentinel-drain].
+// The first part of a router's graceful shutdown, in which its clients move to the other routers [sentinel-drain].
 //
-// The router names the others from the start, but it goes on listening and serving for one lease. In that time the
-// other routers stop naming it, and the subscribers to +switch-master leave by themselves.
+// Some libraries close their busy connections at a switch, and send the unanswered commands again. So the writes of
+// Sentinel clients are paused before the switch is announced. A write whose connection ends meanwhile never runs.
 //
-// Many clients do not subscribe. They ask a Sentinel again only when they find their connection closed, and they report
-// an error if they have sent a request on it. Such a client sends nothing while it waits for a reply. So a busy client
-// is closed together with a reply, as an HTTP server does. The clients that are left at the end are mostly idle.
+// Other libraries ask a Sentinel again only when they find their connection closed, and they report an error if they
+// have sent a request on it. So the remaining writes run after a while, and each busy client is then closed together
+// with a reply, as an HTTP server does. The clients that are left at the end are mostly idle.
 //
-// Thread-safety: none. What the constructor gets is not owned and outlives it.
+// Thread-safety: none. What the constructor gets is not owned and outlives it. All times are monotonic.
 #pragma once
 
-#include "router/sentinel/router_choice.h"
-#include "session/clients.h"
+#include <map>
+#include <optional>
+
+#include "router/sentinel/sentinel.h"
 
 namespace chainring::router {
 
 class HandOver {
  public:
-  HandOver(session::Clients& clients, const RouterChoice& choice) : clients_(clients), choice_(choice) {}
+  HandOver(session::Clients& clients, Sentinel& sentinel, LeaderLink& leader)
+      : clients_(clients), sentinel_(sentinel), choice_(sentinel.choice()), leader_(leader) {}
 
-  void begin(Micros ends_at) { ends_at_ = ends_at; }
-  [[nodiscard]] bool in_progress() const { return ends_at_ != kNever; }
-  // Returns true once, when the phase ends. It ends early if no other router is up.
+  // The hand-over takes `limit` at most. It is over at once if no other router is up.
+  void begin(Micros now, Micros lease, Micros limit);
+  [[nodiscard]] bool in_progress() const { return phase_ != Phase::none; }
+  // Call it for each new connection to the data port, before its first request.
+  void on_accepted(ConnId conn);
+  // Call it in each turn, after the clients have been served and before Sentinel::tick(). Returns true once, when the
+  // hand-over ends. It ends early if no other router is up.
   [[nodiscard]] bool tick(Micros now);
-  [[nodiscard]] Micros next_tick() const { return ends_at_; }
+  [[nodiscard]] Micros next_tick() const { return std::min(phase_ends_at_, interrupt_at_); }
 
  private:
+  enum class Phase : uint8_t {
+    none,
+    answering,   // what Sentinel clients have begun is answered
+    delivering,  // they get time to read these replies
+    reporting,   // the leader lists the router as down when all its workers have come this far
+    switching,   // the switch is announced, and clients get time to close their connections
+    closing,     // writes run again, and busy clients are closed with a reply
+  };
+
+  void enter(Phase phase, Micros now);
+  [[nodiscard]] bool follows_sentinels(const session::Client& client) const;
+  void pause_clients(Micros now);
+  [[nodiscard]] bool settle(session::Client& client, std::optional<uint64_t>& paused_from);
+  void drop_abandoned_writes();
+  void close_busy_clients(Micros now);
   [[nodiscard]] bool can_close(const session::Client& client) const;
 
   session::Clients& clients_;
+  Sentinel& sentinel_;
   const RouterChoice& choice_;
-  Micros ends_at_ = kNever;
-  Micros unlisted_at_ = kNever;  // when the other routers stopped naming this one
+  LeaderLink& leader_;
+  RouterChoice before_;  // as of begin()
+  Phase phase_ = Phase::none;
+  Micros phase_ends_at_ = kNever;
+  Micros span_ = 0;  // a lease, or less if time is short; the phases are measured in it
+  Micros began_at_ = 0;
+  Micros interrupt_at_ = kNever;  // when clients are paused even within a pipeline; kNever once that has passed
+  Micros unlisted_at_ = kNever;   // when the closing of busy clients began
+  // The Sentinel clients that may have a write under way. A paused one has the position of its next request.
+  std::map<session::ClientId, std::optional<uint64_t>> unsettled_;
 };
 
 }  // namespace chainring::router

@@ -1,8 +1,8 @@
 // Chooses the router to which a Sentinel client is sent.
 //
-// The choice is made by rendezvous hashing (Thaler and Ravishankar 1998, "Using Name-Based Mappings to Increase Hit
-// Rates") of the client's IP address over the addresses of the healthy routers. Routers that have the same list give
-// the same answer [sentinel-agreement]. When a router fails, only its own clients move.
+// The first choice for a host is made by rendezvous hashing (Thaler and Ravishankar 1998, "Using Name-Based Mappings to
+// Increase Hit Rates") of its IP address over the addresses of the healthy routers [sentinel-agreement]. That choice is
+// proposed to the leader as an assignment, and holds for as long as the chosen router is up [sentinel-stays].
 //
 // A loopback address means something else on each host. So routers that announce one name only each other, and the
 // other routers never name them.
@@ -10,6 +10,8 @@
 // Thread-safety: a plain value.
 #pragma once
 
+#include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -30,23 +32,41 @@ class RouterChoice {
   void set_serving(bool serving) { serving_ = serving; }
   [[nodiscard]] bool serving() const { return serving_; }
 
+  // The client at "host:port" has asked for its master, so its host keeps the present answer.
+  void assign(std::string_view client);
+  // The client is connected, so the assignment of its host must not expire. Does nothing if there is none.
+  void renew(std::string_view client);
+  // What the next heartbeat tells the leader. A new assignment is repeated until the leader's list has one.
+  [[nodiscard]] std::vector<protocol::Assignment> take_proposals();
+  [[nodiscard]] bool has_assignments() const { return !assigned_.empty(); }
+  [[nodiscard]] bool is_assigned(std::string_view client) const { return assigned_.contains(group_of(client)); }
+
   // The router for a client at "host:port". If no other router is up, it is this one. Lifetime: until the next apply().
   [[nodiscard]] const Listed& router_for(std::string_view client) const;
   [[nodiscard]] const Listed& self() const { return self_; }
   [[nodiscard]] std::vector<Listed> others() const;  // those that are up
   [[nodiscard]] bool has_others() const;
-  // Whether this router sends some clients to that address.
+  // Whether clients may stay at that address.
   [[nodiscard]] bool names(const Listed& router) const;
-  // Whether the leader's list still has this router as healthy.
+  // Whether the leader's list still has this router as up.
   [[nodiscard]] bool others_name_self() const;
 
  private:
+  void apply_assignments(const protocol::RouterList& list);
+  void propose(protocol::HostGroup group);
+  [[nodiscard]] protocol::HostGroup first_group() const;
+  [[nodiscard]] protocol::HostGroup group_of(std::string_view client) const;
+  // These two return nullptr if there is no such router.
+  [[nodiscard]] const Listed* find_up(uint64_t address_id) const;
+  [[nodiscard]] const Listed* choose(protocol::HostGroup group) const;
   [[nodiscard]] bool is_other(const Listed& router) const;
-  [[nodiscard]] bool is_candidate(const Listed& router, Listed::State state) const;
+  [[nodiscard]] bool is_candidate(const Listed& router) const;
 
   Listed self_;
   bool serving_ = false;
   std::vector<Listed> routers_;
+  std::map<protocol::HostGroup, uint64_t> assigned_;  // the values are those of Assignment::router
+  std::set<protocol::HostGroup> unconfirmed_, renewed_;
 };
 
 [[nodiscard]] inline bool same_address(const protocol::ListedRouter& a, const protocol::ListedRouter& b) {

@@ -20,6 +20,7 @@ void Sentinel::start(uint16_t port, session::Clients& port_clients) {
   choice_ = RouterChoice(
       {std::string(settings_.announced_host()), port, static_cast<uint16_t>(settings_.number(Setting::sentinel_port))});
   master_names_ = split_master_names(settings_.text(Setting::sentinel_master_names));
+  leader_.set_proposals([this] { return choice_.take_proposals(); });
 }
 
 SentinelView Sentinel::view() const {
@@ -36,10 +37,27 @@ void Sentinel::request(session::Clients& from, const session::ClientRequest& req
   SentinelQuery query{request.command->id, std::string(name), from.address_of(request.ticket.client),
                       &from == port_clients_, request.resp};
   remember_name(query.name);
-  if (!names_a_master(query.command) || !view().hears_leader) {
-    return from.complete(request.ticket, sentinel_reply(query, view()));
-  }
+  if (!names_a_master(query.command) || (has_started_ && !view().hears_leader))
+    return answer(from, request.ticket, query);
+  if (has_started_) choice_.assign(query.client);  // the round trip takes the proposal to the leader
   waiting_.push_back({&from, request.ticket, std::move(query), request.came_at});
+}
+
+void Sentinel::answer(session::Clients& clients, session::Ticket ticket, const SentinelQuery& query) {
+  if (names_a_master(query.command)) choice_.assign(query.client);
+  clients.complete(ticket, sentinel_reply(query, view()));
+}
+
+Micros Sentinel::wait_limit() const {
+  const Micros heartbeat = settings_.number(Setting::heartbeat_ms) * kMicrosPerMilli;
+  return has_started_ ? heartbeat / 2 : kStartHeartbeatsMax * heartbeat;
+}
+
+void Sentinel::renew_assignments(Micros now) {
+  renew_at_ = now + protocol::Assignment::kRenewedEvery;
+  for (const session::Clients* clients : {&clients_, port_clients_}) {
+    for (const auto& [id, client] : clients->connections().by_id()) choice_.renew(clients->address_of(id));
+  }
 }
 
 void Sentinel::remember_name(const std::string& name) {
@@ -54,13 +72,14 @@ void Sentinel::on_list(std::string_view payload) {
   if (!list || list->routers.size() > protocol::kListedRoutersMax) {
     return log_.warning("the leader sent a malformed list of routers");
   }
-  if (!announced_) announced_ = choice_;
+  if (!announced_ && has_list_) announced_ = choice_;
   choice_.apply(*list);
+  has_list_ = true;
 }
 
 void Sentinel::tick(Micros now) {
-  if (const bool serving = leader_.serves(); serving != choice_.serving()) {
-    if (!announced_) announced_ = choice_;
+  if (const bool serving = !is_withdrawn_ && links_.reaches_a_node(); serving != choice_.serving()) {
+    if (!announced_ && has_list_) announced_ = choice_;
     choice_.set_serving(serving);
   }
   if (const std::optional<RouterChoice> before = std::exchange(announced_, std::nullopt)) {
@@ -68,12 +87,12 @@ void Sentinel::tick(Micros now) {
     announce_switches(clients_, *before, !asked_names_.empty());
     announce_switches(*port_clients_, *before, true);
   }
+  has_started_ = has_started_ || (has_list_ && choice_.serving());
+  if (choice_.has_assignments() && now >= renew_at_) renew_assignments(now);
   while (!waiting_.empty()) {
     const Waiting& first = waiting_.front();
-    if (first.came_at > fresh_as_of_ && now < first.came_at + wait_limit()) break;
-    if (first.clients->has(first.ticket.client)) {
-      first.clients->complete(first.ticket, sentinel_reply(first.query, view()));
-    }
+    if ((!has_started_ || first.came_at > fresh_as_of_) && now < first.came_at + wait_limit()) break;
+    if (first.clients->has(first.ticket.client)) answer(*first.clients, first.ticket, first.query);
     waiting_.pop_front();
   }
   if (!needs_round_trip() || now < asked_at_ + kAskLeaderEvery) return;
@@ -82,8 +101,10 @@ void Sentinel::tick(Micros now) {
 }
 
 Micros Sentinel::next_tick() const {
-  if (waiting_.empty()) return kNever;
-  return std::min(waiting_.front().came_at + wait_limit(), needs_round_trip() ? asked_at_ + kAskLeaderEvery : kNever);
+  const Micros renewal = choice_.has_assignments() ? renew_at_ : kNever;
+  if (waiting_.empty()) return renewal;
+  return std::min(
+      {renewal, waiting_.front().came_at + wait_limit(), needs_round_trip() ? asked_at_ + kAskLeaderEvery : kNever});
 }
 
 void Sentinel::announce_switches(session::Clients& clients, const RouterChoice& before, bool to_patterns) const {
@@ -96,8 +117,8 @@ void Sentinel::announce_switches(session::Clients& clients, const RouterChoice& 
     const std::string address = clients.address_of(client->id);
     const protocol::ListedRouter& from = before.router_for(address);
     const protocol::ListedRouter& to = choice_.router_for(address);
-    if (same_address(from, to)) continue;
-    for (const SentinelEvent& event : switch_events(names, from, to, !choice_.names(from))) {
+    if (same_address(from, to) || choice_.names(from)) continue;
+    for (const SentinelEvent& event : switch_events(names, from, to)) {
       clients.subscriptions().deliver_to(client->id, event.channel, event.messages, to_patterns);
     }
   }

@@ -1,5 +1,5 @@
 // The router as a Sentinel. It answers the SENTINEL commands from the leading coordinator's list of routers, and
-// notifies the subscribers whose answer has changed [sentinel-switch].
+// notifies the subscribers whose router has failed [sentinel-switch].
 //
 // A client whose router has died asks at once, and may be faster than the leader's new list. Some clients never recover
 // from being sent to a dead master. So an answer that names a master waits for one round trip to the leader, but for
@@ -31,6 +31,9 @@ class Sentinel {
   // The leader has answered the heartbeat that was sent at that time.
   void on_grant(Micros sent_at) { fresh_as_of_ = std::max(fresh_as_of_, sent_at); }
 
+  // From the next tick() on, this router names the others, whatever the leader says.
+  void withdraw() { is_withdrawn_ = true; }
+
   // Call it in each turn, after all frames have been handled.
   void tick(Micros now);
   [[nodiscard]] Micros next_tick() const;
@@ -41,6 +44,8 @@ class Sentinel {
  private:
   // Many queries share one round trip, so that they cannot overload the leader.
   static constexpr Micros kAskLeaderEvery = kMicrosPerMilli;
+  // A router that is starting would name the wrong master, so it lets questions wait for this long.
+  static constexpr int64_t kStartHeartbeatsMax = 3;
 
   struct Waiting {
     session::Clients* clients;
@@ -51,7 +56,9 @@ class Sentinel {
 
   void remember_name(const std::string& name);
   void announce_switches(session::Clients& clients, const RouterChoice& before, bool to_patterns) const;
-  [[nodiscard]] Micros wait_limit() const { return settings_.number(Setting::heartbeat_ms) * kMicrosPerMilli / 2; }
+  void answer(session::Clients& clients, session::Ticket ticket, const SentinelQuery& query);
+  void renew_assignments(Micros now);
+  [[nodiscard]] Micros wait_limit() const;
   [[nodiscard]] bool needs_round_trip() const { return !waiting_.empty() && waiting_.back().came_at > asked_at_; }
 
   session::Clients& clients_;
@@ -65,6 +72,10 @@ class Sentinel {
   std::vector<std::string> master_names_;  // from the setting
   std::deque<std::string> asked_names_;    // the most recent last
   std::deque<Waiting> waiting_;
+  bool has_list_ = false;
+  bool has_started_ = false;  // it has had a list and reached a node
+  bool is_withdrawn_ = false;
+  Micros renew_at_ = 0;
   Micros asked_at_ = -kAskLeaderEvery;  // when the last round trip began
   Micros fresh_as_of_ = -1;             // choice_ has all that the leader knew at that time
 };

@@ -135,13 +135,11 @@ std::string sentinel_info(std::string_view client, const SentinelView& view) {
 }
 
 std::vector<SentinelEvent> switch_events(std::span<const std::string> names, const ListedRouter& from,
-                                         const ListedRouter& to, bool has_failed) {
-  std::vector<SentinelEvent> events = {{has_failed ? "+sdown" : "-sdown", {}}, {"+switch-master", {}}};
+                                         const ListedRouter& to) {
+  std::vector<SentinelEvent> events = {{"+sdown", {}}, {"+switch-master", {}}};
   for (const std::string& name : names) {
     const std::string old_master = concat(name, ' ', from.host, ' ', from.port);
-    events[0].messages.push_back(
-        has_failed ? concat("master ", old_master)
-                   : concat("slave ", to.host, ':', to.port, ' ', to.host, ' ', to.port, " @ ", old_master));
+    events[0].messages.push_back(concat("master ", old_master));
     events[1].messages.push_back(concat(old_master, ' ', to.host, ' ', to.port));
   }
   return events;

@@ -41,11 +41,10 @@ struct SentinelEvent {
   std::string_view channel;
   std::vector<std::string> messages;  // one for each name
 };
-// The events for a subscriber whose router has changed, in the order in which to send them. `has_failed` says that
-// clients leave `from`; otherwise `to` has come up. Some versions of node-redis miss +switch-master, and ask again only
-// after +sdown or -sdown.
+// The events for a subscriber whose router has failed or drains, in the order in which to send them. Some versions of
+// node-redis miss +switch-master, and ask again only after +sdown.
 [[nodiscard]] std::vector<SentinelEvent> switch_events(std::span<const std::string> names,
                                                        const protocol::ListedRouter& from,
-                                                       const protocol::ListedRouter& to, bool has_failed);
+                                                       const protocol::ListedRouter& to);
 
 }  // namespace chainring::router

@@ -2,6 +2,7 @@
 // Thread-safety: none; owned by the Connections.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <vector>
 
@@ -46,6 +47,8 @@ struct Client {
   TurnShare share;
   Transaction transaction;
   std::optional<Awaited> awaited;
+  // The commands of its unanswered transactions, by the position of EXEC.
+  std::map<uint64_t, std::vector<protocol::CommandId>> executing;
   WrittenPlaces written;
   bool listens = false;  // to a channel or pattern; kept by the Subscriptions
 
@@ -73,6 +76,7 @@ struct Client {
     bool asked = false;            // its first request has come
     bool ended = false;            // has closed its sending side
     bool closing = false;          // takes no more requests and closes when its replies have left
+    bool leaving = false;          // it is about to be sent to another router; see Pauses::pause_leaving()
     bool dead = false;             // will be removed as soon as no caller works with it
     bool watched_for_end = false;  // it waits in a blocking command, and is read only to see whether it closes
     bool probed = false;           // it has waited for a lock, so the system probes it soon

@@ -11,6 +11,10 @@ static_assert(sizeof(Client) <= kClientBytes);
 // A client that has to log in is closed when it leaves so many bytes of replies unread.
 constexpr size_t kOutputBeforeLoginMax = size_t{16} * 1024;
 
+bool may_have_errors(std::string_view reply) {
+  return reply.starts_with('-') || reply.starts_with('*') || reply.starts_with('%');
+}
+
 }  // namespace
 
 Client& Connections::add(ConnId conn) {
@@ -57,7 +61,7 @@ Awaited Connections::take_awaited(Client& client) {
 
 void Connections::complete(Client& client, uint64_t position, std::string_view reply, std::string* written,
                            const std::function<void()>* behind) {
-  if (reply.starts_with('-')) count_error(client, position, reply);
+  if (may_have_errors(reply)) count_errors(client, position, reply);
   ++client.completed;
   client.share.add_reply(reply.size());
   if (!client.replies.is_first(position)) {
@@ -72,9 +76,17 @@ void Connections::complete(Client& client, uint64_t position, std::string_view r
   if (client.state.stalled && client.holds.any()) release_for_backlog(client);
 }
 
-[[gnu::noinline]] void Connections::count_error(const Client& client, uint64_t position, std::string_view reply) {
-  counters_.count_error(reply);
-  counters_.count_failed(client.arrivals.command_at(position));
+// As in Redis, an error inside a transaction counts for its own command, and not for EXEC.
+[[gnu::noinline]] void Connections::count_errors(Client& client, uint64_t position, std::string_view reply) {
+  const CommandId command = client.arrivals.command_at(position);
+  const auto count = [this](CommandId id, std::string_view its_reply) {
+    const bool is_script = id != CommandId::count_ && protocol::runs_script(protocol::command(id));
+    if (is_script || its_reply.starts_with('-')) counters_.count_errors(id, its_reply);
+  };
+  if (command != CommandId::exec || !protocol::take_number('*', reply)) return count(command, reply);
+  const auto queued = client.executing.extract(position);
+  if (queued.empty() || reply.find('-') == std::string_view::npos) return;
+  for (const CommandId id : queued.mapped()) count(id, protocol::take_reply(reply).value_or(""));
 }
 
 // Sends the client's first reply, and those that have waited for it.
@@ -87,7 +99,7 @@ void Connections::complete(Client& client, uint64_t position, std::string_view r
   const size_t added = output.added;
   client.arrivals.left(
       client.replies.head(), env_.now.mono, [this](CommandId command, Micros duration, uint64_t times) {
-        counters_.count_answered(command, duration, times);
+        counters_.count_answered(command, duration, times, env_.settings.flag(Setting::latency_tracking));
         if (duration < kMicrosPerMilli || command == CommandId::count_ || !latency_.is_on()) return;
         latency_.note(protocol::command(command).has(protocol::kFast) ? "fast-command" : "command", {}, duration);
       });

@@ -114,7 +114,7 @@ class Connections {
 
  private:
   [[nodiscard]] bool send_replies(Client& client, uint64_t position, std::string_view reply, std::string* written);
-  void count_error(const Client& client, uint64_t position, std::string_view reply);
+  void count_errors(Client& client, uint64_t position, std::string_view reply);
   void end_delay(Client& client);
   // With so many requests under way a client is not read any more, until half of them have been answered.
   static constexpr size_t kPendingRepliesMax = 1024;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <numeric>
 
+#include "protocol/reply_errors.h"
+
 namespace chainring::session {
 namespace {
 
@@ -13,6 +15,25 @@ void by_command(Metric metric, const std::array<uint64_t, protocol::kCommandCoun
   for (const protocol::CommandSpec& command : protocol::command_table()) {
     const uint64_t count = counts[static_cast<size_t>(command.id)];
     if (count > 0) out.value(metric, count, {command.name});
+  }
+}
+
+// As in Redis, an error that does not begin with a short word and a space has the code ERR.
+std::string_view code_of_error(std::string_view error) {
+  const size_t end = error.substr(0, kErrorCodeBytesMax).find(' ');
+  return end == std::string_view::npos ? "ERR" : error.substr(0, end);
+}
+
+void for_each_count(auto& counters, const auto& visit) {
+  for (auto* count :
+       {&counters.connections, &counters.rejected_connections, &counters.commands, &counters.net_input_bytes,
+        &counters.net_output_bytes, &counters.error_replies, &counters.output_limit_closed,
+        &counters.query_limit_closed, &counters.evicted_clients, &counters.failed_logins}) {
+    visit(*count);
+  }
+  for (auto& count : counters.denials) visit(count);
+  for (auto* counts : {&counters.calls, &counters.rejected, &counters.failed, &counters.time_us}) {
+    for (auto& count : *counts) visit(count);
   }
 }
 
@@ -55,16 +76,58 @@ uint64_t RecentPeak::peak(Micros now) const {
   return peak;
 }
 
-void Counters::count_error(std::string_view reply) {
-  ++error_replies;
-  reply.remove_prefix(1);
-  const std::string_view code =
-      reply.substr(0, std::min({reply.find_first_of(" \r"), reply.size(), kErrorCodeBytesMax}));
-  const auto known = errors_.find(code);
-  if (known != errors_.end()) {
-    ++known->second;
+void Counters::count_errors(protocol::CommandId command, std::string_view reply) {
+  const uint64_t before = error_replies;
+  while (const std::optional<std::string_view> error = protocol::take_error(reply)) {
+    ++error_replies;
+    count_code(code_of_error(*error), 1);
+  }
+  if (error_replies > before && command != protocol::CommandId::count_) ++failed[static_cast<size_t>(command)];
+}
+
+void Counters::count_in_script(const protocol::ScriptRan::Failure& failure) {
+  error_replies += failure.caught;
+  if (failure.caught > 0) count_code(code_of_error(failure.error), failure.caught);
+  for (const protocol::CommandSpec& command : protocol::command_table()) {
+    if (command.name != failure.command) continue;
+    const auto id = static_cast<size_t>(command.id);
+    (failure.has_run ? failed : rejected)[id] += failure.calls;
+    if (failure.has_run) calls[id] += failure.calls;
+  }
+}
+
+void Counters::count_code(std::string_view code, uint64_t times) {
+  if (const auto known = errors_.find(code); known != errors_.end()) {
+    known->second += times;
   } else if (errors_.size() < kErrorCodesMax) {
-    errors_.emplace(code, 1);
+    errors_.emplace(code, times);
+  }
+}
+
+void Counters::write_to(ByteWriter& out) const {
+  for_each_count(*this, [&](uint64_t count) { out.varint(count); });
+  out.varint(errors_.size());
+  for (const auto& [code, count] : errors_) out(code, count);
+  for (const auto& histogram : by_command_) {
+    out.varint(histogram == nullptr ? 0 : 1);
+    if (histogram != nullptr) out(*histogram);
+  }
+}
+
+void Counters::add_from(ByteReader& in) {
+  for_each_count(*this, [&](uint64_t& count) { count += in.varint(); });
+  for (uint64_t left = in.varint(); left > 0; --left) {
+    std::string_view code;
+    uint64_t count = 0;
+    in(code, count);
+    count_code(code, count);
+  }
+  for (auto& histogram : by_command_) {
+    if (in.varint() == 0) continue;
+    LatencyHistogram more;
+    in(more);
+    if (histogram == nullptr) histogram = std::make_unique<LatencyHistogram>();
+    *histogram += more;
   }
 }
 

@@ -9,9 +9,11 @@
 #include <string>
 #include <string_view>
 
+#include "base/bytes.h"
 #include "base/metrics/latency.h"
 #include "base/metrics/metrics.h"
 #include "protocol/command/command.h"
+#include "protocol/wire/channel_messages.h"
 
 namespace chainring::session {
 
@@ -74,10 +76,11 @@ struct Counters {
   std::array<uint64_t, protocol::kCommandCount> time_us{};  // from the turn that read a request to its reply's
 
   // So many requests of a command have been answered, each after this time. count_ stands for refused requests.
-  void count_answered(protocol::CommandId command, Micros duration, uint64_t times) {
+  void count_answered(protocol::CommandId command, Micros duration, uint64_t times, bool tracks_latency) {
     durations.add(duration, times);
     if (command == protocol::CommandId::count_) return;
     time_us[static_cast<size_t>(command)] += static_cast<uint64_t>(std::max<Micros>(duration, 0)) * times;
+    if (!tracks_latency) return;
     std::unique_ptr<LatencyHistogram>& own = by_command_[static_cast<size_t>(command)];
     if (own == nullptr) own = std::make_unique<LatencyHistogram>();
     own->add(duration, times);
@@ -86,16 +89,21 @@ struct Counters {
   [[nodiscard]] const LatencyHistogram* durations_of(protocol::CommandId command) const {
     return by_command_[static_cast<size_t>(command)].get();
   }
-  void count_failed(protocol::CommandId command) {
-    if (command != protocol::CommandId::count_) ++failed[static_cast<size_t>(command)];
-  }
 
-  // Error replies by their first word. REQUIRES: reply begins with '-'.
-  void count_error(std::string_view reply);
+  // Counts all errors in the reply. If there is one, the command has failed.
+  void count_errors(protocol::CommandId command, std::string_view reply);
+  void count_in_script(const protocol::ScriptRan::Failure& failure);
+  // Errors by their first word.
   [[nodiscard]] const std::map<std::string, uint64_t, std::less<>>& errors() const { return errors_; }
   void write_metrics(MetricsWriter& out) const;
 
+  // The second adds the counts of INFO that the first has written. REQUIRES: the same program has written them.
+  void write_to(ByteWriter& out) const;
+  void add_from(ByteReader& in);
+
  private:
+  void count_code(std::string_view code, uint64_t times);
+
   // the same limit as in Redis: a client must not fill the memory with codes that it makes up
   static constexpr size_t kErrorCodesMax = 128;
   std::map<std::string, uint64_t, std::less<>> errors_;

@@ -78,6 +78,13 @@ std::string_view Transaction::next_wide() const {
   return std::string_view(bytes_).substr(next.begin, next.size);
 }
 
+std::vector<CommandId> Transaction::command_ids() const {
+  std::vector<CommandId> ids;
+  ids.reserve(commands_.size());
+  for (const Command& command : commands_) ids.push_back(command.spec->id);
+  return ids;
+}
+
 bool Transaction::any_command(const Fits& fits) const {
   std::string_view rest = std::string_view(bytes_).substr(head_bytes_);
   protocol::RequestParser parser;

@@ -57,6 +57,7 @@ class Transaction {
   [[nodiscard]] const std::vector<std::string>& wide_replies() const { return wide_replies_; }
 
   [[nodiscard]] size_t count() const { return commands_.size(); }
+  [[nodiscard]] std::vector<protocol::CommandId> command_ids() const;
   [[nodiscard]] size_t bytes() const { return bytes_.size() - head_bytes_; }
   [[nodiscard]] bool writes() const { return writes_; }
   // Whether `fits` is true for a queued command. It parses the queue again. REQUIRES: take_payload() was not called.

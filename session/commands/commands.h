@@ -8,6 +8,7 @@
 #include "session/client/logins.h"
 #include "session/clients.h"
 #include "session/diagnostics/monitors.h"
+#include "session/diagnostics/port_statistics.h"
 #include "session/diagnostics/slow_log.h"
 #include "session/pubsub/tracking.h"
 #include "session/settings/pause.h"

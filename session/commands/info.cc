@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <cstdio>
 
+#include "base/settings/percentiles.h"
 #include "session/commands/commands.h"
 #include "session/version.h"
 
@@ -43,11 +44,13 @@ std::string seconds(Micros duration) {
   return text.data();
 }
 
+int64_t of_port(const Clients& clients, PortFigures::Number which) { return clients.statistics().sum().numbers[which]; }
+
 void server(Clients& clients, InfoWriter& out) {
   constexpr int64_t kSecondsPerDay = 86400;
   const RoleFacts& facts = clients.facts();
   const Now now = clients.env().now;
-  const int64_t uptime = std::max<Micros>(now.mono - facts.started_at, 0) / kMicrosPerSecond;
+  const int64_t uptime = std::max<Micros>(now.mono - clients.statistics().started_at(), 0) / kMicrosPerSecond;
   out.field("redis_version", kRedisVersion);
   out.field("redis_mode", clients.env().role.speaks_cluster ? "cluster" : "standalone");
   out.field("os", facts.os);
@@ -55,7 +58,7 @@ void server(Clients& clients, InfoWriter& out) {
   out.field("multiplexing_api", facts.multiplexing_api);
   out.field("process_id", facts.pid);
   out.field("process_supervised", "no");
-  out.field("run_id", facts.run_id);
+  out.field("run_id", clients.statistics().run_id());
   out.field("tcp_port", clients.port());
   out.field("server_time_usec", now.wall * kMicrosPerMilli);
   out.field("uptime_in_seconds", uptime);
@@ -73,22 +76,15 @@ void server(Clients& clients, InfoWriter& out) {
 void client_stats(Clients& clients, InfoWriter& out) {
   const RecentLoad& recent = clients.connections().recent();
   const Micros now = clients.env().now.mono;
-  size_t blocked = clients.blocked().count();
-  int64_t subscribers = 0, watchers = 0;
-  for (const auto& [id, client] : clients.connections().by_id()) {
-    blocked += client->holds.has(HoldReason::pause);
-    subscribers += client->listens ? 1 : 0;
-    watchers += client->transaction.watched() > 0 ? 1 : 0;
-  }
-  out.field("connected_clients", static_cast<int64_t>(clients.count()));
+  out.field("connected_clients", of_port(clients, PortFigures::kConnected));
   out.field("cluster_connections", 0);
-  out.field("maxclients", clients.env().settings.number(Setting::maxclients));
+  out.field("maxclients", of_port(clients, PortFigures::kConnectedMax));
   out.field("client_recent_max_input_buffer", static_cast<int64_t>(recent.input_buffer.peak(now)));
   out.field("client_recent_max_output_buffer", static_cast<int64_t>(recent.output_buffer.peak(now)));
-  out.field("blocked_clients", static_cast<int64_t>(blocked));
-  out.field("tracking_clients", static_cast<int64_t>(clients.tracking().clients()));
-  out.field("pubsub_clients", subscribers);
-  out.field("watching_clients", watchers);
+  out.field("blocked_clients", of_port(clients, PortFigures::kBlocked));
+  out.field("tracking_clients", of_port(clients, PortFigures::kTracking));
+  out.field("pubsub_clients", of_port(clients, PortFigures::kSubscribed));
+  out.field("watching_clients", of_port(clients, PortFigures::kWatching));
   out.field("clients_in_timeout_table", 0);
   out.field("total_watched_keys", static_cast<int64_t>(clients.connections().watch_counts().keys()));
 }
@@ -133,7 +129,8 @@ void persistence(Clients& clients, InfoWriter& out) {
     out.field(name, saves.number(name).value_or(otherwise));
   };
   told("rdb_bgsave_in_progress", 0);
-  told("rdb_last_save_time", now.wall / kMillisPerSecond - (now.mono - clients.facts().started_at) / kMicrosPerSecond);
+  told("rdb_last_save_time",
+       now.wall / kMillisPerSecond - (now.mono - clients.statistics().started_at()) / kMicrosPerSecond);
   out.field("rdb_last_bgsave_status", saves.number("rdb_last_bgsave_failed") == 1 ? "err" : "ok");
   told("rdb_last_bgsave_time_sec", -1);
   told("rdb_current_bgsave_time_sec", -1);
@@ -144,18 +141,18 @@ void persistence(Clients& clients, InfoWriter& out) {
 }
 
 void stats(Clients& clients, InfoWriter& out) {
-  const Counters& counters = clients.connections().counters();
-  RecentLoad& recent = clients.connections().recent();
-  recent.sample(counters, clients.env().now.mono);
+  const Counters& counters = clients.statistics().sum().counters;
   const auto count = [&](std::string_view name, uint64_t value) { out.field(name, static_cast<int64_t>(value)); };
   count("total_connections_received", counters.connections);
   count("total_commands_processed", counters.commands);
-  out.field("instantaneous_ops_per_sec", recent.commands.per_second());
+  out.field("instantaneous_ops_per_sec", of_port(clients, PortFigures::kCommandsPerSecond));
   count("total_net_input_bytes", counters.net_input_bytes);
   count("total_net_output_bytes", counters.net_output_bytes);
   constexpr double kKilo = 1024;
-  out.field("instantaneous_input_kbps", two_decimals(static_cast<double>(recent.input.per_second()) / kKilo));
-  out.field("instantaneous_output_kbps", two_decimals(static_cast<double>(recent.output.per_second()) / kKilo));
+  out.field("instantaneous_input_kbps",
+            two_decimals(static_cast<double>(of_port(clients, PortFigures::kInputPerSecond)) / kKilo));
+  out.field("instantaneous_output_kbps",
+            two_decimals(static_cast<double>(of_port(clients, PortFigures::kOutputPerSecond)) / kKilo));
   count("rejected_connections", counters.rejected_connections);
   count("evicted_clients", counters.evicted_clients);
   count("client_query_buffer_limit_disconnections", counters.query_limit_closed);
@@ -186,7 +183,7 @@ void replication(Clients& clients, InfoWriter& out) {
   out.field("role", "master");
   out.field("connected_slaves", clients.env().backend.replicas({}));
   out.field("master_failover_state", "no-failover");
-  out.field("master_replid", clients.facts().run_id);
+  out.field("master_replid", clients.statistics().run_id());
   out.field("master_replid2", std::string(40, '0'));
   out.field("master_repl_offset", 0);
   out.field("second_repl_offset", -1);
@@ -194,18 +191,17 @@ void replication(Clients& clients, InfoWriter& out) {
 }
 
 void cpu(Clients& clients, InfoWriter& out) {
-  const ProcessFigures* figures = clients.facts().figures;
-  if (figures == nullptr) return;
-  out.field("used_cpu_sys", seconds(figures->cpu_system));
-  out.field("used_cpu_user", seconds(figures->cpu_user));
+  if (clients.facts().figures == nullptr) return;
+  out.field("used_cpu_sys", seconds(of_port(clients, PortFigures::kCpuSystem)));
+  out.field("used_cpu_user", seconds(of_port(clients, PortFigures::kCpuUser)));
   out.field("used_cpu_sys_children", seconds(0));
   out.field("used_cpu_user_children", seconds(0));
-  out.field("used_cpu_sys_main_thread", seconds(figures->cpu_system));  // there is no other
-  out.field("used_cpu_user_main_thread", seconds(figures->cpu_user));
+  out.field("used_cpu_sys_main_thread", seconds(of_port(clients, PortFigures::kCpuSystem)));  // there is no other
+  out.field("used_cpu_user_main_thread", seconds(of_port(clients, PortFigures::kCpuUser)));
 }
 
 void command_stats(Clients& clients, InfoWriter& out) {
-  const Counters& counters = clients.connections().counters();
+  const Counters& counters = clients.statistics().sum().counters;
   for (const protocol::CommandSpec& command : protocol::command_table()) {
     const auto id = static_cast<size_t>(command.id);
     const uint64_t calls = counters.calls[id];
@@ -218,18 +214,25 @@ void command_stats(Clients& clients, InfoWriter& out) {
 }
 
 void error_stats(Clients& clients, InfoWriter& out) {
-  for (const auto& [code, count] : clients.connections().counters().errors()) {
+  for (const auto& [code, count] : clients.statistics().sum().counters.errors()) {
     out.field(concat("errorstat_", code), concat("count=", count));
   }
 }
 
 void latency_stats(Clients& clients, InfoWriter& out) {
+  const Settings& settings = clients.env().settings;
+  if (!settings.flag(Setting::latency_tracking)) return;
+  const auto percentiles = parse_percentiles(settings.text(Setting::latency_tracking_info_percentiles));
+  ASSERT(percentiles.has_value(), "the value was checked when it was set");
   for (const protocol::CommandSpec& command : protocol::command_table()) {
-    const LatencyHistogram* const durations = clients.connections().counters().durations_of(command.id);
+    const LatencyHistogram* const durations = clients.statistics().sum().counters.durations_of(command.id);
     if (durations == nullptr) continue;
-    const auto below = [durations](double part) { return three_decimals(durations->quantile(part)); };
-    out.field(concat("latency_percentiles_usec_", command.name),
-              concat("p50=", below(0.5), ",p99=", below(0.99), ",p99.9=", below(0.999)));
+    std::string values;
+    for (const double percentile : *percentiles) {
+      append_text(values, values.empty() ? "p" : ",p", percentile_text(percentile), '=',
+                  three_decimals(durations->quantile(percentile / 100)));
+    }
+    out.field(concat("latency_percentiles_usec_", command.name), values);
   }
 }
 
@@ -407,6 +410,7 @@ std::string memory_advice(Clients& clients) {
 }
 
 std::string info_text(Clients& clients, std::span<const std::string_view> sections) {
+  clients.statistics().add_up();
   InfoWriter out;
   for (const Section& section : kSections) {
     if (!is_wanted(section, sections)) continue;

@@ -189,10 +189,12 @@ void write_histogram(const LatencyHistogram& counts, protocol::ReplyWriter& repl
 }
 
 void histogram(CommandContext& call) {
+  call.clients.statistics().add_up();
+  const Counters& counters = call.clients.statistics().sum().counters;
   std::vector<const protocol::CommandSpec*> shown;
   const auto add = [&](const protocol::CommandSpec& command) {
     const bool known = std::find(shown.begin(), shown.end(), &command) != shown.end();
-    if (!known && call.clients.connections().counters().durations_of(command.id) != nullptr) shown.push_back(&command);
+    if (!known && counters.durations_of(command.id) != nullptr) shown.push_back(&command);
   };
   for (const std::string_view name : call.args.subspan(2)) {
     for (const protocol::CommandSpec& row : protocol::command_table()) {
@@ -207,7 +209,7 @@ void histogram(CommandContext& call) {
   call.reply.map(shown.size());
   for (const protocol::CommandSpec* const command : shown) {
     call.reply.bulk(command->name);
-    write_histogram(*call.clients.connections().counters().durations_of(command->id), call.reply);
+    write_histogram(*counters.durations_of(command->id), call.reply);
   }
 }
 

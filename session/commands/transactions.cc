@@ -136,6 +136,9 @@ void Transactions::exec(Client& client) {
     ReplyWriter(null, client.options.resp).null_array();
     return finish_exec(client, position, null);
   }
+  // An EXEC that was answered without an array has left its entry behind.
+  client.executing.erase(client.executing.begin(), client.executing.lower_bound(client.replies.head()));
+  client.executing.emplace(position, transaction.command_ids());
   run_queued(client, position);
 }
 

@@ -57,6 +57,10 @@ void Pauses::unpause() {
   resume_postponed();
 }
 
+void Pauses::unpause_leaving() {
+  if (std::exchange(leaving_.until, 0) != 0) resume_postponed();
+}
+
 // Those that still have to wait are postponed again.
 void Pauses::resume_postponed() {
   for (const auto& [id, client] : connections_.by_id()) connections_.release(*client, HoldReason::pause);
@@ -79,6 +83,8 @@ Micros Pauses::next_tick() const {
 
 bool Pauses::holds_during_pause(const Client& client, const CommandSpec& command,
                                 std::span<const std::string_view> args) const {
+  const bool writes = command.id == CommandId::exec ? client.transaction.writes() : protocol::may_write(command);
+  if (leaving_.until != 0 && client.state.leaving && writes) return true;
   const bool own = env_.now.mono < own_.until;
   const bool shared = env_.now.mono < shared_.until;
   if (!own && !shared) return false;

@@ -24,8 +24,11 @@ class Pauses {
 
   void pause(const PauseRequest& asked);
   void unpause();
+  // Between these two calls, the writes of clients with `state.leaving` wait [sentinel-drain].
+  void pause_leaving() { leaving_.until = kNever; }
+  void unpause_leaving();
   void apply(const protocol::Shared& shared);
-  [[nodiscard]] bool any() const { return (own_.until | shared_.until) != 0; }
+  [[nodiscard]] bool any() const { return (own_.until | shared_.until | leaving_.until) != 0; }
   // Whether the request has to wait now.
   [[nodiscard]] bool holds(const Client& client, const protocol::CommandSpec& command,
                            std::span<const std::string_view> args) const {
@@ -54,7 +57,7 @@ class Pauses {
 
   const Environment env_;
   Connections& connections_;
-  Pause own_, shared_;
+  Pause own_, shared_, leaving_;
   uint64_t revision_ = 0;  // of what is shared, without scripts
   uint64_t interruptions_ = 0;
   bool holds_expiry_ = false;

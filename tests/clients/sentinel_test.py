@@ -1,6 +1,6 @@
 """Client libraries that use the routers as their Sentinels, while a router is drained, killed and frozen.
 
-[sentinel-agreement][sentinel-health][sentinel-drain]
+[sentinel-agreement][sentinel-health][sentinel-drain][sentinel-stays]
 """
 
 import os
@@ -9,6 +9,7 @@ import unittest
 
 from harness import Client, Cluster, RedisError, free_base_port, wait_for
 from sentinel_clients.applications import OPTIONS, Routers
+from sentinel_clients.resending import ResendingClient
 
 PATIENT = ("--lease-ms", 2000, "--heartbeat-ms", 400, "--request-timeout-ms", 10000)
 CLIENT_TIMEOUT_MS = 2000
@@ -21,6 +22,11 @@ def cluster_with(*options):
                    port=port), port + 26
 
 
+def ask(port, *words):
+    with Client(port) as client:
+        return client.call(*words)
+
+
 class Sentinels(unittest.TestCase):
     def test_all_libraries_go_on_and_a_drain_gives_them_no_error(self):
         cluster, sentinel_port = cluster_with("--routers", 4, *OPTIONS)
@@ -31,12 +37,36 @@ class Sentinels(unittest.TestCase):
             self.assertEqual([(name, line) for name, lines in printed.items() for line in lines
                               if line.startswith("error")], [])
 
+    def test_a_client_that_resends_at_a_switch_counts_nothing_twice(self):
+        for workers in (1, 2):
+            with self.subTest(workers=workers), cluster_with("--routers", 2, "--workers", workers)[0] as cluster:
+                self.restart_the_master(cluster)
+
+    def restart_the_master(self, cluster):
+        names = {cluster.endpoints()[name][1]: name for name in ("r1", "r2")}
+
+        def masters():
+            return {int(ask(port, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")[1]) for port in names}
+
+        def wait_for_progress(client):
+            before = list(client.counted)
+            wait_for("increments", lambda: all(now > then + 40 for now, then in zip(client.counted, before)))
+
+        wait_for("both routers", lambda: all(ask(port, "SENTINEL", "SENTINELS", "mymaster") for port in names))
+        [master] = masters()
+        other = sum(names) - master
+        with ResendingClient(other) as client:
+            wait_for_progress(client)
+            pid = cluster.pid(names[master])
+            os.kill(pid, signal.SIGTERM)
+            cluster.new_pid(names[master], pid)
+            wait_for("the router to return", lambda: ask(other, "SENTINEL", "SENTINELS", "mymaster"))
+            wait_for_progress(client)
+        self.assertEqual(masters(), {other})
+        self.assertEqual([int(ask(other, "GET", f"count:{i}")) for i in range(len(client.counted))], client.counted)
+
     def test_the_workers_of_a_router_are_one_sentinel_and_nodes_are_none(self):
         cluster, sentinel_port = cluster_with("--routers", 2, "--workers", 2, "--sentinel-master-names", "shop,cache")
-
-        def ask(port, *words):
-            with Client(port) as client:
-                return client.call(*words)
 
         def fellows(port):
             return [int(fields[5]) for fields in ask(port, "SENTINEL", "SENTINELS", "shop")]

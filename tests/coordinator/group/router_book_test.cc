@@ -141,5 +141,24 @@ TEST_CASE("RouterBook: heartbeats change nothing, and the list is bounded") {
   CHECK(scene.states() == "hh");
 }
 
+TEST_CASE("RouterBook: an assignment holds until its router is down or nobody renews it", "[sentinel-stays]") {
+  using Assignments = std::vector<protocol::Assignment>;
+  const Assignments first = {{7, protocol::address_id({"10.0.0.1", 1})}};
+  const Assignments second = {{7, protocol::address_id({"10.0.0.1", 2})}};
+  BookScene scene({10, 20});
+  const auto after = [&](const Assignments& proposed) {
+    scene.book.on_assignments(proposed, scene.now);
+    scene.run(protocol::Assignment::kKeptFor * 2 / 3);
+    return scene.book.list().assignments;
+  };
+  CHECK(after(first) == first);
+  CHECK(after(second) == first);
+  scene.close(10);
+  CHECK(after(first) == Assignments{{7, protocol::kNoRouter}});
+  scene.speaking.insert(10);
+  CHECK(after(second) == second);
+  CHECK(after({{protocol::kHostGroupsMax, first[0].router}}).empty());
+}
+
 }  // namespace
 }  // namespace chainring::coordinator

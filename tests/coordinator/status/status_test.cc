@@ -107,6 +107,15 @@ TEST_CASE("status_report: load and latency of nodes, and the hottest slots") {
                        R"({"slot":7,"busy_us_per_s":90000,"head":"n1"}])"));
 }
 
+TEST_CASE("cluster_figures: a node outside the ring adds nothing to the limit, and does not lift it") {
+  RingFixture f(3);
+  f.place({1, 2});
+  StatusFacts facts;
+  facts.loads[1].memory_max = facts.loads[2].memory_max = 1000;
+  facts.loads[3].memory_max = GENERATE(as<uint64_t>(), 0, 1000);
+  CHECK(cluster_figures(f.ring, facts).memory_max == 2000);
+}
+
 TEST_CASE("cluster_figures: sums, and quantiles of all answers together") {
   StatusFixture f;
   f.facts.loads[1] = {5, 900, 1000, false, 10, 0, {}, 1, 2, 3, 4};

@@ -276,6 +276,18 @@ TEST_CASE("Router.INFO: keyspace, memory and stats are sums over the nodes, the 
   }
 }
 
+TEST_CASE("Router.INFO: a node that does not answer takes nothing from the counters") {
+  TwoNodes pair;
+  pair.rig.request(pair.client, {"INFO", "stats"});
+  answer_info(pair.rig, 1, "", "", "keyspace_hits:1\r\n");
+  answer_info(pair.rig, 2, "", "", "keyspace_hits:20\r\n");
+  CHECK_THAT(pair.rig.read(pair.client), Catch::Contains("keyspace_hits:21\r\n"));
+  pair.rig.request(pair.client, {"INFO", "stats"});
+  answer_info(pair.rig, 1, "", "", "keyspace_hits:2\r\n");
+  pair.rig.advance(kInfoWaitMax / kMicrosPerMilli + 1);
+  CHECK_THAT(pair.rig.read(pair.client), Catch::Contains("keyspace_hits:22\r\n"));
+}
+
 TEST_CASE("Router: CLUSTER SLOT-STATS adds up what all members say of a slot") {
   TwoNodes pair;
   pair.rig.request(pair.client, {"CLUSTER", "SLOT-STATS", "ORDERBY", "cpu-usec", "LIMIT", "1"});

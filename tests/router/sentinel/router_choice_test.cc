@@ -87,5 +87,31 @@ TEST_CASE("RouterChoice: routers with a loopback address name only each other") 
   CHECK(shares_of(beside) == std::map<std::string, int>{{"127.0.0.1", kChoosingClients}});
 }
 
+TEST_CASE("RouterChoice: hosts stay at their router when another one comes up", "[sentinel-stays]") {
+  using Shares = std::map<std::string, int>;
+  const std::vector both = {router_at(1), router_at(2)};
+  RouterChoice choice = choice_at(1, {router_at(1)});
+  for (int i = 0; i < kChoosingClients; ++i) choice.assign(choosing_client(i));
+  std::vector<protocol::Assignment> proposed = choice.take_proposals();
+  SECTION("at the router that they have asked") {}
+  SECTION("at the new router") { choice = choice_at(2, both); }
+  choice.apply({true, both, proposed});
+  CHECK(shares_of(choice) == Shares{{"10.0.0.1", kChoosingClients}});
+  CHECK(choice.take_proposals().empty());
+
+  choice.apply({false, both});  // a new leader
+  choice.apply({true, both});
+  CHECK(choice.take_proposals() == proposed);
+
+  for (protocol::Assignment& lost : proposed) lost.router = protocol::kNoRouter;
+  choice.apply({true, {router_at(1, ListedState::down), router_at(2)}, proposed});
+  choice.apply({true, both, proposed});
+  CHECK(shares_of(choice) == Shares{{"10.0.0.2", kChoosingClients}});
+
+  choice.apply({true, both, choice.take_proposals()});
+  choice.apply({true, both});  // the assignments have expired
+  CHECK(shares_of(choice).size() == 2);
+}
+
 }  // namespace
 }  // namespace chainring::router

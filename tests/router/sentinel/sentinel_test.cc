@@ -148,8 +148,8 @@ TEST_CASE_METHOD(SentinelScene, "Sentinel: only subscribers whose answer has cha
   list(State::healthy, State::recovering);
   CHECK(rig.read(moves).empty());
   list(State::healthy, State::healthy);
-  CHECK_THAT(rig.read(moves), Contains("mymaster 127.0.0.1 7379 127.0.0.1 7378"));
-  CHECK_THAT(reply_words(rig.read(by_pattern)), StartsWith("*4 pmessage [-+]sdown -sdown slave 127.0.0.1:7378"));
+  CHECK(rig.read(moves).empty());
+  CHECK(rig.read(by_pattern).empty());
   CHECK(rig.read(stays).empty());
 }
 
@@ -244,6 +244,44 @@ TEST_CASE_METHOD(SentinelScene, "HandOver: a draining router names the others be
   SECTION("the lease is over") { rig.advance(kLease); }
   SECTION("the other router drains too") { list(State::down, State::down); }
   CHECK(rig.transport.listeners().empty());
+  CHECK(rig.router->finished());
+}
+
+TEST_CASE_METHOD(SentinelScene, "HandOver: no write is under way when the switch is announced", "[sentinel-drain]") {
+  const ConnId subscriber = subscriber_of(kOwn, "SUBSCRIBE +switch-master");
+  const ConnId resends = client_of(kOwn);
+  const ConnId waits = client_of(kOwn);
+  const auto answer_only_write = [&](ConnId client) {
+    const std::vector<test::Arrived> arrived = rig.requests(1);
+    REQUIRE(arrived.size() == 1);
+    rig.reply(1, arrived[0].header.id, ":1\r\n");
+    CHECK(rig.read(client) == ":1\r\n");
+  };
+  REQUIRE(ask(waits, "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster") == address_reply(kOwn));
+  rig.send(resends, "INCR a\r\n");
+  rig.router->request_stop({rig.now(), 0});
+  rig.advance(kLease / 4);
+  CHECK(rig.subscriptions().back().serves);
+  answer_only_write(resends);
+
+  const ConnId late = client_of(kOwn);
+  for (const ConnId client : {resends, waits, late}) rig.send(client, "INCR a\r\n");
+  const ConnId without_sentinel = client_of(kOther);
+  rig.send(without_sentinel, "INCR b\r\n");
+  answer_only_write(without_sentinel);
+  rig.advance(kLease / 4);
+  CHECK_FALSE(rig.subscriptions().back().serves);
+  // Another worker of this router may still have writes under way.
+  CHECK(ask(client_of(kOwn), "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster") == address_reply(kOwn));
+  CHECK(rig.read(subscriber).empty());
+
+  list(State::down, State::healthy);
+  CHECK_THAT(rig.read(subscriber), Contains("mymaster 127.0.0.1 7379 127.0.0.1 7378"));
+  for (const ConnId client : {resends, late}) rig.transport.end_input(client);
+  rig.advance(kLease / 2 + 10);
+  answer_only_write(waits);
+  CHECK_FALSE(is_open(waits));
+  rig.advance(kLease);
   CHECK(rig.router->finished());
 }
 
