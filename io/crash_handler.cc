@@ -25,7 +25,7 @@ constexpr size_t kReportBytesMax = 512;
 constexpr int kSignalStatusBase = 128;  // as a shell reports a process that a signal has ended
 
 std::atomic<CrashHandler*> installed_crash_handler = nullptr;
-std::array<char, size_t{256} << 10> signal_stack;  // send_last_words() alone takes 80 KiB
+std::array<char, size_t{256} << 10> signal_stack;  // send_last_words() alone takes 64 KiB
 volatile sig_atomic_t is_reading_request = 0;
 thread_local volatile sig_atomic_t is_in_turn = 0;
 volatile sig_atomic_t last_words_signal = 0;  // the signal after which last words were sent

@@ -8,9 +8,9 @@
 // leaves, and no further turn begins, even if the signal fails to end the process. Outside a turn the handler sends
 // nothing, because a link may be in the middle of a send, or the event loop may be running on in another thread.
 //
-// The handler runs on its own stack, allocates no memory and takes no lock. Its own state is not on the heap, which the
-// bug may have overwritten. It waits for at most a second for the peers to read the report. If it hangs, SIGALRM kills
-// the process after five seconds.
+// The handler runs on its own stack, and does not use the program's allocator. Its own state is not on the heap, which
+// the bug may have overwritten. It waits for at most a second for the peers to read the report. If it hangs, SIGALRM
+// kills the process after five seconds.
 //
 // Thread-safety: create and destroy it on the thread of the event loop. A crash of another thread is only logged.
 #pragma once

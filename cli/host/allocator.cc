@@ -19,6 +19,7 @@
 
 #include "cli/host/large_pages.h"
 #include "io/blocked_signals.h"
+#include "io/tls/last_record.h"
 
 extern "C" {
 extern const char* malloc_conf;
@@ -57,6 +58,7 @@ bool install_hooks() {
 }
 
 [[maybe_unused]] const bool kHooked = install_hooks();
+[[maybe_unused]] const bool kOpenSslHasOwnHeap = io::give_openssl_own_heap();
 
 // Returns 0 if this jemalloc does not keep the figure.
 size_t read_figure(const char* name) {

@@ -129,10 +129,9 @@ Connection::Sent Connection::note_sent(ssize_t result) {
 
 void Connection::mark_peer_link() {
   if (tls == nullptr) return peer_socket.mark(fd.number(), unsent() == 0);
-  // The crash handler can encrypt only for a link with the peers' key. Any other link with TLS gets no last words.
-  if (tls->stage != TlsLayer::Stage::established) return;
-  const std::optional<RecordKey>& key = tls->session->record_key();
-  if (key) peer_socket.mark(fd.number(), !has_output(), &*key);
+  // Processes of the cluster use the peers' key. Any other link with TLS gets no last words.
+  if (tls->stage != TlsLayer::Stage::established || !tls->session->has_peer_key()) return;
+  peer_socket.mark(fd.number(), !has_output(), tls->session->state());
 }
 
 // ---- output with TLS
@@ -148,6 +147,7 @@ bool Connection::has_own_records() const {
   while (encrypted_bytes_ < std::min(unsent(), kOutputLowWater)) {
     const std::string_view text = next_text().substr(0, kOutputLowWater - encrypted_bytes_);
     if (text.size() > kRecordTextBytesMax) tls->leaving.reserve(text.size() + text.size() / 64);
+    peer_socket.note_sent(false);  // the peer could not decrypt last words without this record
     if (!tls->session->encrypt(text, tls->leaving)) return false;
     encrypted_bytes_ += text.size();
     drop_text(text.size());
@@ -173,7 +173,7 @@ bool Connection::has_own_records() const {
   encrypted_bytes_ = std::min(encrypted_bytes_, tls->unsent_records().size());
   const bool is_all = !has_output();
   has_backlog_ = !tls->leaving.empty() || (has_backlog_ && !is_all);
-  if (const std::optional<RecordKey>& key = tls->session->record_key()) peer_socket.note_sent(is_all, *key);
+  peer_socket.note_sent(is_all);
   return is_all ? Sent::all : Sent::part;
 }
 

@@ -501,8 +501,8 @@ void Network::close_after_flush(ConnId conn) {
   connection.state = Connection::State::closed;
   if (connection.receiving) to_cancel_.push_back(connection.id);
   if (connection.watch != nullptr) connection.watch->set(0);
-  if (connection.tls != nullptr) retire_tls(connection);
   connection.peer_socket.forget();
+  if (connection.tls != nullptr) retire_tls(connection);
   connection.fd.reset();
   input_capacity_ -= connection.input.capacity();
   const auto index = static_cast<uint32_t>(connection.id & kIndexMask);

@@ -18,8 +18,7 @@ constexpr uint16_t kBetweenFrames = 2;
 
 struct PeerSocketRecord {
   uint16_t state;
-  bool has_tls;
-  RecordKey next_record;
+  ssl_st* tls;
 };
 
 std::array<PeerSocketRecord, size_t{1} << 20> peer_socket_records;  // only the pages that are used take memory
@@ -41,15 +40,17 @@ void continue_last_words(int fd, uint16_t& state, std::string_view words) {
 
 }  // namespace
 
-void PeerSocket::mark(int fd, bool all_sent, const RecordKey* next_record) {
+void PeerSocket::mark(int fd, bool all_sent, ssl_st* tls) {
   if (fd < 0 || static_cast<size_t>(fd) >= peer_socket_records.size()) return;
   fd_ = fd;
-  all_sent_ = all_sent;
-  PeerSocketRecord& record = peer_socket_records[static_cast<size_t>(fd)];
-  record.state = all_sent ? kBetweenFrames : kWithinFrame;
-  record.has_tls = next_record != nullptr;
-  if (record.has_tls) record.next_record = *next_record;
+  peer_socket_records[static_cast<size_t>(fd)].tls = tls;
+  store(all_sent);
   if (fd > highest_peer_socket) highest_peer_socket = fd;
+}
+
+void PeerSocket::store(bool all_sent) {
+  all_sent_ = all_sent;
+  peer_socket_records[static_cast<size_t>(fd_)].state = all_sent ? kBetweenFrames : kWithinFrame;
 }
 
 void PeerSocket::forget() {
@@ -58,13 +59,11 @@ void PeerSocket::forget() {
 
 bool send_last_words(std::string_view words) {
   bool done = true;
-  RecordBuffer buffer;
   for (int fd = 0; fd <= highest_peer_socket; ++fd) {
     PeerSocketRecord& record = peer_socket_records[static_cast<size_t>(fd)];
     if (record.state == kNoPeerLink) continue;
-    // Each call encrypts the same words to the same record, so it can go on where the last one stopped.
-    const std::string_view bytes = record.has_tls ? encrypt_last_record(record.next_record, words, buffer) : words;
-    continue_last_words(fd, record.state, bytes);
+    const bool encrypts = record.tls != nullptr && record.state >= kBetweenFrames;
+    continue_last_words(fd, record.state, encrypts ? encrypt_last_record(*record.tls, words) : words);
     done = done && record.state == kNoPeerLink;
   }
   return done;

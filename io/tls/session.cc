@@ -13,7 +13,7 @@
 namespace chainring::io {
 namespace {
 
-// With a suite of another hash function, an acceptor would ignore the key. io/tls/last_record.h relies on it, too.
+// With a suite of another hash function, an acceptor would ignore the key.
 constexpr char kPeerSuite[] = "TLS_AES_128_GCM_SHA256";
 constexpr std::array<unsigned char, 2> kPeerSuiteCode = {0x13, 0x01};
 constexpr size_t kAnswerBytesMax = 4096;
@@ -106,18 +106,6 @@ struct TlsSession::Callbacks {
     return *session == nullptr ? 0 : 1;
   }
 
-  // This is OpenSSL's only way to tell the traffic secrets. A line is "LABEL RANDOM SECRET", the last two in hex.
-  static void note_secret(const SSL* ssl, const char* text) {
-    TlsSession& session = owner(ssl);
-    const std::string_view line(text);
-    if (!line.starts_with(session.side_ == Side::dials ? "CLIENT_TRAFFIC_SECRET_0 " : "SERVER_TRAFFIC_SECRET_0 "))
-      return;
-    std::array<unsigned char, EVP_MAX_MD_SIZE> secret{};
-    size_t size = 0;
-    if (OPENSSL_hexstr2buf_ex(secret.data(), secret.size(), &size, text + line.rfind(' ') + 1, '\0') != 1) return;
-    session.record_key_ = derive_record_key({secret.data(), size});
-  }
-
   // It has no certificate and trusts no authority, so only the key can complete a handshake.
   static TlsContext peer_context() {
     static const TlsContext* const context = [] {
@@ -126,7 +114,6 @@ struct TlsSession::Callbacks {
       SSL_CTX_set_min_proto_version(made->get(), TLS1_3_VERSION);
       SSL_CTX_set_psk_use_session_callback(made->get(), offer_key);
       SSL_CTX_set_psk_find_session_callback(made->get(), find_key);
-      SSL_CTX_set_keylog_callback(made->get(), note_secret);
       return new TlsContext(*made);
     }();
     return *context;
@@ -255,7 +242,6 @@ bool TlsSession::meets(const Certificates& present, ClientCertificate demand) co
 bool TlsSession::has_text() const { return SSL_pending(ssl_.get()) > 0; }
 
 bool TlsSession::encrypt(std::string_view text, std::string& leaving) {
-  size_t at = leaving.size();
   size_t written = 0;
   leaving_ = &leaving;
   forget_earlier_errors();
@@ -265,8 +251,6 @@ bool TlsSession::encrypt(std::string_view text, std::string& leaving) {
     note_failure();
     return false;
   }
-  if (!record_key_) return true;
-  for (; at < leaving.size(); at += record_size(std::string_view(leaving).substr(at))) ++record_key_->sequence;
   return true;
 }
 
@@ -275,7 +259,6 @@ void TlsSession::close(std::string& leaving) {
   forget_earlier_errors();
   if (SSL_shutdown(ssl_.get()) < 0) ERR_clear_error();
   leaving_ = nullptr;
-  if (record_key_) ++record_key_->sequence;
 }
 
 }  // namespace chainring::io

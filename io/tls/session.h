@@ -15,7 +15,6 @@
 #include <string_view>
 
 #include "io/tls/context.h"
-#include "io/tls/last_record.h"
 #include "io/tls/peer_key.h"
 
 struct ssl_st;
@@ -23,6 +22,14 @@ struct ssl_st;
 namespace chainring::io {
 
 struct Certificates;
+
+inline constexpr size_t kRecordHeaderBytes = 5;
+inline constexpr size_t kRecordTextBytesMax = size_t{16} * 1024;
+
+// The size of a record, with its header. REQUIRES: `bytes` begin with that header.
+[[nodiscard]] inline size_t record_size(std::string_view bytes) {
+  return kRecordHeaderBytes + size_t{static_cast<unsigned char>(bytes[3])} * 256 + static_cast<unsigned char>(bytes[4]);
+}
 
 struct TlsFailure {
   // The labels of the metric tls_handshakes_failed.
@@ -76,8 +83,8 @@ class TlsSession {
   [[nodiscard]] bool meets(const Certificates& present, ClientCertificate demand) const;
 
   [[nodiscard]] bool has_peer_key() const { return peer_key_.has_value(); }
-  // For the record after all that were encrypted so far. Only a session with the peers' key has it.
-  [[nodiscard]] const std::optional<RecordKey>& record_key() const { return record_key_; }
+  // OpenSSL's state, for io/tls/last_record.h. This object owns it.
+  [[nodiscard]] ssl_st* state() const { return ssl_.get(); }
   // Why the last call failed.
   [[nodiscard]] const TlsFailure& failure() const { return failure_; }
 
@@ -97,7 +104,6 @@ class TlsSession {
   std::string_view arrived_;        // these two are set only during a call
   std::string* leaving_ = nullptr;  // nullptr while it decrypts
   std::string unsent_answers_;
-  std::optional<RecordKey> record_key_;
   int key_updates_ = 0;  // since decrypt() last used up its records
   TlsFailure failure_;
 };
