@@ -1,8 +1,10 @@
 #include "io/poller.h"
 
 #include <sys/epoll.h>
-#include <sys/eventfd.h>
 #include <sys/timerfd.h>
+
+#include <array>
+#include <cerrno>
 
 #include "base/check.h"
 
@@ -18,6 +20,8 @@ event_base* make_base() {
   ASSERT(base != nullptr, "the system has epoll at the start");
   return base;
 }
+
+bool is_signal(const event& one) { return (event_get_events(&one) & EV_SIGNAL) != 0; }
 
 void end_wait(int, short, void* timer_ends) { *static_cast<Micros*>(timer_ends) = kNever; }
 
@@ -44,29 +48,52 @@ void Poller::wait(Micros at_most) {
       ::timerfd_settime(exact_fd_.number(), 0, &exact, nullptr);
     }
   }
+  if (mirror_.is_open()) {
+    std::array<epoll_event, 64> seen{};  // an edge-triggered event keeps the mirror readable until it is taken
+    ::epoll_wait(mirror_.number(), seen.data(), seen.size(), 0);
+  }
   const int result = event_base_loop(base_.get(), at_most > 0 ? EVLOOP_ONCE : EVLOOP_ONCE | EVLOOP_NONBLOCK);
   ASSERT(result >= 0, "libevent knows its own descriptors");
 }
 
-// libevent does not name its epoll descriptor. It is the only one that knows a probe which libevent watches.
-int Poller::find_descriptor() {
-  const Fd probe(::eventfd(0, EFD_CLOEXEC));
-  if (!probe.is_open()) return -1;
-  Watch watch(*this, probe.number(), {});
-  watch.set(EV_READ);
-  epoll_event none{};
-  int fd = probe.number();
-  while (fd >= 0 && ::epoll_ctl(fd, EPOLL_CTL_MOD, probe.number(), &none) != 0) --fd;
-  return fd;
+// libevent does not name its epoll descriptor, so a second one watches the same events.
+int Poller::open_descriptor() {
+  if (!mirror_.is_open()) mirror_ = Fd(::epoll_create1(EPOLL_CLOEXEC));
+  if (mirror_.is_open()) mirror_all();
+  return mirror_.number();
+}
+
+// libevent's list includes the descriptor on which it receives signals.
+void Poller::mirror_all() {
+  const auto add = [](const event_base*, const event* one, void* poller) {
+    static_cast<const Poller*>(poller)->mirror(*one);
+    return 0;
+  };
+  event_base_foreach_event(base_.get(), add, this);
+}
+
+void Poller::mirror(const event& added) const {
+  const int events = event_get_events(&added);
+  epoll_event wanted{};
+  if ((events & EV_READ) != 0) wanted.events |= EPOLLIN;
+  if ((events & EV_WRITE) != 0) wanted.events |= EPOLLOUT;
+  if (wanted.events == 0) return;
+  if ((events & EV_ET) != 0) wanted.events |= EPOLLET;
+  const int result = ::epoll_ctl(mirror_.number(), EPOLL_CTL_ADD, event_get_fd(&added), &wanted);
+  ASSERT(result == 0 || errno == EEXIST, "epoll takes a descriptor that libevent has taken");
 }
 
 void Watch::set(int events) {
   if (std::exchange(events_, events) == events) return;
+  if (event_ != nullptr && poller_.mirror_.is_open() && !is_signal(*event_))
+    ::epoll_ctl(poller_.mirror_.number(), EPOLL_CTL_DEL, fd_, nullptr);
   event_.reset();
   if (events == 0) return;
   const auto call = [](int, short ready, void* watch) { static_cast<Watch*>(watch)->callback_(ready); };
   event_.reset(event_new(poller_.base_.get(), fd_, static_cast<short>(events | EV_PERSIST), call, this));
   ASSERT(event_ != nullptr && event_add(event_.get(), nullptr) == 0, "libevent takes an open descriptor");
+  if (!poller_.mirror_.is_open()) return;
+  is_signal(*event_) ? poller_.mirror_all() : poller_.mirror(*event_);
 }
 
 }  // namespace chainring::io

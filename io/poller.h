@@ -25,13 +25,19 @@ class Poller {
   void time_short_waits();
   // The time at which the next wait() begins. Most waits end at the same time as the last, and keep its timer.
   void note_time(Micros now) { now_ = now; }
-  // Finds a descriptor that is readable while a Watch is ready; -1 when there is none.
-  [[nodiscard]] int find_descriptor();
+  // Returns a descriptor that is readable while a Watch is ready, or -1 if the system has none left. It is for a caller
+  // that waits by other means, and then calls wait(0). While it is open, a change of a Watch costs twice as much.
+  [[nodiscard]] int open_descriptor();
+  void close_descriptor() { mirror_.reset(); }
 
  private:
   friend class Watch;
   using Event = std::unique_ptr<event, void (*)(event*)>;
 
+  void mirror(const event& added) const;
+  void mirror_all();
+
+  Fd mirror_;  // an epoll instance that has the same descriptors as the one of libevent
   std::unique_ptr<event_base, void (*)(event_base*)> base_;
   Event timer_;
   Fd exact_fd_;
@@ -41,7 +47,7 @@ class Poller {
 };
 
 // Calls a function while a descriptor is ready, or after a signal. The Poller and the descriptor outlive it. Only one
-// Poller of a program may watch signals.
+// Poller of a program may watch signals, and a descriptor has only one Watch.
 class Watch {
  public:
   // `events` are EV_READ, EV_WRITE or EV_SIGNAL. A failed socket is ready for all that it is watched for. The function
@@ -50,6 +56,7 @@ class Watch {
 
   Watch(Poller& poller, int fd_or_signal, Callback callback)
       : poller_(poller), fd_(fd_or_signal), callback_(std::move(callback)) {}
+  ~Watch() { set(0); }
   Watch(const Watch&) = delete;
   Watch& operator=(const Watch&) = delete;
 

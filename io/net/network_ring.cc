@@ -21,11 +21,12 @@ Connection::Received outcome_of(int result) {
 void Network::open_ring() {
   ring_trouble_.clear();
   if (!options_.ring) return;
-  Result<std::unique_ptr<SocketRing>> ring = SocketRing::open(pool_, poller_.find_descriptor());
+  Result<std::unique_ptr<SocketRing>> ring = SocketRing::open(pool_, poller_.open_descriptor());
   if (ring.ok()) {
     ring_ = *std::move(ring);
   } else {
     ring_trouble_ = ring.status().message();
+    poller_.close_descriptor();
   }
 }
 
