@@ -11,7 +11,7 @@
 
 chainring_unit(hot base base/settings base/world)
 chainring_unit(hot protocol protocol/command protocol/users protocol/wire)
-chainring_unit(hottest engine engine/change engine/eviction engine/keyspace engine/packed)
+chainring_unit(hottest engine engine/change engine/compression engine/eviction engine/keyspace engine/packed)
 chainring_unit(hot engine/string engine/generic engine/rdb)
 chainring_unit(hot engine/hash engine/list engine/set)
 chainring_unit(hot engine/script engine/script/libraries)

@@ -102,7 +102,7 @@ Entry* Call::find_as_stored(const Key& key) {
 
 [[gnu::flatten]] Entry* Call::find(const Key& key) {
   Entry* const entry = find_as_stored(key);
-  if (entry != nullptr && entry->has_compressed_elements()) store.expand_elements(key, *entry);
+  if (entry != nullptr && entry->has_compressed_elements()) store.reshaper().expand_elements(key, *entry);
   return entry;
 }
 
@@ -112,7 +112,7 @@ Entry* Call::find_as_stored(const Key& key) {
   if (entry == nullptr) {
     if (context.found_absent != nullptr) context.found_absent->add(key.db, key.hash);
   } else if (use == Use::touch) {
-    if (entry->has_compressed_elements()) store.expand_elements(key, *entry);
+    if (entry->has_compressed_elements()) store.reshaper().expand_elements(key, *entry);
     store.note_access(entry);
   }
   return entry;

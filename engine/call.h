@@ -60,7 +60,7 @@ struct Call {
   // [head-expires]. Lifetime: until the key is next changed or looked up.
   [[nodiscard]] Entry* find(const Key& key);
   // The same for commands that read, with a hit or a miss counted. `touch`: the read counts as a use of the key.
-  // `leave`: it does not, and compressed elements stay so (engine/keyspace/compressed_value.h).
+  // `leave`: it does not, and compressed elements stay so (engine/compression/compressed_value.h).
   enum class Use { touch, leave };
   [[nodiscard]] Entry* find_to_read(const Key& key, Use use = Use::touch);
 

@@ -10,8 +10,8 @@
 #include "engine/change/apply.h"
 #include "engine/change/copying.h"
 #include "engine/change/events.h"
+#include "engine/compression/compressed_value.h"
 #include "engine/dispatch.h"
-#include "engine/keyspace/compressed_value.h"
 #include "engine/keyspace/key_sample.h"
 #include "engine/keyspace/key_store.h"
 #include "engine/keyspace/victims.h"
@@ -220,7 +220,7 @@ void Database::fit_history(std::span<const protocol::SlotRange> headed) {
 }
 
 void Database::set_compression(bool compresses_new, bool expands) {
-  state_->store.set_compression(compresses_new, expands);
+  state_->store.reshaper().set_compression(compresses_new, expands);
 }
 
 // A value that is used often does not stay compressed (KeyStore::after_reading, Call::find).
@@ -235,15 +235,15 @@ Database::Compressed Database::compress(std::span<const protocol::SlotRange> slo
     const SampledKey& key = sample[(first + done.keys) % sample.size()];
     const uint64_t bytes = key.entry->memory_bytes();
     done.bytes += bytes;
-    if (!KeyStore::is_compressible(*key.entry)) continue;
+    if (!Reshaper::is_compressible(*key.entry)) continue;
     tried_bytes += bytes;
-    done.saved_bytes += store.compress(store.key_in(key.slot, key.entry->key(), key.db));
+    done.saved_bytes += store.reshaper().compress(store.key_in(key.slot, key.entry->key(), key.db));
   }
   return done;
 }
 
 size_t Database::repack(Slot slot, CopyCursor& cursor, size_t keys_max, Allocator& allocator) {
-  return state_->store.repack(slot, cursor, keys_max, allocator);
+  return state_->store.reshaper().repack(slot, cursor, keys_max, allocator);
 }
 
 void Database::note_uses(std::span<const KeyPlace> keys) {
@@ -508,7 +508,7 @@ uint64_t Database::digest(Slot slot) const {
   return sum;
 }
 
-uint64_t Database::strings_compressed() const { return state_->store.strings_compressed(); }
+uint64_t Database::strings_compressed() const { return state_->store.reshaper().strings_compressed(); }
 
 const Database::Statistics& Database::statistics() const { return state_->statistics; }
 void Database::reset_statistics() { state_->statistics = {}; }

@@ -24,8 +24,8 @@ enum class Encoding : uint8_t {
   skiplist,   // a large sorted set
   stream,
   listpackex,           // a small hash of which fields expire
-  compressed,           // a string that Redis calls raw, compressed (engine/keyspace/compressor.h)
-  compressed_listpack,  // a small hash or list (engine/keyspace/compressed_value.h)
+  compressed,           // a string that Redis calls raw, compressed (engine/compression/compressor.h)
+  compressed_listpack,  // a small hash or list (engine/compression/compressed_value.h)
 };
 [[nodiscard]] std::string_view encoding_name(Encoding encoding);
 

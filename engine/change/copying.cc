@@ -8,7 +8,7 @@
 #include "base/load_ahead.h"
 #include "engine/change/pieces.h"
 #include "engine/change/staging.h"
-#include "engine/keyspace/compressed_value.h"
+#include "engine/compression/compressed_value.h"
 #include "engine/ops.h"
 
 namespace chainring::engine {

@@ -7,7 +7,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
-#include "engine/keyspace/compressed_value.h"
+#include "engine/compression/compressed_value.h"
 #include "engine/keyspace/long_memory.h"
 #include "engine/keyspace/small_blocks.h"
 

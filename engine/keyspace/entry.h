@@ -22,7 +22,7 @@
 #include "base/load_ahead.h"
 #include "base/time.h"
 #include "base/world/allocator.h"
-#include "engine/keyspace/dictionary.h"
+#include "engine/compression/dictionary.h"
 #include "engine/value.h"
 #include "engine/value_type.h"
 
@@ -127,7 +127,7 @@ class Entry {
   [[nodiscard]] int64_t integer() const;
 
   // Of other types. The entry keeps the value; after a change, set_value() stores what it has become. Its TypeOps
-  // cannot read it while has_compressed_elements() (engine/keyspace/compressed_value.h).
+  // cannot read it while has_compressed_elements() (engine/compression/compressed_value.h).
   [[nodiscard]] Value value() const { return {encoding(), pointer()}; }
   void set_value(Value value);
   [[nodiscard]] bool has_compressed_elements() const { return encoding() == Encoding::compressed_listpack; }

@@ -13,9 +13,8 @@
 namespace chainring::engine {
 namespace {
 
-constexpr size_t kFreedAtOnceMax = 4;              // keys of one table; more are freed later
-constexpr uint64_t kElementsFreedAtOnceMax = 256;  // of one value
-constexpr uint64_t kBytesFreedAtOnceMax = 4096;    // of one table
+constexpr size_t kFreedAtOnceMax = 4;            // keys of one table; more are freed later
+constexpr uint64_t kBytesFreedAtOnceMax = 4096;  // of one table
 
 // Offers the text of a raw string that belongs to no key any more.
 class OfferedEntry final : public OfferedMemory {
@@ -44,11 +43,7 @@ void Keyspace::move_to(Keyspace& empty) {
 
 KeyStore::KeyStore(uint64_t hash_seed) : slots_(kSlotCount), counts_(kSlotCount) { context_.hash_seed = hash_seed; }
 
-KeyStore::~KeyStore() {
-  for (const Garbage& one : garbage_) {
-    if (one.entry != nullptr) Entry::destroy(one.entry);
-  }
-}
+KeyStore::~KeyStore() = default;
 
 Key KeyStore::key(std::string_view text, uint8_t db) const { return key_in(protocol::slot_of(text), text, db); }
 
@@ -159,7 +154,7 @@ void KeyStore::install(const Key& key, Entry* entry) {
   Change change(*this, key, keys);
   Entry* old = std::exchange(*place, entry);
   change.forget(old);
-  undo_ != nullptr ? keep(key, old) : discard(old);
+  undo_ != nullptr ? keep(key, old) : garbage_.add(old);
   note_access(entry);
   change.learn(entry);
 }
@@ -176,8 +171,10 @@ void KeyStore::install(const Key& key, Entry* entry) {
 [[gnu::noinline]] void KeyStore::set_at(Keyspace& keys, HashedPointer<Entry>* place, const Key& key,
                                         std::string_view text, Millis deadline) {
   // What replaces a compressed string is mostly no more in use than that was.
-  const bool seldom_used = place == nullptr || ((*place)->encoding() == Encoding::compressed && !expands_one());
-  Entry* const compressed = compresses_new_ && seldom_used ? make_compressed(key, text, deadline) : nullptr;
+  const bool seldom_used =
+      place == nullptr || ((*place)->encoding() == Encoding::compressed && !reshaper_.expands_one());
+  Entry* const compressed =
+      reshaper_.compresses_new() && seldom_used ? reshaper_.make_compressed(key, text, deadline) : nullptr;
   if (compressed != nullptr) return install(key, compressed);
   // For an undo log, a short string is copied and a long one is kept. Freeing a new copy later touches no cold page.
   const bool in_place = place != nullptr && (*place)->type() == ValueType::string &&
@@ -239,7 +236,7 @@ Status KeyStore::change(const Key& key, OpCode code, std::string_view payload) {
   Keyspace& keys = keyspace_for_writing(key.slot, key.db);
   HashedPointer<Entry>* const place = keys.table.place(key.hash, key.text);
   ASSERT(place != nullptr && is_op_of((*place)->type(), code), "a value of this type is there");
-  if ((*place)->has_compressed_elements()) expand_elements(key, **place);
+  if ((*place)->has_compressed_elements()) reshaper_.expand_elements(key, **place);
   const TypeOps& type = type_ops((*place)->type());
   std::string inverse;
   const bool inverts = undo_ != nullptr && !keep_copy(key, **place);
@@ -284,7 +281,7 @@ Entry* KeyStore::extract(const Key& key) {
 
 void KeyStore::remove(const Key& key) {
   Entry* const old = extract(key);
-  undo_ != nullptr ? keep(key, old) : discard(old);
+  undo_ != nullptr ? keep(key, old) : garbage_.add(old);
 }
 
 std::string_view KeyStore::unstage(const Key& note) {
@@ -324,16 +321,6 @@ void KeyStore::copy(const Key& from, const Key& to) {
   install(to, Entry::make_copy(context_, to.text, *source));
 }
 
-void KeyStore::discard(Entry* entry) {
-  if (entry->elements() <= kElementsFreedAtOnceMax) return Entry::destroy(entry);
-  add_garbage({nullptr, entry, entry->memory_bytes()});
-}
-
-void KeyStore::add_garbage(Garbage garbage) {
-  garbage_bytes_ += garbage.bytes;
-  garbage_.push_back(std::move(garbage));
-}
-
 void KeyStore::clear(Slot slot, uint8_t db) {
   Keyspace* keys = keyspace(slot, db);
   if (keys == nullptr) return;
@@ -346,7 +333,7 @@ void KeyStore::clear(Slot slot, uint8_t db) {
     Undo::Step& step = add_step(Undo::Step::Kind::fill, place);
     step.keyspace = std::make_unique<Keyspace>(context_.hash_seed);
     keys->move_to(*step.keyspace);
-    garbage_bytes_ += bytes;
+    garbage_.count_kept(bytes);
     return;
   }
   keys->deadlines.clear();
@@ -354,9 +341,7 @@ void KeyStore::clear(Slot slot, uint8_t db) {
   keys->with_expiring_elements = 0;
   keys->protected_keys = {};
   if (keys->table.size() > kFreedAtOnceMax || keys->entry_bytes > kBytesFreedAtOnceMax) {
-    auto table = std::make_unique<Table>(context_.hash_seed);
-    keys->table.move_to(*table);
-    add_garbage({std::move(table), nullptr, bytes});
+    garbage_.add(keys->table, context_.hash_seed, bytes);
   } else {
     keys->table.clear();
   }
@@ -393,30 +378,7 @@ void KeyStore::swap_databases(Slot slot, uint8_t first, uint8_t second) {
 
 bool KeyStore::free_some(size_t elements_max) {
   unstaged_.clear();
-  std::vector<Entry*> entries;
-  for (size_t freed = 0; freed < elements_max && !garbage_.empty();) {
-    Garbage& first = garbage_.front();
-    if (first.entry != nullptr) {
-      freed += Entry::free_some(first.entry, elements_max - freed);
-      if (first.entry != nullptr) continue;
-    } else {
-      entries.clear();
-      first.table->take_some(elements_max - freed, entries);
-      for (Entry* entry : entries) {
-        freed += std::min(entry->elements(), kElementsFreedAtOnceMax);
-        if (entry->elements() > kElementsFreedAtOnceMax) {
-          const uint64_t bytes = entry->memory_bytes();
-          first.bytes -= bytes;
-          garbage_bytes_ -= bytes;
-        }
-        discard(entry);
-      }
-      if (first.table->size() != 0) continue;
-    }
-    garbage_bytes_ -= first.bytes;
-    garbage_.pop_front();
-  }
-  return !garbage_.empty();
+  return garbage_.free_some(elements_max);
 }
 
 }  // namespace chainring::engine

@@ -8,7 +8,6 @@
 
 #include <array>
 #include <cstdint>
-#include <deque>
 #include <memory>
 #include <optional>
 #include <span>
@@ -19,10 +18,11 @@
 #include "base/result.h"
 #include "base/shared_bytes.h"
 #include "engine/copying_cursor.h"
-#include "engine/keyspace/compressor.h"
 #include "engine/keyspace/deadline_index.h"
 #include "engine/keyspace/entry.h"
+#include "engine/keyspace/garbage.h"
 #include "engine/keyspace/key_uses.h"
+#include "engine/keyspace/reshaper.h"
 #include "engine/keyspace/slot_minimum.h"
 #include "engine/keyspace/undo.h"
 #include "engine/ops.h"
@@ -111,7 +111,7 @@ class KeyStore {
   // Frees the memory of about `elements_max` keys and elements that are gone. Returns whether there are more.
   bool free_some(size_t elements_max);
   // Takes a value that is no key's, and frees it so.
-  void free_later(ValueType type, Value value) { discard(Entry::make_value({}, type, value, kNoDeadline)); }
+  void free_later(ValueType type, Value value) { garbage_.add(Entry::make_value({}, type, value, kNoDeadline)); }
 
   // From now on changes are added to `undo`, which the caller owns; nullptr: no more. See engine/keyspace/undo.h.
   void record(Undo* undo) { undo_ = undo; }
@@ -125,26 +125,7 @@ class KeyStore {
   bool forget_some(Undo& undo, size_t steps);
   void forget_guests(Undo& undo);
 
-  // Compresses a string, or a small hash or list. The value stays what it was for all commands. Returns how many bytes
-  // that has saved; 0: nothing has changed. REQUIRES: is_compressible(), and no changes are recorded.
-  uint64_t compress(const Key& key);
-  [[nodiscard]] uint64_t strings_compressed() const { return compressor_.count(); }  // hashes and lists included
-  [[nodiscard]] static bool is_compressible(const Entry& entry);
-  // Gives a compressed hash or list its listpack back. The entry stays where it is. REQUIRES: it is the key's.
-  void expand_elements(const Key& key, Entry& entry);
-  // Whether strings of new keys are compressed at once, and those that are read often are expanded.
-  void set_compression(bool compresses_new, bool expands) {
-    compresses_new_ = compresses_new;
-    expands_ = expands;
-  }
-  [[nodiscard]] bool compresses_new() const { return compresses_new_; }
-  // A string was read that was compressed. What is read often gets back the form that is read fastest, in a new entry.
-  void after_reading(const Key& key);
-
-  // Moves entries of the cursor's slot out of sparse pages, about `keys_max` of them, and advances the cursor. Returns
-  // how many it has looked at. Notes and guests stay. REQUIRES: nobody holds a pointer into the slot.
-  size_t repack(Slot slot, CopyCursor& cursor, size_t keys_max, Allocator& allocator);
-
+  [[nodiscard]] Reshaper& reshaper() { return reshaper_; }
   [[nodiscard]] KeyUses& uses() { return uses_; }
   [[nodiscard]] const KeyUses& uses() const { return uses_; }
   void note_access(Entry* entry) { uses_.note(*entry, all_.keys); }
@@ -160,7 +141,7 @@ class KeyStore {
   [[nodiscard]] Entry* first_deadline(Slot slot, uint8_t& db) const;
   // It leaves out the slots' own structures, which take at most 2 MiB whatever is stored.
   [[nodiscard]] uint64_t memory_bytes() const {
-    return memory_bytes_ + garbage_bytes_ + uses_.memory_bytes() + compressor_.memory_bytes();
+    return memory_bytes_ + garbage_.bytes() + uses_.memory_bytes() + reshaper_.memory_bytes();
   }
 
   // The part of memory_bytes() that notes and guests take while transactions and long values are in flight.
@@ -180,7 +161,7 @@ class KeyStore {
   // Grows with each change of a note, in whatever slot.
   [[nodiscard]] uint64_t note_changes() const { return note_changes_; }
   // What memory_bytes() counts of keys and elements that are gone.
-  [[nodiscard]] uint64_t garbage_bytes() const { return garbage_bytes_; }
+  [[nodiscard]] uint64_t garbage_bytes() const { return garbage_.bytes(); }
 
  private:
   using OtherKeyspaces = std::array<std::unique_ptr<Keyspace>, kKeyspaceCount - 1>;  // made on first use
@@ -189,28 +170,15 @@ class KeyStore {
     Keyspace first;                          // database 0
     std::unique_ptr<OtherKeyspaces> others;  // the same
   };
-  // What is gone and not freed yet: a table, or an entry with many elements.
-  struct Garbage {
-    std::unique_ptr<Table> table;
-    Entry* entry = nullptr;
-    uint64_t bytes = 0;
-  };
+  friend class Reshaper;
   class Change;  // engine/keyspace/keyspace_change.h
 
   [[nodiscard]] Keyspace& keyspace_for_writing(Slot slot, uint8_t db);
   void set_at(Keyspace& keys, HashedPointer<Entry>* place, const Key& key, std::string_view text, Millis deadline);
   [[nodiscard, gnu::noinline]] Keyspace& make_keyspace(Slot slot, uint8_t db);
   void install(const Key& key, Entry* entry);  // whatever the key held
-  // Whether a compressed string is to be expanded now: its use is one of many.
-  [[nodiscard]] bool expands_one();
-  // nullptr: it would hardly become smaller.
-  [[nodiscard]] Entry* make_compressed(const Key& key, std::string_view text, Millis deadline);
-  [[nodiscard]] uint64_t compress_elements(const Key& key, Entry& entry);
-  void reshape(const Key& key, Entry* fresh);
   void insert(const Key& key, Entry* entry);
   void update_earliest(Slot slot);
-  void discard(Entry* entry);
-  void add_garbage(Garbage garbage);
   // Adds a step that makes `kept` the key's entry again, and counts its memory.
   void keep(const Key& key, Entry* kept);
   // Whether a copy of the entry is kept, so that the change that follows needs no other step.
@@ -226,8 +194,7 @@ class KeyStore {
   std::vector<Counts> counts_;  // by slot, in one array, so that sampling reads little memory
   SlotMinimum earliest_;
   uint64_t memory_bytes_ = 0;  // without garbage_
-  std::deque<Garbage> garbage_;
-  uint64_t garbage_bytes_ = 0;  // with what undo steps keep
+  Garbage garbage_;
   Undo* undo_ = nullptr;
   SharedBytes unstaged_;
   struct {
@@ -238,10 +205,7 @@ class KeyStore {
   uint64_t in_flight_bytes_ = 0;
   uint64_t note_changes_ = 0;
   KeyUses uses_;
-  Compressor compressor_;
-  bool compresses_new_ = false;
-  bool expands_ = true;
-  uint32_t compressed_uses_ = 0;
+  Reshaper reshaper_{*this};
 };
 
 }  // namespace chainring::engine

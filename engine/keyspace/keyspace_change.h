@@ -1,5 +1,5 @@
 // Stands around a change of one keyspace, and afterwards updates its deadline index and the sums of the KeyStore. Only
-// the files that define KeyStore include this.
+// the files that define KeyStore and Reshaper include this.
 //
 // Thread-safety: none. Ownership: none; it is a local variable.
 #pragma once

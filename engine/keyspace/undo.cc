@@ -69,7 +69,7 @@ void KeyStore::add_inverse(const Key& key, std::string ops, LongOps& long_ops) {
 
 void KeyStore::keep(const Key& key, Entry* kept) {
   add_step(Undo::Step::Kind::restore, key).kept = kept;
-  if (kept != nullptr) garbage_bytes_ += kept->memory_bytes();
+  if (kept != nullptr) garbage_.count_kept(kept->memory_bytes());
 }
 
 bool KeyStore::keep_copy(const Key& key, const Entry& entry) {
@@ -91,7 +91,7 @@ void KeyStore::undo_step(Undo::Step& step) {
   switch (step.kind) {
     case Kind::restore:
       if (step.kept == nullptr) return remove(key);
-      garbage_bytes_ -= step.kept->memory_bytes();
+      garbage_.uncount_kept(step.kept->memory_bytes());
       return install(key, step.kept);
     case Kind::deadline:
       return set_deadline(key, step.number);
@@ -121,7 +121,7 @@ void KeyStore::undo_step(Undo::Step& step) {
       Keyspace& keys = keyspace_for_writing(step.slot, step.db);
       ASSERT(keys.table.size() == 0, "keys that came after were removed by later steps");
       const Change change(*this, key, keys);
-      garbage_bytes_ -= step.keyspace->entry_bytes + step.keyspace->table.memory_bytes();
+      garbage_.uncount_kept(step.keyspace->entry_bytes + step.keyspace->table.memory_bytes());
       step.keyspace->move_to(keys);
       protected_ += keys.protected_keys;
       return;
@@ -145,15 +145,13 @@ bool KeyStore::roll_back_some(Undo& undo, size_t steps) {
 
 void KeyStore::forget_step(Undo::Step& step) {
   if (step.kept != nullptr) {
-    garbage_bytes_ -= step.kept->memory_bytes();
-    discard(step.kept);
+    garbage_.uncount_kept(step.kept->memory_bytes());
+    garbage_.add(step.kept);
   }
   if (step.keyspace != nullptr) {
-    auto table = std::make_unique<Table>(context_.hash_seed);
     const uint64_t bytes = step.keyspace->entry_bytes + step.keyspace->table.memory_bytes();
-    step.keyspace->table.move_to(*table);
-    garbage_bytes_ -= bytes;
-    add_garbage({std::move(table), nullptr, bytes});
+    garbage_.uncount_kept(bytes);
+    garbage_.add(step.keyspace->table, context_.hash_seed, bytes);
   }
 }
 

@@ -71,7 +71,7 @@ class SlotLoader {
 
   void load_string(const Key& key, const RdbRecord& record) {
     const std::string& text = record.value.text;
-    const uint64_t compressed = store_.strings_compressed();
+    const uint64_t compressed = store_.reshaper().strings_compressed();
     if (record.first) {
       text_bytes_ = 0;
       store_.set(key, text, record.deadline);
@@ -82,7 +82,7 @@ class SlotLoader {
     }
     text_bytes_ += text.size();
     constexpr size_t kCompressingCost = 8;  // beside copying
-    const bool copied = store_.strings_compressed() == compressed;
+    const bool copied = store_.reshaper().strings_compressed() == compressed;
     steps_.step(copied ? text.size() : kCompressingCost * (RdbSteps::kElement + text.size()));
   }
 
@@ -96,9 +96,10 @@ class SlotLoader {
     store_.put(key, builder_.type(), builder_.take(), deadline_);
     protect_if_announced(key);
     // A full cache may have saved several times its memory.
-    if (const Entry& entry = *store_.find(key); store_.compresses_new() && KeyStore::is_compressible(entry)) {
+    if (const Entry& entry = *store_.find(key);
+        store_.reshaper().compresses_new() && Reshaper::is_compressible(entry)) {
       const uint64_t bytes = entry.memory_bytes();
-      store_.compress(key);
+      store_.reshaper().compress(key);
       steps_.step(RdbSteps::kElement + bytes);
     }
     return true;

@@ -4,8 +4,8 @@
 
 #include "base/bytes.h"
 #include "base/text.h"
+#include "engine/compression/compressed_value.h"
 #include "engine/hash/hash_value.h"
-#include "engine/keyspace/compressed_value.h"
 #include "engine/list/list.h"
 #include "engine/set/intset.h"
 #include "engine/set/set_value.h"

@@ -33,7 +33,7 @@ bool has_text(const Entry& entry, std::string_view text) {
   const Entry* entry = call.find_to_read(key);
   if (!call.is_string_or_absent(entry)) return;
   reply_text(call, entry);
-  if (entry != nullptr && entry->encoding() == Encoding::compressed) call.store.after_reading(key);
+  if (entry != nullptr && entry->encoding() == Encoding::compressed) call.store.reshaper().after_reading(key);
 }
 
 void mget(Call& call) {
@@ -53,7 +53,8 @@ void mget(Call& call) {
     reply_text(call, entry);
     any_compressed = any_compressed || (entry != nullptr && entry->encoding() == Encoding::compressed);
   }
-  for (size_t i = 1; i < call.args.size() && any_compressed; ++i, call.step()) call.store.after_reading(call.key(i));
+  for (size_t i = 1; i < call.args.size() && any_compressed; ++i, call.step())
+    call.store.reshaper().after_reading(call.key(i));
 }
 
 void getdel(Call& call) {

@@ -3,7 +3,7 @@
 #include <vector>
 
 #include "base/text.h"
-#include "engine/keyspace/compressor.h"
+#include "engine/compression/compressor.h"
 #include "engine/keyspace/undo.h"
 #include "protocol/slot.h"
 #include "tests/engine/session.h"

@@ -1,7 +1,7 @@
 // So that frames can go without their magic number. The library is linked statically, as these parts of it demand.
 #define ZSTD_STATIC_LINKING_ONLY
 
-#include "engine/keyspace/dictionary.h"
+#include "engine/compression/dictionary.h"
 
 #include <zdict.h>
 #include <zstd.h>

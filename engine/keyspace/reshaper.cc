@@ -1,11 +1,12 @@
-// The functions of KeyStore that change how a value is stored, but not what it is: compression and repacking.
+#include "engine/keyspace/reshaper.h"
+
 #include <algorithm>
 #include <cstdlib>
 #include <cstring>
 #include <utility>
 
 #include "base/check.h"
-#include "engine/keyspace/compressed_value.h"
+#include "engine/compression/compressed_value.h"
 #include "engine/keyspace/key_store.h"
 #include "engine/keyspace/keyspace_change.h"
 #include "engine/table/hash_table_impl.h"
@@ -13,7 +14,7 @@
 namespace chainring::engine {
 
 // A listpack within the limit shares no long text, so its bytes are all that it has.
-bool KeyStore::is_compressible(const Entry& entry) {
+bool Reshaper::is_compressible(const Entry& entry) {
   if (entry.type() == ValueType::hash || entry.type() == ValueType::list) {
     return entry.encoding() == Encoding::listpack && entry.memory_bytes() <= kCompressedTextMax;
   }
@@ -21,7 +22,7 @@ bool KeyStore::is_compressible(const Entry& entry) {
          entry.text_size() <= kCompressedTextMax;
 }
 
-Entry* KeyStore::make_compressed(const Key& key, std::string_view text, Millis deadline) {
+Entry* Reshaper::make_compressed(const Key& key, std::string_view text, Millis deadline) {
   if (text.size() <= kEmbeddedBytesMax || text.size() > kCompressedTextMax || key.db == kGuestDatabase) return nullptr;
   const bool timed = deadline != kNoDeadline;
   const std::string_view compressed =
@@ -31,11 +32,11 @@ Entry* KeyStore::make_compressed(const Key& key, std::string_view text, Millis d
   return Entry::make_compressed(key.text, text.size(), compressor_.dictionary(), compressed, deadline);
 }
 
-// With another form of the same value.
-void KeyStore::reshape(const Key& key, Entry* fresh) {
-  Keyspace& keys = keyspace_for_writing(key.slot, key.db);
+// Replaces the entry of the key by another form of the same value.
+void Reshaper::reshape(const Key& key, Entry* fresh) {
+  Keyspace& keys = store_.keyspace_for_writing(key.slot, key.db);
   HashedPointer<Entry>* const place = keys.table.place(key.hash, key.text);
-  Change change(*this, key, keys);
+  KeyStore::Change change(store_, key, keys);
   Entry* const old = std::exchange(*place, fresh);
   fresh->succeed(*old);
   change.forget(old);
@@ -43,9 +44,9 @@ void KeyStore::reshape(const Key& key, Entry* fresh) {
   Entry::destroy(old);
 }
 
-uint64_t KeyStore::compress(const Key& key) {
-  ASSERT(undo_ == nullptr, "an undone change would bring back the entry that was there");
-  Entry* const entry = find(key);
+uint64_t Reshaper::compress(const Key& key) {
+  ASSERT(store_.recording() == nullptr, "an undone change would bring back the entry that was there");
+  Entry* const entry = store_.find(key);
   ASSERT(entry != nullptr && is_compressible(*entry), "the key has a value that can be compressed");
   if (entry->type() != ValueType::string) return compress_elements(key, *entry);
   TextScratch scratch;
@@ -56,7 +57,7 @@ uint64_t KeyStore::compress(const Key& key) {
   return saved;
 }
 
-uint64_t KeyStore::compress_elements(const Key& key, Entry& entry) {
+uint64_t Reshaper::compress_elements(const Key& key, Entry& entry) {
   Value plain = entry.value();
   uint32_t size = 0;  // a listpack begins with its size
   std::memcpy(&size, plain.data, sizeof size);
@@ -66,7 +67,7 @@ uint64_t KeyStore::compress_elements(const Key& key, Entry& entry) {
       compressor_.compress({static_cast<const char*>(plain.data), size}, sizeof(CompressedValue), before);
   if (compressed.empty()) return 0;
   CompressedValue* const value = CompressedValue::make(compressor_.dictionary(), compressed, size, entry.elements());
-  Change change(*this, key, keyspace_for_writing(key.slot, key.db));
+  KeyStore::Change change(store_, key, store_.keyspace_for_writing(key.slot, key.db));
   change.forget(&entry);
   entry.set_value({Encoding::compressed_listpack, value});
   change.learn(&entry);
@@ -74,40 +75,40 @@ uint64_t KeyStore::compress_elements(const Key& key, Entry& entry) {
   return before - value->memory_bytes();
 }
 
-void KeyStore::expand_elements(const Key& key, Entry& entry) {
+void Reshaper::expand_elements(const Key& key, Entry& entry) {
   auto* const compressed = static_cast<CompressedValue*>(entry.value().data);
-  Change change(*this, key, keyspace_for_writing(key.slot, key.db));
+  KeyStore::Change change(store_, key, store_.keyspace_for_writing(key.slot, key.db));
   change.forget(&entry);
   entry.set_value(compressed->expanded());
   change.learn(&entry);
   CompressedValue::destroy(compressed);
 }
 
-bool KeyStore::expands_one() {
+bool Reshaper::expands_one() {
   constexpr uint32_t kUsesForOne = 61;  // a prime, so that each key of an MGET has its turn
-  return expands_ && undo_ == nullptr && ++compressed_uses_ % kUsesForOne == 0;
+  return expands_ && store_.recording() == nullptr && ++compressed_uses_ % kUsesForOne == 0;
 }
 
-void KeyStore::after_reading(const Key& key) {
+void Reshaper::after_reading(const Key& key) {
   if (!expands_one()) return;
-  const Entry* const entry = find(key);
+  const Entry* const entry = store_.find(key);
   if (entry == nullptr || entry->encoding() != Encoding::compressed) return;
   TextScratch scratch;
   reshape(key, Entry::make_string(key.text, entry->text(scratch), entry->deadline()));
 }
 
-size_t KeyStore::repack(Slot slot, CopyCursor& cursor, size_t keys_max, Allocator& allocator) {
+size_t Reshaper::repack(Slot slot, CopyCursor& cursor, size_t keys_max, Allocator& allocator) {
   size_t looked_at = 0;
   const auto move = [&](Entry* entry) {
     ++looked_at;
     return Entry::repacked(entry, allocator);
   };
   while (cursor.db < kDatabaseCount && looked_at < keys_max) {
-    Keyspace* const keys = keyspace(slot, cursor.db);
+    Keyspace* const keys = store_.keyspace(slot, cursor.db);
     cursor.position = keys == nullptr ? kEndPosition : keys->table.repack_segment(cursor.position, allocator, move);
     if (cursor.position != kEndPosition) continue;
     cursor.position = 0;
-    const bool has_others = slots_[slot] != nullptr && slots_[slot]->others != nullptr;
+    const bool has_others = store_.slots_[slot] != nullptr && store_.slots_[slot]->others != nullptr;
     cursor.db = has_others ? static_cast<uint8_t>(cursor.db + 1) : kDatabaseCount;
   }
   return looked_at;

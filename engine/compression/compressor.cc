@@ -1,4 +1,4 @@
-#include "engine/keyspace/compressor.h"
+#include "engine/compression/compressor.h"
 
 #include <algorithm>
 

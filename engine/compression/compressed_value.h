@@ -9,7 +9,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "engine/keyspace/dictionary.h"
+#include "engine/compression/dictionary.h"
 #include "engine/value.h"
 
 namespace chainring::engine {

@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/keyspace/dictionary.h"
+#include "engine/compression/dictionary.h"
 
 namespace chainring::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/keyspace/compressed_value.h"
+#include "engine/compression/compressed_value.h"
 
 #include <cstdlib>
 #include <cstring>

@@ -1,0 +1,60 @@
+#include "engine/keyspace/garbage.h"
+
+#include <algorithm>
+#include <vector>
+
+namespace chainring::engine {
+namespace {
+
+constexpr uint64_t kElementsFreedAtOnceMax = 256;  // of one value
+
+}  // namespace
+
+Garbage::Garbage() = default;
+
+Garbage::~Garbage() {
+  for (const Item& item : items_) {
+    if (item.entry != nullptr) Entry::destroy(item.entry);
+  }
+}
+
+void Garbage::add(Entry* entry) {
+  if (entry->elements() <= kElementsFreedAtOnceMax) return Entry::destroy(entry);
+  items_.push_back({nullptr, entry, entry->memory_bytes()});
+  bytes_ += items_.back().bytes;
+}
+
+void Garbage::add(HashTable<Entry>& table, uint64_t hash_seed, uint64_t bytes) {
+  items_.push_back({std::make_unique<HashTable<Entry>>(hash_seed), nullptr, bytes});
+  table.move_to(*items_.back().table);
+  bytes_ += bytes;
+}
+
+bool Garbage::free_some(size_t elements_max) {
+  for (size_t freed = 0; freed < elements_max && !items_.empty();) {
+    Item& first = items_.front();
+    const size_t left = elements_max - freed;
+    freed += first.entry != nullptr ? Entry::free_some(first.entry, left) : free_some_of_table(first, left);
+    if (first.entry != nullptr || (first.table != nullptr && first.table->size() != 0)) continue;
+    bytes_ -= first.bytes;
+    items_.pop_front();
+  }
+  return !items_.empty();
+}
+
+size_t Garbage::free_some_of_table(Item& item, size_t elements_max) {
+  std::vector<Entry*> entries;
+  item.table->take_some(elements_max, entries);
+  size_t freed = 0;
+  for (Entry* entry : entries) {
+    freed += std::min(entry->elements(), kElementsFreedAtOnceMax);
+    if (entry->elements() > kElementsFreedAtOnceMax) {  // it becomes an item of its own
+      item.bytes -= entry->memory_bytes();
+      bytes_ -= entry->memory_bytes();
+    }
+    add(entry);
+  }
+  return freed;
+}
+
+}  // namespace chainring::engine

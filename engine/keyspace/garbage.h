@@ -1,0 +1,47 @@
+// Frees deleted keys in small steps, so that a large value or a flushed table does not block the event loop.
+//
+// Thread-safety: none. Ownership: it owns all that it is given.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <memory>
+
+#include "engine/keyspace/entry.h"
+#include "engine/table/hash_table.h"
+
+namespace chainring::engine {
+
+class Garbage {
+ public:
+  Garbage();
+  ~Garbage();
+  Garbage(const Garbage&) = delete;
+  Garbage& operator=(const Garbage&) = delete;
+
+  void add(Entry* entry);  // an entry with few elements is freed at once
+  // Takes all entries out of `table`. `bytes` is their memory together with that of the table.
+  void add(HashTable<Entry>& table, uint64_t hash_seed, uint64_t bytes);
+  // Frees about `elements_max` keys and elements. Returns whether there are more.
+  bool free_some(size_t elements_max);
+
+  // An undo log keeps deleted keys until it is rolled back or dropped. They count as garbage meanwhile.
+  void count_kept(uint64_t bytes) { bytes_ += bytes; }
+  void uncount_kept(uint64_t bytes) { bytes_ -= bytes; }
+  [[nodiscard]] uint64_t bytes() const { return bytes_; }
+
+ private:
+  struct Item {
+    std::unique_ptr<HashTable<Entry>> table;  // either this or the entry is set
+    Entry* entry = nullptr;
+    uint64_t bytes = 0;
+  };
+
+  size_t free_some_of_table(Item& item, size_t elements_max);  // returns how many it has freed
+
+  std::deque<Item> items_;
+  uint64_t bytes_ = 0;
+};
+
+}  // namespace chainring::engine

@@ -1,0 +1,61 @@
+// Changes how the values of a KeyStore are stored, but not what they are: it compresses, expands and repacks them.
+//
+// Thread-safety: none. Ownership: it is a part of its KeyStore.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+
+#include "base/ids.h"
+#include "engine/compression/compressor.h"
+#include "engine/copying_cursor.h"
+#include "engine/keyspace/entry.h"
+
+namespace chainring::engine {
+
+class KeyStore;
+struct Key;
+
+class Reshaper {
+ public:
+  explicit Reshaper(KeyStore& store) : store_(store) {}
+
+  // Compresses a string, or a small hash or list. The value stays what it was for all commands. Returns how many bytes
+  // that has saved; 0: nothing has changed. REQUIRES: is_compressible(), and no changes are recorded.
+  uint64_t compress(const Key& key);
+  [[nodiscard]] uint64_t strings_compressed() const { return compressor_.count(); }  // hashes and lists included
+  [[nodiscard]] static bool is_compressible(const Entry& entry);
+  // Gives a compressed hash or list its listpack back. The entry stays where it is. REQUIRES: it is the key's.
+  void expand_elements(const Key& key, Entry& entry);
+  // Whether strings of new keys are compressed at once, and those that are read often are expanded.
+  void set_compression(bool compresses_new, bool expands) {
+    compresses_new_ = compresses_new;
+    expands_ = expands;
+  }
+  [[nodiscard]] bool compresses_new() const { return compresses_new_; }
+  // A string was read that was compressed. What is read often gets back the form that is read fastest, in a new entry.
+  void after_reading(const Key& key);
+
+  // Moves entries of the cursor's slot out of sparse pages, about `keys_max` of them, and advances the cursor. Returns
+  // how many it has looked at. Notes and guests stay. REQUIRES: nobody holds a pointer into the slot.
+  size_t repack(Slot slot, CopyCursor& cursor, size_t keys_max, Allocator& allocator);
+
+  // Counts a use of a compressed string. Returns true for one use in many, whose string is then expanded.
+  [[nodiscard]] bool expands_one();
+  // Returns a new entry, or nullptr if the text would hardly become smaller.
+  [[nodiscard]] Entry* make_compressed(const Key& key, std::string_view text, Millis deadline);
+  [[nodiscard]] size_t memory_bytes() const { return compressor_.memory_bytes(); }
+
+ private:
+  [[nodiscard]] uint64_t compress_elements(const Key& key, Entry& entry);
+  void reshape(const Key& key, Entry* fresh);
+
+  KeyStore& store_;
+  Compressor compressor_;
+  bool compresses_new_ = false;
+  bool expands_ = true;
+  uint32_t compressed_uses_ = 0;
+};
+
+}  // namespace chainring::engine
