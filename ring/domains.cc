@@ -36,22 +36,15 @@ uint64_t times(uint64_t factor, uint64_t weight, uint64_t most) {
   return product < most ? static_cast<uint64_t>(product) : most;
 }
 
-// The names of the nodes whose workers have to be kept apart. There are none if distinct hosts do that already.
-// Separate nodes can have names like those of workers. But workers share a host, and none has the number 0, which the
-// first pod of a StatefulSet has.
-std::set<std::string_view> parents_of_workers(std::span<const Candidate> members, uint32_t copies) {
-  std::set<std::string_view> hosts, names, parents;
-  std::map<std::string_view, std::set<std::string_view>> hosts_by_parent;
+// The nodes whose workers have to be kept apart. There are none if distinct hosts do that already.
+WorkersByName workers_to_keep_apart(std::span<const Candidate> members, uint32_t copies) {
+  std::set<std::string_view> hosts;
+  WorkersByName workers;
   for (const Candidate& member : members) {
     hosts.insert(member.host);
-    names.insert(member.name);
-    if (const auto worker = parse_worker_name(member.name)) hosts_by_parent[worker->parent].insert(member.host);
+    workers.add(member.name, member.host);
   }
-  if (hosts.size() >= copies) return parents;
-  for (const auto& [parent, its_hosts] : hosts_by_parent) {
-    if (its_hosts.size() == 1 && !names.contains(worker_name(parent, 0))) parents.insert(parent);
-  }
-  return parents;
+  return hosts.size() >= copies ? WorkersByName() : workers;
 }
 
 }  // namespace
@@ -77,7 +70,8 @@ void Domains::build_tree(std::span<const Candidate> members) {
   std::map<std::string, uint32_t> zones;
   // A host is one machine, so it has one zone, even if its members name several: the zone of its first member.
   std::map<std::string, std::pair<uint32_t, uint32_t>> hosts;  // by name: the node of its zone, and its own node
-  const std::set<std::string_view> with_workers = parents_of_workers(members, copies_);
+  const WorkersByName workers = workers_to_keep_apart(members, copies_);
+  const auto has_workers = [&](std::string_view node) { return workers.has_workers(node); };
   std::map<std::pair<uint32_t, std::string_view>, uint32_t> parents;  // by the node of the host, and by name
   const auto add_child = [&](uint32_t parent) {
     const auto node = static_cast<uint32_t>(nodes_.size());
@@ -93,10 +87,7 @@ void Domains::build_tree(std::span<const Candidate> members) {
       host = hosts.emplace(member.host, std::pair(zone->second, add_child(zone->second))).first;
     }
     const auto [zone_node, host_node] = host->second;
-    const std::optional<WorkerName> worker = parse_worker_name(member.name);
-    const bool is_worker = worker && with_workers.contains(worker->parent);
-    const auto [parent, is_new] =
-        parents.try_emplace({host_node, is_worker ? worker->parent : std::string_view(member.name)});
+    const auto [parent, is_new] = parents.try_emplace({host_node, node_of(member.name, has_workers)});
     if (is_new) parent->second = add_child(host_node);
     const uint32_t node = add_child(parent->second);
     nodes_[node].weight = member.weight;

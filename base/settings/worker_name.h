@@ -7,7 +7,9 @@
 #pragma once
 
 #include <algorithm>
+#include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -41,6 +43,34 @@ struct WorkerName {
   const std::optional<WorkerName> parsed = parse_worker_name(name);
   return parsed && parsed->parent == parent ? parsed->number : 0;
 }
+
+// The name of the node to which a member belongs. `has_workers(name)` says whether a node is known to have workers.
+[[nodiscard]] std::string_view node_of(std::string_view member, const auto& has_workers) {
+  const std::optional<WorkerName> worker = parse_worker_name(member);
+  return worker && has_workers(worker->parent) ? worker->parent : member;
+}
+
+// Tells workers from separate nodes where no heartbeat can, as for members that are absent. Workers share a host. None
+// of them has the number 0, which the first pod of a StatefulSet has. REQUIRES: the texts outlive this object.
+class WorkersByName {
+ public:
+  // Without a host, only the member's name counts.
+  void add(std::string_view member, std::optional<std::string_view> host) {
+    if (member.ends_with("-0")) pods_.insert(member.substr(0, member.size() - 2));
+    if (const std::optional<WorkerName> worker = parse_worker_name(member); worker && host)
+      add_host(worker->parent, *host);
+  }
+  void add_host(std::string_view node, std::string_view host) { hosts_[node].insert(host); }
+
+  [[nodiscard]] bool has_workers(std::string_view node) const {
+    const auto found = hosts_.find(node);
+    return found != hosts_.end() && found->second.size() == 1 && !pods_.contains(node);
+  }
+
+ private:
+  std::map<std::string_view, std::set<std::string_view>> hosts_;  // by node
+  std::set<std::string_view> pods_;                               // the names of StatefulSets
+};
 
 // In the next two, `parents` has the names of the nodes that are taken to have workers [name-covers-workers].
 

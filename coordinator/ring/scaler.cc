@@ -132,12 +132,11 @@ std::map<std::string, Scaler::Node, std::less<>> Scaler::nodes_of(const RingStat
     if (!member.placed) ++node.idle;
     node.joins = report.joins;
   }
-  for (const Member* const member : unreported) {
-    const std::optional<WorkerName> worker = parse_worker_name(member->listed.name);
-    const auto parent = worker ? nodes.find(worker->parent) : nodes.end();
-    const bool is_worker = parent != nodes.end() && parent->second.workers > 1;
-    add(is_worker ? parent->first : member->listed.name, *member);
-  }
+  const auto has_workers = [&](std::string_view name) {
+    const auto node = nodes.find(name);
+    return node != nodes.end() && node->second.workers > 1;
+  };
+  for (const Member* const member : unreported) add(std::string(node_of(member->listed.name, has_workers)), *member);
   return nodes;
 }
 

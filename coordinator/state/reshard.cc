@@ -83,23 +83,23 @@ std::vector<ReshardEntry> parts_of(const ReshardEntry& entry, const Members& mem
 
 // A member that is gone may be from before its node moved to another host. So its host counts only if all are gone.
 std::vector<std::string> absent_parents(const Members& members) {
+  WorkersByName workers;
   std::map<std::string_view, std::map<int, const Member*>> newest_by_parent;
   for (const Member& member : members) {
+    workers.add(member.listed.name, std::nullopt);
     if (const auto worker = parse_worker_name(member.listed.name))
       newest_by_parent[worker->parent][worker->number] = &member;
   }
   std::vector<std::string> parents;
   for (auto& [parent, newest] : newest_by_parent) {
-    if (members.newest(worker_name(parent, 0)) != nullptr) continue;  // pods are numbered from 0, and workers from 1
     const Member* const single = members.newest(parent);
     if (single != nullptr && (single->placed || single->is_there())) newest[0] = single;
-    std::set<std::string_view> hosts, former_hosts;
-    bool runs = false;
+    if (std::ranges::any_of(newest, [](const auto& one) { return one.second->is_there(); })) continue;
+    const bool are_all_gone = std::ranges::all_of(newest, [](const auto& one) { return one.second->gone(); });
     for (const auto& [number, member] : newest) {
-      runs = runs || member->is_there();
-      (member->gone() ? former_hosts : hosts).insert(member->listed.failure_host);
+      if (are_all_gone || !member->gone()) workers.add_host(parent, member->listed.failure_host);
     }
-    if (!runs && (hosts.empty() ? former_hosts : hosts).size() == 1) parents.emplace_back(parent);
+    if (workers.has_workers(parent)) parents.emplace_back(parent);
   }
   return parents;
 }

@@ -15,11 +15,10 @@ using NodeNames = std::set<std::string_view>;
 
 // The name of the node of which this member is a worker, or else its own name.
 std::string_view owning_node(const Member& member, const RingState& ring, const StatusFacts& facts) {
-  const std::optional<WorkerName> worker = parse_worker_name(member.listed.name);
-  if (!worker) return member.listed.name;
-  const bool is_worker = facts.workers.contains(worker->parent) ||
-                         ring.reshard().holdouts().reason_of(worker->parent) == Holdouts::Reason::removed_with_workers;
-  return is_worker ? worker->parent : std::string_view(member.listed.name);
+  return node_of(member.listed.name, [&](std::string_view node) {
+    return facts.workers.contains(node) ||
+           ring.reshard().holdouts().reason_of(node) == Holdouts::Reason::removed_with_workers;
+  });
 }
 
 NodeNames nodes_with_a_place(const RingState& ring, const StatusFacts& facts) {
