@@ -168,10 +168,8 @@ void SharedRequests::applied(raft::Index index, const LockOutcome& outcome) {
   if (request.spec->has(protocol::kManagesScripts) && !takes_scripts_back(request.spec->id)) {
     return replies_.done(request.origin, reply);
   }
-  const Micros until = leases_.all_expired_at(env_.now.mono);
   const bool of_users = protocol::changes_users(*request.spec) && state_.users().is_in_use();
-  answers_.push_back({request.origin, std::move(reply), revision, until, of_users ? state_.users_revision() : 0});
-  tick();
+  propagation_.answer_when_known(request.origin, std::move(reply), of_users);
 }
 
 // Nodes hear of a pause a little later than routers, with their next lease. So hardly any write comes to a head that
@@ -243,14 +241,6 @@ bool SharedRequests::locks_out_for(const protocol::Heartbeat& newcomer) {
   return true;
 }
 
-// When this process may be ignored that does not know of the revision: now, or when it has been silent for long enough.
-// A node without a lease serves nothing, and learns all before the next one. By `until` no lease is left that is older
-// than the change. A router that is not heard goes by heads that know.
-Micros SharedRequests::ignored_at(const Peer& peer, uint64_t revision) const {
-  if (peer.who.role != PeerRole::router || peer.shared_revision >= revision) return env_.now.mono;
-  return peer.heard_at + leases_.lease_us();
-}
-
 // A restart of Redis ends its pause, too [pause-ends-at-restart].
 void SharedRequests::end_pause_after_restart() {
   if (state_.shared_settings().pause_left(locks_.time()) == 0 || group_.is_pending(unpause_index_)) return;
@@ -273,31 +263,7 @@ void SharedRequests::end_lapsed_hold() {
   env_.log.warning("the hold on expiry was not renewed in time, so keys expire again");
 }
 
-void SharedRequests::tick() {
-  const auto all_nodes_know = [this](uint64_t revision) {
-    return std::ranges::all_of(state_.ring().members(), [&](const Member& member) {
-      if (leases_.lapsed(member.listed.id, env_.now.mono)) return true;
-      const Peer* peer = peers_.find(peers_.link_of(member.listed.incarnation));
-      return peer != nullptr && peer->shared_revision >= revision;
-    });
-  };
-  std::erase_if(answers_, [&](SharedAnswer& one) {
-    const bool nodes_know = env_.now.mono >= one.until || all_nodes_know(one.revision);
-    one.look_at = nodes_know ? env_.now.mono : one.until;
-    for (const auto& [conn, peer] : peers_.all()) one.look_at = std::max(one.look_at, ignored_at(peer, one.revision));
-    if (one.users_revision != 0)
-      one.look_at = std::max(one.look_at, user_feed_.all_know_at(one.users_revision, one.until));
-    if (one.look_at > env_.now.mono) return false;
-    replies_.done(one.origin, one.reply);
-    return true;
-  });
-}
-
-Micros SharedRequests::next_tick() const {
-  Micros next = has_user_change_due() ? env_.now.mono : kNever;
-  for (const SharedAnswer& one : answers_) next = std::min(next, one.look_at);
-  return next;
-}
+Micros SharedRequests::next_tick() const { return has_user_change_due() ? env_.now.mono : propagation_.next_tick(); }
 
 void SharedRequests::resign() {
   unpause_index_ = 0;
@@ -308,7 +274,7 @@ void SharedRequests::resign() {
   for (const LockRequest& one : std::exchange(user_changes_, {}))
     replies_.answer(one.origin, ReplyStatus::not_leader, {});
   for (const auto& [index, one] : std::exchange(proposed_, {})) replies_.answer(one.origin, ReplyStatus::unsettled, {});
-  for (const SharedAnswer& one : std::exchange(answers_, {})) replies_.answer(one.origin, ReplyStatus::unsettled, {});
+  propagation_.resign();
 }
 
 }  // namespace chainring::coordinator

@@ -9,6 +9,7 @@
 #include <deque>
 #include <map>
 
+#include "coordinator/requests/propagation.h"
 #include "coordinator/requests/replies.h"
 #include "coordinator/requests/user_feed.h"
 #include "coordinator/ring/lease.h"
@@ -25,9 +26,9 @@ class SharedRequests {
         group_(group),
         peers_(peers),
         replies_(replies),
-        leases_(leases),
         locks_(locks),
-        user_feed_(user_feed) {}
+        user_feed_(user_feed),
+        propagation_(env, state, peers, replies, leases, user_feed) {}
 
   [[nodiscard]] static bool takes(const protocol::CommandSpec& command);
   // REQUIRES: takes() the command.
@@ -36,10 +37,10 @@ class SharedRequests {
   // REQUIRES: this coordinator leads.
   void replicate_crashes(const session::Quarantine& heard);
   void applied(raft::Index index, const LockOutcome& outcome);
-  void end_pause_after_restart();  // in each turn of a leader
-  void end_lapsed_hold();          // in each turn of a leader
-  void change_users();             // in each turn of a leader
-  void tick();                     // answers the commands whose change all processes know
+  void end_pause_after_restart();       // in each turn of a leader
+  void end_lapsed_hold();               // in each turn of a leader
+  void change_users();                  // in each turn of a leader
+  void tick() { propagation_.tick(); }  // answers the commands whose change all processes know
   [[nodiscard]] Micros next_tick() const;
   void resign();
 
@@ -52,35 +53,23 @@ class SharedRequests {
   [[nodiscard]] bool locks_out_for(const protocol::Heartbeat& newcomer);
 
  private:
-  // The answer to a command that changed what all processes share.
-  struct SharedAnswer {
-    Origin origin;
-    std::string reply;
-    uint64_t revision = 0;        // that all have to know first
-    Micros until = 0;             // when no node that does not can have a lease any more
-    uint64_t users_revision = 0;  // that routers and coordinators have to confirm; 0: none
-    Micros look_at = 0;           // when there is something new to see, unless a process says that it knows
-  };
-
   template <class Entry>
   raft::Index propose(LockRequest request, Result<Entry> entry);
   [[nodiscard]] Result<UsersEntry> plan_users(const LockRequest& request) const;
   [[nodiscard]] bool has_user_change_due() const { return !user_changes_.empty() && !group_.is_pending(users_index_); }
   void broadcast();
   [[nodiscard]] const protocol::RunningFunction* longest_function() const;
-  [[nodiscard]] Micros ignored_at(const Peer& peer, uint64_t revision) const;
 
   const Environment& env_;
   const State& state_;
   RaftGroup& group_;
   Peers& peers_;
   Replies& replies_;
-  const LeaseBook& leases_;
   const LockService& locks_;
   UserFeed& user_feed_;
+  Propagation propagation_;
   std::deque<LockRequest> user_changes_;  // they wait, because each is worked out from the result of the one before
   std::map<raft::Index, LockRequest> proposed_;
-  std::vector<SharedAnswer> answers_;
   uint64_t sent_revision_ = 1;
   protocol::ScriptsVersion sent_scripts_;
   protocol::KeptScripts kept_scripts_;  // cached

@@ -67,15 +67,6 @@ void UserFeed::on_query(ConnId conn, Peer& peer, std::string_view payload) {
   env_.send(conn, FrameType::users_valid, protocol::UsersValid{query->sent_at, valid});
 }
 
-Micros UserFeed::all_know_at(uint64_t revision, Micros latest) const {
-  if (clients_.users().list().revision < revision) return env_.now.mono + 1;  // follow() is about to be called
-  Micros heard_at = peers_.closed_link_heard_at();
-  for (const auto& [conn, peer] : peers_.all()) {
-    if (peer.relies_on_queries() && peer.users_revision < revision) heard_at = std::max(heard_at, peer.heard_at);
-  }
-  return std::min(latest, std::max(leases_.inherited_until(), heard_at + leases_.length()));
-}
-
 // Processes ignore a list that is not newer than theirs, so a change would be acknowledged without any effect.
 std::string UserFeed::refuse_change() const {
   const bool is_confirmed = env_.now.mono < confirmed_at_ + leases_.lease_us();  // otherwise another may lead by now

@@ -1,5 +1,5 @@
 // Sends the list of users to the other processes, and tells those without a lease for how long they may rely on theirs
-// [admin-needs-contact]. It knows when none of them can still go by an older list [ok-means-everywhere].
+// [admin-needs-contact].
 //
 // Thread-safety: none; one owner. What the constructor takes is not owned and outlives it. Times are monotonic.
 #pragma once
@@ -29,9 +29,8 @@ class UserFeed {
   void on_query(ConnId conn, Peer& peer, std::string_view payload);
   // A majority has confirmed this leader in a round that began at this time.
   void note_confirmed(Micros began_at) { confirmed_at_ = std::max(confirmed_at_, began_at); }
-  // When no router or coordinator relies on a list before this revision any more, unless some confirm it earlier.
-  // `latest`: by then all answers that were given before the change have expired.
-  [[nodiscard]] Micros all_know_at(uint64_t revision, Micros latest) const;
+  // The revision of the users that this process's own clients go by.
+  [[nodiscard]] uint64_t own_revision() const { return clients_.users().list().revision; }
   // The error for a change of users that some process would not follow; otherwise empty.
   [[nodiscard]] std::string refuse_change() const;
 
