@@ -29,6 +29,16 @@ class Activity {
   // Replicated changes. They cannot be refused, so a crash in one is only logged.
   enum class Applying : uint8_t { record, entry };
 
+  // An item of a node's append-only log.
+  struct LogPlace {
+    uint64_t writer;  // 0: there is none
+    uint64_t position;
+  };
+  struct Change {
+    const char* text;
+    LogPlace place;
+  };
+
   // Marks the execution of a request. REQUIRES: `request` outlives this object, and its digest() is async-signal-safe.
   template <class Request>
   explicit Activity(const Request& request)
@@ -38,9 +48,9 @@ class Activity {
   }
   template <class Request>
   explicit Activity(const Request&&) = delete;
-  explicit Activity(Applying what) : subject_(what == Applying::record ? "a record" : "a log entry") { enter(); }
-  // The same with a text of the caller's, which may change meanwhile. REQUIRES: it outlives this object.
-  explicit Activity(const char* applied) : subject_(applied) { enter(); }
+  explicit Activity(Applying what) : subject_(what == Applying::record ? &kRecord : &kEntry) { enter(); }
+  // The same with a description of the caller's. REQUIRES: it outlives this object.
+  explicit Activity(const Change& applied) : subject_(&applied) { enter(); }
   ~Activity() {
     std::atomic_signal_fence(std::memory_order_seq_cst);
     current_ = outer_;
@@ -55,10 +65,10 @@ class Activity {
     }
     return {};
   }
-  // What is being applied, such as "a record" or "a log entry"; otherwise empty.
-  [[nodiscard]] static std::string_view applying() {
+  // What is being applied, such as "a record" or "a log entry"; otherwise nullptr.
+  [[nodiscard]] static const Change* applying() {
     const bool applies = current_ != nullptr && current_->identify_ == nullptr;
-    return applies ? static_cast<const char*>(current_->subject_) : "";
+    return applies ? static_cast<const Change*>(current_->subject_) : nullptr;
   }
   // For fibers: swaps the thread's chain with that of the stack that runs next.
   static void swap_chain(const Activity*& other) { std::swap(current_, other); }
@@ -76,9 +86,10 @@ class Activity {
   }
 #pragma GCC diagnostic pop
 
+  static constexpr Change kRecord{"a record", {}}, kEntry{"a log entry", {}};
   static inline constinit thread_local const Activity* current_ = nullptr;
 
-  RequestDigest (*const identify_)(const void*) = nullptr;  // nullptr: `subject_` is the text for applying()
+  RequestDigest (*const identify_)(const void*) = nullptr;  // nullptr: `subject_` is a Change
   const void* const subject_;
   const Activity* const outer_ = current_;
 };

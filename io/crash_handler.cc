@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <poll.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -141,7 +142,11 @@ void CrashHandler::report(int signal, const siginfo_t& info) {
   const RequestDigest request = readable.value_or(RequestDigest());
   if (request.command.empty()) {
     if (!readable) line.text(" while executing a request that cannot be read any more");
-    if (!Activity::applying().empty()) line.text(" while applying ").text(Activity::applying());
+    if (const Activity::Change* const change = Activity::applying()) {
+      line.text(" while applying ").text(change->text);
+      if (change->place.writer != 0)
+        ::send(log_place_socket_, &change->place, sizeof change->place, MSG_NOSIGNAL | MSG_DONTWAIT);
+    }
     line.text("; no request is blamed");
   } else {
     line.text(" while executing a request (command ").text(request.command).text(", digest ");

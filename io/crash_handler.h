@@ -52,6 +52,9 @@ class CrashHandler {
   CrashHandler(const CrashHandler&) = delete;
   CrashHandler& operator=(const CrashHandler&) = delete;
 
+  // A crash at an item of the append-only log sends its Activity::LogPlace to this socket, which is not owned.
+  void send_log_place_to(int socket) { log_place_socket_ = socket; }
+
  private:
   static constexpr std::array kSignals = {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGABRT};
 
@@ -67,6 +70,7 @@ class CrashHandler {
   std::array<char, kExitNoticeBytesMax> exit_notice_{};
   size_t exit_notice_size_ = 0;
   const Report report_;
+  int log_place_socket_ = -1;
   stack_t previous_stack_{};
   std::array<struct sigaction, kSignals.size()> previous_{};
 };

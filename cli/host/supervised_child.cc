@@ -5,12 +5,14 @@
 #include <utility>
 
 #include "base/check.h"
+#include "cli/cluster/exit_notices.h"
 #include "io/stop_signal.h"
 
 namespace chainring::cli {
 
-Status SupervisedChild::start(const ChildCommand& command, Micros now) {
+Status SupervisedChild::start(ChildCommand command, Micros now) {
   ASSERT(!runs(), "a child has one process at a time");
+  if (role_ == kNodeRole) incarnation_ = choose_child_incarnation(command.environment);
   const Result<pid_t> pid = start_child(command);
   if (!pid) return pid.status();
   pid_ = *pid;
@@ -42,6 +44,12 @@ void SupervisedChild::signal(int number) const {
   if (!runs()) return;
   const bool to_group = has_own_group_ && (number == SIGKILL || number == SIGCONT);
   ::kill(to_group ? -pid_ : pid_, number);
+}
+
+void SupervisedChild::retire() {
+  is_retired_ = true;
+  restart_at_ = kNever;
+  signal(io::kStopSignal);
 }
 
 Micros SupervisedChild::schedule_restart(Micros now) {

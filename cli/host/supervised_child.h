@@ -1,11 +1,14 @@
 // A child process that is started again after it has exited, with a delay that doubles while it keeps failing.
-// `chainring up` and the parent of workers both supervise their children with this class.
 //
 // Thread-safety: none; used only on the thread that starts the child. The destructor does not end the child.
 #pragma once
 
 #include <optional>
+#include <string>
+#include <utility>
 
+#include "base/ids.h"
+#include "base/settings/settings.h"
 #include "base/time.h"
 #include "cli/host/child.h"
 
@@ -19,10 +22,16 @@ struct RestartPolicy {
 
 class SupervisedChild {
  public:
-  explicit SupervisedChild(const RestartPolicy& policy) : policy_(policy) {}
+  SupervisedChild(const RestartPolicy& policy, Role role, std::string name)
+      : policy_(policy), role_(role), name_(std::move(name)) {}
+
+  [[nodiscard]] Role role() const { return role_; }
+  [[nodiscard]] const std::string& name() const { return name_; }
+  // Of a node's last process. If that has workers, no member has this incarnation.
+  [[nodiscard]] Incarnation incarnation() const { return incarnation_; }
 
   // REQUIRES: !runs().
-  [[nodiscard]] Status start(const ChildCommand& command, Micros now);
+  [[nodiscard]] Status start(ChildCommand command, Micros now);
   // Returns how the child has exited, once. Does not block.
   [[nodiscard]] std::optional<ChildExit> poll();
   // Kills the child, and waits until it has exited. Does nothing if it does not run.
@@ -31,9 +40,12 @@ class SupervisedChild {
   // group if it has one, and reach its workers too.
   void signal(int number) const;
 
+  // Asks the child for a graceful shutdown, and cancels its restart.
+  void retire();
+  [[nodiscard]] bool is_retired() const { return is_retired_; }
+
   // Call it after an exit or a failed start. Returns the delay after which restart_at() is reached.
   Micros schedule_restart(Micros now);
-  void cancel_restart() { restart_at_ = kNever; }
   [[nodiscard]] Micros restart_at() const { return restart_at_; }  // kNever: none is scheduled
   // How many restarts were scheduled since the child last ran for RestartPolicy::stable_after.
   [[nodiscard]] int restarts_in_a_row() const { return restarts_in_a_row_; }
@@ -48,6 +60,10 @@ class SupervisedChild {
   void note_exit(const ChildExit& exit);
 
   RestartPolicy policy_;
+  Role role_;
+  std::string name_;
+  Incarnation incarnation_ = 0;
+  bool is_retired_ = false;
   pid_t pid_ = 0;
   bool has_own_group_ = false;
   std::optional<ChildExit> last_exit_;

@@ -340,9 +340,11 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
   if (settings.role() == kCoordinatorRole && !loop.transport().has_ring()) loop.time_short_waits();  // [gathered-entry]
   session::CrashFrame crash_frame(io::read_entropy(), concat(role_name(settings.role()), ' ', name));
   const Incarnation incarnation = settings.role() == kNodeRole ? own_incarnation() : 0;
-  const io::CrashHandler crash_handler(name, log_file, io::log_format(settings.text(Setting::log_format)),
-                                       exit_frame(incarnation),
-                                       [&](const RequestDigest& request) { return crash_frame.build(request); });
+  io::CrashHandler crash_handler(name, log_file, io::log_format(settings.text(Setting::log_format)),
+                                 exit_frame(incarnation),
+                                 [&](const RequestDigest& request) { return crash_frame.build(request); });
+  if (const auto socket = parse_uint(read_variable(kCrashVariable).value_or("")))
+    crash_handler.send_log_place_to(static_cast<int>(*socket));
   loop.watch_signals();
   loop.watch_hangup([&] { log.reopen(concat(introduction(settings), "; log file reopened")); });
   log.info(introduction(settings));

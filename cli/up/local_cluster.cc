@@ -6,6 +6,7 @@
 #include <csignal>
 #include <utility>
 
+#include "base/activity.h"
 #include "base/text.h"
 #include "cli/config/environment.h"
 #include "cli/config/mistyped_variables.h"
@@ -13,7 +14,7 @@
 #include "cli/host/system.h"
 #include "io/directory.h"
 #include "io/net/socket.h"
-#include "io/stop_signal.h"
+#include "node/disk/log_format.h"
 
 namespace chainring::cli {
 namespace {
@@ -21,7 +22,6 @@ namespace {
 constexpr Micros kNodeStopTimeout = 10 * kMicrosPerSecond;
 constexpr size_t kOutputTailBytesMax = 2000;
 constexpr char kSeeAbove[] = "see its log above";
-constexpr std::string_view kStopAtOption = "--appendonly-stop-at ";
 
 std::string config_path(const PlannedProcess& process) { return process.directory + "/config.toml"; }
 std::string output_path(const PlannedProcess& process) { return process.directory + "/output"; }
@@ -53,7 +53,7 @@ std::vector<std::string> environment_without_settings() {
 
 LocalCluster::LocalCluster(ClusterPlan plan, const Settings& settings, bool restart, UpOutput output)
     : plan_(std::move(plan)), settings_(settings), output_(output), executable_(own_executable()), restart_(restart) {
-  for (const PlannedProcess& process : plan_.processes) members_.push_back({process});
+  for (const PlannedProcess& process : plan_.processes) members_.add({process});
 }
 
 LocalCluster::~LocalCluster() {
@@ -94,6 +94,12 @@ Status LocalCluster::prepare(Member& member, const UpCommand& up) const {
   member.options = std::move(settings.options);
   member.environment = environment_without_settings();
   for (std::string& variable : settings.environment) member.environment.push_back(std::move(variable));
+  if (process.role == kNodeRole) {
+    auto ends = WorkerChannel::open();
+    if (!ends) return ends.status();
+    member.crashes = *std::move(ends);
+    member.environment.push_back(concat(kCrashVariable, '=', member.crashes.second.fd()));
+  }
   if (!settings_.flag(Setting::container)) return write_file(output_path(process), "");
   Result<OutputPipe> pipe = OutputPipe::open();
   if (!pipe) return pipe.status();
@@ -117,26 +123,21 @@ Status LocalCluster::add_node(const PlannedProcess& node, const UpCommand& up, M
     if (!written.ok())
       output_.trouble(concat(other.process.name, " would restart with too large a memory-share: ", written.message()));
   }
-  members_.push_back(std::move(member));
+  members_.add(std::move(member));
   return {};
 }
 
 void LocalCluster::stop_node(const std::string& name, Micros now) {
   for (Member& member : members_) {
-    if (member.process.name != name || member.is_leaving()) continue;
+    if (member.process.name != name || member.child.is_retired()) continue;
     member.kill_at = now + kNodeStopTimeout;
-    member.child.cancel_restart();
-    member.child.signal(io::kStopSignal);
+    member.child.retire();
   }
   remove_stopped_members();  // it may not be running
 }
 
-bool LocalCluster::has(const std::string& name) const {
-  return std::any_of(members_.begin(), members_.end(), [&](const Member& m) { return m.process.name == name; });
-}
-
 void LocalCluster::remove_stopped_members() {
-  std::erase_if(members_, [](const Member& member) { return member.is_leaving() && !member.child.runs(); });
+  members_.remove_retired();
   std::erase_if(plan_.processes, [&](const PlannedProcess& process) { return !has(process.name); });
 }
 
@@ -155,11 +156,13 @@ Status LocalCluster::start(Member& member, Micros now) {
   std::vector<std::string> arguments{"chainring", std::string(role_name(process.role)), "--config",
                                      config_path(process)};
   arguments.insert(arguments.end(), member.options.begin(), member.options.end());
-  if (process.role == kNodeRole) member.incarnation = choose_child_incarnation(member.environment);
+  std::vector<int> inherited;
+  if (member.crashes.second.is_open()) inherited.push_back(member.crashes.second.fd());
   return member.child.start({.executable = executable_,
                              .arguments = std::move(arguments),
                              .environment = member.environment,
                              .output_file = member.pipe ? "" : output_path(process),
+                             .inherited = std::move(inherited),
                              .output = member.pipe ? member.pipe->writing_end() : -1},
                             now);
 }
@@ -189,29 +192,17 @@ void LocalCluster::note_pid(Member& member) {
   if (!noted.ok() && !was_told) output_.trouble(concat(noted.message(), "; retrying"));
 }
 
-std::string LocalCluster::take_crash_line(Member& member) {
-  if (member.pipe) return std::exchange(member.crash_line, {});
-  const Result<std::string> output = read_file(output_path(member.process));
-  if (!output) return {};
-  const size_t found = output->find(kStopAtOption, member.output_seen);
-  const size_t end = output->find('\n', found);
-  if (end == std::string::npos) return {};
-  member.output_seen = end;
-  const size_t begin = output->rfind('\n', found) + 1;  // 0 in the first line
-  return output->substr(begin, end - begin);
-}
-
 // Returns what the operator has to know if the node, or one of its workers, has crashed at a record of its append-only
 // log since the last call. Otherwise it returns an empty text.
 std::string LocalCluster::take_crash_at_record(Member& member) const {
-  const std::string line = member.process.role == kNodeRole ? take_crash_line(member) : "";
-  if (line.empty()) return {};
-  const size_t place = line.find(kStopAtOption) + kStopAtOption.size();
+  const auto record = member.crashes.first.receive_plain<Activity::LogPlace>();
+  if (!record) return {};
+  const std::string place = node::place_text(record->writer, record->position);
   const std::string_view earlier = settings_.text(Setting::appendonly_stop_at);
-  return concat(member.process.name, " could not load its append-only log: ", line,
-                "\nto load the slot of that record up to it, and all other slots in full, start `chainring up` with ",
-                kStopAtOption, earlier, earlier.empty() ? "" : ",",
-                line.substr(place, line.find_first_of(";\"", place) - place));
+  return concat(member.process.name, " could not load its append-only log: it crashed at the record ", place,
+                "\nto load the slot of that record up to it, and all other slots in full, start `chainring up` with "
+                "--appendonly-stop-at ",
+                earlier, earlier.empty() ? "" : ",", place);
 }
 
 std::vector<pollfd> LocalCluster::poll_fds() const {
@@ -222,11 +213,8 @@ std::vector<pollfd> LocalCluster::poll_fds() const {
   return fds;
 }
 
-OutputPipe::OnLine LocalCluster::relay_of(Member& member) const {
-  return [this, &member](std::string_view line) {
-    output_.relay(member.process.name, line);
-    if (member.crash_line.empty() && line.find(kStopAtOption) != std::string_view::npos) member.crash_line = line;
-  };
+OutputPipe::OnLine LocalCluster::relay_of(const Member& member) const {
+  return [this, &member](std::string_view line) { output_.relay(member.process.name, line); };
 }
 
 void LocalCluster::relay_output() {
@@ -239,14 +227,6 @@ void LocalCluster::relay_output() {
 void LocalCluster::clean_up_after(Member& member) const {
   if (member.pipe) member.pipe->read_rest(relay_of(member));
   ::unlink(pid_path(member.process).c_str());
-}
-
-// The exit of a member is left to check_child() or count_running(). Orphans behind it wait for the next call.
-void LocalCluster::reap_orphans() const {
-  while (const std::optional<pid_t> pid = exited_child()) {
-    const auto has_pid = [&](const Member& member) { return member.child.pid() == *pid; };
-    if (std::ranges::any_of(members_, has_pid) || !reap_child(*pid)) return;
-  }
 }
 
 Status LocalCluster::check_children(Micros now) {
@@ -264,15 +244,14 @@ Status LocalCluster::check_child(Member& member, Micros now) {
   const PlannedProcess& process = member.process;
   if (member.child.runs()) {
     const pid_t pid = member.child.pid();
-    const std::optional<ChildExit> end = member.child.poll();
+    const std::optional<ChildExit> end = members_.poll(member.child);
     if (!end) {
       if (member.kill_at <= now) member.child.signal(SIGKILL);
       if (member.lacks_pid_file) note_pid(member);
       return {};
     }
-    tell_of_exit(member);
     clean_up_after(member);
-    if (member.is_leaving()) return {};
+    if (member.child.is_retired()) return {};
     if (process.role == kNodeRole) ++node_exits_;
     output_.trouble(concat(role_name(process.role), ' ', process.name, " (pid ", pid, ") ", end->text()));
     return on_child_exit(member, *end, now);
@@ -296,61 +275,21 @@ Status LocalCluster::on_child_exit(Member& member, const ChildExit& end, Micros 
   return {};
 }
 
-void LocalCluster::signal_all(int number, Role role) {
-  for (const Member& member : members_) {
-    if (member.process.role == role) member.child.signal(number);
-  }
-}
-
-void LocalCluster::signal_all(int number) {
-  for (const Role role : {kCoordinatorRole, kNodeRole, kRouterRole}) signal_all(number, role);
-}
-
-void LocalCluster::tell_of_exit(const Member& member) {
-  if (member.process.role != kNodeRole) return;
+Settings LocalCluster::node_settings() const {
   Settings settings = settings_;
-  if (!settings.set(Setting::coordinators, coordinator_list(plan_)).ok()) return;
-  exit_notices_.tell(member.incarnation, settings);
+  const Status set = settings.set(Setting::coordinators, coordinator_list(plan_));
+  return set.ok() ? settings : settings_;
 }
 
 int LocalCluster::count_running(Role role) {
-  int running = 0;
   for (Member& member : members_) {
-    if (!member.child.runs() || member.process.role != role) continue;
-    if (member.child.poll()) {
-      tell_of_exit(member);
-      clean_up_after(member);
-    } else {
-      ++running;
-    }
+    if (member.process.role == role && members_.poll(member.child)) clean_up_after(member);
   }
-  return running;
+  return static_cast<int>(running(role).size());
 }
 
 void LocalCluster::kill_all(Role role) {
-  signal_all(SIGKILL, role);
-  for (Member& member : members_) {
-    if (!member.child.runs() || member.process.role != role) continue;
-    member.child.kill();
-    clean_up_after(member);
-  }
-}
-
-std::set<std::string> LocalCluster::running(Role role) const {
-  std::set<std::string> names;
-  for (const Member& member : members_) {
-    if (member.child.runs() && member.process.role == role) names.insert(member.process.name);
-  }
-  return names;
-}
-
-std::map<std::string, std::string> LocalCluster::failed_nodes() const {
-  std::map<std::string, std::string> failed;
-  for (const Member& member : members_) {
-    const std::optional<ChildExit> failure = member.child.failure();
-    if (member.process.role == kNodeRole && failure) failed[member.process.name] = failure->text();
-  }
-  return failed;
+  members_.kill(role, [this](Member& member) { clean_up_after(member); });
 }
 
 }  // namespace chainring::cli

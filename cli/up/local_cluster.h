@@ -13,11 +13,11 @@
 #include <vector>
 
 #include "base/time.h"
-#include "cli/cluster/exit_notices.h"
-#include "cli/host/supervised_child.h"
+#include "cli/host/supervisor.h"
 #include "cli/up/cluster_plan.h"
 #include "cli/up/output_pipe.h"
 #include "cli/up/up_output.h"
+#include "cli/workers/channel.h"
 
 namespace chainring::cli {
 
@@ -41,7 +41,7 @@ class LocalCluster {
   [[nodiscard]] Status add_node(const PlannedProcess& node, const UpCommand& up, Micros now);
   // Asks a node to end, and kills it when it does not end in time. Once it has ended it is no longer in the plan.
   void stop_node(const std::string& name, Micros now);
-  [[nodiscard]] bool has(const std::string& name) const;
+  [[nodiscard]] bool has(const std::string& name) const { return members_.has(name); }
 
   // Notices children that have ended, and restarts them after a delay. So it does with those that the system could not
   // start. Returns an error with the child's own output when a child fails before the cluster was ever ready, because
@@ -54,20 +54,20 @@ class LocalCluster {
   [[nodiscard]] std::vector<pollfd> poll_fds() const;
   void relay_output();
   // Reaps exited processes that this one has inherited, such as the workers of a node that was killed.
-  void reap_orphans() const;
+  void reap_orphans() const { members_.reap_orphans(); }
 
   // For those whose end count_running() has noticed.
   void start_again(Role role, Micros now);
-  void signal_all(int number, Role role);
-  void signal_all(int number);
+  void signal_all(int number, Role role) { members_.signal(number, role); }
+  void signal_all(int number) { members_.signal(number); }
   // How many children of this role run. Children that have ended are noticed, and nothing is printed about them.
   [[nodiscard]] int count_running(Role role);
   void kill_all(Role role);  // and waits until they have ended
 
   // The next three describe the children as of the last call that noticed exits.
-  [[nodiscard]] std::set<std::string> running(Role role) const;  // their names
+  [[nodiscard]] std::set<std::string> running(Role role) const { return members_.running(role); }  // their names
   // The nodes that do not run and whose last process failed or was killed. The values are ChildExit::text().
-  [[nodiscard]] std::map<std::string, std::string> failed_nodes() const;
+  [[nodiscard]] std::map<std::string, std::string> failed_nodes() const { return members_.failed(kNodeRole); }
   [[nodiscard]] uint64_t node_exits() const { return node_exits_; }  // that nobody asked for
 
  private:
@@ -78,14 +78,11 @@ class LocalCluster {
     // Beside its configuration file; see ChildSettings.
     std::vector<std::string> options = {};
     std::vector<std::string> environment = {};
-    SupervisedChild child{kRestarts};
-    Incarnation incarnation = 0;          // of a node's last process; if it has workers, no member has this incarnation
-    Micros kill_at = kNever;              // set while stop_node() waits for its end
-    bool lacks_pid_file = false;          // it could not be written, and the operator was told
-    std::optional<OutputPipe> pipe = {};  // in a container, in place of the output file
-    std::string crash_line = {};          // from the pipe: the report of a crash at a record that was not taken yet
-    size_t output_seen = 0;               // the bytes of its output that were searched for a crash at a record
-    [[nodiscard]] bool is_leaving() const { return kill_at != kNever; }
+    SupervisedChild child{kRestarts, process.role, process.name};
+    Micros kill_at = kNever;                               // set while stop_node() waits for its end
+    bool lacks_pid_file = false;                           // it could not be written, and the operator was told
+    std::optional<OutputPipe> pipe = {};                   // in a container, in place of the output file
+    std::pair<WorkerChannel, WorkerChannel> crashes = {};  // of a node: our end and its end (kCrashVariable)
   };
 
   [[nodiscard]] Status prepare(Member& member, const UpCommand& up) const;
@@ -94,24 +91,22 @@ class LocalCluster {
   void start_later(Member& member, std::string_view why, Micros now);
   void note_pid(Member& member);
   [[nodiscard]] Status check_child(Member& member, Micros now);
-  [[nodiscard]] static std::string take_crash_line(Member& member);
   [[nodiscard]] std::string take_crash_at_record(Member& member) const;
-  [[nodiscard]] OutputPipe::OnLine relay_of(Member& member) const;
+  [[nodiscard]] OutputPipe::OnLine relay_of(const Member& member) const;
   void clean_up_after(Member& member) const;
   void remove_stopped_members();
-  void tell_of_exit(const Member& member);  // [early-failover]
+  [[nodiscard]] Settings node_settings() const;
   [[nodiscard]] Status on_child_exit(Member& member, const ChildExit& end, Micros now);
 
   ClusterPlan plan_;
   const Settings& settings_;  // the secrets in it may change
-  ExitNotices exit_notices_;
   const UpOutput output_;
   // Where the program lies. After it was built again, or upgraded, the new one is there.
   const std::string executable_;
   const bool restart_;
   bool was_ready_ = false;
   uint64_t node_exits_ = 0;
-  std::vector<Member> members_;  // one for each process of the plan
+  Supervisor<Member> members_{[this] { return node_settings(); }};  // one for each process of the plan
 };
 
 }  // namespace chainring::cli

@@ -3,6 +3,7 @@
 // Thread-safety: none; one owner. No call blocks.
 #pragma once
 
+#include <cstring>
 #include <optional>
 #include <string>
 #include <utility>
@@ -19,6 +20,10 @@ namespace chainring::cli {
 // Tells a process that it is a worker. The value lists descriptors: its end of the channel, the memory of the board if
 // there is one, and its listening sockets.
 inline constexpr char kWorkerVariable[] = "CHAINRING_WORKER";
+
+// Names the end of a channel on which a node and its workers tell `chainring up` that they have crashed at a record of
+// their append-only log [log-stop-at]. The message is an Activity::LogPlace.
+inline constexpr char kCrashVariable[] = "CHAINRING_CRASH_CHANNEL";
 
 // Names and values of settings in turn, as CONFIG SET takes them.
 using SettingList = std::vector<std::string>;
@@ -59,6 +64,15 @@ class WorkerChannel {
     const std::string bytes = receive_bytes();
     if (bytes.empty()) return std::nullopt;
     return decode<Message>(bytes);
+  }
+  // The same for a struct that was sent as it lies in memory, because a signal handler cannot encode it.
+  template <class Message>
+  [[nodiscard]] std::optional<Message> receive_plain() {
+    const std::string bytes = receive_bytes();
+    if (bytes.size() != sizeof(Message)) return std::nullopt;
+    Message message{};
+    std::memcpy(&message, bytes.data(), sizeof message);
+    return message;
   }
 
   // False after receive() has found the other end closed.

@@ -9,7 +9,6 @@
 #include "cli/host/client_socket.h"
 #include "cli/workers/shared_board.h"
 #include "io/entropy.h"
-#include "io/stop_signal.h"
 
 namespace chainring::cli {
 
@@ -40,7 +39,7 @@ Result<std::vector<io::Listener>> WorkerPool::open_node_listeners(const PlannedW
 // wakes first would take all that are waiting.
 Result<std::vector<io::Listener>> WorkerPool::open_router_listeners(const PlannedWorker& plan) const {
   const std::string host(settings_.text(Setting::bind));
-  std::vector<uint16_t> ports = {workers_.empty() ? plan.port : workers_.front().plan.port};
+  std::vector<uint16_t> ports = {workers_.empty() ? plan.port : workers_.begin()->plan.port};
   if (plan.tls_port != 0) ports.push_back(plan.tls_port);
   if (const int64_t sentinel_port = settings_.number(Setting::sentinel_port); sentinel_port != 0) {
     ports.push_back(static_cast<uint16_t>(sentinel_port));
@@ -89,18 +88,15 @@ Status WorkerPool::add(PlannedWorker plan) {
   plan.settings["replica-port-offset"] = settings_.text(Setting::replica_port_offset);
   plan.settings["sentinel-port"] = settings_.text(Setting::sentinel_port);
   plan.settings["unixsocket"] = settings_.text(Setting::unixsocket);
-  workers_.push_back({std::move(plan), *std::move(listeners), static_cast<uint32_t>(workers_.size())});
+  SupervisedChild child(kRestarts, settings_.role(), plan.name);
+  workers_.add({std::move(plan), *std::move(listeners), static_cast<uint32_t>(workers_.size()), std::move(child)});
   return {};
 }
 
 void WorkerPool::retire(const std::string& name) {
   for (Worker& worker : workers_) {
-    if (worker.plan.name == name && !worker.is_stopping) stop(worker);
+    if (worker.plan.name == name && !worker.child.is_retired()) stop(worker);
   }
-}
-
-bool WorkerPool::has(const std::string& name) const {
-  return std::ranges::any_of(workers_, [&](const Worker& worker) { return worker.plan.name == name; });
 }
 
 // A worker is the parent's own program file, even if an upgrade has replaced that file since.
@@ -131,7 +127,6 @@ Status WorkerPool::start(Worker& worker, Micros now) {
   for (char** variable = environ; *variable != nullptr; ++variable) command.environment.emplace_back(*variable);
   std::string& descriptors = command.environment.emplace_back(concat(kWorkerVariable, '='));
   for (const int fd : command.inherited) append_text(descriptors, fd, ' ');
-  if (settings_.role() == kNodeRole) worker.incarnation = choose_child_incarnation(command.environment);
   if (Status started = worker.child.start(command, now); !started.ok()) return started;
   worker.channel = std::move(ends->first);
   worker.unsent.clear();
@@ -157,15 +152,14 @@ Status WorkerPool::check(Micros now) {
     worker.unsent.clear();
     worker.owes_acknowledgement = false;
   }
-  if (!is_stopping_)
-    workers_.remove_if([](const Worker& worker) { return worker.is_stopping && !worker.child.runs(); });
+  if (!is_stopping_) workers_.remove_retired();
   return status;
 }
 
 // A worker that the parent retires has no slots left, so it does not count.
 void WorkerPool::update_readiness() {
   const auto first = std::ranges::find_if(workers_, [this](const Worker& worker) {
-    return !worker.not_ready.empty() && (!worker.is_stopping || is_stopping_);
+    return !worker.not_ready.empty() && (!worker.child.is_retired() || is_stopping_);
   });
   std::string why = is_taking_over_ ? "the workers have not yet taken over from the node's former members" : "";
   if (first != workers_.end()) why = concat("worker ", first->plan.name, ": ", first->not_ready);
@@ -196,12 +190,11 @@ void WorkerPool::receive(Worker& worker) {
 Status WorkerPool::check_process(Worker& worker, Micros now) {
   const std::string& name = worker.plan.name;
   const pid_t pid = worker.child.pid();
-  if (const std::optional<ChildExit> exit = worker.child.poll()) {
+  if (const std::optional<ChildExit> exit = workers_.poll(worker.child)) {
     receive(worker);
-    if (worker.incarnation != 0) exit_notices_.tell(worker.incarnation, settings_);  // [early-failover]
     worker.trouble = worker.not_ready = concat("it ", exit->text());
     const std::string event = concat("worker ", name, " (pid ", pid, ") ", exit->text());
-    if (worker.is_stopping) {
+    if (worker.child.is_retired()) {
       log_.info(event);
       return {};
     }
@@ -210,7 +203,8 @@ Status WorkerPool::check_process(Worker& worker, Micros now) {
     }
     return restart_later(worker, event, now);
   }
-  if (worker.is_stopping || !(std::exchange(worker.is_new, false) || worker.child.restart_at() <= now)) return {};
+  if (worker.child.is_retired() || !(std::exchange(worker.is_new, false) || worker.child.restart_at() <= now))
+    return {};
   const Status started = start(worker, now);
   return started.ok() ? started : restart_later(worker, concat("worker ", name, ": ", started.message()), now);
 }
@@ -237,16 +231,15 @@ std::vector<pollfd> WorkerPool::poll_fds() const {
 Micros WorkerPool::next_restart() const {
   Micros next = kNever;
   for (const Worker& worker : workers_) {
-    if (!worker.is_stopping) next = std::min(next, worker.is_new ? 0 : worker.child.restart_at());
+    if (!worker.child.is_retired()) next = std::min(next, worker.is_new ? 0 : worker.child.restart_at());
   }
   return next;
 }
 
 // The parent closes its sockets, so that new connections are refused as soon as the worker closes its own.
 void WorkerPool::stop(Worker& worker) {
-  worker.is_stopping = true;
   worker.listeners.clear();
-  worker.child.signal(io::kStopSignal);
+  worker.child.retire();
 }
 
 void WorkerPool::stop() {
@@ -255,22 +248,9 @@ void WorkerPool::stop() {
   for (Worker& worker : workers_) stop(worker);
 }
 
-void WorkerPool::kill() {
-  signal(SIGKILL);
-  for (Worker& worker : workers_) worker.child.kill();
-}
-
-void WorkerPool::signal(int number) const {
-  for (const Worker& worker : workers_) worker.child.signal(number);
-}
-
-bool WorkerPool::any_runs() const {
-  return std::ranges::any_of(workers_, [](const Worker& worker) { return worker.child.runs(); });
-}
-
 Status WorkerPool::health() const {
   for (const Worker& worker : workers_) {
-    if (worker.trouble.empty() || (worker.is_stopping && !is_stopping_)) continue;
+    if (worker.trouble.empty() || (worker.child.is_retired() && !is_stopping_)) continue;
     return {ErrorCode::unavailable, concat("worker ", worker.plan.name, ": ", worker.trouble)};
   }
   return {};
@@ -284,16 +264,14 @@ uint64_t WorkerPool::stop_progress() const {
 
 Status WorkerPool::outcome() const {
   std::string failures;
-  for (const Worker& worker : workers_) {
-    const std::optional<ChildExit> failure = worker.child.failure();
-    if (failure) append_text(failures, failures.empty() ? "" : ", ", "worker ", worker.plan.name, ' ', failure->text());
-  }
+  for (const auto& [name, exit] : workers_.failed())
+    append_text(failures, failures.empty() ? "" : ", ", "worker ", name, ' ', exit);
   return failures.empty() ? Status() : Status(ErrorCode::io_error, concat(failures, "; see the workers' logs"));
 }
 
 std::optional<Address> WorkerPool::serving_address() const {
   for (const Worker& worker : workers_) {
-    if (!worker.trouble.empty() || worker.is_stopping) continue;
+    if (!worker.trouble.empty() || worker.child.is_retired()) continue;
     const io::SocketAddress& bound = worker.listeners.front().bound;
     const std::string_view loopback = bound.any.sa_family == AF_INET6 ? "::1" : "127.0.0.1";
     return Address{std::string(io::is_wildcard(bound) ? loopback : settings_.text(Setting::bind)), worker.plan.port};

@@ -6,14 +6,12 @@
 
 #include <poll.h>
 
-#include <list>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "base/log.h"
-#include "cli/cluster/exit_notices.h"
-#include "cli/host/supervised_child.h"
+#include "cli/host/supervisor.h"
 #include "cli/workers/channel.h"
 #include "io/net/socket.h"
 #include "io/net/socket_file.h"
@@ -40,7 +38,7 @@ class WorkerPool {
   [[nodiscard]] Status add(PlannedWorker plan);
   // Asks one worker for a graceful shutdown. It leaves the pool when it has exited.
   void retire(const std::string& name);
-  [[nodiscard]] bool has(const std::string& name) const;
+  [[nodiscard]] bool has(const std::string& name) const { return workers_.has(name); }
 
   // Exchanges messages with the workers, notices their exits, and starts those that are due. Returns an error when a
   // worker cannot run: it has failed before it ever served, or it has used up kRestartsInARowMax.
@@ -56,9 +54,9 @@ class WorkerPool {
   void stop();
   // Whether stop() was called. check() calls it when a worker exits for a restart of the cluster [restart-in-order].
   [[nodiscard]] bool is_stopping() const { return is_stopping_; }
-  void kill();  // and waits until all have exited
-  void signal(int number) const;
-  [[nodiscard]] bool any_runs() const;
+  void kill() { workers_.kill(); }  // and waits until all have exited
+  void signal(int number) const { workers_.signal(number); }
+  [[nodiscard]] bool any_runs() const { return !workers_.running().empty(); }
 
   [[nodiscard]] Status health() const;           // ok if all workers serve
   [[nodiscard]] uint64_t stop_progress() const;  // of all workers together
@@ -72,8 +70,7 @@ class WorkerPool {
     PlannedWorker plan;
     std::vector<io::Listener> listeners;
     uint32_t place = 0;  // on the board
-    SupervisedChild child{kRestarts};
-    Incarnation incarnation = 0;  // of the last process of a node's worker
+    SupervisedChild child;
     WorkerChannel channel = {};
     SettingValues unsent = {};  // what was set at other workers
     bool owes_acknowledgement = false;
@@ -83,7 +80,6 @@ class WorkerPool {
     uint64_t stop_progress = 0;
     bool is_new = true;  // no start was attempted yet
     bool has_served = false;
-    bool is_stopping = false;
 
     [[nodiscard]] bool has_message_due() const { return !unsent.empty() || owes_acknowledgement || !is_told_readiness; }
   };
@@ -101,10 +97,9 @@ class WorkerPool {
   const std::vector<std::string> arguments_;
   Log& log_;
   std::optional<io::SocketFile> socket_file_;  // unixsocket, from which all workers of a router accept
-  std::list<Worker> workers_;
+  Supervisor<Worker> workers_{[this] { return settings_; }};
   io::Fd board_memory_;
   session::WorkerBoard::Facts board_;
-  ExitNotices exit_notices_;
   SettingValues changed_;  // by CONFIG SET at any worker; workers that start later get these
   std::string not_ready_;  // why some worker is not ready; empty: all are
   bool is_taking_over_ = false;

@@ -136,7 +136,7 @@ std::map<std::string, Scaler::Node, std::less<>> Scaler::nodes_of(const RingStat
     const auto node = nodes.find(name);
     return node != nodes.end() && node->second.workers > 1;
   };
-  for (const Member* const member : unreported) add(std::string(node_of(member->listed.name, has_workers)), *member);
+  for (const Member* const member : unreported) add(node_of(member->listed.name, has_workers), *member);
   return nodes;
 }
 

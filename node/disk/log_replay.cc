@@ -78,6 +78,8 @@ bool LogReplay::on_item(const LogItem& item, LogPosition position, Millis /*time
     return true;
   }
   set_position(activity_, position);
+  const Activity::Change change{activity_.c_str(), {survey_.report().writer, position}};
+  const Activity activity(change);
   if (const Status applied = apply(item, progress); !applied.ok())
     fail(item.head.slot, concat(applied.message(), ", in ", activity_));
   input_.pacer.pace(cost_of() + (item.type == LogItemType::copy_begin ? 0 : item.bytes.size() / kBytesPerElement));
@@ -93,7 +95,6 @@ void LogReplay::on_gap(LogPosition position, std::string_view damage) {
 }
 
 Status LogReplay::apply(const LogItem& item, Progress& progress) {
-  const Activity activity(activity_.c_str());
   const Slot slot = item.head.slot;
   if (item.type == LogItemType::record) return apply_record(item, progress);
   if (item.type == LogItemType::copy_ops) return database_.apply(slot, item.bytes);

@@ -2,7 +2,7 @@
 // receive in files of their directory. A test steers a role by files there:
 //   slow-stop       the role does not finish its shutdown while the file exists
 //   failing-stop    the role exits with status 1
-//   last-words      the role prints this text at its start, and is killed
+//   bad-record      the role crashes at its start, while it applies a record of its append-only log
 //   shutdown-reply  the reply to RING SHUTDOWN
 #include <csignal>
 #include <cstdio>
@@ -10,6 +10,7 @@
 #include <fstream>
 #include <map>
 
+#include "base/activity.h"
 #include "base/text.h"
 #include "cli/host/system.h"
 #include "cli/role/roles.h"
@@ -39,9 +40,10 @@ class Double final : public Process {
     if (read_file(directory + "/refuse").ok()) {
       return Status(ErrorCode::corrupt, concat("the files in ", directory, " are not mine"));
     }
-    if (const auto words = read_file(path_of("last-words"))) {
-      std::fputs(words->c_str(), stderr);
-      std::raise(SIGKILL);
+    if (read_file(path_of("bad-record")).ok()) {
+      const Activity::Change change{"a record", {0x1f, 0x186a0}};
+      const Activity activity(change);
+      std::raise(SIGILL);
     }
     const auto port = parts_.transport.listen({std::string(parts_.settings.text(Setting::bind)),
                                                static_cast<uint16_t>(parts_.settings.number(Setting::port))});

@@ -5,7 +5,7 @@
 namespace chainring::cli {
 
 TEST_CASE("SupervisedChild.schedule_restart: the delay doubles up to its limit, until the child is stable") {
-  SupervisedChild child({10, 30, 1000});
+  SupervisedChild child({10, 30, 1000}, kRouterRole, "r1");
   const auto run = [&](Micros from, Micros until) {
     REQUIRE(child.start({"/bin/sh", {"sh", "-c", "exit 3"}, {}, ""}, from).ok());
     REQUIRE(eventually([&] { return child.poll().has_value(); }));

@@ -106,14 +106,11 @@ TEST_CASE_METHOD(SteeredUp, "chainring up: with save-on-stop no, a second Ctrl-C
 
 TEST_CASE_METHOD(SteeredUp, "chainring up: a crash at a record of a log ends the start, and names the place",
                  "[log-stop-at]") {
-  const std::string line =
-      "error n1: crashed with SIGSEGV while applying a record of the append-only log; to load its slot up to it, start "
-      "this node with --appendonly-stop-at 1f:00000000000186a0; no request is blamed";
-  put("n1/data/last-words", concat("an earlier line\n", line, '\n'));
+  put("n1/data/bad-record", "");
   put("more-status", R"("stop":{"state":"loading","text":"the nodes load their logs"})");
   launch({"--appendonly", "yes", "--appendonly-stop-at", "2e:5"});
   CHECK(up->wait() == 1);
-  CHECK(contains(up->err, concat("n1 could not load its append-only log: ", line, '\n')));
+  CHECK(contains(up->err, "n1 could not load its append-only log"));
   CHECK(contains(up->err, "start `chainring up` with --appendonly-stop-at 2e:5,1f:00000000000186a0\n"));
   CHECK_FALSE(contains(up->err, "LOST"));
   const Result<std::string> config = read_file(path("n2/config.toml"));
