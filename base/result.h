@@ -5,6 +5,7 @@
 // Thread-safety: like std::string. Several threads may read an object, but a writer needs exclusive access.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -27,10 +28,13 @@ enum class ErrorCode {
   io_error,            // the disk or the network reported an error
 };
 
+// Tells apart the errors that a client of a server gets. protocol/error_kind.h has its values.
+enum class ErrorKind : uint8_t;
+
 class [[nodiscard]] Status {
  public:
   Status() = default;  // ok
-  Status(ErrorCode code, std::string message) : error_(Error{code, std::move(message)}) {}
+  Status(ErrorCode code, std::string message, ErrorKind kind = {}) : error_(Error{code, kind, std::move(message)}) {}
 
   [[nodiscard]] bool ok() const { return !error_.has_value(); }
   explicit operator bool() const { return ok(); }
@@ -40,12 +44,15 @@ class [[nodiscard]] Status {
     ASSERT(!ok(), "an ok Status has no code");
     return error_->code;
   }
+  [[nodiscard]] ErrorKind kind() const { return error_.has_value() ? error_->kind : ErrorKind{}; }
+  [[nodiscard]] bool is(auto... kinds) const { return ((kind() == kinds) || ...); }  // one of these
   // Empty when ok().
   [[nodiscard]] std::string_view message() const { return ok() ? std::string_view() : error_->message; }
 
  private:
   struct Error {
     ErrorCode code;
+    ErrorKind kind;
     std::string message;
   };
   std::optional<Error> error_;

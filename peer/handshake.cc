@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "peer/secret.h"
+#include "protocol/error_kind.h"
 #include "protocol/wire/frame.h"
 
 namespace chainring::peer {
@@ -20,7 +21,7 @@ constexpr size_t kProofsMax = 4;
 constexpr std::string_view kPeerCommand = "PEER";
 constexpr std::string_view kRelay = "relay";
 constexpr std::string_view kDialler = "dialler", kAcceptor = "acceptor";
-constexpr std::string_view kRefusal = "ERR peer refused: ";
+constexpr std::string_view kRefusal = protocol::phrases::kPeerRefused;
 constexpr std::string_view kFull = "ERR max number of clients";  // said before it is known who comes
 
 constexpr std::array kRoles = {PeerRole::node, PeerRole::router, PeerRole::coordinator, PeerRole::parent};

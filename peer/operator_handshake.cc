@@ -63,7 +63,7 @@ Result<std::string> accept_operator(const PeerSecrets& secrets, std::span<const 
       return concat('+', kOperatorAnswer, peer_proof(secret, kOperatorsAcceptorSide, words), "\r\n");
     }
   }
-  return Status(ErrorCode::permission_denied, std::string(kOperatorHasWrongSecret));
+  return Status(ErrorCode::permission_denied, std::string(kOperatorHasWrongSecret), ErrorKind::wrong_peer_secret);
 }
 
 }  // namespace chainring::peer

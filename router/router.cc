@@ -4,6 +4,7 @@
 #include "base/settings/stop_deadline.h"
 #include "base/text.h"
 #include "peer/name_taken.h"
+#include "protocol/error_kind.h"
 #include "ring/table_change.h"
 #include "session/client/latency_events.h"
 #include "session/settings/setting_overrides.h"
@@ -79,7 +80,7 @@ void Router::on_event(const NetEvent& event) {
   if (owner.on_event(event, now_) == session::Clients::Outcome::handled) return;
   if (std::string* out = transport_.output(event.conn)) {
     protocol::ReplyWriter(*out, protocol::RespVersion::resp2)
-        .error("ERR peer refused: this is a router, which takes clients only");
+        .error(concat(protocol::phrases::kPeerRefused, "this is a router, which takes clients only"));
   }
   transport_.close_after_flush(event.conn);
 }

@@ -26,20 +26,6 @@ timeval to_timeval(Millis time) { return {time / 1000, (time % 1000) * 1000}; }
 
 constexpr std::string_view kSecretRefusedNote = " (the peer secret was tried first, and refused)";
 
-bool keeps_out(std::string_view error) {
-  constexpr std::string_view kCodes[] = {"NOAUTH", "WRONGPASS", "NOPERM", "DENIED"};
-  return std::ranges::any_of(kCodes, [&](std::string_view code) { return error.starts_with(code); });
-}
-
-Status error_reply(std::string_view text, bool was_secret_refused) {
-  ErrorCode code = ErrorCode::invalid_argument;
-  for (const std::string_view passing : {"CLUSTERDOWN", "TRYAGAIN", "NOTLEADER", "LOADING"}) {
-    if (text.starts_with(passing)) code = ErrorCode::unavailable;
-  }
-  if (text.starts_with("TIMEOUT")) code = ErrorCode::outcome_unknown;
-  return Status(code, concat(printable(text), was_secret_refused && keeps_out(text) ? kSecretRefusedNote : ""));
-}
-
 RedisReply to_reply(const redisReply& reply) {
   switch (reply.type) {
     case REDIS_REPLY_STRING:
@@ -59,6 +45,15 @@ RedisReply to_reply(const redisReply& reply) {
 }
 
 }  // namespace
+
+Status error_of_reply(std::string_view text) {
+  using enum ErrorKind;
+  constexpr ErrorKind kPassing[] = {cluster_down, try_again, no_leader, still_checking, not_leader, loading};
+  const ErrorKind kind = protocol::error_kind(text);
+  ErrorCode code = kind == timeout ? ErrorCode::outcome_unknown : ErrorCode::invalid_argument;
+  if (std::ranges::count(kPassing, kind) != 0) code = ErrorCode::unavailable;
+  return {code, printable(text), kind};
+}
 
 void RedisClient::Free::operator()(redisContext* context) const { redisFree(context); }
 
@@ -96,13 +91,15 @@ int RedisClient::socket() const { return context_->fd; }
 // A certificate that was refused would be refused again, like a wrong password.
 Status RedisClient::tls_error(const Status& error) const {
   const ErrorCode code = error.code() == ErrorCode::permission_denied ? ErrorCode::invalid_argument : error.code();
-  return {code, concat(kTlsFailed, where_, ": ", error.message())};
+  return {code, concat("cannot connect securely to ", where_, ": ", error.message()), ErrorKind::tls_failed};
 }
 
 // A server that accepts only TLS closes a plain connection at its first bytes, perhaps with an alert.
 Status RedisClient::lost_connection(const Status& error) const {
   if (has_had_reply_ || tls_ != nullptr || where_.empty()) return error;
-  return {error.code(), concat(error.message(), "; ", kMayNeedTls, was_secret_refused_ ? kSecretRefusedNote : "")};
+  return {error.code(),
+          concat(error.message(), "; the server may accept only TLS", was_secret_refused_ ? kSecretRefusedNote : ""),
+          ErrorKind::may_need_tls};
 }
 
 Result<RedisReply> RedisClient::command(const std::vector<std::string>& arguments,
@@ -121,7 +118,7 @@ Result<RedisReply> RedisClient::command(const std::vector<std::string>& argument
     if (*moved) {
       moved_at = io::read_mono();
     } else if (io::read_mono() - moved_at >= timeout_ * kMicrosPerMilli) {
-      if (!keeps_waiting || !keeps_waiting()) return Status(ErrorCode::outcome_unknown, std::string(kNoAnswerInTime));
+      if (!keeps_waiting || !keeps_waiting()) return no_answer_in_time();
       moved_at = io::read_mono();
     }
     redisReader* const reader = context_->reader;
@@ -133,10 +130,15 @@ Result<RedisReply> RedisClient::command(const std::vector<std::string>& argument
   has_had_reply_ = true;
   const std::unique_ptr<redisReply, FreeReply> reply(static_cast<redisReply*>(parsed));
   if (reply->type != REDIS_REPLY_ERROR) return to_reply(*reply);
-  std::string error(reply->str, reply->len);
+  const Status error = error_of_reply({reply->str, reply->len});
+  std::string text(error.message());
   // The reply names a forbidden command, but not the command that had a forbidden key or channel.
-  if (error.starts_with("NOPERM") && !error.ends_with("command")) append_text(error, " (in ", arguments.front(), ')');
-  return error_reply(error, was_secret_refused_);
+  if (error.is(ErrorKind::no_permission) && !text.ends_with("command"))
+    append_text(text, " (in ", printable(arguments.front()), ')');
+  if (was_secret_refused_ &&
+      error.is(ErrorKind::no_auth, ErrorKind::wrong_password, ErrorKind::no_permission, ErrorKind::denied))
+    text += kSecretRefusedNote;
+  return Status(error.code(), std::move(text), error.kind());
 }
 
 Result<bool> RedisClient::exchange(std::string_view& out, std::string& in, Millis wait) {

@@ -15,15 +15,18 @@
 #include "base/world/transport.h"
 #include "cli/cluster/redis_endpoint.h"
 #include "io/tls/client.h"
+#include "protocol/error_kind.h"
 
 struct redisContext;
 
 namespace chainring::cli {
 
-// Parts of error messages, by which a caller can tell which of its options may help.
-inline constexpr std::string_view kMayNeedTls = "the server may accept only TLS";
-inline constexpr std::string_view kTlsFailed = "cannot connect securely to ";  // begins the message
-inline constexpr std::string_view kNoAnswerInTime = "no answer in time";
+[[nodiscard]] inline Status no_answer_in_time() {
+  return {ErrorCode::outcome_unknown, "no answer in time", ErrorKind::no_answer};
+}
+
+// An error reply as RedisClient::command() returns it.
+[[nodiscard]] Status error_of_reply(std::string_view text);
 
 // The message of an error reply without the code ERR, which means nothing to people.
 [[nodiscard]] inline std::string_view without_error_code(std::string_view message) {

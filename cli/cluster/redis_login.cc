@@ -33,9 +33,8 @@ OtherEnd other_end_of(int socket) {
 }
 
 // Whether the error shows that the server speaks plain RESP at this port and has no built-in user.
-bool lacks_built_in_user(std::string_view error) {
-  return error.starts_with("ERR peer refused") || error.starts_with("ERR unknown command") ||
-         error.starts_with("NOAUTH");
+bool lacks_built_in_user(const Status& error) {
+  return error.is(ErrorKind::peer_refused, ErrorKind::unknown_command, ErrorKind::no_auth);
 }
 
 // A command may connect many times, and says this once.
@@ -80,15 +79,15 @@ class RedisClient::Login {
       if (!client) return client;
       Status status = shake_hands(*client);
       if (status.ok()) return client;
-      if (status.message() == kNoAnswerInTime || status.message().starts_with("ERR max number")) return status;
-      is_secret_refused_ = status.message() == peer::kOperatorHasWrongSecret;
-      if (is_secret_refused_ || lacks_built_in_user(status.message())) return std::nullopt;
+      if (status.is(ErrorKind::no_answer, ErrorKind::too_many_clients)) return status;
+      is_secret_refused_ = status.is(ErrorKind::wrong_peer_secret);
+      if (is_secret_refused_ || lacks_built_in_user(status)) return std::nullopt;
     }
     for (const std::string& secret : endpoint_.peer_secrets) {
       Result<RedisClient> client = open(io::TlsClientOptions{.peer_secret = secret});
       Status status = client ? shake_hands(*client) : client.status();
       if (status.ok()) return client;
-      if (client && (status.message() == kNoAnswerInTime || status.message().starts_with("ERR max number"))) {
+      if (client && status.is(ErrorKind::no_answer, ErrorKind::too_many_clients)) {
         return status;
       }
       if (status.code() != ErrorCode::invalid_argument) break;
@@ -100,8 +99,7 @@ class RedisClient::Login {
   // Where the process demands TLS and the options have none, the peers' key opens the connection for the user.
   Result<RedisClient> as_named_user() {
     Result<RedisClient> client = by_password();
-    const std::string_view error = client.status().message();
-    const bool needs_tls = error.find(kMayNeedTls) != std::string_view::npos || error.starts_with("DENIED");
+    const bool needs_tls = client.status().is(ErrorKind::may_need_tls, ErrorKind::denied);
     if (!needs_tls || endpoint_.tls.is_used()) return client;
     std::optional<Result<RedisClient>> opened = as_built_in_user();
     if (!opened || !opened->ok()) return client;
@@ -123,7 +121,7 @@ class RedisClient::Login {
     const Result<RedisReply> answer = client.command(*proofs);
     if (!answer) return answer.status();
     if (!handshake.is_proved_by(answer->text)) {
-      return {ErrorCode::permission_denied, std::string(peer::kOperatorHasWrongSecret)};
+      return {ErrorCode::permission_denied, std::string(peer::kOperatorHasWrongSecret), ErrorKind::wrong_peer_secret};
     }
     client.is_built_in_user_ = true;
     return {};
@@ -138,11 +136,6 @@ class RedisClient::Login {
                                  .key_file = given.key};
     }
     Result<RedisClient> client = open(tls);
-    // Without --key, the key is looked for in the certificate's file.
-    if (endpoint_.tls.key.empty() &&
-        client.status().message().find("cannot load the private key") != std::string_view::npos) {
-      return Status(client.status().code(), concat(client.status().message(), "; --key is missing"));
-    }
     if (!client) return client;
     client->was_secret_refused_ = is_secret_refused_;
     if (endpoint_.password.empty() && endpoint_.user.empty()) return client;
@@ -155,14 +148,14 @@ class RedisClient::Login {
                                           ? client.command({"AUTH", endpoint_.password})
                                           : client.command({"AUTH", endpoint_.user, endpoint_.password});
     // A server without a password takes commands all the same.
-    const bool needs_none = !answer && answer.status().message().find("without any password") != std::string::npos;
-    client.was_password_needless_ = needs_none;
-    if (answer || needs_none) return client;
-    if (answer.status().message().starts_with("ERR unknown command")) {  // this reply quotes the password
+    client.was_password_needless_ = answer.status().is(ErrorKind::needs_no_password);
+    if (answer || client.was_password_needless_) return client;
+    if (answer.status().is(ErrorKind::unknown_command)) {  // this reply quotes the password
       return Status(ErrorCode::invalid_argument, "the server does not know the command AUTH");
     }
-    if (!endpoint_.password.empty() || !answer.status().message().starts_with("WRONGPASS")) return answer.status();
-    return Status(answer.status().code(), concat(answer.status().message(), " No password was given."));
+    if (!endpoint_.password.empty() || !answer.status().is(ErrorKind::wrong_password)) return answer.status();
+    return Status(answer.status().code(), concat(answer.status().message(), " No password was given."),
+                  ErrorKind::wrong_password);
   }
 
   const RedisEndpoint& endpoint_;

@@ -8,41 +8,41 @@
 namespace chainring::cli {
 namespace {
 
-constexpr std::string_view kNotLeader = "NOTLEADER ";
 constexpr std::string_view kOrSecret = ", or put the peer secret into CHAINRING_PEER_SECRET";
 
 }  // namespace
 
 std::optional<RedisEndpoint> leader_in(std::string_view error, const RedisEndpoint& asked) {
-  return error.starts_with(kNotLeader) ? parse_leader(error.substr(error.rfind(' ') + 1), asked) : std::nullopt;
+  return protocol::error_kind(error) == ErrorKind::not_leader ? parse_leader(error.substr(error.rfind(' ') + 1), asked)
+                                                              : std::nullopt;
 }
 
 std::string explain_error(const Status& error) {
   const std::string_view message = without_error_code(error.message());
   // A router answers CLUSTERDOWN to any command that it cannot deliver. For RING commands the leader is missing.
-  if (message.starts_with("CLUSTERDOWN") || message.starts_with(kNotLeader) ||
-      message.find("have no leader") != std::string_view::npos) {
+  if (error.is(ErrorKind::cluster_down, ErrorKind::not_leader, ErrorKind::no_leader)) {
     return "no leading coordinator is reachable; a majority of the coordinators must be running and able to reach each "
            "other. `chainring status` shows which of them are running";
   }
-  if (message.starts_with("NOAUTH")) {
+  if (error.is(ErrorKind::no_auth)) {
     return concat(message,
                   " Give the password with --password or in REDISCLI_AUTH, and a user's name with --user"
                   "\nto log in as the built-in user, give the directory of `chainring up` with --dir",
                   kOrSecret);
   }
-  if (message.starts_with("WRONGPASS")) return concat(message, " Check --user, and --password or REDISCLI_AUTH");
-  if (message.starts_with("NOPERM")) return concat(message, "\ngive a user who has this right with --user", kOrSecret);
-  if (message.starts_with("DENIED")) {
+  if (error.is(ErrorKind::wrong_password)) return concat(message, " Check --user, and --password or REDISCLI_AUTH");
+  if (error.is(ErrorKind::no_permission))
+    return concat(message, "\ngive a user who has this right with --user", kOrSecret);
+  if (error.is(ErrorKind::denied)) {
     return concat(message, "\nconnect as the server demands (see --tls, --cert and --user)", kOrSecret);
   }
-  if (message.starts_with(kTlsFailed)) {
+  if (error.is(ErrorKind::tls_failed)) {
     return concat(message,
                   "\ncheck --cacert, --cert, --key and --sni; leave out --tls if the server has no certificate");
   }
-  if (message.find(kMayNeedTls) != std::string_view::npos) return concat(message, "\nif so, add --tls", kOrSecret);
-  const bool refused = error.code() == ErrorCode::invalid_argument && !message.starts_with("unknown command");
-  if (refused || message.starts_with("TRYAGAIN")) return std::string(message);
+  if (error.is(ErrorKind::may_need_tls)) return concat(message, "\nif so, add --tls", kOrSecret);
+  const bool refused = error.code() == ErrorCode::invalid_argument && !error.is(ErrorKind::unknown_command);
+  if (refused || error.is(ErrorKind::try_again, ErrorKind::still_checking)) return std::string(message);
   return concat(message, "\ngive a router or a coordinator of a running cluster with --host and --port");
 }
 
@@ -56,7 +56,7 @@ Result<RedisReply> RingConnection::command(const std::vector<std::string>& words
     return answer;
   }
   Result<RedisReply> answer = ask_at(endpoint_, words, timeout, keeps_waiting);
-  if (!answer.status().message().starts_with(kNotLeader)) return answer;
+  if (!answer.status().is(ErrorKind::not_leader)) return answer;
   // A coordinator that is empty, removed or cut off names no leader, or a former one [any-coordinator].
   for (const bool searches : {false, true}) {
     leader_ = searches ? find_leader(endpoint_, std::min(timeout, kReplyTimeout))
@@ -64,7 +64,7 @@ Result<RedisReply> RingConnection::command(const std::vector<std::string>& words
     if (!leader_) continue;
     client_.reset();
     answer = ask_at(*leader_, words, timeout, keeps_waiting);
-    const bool is_wrong = !client_ || answer.status().message().starts_with(kNotLeader);
+    const bool is_wrong = !client_ || answer.status().is(ErrorKind::not_leader);
     if (answer || answer.status().code() != ErrorCode::unavailable || !is_wrong) break;
     client_.reset();
     leader_.reset();
@@ -79,7 +79,7 @@ Result<RedisReply> RingConnection::ask_at(const RedisEndpoint& endpoint, const s
     if (!client) {
       const Status& status = client.status();
       const bool refused = status.code() == ErrorCode::invalid_argument;
-      return refused ? status : Status(ErrorCode::unavailable, std::string(status.message()));
+      return refused ? status : Status(ErrorCode::unavailable, std::string(status.message()), status.kind());
     }
     client_ = *std::move(client);
     has_connected_ = true;
@@ -114,13 +114,12 @@ std::string RingConnection::where() const {
 
 std::string RingConnection::explain(const Status& error) const {
   const std::string_view message = error.message();
-  if (message.starts_with("NOPERM") && !endpoint_.user.empty()) {
+  if (error.is(ErrorKind::no_permission) && !endpoint_.user.empty()) {
     return concat(message, "\ngive this user the right, or leave out --user and CHAINRING_USER");
   }
-  const bool kept_out =
-      message.starts_with("NOAUTH") || message.starts_with("WRONGPASS") || message.starts_with("DENIED");
+  const bool kept_out = error.is(ErrorKind::no_auth, ErrorKind::wrong_password, ErrorKind::denied);
   const bool refused = error.code() == ErrorCode::invalid_argument && !kept_out;
-  return concat(refused || message.starts_with(kTlsFailed) ? "" : concat(where(), ": "), explain_error(error));
+  return concat(refused || error.is(ErrorKind::tls_failed) ? "" : concat(where(), ": "), explain_error(error));
 }
 
 }  // namespace chainring::cli

@@ -48,8 +48,7 @@ int run_ask(const AskCommand& command) {
   if (!reply) {
     // The advice for other errors is about RING commands.
     const std::string_view message = reply.status().message();
-    const bool is_plain = message.starts_with("ERR unknown command") || message.starts_with("CLUSTERDOWN") ||
-                          message.starts_with("TIMEOUT");
+    const bool is_plain = reply.status().is(ErrorKind::unknown_command, ErrorKind::cluster_down, ErrorKind::timeout);
     return fail_command("ask", is_plain ? std::string(message) : cluster.explain(reply.status()));
   }
   const std::string lines = reply_lines(*reply, ::isatty(STDOUT_FILENO) == 1);

@@ -38,7 +38,7 @@ Result<std::string> fetch_probe(const Address& address, std::string_view path,
   // A Redis port answers with an error, and keeps the connection open.
   while (response.size() < kProbeResponseBytesMax && (response.empty() || response.starts_with('H'))) {
     const Millis left = (deadline - io::read_mono()) / kMicrosPerMilli;
-    if (left <= 0) return Status(ErrorCode::outcome_unknown, std::string(kNoAnswerInTime));
+    if (left <= 0) return no_answer_in_time();
     if (!connection->exchange(unsent, response, left)) break;  // the server closes the connection after its response
   }
   return response;

@@ -85,7 +85,7 @@ class Recover {
       if (answer) {
         statements_.push_back(without_repeated_users(answer->text));
         add_workers(at, answer->text, nodes);
-      } else if (answer.status().message().starts_with("NOPERM")) {
+      } else if (answer.status().is(ErrorKind::no_permission)) {
         return {ErrorCode::permission_denied, concat("node at ", where, ": ", answer.status().message())};
       } else {
         print_now(concat("node at ", where, " does not answer: ", without_error_code(answer.status().message()), '\n'));

@@ -50,7 +50,7 @@ class Restart {
       print_now("all slots are saved, and the processes are exiting\n");
     } else if (answer.status().code() == ErrorCode::outcome_unknown) {
       print_now("the reply was lost; waiting to see whether the processes restart\n");
-    } else if (answer.status().message().find("wrong number of arguments") != std::string_view::npos) {
+    } else if (answer.status().is(ErrorKind::wrong_arity)) {
       return restart_failed(
           "the running release does not have this command, so nothing was done; stop and start the processes as "
           "docs/operations/upgrade.md describes");

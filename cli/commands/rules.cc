@@ -13,7 +13,6 @@ namespace {
 
 constexpr Millis kRulesReplyTimeout = 15'000;  // the leader's reply waits for the append-only logs
 constexpr int kAttemptsMax = 400;              // while the nodes are still checking their keys against a change
-constexpr std::string_view kStillChecking = "TRYAGAIN the keys are still being checked";
 constexpr timespec kPause{0, 250'000'000};
 
 std::vector<std::string> request_of(const RulesCommand& command) {
@@ -34,12 +33,12 @@ Result<RedisReply> ask(const RulesCommand& command, const RedisEndpoint& endpoin
   Result<RedisReply> answer = Status(ErrorCode::unavailable, "no answer");
   for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
     RingConnection ring(endpoint);
-    const bool has_begun = answer.status().message().starts_with(kStillChecking);
+    const bool has_begun = answer.status().is(ErrorKind::still_checking);
     answer = ring.command(request_of(command), kRulesReplyTimeout);
     if (answer && has_begun) answer->integer = 1;  // the change may have ended between two attempts
     if (answer || answer.status().code() != ErrorCode::unavailable || !ring.has_connected()) break;
     // A refusal during a pause would be missed, and the next attempt would begin the change again.
-    if (!answer.status().message().starts_with(kStillChecking)) ::nanosleep(&kPause, nullptr);
+    if (!answer.status().is(ErrorKind::still_checking)) ::nanosleep(&kPause, nullptr);
   }
   return answer;
 }

@@ -62,10 +62,6 @@ std::vector<Process> processes_of(StatusReport report) {
   return all;
 }
 
-bool is_refused_secret(const Status& status) {
-  return status.message().find("give the present peer-secret") != std::string::npos;
-}
-
 int secret_failed(const SecretCommand& command, std::string_view why) {
   return fail_command(command.of_peers ? "secret" : "password", why);
 }
@@ -162,15 +158,14 @@ class SecretChange {
       RedisEndpoint endpoint = login().at(host, port);
       endpoint.password = password;
       client = RedisClient::connect(endpoint, kSecretReplyTimeout);
-      if (client || !client.status().message().starts_with("WRONGPASS")) break;
+      if (client || !client.status().is(ErrorKind::wrong_password)) break;
     }
     return client;
   }
 
   Result<StatusReport> ask_status() {
     Result<StatusReport> report = RingConnection(login()).status();
-    const bool kept_out = !report && (report.status().message().starts_with("WRONGPASS") ||
-                                      report.status().message().starts_with("NOAUTH"));
+    const bool kept_out = report.status().is(ErrorKind::wrong_password, ErrorKind::no_auth);
     if (command_.of_peers || !kept_out) return report;
     RedisEndpoint ahead = login();
     ahead.password = new_;
@@ -189,7 +184,7 @@ class SecretChange {
       if (done.ok()) continue;
       std::fputs(concat(at.where(), ": ", printable(without_error_code(done.message())), '\n').c_str(), stderr);
       all = false;
-      if (is_refused_secret(done)) return false;  // the others would refuse it, too
+      if (done.is(ErrorKind::needs_peer_secret)) return false;  // the others would refuse it, too
     }
     return all;
   }
@@ -208,9 +203,10 @@ class SecretChange {
 
   Status accept_both(const Process& at) {
     Status done = set(at, {accepting()});
-    if (!command_.of_peers || !is_refused_secret(done)) return done;
+    if (!command_.of_peers || !done.is(ErrorKind::needs_peer_secret)) return done;
     if (!is_at_terminal()) {
-      return Status(done.code(), "permission denied; give the present peer-secret in CHAINRING_PEER_SECRET");
+      return Status(done.code(), "permission denied; give the present peer-secret in CHAINRING_PEER_SECRET",
+                    done.kind());
     }
     const Result<std::string> typed = read_secret("Current peer secret");
     if (!typed) return typed.status();
@@ -256,7 +252,7 @@ class SecretChange {
     Status written;
     for (int i = 0; i < kRewritesMax; ++i) {
       written = client.command({"CONFIG", "REWRITE"}).status();
-      if (written.message().find("ask again") == std::string::npos) break;
+      if (!written.is(ErrorKind::still_writing)) break;
       ::nanosleep(&kBetweenRewrites, nullptr);
     }
     if (!written.ok()) places_[concat(file, ", as ", setting_)].push_back(at.where());

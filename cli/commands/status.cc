@@ -25,7 +25,7 @@ Result<std::string> describe(const StatusCommand& command, RingConnection& ring)
 // When no coordinator leads, each of them is asked by itself.
 std::string error_text(const RedisEndpoint& asked, const RingConnection& ring, const Status& status) {
   // The hint for a missing right depends on who has logged in.
-  const std::string why = status.message().starts_with("NOPERM") ? ring.explain(status) : explain_error(status);
+  const std::string why = status.is(ErrorKind::no_permission) ? ring.explain(status) : explain_error(status);
   std::string text = concat("no status from ", ring.where(), ": ", why, '\n');
   if (status.code() == ErrorCode::invalid_argument) return text;
   return concat(text, survey_coordinators(asked));

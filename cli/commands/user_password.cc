@@ -23,13 +23,12 @@ Result<RedisReply> ask_with_either_password(const SecretCommand& command, const 
                                             const std::string& password, const std::vector<std::string>& words,
                                             Millis timeout) {
   Result<RedisReply> reply = RingConnection(found.endpoint).command(words, timeout);
-  const std::string_view error = reply.status().message();
   const std::string_view own_name = found.endpoint.user.empty() ? protocol::kDefaultUser : found.endpoint.user;
-  if (own_name != command.whose || !(error.starts_with("WRONGPASS") || error.starts_with("NOAUTH"))) return reply;
+  if (own_name != command.whose || !reply.status().is(ErrorKind::wrong_password, ErrorKind::no_auth)) return reply;
   RedisEndpoint ahead = found.endpoint;
   ahead.password = password;
   Result<RedisReply> second = RingConnection(ahead).command(words, timeout);
-  return second.status().message().starts_with("WRONGPASS") ? reply : second;
+  return second.status().is(ErrorKind::wrong_password) ? reply : second;
 }
 
 int change_user_password(const SecretCommand& command, const FoundCluster& found, const std::string& password) {

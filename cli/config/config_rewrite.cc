@@ -19,6 +19,7 @@
 #include "cli/config/toml_text.h"
 #include "cli/host/system.h"
 #include "io/fd.h"
+#include "protocol/error_kind.h"
 
 namespace chainring::cli {
 namespace {
@@ -115,7 +116,7 @@ Status ConfigRewriter::rewrite(const Settings& now) {
     }
     if (writing_.wait_for(std::chrono::microseconds(patience_)) != std::future_status::ready) {
       return Status(ErrorCode::outcome_unknown,
-                    concat("the disk is slow, and ", file_, " is still being written; ask again for the outcome"));
+                    concat("the disk is slow, and ", file_, protocol::phrases::kStillWriting, " for the outcome"));
     }
     Status outcome = writing_.get();
     if (outcome.ok()) written_ = asked_;

@@ -10,6 +10,7 @@
 #include "engine/absent_keys.h"
 #include "engine/rdb/rdb_format.h"
 #include "protocol/resp.h"
+#include "protocol/error_kind.h"
 
 namespace chainring::cli {
 namespace {
@@ -364,14 +365,12 @@ Status ImportRequests::on_reply(std::string_view reply) {
   const auto [check, length, before, name] = std::move(expected_.front());
   expected_.pop_front();
   acknowledged_ = before;
-  const auto refused_as = [&](std::string_view why) {
-    return reply.starts_with("-ERR") && reply.find(why) != std::string_view::npos;
-  };
-  if (check == Check::lock && (reply.starts_with("$-1") || reply.starts_with("-BUSYKEY"))) {
+  const ErrorKind error = reply.starts_with('-') ? protocol::error_kind(reply) : ErrorKind::none;
+  if (check == Check::lock && (reply.starts_with("$-1") || error == ErrorKind::busy_key)) {
     totals_.skip("locks that are held", name);
-  } else if (check == Check::lock && options_.skip_unsupported && refused_as("at most")) {
+  } else if (check == Check::lock && options_.skip_unsupported && error == ErrorKind::lock_too_large) {
     totals_.skip(kLargeLocks, name);
-  } else if (check == Check::library && refused_as("already exists")) {
+  } else if (check == Check::library && error == ErrorKind::function_exists) {
     totals_.skip("libraries whose name or functions exist", name);
   } else if (reply.starts_with('-')) {
     reply.remove_suffix(protocol::kLineEndBytes);

@@ -39,7 +39,7 @@ Result<protocol::PlacementRules> rules_and_lock_patterns(RedisClient& router) {
   for (const std::string kind : {"RULES", "LOCKS"}) {
     const Result<RedisReply> listed = router.command({"RING", kind, "LIST"});
     // A cluster of a release without lock patterns does not know the subcommand.
-    if (!listed && listed.status().message().starts_with("ERR unknown subcommand")) continue;
+    if (!listed && listed.status().is(ErrorKind::unknown_subcommand)) continue;
     if (!listed) return listed.status();
     for (const RedisReply& rule : listed->elements) {
       rules.push_back(kind == "LOCKS" ? concat(protocol::kLockRuleMark, rule.text) : rule.text);
@@ -102,7 +102,7 @@ Status ImportTarget::flush() {
 Status ImportTarget::raise_tokens(uint64_t bound) {
   if (bound == 0) return {};
   Status raised = run({"RING", "TOKENS", "ABOVE", concat(bound)});
-  if (!raised.message().starts_with("ERR unknown subcommand")) return raised;
+  if (!raised.is(ErrorKind::unknown_subcommand)) return raised;
   print_error("import",
               "warning: the cluster has an earlier release, so its fencing tokens may be lower than those of the "
               "exported cluster");

@@ -3,6 +3,7 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "cli/transfer/router_client.h"
+#include "protocol/error_kind.h"
 
 namespace chainring::cli {
 
@@ -42,7 +43,7 @@ Status Pipeline::take_replies() {
                                                         : "it sent an invalid reply, or a value of more than 1 GiB"};
     if (Status taken = on_reply_(rest.substr(0, reply.size)); !taken.ok()) {
       if (peer_ != Peer::router) return taken;
-      if (!rest.starts_with("-NOPERM")) return taken;
+      if (protocol::error_kind(rest) != ErrorKind::no_permission) return taken;
       return {taken.code(),
               concat(taken.message(), "\nthe user may not send this ", printable(to_upper(unanswered_.front().command)),
                      "; give it that right, or use another --user")};

@@ -41,7 +41,7 @@ Status try_key(RedisClient& client) {
   static const std::string key = concat("chainring:probe:", io::read_entropy());
   if (const auto set = client.command({"SET", key, key, "PX", kProbeLifeMs}); !set) {
     // Loaded data may fill the cluster. It serves all the same.
-    return set.status().message().find("OOM ") == std::string::npos ? set.status() : Status();
+    return set.status().is(ErrorKind::out_of_memory) ? Status() : set.status();
   }
   const auto got = client.command({"GET", key});
   if (!got) return got.status();
@@ -77,11 +77,10 @@ Result<Probe> ask_router(const ClusterPlan& plan, const RedisEndpoint& router, M
     tried = try_key(*client);
   }
   // With full disks the cluster still serves reads, and the command that switches the logs off.
-  const size_t refusal = tried.message().find("MISCONF ");
-  if (!tried.ok() && refusal == std::string::npos) return tried;
+  if (!tried.ok() && !tried.is(ErrorKind::misconf)) return tried;
   report = ask_status(*client);  // the slots may have started empty while the key was written
   if (!report) return report.status();
-  return Probe{{}, *std::move(report), tried.ok() ? "" : first_line(tried.message().substr(refusal))};
+  return Probe{{}, *std::move(report), first_line(tried.message())};
 }
 
 }  // namespace
@@ -168,7 +167,7 @@ Shutdown announce_shutdown(const ClusterPlan& plan, const RedisEndpoint& login, 
         RedisClient::connect(endpoint(plan, process, login), std::min(kShutdownTimeout, time_left));
     last = client ? client->command({"RING", "SHUTDOWN"}).status() : client.status();
     if (last.ok()) return {};
-    if (client && last.message().starts_with("ERR ")) {  // a follower answers NOTLEADER
+    if (client && last.is(ErrorKind::other_refusal)) {  // a follower answers NOTLEADER
       const size_t reasons = std::min(last.message().find(": "), last.message().size());
       return {refused, concat("some slots are NOT saved", last.message().substr(reasons))};
     }

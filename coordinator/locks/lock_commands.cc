@@ -6,6 +6,7 @@
 #include "engine/database.h"
 #include "engine/step.h"
 #include "protocol/command/lock_call.h"
+#include "protocol/error_kind.h"
 #include "protocol/lock_keys.h"
 #include "protocol/reply.h"
 
@@ -45,7 +46,7 @@ std::string refuse_anywhere(const LockCommand& command) {
     return concat("ERR '", spec.name, "' is not supported on lock keys, which the coordinators store");
   }
   if (bytes_of(command.args) > kLockCommandBytesMax) {
-    return concat("ERR a command on lock keys may have at most ", kLockCommandBytesMax, " bytes");
+    return concat(protocol::phrases::kLockCommandTooLarge, kLockCommandBytesMax, " bytes");
   }
   if (has_lock_call(spec.id)) {
     const Result<protocol::LockCall> call = protocol::parse_lock_call(spec, command.args);
@@ -173,9 +174,9 @@ std::string lock_transaction_too_long() {
 }
 
 std::string lock_value_too_long(size_t bytes_max) {
-  return concat("ERR a lock may hold at most ", bytes_max, " bytes");
+  return concat(protocol::phrases::kLockTooLarge, bytes_max, " bytes");
 }
 
-std::string lock_key_too_long() { return concat("ERR a lock key may have at most ", kLockKeyBytesMax, " bytes"); }
+std::string lock_key_too_long() { return concat(protocol::phrases::kLockKeyTooLong, kLockKeyBytesMax, " bytes"); }
 
 }  // namespace chainring::coordinator

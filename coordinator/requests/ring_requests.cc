@@ -6,6 +6,7 @@
 #include "coordinator/report/status_text.h"
 #include "coordinator/requests/lost_slots.h"
 #include "coordinator/status/reshard_plan.h"
+#include "protocol/error_kind.h"
 #include "protocol/rules_change.h"
 
 namespace chainring::coordinator {
@@ -21,6 +22,7 @@ constexpr Micros kLogsSettleWithin = static_cast<Micros>(protocol::kCutWindow + 
 constexpr size_t kPendingRepliesMax = 1024;
 constexpr std::string_view kStillLooking =
     "TRYAGAIN the keys are still being checked; send the command again to get the result";
+static_assert(kStillLooking.starts_with(protocol::phrases::kStillChecking));
 
 constexpr std::string_view kRingHelp[] = {
     "RING <subcommand>. Subcommands are:",

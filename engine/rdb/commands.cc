@@ -10,6 +10,7 @@
 #include "engine/rdb/rdb_value.h"
 #include "engine/rdb/value_builder.h"
 #include "engine/rdb/value_writer.h"
+#include "protocol/error_kind.h"
 
 namespace chainring::engine {
 namespace {
@@ -229,8 +230,7 @@ bool parse_value(Call& call, Pacer& pacer, RdbValue& value, ValueBuilder& builde
       read_payload(call.args[3], kInflatedBytesMax, value, &pacer, [&] { return builder.add(value); });
   if (fault == RdbFault::malformed) call.reply.error("ERR Bad data format");
   if (fault == RdbFault::too_long) call.reply.error(kStringTooLong);
-  if (fault == RdbFault::unsupported)
-    call.reply.error(concat("ERR the type of the value is not supported: ", value.text));
+  if (fault == RdbFault::unsupported) call.reply.error(concat(protocol::phrases::kUnsupportedType, ": ", value.text));
   return fault == RdbFault::none;
 }
 

@@ -49,7 +49,8 @@ Result<TlsContext> make_client_context(const TlsClientOptions& options) {
   const std::string& key_file = options.key_file.empty() ? options.cert_file : options.key_file;
   if (SSL_CTX_use_PrivateKey_file(context, key_file.c_str(), SSL_FILETYPE_PEM) != 1 ||
       SSL_CTX_check_private_key(context) != 1) {
-    return unusable_client_file("the private key", key_file);
+    const Status error = unusable_client_file("the private key", key_file);
+    return {error.code(), concat(error.message(), options.key_file.empty() ? "; --key is missing" : "")};
   }
   return made;
 }

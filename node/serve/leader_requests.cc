@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "protocol/command/command.h"
+#include "protocol/error_kind.h"
 #include "protocol/wire/lock_messages.h"
 
 namespace chainring::node {
@@ -12,6 +13,7 @@ constexpr std::string_view kTooMuchWaits =
     "-TRYAGAIN too many requests are waiting for the coordinators; the command was not executed, try again\r\n";
 constexpr std::string_view kNoLeader =
     "-TRYAGAIN the coordinators have no leader within reach; the command was not executed, try again\r\n";
+static_assert(kNoLeader.substr(1).starts_with(protocol::phrases::kNoLeader));
 
 }  // namespace
 

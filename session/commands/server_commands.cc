@@ -5,6 +5,7 @@
 #include "protocol/command/backup.h"
 #include "protocol/command/blocking.h"
 #include "protocol/command/command_docs.h"
+#include "protocol/error_kind.h"
 #include "protocol/glob.h"
 #include "session/commands/commands.h"
 #include "session/version.h"
@@ -125,8 +126,7 @@ void config_set(CommandContext& call) {
   if (!may_change_peer_secret(settings, call.args.subspan(2))) {
     call.clients.logins().note_failure(call.client);
     return call.reply.error(
-        "ERR CONFIG SET failed - give the present peer-secret, too: CONFIG SET peer-secret NEW peer-secret-previous "
-        "PRESENT");
+        concat(protocol::phrases::kNeedsPeerSecret, ", too: CONFIG SET peer-secret NEW peer-secret-previous PRESENT"));
   }
   if (const auto& load = call.clients.facts().load_files) {
     const Status loaded = load(changed, call.args.subspan(2));

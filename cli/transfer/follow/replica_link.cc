@@ -36,7 +36,7 @@ bool may_pass(const Status& failure) {
 
 Status introduce_replica(RedisClient& client) {
   Status status = client.command({"REPLCONF", "capa", "eof", "capa", "psync2"}).status();
-  if (status.message().starts_with("BUSY")) return {ErrorCode::unavailable, std::string(status.message())};
+  if (status.is(ErrorKind::busy)) return {ErrorCode::unavailable, std::string(status.message())};
   if (!status.ok()) return status;
   status = client.command({"REPLCONF", "version", kClaimedValkeyVersion}).status();
   return status.ok() || may_pass(status) ? status : Status();  // Redis does not know this option

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "protocol/resp.h"
+#include "protocol/error_kind.h"
 
 namespace chainring::cli {
 
@@ -103,8 +104,9 @@ Status ReplayRequests::on_reply(std::string_view reply) {
   const Expected expected = std::move(expected_.front());
   expected_.pop_front();
   if (!reply.starts_with('-')) return {};
-  const bool renames_skipped_key = expected.command.starts_with("rename") && reply.starts_with("-ERR no such key");
-  const bool restores_skipped_key = reply.starts_with("-ERR the type of the value is not supported");
+  const ErrorKind error = protocol::error_kind(reply);
+  const bool renames_skipped_key = expected.command.starts_with("rename") && error == ErrorKind::no_such_key;
+  const bool restores_skipped_key = error == ErrorKind::unsupported_type;
   if (skip_unsupported_ && (renames_skipped_key || restores_skipped_key)) {
     totals_.skip(kUnsupportedKeys, expected.key);
     return {};

@@ -62,7 +62,7 @@ Result<ScanCopy::Databases> ScanCopy::databases_of(OldServer& server) {
   }
   for (uint64_t db = 1; db < kProbedDatabasesMax; ++db) {
     Status selected = server.ask({"SELECT", concat(db)}).status();
-    if (selected.message().starts_with("NOPERM")) {
+    if (selected.is(ErrorKind::no_permission)) {
       warn_once(
           concat("the user may send neither INFO nor SELECT ", db, ", so databases above ", db - 1, " are not copied"));
     }

@@ -13,6 +13,7 @@
 #include "cli/transfer/source/relative_ttl.h"
 #include "engine/keyspace/entry.h"
 #include "io/real_clock.h"
+#include "protocol/error_kind.h"
 
 namespace chainring::cli {
 namespace {
@@ -24,7 +25,7 @@ constexpr int64_t kTtlOfAbsentKey = -2;
 
 // Takes the number with which a reply about `key` begins. A redirection changes the key's state instead.
 Result<int64_t> take_header(char type, std::string_view command, std::string_view& reply, DumpedKey& key) {
-  if (reply.starts_with("-MOVED ") || reply.starts_with("-ASK ")) {
+  if (reply.starts_with('-') && error_of_reply(reply).is(ErrorKind::moved, ErrorKind::ask)) {
     key.state = DumpedKey::State::at_other_master;
     return int64_t{0};
   }

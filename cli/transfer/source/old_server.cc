@@ -4,6 +4,7 @@
 #include "base/utf8.h"
 #include "cli/console/phrases.h"
 #include "cli/transfer/source/server_url.h"
+#include "protocol/error_kind.h"
 
 namespace chainring::cli {
 namespace {
@@ -17,10 +18,10 @@ Status not_followed(std::string message) { return {ErrorCode::invalid_argument, 
 
 Status with_tls_advice(const Status& error) {
   std::string_view advice;
-  if (error.message().starts_with(kTlsFailed)) {
+  if (error.is(ErrorKind::tls_failed)) {
     advice = "\ncheck --from-cacert, --from-cert, --from-key and --from-sni; use redis:// for a server without TLS";
   }
-  if (error.message().find(kMayNeedTls) != std::string_view::npos) advice = "\nif so, use rediss://";
+  if (error.is(ErrorKind::may_need_tls)) advice = "\nif so, use rediss://";
   return {error.code(), concat(error.message(), advice)};
 }
 
@@ -34,10 +35,7 @@ std::string shell_option(std::string_view name, std::string_view value) {
 Result<RedisClient> connect_to_old_server(const RedisEndpoint& server) {
   Result<RedisClient> client = RedisClient::connect(server, kOldServerTimeout);
   if (client || client.status().code() != ErrorCode::invalid_argument) return client;
-  const std::string_view reply = client.status().message();
-  if (reply.starts_with("DENIED") || reply.starts_with("ERR max number of clients") || reply.starts_with(kTlsFailed)) {
-    return client;
-  }
+  if (client.status().is(ErrorKind::denied, ErrorKind::too_many_clients, ErrorKind::tls_failed)) return client;
   // Other replies are not shown, because a server that does not know AUTH quotes its arguments.
   return Status(ErrorCode::permission_denied, "it refused the user or the password");
 }
@@ -61,11 +59,10 @@ Status OldServer::fault(const Status& error) const {
 
 Status OldServer::examine() {
   const Result<RedisReply> info = ask({"INFO"});
-  const std::string error(info.status().message());
-  if (error.starts_with("NOAUTH")) {
+  if (info.status().is(ErrorKind::no_auth)) {
     return {ErrorCode::permission_denied, concat("it needs a password; put it into ", kFromPasswordVariable)};
   }
-  if (error.starts_with("NOPERM") || error.starts_with("ERR unknown command")) return {};
+  if (info.status().is(ErrorKind::no_permission, ErrorKind::unknown_command)) return {};
   if (!info) return with_tls_advice(info.status());
   info_ = info->text;
   if (!told("chainring_role").empty()) return not_followed("it is a Chainring process; use chainring export");

@@ -39,7 +39,7 @@ bool is_cluster_node(OldServer& server) {
   if (server.ask({"CLUSTER", "SLOTS"}).ok()) return true;
   for (int i = 0; i < kRedirectProbes; ++i) {
     const Result<RedisReply> reply = server.ask({"DUMP", concat("chainring:probe:", i)});
-    if (!reply) return reply.status().message().starts_with("MOVED");
+    if (!reply) return reply.status().is(ErrorKind::moved);
   }
   return false;
 }

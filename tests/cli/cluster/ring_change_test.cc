@@ -147,7 +147,7 @@ TEST_CASE("explained: a missing leader is no missing slot, and addresses are ask
                             "NOTLEADER the coordinators have no leader at the moment; try again",
                             "TRYAGAIN the coordinators have no leader within reach; the command was not executed"}) {
     INFO(error);
-    const std::string text = explain_error(Status(ErrorCode::unavailable, error));
+    const std::string text = explain_error(error_of_reply(error));
     CHECK(text.starts_with("no leading coordinator is reachable"));
     CHECK(text.find("--host") == std::string::npos);
     CHECK(text.find("recover") == std::string::npos);

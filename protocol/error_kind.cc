@@ -1,0 +1,59 @@
+#include "protocol/error_kind.h"
+
+namespace chainring::protocol {
+namespace {
+
+struct KnownError {
+  std::string_view start;
+  ErrorKind kind;
+  std::string_view part = {};  // that the reply also has
+};
+
+// The first one that matches counts. The texts that stand here are those of Redis.
+constexpr KnownError kKnownErrors[] = {
+    {phrases::kPeerRefused, ErrorKind::peer_refused},
+    {phrases::kWrongPeerSecret, ErrorKind::wrong_peer_secret},
+    {phrases::kNeedsPeerSecret, ErrorKind::needs_peer_secret},
+    {phrases::kNoLeader, ErrorKind::no_leader},
+    {phrases::kStillChecking, ErrorKind::still_checking},
+    {phrases::kLockCommandTooLarge, ErrorKind::lock_too_large},
+    {phrases::kLockTooLarge, ErrorKind::lock_too_large},
+    {phrases::kLockKeyTooLong, ErrorKind::lock_too_large},
+    {phrases::kUnsupportedType, ErrorKind::unsupported_type},
+    {"ERR unknown command", ErrorKind::unknown_command},
+    {"ERR unknown subcommand", ErrorKind::unknown_subcommand},
+    {"ERR wrong number of arguments", ErrorKind::wrong_arity},
+    {"ERR no such key", ErrorKind::no_such_key},
+    {"ERR max number", ErrorKind::too_many_clients},
+    {"ERR ", ErrorKind::needs_no_password, "without any password"},
+    {"ERR ", ErrorKind::function_exists, " already exists"},
+    {"ERR ", ErrorKind::still_writing, phrases::kStillWriting},
+    {"ERR ", ErrorKind::other_refusal},
+    {"NOAUTH", ErrorKind::no_auth},
+    {"WRONGPASS", ErrorKind::wrong_password},
+    {"NOPERM", ErrorKind::no_permission},
+    {"DENIED", ErrorKind::denied},
+    {"CLUSTERDOWN", ErrorKind::cluster_down},
+    {"NOTLEADER", ErrorKind::not_leader},
+    {"TRYAGAIN", ErrorKind::try_again},
+    {"LOADING", ErrorKind::loading},
+    {"TIMEOUT", ErrorKind::timeout},
+    {"BUSYKEY", ErrorKind::busy_key},
+    {"BUSY", ErrorKind::busy},
+    {"OOM", ErrorKind::out_of_memory},
+    {"MISCONF", ErrorKind::misconf},
+    {"MOVED ", ErrorKind::moved},
+    {"ASK ", ErrorKind::ask},
+};
+
+}  // namespace
+
+ErrorKind error_kind(std::string_view error) {
+  if (error.starts_with('-')) error.remove_prefix(1);
+  for (const KnownError& known : kKnownErrors) {
+    if (error.starts_with(known.start) && error.find(known.part) != std::string_view::npos) return known.kind;
+  }
+  return ErrorKind::none;
+}
+
+}  // namespace chainring::protocol

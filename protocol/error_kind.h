@@ -1,0 +1,79 @@
+// The kinds of errors that the program's own commands act on. Only error_kind() reads the text of an error reply, and
+// all other code asks Status::is().
+//
+// Thread-safety: pure functions.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "base/result.h"
+
+namespace chainring {
+
+enum class ErrorKind : uint8_t {
+  none,
+
+  // The client finds these by itself.
+  no_answer,
+  tls_failed,
+  may_need_tls,  // a plain connection was closed before the first reply
+
+  // These replies have a code of their own.
+  no_auth,
+  wrong_password,
+  no_permission,
+  denied,
+  cluster_down,
+  not_leader,
+  try_again,
+  loading,
+  timeout,
+  busy,
+  busy_key,
+  out_of_memory,
+  misconf,
+  moved,
+  ask,
+
+  // These share the code ERR or TRYAGAIN.
+  other_refusal,
+  unknown_command,
+  unknown_subcommand,
+  wrong_arity,
+  no_such_key,
+  too_many_clients,
+  needs_no_password,
+  function_exists,
+  peer_refused,
+  wrong_peer_secret,
+  needs_peer_secret,
+  no_leader,
+  still_checking,
+  still_writing,
+  lock_too_large,
+  unsupported_type,
+};
+
+namespace protocol {
+
+// Released error codes cannot change, so these replies are recognized by a phrase. Servers build them from these
+// constants, and may reword the rest. The phrases stay, because a command may talk to a server of another release.
+namespace phrases {
+inline constexpr std::string_view kPeerRefused = "ERR peer refused: ";
+inline constexpr std::string_view kWrongPeerSecret = "ERR operator refused: wrong peer secret";
+inline constexpr std::string_view kNeedsPeerSecret = "ERR CONFIG SET failed - give the present peer-secret";
+inline constexpr std::string_view kNoLeader = "TRYAGAIN the coordinators have no leader";
+inline constexpr std::string_view kStillChecking = "TRYAGAIN the keys are still being checked";
+inline constexpr std::string_view kStillWriting = " is still being written; ask again";
+inline constexpr std::string_view kLockCommandTooLarge = "ERR a command on lock keys may have at most ";
+inline constexpr std::string_view kLockTooLarge = "ERR a lock may hold at most ";
+inline constexpr std::string_view kLockKeyTooLong = "ERR a lock key may have at most ";
+inline constexpr std::string_view kUnsupportedType = "ERR the type of the value is not supported";
+}  // namespace phrases
+
+// `error` is an error reply of Chainring, Redis or Valkey, with or without the minus sign before it.
+[[nodiscard]] ErrorKind error_kind(std::string_view error);
+
+}  // namespace protocol
+}  // namespace chainring
