@@ -5,7 +5,7 @@
 #include <new>
 
 #include "base/check.h"
-#include "engine/keyspace/long_memory.h"
+#include "engine/allocated_bytes.h"
 
 namespace chainring::engine {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "engine/keyspace/long_memory.h"
+#include "engine/allocated_bytes.h"
 
 namespace chainring::engine {
 namespace {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "engine/keyspace/long_memory.h"
+#include "engine/allocated_bytes.h"
 #include "engine/table/hash_table_impl.h"
 
 namespace chainring::engine {

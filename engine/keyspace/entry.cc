@@ -7,8 +7,8 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "engine/allocated_bytes.h"
 #include "engine/compression/compressed_value.h"
-#include "engine/keyspace/long_memory.h"
 #include "engine/keyspace/small_blocks.h"
 
 namespace chainring::engine {

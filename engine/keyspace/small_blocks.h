@@ -12,7 +12,7 @@
 #include <cstdint>
 
 #include "base/world/allocator.h"
-#include "engine/keyspace/long_memory.h"
+#include "engine/allocated_bytes.h"
 
 namespace chainring::engine {
 

@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
-#include "engine/keyspace/long_memory.h"
+#include "engine/allocated_bytes.h"
 #include "engine/packed/packed_memory.h"
 
 namespace chainring::engine {

@@ -4,7 +4,7 @@
 #include <cstring>
 
 #include "base/check.h"
-#include "engine/keyspace/long_memory.h"
+#include "engine/allocated_bytes.h"
 #include "engine/packed/packed_memory.h"
 
 namespace chainring::engine {

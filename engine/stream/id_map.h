@@ -16,7 +16,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/keyspace/long_memory.h"
+#include "engine/allocated_bytes.h"
 #include "engine/stream/stream_id.h"
 
 namespace chainring::engine {

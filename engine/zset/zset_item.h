@@ -10,7 +10,7 @@
 #include <new>
 #include <string_view>
 
-#include "engine/keyspace/long_memory.h"
+#include "engine/allocated_bytes.h"
 #include "engine/long_texts.h"
 
 namespace chainring::engine {

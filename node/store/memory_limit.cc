@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/long_memory.h"
-#include "engine/keyspace/long_memory.h"
+#include "engine/allocated_bytes.h"
 
 namespace chainring::node {
 namespace {

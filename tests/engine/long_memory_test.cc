@@ -1,4 +1,4 @@
-#include "engine/keyspace/long_memory.h"
+#include "engine/allocated_bytes.h"
 
 #include <catch2/catch.hpp>
 
