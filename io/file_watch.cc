@@ -5,14 +5,12 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <chrono>
 #include <system_error>
 #include <utility>
 
 #include "base/text.h"
 #include "io/fd.h"
 #include "io/real_clock.h"
-#include "io/thread.h"
 
 namespace chainring::io {
 namespace {
@@ -41,40 +39,15 @@ Result<std::string> read_watched_file(const std::string& path, size_t bytes_max)
 }  // namespace
 
 FileWatch::FileWatch(std::string path, size_t bytes_max, Micros interval)
-    : path_(std::move(path)), bytes_max_(bytes_max), interval_(interval) {
-  thread_ = start_thread([this] { run(); });
-}
-
-FileWatch::~FileWatch() {
-  {
-    const std::lock_guard lock(mutex_);
-    is_stopping_ = true;
-  }
-  stopped_.notify_one();
-  thread_.join();
-}
-
-std::optional<FileWatch::Reading> FileWatch::take() {
-  if (!has_reading_) return std::nullopt;
-  const std::lock_guard lock(mutex_);
-  has_reading_ = false;
-  return std::exchange(reading_, std::nullopt);
-}
+    : path_(std::move(path)), bytes_max_(bytes_max), thread_(interval, [this] { return read(); }) {}
 
 // A file seems to be missing for a moment while it is replaced, for example when the folder is deleted to which a
 // symbolic link has just led. So after a success, only the second failure in a row is handed over.
-void FileWatch::run() {
-  bool had_success = false;
-  std::unique_lock lock(mutex_);
-  do {
-    lock.unlock();
-    const Micros began_at = read_mono();
-    Result<std::string> contents = read_watched_file(path_, bytes_max_);
-    lock.lock();
-    if (std::exchange(had_success, contents.ok()) && !contents.ok()) continue;
-    reading_ = Reading{std::move(contents), began_at};
-    has_reading_ = true;
-  } while (!stopped_.wait_for(lock, std::chrono::microseconds(interval_), [this] { return is_stopping_; }));
+std::optional<FileWatch::Reading> FileWatch::read() {
+  const Micros began_at = read_mono();
+  Result<std::string> contents = read_watched_file(path_, bytes_max_);
+  if (std::exchange(had_success_, contents.ok()) && !contents.ok()) return std::nullopt;
+  return Reading{std::move(contents), began_at};
 }
 
 }  // namespace chainring::io

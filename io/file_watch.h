@@ -4,15 +4,12 @@
 // Thread-safety: none; one owner, which takes the readings on its own thread.
 #pragma once
 
-#include <atomic>
-#include <condition_variable>
-#include <mutex>
 #include <optional>
 #include <string>
-#include <thread>
 
 #include "base/result.h"
 #include "base/time.h"
+#include "io/polling_thread.h"
 
 namespace chainring::io {
 
@@ -27,25 +24,17 @@ class FileWatch {
   // Begins the first reading at once. A file with more than `bytes_max` is an error. Throws std::system_error if no
   // thread can be started.
   FileWatch(std::string path, size_t bytes_max, Micros interval);
-  ~FileWatch();
-  FileWatch(const FileWatch&) = delete;
-  FileWatch& operator=(const FileWatch&) = delete;
 
   // The newest reading, if there was one since the last call. It costs one read of memory otherwise.
-  [[nodiscard]] std::optional<Reading> take();
+  [[nodiscard]] std::optional<Reading> take() { return thread_.take(); }
 
  private:
-  void run();
+  [[nodiscard]] std::optional<Reading> read();  // on the thread
 
   const std::string path_;
   const size_t bytes_max_;
-  const Micros interval_;
-  std::atomic<bool> has_reading_ = false;
-  std::mutex mutex_;  // guards all below but the thread
-  std::condition_variable stopped_;
-  bool is_stopping_ = false;
-  std::optional<Reading> reading_;
-  std::thread thread_;
+  bool had_success_ = false;
+  PollingThread<Reading> thread_;
 };
 
 }  // namespace chainring::io

@@ -7,13 +7,11 @@
 // Thread-safety: none; one owner, which takes the results on its own thread.
 #pragma once
 
-#include <atomic>
-#include <condition_variable>
 #include <mutex>
 #include <optional>
 #include <string>
-#include <thread>
 
+#include "io/polling_thread.h"
 #include "io/tls/certificates.h"
 
 namespace chainring::io {
@@ -25,9 +23,6 @@ class CertificateWatch {
 
   // Throws std::system_error if no thread can be started.
   explicit CertificateWatch(Micros interval);
-  ~CertificateWatch();
-  CertificateWatch(const CertificateWatch&) = delete;
-  CertificateWatch& operator=(const CertificateWatch&) = delete;
 
   // Watches other files from now on. `stamp` is their stamp_files() from before the owner loaded them.
   void watch(CertificateOptions options, std::string stamp);
@@ -35,18 +30,20 @@ class CertificateWatch {
   [[nodiscard]] std::optional<Result<Certificates>> take();
 
  private:
-  void run();
+  struct Load {
+    Result<Certificates> certificates;
+    uint64_t watches;  // when it began
+  };
 
-  const Micros interval_;
-  std::atomic<bool> has_result_ = false;
-  std::mutex mutex_;  // guards all below but the thread
-  std::condition_variable stopped_;
-  bool is_stopping_ = false;
+  [[nodiscard]] std::optional<Load> load();  // on the thread, which alone uses the next two
+  std::string last_stamp_;
+  int retry_in_ = 0;  // intervals; 0: no retry is planned
+
+  std::mutex mutex_;  // guards the next three
   CertificateOptions options_;
-  uint64_t watches_ = 0;  // how often watch() was called
+  uint64_t watches_ = 0;  // how often watch() was called; only the owner changes it
   std::string loaded_stamp_;
-  std::optional<Result<Certificates>> result_;
-  std::thread thread_;
+  PollingThread<Load> thread_;
 };
 
 }  // namespace chainring::io
