@@ -3,7 +3,6 @@
 [majority-stays] [readmit-one] [any-coordinator]"""
 
 import os
-import pathlib
 import shutil
 import signal
 import subprocess
@@ -11,8 +10,7 @@ import tempfile
 import threading
 import unittest
 
-from harness import BINARY, Client, Cluster, RedisError, wait_for
-from upgrade_test import Processes
+from harness import BINARY, Client, Cluster, Process, Processes, RedisError, clean_up, print_logs, wait_for
 
 HELD = [f"lock:held:{i}" for i in range(20)]
 TTL_MS = 600_000
@@ -60,7 +58,7 @@ class OneMore:
         self.process = None
 
     def start(self):
-        self.process = subprocess.Popen(self.command, env=self.environment)
+        self.process = Process(self.command, env=self.environment)
         wait_for(f"{self.name} to listen", self.listens, 20)
 
     def listens(self):
@@ -70,21 +68,14 @@ class OneMore:
         except OSError:
             return False
 
-    def kill(self):
-        self.process.kill()
-        self.process.wait()
-
     def __enter__(self):
         self.start()
         return self
 
     def __exit__(self, kind, *_):
-        if self.process.poll() is None:
-            self.kill()
         if kind is not None:
-            with open(self.directory + "/log", encoding="utf-8") as file:
-                print(f"---- {self.name}\n" + "".join(file.readlines()[-15:]))
-        shutil.rmtree(self.directory, ignore_errors=True)
+            print_logs(self.directory, "log")
+        clean_up([self.process], self.directory)
 
 
 class Readmitting(Processes):
@@ -149,9 +140,8 @@ class ChangeTheGroup(unittest.TestCase):
             shutil.rmtree(os.path.join(cluster.directory, "c2"))
             os.mkdir(os.path.join(cluster.directory, "c2"))
             cluster.start(BINARY, "c2")
-            log = pathlib.Path(cluster.log("c2"))
-            wait_for("its vote", lambda: "has a vote in the group" in log.read_text(encoding="utf-8"), 60)
-            self.assertIn("it waits until the leader readmits it", log.read_text(encoding="utf-8"))
+            wait_for("its vote", lambda: "has a vote in the group" in cluster.logged("c2"), 60)
+            self.assertIn("it waits until the leader readmits it", cluster.logged("c2"))
             wait_for("three voters", lambda: voters(cluster) == ["c1", "c2", "c3"], 60)
             cluster.stop("c1")
             wait_for("a leader", lambda: (cluster.status() or {}).get("leader") in ("c2", "c3"), 60)
@@ -198,7 +188,7 @@ class ChangeTheGroup(unittest.TestCase):
             before = {name: cluster.pid(name) for name in ("c1", "c2", "c3")}
             for pid in before.values():
                 os.kill(pid, signal.SIGKILL)
-            fourth.kill()
+            fourth.process.end()
             fourth.start()
             for name, pid in before.items():
                 cluster.new_pid(name, pid)

@@ -1,11 +1,13 @@
-"""Real clusters for tests: `chainring up` in a directory and on ports of its own, and a small Redis client.
+"""Real processes and clusters for tests, in directories and on ports of their own, and a small Redis client.
 
 Nothing here sleeps for a fixed time: everything waits for a condition, with a deadline. Only processes that were
 started here are ended, by pid.
 """
 
 import contextlib
+import json
 import os
+import pathlib
 import re
 import shutil
 import signal
@@ -149,6 +151,47 @@ class Client:
         return [self.read() for _ in commands]
 
 
+class Process(subprocess.Popen):
+    """A process of any kind of cluster. Its methods send no signal once it has exited."""
+
+    def pids(self):
+        """The ids of the process and of its children, such as the workers of a node."""
+        if self.poll() is None:
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+                children = pathlib.Path(f"/proc/{self.pid}/task/{self.pid}/children").read_bytes()
+                return [self.pid, *map(int, children.split())]
+        return []
+
+    def signal_all(self, number):
+        """The children get it too, because a fault of a host affects them all."""
+        for pid in self.pids():
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, number)
+
+    def stop(self, how=signal.SIGTERM, within=20.0):
+        """Signals only the process itself. Returns its exit status, or raises TimeoutExpired and lets it run."""
+        self.send_signal(how)
+        return self.wait(within)
+
+    def end(self):
+        """Kills the process and its children, and waits for the process."""
+        self.signal_all(signal.SIGKILL)
+        self.wait()
+
+
+def clean_up(processes, directory=None):
+    """Ends the processes that are not None, and removes the directory."""
+    for process in filter(None, processes):
+        process.end()
+    if directory:
+        shutil.rmtree(directory, ignore_errors=True)
+
+
+def print_logs(directory, pattern):
+    for log in filter(os.path.isfile, sorted(pathlib.Path(directory).glob(pattern))):
+        print(f"---- {log}", *log.read_text(encoding="utf-8", errors="replace").splitlines()[-40:], sep="\n")
+
+
 class Cluster:
     """`chainring up` and what it prints. Use as a context manager."""
 
@@ -171,8 +214,8 @@ class Cluster:
         """Does not wait until it is ready. Returns the thread that collects its lines."""
         command = [*self.run_by, self.program, "up", "--port", str(self.port), "--dir", self.directory, *self.options]
         self.lines = []
-        self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                                        start_new_session=True, env=self.environment)
+        self.process = Process(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                               start_new_session=True, env=self.environment)
         collector = threading.Thread(target=self._collect, args=(self.process,), daemon=True)
         collector.start()
         return collector
@@ -234,16 +277,12 @@ class Cluster:
                               check=False, env=self.environment)
 
     def status(self):
-        import json
         run = subprocess.run([BINARY, "status", "--json", "--port", str(self.port)], capture_output=True, text=True,
                              timeout=30, check=False)
         return json.loads(run.stdout) if run.returncode == 0 else None
 
     def stop(self, how=signal.SIGINT, within=20.0):
-        if self.process and self.process.poll() is None:
-            self.process.send_signal(how)
-            self.process.wait(within)
-        return self.process.returncode if self.process else None
+        return self.process.stop(how, within) if self.process else None
 
     def __enter__(self):
         return self.start()
@@ -251,23 +290,74 @@ class Cluster:
     def __exit__(self, kind, *_):
         try:
             self.stop()
-        except subprocess.TimeoutExpired:
-            self.process.kill()
-            self.process.wait()
-            raise
         finally:
             if kind is not None:
                 print("\n".join(self.lines[-40:]))
                 self.print_logs()
-            if self.own_directory:
-                shutil.rmtree(self.directory, ignore_errors=True)
+            clean_up([self.process], self.directory if self.own_directory else None)
 
     def print_logs(self):
-        for name in sorted(os.listdir(self.directory)):
-            log = os.path.join(self.directory, name, "log")
-            if os.path.isfile(log):
-                with open(log, encoding="utf-8", errors="replace") as file:
-                    print(f"---- {name}\n" + "".join(file.readlines()[-15:]))
+        print_logs(self.directory, "*/log")
+
+
+class Processes:
+    """Three coordinators, three nodes and two routers, each started by itself, as a service manager does."""
+
+    options = ()  # further ones, for all processes
+
+    def __init__(self):
+        self.directory = tempfile.mkdtemp(prefix="chainring-test-")
+        base = free_base_port()
+        self.ports = {f"c{i}": base - 78 + i for i in (1, 2, 3)} | {f"n{i}": base + 22 + i for i in (1, 2, 3)}
+        self.ports |= {"r1": base, "r2": base - 1}
+        self.coordinators = ",".join(f"{name}=127.0.0.1:{self.ports[name]}" for name in ("c1", "c2", "c3"))
+        self.running = {}
+
+    def start(self, program, name):
+        role = {"c": "coordinator", "n": "node", "r": "router"}[name[0]]
+        options = ["--initial-nodes", "3"] if role == "coordinator" else []
+        self.running[name] = Process(
+            [program, role, "--name", name, "--port", str(self.ports[name]), "--http-port", "none", "--lease-ms",
+             "2000", "--dir", os.path.join(self.directory, name), "--logfile", self.log(name), "--coordinators",
+             self.coordinators, *options, *self.options],
+            env={**os.environ, "CHAINRING_PEER_SECRET": "rolled"})
+
+    def log(self, name):
+        return os.path.join(self.directory, name + ".log")
+
+    def logged(self, *names):
+        return "".join(pathlib.Path(self.log(name)).read_text(encoding="utf-8") for name in names)
+
+    def stop(self, name):
+        assert self.running[name].stop(within=60) == 0, name
+
+    def kill(self, *names):
+        clean_up(self.running[name] for name in names)
+
+    def status(self):
+        try:
+            with Client(self.ports["r1"]) as client:
+                return json.loads(client.call("RING", "STATUS", "JSON"))
+        except (OSError, RedisError):
+            return None
+
+    def is_whole(self):
+        """Whether all slots are served with all their copies, and every process takes part."""
+        status = self.status()
+        return (status and status["slots"]["served"] == 16384 and status["slots"]["short"] == 0
+                and all(one["state"] in ("leader", "follower") for one in status["coordinators"])
+                and {one["name"] for one in status["routers"]} == {"r1", "r2"})
+
+    def __enter__(self):
+        for name in self.ports:
+            os.mkdir(os.path.join(self.directory, name))
+            self.start(BINARY, name)
+        return self
+
+    def __exit__(self, kind, *_):
+        if kind is not None:
+            print_logs(self.directory, "*.log")
+        clean_up(self.running.values(), self.directory)
 
 
 class SharedCluster(unittest.TestCase):
@@ -320,7 +410,7 @@ class RedisServer:
     def __init__(self, *options, host="127.0.0.1", port=None):
         self.host, self.port = host, port or free_base_port()
         self.directory = tempfile.mkdtemp(prefix="chainring-redis-")
-        self.process = subprocess.Popen(
+        self.process = Process(
             ["redis-server", "--port", str(self.port), "--bind", host, "--save", "", "--appendonly", "no",
              "--dir", self.directory, *options],
             executable=self.PROGRAM, stdout=subprocess.DEVNULL)
@@ -343,10 +433,8 @@ class RedisServer:
             return False
 
     def __exit__(self, *_):
-        if self.process.poll() is None:
-            self.process.terminate()
-        self.process.wait(20)
-        shutil.rmtree(self.directory, ignore_errors=True)
+        self.process.stop()
+        clean_up([self.process], self.directory)
 
 
 def alive(pid):

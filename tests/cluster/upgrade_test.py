@@ -1,17 +1,12 @@
 """A cluster under load is upgraded, one process after the other, to a program with another version text and the same
 wire version. No acknowledged write is missing afterwards."""
 
-import json
 import os
-import shutil
 import subprocess
-import tempfile
 import threading
 import unittest
 
-from harness import BINARY, Client, RedisError, free_base_port, wait_for
-
-SLOTS = 16384
+from harness import BINARY, Client, Processes, RedisError, wait_for
 
 
 def version_of(program):
@@ -33,72 +28,13 @@ def next_release(directory):
     return path
 
 
-class Processes:
-    """Three coordinators, three nodes and two routers, each started by itself, as a service manager does."""
-
-    options = ()  # further ones, for all processes
-
-    def __init__(self):
-        self.directory = tempfile.mkdtemp(prefix="chainring-test-")
-        base = free_base_port()
-        self.ports = {f"c{i}": base - 78 + i for i in (1, 2, 3)} | {f"n{i}": base + 22 + i for i in (1, 2, 3)}
-        self.ports |= {"r1": base, "r2": base - 1}
-        self.coordinators = ",".join(f"{name}=127.0.0.1:{self.ports[name]}" for name in ("c1", "c2", "c3"))
-        self.running = {}
-
-    def start(self, program, name):
-        role = {"c": "coordinator", "n": "node", "r": "router"}[name[0]]
-        options = ["--initial-nodes", "3"] if role == "coordinator" else []
-        self.running[name] = subprocess.Popen(
-            [program, role, "--name", name, "--port", str(self.ports[name]), "--http-port", "none", "--lease-ms",
-             "2000", "--dir", os.path.join(self.directory, name), "--logfile", self.log(name), "--coordinators",
-             self.coordinators, *options, *self.options],
-            env={**os.environ, "CHAINRING_PEER_SECRET": "rolled"})
-
-    def log(self, name):
-        return os.path.join(self.directory, name + ".log")
-
-    def stop(self, name):
-        self.running[name].terminate()
-        assert self.running[name].wait(60) == 0, name
-
-    def status(self):
-        try:
-            with Client(self.ports["r1"]) as client:
-                return json.loads(client.call("RING", "STATUS", "JSON"))
-        except (OSError, RedisError):
-            return None
-
-    def is_whole(self):
-        """Whether all slots are served with all their copies, and every process takes part."""
-        status = self.status()
-        return (status and status["slots"]["served"] == SLOTS and status["slots"]["short"] == 0
-                and all(one["state"] in ("leader", "follower") for one in status["coordinators"])
-                and {one["name"] for one in status["routers"]} == {"r1", "r2"})
-
-    def release(self, name):
-        try:
-            with Client(self.ports[name]) as client:
-                info = client.call("INFO", "server").decode()
-        except OSError:
-            return None
-        return dict(line.split(":", 1) for line in info.splitlines() if ":" in line)["chainring_version"]
-
-    def __enter__(self):
-        for name in self.ports:
-            os.mkdir(os.path.join(self.directory, name))
-            self.start(BINARY, name)
-        return self
-
-    def __exit__(self, kind, *_):
-        for process in self.running.values():
-            process.kill()
-            process.wait()
-        if kind is not None:
-            for name in self.ports:
-                with open(self.log(name), encoding="utf-8", errors="replace") as file:
-                    print(f"---- {name}\n" + "".join(file.readlines()[-40:]))
-        shutil.rmtree(self.directory, ignore_errors=True)
+def release_at(port):
+    try:
+        with Client(port) as client:
+            info = client.call("INFO", "server").decode()
+    except OSError:
+        return None
+    return dict(line.split(":", 1) for line in info.splitlines() if ":" in line)["chainring_version"]
 
 
 class Writer(threading.Thread):
@@ -144,7 +80,7 @@ class Upgrade(unittest.TestCase):
                 before = writers[0].acknowledged
                 cluster.stop(name)
                 cluster.start(program, name)
-                wait_for(f"{name} to answer", lambda name=name: cluster.release(name) == new)
+                wait_for(f"{name} to answer", lambda name=name: release_at(cluster.ports[name]) == new)
                 wait_for(f"all to be well after {name}", cluster.is_whole, 60)
                 wait_for("the load to go on", lambda before=before: writers[0].acknowledged > before)
             for writer in writers:

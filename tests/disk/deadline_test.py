@@ -2,13 +2,11 @@
 
 [stop-in-time]"""
 
-import pathlib
 import signal
 import unittest
 
-from harness import BINARY, wait_for
+from harness import BINARY, Processes, wait_for
 from stop_test import READS, WRITES, ask, is_served
-from upgrade_test import Processes
 
 NODES = ("n1", "n2", "n3")
 LONG_SAVE = "which is too long for stop-within"
@@ -16,9 +14,6 @@ LONG_SAVE = "which is too long for stop-within"
 
 class WithDeadline(Processes):
     options = ("--stop-within", "4")
-
-    def logged(self, name):
-        return pathlib.Path(self.log(name)).read_text(encoding="utf-8")
 
     def incarnations(self, name):
         """Of the processes with this name that have a lease."""

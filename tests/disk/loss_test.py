@@ -12,9 +12,8 @@ import subprocess
 import tempfile
 import unittest
 
-from harness import BINARY, Cluster, alive, wait_for
+from harness import BINARY, Cluster, Process, Processes, alive, wait_for
 from stop_test import ask, files_in
-from upgrade_test import Processes
 
 KEYS = 2000
 PATIENT = ("--lease-ms", 1500)
@@ -110,7 +109,7 @@ class Shutdown(unittest.TestCase):
             fill(cluster.port)
             cluster.stop()
             terminal, inside = pty.openpty()
-            cluster.process = subprocess.Popen(
+            cluster.process = Process(
                 ["setsid", "--ctty", BINARY, "up", "--dir", cluster.directory, *cluster.options],
                 stdin=inside, stdout=inside, stderr=inside)
             os.close(inside)

@@ -8,9 +8,8 @@ import subprocess
 import time
 import unittest
 
-from harness import BINARY, wait_for
-from stop_test import ask, is_served, kill, limit_files
-from upgrade_test import Processes
+from harness import BINARY, Processes, wait_for
+from stop_test import ask, is_served, limit_files
 
 PATIENCE_SECONDS = 120
 NODES = ("n1", "n2", "n3")
@@ -49,8 +48,7 @@ class LoggedProcesses(Processes):
                               text=True, timeout=PATIENCE_SECONDS, check=False)
 
     def lines_of_coordinators(self, text):
-        logs = (pathlib.Path(self.log(name)).read_text(encoding="utf-8") for name in ("c1", "c2", "c3"))
-        return [line for log in logs for line in log.splitlines() if text in line]
+        return [line for line in self.logged("c1", "c2", "c3").splitlines() if text in line]
 
 
 def verdicts(status):
@@ -78,7 +76,7 @@ class ServeOlder(unittest.TestCase):
             cluster.fill()
             self.assertEqual([cluster.persistence(name)["aof_enabled"] for name in ("r1", "n1", "c1")], ["1", "1", "0"])
             self.assertGreater(int(cluster.persistence("n1")["aof_current_size"]), FILE_BYTES_MAX)
-            kill(cluster, "c1", "c2", "c3", *NODES)
+            cluster.kill("c1", "c2", "c3", *NODES)
             killed_ms = time.time() * 1000
             for name in ("c1", "c2", "c3", "n1", "n2"):
                 cluster.start(BINARY, name)
@@ -108,7 +106,7 @@ class ServeOlder(unittest.TestCase):
                 "too large" in member.get("log_trouble", "") for member in status["members"]))
             wait_for("INFO", lambda: all(cluster.persistence(name)["aof_last_write_status"] == "err"
                                          for name in ("r1", "n1")), PATIENCE_SECONDS)
-            kill(cluster, *NODES)
+            cluster.kill(*NODES)
             for name in NODES:
                 cluster.start(BINARY, name)
             status = cluster.wait_for_status("the verdict", lambda status: "no_log_counts" in problems(status))

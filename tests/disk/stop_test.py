@@ -5,14 +5,12 @@
 import glob
 import json
 import os
-import pathlib
 import resource
 import signal
 import subprocess
 import unittest
 
-from harness import BINARY, Client, Cluster, RedisError, run_cli, wait_for
-from upgrade_test import Processes
+from harness import BINARY, Client, Cluster, Processes, RedisError, run_cli, wait_for
 
 WRITES = [
     *(("SET", f"key:{i}", i) for i in range(3000)), ("DEL", "key:7"), ("SET", "timed", "v", "EX", 1000),
@@ -42,12 +40,6 @@ def limit_files(pid, size):
     resource.prlimit(pid, resource.RLIMIT_FSIZE, (size, resource.RLIM_INFINITY))
 
 
-def kill(cluster, *names):
-    for name in names:
-        cluster.running[name].kill()
-        cluster.running[name].wait()
-
-
 def is_served(cluster):
     """Whether nodes answer for all slots. The status of a new leader still counts on the processes that have ended."""
     try:
@@ -61,10 +53,6 @@ def start_all(cluster):
     for name in cluster.ports:
         cluster.start(BINARY, name)
     wait_for("the cluster to serve again", lambda: is_served(cluster) and cluster.is_whole(), 60)
-
-
-def logs_of(cluster):
-    return "".join(pathlib.Path(cluster.log(name)).read_text(encoding="utf-8") for name in cluster.ports)
 
 
 class Stop(unittest.TestCase):
@@ -123,7 +111,7 @@ class Stop(unittest.TestCase):
             start_all(cluster)
             self.assertEqual(ask(cluster.ports["r1"], READS), before)
             wait_for("the files to go", lambda: not files_in(cluster.directory))
-            self.assertNotRegex(logs_of(cluster), "is lost|keys are gone|EMPTY|no running node has")
+            self.assertNotRegex(cluster.logged(*cluster.ports), "is lost|keys are gone|EMPTY|no running node has")
 
     def test_without_a_leader_one_node_is_killed_and_one_has_a_full_disk(self):
         """[memory-before-disk]"""
@@ -132,13 +120,12 @@ class Stop(unittest.TestCase):
             ask(cluster.ports["r1"], WRITES)
             ask(cluster.ports["r1"], [("SET", "large", os.urandom(200000))])
             before = ask(cluster.ports["r1"], READS)
-            kill(cluster, "c1", "c2", "c3", "n3")
+            cluster.kill("c1", "c2", "c3", "n3")
             limit_files(cluster.running["n2"].pid, 100000)  # enough for its log, but not for the large value
             for name in ("n1", "n2"):
                 cluster.running[name].terminate()
             self.assertEqual([cluster.running[name].wait(60) for name in ("n1", "n2")], [0, 1])
-            with open(cluster.log("n2"), encoding="utf-8") as log:
-                self.assertIn("the slots could not be saved", log.readlines()[-1])
+            self.assertIn("the slots could not be saved", cluster.logged("n2").splitlines()[-1])
             for name in ("c1", "c2", "c3", "n1", "n2"):
                 cluster.start(BINARY, name)
             wait_for("the reason", lambda: (cluster.status() or {}).get("stop", {}).get("text", "").endswith("for n3"))
@@ -153,10 +140,10 @@ class Stop(unittest.TestCase):
         with Processes() as cluster:
             wait_for("the cluster to serve", cluster.is_whole, 60)
             ask(cluster.ports["r1"], [("SET", "a", 1)])
-            kill(cluster, *cluster.ports)
+            cluster.kill(*cluster.ports)
             start_all(cluster)
             self.assertEqual(ask(cluster.ports["r1"], [("GET", "a")]), [None])
-            self.assertIn("all keys are gone", logs_of(cluster))
+            self.assertIn("all keys are gone", cluster.logged(*cluster.ports))
 
     def test_up_serves_on_until_its_disk_has_room_and_a_full_cache_comes_back_whole(self):
         with Cluster("--nodes", 1, "--copies", 1, "--coordinators", 1, "--maxmemory", "16mb",

@@ -10,7 +10,7 @@ import signal
 import subprocess
 import time
 
-from harness import BINARY, Client, RedisError, wait_for
+from harness import BINARY, Client, Process, RedisError, clean_up, wait_for
 from network import run
 
 PASSWORD = "torture-password"
@@ -46,7 +46,7 @@ class Server:
         with open(self.log, "ab") as log:
             self.log_bytes = log.tell()
             output = self.log_pipe.reader.stdin if self.log_pipe else log
-            self.process = subprocess.Popen(self.command, stdout=output, stderr=output, **more)
+            self.process = Process(self.command, stdout=output, stderr=output, **more)
         self.start_at = None
         self.lives += 1
 
@@ -65,23 +65,14 @@ class Server:
         return self.start_at is None and self.process is not None and self.process.poll() is None
 
     def pids(self):
-        """The ids of the process and of its workers."""
-        pid = self.process.pid
-        if self.process.poll() is None:
-            with contextlib.suppress(FileNotFoundError, ProcessLookupError):
-                return [pid, *map(int, pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_bytes().split())]
-        return []
+        return self.process.pids()
 
     def signal(self, number):
-        """The workers get it too, because a fault of a host affects them all."""
-        for pid in self.pids():
-            with contextlib.suppress(ProcessLookupError):
-                os.kill(pid, number)
+        self.process.signal_all(number)
 
     def kill(self, down_seconds):
         """Ends it now; it comes back after so long."""
-        self.signal(signal.SIGKILL)
-        self.process.wait()
+        self.process.end()
         self.is_down(down_seconds)
 
     def is_down(self, for_seconds):
@@ -133,9 +124,7 @@ class Member(Server):
         super().start(env={**os.environ, **SECRETS}, **more)
 
     def client(self, timeout=ANSWER_SECONDS):
-        client = super().client(timeout)
-        client.call("AUTH", PASSWORD)
-        return client
+        return Client(self.port, timeout, self.host.address, password=PASSWORD)
 
 
 class LogPipe:
@@ -143,8 +132,7 @@ class LogPipe:
 
     def __init__(self, path):
         with open(path, "ab") as log:
-            self.reader = subprocess.Popen(["grep", "--text", "--line-buffered", "."], stdin=subprocess.PIPE,
-                                           stdout=log)
+            self.reader = Process(["grep", "--text", "--line-buffered", "."], stdin=subprocess.PIPE, stdout=log)
 
     @contextlib.contextmanager
     def blocked(self):
@@ -173,7 +161,7 @@ def slow_syncs(servers, delay_ms):
             command = ["strace", "-f", "-qq", "-o", os.devnull, "--trace=fsync,fdatasync",
                        f"--inject=fsync,fdatasync:delay_enter={delay_ms}ms", *(f"--attach={pid}" for pid in pids)]
             with open(server.log, "ab") as log:
-                tracer = tracers.enter_context(subprocess.Popen(command, stderr=log))
+                tracer = tracers.enter_context(Process(command, stderr=log))
             tracers.callback(tracer.kill)
             wait_for(f"strace to attach ({server.log})", lambda: all(map(is_traced, pids)))
         yield
@@ -244,10 +232,7 @@ class Cluster:
             self.members[name].start()
 
     def end(self):
-        for member in self.members.values():
-            if member.process:
-                member.signal(signal.SIGKILL)
-                member.process.wait()
+        clean_up(member.process for member in self.members.values())
         for disk in self.disks.values():
             disk.end()
 

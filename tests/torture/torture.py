@@ -73,8 +73,7 @@ class ClientProcess:
             self.trouble = self.trouble or ["a process of clients ended"]
 
     def signal(self, number):
-        if self.process.poll() is None:
-            self.process.send_signal(number)
+        self.process.send_signal(number)
 
     def stop(self):
         self.process.stdin.close()
