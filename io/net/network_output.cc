@@ -1,0 +1,126 @@
+// The part of Network that buffers and sends output.
+#include <algorithm>
+
+#include "base/check.h"
+#include "io/net/network.h"
+#include "io/real_clock.h"
+
+namespace chainring::io {
+namespace {
+
+constexpr size_t kSpareOutputsMax = 64;
+constexpr size_t kSpareOutputBytesMax = 64 * 1024;
+const size_t kInlineCapacity = std::string().capacity();
+
+}  // namespace
+
+[[gnu::flatten]] std::string* Network::output(ConnId conn) {
+  Connection* connection = find(conn);
+  if (connection == nullptr) return nullptr;
+  return connection->in_flush_list ? &connection->output : begin_output(*connection);
+}
+
+[[gnu::noinline]] std::string* Network::begin_output(Connection& connection) {
+  if (connection.output.capacity() <= kInlineCapacity && connection.output.empty() && !spare_outputs_.empty()) {
+    connection.output = std::move(spare_outputs_.back());
+    spare_outputs_.pop_back();
+  }
+  schedule_flush(connection);
+  return &connection.output;
+}
+
+void Network::write(ConnId conn, std::string_view bytes) {
+  std::string* const out = output(conn);
+  if (out == nullptr) return;
+  if (bytes.size() > kCopiedBytesMax) return find(conn)->append_shared(bytes);
+  out->append(bytes);
+}
+
+void Network::delay_output(ConnId conn, size_t bytes) {
+  Connection* const connection = find(conn);
+  if (connection == nullptr || connection->delayed_until != 0 || connection->unsent() != bytes) return;
+  connection->delayed_until = now_ + kOutputDelayMax;
+  schedule_flush(*connection);
+}
+
+void Network::end_delay(ConnId conn) {
+  if (Connection* const connection = find(conn)) connection->delayed_until = 0;
+}
+
+[[gnu::flatten]] size_t Network::unsent(ConnId conn) const {
+  const Connection* connection = find(conn);
+  return connection == nullptr ? 0 : connection->unsent();
+}
+
+uint64_t Network::backlog_sent(ConnId conn) const {
+  const Connection* connection = find(conn);
+  return connection == nullptr ? 0 : connection->backlog_sent();
+}
+
+bool Network::is_surplus(const Connection& connection) const {
+  return connection.fd.number() >= options_.accepts_below;
+}
+
+bool Network::is_surplus(ConnId conn) const {
+  const Connection* connection = find(conn);
+  return connection != nullptr && is_surplus(*connection);
+}
+
+void Network::flush(Connection& connection) {
+  if (connection.state == Connection::State::connecting || connection.waits_for_writable) return;
+  if (connection.is_in_handshake()) {
+    if (!send_handshake(connection)) close_with_event(connection);
+    return;
+  }
+  if (!connection.has_output()) return on_output_sent(connection);
+  const size_t unsent = connection.unsent();
+  if (unsent > kOutputLowWater) connection.awaits_drained = true;
+  // The end of the stream leaves in one packet with the last reply. A client then cannot see the reply, take the
+  // connection for open, and send another request on it. begin_lingering_close() pushes that packet out.
+  const bool shutdown_follows = connection.state == Connection::State::flushing && !connection.peer_ended &&
+                                !is_surplus(connection) && connection.next_output().size() == unsent;
+  on_sent(connection, unsent, connection.send(shutdown_follows));
+}
+
+void Network::on_sent(Connection& connection, size_t unsent_before, Connection::Sent sent) {
+  switch (sent) {
+    case Connection::Sent::all:
+      return on_output_sent(connection);
+    case Connection::Sent::part:
+      if (connection.state == Connection::State::flushing && connection.unsent() < unsent_before) {
+        set_deadline(connection, kFlushTimeout);  // the other end still reads
+      }
+      return watch_writable(connection, true);
+    case Connection::Sent::failed:
+      return close_with_event(connection);
+  }
+}
+
+void Network::on_output_sent(Connection& connection) {
+  recycle_output(connection);
+  if (connection.state == Connection::State::flushing) return begin_lingering_close(connection);
+  if (!connection.awaits_drained) return;
+  connection.awaits_drained = false;
+  queue_event(NetEvent::Kind::drained, connection.id);
+}
+
+// A client without waiting output keeps no buffer. Links are few and busy, so they keep a small one.
+void Network::recycle_output(Connection& connection) {
+  connection.output.clear();
+  connection.sent = 0;
+  const size_t capacity = connection.output.capacity();
+  if (capacity <= kBlockBytesMin && connection.is_link()) return;
+  if (capacity > kSpareOutputBytesMax || spare_outputs_.size() >= kSpareOutputsMax) {
+    std::string().swap(connection.output);
+  } else if (capacity > kInlineCapacity) {
+    spare_outputs_.push_back(std::move(connection.output));
+    connection.output = std::string();
+  }
+}
+
+void Network::mark_peer_link(ConnId conn) {
+  Connection* const connection = find(conn);
+  if (connection != nullptr) connection->mark_peer_link();
+}
+
+}  // namespace chainring::io

@@ -1,0 +1,365 @@
+// The part of Clients that parses, checks and executes requests, and delivers their replies.
+#include "protocol/command/backup.h"
+#include "protocol/command/sentinel.h"
+#include "protocol/users/script_refusals.h"
+#include "session/client/admission.h"
+#include "session/client/limits.h"
+#include "session/clients.h"
+#include "session/commands/commands.h"
+#include "session/commands/debug_commands.h"
+#include "session/commands/transactions.h"
+#include "session/users/judge.h"
+#include "session/users/revocations.h"
+#include "session/users/user_changes.h"
+
+namespace chainring::session {
+namespace {
+
+using protocol::CommandId;
+using protocol::CommandSpec;
+using protocol::RequestParser;
+
+constexpr size_t kKeptScratchBytesMax = 1024 * 1024;
+
+// Whether this is a request that a web page can make a browser send to a port that does not speak HTTP.
+bool is_http(std::string_view name) {
+  return equals_ignoring_case(name, "post") || equals_ignoring_case(name, "host:");
+}
+
+// Whether the command runs at once, even after MULTI.
+bool acts_at_once(CommandId id) {
+  return id == CommandId::exec || id == CommandId::discard || id == CommandId::multi || id == CommandId::watch ||
+         id == CommandId::quit || id == CommandId::reset;
+}
+
+// Whether a router involves other processes in a command that the session would otherwise answer by itself.
+bool concerns_whole_cluster(const CommandSpec& command) {
+  return command.has(protocol::kAllNodes | protocol::kAllRouters | protocol::kSetsForAll) ||
+         protocol::is_backup(command.id) || protocol::is_sentinel_query(command.id);
+}
+
+// Whether the role's Backend answers the command, even if the session has a handler for it.
+bool goes_to_backend(const RoleTraits& role, const CommandSpec& command) {
+  if (!role.is_sentinel) return role.fronts_cluster && concerns_whole_cluster(command);
+  return command.id == CommandId::info || command.id == CommandId::role || protocol::is_sentinel_query(command.id);
+}
+
+// The Backend writes the SLOWLOG entry if it forwards the request, or if it holds the client while it works on it.
+bool backend_logs_slow(const RoleTraits& role, const Client& client) {
+  return role.fronts_cluster || (client.holds.any() && !client.awaited);
+}
+
+HandlerTable make_table() {
+  HandlerTable table{};
+  add_acl_commands(table);
+  add_debug_commands(table);
+  add_observing_commands(table);
+  add_connection_commands(table);
+  add_client_commands(table);
+  add_tracking_commands(table);
+  add_server_commands(table);
+  add_transaction_commands(table);
+  return table;
+}
+
+}  // namespace
+
+Handler find_handler(protocol::CommandId id) {
+  static const HandlerTable table = make_table();
+  return table[static_cast<size_t>(id)];
+}
+
+// Returns the requests at the front of `input`: a batch, or else one, or none.
+std::span<const ParsedRequest> Clients::parse(Client& client, std::string_view input) {
+  batch_.clear();
+  for (std::string_view rest = input; client.login.authenticated && !rest.empty();) {  // others have lower limits
+    if (!batch_.add(rest, client.options.db)) break;
+  }
+  if (!batch_.requests().empty()) {
+    env_.backend.look_ahead(batch_.requests());
+    return batch_.requests();
+  }
+  if (input.empty()) client.parser.next();  // a connection that has failed has lost the part that was parsed
+  const RequestParser::State state = client.parser.parse(input);
+  if (state == RequestParser::State::ready) {
+    const auto args = client.parser.args();
+    unbatched_ = {input.substr(0, client.parser.size()), args, args.empty() ? nullptr : protocol::find_command(args)};
+    return {&unbatched_, 1};
+  }
+  if (state == RequestParser::State::need_more) {
+    if (client.state.ended || winding_up_) connections_->close_after_replies(client);
+  } else if (client.parser.too_big()) {
+    limits_->close_for_its_query(client);
+  } else {
+    connections_->close_after_replies(client);
+    connections_->answer_error(client, concat("ERR ", client.parser.error()));
+  }
+  return {};
+}
+
+Clients::Outcome Clients::serve(Client& client) {
+  const std::string_view input = env_.transport.input(client.conn);
+  connections_->recent().input_buffer.see(input.size(), now_.mono);
+  client.memory.output_bytes = env_.transport.unsent(client.conn);
+  client.share.begin(turn_);
+  auto verdict = Verdict::executed;
+  size_t taken = 0;
+  std::span<const ParsedRequest> parsed;  // the next requests; those of a held client are parsed again
+  while (verdict == Verdict::executed) {
+    if (!client.state.stalled) connections_->hold_for_backlog(client);
+    if (client.state.dead || client.state.closing || client.state.stalled) break;
+    if (taken == input.size() && !client.state.ended && !winding_up_) break;
+    if (client.share.used_up() && taken < input.size()) {
+      connections_->hold(client, HoldReason::turn);
+      waiting_for_turn_.push_back(client.id);
+      break;
+    }
+    if (parsed.empty() || !client.login.authenticated) parsed = parse(client, input.substr(taken));
+    if (parsed.empty()) break;
+    const ParsedRequest& request = parsed.front();
+    parsed = parsed.subspan(1);
+    const size_t size = request.bytes.size();
+    client.share.add_request(size);
+    if (!request.args.empty()) verdict = execute(client, request);
+    client.parser.next();
+    if (verdict != Verdict::postponed) taken += size;
+  }
+  connections_->counters().net_input_bytes += taken;
+  if (taken > 0) env_.transport.consume(client.conn, taken);
+  connections_->account(client);
+  connections_->remove_if_done(client);
+  if (verdict != Verdict::peer) return Outcome::handled;
+  env_.transport.allow_half_close(client.conn, false);
+  forget(client);
+  return Outcome::became_peer;
+}
+
+// Decides at a client's first request whether it is served. Otherwise it is told why not, and closed.
+[[gnu::noinline]] bool Clients::is_admitted(Client& client) {
+  const std::string_view error = denial(env_, env_.transport.origin(client.conn));
+  if (error.empty()) return limits_->admit(client);
+  connections_->close_after_replies(client);
+  connections_->answer_error(client, error);
+  return false;
+}
+
+// WAIT counts the members that the earlier writes have reached. A login must not change the user of earlier requests,
+// which may be judged again.
+bool Clients::follows_earlier_requests(const Client& client, const CommandSpec& command) const {
+  if (command.id == CommandId::wait) return !client.transaction.open();
+  return command.has(protocol::kNoAuth) && users_.is_in_use();
+}
+
+// Returns nothing if the request may run now.
+std::optional<Clients::Verdict> Clients::screen(Client& client, const ParsedRequest& request) {
+  const CommandSpec* const command = request.command;
+  const auto args = request.args;
+  if (client.peer_words != nullptr) return shake_hands(client, args);
+  if (!client.state.asked) {
+    client.state.asked = is_unusual_ = true;
+    if (command != nullptr && command->id == CommandId::peer) return shake_hands(client, args);
+    if (!is_admitted(client)) return Verdict::executed;
+  }
+  if (const Refused why = why_refused(env_, client, command, args.size()); why != Refused::no)
+    return refuse(client, request, refusal_text(why, command, args));
+  if (!judge_->allows_all(client)) {
+    if (const std::optional<Verdict> verdict = check_rights(client, request)) return verdict;
+  }
+  if (pauses_->holds(client, *command, args)) return postpone(client, HoldReason::pause);
+  if (follows_earlier_requests(client, *command) && client.replies.pending() > 0)
+    return postpone(client, HoldReason::order);
+  return std::nullopt;
+}
+
+[[gnu::noinline]] std::optional<Clients::Verdict> Clients::check_rights(Client& client, const ParsedRequest& request) {
+  if (judge_->hold_back(client, *request.command, request.args)) return Verdict::postponed;
+  client.last_command = request.command;  // ACL LOG shows it
+  const std::string error = judge_->refusal(client, *request.command, request.args);
+  if (error.empty()) return std::nullopt;
+  return refuse(client, request, error);
+}
+
+[[gnu::noinline]] Clients::Verdict Clients::postpone(Client& client, HoldReason reason) {
+  connections_->hold(client, reason);
+  return Verdict::postponed;
+}
+
+[[gnu::noinline]] Clients::Verdict Clients::refuse(Client& client, const ParsedRequest& request,
+                                                   const std::string& error) {
+  const CommandSpec* const command = request.command;
+  if (command == nullptr && is_http(request.args[0])) {
+    env_.log.stranger_warning(
+        concat("closed ", env_.transport.peer_name(client.conn),
+               ": it sent an HTTP request to the Redis port, possibly a cross-protocol attack from a web page"));
+    connections_->kill(client);
+    return Verdict::executed;
+  }
+  client.options.skip_this = std::exchange(client.options.skip_next, false);
+  if (command != nullptr) ++connections_->counters().rejected[static_cast<size_t>(command->id)];
+  connections_->answer_error(client, Transactions::fail(client, command, error));
+  return Verdict::executed;
+}
+
+[[gnu::flatten]] Clients::Verdict Clients::execute(Client& client, const ParsedRequest& request) {
+  if (const std::optional<Verdict> verdict = screen(client, request)) {
+    is_unusual_ = true;
+    return *verdict;
+  }
+  const CommandSpec& command = *request.command;
+  client.options.skip_this = std::exchange(client.options.skip_next, false);
+  client.last_command = &command;
+  if (!client.transaction.open()) client.login.changes_own_user = false;
+  Connections& connections = *connections_;
+  ++connections.counters().commands;
+  ++connections.counters().calls[static_cast<size_t>(command.id)];
+  connections.set_running(command.id);
+  if (command.has(protocol::kPlain) && request.bytes[0] == '*' && !client.transaction.open() && !monitors_->active()) {
+    hand_over(client, request, request.bytes);
+    if (!backend_logs_slow(env_.role, client)) slow_log_->note_answered_at_once(client.id, request.args);
+  } else {
+    dispatch(client, request);
+  }
+  connections.set_running(CommandId::count_);
+  return Verdict::executed;
+}
+
+[[gnu::noinline]] void Clients::dispatch(Client& client, const ParsedRequest& request) {
+  const CommandSpec& command = *request.command;
+  const auto args = request.args;
+  is_unusual_ = true;
+  if (monitors_->active()) monitors_->show(command, args, client.options.db, env_.transport.peer_name(client.conn));
+  if (command.id == CommandId::exec) return transactions_->exec(client);
+  if (protocol::changes_users(command)) return change_users(client, request);
+  if (client.transaction.open() && !acts_at_once(command.id)) return transactions_->queue(client, command, args);
+  if (changes_subscriptions(command) && find_handler(command.id) == nullptr) {  // its confirmation waits
+    return subscriptions_->subscribe(client, command, args);
+  }
+  if (command.id == CommandId::client_tracking) return client_tracking(*this, client, args);
+  if (command.id == CommandId::debug && args.size() == 3) {
+    if (equals_ignoring_case(args[1], "sleep")) return sleepers_->add(client, args[2]);
+    if (equals_ignoring_case(args[1], "object")) {
+      return ask_backend(client, {{}, describe_value(args[2]), &protocol::command(CommandId::eval_ro)});
+    }
+  }
+  const bool gathered = goes_to_backend(env_.role, command);
+  const Handler handler = gathered ? nullptr : find_handler(command.id);
+  if (handler == nullptr) {
+    ask_backend(client, request);
+    if (!gathered && backend_logs_slow(env_.role, client)) return;
+    return slow_log_->note_answered_at_once(client.id, args);
+  }
+  scratch_.clear();
+  protocol::ReplyWriter reply(scratch_, client.options.resp);
+  CommandContext call{*this, client, args, reply};
+  handler(call);
+  connections_->answer(client, scratch_);
+  if (scratch_.capacity() > kKeptScratchBytesMax) scratch_ = {};
+  slow_log_->note_answered_at_once(client.id, args);
+}
+
+void Clients::change_users(Client& client, const ParsedRequest& request) {
+  const CommandSpec& command = *request.command;
+  const Result<std::vector<std::string>> prepared = prepare_user_change(env_, *logins_, client, command, request.args);
+  if (!prepared.ok()) {
+    return connections_->answer_error(client,
+                                      Transactions::fail(client, &command, std::string(prepared.status().message())));
+  }
+  const std::vector<std::string_view> args(prepared->begin(), prepared->end());
+  if (shuts_out_sender(*logins_, client, command, args)) client.login.changes_own_user = true;
+  if (client.transaction.open()) return transactions_->queue(client, command, args);
+  ask_backend(client, {{}, args, &command});
+}
+
+void Clients::ask_backend(Client& client, const ParsedRequest& request) {
+  const CommandSpec& command = *request.command;
+  const auto args = request.args;
+  std::string_view bytes = request.bytes;
+  if (!bytes.starts_with('*')) {
+    scratch_.clear();
+    protocol::append_request(scratch_, args);
+    bytes = scratch_;
+  }
+  if (command.id == CommandId::watch) return transactions_->watch(client, command, args, bytes);
+  if (command.has(protocol::kBlocking)) {
+    if (const auto call = protocol::parse_blocking(command, args)) return blocked_->block(client, command, args, *call);
+  }
+  if (command.id == CommandId::lock_acquire && args.size() > static_cast<size_t>(-command.arity)) {
+    const Result<protocol::LockCall> call = protocol::parse_lock_call(command, args);
+    if (call.ok() && call->wait > 0) return blocked_->wait_for_lock(client, command, args);
+  }
+  hand_over(client, request, bytes);
+}
+
+void Clients::hand_over(Client& client, const ParsedRequest& request, std::string_view bytes) {
+  const CommandSpec& command = *request.command;
+  const auto args = request.args;
+  ClientRequest asked = connections_->request_of(client, connections_->open_position(client), command, args, bytes);
+  asked.names_client = tracking_->tracks(client.id);
+  asked.tracks = asked.names_client && tracking_->track_request(asked.ticket, command, args);
+  asked.key_hash = request.key_hash;
+  asked.slot = request.slot;
+  asked.is_placed = request.is_placed;
+  connections_->ask(client, asked);
+}
+
+std::string* Clients::reply_output(Ticket ticket) {
+  const Client* const client = connections_->find(ticket.client);
+  const bool leaves = client != nullptr && !client->state.dead && !client->awaited &&
+                      client->replies.is_first(ticket.position) && client->replies.waiting_count() == 0;
+  return leaves ? env_.transport.output(client->conn) : nullptr;
+}
+
+void Clients::complete_in_output(Ticket ticket, std::string& out, size_t begin) {
+  Client& client = *connections_->find(ticket.client);
+  const std::string_view reply = std::string_view(out).substr(begin);
+  if (tracking_->clients() > 0) return tracking_->complete(client, ticket.position, reply, &out);
+  connections_->complete(client, ticket.position, reply, &out);
+}
+
+[[gnu::flatten]] void Clients::complete(Ticket ticket, std::string_view reply) {
+  Client* const client = connections_->find_alive(ticket.client);
+  if (client == nullptr) return;
+  if (client->awaited && client->awaited->position == ticket.position) return complete_awaited(*client, reply);
+  if (tracking_->clients() > 0) return tracking_->complete(*client, ticket.position, reply);
+  connections_->complete(*client, ticket.position, reply);
+}
+
+[[gnu::noinline]] void Clients::complete_awaited(Client& client, std::string_view reply) {
+  is_unusual_ = true;
+  if (client.awaited->what == Awaited::For::blocking) return blocked_->on_reply(client, reply);
+  if (client.awaited->what == Awaited::For::redirect) return tracking_->on_found(client, reply);
+  transactions_->on_reply(client, reply);
+}
+
+void Clients::push(ClientId client, std::string_view bytes) { connections_->push(client, bytes); }
+
+bool Clients::is_next(Ticket ticket) const {
+  const Client* const client = connections_->find(ticket.client);
+  return client == nullptr || client->replies.is_first(ticket.position);
+}
+
+void Clients::script_ran(Ticket ticket, const protocol::ScriptRan& ran) {
+  monitors_->show_script(ran);
+  for (const protocol::ScriptRan::Failure& failure : ran.failed) connections_->counters().count_in_script(failure);
+  if (!ran.omits_reads) tracking_->script_read(ticket, ran);
+  const Client* const client = ran.refused.empty() ? nullptr : connections_->find(ticket.client);
+  for (const protocol::ScriptRan::Refusal& refusal : ran.refused) {
+    const std::optional<protocol::Denial> denied = protocol::ScriptRefusals::denial_of(refusal);
+    if (client != nullptr && denied) refusal_log_->note_in_script(*client, *denied);
+  }
+}
+
+std::string Clients::run(ClientId caller, std::span<const std::string_view> args, protocol::RespVersion resp) {
+  const CommandSpec* const command = protocol::find_command(args);
+  const Handler handler = command == nullptr ? nullptr : find_handler(command->id);
+  ASSERT(handler != nullptr, "it is one of the session's own commands");
+  std::string text;
+  protocol::ReplyWriter reply(text, resp);
+  Client elsewhere(0, kNoConn, now_.mono);
+  Client* const here = connections_->find(caller);
+  CommandContext call{*this, here == nullptr ? elsewhere : *here, args, reply};
+  handler(call);
+  return text;
+}
+
+}  // namespace chainring::session
