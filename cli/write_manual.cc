@@ -3,7 +3,7 @@
 #include <string_view>
 
 #include "cli/command_line.h"
-#include "cli/manual.h"
+#include "cli/console/manual.h"
 #include "session/version.h"
 
 int main(int argc, char** argv) {

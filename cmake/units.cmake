@@ -36,7 +36,7 @@ chainring_unit(cold coordinator/report)
 chainring_unit(hot router router/export router/operation router/peer router/route router/script router/sentinel
   router/waiting)
 
-chainring_unit(cold cli cli/config cli/console cli/parse)
+chainring_unit(cold cli cli/config cli/console)
 chainring_unit(cold cli/commands cli/cluster cli/lock cli/users)
 chainring_unit(cold cli/up cli/host cli/page cli/workers)
 chainring_unit(warm cli/transfer cli/transfer/follow cli/transfer/input cli/transfer/replay cli/transfer/scan

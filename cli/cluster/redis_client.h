@@ -14,6 +14,7 @@
 #include "base/time.h"
 #include "base/world/transport.h"
 #include "cli/cluster/redis_endpoint.h"
+#include "cli/console/command_error.h"
 #include "io/tls/client.h"
 #include "protocol/error_kind.h"
 
@@ -27,12 +28,6 @@ namespace chainring::cli {
 
 // An error reply as RedisClient::command() returns it.
 [[nodiscard]] Status error_of_reply(std::string_view text);
-
-// The message of an error reply without the code ERR, which means nothing to people.
-[[nodiscard]] inline std::string_view without_error_code(std::string_view message) {
-  if (message.starts_with("ERR ")) message.remove_prefix(4);
-  return message;
-}
 
 struct RedisReply {
   enum class Kind { text, integer, nil, list };

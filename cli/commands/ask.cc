@@ -7,8 +7,9 @@
 
 #include "base/text.h"
 #include "base/utf8.h"
+#include "cli/cluster/options.h"
 #include "cli/cluster/ring_connection.h"
-#include "cli/command_error.h"
+#include "cli/console/command_error.h"
 
 namespace chainring::cli {
 namespace {
@@ -54,6 +55,63 @@ int run_ask(const AskCommand& command) {
   const std::string lines = reply_lines(*reply, ::isatty(STDOUT_FILENO) == 1);
   const bool is_written = std::fwrite(lines.data(), 1, lines.size(), stdout) == lines.size();
   return is_written && std::fflush(stdout) == 0 ? kDone : fail_command("ask", "cannot write to standard output");
+}
+
+namespace {
+
+class AskParser {
+ public:
+  explicit AskParser(CommandBuilder app);
+
+  // Keeps the words of the Redis command, and returns the arguments before them. CLI11 must not see the words, because
+  // it takes -@all for an option and [a] for a list.
+  [[nodiscard]] std::vector<std::string> take_arguments(std::vector<std::string> arguments);
+
+  [[nodiscard]] Result<Invocation> invocation() const;
+
+ private:
+  CommandBuilder app_;
+  AskCommand command_;
+};
+
+AskParser::AskParser(CommandBuilder app) : app_(app) {
+  constexpr int kTimeoutSecondsMax = 86400;
+  add_cluster_options(app, command_);
+  app.add_option("--db", command_.db, "The number of the database. [0]").type_name("N");
+  app.add_option("--timeout", command_.timeout_seconds, "How long to wait for the reply. [60]")
+      .type_name("SECONDS")
+      .range(1, kTimeoutSecondsMax);
+  app.add_option("WORDS", command_.words, "A Redis command and its arguments, after all options.");
+  app.footer(
+      "If the peer secret can be read, the command runs as the built-in user, who may do everything. So an operator\n"
+      "who is locked out gets in again with, for example: chainring ask ACL SETUSER default on +@all '~*' '&*'\n"
+      "Each element of the reply is printed on a line of its own. The exit status is 1 if the reply is an error.");
+}
+
+std::vector<std::string> AskParser::take_arguments(std::vector<std::string> arguments) {
+  if (arguments.empty() || arguments.front() != app_.name()) return arguments;
+  size_t end = 1;
+  while (end < arguments.size() && arguments[end].starts_with('-') && arguments[end] != "--") {
+    end += app_.takes_value(arguments[end]) ? 2 : 1;
+  }
+  if (end >= arguments.size()) return arguments;
+  const size_t first_word = arguments[end] == "--" ? end + 1 : end;
+  command_.words.assign(arguments.begin() + static_cast<ptrdiff_t>(first_word), arguments.end());
+  arguments.resize(end);
+  return arguments;
+}
+
+Result<Invocation> AskParser::invocation() const {
+  if (!command_.words.empty()) return Invocation(command_, run_ask);
+  return Status(ErrorCode::invalid_argument,
+                "a command is required, as in: chainring ask ACL LIST\ntry: chainring ask --help");
+}
+
+}  // namespace
+
+CommandParser define_ask(CommandBuilder app) {
+  app.description("Send one Redis command to the cluster, and print the reply.");
+  return parser_of<AskParser>(app);
 }
 
 }  // namespace chainring::cli

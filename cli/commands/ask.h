@@ -2,15 +2,26 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
-#include "cli/command_line.h"
+#include "cli/cluster/find_cluster.h"
+#include "cli/cluster/redis_client.h"
+#include "cli/console/command.h"
 
 namespace chainring::cli {
+
+struct AskCommand : ClusterOptions {
+  std::vector<std::string> words;  // a Redis command and its arguments; not empty
+  int db = 0;
+  int64_t timeout_seconds = 60;
+};
 
 // One line for each element; nil is an empty line. With `escapes`, control characters cannot reach a terminal. Pure.
 [[nodiscard]] std::string reply_lines(const RedisReply& reply, bool escapes);
 
 // Returns the exit status.
 [[nodiscard]] int run_ask(const AskCommand& command);
+
+[[nodiscard]] CommandParser define_ask(CommandBuilder app);
 
 }  // namespace chainring::cli

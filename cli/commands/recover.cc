@@ -6,9 +6,10 @@
 #include "base/settings/worker_name.h"
 #include "base/text.h"
 #include "cli/cluster/coordinator_survey.h"
+#include "cli/cluster/options.h"
 #include "cli/cluster/recovery_report.h"
 #include "cli/cluster/ring_connection.h"
-#include "cli/command_error.h"
+#include "cli/console/command_error.h"
 #include "cli/console/confirm.h"
 #include "cli/console/interrupt.h"
 #include "cli/console/print.h"
@@ -175,6 +176,61 @@ int run_recover(const RecoverCommand& command) {
   Result<RedisEndpoint> login = find_login(command);
   if (!login) return recover_failed(login.status().message());
   return Recover(command, *std::move(login)).run();
+}
+
+namespace {
+
+// Parses addresses in the notation of the setting `coordinators`.
+Result<std::vector<Settings::NamedAddress>> parse_addresses(std::string_view option, const std::string& text) {
+  Settings settings(kNodeRole);
+  if (Status set = settings.set(Setting::coordinators, text); !set.ok() || text.empty()) {
+    return Status(
+        ErrorCode::invalid_argument,
+        concat(option, ": '", shown_value(text), "' is not host:port,host:port\n", "try: chainring recover --help"));
+  }
+  return settings.addresses(Setting::coordinators);
+}
+
+class RecoverParser {
+ public:
+  explicit RecoverParser(CommandBuilder app) {
+    app.add_option("--nodes", nodes_, "The addresses of all nodes that are running.")
+        .type_name("HOST:PORT,...")
+        .required();
+    app.add_option("--coordinators", coordinators_, "The names and addresses of the new coordinators.")
+        .type_name("NAME=HOST:PORT,...")
+        .required();
+    add_login_options(app, command_);
+    app.add_flag("--accept-loss", command_.accept_loss, "Recover even if some slots are on none of these nodes.");
+    app.add_flag("--yes", command_.yes, "Do not ask for confirmation.");
+    app.footer(
+        "Use this when a majority of the coordinators has lost its disks. Do not restart the nodes: a node that has\n"
+        "restarted has data only with appendonly yes. Stop all old coordinators, start new ones at the old addresses\n"
+        "with empty directories and --founding recover, and then run this command. All Raft locks are lost.\n"
+        "A cluster that has users needs the peer secret, from the local configuration or $CHAINRING_PEER_SECRET.\n"
+        "See docs/operations/recovery.md.");
+  }
+
+  [[nodiscard]] Result<Invocation> invocation() {
+    const auto nodes = parse_addresses("--nodes", nodes_);
+    if (!nodes) return nodes.status();
+    const auto coordinators = parse_addresses("--coordinators", coordinators_);
+    if (!coordinators) return coordinators.status();
+    command_.nodes = *nodes;
+    command_.coordinators = *coordinators;
+    return Invocation(command_, run_recover);
+  }
+
+ private:
+  RecoverCommand command_;
+  std::string nodes_, coordinators_;
+};
+
+}  // namespace
+
+CommandParser define_recover(CommandBuilder app) {
+  app.description("Bootstrap new coordinators from the nodes, after the old ones are lost.");
+  return parser_of<RecoverParser>(app);
 }
 
 }  // namespace chainring::cli

@@ -8,9 +8,10 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "cli/cluster/coordinator_survey.h"
+#include "cli/cluster/options.h"
 #include "cli/cluster/ring_connection.h"
-#include "cli/command_error.h"
 #include "cli/commands/restart_progress.h"
+#include "cli/console/command_error.h"
 #include "cli/console/confirm.h"
 #include "cli/console/interrupt.h"
 #include "cli/console/phrases.h"
@@ -168,6 +169,23 @@ int run_restart(const RestartCommand& command) {
         "the keys, and start it again");
   }
   return Restart(command, *found).run();
+}
+
+CommandParser define_restart(CommandBuilder app) {
+  app.description("Save all data and restart all processes, such as for an upgrade.");
+  const auto command = std::make_shared<RestartCommand>();
+  constexpr int kTimeoutSecondsMax = 86400;
+  add_cluster_options(app, *command);
+  app.add_option("--timeout", command->timeout_seconds,
+                 "How long to wait for the processes to come back, apart from saving and loading. [60]")
+      .type_name("SECONDS")
+      .range(1, kTimeoutSecondsMax);
+  app.add_flag("--yes", command->yes, "Do not ask for confirmation.");
+  app.footer(
+      "The nodes save their data, and then every process exits. A service manager such as systemd has to start them\n"
+      "again. Clients are not served meanwhile. If saving fails, no process exits. See docs/operations/upgrade.md.\n"
+      "Exit status: 0 when all processes are back and all slots are served, 1 otherwise, 2 for a usage error.");
+  return parser_for(command, run_restart);
 }
 
 }  // namespace chainring::cli

@@ -3,11 +3,19 @@
 // that clients can send.
 #pragma once
 
-#include "cli/command_line.h"
+#include "cli/cluster/find_cluster.h"
+#include "cli/console/command.h"
 
 namespace chainring::cli {
 
+struct RestartCommand : ClusterOptions {
+  int64_t timeout_seconds = 60;  // for the processes to come back
+  bool yes = false;              // do not ask for confirmation
+};
+
 // Returns the exit status.
 [[nodiscard]] int run_restart(const RestartCommand& command);
+
+[[nodiscard]] CommandParser define_restart(CommandBuilder app);
 
 }  // namespace chainring::cli

@@ -4,8 +4,9 @@
 
 #include "base/text.h"
 #include "base/utf8.h"
+#include "cli/cluster/options.h"
 #include "cli/cluster/ring_connection.h"
-#include "cli/command_error.h"
+#include "cli/console/command_error.h"
 #include "cli/console/print.h"
 
 namespace chainring::cli {
@@ -66,6 +67,36 @@ int run_rules(const RulesCommand& command) {
   if (!answer) return fail_command(name, RingConnection(found->endpoint, found->origin).explain(answer.status()));
   print_now(outcome_text(command, *answer));
   return kDone;
+}
+
+CommandParser define_rules(CommandBuilder app) {
+  app.description("List, add and remove the rules that keep related keys in one slot.");
+  const auto command = std::make_shared<RulesCommand>();
+  add_cluster_options(app, *command);
+  app.footer(
+      "For a key without a {hash tag}, the part that a rule matches in parentheses chooses the slot.\n"
+      "For example, bull:(*):** keeps all keys of one BullMQ queue in one slot.\n"
+      "* matches any text without a colon, and ** matches any text. The first rule that matches is used.\n"
+      "A change is refused if it would put existing keys into other slots.");
+  add_rules_verbs(app, *command,
+                  {.list = "Show the current rules, in order.",
+                   .add = "Add a rule after the existing ones.",
+                   .remove = "Remove a rule.",
+                   .pattern = "A pattern such as bull:(*):**, quoted for the shell."});
+  return parser_for(command, run_rules);
+}
+
+void add_rules_verbs(CommandBuilder to, RulesCommand& command, const RulesHelp& help) {
+  to.require_subcommand(1, 1);
+  to.fallthrough();  // options may also follow the verb
+  const auto add_verb = [&](RulesCommand::Verb verb, const char* name, const char* doc) {
+    CommandBuilder added =
+        to.add_subcommand(name, doc).fallthrough().callback([&command, verb] { command.verb = verb; });
+    if (verb != RulesCommand::Verb::list) added.add_option("PATTERN", command.pattern, help.pattern).required();
+  };
+  add_verb(RulesCommand::Verb::list, "list", help.list);
+  add_verb(RulesCommand::Verb::add, "add", help.add);
+  add_verb(RulesCommand::Verb::remove, "remove", help.remove);
 }
 
 }  // namespace chainring::cli

@@ -1,11 +1,29 @@
 // `chainring rules` and `chainring lock pattern` list and change the placement rules and the lock patterns.
 #pragma once
 
-#include "cli/command_line.h"
+#include <string>
+#include "cli/cluster/find_cluster.h"
+#include "cli/console/command.h"
 
 namespace chainring::cli {
 
+struct RulesCommand : ClusterOptions {
+  enum class Verb { list, add, remove };
+  Verb verb = Verb::list;
+  std::string pattern;    // for add and remove
+  bool of_locks = false;  // `chainring lock pattern`
+};
+
 // Returns the exit status.
 [[nodiscard]] int run_rules(const RulesCommand& command);
+
+[[nodiscard]] CommandParser define_rules(CommandBuilder app);
+
+// What --help says about each verb of `chainring rules` or `chainring lock pattern`, and about their argument.
+struct RulesHelp {
+  const char *list, *add, *remove, *pattern;
+};
+
+void add_rules_verbs(CommandBuilder to, RulesCommand& command, const RulesHelp& help);
 
 }  // namespace chainring::cli

@@ -9,10 +9,11 @@
 #include "base/utf8.h"
 #include "cli/cluster/control_socket.h"
 #include "cli/cluster/coordinator_survey.h"
+#include "cli/cluster/options.h"
 #include "cli/cluster/ring_connection.h"
-#include "cli/command_error.h"
 #include "cli/commands/user_password.h"
 #include "cli/config/environment.h"
+#include "cli/console/command_error.h"
 #include "cli/console/confirm.h"
 #include "cli/console/phrases.h"
 #include "cli/console/print.h"
@@ -329,6 +330,36 @@ int run_secret(const SecretCommand& command) {
   if (!value) return secret_failed(command, value.status().message());
   if (!command.of_peers) return change_password(command, *found, *value);
   return SecretChange(command, *found, found->peer_secret, *value).run();
+}
+
+namespace {
+
+void add_secret_options(CommandBuilder to, SecretCommand& command) {
+  add_cluster_options(to, command);
+  to.add_flag("--generate", command.generate, "Generate a random value and print it.");
+  to.add_flag("--yes", command.yes, "Do not ask for confirmation, and stop accepting the old value at once.");
+  to.footer(
+      "Type the new value when asked, or pass it as the first line of standard input. All processes then accept\n"
+      "both the old and the new value, until you confirm that the old one is no longer needed. If the command is\n"
+      "interrupted, run it again with the same new value. See docs/operations/changes.md.");
+}
+
+}  // namespace
+
+CommandParser define_password(CommandBuilder app) {
+  app.description("Change the clients' password, or that of one user, without a restart.");
+  const auto command = std::make_shared<SecretCommand>();
+  add_secret_options(app, *command);
+  app.add_option("USER", command->whose, "The user whose password changes. [default]");
+  return parser_for(command, run_secret);
+}
+
+CommandParser define_secret(CommandBuilder app) {
+  app.description("Change the peer secret without a restart.");
+  const auto command = std::make_shared<SecretCommand>();
+  add_secret_options(app, *command);
+  command->of_peers = true;
+  return parser_for(command, run_secret);
 }
 
 }  // namespace chainring::cli

@@ -7,8 +7,9 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "cli/cluster/lost_report.h"
+#include "cli/cluster/options.h"
 #include "cli/cluster/ring_connection.h"
-#include "cli/command_error.h"
+#include "cli/console/command_error.h"
 #include "cli/console/confirm.h"
 #include "cli/console/phrases.h"
 #include "cli/console/print.h"
@@ -188,6 +189,43 @@ int run_serve_lost(const ServeLostCommand& command) {
   if (!answer) return failed(ring.explain(answer.status()));
   print_now(concat(proposal->outcome, "; `chainring status` shows when they are served\n"));
   return kDone;
+}
+
+namespace {
+
+void add_loss_options(CommandBuilder to, ServeLostCommand& command) {
+  add_cluster_options(to, command);
+  to.add_option("--gone", command.gone, "Declare that this absent node will never run again. Can be repeated.")
+      .type_name("NAME");
+  to.add_flag("--yes", command.yes, "Do not ask for confirmation.");
+}
+
+}  // namespace
+
+CommandParser define_serve_empty(CommandBuilder app) {
+  app.description("Accept the loss of slots that have no copy left, and serve them empty.");
+  const auto command = std::make_shared<ServeLostCommand>();
+  add_loss_options(app, *command);
+  app.footer(
+      "A slot is lost when all nodes that held it are gone. This command accepts the loss, and cannot be undone.\n"
+      "It applies only to the slots that are lost when you run it. It skips those of a node that is only absent,\n"
+      "because that node may come back with its data. With appendonly yes, try chainring serve-older first.\n"
+      "See docs/operations/recovery.md.");
+  return parser_for(command, run_serve_lost);
+}
+
+CommandParser define_serve_older(CommandBuilder app) {
+  app.description("Serve slots from older copies or logs, when the latest ones are lost.");
+  const auto command = std::make_shared<ServeLostCommand>();
+  add_loss_options(app, *command);
+  command->from_older_logs = true;
+  app.footer(
+      "After a crash, slots come back from the append-only logs when all their nodes run again and a log counts.\n"
+      "Use this command when a node cannot be started, or when no log counts. It shows when each log ends, and\n"
+      "then loads the latest ones. Later writes are lost, and it cannot be undone.\n"
+      "It also serves the copies that running nodes have kept since they dropped out of their chains.\n"
+      "See docs/operations/persistence.md and docs/operations/recovery.md.");
+  return parser_for(command, run_serve_lost);
 }
 
 }  // namespace chainring::cli

@@ -2,11 +2,24 @@
 // their keys, or their latest writes [last-copy, serve-older].
 #pragma once
 
-#include "cli/command_line.h"
+#include <string>
+#include <vector>
+#include "cli/cluster/find_cluster.h"
+#include "cli/console/command.h"
 
 namespace chainring::cli {
 
+// `chainring serve-empty` and `chainring serve-older`.
+struct ServeLostCommand : ClusterOptions {
+  bool from_older_logs = false;   // the slots are loaded from logs that may not count, instead of restarting empty
+  std::vector<std::string> gone;  // names of absent nodes that will never come back
+  bool yes = false;               // do not ask for confirmation
+};
+
 // Returns the exit status.
 [[nodiscard]] int run_serve_lost(const ServeLostCommand& command);
+
+[[nodiscard]] CommandParser define_serve_empty(CommandBuilder app);
+[[nodiscard]] CommandParser define_serve_older(CommandBuilder app);
 
 }  // namespace chainring::cli

@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "cli/cluster/coordinator_survey.h"
+#include "cli/cluster/options.h"
 #include "cli/cluster/ring_connection.h"
 #include "cli/cluster/status_report.h"
 #include "cli/console/interrupt.h"
@@ -60,6 +61,15 @@ int run_status(const StatusCommand& command) {
   }
   std::fputs(text->c_str(), stdout);
   return kDone;
+}
+
+CommandParser define_status(CommandBuilder app) {
+  app.description("Show the state of the processes and slots, and any problems.");
+  const auto command = std::make_shared<StatusCommand>();
+  add_cluster_options(app, *command);
+  app.add_flag("--json", command->json, "Print JSON instead of tables (see docs/status.md).");
+  app.add_flag("--watch", command->watch, "Refresh every second, until Ctrl-C.");
+  return parser_for(command, run_status);
 }
 
 }  // namespace chainring::cli

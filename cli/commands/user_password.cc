@@ -4,7 +4,7 @@
 
 #include "base/text.h"
 #include "base/utf8.h"
-#include "cli/command_error.h"
+#include "cli/console/command_error.h"
 #include "cli/console/confirm.h"
 #include "cli/console/print.h"
 #include "cli/console/secret_input.h"

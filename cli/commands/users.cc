@@ -5,7 +5,8 @@
 
 #include "base/quantity.h"
 #include "base/text.h"
-#include "cli/command_error.h"
+#include "cli/cluster/options.h"
+#include "cli/console/command_error.h"
 #include "cli/console/confirm.h"
 #include "cli/console/print.h"
 #include "cli/host/system.h"
@@ -107,6 +108,49 @@ int run_users(const UsersCommand& command) {
   const Result<std::vector<std::string>> lines = ask_user_lines(ring);
   if (!lines) return users_failed(ring.explain(lines.status()));
   return command.loads ? load_users(command, *lines, ring) : save_users(command, *lines);
+}
+
+namespace {
+
+class UsersParser {
+ public:
+  explicit UsersParser(CommandBuilder app);
+
+  [[nodiscard]] Invocation invocation() const { return {command_, run_users}; }
+
+ private:
+  UsersCommand command_;
+};
+
+UsersParser::UsersParser(CommandBuilder app) {
+  app.require_subcommand(1, 1);
+  app.fallthrough();  // options may also follow the verb
+  add_cluster_options(app, command_);
+  app.footer("An export has no users, so save them with this command. See docs/operations/security.md.");
+
+  CommandBuilder save = app.add_subcommand("save", "Write all users to a file, with the hashes of their passwords.");
+  save.fallthrough();
+  save.add_option("FILE", command_.file, "The file to write, or - for standard output. Only its owner can read it.")
+      .type_name("FILE")
+      .required();
+  save.footer("The user default is left out for as long as requirepass is its password.");
+
+  CommandBuilder load = app.add_subcommand("load", "Replace all users by those in a file.");
+  load.fallthrough().callback([this] { command_.loads = true; });
+  load.add_option("FILE", command_.file, "An ACL file, a redis.conf with user lines, or the output of ACL LIST.")
+      .type_name("FILE")
+      .required();
+  load.add_flag("--yes", command_.yes, "Do not ask for confirmation.");
+  load.footer(
+      "The command first shows who would be new, gone or changed. It then makes all changes, or none. If the file\n"
+      "has no line for the user default, that user stays as it is.");
+}
+
+}  // namespace
+
+CommandParser define_users(CommandBuilder app) {
+  app.description("Save the users to a file, or load them from one.");
+  return parser_of<UsersParser>(app);
 }
 
 }  // namespace chainring::cli

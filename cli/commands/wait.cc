@@ -8,8 +8,9 @@
 #include "base/quantity.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "cli/cluster/options.h"
 #include "cli/cluster/ring_connection.h"
-#include "cli/command_error.h"
+#include "cli/console/command_error.h"
 #include "cli/console/interrupt.h"
 #include "cli/console/print.h"
 #include "cli/console/progress_display.h"
@@ -136,5 +137,24 @@ std::string reason_to_wait(const StatusReport& status, int nodes, Micros waited)
 }
 
 int run_wait(const WaitCommand& command) { return Wait(command).run(); }
+
+CommandParser define_wait(CommandBuilder app) {
+  app.description("Wait until every slot has all its copies and no move is due.");
+  const auto command = std::make_shared<WaitCommand>();
+  add_cluster_options(app, *command);
+  app.add_option("--nodes", command->nodes, "Also wait until the ring has exactly this number of nodes.")
+      .type_name("N")
+      .range(1, INT32_MAX);
+  app.add_option("--timeout", command->timeout_seconds, "Give up after this time. [no limit]")
+      .type_name("SECONDS")
+      .range(1, INT32_MAX);
+  app.footer(
+      "It also waits for a cluster that is not running yet, for absent nodes of the ring, and for nodes that are to\n"
+      "join or to leave by themselves. After lowering the count in node-count-file, give the new count with "
+      "--nodes,\n"
+      "because the file may reach the coordinators late. See docs/operations/resharding.md.\n"
+      "Exit status: 0 when all copies are there, 1 after a timeout, a signal or a refusal, 2 for a usage error.");
+  return parser_for(command, run_wait);
+}
 
 }  // namespace chainring::cli

@@ -4,10 +4,16 @@
 
 #include <string>
 
+#include "cli/cluster/find_cluster.h"
 #include "cli/cluster/status_report.h"
-#include "cli/command_line.h"
+#include "cli/console/command.h"
 
 namespace chainring::cli {
+
+struct WaitCommand : ClusterOptions {
+  int nodes = 0;                // that the ring must have; 0: any number
+  int64_t timeout_seconds = 0;  // 0: no limit
+};
 
 // What is still to be waited for, in one line, or an empty text if nothing is.
 // `nodes` is the number that the ring must have; 0: any. `waited` is the time from the start of the command to the
@@ -15,5 +21,7 @@ namespace chainring::cli {
 [[nodiscard]] std::string reason_to_wait(const StatusReport& status, int nodes, Micros waited);
 
 [[nodiscard]] int run_wait(const WaitCommand& command);
+
+[[nodiscard]] CommandParser define_wait(CommandBuilder app);
 
 }  // namespace chainring::cli

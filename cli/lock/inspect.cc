@@ -3,7 +3,7 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "cli/cluster/ring_connection.h"
-#include "cli/command_error.h"
+#include "cli/console/command_error.h"
 #include "cli/console/print.h"
 #include "cli/lock/lock_text.h"
 

@@ -1,9 +1,19 @@
 // `chainring lock list`, `info` and `break`. Thread-safety: none; the call blocks.
 #pragma once
 
-#include "cli/command_line.h"
+#include <string>
+#include "cli/cluster/find_cluster.h"
+#include "cli/console/command.h"
 
 namespace chainring::cli {
+
+// `chainring lock list`, `info` and `break`.
+struct LockCommand : ClusterOptions {
+  enum class Verb { list, info, break_lock };
+  Verb verb = Verb::list;
+  std::string name = "*";  // for list: a glob pattern
+  int db = 0;
+};
 
 // Returns the exit status.
 [[nodiscard]] int run_lock(const LockCommand& command);

@@ -3,9 +3,24 @@
 // Thread-safety: none; the call blocks, and changes the signal mask and the environment of the process.
 #pragma once
 
-#include "cli/command_line.h"
+#include <optional>
+#include <string>
+#include <vector>
+#include "cli/cluster/find_cluster.h"
+#include "cli/console/command.h"
 
 namespace chainring::cli {
+
+struct LockRunCommand : ClusterOptions {
+  std::string name;
+  int db = 0;
+  bool wait = false;
+  std::optional<Millis> timeout;  // limits the wait
+  bool quiet = false;
+  Millis ttl = 10 * kMillisPerSecond;
+  Millis at_least = 0;               // the lock stays held for this long after the grant
+  std::vector<std::string> command;  // the program and its arguments; not empty
+};
 
 // Exit statuses. The numbers are those of EX_UNAVAILABLE, EX_TEMPFAIL and EX_PROTOCOL.
 inline constexpr int kNoCluster = 69, kLockTaken = 75, kLockLost = 76;

@@ -16,7 +16,7 @@
 
 #include "base/text.h"
 #include "base/utf8.h"
-#include "cli/command_error.h"
+#include "cli/console/command_error.h"
 #include "cli/host/child.h"
 #include "cli/lock/descendants.h"
 #include "io/real_clock.h"

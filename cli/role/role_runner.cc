@@ -27,7 +27,6 @@
 #include "cli/host/system.h"
 #include "cli/host/system_memory.h"
 #include "cli/page/pages.h"
-#include "cli/up/cluster_plan.h"
 #include "cli/workers/parent_link.h"
 #include "io/crash_handler.h"
 #include "io/entropy.h"

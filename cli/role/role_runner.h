@@ -9,7 +9,7 @@
 #include "base/world/disk.h"
 #include "base/world/process.h"
 #include "base/world/transport.h"
-#include "cli/command_line.h"
+#include "cli/role/role_command.h"
 #include "session/clients.h"
 
 namespace chainring::cli {

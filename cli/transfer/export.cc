@@ -8,8 +8,9 @@
 #include <filesystem>
 
 #include "base/text.h"
-#include "cli/command_error.h"
+#include "cli/cluster/options.h"
 #include "cli/commands/reshard_text.h"
+#include "cli/console/command_error.h"
 #include "cli/console/interrupt.h"
 #include "cli/console/phrases.h"
 #include "cli/console/print.h"
@@ -184,6 +185,51 @@ Status export_to_standard_output(const ExportCommand& command) {
 int run_export(const ExportCommand& command) {
   const Status status = command.file == "-" ? export_to_standard_output(command) : export_file(command);
   return status.ok() ? kDone : fail_command("export", status.message());
+}
+
+namespace {
+
+class ExportParser {
+ public:
+  explicit ExportParser(CommandBuilder app) {
+    app.add_option(
+           "FILE", command_.file,
+           "The file to write, or - for standard output. An old file is replaced only when the new one is complete.")
+        .type_name("FILE")
+        .required();
+    add_cluster_options(app, command_);
+    app.add_flag("--still", command_.still, "Pause all writes during the export, to get a point-in-time backup.");
+    app.add_option("--format", format_,
+                   "The oldest server that must load the file: redis-7.0, redis-7.4 or valkey-9. The last two keep the "
+                   "TTLs of hash fields there. [redis-7.0]")
+        .type_name("NAME");
+    app.footer(
+        "The cluster keeps serving during the export. Without --still, the file may contain only a part of a\n"
+        "transaction that spans several slots. `chainring import` can load the file in every format.");
+  }
+
+  [[nodiscard]] Result<Invocation> invocation() {
+    if (format_ == "redis-7.4") {
+      command_.format = {engine::RdbDialect::redis, engine::kRdbFieldDeadlinesVersion};
+    } else if (format_ == "valkey-9") {
+      command_.format = {engine::RdbDialect::valkey, engine::kRdbValkeyVersion};
+    } else if (format_ && format_ != "redis-7.0") {
+      return Status(ErrorCode::invalid_argument,
+                    "--format must be redis-7.0, redis-7.4 or valkey-9\ntry: chainring export --help");
+    }
+    return Invocation(command_, run_export);
+  }
+
+ private:
+  ExportCommand command_;
+  std::optional<std::string> format_;
+};
+
+}  // namespace
+
+CommandParser define_export(CommandBuilder app) {
+  app.description("Write all keys, locks and functions to an RDB file.");
+  return parser_of<ExportParser>(app);
 }
 
 }  // namespace chainring::cli

@@ -4,7 +4,8 @@
 
 #include "base/quantity.h"
 #include "base/text.h"
-#include "cli/command_error.h"
+#include "cli/cluster/options.h"
+#include "cli/console/command_error.h"
 #include "cli/console/print.h"
 #include "cli/console/progress_display.h"
 #include "cli/transfer/follow/follow.h"
@@ -13,6 +14,7 @@
 #include "cli/transfer/pipeline.h"
 #include "cli/transfer/replay/replay.h"
 #include "cli/transfer/scan/scan_copy.h"
+#include "cli/transfer/source/server_url.h"
 #include "io/real_clock.h"
 
 namespace chainring::cli {
@@ -195,6 +197,94 @@ int run_import(const ImportCommand& command) {
   Status status = target.status();
   if (target) status = command.from ? import_from_server(*target, command) : import_files(*target, command);
   return status.ok() ? kDone : fail_command("import", status.message());
+}
+
+namespace {
+
+class ImportParser {
+ public:
+  explicit ImportParser(CommandBuilder app) {
+    OptionBuilder paths =
+        app.add_option(
+               "PATH", command_.paths,
+               "RDB files, append-only files or directories, - for standard input, or the directories of nodes.")
+            .type_name("FILE");
+    OptionBuilder from =
+        app.add_option("--from", from_url_,
+                       concat("Copy from the server or Redis Cluster at redis://[user@]host[:port], and cut over. "
+                              "rediss:// uses TLS. [credentials: $",
+                              kFromUserVariable, ", $", kFromPasswordVariable, ']'))
+            .type_name("URL")
+            .excludes(paths);
+    const auto add_for_from = [&](const char* name, std::string& value, const char* type, const char* doc) {
+      app.add_option(name, value, doc).type_name(type).needs(from);
+    };
+    add_for_from("--from-cacert", from_tls_.cacert, "FILE",
+                 "The authorities that may have signed the old server's certificate. [the system's]");
+    add_for_from("--from-cert", from_tls_.cert, "FILE", "The client's certificate for the old server.");
+    add_for_from("--from-key", from_tls_.key, "FILE", "The private key of --from-cert.");
+    add_for_from("--from-sni", from_tls_.sni, "NAME",
+                 "The name that the old server's certificate must have. [the host]");
+    add_cluster_options(app, command_);
+    OptionBuilder flush =
+        app.add_flag("--flush", command_.flush, "Delete all keys, locks and functions of the cluster first.");
+    app.add_flag("--replace", command_.replace,
+                 "Import RDB files into a cluster that has keys, and overwrite keys and functions of the same names.")
+        .excludes(flush)
+        .excludes(from);
+    app.add_flag("--skip-unsupported", command_.skip_unsupported,
+                 "Leave out and list the keys and commands that Chainring does not support, instead of failing.");
+    app.add_flag("--cut-over", command_.cut_over,
+                 "With --from: cut over without asking, and fail if the cluster has missed writes.")
+        .needs(from);
+    app.add_flag("--scan", command_.scan, "With --from: copy by SCAN and DUMP, even if the server allows PSYNC.")
+        .needs(from);
+    app.footer(
+        "The command reads files of Redis up to 8.8, Valkey up to 9.1 and Chainring, also if they are compressed with\n"
+        "gzip. It checks them before it writes, and never overwrites a lock that is held. To resume an interrupted\n"
+        "import of RDB files, run the same command again. See docs/operations/migration.md.");
+  }
+
+  [[nodiscard]] Result<Invocation> invocation() {
+    const auto misused = [](std::string_view why) {
+      return Status(ErrorCode::invalid_argument, concat(why, "\ntry: chainring import --help"));
+    };
+    // The message must not quote a URL, because it may hold a password.
+    const auto is_url = [](const std::string& path) { return path.find("://") != std::string::npos; };
+    if (std::ranges::any_of(command_.paths, is_url)) return misused("a URL is no PATH; put --from before it");
+    if (std::ranges::count(command_.paths, "-") > 1) return misused("standard input can be read only once");
+    if (!from_url_) {
+      if (command_.paths.empty()) return misused("PATH is required, unless --from names a server");
+      return Invocation(command_, run_import);
+    }
+    const auto variable = [](const char* name) {
+      const char* const value = std::getenv(name);
+      return std::string(value == nullptr ? "" : value);
+    };
+    Result<RedisEndpoint> server =
+        parse_server_url(*from_url_, variable(kFromUserVariable), variable(kFromPasswordVariable));
+    if (!server) return misused(server.status().message());
+    if (from_tls_.is_used() && !server->tls.enabled) {
+      return misused("--from-cacert, --from-cert, --from-key and --from-sni need a URL that begins with rediss://");
+    }
+    if (!from_tls_.key.empty() && from_tls_.cert.empty()) return misused("--from-key needs --from-cert");
+    from_tls_.enabled = server->tls.enabled;
+    server->tls = from_tls_;
+    command_.from = *std::move(server);
+    return Invocation(command_, run_import);
+  }
+
+ private:
+  ImportCommand command_;
+  std::optional<std::string> from_url_;
+  TlsOptions from_tls_;
+};
+
+}  // namespace
+
+CommandParser define_import(CommandBuilder app) {
+  app.description("Load keys from files, from a running Redis, or from the directories of stopped nodes.");
+  return parser_of<ImportParser>(app);
 }
 
 }  // namespace chainring::cli

@@ -6,11 +6,28 @@
 // progress.
 #pragma once
 
-#include "cli/command_line.h"
+#include <optional>
+#include <string>
+#include <vector>
+#include "cli/cluster/find_cluster.h"
+#include "cli/console/command.h"
 
 namespace chainring::cli {
 
+struct ImportCommand : ClusterOptions {
+  // Either `paths` or `from` is set.
+  std::vector<std::string> paths;     // RDB files, append-only files or directories, or the directories of nodes
+  std::optional<RedisEndpoint> from;  // a running server
+  bool replace = false;               // the cluster may have keys
+  bool flush = false;                 // empty the cluster first
+  bool skip_unsupported = false;
+  bool cut_over = false;  // do not ask before the old server is closed
+  bool scan = false;      // copy by SCAN and DUMP even if the server could be followed
+};
+
 // Returns the exit status.
 [[nodiscard]] int run_import(const ImportCommand& command);
+
+[[nodiscard]] CommandParser define_import(CommandBuilder app);
 
 }  // namespace chainring::cli

@@ -4,7 +4,7 @@
 
 #include "base/quantity.h"
 #include "base/text.h"
-#include "cli/command_error.h"
+#include "cli/console/command_error.h"
 #include "cli/console/print.h"
 #include "cli/console/progress_display.h"
 #include "cli/transfer/router_client.h"

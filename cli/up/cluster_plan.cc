@@ -245,20 +245,6 @@ std::string node_of_member(const std::string& member) {
   return worker ? std::string(worker->parent) : member;
 }
 
-std::string_view role_name(Role role) {
-  switch (role) {
-    case kNodeRole:
-      return "node";
-    case kRouterRole:
-      return "router";
-    case kCoordinatorRole:
-      return "coordinator";
-    case kUpCommand:
-      break;
-  }
-  return "up";
-}
-
 std::string data_directory(const PlannedProcess& process) { return concat(process.directory, "/data"); }
 
 std::string endpoint_line(const ClusterPlan& plan, const PlannedProcess& process) {

@@ -15,7 +15,9 @@
 
 #include "base/settings/settings.h"
 #include "base/time.h"
-#include "cli/command_line.h"
+#include "cli/cluster/find_cluster.h"
+#include "cli/role/role_command.h"
+#include "cli/up/up.h"
 
 namespace chainring::cli {
 
@@ -57,7 +59,6 @@ struct PlannedProcess {
 [[nodiscard]] std::vector<int> ports_of(const PlannedProcess& process);  // with those for HTTP; they may exceed 65535
 // The name of the process of `up` that runs this member of the ring: "n1" for n1, and for its worker n1-2.
 [[nodiscard]] std::string node_of_member(const std::string& member);
-[[nodiscard]] std::string_view role_name(Role role);
 [[nodiscard]] std::string data_directory(const PlannedProcess& process);  // its setting `dir`
 
 // The node nK of a cluster, where K is `number`.

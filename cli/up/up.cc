@@ -15,6 +15,7 @@
 #include "cli/console/phrases.h"
 #include "cli/console/secret_input.h"
 #include "cli/host/node_files.h"
+#include "cli/host/own_address.h"
 #include "cli/host/redis_leftovers.h"
 #include "cli/host/service_manager.h"
 #include "cli/host/signals.h"
@@ -438,6 +439,50 @@ int run_up(UpCommand command) {
     if (Status written = write_file(shape_file, to_toml(*shape)); !written.ok()) return fail(written);
   }
   return run.go();
+}
+
+namespace {
+
+constexpr int kCoordinatorsMax = 7, kRoutersMax = 32;  // on one machine
+
+// All processes of `up` announce the same host, so `up` chooses it for them. In a container, only the routers
+// are reached from outside, and they choose it themselves.
+Status choose_host_of_up(UpCommand& up) {
+  if (!lacks_announced_host(up.settings) || up.settings.flag(Setting::container)) return {};
+  const Result<OwnAddress> own = choose_own_address(up.settings, read_machine_network());
+  if (!own) return own.status();
+  up.given.insert(Setting::announce_host);
+  return up.settings.set(Setting::announce_host, own->host);
+}
+
+Result<Invocation> up_invocation(UpCommand up, SettingOptions& typed) {
+  if (Status resolved = typed.resolve(up.settings, up.given); !resolved.ok()) return resolved;
+  if (Status found = choose_host_of_up(up); !found.ok()) return found;
+  up.warnings = typed.warnings();
+  return Invocation(std::move(up), run_up);
+}
+
+}  // namespace
+
+CommandParser define_up(CommandBuilder app) {
+  app.description("Start a whole cluster on this machine; Ctrl-C stops it.");
+  const auto command = std::make_shared<UpCommand>(UpCommand{Settings(kUpCommand), {}, {}, {}, {}, {}, {}});
+  CommandParser parser =
+      parser_of_settings(app, kUpCommand, [command](SettingOptions& typed) { return up_invocation(*command, typed); });
+  const auto count = [&](const char* name, std::optional<int>& value, int least, int greatest, const char* doc) {
+    app.add_option(name, value, doc).type_name("N").range(least, greatest);
+  };
+  count("--nodes", command->nodes, 1, kNodesMax, "The number of nodes in a new cluster. [3]");
+  count("--coordinators", command->coordinators, 1, kCoordinatorsMax, "The number of coordinators: 1, 3 or 5. [3]");
+  count("--routers", command->routers, 1, kRoutersMax,
+        "The number of routers. Their ports count down from --port. [1]");
+  app.add_flag("--no-restart", command->no_restart, "Do not restart processes that exit or crash.");
+  app.footer(
+      "The first router listens at --port. The ports of the nodes begin 22 above it, and those of the coordinators\n"
+      "78 below it. Each process also serves HTTP at its own port plus 1000.\n"
+      "The command line of redis-server works too, as in `chainring up redis.conf --save 60 1`. See "
+      "docs/settings.md.");
+  return parser;
 }
 
 }  // namespace chainring::cli

@@ -13,7 +13,6 @@
 #include "cli/host/redis_leftovers.h"
 #include "cli/host/service_manager.h"
 #include "cli/host/signals.h"
-#include "cli/up/cluster_plan.h"
 #include "cli/workers/parent_link.h"
 #include "cli/workers/takeover.h"
 #include "cli/workers/worker_pool.h"

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/command_line.h"
+#include "cli/role/role_command.h"
 
 namespace chainring::cli {
 

@@ -5,6 +5,19 @@
 #include <fstream>
 
 #include "base/text.h"
+#include "cli/commands/ask.h"
+#include "cli/commands/recover.h"
+#include "cli/commands/reshard.h"
+#include "cli/commands/rules.h"
+#include "cli/commands/secret.h"
+#include "cli/commands/serve_lost.h"
+#include "cli/commands/status.h"
+#include "cli/lock/inspect.h"
+#include "cli/lock/run.h"
+#include "cli/role/role_command.h"
+#include "cli/transfer/export.h"
+#include "cli/transfer/import.h"
+#include "cli/up/up.h"
 #include "protocol/wire/frame.h"
 #include "session/version.h"
 #include "tests/cli/program.h"
@@ -24,8 +37,8 @@ T parsed(const std::vector<std::string>& arguments) {
   Result<Invocation> invocation = parse_command_line(arguments);
   INFO(invocation.status().message());
   REQUIRE(invocation.ok());
-  REQUIRE(std::holds_alternative<T>(*invocation));
-  return std::get<T>(*std::move(invocation));
+  REQUIRE(invocation->options<T>() != nullptr);
+  return *invocation->options<T>();
 }
 
 std::string refused(const std::vector<std::string>& arguments) {

@@ -7,7 +7,7 @@
 // Thread-safety: none. It blocks SIGINT and SIGTERM before it closes a server.
 #pragma once
 
-#include "cli/command_line.h"
+#include "cli/transfer/import.h"
 #include "cli/transfer/import_target.h"
 #include "cli/transfer/source/source.h"
 

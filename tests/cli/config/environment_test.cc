@@ -4,9 +4,12 @@
 
 #include "base/text.h"
 #include "cli/command_line.h"
+#include "cli/commands/status.h"
 #include "cli/config/error_format.h"
 #include "cli/config/mistyped_variables.h"
 #include "cli/host/machine.h"
+#include "cli/role/role_command.h"
+#include "cli/up/up.h"
 #include "tests/cli/program.h"
 
 namespace chainring::cli {
@@ -22,7 +25,7 @@ RoleCommand node_command(const std::vector<std::string>& options = {}) {
   const Result<Invocation> invocation = parse_node(options);
   INFO(invocation.status().message());
   REQUIRE(invocation.ok());
-  return std::get<RoleCommand>(*invocation);
+  return *invocation->options<RoleCommand>();
 }
 
 std::string node_refusal() { return std::string(parse_node().status().message()); }
@@ -42,7 +45,7 @@ TEST_CASE("environment: options override variables, and variables override the f
   CHECK(command.settings.number(Setting::maxmemory) == 512 << 20);
   CHECK(command.from_environment.contains(Setting::lease_ms));
   CHECK_FALSE(command.from_environment.contains(Setting::weight));
-  CHECK(std::get<UpCommand>(*parse_command_line({"up"})).given.contains(Setting::lease_ms));
+  CHECK(parse_command_line({"up"})->options<UpCommand>()->given.contains(Setting::lease_ms));
 }
 
 TEST_CASE("environment: a mistyped variable is named with what was meant, and without its value") {
@@ -123,17 +126,17 @@ TEST_CASE("environment: the variables of Kubernetes' Services are ignored by rol
   CHECK(parse_command_line({"up"}).ok());
   const Result<Invocation> status = parse_command_line({"status"});
   REQUIRE(status.ok());
-  CHECK_FALSE(std::get<StatusCommand>(*status).port.has_value());
+  CHECK_FALSE(status->options<StatusCommand>()->port.has_value());
 }
 
 TEST_CASE("environment: CHAINRING_PORT does not move a role, and CHAINRING_DIR is the default of commands") {
   const EnvironmentVariable port("CHAINRING_PORT", "7000"), directory("CHAINRING_DIR", "/data");
   CHECK(node_command().settings.number(Setting::port) == 7401);
-  const auto status = std::get<StatusCommand>(*parse_command_line({"status"}));
+  const auto status = *parse_command_line({"status"})->options<StatusCommand>();
   CHECK(status.port == 7000);
   CHECK(status.directory == "/data");
   CHECK_FALSE(status.directory_given);
-  CHECK(std::get<StatusCommand>(*parse_command_line({"status", "--dir", "other"})).directory == "other");
+  CHECK(parse_command_line({"status", "--dir", "other"})->options<StatusCommand>()->directory == "other");
 }
 
 TEST_CASE("environment: a secret's file is taken without one final line break, and its faults are named") {

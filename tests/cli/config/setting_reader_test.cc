@@ -8,6 +8,7 @@
 #include "cli/config/config_rewrite.h"
 #include "cli/config/environment.h"
 #include "cli/console/phrases.h"
+#include "cli/up/up.h"
 #include "tests/cli/program.h"
 
 namespace chainring::cli {
@@ -22,7 +23,7 @@ ReadByUp read_by_up(std::vector<std::string> arguments) {
   arguments.insert(arguments.begin(), "up");
   const Result<Invocation> invocation = parse_command_line(arguments);
   if (!invocation) return {Settings(kUpCommand), "", std::string(invocation.status().message())};
-  const auto& up = std::get<UpCommand>(*invocation);
+  const auto& up = *invocation->options<UpCommand>();
   return {up.settings, join_with("\n", up.warnings), ""};
 }
 

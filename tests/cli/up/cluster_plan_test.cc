@@ -2,7 +2,9 @@
 
 #include "base/text.h"
 #include "base/utf8.h"
+#include "cli/command_line.h"
 #include "cli/config/config_file.h"
+#include "cli/up/up.h"
 #include "tests/cli/program.h"
 
 namespace chainring::cli {
@@ -14,7 +16,7 @@ UpCommand up_command(const std::vector<std::string>& arguments = {}) {
   Result<Invocation> invocation = parse_command_line(all);
   INFO(invocation.status().message());
   REQUIRE(invocation.ok());
-  return std::get<UpCommand>(*std::move(invocation));
+  return *invocation->options<UpCommand>();
 }
 
 std::string endpoints(const ClusterPlan& plan) {

@@ -5,10 +5,15 @@
 #include <string_view>
 
 #include "base/text.h"
-#include "cli/cluster/redis_client.h"
-#include "cli/command_line.h"
+#include "cli/console/command.h"
 
 namespace chainring::cli {
+
+// The message of an error reply without the code ERR, which means nothing to people.
+[[nodiscard]] inline std::string_view without_error_code(std::string_view message) {
+  if (message.starts_with("ERR ")) message.remove_prefix(4);
+  return message;
+}
 
 // Prints "chainring <command>: <text>". The ERR at the start of an error reply is left out.
 inline void print_error(std::string_view command, std::string_view text) {

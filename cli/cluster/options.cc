@@ -1,4 +1,4 @@
-#include "cli/parse/common_options.h"
+#include "cli/cluster/options.h"
 
 #include <cstdlib>
 #include <string>
@@ -60,19 +60,6 @@ void add_cluster_options(CommandBuilder to, ClusterOptions& options) {
   to.add_option_function("--dir", set_directory,
                          "The directory of a cluster that `chainring up` runs. [$CHAINRING_DIR, or ./chainring-data]")
       .type_name("DIR");
-}
-
-void add_rules_verbs(CommandBuilder to, RulesCommand& command, const RulesHelp& help) {
-  to.require_subcommand(1, 1);
-  to.fallthrough();  // options may also follow the verb
-  const auto add_verb = [&](RulesCommand::Verb verb, const char* name, const char* doc) {
-    CommandBuilder added =
-        to.add_subcommand(name, doc).fallthrough().callback([&command, verb] { command.verb = verb; });
-    if (verb != RulesCommand::Verb::list) added.add_option("PATTERN", command.pattern, help.pattern).required();
-  };
-  add_verb(RulesCommand::Verb::list, "list", help.list);
-  add_verb(RulesCommand::Verb::add, "add", help.add);
-  add_verb(RulesCommand::Verb::remove, "remove", help.remove);
 }
 
 }  // namespace chainring::cli

@@ -1,4 +1,4 @@
-#include "cli/manual.h"
+#include "cli/console/manual.h"
 
 #include <algorithm>
 #include <cctype>

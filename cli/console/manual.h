@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "cli/command_doc.h"
+#include "cli/console/command_doc.h"
 
 namespace chainring::cli {
 

@@ -1,5 +1,5 @@
 // Lets the parsers add options and subcommands without including CLI11, which is slow to compile. The methods that add
-// or set something pass their arguments on to CLI11. They are defined in cli/command_line.cc, the only file that
+// or set something pass their arguments on to CLI11. They are defined in cli/console/program.cc, the only file that
 // includes it.
 //
 // Ownership: a builder is a handle that is cheap to copy. The CLI::App at the root owns what it refers to.
@@ -50,11 +50,14 @@ class CommandBuilder {
   OptionBuilder add_option(const char* name, std::optional<uint16_t>& value, const std::string& doc);
   OptionBuilder add_option_function(const char* name, const std::function<void(const std::string&)>& set,
                                     const char* doc);
+  OptionBuilder add_option(const char* name, std::optional<int>& value, const std::string& doc);
+  OptionBuilder list_option(const std::string& name, const std::string& doc);  // only for help texts and suggestions
   OptionBuilder add_flag(const char* name, bool& value, const char* doc);
   CommandBuilder add_subcommand(const char* name, const char* doc);
   CommandBuilder fallthrough();
   CommandBuilder callback(std::function<void()> run);
   void require_subcommand(size_t least, size_t greatest);
+  void description(const char* text);
   void footer(const char* text);
 
   [[nodiscard]] const std::string& name() const;

@@ -1,4 +1,4 @@
-// The commands and options of the program as data, for the pages that are made from them (cli/manual.h).
+// The commands and options of the program as data, for the pages that are made from them (cli/console/manual.h).
 // Thread-safety: value types.
 #pragma once
 

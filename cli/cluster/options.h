@@ -1,9 +1,9 @@
-// The options that several commands have.
+// The options with which a command finds a cluster and logs in.
 // Thread-safety: none; one owner.
 #pragma once
 
-#include "cli/command_line.h"
-#include "cli/parse/builders.h"
+#include "cli/cluster/find_cluster.h"
+#include "cli/console/builders.h"
 
 namespace chainring::cli {
 
@@ -12,12 +12,5 @@ void add_login_options(CommandBuilder to, LoginOptions& options);
 
 // The options of every command that asks a running cluster.
 void add_cluster_options(CommandBuilder to, ClusterOptions& options);
-
-// What --help says about each verb of `chainring rules` or `chainring lock pattern`, and about their argument.
-struct RulesHelp {
-  const char *list, *add, *remove, *pattern;
-};
-
-void add_rules_verbs(CommandBuilder to, RulesCommand& command, const RulesHelp& help);
 
 }  // namespace chainring::cli
