@@ -70,7 +70,8 @@ find_package(PkgConfig REQUIRED)
 include(cmake/modules.cmake)
 
 # Layers are link edges: a folder can include only what it links. Lower ones first.
-foreach(folder base protocol engine raft ring io peer session node coordinator router cli)
+foreach(folder base protocol engine raft ring io peer session node coordinator router
+    console server client supervisor transfer cli)
   if(EXISTS ${PROJECT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})
   endif()

@@ -12,14 +12,14 @@
 #include "cli/commands/status.h"
 #include "cli/commands/users.h"
 #include "cli/commands/wait.h"
-#include "cli/config/setting_arguments.h"
 #include "cli/lock/lock.h"
-#include "cli/role/role_command.h"
-#include "cli/transfer/export.h"
-#include "cli/transfer/import.h"
-#include "cli/up/up.h"
 #include "protocol/wire/frame.h"
+#include "server/config/setting_arguments.h"
+#include "server/role_command.h"
 #include "session/version.h"
+#include "supervisor/up/up.h"
+#include "transfer/export.h"
+#include "transfer/import.h"
 
 namespace chainring::cli {
 namespace {
@@ -31,11 +31,11 @@ constexpr char kKeysHeading[] = "Work with keys and locks";
 constexpr char kRecoverHeading[] = "Recover from a loss";
 constexpr char kUsersHeading[] = "Manage users and secrets";
 
-constexpr CommandRow kCommandRows[] = {
-    {"up", kRunHeading, define_up},
-    {"node", kRunHeading, define_node},
-    {"router", kRunHeading, define_router},
-    {"coordinator", kRunHeading, define_coordinator},
+constexpr console::CommandRow kCommandRows[] = {
+    {"up", kRunHeading, supervisor::define_up},
+    {"node", kRunHeading, server::define_node},
+    {"router", kRunHeading, server::define_router},
+    {"coordinator", kRunHeading, server::define_coordinator},
     {"status", kWatchHeading, define_status},
     {"health", kWatchHeading, define_health},
     {"wait", kWatchHeading, define_wait},
@@ -44,8 +44,8 @@ constexpr CommandRow kCommandRows[] = {
     {"restart", kChangeHeading, define_restart},
     {"lock", kKeysHeading, define_lock},
     {"ask", kKeysHeading, define_ask},
-    {"import", kKeysHeading, define_import},
-    {"export", kKeysHeading, define_export},
+    {"import", kKeysHeading, transfer::define_import},
+    {"export", kKeysHeading, transfer::define_export},
     {"serve-empty", kRecoverHeading, define_serve_empty},
     {"serve-older", kRecoverHeading, define_serve_older},
     {"recover", kRecoverHeading, define_recover},
@@ -55,11 +55,11 @@ constexpr CommandRow kCommandRows[] = {
 };
 
 std::string hint_for_redis_server(std::string_view argument) {
-  const bool is_for_server = !setting_of_argument(argument).empty() || argument == "redis-server";
+  const bool is_for_server = !server::setting_of_argument(argument).empty() || argument == "redis-server";
   return is_for_server ? "; to start a cluster, put the settings after `chainring up`" : "";
 }
 
-ProgramDefinition chainring_program() {
+console::ProgramDefinition chainring_program() {
   return {
       .description =
           "Chainring: a strongly consistent, self-resharding distributed cache that speaks the Redis protocol.",
@@ -73,10 +73,10 @@ ProgramDefinition chainring_program() {
 
 }  // namespace
 
-Result<Invocation> parse_command_line(const std::vector<std::string>& arguments) {
-  return parse_arguments(chainring_program(), arguments);
+Result<console::Invocation> parse_command_line(const std::vector<std::string>& arguments) {
+  return console::parse_arguments(chainring_program(), arguments);
 }
 
-CommandDoc describe_commands() { return describe_program(chainring_program()); }
+console::CommandDoc describe_commands() { return console::describe_program(chainring_program()); }
 
 }  // namespace chainring::cli

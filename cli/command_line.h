@@ -6,15 +6,15 @@
 #include <string>
 #include <vector>
 
-#include "cli/console/program.h"
+#include "console/program.h"
 
 namespace chainring::cli {
 
 // `arguments` does not include the program's name. An error says what is wrong and what would be right; the program
 // then exits with kUsedWrongly.
-[[nodiscard]] Result<Invocation> parse_command_line(const std::vector<std::string>& arguments);
+[[nodiscard]] Result<console::Invocation> parse_command_line(const std::vector<std::string>& arguments);
 
 // All commands and options that parse_command_line() takes.
-[[nodiscard]] CommandDoc describe_commands();
+[[nodiscard]] console::CommandDoc describe_commands();
 
 }  // namespace chainring::cli

@@ -3,7 +3,7 @@
 #include <string_view>
 
 #include "cli/command_line.h"
-#include "cli/console/manual.h"
+#include "console/manual.h"
 #include "session/version.h"
 
 int main(int argc, char** argv) {
@@ -11,10 +11,10 @@ int main(int argc, char** argv) {
   const std::string_view wanted = argc == 2 ? argv[1] : "";
   if (wanted != "man" && wanted != "bash") {
     std::fputs("usage: chainring_manual man|bash\n", stderr);
-    return cli::kUsedWrongly;
+    return console::kUsedWrongly;
   }
-  const cli::CommandDoc program = cli::describe_commands();
+  const console::CommandDoc program = cli::describe_commands();
   const std::string text =
-      wanted == "man" ? cli::man_page(program, session::kChainringVersion) : cli::bash_completion(program);
-  return std::fputs(text.c_str(), stdout) < 0 ? cli::kFailed : cli::kDone;
+      wanted == "man" ? console::man_page(program, session::kChainringVersion) : console::bash_completion(program);
+  return std::fputs(text.c_str(), stdout) < 0 ? console::kFailed : console::kDone;
 }

@@ -36,11 +36,12 @@ chainring_unit(cold coordinator/report)
 chainring_unit(hot router router/export router/operation router/peer router/route router/script router/sentinel
   router/waiting)
 
-chainring_unit(cold cli cli/config cli/console)
-chainring_unit(cold cli/commands cli/cluster cli/lock cli/users)
-chainring_unit(cold cli/up cli/host cli/page cli/workers)
-chainring_unit(warm cli/transfer cli/transfer/follow cli/transfer/input cli/transfer/replay cli/transfer/scan
-  cli/transfer/source)
+chainring_unit(cold console)
+chainring_unit(cold server server/config server/dashboard server/host server/parent)
+chainring_unit(cold client)
+chainring_unit(cold supervisor supervisor/up supervisor/workers)
+chainring_unit(warm transfer transfer/follow transfer/input transfer/replay transfer/scan transfer/source)
+chainring_unit(cold cli cli/commands cli/lock cli/users)
 
 chainring_unit(warm tests/sim/clients tests/sim/faults tests/sim/power)
 chainring_unit(test tests/base tests/base/metrics tests/base/settings)
@@ -56,6 +57,6 @@ chainring_unit(test tests/node/serve tests/node/keys tests/node/transaction)
 chainring_unit(test tests/coordinator/state tests/coordinator/group tests/coordinator/requests tests/coordinator/status)
 chainring_unit(test tests/router/operation tests/router/export tests/router/peer tests/router/route
   tests/router/sentinel tests/router/waiting)
-chainring_unit(test tests/cli tests/cli/config tests/cli/console tests/cli/host tests/cli/page tests/cli/up)
-chainring_unit(test tests/cli/commands tests/cli/cluster tests/cli/lock tests/cli/transfer tests/cli/users
-  tests/cli/workers)
+chainring_unit(test tests/cli tests/cli/console tests/cli/server/config tests/cli/server/dashboard tests/cli/server/host
+  tests/cli/server/parent tests/cli/supervisor tests/cli/supervisor/up tests/cli/supervisor/workers)
+chainring_unit(test tests/cli/commands tests/cli/client tests/cli/lock tests/cli/transfer tests/cli/users)

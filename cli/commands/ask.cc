@@ -7,9 +7,9 @@
 
 #include "base/text.h"
 #include "base/utf8.h"
-#include "cli/cluster/options.h"
-#include "cli/cluster/ring_connection.h"
-#include "cli/console/command_error.h"
+#include "client/options.h"
+#include "client/ring_connection.h"
+#include "console/command_error.h"
 
 namespace chainring::cli {
 namespace {
@@ -32,51 +32,54 @@ bool is_about_users(const std::vector<std::string>& words) {
 
 }  // namespace
 
-std::string reply_lines(const RedisReply& reply, bool escapes) {
-  if (reply.kind == RedisReply::Kind::integer) return concat(reply.integer, '\n');
-  if (reply.kind != RedisReply::Kind::list) return escapes ? escaped_lines(reply.text) : concat(reply.text, '\n');
+std::string reply_lines(const client::RedisReply& reply, bool escapes) {
+  if (reply.kind == client::RedisReply::Kind::integer) return concat(reply.integer, '\n');
+  if (reply.kind != client::RedisReply::Kind::list)
+    return escapes ? escaped_lines(reply.text) : concat(reply.text, '\n');
   std::string lines;
-  for (const RedisReply& element : reply.elements) lines += reply_lines(element, escapes);
+  for (const client::RedisReply& element : reply.elements) lines += reply_lines(element, escapes);
   return lines;
 }
 
 int run_ask(const AskCommand& command) {
-  Result<FoundCluster> found = is_about_users(command.words) ? find_cluster_for_users(command) : find_cluster(command);
-  if (!found) return fail_command("ask", found.status().message());
+  Result<client::FoundCluster> found =
+      is_about_users(command.words) ? client::find_cluster_for_users(command) : client::find_cluster(command);
+  if (!found) return console::fail_command("ask", found.status().message());
   found->endpoint.db = command.db;
-  RingConnection cluster(found->endpoint, found->origin);
-  const Result<RedisReply> reply = cluster.command(command.words, command.timeout_seconds * kMillisPerSecond);
+  client::RingConnection cluster(found->endpoint, found->origin);
+  const Result<client::RedisReply> reply = cluster.command(command.words, command.timeout_seconds * kMillisPerSecond);
   if (!reply) {
     // The advice for other errors is about RING commands.
     const std::string_view message = reply.status().message();
     const bool is_plain = reply.status().is(ErrorKind::unknown_command, ErrorKind::cluster_down, ErrorKind::timeout);
-    return fail_command("ask", is_plain ? std::string(message) : cluster.explain(reply.status()));
+    return console::fail_command("ask", is_plain ? std::string(message) : cluster.explain(reply.status()));
   }
   const std::string lines = reply_lines(*reply, ::isatty(STDOUT_FILENO) == 1);
   const bool is_written = std::fwrite(lines.data(), 1, lines.size(), stdout) == lines.size();
-  return is_written && std::fflush(stdout) == 0 ? kDone : fail_command("ask", "cannot write to standard output");
+  return is_written && std::fflush(stdout) == 0 ? console::kDone
+                                                : console::fail_command("ask", "cannot write to standard output");
 }
 
 namespace {
 
 class AskParser {
  public:
-  explicit AskParser(CommandBuilder app);
+  explicit AskParser(console::CommandBuilder app);
 
   // Keeps the words of the Redis command, and returns the arguments before them. CLI11 must not see the words, because
   // it takes -@all for an option and [a] for a list.
   [[nodiscard]] std::vector<std::string> take_arguments(std::vector<std::string> arguments);
 
-  [[nodiscard]] Result<Invocation> invocation() const;
+  [[nodiscard]] Result<console::Invocation> invocation() const;
 
  private:
-  CommandBuilder app_;
+  console::CommandBuilder app_;
   AskCommand command_;
 };
 
-AskParser::AskParser(CommandBuilder app) : app_(app) {
+AskParser::AskParser(console::CommandBuilder app) : app_(app) {
   constexpr int kTimeoutSecondsMax = 86400;
-  add_cluster_options(app, command_);
+  client::add_cluster_options(app, command_);
   app.add_option("--db", command_.db, "The number of the database. [0]").type_name("N");
   app.add_option("--timeout", command_.timeout_seconds, "How long to wait for the reply. [60]")
       .type_name("SECONDS")
@@ -101,15 +104,15 @@ std::vector<std::string> AskParser::take_arguments(std::vector<std::string> argu
   return arguments;
 }
 
-Result<Invocation> AskParser::invocation() const {
-  if (!command_.words.empty()) return Invocation(command_, run_ask);
+Result<console::Invocation> AskParser::invocation() const {
+  if (!command_.words.empty()) return console::Invocation(command_, run_ask);
   return Status(ErrorCode::invalid_argument,
                 "a command is required, as in: chainring ask ACL LIST\ntry: chainring ask --help");
 }
 
 }  // namespace
 
-CommandParser define_ask(CommandBuilder app) {
+console::CommandParser define_ask(console::CommandBuilder app) {
   app.description("Send one Redis command to the cluster, and print the reply.");
   return parser_of<AskParser>(app);
 }

@@ -4,24 +4,24 @@
 #include <string>
 #include <vector>
 
-#include "cli/cluster/find_cluster.h"
-#include "cli/cluster/redis_client.h"
-#include "cli/console/command.h"
+#include "client/find_cluster.h"
+#include "client/redis_client.h"
+#include "console/command.h"
 
 namespace chainring::cli {
 
-struct AskCommand : ClusterOptions {
+struct AskCommand : client::ClusterOptions {
   std::vector<std::string> words;  // a Redis command and its arguments; not empty
   int db = 0;
   int64_t timeout_seconds = 60;
 };
 
 // One line for each element; nil is an empty line. With `escapes`, control characters cannot reach a terminal. Pure.
-[[nodiscard]] std::string reply_lines(const RedisReply& reply, bool escapes);
+[[nodiscard]] std::string reply_lines(const client::RedisReply& reply, bool escapes);
 
 // Returns the exit status.
 [[nodiscard]] int run_ask(const AskCommand& command);
 
-[[nodiscard]] CommandParser define_ask(CommandBuilder app);
+[[nodiscard]] console::CommandParser define_ask(console::CommandBuilder app);
 
 }  // namespace chainring::cli

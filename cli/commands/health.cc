@@ -8,13 +8,13 @@
 
 #include "base/text.h"
 #include "base/utf8.h"
-#include "cli/cluster/redis_client.h"
-#include "cli/cluster/up_report.h"
-#include "cli/config/environment.h"
-#include "cli/console/print.h"
-#include "cli/host/system.h"
-#include "cli/up/cluster_plan.h"
+#include "client/redis_client.h"
+#include "client/up_report.h"
+#include "console/print.h"
 #include "io/real_clock.h"
+#include "server/config/environment.h"
+#include "server/host/system.h"
+#include "supervisor/up/cluster_plan.h"
 
 namespace chainring::cli {
 namespace {
@@ -30,7 +30,7 @@ struct ProbeAnswer {
 // The error is `unavailable` if no connection could be made, and otherwise `outcome_unknown`.
 Result<std::string> fetch_probe(const Address& address, std::string_view path,
                                 const std::optional<io::TlsClientOptions>& tls) {
-  Result<RedisClient> connection = RedisClient::open(address, tls, kProbeTimeout);
+  Result<client::RedisClient> connection = client::RedisClient::open(address, tls, kProbeTimeout);
   if (!connection) return connection.status();
   const std::string request = concat("GET ", path, " HTTP/1.0\r\n\r\n");
   std::string_view unsent = request;
@@ -39,7 +39,7 @@ Result<std::string> fetch_probe(const Address& address, std::string_view path,
   // A Redis port answers with an error, and keeps the connection open.
   while (response.size() < kProbeResponseBytesMax && (response.empty() || response.starts_with('H'))) {
     const Millis left = (deadline - io::read_mono()) / kMicrosPerMilli;
-    if (left <= 0) return no_answer_in_time();
+    if (left <= 0) return client::no_answer_in_time();
     if (!connection->exchange(unsent, response, left)) break;  // the server closes the connection after its response
   }
   return response;
@@ -63,13 +63,13 @@ Result<ProbeAnswer> ask_probe(const Address& address, std::string_view path) {
 int ask_one_port(const Address& address, std::string_view path) {
   const Result<ProbeAnswer> answer = ask_probe(address, path);
   if (answer) {
-    print_now(concat(answer->text, '\n'));
+    console::print_now(concat(answer->text, '\n'));
   } else if (answer.status().code() == ErrorCode::unavailable) {
-    print_now(concat(answer.status().message(), '\n'));
+    console::print_now(concat(answer.status().message(), '\n'));
   } else {
-    print_now(concat(address.host, ':', address.port, ": ", answer.status().message(), '\n'));
+    console::print_now(concat(address.host, ':', address.port, ": ", answer.status().message(), '\n'));
   }
-  return answer && answer->is_ok ? kDone : kFailed;
+  return answer && answer->is_ok ? console::kDone : console::kFailed;
 }
 
 // A container runs one role, and `up` or a host may run all three.
@@ -81,22 +81,22 @@ int ask_default_ports(const std::string& host, std::string_view path) {
     if (!answer && answer.status().code() == ErrorCode::unavailable) continue;
     ++answered;
     all_ok = all_ok && answer && answer->is_ok;
-    print_now(concat(role_name(role), ": ", answer ? answer->text : answer.status().message(), '\n'));
+    console::print_now(concat(server::role_name(role), ": ", answer ? answer->text : answer.status().message(), '\n'));
   }
   if (answered == 0) {
-    print_now(concat("no process listens on a default HTTP port of ", host, "; give --host or --http-port\n"));
+    console::print_now(concat("no process listens on a default HTTP port of ", host, "; give --host or --http-port\n"));
   }
-  return answered > 0 && all_ok ? kDone : kFailed;
+  return answered > 0 && all_ok ? console::kDone : console::kFailed;
 }
 
 // The clients of `up` need its router, so the answers of the other processes must not stand in for that one.
 std::optional<uint16_t> http_port_of_up() {
-  const Result<std::string> directory = setting_in_environment(Setting::dir);
+  const Result<std::string> directory = server::setting_in_environment(Setting::dir);
   if (!directory || directory->empty()) return std::nullopt;
-  const std::string file = shape_path(*directory);
-  const Result<std::string> text = read_file(file);
+  const std::string file = client::shape_path(*directory);
+  const Result<std::string> text = server::read_file(file);
   if (!text) return std::nullopt;
-  const Result<ClusterShape> shape = shape_from_toml(*text, file);
+  const Result<supervisor::ClusterShape> shape = supervisor::shape_from_toml(*text, file);
   return shape ? std::optional(static_cast<uint16_t>(shape->port + kHttpPortOffset)) : std::nullopt;
 }
 
@@ -113,9 +113,9 @@ namespace {
 
 class HealthParser {
  public:
-  explicit HealthParser(CommandBuilder app);
+  explicit HealthParser(console::CommandBuilder app);
 
-  [[nodiscard]] Result<Invocation> invocation() const;
+  [[nodiscard]] Result<console::Invocation> invocation() const;
 
  private:
   std::string probe_ = "ready";
@@ -124,13 +124,13 @@ class HealthParser {
 
 // The variable may also be `auto` or `none`.
 std::optional<uint16_t> http_port_of_environment() {
-  const std::string text = read_variable("CHAINRING_HTTP_PORT").value_or("");
+  const std::string text = server::read_variable("CHAINRING_HTTP_PORT").value_or("");
   uint16_t port = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), port);
   return error == std::errc() && end == text.data() + text.size() && port != 0 ? std::optional(port) : std::nullopt;
 }
 
-HealthParser::HealthParser(CommandBuilder app) {
+HealthParser::HealthParser(console::CommandBuilder app) {
   app.add_option("PROBE", probe_, "live asks /livez, ready asks /readyz, and serving asks /healthz. [ready]")
       .type_name("live|ready|serving");
   app.add_option("--host", command_.host, "The address of the process. [127.0.0.1]").type_name("HOST");
@@ -141,13 +141,13 @@ HealthParser::HealthParser(CommandBuilder app) {
       "The exit status is 0 if the answer is ok, and otherwise 1. No password is needed.");
 }
 
-Result<Invocation> HealthParser::invocation() const {
+Result<console::Invocation> HealthParser::invocation() const {
   HealthCommand command = command_;
   if (!command.http_port) command.http_port = http_port_of_environment();
   if (probe_ == "live") command.path = "/livez";
   if (probe_ == "ready") command.path = "/readyz";
   if (probe_ == "serving") command.path = "/healthz";
-  if (!command.path.empty()) return Invocation(std::move(command), run_health);
+  if (!command.path.empty()) return console::Invocation(std::move(command), run_health);
   return Status(ErrorCode::invalid_argument, concat("'", printable(probe_),
                                                     "' is not a probe: use live, ready or serving\n"
                                                     "try: chainring health --help"));
@@ -155,7 +155,7 @@ Result<Invocation> HealthParser::invocation() const {
 
 }  // namespace
 
-CommandParser define_health(CommandBuilder app) {
+console::CommandParser define_health(console::CommandBuilder app) {
   app.description("Ask a process whether it is alive, ready or serving.");
   return parser_of<HealthParser>(app);
 }

@@ -3,7 +3,7 @@
 
 #include <optional>
 #include <string>
-#include "cli/console/command.h"
+#include "console/command.h"
 
 namespace chainring::cli {
 
@@ -16,6 +16,6 @@ struct HealthCommand {
 // Returns the exit status, which is kDone only if every process that was asked has answered with status 200.
 [[nodiscard]] int run_health(const HealthCommand& command);
 
-[[nodiscard]] CommandParser define_health(CommandBuilder app);
+[[nodiscard]] console::CommandParser define_health(console::CommandBuilder app);
 
 }  // namespace chainring::cli

@@ -5,14 +5,14 @@
 #include "base/bytes.h"
 #include "base/settings/worker_name.h"
 #include "base/text.h"
-#include "cli/cluster/coordinator_survey.h"
-#include "cli/cluster/options.h"
-#include "cli/cluster/recovery_report.h"
-#include "cli/cluster/ring_connection.h"
-#include "cli/console/command_error.h"
-#include "cli/console/confirm.h"
-#include "cli/console/interrupt.h"
-#include "cli/console/print.h"
+#include "client/coordinator_survey.h"
+#include "client/options.h"
+#include "client/recovery_report.h"
+#include "client/ring_connection.h"
+#include "console/command_error.h"
+#include "console/confirm.h"
+#include "console/interrupt.h"
+#include "console/print.h"
 #include "io/real_clock.h"
 #include "protocol/wire/frame.h"
 #include "protocol/wire/messages.h"
@@ -25,7 +25,7 @@ constexpr Micros kRecoverPollInterval = kMicrosPerSecond / 4;
 constexpr Micros kLeaderTimeout = 20 * kMicrosPerSecond;   // until the new coordinators have a leader
 constexpr Micros kFoundedTimeout = 30 * kMicrosPerSecond;  // in addition to one lease
 
-int recover_failed(std::string_view why) { return fail_command("recover", why); }
+int recover_failed(std::string_view why) { return console::fail_command("recover", why); }
 
 std::vector<std::string> recover_words(std::string_view verb, const std::vector<std::string>& statements) {
   std::vector<std::string> words{"RECOVER", std::string(verb)};
@@ -48,7 +48,7 @@ void add_workers(Settings::NamedAddress at, std::string_view bytes, std::vector<
 
 class Recover {
  public:
-  Recover(const RecoverCommand& command, RedisEndpoint login) : command_(command), login_(std::move(login)) {
+  Recover(const RecoverCommand& command, client::RedisEndpoint login) : command_(command), login_(std::move(login)) {
     for (const Settings::NamedAddress& at : command.coordinators) {
       rings_.emplace_back(login_.at(at.host, at.port));
     }
@@ -59,17 +59,18 @@ class Recover {
     if (statements_.empty()) return recover_failed("none of these nodes answers: there is nothing to recover from");
     const Result<std::string> json = ask_leader(recover_words("PLAN", statements_));
     if (!json) return recover_failed(json.status().message());
-    const Result<RecoveryReport> plan = parse_recovery(*json);
+    const Result<client::RecoveryReport> plan = client::parse_recovery(*json);
     if (!plan) return recover_failed(plan.status().message());
-    print_now(to_text(*plan));
+    console::print_now(client::to_text(*plan));
     if (plan->uncovered_slots > 0 && !command_.accept_loss) {
       return recover_failed(
           "add the nodes that hold these slots to --nodes, or recover anyway with --accept-loss; the slots then wait "
           "for one of their nodes, or for `chainring serve-empty`");
     }
-    print_now(
+    console::print_now(
         "All old coordinators must be stopped permanently, including any that are only cut off from the network.\n");
-    if (!command_.yes && !confirm("Bootstrap the new coordinators?")) return recover_failed("nothing was done");
+    if (!command_.yes && !console::confirm("Bootstrap the new coordinators?"))
+      return recover_failed("nothing was done");
     return found_generation(*plan);
   }
 
@@ -80,16 +81,18 @@ class Recover {
     for (size_t next = 0; next < nodes.size();) {
       const Settings::NamedAddress at = nodes[next++];  // a copy, because the list grows
       const std::string where = concat(at.host, ':', at.port);
-      Result<RedisClient> client = RedisClient::connect(login_.at(at.host, at.port), kRecoverReplyTimeout);
-      const Result<RedisReply> answer =
-          client ? client->command({"RING", "TABLE"}) : Result<RedisReply>(client.status());
+      Result<client::RedisClient> client =
+          client::RedisClient::connect(login_.at(at.host, at.port), kRecoverReplyTimeout);
+      const Result<client::RedisReply> answer =
+          client ? client->command({"RING", "TABLE"}) : Result<client::RedisReply>(client.status());
       if (answer) {
         statements_.push_back(without_repeated_users(answer->text));
         add_workers(at, answer->text, nodes);
       } else if (answer.status().is(ErrorKind::no_permission)) {
         return {ErrorCode::permission_denied, concat("node at ", where, ": ", answer.status().message())};
       } else {
-        print_now(concat("node at ", where, " does not answer: ", without_error_code(answer.status().message()), '\n'));
+        console::print_now(concat("node at ", where,
+                                  " does not answer: ", console::without_error_code(answer.status().message()), '\n'));
       }
     }
     return {};
@@ -114,12 +117,12 @@ class Recover {
     Status last;
     std::string awaited;
     do {
-      for (RingConnection& ring : rings_) {
+      for (client::RingConnection& ring : rings_) {
         Result<std::string> answer = ring.ask(words);
         if (answer || answer.status().code() == ErrorCode::invalid_argument) return answer;
         last = answer.status();
       }
-      if (std::string waits = awaited_founders(); waits != awaited) print_now(awaited = std::move(waits));
+      if (std::string waits = awaited_founders(); waits != awaited) console::print_now(awaited = std::move(waits));
     } while (io::read_mono() < end && interrupts_.wait(kRecoverPollInterval));
     if (!awaited.empty()) return Status(last.code(), "the new coordinators have not formed their Raft group yet");
     return Status(last.code(), concat("the new coordinators have no leader; have they all been started, with empty ",
@@ -128,15 +131,15 @@ class Recover {
 
   // Whom the new coordinators wait for, as text.
   std::string awaited_founders() const {
-    std::vector<SurveyedCoordinator> coordinators;
+    std::vector<client::SurveyedCoordinator> coordinators;
     for (const Settings::NamedAddress& at : command_.coordinators) {
       coordinators.push_back({at.name, login_.at(at.host, at.port), {}, {}});
     }
-    ask_coordinators(coordinators);
-    return awaited_text(coordinators);
+    client::ask_coordinators(coordinators);
+    return client::awaited_text(coordinators);
   }
 
-  int found_generation(const RecoveryReport& plan) {
+  int found_generation(const client::RecoveryReport& plan) {
     const Result<std::string> answer =
         ask_leader(recover_words(command_.accept_loss ? "FOUND-ANYWAY" : "FOUND", statements_));
     const bool open = !answer && answer.status().code() == ErrorCode::outcome_unknown;
@@ -147,25 +150,27 @@ class Recover {
         return recover_failed("it is not known whether the recovery succeeded; see `chainring status`");
       }
     }
-    print_now(concat("generation ", plan.generation,
-                     " is bootstrapped; `chainring status` shows when all slots are served\n"));
-    if (std::ranges::any_of(plan.stated, [](const RecoveryReport::Node& node) { return node.from_disk.has_value(); }))
-      print_now("some nodes have restarted: if slots stand still, `chainring serve-older` loads them from the logs\n");
-    return kDone;
+    console::print_now(concat("generation ", plan.generation,
+                              " is bootstrapped; `chainring status` shows when all slots are served\n"));
+    if (std::ranges::any_of(plan.stated,
+                            [](const client::RecoveryReport::Node& node) { return node.from_disk.has_value(); }))
+      console::print_now(
+          "some nodes have restarted: if slots stand still, `chainring serve-older` loads them from the logs\n");
+    return console::kDone;
   }
 
-  bool is_founded(const RecoveryReport& plan) {
-    for (RingConnection& ring : rings_) {
-      const Result<StatusReport> report = ring.status();
+  bool is_founded(const client::RecoveryReport& plan) {
+    for (client::RingConnection& ring : rings_) {
+      const Result<client::StatusReport> report = ring.status();
       if (report && report->generation == plan.generation && report->cluster_id == plan.cluster_id) return true;
     }
     return false;
   }
 
   const RecoverCommand& command_;
-  const RedisEndpoint login_;
-  Interrupts interrupts_;
-  std::vector<RingConnection> rings_;
+  const client::RedisEndpoint login_;
+  console::Interrupts interrupts_;
+  std::vector<client::RingConnection> rings_;
   std::vector<std::string> statements_;
   uint64_t users_revision_ = 0;  // of the newest list among the statements
 };
@@ -173,7 +178,7 @@ class Recover {
 }  // namespace
 
 int run_recover(const RecoverCommand& command) {
-  Result<RedisEndpoint> login = find_login(command);
+  Result<client::RedisEndpoint> login = client::find_login(command);
   if (!login) return recover_failed(login.status().message());
   return Recover(command, *std::move(login)).run();
 }
@@ -193,14 +198,14 @@ Result<std::vector<Settings::NamedAddress>> parse_addresses(std::string_view opt
 
 class RecoverParser {
  public:
-  explicit RecoverParser(CommandBuilder app) {
+  explicit RecoverParser(console::CommandBuilder app) {
     app.add_option("--nodes", nodes_, "The addresses of all nodes that are running.")
         .type_name("HOST:PORT,...")
         .required();
     app.add_option("--coordinators", coordinators_, "The names and addresses of the new coordinators.")
         .type_name("NAME=HOST:PORT,...")
         .required();
-    add_login_options(app, command_);
+    client::add_login_options(app, command_);
     app.add_flag("--accept-loss", command_.accept_loss, "Recover even if some slots are on none of these nodes.");
     app.add_flag("--yes", command_.yes, "Do not ask for confirmation.");
     app.footer(
@@ -211,14 +216,14 @@ class RecoverParser {
         "See docs/operations/recovery.md.");
   }
 
-  [[nodiscard]] Result<Invocation> invocation() {
+  [[nodiscard]] Result<console::Invocation> invocation() {
     const auto nodes = parse_addresses("--nodes", nodes_);
     if (!nodes) return nodes.status();
     const auto coordinators = parse_addresses("--coordinators", coordinators_);
     if (!coordinators) return coordinators.status();
     command_.nodes = *nodes;
     command_.coordinators = *coordinators;
-    return Invocation(command_, run_recover);
+    return console::Invocation(command_, run_recover);
   }
 
  private:
@@ -228,7 +233,7 @@ class RecoverParser {
 
 }  // namespace
 
-CommandParser define_recover(CommandBuilder app) {
+console::CommandParser define_recover(console::CommandBuilder app) {
   app.description("Bootstrap new coordinators from the nodes, after the old ones are lost.");
   return parser_of<RecoverParser>(app);
 }

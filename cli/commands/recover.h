@@ -3,12 +3,12 @@
 
 #include <vector>
 #include "base/settings/settings.h"
-#include "cli/cluster/find_cluster.h"
-#include "cli/console/command.h"
+#include "client/find_cluster.h"
+#include "console/command.h"
 
 namespace chainring::cli {
 
-struct RecoverCommand : LoginOptions {
+struct RecoverCommand : client::LoginOptions {
   std::vector<Settings::NamedAddress> nodes;         // the living nodes, whose tables are read
   std::vector<Settings::NamedAddress> coordinators;  // new ones, with empty directories
   bool accept_loss = false;                          // go on although none of the nodes holds some of the slots
@@ -18,6 +18,6 @@ struct RecoverCommand : LoginOptions {
 // Returns the exit status.
 [[nodiscard]] int run_recover(const RecoverCommand& command);
 
-[[nodiscard]] CommandParser define_recover(CommandBuilder app);
+[[nodiscard]] console::CommandParser define_recover(console::CommandBuilder app);
 
 }  // namespace chainring::cli

@@ -4,16 +4,16 @@
 #include <utility>
 
 #include "base/text.h"
-#include "cli/cluster/control_socket.h"
-#include "cli/cluster/options.h"
-#include "cli/cluster/ring_connection.h"
-#include "cli/cluster/up_report.h"
 #include "cli/commands/reshard_text.h"
-#include "cli/console/command_error.h"
-#include "cli/console/interrupt.h"
-#include "cli/console/phrases.h"
-#include "cli/console/print.h"
-#include "cli/console/progress_display.h"
+#include "client/control_socket.h"
+#include "client/options.h"
+#include "client/ring_connection.h"
+#include "client/up_report.h"
+#include "console/command_error.h"
+#include "console/interrupt.h"
+#include "console/phrases.h"
+#include "console/print.h"
+#include "console/progress_display.h"
 #include "io/real_clock.h"
 
 namespace chainring::cli {
@@ -26,27 +26,27 @@ constexpr Micros kSilenceMax = 60 * kMicrosPerSecond;  // while watching
 constexpr Micros kRegisterTimeout = 30 * kMicrosPerSecond;
 constexpr Micros kNodeRemovalTimeout = 20 * kMicrosPerSecond;
 
-void print_note(std::string_view text) { print_error("reshard", text); }
-int fail(std::string_view text) { return fail_command("reshard", text); }
+void print_note(std::string_view text) { console::print_error("reshard", text); }
+int fail(std::string_view text) { return console::fail_command("reshard", text); }
 
 bool contains(const auto& list, const auto& item) { return std::find(list.begin(), list.end(), item) != list.end(); }
 
 // How many copies every slot has. 0: not known.
-int64_t copies_held(const StatusReport& report) {
+int64_t copies_held(const client::StatusReport& report) {
   size_t fewest = SIZE_MAX;
   for (const auto& range : report.ranges) fewest = std::min(fewest, range.chain.size());
   return fewest == SIZE_MAX ? 0 : static_cast<int64_t>(fewest);
 }
 
-std::string outcome_text(const RingChange& change, int64_t held) {
+std::string outcome_text(const client::RingChange& change, int64_t held) {
   switch (change.kind) {
-    case RingChange::Kind::add:
+    case client::RingChange::Kind::add:
       return concat(change.name, " is in the ring");
-    case RingChange::Kind::remove:
+    case client::RingChange::Kind::remove:
       return concat(change.name, " is out of the ring");
-    case RingChange::Kind::weight:
+    case client::RingChange::Kind::weight:
       return concat(change.name, " has the weight ", change.number);
-    case RingChange::Kind::copies:
+    case client::RingChange::Kind::copies:
       break;
   }
   if (held > 0 && held < change.number)
@@ -56,7 +56,7 @@ std::string outcome_text(const RingChange& change, int64_t held) {
 
 class Reshard {
  public:
-  Reshard(const ReshardCommand& command, FoundCluster found)
+  Reshard(const ReshardCommand& command, client::FoundCluster found)
       : command_(command), up_(std::move(found.up)), ring_(std::move(found.endpoint), std::move(found.origin)) {}
 
   int run() {
@@ -81,14 +81,14 @@ class Reshard {
   // Why follow() returned.
   enum class End { idle, ended, unseen, interrupted, failed };
 
-  int change(RingChange change) {
-    if (change.kind == RingChange::Kind::add && change.name.empty()) {
+  int change(client::RingChange change) {
+    if (change.kind == client::RingChange::Kind::add && change.name.empty()) {
       const int named = choose_node_to_add(change);
-      if (named != kDone) return named;
-    } else if (change.kind == RingChange::Kind::add && up_ && contains(up_->nodes, change.name)) {
+      if (named != console::kDone) return named;
+    } else if (change.kind == client::RingChange::Kind::add && up_ && contains(up_->nodes, change.name)) {
       if (Status kept = keep(change.name); !kept.ok()) return fail(kept.message());
     }
-    const bool stops = change.kind == RingChange::Kind::remove && up_ && contains(up_->nodes, change.name);
+    const bool stops = change.kind == client::RingChange::Kind::remove && up_ && contains(up_->nodes, change.name);
     if (Status sent = send(change); !sent.ok()) {
       const bool idle = stops && sent.code() == ErrorCode::invalid_argument && is_idle(change.name);
       if (!idle) return fail_asking(sent);  // an idle node has no slots, so it can be stopped at once
@@ -99,14 +99,14 @@ class Reshard {
       if (Status retired = retire(change.name); !retired.ok()) print_note(retired.message());
     }
     if (command_.no_wait) {
-      print_now(concat(change.text(), " has begun; `chainring reshard status --watch` shows the progress\n"));
-      return kDone;
+      console::print_now(concat(change.text(), " has begun; `chainring reshard status --watch` shows the progress\n"));
+      return console::kDone;
     }
     return finish(change, stops);
   }
 
-  int finish(const RingChange& change, bool stops) {
-    ChangeWatch watch(change, io::read_mono());
+  int finish(const client::RingChange& change, bool stops) {
+    client::ChangeWatch watch(change, io::read_mono());
     switch (follow(change.text(), &watch)) {
       case End::ended:
       case End::idle:
@@ -114,7 +114,7 @@ class Reshard {
       case End::unseen:
         return fail(concat(change.text(), " was accepted, but does not appear in the status; see `chainring status`"));
       default:
-        return kFailed;  // follow() has printed the reason
+        return console::kFailed;  // follow() has printed the reason
     }
     const Result<bool> done = in_effect(change);
     if (!done) return fail_asking(done.status());
@@ -123,31 +123,31 @@ class Reshard {
           concat(change.text(), " was rolled back, or replaced by another change; see `chainring reshard status`"));
     }
     // A leader that was elected during the change does not know its totals.
-    const bool known = is_part_of(change, last_.change);
-    const Result<StatusReport> report = ring_.status();
+    const bool known = client::is_part_of(change, last_.change);
+    const Result<client::StatusReport> report = ring_.status();
     const int64_t held = report ? copies_held(*report) : 0;
-    print_now(concat(outcome_text(change, held), known ? concat(": ", totals_text(last_)) : "", '\n'));
-    if (held > 0 && held < report->copies) print_now(concat(few_copies_text(held, report->copies), '\n'));
+    console::print_now(concat(outcome_text(change, held), known ? concat(": ", totals_text(last_)) : "", '\n'));
+    if (held > 0 && held < report->copies) console::print_now(concat(few_copies_text(held, report->copies), '\n'));
     if (stops) return await_stop(change.name);
-    if (change.kind == RingChange::Kind::remove) print_now("you can stop its process now\n");
-    return kDone;
+    if (change.kind == client::RingChange::Kind::remove) console::print_now("you can stop its process now\n");
+    return console::kDone;
   }
 
   // ---- nodes of `chainring up` -------------------------------------------------------------------------------------
 
   // Chooses the node to add: one that `up` runs and that is not in the ring, or else a new one.
-  int choose_node_to_add(RingChange& change) {
+  int choose_node_to_add(client::RingChange& change) {
     if (!up_) {
       print_note(
           concat("which node? Give the NAME of a node that has registered (`chainring status` lists them). To start a "
                  "new node, give the directory of a running `chainring up` with --dir; the cluster at ",
                  ring_.where(), " does not run in ", command_.directory));
-      return kUsedWrongly;
+      return console::kUsedWrongly;
     }
-    const Result<StatusReport> report = ring_.status();
+    const Result<client::StatusReport> report = ring_.status();
     if (!report) return fail_asking(report.status());
-    change.name = idle_node(*report, up_->nodes);
-    if (!change.name.empty() && keep(change.name).ok()) return kDone;
+    change.name = client::idle_node(*report, up_->nodes);
+    if (!change.name.empty() && keep(change.name).ok()) return console::kDone;
     const Result<std::string> added = ask_up({"NODE", "ADD"});
     if (!added) return fail(added.status().message());
     change.name = *added;
@@ -164,22 +164,23 @@ class Reshard {
       }
       if (!interrupts_.wait(kAskEvery)) return fail(concat(name, " is running, but was not added to the ring"));
     }
-    return kDone;
+    return console::kDone;
   }
 
   bool is_idle(const std::string& name) {
-    const Result<StatusReport> report = ring_.status();
-    return report && idle_node(*report, {name}) == name;
+    const Result<client::StatusReport> report = ring_.status();
+    return report && client::idle_node(*report, {name}) == name;
   }
 
   int await_stop(const std::string& name) {
     const Micros end = io::read_mono() + kNodeRemovalTimeout;
     for (;;) {
       const Result<std::string> answer = ask_up({"CLUSTER"});
-      const Result<UpReport> report = answer ? parse_up(*answer) : Result<UpReport>(answer.status());
+      const Result<client::UpReport> report =
+          answer ? client::parse_up(*answer) : Result<client::UpReport>(answer.status());
       if (report && !contains(report->nodes, name)) {
-        print_now(concat(name, " was stopped; the next `chainring up` will not start it\n"));
-        return kDone;
+        console::print_now(concat(name, " was stopped; the next `chainring up` will not start it\n"));
+        return console::kDone;
       }
       if (io::read_mono() > end)
         return fail(concat(name, " is out of the ring, but `chainring up` has not stopped it"));
@@ -193,17 +194,18 @@ class Reshard {
   Status keep(const std::string& name) { return ask_up({"NODE", "KEEP", name}).status(); }
 
   Result<std::string> ask_up(const std::vector<std::string>& words) {
-    Result<RedisClient> client = ControlSocket::connect(command_.directory, kUpTimeout);
-    const auto reply = client ? client->command(words) : Result<RedisReply>(client.status());
+    Result<client::RedisClient> client = client::ControlSocket::connect(command_.directory, kUpTimeout);
+    const auto reply = client ? client->command(words) : Result<client::RedisReply>(client.status());
     if (reply) return reply->text;
-    return Status(reply.status().code(), concat("`chainring up` says: ", without_error_code(reply.status().message())));
+    return Status(reply.status().code(),
+                  concat("`chainring up` says: ", console::without_error_code(reply.status().message())));
   }
 
   // ---- the ring ----------------------------------------------------------------------------------------------------
 
   // Sends the change until the ring has accepted or refused it. After an unknown outcome it first checks whether the
   // ring has accepted the change, and only then sends it again.
-  Status send(const RingChange& change) {
+  Status send(const client::RingChange& change) {
     const Micros end = io::read_mono() + kSendFor;
     bool maybe_taken = false;
     for (;;) {
@@ -223,27 +225,27 @@ class Reshard {
     }
   }
 
-  Result<bool> was_taken(const RingChange& change) {
-    const Result<ReshardReport> report = ring_.reshard();
+  Result<bool> was_taken(const client::RingChange& change) {
+    const Result<client::ReshardReport> report = ring_.reshard();
     if (!report) return report.status();
-    if (is_under_way(change, *report)) return true;
+    if (client::is_under_way(change, *report)) return true;
     return in_effect(change);
   }
 
-  Result<bool> in_effect(const RingChange& change) {
-    const Result<StatusReport> report = ring_.status();
+  Result<bool> in_effect(const client::RingChange& change) {
+    const Result<client::StatusReport> report = ring_.status();
     if (!report) return report.status();
-    return is_in_effect(change, *report);
+    return client::is_in_effect(change, *report);
   }
 
   // Shows the progress until nothing moves, or with a watch until its change has ended.
-  End follow(const std::string& label, ChangeWatch* watch) {
-    ProgressDisplay display;
+  End follow(const std::string& label, client::ChangeWatch* watch) {
+    console::ProgressDisplay display;
     RateMeter meter;
     bool pause_reported = false;
     Micros last_answer_at = io::read_mono();
     do {
-      const Result<ReshardReport> report = ring_.reshard();
+      const Result<client::ReshardReport> report = ring_.reshard();
       const Micros now = io::read_mono();
       if (!report) {
         if (report.status().code() == ErrorCode::invalid_argument)
@@ -254,20 +256,21 @@ class Reshard {
               concat("no answer from ", ring_.where(), " for ", duration_text(kSilenceMax),
                      "; the change continues when the coordinators are back; see `chainring reshard status --watch`"));
         }
-        display.show(concat(label, "  no answer (", without_error_code(report.status().message()), "); retrying"), now);
+        display.show(
+            concat(label, "  no answer (", console::without_error_code(report.status().message()), "); retrying"), now);
         continue;
       }
       last_answer_at = now;
-      if (watch == nullptr ? report->idle() : !is_under_way(watch->change(), *report)) {
+      if (watch == nullptr ? report->idle() : !client::is_under_way(watch->change(), *report)) {
         if (watch == nullptr) return End::idle;
         const auto asked = [&] {
           const Result<bool> done = in_effect(watch->change());
           return done && *done;
         };
-        const ChangeWatch::Verdict verdict = watch->evaluate(*report, now, asked);
-        last_ = report->last.value_or(ReshardReport::Last());
-        if (verdict == ChangeWatch::Verdict::ended) return End::ended;
-        if (verdict == ChangeWatch::Verdict::unseen) return End::unseen;
+        const client::ChangeWatch::Verdict verdict = watch->evaluate(*report, now, asked);
+        last_ = report->last.value_or(client::ReshardReport::Last());
+        if (verdict == client::ChangeWatch::Verdict::ended) return End::ended;
+        if (verdict == client::ChangeWatch::Verdict::unseen) return End::unseen;
         continue;
       }
       if (report->state == "paused" && !std::exchange(pause_reported, true)) {
@@ -283,7 +286,7 @@ class Reshard {
                          End::interrupted);
   }
 
-  static End end_with_note(ProgressDisplay& display, std::string_view message, End end = End::failed) {
+  static End end_with_note(console::ProgressDisplay& display, std::string_view message, End end = End::failed) {
     display.end();
     print_note(message);
     return end;
@@ -294,19 +297,20 @@ class Reshard {
   int send_and_print(const std::string& word, std::string_view done) {
     const Result<std::string> answer = ring_.ask({word});
     if (!answer) return fail_asking(answer.status());
-    print_now(concat(done, '\n'));
-    return kDone;
+    console::print_now(concat(done, '\n'));
+    return console::kDone;
   }
 
   int cancel() {
-    const Result<ReshardReport> before = ring_.reshard();
+    const Result<client::ReshardReport> before = ring_.reshard();
     if (!before) return fail_asking(before.status());
     if (before->idle()) return fail("no change is in progress");
     const Result<std::string> answer = ring_.ask({"CANCEL"});
     if (!answer) return fail_asking(answer.status());
-    if (!command_.no_wait && follow(concat("rolling back ", before->change), nullptr) != End::idle) return kFailed;
-    print_now(concat(before->change, command_.no_wait ? " is being rolled back\n" : " was rolled back\n"));
-    return kDone;
+    if (!command_.no_wait && follow(concat("rolling back ", before->change), nullptr) != End::idle)
+      return console::kFailed;
+    console::print_now(concat(before->change, command_.no_wait ? " is being rolled back\n" : " was rolled back\n"));
+    return console::kDone;
   }
 
   int plan() {
@@ -316,39 +320,39 @@ class Reshard {
     }
     const Result<std::string> json = ring_.ask(words);
     if (!json) return fail_asking(json.status());
-    if (command_.json) return print_now(concat(*json, '\n')), kDone;
-    const Result<PlanReport> plan = parse_plan(*json);
+    if (command_.json) return console::print_now(concat(*json, '\n')), console::kDone;
+    const Result<client::PlanReport> plan = client::parse_plan(*json);
     if (!plan) return fail(plan.status().message());
-    print_now(to_text(*plan));
-    return kDone;
+    console::print_now(to_text(*plan));
+    return console::kDone;
   }
 
   int status() {
     if (command_.watch) {
       const End end = follow("", nullptr);
-      if (end == End::idle) print_now("no slots are moving\n");
-      return end == End::idle || end == End::interrupted ? kDone : kFailed;
+      if (end == End::idle) console::print_now("no slots are moving\n");
+      return end == End::idle || end == End::interrupted ? console::kDone : console::kFailed;
     }
     const Result<std::string> json = ring_.ask({"RESHARD"});
     if (!json) return fail_asking(json.status());
-    if (command_.json) return print_now(concat(*json, '\n')), kDone;
-    const Result<ReshardReport> report = parse_reshard(*json);
+    if (command_.json) return console::print_now(concat(*json, '\n')), console::kDone;
+    const Result<client::ReshardReport> report = client::parse_reshard(*json);
     if (!report) return fail(report.status().message());
-    print_now(concat(reshard_text(*report), '\n'));
-    return kDone;
+    console::print_now(concat(reshard_text(*report), '\n'));
+    return console::kDone;
   }
 
   const ReshardCommand& command_;
-  Interrupts interrupts_;
-  const std::optional<UpReport> up_;
-  RingConnection ring_;
-  ReshardReport::Last last_;  // as reported when the change had ended
+  console::Interrupts interrupts_;
+  const std::optional<client::UpReport> up_;
+  client::RingConnection ring_;
+  client::ReshardReport::Last last_;  // as reported when the change had ended
 };
 
 }  // namespace
 
 int run_reshard(const ReshardCommand& command) {
-  Result<FoundCluster> found = find_cluster(command);
+  Result<client::FoundCluster> found = client::find_cluster(command);
   return found ? Reshard(command, *std::move(found)).run() : fail(found.status().message());
 }
 
@@ -356,29 +360,30 @@ namespace {
 
 class ReshardParser {
  public:
-  explicit ReshardParser(CommandBuilder app);
-  [[nodiscard]] Result<Invocation> invocation() const;
+  explicit ReshardParser(console::CommandBuilder app);
+  [[nodiscard]] Result<console::Invocation> invocation() const;
 
  private:
-  using Kind = RingChange::Kind;
+  using Kind = client::RingChange::Kind;
 
-  CommandBuilder add_verb(CommandBuilder app, const char* name, ReshardCommand::Verb verb, const char* doc);
-  void add_changes(CommandBuilder app, ReshardCommand::Verb verb);
+  console::CommandBuilder add_verb(console::CommandBuilder app, const char* name, ReshardCommand::Verb verb,
+                                   const char* doc);
+  void add_changes(console::CommandBuilder app, ReshardCommand::Verb verb);
 
   ReshardCommand command_;
   std::string name_;
   int64_t number_ = 0;
 };
 
-ReshardParser::ReshardParser(CommandBuilder app) {
+ReshardParser::ReshardParser(console::CommandBuilder app) {
   app.require_subcommand(1, 1);
   app.fallthrough();  // options may also follow the verb
-  add_cluster_options(app, command_);
+  client::add_cluster_options(app, command_);
   app.add_flag("--no-wait", command_.no_wait, "Exit as soon as the change has begun, without showing progress.");
   app.add_flag("--watch", command_.watch, "With status: keep showing the progress until the change is complete.");
   app.add_flag("--json", command_.json, "With plan or status: print JSON (see docs/status.md).");
   add_changes(app, ReshardCommand::Verb::change);
-  CommandBuilder plan =
+  console::CommandBuilder plan =
       add_verb(app, "plan", ReshardCommand::Verb::plan, "Show which slots a change would move, without moving them.");
   plan.require_subcommand(0, 1);
   plan.footer("Without a subcommand, this shows the plan of the change that is in progress or would come next.");
@@ -394,7 +399,7 @@ ReshardParser::ReshardParser(CommandBuilder app) {
       "Exit status: 0 on success, 1 if the change failed or is not complete, 2 for a usage error.");
 }
 
-Result<Invocation> ReshardParser::invocation() const {
+Result<console::Invocation> ReshardParser::invocation() const {
   using Verb = ReshardCommand::Verb;
   const Verb verb = command_.verb;
   const auto misplaced = [](const char* option) {
@@ -404,29 +409,29 @@ Result<Invocation> ReshardParser::invocation() const {
   if (command_.json && verb != Verb::plan && verb != Verb::status) return misplaced("--json");
   if (command_.watch && (verb != Verb::status || command_.json)) return misplaced("--watch");
   if (command_.no_wait && verb != Verb::change && verb != Verb::cancel) return misplaced("--no-wait");
-  return Invocation(command_, run_reshard);
+  return console::Invocation(command_, run_reshard);
 }
 
-CommandBuilder ReshardParser::add_verb(CommandBuilder app, const char* name, ReshardCommand::Verb verb,
-                                       const char* doc) {
+console::CommandBuilder ReshardParser::add_verb(console::CommandBuilder app, const char* name,
+                                                ReshardCommand::Verb verb, const char* doc) {
   return app.add_subcommand(name, doc).fallthrough().callback([this, verb] { command_.verb = verb; });
 }
 
-void ReshardParser::add_changes(CommandBuilder app, ReshardCommand::Verb verb) {
+void ReshardParser::add_changes(console::CommandBuilder app, ReshardCommand::Verb verb) {
   const auto add = [&](Kind kind, const char* name, const char* doc) {
     return app.add_subcommand(name, doc).fallthrough().callback([this, kind, verb] {
       command_.verb = verb;
-      command_.change = RingChange{kind, name_, number_};
+      command_.change = client::RingChange{kind, name_, number_};
     });
   };
-  CommandBuilder added = add(Kind::add, "add", "Give slots to a node that has registered.");
-  OptionBuilder name =
+  console::CommandBuilder added = add(Kind::add, "add", "Give slots to a node that has registered.");
+  console::OptionBuilder name =
       added.add_option("NAME", name_, "The name of the node. [a new node, which `chainring up` starts]");
   if (verb == ReshardCommand::Verb::plan) name.required();
   add(Kind::remove, "remove", "Move all slots off a node. Under `chainring up`, the node is then stopped.")
       .add_option("NAME", name_, "The name of the node.")
       .required();
-  CommandBuilder weight = add(Kind::weight, "weight", "Change a node's share of the slots.");
+  console::CommandBuilder weight = add(Kind::weight, "weight", "Change a node's share of the slots.");
   weight.add_option("NAME", name_, "The name of the node.").required();
   weight.add_option("N", number_, "The new weight. Nodes have the weight 100 by default.")
       .required()
@@ -439,7 +444,7 @@ void ReshardParser::add_changes(CommandBuilder app, ReshardCommand::Verb verb) {
 
 }  // namespace
 
-CommandParser define_reshard(CommandBuilder app) {
+console::CommandParser define_reshard(console::CommandBuilder app) {
   app.description("Add or remove nodes, or change weights or the number of copies.");
   return parser_of<ReshardParser>(app);
 }

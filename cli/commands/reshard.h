@@ -2,17 +2,17 @@
 #pragma once
 
 #include <optional>
-#include "cli/cluster/find_cluster.h"
-#include "cli/cluster/ring_change.h"
-#include "cli/console/command.h"
+#include "client/find_cluster.h"
+#include "client/ring_change.h"
+#include "console/command.h"
 
 namespace chainring::cli {
 
-struct ReshardCommand : ClusterOptions {
+struct ReshardCommand : client::ClusterOptions {
   enum class Verb { change, plan, pause, resume, cancel, status };
   Verb verb = Verb::status;
   // For `change`, and for a `plan` of a named change. When a node is added without a name, `chainring up` chooses it.
-  std::optional<RingChange> change;
+  std::optional<client::RingChange> change;
   bool json = false;
   bool watch = false;
   bool no_wait = false;
@@ -21,6 +21,6 @@ struct ReshardCommand : ClusterOptions {
 // Returns the exit status.
 [[nodiscard]] int run_reshard(const ReshardCommand& command);
 
-[[nodiscard]] CommandParser define_reshard(CommandBuilder app);
+[[nodiscard]] console::CommandParser define_reshard(console::CommandBuilder app);
 
 }  // namespace chainring::cli

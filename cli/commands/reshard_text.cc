@@ -2,7 +2,7 @@
 
 #include "base/text.h"
 #include "base/text_table.h"
-#include "cli/console/phrases.h"
+#include "console/phrases.h"
 
 namespace chainring::cli {
 namespace {
@@ -16,7 +16,7 @@ std::string change_text(int64_t before, int64_t after) {
 
 }  // namespace
 
-std::string totals_text(const ReshardReport::Last& totals) {
+std::string totals_text(const client::ReshardReport::Last& totals) {
   const bool counted = totals.bytes_copied.has_value();
   return concat(quantity_text(totals.slots, "slot"), " changed",
                 counted ? concat(", ", bytes_text(*totals.bytes_copied), " copied") : "", " in ",
@@ -28,7 +28,7 @@ std::string few_copies_text(int64_t held, int64_t wanted) {
                 ": the ring has too few nodes. Add one with `chainring reshard add`");
 }
 
-std::string to_text(const PlanReport& plan) {
+std::string to_text(const client::PlanReport& plan) {
   TextTable table({"NODE", "WEIGHT", "SLOTS", "HEAD OF", "RECEIVES", "GIVES"});
   for (const auto& member : plan.members) {
     table.add({member.name, concat(member.weight), change_text(member.slots_before, member.slots_after),

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "base/quantity.h"
-#include "cli/cluster/status_report.h"
+#include "client/status_report.h"
 #include "coordinator/report/progress.h"
 
 namespace chainring::cli {
@@ -13,10 +13,10 @@ namespace chainring::cli {
 using coordinator::RateMeter;
 
 // The totals of a finished change: "8192 slots changed, 41.2 MB copied in 0.8 s".
-[[nodiscard]] std::string totals_text(const ReshardReport::Last& totals);
+[[nodiscard]] std::string totals_text(const client::ReshardReport::Last& totals);
 
 // Says that slots have fewer copies than are wanted.
 [[nodiscard]] std::string few_copies_text(int64_t held, int64_t wanted);
-[[nodiscard]] std::string to_text(const PlanReport& plan);
+[[nodiscard]] std::string to_text(const client::PlanReport& plan);
 
 }  // namespace chainring::cli

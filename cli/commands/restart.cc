@@ -7,15 +7,15 @@
 #include "base/ids.h"
 #include "base/text.h"
 #include "base/utf8.h"
-#include "cli/cluster/coordinator_survey.h"
-#include "cli/cluster/options.h"
-#include "cli/cluster/ring_connection.h"
 #include "cli/commands/restart_progress.h"
-#include "cli/console/command_error.h"
-#include "cli/console/confirm.h"
-#include "cli/console/interrupt.h"
-#include "cli/console/phrases.h"
-#include "cli/console/print.h"
+#include "client/coordinator_survey.h"
+#include "client/options.h"
+#include "client/ring_connection.h"
+#include "console/command_error.h"
+#include "console/confirm.h"
+#include "console/interrupt.h"
+#include "console/phrases.h"
+#include "console/print.h"
 #include "io/real_clock.h"
 
 namespace chainring::cli {
@@ -26,31 +26,31 @@ constexpr int kRestartTriesMax = 5;
 constexpr Millis kProcessInfoTimeout = 1000;
 constexpr Micros kRestartPollInterval = 100 * kMicrosPerMilli;
 
-int restart_failed(std::string_view why) { return fail_command("restart", why); }
+int restart_failed(std::string_view why) { return console::fail_command("restart", why); }
 
 class Restart {
  public:
-  Restart(const RestartCommand& command, const FoundCluster& found) : command_(command), found_(found) {
+  Restart(const RestartCommand& command, const client::FoundCluster& found) : command_(command), found_(found) {
     rings_.emplace_back(found.endpoint, found.origin);
   }
 
   int run() {
-    RingConnection& ring = rings_.front();
-    const Result<StatusReport> before = with_leader([&] { return ring.status(); });
+    client::RingConnection& ring = rings_.front();
+    const Result<client::StatusReport> before = with_leader([&] { return ring.status(); });
     if (!before) return restart_failed(ring.explain(before.status()));
     remember(*before);
-    print_now(concat("These processes will exit, and their service managers have to start them again: ",
-                     printable(titles_of(services_)),
-                     ".\nThe cluster serves no client while the nodes save and load their data.\n"));
-    if (!command_.yes && !confirm("Restart the whole cluster?")) return restart_failed("nothing was done");
+    console::print_now(concat("These processes will exit, and their service managers have to start them again: ",
+                              printable(titles_of(services_)),
+                              ".\nThe cluster serves no client while the nodes save and load their data.\n"));
+    if (!command_.yes && !console::confirm("Restart the whole cluster?")) return restart_failed("nothing was done");
     const Micros began_at = io::read_mono();
-    print_now("the nodes are saving their slots\n");
-    const Result<RedisReply> answer =
+    console::print_now("the nodes are saving their slots\n");
+    const Result<client::RedisReply> answer =
         with_leader([&] { return ring.command({"RING", "SHUTDOWN", "RESTART"}, kSavingTimeout); });
     if (answer) {
-      print_now("all slots are saved, and the processes are exiting\n");
+      console::print_now("all slots are saved, and the processes are exiting\n");
     } else if (answer.status().code() == ErrorCode::outcome_unknown) {
-      print_now("the reply was lost; waiting to see whether the processes restart\n");
+      console::print_now("the reply was lost; waiting to see whether the processes restart\n");
     } else if (answer.status().is(ErrorKind::wrong_arity)) {
       return restart_failed(
           "the running release does not have this command, so nothing was done; stop and start the processes as "
@@ -77,13 +77,13 @@ class Restart {
     std::vector<std::string_view> titles;
     titles.reserve(services.size());
     for (const RunningService& service : services) titles.push_back(service.title);
-    return join_with(", ", titles);
+    return console::join_with(", ", titles);
   }
 
   // The given router may come back with another wire version than the coordinators, so these are asked too.
-  void remember(const StatusReport& before) {
+  void remember(const client::StatusReport& before) {
     services_ = running_services(before);
-    for (const StatusReport::Coordinator& one : before.coordinators)
+    for (const client::StatusReport::Coordinator& one : before.coordinators)
       rings_.emplace_back(found_.endpoint.at(one.host, one.port));
     for (const RunningService& service : services_) {
       if (const Result<ProcessInfo> info = ask_process(service)) old_run_ids_[service.title] = info->run_id;
@@ -91,18 +91,19 @@ class Restart {
   }
 
   [[nodiscard]] Result<ProcessInfo> ask_process(const RunningService& service) const {
-    Result<RedisClient> client =
-        RedisClient::connect(found_.endpoint.at(service.host, service.port), kProcessInfoTimeout);
+    Result<client::RedisClient> client =
+        client::RedisClient::connect(found_.endpoint.at(service.host, service.port), kProcessInfoTimeout);
     if (!client) return client.status();
-    const Result<RedisReply> info = client->command({"INFO", "server", "chainring"});
+    const Result<client::RedisReply> info = client->command({"INFO", "server", "chainring"});
     if (!info) return info.status();
-    return ProcessInfo{info_field(info->text, "run_id"), info_field(info->text, "chainring_wire_version")};
+    return ProcessInfo{client::info_field(info->text, "run_id"),
+                       client::info_field(info->text, "chainring_wire_version")};
   }
 
   // Whoever has answered last is asked first.
-  std::optional<StatusReport> ask_status() {
+  std::optional<client::StatusReport> ask_status() {
     for (size_t left = rings_.size(); left > 0; --left) {
-      if (Result<StatusReport> report = rings_.front().status()) return *std::move(report);
+      if (Result<client::StatusReport> report = rings_.front().status()) return *std::move(report);
       rings_.splice(rings_.end(), rings_, rings_.begin());
     }
     return std::nullopt;
@@ -110,9 +111,9 @@ class Restart {
 
   // Saving and loading take as long as the data needs, so that time does not count.
   int await_return(Micros began_at) {
-    Interrupts interrupts;
+    console::Interrupts interrupts;
     const Micros patience = command_.timeout_seconds * kMicrosPerSecond;
-    std::optional<StatusReport> report;
+    std::optional<client::StatusReport> report;
     std::vector<RunningService> missing;
     std::string state;
     for (Micros end = io::read_mono() + patience; io::read_mono() < end;) {
@@ -121,7 +122,7 @@ class Restart {
       if (report && missing.empty() && report->slots.served == kSlotCount) return succeed(*report, began_at);
       if (report && (report->stop.state == "loading" || report->stop.state == "saving")) {
         if (std::exchange(state, report->stop.state) != report->stop.state)
-          print_now(concat(printable(report->stop.text), '\n'));
+          console::print_now(concat(printable(report->stop.text), '\n'));
         end = io::read_mono() + patience;
       }
       if (!interrupts.wait(kRestartPollInterval))
@@ -130,14 +131,14 @@ class Restart {
     return explain(report, missing);
   }
 
-  [[nodiscard]] int succeed(const StatusReport& report, Micros began_at) const {
-    print_now(concat("all processes have restarted with wire version ", report.wire_version,
-                     ", and all slots are served again after ", (io::read_mono() - began_at) / kMicrosPerMilli,
-                     " ms\n"));
-    return kDone;
+  [[nodiscard]] int succeed(const client::StatusReport& report, Micros began_at) const {
+    console::print_now(concat("all processes have restarted with wire version ", report.wire_version,
+                              ", and all slots are served again after ", (io::read_mono() - began_at) / kMicrosPerMilli,
+                              " ms\n"));
+    return console::kDone;
   }
 
-  int explain(const std::optional<StatusReport>& report, const std::vector<RunningService>& missing) {
+  int explain(const std::optional<client::StatusReport>& report, const std::vector<RunningService>& missing) {
     std::string text = concat("the restart is not complete after ", command_.timeout_seconds, " s");
     for (const RunningService& service : missing) {
       const int64_t wire_version = report ? report->wire_version : -1;
@@ -152,8 +153,8 @@ class Restart {
   }
 
   const RestartCommand& command_;
-  const FoundCluster& found_;
-  std::list<RingConnection> rings_;
+  const client::FoundCluster& found_;
+  std::list<client::RingConnection> rings_;
   std::vector<RunningService> services_;            // before the restart
   std::map<std::string, std::string> old_run_ids_;  // by title
 };
@@ -161,7 +162,7 @@ class Restart {
 }  // namespace
 
 int run_restart(const RestartCommand& command) {
-  const Result<FoundCluster> found = find_cluster(command);
+  const Result<client::FoundCluster> found = client::find_cluster(command);
   if (!found) return restart_failed(found.status().message());
   if (found->up) {
     return restart_failed(
@@ -171,11 +172,11 @@ int run_restart(const RestartCommand& command) {
   return Restart(command, *found).run();
 }
 
-CommandParser define_restart(CommandBuilder app) {
+console::CommandParser define_restart(console::CommandBuilder app) {
   app.description("Save all data and restart all processes, such as for an upgrade.");
   const auto command = std::make_shared<RestartCommand>();
   constexpr int kTimeoutSecondsMax = 86400;
-  add_cluster_options(app, *command);
+  client::add_cluster_options(app, *command);
   app.add_option("--timeout", command->timeout_seconds,
                  "How long to wait for the processes to come back, apart from saving and loading. [60]")
       .type_name("SECONDS")
@@ -185,7 +186,7 @@ CommandParser define_restart(CommandBuilder app) {
       "The nodes save their data, and then every process exits. A service manager such as systemd has to start them\n"
       "again. Clients are not served meanwhile. If saving fails, no process exits. See docs/operations/upgrade.md.\n"
       "Exit status: 0 when all processes are back and all slots are served, 1 otherwise, 2 for a usage error.");
-  return parser_for(command, run_restart);
+  return console::parser_for(command, run_restart);
 }
 
 }  // namespace chainring::cli

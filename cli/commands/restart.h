@@ -3,12 +3,12 @@
 // that clients can send.
 #pragma once
 
-#include "cli/cluster/find_cluster.h"
-#include "cli/console/command.h"
+#include "client/find_cluster.h"
+#include "console/command.h"
 
 namespace chainring::cli {
 
-struct RestartCommand : ClusterOptions {
+struct RestartCommand : client::ClusterOptions {
   int64_t timeout_seconds = 60;  // for the processes to come back
   bool yes = false;              // do not ask for confirmation
 };
@@ -16,6 +16,6 @@ struct RestartCommand : ClusterOptions {
 // Returns the exit status.
 [[nodiscard]] int run_restart(const RestartCommand& command);
 
-[[nodiscard]] CommandParser define_restart(CommandBuilder app);
+[[nodiscard]] console::CommandParser define_restart(console::CommandBuilder app);
 
 }  // namespace chainring::cli

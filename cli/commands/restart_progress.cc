@@ -6,7 +6,7 @@
 
 namespace chainring::cli {
 
-std::vector<RunningService> running_services(const StatusReport& report) {
+std::vector<RunningService> running_services(const client::StatusReport& report) {
   std::vector<RunningService> services;
   const auto add = [&](const std::string& title, const auto& process, const std::string& incarnation) {
     auto service = std::ranges::find(services, title, &RunningService::title);
@@ -14,13 +14,13 @@ std::vector<RunningService> running_services(const StatusReport& report) {
       service = services.insert(service, {title, process.host, static_cast<uint16_t>(process.port)});
     service->incarnations.insert(incarnation);
   };
-  for (const StatusReport::Coordinator& one : report.coordinators) {
+  for (const client::StatusReport::Coordinator& one : report.coordinators) {
     if (one.incarnation) add(concat("coordinator ", one.name), one, *one.incarnation);
   }
-  for (const StatusReport::Member& one : report.members) {
+  for (const client::StatusReport::Member& one : report.members) {
     if (one.renewed && one.lease_ms > 0) add(concat("node ", one.worker_of.value_or(one.name)), one, one.incarnation);
   }
-  for (const StatusReport::Router& one : report.routers) {
+  for (const client::StatusReport::Router& one : report.routers) {
     if (one.incarnation) add(concat("router ", one.worker_of.value_or(one.name)), one, *one.incarnation);
   }
   return services;

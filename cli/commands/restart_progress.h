@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/cluster/status_report.h"
+#include "client/status_report.h"
 
 namespace chainring::cli {
 
@@ -20,7 +20,7 @@ struct RunningService {
 };
 
 // The coordinators come first, then the nodes, then the routers.
-[[nodiscard]] std::vector<RunningService> running_services(const StatusReport& report);
+[[nodiscard]] std::vector<RunningService> running_services(const client::StatusReport& report);
 
 // Those of `before` that do not run in `now`, or still have one of their old processes.
 [[nodiscard]] std::vector<RunningService> not_restarted(const std::vector<RunningService>& before,

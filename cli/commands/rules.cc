@@ -4,10 +4,10 @@
 
 #include "base/text.h"
 #include "base/utf8.h"
-#include "cli/cluster/options.h"
-#include "cli/cluster/ring_connection.h"
-#include "cli/console/command_error.h"
-#include "cli/console/print.h"
+#include "client/options.h"
+#include "client/ring_connection.h"
+#include "console/command_error.h"
+#include "console/print.h"
 
 namespace chainring::cli {
 namespace {
@@ -30,10 +30,10 @@ std::vector<std::string> request_of(const RulesCommand& command) {
 }
 
 // Repeats the request while the answer is "unavailable". That is safe: a rule is added or removed only once.
-Result<RedisReply> ask(const RulesCommand& command, const RedisEndpoint& endpoint) {
-  Result<RedisReply> answer = Status(ErrorCode::unavailable, "no answer");
+Result<client::RedisReply> ask(const RulesCommand& command, const client::RedisEndpoint& endpoint) {
+  Result<client::RedisReply> answer = Status(ErrorCode::unavailable, "no answer");
   for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
-    RingConnection ring(endpoint);
+    client::RingConnection ring(endpoint);
     const bool has_begun = answer.status().is(ErrorKind::still_checking);
     answer = ring.command(request_of(command), kRulesReplyTimeout);
     if (answer && has_begun) answer->integer = 1;  // the change may have ended between two attempts
@@ -44,11 +44,11 @@ Result<RedisReply> ask(const RulesCommand& command, const RedisEndpoint& endpoin
   return answer;
 }
 
-std::string outcome_text(const RulesCommand& command, const RedisReply& answer) {
+std::string outcome_text(const RulesCommand& command, const client::RedisReply& answer) {
   const char* const noun = command.of_locks ? "pattern" : "rule";
   std::string text;
   if (command.verb == RulesCommand::Verb::list) {
-    for (const RedisReply& rule : answer.elements) append_text(text, printable(rule.text), '\n');
+    for (const client::RedisReply& rule : answer.elements) append_text(text, printable(rule.text), '\n');
   } else if (command.verb == RulesCommand::Verb::add) {
     text = answer.integer != 0 ? "added\n" : concat("nothing to do: this ", noun, " already exists\n");
   } else {
@@ -61,18 +61,19 @@ std::string outcome_text(const RulesCommand& command, const RedisReply& answer) 
 
 int run_rules(const RulesCommand& command) {
   const char* const name = command.of_locks ? "lock pattern" : "rules";
-  const Result<FoundCluster> found = find_cluster(command);
-  if (!found) return fail_command(name, found.status().message());
-  const Result<RedisReply> answer = ask(command, found->endpoint);
-  if (!answer) return fail_command(name, RingConnection(found->endpoint, found->origin).explain(answer.status()));
-  print_now(outcome_text(command, *answer));
-  return kDone;
+  const Result<client::FoundCluster> found = client::find_cluster(command);
+  if (!found) return console::fail_command(name, found.status().message());
+  const Result<client::RedisReply> answer = ask(command, found->endpoint);
+  if (!answer)
+    return console::fail_command(name, client::RingConnection(found->endpoint, found->origin).explain(answer.status()));
+  console::print_now(outcome_text(command, *answer));
+  return console::kDone;
 }
 
-CommandParser define_rules(CommandBuilder app) {
+console::CommandParser define_rules(console::CommandBuilder app) {
   app.description("List, add and remove the rules that keep related keys in one slot.");
   const auto command = std::make_shared<RulesCommand>();
-  add_cluster_options(app, *command);
+  client::add_cluster_options(app, *command);
   app.footer(
       "For a key without a {hash tag}, the part that a rule matches in parentheses chooses the slot.\n"
       "For example, bull:(*):** keeps all keys of one BullMQ queue in one slot.\n"
@@ -83,14 +84,14 @@ CommandParser define_rules(CommandBuilder app) {
                    .add = "Add a rule after the existing ones.",
                    .remove = "Remove a rule.",
                    .pattern = "A pattern such as bull:(*):**, quoted for the shell."});
-  return parser_for(command, run_rules);
+  return console::parser_for(command, run_rules);
 }
 
-void add_rules_verbs(CommandBuilder to, RulesCommand& command, const RulesHelp& help) {
+void add_rules_verbs(console::CommandBuilder to, RulesCommand& command, const RulesHelp& help) {
   to.require_subcommand(1, 1);
   to.fallthrough();  // options may also follow the verb
   const auto add_verb = [&](RulesCommand::Verb verb, const char* name, const char* doc) {
-    CommandBuilder added =
+    console::CommandBuilder added =
         to.add_subcommand(name, doc).fallthrough().callback([&command, verb] { command.verb = verb; });
     if (verb != RulesCommand::Verb::list) added.add_option("PATTERN", command.pattern, help.pattern).required();
   };

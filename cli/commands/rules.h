@@ -2,12 +2,12 @@
 #pragma once
 
 #include <string>
-#include "cli/cluster/find_cluster.h"
-#include "cli/console/command.h"
+#include "client/find_cluster.h"
+#include "console/command.h"
 
 namespace chainring::cli {
 
-struct RulesCommand : ClusterOptions {
+struct RulesCommand : client::ClusterOptions {
   enum class Verb { list, add, remove };
   Verb verb = Verb::list;
   std::string pattern;    // for add and remove
@@ -17,13 +17,13 @@ struct RulesCommand : ClusterOptions {
 // Returns the exit status.
 [[nodiscard]] int run_rules(const RulesCommand& command);
 
-[[nodiscard]] CommandParser define_rules(CommandBuilder app);
+[[nodiscard]] console::CommandParser define_rules(console::CommandBuilder app);
 
 // What --help says about each verb of `chainring rules` or `chainring lock pattern`, and about their argument.
 struct RulesHelp {
   const char *list, *add, *remove, *pattern;
 };
 
-void add_rules_verbs(CommandBuilder to, RulesCommand& command, const RulesHelp& help);
+void add_rules_verbs(console::CommandBuilder to, RulesCommand& command, const RulesHelp& help);
 
 }  // namespace chainring::cli

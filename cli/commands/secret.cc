@@ -7,22 +7,22 @@
 
 #include "base/text.h"
 #include "base/utf8.h"
-#include "cli/cluster/control_socket.h"
-#include "cli/cluster/coordinator_survey.h"
-#include "cli/cluster/options.h"
-#include "cli/cluster/ring_connection.h"
 #include "cli/commands/user_password.h"
-#include "cli/config/environment.h"
-#include "cli/console/command_error.h"
-#include "cli/console/confirm.h"
-#include "cli/console/phrases.h"
-#include "cli/console/print.h"
-#include "cli/console/secret_input.h"
-#include "cli/host/system.h"
-#include "cli/up/cluster_plan.h"
-#include "cli/up/node_manager.h"
+#include "client/control_socket.h"
+#include "client/coordinator_survey.h"
+#include "client/options.h"
+#include "client/ring_connection.h"
+#include "console/command_error.h"
+#include "console/confirm.h"
+#include "console/phrases.h"
+#include "console/print.h"
+#include "console/secret_input.h"
 #include "protocol/users/user.h"
 #include "protocol/users/users.h"
+#include "server/config/environment.h"
+#include "server/host/system.h"
+#include "supervisor/up/cluster_plan.h"
+#include "supervisor/up/node_manager.h"
 
 namespace chainring::cli {
 namespace {
@@ -38,10 +38,10 @@ struct Process {
 };
 
 // The routers of `up` may announce a port mapping that leads to them only from outside of their container.
-void use_addresses_of_up(const UpReport& up, StatusReport& report) {
-  for (StatusReport::Router& router : report.routers) {
+void use_addresses_of_up(const client::UpReport& up, client::StatusReport& report) {
+  for (client::StatusReport::Router& router : report.routers) {
     for (size_t i = 0; i < up.routers.size(); ++i) {
-      if (node_of_member(router.name) != concat('r', i + 1)) continue;
+      if (supervisor::node_of_member(router.name) != concat('r', i + 1)) continue;
       router.host = up.host;
       router.port = up.routers[i];
     }
@@ -50,7 +50,7 @@ void use_addresses_of_up(const UpReport& up, StatusReport& report) {
 
 // Returns the processes always in the same order. After an interrupted change, the first ones are therefore the
 // furthest ahead, and a value that they refuse is refused before any process has changed.
-std::vector<Process> processes_of(StatusReport report) {
+std::vector<Process> processes_of(client::StatusReport report) {
   std::erase_if(report.members, [](const auto& member) { return member.state == "gone"; });
   std::vector<Process> all;
   const auto add_by_name = [&all](auto& group) {
@@ -64,21 +64,21 @@ std::vector<Process> processes_of(StatusReport report) {
 }
 
 int secret_failed(const SecretCommand& command, std::string_view why) {
-  return fail_command(command.of_peers ? "secret" : "password", why);
+  return console::fail_command(command.of_peers ? "secret" : "password", why);
 }
 
 std::string_view title_of(const SecretCommand& command) { return command.of_peers ? "peer secret" : "password"; }
 
 Result<std::string> read_new_value(const SecretCommand& command) {
   if (command.generate) {
-    std::string drawn = draw_secret();
+    std::string drawn = console::draw_secret();
     // Before anything else, so that it is known whatever happens.
-    print_now(concat("new ", title_of(command), ": ", drawn, '\n'));
+    console::print_now(concat("new ", title_of(command), ": ", drawn, '\n'));
     return drawn;
   }
-  Result<std::string> typed = read_secret(concat("New ", title_of(command)));
-  if (!typed || !is_at_terminal()) return typed;
-  const Result<std::string> again = read_secret("Type it again");
+  Result<std::string> typed = console::read_secret(concat("New ", title_of(command)));
+  if (!typed || !console::is_at_terminal()) return typed;
+  const Result<std::string> again = console::read_secret("Type it again");
   if (!again || *again != *typed) return Status(ErrorCode::invalid_argument, "the two values do not match");
   return typed;
 }
@@ -86,7 +86,7 @@ Result<std::string> read_new_value(const SecretCommand& command) {
 // Changes a setting at each process. `present` is empty if there is no value, or it is not known.
 class SecretChange {
  public:
-  SecretChange(const SecretCommand& command, FoundCluster found, std::string present, std::string value)
+  SecretChange(const SecretCommand& command, client::FoundCluster found, std::string present, std::string value)
       : command_(command),
         found_(std::move(found)),
         setting_(command.of_peers ? "peer-secret" : "requirepass"),
@@ -95,14 +95,15 @@ class SecretChange {
         new_(std::move(value)) {}
 
   int run() {
-    Result<StatusReport> report = ask_status();
-    if (!report) return fail(RingConnection(found_.endpoint, found_.origin).explain(report.status()));
+    Result<client::StatusReport> report = ask_status();
+    if (!report) return fail(client::RingConnection(found_.endpoint, found_.origin).explain(report.status()));
     if (found_.up) use_addresses_of_up(*found_.up, *report);
     processes_ = processes_of(*report);
     const bool is_first = !command_.of_peers && present_.empty();
-    const bool asks = is_at_terminal() && !command_.yes;
-    if (is_first) print_now("There is no password yet. Once it is set, clients that do not send it are refused.\n");
-    if (is_first && asks && !confirm("Continue?")) return fail("nothing was changed");
+    const bool asks = console::is_at_terminal() && !command_.yes;
+    if (is_first)
+      console::print_now("There is no password yet. Once it is set, clients that do not send it are refused.\n");
+    if (is_first && asks && !console::confirm("Continue?")) return fail("nothing was changed");
     bool all = everywhere([this](const Process& at) { return accept_both(at); });
     all = tell_up(accepting()) && all;
     if (!all) {
@@ -111,18 +112,18 @@ class SecretChange {
                          "or remove them from the cluster (chainring reshard remove, RING COORDINATOR REMOVE). Then "
                          "run this command again with the same new value"));
     }
-    print_now(concat(quantity_text(processes_.size(), "process accepts", "processes accept"), " the new ", title_, "\n",
-                     places_text()));
-    const bool is_kept = command_.of_peers && read_file(peer_secret_path(command_.directory)).ok();
+    console::print_now(concat(quantity_text(processes_.size(), "process accepts", "processes accept"), " the new ",
+                              title_, "\n", places_text()));
+    const bool is_kept = command_.of_peers && server::read_file(supervisor::peer_secret_path(command_.directory)).ok();
     if (found_.up && !is_kept) {
-      print_now(concat("Pass the new ", title_, " to `chainring up` the next time you start it.\n"));
+      console::print_now(concat("Pass the new ", title_, " to `chainring up` the next time you start it.\n"));
     }
-    if (is_first) return kDone;
+    if (is_first) return console::kDone;
     if (!may_forget()) {
-      print_now(
+      console::print_now(
           concat("The old ", title_,
                  " is still accepted. To drop it, run this command again with --yes and enter the same new value.\n"));
-      return kDone;
+      return console::kDone;
     }
     // A process that accepts the new value under either name lets us set both to it. Clearing one is always allowed.
     const std::vector<std::string> alone = {setting_, new_, previous(), new_}, forget = {previous(), ""};
@@ -132,8 +133,8 @@ class SecretChange {
       return fail(concat("the processes above may still accept the old ", title_,
                          ". When they are reachable, run this command again with the same new value"));
     }
-    print_now(concat("done: no process accepts the old ", title_, " any more\n"));
-    return kDone;
+    console::print_now(concat("done: no process accepts the old ", title_, " any more\n"));
+    return console::kDone;
   }
 
  private:
@@ -142,8 +143,8 @@ class SecretChange {
 
   // A process that is ahead of the others may know the new peer secret alone. A change of requirepass logs in by the
   // present password, because only that proves that it is the one which the processes have to go on accepting.
-  [[nodiscard]] RedisEndpoint login() const {
-    RedisEndpoint endpoint = found_.endpoint;
+  [[nodiscard]] client::RedisEndpoint login() const {
+    client::RedisEndpoint endpoint = found_.endpoint;
     std::vector<std::string>& secrets = endpoint.peer_secrets;
     if (command_.of_peers && !secrets.empty()) secrets.insert(secrets.begin() + 1, new_);
     if (!command_.of_peers && !secrets.empty() && endpoint.user.empty()) endpoint.user = "default";
@@ -151,26 +152,26 @@ class SecretChange {
   }
 
   // A process that is ahead of the others may know the new password alone.
-  Result<RedisClient> connect(const std::string& host, uint16_t port) const {
+  Result<client::RedisClient> connect(const std::string& host, uint16_t port) const {
     std::vector<std::string> passwords = {found_.endpoint.password};
     if (!command_.of_peers) passwords.insert(present_.empty() ? passwords.begin() : passwords.end(), new_);
-    Result<RedisClient> client = Status(ErrorCode::unavailable, "nobody was asked");
+    Result<client::RedisClient> client = Status(ErrorCode::unavailable, "nobody was asked");
     for (const std::string& password : passwords) {
-      RedisEndpoint endpoint = login().at(host, port);
+      client::RedisEndpoint endpoint = login().at(host, port);
       endpoint.password = password;
-      client = RedisClient::connect(endpoint, kSecretReplyTimeout);
+      client = client::RedisClient::connect(endpoint, kSecretReplyTimeout);
       if (client || !client.status().is(ErrorKind::wrong_password)) break;
     }
     return client;
   }
 
-  Result<StatusReport> ask_status() {
-    Result<StatusReport> report = RingConnection(login()).status();
+  Result<client::StatusReport> ask_status() {
+    Result<client::StatusReport> report = client::RingConnection(login()).status();
     const bool kept_out = report.status().is(ErrorKind::wrong_password, ErrorKind::no_auth);
     if (command_.of_peers || !kept_out) return report;
-    RedisEndpoint ahead = login();
+    client::RedisEndpoint ahead = login();
     ahead.password = new_;
-    Result<StatusReport> second = RingConnection(ahead).status();
+    Result<client::StatusReport> second = client::RingConnection(ahead).status();
     if (second && present_.empty()) present_ = new_;
     return second ? second : report;
   }
@@ -183,7 +184,8 @@ class SecretChange {
     for (const Process& at : processes_) {
       const Status done = step(at);
       if (done.ok()) continue;
-      std::fputs(concat(at.where(), ": ", printable(without_error_code(done.message())), '\n').c_str(), stderr);
+      std::fputs(concat(at.where(), ": ", printable(console::without_error_code(done.message())), '\n').c_str(),
+                 stderr);
       all = false;
       if (done.is(ErrorKind::needs_peer_secret)) return false;  // the others would refuse it, too
     }
@@ -193,11 +195,11 @@ class SecretChange {
   // `chainring up` gives the secrets to the nodes that it adds, and to all at its next start.
   [[nodiscard]] bool tell_up(std::vector<std::string> pairs) const {
     if (!found_.up) return true;
-    Result<RedisClient> up = ControlSocket::connect(command_.directory, kSecretReplyTimeout);
+    Result<client::RedisClient> up = client::ControlSocket::connect(command_.directory, kSecretReplyTimeout);
     pairs.insert(pairs.begin(), {"CONFIG", "SET"});
     const Status told = up ? up->command(pairs).status() : up.status();
     if (!told.ok()) {
-      std::fputs(concat("`chainring up` says: ", without_error_code(told.message()), '\n').c_str(), stderr);
+      std::fputs(concat("`chainring up` says: ", console::without_error_code(told.message()), '\n').c_str(), stderr);
     }
     return told.ok();
   }
@@ -205,11 +207,11 @@ class SecretChange {
   Status accept_both(const Process& at) {
     Status done = set(at, {accepting()});
     if (!command_.of_peers || !done.is(ErrorKind::needs_peer_secret)) return done;
-    if (!is_at_terminal()) {
+    if (!console::is_at_terminal()) {
       return Status(done.code(), "permission denied; give the present peer-secret in CHAINRING_PEER_SECRET",
                     done.kind());
     }
-    const Result<std::string> typed = read_secret("Current peer secret");
+    const Result<std::string> typed = console::read_secret("Current peer secret");
     if (!typed) return typed.status();
     present_ = *typed;
     return set(at, {accepting()});
@@ -225,7 +227,7 @@ class SecretChange {
 
   // One CONFIG SET after the other.
   Status set(const Process& at, std::vector<std::vector<std::string>> changes) {
-    Result<RedisClient> client = connect(at.host, at.port);
+    Result<client::RedisClient> client = connect(at.host, at.port);
     if (!client) return client.status();
     for (std::vector<std::string>& pairs : changes) {
       pairs.insert(pairs.begin(), {"CONFIG", "SET"});
@@ -236,18 +238,19 @@ class SecretChange {
   }
 
   // Notes where the operator has to write the new one for later starts, unless the process has written it itself.
-  void note_place(const Process& at, RedisClient& client) {
+  void note_place(const Process& at, client::RedisClient& client) {
     const auto info = client.command({"INFO", "server"});
     const std::string text = info ? info->text : "";
-    const std::string environment = concat(',', info_field(text, "chainring_from_environment"), ',');
-    const std::string file = info_field(text, "config_file");
+    const std::string environment = concat(',', client::info_field(text, "chainring_from_environment"), ',');
+    const std::string file = client::info_field(text, "config_file");
     if (environment.find(concat(',', setting_, "-file,")) != std::string::npos) {
-      places_[concat("the file that ", secret_file_variable(*find_setting(setting_)), " names")].push_back(at.where());
+      places_[concat("the file that ", server::secret_file_variable(*find_setting(setting_)), " names")].push_back(
+          at.where());
       return;
     }
     if (environment.find(concat(',', setting_, ',')) != std::string::npos || file.empty()) {
-      places_[concat(services_folder(), "/secrets.env, as ", environment_name(*find_setting(setting_)))].push_back(
-          at.where());
+      places_[concat(client::services_folder(), "/secrets.env, as ", environment_name(*find_setting(setting_)))]
+          .push_back(at.where());
       return;
     }
     Status written;
@@ -263,20 +266,21 @@ class SecretChange {
     if (places_.empty()) return "";
     std::string text = concat("Before any of these processes restarts, write the new ", title_, " to:\n");
     for (const auto& [place, processes] : places_) {
-      append_text(text, "  ", place, ": for ", join_with(", ", processes), '\n');
+      append_text(text, "  ", place, ": for ", console::join_with(", ", processes), '\n');
     }
     return text;
   }
 
   [[nodiscard]] bool may_forget() const {
     if (command_.yes || (command_.of_peers && places_.empty())) return true;
-    return is_at_terminal() &&
-           confirm(command_.of_peers ? "Have you updated these files? The old peer secret will stop working."
-                                     : "Have you updated all clients and files? The old password will stop working.");
+    return console::is_at_terminal() &&
+           console::confirm(command_.of_peers
+                                ? "Have you updated these files? The old peer secret will stop working."
+                                : "Have you updated all clients and files? The old password will stop working.");
   }
 
   const SecretCommand& command_;
-  const FoundCluster found_;
+  const client::FoundCluster found_;
   const std::string setting_, title_;
   std::string present_, new_;
   std::vector<Process> processes_;
@@ -284,7 +288,7 @@ class SecretChange {
 };
 
 // The value of requirepass or requirepass-previous that is to be replaced by `value`, in a reply to CONFIG GET.
-std::string older_password(const RedisReply& settings, const std::string& value) {
+std::string older_password(const client::RedisReply& settings, const std::string& value) {
   std::string older;
   for (size_t i = 1; i < settings.elements.size(); i += 2) {
     const std::string& one = settings.elements[i].text;
@@ -294,11 +298,12 @@ std::string older_password(const RedisReply& settings, const std::string& value)
 }
 
 // CONFIG GET hides requirepass once the coordinators keep the passwords of `default` [default-taken-over].
-int change_password(const SecretCommand& command, const FoundCluster& found, const std::string& value) {
+int change_password(const SecretCommand& command, const client::FoundCluster& found, const std::string& value) {
   if (command.whose != protocol::kDefaultUser) return change_user_password(command, found, value);
-  const Result<RedisReply> settings = ask_with_either_password(
+  const Result<client::RedisReply> settings = ask_with_either_password(
       command, found, value, {"CONFIG", "GET", "requirepass", "requirepass-previous"}, kSecretReplyTimeout);
-  if (!settings) return secret_failed(command, RingConnection(found.endpoint, found.origin).explain(settings.status()));
+  if (!settings)
+    return secret_failed(command, client::RingConnection(found.endpoint, found.origin).explain(settings.status()));
   if (settings->elements.empty()) return change_user_password(command, found, value);
   // Another user's own password must not become one of `default`.
   const bool is_default = found.endpoint.user.empty() || found.endpoint.user == protocol::kDefaultUser;
@@ -307,13 +312,15 @@ int change_password(const SecretCommand& command, const FoundCluster& found, con
 }
 
 // Finds a mistyped name before a password is generated or typed.
-Status check_user_exists(const SecretCommand& command, const FoundCluster& found) {
+Status check_user_exists(const SecretCommand& command, const client::FoundCluster& found) {
   if (command.of_peers || command.whose == protocol::kDefaultUser) return {};
-  RingConnection ring(found.endpoint, found.origin);
-  const Result<RedisReply> list = ring.command({"ACL", "LIST"});
+  client::RingConnection ring(found.endpoint, found.origin);
+  const Result<client::RedisReply> list = ring.command({"ACL", "LIST"});
   // A user who repeats the change of its own password may get in only with the one that it has yet to type.
   if (!list) return command.generate ? Status(list.status().code(), ring.explain(list.status())) : Status();
-  const auto is_named = [&](const RedisReply& line) { return protocol::name_in_line(line.text) == command.whose; };
+  const auto is_named = [&](const client::RedisReply& line) {
+    return protocol::name_in_line(line.text) == command.whose;
+  };
   if (std::ranges::any_of(list->elements, is_named)) return {};
   return {ErrorCode::not_found, concat("there is no user ", printable(command.whose), "; ACL USERS lists them")};
 }
@@ -321,7 +328,7 @@ Status check_user_exists(const SecretCommand& command, const FoundCluster& found
 }  // namespace
 
 int run_secret(const SecretCommand& command) {
-  const Result<FoundCluster> found = find_cluster_for_users(command);
+  const Result<client::FoundCluster> found = client::find_cluster_for_users(command);
   if (!found) return secret_failed(command, found.status().message());
   if (const Status known = check_user_exists(command, *found); !known.ok()) {
     return secret_failed(command, known.message());
@@ -334,8 +341,8 @@ int run_secret(const SecretCommand& command) {
 
 namespace {
 
-void add_secret_options(CommandBuilder to, SecretCommand& command) {
-  add_cluster_options(to, command);
+void add_secret_options(console::CommandBuilder to, SecretCommand& command) {
+  client::add_cluster_options(to, command);
   to.add_flag("--generate", command.generate, "Generate a random value and print it.");
   to.add_flag("--yes", command.yes, "Do not ask for confirmation, and stop accepting the old value at once.");
   to.footer(
@@ -346,20 +353,20 @@ void add_secret_options(CommandBuilder to, SecretCommand& command) {
 
 }  // namespace
 
-CommandParser define_password(CommandBuilder app) {
+console::CommandParser define_password(console::CommandBuilder app) {
   app.description("Change the clients' password, or that of one user, without a restart.");
   const auto command = std::make_shared<SecretCommand>();
   add_secret_options(app, *command);
   app.add_option("USER", command->whose, "The user whose password changes. [default]");
-  return parser_for(command, run_secret);
+  return console::parser_for(command, run_secret);
 }
 
-CommandParser define_secret(CommandBuilder app) {
+console::CommandParser define_secret(console::CommandBuilder app) {
   app.description("Change the peer secret without a restart.");
   const auto command = std::make_shared<SecretCommand>();
   add_secret_options(app, *command);
   command->of_peers = true;
-  return parser_for(command, run_secret);
+  return console::parser_for(command, run_secret);
 }
 
 }  // namespace chainring::cli

@@ -2,13 +2,13 @@
 #pragma once
 
 #include <string>
-#include "cli/cluster/find_cluster.h"
-#include "cli/console/command.h"
+#include "client/find_cluster.h"
+#include "console/command.h"
 
 namespace chainring::cli {
 
 // `chainring password` and `chainring secret`.
-struct SecretCommand : ClusterOptions {
+struct SecretCommand : client::ClusterOptions {
   bool of_peers = false;          // the peers' secret, not the clients' password
   std::string whose = "default";  // the user whose password changes
   bool generate = false;          // draw the new value; otherwise it is read from standard input
@@ -17,7 +17,7 @@ struct SecretCommand : ClusterOptions {
 
 [[nodiscard]] int run_secret(const SecretCommand& command);
 
-[[nodiscard]] CommandParser define_password(CommandBuilder app);
-[[nodiscard]] CommandParser define_secret(CommandBuilder app);
+[[nodiscard]] console::CommandParser define_password(console::CommandBuilder app);
+[[nodiscard]] console::CommandParser define_secret(console::CommandBuilder app);
 
 }  // namespace chainring::cli

@@ -6,13 +6,13 @@
 
 #include "base/text.h"
 #include "base/utf8.h"
-#include "cli/cluster/lost_report.h"
-#include "cli/cluster/options.h"
-#include "cli/cluster/ring_connection.h"
-#include "cli/console/command_error.h"
-#include "cli/console/confirm.h"
-#include "cli/console/phrases.h"
-#include "cli/console/print.h"
+#include "client/lost_report.h"
+#include "client/options.h"
+#include "client/ring_connection.h"
+#include "console/command_error.h"
+#include "console/confirm.h"
+#include "console/phrases.h"
+#include "console/print.h"
 #include "coordinator/report/log_text.h"
 
 namespace chainring::cli {
@@ -29,7 +29,7 @@ struct LossProposal {
 
 Status no_proposal(std::string why) { return {ErrorCode::unavailable, std::move(why)}; }
 
-std::string consequences_of_emptying(const LostReport& report, const SlotsToEmpty& given) {
+std::string consequences_of_emptying(const client::LostReport& report, const client::SlotsToEmpty& given) {
   std::string text;
   if (given.saved > 0)
     append_text(text, "\n", quantity_text(given.saved, "slot"), " will be loaded from disk, without losing keys.\n");
@@ -45,12 +45,12 @@ std::string consequences_of_emptying(const LostReport& report, const SlotsToEmpt
   }
   return concat(text, "\n", quantity_text(given.emptied(), "slot"),
                 " will be served again, EMPTY: ", given.emptied() < given.count ? "the unsaved ones among " : "",
-                join_with(" ", given.slots),
+                console::join_with(" ", given.slots),
                 "\nTheir keys are then lost permanently, even if one of these nodes comes back.\n");
 }
 
-Result<LossProposal> propose_empty(const LostReport& report, const std::vector<std::string>& gone) {
-  const SlotsToEmpty given = slots_to_empty(report, gone);
+Result<LossProposal> propose_empty(const client::LostReport& report, const std::vector<std::string>& gone) {
+  const client::SlotsToEmpty given = client::slots_to_empty(report, gone);
   if (given.emptied() == 0 && gone.empty() && report.log_wait) {
     const std::string& next = report.log_wait->next;
     return no_proposal(printable(concat(report.log_wait->text, next.empty() ? "" : ". Next: ", next)));
@@ -73,23 +73,23 @@ Result<LossProposal> propose_empty(const LostReport& report, const std::vector<s
   return proposal;
 }
 
-Result<LossProposal> propose_kept(const LostReport& report, const std::vector<LostReport::Kept>& kept,
+Result<LossProposal> propose_kept(const client::LostReport& report, const std::vector<client::LostReport::Kept>& kept,
                                   const std::vector<std::string>& gone) {
   std::map<std::string, int64_t> by_node;
-  for (const LostReport::Kept& run : kept) by_node[printable(run.node)] += run.last - run.first + 1;
+  for (const client::LostReport::Kept& run : kept) by_node[printable(run.node)] += run.last - run.first + 1;
   std::set<int64_t> holders;
-  for (const LostReport::Chain& chain : report.chains) {
-    const auto run = std::ranges::lower_bound(kept, chain.first, {}, &LostReport::Kept::last);
+  for (const client::LostReport::Chain& chain : report.chains) {
+    const auto run = std::ranges::lower_bound(kept, chain.first, {}, &client::LostReport::Kept::last);
     if (run != kept.end() && run->first <= chain.last) holders.insert(chain.members.begin(), chain.members.end());
   }
   std::vector<std::string> awaited = report.may_have_kept.value_or(std::vector<std::string>());
-  for (const LostReport::Member& member : report.members) {
+  for (const client::LostReport::Member& member : report.members) {
     if (holders.contains(member.id) && member.state != "gone") awaited.push_back(member.name);
   }
-  std::erase_if(awaited, [&](const std::string& name) { return is_declared_gone(report, gone, name); });
+  std::erase_if(awaited, [&](const std::string& name) { return client::is_declared_gone(report, gone, name); });
   if (!awaited.empty()) {
-    return no_proposal(printable(concat("later data may be at ", join_with(", ", awaited), ". Wait for these nodes. ",
-                                        gone_advice(report, awaited))));
+    return no_proposal(printable(concat("later data may be at ", console::join_with(", ", awaited),
+                                        ". Wait for these nodes. ", client::gone_advice(report, awaited))));
   }
   std::string text = "\n";
   int64_t others = report.slots;
@@ -103,21 +103,21 @@ Result<LossProposal> propose_kept(const LostReport& report, const std::vector<Lo
   return LossProposal{std::move(text), "Serve them from these copies?", {"SERVE-OLDER"}, "the older copies take over"};
 }
 
-Result<LossProposal> propose_older(const LostReport& report, const std::vector<std::string>& gone) {
+Result<LossProposal> propose_older(const client::LostReport& report, const std::vector<std::string>& gone) {
   if (report.kept) return propose_kept(report, *report.kept, gone);
   const std::optional<coordinator::LogWaitReport>& wait = report.log_wait;
-  if (logged_slots(report) == 0)
+  if (client::logged_slots(report) == 0)
     return no_proposal(
         "these slots have no append-only logs, and no running node has kept a copy; see chainring serve-empty");
   if (wait && wait->next.empty()) return no_proposal(concat(printable(wait->text), "; try again afterwards"));
-  if (const std::vector<std::string> awaited = awaited_nodes(report, gone); !awaited.empty()) {
-    return no_proposal(concat("the latest data may be at ", join_with(", ", awaited),
+  if (const std::vector<std::string> awaited = client::awaited_nodes(report, gone); !awaited.empty()) {
+    return no_proposal(concat("the latest data may be at ", console::join_with(", ", awaited),
                               ". Wait for these nodes, or restart them with their directories. ",
-                              gone_advice(report, awaited)));
+                              client::gone_advice(report, awaited)));
   }
   if (wait && gone.empty() && wait->in_no_log == wait->slots)
     return no_proposal(concat("no running node has a log of these slots: ", printable(wait->next)));
-  std::string text = concat("\n", quantity_text(wait ? wait->slots : logged_slots(report), "slot"),
+  std::string text = concat("\n", quantity_text(wait ? wait->slots : client::logged_slots(report), "slot"),
                             " will be loaded from the latest logs of the running nodes, even if these do not count.\n");
   if (wait && wait->oldest_ms)
     append_text(text, "The data goes back to about ", coordinator::utc_text(*wait->oldest_ms), ".\n");
@@ -131,25 +131,25 @@ Result<LossProposal> propose_older(const LostReport& report, const std::vector<s
   return LossProposal{std::move(text), "Serve them from these logs?", {"SERVE-OLDER"}, "the slots are being loaded"};
 }
 
-Result<LossProposal> propose(const ServeLostCommand& command, const LostReport& report) {
-  const std::vector<std::string> holders = gone_holders(command.gone, report);
-  if (const std::string_view unknown = first_unknown_name(holders, report); !unknown.empty())
+Result<LossProposal> propose(const ServeLostCommand& command, const client::LostReport& report) {
+  const std::vector<std::string> holders = client::gone_holders(command.gone, report);
+  if (const std::string_view unknown = client::first_unknown_name(holders, report); !unknown.empty())
     return no_proposal(concat("--gone ", unknown,
                               ": no node of this name held any of these slots. If some workers of that node are "
                               "running, name the absent ones"));
   return command.from_older_logs ? propose_older(report, command.gone) : propose_empty(report, command.gone);
 }
 
-Result<LostReport> ask_for_lost(RingConnection& ring) {
+Result<client::LostReport> ask_for_lost(client::RingConnection& ring) {
   const Result<std::string> json = ring.ask({"LOST"});
   if (!json) return Status(json.status().code(), ring.explain(json.status()));
-  return parse_lost(*json);
+  return client::parse_lost(*json);
 }
 
 // Nodes may have come or gone while the operator was thinking, and the same words could then lose more data.
-Status confirm_proposal(const ServeLostCommand& command, RingConnection& ring, const LossProposal& proposal) {
-  if (!confirm(proposal.question)) return no_proposal("nothing was done");
-  const Result<LostReport> report = ask_for_lost(ring);
+Status confirm_proposal(const ServeLostCommand& command, client::RingConnection& ring, const LossProposal& proposal) {
+  if (!console::confirm(proposal.question)) return no_proposal("nothing was done");
+  const Result<client::LostReport> report = ask_for_lost(ring);
   if (!report) return report.status();
   if (const Result<LossProposal> again = propose(command, *report); !again || *again != proposal)
     return no_proposal("the cluster has changed meanwhile, so nothing was done; run the command again");
@@ -160,41 +160,41 @@ Status confirm_proposal(const ServeLostCommand& command, RingConnection& ring, c
 
 int run_serve_lost(const ServeLostCommand& command) {
   const auto failed = [&](std::string_view why) {
-    return fail_command(command.from_older_logs ? "serve-older" : "serve-empty", why);
+    return console::fail_command(command.from_older_logs ? "serve-older" : "serve-empty", why);
   };
-  const Result<FoundCluster> found = find_cluster(command);
+  const Result<client::FoundCluster> found = client::find_cluster(command);
   if (!found) return failed(found.status().message());
-  RingConnection ring(found->endpoint, found->origin);
-  const Result<LostReport> report = ask_for_lost(ring);
+  client::RingConnection ring(found->endpoint, found->origin);
+  const Result<client::LostReport> report = ask_for_lost(ring);
   if (!report) return failed(report.status().message());
   if (report->slots == 0) {
-    print_now("nothing is lost: every slot has a running node\n");
-    return kDone;
+    console::print_now("nothing is lost: every slot has a running node\n");
+    return console::kDone;
   }
-  print_now(to_text(*report));
+  console::print_now(client::to_text(*report));
   if (const auto& names = report->may_have_kept) {
-    print_now(concat("\nThese absent nodes may have kept older copies, if they are only frozen or cut off: ",
-                     printable(join_with(", ", *names)), '\n'));
+    console::print_now(concat("\nThese absent nodes may have kept older copies, if they are only frozen or cut off: ",
+                              printable(console::join_with(", ", *names)), '\n'));
   }
   Result<LossProposal> proposal = propose(command, *report);
   if (!proposal) return failed(proposal.status().message());
-  print_now(proposal->consequences);
+  console::print_now(proposal->consequences);
   if (const Status agreed = command.yes ? Status() : confirm_proposal(command, ring, *proposal); !agreed.ok())
     return failed(agreed.message());
   std::vector<std::string>& words = proposal->words;
-  const std::vector<std::string> gone = gone_holders(command.gone, *report);
+  const std::vector<std::string> gone = client::gone_holders(command.gone, *report);
   if (!gone.empty()) words.emplace_back("GONE");
   words.insert(words.end(), gone.begin(), gone.end());
   const Result<std::string> answer = ring.ask(words);
   if (!answer) return failed(ring.explain(answer.status()));
-  print_now(concat(proposal->outcome, "; `chainring status` shows when they are served\n"));
-  return kDone;
+  console::print_now(concat(proposal->outcome, "; `chainring status` shows when they are served\n"));
+  return console::kDone;
 }
 
 namespace {
 
-void add_loss_options(CommandBuilder to, ServeLostCommand& command) {
-  add_cluster_options(to, command);
+void add_loss_options(console::CommandBuilder to, ServeLostCommand& command) {
+  client::add_cluster_options(to, command);
   to.add_option("--gone", command.gone, "Declare that this absent node will never run again. Can be repeated.")
       .type_name("NAME");
   to.add_flag("--yes", command.yes, "Do not ask for confirmation.");
@@ -202,7 +202,7 @@ void add_loss_options(CommandBuilder to, ServeLostCommand& command) {
 
 }  // namespace
 
-CommandParser define_serve_empty(CommandBuilder app) {
+console::CommandParser define_serve_empty(console::CommandBuilder app) {
   app.description("Accept the loss of slots that have no copy left, and serve them empty.");
   const auto command = std::make_shared<ServeLostCommand>();
   add_loss_options(app, *command);
@@ -211,10 +211,10 @@ CommandParser define_serve_empty(CommandBuilder app) {
       "It applies only to the slots that are lost when you run it. It skips those of a node that is only absent,\n"
       "because that node may come back with its data. With appendonly yes, try chainring serve-older first.\n"
       "See docs/operations/recovery.md.");
-  return parser_for(command, run_serve_lost);
+  return console::parser_for(command, run_serve_lost);
 }
 
-CommandParser define_serve_older(CommandBuilder app) {
+console::CommandParser define_serve_older(console::CommandBuilder app) {
   app.description("Serve slots from older copies or logs, when the latest ones are lost.");
   const auto command = std::make_shared<ServeLostCommand>();
   add_loss_options(app, *command);
@@ -225,7 +225,7 @@ CommandParser define_serve_older(CommandBuilder app) {
       "then loads the latest ones. Later writes are lost, and it cannot be undone.\n"
       "It also serves the copies that running nodes have kept since they dropped out of their chains.\n"
       "See docs/operations/persistence.md and docs/operations/recovery.md.");
-  return parser_for(command, run_serve_lost);
+  return console::parser_for(command, run_serve_lost);
 }
 
 }  // namespace chainring::cli

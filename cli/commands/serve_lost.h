@@ -4,13 +4,13 @@
 
 #include <string>
 #include <vector>
-#include "cli/cluster/find_cluster.h"
-#include "cli/console/command.h"
+#include "client/find_cluster.h"
+#include "console/command.h"
 
 namespace chainring::cli {
 
 // `chainring serve-empty` and `chainring serve-older`.
-struct ServeLostCommand : ClusterOptions {
+struct ServeLostCommand : client::ClusterOptions {
   bool from_older_logs = false;   // the slots are loaded from logs that may not count, instead of restarting empty
   std::vector<std::string> gone;  // names of absent nodes that will never come back
   bool yes = false;               // do not ask for confirmation
@@ -19,7 +19,7 @@ struct ServeLostCommand : ClusterOptions {
 // Returns the exit status.
 [[nodiscard]] int run_serve_lost(const ServeLostCommand& command);
 
-[[nodiscard]] CommandParser define_serve_empty(CommandBuilder app);
-[[nodiscard]] CommandParser define_serve_older(CommandBuilder app);
+[[nodiscard]] console::CommandParser define_serve_empty(console::CommandBuilder app);
+[[nodiscard]] console::CommandParser define_serve_older(console::CommandBuilder app);
 
 }  // namespace chainring::cli

@@ -1,12 +1,12 @@
 // `chainring status`.
 #pragma once
 
-#include "cli/cluster/find_cluster.h"
-#include "cli/console/command.h"
+#include "client/find_cluster.h"
+#include "console/command.h"
 
 namespace chainring::cli {
 
-struct StatusCommand : ClusterOptions {
+struct StatusCommand : client::ClusterOptions {
   bool json = false;
   bool watch = false;
 };
@@ -14,6 +14,6 @@ struct StatusCommand : ClusterOptions {
 // Returns the exit status.
 [[nodiscard]] int run_status(const StatusCommand& command);
 
-[[nodiscard]] CommandParser define_status(CommandBuilder app);
+[[nodiscard]] console::CommandParser define_status(console::CommandBuilder app);
 
 }  // namespace chainring::cli

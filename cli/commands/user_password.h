@@ -10,12 +10,14 @@
 namespace chainring::cli {
 
 // Returns the exit status. Only the hash of `password` leaves the process, unless it is needed to log in.
-[[nodiscard]] int change_user_password(const SecretCommand& command, const FoundCluster& found,
+[[nodiscard]] int change_user_password(const SecretCommand& command, const client::FoundCluster& found,
                                        const std::string& password);
 
 // Sends a command. If `found` is refused as the user whose password changes, it logs in with the new `password`.
-[[nodiscard]] Result<RedisReply> ask_with_either_password(const SecretCommand& command, const FoundCluster& found,
-                                                          const std::string& password,
-                                                          const std::vector<std::string>& words, Millis timeout);
+[[nodiscard]] Result<client::RedisReply> ask_with_either_password(const SecretCommand& command,
+                                                                  const client::FoundCluster& found,
+                                                                  const std::string& password,
+                                                                  const std::vector<std::string>& words,
+                                                                  Millis timeout);
 
 }  // namespace chainring::cli

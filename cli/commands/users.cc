@@ -5,34 +5,34 @@
 
 #include "base/quantity.h"
 #include "base/text.h"
-#include "cli/cluster/options.h"
-#include "cli/console/command_error.h"
-#include "cli/console/confirm.h"
-#include "cli/console/print.h"
-#include "cli/host/system.h"
 #include "cli/users/cluster_users.h"
 #include "cli/users/load_plan.h"
 #include "cli/users/users_file.h"
+#include "client/options.h"
+#include "console/command_error.h"
+#include "console/confirm.h"
+#include "console/print.h"
 #include "protocol/users/users.h"
+#include "server/host/system.h"
 
 namespace chainring::cli {
 namespace {
 
-int users_failed(std::string_view why) { return fail_command("users", why); }
+int users_failed(std::string_view why) { return console::fail_command("users", why); }
 
 // A symbolic link stays, and a device is never replaced.
 Status write_users_file(const std::string& path, std::string_view text) {
   std::error_code error;
-  if (!std::filesystem::exists(path, error)) return write_file(path, text);
+  if (!std::filesystem::exists(path, error)) return server::write_file(path, text);
   const std::filesystem::path real = std::filesystem::canonical(path, error);
   if (error || !std::filesystem::is_regular_file(real, error)) {
     return {ErrorCode::invalid_argument, concat(path, " is not a regular file")};
   }
-  return write_file(real.string(), text);
+  return server::write_file(real.string(), text);
 }
 
 Result<std::string> read_users_file(const std::string& path) {
-  const Result<FilePieces> next = read_pieces(path);
+  const Result<server::FilePieces> next = server::read_pieces(path);
   if (!next) return next.status();
   for (std::string bytes; bytes.size() <= kUsersFileBytesMax;) {
     const Result<std::string> piece = (*next)();
@@ -46,28 +46,28 @@ Result<std::string> read_users_file(const std::string& path) {
 int save_users(const UsersCommand& command, const std::vector<std::string>& lines) {
   const std::string text = users_file_text(lines);
   if (command.file == "-") {
-    print_now(text);
-    return kDone;
+    console::print_now(text);
+    return console::kDone;
   }
   if (const Status written = write_users_file(command.file, text); !written.ok())
     return users_failed(written.message());
-  print_now(concat("saved ", quantity_text(lines.size(), "user"), " to ", command.file, '\n'));
+  console::print_now(concat("saved ", quantity_text(lines.size(), "user"), " to ", command.file, '\n'));
   if (protocol::count_users(lines) > lines.size())
-    print_now("The file has no line for default, because the setting requirepass still defines that user.\n");
-  return kDone;
+    console::print_now("The file has no line for default, because the setting requirepass still defines that user.\n");
+  return console::kDone;
 }
 
-Result<UsersFile> wanted_users(const UsersCommand& command, RingConnection& ring) {
+Result<UsersFile> wanted_users(const UsersCommand& command, client::RingConnection& ring) {
   Result<std::string> bytes = read_users_file(command.file);
   if (!bytes) return bytes.status();
-  const Result<RedisReply> setting = ring.command({"CONFIG", "GET", "acl-pubsub-default"});
+  const Result<client::RedisReply> setting = ring.command({"CONFIG", "GET", "acl-pubsub-default"});
   if (!setting) return Status(setting.status().code(), ring.explain(setting.status()));
   const bool has_all = !setting->elements.empty() && setting->elements.back().text == "allchannels";
   return parse_users_file(*std::move(bytes), command.file,
                           has_all ? protocol::NewChannels::all : protocol::NewChannels::none);
 }
 
-int load_users(const UsersCommand& command, const std::vector<std::string>& lines, RingConnection& ring) {
+int load_users(const UsersCommand& command, const std::vector<std::string>& lines, client::RingConnection& ring) {
   const Result<UsersFile> file = wanted_users(command, ring);
   if (!file) return users_failed(concat(file.status().message(), "\nnothing was changed"));
   std::vector<protocol::User> present;
@@ -75,18 +75,18 @@ int load_users(const UsersCommand& command, const std::vector<std::string>& line
     Result<protocol::User> user = protocol::User::parse(line);
     present.push_back(user ? *std::move(user) : protocol::User(std::string(protocol::name_in_line(line))));
   }
-  for (const std::string& note : file->notes) print_now(concat(note, '\n'));
+  for (const std::string& note : file->notes) console::print_now(concat(note, '\n'));
   const LoadPlan plan = plan_load(present, file->users);
   if (plan.changes.empty()) {
-    print_now(file->users.empty() ? "nothing to do: the file has no users\n"
-                                  : "nothing to do: the cluster has the users of this file\n");
-    return kDone;
+    console::print_now(file->users.empty() ? "nothing to do: the file has no users\n"
+                                           : "nothing to do: the cluster has the users of this file\n");
+    return console::kDone;
   }
   if (file->users.empty()) {
     return users_failed(concat(command.file, " has no `user` line, so nothing was changed; ACL DELUSER deletes users"));
   }
-  print_now(to_text(plan));
-  if (!command.yes && !confirm("Make these changes?")) return users_failed("nothing was changed");
+  console::print_now(to_text(plan));
+  if (!command.yes && !console::confirm("Make these changes?")) return users_failed("nothing was changed");
   std::vector<std::string> words = {"ACL", "REPLACE"};
   for (const protocol::User& user : file->users) words.push_back(user.line());
   if (const Status done = ring.command(words, kUserChangeTimeout).status(); !done.ok()) {
@@ -95,16 +95,16 @@ int load_users(const UsersCommand& command, const std::vector<std::string>& line
                                                              "users load` shows what is left to do"
                                                            : "\nnothing was changed"));
   }
-  print_now(concat("loaded ", quantity_text(file->users.size(), "user"), '\n'));
-  return kDone;
+  console::print_now(concat("loaded ", quantity_text(file->users.size(), "user"), '\n'));
+  return console::kDone;
 }
 
 }  // namespace
 
 int run_users(const UsersCommand& command) {
-  const Result<FoundCluster> found = find_cluster_for_users(command);
+  const Result<client::FoundCluster> found = client::find_cluster_for_users(command);
   if (!found) return users_failed(found.status().message());
-  RingConnection ring(found->endpoint, found->origin);
+  client::RingConnection ring(found->endpoint, found->origin);
   const Result<std::vector<std::string>> lines = ask_user_lines(ring);
   if (!lines) return users_failed(ring.explain(lines.status()));
   return command.loads ? load_users(command, *lines, ring) : save_users(command, *lines);
@@ -114,28 +114,29 @@ namespace {
 
 class UsersParser {
  public:
-  explicit UsersParser(CommandBuilder app);
+  explicit UsersParser(console::CommandBuilder app);
 
-  [[nodiscard]] Invocation invocation() const { return {command_, run_users}; }
+  [[nodiscard]] console::Invocation invocation() const { return {command_, run_users}; }
 
  private:
   UsersCommand command_;
 };
 
-UsersParser::UsersParser(CommandBuilder app) {
+UsersParser::UsersParser(console::CommandBuilder app) {
   app.require_subcommand(1, 1);
   app.fallthrough();  // options may also follow the verb
-  add_cluster_options(app, command_);
+  client::add_cluster_options(app, command_);
   app.footer("An export has no users, so save them with this command. See docs/operations/security.md.");
 
-  CommandBuilder save = app.add_subcommand("save", "Write all users to a file, with the hashes of their passwords.");
+  console::CommandBuilder save =
+      app.add_subcommand("save", "Write all users to a file, with the hashes of their passwords.");
   save.fallthrough();
   save.add_option("FILE", command_.file, "The file to write, or - for standard output. Only its owner can read it.")
       .type_name("FILE")
       .required();
   save.footer("The user default is left out for as long as requirepass is its password.");
 
-  CommandBuilder load = app.add_subcommand("load", "Replace all users by those in a file.");
+  console::CommandBuilder load = app.add_subcommand("load", "Replace all users by those in a file.");
   load.fallthrough().callback([this] { command_.loads = true; });
   load.add_option("FILE", command_.file, "An ACL file, a redis.conf with user lines, or the output of ACL LIST.")
       .type_name("FILE")
@@ -148,7 +149,7 @@ UsersParser::UsersParser(CommandBuilder app) {
 
 }  // namespace
 
-CommandParser define_users(CommandBuilder app) {
+console::CommandParser define_users(console::CommandBuilder app) {
   app.description("Save the users to a file, or load them from one.");
   return parser_of<UsersParser>(app);
 }

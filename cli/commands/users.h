@@ -2,13 +2,13 @@
 #pragma once
 
 #include <string>
-#include "cli/cluster/find_cluster.h"
-#include "cli/console/command.h"
+#include "client/find_cluster.h"
+#include "console/command.h"
 
 namespace chainring::cli {
 
 // `chainring users save` and `chainring users load`.
-struct UsersCommand : ClusterOptions {
+struct UsersCommand : client::ClusterOptions {
   bool loads = false;
   std::string file;
   bool yes = false;  // do not ask for confirmation
@@ -17,6 +17,6 @@ struct UsersCommand : ClusterOptions {
 // Returns the exit status.
 [[nodiscard]] int run_users(const UsersCommand& command);
 
-[[nodiscard]] CommandParser define_users(CommandBuilder app);
+[[nodiscard]] console::CommandParser define_users(console::CommandBuilder app);
 
 }  // namespace chainring::cli

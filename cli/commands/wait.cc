@@ -8,12 +8,12 @@
 #include "base/quantity.h"
 #include "base/text.h"
 #include "base/utf8.h"
-#include "cli/cluster/options.h"
-#include "cli/cluster/ring_connection.h"
-#include "cli/console/command_error.h"
-#include "cli/console/interrupt.h"
-#include "cli/console/print.h"
-#include "cli/console/progress_display.h"
+#include "client/options.h"
+#include "client/ring_connection.h"
+#include "console/command_error.h"
+#include "console/interrupt.h"
+#include "console/print.h"
+#include "console/progress_display.h"
 #include "coordinator/report/progress.h"
 #include "io/real_clock.h"
 
@@ -22,9 +22,9 @@ namespace {
 
 constexpr Micros kWaitAsksEvery = kMicrosPerSecond / 4;
 
-std::string settled_text(const StatusReport& status, const StatusReport::Scaling& scaling) {
+std::string settled_text(const client::StatusReport& status, const client::StatusReport::Scaling& scaling) {
   size_t copies = SIZE_MAX;
-  for (const StatusReport::Range& range : status.ranges) copies = std::min(copies, range.chain.size());
+  for (const client::StatusReport::Range& range : status.ranges) copies = std::min(copies, range.chain.size());
   return concat("the ring has ", quantity_text(scaling.nodes, "node"), ", every slot has ",
                 quantity_text(copies, "copy", "copies"), ", and no move is due\n");
 }
@@ -48,7 +48,7 @@ class Wait {
   // Asks the cluster once. Returns the exit status, or sets reason_.
   std::optional<int> look(Micros end) {
     if (!ring_) {
-      Result<FoundCluster> found = find_cluster(command_);
+      Result<client::FoundCluster> found = client::find_cluster(command_);
       if (!found) {
         if (found.status().code() == ErrorCode::invalid_argument) return fail(found.status().message());
         reason_ = found.status().message();
@@ -57,7 +57,7 @@ class Wait {
       ring_.emplace(std::move(found->endpoint), std::move(found->origin));
     }
     // The status can have megabytes, so it is not asked for while slots are moving.
-    const Result<ReshardReport> moves = ask(*ring_, {"RING", "RESHARD"}, end, parse_reshard);
+    const Result<client::ReshardReport> moves = ask(*ring_, {"RING", "RESHARD"}, end, client::parse_reshard);
     if (!moves) return on_error(*ring_, moves.status());
     const Micros asked_at = io::read_mono();
     meter_.add(*moves, asked_at);
@@ -65,30 +65,30 @@ class Wait {
       reason_ = progress_line(moves->change.empty() ? "repair" : printable(moves->change), *moves, meter_);
       return std::nullopt;
     }
-    const Result<StatusReport> status = ask(*ring_, {"RING", "STATUS", "JSON"}, end, parse_status);
+    const Result<client::StatusReport> status = ask(*ring_, {"RING", "STATUS", "JSON"}, end, client::parse_status);
     if (!status) return on_error(*ring_, status.status());
     if (!status->scaling) return fail("the coordinators are of an earlier release; use `chainring reshard status`");
     reason_ = reason_to_wait(*status, command_.nodes, asked_at - began_at_);
     if (!reason_.empty()) return std::nullopt;
     display_.end();
     if (const std::string& trouble = status->scaling->count_trouble; !trouble.empty())
-      print_error("wait", printable(trouble));
-    print_now(settled_text(*status, *status->scaling));
-    return kDone;
+      console::print_error("wait", printable(trouble));
+    console::print_now(settled_text(*status, *status->scaling));
+    return console::kDone;
   }
 
   template <class Report>
-  static Result<Report> ask(RingConnection& ring, const std::vector<std::string>& words, Micros end,
+  static Result<Report> ask(client::RingConnection& ring, const std::vector<std::string>& words, Micros end,
                             Result<Report> (*parse)(std::string_view)) {
     const Millis left = (end - io::read_mono()) / kMicrosPerMilli;
-    const Result<RedisReply> reply =
-        ring.command(words, std::clamp(left, Millis{kMillisPerSecond}, RingConnection::kReplyTimeout));
+    const Result<client::RedisReply> reply =
+        ring.command(words, std::clamp(left, Millis{kMillisPerSecond}, client::RingConnection::kReplyTimeout));
     return reply ? parse(reply->text) : Result<Report>(reply.status());
   }
 
   // A refusal, such as for a wrong password, does not go away by itself. After any other error the cluster is looked
   // for again, because it may start at another address.
-  std::optional<int> on_error(const RingConnection& ring, const Status& error) {
+  std::optional<int> on_error(const client::RingConnection& ring, const Status& error) {
     const std::string explanation = ring.explain(error);
     if (error.code() == ErrorCode::invalid_argument) return fail(explanation);
     reason_ = explanation.substr(0, explanation.find('\n'));
@@ -98,24 +98,24 @@ class Wait {
 
   int fail(std::string_view text) {
     display_.end();
-    return fail_command("wait", text);
+    return console::fail_command("wait", text);
   }
 
   const WaitCommand& command_;
   const Micros began_at_ = io::read_mono();
-  Interrupts interrupts_;
-  ProgressDisplay display_{ProgressDisplay::Start::delayed};
+  console::Interrupts interrupts_;
+  console::ProgressDisplay display_{console::ProgressDisplay::Start::delayed};
   coordinator::RateMeter meter_;
-  std::optional<RingConnection> ring_;
+  std::optional<client::RingConnection> ring_;
   std::string reason_;
 };
 
 }  // namespace
 
-std::string reason_to_wait(const StatusReport& status, int nodes, Micros waited) {
+std::string reason_to_wait(const client::StatusReport& status, int nodes, Micros waited) {
   if (!status.scaling) return "the status does not say whether nodes are to join or to leave";
-  const StatusReport::Scaling& scaling = *status.scaling;
-  for (const StatusReport::Problem& problem : status.problems) {
+  const client::StatusReport::Scaling& scaling = *status.scaling;
+  for (const client::StatusReport::Problem& problem : status.problems) {
     if (problem.kind == "copies_without_room" || problem.kind == "slots_lost")
       return printable(concat(problem.what, ". Next: ", problem.next));
   }
@@ -138,10 +138,10 @@ std::string reason_to_wait(const StatusReport& status, int nodes, Micros waited)
 
 int run_wait(const WaitCommand& command) { return Wait(command).run(); }
 
-CommandParser define_wait(CommandBuilder app) {
+console::CommandParser define_wait(console::CommandBuilder app) {
   app.description("Wait until every slot has all its copies and no move is due.");
   const auto command = std::make_shared<WaitCommand>();
-  add_cluster_options(app, *command);
+  client::add_cluster_options(app, *command);
   app.add_option("--nodes", command->nodes, "Also wait until the ring has exactly this number of nodes.")
       .type_name("N")
       .range(1, INT32_MAX);
@@ -154,7 +154,7 @@ CommandParser define_wait(CommandBuilder app) {
       "--nodes,\n"
       "because the file may reach the coordinators late. See docs/operations/resharding.md.\n"
       "Exit status: 0 when all copies are there, 1 after a timeout, a signal or a refusal, 2 for a usage error.");
-  return parser_for(command, run_wait);
+  return console::parser_for(command, run_wait);
 }
 
 }  // namespace chainring::cli

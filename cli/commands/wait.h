@@ -4,13 +4,13 @@
 
 #include <string>
 
-#include "cli/cluster/find_cluster.h"
-#include "cli/cluster/status_report.h"
-#include "cli/console/command.h"
+#include "client/find_cluster.h"
+#include "client/status_report.h"
+#include "console/command.h"
 
 namespace chainring::cli {
 
-struct WaitCommand : ClusterOptions {
+struct WaitCommand : client::ClusterOptions {
   int nodes = 0;                // that the ring must have; 0: any number
   int64_t timeout_seconds = 0;  // 0: no limit
 };
@@ -18,10 +18,10 @@ struct WaitCommand : ClusterOptions {
 // What is still to be waited for, in one line, or an empty text if nothing is.
 // `nodes` is the number that the ring must have; 0: any. `waited` is the time from the start of the command to the
 // moment at which it sent the request for this status. What the leader learned earlier than that does not count.
-[[nodiscard]] std::string reason_to_wait(const StatusReport& status, int nodes, Micros waited);
+[[nodiscard]] std::string reason_to_wait(const client::StatusReport& status, int nodes, Micros waited);
 
 [[nodiscard]] int run_wait(const WaitCommand& command);
 
-[[nodiscard]] CommandParser define_wait(CommandBuilder app);
+[[nodiscard]] console::CommandParser define_wait(console::CommandBuilder app);
 
 }  // namespace chainring::cli

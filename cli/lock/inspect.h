@@ -2,13 +2,13 @@
 #pragma once
 
 #include <string>
-#include "cli/cluster/find_cluster.h"
-#include "cli/console/command.h"
+#include "client/find_cluster.h"
+#include "console/command.h"
 
 namespace chainring::cli {
 
 // `chainring lock list`, `info` and `break`.
-struct LockCommand : ClusterOptions {
+struct LockCommand : client::ClusterOptions {
   enum class Verb { list, info, break_lock };
   Verb verb = Verb::list;
   std::string name = "*";  // for list: a glob pattern

@@ -12,10 +12,10 @@
 #include <memory>
 
 #include "base/text.h"
-#include "cli/host/child.h"
 #include "cli/lock/descendants.h"
 #include "cli/lock/watchdog.h"
 #include "io/real_clock.h"
+#include "supervisor/child.h"
 
 namespace chainring::cli {
 namespace {
@@ -45,7 +45,7 @@ class JobWrapper {
 
   Result<JobEnd> run() {
     if (Status started = start_watchdog(); !started.ok()) return started;
-    std::optional<ChildExit> exit;
+    std::optional<supervisor::ChildExit> exit;
     while (!exit) {
       state_.keep_lock(job_.renew);
       pollfd pending{signals_.number(), POLLIN, 0};
@@ -106,9 +106,9 @@ class JobWrapper {
     state_.is_suspended = false;
   }
 
-  std::optional<ChildExit> reap_watchdog() {
-    while (const std::optional<pid_t> child = exited_child()) {
-      const ChildExit exit = await_child(*child);
+  std::optional<supervisor::ChildExit> reap_watchdog() {
+    while (const std::optional<pid_t> child = supervisor::exited_child()) {
+      const supervisor::ChildExit exit = supervisor::await_child(*child);
       if (*child == watchdog_) return exit;
       std::erase(unrelated_, *child);
     }
@@ -125,7 +125,7 @@ class JobWrapper {
       state_.out_of_reach = signal_trees(orphans, SIGKILL);
       const bool takes_long = io::read_mono() - began >= kKillBeforeRenewal;
       if (takes_long) state_.keep_lock(job_.renew);
-      if (std::erase_if(orphans, [](pid_t orphan) { return reap_child(orphan).has_value(); }) == 0) {
+      if (std::erase_if(orphans, [](pid_t orphan) { return supervisor::reap_child(orphan).has_value(); }) == 0) {
         ::poll(nullptr, 0, takes_long ? kJobCheckMillis : 1);
       }
     }

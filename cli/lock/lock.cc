@@ -4,12 +4,12 @@
 
 #include "base/text.h"
 #include "base/utf8.h"
-#include "cli/cluster/options.h"
 #include "cli/commands/rules.h"
 #include "cli/lock/inspect.h"
 #include "cli/lock/lease.h"
 #include "cli/lock/lock_text.h"
 #include "cli/lock/run.h"
+#include "client/options.h"
 
 namespace chainring::cli {
 namespace {
@@ -20,7 +20,7 @@ struct LockArguments {
   // because it takes an argument in square brackets for a list.
   [[nodiscard]] std::vector<std::string> take_command(const std::vector<std::string>& arguments);
   // REQUIRES: the arguments that take_command() has returned are parsed into the members.
-  [[nodiscard]] Result<Invocation> invocation() const;
+  [[nodiscard]] Result<console::Invocation> invocation() const;
 
   LockCommand common;    // its cluster options, name and database serve all verbs
   RulesCommand pattern;  // `of_locks` is set when the verb is `pattern`
@@ -46,12 +46,12 @@ Status read_duration(std::string_view option, const std::optional<std::string>& 
   return {};
 }
 
-Result<Invocation> run_invocation(const LockArguments& given) {
+Result<console::Invocation> run_invocation(const LockArguments& given) {
   LockRunCommand command = given.run;
   if (command.command.empty() || !given.stray.empty()) {
     return wrong_run("the command must follow --, as in: chainring lock run lock:backup -- tar cf backup.tar data");
   }
-  static_cast<ClusterOptions&>(command) = given.common;
+  static_cast<client::ClusterOptions&>(command) = given.common;
   command.name = given.common.name;
   command.db = given.common.db;
   if (Status read = read_duration("--ttl", given.ttl, command.ttl); !read.ok()) return read;
@@ -61,7 +61,7 @@ Result<Invocation> run_invocation(const LockArguments& given) {
     if (Status read = read_duration("--timeout", given.timeout, command.timeout.emplace()); !read.ok()) return read;
   }
   if (command.ttl < Lease::kTtlMin) return wrong_run(concat("--ttl must be at least ", Lease::kTtlMin, "ms"));
-  return Invocation(std::move(command), run_under_lock);
+  return console::Invocation(std::move(command), run_under_lock);
 }
 
 std::vector<std::string> LockArguments::take_command(const std::vector<std::string>& arguments) {
@@ -73,46 +73,47 @@ std::vector<std::string> LockArguments::take_command(const std::vector<std::stri
   return {arguments.begin(), mark};
 }
 
-Result<Invocation> LockArguments::invocation() const {
+Result<console::Invocation> LockArguments::invocation() const {
   if (runs) return run_invocation(*this);
   if (!run.command.empty()) return wrong_run("only `chainring lock run` takes a command");
-  if (!pattern.of_locks) return Invocation(common, run_lock);
+  if (!pattern.of_locks) return console::Invocation(common, run_lock);
   RulesCommand command = pattern;
-  static_cast<ClusterOptions&>(command) = common;
-  return Invocation(std::move(command), run_rules);
+  static_cast<client::ClusterOptions&>(command) = common;
+  return console::Invocation(std::move(command), run_rules);
 }
 
 // LockArguments interprets the values of the options.
 class LockParser {
  public:
-  explicit LockParser(CommandBuilder app);
+  explicit LockParser(console::CommandBuilder app);
 
   [[nodiscard]] std::vector<std::string> take_arguments(const std::vector<std::string>& arguments) {
     return given_.take_command(arguments);
   }
-  [[nodiscard]] Result<Invocation> invocation() const { return given_.invocation(); }
+  [[nodiscard]] Result<console::Invocation> invocation() const { return given_.invocation(); }
 
  private:
-  CommandBuilder add_verb(const char* name, const char* doc);
+  console::CommandBuilder add_verb(const char* name, const char* doc);
   void add_inspection();
   void add_run();
   void add_pattern();
 
-  CommandBuilder app_;
+  console::CommandBuilder app_;
   LockArguments given_;
 };
 
-LockParser::LockParser(CommandBuilder app) : app_(app) {
+LockParser::LockParser(console::CommandBuilder app) : app_(app) {
   app_.require_subcommand(1, 1);
-  add_cluster_options(app_, given_.common);
+  client::add_cluster_options(app_, given_.common);
   app_.footer("These commands work on Raft locks, which the coordinators store. See docs/locks.md.");
   add_inspection();
   add_run();
   add_pattern();
 }
 
-CommandBuilder LockParser::add_verb(const char* name, const char* doc) {
-  CommandBuilder added = app_.add_subcommand(name, doc).fallthrough();  // the cluster options may also follow the verb
+console::CommandBuilder LockParser::add_verb(const char* name, const char* doc) {
+  console::CommandBuilder added =
+      app_.add_subcommand(name, doc).fallthrough();  // the cluster options may also follow the verb
   added.add_option("--db", given_.common.db, "The number of the database. [0]").type_name("N");
   return added;
 }
@@ -132,7 +133,7 @@ void LockParser::add_inspection() {
 }
 
 void LockParser::add_run() {
-  CommandBuilder run = add_verb("run", "Run a command while holding a lock.");
+  console::CommandBuilder run = add_verb("run", "Run a command while holding a lock.");
   run.callback([this] { given_.runs = true; });
   run.add_option("NAME", given_.common.name, "The name of the lock.").required();
   run.add_option("COMMAND", given_.stray, "The program and its arguments. Put -- before them.");
@@ -152,7 +153,7 @@ void LockParser::add_run() {
 }
 
 void LockParser::add_pattern() {
-  CommandBuilder pattern =
+  console::CommandBuilder pattern =
       app_.add_subcommand("pattern", "List, add and remove the patterns of key names that are Raft locks.");
   pattern.callback([this] { given_.pattern.of_locks = true; });
   add_rules_verbs(pattern, given_.pattern,
@@ -167,7 +168,7 @@ void LockParser::add_pattern() {
 
 }  // namespace
 
-CommandParser define_lock(CommandBuilder app) {
+console::CommandParser define_lock(console::CommandBuilder app) {
   app.description("List and break locks, run a command under one, and manage lock patterns.");
   return parser_of<LockParser>(app);
 }

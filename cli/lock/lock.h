@@ -1,10 +1,10 @@
 // `chainring lock` and its subcommands.
 #pragma once
 
-#include "cli/console/command.h"
+#include "console/command.h"
 
 namespace chainring::cli {
 
-[[nodiscard]] CommandParser define_lock(CommandBuilder app);
+[[nodiscard]] console::CommandParser define_lock(console::CommandBuilder app);
 
 }  // namespace chainring::cli

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/quantity.h"
 #include "base/text.h"
 #include "base/text_table.h"
 #include "base/utf8.h"
-#include "cli/commands/reshard_text.h"
 
 namespace chainring::cli {
 namespace {
@@ -26,12 +26,12 @@ std::string lock_time_text(Millis time) {
 
 }  // namespace
 
-LockReport parse_lock_info(std::string name, const RedisReply& reply) {
+LockReport parse_lock_info(std::string name, const client::RedisReply& reply) {
   LockReport lock;
   lock.name = std::move(name);
   for (size_t i = 0; i + 1 < reply.elements.size(); i += 2) {
     const std::string& field = reply.elements[i].text;
-    const RedisReply& value = reply.elements[i + 1];
+    const client::RedisReply& value = reply.elements[i + 1];
     if (field == "owner") lock.owner = value.text;
     if (field == "token") lock.token = value.integer;
     if (field == "ttl_ms") lock.ttl = value.integer;

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/time.h"
-#include "cli/cluster/redis_client.h"
+#include "client/redis_client.h"
 
 namespace chainring::cli {
 
@@ -26,7 +26,7 @@ struct LockReport {
 };
 
 // Unknown fields are ignored, and missing ones keep their defaults.
-[[nodiscard]] LockReport parse_lock_info(std::string name, const RedisReply& reply);
+[[nodiscard]] LockReport parse_lock_info(std::string name, const client::RedisReply& reply);
 
 // A table with a row for each lock.
 [[nodiscard]] std::string lock_table(const std::vector<LockReport>& locks);

@@ -9,10 +9,10 @@
 
 #include "base/text.h"
 #include "base/utf8.h"
-#include "cli/cluster/ring_connection.h"
-#include "cli/console/command_error.h"
 #include "cli/lock/job.h"
 #include "cli/lock/lease.h"
+#include "client/ring_connection.h"
+#include "console/command_error.h"
 #include "io/entropy.h"
 #include "io/real_clock.h"
 
@@ -25,7 +25,7 @@ constexpr Micros kOutageMax = 10 * kMicrosPerSecond;  // before the command star
 constexpr Micros kJobGraceMin = 10 * kMicrosPerSecond;
 constexpr Millis kWaitProbeEvery = 2000;
 
-int report_run(int status, std::string_view what) { return fail_command("lock run", what, status); }
+int report_run(int status, std::string_view what) { return console::fail_command("lock run", what, status); }
 
 // "host:pid:random". The first two parts tell an operator where the holder runs.
 std::string unique_owner() {
@@ -51,49 +51,53 @@ void die_from_interrupt() {
 // Sends commands to one of several addresses. After a failure, the next command goes to the next address.
 class FailoverConnection {
  public:
-  explicit FailoverConnection(const std::vector<FoundCluster>& addresses) : addresses_(addresses) {
-    for (const FoundCluster& found : addresses) connections_.emplace_back(found.endpoint, found.origin);
+  explicit FailoverConnection(const std::vector<client::FoundCluster>& addresses) : addresses_(addresses) {
+    for (const client::FoundCluster& found : addresses) connections_.emplace_back(found.endpoint, found.origin);
   }
 
   // The reply may take until `blocks_until` and `timeout` longer, as long as the server is not frozen.
-  Result<RedisReply> command(const std::vector<std::string>& words, Millis timeout, Micros blocks_until = 0) {
+  Result<client::RedisReply> command(const std::vector<std::string>& words, Millis timeout, Micros blocks_until = 0) {
     current_ = failures_ % connections_.size();
-    RingConnection probe(addresses_[current_].endpoint);
+    client::RingConnection probe(addresses_[current_].endpoint);
     const auto keeps_waiting = [&] {
       if (io::read_mono() >= blocks_until + timeout * kMicrosPerMilli) return false;
       if (!has_several()) return true;
-      const Result<RedisReply> pong = probe.command({"PING"}, kWaitProbeEvery);
+      const Result<client::RedisReply> pong = probe.command({"PING"}, kWaitProbeEvery);
       return pong || !may_pass(pong.status());
     };
-    Result<RedisReply> reply = blocks_until == 0 ? connections_[current_].command(words, timeout)
-                                                 : connections_[current_].command(
-                                                       words, has_several() ? kWaitProbeEvery : timeout, keeps_waiting);
+    Result<client::RedisReply> reply =
+        blocks_until == 0
+            ? connections_[current_].command(words, timeout)
+            : connections_[current_].command(words, has_several() ? kWaitProbeEvery : timeout, keeps_waiting);
     if (!reply) ++failures_;
     return reply;
   }
 
   [[nodiscard]] bool has_several() const { return connections_.size() > 1; }
   [[nodiscard]] bool has_tried_all() const { return failures_ >= connections_.size(); }
-  [[nodiscard]] bool has_connected() const { return std::ranges::any_of(connections_, &RingConnection::has_connected); }
+  [[nodiscard]] bool has_connected() const {
+    return std::ranges::any_of(connections_, &client::RingConnection::has_connected);
+  }
   // The connection that the last command has used.
-  [[nodiscard]] const RingConnection& last() const { return connections_[current_]; }
+  [[nodiscard]] const client::RingConnection& last() const { return connections_[current_]; }
 
  private:
-  const std::vector<FoundCluster>& addresses_;
-  std::vector<RingConnection> connections_;
+  const std::vector<client::FoundCluster>& addresses_;
+  std::vector<client::RingConnection> connections_;
   size_t current_ = 0;
   size_t failures_ = 0;
 };
 
 class LockRun {
  public:
-  LockRun(const LockRunCommand& command, const std::vector<FoundCluster>& addresses)
+  LockRun(const LockRunCommand& command, const std::vector<client::FoundCluster>& addresses)
       : command_(command), cluster_(addresses), watchdog_cluster_(addresses) {}
 
   int run() {
     const Result<bool> held = acquire();
     if (!held)
-      return report_run(may_pass(held.status()) ? kNoCluster : kFailed, cluster_.last().explain(held.status()));
+      return report_run(may_pass(held.status()) ? kNoCluster : console::kFailed,
+                        cluster_.last().explain(held.status()));
     if (!*held && command_.quiet) return kLockTaken;
     if (!*held) return report_run(kLockTaken, concat("another owner holds '", printable(command_.name), "'"));
     ::setenv("CHAINRING_LOCK", command_.name.c_str(), 1);
@@ -104,7 +108,7 @@ class LockRun {
                  std::bind_front(&LockRun::renew, this, std::ref(watchdog_cluster_))});
     if (end) return conclude(*end);
     let_go();
-    return report_run(kFailed, end.status().message());
+    return report_run(console::kFailed, end.status().message());
   }
 
  private:
@@ -117,9 +121,9 @@ class LockRun {
 
   // Sends an ACQUIRE or a RENEW, and returns whether it was granted. A grant replaces the lease.
   Result<bool> ask_for_lease(FailoverConnection& cluster, const std::vector<std::string>& words,
-                             Millis timeout = RingConnection::kReplyTimeout, Micros blocks_until = 0) {
+                             Millis timeout = client::RingConnection::kReplyTimeout, Micros blocks_until = 0) {
     const Micros sent = io::read_mono();
-    const Result<RedisReply> reply = cluster.command(words, timeout, blocks_until);
+    const Result<client::RedisReply> reply = cluster.command(words, timeout, blocks_until);
     if (!reply) return reply.status();
     if (reply->elements.size() != 2) return false;
     token_ = reply->elements[0].integer;
@@ -132,7 +136,7 @@ class LockRun {
     std::vector<std::string> words = request("ACQUIRE", command_.ttl);
     if (wait > 0) words.insert(words.end(), {"WAIT", concat(wait)});
     const Micros blocks_until = wait > 0 ? io::read_mono() + wait * kMicrosPerMilli : 0;
-    Result<bool> held = ask_for_lease(cluster_, words, RingConnection::kReplyTimeout, blocks_until);
+    Result<bool> held = ask_for_lease(cluster_, words, client::RingConnection::kReplyTimeout, blocks_until);
     granted_at_ = io::read_mono();
     if (held && *held && (wait > 0 || due_step() != RunStep::go_on)) {
       held = ask_for_lease(cluster_, request("RENEW", command_.ttl));
@@ -161,7 +165,8 @@ class LockRun {
   Result<std::optional<Lease>> renew(FailoverConnection& cluster, const Lease& lease) {
     const Millis timeout = lease.reply_timeout(io::read_mono(), cluster.has_several());
     const Result<bool> held = ask_for_lease(cluster, request("RENEW", command_.ttl), timeout);
-    trouble_ = held ? "" : concat(": ", cluster.last().where(), ": ", without_error_code(held.status().message()));
+    trouble_ =
+        held ? "" : concat(": ", cluster.last().where(), ": ", console::without_error_code(held.status().message()));
     if (!held) return held.status();
     return *held ? std::optional(lease_) : std::nullopt;
   }
@@ -178,10 +183,11 @@ class LockRun {
                                                       : concat("it was not renewed in time", trouble_)));
     }
     let_go();
-    if (end.cause == watchdog_killed) print_error("lock run", "the watchdog was killed, so the command was killed too");
+    if (end.cause == watchdog_killed)
+      console::print_error("lock run", "the watchdog was killed, so the command was killed too");
     if (end.cause == leftovers_terminated) {
-      print_error("lock run", concat("some processes were still running ", grace() / kMicrosPerSecond,
-                                     " s after the command had exited, and were told to terminate"));
+      console::print_error("lock run", concat("some processes were still running ", grace() / kMicrosPerSecond,
+                                              " s after the command had exited, and were told to terminate"));
     }
     if (end.interrupted) die_from_interrupt();
     return end.status;
@@ -193,13 +199,15 @@ class LockRun {
     for (;; pause_before_retry()) {
       const Micros now = io::read_mono();
       const Millis ttl = ttl_to_keep(granted_at_, command_.at_least, now);
-      const Millis timeout = cluster_.has_several() ? lease_.reply_timeout(now, true) : RingConnection::kReplyTimeout;
+      const Millis timeout =
+          cluster_.has_several() ? lease_.reply_timeout(now, true) : client::RingConnection::kReplyTimeout;
       const std::vector<std::string> release{"LOCK", "RELEASE", command_.name, owner_};
-      const Result<RedisReply> reply = cluster_.command(ttl > 0 ? request("RENEW", ttl) : release, timeout);
+      const Result<client::RedisReply> reply = cluster_.command(ttl > 0 ? request("RENEW", ttl) : release, timeout);
       if (reply) return;
       if (may_pass(reply.status()) && io::read_mono() < gives_up_at) continue;
-      report_run(kFailed, concat("the command has exited, but the lock could not be released and is left to expire: ",
-                                 cluster_.last().where(), ": ", without_error_code(reply.status().message())));
+      report_run(console::kFailed,
+                 concat("the command has exited, but the lock could not be released and is left to expire: ",
+                        cluster_.last().where(), ": ", console::without_error_code(reply.status().message())));
       return;
     }
   }
@@ -217,9 +225,9 @@ class LockRun {
 }  // namespace
 
 int run_under_lock(const LockRunCommand& command) {
-  Result<std::vector<FoundCluster>> addresses = find_addresses(command);
+  Result<std::vector<client::FoundCluster>> addresses = client::find_addresses(command);
   if (!addresses) return report_run(kNoCluster, addresses.status().message());
-  for (FoundCluster& found : *addresses) found.endpoint.db = command.db;
+  for (client::FoundCluster& found : *addresses) found.endpoint.db = command.db;
   return LockRun(command, *addresses).run();
 }
 

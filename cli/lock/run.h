@@ -6,12 +6,12 @@
 #include <optional>
 #include <string>
 #include <vector>
-#include "cli/cluster/find_cluster.h"
-#include "cli/console/command.h"
+#include "client/find_cluster.h"
+#include "console/command.h"
 
 namespace chainring::cli {
 
-struct LockRunCommand : ClusterOptions {
+struct LockRunCommand : client::ClusterOptions {
   std::string name;
   int db = 0;
   bool wait = false;

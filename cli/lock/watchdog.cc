@@ -16,11 +16,11 @@
 
 #include "base/text.h"
 #include "base/utf8.h"
-#include "cli/console/command_error.h"
-#include "cli/host/child.h"
 #include "cli/lock/descendants.h"
+#include "console/command_error.h"
 #include "io/real_clock.h"
 #include "io/thread.h"
+#include "supervisor/child.h"
 
 namespace chainring::cli {
 namespace {
@@ -48,7 +48,7 @@ class Watchdog {
  private:
   [[noreturn]] void fail_to_run() const {
     const int error = errno;
-    print_error("lock run", concat("cannot run ", printable(job_.command[0]), ": ", std::strerror(error)));
+    console::print_error("lock run", concat("cannot run ", printable(job_.command[0]), ": ", std::strerror(error)));
     ::_exit(error == ENOENT ? kNoSuchProgram : kCannotRun);
   }
 
@@ -99,7 +99,7 @@ class Watchdog {
     }
     std::signal(SIGPIPE, SIG_DFL);
     sigprocmask(SIG_SETMASK, &mask, nullptr);
-    const std::vector<char*> arguments = exec_list(job_.command);
+    const std::vector<char*> arguments = supervisor::exec_list(job_.command);
     ::execvp(arguments[0], arguments.data());
     fail_to_run();
   }
@@ -205,8 +205,9 @@ void JobState::keep_lock(const Job::Renew& renew) {
     }
   }
   if (const pid_t process = out_of_reach; process != 0 && !has_reported.exchange(true)) {
-    print_error("lock run", concat("no permission to signal process ", process,
-                                   " of the command; waiting for it to exit, and renewing the lock if possible"));
+    console::print_error("lock run",
+                         concat("no permission to signal process ", process,
+                                " of the command; waiting for it to exit, and renewing the lock if possible"));
   }
 }
 

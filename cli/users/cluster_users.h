@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/cluster/ring_connection.h"
+#include "client/ring_connection.h"
 
 namespace chainring::cli {
 
@@ -15,6 +15,6 @@ inline constexpr Millis kUserChangeTimeout = 120 * kMillisPerSecond;
 
 // Returns the lines of ACL LIST. The line of `default` is left out while requirepass is its password
 // [default-taken-over]: loading that line later would bring back an old password, or none at all.
-[[nodiscard]] Result<std::vector<std::string>> ask_user_lines(RingConnection& ring);
+[[nodiscard]] Result<std::vector<std::string>> ask_user_lines(client::RingConnection& ring);
 
 }  // namespace chainring::cli

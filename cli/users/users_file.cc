@@ -10,11 +10,11 @@
 #include "base/settings/redis_settings.h"
 #include "base/text.h"
 #include "base/utf8.h"
-#include "cli/config/config_lines.h"
-#include "cli/config/setting_reader.h"
-#include "cli/config/toml_text.h"
-#include "cli/console/phrases.h"
+#include "console/phrases.h"
 #include "protocol/wire/user_messages.h"
+#include "server/config/config_lines.h"
+#include "server/config/setting_reader.h"
+#include "server/config/toml_text.h"
 
 namespace chainring::cli {
 namespace {
@@ -66,7 +66,7 @@ Words split_at(std::string_view separators, std::string_view text) {
 void undo_numbering(FileLine& line) {
   const std::string_view first = line.words.front();
   if (!first.ends_with(')') || !parse_uint(first.substr(0, first.size() - 1))) return;
-  const std::optional<Words> parts = split_as_configuration(line.text);
+  const std::optional<Words> parts = server::split_as_configuration(line.text);
   if (!parts || parts->size() != 2) return;
   Words words = split_at(" ", parts->back());
   if (!words.empty()) line = {line.number, parts->back(), std::move(words), true};
@@ -82,7 +82,7 @@ bool is_prompt(const Words& words) {
 // Leaves out blank lines, comments and prompts.
 std::vector<FileLine> lines_of_file(std::string_view text) {
   std::vector<FileLine> lines;
-  for (const ConfigLine& one : config_lines(text)) {
+  for (const server::ConfigLine& one : server::config_lines(text)) {
     FileLine line{one.number, std::string(one.text), split_at(" \t", one.text)};
     if (is_prompt(line.words)) continue;
     undo_numbering(line);
@@ -127,7 +127,7 @@ Result<User> read_user(const FileLine& line, NewChannels channels, bool is_confi
   Result<User> plain = user_of_words(line.words, channels);
   if (!has_quotation_marks(line.text)) return plain;
   const bool is_plain = plain.ok() && !has_quotation_marks(plain->name().substr(0, 1));
-  const std::optional<Words> unquoted = split_as_configuration(line.text);
+  const std::optional<Words> unquoted = server::split_as_configuration(line.text);
   if (!unquoted)
     return is_plain ? plain : Result<User>(mistake("a rule is not valid, or the quotation marks do not match"));
   Result<User> quoted = user_of_words(*unquoted, channels);
@@ -153,7 +153,7 @@ bool is_known_setting(const FileLine& line) {
 
 // The command's new name is a secret. REQUIRES: looks_like_setting().
 std::string note_about_renaming(const FileLine& line) {
-  const std::string name = to_lower(unquoted(line.words[1]));
+  const std::string name = to_lower(server::unquoted(line.words[1]));
   if (protocol::find_command(name) == nullptr) return "rename-command is not applied; it names no command of Chainring";
   return concat("rename-command is not applied, so users may still run ", to_upper(name), "; to forbid that, add -",
                 name, " to the rules of each user, including default");
@@ -175,9 +175,10 @@ std::string note_about_setting(const FileLine& line) {
 Result<NewChannels> channels_of_line(const FileLine& line) {
   Settings settings(kRouterRole);
   std::set<Setting> given;
-  SettingReader reader(settings, given);
-  const std::string value = join_with(" ", Words(line.words.begin() + 1, line.words.end()));
-  reader.apply_quoted({SettingOrigin::Kind::redis_conf, ""}, line.words.front(), value.substr(0, value.find('#')));
+  server::SettingReader reader(settings, given);
+  const std::string value = console::join_with(" ", Words(line.words.begin() + 1, line.words.end()));
+  reader.apply_quoted({server::SettingOrigin::Kind::redis_conf, ""}, line.words.front(),
+                      value.substr(0, value.find('#')));
   if (!reader.finish().ok()) return mistake("acl-pubsub-default must be allchannels or resetchannels");
   return settings.text(Setting::acl_pubsub_default) == "allchannels" ? NewChannels::all : NewChannels::none;
 }
@@ -200,7 +201,7 @@ class UsersFileReader {
       if (!taken.ok()) mistakes.push_back(at_line(line, taken.message()));
       if (mistakes.size() == kMistakesShownMax) break;
     }
-    if (!mistakes.empty()) return mistake(join_with("\n", mistakes));
+    if (!mistakes.empty()) return mistake(console::join_with("\n", mistakes));
     return std::move(read_);
   }
 
@@ -268,7 +269,7 @@ std::string users_file_text(std::span<const std::string> lines) {
       if (has_quotation_marks(word) || has_invisible_characters(word) || word.starts_with('>'))
         word = quoted_for_file(word);
     }
-    append_text(text, join_with(" ", words), '\n');
+    append_text(text, console::join_with(" ", words), '\n');
   }
   return text;
 }

@@ -6,12 +6,12 @@ target_link_libraries(chainring_double PRIVATE chainring_cli chainring_protocol)
 
 chainring_test(cli_test
   LINK chainring_cli
-  EXCEPT fake_roles.cc fake_ring.cc host/allocator_test.cc)
+  EXCEPT fake_roles.cc fake_ring.cc server/allocator/allocator_test.cc)
 add_dependencies(cli_test chainring_double)
 set_source_files_properties(program.cc PROPERTIES COMPILE_DEFINITIONS
   "CHAINRING_DOUBLE=\"$<TARGET_FILE:chainring_double>\"")
 
 if(NOT CHAINRING_SANITIZE)
-  chainring_test(allocator_test LINK chainring_allocator chainring_io SOURCES host/allocator_test.cc
+  chainring_test(allocator_test LINK chainring_allocator chainring_io SOURCES server/allocator/allocator_test.cc
     SLOW "the allocator: blocks keep their bytes*")
 endif()

@@ -14,13 +14,13 @@
 #include "cli/commands/status.h"
 #include "cli/lock/inspect.h"
 #include "cli/lock/run.h"
-#include "cli/role/role_command.h"
-#include "cli/transfer/export.h"
-#include "cli/transfer/import.h"
-#include "cli/up/up.h"
 #include "protocol/wire/frame.h"
+#include "server/role_command.h"
 #include "session/version.h"
+#include "supervisor/up/up.h"
 #include "tests/cli/program.h"
+#include "transfer/export.h"
+#include "transfer/import.h"
 
 namespace chainring::cli {
 namespace {
@@ -34,7 +34,7 @@ std::vector<std::string> with(std::vector<std::string> arguments, const std::vec
 
 template <class T>
 T parsed(const std::vector<std::string>& arguments) {
-  Result<Invocation> invocation = parse_command_line(arguments);
+  Result<console::Invocation> invocation = parse_command_line(arguments);
   INFO(invocation.status().message());
   REQUIRE(invocation.ok());
   REQUIRE(invocation->options<T>() != nullptr);
@@ -42,7 +42,7 @@ T parsed(const std::vector<std::string>& arguments) {
 }
 
 std::string refused(const std::vector<std::string>& arguments) {
-  const Result<Invocation> invocation = parse_command_line(arguments);
+  const Result<console::Invocation> invocation = parse_command_line(arguments);
   REQUIRE_FALSE(invocation.ok());
   return std::string(invocation.status().message());
 }
@@ -50,11 +50,11 @@ std::string refused(const std::vector<std::string>& arguments) {
 }  // namespace
 
 TEST_CASE("parse_command_line: import takes paths, and export one file") {
-  const auto in = parsed<ImportCommand>({"import", "n1", "n2", "--replace", "--port", "7000"});
+  const auto in = parsed<transfer::ImportCommand>({"import", "n1", "n2", "--replace", "--port", "7000"});
   CHECK(in.paths == std::vector<std::string>{"n1", "n2"});
   CHECK(in.replace);
-  CHECK(parsed<ExportCommand>({"export", "--still", "a.rdb"}).still);
-  CHECK(parsed<ExportCommand>({"export", "--format", "valkey-9", "a.rdb"}).format.number == 80);
+  CHECK(parsed<transfer::ExportCommand>({"export", "--still", "a.rdb"}).still);
+  CHECK(parsed<transfer::ExportCommand>({"export", "--format", "valkey-9", "a.rdb"}).format.number == 80);
   CHECK(contains(refused({"export", "--format", "redis", "a.rdb"}), "must be redis-7.0, redis-7.4 or valkey-9"));
   CHECK(contains(refused({"import"}), "PATH is required"));
   CHECK(contains(refused({"export", "a.rdb", "b.rdb"}), "try: chainring export --help"));
@@ -62,9 +62,9 @@ TEST_CASE("parse_command_line: import takes paths, and export one file") {
 
 TEST_CASE("parse_command_line: import --from takes a URL, and no error shows its password") {
   const auto from = [](const char* url) {
-    return parsed<ImportCommand>({"import", "--from", url}).from.value_or(RedisEndpoint());
+    return parsed<transfer::ImportCommand>({"import", "--from", url}).from.value_or(client::RedisEndpoint());
   };
-  const RedisEndpoint full = from("redis://ann:p%40:s/s@[::1]:7000/");
+  const client::RedisEndpoint full = from("redis://ann:p%40:s/s@[::1]:7000/");
   CHECK(concat(full.user, ' ', full.password, ' ', full.host, ' ', full.port) == "ann p@:s/s ::1 7000");
   CHECK(from("valkey://old.example").port == 6379);
   CHECK(from("redis://secret@old").password == "secret");
@@ -81,12 +81,12 @@ TEST_CASE("parse_command_line: import --from takes a URL, and no error shows its
 
 TEST_CASE("parse_command_line: import --from takes a user before the @, and TLS options of its own") {
   const EnvironmentVariable password("CHAINRING_FROM_PASSWORD", "secret");
-  const auto in =
-      parsed<ImportCommand>({"import", "--from", "rediss://ann@old", "--from-cacert", "old.crt", "--user", "bob"});
-  const RedisEndpoint from = in.from.value_or(RedisEndpoint());
+  const auto in = parsed<transfer::ImportCommand>(
+      {"import", "--from", "rediss://ann@old", "--from-cacert", "old.crt", "--user", "bob"});
+  const client::RedisEndpoint from = in.from.value_or(client::RedisEndpoint());
   CHECK(concat(from.user, ' ', from.password, ' ', from.tls.cacert, ' ', in.user) == "ann secret old.crt bob");
   CHECK((from.tls.enabled && !in.tls.is_used()));
-  CHECK(parsed<ImportCommand>({"import", "--from", "redis://secret@old"}).from.value_or(from).user.empty());
+  CHECK(parsed<transfer::ImportCommand>({"import", "--from", "redis://secret@old"}).from.value_or(from).user.empty());
   CHECK(contains(refused({"import", "--from", "redis://old", "--from-cacert", "old.crt"}), "rediss://"));
   CHECK(contains(refused({"import", "--from", "rediss://old", "--from-key", "own.key"}), "needs --from-cert"));
 }
@@ -145,20 +145,20 @@ TEST_CASE("parse_command_line: lock pattern changes the rules that are lock patt
 }
 
 TEST_CASE("parse_command_line: help and version are texts, for every command") {
-  CHECK(contains(parsed<ShowText>({"--help"}).text, "coordinator"));
-  CHECK(parsed<ShowText>({"--version"}).text ==
+  CHECK(contains(parsed<console::ShowText>({"--help"}).text, "coordinator"));
+  CHECK(parsed<console::ShowText>({"--version"}).text ==
         concat("chainring ", session::kChainringVersion, "\nwire version ", protocol::kWireVersion, "\n"));
   for (const char* command : {"up", "node", "router", "coordinator", "status", "reshard", "serve-empty", "serve-older",
                               "restart", "recover"}) {
-    CHECK(contains(parsed<ShowText>({command, "--help"}).text, "Usage: "));
+    CHECK(contains(parsed<console::ShowText>({command, "--help"}).text, "Usage: "));
   }
 }
 
 TEST_CASE("parse_command_line: every setting of a role is an option, with its default in the help, and no other") {
   for (const auto& [role, command] : {std::pair{kNodeRole, "node"}, std::pair{kRouterRole, "router"},
                                       std::pair{kCoordinatorRole, "coordinator"}, std::pair{kUpCommand, "up"}}) {
-    const std::string help = parsed<ShowText>({command, "--help-all"}).text;
-    const std::string everyday = parsed<ShowText>({command, "--help"}).text;
+    const std::string help = parsed<console::ShowText>({command, "--help-all"}).text;
+    const std::string everyday = parsed<console::ShowText>({command, "--help"}).text;
     for (const SettingSpec& spec : setting_table()) {
       INFO(command << " " << spec.name);
       const bool counted = role == kUpCommand && spec.id == Setting::coordinators;  // there it is how many
@@ -167,27 +167,28 @@ TEST_CASE("parse_command_line: every setting of a role is an option, with its de
       CHECK(contains(everyday, concat("  --", spec.name, ' ')) == (has && spec.everyday));
     }
   }
-  CHECK(contains(parsed<ShowText>({"node", "--help-all"}).text, "[450]"));
+  CHECK(contains(parsed<console::ShowText>({"node", "--help-all"}).text, "[450]"));
 }
 
 TEST_CASE("parse_command_line: help groups the commands by task, and the settings by subject") {
-  const std::string help = parsed<ShowText>({"--help"}).text;
+  const std::string help = parsed<console::ShowText>({"--help"}).text;
   CHECK(contains(help, "Recover from a loss:\n  serve-empty "));
   CHECK_FALSE(contains(to_lower(help), "subcommands:"));  // the heading of a command without a group
-  CHECK(contains(parsed<ShowText>({"up", "--save", "60", "1", "-h"}).text, "  --help-all "));
-  CHECK(contains(parsed<ShowText>({"up", "--help-all"}).text, "TLS:\n  --tls-port "));
-  CHECK(contains(parsed<ShowText>({"--help-all"}).text, "--lease-ms"));
-  CHECK(contains(parsed<ShowText>({"status", "--help-all"}).text, "--json"));
+  CHECK(contains(parsed<console::ShowText>({"up", "--save", "60", "1", "-h"}).text, "  --help-all "));
+  CHECK(contains(parsed<console::ShowText>({"up", "--help-all"}).text, "TLS:\n  --tls-port "));
+  CHECK(contains(parsed<console::ShowText>({"--help-all"}).text, "--lease-ms"));
+  CHECK(contains(parsed<console::ShowText>({"status", "--help-all"}).text, "--json"));
 }
 
 TEST_CASE("parse_command_line: options set what they name") {
-  const auto command = parsed<RoleCommand>(with(kNode, {"--lease-ms=500", "--maxmemory", "64mb", "--port", "0"}));
+  const auto command =
+      parsed<server::RoleCommand>(with(kNode, {"--lease-ms=500", "--maxmemory", "64mb", "--port", "0"}));
   CHECK(command.settings.role() == kNodeRole);
   CHECK(command.settings.number(Setting::lease_ms) == 500);
   CHECK(command.settings.number(Setting::maxmemory) == 64 << 20);
   CHECK(command.settings.number(Setting::port) == 0);
   CHECK(command.settings.text(Setting::bind) == "127.0.0.1");
-  CHECK(parsed<RoleCommand>({"router", "--name", "r1", "--coordinators", "127.0.0.1:7301"}).settings.role() ==
+  CHECK(parsed<server::RoleCommand>({"router", "--name", "r1", "--coordinators", "127.0.0.1:7301"}).settings.role() ==
         kRouterRole);
 }
 
@@ -195,7 +196,7 @@ TEST_CASE("parse_command_line: options override the file, the file overrides the
   const TempDirectory directory;
   const std::string file = directory.path() + "/n.toml";
   std::ofstream(file) << "name = \"n1\"\ncoordinators = \"c1=127.0.0.1:7301\"\nlease-ms = 600\nport = 7402\n";
-  const auto command = parsed<RoleCommand>({"node", "--config", file, "--lease-ms", "700"});
+  const auto command = parsed<server::RoleCommand>({"node", "--config", file, "--lease-ms", "700"});
   CHECK(command.settings.number(Setting::lease_ms) == 700);
   CHECK(command.settings.number(Setting::port) == 7402);
   CHECK(command.config_file == file);
@@ -208,12 +209,12 @@ TEST_CASE("parse_command_line: an empty variable does not remove the password of
   const EnvironmentVariable empty("CHAINRING_REQUIREPASS", "");
   CHECK(contains(refused(with(kNode, {"--config", file})),
                  "CHAINRING_REQUIREPASS: is empty, and would remove the requirepass that is set in " + file + ";"));
-  CHECK(parsed<RoleCommand>(kNode).settings.text(Setting::requirepass).empty());  // there is nothing to remove
+  CHECK(parsed<server::RoleCommand>(kNode).settings.text(Setting::requirepass).empty());  // there is nothing to remove
 }
 
 TEST_CASE("parse_command_line: an empty password file is a warning") {
   const EnvironmentVariable file("CHAINRING_REQUIREPASS_FILE", "/dev/null");
-  CHECK(parsed<RoleCommand>(kNode).warnings ==
+  CHECK(parsed<server::RoleCommand>(kNode).warnings ==
         std::vector<std::string>{"CHAINRING_REQUIREPASS_FILE names an empty file, so no password is set"});
 }
 
@@ -230,14 +231,14 @@ TEST_CASE("parse_command_line: a secret in a file that every user can read is a 
   const std::string file = directory.path() + "/n.toml";
   std::ofstream(file) << "requirepass = \"secret\"\npeer-secret = \"another\"\n";
   REQUIRE(::chmod(file.c_str(), 0644) == 0);
-  const auto warnings = parsed<RoleCommand>(with(kNode, {"--config", file})).warnings;
+  const auto warnings = parsed<server::RoleCommand>(with(kNode, {"--config", file})).warnings;
   REQUIRE(warnings.size() == 1);
   CHECK(contains(warnings[0], "every user of this machine can read requirepass and peer-secret in " + file));
   REQUIRE(::chmod(file.c_str(), 0640) == 0);
-  CHECK(parsed<RoleCommand>(with(kNode, {"--config", file})).warnings.empty());
+  CHECK(parsed<server::RoleCommand>(with(kNode, {"--config", file})).warnings.empty());
   std::ofstream(file) << "port = 7401\n";
   REQUIRE(::chmod(file.c_str(), 0644) == 0);
-  CHECK(parsed<RoleCommand>(with(kNode, {"--config", file})).warnings.empty());
+  CHECK(parsed<server::RoleCommand>(with(kNode, {"--config", file})).warnings.empty());
 }
 
 TEST_CASE("parse_command_line: what is wrong is named, with what is right") {
@@ -266,11 +267,12 @@ TEST_CASE("parse_command_line: a combination that cannot work does not start") {
 }
 
 TEST_CASE("parse_command_line: up knows what was asked for and what was not") {
-  const auto plain = parsed<UpCommand>({"up"});
+  const auto plain = parsed<supervisor::UpCommand>({"up"});
   CHECK_FALSE(plain.nodes.has_value());
   CHECK(plain.given.empty());
   CHECK_FALSE(plain.no_restart);
-  const auto asked = parsed<UpCommand>({"up", "--nodes", "5", "--copies", "3", "--port", "9000", "--no-restart"});
+  const auto asked =
+      parsed<supervisor::UpCommand>({"up", "--nodes", "5", "--copies", "3", "--port", "9000", "--no-restart"});
   CHECK(asked.nodes == 5);
   CHECK(asked.given == std::set<Setting>{Setting::port, Setting::copies});
   CHECK(asked.settings.number(Setting::port) == 9000);
@@ -325,7 +327,7 @@ TEST_CASE("parse_command_line: serve-empty and recover") {
 }
 
 TEST_CASE("parse_command_line: reshard has a verb, and options before or behind it") {
-  using Kind = RingChange::Kind;
+  using Kind = client::RingChange::Kind;
   using Verb = ReshardCommand::Verb;
   const auto change = [](const std::vector<std::string>& words) {
     const auto command = parsed<ReshardCommand>(with({"reshard"}, words));
@@ -333,11 +335,11 @@ TEST_CASE("parse_command_line: reshard has a verb, and options before or behind 
     REQUIRE(command.change.has_value());
     return *command.change;
   };
-  CHECK(change({"add"}) == RingChange{Kind::add, "", 0});
-  CHECK(change({"add", "n4"}) == RingChange{Kind::add, "n4", 0});
-  CHECK(change({"remove", "n1"}) == RingChange{Kind::remove, "n1", 0});
-  CHECK(change({"weight", "n1", "200"}) == RingChange{Kind::weight, "n1", 200});
-  CHECK(change({"copies", "2"}) == RingChange{Kind::copies, "", 2});
+  CHECK(change({"add"}) == client::RingChange{Kind::add, "", 0});
+  CHECK(change({"add", "n4"}) == client::RingChange{Kind::add, "n4", 0});
+  CHECK(change({"remove", "n1"}) == client::RingChange{Kind::remove, "n1", 0});
+  CHECK(change({"weight", "n1", "200"}) == client::RingChange{Kind::weight, "n1", 200});
+  CHECK(change({"copies", "2"}) == client::RingChange{Kind::copies, "", 2});
 
   const auto plain = parsed<ReshardCommand>({"reshard", "status"});
   CHECK(plain.verb == Verb::status);
@@ -358,10 +360,10 @@ TEST_CASE("parse_command_line: reshard has a verb, and options before or behind 
   }
   const auto plan = parsed<ReshardCommand>({"reshard", "plan", "weight", "n1", "50", "--json"});
   CHECK(plan.verb == Verb::plan);
-  CHECK(plan.change == RingChange{Kind::weight, "n1", 50});
+  CHECK(plan.change == client::RingChange{Kind::weight, "n1", 50});
   CHECK(plan.json);
-  CHECK(contains(parsed<ShowText>({"reshard", "--help"}).text, "Ctrl-C"));
-  CHECK(contains(parsed<ShowText>({"reshard", "add", "--help"}).text, "NAME"));
+  CHECK(contains(parsed<console::ShowText>({"reshard", "--help"}).text, "Ctrl-C"));
+  CHECK(contains(parsed<console::ShowText>({"reshard", "add", "--help"}).text, "NAME"));
 }
 
 TEST_CASE("parse_command_line: reshard used wrongly, with what is right") {

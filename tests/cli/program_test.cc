@@ -11,8 +11,8 @@
 #include <utility>
 
 #include "base/settings/settings.h"
-#include "cli/host/system.h"
 #include "io/net/socket.h"
+#include "server/host/system.h"
 #include "session/version.h"
 
 namespace chainring::cli {
@@ -142,7 +142,7 @@ TEST_CASE("chainring node: its log begins with what runs, says that it serves, a
   const TempDirectory directory;
   const std::string log = directory.path() + "/log";
   const auto text = [](const std::string& path) {
-    const auto read = read_file(path);
+    const auto read = server::read_file(path);
     return read ? *read : std::string();
   };
   std::vector<std::string> arguments = role_arguments("node", "n1");

@@ -26,6 +26,10 @@ LAYERS = [
     {"engine", "raft", "ring", "io", "peer"},
     {"session"},
     {"node", "router", "coordinator"},
+    {"console"},
+    {"server"},
+    {"client"},
+    {"supervisor", "transfer"},
     {"cli"},
 ]
 LAYER_OF = {folder: level for level, folders in enumerate(LAYERS) for folder in folders}
@@ -56,7 +60,7 @@ WORLD_CALLS = {
     "a thread": r"\bstd::(?:thread|jthread|async|mutex|condition_variable)\b|\bpthread_create\b|\bfork\s*\(",
 }
 SLEEPS = {"a sleep": r"\b(?:sleep|usleep|nanosleep|clock_nanosleep|sleep_for|sleep_until)\s*\("}
-WORLD_FOLDERS = {"io", "cli", "bench", "tests"}
+WORLD_FOLDERS = {"io", "console", "server", "client", "supervisor", "transfer", "cli", "bench", "tests"}
 
 HEAVY_HEADERS = ("spdlog/", "CLI/", "toml++/", "boost/process")  # seconds of compile time each: one .cc each
 LEFTOVER = re.compile(r"\b(?:TO" r"DO|FIX" r"ME|XX" r"X|HA" r"CK)\b")
@@ -151,7 +155,7 @@ def find_cycle(graph):
 
 
 def world(tree):
-    """Clocks, randomness, files, sockets, threads and sleeps only in io and cli; no sleeps in tests."""
+    """Clocks, randomness, files, sockets, threads and sleeps only in io and above the roles; no sleeps in tests."""
     for path in tree.cpp():
         folder = top_folder(path)
         banned = dict(SLEEPS) if folder == "tests" else {}

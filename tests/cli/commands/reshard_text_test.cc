@@ -7,8 +7,8 @@ namespace {
 
 constexpr Micros kSecond = kMicrosPerSecond;
 
-ReshardReport half_way() {
-  ReshardReport report;
+client::ReshardReport half_way() {
+  client::ReshardReport report;
   report.state = "moving";
   report.change = "add n4";
   report.slots_total = 12288;
@@ -19,8 +19,8 @@ ReshardReport half_way() {
   return report;
 }
 
-ReshardReport left(int64_t slots, int64_t bytes) {
-  ReshardReport report = half_way();
+client::ReshardReport left(int64_t slots, int64_t bytes) {
+  client::ReshardReport report = half_way();
   report.slots_left = slots;
   report.bytes_copied = bytes;
   return report;
@@ -86,7 +86,7 @@ TEST_CASE("progress_line: bar, slots, bytes, rate, time left") {
 }
 
 TEST_CASE("progress_line: says why nothing moves") {
-  ReshardReport report = half_way();
+  client::ReshardReport report = half_way();
   report.state = "waiting";
   report.trouble = "n4 has lost its lease";
   CHECK(progress_line("add n4", report, RateMeter{}) ==
@@ -98,7 +98,7 @@ TEST_CASE("progress_line: says why nothing moves") {
 }
 
 TEST_CASE("progress_line: before it is known what moves, bytes are those of another change") {
-  ReshardReport report = half_way();
+  client::ReshardReport report = half_way();
   report.slots_total = report.slots_left = 0;
   RateMeter meter;
   meter.add(report, 0);
@@ -106,7 +106,7 @@ TEST_CASE("progress_line: before it is known what moves, bytes are those of anot
 }
 
 TEST_CASE("progress_line: numbers that make no sense make no picture that makes none") {
-  ReshardReport report = half_way();
+  client::ReshardReport report = half_way();
   for (const auto& [total, remaining] : {std::pair<int64_t, int64_t>{0, 0}, {10, 20}, {-5, 3}, {10, -7}}) {
     report.slots_total = total;
     report.slots_left = remaining;
@@ -119,27 +119,27 @@ TEST_CASE("progress_line: numbers that make no sense make no picture that makes 
 }
 
 TEST_CASE("reshard_text: idle, or what moves") {
-  CHECK(reshard_text(ReshardReport{}) == "idle");
+  CHECK(reshard_text(client::ReshardReport{}) == "idle");
   CHECK(reshard_text(half_way()).starts_with("add n4 [##########"));
-  ReshardReport repair = half_way();
+  client::ReshardReport repair = half_way();
   repair.change.clear();
   CHECK(reshard_text(repair).starts_with("repair ["));
 }
 
 TEST_CASE("totals_text: bytes only when they are known") {
   const auto report =
-      parse_reshard(R"({"last":{"change":"add n4","slots":8000,"bytes_copied":41200000,"took_ms":812}})");
+      client::parse_reshard(R"({"last":{"change":"add n4","slots":8000,"bytes_copied":41200000,"took_ms":812}})");
   REQUIRE(report.ok());
   REQUIRE(report->last);
   CHECK(report->last->change == "add n4");
   CHECK(totals_text(*report->last) == "8000 slots changed, 41.2 MB copied in 0.8 s");
-  const auto without = parse_reshard(R"({"last":{"change":"add n4","slots":8000,"took_ms":812}})");
+  const auto without = client::parse_reshard(R"({"last":{"change":"add n4","slots":8000,"took_ms":812}})");
   CHECK(totals_text(without->last.value()) == "8000 slots changed in 0.8 s");
-  CHECK_FALSE(parse_reshard("{}")->last);
+  CHECK_FALSE(client::parse_reshard("{}")->last);
 }
 
 TEST_CASE("parse_reshard: every field arrives") {
-  const auto report = parse_reshard(
+  const auto report = client::parse_reshard(
       R"({"state":"moving","change":"add n4","slots_total":10,"slots_left":4,"copying":2,"keys_copied":7,)"
       R"("bytes_copied":800,"running_ms":90,"trouble":"t"})");
   REQUIRE(report.ok());
@@ -152,11 +152,11 @@ TEST_CASE("parse_reshard: every field arrives") {
   CHECK(report->bytes_copied == 800);
   CHECK(report->running_ms == 90);
   CHECK(report->trouble == "t");
-  CHECK(parse_reshard("[]").status().code() == ErrorCode::corrupt);
+  CHECK(client::parse_reshard("[]").status().code() == ErrorCode::corrupt);
 }
 
 TEST_CASE("to_text: a plan is a table and a sentence") {
-  const auto plan = parse_plan(
+  const auto plan = client::parse_plan(
       R"({"moves":12288,"slots":16384,"heads":4096,"least":12200,"copies_before":3,"copies_after":2,"members":[)"
       R"({"name":"n1","weight":100,"slots_before":16384,"slots_after":12288,"heads_before":5462,"heads_after":4096,)"
       R"("receives":0,"gives":4096},)"
@@ -170,12 +170,12 @@ TEST_CASE("to_text: a plan is a table and a sentence") {
         "\n"
         "12288 slot copies to make (the minimum is 12200); 16384 slots with a new chain, 4096 with a new head\n"
         "copies: from 3 to 2\n");
-  CHECK(contains(to_text(PlanReport{}), "nothing would change"));
-  CHECK(parse_plan("7").status().code() == ErrorCode::corrupt);
+  CHECK(contains(to_text(client::PlanReport{}), "nothing would change"));
+  CHECK(client::parse_plan("7").status().code() == ErrorCode::corrupt);
 }
 
 TEST_CASE("to_text: a plan says how many copies there will really be") {
-  PlanReport plan;
+  client::PlanReport plan;
   plan.copies_before = 3;
   plan.copies_after = 5;
   plan.copies_held_after = 3;

@@ -5,7 +5,7 @@
 namespace chainring::cli {
 namespace {
 
-std::vector<RunningService> services_in(std::string_view json) { return running_services(*parse_status(json)); }
+std::vector<RunningService> services_in(std::string_view json) { return running_services(*client::parse_status(json)); }
 
 std::string titles_of(const std::vector<RunningService>& services) {
   std::string titles;

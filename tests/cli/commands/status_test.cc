@@ -2,7 +2,7 @@
 #include <fstream>
 #include <sstream>
 
-#include "cli/cluster/status_report.h"
+#include "client/status_report.h"
 #include "coordinator/report/json.h"
 #include "tests/cli/program.h"
 #include "tests/support/source_path.h"
@@ -17,8 +17,8 @@ std::string testdata(const std::string& name) {
   return text.str();
 }
 
-StatusReport example() {
-  const Result<StatusReport> report = parse_status(testdata("status.json"));
+client::StatusReport example() {
+  const Result<client::StatusReport> report = client::parse_status(testdata("status.json"));
   REQUIRE(report.ok());
   return *report;
 }
@@ -26,7 +26,7 @@ StatusReport example() {
 }  // namespace
 
 TEST_CASE("parse_status: every field of docs/status.md arrives") {
-  const StatusReport report = example();
+  const client::StatusReport report = example();
   CHECK(report.cluster_id == "5f3c9a1b00e4d2aa");
   CHECK(report.generation == 1);
   CHECK(report.version == 12);
@@ -72,19 +72,19 @@ TEST_CASE("parse_status: every field of docs/status.md arrives") {
 }
 
 TEST_CASE("parse_status: reads back what a coordinator writes") {
-  StatusReport report = example();
+  client::StatusReport report = example();
   report.coordinators[1].clock_ahead_ms = -7;
   report.last_loss = {9, 100, 3};
   report.reshard.last = {"add n4", 8000, std::nullopt, 812};
   const std::string json = coordinator::json_of(report);
-  const Result<StatusReport> read = parse_status(json);
+  const Result<client::StatusReport> read = client::parse_status(json);
   REQUIRE(read.ok());
   CHECK(coordinator::json_of(*read) == json);
 }
 
 TEST_CASE("parse_status: other versions' answers are read as far as they go, other answers are refused") {
-  const Result<StatusReport> sparse =
-      parse_status(R"({"leader":null,"members":[7,{"name":"n1","lease_ms":"soon","new":1}],"slots":[],"extra":{}})");
+  const Result<client::StatusReport> sparse = client::parse_status(
+      R"({"leader":null,"members":[7,{"name":"n1","lease_ms":"soon","new":1}],"slots":[],"extra":{}})");
   REQUIRE(sparse.ok());
   CHECK(sparse->leader.empty());
   REQUIRE(sparse->members.size() == 1);
@@ -92,7 +92,7 @@ TEST_CASE("parse_status: other versions' answers are read as far as they go, oth
   CHECK(sparse->members[0].lease_ms == 0);
   for (const std::string_view bad : {"", "[]", "{", "-ERR unknown command", "{\"a\":1}x"}) {
     INFO(bad);
-    CHECK(parse_status(bad).status().code() == ErrorCode::corrupt);
+    CHECK(client::parse_status(bad).status().code() == ErrorCode::corrupt);
   }
 }
 
@@ -101,7 +101,7 @@ TEST_CASE("to_text: the tables are those of testdata/status.txt") {
 }
 
 TEST_CASE("to_text: an empty cluster is a table too") {
-  const std::string text = to_text(StatusReport{});
+  const std::string text = to_text(client::StatusReport{});
   CHECK(contains(text, "leader NONE"));
   CHECK(contains(text, "slots: 0 of 16384 served"));
   CHECK_FALSE(contains(text, "LOST"));
@@ -110,15 +110,15 @@ TEST_CASE("to_text: an empty cluster is a table too") {
 }
 
 TEST_CASE("to_text: locks without a TTL and protected keys have a line each when there are some") {
-  const auto report = parse_status(R"({"locks":{"count":5,"token":17,"without_ttl":2,"protected_keys":30}})");
+  const auto report = client::parse_status(R"({"locks":{"count":5,"token":17,"without_ttl":2,"protected_keys":30}})");
   REQUIRE(report.ok());
   CHECK(contains(to_text(*report), "locks: 5 held, last token 17\nlocks without a TTL: 2\nprotected keys: 30\n"));
 }
 
 TEST_CASE("to_text: every state of a member but up is explained") {
-  StatusReport report;
+  client::StatusReport report;
   for (const char* state : {"up", "joining", "absent", "leaving", "gone"}) {
-    StatusReport::Member member;
+    client::StatusReport::Member member;
     member.name = std::string("the-") + state;
     member.state = state;
     member.placed = false;
@@ -142,7 +142,7 @@ TEST_CASE("to_text: every state of a member but up is explained") {
 }
 
 TEST_CASE("to_text: members are sorted by name, and workers by number") {
-  StatusReport report;
+  client::StatusReport report;
   for (const char* name : {"n2-1", "n1-10", "n1-2", "n1"}) report.members.emplace_back().name = name;
   const std::string text = to_text(report);
   CHECK(text.find("\nn1 ") < text.find("\nn1-2 "));
@@ -151,7 +151,7 @@ TEST_CASE("to_text: members are sorted by name, and workers by number") {
 }
 
 TEST_CASE("to_text: of very many moves some are shown and the rest counted") {
-  StatusReport report;
+  client::StatusReport report;
   for (int i = 0; i < 100; ++i) report.ranges.push_back({i, i, 1, {"n1"}, 2, {"n2"}});
   const std::string text = to_text(report);
   CHECK(contains(text, "slots 19-19"));
@@ -160,30 +160,31 @@ TEST_CASE("to_text: of very many moves some are shown and the rest counted") {
 }
 
 TEST_CASE("startup_wait_reason: leader, then nodes, then slots, then nothing") {
-  StatusReport report = example();
+  client::StatusReport report = example();
   report.slots.lost = 0;
-  CHECK(startup_wait_reason(report, 3).what == "2 of 3 nodes are up");
+  CHECK(client::startup_wait_reason(report, 3).what == "2 of 3 nodes are up");
   report.members[1].state = "up";
-  CHECK(startup_wait_reason(report, 3).what == "16368 of 16384 slots are served");
+  CHECK(client::startup_wait_reason(report, 3).what == "16368 of 16384 slots are served");
   report.slots.served = 16384;
-  CHECK(startup_wait_reason(report, 3).what.empty());
+  CHECK(client::startup_wait_reason(report, 3).what.empty());
   report.leader.clear();
-  CHECK(startup_wait_reason(report, 3).what == "the coordinators are electing a leader");
-  CHECK_FALSE(startup_wait_reason(report, 3).needs_operator);
+  CHECK(client::startup_wait_reason(report, 3).what == "the coordinators are electing a leader");
+  CHECK_FALSE(client::startup_wait_reason(report, 3).needs_operator);
 }
 
 TEST_CASE("startup_wait_reason: slots that are lost need the operator once all nodes are there") {
-  StatusReport report = example();  // n2 is absent and could bring back what it held
-  CHECK(startup_wait_reason(report, 3).what == "2 of 3 nodes are up");
+  client::StatusReport report = example();  // n2 is absent and could bring back what it held
+  CHECK(client::startup_wait_reason(report, 3).what == "2 of 3 nodes are up");
   report.members[1].state = "joining";
-  CHECK(startup_wait_reason(report, 3).needs_operator);
-  CHECK(contains(startup_wait_reason(report, 3).what, "every copy of 1 slot is lost"));
-  CHECK(contains(startup_wait_reason(report, 3).what, "start with --on-loss empty"));
-  CHECK_FALSE(contains(startup_wait_reason(report, 3).what, "serve-empty"));  // `up` ends, and nobody is left to ask
+  CHECK(client::startup_wait_reason(report, 3).needs_operator);
+  CHECK(contains(client::startup_wait_reason(report, 3).what, "every copy of 1 slot is lost"));
+  CHECK(contains(client::startup_wait_reason(report, 3).what, "start with --on-loss empty"));
+  CHECK_FALSE(
+      contains(client::startup_wait_reason(report, 3).what, "serve-empty"));  // `up` ends, and nobody is left to ask
 }
 
 TEST_CASE("startup_wait_reason: when no log counts, the cluster stays up for chainring serve-older") {
-  StatusReport report = example();
+  client::StatusReport report = example();
   report.slots.lost = 0;
   report.members[1].state = "joining";
   report.stop.state = "waiting";
@@ -191,13 +192,13 @@ TEST_CASE("startup_wait_reason: when no log counts, the cluster stays up for cha
   wait.state = "stuck";
   wait.text = "no log counts";
   wait.next = "chainring serve-older helps";
-  const WaitReason reason = startup_wait_reason(report, 3);
+  const client::WaitReason reason = client::startup_wait_reason(report, 3);
   CHECK(reason.what == "no log counts. Next: chainring serve-older helps");
   CHECK((reason.has_no_limit && !reason.needs_operator));
 }
 
 TEST_CASE("to_text: what a process calls itself cannot forge a row, or move the cursor") {
-  StatusReport report = example();
+  client::StatusReport report = example();
   const std::string honest = to_text(report);
   report.members[0].zone = "west\nn9    10.0.0.9:7401  up";
   report.members[1].host = "\x1b[2J";

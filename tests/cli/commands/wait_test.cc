@@ -8,11 +8,11 @@
 namespace chainring::cli {
 namespace {
 
-StatusReport status_of_settled_ring(int64_t count_age_ms = 0, int64_t heard_age_ms = 0) {
-  StatusReport status;
+client::StatusReport status_of_settled_ring(int64_t count_age_ms = 0, int64_t heard_age_ms = 0) {
+  client::StatusReport status;
   status.reshard.state = "idle";
   status.slots.served = kSlotCount;
-  StatusReport::Scaling scaling;
+  client::StatusReport::Scaling scaling;
   scaling.wanted = scaling.nodes = 5;
   scaling.count_age_ms = count_age_ms;
   scaling.heard_age_ms = heard_age_ms;
@@ -31,7 +31,7 @@ TEST_CASE("reason_to_wait: what the leader learned before the command began does
 }
 
 TEST_CASE("reason_to_wait: names what is left to do", "[wait-not-early]") {
-  StatusReport status = status_of_settled_ring();
+  client::StatusReport status = status_of_settled_ring();
   const auto reason = [&](int nodes = 0) { return reason_to_wait(status, nodes, kMicrosPerSecond); };
   CHECK(reason(5).empty());
   CHECK(reason(3) == "the ring has 5 nodes instead of 3, and the leader's count file says 5");
@@ -42,7 +42,7 @@ TEST_CASE("reason_to_wait: names what is left to do", "[wait-not-early]") {
   CHECK_THAT(reason(), Catch::EndsWith("waiting for node n1"));
   status.reshard.state = "paused";
   CHECK(reason() == "resharding is paused until `chainring reshard resume`");
-  StatusReport::Scaling joining;
+  client::StatusReport::Scaling joining;
   joining.unsettled = "a node is to join";
   status.scaling = joining;
   CHECK(reason() == "a node is to join");

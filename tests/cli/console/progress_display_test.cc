@@ -1,4 +1,4 @@
-#include "cli/console/progress_display.h"
+#include "console/progress_display.h"
 
 #include <catch2/catch.hpp>
 
@@ -8,8 +8,8 @@ namespace chainring::cli {
 
 TEST_CASE("ProgressDisplay.due: with a delayed start, a short job shows no progress") {
   const Micros began = io::read_mono();
-  CHECK(ProgressDisplay().due(began));
-  const ProgressDisplay delayed(ProgressDisplay::Start::delayed);
+  CHECK(console::ProgressDisplay().due(began));
+  const console::ProgressDisplay delayed(console::ProgressDisplay::Start::delayed);
   CHECK_FALSE(delayed.due(began + kMicrosPerSecond));
   CHECK(delayed.due(io::read_mono() + 2 * kMicrosPerSecond));
 }

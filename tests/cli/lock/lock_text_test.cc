@@ -6,10 +6,11 @@ namespace chainring::cli {
 namespace {
 
 LockReport reported_lock(const std::string& owner, int64_t ttl) {
-  RedisReply reply{RedisReply::Kind::list, "", 0, {}};
+  client::RedisReply reply{client::RedisReply::Kind::list, "", 0, {}};
   const auto add = [&](const char* field, const std::string& text, int64_t number) {
-    reply.elements.push_back({RedisReply::Kind::text, field, 0, {}});
-    reply.elements.push_back({text.empty() ? RedisReply::Kind::integer : RedisReply::Kind::text, text, number, {}});
+    reply.elements.push_back({client::RedisReply::Kind::text, field, 0, {}});
+    reply.elements.push_back(
+        {text.empty() ? client::RedisReply::Kind::integer : client::RedisReply::Kind::text, text, number, {}});
   };
   add("owner", owner, 0);
   add("token", "", 17);

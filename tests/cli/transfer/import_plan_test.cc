@@ -1,11 +1,11 @@
-#include "cli/transfer/import_plan.h"
+#include "transfer/import_plan.h"
 
 #include "base/text.h"
 #include "base/world/log_frame.h"
-#include "cli/host/system.h"
 #include "engine/ops.h"
 #include "engine/rdb/slot_file.h"
 #include "node/disk/log_format.h"
+#include "server/host/system.h"
 #include "tests/cli/program.h"
 
 namespace chainring::cli {
@@ -31,10 +31,10 @@ struct SavedSlots {
     for (Slot slot = first; slot <= last; ++slot) writer.add(slot, "");
     writer.finish();
     std::string path = concat(directory.path(), '/', name, ".rdb");
-    REQUIRE(write_file(path, bytes).ok());
+    REQUIRE(server::write_file(path, bytes).ok());
     return path;
   }
-  [[nodiscard]] Result<ImportPlan> plan() const { return plan_import({directory.path()}, {}); }
+  [[nodiscard]] Result<transfer::ImportPlan> plan() const { return transfer::plan_import({directory.path()}, {}); }
 
   TempDirectory directory;
   uint64_t cluster = 1;
@@ -78,7 +78,7 @@ class MadeLog {
     ++bytes_.back();
     return *this;
   }
-  void crash() const { REQUIRE(write_file(concat(directory_, '/', name_.text()), bytes_).ok()); }
+  void crash() const { REQUIRE(server::write_file(concat(directory_, '/', name_.text()), bytes_).ok()); }
   void close() { add(Type::closed).crash(); }
 
  private:
@@ -95,14 +95,14 @@ class MadeLog {
   std::map<Slot, Sequence> sequences_;
 };
 
-Lines keys_of(const Result<ImportPlan>& plan) {
+Lines keys_of(const Result<transfer::ImportPlan>& plan) {
   REQUIRE(plan.status().message() == "");
   Lines keys;
   const auto take = [&](const engine::RdbRecord& record) {
     if (record.kind == engine::RdbRecord::Kind::key) keys.push_back(record.key);
     return Status();
   };
-  for (const ImportFile& file : plan->files) REQUIRE(read_planned(file, take).ok());
+  for (const transfer::ImportFile& file : plan->files) REQUIRE(transfer::read_planned(file, take).ok());
   CHECK(keys.size() == plan->keys);
   return keys;
 }
@@ -141,7 +141,7 @@ TEST_CASE("plan_import: refuses directories without slots, and with those of two
   SavedSlots saved;
   engine::RdbFileWriter dump;
   dump.finish();
-  REQUIRE(write_file(saved.directory.path() + "/dump.rdb", dump.take()).ok());
+  REQUIRE(server::write_file(saved.directory.path() + "/dump.rdb", dump.take()).ok());
   CHECK(contains(saved.plan().status().message(), "no node has saved slots there"));
   saved.save("a", 10, 0, 9);
   CHECK(contains(saved.plan()->warnings.at(0), "dump.rdb: it is not a file that a node has saved"));
@@ -195,7 +195,8 @@ TEST_CASE("read_planned: refuses a file that has changed since it was checked") 
   saved.save("a", 10, 0, 9);
   const auto plan = saved.plan();
   saved.save("a", 11, 0, 10);
-  CHECK(contains(read_planned(plan->files.at(0), [](const auto&) { return Status(); }).message(), "has changed"));
+  CHECK(contains(transfer::read_planned(plan->files.at(0), [](const auto&) { return Status(); }).message(),
+                 "has changed"));
   CHECK(saved.plan()->fingerprint != plan->fingerprint);
 }
 

@@ -1,4 +1,4 @@
-#include "cli/transfer/import_requests.h"
+#include "transfer/import_requests.h"
 
 #include "base/text.h"
 #include "tests/cli/program.h"
@@ -7,7 +7,7 @@ namespace chainring::cli {
 namespace {
 
 struct Requested {
-  explicit Requested(ImportOptions given = {}) : options(std::move(given)) {
+  explicit Requested(transfer::ImportOptions given = {}) : options(std::move(given)) {
     record.kind = engine::RdbRecord::Kind::key;
   }
   void piece(const char* key, engine::ValueType type, engine::Texts elements, bool first, bool last) {
@@ -25,18 +25,18 @@ struct Requested {
 
   engine::RdbRecord record;
   std::string sent;
-  ImportOptions options;
-  ImportTotals totals;
-  ImportRequests requests{options, totals, [this](std::span<const std::string_view> words) {
-                            for (const std::string_view word : words) append_text(sent, word, ' ');
-                            sent.back() = ';';
-                          }};
+  transfer::ImportOptions options;
+  transfer::ImportTotals totals;
+  transfer::ImportRequests requests{options, totals, [this](std::span<const std::string_view> words) {
+                                      for (const std::string_view word : words) append_text(sent, word, ' ');
+                                      sent.back() = ';';
+                                    }};
 };
 
 }  // namespace
 
 TEST_CASE("ImportRequests.add: a key that matches a lock pattern does not replace a held lock", "[lock-patterns]") {
-  ImportOptions options;
+  transfer::ImportOptions options;
   const auto patterns = protocol::PlacementRules::compile({concat(protocol::kLockRuleMark, "job:*")});
   options.locks.placement = protocol::Placement(*patterns);
   Requested run(options);
@@ -90,7 +90,7 @@ TEST_CASE("ImportRequests.add: other keys of a slot go in one script, before the
 }
 
 TEST_CASE("ImportRequests.add: keys are gathered by the slot that the placement rules give them") {
-  ImportOptions options;
+  transfer::ImportOptions options;
   options.locks.placement = protocol::Placement(*protocol::PlacementRules::compile({"bull:(*):**"}));
   Requested run(options);
   run.record.value.text = "v";
@@ -118,9 +118,9 @@ TEST_CASE("ImportRequests.add: short strings of a slot go together, and the prog
 }
 
 TEST_CASE("parse_import_progress: only of the same files") {
-  CHECK(parse_import_progress("ab 7 5", 0xab).value().keys == 7);
+  CHECK(transfer::parse_import_progress("ab 7 5", 0xab).value().keys == 7);
   for (const char* other : {"", "abc 7 5", "ab 7", "ab x 5", "ab 7 5 3"})
-    CHECK_FALSE(parse_import_progress(other, 0xab));
+    CHECK_FALSE(transfer::parse_import_progress(other, 0xab));
 }
 
 }  // namespace chainring::cli

@@ -1,4 +1,4 @@
-#include "cli/transfer/scan/key_digests.h"
+#include "transfer/scan/key_digests.h"
 
 #include "base/text.h"
 #include "engine/value.h"
@@ -7,19 +7,19 @@
 namespace chainring::cli {
 namespace {
 
-void add_digest(KeyDigests& to, std::string_view name, std::string_view payload,
+void add_digest(transfer::KeyDigests& to, std::string_view name, std::string_view payload,
                 Millis deadline = engine::kNoDeadline) {
   REQUIRE(to.add({.name = name, .payload = payload, .deadline = deadline}).ok());
 }
 
 TEST_CASE("KeyDigests.compare: names what has changed, but no expired or repeated key", "[import-scans]") {
-  KeyDigests before, after;
+  transfer::KeyDigests before, after;
   for (const char* name : {"same", "same", "gets-ttl", "deleted", "deleted", "changed"}) add_digest(before, name, "1");
   add_digest(before, "expired", "1", 99);
   for (const char* name : {"same", "new", "new"}) add_digest(after, name, "1");
   add_digest(after, "changed", "2");
   add_digest(after, "gets-ttl", "1", 500);
-  const Result<KeyDifferences> found = before.compare(after, 100);
+  const Result<transfer::KeyDifferences> found = before.compare(after, 100);
   REQUIRE(found.ok());
   CHECK(found->added.text() == "1 ('new')");
   CHECK(found->changed.text() == "2 ('changed' 'gets-ttl')");
@@ -28,9 +28,9 @@ TEST_CASE("KeyDigests.compare: names what has changed, but no expired or repeate
 }
 
 TEST_CASE("KeyDigests.compare: looks at a limited number of keys, and says so", "[import-scans]") {
-  KeyDigests before, after;
+  transfer::KeyDigests before, after;
   for (int i = 0; i < 100; ++i) add_digest(after, concat(i), "1");
-  const Result<KeyDifferences> found = before.compare(after, 0, 10);
+  const Result<transfer::KeyDifferences> found = before.compare(after, 0, 10);
   REQUIRE(found.ok());
   CHECK(found->added.count <= 10);
   CHECK_FALSE(found->is_complete);

@@ -1,4 +1,4 @@
-#include "cli/transfer/source/relative_ttl.h"
+#include "transfer/source/relative_ttl.h"
 
 #include "protocol/command/words.h"
 #include "tests/cli/program.h"
@@ -9,7 +9,7 @@ namespace {
 TEST_CASE("relative_ttl: finds the TTLs that Redis 6 sends, and no deadline", "[import-follows]") {
   const auto ttl_of = [](std::string_view line) {
     const std::vector<std::string_view> words = protocol::split_words(line, ' ');
-    return relative_ttl(protocol::find_command(words)->id, words).value_or(0);
+    return transfer::relative_ttl(protocol::find_command(words)->id, words).value_or(0);
   };
   for (const char* line : {"SET k v NX ex 2", "SET ex ex PX 2000", "SETEX k 2 v", "PSETEX k 2000 v", "EXPIRE k 2",
                            "PEXPIRE k 2000", "RESTORE k 2000 v REPLACE"}) {

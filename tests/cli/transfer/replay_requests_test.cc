@@ -1,4 +1,4 @@
-#include "cli/transfer/replay/replay_requests.h"
+#include "transfer/replay/replay_requests.h"
 
 #include <sstream>
 
@@ -30,11 +30,11 @@ struct Replayed {
     return stand_ins.locks().contains(lock) ? stand_ins.locks().at(lock).to_ulong() : 0;
   }
 
-  LockNames locks{{"l:"}};
-  LockStandIns stand_ins;
-  ImportTotals totals;
+  transfer::LockNames locks{{"l:"}};
+  transfer::LockStandIns stand_ins;
+  transfer::ImportTotals totals;
   std::string sent;
-  ReplayRequests requests;
+  transfer::ReplayRequests requests;
 };
 
 }  // namespace
@@ -97,7 +97,7 @@ TEST_CASE("ReplayRequests.on_reply: a value of an unknown type is skipped only o
     Replayed run(skips);
     run.add({"RESTORE j 0 payload"});
     CHECK(run.requests.on_reply("-ERR the type of the value is not supported: array\r\n").ok() == skips);
-    CHECK(run.totals.skipped.contains(kUnsupportedKeys) == skips);
+    CHECK(run.totals.skipped.contains(transfer::kUnsupportedKeys) == skips);
   }
 }
 
@@ -106,7 +106,7 @@ TEST_CASE("ReplayRequests.add: a skipped value still replaces the key that it is
   CHECK(skipping.add({"RENAME a b"}) == "DEL b;RENAME a b;");
   CHECK(skipping.requests.on_reply(":1\r\n").ok());
   CHECK(skipping.requests.on_reply("-ERR no such key\r\n").ok());
-  CHECK(skipping.totals.skipped.contains(kUnsupportedKeys));
+  CHECK(skipping.totals.skipped.contains(transfer::kUnsupportedKeys));
   CHECK(skipping.add({"COPY a a DB 2 REPLACE"}) == "SELECT 2;DEL a;SELECT 0;COPY a a DB 2 REPLACE;");
   CHECK(skipping.add({"RESTORE a 0 payload REPLACE"}) == "DEL a;RESTORE a 0 payload REPLACE;");
   CHECK(skipping.add({"RENAME a a", "COPY a b"}) == "RENAME a a;COPY a b;");

@@ -1,4 +1,4 @@
-#include "cli/transfer/sync_stream.h"
+#include "transfer/sync_stream.h"
 
 #include "base/text.h"
 #include "engine/rdb/rdb_file.h"
@@ -23,7 +23,7 @@ std::string exported_file() {
 TEST_CASE("SyncStream.feed: gives the file and its numbers, however the bytes are cut") {
   const std::string answer = kFirstLine + exported_file() + kMark;
   for (const size_t step : {1u, 39u, 4096u, 100'000u}) {
-    SyncStream stream;
+    transfer::SyncStream stream;
     std::string file;
     for (size_t at = 0; at < answer.size(); at += step) {
       REQUIRE_FALSE(stream.whole());
@@ -38,7 +38,7 @@ TEST_CASE("SyncStream.feed: gives the file and its numbers, however the bytes ar
 
 TEST_CASE("SyncStream.feed: a refusal, another protocol and a wrong checksum are errors") {
   const auto error = [](const std::string& answer) {
-    return std::string(SyncStream().feed(answer).status().message());
+    return std::string(transfer::SyncStream().feed(answer).status().message());
   };
   CHECK(error("-ERR not now\r\n") == "ERR not now");
   CHECK(contains(error("$100\r\n"), "does not begin with $EOF:"));
@@ -48,7 +48,7 @@ TEST_CASE("SyncStream.feed: a refusal, another protocol and a wrong checksum are
 }
 
 TEST_CASE("SyncStream.feed: a file that Redis announces by its size may be followed by commands") {
-  SyncStream stream(SyncStream::Sender::redis);
+  transfer::SyncStream stream(transfer::SyncStream::Sender::redis);
   std::string file;
   for (const char* bytes : {"\n\n$", "6\r", "\nab", "cd", "ef*1\r\n"}) {
     REQUIRE_FALSE(stream.whole());
@@ -60,7 +60,7 @@ TEST_CASE("SyncStream.feed: a file that Redis announces by its size may be follo
 }
 
 TEST_CASE("SyncStream.failure: is the line with which the stream ends") {
-  SyncStream stream;
+  transfer::SyncStream stream;
   REQUIRE(stream.feed(kFirstLine + exported_file()).ok());
   CHECK(stream.failure().empty());
   REQUIRE(stream.feed("\r\n-ERR the pause did not last\r\n").ok());

@@ -1,0 +1,45 @@
+#include <algorithm>
+
+#include "base/ids.h"
+#include "base/text.h"
+#include "base/utf8.h"
+#include "client/status_report.h"
+#include "console/phrases.h"
+
+namespace chainring::client {
+
+WaitReason startup_wait_reason(const StatusReport& report, int nodes) {
+  if (report.leader.empty()) return {"the coordinators are electing a leader"};
+  const auto count = [&](auto&&... states) {
+    return std::count_if(report.members.begin(), report.members.end(),
+                         [&](const auto& member) { return ((member.state == states) || ...); });
+  };
+  // All nodes run by now. A node that still had the lost data would have its old place in the ring.
+  // When all slots are lost, the cluster begins again by itself.
+  if (report.slots.lost > 0 && report.slots.lost < kSlotCount && count("joining", "up") >= nodes) {
+    return {concat("every copy of ", quantity_text(report.slots.lost, "slot"),
+                   " is lost, because the nodes did not shut down gracefully; to continue without those keys (locks "
+                   "are kept), start with --on-loss empty"),
+            true};
+  }
+  if (report.stop.state == "loading" || report.stop.state == "waiting") {
+    const bool all_run = count("joining", "up", "leaving") >= nodes;
+    if (report.log_wait && report.log_wait->state == "stuck" && all_run)
+      return {printable(concat(report.log_wait->text, ". Next: ", report.log_wait->next)), false, true};
+    const bool stuck = report.stop.missing > 0 && all_run;
+    return {concat(printable(report.stop.text), stuck ? "; `chainring serve-empty` accepts the loss" : ""), false,
+            true};
+  }
+  // A node that was being removed at the stop has brought its slots back, and has no place.
+  // While moving is paused, a node that has no slots does not get any.
+  const bool paused = report.reshard.state == "paused";
+  const auto without_slots = std::ranges::count_if(report.members, [&](const auto& member) {
+    return member.state == "leaving" || (member.state == "joining" && (paused || !member.placed));
+  });
+  if (count("up") + (report.slots.served == kSlotCount ? without_slots : 0) < nodes)
+    return {concat(count("up"), " of ", nodes, " nodes are up")};
+  if (report.slots.served < kSlotCount) return {concat(report.slots.served, " of ", kSlotCount, " slots are served")};
+  return {};
+}
+
+}  // namespace chainring::client

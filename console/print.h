@@ -1,0 +1,15 @@
+// Thread-safety: that of stdio.
+#pragma once
+
+#include <cstdio>
+#include <string_view>
+
+namespace chainring::console {
+
+// Prints to standard output at once, so that whoever reads a pipe sees progress as it happens.
+inline void print_now(std::string_view text) {
+  std::fwrite(text.data(), 1, text.size(), stdout);
+  std::fflush(stdout);
+}
+
+}  // namespace chainring::console

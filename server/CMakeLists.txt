@@ -1,0 +1,18 @@
+find_path(TOMLPLUSPLUS toml++/toml.h REQUIRED)
+
+# roles.cc is left out, so that tests can link stand-ins for the roles.
+chainring_library(server
+  LINK chainring_console chainring_node chainring_coordinator chainring_session chainring_io
+  EXCEPT allocator/allocator.cc allocator/large_pages.cc allocator/no_allocator.cc roles.cc)
+chainring_embed(server kPageHtml dashboard/page.html dashboard/page.css dashboard/elements.js dashboard/ring.js
+  dashboard/load.js dashboard/page.js)
+
+# The allocator of a program that links it. Sanitizers have their own.
+add_library(chainring_allocator INTERFACE)
+if(NOT CHAINRING_SANITIZE)
+  find_library(JEMALLOC libjemalloc_pic.a REQUIRED)
+  target_sources(chainring_allocator INTERFACE allocator/allocator.cc allocator/large_pages.cc)
+  target_link_libraries(chainring_allocator INTERFACE chainring_io ${JEMALLOC} ${CMAKE_DL_LIBS})
+else()
+  target_sources(chainring_allocator INTERFACE allocator/no_allocator.cc)
+endif()

@@ -1,0 +1,140 @@
+#include "server/config/config_file.h"
+
+#include <optional>
+#include <vector>
+
+#include "base/settings/redis_settings.h"
+#include "base/text.h"
+#include "console/phrases.h"
+#include "server/config/config_hint.h"
+#include "server/config/config_lines.h"
+#include "server/config/toml_text.h"
+#include "server/host/system.h"
+
+namespace chainring::server {
+namespace {
+
+constexpr size_t kFileBytesMax = 1024 * 1024;
+
+bool takes_number(SettingType type) {
+  return type == SettingType::integer || type == SettingType::milliseconds || type == SettingType::bytes ||
+         type == SettingType::derived_port || type == SettingType::count_or_auto ||
+         type == SettingType::bytes_or_percent;
+}
+
+bool takes_text(SettingType type) {
+  return type != SettingType::integer && type != SettingType::milliseconds && type != SettingType::boolean;
+}
+
+std::string_view expected_type(SettingType type) {
+  switch (type) {
+    case SettingType::integer:
+    case SettingType::milliseconds:
+      return "a whole number";
+    case SettingType::bytes:
+      return "a whole number, or a string such as \"64mb\"";
+    case SettingType::boolean:
+      return "true or false";
+    case SettingType::bytes_or_percent:
+      return "a whole number, or a string such as \"64mb\" or \"5%\"";
+    case SettingType::derived_port:
+      return "a whole number, \"auto\" or \"none\"";
+    case SettingType::count_or_auto:
+      return "a whole number, or \"auto\"";
+    case SettingType::address_list:
+      return "a string in quotes, or a list of strings";
+    case SettingType::text:
+    case SettingType::secret:
+    case SettingType::choice:
+    case SettingType::output_limits:
+      break;
+  }
+  return "a string in quotes";
+}
+
+// The value as text for Settings::set(); nullopt when it has the wrong type.
+std::optional<std::string> value_text(const TomlEntry::Value& value, SettingType type) {
+  if (const auto* number = std::get_if<int64_t>(&value); number != nullptr && takes_number(type)) {
+    return std::to_string(*number);
+  }
+  if (const auto* text = std::get_if<std::string>(&value); text != nullptr && takes_text(type)) return *text;
+  if (const auto* flag = std::get_if<bool>(&value); flag != nullptr && type == SettingType::boolean) {
+    return *flag ? "yes" : "no";
+  }
+  const auto* list = std::get_if<std::vector<std::string>>(&value);
+  if (list != nullptr && type == SettingType::address_list) return console::join_with(",", *list);
+  return std::nullopt;
+}
+
+// The value of a setting whose type does not matter; nullopt for a table, a fraction or a date.
+std::optional<std::string> untyped_value_text(const TomlEntry::Value& value) {
+  if (const auto* list = std::get_if<std::vector<std::string>>(&value)) return console::join_with(" ", *list);
+  return value_text(value, std::holds_alternative<bool>(value) ? SettingType::boolean : SettingType::bytes);
+}
+
+void read_toml_entry(const TomlEntry& entry, const std::string& file, SettingReader& reader) {
+  const SettingOrigin origin{SettingOrigin::Kind::toml, concat(file, ':', entry.line, ": ")};
+  const SettingSpec* const spec = find_setting(entry.key);
+  const bool is_own = spec != nullptr && (spec->roles & reader.settings().role()) != 0;
+  const std::optional<std::string> text =
+      is_own ? value_text(entry.value, spec->type) : untyped_value_text(entry.value);
+  if (text || !is_setting_name(entry.key)) return reader.apply(origin, entry.key, text.value_or(""));
+  reader.refuse(origin,
+                concat(entry.key, ": expected ", expected_type(spec != nullptr ? spec->type : SettingType::text)));
+}
+
+Status read_config_text(std::string_view text, const std::string& file, SettingReader& reader) {
+  if (is_redis_conf(text)) {
+    for (const ConfigLine& line : config_lines(text)) {
+      reader.apply_quoted({SettingOrigin::Kind::redis_conf, concat(file, ':', line.number, ": ")}, line.key,
+                          line.value);
+    }
+    return {};
+  }
+  const Result<std::vector<TomlEntry>> entries = parse_toml(text, file);
+  if (!entries) {
+    const std::string hint = explain_config(text, file, reader.settings().role());
+    return hint.empty() ? entries.status() : Status(ErrorCode::invalid_argument, hint);
+  }
+  for (const TomlEntry& entry : *entries) read_toml_entry(entry, file, reader);
+  return {};
+}
+
+}  // namespace
+
+Status apply_config(std::string_view text, const std::string& file, Settings& settings, std::set<Setting>& given) {
+  SettingReader reader(settings, given);
+  const Status read = read_config_text(text, file, reader);
+  return read.ok() ? reader.finish() : read;
+}
+
+Status apply_config_file(const std::string& file, Settings& settings, std::set<Setting>& given) {
+  SettingReader reader(settings, given);
+  const Status read = read_config_file(file, reader);
+  return read.ok() ? reader.finish() : read;
+}
+
+Status read_config_file(const std::string& file, SettingReader& reader) {
+  const Result<std::string> text = read_file(file);
+  if (!text) {
+    return Status(ErrorCode::invalid_argument, concat(text.status().message(), "; check the name given with --config"));
+  }
+  if (text->size() > kFileBytesMax) {
+    return Status(ErrorCode::invalid_argument,
+                  concat(file, " is longer than 1 MiB, which is the limit for a configuration file"));
+  }
+  // A password in a redis.conf needs no quotation marks, so config_text() could change it.
+  return read_config_text(is_redis_conf(*text) ? *text : config_text(*text), file, reader);
+}
+
+std::string toml_value(const SettingSpec& spec, std::string_view value) {
+  if (takes_number(spec.type) && parse_int(value)) return std::string(value);
+  if (spec.type == SettingType::boolean) return value == "yes" ? "true" : "false";
+  return toml_quoted(value);
+}
+
+std::string config_line(const SettingSpec& spec, std::string_view value) {
+  return concat(spec.name, " = ", toml_value(spec, value), '\n');
+}
+
+}  // namespace chainring::server

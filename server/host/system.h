@@ -1,0 +1,35 @@
+// Small functions over the operating system that several commands use. Thread-safety: safe.
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "base/result.h"
+
+namespace chainring::server {
+
+// The path of the running program; empty when the system does not know it.
+[[nodiscard]] std::string own_executable();
+
+// The contents of a file; not_found when it does not exist. A broken symbolic link is another error.
+[[nodiscard]] Result<std::string> read_file(const std::string& path);
+
+// Returns a function that gives the file's next piece each time, and none at the end. It keeps the file open.
+using FilePieces = std::function<Result<std::string>()>;
+[[nodiscard]] Result<FilePieces> read_pieces(const std::string& path);
+
+// Replaces the file atomically: after a crash it has either the old or the new contents. Only its owner can read it.
+// After a successful call, the new contents survive a power cut.
+[[nodiscard]] Status write_file(const std::string& path, std::string_view contents);
+
+enum class ReadableBy { as_before, group };
+
+// The same for a file that exists: it keeps its permissions, but for those of all others with ReadableBy::group, and
+// its owner as far as the system allows. A symbolic link stays, and the file is replaced to which it leads.
+[[nodiscard]] Status replace_file(const std::string& path, std::string_view contents,
+                                  ReadableBy readers = ReadableBy::as_before);
+
+// Whether users other than the owner and its group can read the file.
+[[nodiscard]] bool all_can_read(const std::string& path);
+
+}  // namespace chainring::server

@@ -1,0 +1,33 @@
+// Runs one role with its log, event loop and signals. It knows roles only through the interface Process.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "base/random.h"
+#include "base/settings/settings.h"
+#include "base/world/disk.h"
+#include "base/world/process.h"
+#include "base/world/transport.h"
+#include "server/role_command.h"
+#include "session/clients.h"
+
+namespace chainring::server {
+
+// The arguments for creating a role. The referenced objects outlive the role.
+struct RoleParts {
+  Settings settings;
+  Transport& transport;
+  Random& random;
+  Log& log;
+  session::RoleFacts facts;
+  std::function<std::function<void()>()> make_waker = {};  // io::Loop::waker()
+};
+
+using RoleFactory = std::function<Result<std::unique_ptr<Process>>(RoleParts parts)>;
+
+// Runs until the process has stopped, in order or because of a fault. A fault is written to the log and to standard
+// error. Returns the exit status. REQUIRES: command.settings.validate().ok().
+[[nodiscard]] int run_role(const RoleCommand& command, const RoleFactory& make);
+
+}  // namespace chainring::server

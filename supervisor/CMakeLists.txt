@@ -1,0 +1,1 @@
+chainring_library(supervisor LINK chainring_client chainring_server)

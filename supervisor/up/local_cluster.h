@@ -1,0 +1,113 @@
+// The child processes of `chainring up`: started, watched, started again, and ended.
+//
+// Thread-safety: none; used only on the thread that created it, which is the children's parent. The destructor kills
+// the remaining children.
+#pragma once
+
+#include <poll.h>
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/time.h"
+#include "server/parent/channel.h"
+#include "supervisor/supervisor.h"
+#include "supervisor/up/cluster_plan.h"
+#include "supervisor/up/output_pipe.h"
+#include "supervisor/up/up_output.h"
+
+namespace chainring::supervisor {
+
+class LocalCluster {
+ public:
+  // `settings` are those of `up`, and outlive it.
+  LocalCluster(ClusterPlan plan, const Settings& settings, bool restart, UpOutput output);
+  ~LocalCluster();
+  LocalCluster(const LocalCluster&) = delete;
+  LocalCluster& operator=(const LocalCluster&) = delete;
+
+  [[nodiscard]] const ClusterPlan& plan() const { return plan_; }
+
+  // Returns an error if one of the ports of this process is in use.
+  [[nodiscard]] Status check_ports(const PlannedProcess& process) const;
+  // Checks that all ports are free, and then creates the directories and configuration files.
+  [[nodiscard]] Status prepare(const UpCommand& up);
+  void start_all(Micros now);
+
+  // Starts one more node, or says why that cannot be done now.
+  [[nodiscard]] Status add_node(const PlannedProcess& node, const UpCommand& up, Micros now);
+  // Asks a node to end, and kills it when it does not end in time. Once it has ended it is no longer in the plan.
+  void stop_node(const std::string& name, Micros now);
+  [[nodiscard]] bool has(const std::string& name) const { return members_.has(name); }
+
+  // Notices children that have ended, and restarts them after a delay. So it does with those that the system could not
+  // start. Returns an error with the child's own output when a child fails before the cluster was ever ready, because
+  // it would fail again. That includes a node that crashes at a record of its append-only log [log-stop-at].
+  [[nodiscard]] Status check_children(Micros now);
+  void set_ready() { was_ready_ = true; }
+
+  // In a container, the children write to pipes. Call relay_output() when one of these is readable, because a child
+  // blocks while its pipe is full.
+  [[nodiscard]] std::vector<pollfd> poll_fds() const;
+  void relay_output();
+  // Reaps exited processes that this one has inherited, such as the workers of a node that was killed.
+  void reap_orphans() const { members_.reap_orphans(); }
+
+  // For those whose end count_running() has noticed.
+  void start_again(Role role, Micros now);
+  void signal_all(int number, Role role) { members_.signal(number, role); }
+  void signal_all(int number) { members_.signal(number); }
+  // How many children of this role run. Children that have ended are noticed, and nothing is printed about them.
+  [[nodiscard]] int count_running(Role role);
+  void kill_all(Role role);  // and waits until they have ended
+
+  // The next three describe the children as of the last call that noticed exits.
+  [[nodiscard]] std::set<std::string> running(Role role) const { return members_.running(role); }  // their names
+  // The nodes that do not run and whose last process failed or was killed. The values are ChildExit::text().
+  [[nodiscard]] std::map<std::string, std::string> failed_nodes() const { return members_.failed(kNodeRole); }
+  [[nodiscard]] uint64_t node_exits() const { return node_exits_; }  // that nobody asked for
+
+ private:
+  static constexpr RestartPolicy kRestarts{kMicrosPerSecond / 2, 30 * kMicrosPerSecond, 60 * kMicrosPerSecond};
+
+  struct Member {
+    PlannedProcess process;
+    // Beside its configuration file; see ChildSettings.
+    std::vector<std::string> options = {};
+    std::vector<std::string> environment = {};
+    SupervisedChild child{kRestarts, process.role, process.name};
+    Micros kill_at = kNever;              // set while stop_node() waits for its end
+    bool lacks_pid_file = false;          // it could not be written, and the operator was told
+    std::optional<OutputPipe> pipe = {};  // in a container, in place of the output file
+    std::pair<server::WorkerChannel, server::WorkerChannel> crashes =
+        {};  // of a node: our end and its end (kCrashVariable)
+  };
+
+  [[nodiscard]] Status prepare(Member& member, const UpCommand& up) const;
+  [[nodiscard]] Status start(Member& member, Micros now);
+  bool start_or_wait(Member& member, Micros now);  // whether it runs
+  void start_later(Member& member, std::string_view why, Micros now);
+  void note_pid(Member& member);
+  [[nodiscard]] Status check_child(Member& member, Micros now);
+  [[nodiscard]] std::string take_crash_at_record(Member& member) const;
+  [[nodiscard]] OutputPipe::OnLine relay_of(const Member& member) const;
+  void clean_up_after(Member& member) const;
+  void remove_stopped_members();
+  [[nodiscard]] Settings node_settings() const;
+  [[nodiscard]] Status on_child_exit(Member& member, const ChildExit& end, Micros now);
+
+  ClusterPlan plan_;
+  const Settings& settings_;  // the secrets in it may change
+  const UpOutput output_;
+  // Where the program lies. After it was built again, or upgraded, the new one is there.
+  const std::string executable_;
+  const bool restart_;
+  bool was_ready_ = false;
+  uint64_t node_exits_ = 0;
+  Supervisor<Member> members_{[this] { return node_settings(); }};  // one for each process of the plan
+};
+
+}  // namespace chainring::supervisor

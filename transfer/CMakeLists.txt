@@ -1,0 +1,5 @@
+find_package(ZLIB REQUIRED)
+
+chainring_library(transfer
+  LINK chainring_client chainring_node chainring_engine
+  PRIVATE ZLIB::ZLIB)

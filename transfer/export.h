@@ -1,0 +1,23 @@
+// `chainring export`: keeps what a router answers to SYNC as a file, which gets its name when it is whole and synced.
+// The name "-" means standard output.
+#pragma once
+
+#include <string>
+#include "client/find_cluster.h"
+#include "console/command.h"
+#include "engine/rdb/rdb_format.h"
+
+namespace chainring::transfer {
+
+struct ExportCommand : client::ClusterOptions {
+  std::string file;    // "-" for standard output
+  bool still = false;  // writes pause meanwhile
+  engine::RdbVersion format;
+};
+
+// Returns the exit status.
+[[nodiscard]] int run_export(const ExportCommand& command);
+
+[[nodiscard]] console::CommandParser define_export(console::CommandBuilder app);
+
+}  // namespace chainring::transfer

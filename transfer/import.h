@@ -1,0 +1,33 @@
+// `chainring import`: writes the contents of RDB files, of append-only files or of a running server through a router,
+// as a client would.
+//
+// While RDB files are imported, the key kImportProgressKey says which files these are, and how many of their keys are
+// acknowledged. The next run on the same files goes on there. As that key is in the cluster, FLUSHALL also forgets the
+// progress.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+#include "client/find_cluster.h"
+#include "console/command.h"
+
+namespace chainring::transfer {
+
+struct ImportCommand : client::ClusterOptions {
+  // Either `paths` or `from` is set.
+  std::vector<std::string> paths;  // RDB files, append-only files or directories, or the directories of nodes
+  std::optional<client::RedisEndpoint> from;  // a running server
+  bool replace = false;                       // the cluster may have keys
+  bool flush = false;                         // empty the cluster first
+  bool skip_unsupported = false;
+  bool cut_over = false;  // do not ask before the old server is closed
+  bool scan = false;      // copy by SCAN and DUMP even if the server could be followed
+};
+
+// Returns the exit status.
+[[nodiscard]] int run_import(const ImportCommand& command);
+
+[[nodiscard]] console::CommandParser define_import(console::CommandBuilder app);
+
+}  // namespace chainring::transfer

@@ -1,0 +1,56 @@
+// The cluster into which an import writes, reached over one router connection.
+//
+// Thread-safety: none; the calls block. REQUIRES of all calls: no Pipeline on router() has unanswered requests.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "client/find_cluster.h"
+#include "transfer/import_locks.h"
+#include "transfer/import_plan.h"
+
+namespace chainring::transfer {
+
+// Prints a warning to standard error.
+void import_warns(std::string_view text);
+// Prints nothing for 0.
+void warn_of_evicted(uint64_t keys);
+// Tells the operator that a failure has left the cluster as it was.
+[[nodiscard]] Status with_nothing_written(const Status& failure);
+
+class ImportTarget {
+ public:
+  // Fails if another import is connected to the cluster.
+  [[nodiscard]] static Result<ImportTarget> connect(const client::ClusterOptions& options);
+
+  [[nodiscard]] client::RedisClient& router() { return router_; }
+  [[nodiscard]] const LockNames& locks() const { return locks_; }
+
+  // Runs a command whose reply does not matter.
+  [[nodiscard]] Status run(const std::vector<std::string>& words) { return router_.command(words).status(); }
+  [[nodiscard]] Result<Millis> time();  // of day
+  // Counts the keys of all databases, without locks. Fails if some slots are unavailable.
+  [[nodiscard]] Result<uint64_t> key_count();
+  [[nodiscard]] Result<uint64_t> evicted_keys();
+  // Deletes all keys, locks and functions.
+  [[nodiscard]] Status flush();
+  // Makes all later fencing tokens greater than `bound`. Does nothing for 0.
+  [[nodiscard]] Status raise_tokens(uint64_t bound);
+  // Sends a PING if the last one was long ago, because a router may close idle connections.
+  void keep_alive();
+
+  // Makes a plan for this cluster with `make`, and prints its progress and its warnings.
+  using MakePlan = std::function<Result<ImportPlan>(const ImportChecks&)>;
+  [[nodiscard]] Result<ImportPlan> plan(bool skip_unsupported, const MakePlan& make);
+
+ private:
+  ImportTarget(client::RedisClient router, LockNames locks) : router_(std::move(router)), locks_(std::move(locks)) {}
+
+  client::RedisClient router_;
+  LockNames locks_;
+  Micros ping_at_ = 0;
+};
+
+}  // namespace chainring::transfer

@@ -1,0 +1,53 @@
+// The digests of all keys that one scan has seen. Those of two scans show which keys have changed [import-scans].
+//
+// The digests are in a temporary file. Memory holds only their sums in a fixed number of buckets, and a comparison
+// looks at the keys of those buckets whose sums differ.
+//
+// Thread-safety: none; the calls block.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "transfer/import_totals.h"
+#include "transfer/input/buffered_file.h"
+#include "transfer/source/key_reader.h"
+
+namespace chainring::transfer {
+
+struct KeyDifferences {
+  NamedCount added, changed, deleted;
+  bool is_complete = true;  // false if there were too many keys to look at
+};
+
+class KeyDigests {
+ public:
+  static constexpr uint64_t kComparedKeysMax = 250'000;
+
+  // A key may be added again. REQUIRES: the key is present.
+  [[nodiscard]] Status add(const DumpedKey& key);
+  // A key whose deadline has passed by `now` does not count as deleted.
+  [[nodiscard]] Result<KeyDifferences> compare(KeyDigests& later, Millis now, uint64_t keys_max = kComparedKeysMax);
+
+ private:
+  static constexpr size_t kBucketCount = size_t{1} << 16;
+  struct Bucket {
+    uint64_t sum = 0, keys = 0;
+  };
+  struct Digest {
+    uint64_t id = 0;  // a hash of the database and the name
+    uint64_t contents = 0;
+    Millis deadline = 0;
+  };
+
+  using Visit = std::function<void(const Digest&, std::string_view name)>;
+  [[nodiscard]] Status visit(const std::vector<bool>& buckets, const Visit& take);
+
+  std::vector<Bucket> buckets_{kBucketCount};
+  BufferedFile file_;
+  std::string record_;  // kept for its memory
+};
+
+}  // namespace chainring::transfer

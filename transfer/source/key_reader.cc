@@ -1,0 +1,131 @@
+#include "transfer/source/key_reader.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+#include <vector>
+
+#include "base/text.h"
+#include "base/utf8.h"
+#include "engine/keyspace/entry.h"
+#include "io/real_clock.h"
+#include "protocol/error_kind.h"
+#include "transfer/import_totals.h"
+#include "transfer/pipeline.h"
+#include "transfer/source/old_server.h"
+#include "transfer/source/relative_ttl.h"
+
+namespace chainring::transfer {
+namespace {
+
+constexpr size_t kDumpBatchKeysMax = 1024;
+constexpr size_t kDumpBatchBytes = size_t{256} << 10;
+constexpr size_t kKeysPerScan = 1000;  // a reply may have a few more
+constexpr int64_t kTtlOfAbsentKey = -2;
+
+// Takes the number with which a reply about `key` begins. A redirection changes the key's state instead.
+Result<int64_t> take_header(char type, std::string_view command, std::string_view& reply, DumpedKey& key) {
+  if (reply.starts_with('-') && client::error_of_reply(reply).is(ErrorKind::moved, ErrorKind::ask)) {
+    key.state = DumpedKey::State::at_other_master;
+    return int64_t{0};
+  }
+  if (const std::optional<int64_t> number = protocol::take_number(type, reply)) return *number;
+  const std::string_view line = reply.substr(1, reply.find('\r') - 1);
+  return Status(ErrorCode::unavailable,
+                concat("it refused ", command, ' ', quoted_name(key.name), ": ", printable(line)));
+}
+
+std::string_view deadline_command(bool is_exact) { return is_exact ? "PEXPIRETIME" : "PTTL"; }
+
+Status take_deadline(std::string_view reply, DumpedKey& key) {
+  const Result<int64_t> time = take_header(':', deadline_command(key.is_deadline_exact), reply, key);
+  if (!time) return time.status();
+  if (*time == kTtlOfAbsentKey) key.state = DumpedKey::State::absent;
+  key.deadline = engine::kNoDeadline;
+  if (*time >= 0) key.deadline = key.is_deadline_exact ? *time : deadline_after(io::read_clocks().wall, *time);
+  return {};
+}
+
+Status take_payload(std::string_view reply, DumpedKey& key) {
+  const Result<int64_t> size = take_header('$', "DUMP", reply, key);
+  if (!size) return size.status();
+  if (*size < 0) key.state = DumpedKey::State::absent;
+  if (*size > 0) key.payload = reply.substr(0, static_cast<size_t>(*size));
+  return {};
+}
+
+}  // namespace
+
+Result<KeyReader> KeyReader::connect(const client::RedisEndpoint& server) {
+  Result<client::RedisClient> client = connect_to_old_server(server);
+  if (!client) return client.status();
+  // From Redis 7.2 on, this keeps the reads from changing which keys the server evicts first.
+  const Status told = client->command({"CLIENT", "NO-TOUCH", "ON"}).status();
+  // A proxy may hang up instead of refusing it.
+  if (!told.ok() && told.code() == ErrorCode::outcome_unknown) client = connect_to_old_server(server);
+  if (!client) return client.status();
+  return KeyReader(*std::move(client));
+}
+
+Status KeyReader::select(uint64_t db) {
+  if (std::exchange(db_, db) == db) return {};
+  batch_keys_ = 1;
+  const Status selected = client_.command({"SELECT", concat(db)}).status();
+  return selected.ok() ? Status() : Status(selected.code(), concat("SELECT ", db, " failed: ", selected.message()));
+}
+
+Status KeyReader::scan(uint64_t db, const Take& take) {
+  if (Status selected = select(db); !selected.ok()) return selected;
+  std::string cursor = "0";
+  do {
+    const Result<client::RedisReply> page = client_.command({"SCAN", cursor, "COUNT", concat(kKeysPerScan)});
+    if (!page) return {page.status().code(), concat("SCAN failed: ", page.status().message())};
+    if (page->elements.size() != 2) return {ErrorCode::corrupt, "its reply to SCAN is invalid"};
+    cursor = page->elements[0].text;
+    std::vector<std::string_view> names;
+    for (const client::RedisReply& name : page->elements[1].elements) names.emplace_back(name.text);
+    if (Status taken = read(db, names, take); !taken.ok()) return taken;
+  } while (cursor != "0");
+  return {};
+}
+
+Status KeyReader::read(uint64_t db, std::span<const std::string_view> names, const Take& take) {
+  Status status = select(db);
+  while (status.ok() && !names.empty()) {
+    const size_t count = std::min(names.size(), batch_keys_);
+    status = read_batch(names.first(count), take);
+    names = names.subspan(count);
+  }
+  return status;
+}
+
+bool KeyReader::tells_deadlines(std::string_view name) {
+  if (!tells_deadlines_) tells_deadlines_ = client_.command({"PEXPIRETIME", std::string(name)}).ok();
+  return *tells_deadlines_;
+}
+
+Status KeyReader::read_batch(std::span<const std::string_view> names, const Take& take) {
+  const bool is_exact = tells_deadlines(names.front());
+  size_t replies = 0, bytes = 1;
+  DumpedKey key;
+  const auto on_reply = [&](std::string_view reply) {
+    bytes += reply.size();
+    if (replies++ % 2 == 0) {
+      key = {.db = db_, .name = names[replies / 2], .is_deadline_exact = is_exact};
+      return take_deadline(reply, key);
+    }
+    const Status taken = take_payload(reply, key);
+    return taken.ok() ? take(key) : taken;
+  };
+  Pipeline pipeline(client_, on_reply, Pipeline::Peer::old_server);
+  for (const std::string_view name : names) {
+    pipeline.add(std::array<std::string_view, 2>{deadline_command(is_exact), name});
+    pipeline.add(std::array<std::string_view, 2>{"DUMP", name});
+  }
+  pipeline.drain();
+  const size_t fitting = kDumpBatchBytes * names.size() / bytes;
+  batch_keys_ = std::clamp<size_t>(fitting, 1, std::min(2 * batch_keys_, kDumpBatchKeysMax));
+  return pipeline.status();
+}
+
+}  // namespace chainring::transfer
