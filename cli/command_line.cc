@@ -1,5 +1,7 @@
 #include "cli/command_line.h"
 
+#include <algorithm>
+
 #include "base/text.h"
 #include "cli/commands/ask.h"
 #include "cli/commands/health.h"
@@ -14,6 +16,7 @@
 #include "cli/commands/wait.h"
 #include "cli/lock/lock.h"
 #include "protocol/wire/frame.h"
+#include "server/config/secret_arguments.h"
 #include "server/config/setting_arguments.h"
 #include "server/role_command.h"
 #include "session/version.h"
@@ -59,6 +62,11 @@ std::string hint_for_redis_server(std::string_view argument) {
   return is_for_server ? "; to start a cluster, put the settings after `chainring up`" : "";
 }
 
+bool may_have_secret(const std::vector<std::string>& arguments) {
+  const auto changes_secret = [](const std::string& word) { return word == "password" || word == "secret"; };
+  return std::ranges::any_of(arguments, changes_secret) || server::without_secrets(arguments) != arguments;
+}
+
 console::ProgramDefinition chainring_program() {
   return {
       .description =
@@ -68,7 +76,8 @@ console::ProgramDefinition chainring_program() {
           "Run `chainring COMMAND --help` for the everyday options of a command, and `--help-all` for all of them.\n"
           "Settings are described in docs/settings.md.",
       .commands = kCommandRows,
-      .hint = hint_for_redis_server};
+      .hint = hint_for_redis_server,
+      .may_have_secret = may_have_secret};
 }
 
 }  // namespace

@@ -246,9 +246,7 @@ Result<Invocation> parse_arguments(const ProgramDefinition& program, const std::
     return Invocation(ShowText{text.str()}, show);
   } catch (const CLI::ParseError& error) {
     parser.list_settings();
-    const bool has_secret =
-        parser.password->parsed() || parser.secret->parsed() || without_secrets(arguments) != arguments;
-    return usage_error(program, parser.app, error, own, has_secret);
+    return usage_error(program, parser.app, error, own, program.may_have_secret(arguments));
   }
   return parser.commands.at(parser.app.get_subcommands().front()->get_name()).finish();
 }

@@ -22,6 +22,8 @@ struct ProgramDefinition {
   std::span<const CommandRow> commands;
   // Returns advice for a first argument that is no command, as the end of a sentence, or an empty text.
   std::string (*hint)(std::string_view argument);
+  // If this is true, no error repeats a stray argument.
+  bool (*may_have_secret)(const std::vector<std::string>& arguments);
 };
 
 struct ShowText {  // --help, --version

@@ -8,8 +8,8 @@
 #include "engine/absent_keys.h"
 #include "engine/change/apply.h"
 #include "engine/change/copying.h"
-#include "engine/change/events.h"
 #include "engine/change/pieces.h"
+#include "engine/hash/expired_fields.h"
 #include "engine/string/float_text.h"
 
 namespace chainring::engine {

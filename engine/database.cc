@@ -12,6 +12,7 @@
 #include "engine/change/events.h"
 #include "engine/compression/compressed_value.h"
 #include "engine/dispatch.h"
+#include "engine/hash/expired_fields.h"
 #include "engine/keyspace/key_sample.h"
 #include "engine/keyspace/key_store.h"
 #include "engine/keyspace/victims.h"

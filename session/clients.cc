@@ -3,6 +3,7 @@
 #include "session/client/admission.h"
 #include "session/client/limits.h"
 #include "session/commands/commands.h"
+#include "session/commands/debug_commands.h"
 #include "session/commands/transactions.h"
 #include "session/users/judge.h"
 #include "session/users/revocations.h"

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/bytes.h"
+#include "base/settings/shown_value.h"
 #include "base/settings/worker_name.h"
 #include "base/text.h"
 #include "client/coordinator_survey.h"

@@ -365,14 +365,6 @@ void for_each_removal_event(std::string_view ops, KeyspaceEvent cause,
   });
 }
 
-Op expired_fields_op(const Key& key) { return {kHashRemove, key.db, key.text, {}}; }
-
-[[gnu::noinline]] void note_expired_fields(Call& call, const Key& key) {
-  if (call.context.events == 0) return;
-  call.ops.mark(key.slot);
-  call.ops.add(key.slot, expired_fields_op(key));
-}
-
 void run_with_events(Call& call, Handler handler) {
   const uint32_t wanted = call.context.events;
   if (wanted == 0 || protocol::runs_script(call.command)) {

@@ -33,12 +33,6 @@ void tell_event(uint32_t wanted, const KeyEvent& event,
 void for_each_removal_event(std::string_view ops, KeyspaceEvent cause,
                             const std::function<void(const KeyEvent&)>& visit);
 
-// The op that says that fields of a hash have expired. It names no field, so it changes nothing.
-[[nodiscard]] Op expired_fields_op(const Key& key);
-// A command calls this when it finds that fields have expired: after the ops that remove them, the first of which it
-// has marked, or else before it removes the whole key.
-void note_expired_fields(Call& call, const Key& key);
-
 // Runs the handler, and adds the events that context.events asks for.
 void run_with_events(Call& call, Handler handler);
 

@@ -1,6 +1,6 @@
 // Hashes: changing fields. commands_read.cc has reading, commands_deadlines.cc fields that expire.
 #include "base/text.h"
-#include "engine/change/events.h"
+#include "engine/hash/expired_fields.h"
 #include "engine/hash/fields.h"
 #include "engine/hash/hash_ops.h"
 #include "engine/keyspace/many_elements.h"

@@ -47,10 +47,10 @@ struct Client {
   TurnShare share;
   Transaction transaction;
   std::optional<Awaited> awaited;
-  // The commands of its unanswered transactions, by the position of EXEC.
-  std::map<uint64_t, std::vector<protocol::CommandId>> executing;
+  // The commands of its unanswered transactions, by the position of EXEC; nullptr before its first EXEC.
+  using CommandsByExec = std::map<uint64_t, std::vector<protocol::CommandId>>;
+  std::unique_ptr<CommandsByExec> executing;
   WrittenPlaces written;
-  bool listens = false;  // to a channel or pattern; kept by the Subscriptions
 
   struct Options {  // set by the client, and taken back by RESET
     protocol::RespVersion resp = protocol::RespVersion::resp2;
@@ -84,6 +84,7 @@ struct Client {
     bool output_delayed = false;   // its replies wait for the rest of their pipeline
     bool resuming = false;         // is in the list of clients that will be resumed
   } state;
+  bool listens = false;  // to a channel or pattern; kept by the Subscriptions
 
   struct {
     size_t output_bytes = 0;          // unsent, as last seen

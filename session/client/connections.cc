@@ -84,7 +84,8 @@ void Connections::complete(Client& client, uint64_t position, std::string_view r
     if (is_script || its_reply.starts_with('-')) counters_.count_errors(id, its_reply);
   };
   if (command != CommandId::exec || !protocol::take_number('*', reply)) return count(command, reply);
-  const auto queued = client.executing.extract(position);
+  if (client.executing == nullptr) return;
+  const auto queued = client.executing->extract(position);
   if (queued.empty() || reply.find('-') == std::string_view::npos) return;
   for (const CommandId id : queued.mapped()) count(id, protocol::take_reply(reply).value_or(""));
 }

@@ -136,9 +136,10 @@ void Transactions::exec(Client& client) {
     ReplyWriter(null, client.options.resp).null_array();
     return finish_exec(client, position, null);
   }
+  if (client.executing == nullptr) client.executing = std::make_unique<Client::CommandsByExec>();
   // An EXEC that was answered without an array has left its entry behind.
-  client.executing.erase(client.executing.begin(), client.executing.lower_bound(client.replies.head()));
-  client.executing.emplace(position, transaction.command_ids());
+  client.executing->erase(client.executing->begin(), client.executing->lower_bound(client.replies.head()));
+  client.executing->emplace(position, transaction.command_ids());
   run_queued(client, position);
 }
 
