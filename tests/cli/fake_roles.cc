@@ -19,7 +19,7 @@
 #include "server/roles.h"
 #include "tests/cli/fake_ring.h"
 
-namespace chainring::cli {
+namespace chainring::server {
 namespace {
 
 std::string bulk(std::string_view text) { return concat('$', text.size(), "\r\n", text, "\r\n"); }
@@ -31,23 +31,23 @@ std::string cluster_of(const std::string& own_directory) {
 
 class Double final : public Process {
  public:
-  explicit Double(server::RoleParts parts)
+  explicit Double(RoleParts parts)
       : parts_(std::move(parts)), ring_(cluster_of(std::string(parts_.settings.text(Setting::dir)))) {}
 
   Status start(Now) override {
     const std::string directory(parts_.settings.text(Setting::dir));
     if (Status made = io::make_directory(directory); !made.ok()) return made;
-    if (server::read_file(directory + "/refuse").ok()) {
+    if (read_file(directory + "/refuse").ok()) {
       return Status(ErrorCode::corrupt, concat("the files in ", directory, " are not mine"));
     }
-    if (server::read_file(path_of("bad-record")).ok()) {
+    if (read_file(path_of("bad-record")).ok()) {
       const Activity::Change change{"a record", {0x1f, 0x186a0}};
       const Activity activity(change);
       std::raise(SIGILL);
     }
     const auto port = parts_.transport.listen({std::string(parts_.settings.text(Setting::bind)),
                                                static_cast<uint16_t>(parts_.settings.number(Setting::port))});
-    return port.ok() ? server::write_file(directory + "/started", "yes") : port.status();
+    return port.ok() ? write_file(directory + "/started", "yes") : port.status();
   }
   void turn(Now, std::span<const NetEvent> events) override {
     for (const NetEvent& event : events) {
@@ -58,12 +58,12 @@ class Double final : public Process {
   Micros next_wake() const override { return asked_to_stop_ ? io::read_mono() + 10 * kMicrosPerMilli : kNever; }
   void request_stop(Now) override {
     asked_to_stop_ = true;
-    static_cast<void>(server::write_file(path_of("asked-to-stop"), "yes"));  // a test may have removed the directory
+    static_cast<void>(write_file(path_of("asked-to-stop"), "yes"));  // a test may have removed the directory
   }
   uint64_t stop_progress() const override { return value_.size(); }  // a test changes it by SET
-  bool finished() const override { return asked_to_stop_ && !server::read_file(path_of("slow-stop")).ok(); }
+  bool finished() const override { return asked_to_stop_ && !read_file(path_of("slow-stop")).ok(); }
   Status outcome() const override {
-    return server::read_file(path_of("failing-stop")).ok() ? Status(ErrorCode::io_error, "the disk is full") : Status();
+    return read_file(path_of("failing-stop")).ok() ? Status(ErrorCode::io_error, "the disk is full") : Status();
   }
 
  private:
@@ -88,7 +88,7 @@ class Double final : public Process {
   // fault happens once.
   bool told_to(std::string_view fault, std::span<const std::string_view> args) {
     const std::string file = concat(parts_.settings.text(Setting::dir), '/', fault);
-    const auto wanted = server::read_file(file);
+    const auto wanted = read_file(file);
     if (!wanted || args.size() < 2 || *wanted != concat(args[0], ' ', args[1])) return false;
     return std::filesystem::remove(file);
   }
@@ -96,8 +96,8 @@ class Double final : public Process {
   std::string answer(std::span<const std::string_view> args) {
     const std::string_view command = args.empty() ? "" : args[0];
     if (command == "RING" && args[1] == "SHUTDOWN") {
-      if (const auto reply = server::read_file(path_of("shutdown-reply"))) return concat(*reply, "\r\n");
-      const Status noted = server::write_file(concat(parts_.settings.text(Setting::dir), "/told-to-shut-down"), "yes");
+      if (const auto reply = read_file(path_of("shutdown-reply"))) return concat(*reply, "\r\n");
+      const Status noted = write_file(concat(parts_.settings.text(Setting::dir), "/told-to-shut-down"), "yes");
       return noted.ok() ? "+OK\r\n" : "-ERR disk\r\n";
     }
     if (command == "RING") return ring_.answer(args);
@@ -110,8 +110,8 @@ class Double final : public Process {
     return "-ERR unknown command\r\n";
   }
 
-  server::RoleParts parts_;
-  FakeRing ring_;
+  RoleParts parts_;
+  cli::FakeRing ring_;
   std::map<ConnId, protocol::RequestParser> parsers_;
   std::string value_;
   bool asked_to_stop_ = false;
@@ -119,10 +119,10 @@ class Double final : public Process {
 
 }  // namespace
 
-server::RoleFactory factory_of(Role) {
-  return [](server::RoleParts parts) -> Result<std::unique_ptr<Process>> {
+RoleFactory factory_of(Role) {
+  return [](RoleParts parts) -> Result<std::unique_ptr<Process>> {
     return std::unique_ptr<Process>(new Double(std::move(parts)));
   };
 }
 
-}  // namespace chainring::cli
+}  // namespace chainring::server
