@@ -63,8 +63,11 @@ void Revocations::follow_settings() {
   if (!demands_tls && !protects && !demands_login) return;
   for (Client* const client : connections_.oldest_first()) {
     if (client->login.is_built_in || client->state.dead || client->peer_words != nullptr) continue;
+    const ConnOrigin origin = env_.transport.origin(client->conn);
+    // Protected mode spares those who have logged in as other users, so an operator does not lock themselves out.
+    const bool is_concerned = (demands_tls && !origin.is_tls) || client->login.name() == protocol::kDefaultUser;
     // A client that has sent nothing may still begin TLS, and is checked at its first request.
-    const bool is_denied = client->state.asked && !denial(env_, env_.transport.origin(client->conn)).empty();
+    const bool is_denied = is_concerned && client->state.asked && !denial(env_, origin).empty();
     if (is_denied || (demands_login && env_.password_needed())) turn_away(*client);
   }
 }

@@ -100,7 +100,12 @@ class Hosts(Checks):
             self.assertEqual(self.ask_by_the_secret(process, SECRET, "ACL", "WHOAMI").stdout, "chainring\n")
         self.addCleanup(operator.call, "CONFIG", "SET", "protected-mode", "yes")
         operator.call("CONFIG", "SET", "protected-mode", "no")
-        self.assertEqual(self.connect("r2").call("PING"), "PONG")
+        stranger = self.connect("r2")
+        self.assertEqual(stranger.call("PING"), "PONG")
+        operator.call("CONFIG", "SET", "protected-mode", "yes")
+        with self.assertRaises(ConnectionError):
+            stranger.call("PING")
+        self.assertEqual(operator.call("PING"), "PONG")
 
     def test_the_built_in_user_needs_the_peer_secret(self):
         operator = self.make_users("ann")
