@@ -1,6 +1,6 @@
 # chainring_lua: Lua 5.1 and its library `bit`. Lua is compiled as C++, so that its errors are exceptions, but its
 # functions have C linkage. Debian and Ubuntu have such a library. Other systems name the sources
-# (docs/operations/install.md), and so does a build that wants sanitizers inside Lua (tests/fuzz/README.md).
+# (docs/platforms.md), and so does a build that wants sanitizers inside Lua (tests/fuzz/README.md).
 set(CHAINRING_LUA_SOURCE "" CACHE PATH "the sources of Lua 5.1.5, in place of Debian's library")
 set(CHAINRING_BITOP_SOURCE "" CACHE PATH "the sources of Lua BitOp 1.0, in place of Debian's library")
 add_library(chainring_lua INTERFACE)
@@ -9,7 +9,7 @@ function(link_lua_library variable file option)
   find_library(${variable} ${file})
   if(NOT ${variable})
     message(FATAL_ERROR "This system lacks Debian's ${file}. Name the sources of that library with -D${option}=FOLDER, "
-                        "as docs/operations/install.md explains.")
+                        "as docs/platforms.md explains.")
   endif()
   target_link_libraries(chainring_lua INTERFACE ${${variable}})
 endfunction()

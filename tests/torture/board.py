@@ -173,7 +173,7 @@ class Board:
         return "\n".join(lines)
 
     def markdown(self):
-        """The same for docs/benchmarks.md, which explains the columns."""
+        """The same for tests/README.md, which explains the columns."""
         lines = [f"{len(self.windows) - 1:,} incidents, {self.operations:,} operations, {self.judged_operations:,} "
                  f"judged, acknowledged writes lost: {self.lost_writes:,}, violations: {len(self.violations):,}.", "",
                  "| incident | errors allowed | times | longest wait, ms | whole again, s | errors at routers "

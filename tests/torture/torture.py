@@ -300,7 +300,7 @@ def parse_options():
     parser.add_argument("--keys", type=int, default=50_000, help="how many keys are there from the beginning")
     parser.add_argument("--pause", type=float, default=0, metavar="SECONDS", help="least time between two incidents")
     parser.add_argument("--markdown", metavar="FILE", type=argparse.FileType("w"),
-                        help="write the table to this file as well, for docs/benchmarks.md")
+                        help="write the table to this file as well, for tests/README.md")
     parser.add_argument("--keep", action="store_true", help="keep logs and histories in any case")
     of_modes = {name: module.add_options(parser.add_argument_group(f"options of --{name}"))
                 for name, module in (("sick", sickness), ("operator", operations))}
