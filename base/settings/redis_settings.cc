@@ -55,8 +55,8 @@ constexpr RedisSetting kRedisSettings[] = {
 
     // These protect access.
     {"aclfile user", kUnlessEmpty, kIsRefused,
-     "the cluster stores its users itself; start it with requirepass instead, and run `chainring users load FILE` "
-     "once"},
+     "the cluster stores its users itself; start it with requirepass and without this line, and then run "
+     "`chainring users load FILE` once"},
     {"rename-command", kAnyValue, kIsRefused,
      "commands cannot be renamed; deny them instead, as in `ACL SETUSER default -flushall`"},
     {"enable-debug-command", kUnlessYes, kIsRefused, "deny the command instead, as in `ACL SETUSER default -debug`"},

@@ -348,7 +348,7 @@ void add_secret_options(console::CommandBuilder to, SecretCommand& command) {
   to.footer(
       "Type the new value when asked, or pass it as the first line of standard input. All processes then accept\n"
       "both the old and the new value, until you confirm that the old one is no longer needed. If the command is\n"
-      "interrupted, run it again with the same new value. See docs/operations/changes.md.");
+      "interrupted, run it again with the same new value. See docs/operations/connecting.md.");
 }
 
 }  // namespace

@@ -30,7 +30,8 @@ void HandOver::begin(Micros now, Micros lease, Micros limit) {
   span_ = std::min(lease, limit / kHandOverSpansMax);
   before_ = choice_;
   for (const auto& [id, client] : clients_.connections().by_id()) {
-    if (follows_sentinels(*client)) unsettled_.try_emplace(id);
+    client->state.leaving = follows_sentinels(*client);
+    if (client->state.leaving) unsettled_.try_emplace(id);
   }
   enter(Phase::answering, now);
   pause_clients(now);
@@ -39,7 +40,7 @@ void HandOver::begin(Micros now, Micros lease, Micros limit) {
 void HandOver::enter(Phase phase, Micros now) {
   const Micros reaction = std::min(span_ / 2, kReactionMicrosMax);
   phase_ = phase;
-  interrupt_at_ = kNever;
+  quiet_at_ = kNever;
   switch (phase) {
     case Phase::answering:
       clients_.pauses().pause_leaving();
@@ -47,7 +48,10 @@ void HandOver::enter(Phase phase, Micros now) {
       phase_ends_at_ = now + kAnsweringSpansMax * span_;
       break;
     case Phase::delivering:
-      phase_ends_at_ = now + std::min(span_ / 8, kDeliveryMicrosMax);
+      for (const auto& [id, progress] : std::exchange(unsettled_, {})) {  // their time is over
+        if (session::Client* const client = clients_.connections().find_alive(id)) client->state.leaving = true;
+      }
+      phase_ends_at_ = now + delivery_time();
       break;
     case Phase::reporting:
       leader_.begin_draining(now);
@@ -96,24 +100,45 @@ void HandOver::on_accepted(ConnId conn) {
 }
 
 void HandOver::pause_clients(Micros now) {
-  if (now >= interrupt_at_) interrupt_at_ = kNever;
+  quiet_at_ = kNever;
   for (auto at = unsettled_.begin(); at != unsettled_.end();) {
     session::Client* const client = clients_.connections().find_alive(at->first);
-    at = client == nullptr || settle(*client, at->second) ? unsettled_.erase(at) : std::next(at);
+    at = client == nullptr || settle(*client, at->second, now) ? unsettled_.erase(at) : std::next(at);
   }
 }
 
+Micros HandOver::delivery_time() const { return std::min(span_ / 8, kDeliveryMicrosMax); }
+
+// A client whose writes are held sends the rest of its pipeline, and then falls silent while it waits for the replies.
+bool HandOver::has_sent_pipeline(const session::Client& client, Micros now) {
+  Transport& transport = clients_.env().transport;
+  const Micros at = std::min(std::max(client.active_at, began_at_) + delivery_time(), interrupt_at_);
+  if (now >= at || transport.input(client.conn).size() > kPausedInputBytesMax / 2) {
+    if (client.state.stalled) transport.set_reading(client.conn, false);
+    return true;
+  }
+  if (!client.state.closing) transport.set_reading(client.conn, true);
+  quiet_at_ = std::min(quiet_at_, at);
+  return false;
+}
+
 // Returns whether the client is paused, and all that it has begun before is answered. A library sends a whole pipeline
-// again, so the pause begins between two pipelines if it can.
-bool HandOver::settle(session::Client& client, std::optional<uint64_t>& paused_from) {
+// again. So the router finds the end of the present pipeline, runs all of it, and pauses the client behind it.
+bool HandOver::settle(session::Client& client, Settling& progress, Micros now) {
   Transport& transport = clients_.env().transport;
   clients_.blocked().unblock(client.id);
-  const bool is_idle = client.replies.pending() == 0 && transport.input(client.conn).empty();
-  if (!paused_from && (is_idle || interrupt_at_ == kNever)) {
-    client.state.leaving = true;
-    paused_from = client.replies.head() + client.replies.pending();
+  if (!progress.has_whole_pipeline) {
+    if (!has_sent_pipeline(client, now)) return false;
+    progress.has_whole_pipeline = true;
+    client.state.leaving = false;
+    clients_.connections().release(client, session::HoldReason::pause);
   }
-  return paused_from && client.replies.head() >= *paused_from && transport.unsent(client.conn) <= kOutputLowWater;
+  if (!progress.paused_from) {
+    if (!transport.input(client.conn).empty()) return false;
+    client.state.leaving = true;
+    progress.paused_from = client.replies.head() + client.replies.pending();
+  }
+  return client.replies.head() >= *progress.paused_from && transport.unsent(client.conn) <= kOutputLowWater;
 }
 
 void HandOver::drop_abandoned_writes() {

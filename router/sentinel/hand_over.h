@@ -30,7 +30,7 @@ class HandOver {
   // Call it in each turn, after the clients have been served and before Sentinel::tick(). Returns true once, when the
   // hand-over ends. It ends early if no other router is up.
   [[nodiscard]] bool tick(Micros now);
-  [[nodiscard]] Micros next_tick() const { return std::min(phase_ends_at_, interrupt_at_); }
+  [[nodiscard]] Micros next_tick() const { return std::min(phase_ends_at_, quiet_at_); }
 
  private:
   enum class Phase : uint8_t {
@@ -42,10 +42,18 @@ class HandOver {
     closing,     // writes run again, and busy clients are closed with a reply
   };
 
+  // How far a Sentinel client has come in the phase `answering`.
+  struct Settling {
+    bool has_whole_pipeline = false;
+    std::optional<uint64_t> paused_from;  // the position of the first request after that pipeline
+  };
+
   void enter(Phase phase, Micros now);
   [[nodiscard]] bool follows_sentinels(const session::Client& client) const;
   void pause_clients(Micros now);
-  [[nodiscard]] bool settle(session::Client& client, std::optional<uint64_t>& paused_from);
+  [[nodiscard]] bool settle(session::Client& client, Settling& progress, Micros now);
+  [[nodiscard]] bool has_sent_pipeline(const session::Client& client, Micros now);
+  [[nodiscard]] Micros delivery_time() const;
   void drop_abandoned_writes();
   void close_busy_clients(Micros now);
   [[nodiscard]] bool can_close(const session::Client& client) const;
@@ -59,10 +67,11 @@ class HandOver {
   Micros phase_ends_at_ = kNever;
   Micros span_ = 0;  // a lease, or less if time is short; the phases are measured in it
   Micros began_at_ = 0;
-  Micros interrupt_at_ = kNever;  // when clients are paused even within a pipeline; kNever once that has passed
-  Micros unlisted_at_ = kNever;   // when the closing of busy clients began
-  // The Sentinel clients that may have a write under way. A paused one has the position of its next request.
-  std::map<session::ClientId, std::optional<uint64_t>> unsettled_;
+  Micros interrupt_at_ = 0;      // when the router stops waiting for clients that keep sending
+  Micros quiet_at_ = kNever;     // when the next client will have been silent for long enough
+  Micros unlisted_at_ = kNever;  // when the closing of busy clients began
+  // The Sentinel clients that may have a write in flight.
+  std::map<session::ClientId, Settling> unsettled_;
 };
 
 }  // namespace chainring::router

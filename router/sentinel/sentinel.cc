@@ -78,7 +78,10 @@ void Sentinel::on_list(std::string_view payload) {
 }
 
 void Sentinel::tick(Micros now) {
-  if (const bool serving = !is_withdrawn_ && links_.reaches_a_node(); serving != choice_.serving()) {
+  const bool serves_itself = !is_withdrawn_ && links_.reaches_a_node();
+  // Only the leader knows whether other workers serve at this address, so a worker goes by its list [sentinel-stays].
+  const bool goes_by_list = clients_.facts().board != nullptr && view().hears_leader;
+  if (const bool serving = serves_itself || goes_by_list; serving != choice_.serving()) {
     if (!announced_ && has_list_) announced_ = choice_;
     choice_.set_serving(serving);
   }
@@ -87,7 +90,7 @@ void Sentinel::tick(Micros now) {
     announce_switches(clients_, *before, !asked_names_.empty());
     announce_switches(*port_clients_, *before, true);
   }
-  has_started_ = has_started_ || (has_list_ && choice_.serving());
+  has_started_ = has_started_ || (has_list_ && serves_itself);
   if (choice_.has_assignments() && now >= renew_at_) renew_assignments(now);
   while (!waiting_.empty()) {
     const Waiting& first = waiting_.front();

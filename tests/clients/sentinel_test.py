@@ -3,7 +3,9 @@
 [sentinel-agreement][sentinel-health][sentinel-drain][sentinel-stays]
 """
 
+import json
 import os
+import re
 import signal
 import unittest
 
@@ -64,6 +66,19 @@ class Sentinels(unittest.TestCase):
             wait_for_progress(client)
         self.assertEqual(masters(), {other})
         self.assertEqual([int(ask(other, "GET", f"count:{i}")) for i in range(len(client.counted))], client.counted)
+
+    def test_a_worker_that_stops_alone_announces_no_switch(self):
+        with cluster_with("--routers", 2, "--workers", 2)[0] as cluster:
+            names = {cluster.endpoints()[name][1]: name for name in ("r1", "r2")}
+            wait_for("both routers", lambda: all(ask(port, "SENTINEL", "SENTINELS", "mymaster") for port in names))
+            wait_for("all workers",
+                     lambda: len(json.loads(ask(cluster.port, "RING", "STATUS", "JSON"))["routers"]) == 4)
+            master = int(ask(cluster.port, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")[1])
+            with Client(master, timeout=60) as subscriber:
+                worker = int(re.search(rb"process_id:(\d+)", subscriber.call("INFO", "server"))[1])
+                subscriber.call("SUBSCRIBE", "+switch-master")
+                os.kill(worker, signal.SIGTERM)
+                self.assertRaises(ConnectionError, subscriber.read)
 
     def test_the_workers_of_a_router_are_one_sentinel_and_nodes_are_none(self):
         cluster, sentinel_port = cluster_with("--routers", 2, "--workers", 2, "--sentinel-master-names", "shop,cache")

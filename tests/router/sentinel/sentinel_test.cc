@@ -285,5 +285,28 @@ TEST_CASE_METHOD(SentinelScene, "HandOver: no write is under way when the switch
   CHECK(rig.router->finished());
 }
 
+TEST_CASE_METHOD(SentinelScene, "HandOver: a pipeline that arrives in pieces runs to its end", "[sentinel-drain]") {
+  const ConnId client = client_of(kOwn);
+  const auto answer_writes = [&] {
+    for (const test::Arrived& write : rig.requests(1)) rig.reply(1, write.header.id, ":1\r\n");
+    return rig.read(client);
+  };
+  REQUIRE(ask(client, "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster") == address_reply(kOwn));
+  rig.send(client, "INCR a\r\n");
+  REQUIRE(answer_writes() == ":1\r\n");
+  rig.router->request_stop({rig.now(), 0});
+  for (int piece = 0; piece < 2; ++piece) {
+    rig.advance(kLease / 10);
+    rig.send(client, "INCR a\r\n");
+  }
+  rig.advance(kLease / 4);
+  CHECK(rig.subscriptions().back().serves);
+  CHECK(answer_writes() == ":1\r\n:1\r\n");
+  rig.send(client, "INCR a\r\n");
+  rig.advance(kLease / 4);
+  CHECK(answer_writes().empty());
+  CHECK_FALSE(rig.subscriptions().back().serves);
+}
+
 }  // namespace
 }  // namespace chainring::router
