@@ -5,9 +5,9 @@
 namespace chainring::cli {
 
 TEST_CASE("reply_lines: each element has a line, and a terminal gets no control characters") {
-  using Kind = client::RedisReply::Kind;
-  const client::RedisReply inner{Kind::list, "", 2, {{Kind::integer, "", -1, {}}, {}}};
-  const client::RedisReply reply{Kind::list, "", 2, {{Kind::text, "a\r\n\x1b", 0, {}}, inner}};
+  using ReplyKind = client::RedisReply::Kind;
+  const client::RedisReply inner{ReplyKind::list, "", 2, {{ReplyKind::integer, "", -1, {}}, {}}};
+  const client::RedisReply reply{ReplyKind::list, "", 2, {{ReplyKind::text, "a\r\n\x1b", 0, {}}, inner}};
   CHECK(reply_lines(reply, false) == "a\r\n\x1b\n-1\n\n");
   CHECK(reply_lines(reply, true) == "a\n\\x1b\n-1\n\n");
 }
