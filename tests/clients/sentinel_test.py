@@ -52,7 +52,7 @@ class Sentinels(unittest.TestCase):
 
         def wait_for_progress(client):
             before = list(client.counted)
-            wait_for("increments", lambda: all(now > then + 40 for now, then in zip(client.counted, before)))
+            wait_for("increments", lambda: all(now > then + 6 for now, then in zip(client.counted, before)))
 
         wait_for("both routers", lambda: all(ask(port, "SENTINEL", "SENTINELS", "mymaster") for port in names))
         [master] = masters()

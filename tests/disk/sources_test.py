@@ -139,6 +139,8 @@ class Sources(FromServer):
         self.redis.pipeline([("RPUSH", key, "a") for key in lists] + [("SET", key, 1) for key in locks])
         self.follow()
         self.wait_until_told("[y/N]")
+        # The policy may spare all these small keys, so the test takes some of them away as an eviction would.
+        self.assertEqual(self.ours.call("DEL", *lists[::2]), len(lists) // 2)
         in_batches(self.redis, [("SET", number, os.urandom(10_000)) for number in range(6000)])
         self.redis.pipeline([("LSET", key, 0, "b") for key in lists] + [("RPUSH", key, "c") for key in lists])
         self.assertRegex(self.finish(b"y\n"), r"warning: \d+ keys were evicted")

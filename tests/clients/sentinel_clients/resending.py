@@ -11,7 +11,9 @@ import threading
 
 from harness import Client
 
-PIPELINES = (1, 1, 1, 1, 20, 20)  # the length of each thread's pipelines
+PIPELINES = (1, 1, 1, 1, 3)  # the length of each thread's pipelines
+# It takes some milliseconds, so that there is always a write under way.
+INCREMENT = "for i = 1, 1000000 do end return redis.call('incr', KEYS[1])"
 
 
 class ResendingClient:
@@ -59,7 +61,8 @@ class ResendingClient:
             return self.connections[-1]
 
     def count(self, number):
+        pipeline = [("EVAL", INCREMENT, 1, f"count:{number}")] * PIPELINES[number]
         while not self.ends.is_set():
             with contextlib.suppress(OSError), self.connect() as client:
                 while not self.ends.is_set():
-                    self.counted[number] += len(client.pipeline([("INCR", f"count:{number}")] * PIPELINES[number]))
+                    self.counted[number] += len(client.pipeline(pipeline))
