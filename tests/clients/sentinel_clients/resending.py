@@ -12,7 +12,7 @@ import threading
 from harness import Client
 
 PIPELINES = (1, 1, 1, 1, 3)  # the length of each thread's pipelines
-# It takes some milliseconds, so that there is always a write under way.
+# It takes some milliseconds, so that there is always a write in flight.
 INCREMENT = "for i = 1, 1000000 do end return redis.call('incr', KEYS[1])"
 
 

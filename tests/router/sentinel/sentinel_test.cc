@@ -247,7 +247,7 @@ TEST_CASE_METHOD(SentinelScene, "HandOver: a draining router names the others be
   CHECK(rig.router->finished());
 }
 
-TEST_CASE_METHOD(SentinelScene, "HandOver: no write is under way when the switch is announced", "[sentinel-drain]") {
+TEST_CASE_METHOD(SentinelScene, "HandOver: no write is in flight when the switch is announced", "[sentinel-drain]") {
   const ConnId subscriber = subscriber_of(kOwn, "SUBSCRIBE +switch-master");
   const ConnId resends = client_of(kOwn);
   const ConnId waits = client_of(kOwn);
@@ -271,7 +271,7 @@ TEST_CASE_METHOD(SentinelScene, "HandOver: no write is under way when the switch
   answer_only_write(without_sentinel);
   rig.advance(kLease / 4);
   CHECK_FALSE(rig.subscriptions().back().serves);
-  // Another worker of this router may still have writes under way.
+  // Another worker of this router may still have writes in flight.
   CHECK(ask(client_of(kOwn), "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster") == address_reply(kOwn));
   CHECK(rig.read(subscriber).empty());
 
