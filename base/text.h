@@ -62,6 +62,15 @@ template <class... Parts>
   return text_detail::Part::join({text_detail::Part(parts)...});
 }
 
+// Appends an item to a list such as "n1, n2". The parts make up the item.
+void append_listed(std::string& list, const auto&... parts) { append_text(list, list.empty() ? "" : ", ", parts...); }
+
+[[nodiscard]] std::string join_with(std::string_view separator, const auto& parts) {
+  std::string text;
+  for (const auto& part : parts) append_text(text, text.empty() ? "" : separator, part);
+  return text;
+}
+
 // Lower-case hexadecimal without leading zeros.
 [[nodiscard]] std::string hex(uint64_t value);
 

@@ -325,7 +325,7 @@ void Coordinator::on_request(ConnId conn, Peer& peer, std::string_view payload) 
   if (is_outdated || (apart && header.attempt <= peer.ring_bounced)) {
     return replies_.answer(origin, ReplyStatus::bounced, {});
   }
-  const auto of_peer = [&](LockRequest request) {
+  const auto of_peer = [&](LeaderRequest request) {
     // Such requests have a sequence of numbers of their own.
     const Incarnation sender = apart ? ~peer.who.incarnation : peer.who.incarnation;
     request.tag = {sender, header.number, header.answered_below, protocol::sent_of(header.flags)};
@@ -342,9 +342,9 @@ void Coordinator::on_request(ConnId conn, Peer& peer, std::string_view payload) 
   const session::RawRequest raw{command, (header.flags & protocol::kRequestTransaction) != 0};
   if (refuse_quarantined(origin, raw, protocol::sent_of(header.flags))) return;
   const Activity activity(raw);
-  if (raw.is_transaction) return locks_.submit(of_peer(LockRequest(origin, command)));
+  if (raw.is_transaction) return locks_.submit(of_peer(LeaderRequest(origin, command)));
   if (const protocol::CommandSpec* const spec = parse(origin, command, header.db)) {
-    run(of_peer(LockRequest(origin, *spec, parser_.args())));
+    run(of_peer(LeaderRequest(origin, *spec, parser_.args())));
   }
 }
 
@@ -395,7 +395,7 @@ void Coordinator::on_lock_wait(ConnId conn, Peer& peer, std::string_view payload
   if (spec == nullptr) return;
   if (spec->id != CommandId::lock_acquire)
     return replies_.error(origin, "ERR a peer asked to wait in a command other than LOCK ACQUIRE");
-  LockRequest request(origin, *spec, parser_.args());
+  LeaderRequest request(origin, *spec, parser_.args());
   request.client = wait.client;
   request.users_revision = wait.users_revision;
   request.address = wait.address.substr(0, kAddressBytesMax);
@@ -419,7 +419,7 @@ bool Coordinator::refuse_quarantined(const Origin& origin, const session::RawReq
 }
 
 // For a request of a client that is connected here.
-void Coordinator::add_client(LockRequest& request) const {
+void Coordinator::add_client(LeaderRequest& request) const {
   const session::Ticket ticket = request.origin.ticket;
   request.address = clients_.address_of(ticket.client);
   request.user = clients_.judge().user_of_scripts(ticket);
@@ -438,7 +438,7 @@ void Coordinator::request(const session::ClientRequest& from) {
   // These take several turns, and must not see what their client sends after them [client-order].
   origin.holds_client = LockCommand{from.command, from.args}.walks() || protocol::changes_users(*from.command);
   if (origin.holds_client) clients_.hold(from.ticket.client, session::HoldReason::execution);
-  LockRequest request(origin, *from.command, from.args);
+  LeaderRequest request(origin, *from.command, from.args);
   if (origin.waits) {
     request.waiter = {0, from.ticket.client};
     request.waits_since = env_.now.mono;
@@ -470,7 +470,7 @@ void Coordinator::transaction(const session::ClientTransaction& transaction) {
   const session::RawRequest raw{transaction.payload, true};
   if (refuse_quarantined(origin, raw)) return;
   const Activity activity(raw);
-  LockRequest request(origin, transaction.payload);
+  LeaderRequest request(origin, transaction.payload);
   add_client(request);
   request.db = transaction.db;
   request.resp = transaction.resp;
@@ -482,7 +482,7 @@ int64_t Coordinator::replicas(std::span<const session::Place>) const {
   return static_cast<int64_t>(group_.replica().configuration().voters.size() / 2);
 }
 
-void Coordinator::run(LockRequest request) {
+void Coordinator::run(LeaderRequest request) {
   const protocol::CommandSpec& command = *request.spec;
   if (!command.has(protocol::kTakesKeys | protocol::kLockCommand)) agenda_.wake_all();
   if (SharedRequests::takes(command)) return shared_.run(std::move(request));

@@ -62,8 +62,8 @@ class Coordinator final : public Process, private raft::StateMachine, private se
   // The command in a peer's frame. If it is none, the peer is answered and the result is nullptr.
   [[nodiscard]] const protocol::CommandSpec* parse(const Origin& origin, std::string_view bytes, uint8_t db);
   [[nodiscard]] bool has_missed_revocation(ConnId conn, uint64_t users_revision);
-  void add_client(LockRequest& request) const;
-  void run(LockRequest request);
+  void add_client(LeaderRequest& request) const;
+  void run(LeaderRequest request);
   void follow_rules();
   [[nodiscard]] bool refuse_quarantined(const Origin& origin, const session::RawRequest& request,
                                         protocol::Sent sent = protocol::Sent::once);

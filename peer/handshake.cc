@@ -21,7 +21,6 @@ constexpr size_t kProofsMax = 4;
 constexpr std::string_view kPeerCommand = "PEER";
 constexpr std::string_view kRelay = "relay";
 constexpr std::string_view kDialler = "dialler", kAcceptor = "acceptor";
-constexpr std::string_view kRefusal = protocol::phrases::kPeerRefused;
 constexpr std::string_view kFull = "ERR max number of clients";  // said before it is known who comes
 
 constexpr std::array kRoles = {PeerRole::node, PeerRole::router, PeerRole::coordinator, PeerRole::parent};
@@ -147,7 +146,9 @@ bool clusters_differ(const PeerIdentity& ours, const PeerIdentity& theirs) {
   return ours.cluster_id != 0 && theirs.cluster_id != 0 && ours.cluster_id != theirs.cluster_id;
 }
 
-Status refused_peer(ErrorCode code, std::string_view why) { return Status(code, concat(kRefusal, why)); }
+Status refused_peer(ErrorCode code, std::string_view why) {
+  return Status(code, concat(protocol::phrases::kPeerRefused, why));
+}
 
 Status not_a_peer(std::string_view answer) {
   const std::string_view what = answer.starts_with('-')       ? "a Redis server"
@@ -179,7 +180,8 @@ std::string DialHandshake::begin(const PeerIdentity& ours, const PeerTarget& tar
 }
 
 Result<std::string> DialHandshake::on_line(std::string_view line, const PeerIdentity& ours) {
-  if (line.starts_with('-') && (line.substr(1).starts_with(kRefusal) || line.substr(1).starts_with(kFull))) {
+  if (line.starts_with('-') &&
+      (line.substr(1).starts_with(protocol::phrases::kPeerRefused) || line.substr(1).starts_with(kFull))) {
     return Status(ErrorCode::permission_denied, concat(kRefusedTrouble, line.substr(1)));
   }
   const std::vector<std::string_view> words = split_words(line);

@@ -165,7 +165,7 @@ std::string allowed_values(const SettingSpec& spec) {
     case SettingType::choice: {
       std::string values;
       for (const std::string_view value : split(spec.choices, '|')) {
-        append_text(values, values.empty() ? "" : ", ", value);
+        append_listed(values, value);
       }
       return values;
     }

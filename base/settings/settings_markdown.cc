@@ -131,7 +131,7 @@ std::string redis_setting_row(const RedisSetting& row) {
 std::string role_names(uint8_t roles) {
   std::string names;
   const auto add = [&](uint8_t role, std::string_view name) {
-    if ((roles & role) != 0) append_text(names, names.empty() ? "" : ", ", name);
+    if ((roles & role) != 0) append_listed(names, name);
   };
   add(kNodeRole, "node");
   add(kRouterRole, "router");
@@ -147,8 +147,7 @@ std::string default_values(const SettingSpec& spec) {
   std::string values;
   for (const Role role : {kNodeRole, kRouterRole, kCoordinatorRole, kUpCommand}) {
     const std::string_view value = default_value(spec, role);
-    if (value != spec.initial)
-      append_text(values, values.empty() ? "" : ", ", shown(value), " (", role_names(role), ")");
+    if (value != spec.initial) append_listed(values, shown(value), " (", role_names(role), ")");
   }
   if (spec.id == Setting::port) return values;
   return values.empty() ? shown(spec.initial) : concat(shown(spec.initial), "; ", values);
@@ -160,7 +159,7 @@ std::string settings_markdown() {
   std::string out(kIntroduction);
   std::string idle;
   for (const SettingSpec& spec : setting_table()) {
-    if (spec.idle) append_text(idle, idle.empty() ? "" : ", ", '`', spec.name, '`');
+    if (spec.idle) append_listed(idle, '`', spec.name, '`');
     if (spec.idle) continue;
     append_text(out, "| `", spec.name, "` | ", default_values(spec), " | ", allowed_values(spec), " | ",
                 role_names(spec.roles), " | ",

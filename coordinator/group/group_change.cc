@@ -109,7 +109,7 @@ Status check_rest(const GroupView& view, std::string_view name) {
     if (ready(view, listed.disk_id)) {
       ++live;
     } else {
-      append_text(missing, missing.empty() ? "" : ", ", listed.name);
+      append_listed(missing, listed.name);
     }
   }
   if (rest == 0) return refused_group_change(concat(name, " is the last coordinator, so it cannot be removed"));

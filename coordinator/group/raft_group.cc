@@ -337,9 +337,7 @@ void RaftGroup::check_configured_list() {
     return;
   }
   std::string differences;
-  const auto add = [&](std::string_view what, const std::string& name) {
-    append_text(differences, differences.empty() ? "" : ", ", what, name);
-  };
+  const auto add = [&](std::string_view what, const std::string& name) { append_listed(differences, what, name); };
   for (const Settings::NamedAddress& one : configured_) {
     if (find_name(roster, one.name) == nullptr) add("it names ", concat(one.name, ", which is not a member"));
   }
@@ -360,7 +358,7 @@ std::string RaftGroup::awaited_founders() const {
   if (!founding_) return awaited;
   for (const std::string& name : founding_->missing()) {
     const auto at = std::ranges::find(configured_, name, &Settings::NamedAddress::name);
-    append_text(awaited, awaited.empty() ? "" : ", ", name);
+    append_listed(awaited, name);
     if (at != configured_.end()) append_text(awaited, " at ", at->host, ":", at->port);
   }
   return awaited;

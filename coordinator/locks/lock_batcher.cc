@@ -26,7 +26,7 @@ size_t bytes_of(const LockEffect& effect) {
 }  // namespace
 
 // The empty reply stands for ReplyStatus::spans. It is kept like any answer, so that no late copy runs.
-bool LockBatcher::add_if_repeated(const LockRequest& request) {
+bool LockBatcher::add_if_repeated(const LeaderRequest& request) {
   const RequestTag& tag = request.tag;
   if (!tag.numbered()) return false;
   DeduplicationTable::Found found = logged_.find(tag.sender, tag.number, tag.sent);
@@ -60,7 +60,7 @@ void LockBatcher::note_number(const RequestTag& tag) {
   for (const auto& [number, answer] : unlogged_.of(tag.sender)) entry_bytes_ += answer.resp.size();
 }
 
-void LockBatcher::add(const LockRequest& request, LockResult result) {
+void LockBatcher::add(const LeaderRequest& request, LockResult result) {
   const bool has_changed = !result.effect.empty();
   const bool is_decided = result.end == End::answered || result.end == End::spans;
   const bool is_numbered = is_decided && request.tag.numbered();

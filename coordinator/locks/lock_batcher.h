@@ -26,9 +26,9 @@ struct PendingAnswer {
   bool is_numbered = false;
   bool has_written = false;
   std::unique_ptr<protocol::LockGiveBack> give_back = {};  // of a new grant to a waiter
-  std::unique_ptr<LockRequest> walk = {};                  // it is not answered then, but begins
+  std::unique_ptr<LeaderRequest> walk = {};                // it is not answered then, but begins
   std::string broken = {};                                 // see LockResult
-  uint64_t client = 0;                                     // see LockRequest
+  uint64_t client = 0;                                     // see LeaderRequest
 };
 
 class LockBatcher {
@@ -46,9 +46,9 @@ class LockBatcher {
   [[nodiscard]] bool may_pass(const RequestTag& tag) const;
   static constexpr size_t kPassingReplyBytesMax = 64;  // of a numbered request
   // If the request has run before, it adds the answer of that time and returns true.
-  [[nodiscard]] bool add_if_repeated(const LockRequest& request);
+  [[nodiscard]] bool add_if_repeated(const LeaderRequest& request);
   // A result that ends in a conflict or in a line adds only its effect.
-  void add(const LockRequest& request, LockResult result);
+  void add(const LeaderRequest& request, LockResult result);
   void add(PendingAnswer answer);
 
   [[nodiscard]] bool empty() const { return answers_.empty(); }

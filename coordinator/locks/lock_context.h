@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "coordinator/locks/lock_request.h"
+#include "coordinator/locks/leader_request.h"
 #include "coordinator/locks/lock_space.h"
 #include "engine/script/catalogue.h"
 #include "protocol/lock_keys.h"
@@ -38,7 +38,7 @@ class LockHost {
 
   // Asked when a request that has waited is about to begin. Returns true if a right was revoked meanwhile, and the
   // request has been bounced or refused for that [requests-state-revision]. Otherwise it may update the request's user.
-  [[nodiscard]] virtual bool stops_revoked(LockRequest& request) = 0;
+  [[nodiscard]] virtual bool stops_revoked(LeaderRequest& request) = 0;
   // Tells the client's process of the calls that its scripts were refused, ahead of the reply.
   virtual void script_ran(const Origin& origin, protocol::ScriptRan ran) = 0;
   virtual void answer(const Origin& origin, protocol::ReplyStatus status, std::string_view body) = 0;
@@ -121,7 +121,7 @@ struct LockContext {
   std::map<LockKey, Micros> lasting_pins = {};      // with the time at which this leader first saw them [pins-shown]
 
   // Whether the request looks at pinned locks, instead of waiting for their transactions.
-  [[nodiscard]] bool ignores_pins(const LockRequest& request) const {
+  [[nodiscard]] bool ignores_pins(const LeaderRequest& request) const {
     if (lasting_pins.empty()) return false;
     if (request.spec->id != protocol::CommandId::lock_info) return request.spec->id == protocol::CommandId::lock_list;
     return lasting_pins.contains(LockKey(request.db, request.command().args[2]));

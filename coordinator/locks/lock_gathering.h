@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <boost/unordered/unordered_flat_map.hpp>
 
-#include "coordinator/locks/lock_request.h"
+#include "coordinator/locks/leader_request.h"
 
 namespace chainring::coordinator {
 

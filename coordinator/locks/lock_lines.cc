@@ -14,7 +14,7 @@ size_t LockLines::count(uint8_t db, std::string_view name) const {
 
 // ---- who stands where
 
-void LockLines::add(LockRequest request) {
+void LockLines::add(LeaderRequest request) {
   Result<protocol::LockCall> call = protocol::parse_lock_call(*request.spec, request.command().args);
   ASSERT(call.ok(), "it was looked at when it came");
   const Place place(request.waits_since, ++arrivals_);
@@ -30,7 +30,7 @@ void LockLines::add(LockRequest request) {
   waiters_.emplace(place, Waiter{std::move(request), *std::move(call), until});
 }
 
-LockRequest LockLines::remove(Place place) {
+LeaderRequest LockLines::remove(Place place) {
   Waiter waiter = std::move(waiters_.extract(place).mapped());
   for (const std::string_view name : waiter.call.names) {
     const auto at = lines_.find(LockKey(waiter.request.db, name));
@@ -65,8 +65,8 @@ void LockLines::forget_link(ConnId link) {
   }
 }
 
-std::vector<LockRequest> LockLines::take_all() {
-  std::vector<LockRequest> all;
+std::vector<LeaderRequest> LockLines::take_all() {
+  std::vector<LeaderRequest> all;
   while (!waiters_.empty()) all.push_back(remove(waiters_.begin()->first));
   stalled_.clear();
   return all;
@@ -94,7 +94,7 @@ bool LockLines::is_first(Place place, uint8_t db, const protocol::LockCall& call
   });
 }
 
-bool LockLines::may_go_first(const LockRequest& request, const protocol::LockCall& call, LockTrial& trial) const {
+bool LockLines::may_go_first(const LeaderRequest& request, const protocol::LockCall& call, LockTrial& trial) const {
   return lines_.empty() || is_first({request.waits_since, UINT64_MAX}, request.db, call, trial);
 }
 
@@ -143,7 +143,7 @@ std::optional<LockLines::Place> LockLines::find_granted(Lines::iterator at, Lock
   return std::nullopt;
 }
 
-std::optional<LockRequest> LockLines::take_granted(LockTrial& trial) {
+std::optional<LeaderRequest> LockLines::take_granted(LockTrial& trial) {
   while (!checks_.empty() && checks_.begin()->first <= context_.now.mono && context_.looks.left > 0) {
     const std::optional<Place> place = find_granted(lines_.find(checks_.begin()->second), trial);
     trial.discard();  // whoever gets a lock that has expired removes it again
@@ -156,7 +156,7 @@ std::optional<LockRequest> LockLines::take_granted(LockTrial& trial) {
   return std::nullopt;
 }
 
-std::optional<LockRequest> LockLines::take_timed_out() {
+std::optional<LeaderRequest> LockLines::take_timed_out() {
   if (timeouts_.empty() || timeouts_.begin()->first > context_.now.mono) return std::nullopt;
   return remove(timeouts_.begin()->second);
 }

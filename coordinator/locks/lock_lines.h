@@ -30,20 +30,20 @@ class LockLines {
 
   [[nodiscard]] size_t count() const { return waiters_.size(); }
   [[nodiscard]] size_t count(uint8_t db, std::string_view name) const;
-  [[nodiscard]] bool has_room(const LockRequest& request) const {
+  [[nodiscard]] bool has_room(const LeaderRequest& request) const {
     return count() < kWaitersMax && bytes_ + request.bytes() <= kBytesMax;
   }
   // Whether a request that is in no line may be granted before those that are.
-  [[nodiscard]] bool may_go_first(const LockRequest& request, const protocol::LockCall& call, LockTrial& trial) const;
+  [[nodiscard]] bool may_go_first(const LeaderRequest& request, const protocol::LockCall& call, LockTrial& trial) const;
 
   // REQUIRES: it is a well-formed LOCK ACQUIRE, has_room(), and no waiter has its id.
-  void add(LockRequest request);
+  void add(LeaderRequest request);
   // Its time is up now. Returns false if it is in no line.
   bool hurry(const WaiterId& id);
   // These remove waiters without an answer.
   void forget(const WaiterId& id);
   void forget_link(ConnId link);
-  [[nodiscard]] std::vector<LockRequest> take_all();
+  [[nodiscard]] std::vector<LeaderRequest> take_all();
 
   // The lock has changed, or any lock may have.
   void note_change(uint8_t db, std::string_view name);
@@ -51,14 +51,14 @@ class LockLines {
   // Call it at the beginning of each batch.
   void begin_batch();
   // Removes and returns a waiter whose turn it is, and whose locks are available in the trial.
-  [[nodiscard]] std::optional<LockRequest> take_granted(LockTrial& trial);
-  [[nodiscard]] std::optional<LockRequest> take_timed_out();
+  [[nodiscard]] std::optional<LeaderRequest> take_granted(LockTrial& trial);
+  [[nodiscard]] std::optional<LeaderRequest> take_timed_out();
   [[nodiscard]] Micros next_tick() const;
 
  private:
   using Place = std::pair<Micros, uint64_t>;  // since when it waits, and a number that tells equals apart
   struct Waiter {
-    LockRequest request;
+    LeaderRequest request;
     protocol::LockCall call;  // its views are of the request
     Micros until = 0;
   };
@@ -77,7 +77,7 @@ class LockLines {
   [[nodiscard]] bool wait_for_transactions(const LockKey& key, const Waiter& waiter);
   [[nodiscard]] std::optional<Place> find_granted(Lines::iterator at, LockTrial& trial);
   void check_at(Lines::iterator at, Micros time);
-  LockRequest remove(Place place);
+  LeaderRequest remove(Place place);
 
   LockContext& context_;
   std::map<Place, Waiter> waiters_;

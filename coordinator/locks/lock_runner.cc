@@ -61,7 +61,7 @@ std::string lock_help(protocol::RespVersion resp) {
   return reply;
 }
 
-LockResult LockRunner::run(const LockRequest& request, bool is_next) {
+LockResult LockRunner::run(const LeaderRequest& request, bool is_next) {
   const Activity activity(request);
   context_.looks.take(kLooksPerRequest);
   result_ = {};
@@ -96,7 +96,7 @@ std::string LockRunner::run_in_engine(const LockCommand& command, size_t reply_b
   return trial_.execute(command, reply_bytes_max, may_span);
 }
 
-std::string LockRunner::run_command(const LockRequest& request, bool is_next) {
+std::string LockRunner::run_command(const LeaderRequest& request, bool is_next) {
   const LockCommand command = request.command();
   const CommandId id = command.spec->id;
   if (const std::optional<std::string_view> key = first_that_is_no_lock(command)) {
@@ -120,7 +120,7 @@ std::string LockRunner::run_command(const LockRequest& request, bool is_next) {
   return reply;
 }
 
-std::string LockRunner::run_transaction(const LockRequest& request) {
+std::string LockRunner::run_transaction(const LeaderRequest& request) {
   const Result<protocol::Transaction> transaction = protocol::parse_transaction(request.payload(), request.db);
   ASSERT(transaction.ok(), "it was looked at when it came");
   std::string reply;
@@ -152,7 +152,7 @@ void LockRunner::grant(uint8_t db, const protocol::LockCall& call, bool is_new, 
 }
 
 // An owner that holds all its names passes the line. It may be asking again for a grant whose reply was lost.
-std::string LockRunner::acquire(const LockRequest& request, const protocol::LockCall& call, bool is_next) {
+std::string LockRunner::acquire(const LeaderRequest& request, const protocol::LockCall& call, bool is_next) {
   const auto held = static_cast<size_t>(std::ranges::count_if(call.names, [&](std::string_view name) {
     const LockTrial::Holding holding = trial_.look(request.db, name, call.owner);
     return holding.by_owner && holding.shared == call.shared;
@@ -173,7 +173,7 @@ std::string LockRunner::acquire(const LockRequest& request, const protocol::Lock
   return {};
 }
 
-std::string LockRunner::renew(const LockRequest& request, const protocol::LockCall& call) {
+std::string LockRunner::renew(const LeaderRequest& request, const protocol::LockCall& call) {
   bool has_shared = false;
   for (const std::string_view name : call.names) {
     const LockTrial::Holding holding = trial_.look(request.db, name, call.owner);
@@ -184,7 +184,7 @@ std::string LockRunner::renew(const LockRequest& request, const protocol::LockCa
   return {};
 }
 
-std::string LockRunner::release(const LockRequest& request, const protocol::LockCall& call) {
+std::string LockRunner::release(const LeaderRequest& request, const protocol::LockCall& call) {
   if (request.gives_back != 0) {
     for (const std::string_view name : call.names) {
       // The changes of one grant have consecutive numbers.

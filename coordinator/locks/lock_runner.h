@@ -34,17 +34,17 @@ class LockRunner {
 
   // `is_next`: the request comes from a line, where it was its turn. REQUIRES: it was not refused, it is no walk, and
   // none of the locks that it names is pinned, unless it ignores pins.
-  [[nodiscard]] LockResult run(const LockRequest& request, bool is_next = false);
+  [[nodiscard]] LockResult run(const LeaderRequest& request, bool is_next = false);
 
  private:
-  [[nodiscard]] std::string run_command(const LockRequest& request, bool is_next);
-  [[nodiscard]] std::string run_transaction(const LockRequest& request);
+  [[nodiscard]] std::string run_command(const LeaderRequest& request, bool is_next);
+  [[nodiscard]] std::string run_transaction(const LeaderRequest& request);
   [[nodiscard]] std::string run_in_engine(const LockCommand& command, size_t reply_bytes_max, bool may_span);
   [[nodiscard]] std::optional<std::string_view> first_that_is_no_lock(const LockCommand& command) const;
 
-  [[nodiscard]] std::string acquire(const LockRequest& request, const protocol::LockCall& call, bool is_next);
-  [[nodiscard]] std::string renew(const LockRequest& request, const protocol::LockCall& call);
-  [[nodiscard]] std::string release(const LockRequest& request, const protocol::LockCall& call);
+  [[nodiscard]] std::string acquire(const LeaderRequest& request, const protocol::LockCall& call, bool is_next);
+  [[nodiscard]] std::string renew(const LeaderRequest& request, const protocol::LockCall& call);
+  [[nodiscard]] std::string release(const LeaderRequest& request, const protocol::LockCall& call);
   [[nodiscard]] std::string break_lock(const LockCommand& command);
   [[nodiscard]] std::string token(const LockCommand& command);
   [[nodiscard]] std::string info(const LockCommand& command);

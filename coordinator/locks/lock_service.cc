@@ -21,7 +21,7 @@ constexpr Micros kExpiryInterval = 20 * kMicrosPerMilli;
 constexpr Millis kSavedTimeAgeMax = 500;
 
 // Finds the keys that the request names or watches. Returns the error with which it is refused, or the empty text.
-std::string examine(const LockRequest& request, std::vector<uint64_t>& key_hashes) {
+std::string examine(const LeaderRequest& request, std::vector<uint64_t>& key_hashes) {
   const auto add = [&](const LockCommand& command) {
     for (const std::string_view key : command.keys()) key_hashes.push_back(protocol::key_hash(key));
   };
@@ -65,7 +65,7 @@ void LockService::resign() {
       host.answer(pending.origin, ReplyStatus::not_leader, {});
     }
   }
-  for (const LockRequest& waiter : lines_.take_all()) host.answer(waiter.origin, ReplyStatus::not_leader, {});
+  for (const LeaderRequest& waiter : lines_.take_all()) host.answer(waiter.origin, ReplyStatus::not_leader, {});
   while (!queue_.empty()) turn_away(queue_.begin(), ReplyStatus::not_leader);
   walks_.resign();
   ahead_.clear();
@@ -95,7 +95,7 @@ void LockService::tick(Now now) {
 
 // ---- the queue
 
-void LockService::submit(LockRequest request) {
+void LockService::submit(LeaderRequest request) {
   LockHost& host = context_.host;
   gathering_.came(request.client_key());
   if (request.spec->id == CommandId::lock_help) {
@@ -114,14 +114,14 @@ void LockService::submit(LockRequest request) {
   }
   queue_bytes_ += request.bytes();
   queue_.push_back({std::move(request), std::move(key_hashes)});
-  if (const LockRequest& queued = queue_.back().request; queued.origin.waits) {
+  if (const LeaderRequest& queued = queue_.back().request; queued.origin.waits) {
     queued_waiters_.emplace(queued.waiter, std::prev(queue_.end()));
   }
   context_.has_news = true;
 }
 
 LockService::Queue::iterator LockService::turn_away(Queue::iterator at, std::optional<ReplyStatus> status) {
-  const LockRequest& request = at->request;
+  const LeaderRequest& request = at->request;
   if (status && request.gives_back == 0) context_.host.answer(request.origin, *status, {});
   if (request.origin.waits) queued_waiters_.erase(request.waiter);
   queue_bytes_ -= request.bytes();
@@ -170,7 +170,7 @@ void LockService::give_back(const protocol::LockGiveBack& grant) {
   std::vector<std::string_view> args = {"LOCK", "RELEASE", grant.names.front(), grant.owner};
   if (grant.names.size() > 1) args.emplace_back("WITH");
   args.insert(args.end(), grant.names.begin() + 1, grant.names.end());
-  LockRequest request({}, protocol::command(CommandId::lock_release), args);
+  LeaderRequest request({}, protocol::command(CommandId::lock_release), args);
   request.db = grant.db;
   request.gives_back = grant.changed;
   submit(std::move(request));
@@ -253,14 +253,14 @@ void LockService::run_batch() {
   if (at != queue_.end()) context_.has_news = true;
   flushes_ = pass.has_flushed;
   for (size_t left = LookBudget::kPerTurn; left > 0; --left) {
-    const std::optional<LockRequest> waiter = lines_.take_timed_out();
+    const std::optional<LeaderRequest> waiter = lines_.take_timed_out();
     if (!waiter) break;
     batcher_.add({waiter->origin, waiter->resp, ReplyStatus::done, {null_reply(waiter->resp)}});
   }
 }
 
 bool LockService::must_wait(const Queued& queued, const Pass& pass) const {
-  const LockRequest& request = queued.request;
+  const LeaderRequest& request = queued.request;
   if (request.tag.numbered() && batcher_.has_copy_of(request.tag)) return true;
   if (!pass.halted.empty() && pass.halted.contains({request.origin.link, request.origin.ticket.client})) return true;
   if (request.spec->id == CommandId::lock_flush) {
@@ -273,7 +273,7 @@ bool LockService::must_wait(const Queued& queued, const Pass& pass) const {
 }
 
 bool LockService::run(Queue::iterator at, Pass& pass) {
-  LockRequest& request = at->request;
+  LeaderRequest& request = at->request;
   context_.looks.take(at->key_hashes.size());
   if (!pass.is_early) ahead_.add(request, {});
   if (batcher_.add_if_repeated(request)) {
@@ -286,7 +286,7 @@ bool LockService::run(Queue::iterator at, Pass& pass) {
   }
   if (!request.is_transaction() && request.command().walks()) {
     PendingAnswer pending{request.origin};
-    pending.walk = std::make_unique<LockRequest>(std::move(request));
+    pending.walk = std::make_unique<LeaderRequest>(std::move(request));
     batcher_.add(std::move(pending));
     return true;
   }
@@ -313,7 +313,7 @@ bool LockService::run(Queue::iterator at, Pass& pass) {
 
 void LockService::serve_lines(Pass& pass) {
   while (lines_.count() > 0 && has_room()) {
-    const std::optional<LockRequest> waiter = lines_.take_granted(pass.trial);
+    const std::optional<LeaderRequest> waiter = lines_.take_granted(pass.trial);
     if (!waiter) return;
     LockResult result = pass.runner.run(*waiter, true);
     ASSERT(result.end == End::answered, "its locks were available a moment ago");
@@ -321,7 +321,7 @@ void LockService::serve_lines(Pass& pass) {
   }
 }
 
-void LockService::add_to_batch(const LockRequest& request, LockResult result) {
+void LockService::add_to_batch(const LeaderRequest& request, LockResult result) {
   if (lines_.count() > 0) {
     const auto note_change = [this](uint8_t db, std::string_view name) { lines_.note_change(db, name); };
     for (const LockChanges::OfSlot& of_slot : result.effect.ops) for_each_named_lock(of_slot.ops, note_change);

@@ -48,7 +48,7 @@ class LockService {
   // ---- a turn: tick(), then requests and frames, then end_turn(), then take_round()
 
   void tick(Now now);
-  void submit(LockRequest request);
+  void submit(LeaderRequest request);
   void leave(const WaiterId& waiter);  // [waiter-leaves]
   void give_back(const protocol::LockGiveBack& grant);
   [[nodiscard]] LockParticipant& participant() { return participant_; }
@@ -71,7 +71,7 @@ class LockService {
 
  private:
   struct Queued {
-    LockRequest request;
+    LeaderRequest request;
     std::vector<uint64_t> key_hashes;
     uint64_t seen_in = 0;  // the number of the Ahead that has it
   };
@@ -81,7 +81,7 @@ class LockService {
     boost::unordered_flat_set<ClientKey> clients = {};
     boost::unordered_flat_set<uint64_t> locks = {};  // by protocol::key_hash()
 
-    void add(const LockRequest& request, std::span<const uint64_t> key_hashes) {
+    void add(const LeaderRequest& request, std::span<const uint64_t> key_hashes) {
       clients.insert(request.client_key());
       locks.insert(key_hashes.begin(), key_hashes.end());
     }
@@ -121,7 +121,7 @@ class LockService {
   // Returns false if the request has to stay in the queue.
   [[nodiscard]] bool run(Queue::iterator at, Pass& pass);
   void serve_lines(Pass& pass);
-  void add_to_batch(const LockRequest& request, LockResult result);
+  void add_to_batch(const LeaderRequest& request, LockResult result);
   void propose();
   void answer_after_round();
   [[nodiscard]] Micros next_time_entry() const;

@@ -28,7 +28,7 @@ void LockService::answer_early() {
 }
 
 bool LockService::may_run_early(const Queued& queued) const {
-  const LockRequest& request = queued.request;
+  const LeaderRequest& request = queued.request;
   if (request.client == 0 || request.origin.waits || request.is_transaction() || queued.key_hashes.empty())
     return false;
   const LockCommand command = request.command();

@@ -76,7 +76,7 @@ uint64_t looks_for(const LockCommand& command, uint64_t locks) {
 
 }  // namespace
 
-void LockWalks::add(LockRequest request) {
+void LockWalks::add(LeaderRequest request) {
   const uint64_t looks = looks_for(request.command(), context_.space.count());
   if (walks_.size() == kWalksMax || (looks_owed_ > 0 && looks_owed_ + looks > kLooksOwedMax)) {
     return context_.host.answer(request.origin, ReplyStatus::done, protocol::error_reply(kTooManyWalks));

@@ -25,7 +25,7 @@ class LockWalks {
   explicit LockWalks(LockContext& context) : context_(context) {}
 
   // REQUIRES: the leadership was confirmed after the request came, and the earlier requests are answered.
-  void add(LockRequest request);
+  void add(LeaderRequest request);
   void work();  // once in a turn
   [[nodiscard]] bool has_work() const { return next_walk() != walks_.end(); }
   // Whether the first walk waits until expired locks are removed [lock-time].
@@ -36,7 +36,7 @@ class LockWalks {
 
  private:
   struct Walk {
-    LockRequest request;
+    LeaderRequest request;
     Millis came_at = 0;        // in lock time
     uint64_t newest_part = 0;  // LockSpace::newest_part() then
     uint64_t looks = 0;        // that it is expected to need

@@ -23,8 +23,7 @@ std::string address(const std::string& host, int64_t port) { return concat(host,
 std::string ago(int64_t ms) { return ms < 0 ? "never" : concat(ms, " ms ago"); }
 
 std::string chain_text(const std::vector<std::string>& chain) {
-  std::string text;
-  for (const std::string& name : chain) append_text(text, text.empty() ? "" : " > ", name);
+  const std::string text = join_with(" > ", chain);
   return text.empty() ? "nobody" : text;
 }
 

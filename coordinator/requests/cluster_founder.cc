@@ -72,7 +72,7 @@ void ClusterFounder::add_heard(Recovery& recovery) const {
     add_statement(heard->second, recovery);
 }
 
-void ClusterFounder::recover(const LockRequest& request, bool is_built_in) {
+void ClusterFounder::recover(const LeaderRequest& request, bool is_built_in) {
   const auto refuse = [&](std::string_view why) { replies_.error(request.origin, concat("ERR ", why)); };
   if (!group_.leading()) return replies_.answer(request.origin, ReplyStatus::not_leader, {});
   if (!waits_for_recovery()) {

@@ -21,7 +21,7 @@ class ClusterFounder {
   void begin();                 // of a leadership
   void tick(Millis lock_time);  // REQUIRES: this coordinator leads
   [[nodiscard]] Micros next_tick() const { return recovery_ ? recovery_->due : kNever; }
-  void recover(const LockRequest& request, bool is_built_in);
+  void recover(const LeaderRequest& request, bool is_built_in);
   void resign();
 
   // Routers, and nodes that the operator does not list, may know newer users or settings than the listed nodes. So a

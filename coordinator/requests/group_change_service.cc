@@ -311,7 +311,7 @@ void GroupChangeService::take_step(const GroupStep& step) {
   }
 }
 
-void GroupChangeService::run(const LockRequest& request) {
+void GroupChangeService::run(const LeaderRequest& request) {
   const LockCommand command = request.command();
   const std::string_view name = command.args[3];
   if (equals_ignoring_case(command.args[2], "remove") && command.args.size() == 4) {

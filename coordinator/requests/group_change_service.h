@@ -26,7 +26,7 @@ class GroupChangeService {
   GroupChangeService(const Environment& env, RaftGroup& group, Peers& peers, Replies& replies)
       : env_(env), group_(group), peers_(peers), replies_(replies) {}
 
-  void run(const LockRequest& request);
+  void run(const LeaderRequest& request);
   // Leadership is lost: waiting requests are sent to the next leader.
   void resign();
 

@@ -48,7 +48,7 @@ void Replies::answer(const Origin& origin, ReplyStatus status, std::string_view 
 
 // A peer judges its request again, and sends it with a newer revision. A client that is gone may have been closed
 // because its user was deleted.
-bool Replies::stops_revoked(LockRequest& request) {
+bool Replies::stops_revoked(LeaderRequest& request) {
   if (!clients_.users().is_outdated(request.users_revision)) return false;
   const Origin& origin = request.origin;
   const session::Judge& judge = clients_.judge();

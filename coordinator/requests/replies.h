@@ -22,7 +22,7 @@ class Replies final : public LockHost {
   void done(const Origin& origin, std::string_view resp) { answer(origin, ReplyStatus::done, resp); }
   void error(const Origin& origin, std::string_view text) { done(origin, protocol::error_reply(text)); }
   void outcome_unknown(const Origin& origin) override { error(origin, protocol::errors::kOutcomeUnknown); }
-  [[nodiscard]] bool stops_revoked(LockRequest& request) override;
+  [[nodiscard]] bool stops_revoked(LeaderRequest& request) override;
 
  private:
   // The rest of LockHost.

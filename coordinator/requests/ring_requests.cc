@@ -154,7 +154,7 @@ std::string joined(std::span<const std::string_view> args) {
 
 }  // namespace
 
-void RingRequests::run(const LockRequest& request, Millis lock_time) {
+void RingRequests::run(const LeaderRequest& request, Millis lock_time) {
   const std::span<const std::string_view> args = request.command().args.subspan(1);
   std::string body;
   ReplyWriter writer(body, request.resp);
@@ -216,7 +216,7 @@ void RingRequests::run(const LockRequest& request, Millis lock_time) {
 }
 
 // The count is not replicated, so the leader checks it before it proposes. A retry still gets its first answer.
-void RingRequests::reshard(const LockRequest& request, ReshardEntry change) {
+void RingRequests::reshard(const LeaderRequest& request, ReshardEntry change) {
   if (change.verb == ReshardVerb::remove && leader_.scaler().is_former_worker(ring_, change.name))
     change.verb = ReshardVerb::remove_former;
   const Status allowed = state_.answered_before(request.tag) ? Status() : leader_.scaler().check(ring_, change);
@@ -266,7 +266,7 @@ void RingRequests::answer_stoppers(bool tells) {
 }
 
 // Returns false when it has answered the request, because that is a repetition or comes during a start.
-bool RingRequests::may_plan_loss(const LockRequest& request) {
+bool RingRequests::may_plan_loss(const LeaderRequest& request) {
   if (const auto before = state_.answered_before(request.tag)) {
     replies_.answer(request.origin, before->expired ? ReplyStatus::expired : ReplyStatus::done, before->reply.resp);
     return false;
@@ -277,12 +277,12 @@ bool RingRequests::may_plan_loss(const LockRequest& request) {
 }
 
 // [last-copy]: the entry declares members without a lease lost. They are granted none until it is applied or void.
-void RingRequests::propose_loss(const LockRequest& request, auto entry) {
+void RingRequests::propose_loss(const LeaderRequest& request, auto entry) {
   entry.tag = request.tag;
   if (const auto index = propose(request.origin, entry)) leader_.deny_leases(entry.gone, *index);
 }
 
-void RingRequests::serve_older(const LockRequest& request, std::span<const std::string_view> args) {
+void RingRequests::serve_older(const LeaderRequest& request, std::span<const std::string_view> args) {
   if (!may_plan_loss(request)) return;
   if (auto offers = kept_offers(ring_, leader_.leases(), env_.now.mono, reporter_.waits_for_logs(), leader_.kept());
       !offers.empty()) {
@@ -300,7 +300,7 @@ void RingRequests::serve_older(const LockRequest& request, std::span<const std::
   propose_loss(request, *std::move(planned));
 }
 
-void RingRequests::serve_empty(const LockRequest& request, std::span<const std::string_view> args) {
+void RingRequests::serve_empty(const LeaderRequest& request, std::span<const std::string_view> args) {
   if (!may_plan_loss(request)) return;
   Result<ServeEmptyEntry> planned =
       plan_serve_empty(ring_, leader_.leases(), env_.now.mono, args, reporter_.waits_for_logs());
@@ -314,7 +314,7 @@ void RingRequests::serve_empty(const LockRequest& request, std::span<const std::
 }
 
 // RING LOCKS is the same for the rules that are lock patterns [lock-patterns].
-void RingRequests::run_rules(const LockRequest& request, std::span<const std::string_view> args) {
+void RingRequests::run_rules(const LeaderRequest& request, std::span<const std::string_view> args) {
   const bool of_locks = request.spec->id == CommandId::ring_locks;
   if (args.size() == 1 && equals_ignoring_case(args[0], "list")) {
     std::vector<std::string> rules = ring_.rules();
@@ -344,7 +344,7 @@ void RingRequests::run_rules(const LockRequest& request, std::span<const std::st
 }
 
 // An operator's change request was applied. It is answered now, or when the change of rules that it began has ended.
-void RingRequests::applied(raft::Index index, const std::optional<LockOutcome>& outcome) {
+void RingRequests::applied(raft::Index index, const std::optional<RequestOutcome>& outcome) {
   const auto waiting = proposed_.extract(index);
   if (waiting.empty()) return;
   const TableVersion change = ring_.rules_change().since;

@@ -23,7 +23,7 @@ class RingRequests {
         replies_(replies) {}
 
   // REQUIRES: a subcommand of RING other than RECOVER and COORDINATOR.
-  void run(const LockRequest& request, Millis lock_time);
+  void run(const LeaderRequest& request, Millis lock_time);
   // The operator is answered when the entry is applied, or at once when Raft does not take it.
   std::optional<raft::Index> propose(const Origin& origin, const auto& entry) {
     const auto index = group_.propose(entry);
@@ -31,7 +31,7 @@ class RingRequests {
     if (!index) replies_.answer(origin, ReplyStatus::bounced, {});
     return index;
   }
-  void applied(raft::Index index, const std::optional<LockOutcome>& outcome);
+  void applied(raft::Index index, const std::optional<RequestOutcome>& outcome);
   void on_rules_outcome(const RulesOutcomeEntry& outcome);
   void tick();
   [[nodiscard]] Micros next_tick() const;
@@ -53,14 +53,14 @@ class RingRequests {
     bool restarts = false;
   };
 
-  void reshard(const LockRequest& request, ReshardEntry change);
+  void reshard(const LeaderRequest& request, ReshardEntry change);
   void shut_down(const Origin& origin, std::span<const std::string_view> args);
   void answer_stoppers(bool tells);
-  [[nodiscard]] bool may_plan_loss(const LockRequest& request);
-  void propose_loss(const LockRequest& request, auto entry);
-  void serve_empty(const LockRequest& request, std::span<const std::string_view> args);
-  void serve_older(const LockRequest& request, std::span<const std::string_view> args);
-  void run_rules(const LockRequest& request, std::span<const std::string_view> args);
+  [[nodiscard]] bool may_plan_loss(const LeaderRequest& request);
+  void propose_loss(const LeaderRequest& request, auto entry);
+  void serve_empty(const LeaderRequest& request, std::span<const std::string_view> args);
+  void serve_older(const LeaderRequest& request, std::span<const std::string_view> args);
+  void run_rules(const LeaderRequest& request, std::span<const std::string_view> args);
 
   const Environment& env_;
   const State& state_;

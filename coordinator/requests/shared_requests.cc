@@ -70,7 +70,7 @@ const protocol::RunningFunction* SharedRequests::longest_function() const {
 
 // Returns the entry's index, or 0 if the request has been answered instead.
 template <class Entry>
-raft::Index SharedRequests::propose(LockRequest request, Result<Entry> entry) {
+raft::Index SharedRequests::propose(LeaderRequest request, Result<Entry> entry) {
   if (!entry.ok()) {
     replies_.error(request.origin, entry.status().message());
     return 0;
@@ -85,7 +85,7 @@ raft::Index SharedRequests::propose(LockRequest request, Result<Entry> entry) {
   return index.value_or(0);
 }
 
-void SharedRequests::run(LockRequest request) {
+void SharedRequests::run(LeaderRequest request) {
   if (request.spec->id == protocol::CommandId::script_kill || request.spec->id == protocol::CommandId::function_kill) {
     return replies_.done(request.origin, ":0\r\n");  // scripts on locks are short [leader-runs]
   }
@@ -110,7 +110,7 @@ void SharedRequests::run(LockRequest request) {
 }
 
 // A retry gets the answer that its first copy got, so its entry need not say anything.
-Result<UsersEntry> SharedRequests::plan_users(const LockRequest& request) const {
+Result<UsersEntry> SharedRequests::plan_users(const LeaderRequest& request) const {
   if (state_.answered_before(request.tag)) return UsersEntry();
   Result<UsersEntry> entry = state_.users().plan(request.command(), session::new_channels(env_.settings));
   if (!entry.ok() || !entry->changes_users()) return entry;
@@ -125,7 +125,7 @@ Result<UsersEntry> SharedRequests::plan_users(const LockRequest& request) const 
 // The change before this one may have revoked the right to it.
 void SharedRequests::change_users() {
   while (has_user_change_due()) {
-    LockRequest request = std::move(user_changes_.front());
+    LeaderRequest request = std::move(user_changes_.front());
     user_changes_.pop_front();
     if (replies_.stops_revoked(request)) continue;
     Result<UsersEntry> entry = plan_users(request);
@@ -148,7 +148,7 @@ void SharedRequests::replicate_crashes(const session::Quarantine& heard) {
 }
 
 // A process may still go by what has changed. So the answer waits until all have said that they know.
-void SharedRequests::applied(raft::Index index, const LockOutcome& outcome) {
+void SharedRequests::applied(raft::Index index, const RequestOutcome& outcome) {
   const uint64_t revision = state_.shared_revision();
   const protocol::ScriptsVersion before = std::exchange(sent_scripts_, state_.scripts().version());
   if (before != sent_scripts_ && group_.leading()) {
@@ -158,7 +158,7 @@ void SharedRequests::applied(raft::Index index, const LockOutcome& outcome) {
   if ((std::exchange(sent_revision_, revision) != revision || has_new_library) && group_.leading()) broadcast();
   const auto waiting = proposed_.extract(index);
   if (waiting.empty()) return;
-  const LockRequest& request = waiting.mapped();
+  const LeaderRequest& request = waiting.mapped();
   if (outcome.expired) return replies_.answer(request.origin, ReplyStatus::expired, {});
   std::string reply = outcome.reply.resp;
   if (reply.empty()) reply = state_.scripts().read(request.command(), longest_function());
@@ -271,7 +271,7 @@ void SharedRequests::resign() {
   proposed_crash_ = 0;
   users_index_ = 0;
   lockout_index_ = 0;
-  for (const LockRequest& one : std::exchange(user_changes_, {}))
+  for (const LeaderRequest& one : std::exchange(user_changes_, {}))
     replies_.answer(one.origin, ReplyStatus::not_leader, {});
   for (const auto& [index, one] : std::exchange(proposed_, {})) replies_.answer(one.origin, ReplyStatus::unsettled, {});
   propagation_.resign();

@@ -32,11 +32,11 @@ class SharedRequests {
 
   [[nodiscard]] static bool takes(const protocol::CommandSpec& command);
   // REQUIRES: takes() the command.
-  void run(LockRequest request);
+  void run(LeaderRequest request);
   // Proposes the next report that this coordinator has heard and the log lacks, or the removal of expired reports.
   // REQUIRES: this coordinator leads.
   void replicate_crashes(const session::Quarantine& heard);
-  void applied(raft::Index index, const LockOutcome& outcome);
+  void applied(raft::Index index, const RequestOutcome& outcome);
   void end_pause_after_restart();       // in each turn of a leader
   void end_lapsed_hold();               // in each turn of a leader
   void change_users();                  // in each turn of a leader
@@ -54,8 +54,8 @@ class SharedRequests {
 
  private:
   template <class Entry>
-  raft::Index propose(LockRequest request, Result<Entry> entry);
-  [[nodiscard]] Result<UsersEntry> plan_users(const LockRequest& request) const;
+  raft::Index propose(LeaderRequest request, Result<Entry> entry);
+  [[nodiscard]] Result<UsersEntry> plan_users(const LeaderRequest& request) const;
   [[nodiscard]] bool has_user_change_due() const { return !user_changes_.empty() && !group_.is_pending(users_index_); }
   void broadcast();
   [[nodiscard]] const protocol::RunningFunction* longest_function() const;
@@ -68,8 +68,8 @@ class SharedRequests {
   const LockService& locks_;
   UserFeed& user_feed_;
   Propagation propagation_;
-  std::deque<LockRequest> user_changes_;  // they wait, because each is worked out from the result of the one before
-  std::map<raft::Index, LockRequest> proposed_;
+  std::deque<LeaderRequest> user_changes_;  // they wait, because each is worked out from the result of the one before
+  std::map<raft::Index, LeaderRequest> proposed_;
   uint64_t sent_revision_ = 1;
   protocol::ScriptsVersion sent_scripts_;
   protocol::KeptScripts kept_scripts_;  // cached

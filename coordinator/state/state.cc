@@ -147,7 +147,7 @@ bool State::run(uint64_t, const LockTimeEntry& entry, Applied&) {
 }
 
 template <class E, class Run>
-LockOutcome State::run_once(uint64_t index, const E& entry, Run&& execute) {
+RequestOutcome State::run_once(uint64_t index, const E& entry, Run&& execute) {
   const RequestTag& tag = entry.tag;
   ReleasedLockEntries released(locks_, entry.time, ring_.settings().lock_count_max);
   answers_.advance(locks_.time());
@@ -157,26 +157,26 @@ LockOutcome State::run_once(uint64_t index, const E& entry, Run&& execute) {
     answers_.record(tag.sender, earlier.number, tag.answered_below, index, {std::string(earlier.reply), 0, 0});
   }
   answers_.note_forgotten(tag.sender, entry.forgotten_below);
-  if (std::optional<LockOutcome> before = answered_before(tag)) return *std::move(before);
+  if (std::optional<RequestOutcome> before = answered_before(tag)) return *std::move(before);
   std::optional<LockReply> reply = execute(released);
   if (!reply) return {};
-  LockOutcome outcome{false, *std::move(reply)};
+  RequestOutcome outcome{false, *std::move(reply)};
   if (tag.numbered()) answers_.record(tag.sender, tag.number, tag.answered_below, index, outcome.reply);
   return outcome;
 }
 
-std::optional<LockOutcome> State::answered_before(const RequestTag& tag) const {
+std::optional<RequestOutcome> State::answered_before(const RequestTag& tag) const {
   if (!tag.numbered()) return std::nullopt;
   const DeduplicationTable::Found found = answers_.find(tag.sender, tag.number, tag.sent);
-  if (found.verdict == DeduplicationTable::Verdict::known) return LockOutcome{false, *found.answer};
-  if (found.verdict == DeduplicationTable::Verdict::expired) return LockOutcome{true, {}};
+  if (found.verdict == DeduplicationTable::Verdict::known) return RequestOutcome{false, *found.answer};
+  if (found.verdict == DeduplicationTable::Verdict::expired) return RequestOutcome{true, {}};
   return std::nullopt;
 }
 
 // What only reads has no reply here, and none that could be given again.
 template <class Run>
-LockOutcome State::answer_once(uint64_t index, const RequestTag& tag, Run&& execute) {
-  if (std::optional<LockOutcome> before = answered_before(tag)) return *std::move(before);
+RequestOutcome State::answer_once(uint64_t index, const RequestTag& tag, Run&& execute) {
+  if (std::optional<RequestOutcome> before = answered_before(tag)) return *std::move(before);
   LockReply reply{execute()};
   if (!reply.resp.empty() && tag.numbered()) answers_.record(tag.sender, tag.number, tag.answered_below, index, reply);
   return {false, std::move(reply)};
@@ -185,7 +185,7 @@ LockOutcome State::answer_once(uint64_t index, const RequestTag& tag, Run&& exec
 // Answers to these requests are not stored [run-once]: a request names the rule to add or remove, so it can be applied
 // twice. The answer is empty when the change has only begun.
 bool State::run(uint64_t, const RulesEntry& entry, Applied& applied) {
-  LockOutcome& outcome = applied.ring_request.emplace();
+  RequestOutcome& outcome = applied.ring_request.emplace();
   const Status refused = ring_.check(entry);
   const bool is_so = ring_.rules_after(entry) == ring_.rules();
   ring_.apply(entry);

@@ -31,7 +31,7 @@ namespace chainring::coordinator {
 inline constexpr uint64_t kDigestEvery = 1024;  // entries between the digests that members compare
 
 // The outcome of a lock command or of an operator's request.
-struct LockOutcome {
+struct RequestOutcome {
   bool expired = false;  // it did not run now: its sender acknowledged the answer before, or it may have run and been
                          // forgotten [run-once]
   LockReply reply;
@@ -40,9 +40,9 @@ struct LockOutcome {
 struct Applied {
   bool table_changed = false;
   std::optional<AppliedBatch> locks;
-  std::optional<LockOutcome> lock;  // of an entry of a released program
-  std::optional<LockOutcome> ring_request;
-  std::optional<LockOutcome> shared;  // what all processes share; without a reply when it only reads
+  std::optional<RequestOutcome> lock;  // of an entry of a released program
+  std::optional<RequestOutcome> ring_request;
+  std::optional<RequestOutcome> shared;  // what all processes share; without a reply when it only reads
   std::optional<RulesOutcomeEntry> rules_outcome;
   std::optional<bool> part_kept;  // of a LockPartEntry
 };
@@ -85,7 +85,7 @@ class State {
   [[nodiscard]] bool restarted_since_pause() const;
   [[nodiscard]] const DeduplicationTable& answers() const { return answers_; }
   // The answer that this write got the first time; nullopt when it has not run before [run-once].
-  [[nodiscard]] std::optional<LockOutcome> answered_before(const RequestTag& tag) const;
+  [[nodiscard]] std::optional<RequestOutcome> answered_before(const RequestTag& tag) const;
 
   // The newest mark. A mark is made about every kDigestEvery entries.
   [[nodiscard]] const DigestMark& digest_mark() const { return mark_; }
@@ -134,11 +134,11 @@ class State {
   bool run(uint64_t index, const ExpiryHoldEntry& entry, Applied& applied);
   bool run(uint64_t index, const RaiseTokensEntry& entry, Applied& applied);
   template <class Run>
-  [[nodiscard]] LockOutcome answer_once(uint64_t index, const RequestTag& tag, Run&& execute);
+  [[nodiscard]] RequestOutcome answer_once(uint64_t index, const RequestTag& tag, Run&& execute);
   // For an entry of a released program: stores the answers that it carries, and calls `execute` unless the request has
   // run before [run-once]. `execute` returns no reply when it has done nothing.
   template <class E, class Run>
-  [[nodiscard]] LockOutcome run_once(uint64_t index, const E& entry, Run&& execute);
+  [[nodiscard]] RequestOutcome run_once(uint64_t index, const E& entry, Run&& execute);
   [[nodiscard]] Status compare_digest(ByteReader& reader) const;
   void update_digest(uint64_t index, const Applied& applied);
 

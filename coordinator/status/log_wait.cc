@@ -134,8 +134,7 @@ void add_older_logs(const RingState& ring, const SealPlanner::Reports& reports, 
 }
 
 void explain_awaiting(const RingState& ring, LogWait& wait) {
-  std::string names;
-  for (const std::string& name : wait.awaited) append_text(names, names.empty() ? "" : ", ", name);
+  const std::string names = join_with(", ", wait.awaited);
   wait.state = "waiting";
   wait.text = concat("no running node holds ", quantity_text(wait.slots, "slot"),
                      ", and the append-only logs are used only when all their nodes have been started again: they wait "

@@ -36,7 +36,7 @@ void OutageLog::log_missing_leader() {
   for (const ListedCoordinator& listed : group_.identity().roster.coordinators) {
     const bool is_other =
         listed.disk_id != group_.identity().disk_id && raft::is_voter(group_.replica().configuration(), listed.disk_id);
-    if (is_other && !group_.is_heard(listed)) append_text(missing, missing.empty() ? "" : ", ", missing_text(listed));
+    if (is_other && !group_.is_heard(listed)) append_listed(missing, missing_text(listed));
   }
   env_.log.error(concat("the coordinators have had no leader for ", leader_outage_.length(),
                         ": nodes lose their leases, and nothing is served until ", raft::majority_of(voters.size()),

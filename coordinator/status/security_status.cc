@@ -11,18 +11,12 @@ namespace {
 
 constexpr Millis kCertificateWarningMs = Millis{14} * 24 * 3600 * 1000;
 
-std::string with_commas(const std::set<std::string>& names) {
-  std::string text;
-  for (const std::string& name : names) append_text(text, text.empty() ? "" : ", ", name);
-  return text;
-}
-
 // While the peer secrets differ, the marks of the passwords say nothing (peer/peer_secrets.h).
 void find_other_secrets(const StatusFacts& facts, std::vector<StatusProblem>& problems) {
   const bool passwords = facts.other_peer_secret.empty();
   const std::set<std::string>& others = passwords ? facts.other_password : facts.other_peer_secret;
   if (others.empty()) return;
-  const std::string names = with_commas(others);
+  const std::string names = join_with(", ", others);
   if (passwords) {
     problems.push_back({"passwords_differ",
                         concat("the client password is not the same everywhere: ", names, " and the leader ",
@@ -42,7 +36,7 @@ void find_ending_certificates(const StatusFacts& facts, std::vector<StatusProble
   Millis least = kCertificateWarningMs;
   for (const auto& [name, left] : facts.certificate_left_ms) {
     if (left >= kCertificateWarningMs) continue;
-    append_text(names, names.empty() ? "" : ", ", name);
+    append_listed(names, name);
     least = std::min(least, left);
   }
   if (names.empty()) return;
@@ -69,8 +63,8 @@ void find_other_tls_settings(const StatusFacts& facts, std::vector<StatusProblem
   }
   if (routers.empty()) return;
   warnings.push_back({"tls_settings_differ",
-                      concat("the TLS settings of router ", first, " differ from those of ", with_commas(routers),
-                             " in ", with_commas(settings)),
+                      concat("the TLS settings of router ", first, " differ from those of ", join_with(", ", routers),
+                             " in ", join_with(", ", settings)),
                       "give all routers the same settings; CONFIG SET changes TLS only at the router that gets it"});
 }
 
@@ -83,7 +77,7 @@ void find_security_problems(const StatusFacts& facts, std::vector<StatusProblem>
   problems.push_back(
       {"renewal_refused",
        concat("these processes have refused a renewal of their TLS files, and still use the previous certificates: ",
-              with_commas(facts.with_refused_renewal)),
+              join_with(", ", facts.with_refused_renewal)),
        "correct the files before one of these processes restarts; their logs give the reason"});
 }
 

@@ -35,7 +35,7 @@ uint32_t slots_with_one_copy(const RingState& ring) {
 void add_sickness(const RingState& ring, const StatusFacts& facts, std::vector<StatusReport::Problem>& problems,
                   std::vector<StatusReport::Problem>& warnings) {
   std::string holders;
-  for (const auto& [name, count] : only_copies(ring)) append_text(holders, holders.empty() ? "" : ", ", name);
+  for (const auto& [name, count] : only_copies(ring)) append_listed(holders, name);
   if (!holders.empty()) {
     problems.push_back(
         {"one_copy_left",

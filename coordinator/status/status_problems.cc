@@ -52,8 +52,7 @@ void find_unserved_slots(const RingState& ring, const StatusFacts& facts, std::v
          "of serve-empty"});
   }
   if (slots.lost > 0) {
-    std::string keepers;
-    for (const std::string& name : absent_keepers(ring)) append_text(keepers, keepers.empty() ? "" : ", ", name);
+    const std::string keepers = join_with(", ", absent_keepers(ring));
     problems.push_back(
         {"slots_lost", concat("every copy of ", quantity_text(slots.lost, "slot"), " is gone, so they are not served"),
          concat(keepers.empty() ? "" : concat("wait for ", keepers, ", which may have kept older copies; otherwise "),
@@ -71,7 +70,7 @@ void find_unserved_slots(const RingState& ring, const StatusFacts& facts, std::v
   if (const int64_t standing = slots.standing - facts.stop.sealed - facts.stop.unsealed_in_logs; standing > 0) {
     const std::vector<std::string> awaited = find_awaited(ring, facts);
     std::string names, words = gone_options(awaited, absent_parents(ring.members()));
-    for (const std::string& name : awaited) append_text(names, names.empty() ? "" : ", ", name);
+    for (const std::string& name : awaited) append_listed(names, name);
     if (facts.stop.unsealed > 0) {
       append_text(words, "; ", facts.stop.unsealed, " of these slots are saved, and keep their keys either way");
     }
@@ -104,7 +103,7 @@ void find_refused_writes(const RingState& ring, const StatusFacts& facts, std::v
   if (slots == 0) return;
   std::string names;
   for (const Member& member : ring.members()) {
-    if (refuses(member.listed.id)) append_text(names, names.empty() ? "" : ", ", member.listed.name);
+    if (refuses(member.listed.id)) append_listed(names, member.listed.name);
   }
   problems.push_back(
       {"writes_refused",
@@ -119,7 +118,7 @@ void find_unfitting_limits(const RingState& ring, const StatusFacts& facts, std:
   for (const Member& member : ring.members()) {
     const auto load = facts.loads.find(member.listed.id);
     if (load == facts.loads.end() || load->second.fitting_max == 0) continue;
-    append_text(names, names.empty() ? "" : ", ", member.listed.name);
+    append_listed(names, member.listed.name);
     fitting = std::min(fitting, load->second.fitting_max);
   }
   if (names.empty()) return;
@@ -136,7 +135,7 @@ void find_lock_problems(const RingState& ring, const StatusFacts& facts, std::ve
     const auto load = facts.loads.find(member.listed.id);
     if (load == facts.loads.end() || load->second.memory_max == 0 || !load->second.evicts) continue;
     if (load->second.protected_bytes <= load->second.memory_max / engine::kProtectedParts) continue;
-    append_text(names, names.empty() ? "" : ", ", member.listed.name);
+    append_listed(names, member.listed.name);
   }
   if (!names.empty()) {
     problems.push_back({"protection_exceeded",
@@ -219,7 +218,7 @@ void find_mixed_logs(const RingState& ring, std::vector<StatusProblem>& problems
       some_have_logs = true;
     } else if (std::ranges::any_of(ring.ranges(),
                                    [&](const auto& one) { return ring::contains(one.chain, member.listed.id); })) {
-      append_text(without, without.empty() ? "" : ", ", member.listed.name);
+      append_listed(without, member.listed.name);
     }
   }
   if (!some_have_logs || without.empty()) return;
@@ -276,8 +275,7 @@ void find_missing_coordinators(const StatusFacts& facts, std::vector<StatusProbl
 // [newer-map-refused]
 void find_newer_maps(const StatusFacts& facts, std::vector<StatusProblem>& problems) {
   if (facts.with_newer_map.empty()) return;
-  std::string names;
-  for (const std::string& name : facts.with_newer_map) append_text(names, names.empty() ? "" : ", ", name);
+  const std::string names = join_with(", ", facts.with_newer_map);
   problems.push_back({"coordinators_outdated",
                       concat("the directories of the coordinators have been put back to an earlier state, so they "
                              "refuse the nodes that have a newer cluster map on their disks: ",

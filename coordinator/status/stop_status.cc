@@ -74,8 +74,7 @@ void add_unsealed_slots(const RingState& ring, const Slots& from_logs, StopStatu
     }
   }
   if (awaited.empty()) return;
-  std::string names;
-  for (const std::string_view name : awaited) append_text(names, names.empty() ? "" : ", ", name);
+  const std::string names = join_with(", ", awaited);
   status.state = "waiting";
   status.text = concat(status.unsealed,
                        " saved slots are loaded when all their nodes have been started again; they wait for ", names);
@@ -86,7 +85,7 @@ void add_nodes_without_room(const RingState& ring, const SealPlanner::Reports& r
     if (!report.lacks_room || ring.member(id) == nullptr || !ring.member(id)->is_there()) continue;
     const bool has_log = ring.stop().append_logs.state_of(id) != protocol::LogState::off;
     std::string& names = has_log ? status.without_room_for_log : status.without_room;
-    append_text(names, names.empty() ? "" : ", ", ring.member(id)->listed.name);
+    append_listed(names, ring.member(id)->listed.name);
   }
 }
 

@@ -212,7 +212,6 @@ struct CommandSpec {
 // All rows, sorted by name.
 [[nodiscard]] std::span<const CommandSpec> command_table();
 [[nodiscard]] const CommandSpec& command(CommandId id);
-[[nodiscard]] inline bool sets_for_all(CommandId id) { return command(id).has(kSetsForAll); }
 
 // The row for a request; case is ignored. For "CLIENT ID" it is the subcommand's row. When the subcommand is unknown or
 // missing it is the container's row, and the caller answers as Redis does. nullptr for an unknown command.

@@ -31,10 +31,8 @@ void list_users(CommandContext& call) {
 }
 
 void write_rules(std::string_view field, const std::vector<std::string>& rules, protocol::ReplyWriter& reply) {
-  std::string text;
-  for (const std::string& rule : rules) append_text(text, text.empty() ? "" : " ", rule);
   reply.bulk(field);
-  reply.bulk(text);
+  reply.bulk(join_with(" ", rules));
 }
 
 // Three fields of a map.

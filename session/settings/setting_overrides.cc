@@ -51,8 +51,7 @@ bool SettingOverrides::adopt(Setting id, std::string_view value, Settings& setti
 void SettingOverrides::adopt_lock_prefixes(const std::vector<std::string>& prefixes, Settings& settings, Log& log) {
   const std::string own(settings.text(Setting::lock_prefixes));
   if (protocol::parse_lock_prefixes(own) == prefixes) return;
-  std::string in_force;
-  for (const std::string& prefix : prefixes) append_text(in_force, in_force.empty() ? "" : ",", prefix);
+  const std::string in_force = join_with(",", prefixes);
   if (!adopt(Setting::lock_prefixes, in_force, settings)) return;
   log.warning(concat("lock-prefixes differs from the value that the cluster was bootstrapped with: '", in_force,
                      "' is used, and '", own, "' is ignored"));

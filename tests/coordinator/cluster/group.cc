@@ -158,7 +158,7 @@ size_t FakeRouter::call(std::string_view line, uint64_t number_again) {
   }
   protocol::append_request(call.command, args);
   const protocol::CommandSpec* spec = protocol::find_command(args);
-  if (spec != nullptr && (protocol::may_write(*spec) || protocol::sets_for_all(spec->id))) {
+  if (spec != nullptr && (protocol::may_write(*spec) || spec->has(protocol::kSetsForAll))) {
     call.number = number_again != 0 ? number_again : ++last_number_;
     call.flags = protocol::kRequestWrite;
   }

@@ -51,7 +51,7 @@ Origin LockFixture::next_origin() {
   return {link, requests, {link == kNoConn ? client : 0, requests}, 0};
 }
 
-uint64_t LockFixture::take_in(LockRequest request, uint64_t number, uint64_t answered_below) {
+uint64_t LockFixture::take_in(LeaderRequest request, uint64_t number, uint64_t answered_below) {
   const uint64_t id = request.origin.request;
   request.tag = {number == 0 ? 0 : sender, number, answered_below, sent};
   request.client = client;
@@ -73,12 +73,12 @@ uint64_t LockFixture::submit_words(const std::vector<std::string>& command, uint
   const std::vector<std::string_view> args(command.begin(), command.end());
   const protocol::CommandSpec* const spec = protocol::find_command(args);
   if (spec == nullptr || !protocol::arity_fits(*spec, args.size())) FAIL("no such command: " << command.front());
-  return take_in(LockRequest(next_origin(), *spec, args), number, answered_below);
+  return take_in(LeaderRequest(next_origin(), *spec, args), number, answered_below);
 }
 
 uint64_t LockFixture::submit_transaction(const std::vector<std::string_view>& lines, std::vector<std::string> marks,
                                          uint64_t number) {
-  return take_in(LockRequest(next_origin(), transaction_payload(lines, std::move(marks))), number, 0);
+  return take_in(LeaderRequest(next_origin(), transaction_payload(lines, std::move(marks))), number, 0);
 }
 
 uint64_t LockFixture::submit_wait(std::string_view line, Millis waited, uint64_t again) {
@@ -86,8 +86,8 @@ uint64_t LockFixture::submit_wait(std::string_view line, Millis waited, uint64_t
   Origin origin = next_origin();
   origin.attempt.reset();
   origin.waits = true;
-  LockRequest request(origin, protocol::command(protocol::CommandId::lock_acquire),
-                      std::vector<std::string_view>(command.begin(), command.end()));
+  LeaderRequest request(origin, protocol::command(protocol::CommandId::lock_acquire),
+                        std::vector<std::string_view>(command.begin(), command.end()));
   request.waiter = {sender, again == 0 ? origin.request : again};
   request.waits_since = now.mono - waited * kMicrosPerMilli;
   return take_in(std::move(request), 0, 0);
@@ -184,7 +184,7 @@ void LockFixture::note_answer(const Origin& origin, std::string_view text) {
   if (!answers.emplace(origin.request, text).second) FAIL("request " << origin.request << " is answered twice");
 }
 
-bool LockFixture::stops_revoked(LockRequest& request) {
+bool LockFixture::stops_revoked(LeaderRequest& request) {
   if (request.users_revision >= revoked_at) return false;
   answer(request.origin, protocol::ReplyStatus::bounced, {});
   return true;

@@ -94,7 +94,7 @@ struct LockFixture : LockHost {
   const engine::Catalogue& scripts() const override { return state.scripts().catalogue(); }
   uint64_t lock_count_max() const override { return state.ring().settings().lock_count_max; }
   size_t replicas() const override { return 1; }
-  bool stops_revoked(LockRequest& request) override;
+  bool stops_revoked(LeaderRequest& request) override;
   void script_ran(const Origin& origin, protocol::ScriptRan ran) override;
   void answer(const Origin& origin, protocol::ReplyStatus status, std::string_view body) override;
   void hold_back(const Origin& origin) override { held_back.insert(origin.request); }
@@ -137,7 +137,7 @@ struct LockFixture : LockHost {
   std::vector<std::string> refused_calls;  // of scripts: the request and the object
 
  private:
-  uint64_t take_in(LockRequest request, uint64_t number, uint64_t answered_below);
+  uint64_t take_in(LeaderRequest request, uint64_t number, uint64_t answered_below);
   Origin next_origin();
   void note_answer(const Origin& origin, std::string_view text);
 };

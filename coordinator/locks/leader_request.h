@@ -35,19 +35,19 @@ using WaiterId = std::pair<Incarnation, uint64_t>;
 using ClientKey = std::pair<ConnId, uint64_t>;
 
 // A command or a transaction. Owns its arguments.
-struct LockRequest {
-  LockRequest(Origin from, const protocol::CommandSpec& command, std::span<const std::string_view> arguments)
+struct LeaderRequest {
+  LeaderRequest(Origin from, const protocol::CommandSpec& command, std::span<const std::string_view> arguments)
       : origin(from), spec(&command), args_(arguments.begin(), arguments.end()), views_(args_.begin(), args_.end()) {
     for (const std::string& arg : args_) bytes_ += arg.size();
   }
   // `payload`: protocol/wire/transaction.h.
-  LockRequest(Origin from, std::string_view payload)
+  LeaderRequest(Origin from, std::string_view payload)
       : origin(from),
         spec(&protocol::command(protocol::CommandId::exec)),
         args_{std::string(payload)},
         bytes_(payload.size()) {}
-  LockRequest(LockRequest&&) = default;
-  LockRequest& operator=(LockRequest&&) = default;
+  LeaderRequest(LeaderRequest&&) = default;
+  LeaderRequest& operator=(LeaderRequest&&) = default;
 
   Origin origin;
   uint64_t client = origin.ticket.client;  // as the process numbers it that it is connected to
