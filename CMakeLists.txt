@@ -1,8 +1,8 @@
 cmake_minimum_required(VERSION 3.25)
-file(STRINGS session/version.h release REGEX kChainringVersion)
+file(STRINGS base/release.h release REGEX kChainringVersion)
 string(REGEX MATCH "[0-9]+[.][0-9]+[.][0-9]+" release "${release}")
 project(chainring VERSION ${release} LANGUAGES CXX)
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS session/version.h)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS base/release.h)
 
 if(POLICY CMP0167)
   cmake_policy(SET CMP0167 NEW)  # find Boost by its own configuration files

@@ -2,7 +2,10 @@
 //
 // Fixed-width integers are little-endian. Counts and lengths are LEB128 varints. To make a struct serializable, list
 // its fields in a member function. They are encoded and decoded in that order:
-//   template <class A> void fields(A& a) { a(x, y, z); }
+//   void fields(auto& a) { a(x, y, z); }
+//
+// A field that a later wire version has added is listed as `if (a.version() >= 33) a(w);`. Only a VersionedWriter and a
+// VersionedReader have version(), so the compiler finds each place that handles such a struct without a version.
 //
 // Decoding is safe on untrusted input. Once a read runs past the end, failed() stays true and all further reads return
 // zeros and empty views, so the caller can check once at the end. A forged count cannot cause a huge allocation,
@@ -20,6 +23,7 @@
 #include <type_traits>
 #include <utility>
 #include <vector>
+#include "base/release.h"
 
 namespace chainring {
 
@@ -36,17 +40,7 @@ class ByteWriter {
   static constexpr bool kReads = false;
   explicit ByteWriter(std::string& out) : out_(out) {}
 
-  template <class... T>
-  void operator()(const T&... values) {
-    if constexpr (PlainNumbers<T...>) {
-      char bytes[(sizeof(T) + ...)];
-      size_t size = 0;
-      ((std::memcpy(bytes + size, &values, sizeof(T)), size += sizeof(T)), ...);
-      out_.append(bytes, size);
-    } else {
-      (put(values), ...);
-    }
-  }
+  void operator()(const auto&... values) { put_all<ByteWriter>(values...); }
 
   [[gnu::flatten]] void varint(uint64_t value) {
     while (value >= 0x80) {
@@ -57,35 +51,53 @@ class ByteWriter {
   }
   void raw(std::string_view bytes) { out_.append(bytes); }
 
+ protected:
+  // `Self` is the type of this object, which is the archive that fields() gets.
+  template <class Self, class... T>
+  [[gnu::always_inline]] void put_all(const T&... values) {
+    if constexpr (PlainNumbers<T...>) {
+      char bytes[(sizeof(T) + ...)];
+      size_t size = 0;
+      ((std::memcpy(bytes + size, &values, sizeof(T)), size += sizeof(T)), ...);
+      out_.append(bytes, size);
+    } else {
+      (put<Self>(values), ...);
+    }
+  }
+
  private:
-  template <class T>
+  template <class Self, class T>
   void put(const T& value) {
     if constexpr (std::is_same_v<T, bool>) {
       out_.push_back(value ? '\1' : '\0');
     } else if constexpr (std::is_enum_v<T>) {
-      put(static_cast<std::underlying_type_t<T>>(value));
+      put<Self>(static_cast<std::underlying_type_t<T>>(value));
     } else if constexpr (std::is_integral_v<T> && sizeof(T) == 1) {
       out_.push_back(static_cast<char>(value));
     } else if constexpr (std::is_integral_v<T>) {
       out_.append(reinterpret_cast<const char*>(&value), sizeof(T));
     } else {
-      const_cast<T&>(value).fields(*this);  // fields() serves both archives; this one only reads them
+      const_cast<T&>(value).fields(static_cast<Self&>(*this));  // this archive only reads the fields
     }
   }
-  void put(const std::string& text) { put(std::string_view(text)); }
+  template <class Self>
+  void put(const std::string& text) {
+    put<Self>(std::string_view(text));
+  }
+  template <class Self>
   void put(const std::string_view& text) {
     varint(text.size());
     raw(text);
   }
-  template <class T>
+  template <class Self, class T>
   void put(const std::vector<T>& items) {
     varint(items.size());
-    for (const T& item : items) put(item);
+    for (const T& item : items) put<Self>(item);
   }
-  template <class T>
+  template <class Self, class T>
   void put(const std::optional<T>& item) {
-    put(item.has_value());
-    if (item) put(*item);
+    put<Self>(item.has_value());
+    if (item) put<Self>(*item);
   }
 
   std::string& out_;
@@ -96,21 +108,7 @@ class ByteReader {
   static constexpr bool kReads = true;
   explicit ByteReader(std::string_view in) : in_(in) {}
 
-  template <class... T>
-  void operator()(T&... values) {
-    if constexpr (PlainNumbers<T...>) {
-      if (in_.size() >= (sizeof(T) + ...)) {
-        const char* bytes = in_.data();
-        in_.remove_prefix((sizeof(T) + ...));
-        ((std::memcpy(&values, bytes, sizeof(T)), bytes += sizeof(T)), ...);
-        return;
-      }
-      fail();
-      ((values = T()), ...);
-    } else {
-      (get(values), ...);
-    }
-  }
+  void operator()(auto&... values) { get_all<ByteReader>(values...); }
 
   [[nodiscard]] bool failed() const { return failed_; }
   // Whether all input was read without an overrun. A complete message must end in this state.
@@ -138,6 +136,23 @@ class ByteReader {
     in_ = {};
   }
 
+ protected:
+  template <class Self, class... T>
+  [[gnu::always_inline]] void get_all(T&... values) {
+    if constexpr (PlainNumbers<T...>) {
+      if (in_.size() >= (sizeof(T) + ...)) {
+        const char* bytes = in_.data();
+        in_.remove_prefix((sizeof(T) + ...));
+        ((std::memcpy(&values, bytes, sizeof(T)), bytes += sizeof(T)), ...);
+        return;
+      }
+      fail();
+      ((values = T()), ...);
+    } else {
+      (get<Self>(values), ...);
+    }
+  }
+
  private:
   [[gnu::noinline]] uint64_t long_varint() {
     uint64_t value = 0;
@@ -151,53 +166,77 @@ class ByteReader {
     fail();
     return 0;
   }
-  template <class T>
+  template <class Self, class T>
   void get(T& value) {
     if constexpr (std::is_same_v<T, bool>) {
       uint8_t byte = 0;
-      get(byte);
+      get<Self>(byte);
       if (byte > 1) fail();
       value = byte == 1;
     } else if constexpr (std::is_enum_v<T>) {
       std::underlying_type_t<T> number{};
-      get(number);
+      get<Self>(number);
       value = static_cast<T>(number);  // the receiver decides what to do with an unknown number
     } else if constexpr (std::is_integral_v<T>) {
       const std::string_view bytes = raw(sizeof(T));
       value = 0;
       if (!bytes.empty()) std::memcpy(&value, bytes.data(), sizeof(T));  // NOLINT(*-stringview-data-usage)
     } else {
-      value.fields(*this);
+      value.fields(static_cast<Self&>(*this));
     }
   }
+  template <class Self>
   void get(std::string& text) {
     std::string_view view;
-    get(view);
+    get<Self>(view);
     text.assign(view);
   }
-  void get(std::string_view& text) { text = raw(varint()); }
-  template <class T>
+  template <class Self>
+  void get(std::string_view& text) {
+    text = raw(varint());
+  }
+  template <class Self, class T>
   void get(std::vector<T>& items) {
     const uint64_t count = varint();
     items.clear();
-    if (count != 0) get_items(items, count);
+    if (count != 0) get_items<Self>(items, count);
   }
-  template <class T>
+  template <class Self, class T>
   [[gnu::noinline]] void get_items(std::vector<T>& items, uint64_t count) {
     if (count > in_.size()) return fail();  // every element takes at least one byte
     items.reserve(count < 1024 ? count : 1024);
-    for (uint64_t i = 0; i < count && !failed_; ++i) get(items.emplace_back());
+    for (uint64_t i = 0; i < count && !failed_; ++i) get<Self>(items.emplace_back());
   }
-  template <class T>
+  template <class Self, class T>
   void get(std::optional<T>& item) {
     bool present = false;
-    get(present);
+    get<Self>(present);
     item.reset();
-    if (present) get(item.emplace());
+    if (present) get<Self>(item.emplace());
   }
 
   std::string_view in_;
   bool failed_ = false;
+};
+
+class VersionedWriter : public ByteWriter {
+ public:
+  VersionedWriter(std::string& out, WireVersion version) : ByteWriter(out), version_(version) {}
+  void operator()(const auto&... values) { put_all<VersionedWriter>(values...); }
+  [[nodiscard]] WireVersion version() const { return version_; }
+
+ private:
+  WireVersion version_;
+};
+
+class VersionedReader : public ByteReader {
+ public:
+  VersionedReader(std::string_view in, WireVersion version) : ByteReader(in), version_(version) {}
+  void operator()(auto&... values) { get_all<VersionedReader>(values...); }
+  [[nodiscard]] WireVersion version() const { return version_; }
+
+ private:
+  WireVersion version_;
 };
 
 // The bytes of one struct with fields().
@@ -215,6 +254,22 @@ template <class T>
 [[nodiscard]] std::optional<T> decode(std::string_view bytes) {
   std::optional<T> value(std::in_place);
   ByteReader reader(bytes);
+  reader(*value);
+  if (!reader.complete()) value.reset();
+  return value;
+}
+
+// The same two in a wire version. The bytes do not name it, so whoever keeps them has to keep the version too.
+[[nodiscard]] std::string encode(const auto& value, WireVersion version) {
+  std::string out;
+  VersionedWriter{out, version}(value);
+  return out;
+}
+
+template <class T>
+[[nodiscard]] std::optional<T> decode(std::string_view bytes, WireVersion version) {
+  std::optional<T> value(std::in_place);
+  VersionedReader reader(bytes, version);
   reader(*value);
   if (!reader.complete()) value.reset();
   return value;

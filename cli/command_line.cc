@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/release.h"
 #include "base/text.h"
 #include "cli/commands/ask.h"
 #include "cli/commands/health.h"
@@ -12,6 +13,7 @@
 #include "cli/commands/secret.h"
 #include "cli/commands/serve_lost.h"
 #include "cli/commands/status.h"
+#include "cli/commands/upgrade.h"
 #include "cli/commands/users.h"
 #include "cli/commands/wait.h"
 #include "cli/lock/lock.h"
@@ -19,7 +21,6 @@
 #include "server/config/secret_arguments.h"
 #include "server/config/setting_arguments.h"
 #include "server/role_command.h"
-#include "session/version.h"
 #include "supervisor/up/up.h"
 #include "transfer/export.h"
 #include "transfer/import.h"
@@ -45,6 +46,7 @@ constexpr console::CommandRow kCommandRows[] = {
     {"reshard", kChangeHeading, define_reshard},
     {"rules", kChangeHeading, define_rules},
     {"restart", kChangeHeading, define_restart},
+    {"upgrade", kChangeHeading, define_upgrade},
     {"lock", kKeysHeading, define_lock},
     {"ask", kKeysHeading, define_ask},
     {"import", kKeysHeading, transfer::define_import},
@@ -71,7 +73,7 @@ console::ProgramDefinition chainring_program() {
   return {
       .description =
           "Chainring: a strongly consistent, self-resharding distributed cache that speaks the Redis protocol.",
-      .version = concat("chainring ", session::kChainringVersion, "\nwire version ", protocol::kWireVersion),
+      .version = concat("chainring ", kChainringVersion, "\nwire version ", kWireVersion),
       .footer =
           "Run `chainring COMMAND --help` for the everyday options of a command, and `--help-all` for all of them.\n"
           "Settings are described in docs/settings.md.",

@@ -2,9 +2,9 @@
 #include <cstdio>
 #include <string_view>
 
+#include "base/release.h"
 #include "cli/command_line.h"
 #include "console/manual.h"
-#include "session/version.h"
 
 int main(int argc, char** argv) {
   using namespace chainring;
@@ -15,6 +15,6 @@ int main(int argc, char** argv) {
   }
   const console::CommandDoc program = cli::describe_commands();
   const std::string text =
-      wanted == "man" ? console::man_page(program, session::kChainringVersion) : console::bash_completion(program);
+      wanted == "man" ? console::man_page(program, kChainringVersion) : console::bash_completion(program);
   return std::fputs(text.c_str(), stdout) < 0 ? console::kFailed : console::kDone;
 }

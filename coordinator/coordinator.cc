@@ -74,6 +74,7 @@ void Coordinator::turn(Now now, std::span<const NetEvent> events) {
   if (!stopping()) outages_.tick();
   if (group_.ready()) peers_.push_tables();
   if (ring_requests_.take_restart_due()) order_restart();
+  if (upgrades_.take_own_restart()) exit_for_restart();
   reporter_.end_turn();
   state_.locks().free_some(kFreedLocksPerTurnMax);
   if (asked_to_end_at_ != kNever && !stopping()) end_unless_needed();
@@ -104,6 +105,7 @@ void Coordinator::lead_ring() {
   leader_.advance(locks_.time());
   reporter_.tick(locks_.time());
   ring_requests_.tick();
+  upgrades_.tick();
   shared_.end_lapsed_hold();
   shared_.change_users();
   shared_.tick();
@@ -141,7 +143,7 @@ void Coordinator::order_restart() {
 }
 
 void Coordinator::exit_for_restart() {
-  env_.log.info("exiting for a restart of the whole cluster");
+  env_.log.info("exiting for a restart that an operator has ordered");
   request_stop(env_.now);
 }
 
@@ -201,10 +203,10 @@ void Coordinator::ask_status(StatusKind kind) {
 }
 
 // Grants use the same link. Where it is slow, answers must not pile up before them.
-void Coordinator::on_status_wanted(ConnId conn, std::string_view payload) {
+void Coordinator::on_status_wanted(ConnId conn, const protocol::Frame& frame) {
   protocol::StatusHead head;
   std::string_view rest;
-  if (!protocol::split_payload(payload, head, rest) || !rest.empty() || !head.is_known()) return;
+  if (!frame.split(head, rest) || !rest.empty() || !head.is_known()) return;
   if (!group_.ready() || env_.transport.unsent(conn) > kStatusBacklogBytesMax) return;
   env_.send(conn, FrameType::status, head, reporter_.status(head.kind, locks_.time()));
 }
@@ -253,7 +255,8 @@ void Coordinator::on_peer_event(const NetEvent& event, Peer& peer) {
   if (event.kind != NetEvent::Kind::input) return;
   peer.heard_at = env_.now.mono;
   const bool intact = peer::consume_frames(
-      env_.transport, event.conn, [&](const protocol::Frame& frame) { on_peer_frame(event.conn, peer, frame); });
+      env_.transport, event.conn, [&](const protocol::Frame& frame) { on_peer_frame(event.conn, peer, frame); },
+      nullptr, peer.who.vouches);
   if (intact && env_.transport.unsent(event.conn) <= kPeerUnsentBytesMax) return;
   env_.log.warning(concat("link of ", peer::role_name(peer.who.role), " ", peer.who.id,
                           " closed: ", intact ? "it does not read what it is sent" : "it sent malformed bytes"));
@@ -262,40 +265,39 @@ void Coordinator::on_peer_event(const NetEvent& event, Peer& peer) {
 
 void Coordinator::on_peer_frame(ConnId conn, Peer& peer, const protocol::Frame& frame) {
   if (frame.type != FrameType::request && frame.type != FrameType::raft) agenda_.wake_all();
-  if (frame.type == FrameType::status_wanted) return on_status_wanted(conn, frame.payload);
-  if (frame.type == FrameType::users_query) return user_feed_.on_query(conn, peer, frame.payload);
+  if (frame.type == FrameType::status_wanted) return on_status_wanted(conn, frame);
+  if (frame.type == FrameType::users_query) return user_feed_.on_query(conn, peer, frame);
   // A follower keeps the report, too: it may be the next leader.
   if (frame.type == FrameType::crashed) return static_cast<void>(quarantine_.add(frame.payload));
-  if (frame.type == FrameType::exited) return on_exit_notice(peer, frame.payload);
+  if (frame.type == FrameType::exited) return on_exit_notice(peer, frame);
   if (frame.type == FrameType::restart && peer.holds_name) return exit_for_restart();
   if (peer.who.role == PeerRole::coordinator) return peers_.on_coordinator_frame(conn, peer, frame);
-  if (peer.who.role == PeerRole::node && frame.type == FrameType::cut) return peers_.on_cut(frame.payload);
+  if (peer.who.role == PeerRole::node && frame.type == FrameType::cut) return peers_.on_cut(frame);
   if (peer.who.role == PeerRole::node && LockParticipant::handles(frame.type)) {
     return locks_.participant().on_frame(conn, frame, group_.ready());
   }
   if (frame.type == FrameType::request) return on_request(conn, peer, frame.payload);
-  if (frame.type == FrameType::lock_wait) return on_lock_wait(conn, peer, frame.payload);
+  if (frame.type == FrameType::lock_wait) return on_lock_wait(conn, peer, frame);
   if (frame.type == FrameType::lock_leave) {
-    if (const auto leave = decode<protocol::LockLeave>(frame.payload)) locks_.leave({peer.who.incarnation, leave->id});
+    if (const auto leave = frame.read<protocol::LockLeave>()) locks_.leave({peer.who.incarnation, leave->id});
     return;
   }
   if (frame.type == FrameType::lock_give_back) {
-    if (const auto grant = decode<protocol::LockGiveBack>(frame.payload); grant && group_.ready())
-      locks_.give_back(*grant);
+    if (const auto grant = frame.read<protocol::LockGiveBack>(); grant && group_.ready()) locks_.give_back(*grant);
     return;
   }
-  if (frame.type == FrameType::statement) return founder_.on_statement(frame.payload);
+  if (frame.type == FrameType::statement) return founder_.on_statement(frame);
   founder_.ask_for_statement(conn, peer);
-  if (frame.type == FrameType::heartbeat) return grants_.on_heartbeat(conn, peer, frame.payload);
-  if (frame.type == FrameType::subscribe) return grants_.on_subscribe(conn, peer, frame.payload);
+  if (frame.type == FrameType::heartbeat) return grants_.on_heartbeat(conn, peer, frame);
+  if (frame.type == FrameType::subscribe) return grants_.on_subscribe(conn, peer, frame);
   leader_.on_statement(peer, frame);
 }
 
 // A node speaks only for itself, and a router cannot know of an exit [early-failover]. The parent's notice is passed
 // on, because the parent may not know or reach the leader. A node's own notice is not, because it would overtake the
 // report of the request that crashed the node [crash-once].
-void Coordinator::on_exit_notice(const Peer& peer, std::string_view payload) {
-  const auto notice = decode<protocol::ExitNotice>(payload);
+void Coordinator::on_exit_notice(const Peer& peer, const protocol::Frame& frame) {
+  const auto notice = frame.read<protocol::ExitNotice>();
   if (!notice) return env_.log.warning(concat("peer ", peer.who.id, " sent a malformed frame"));
   const PeerRole role = peer.who.role;
   if (role == PeerRole::router || (role == PeerRole::node && notice->incarnation != peer.who.incarnation)) return;
@@ -374,10 +376,10 @@ const protocol::CommandSpec* Coordinator::parse(const Origin& origin, std::strin
 
 // A copy from an earlier term or an earlier link must not be granted, because its client may have been told "no" since
 // [leader-times-out].
-void Coordinator::on_lock_wait(ConnId conn, Peer& peer, std::string_view payload) {
+void Coordinator::on_lock_wait(ConnId conn, Peer& peer, const protocol::Frame& frame) {
   protocol::LockWait wait;
   std::string_view command;
-  if (!protocol::split_payload(payload, wait, command)) {
+  if (!frame.split(wait, command)) {
     return env_.log.warning(concat("peer ", peer.who.id, " sent a malformed frame"));
   }
   if (peer.is_superseded) return;
@@ -496,6 +498,8 @@ void Coordinator::run(LeaderRequest request) {
     return replies_.error(request.origin, peer::kOnlyBuiltInRecovers);  // [users-recovered]
   }
   if (command.id == CommandId::ring_coordinator) return group_changes_.run(request);
+  if (command.id == CommandId::ring_upgrade) return upgrades_.finish(request);
+  if (command.id == CommandId::ring_restart) return upgrades_.restart(request);
   if (command.has(protocol::kRingCommand)) return ring_requests_.run(request, locks_.time());
   locks_.submit(std::move(request));
 }
@@ -505,6 +509,7 @@ void Coordinator::apply(const raft::Entry& entry) {
   const bool founded_before = state_.ring().founded();
   const Result<Applied> applied = state_.apply(entry.index, entry.data);
   if (!applied.ok()) return group_.end(applied.status());
+  if (Status fits = follow_version(); !fits.ok()) return group_.end(std::move(fits));
   if (!applied->locks) agenda_.wake_all();
   if (group_.leading() && !founded_before) leader_.on_founded();
   if (applied->table_changed) table_changed();
@@ -516,6 +521,17 @@ void Coordinator::apply(const raft::Entry& entry) {
   ring_requests_.applied(entry.index, applied->ring_request);
   if (applied->shared) shared_.applied(entry.index, *applied->shared);
   if (applied->rules_outcome) ring_requests_.on_rules_outcome(*applied->rules_outcome);
+}
+
+// It fails at a coordinator that was rolled back just before the upgrade was finished.
+Status Coordinator::follow_version() {
+  ClusterVersion& version = env_.version();
+  const WireVersion agreed = state_.wire_version();
+  if (agreed < kFirstClusterVersion || (version.is_known() && agreed <= version.current())) return {};
+  if (agreed > version.release().newest) return version.check(agreed);
+  // A new coordinator may replay entries from before the last upgrade.
+  if (agreed >= oldest_spoken(version.release().newest)) version.learn(agreed);
+  return {};
 }
 
 void Coordinator::table_changed() {
@@ -558,6 +574,7 @@ void Coordinator::begin_snapshot() {
 
 Status Coordinator::restore(std::string_view snapshot) {
   Status restored = state_.restore(snapshot);
+  if (restored.ok()) restored = follow_version();
   if (!restored.ok()) return restored;
   table_changed();
   drop_other_clusters();
@@ -580,11 +597,12 @@ void Coordinator::leadership(bool leading, raft::Term term, raft::ServerId leade
   const bool begins = leading && !group_.leading();
   group_.set_leader(leading, term, leader);
   if (!begins) return;
+  founder_.begin();
+  upgrades_.begin();
   leader_.begin();
   grants_.begin();
   outages_.begin();
   locks_.begin(std::max(group_.replica().heartbeat_note(), state_.lock_time()), cluster_now());
-  founder_.begin();
   proposed_digest_ = state_.digest_mark().index;
 }
 

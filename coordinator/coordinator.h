@@ -12,6 +12,7 @@
 #include "coordinator/requests/cluster_founder.h"
 #include "coordinator/requests/grants.h"
 #include "coordinator/requests/group_change_service.h"
+#include "coordinator/requests/upgrade_requests.h"
 #include "coordinator/status/outage_log.h"
 
 namespace chainring::coordinator {
@@ -53,12 +54,12 @@ class Coordinator final : public Process, private raft::StateMachine, private se
   void on_peer_event(const NetEvent& event, Peer& peer);
   void on_peer_frame(ConnId conn, Peer& peer, const protocol::Frame& frame);
   void on_leader_frame(const protocol::Frame& frame);
-  void on_status_wanted(ConnId conn, std::string_view payload);
-  void on_exit_notice(const Peer& peer, std::string_view payload);
+  void on_status_wanted(ConnId conn, const protocol::Frame& frame);
+  void on_exit_notice(const Peer& peer, const protocol::Frame& frame);
   void drop_peer(ConnId conn);
   void drop_other_clusters();
   void on_request(ConnId conn, Peer& peer, std::string_view payload);
-  void on_lock_wait(ConnId conn, Peer& peer, std::string_view payload);
+  void on_lock_wait(ConnId conn, Peer& peer, const protocol::Frame& frame);
   // The command in a peer's frame. If it is none, the peer is answered and the result is nullptr.
   [[nodiscard]] const protocol::CommandSpec* parse(const Origin& origin, std::string_view bytes, uint8_t db);
   [[nodiscard]] bool has_missed_revocation(ConnId conn, uint64_t users_revision);
@@ -73,6 +74,7 @@ class Coordinator final : public Process, private raft::StateMachine, private se
   void exit_for_restart();
   void end_unless_needed();
   void table_changed();
+  [[nodiscard]] Status follow_version();
   // The turn's reading, with the time of keys in the place of this process's wall clock.
   [[nodiscard]] Now cluster_now() { return {env_.now.mono, group_.clock().at(env_.now)}; }
   [[nodiscard]] bool stopping() const { return stop_at_ != kNever; }
@@ -102,7 +104,7 @@ class Coordinator final : public Process, private raft::StateMachine, private se
 
   // Each part knows only parts above it.
   Environment env_;
-  State state_;
+  State state_{env_.version().release().newest};
   session::Quarantine quarantine_;
   RaftGroup group_{env_, state_.ring()};
   session::Clients clients_;
@@ -116,7 +118,8 @@ class Coordinator final : public Process, private raft::StateMachine, private se
   SharedRequests shared_{env_, state_, group_, peers_, replies_, leader_.leases(), locks_, user_feed_};
   Grants grants_{env_, state_, group_, peers_, leader_, shared_, locks_, user_feed_};
   RingRequests ring_requests_{env_, state_, group_, peers_, leader_, reporter_, replies_};
-  ClusterFounder founder_{env_, state_.ring(), group_, ring_requests_, replies_};
+  ClusterFounder founder_{env_, state_.ring(), group_, peers_, ring_requests_, replies_};
+  UpgradeRequests upgrades_{env_, state_, group_, peers_, ring_requests_, replies_};
   GroupChangeService group_changes_{env_, group_, peers_, replies_};
 
   protocol::RequestParser parser_;

@@ -45,6 +45,9 @@ struct Call {
   // The hash of args[1], if it is known. The commands that this one calls share its context, but not this.
   std::optional<uint64_t> first_hash = {};
 
+  // A handler asks it before it accepts a new option, or makes a new op [new-behaviour-waits].
+  [[nodiscard]] const ClusterVersion& version() const { return store.version(); }
+
   [[nodiscard]] Key key(size_t arg) const { return key(arg, context.db); }
   [[nodiscard]] Key key(size_t arg, uint8_t db) const {
     if (arg == 1 && first_hash && context.slot && context.guests == nullptr) {

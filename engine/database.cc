@@ -138,6 +138,8 @@ bool Database::runs(protocol::CommandId id) { return dispatch().find(id) != null
 
 void Database::set_encoding_limits(const EncodingLimits& limits) { state_->store.set_limits(limits); }
 
+void Database::follow(const ClusterVersion& version) { state_->store.follow(version); }
+
 bool Database::knows_script(std::string_view sha1, const Catalogue& loaded) const {
   if (loaded.find_script(sha1) != nullptr) return true;
   const ScriptRuntime* scripts = state_->scripts.get();

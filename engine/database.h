@@ -23,6 +23,7 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "base/world/allocator.h"
+#include "base/world/cluster_version.h"
 #include "engine/copying_cursor.h"
 #include "engine/eviction/eviction.h"
 #include "engine/eviction/victim.h"
@@ -158,6 +159,8 @@ class Database {
 
   // Bounds for the encodings of values that change from now on.
   void set_encoding_limits(const EncodingLimits& limits);
+  // From now on, commands keep to the cluster version. `version` outlives the database.
+  void follow(const ClusterVersion& version);
 
   // Sets the time that keys are marked with when they are used. Members that only apply records need it; execute() and
   // expire() set it themselves.

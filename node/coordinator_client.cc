@@ -40,8 +40,8 @@ void CoordinatorClient::on_event(const NetEvent& event) {
   if (view_.identity.cluster_id == 0) view_.identity.cluster_id = link_.link().theirs().cluster_id;
 }
 
-void CoordinatorClient::on_grant(std::string_view payload) {
-  const auto grant = decode<protocol::Grant>(payload);
+void CoordinatorClient::on_grant(const protocol::Frame& frame) {
+  const auto grant = frame.read<protocol::Grant>();
   if (!grant || grant->member != view_.self) return;
   view_.lease.grant(*grant, view_.now);
   grants_.asked(grant->sent_at);

@@ -52,7 +52,7 @@ class CoordinatorClient {
 
   void on_event(const NetEvent& event);  // REQUIRES: the link owns the connection
   void heard() { heard_at_ = view_.now.mono; }
-  void on_grant(std::string_view payload);
+  void on_grant(const protocol::Frame& frame);
   void on_shared(const protocol::Shared& said);
   void on_crash_report(std::string_view payload);  // of any process that is dying [crash-once]
   // Puts a cluster map into the view. Returns false if it is outdated, malformed or from another cluster.

@@ -32,7 +32,7 @@ Node::Node(Settings settings, Transport& transport, Random& random, Log& log, se
     : transport_(transport),
       random_(random),
       log_(log),
-      view_(std::move(settings), random, facts.incarnation),
+      view_(std::move(settings), random, facts.incarnation, transport.version()),
       disk_budget_(view_, store_, facts.disk.get()),
       append_log_(view_, store_, disk_budget_, log, facts.disk),
       disk_copies_(view_, store_, disk_budget_, log, facts.disk.get()),
@@ -177,6 +177,7 @@ void Node::on_event(const NetEvent& event) {
   if (coordinator_link_.owns(event.conn)) {
     agenda_.wake_all();
     coordinator_.on_event(event);
+    if (view_.version.is_excluded()) return end(view_.version.exclusion());
     coordinator_link_.frames(view_.now.mono, [this](const protocol::Frame& frame) { on_coordinator_frame(frame); });
     return;
   }
@@ -194,8 +195,8 @@ void Node::on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId v
   }
   if (frame.type != FrameType::records && frame.type != FrameType::ack && frame.type != FrameType::ack_wanted)
     agenda_.wake_all();
-  if (frame.type == protocol::FrameType::cut) return on_cut(frame.payload);
-  if (frame.type == protocol::FrameType::users) return apply_users(frame.payload);
+  if (frame.type == protocol::FrameType::cut) return on_cut(frame);
+  if (frame.type == protocol::FrameType::users) return apply_users(frame);
   if (ChannelBroker::handles(frame.type)) return channels_.on_frame(peer.incarnation, via, frame);
   if (TransactionManager::handles(frame.type)) {
     if (from != kNoMember) transactions_.on_frame(via, frame.type, frame.payload);
@@ -207,8 +208,8 @@ void Node::on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId v
   if (!taken.ok()) log_.warning(concat("from node ", peer.id, ": ", taken.message()));
 }
 
-void Node::on_cut(std::string_view payload) {
-  const auto heard = decode<protocol::CutNumber>(payload);
+void Node::on_cut(const protocol::Frame& frame) {
+  const auto heard = frame.read<protocol::CutNumber>();
   if (heard && view_.cut.hear(heard->number, view_.now.mono)) spread_cut();
 }
 
@@ -224,6 +225,7 @@ void Node::work_on_files() {
   saver_.work();
   if (view_.cut.hear(disk_copies_.last_mark(), view_.now.mono)) spread_cut();
   map_file_.work();
+  if (!map_file_.misfit().ok()) return end(map_file_.misfit());
   if (!drain_.has_begun()) drain_.warn_of_long_save();
 }
 
@@ -237,7 +239,7 @@ void Node::work_on_log() {
 void Node::on_coordinator_frame(const protocol::Frame& frame) {
   // A leader that can grant no lease may still send this one.
   if (frame.type == protocol::FrameType::status) return sessions_.facts().on_status(frame.payload, view_.now.mono);
-  if (frame.type == protocol::FrameType::cut) return on_cut(frame.payload);
+  if (frame.type == protocol::FrameType::cut) return on_cut(frame);
   if (saver_.is_final()) return;
   if (frame.type == protocol::FrameType::statement_wanted) {
     coordinator_link_.link().send(protocol::FrameType::statement, table_statement(view_, sessions_.users().list()));
@@ -246,16 +248,17 @@ void Node::on_coordinator_frame(const protocol::Frame& frame) {
   coordinator_.heard();
   switch (frame.type) {
     case protocol::FrameType::grant:
-      coordinator_.on_grant(frame.payload);
+      coordinator_.on_grant(frame);
       return sessions_.users().rely_until(view_.now.mono + view_.lease.left(view_.now.mono));
     case protocol::FrameType::users:
-      return apply_users(frame.payload);
+      return apply_users(frame);
     case protocol::FrameType::table:
       sessions_.users().note_leader();  // the users come before the first table
-      if (const auto message = ring::decode_table(frame.payload, view_.table.message())) apply_table(*message);
+      if (const auto message = ring::decode_table(frame.payload, frame.version, view_.table.message()))
+        apply_table(*message);
       break;
     case protocol::FrameType::shared:
-      if (const auto said = decode<protocol::Shared>(frame.payload)) {
+      if (const auto said = frame.read<protocol::Shared>()) {
         coordinator_.on_shared(*said);
         sessions_.follow(*said);
         sessions_.users().note_leader();
@@ -265,27 +268,27 @@ void Node::on_coordinator_frame(const protocol::Frame& frame) {
     case protocol::FrameType::crashed:
       return coordinator_.on_crash_report(frame.payload);
     case protocol::FrameType::kept_scripts:
-      if (auto kept = decode<protocol::KeptScripts>(frame.payload)) view_.kept_scripts = *std::move(kept);
+      if (auto kept = frame.read<protocol::KeptScripts>()) view_.kept_scripts = *std::move(kept);
       break;
     case protocol::FrameType::name_taken:
-      if (const auto taken = decode<protocol::NameTaken>(frame.payload); taken && view_.self == kNoMember) {
+      if (const auto taken = frame.read<protocol::NameTaken>(); taken && view_.self == kNoMember) {
         end(peer::name_taken(view_.identity, {taken->host, taken->port}));
       }
       break;
     case protocol::FrameType::map_refused:
-      if (const auto refusal = decode<protocol::MapRefusal>(frame.payload)) map_file_.on_refusal(*refusal);
+      if (const auto refusal = frame.read<protocol::MapRefusal>()) map_file_.on_refusal(*refusal);
       break;
     case protocol::FrameType::restart:
-      log_.info("exiting for a restart of the whole cluster");
+      log_.info("exiting for a restart that an operator has ordered");
       sessions_.facts().on_restart();
       return request_stop(view_.now);
     case protocol::FrameType::level:
-      if (const auto level = decode<protocol::Level>(frame.payload)) store_.chains().membership().on_level(*level);
+      if (const auto level = frame.read<protocol::Level>()) store_.chains().membership().on_level(*level);
       break;
     case protocol::FrameType::reply:
       return direct_clients_.leader_requests().on_reply(frame.payload);
     case protocol::FrameType::script_ran:
-      return direct_clients_.leader_requests().on_script_ran(frame.payload);
+      return direct_clients_.leader_requests().on_script_ran(frame);
     case protocol::FrameType::lock_wait_reply:
       return direct_clients_.leader_requests().lock_waits().on_reply(frame.payload, view_.now.mono);
     case protocol::FrameType::step_results:
@@ -298,8 +301,8 @@ void Node::on_coordinator_frame(const protocol::Frame& frame) {
   }
 }
 
-void Node::apply_users(std::string_view payload) {
-  auto list = decode<protocol::UserList>(payload);
+void Node::apply_users(const protocol::Frame& frame) {
+  auto list = frame.read<protocol::UserList>();
   const uint64_t revoked_at = sessions_.users().list().revoked_at;
   if (!list || !sessions_.follow(*std::move(list))) return;
   view_.users = protocol::UsersNote::of(sessions_.users().list());

@@ -86,7 +86,7 @@ class Node final : public Process, private PeerFrameHandler {
   // ---- life
   void on_event(const NetEvent& event);
   void on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId via, const protocol::Frame& frame) override;
-  void on_cut(std::string_view payload);
+  void on_cut(const protocol::Frame& frame);
   void spread_cut();
   void work_on_files();
   void work_on_log();
@@ -99,7 +99,7 @@ class Node final : public Process, private PeerFrameHandler {
 
   // ---- coordinators
   void on_coordinator_frame(const protocol::Frame& frame);
-  void apply_users(std::string_view payload);
+  void apply_users(const protocol::Frame& frame);
   void apply_table(const protocol::TableMessage& message);
   [[nodiscard]] std::string why_gone() const;
 
@@ -116,7 +116,7 @@ class Node final : public Process, private PeerFrameHandler {
   Random& random_;
   Log& log_;
   NodeView view_;
-  Store store_{random_};
+  Store store_{random_, view_.version};
   ReplyFrames reply_frames_{transport_};
   const InfoSource info_ = [this](std::string_view section, session::InfoWriter& out) { metrics_.info(section, out); };
   DiskBudget disk_budget_;

@@ -104,7 +104,7 @@ void NodeMetrics::info(std::string_view section, session::InfoWriter& out) const
   } else if (equals_ignoring_case(section, "chainring")) {
     out.field("chainring_member", view_.self);
     out.field(peer::kCoordinatorsField, peer::coordinator_list(view_.table.message().coordinators, view_.settings));
-    out.field("chainring_wire_version", int64_t{protocol::kWireVersion});
+    out.field("chainring_wire_version", int64_t{kWireVersion});
     out.field("chainring_table_version", static_cast<int64_t>(chains.membership().table_version()));
     out.field("chainring_lease_left_ms", view_.lease.left(view_.now.mono) / kMicrosPerMilli);
     out.field("chainring_uncommitted_bytes", static_cast<int64_t>(chains.uncommitted_bytes()));

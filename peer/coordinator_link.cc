@@ -46,7 +46,8 @@ size_t random_start(Random& random, size_t count) {
 }  // namespace
 
 CoordinatorLink::CoordinatorLink(Transport& transport, Random& random, Log& log, const Settings& settings)
-    : random_(random),
+    : version_(transport.version()),
+      random_(random),
       log_(log),
       lease_(settings.number(Setting::lease_ms) * kMicrosPerMilli),
       granted_lease_(lease_),
@@ -98,15 +99,16 @@ void CoordinatorLink::frames(Micros now, const std::function<void(const protocol
   std::optional<protocol::NotLeader> told;
   bool replaced = false;
   const bool intact = link_.frames(now, [&](const protocol::Frame& frame) {
-    const auto grant = frame.type == protocol::FrameType::grant ? decode<protocol::Grant>(frame.payload) : std::nullopt;
+    const auto grant = frame.type == protocol::FrameType::grant ? frame.read<protocol::Grant>() : std::nullopt;
     replaced = replaced || (grant && grant->generation < generation_);
     if (replaced) return;
     if (grant) check_lease(grant->lease_us);
     if (frame.type == protocol::FrameType::not_leader) {
-      told = decode<protocol::NotLeader>(frame.payload).value_or(protocol::NotLeader{});
+      told = frame.read<protocol::NotLeader>().value_or(protocol::NotLeader{});
       return;
     }
     if (frame.type == protocol::FrameType::grant || frame.type == protocol::FrameType::table) {
+      if (frame.version != 0) version_.learn(frame.version);  // [version-spreads]
       leads_ = true;
       dials_ = 0;
       back_off_.reset();

@@ -62,6 +62,7 @@ class CoordinatorLink {
   [[nodiscard]] Micros leaderless_until() const;
   void check_lease(Micros granted);
 
+  ClusterVersion& version_;
   Random& random_;
   Log& log_;
   LoggedRefusals logged_refusals_;

@@ -45,17 +45,41 @@ bool is_peer_id(std::string_view text) {
          std::all_of(text.begin(), text.end(), [](char c) { return c > ' ' && c < '\x7f'; });
 }
 
-Status check_version(std::string_view theirs) {
-  if (theirs == concat(protocol::kWireVersion)) return {};
-  return refused_peer(ErrorCode::invalid_argument,
-                      concat("this process uses wire version ", protocol::kWireVersion, ", not '", theirs.substr(0, 16),
-                             "'; run the same release everywhere"));
+std::vector<std::string_view> split_words(std::string_view line, char separator = ' ') {
+  std::vector<std::string_view> words;
+  while (!line.empty()) {
+    const size_t end = std::min(line.find(separator), line.size());
+    words.push_back(line.substr(0, end));
+    line.remove_prefix(std::min(end + 1, line.size()));
+  }
+  return words;
+}
+
+std::string offer_text(const VersionOffer& offer) {
+  return concat(offer.newest, '/', offer.cluster, '/', offer.release);
+}
+
+// A bare number is the sender's newest version. Programs from before kFirstClusterVersion send that form.
+Result<VersionOffer> parse_offer(std::string_view text) {
+  constexpr size_t kReleaseBytesMax = 32;
+  const std::vector<std::string_view> parts = split_words(text, '/');
+  const bool is_whole = parts.size() == 3;
+  const uint64_t newest = parse_uint(is_whole ? parts[0] : text).value_or(0);
+  const uint64_t cluster = is_whole ? parse_uint(parts[1]).value_or(UINT64_MAX) : 0;
+  const std::string_view release = is_whole ? parts[2] : "unknown";
+  if (newest < kFirstClusterVersion || newest > UINT16_MAX || cluster > newest || !is_peer_id(release) ||
+      release.size() > kReleaseBytesMax) {
+    return refused_peer(ErrorCode::invalid_argument, concat("this process uses wire version ", kWireVersion, ", not '",
+                                                            text.substr(0, 16), "'; run the same release everywhere"));
+  }
+  return VersionOffer{static_cast<WireVersion>(newest), static_cast<WireVersion>(cluster), std::string(release)};
 }
 
 // Parses the words that the first request and the last answer have in common: wire version, cluster id, role, id,
 // incarnation.
 Result<PeerIdentity> parse_identity(std::span<const std::string_view> words) {
-  if (Status version = check_version(words[0]); !version.ok()) return version;
+  const Result<VersionOffer> versions = parse_offer(words[0]);
+  if (!versions) return versions.status();
   const auto cluster_id = parse_hex(words[1]);
   if (!cluster_id) return refused_peer(ErrorCode::invalid_argument, "the cluster id is not a hexadecimal number");
   const auto role = parse_role(words[2]);
@@ -67,11 +91,11 @@ Result<PeerIdentity> parse_identity(std::span<const std::string_view> words) {
   if (!incarnation || *incarnation == 0) {
     return refused_peer(ErrorCode::invalid_argument, "the incarnation must be a hexadecimal number other than 0");
   }
-  return PeerIdentity{*cluster_id, *role, std::string(words[3]), *incarnation};
+  return PeerIdentity{*cluster_id, *role, std::string(words[3]), *incarnation, {}, *versions};
 }
 
 std::string identity_text(const PeerIdentity& who) {
-  return concat(protocol::kWireVersion, ' ', hex(who.cluster_id), ' ', role_name(who.role), ' ', who.id, ' ',
+  return concat(offer_text(who.versions), ' ', hex(who.cluster_id), ' ', role_name(who.role), ' ', who.id, ' ',
                 hex(who.incarnation));
 }
 
@@ -84,16 +108,6 @@ std::string as_request(std::span<const std::string> words) {
   std::string request;
   protocol::append_request(request, views);
   return request;
-}
-
-std::vector<std::string_view> split_words(std::string_view line) {
-  std::vector<std::string_view> words;
-  while (!line.empty()) {
-    const size_t end = std::min(line.find(' '), line.size());
-    words.push_back(line.substr(0, end));
-    line.remove_prefix(std::min(end + 1, line.size()));
-  }
-  return words;
 }
 
 // The acceptor's proof covers what it says of itself, too.
@@ -146,6 +160,25 @@ bool clusters_differ(const PeerIdentity& ours, const PeerIdentity& theirs) {
   return ours.cluster_id != 0 && theirs.cluster_id != 0 && ours.cluster_id != theirs.cluster_id;
 }
 
+// A process without a cluster id accepts peers of any cluster, so their versions must not spread. A coordinator has the
+// Raft state, and believes only its own group [version-spreads].
+Status agree_on_version(const PeerIdentity& ours, PeerIdentity& theirs, ClusterVersion& version) {
+  const VersionOffer own = version.offer();
+  const WireVersion common = common_version(own, theirs.versions);
+  const bool knows = theirs.versions.cluster != 0 && theirs.cluster_id != 0;
+  const bool is_coordinator = theirs.role == PeerRole::coordinator;
+  if (!own.speaks(common)) {
+    if (knows && is_coordinator) version.exclude(common);
+    return refused_peer(ErrorCode::invalid_argument, own.misfit_text(common));
+  }
+  if (!theirs.versions.speaks(common))
+    return refused_peer(ErrorCode::invalid_argument, theirs.versions.misfit_text(common));
+  theirs.vouches =
+      knows && theirs.cluster_id == ours.cluster_id && (is_coordinator || ours.role != PeerRole::coordinator);
+  version.meet(theirs.versions, theirs.vouches);
+  return {};
+}
+
 Status refused_peer(ErrorCode code, std::string_view why) {
   return Status(code, concat(protocol::phrases::kPeerRefused, why));
 }
@@ -168,7 +201,7 @@ std::string DialHandshake::begin(const PeerIdentity& ours, const PeerTarget& tar
                                  Random& random) {
   step_ = Step::asked;
   words_ = {std::string(kPeerCommand),
-            concat(protocol::kWireVersion),
+            offer_text(ours.versions),
             hex(ours.cluster_id),
             std::string(role_name(ours.role)),
             ours.id,
@@ -188,7 +221,7 @@ Result<std::string> DialHandshake::on_line(std::string_view line, const PeerIden
   const size_t expected = step_ == Step::asked ? 3 : 7;
   if (words.size() != expected || words[0] != "+PEER") return not_a_peer(line);
   if (step_ == Step::asked) {
-    if (Status version = check_version(words[1]); !version.ok()) return version;
+    if (Status version = parse_offer(words[1]).status(); !version.ok()) return version;
     words_.emplace_back(words[2]);
     std::vector<std::string> proofs = {std::string(kPeerCommand)};
     for (const std::string& secret : ours.secrets.accepted()) proofs.push_back(peer_proof(secret, kDialler, words_));
@@ -214,7 +247,7 @@ Result<std::string> DialHandshake::on_line(std::string_view line, const PeerIden
 
 Result<PeerIdentity> parse_peer_request(std::span<const std::string_view> args) {
   if (args.size() > 1) {
-    if (Status version = check_version(args[1]); !version.ok()) return version;
+    if (Status version = parse_offer(args[1]).status(); !version.ok()) return version;
   }
   if (args.size() < kRequestWords || !equals_ignoring_case(args[0], kPeerCommand)) {
     return refused_peer(ErrorCode::invalid_argument,
@@ -223,9 +256,7 @@ Result<PeerIdentity> parse_peer_request(std::span<const std::string_view> args) 
   return parse_identity(args.subspan(1, 5));
 }
 
-std::string peer_challenge(std::string_view nonce) {
-  return concat("+PEER ", protocol::kWireVersion, ' ', nonce, "\r\n");
-}
+std::string peer_challenge(std::string_view nonce) { return concat("+PEER ", kWireVersion, ' ', nonce, "\r\n"); }
 
 Result<std::string> accept_peer(const PeerIdentity& ours, std::span<const std::string> words) {
   const std::vector<std::string_view> views(words.begin(), words.end());

@@ -1,14 +1,14 @@
 // The handshake of two processes of one cluster (docs/wire.md). Both prove that they know the peers' secret, and
 // neither sends it:
 //
-//   dialler   PEER <wire version> <cluster id> <role> <id> <incarnation> <nonce> <target> <relay to>
+//   dialler   PEER <versions> <cluster id> <role> <id> <incarnation> <nonce> <target> <relay to>
 //   acceptor  +PEER <wire version> <nonce>
 //   dialler   PEER <proof> [<proof> ...]
-//   acceptor  +PEER <wire version> <cluster id> <role> <id> <incarnation> <proof>
+//   acceptor  +PEER <versions> <cluster id> <role> <id> <incarnation> <proof>
 //
 // Then both send frames. Instead of each answer the acceptor may send an error and close. The dialler's lines are RESP
-// requests. The wire version is decimal; cluster id and incarnation are hexadecimal. A cluster id of 0 means "not known
-// yet": a process that sends 0 learns the id from the answer [cluster-identity].
+// requests. <versions> is a VersionOffer, as in "33/32/0.4.0". Cluster id and incarnation are hexadecimal. A cluster id
+// of 0 means "not known yet": a process that sends 0 learns the id from the answer [cluster-identity].
 //
 // A proof is an HMAC over the first request and the acceptor's nonce (peer/peer_secrets.h). So it is good for
 // this handshake only. The request names the target: the role, or role and name, of the acceptor that the dialler
@@ -49,6 +49,8 @@ struct PeerIdentity {
   std::string id;  // the configured name
   Incarnation incarnation = 0;
   PeerSecrets secrets{};  // of this process; not set for another one
+  VersionOffer versions = {};
+  bool vouches = false;  // of another process: its word about the cluster version counts here
 };
 
 // The identity of this process: its configured name and secrets, and an incarnation that is drawn for this start
@@ -64,6 +66,10 @@ struct PeerTarget {
 
 // Whether both know their cluster, and it is not the same.
 [[nodiscard]] bool clusters_differ(const PeerIdentity& ours, const PeerIdentity& theirs);
+
+// Ends a handshake in which both have proved themselves. It fails if they have no version in common, and otherwise
+// tells `version` of the peer.
+[[nodiscard]] Status agree_on_version(const PeerIdentity& ours, PeerIdentity& theirs, ClusterVersion& version);
 
 // An error begins so when the other end refused the handshake, or did not prove itself.
 inline constexpr std::string_view kRefusedTrouble = "refused: ";
@@ -87,6 +93,7 @@ class DialHandshake {
   [[nodiscard]] Result<std::string> on_line(std::string_view line, const PeerIdentity& ours);
   [[nodiscard]] bool done() const { return step_ == Step::done; }
   [[nodiscard]] const PeerIdentity& theirs() const { return theirs_; }  // REQUIRES: done()
+  [[nodiscard]] PeerIdentity& theirs() { return theirs_; }
 
  private:
   enum class Step : uint8_t { asked, proved, done };

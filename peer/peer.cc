@@ -34,6 +34,11 @@ Micros silence_limit(Micros heard_at, Micros pinged_at, Micros timeout) {
 
 Micros handshake_timeout(Micros last_took) { return std::clamp(2 * last_took, kHandshakeFirst, kHandshakeMax); }
 
+PeerIdentity with_versions(PeerIdentity ours, const Transport& transport) {
+  ours.versions = transport.version().offer();
+  return ours;
+}
+
 std::string host_of(const std::string& address) { return address.substr(0, address.rfind(':')); }
 
 [[gnu::noinline]] bool take_piece(PieceReceiver& pieces, protocol::Frame frame,
@@ -46,7 +51,7 @@ std::string host_of(const std::string& address) { return address.substr(0, addre
 
 [[gnu::flatten]] bool consume_until(Transport& transport, ConnId conn,
                                     const std::function<void(const protocol::Frame&)>& on_frame, PieceReceiver* pieces,
-                                    const auto& is_closed) {
+                                    bool vouches, const auto& is_closed) {
   // The input is read once. Bytes that arrive later come with a later event, so a peer cannot keep this turn going for
   // ever.
   const std::string_view input = transport.input(conn);
@@ -55,6 +60,7 @@ std::string host_of(const std::string& address) { return address.substr(0, addre
     const protocol::FrameState state = protocol::parse_frame(rest, frame);
     if (state == protocol::FrameState::error) return false;
     if (state == protocol::FrameState::need_more) break;
+    if (!transport.version().hear(frame.version, vouches)) return false;
     if (frame.type != protocol::FrameType::piece || pieces == nullptr) {
       on_frame(frame);
     } else if (!take_piece(*pieces, frame, on_frame)) {
@@ -86,19 +92,20 @@ std::optional<PeerIdentity> answer_peer(Transport& transport, Log& log, LoggedRe
                                         size_t peers_max, std::string_view objection) {
   const std::vector<std::string_view> views(words.begin(), words.end());
   Result<PeerIdentity> theirs = parse_peer_request(views);
-  Result<std::string> reply = accept_peer(ours, words);
+  Result<std::string> reply = accept_peer(with_versions(ours, transport), words);
   if (reply.ok() && !objection.empty()) reply = refused_peer(ErrorCode::permission_denied, objection);
   if (reply.ok() && peers >= peers_max) reply = refused_peer(ErrorCode::resource_exhausted, "too many peers");
   std::string* out = transport.output(conn);
   if (out == nullptr) return std::nullopt;
-  if (reply.ok()) {
-    out->append(*reply);
+  // A dialler of the wrong release gets the proof too, so that it can trust the version for which it exits.
+  out->append(reply.ok() ? *reply : concat('-', reply.status().message(), "\r\n"));
+  const Status accepted = reply.ok() ? agree_on_version(ours, *theirs, transport.version()) : reply.status();
+  if (accepted.ok()) {
     if (!relay_target(words)) transport.mark_peer_link(conn);  // a relay carries the bytes of others
     logged.accepted(concat(role_name(theirs->role), ' ', theirs->id));
     return *std::move(theirs);
   }
-  const std::string_view why = reply.status().message();
-  append_text(*out, "-", why, "\r\n");
+  const std::string_view why = accepted.message();
   const std::string address = transport.peer_name(conn);
   const std::string who = theirs.ok() ? concat(role_name(theirs->role), ' ', theirs->id) : host_of(address);
   if (logged.is_new(who, why))
@@ -108,14 +115,12 @@ std::optional<PeerIdentity> answer_peer(Transport& transport, Log& log, LoggedRe
 }
 
 void send_pong(Transport& transport, ConnId conn, protocol::FrameType type) {
-  if (std::string* out = transport.output(conn)) {
-    protocol::append_frame(*out, type, protocol::Ping{}, {});
-  }
+  protocol::send_frame(transport, conn, type, protocol::Ping{});
 }
 
 bool consume_frames(Transport& transport, ConnId conn, const std::function<void(const protocol::Frame&)>& on_frame,
-                    PieceReceiver* pieces) {
-  return consume_until(transport, conn, on_frame, pieces, [&] { return transport.input(conn).empty(); });
+                    PieceReceiver* pieces, bool vouches) {
+  return consume_until(transport, conn, on_frame, pieces, vouches, [&] { return transport.input(conn).empty(); });
 }
 
 Micros BackOff::next(Random& random) {
@@ -239,7 +244,8 @@ PeerLink::Change PeerLink::on_event(const NetEvent& event, Micros now, const Pee
 
 void PeerLink::begin_handshake(const PeerIdentity& ours, const Address* relay_to) {
   asks_relay_ = relay_to != nullptr;
-  if (std::string* out = transport_.output(conn_)) out->append(handshake_.begin(ours, target_, relay_to, random_));
+  if (std::string* out = transport_.output(conn_))
+    out->append(handshake_.begin(with_versions(ours, transport_), target_, relay_to, random_));
 }
 
 // A relayed link has two handshakes: the relay's, and then the other end's through the relay.
@@ -260,6 +266,8 @@ void PeerLink::continue_handshake(Micros now, const PeerIdentity& ours) {
       return fail(concat(kRefusedTrouble, "it belongs to cluster ", hex(theirs().cluster_id), ", and this process to ",
                          hex(ours.cluster_id)),
                   now);
+    } else if (const Status agreed = agree_on_version(ours, handshake_.theirs(), transport_.version()); !agreed.ok()) {
+      return fail(concat(kRefusedTrouble, agreed.message()), now);
     } else if (asks_relay_) {
       begin_handshake(ours, nullptr);
       give_up_at_ = now + handshake_within_;
@@ -294,7 +302,7 @@ void PeerLink::update_relay_history(Micros now) {
 
 bool PeerLink::frames(Micros now, const std::function<void(const protocol::Frame&)>& on_frame) {
   if (!up_) return true;
-  if (consume_until(transport_, conn_, on_frame, &pieces_, [this] { return !up_; })) return true;
+  if (consume_until(transport_, conn_, on_frame, &pieces_, theirs().vouches, [this] { return !up_; })) return true;
   fail("the other end sent a malformed frame", now);
   return false;
 }

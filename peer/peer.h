@@ -47,9 +47,9 @@ void send_pong(Transport& transport, ConnId conn, protocol::FrameType type = pro
 
 // Takes the complete frames from the connection's input and gives them to `on_frame`, which may close the connection.
 // Returns false when the stream is broken (a malformed frame): then the caller must close it. `pieces` puts large
-// frames together, on links that have them.
+// frames together, on links that have them. `vouches` is from the PeerIdentity of the sender.
 bool consume_frames(Transport& transport, ConnId conn, const std::function<void(const protocol::Frame&)>& on_frame,
-                    PieceReceiver* pieces = nullptr);
+                    PieceReceiver* pieces = nullptr, bool vouches = false);
 
 // Growing waits between attempts. Each is drawn from the upper half of a bound that doubles from 40 ms to `most`, so
 // that processes that lost the same peer do not come back at the same moment.
@@ -138,7 +138,7 @@ class PeerLink {
   // Appends a frame while the link is up. While it is down the frame is dropped silently.
   template <class Message>
   void send(protocol::FrameType type, const Message& message, std::string_view tail = {}) {
-    if (std::string* out = up_ ? transport_.output(conn_) : nullptr) protocol::append_frame(*out, type, message, tail);
+    if (up_) protocol::send_frame(transport_, conn_, type, message, tail);
   }
 
  private:

@@ -36,7 +36,7 @@ void PieceSender::send(Transport& transport, ConnId conn) {
   const size_t before = out->size();
   orders_.clear();
   for (auto frame = frames_.begin(); frame != frames_.end();) {
-    if (!must_wait(frame->order) && send_next(*frame, *out)) {
+    if (!must_wait(frame->order) && send_next(*frame, transport.version().current(), *out)) {
       bytes_ -= frame->cost();
       frame = frames_.erase(frame);
     } else {
@@ -49,16 +49,17 @@ void PieceSender::send(Transport& transport, ConnId conn) {
 }
 
 // Returns whether all of the frame has left.
-bool PieceSender::send_next(Frame& frame, std::string& out) {
+bool PieceSender::send_next(Frame& frame, WireVersion version, std::string& out) {
   const std::string_view tail = frame.tail;
   if (!frame.stream && tail.size() <= kCopiedBytesMax) {
-    protocol::append_frame(out, frame.type, [&](std::string& body) { body.append(frame.message).append(tail); });
+    protocol::append_frame(out, {frame.type, version},
+                           [&](std::string& body) { body.append(frame.message).append(tail); });
     return true;
   }
   find_stream(frame);
   if (!frame.stream) return false;
   const protocol::Piece piece{*frame.stream, frame.type, static_cast<uint32_t>(frame.message.size() + tail.size())};
-  protocol::append_frame(out, protocol::FrameType::piece, [&](std::string& body) {
+  protocol::append_frame(out, {protocol::FrameType::piece, version}, [&](std::string& body) {
     body.append(encode(piece));
     if (frame.sent == 0) body.append(frame.message);
     body.append(tail.substr(frame.sent, kPieceBytes));

@@ -12,7 +12,7 @@ namespace chainring::peer {
 void sign_statement(protocol::TableStatement& statement, const PeerSecrets& secrets, Millis now) {
   statement.signed_at = now;
   statement.proofs.clear();
-  const std::array<std::string, 1> contents = {encode(statement)};
+  const std::array<std::string, 1> contents = {protocol::encode_statement(statement)};
   for (const std::string& secret : secrets.accepted())
     statement.proofs.push_back(peer_proof(secret, "table statement", contents));
 }

@@ -64,19 +64,20 @@ std::vector<TableRange> merge_ranges(const std::vector<TableRange>& base, const 
 }  // namespace
 
 std::string encode_table_change(const protocol::TableMessage& base, const protocol::TableMessage& next,
-                                std::string_view whole) {
+                                std::string_view whole, WireVersion version) {
   protocol::TableMessage changed = next;
   changed.members = changed_items(base.members, next.members, &TableMember::id);
   changed.ranges = changed_items(base.ranges, next.ranges, &TableRange::first);
   std::string payload =
-      encode(changed) + encode(TableChange{removed_members(base.members, next.members), checksum_of(whole)});
+      encode(changed, version) + encode(TableChange{removed_members(base.members, next.members), checksum_of(whole)});
   if (payload.size() >= whole.size()) payload = whole;
   return payload;
 }
 
-std::optional<protocol::TableMessage> decode_table(std::string_view payload, const protocol::TableMessage& present) {
+std::optional<protocol::TableMessage> decode_table(std::string_view payload, WireVersion version,
+                                                   const protocol::TableMessage& present) {
   protocol::TableMessage table;
-  ByteReader reader(payload);
+  VersionedReader reader(payload, version);
   reader(table);
   if (reader.complete()) return table;
   TableChange change;
@@ -85,7 +86,7 @@ std::optional<protocol::TableMessage> decode_table(std::string_view payload, con
   std::ranges::sort(change.removed);
   table.members = merge_members(present.members, table.members, change.removed);
   table.ranges = merge_ranges(present.ranges, table.ranges);
-  if (checksum_of(encode(table)) != change.checksum) return present;
+  if (checksum_of(encode(table, version)) != change.checksum) return present;
   return table;
 }
 

@@ -21,10 +21,10 @@ struct TableChange {
   void fields(auto& a) { a(removed, checksum); }
 };
 
-// The shortest payload from which a receiver that has `base` gets `next`. `whole` is encode(next).
+// The shortest payload from which a receiver that has `base` gets `next`. `whole` is encode(next, version).
 // REQUIRES: in both maps the members ascend by id, and the ranges ascend and cover all slots or are none.
 [[nodiscard]] std::string encode_table_change(const protocol::TableMessage& base, const protocol::TableMessage& next,
-                                              std::string_view whole);
+                                              std::string_view whole, WireVersion version);
 
 // The map that the payload gives to a receiver that has `present`. The payload may be any bytes, and the result still
 // has to be checked by Table::from_message().
@@ -32,7 +32,7 @@ struct TableChange {
 // If the payload is a change from another map, the result is `present`, so the receiver ignores it like any map that is
 // not new. The leader sends the whole map when the receiver does not confirm it. Returns nullopt if the payload is
 // malformed.
-[[nodiscard]] std::optional<protocol::TableMessage> decode_table(std::string_view payload,
+[[nodiscard]] std::optional<protocol::TableMessage> decode_table(std::string_view payload, WireVersion version,
                                                                  const protocol::TableMessage& present);
 
 }  // namespace chainring::ring

@@ -140,7 +140,7 @@ void Diagnostics::info(std::string_view section, session::InfoWriter& out) const
   } else if (section == "append-log") {
     append_logs_info(table_, out);
   } else if (section == "chainring") {
-    out.field("chainring_wire_version", int64_t{protocol::kWireVersion});
+    out.field("chainring_wire_version", int64_t{kWireVersion});
     out.field("chainring_table_version", static_cast<int64_t>(table_.version()));
     out.field(peer::kCoordinatorsField, peer::coordinator_list(table_.message().coordinators, settings_));
     out.field("chainring_leader_linked", links_.leader().open() ? 1 : 0);

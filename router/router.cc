@@ -74,7 +74,10 @@ void Router::turn(Now now, std::span<const NetEvent> events) {
 
 void Router::on_event(const NetEvent& event) {
   if (event.kind == NetEvent::Kind::accepted) return accept(event.conn);
-  if (links_.on_event(event, now_.mono, identity_)) return;
+  if (links_.on_event(event, now_.mono, identity_)) {
+    if (transport_.version().is_excluded()) fail(transport_.version().exclusion());
+    return;
+  }
   session::Clients& owner = sentinel_port_.clients().owns(event.conn) ? sentinel_port_.clients() : clients_;
   if (&owner != &clients_) agenda_.wake_all();
   if (owner.on_event(event, now_) == session::Clients::Outcome::handled) return;
@@ -145,7 +148,7 @@ void Router::on_frame(Lane& lane, const protocol::Frame& frame) {
     case protocol::FrameType::slots_reply:
       return on_slots_reply(lane, frame.payload);
     case protocol::FrameType::try_again:
-      if (const auto turns = decode<protocol::TryAgain>(frame.payload)) return waiting_keys_.on_turns(lane, *turns);
+      if (const auto turns = frame.read<protocol::TryAgain>()) return waiting_keys_.on_turns(lane, *turns);
       return log_.warning("a peer sent a truncated wake-up for blocked clients");
     case protocol::FrameType::script_ran:
     case protocol::FrameType::invalidated:
@@ -153,7 +156,7 @@ void Router::on_frame(Lane& lane, const protocol::Frame& frame) {
     case protocol::FrameType::published:
       return channels_.on_frame(lane, frame, now_.mono);
     case protocol::FrameType::users:
-      return apply_users(frame.payload);
+      return apply_users(frame);
     case protocol::FrameType::memory_state: {
       protocol::MemoryState state;
       if (std::string_view rest; protocol::split_payload(frame.payload, state, rest)) lane.memory() = state;
@@ -284,26 +287,26 @@ void Router::on_leader_frame(const protocol::Frame& frame) {
   if (frame.type == protocol::FrameType::status) return clients_.facts().on_status(frame.payload, now_.mono);
   if (frame.type == protocol::FrameType::statement_wanted) return leader_.send_statement(clients_.users().list());
   leader_.heard(now_.mono);
-  if (frame.type == protocol::FrameType::table) return apply_table(frame.payload);
-  if (frame.type == protocol::FrameType::routers) return sentinel_.on_list(frame.payload);
-  if (frame.type == protocol::FrameType::name_taken) return on_name_taken(frame.payload);
+  if (frame.type == protocol::FrameType::table) return apply_table(frame);
+  if (frame.type == protocol::FrameType::routers) return sentinel_.on_list(frame);
+  if (frame.type == protocol::FrameType::name_taken) return on_name_taken(frame);
   if (frame.type == protocol::FrameType::restart) {
-    log_.info("exiting for a restart of the whole cluster");
+    log_.info("exiting for a restart that an operator has ordered");
     clients_.facts().on_restart();
     request_stop(now_);
   } else if (frame.type == protocol::FrameType::grant) {
-    const auto grant = decode<protocol::Grant>(frame.payload);
+    const auto grant = frame.read<protocol::Grant>();
     if (!grant) return;
     links_.on_grant(grant->lease_us, now_.mono);
     readiness_.on_grant(*grant, now_.mono);
     sentinel_.on_grant(grant->sent_at);
   } else if (frame.type == protocol::FrameType::users_valid) {
-    if (const auto valid = decode<protocol::UsersValid>(frame.payload))
+    if (const auto valid = frame.read<protocol::UsersValid>())
       clients_.users().rely_until(valid->sent_at + valid->valid_us);
   } else if (frame.type == protocol::FrameType::exited) {
-    if (const auto notice = decode<protocol::ExitNotice>(frame.payload)) links_.on_exit(notice->incarnation, now_.mono);
+    if (const auto notice = frame.read<protocol::ExitNotice>()) links_.on_exit(notice->incarnation, now_.mono);
   } else if (frame.type == protocol::FrameType::shared) {
-    const auto shared = decode<protocol::Shared>(frame.payload);
+    const auto shared = frame.read<protocol::Shared>();
     if (!shared) return;
     leader_.confirm_shared(*shared, now_.mono);
     eval_texts_.set_flushes(shared->scripts.flushes);
@@ -315,8 +318,8 @@ void Router::on_leader_frame(const protocol::Frame& frame) {
 }
 
 // The list comes from the leader, or from a node that knows of a revocation [requests-state-revision].
-void Router::apply_users(std::string_view payload) {
-  auto list = decode<protocol::UserList>(payload);
+void Router::apply_users(const protocol::Frame& frame) {
+  auto list = frame.read<protocol::UserList>();
   if (!list || !clients_.follow(*std::move(list))) return;
   const session::KnownUsers& users = clients_.users();
   sentinel_port_.clients().follow(users.users());
@@ -325,8 +328,8 @@ void Router::apply_users(std::string_view payload) {
   links_opened_ = true;  // so that operations ask again for the slots that were refused
 }
 
-void Router::apply_table(std::string_view payload) {
-  const auto message = ring::decode_table(payload, table_.message());
+void Router::apply_table(const protocol::Frame& frame) {
+  const auto message = ring::decode_table(frame.payload, frame.version, table_.message());
   if (!message) return log_.warning("the leader sent a truncated cluster map");
   const protocol::TableMessage& present = table_.message();
   const bool anew = message->generation != present.generation;
@@ -349,10 +352,14 @@ void Router::apply_table(std::string_view payload) {
 }
 
 // A router that has a table is known by its name already.
-void Router::on_name_taken(std::string_view payload) {
-  const auto taken = decode<protocol::NameTaken>(payload);
-  if (!taken || table_.version() != 0 || stopping()) return;
-  outcome_ = peer::name_taken(identity_, {taken->host, taken->port});
+void Router::on_name_taken(const protocol::Frame& frame) {
+  const auto taken = frame.read<protocol::NameTaken>();
+  if (taken && table_.version() == 0) fail(peer::name_taken(identity_, {taken->host, taken->port}));
+}
+
+void Router::fail(Status why) {
+  if (stopping()) return;
+  outcome_ = std::move(why);
   log_.error(outcome_.message());
   request_stop(now_);
 }

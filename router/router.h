@@ -72,9 +72,10 @@ class Router final : public Process, private Links::Handler {
   void note_answer(Lane& lane, const Outstanding& request);
   void note_latency(const Lane& lane, const Outstanding& request);
   void on_item_lost(InFlight& item, const Lane& lane);
-  void apply_table(std::string_view payload);
-  void apply_users(std::string_view payload);
-  void on_name_taken(std::string_view payload);
+  void apply_table(const protocol::Frame& frame);
+  void apply_users(const protocol::Frame& frame);
+  void fail(Status why);  // stops the router
+  void on_name_taken(const protocol::Frame& frame);
   void retry_operations();
 
   Settings settings_;

@@ -11,6 +11,7 @@
 #include <iterator>
 #include <utility>
 
+#include "base/release.h"
 #include "base/text.h"
 #include "io/crash_handler.h"
 #include "io/entropy.h"
@@ -36,7 +37,6 @@
 #include "server/parent/exit_notices.h"
 #include "server/parent/parent_link.h"
 #include "session/quarantine/quarantine.h"
-#include "session/version.h"
 
 namespace chainring::server {
 namespace {
@@ -261,15 +261,15 @@ void follow_tls_settings(io::TlsCredentials& tls, io::Network& network, const Se
 // The first line of a log file: what runs here.
 std::string introduction(const Settings& settings) {
   const uint16_t port = settings.announced_port(static_cast<uint16_t>(settings.number(Setting::port)));
-  return concat("chainring ", session::kChainringVersion, ": ", role_name(settings.role()), ' ',
-                settings.text(Setting::name), " at ", settings.announced_host(),
+  return concat("chainring ", kChainringVersion, ": ", role_name(settings.role()), ' ', settings.text(Setting::name),
+                " at ", settings.announced_host(),
                 port == 0 ? ", at a port that the system chooses" : concat(':', port));
 }
 
 // What a node tells its peers when it crashes [early-failover]. It is empty for the incarnation 0.
 std::string exit_frame(Incarnation node) {
   std::string frame;
-  if (node != 0) protocol::append_frame(frame, protocol::FrameType::exited, protocol::ExitNotice{node}, {});
+  if (node != 0) protocol::append_frame(frame, {protocol::FrameType::exited}, protocol::ExitNotice{node}, {});
   return frame;
 }
 

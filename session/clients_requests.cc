@@ -1,6 +1,7 @@
 // The part of Clients that parses, checks and executes requests, and delivers their replies.
 #include "protocol/command/backup.h"
 #include "protocol/command/sentinel.h"
+#include "protocol/command/version_gate.h"
 #include "protocol/users/script_refusals.h"
 #include "session/client/admission.h"
 #include "session/client/limits.h"
@@ -162,6 +163,10 @@ std::optional<Clients::Verdict> Clients::screen(Client& client, const ParsedRequ
   }
   if (const Refused why = why_refused(env_, client, command, args.size()); why != Refused::no)
     return refuse(client, request, refusal_text(why, command, args));
+  if (const ClusterVersion& version = env_.transport.version(); version.is_behind()) [[unlikely]] {
+    const std::string_view name = protocol::new_name_in(version.release(), *command, args);
+    if (!name.empty()) return refuse(client, request, protocol::needs_finished_upgrade(name));
+  }
   if (!judge_->allows_all(client)) {
     if (const std::optional<Verdict> verdict = check_rights(client, request)) return verdict;
   }

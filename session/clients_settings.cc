@@ -1,11 +1,11 @@
 // The part of Clients that follows the settings and the users, and writes the metrics.
+#include "base/release.h"
 #include "protocol/wire/frame.h"
 #include "session/clients.h"
 #include "session/commands/commands.h"
 #include "session/settings/pause.h"
 #include "session/settings/setting_overrides.h"
 #include "session/users/revocations.h"
-#include "session/version.h"
 
 namespace chainring::session {
 
@@ -55,7 +55,7 @@ void Clients::reset_statistics() {
 
 void Clients::metrics(Now now, MetricsWriter& out) const {
   out.value(Metric::build_info, 1, {kChainringVersion, env_.role.name, env_.settings.text(Setting::name)});
-  out.value(Metric::wire_version, protocol::kWireVersion);
+  out.value(Metric::wire_version, kWireVersion);
   out.seconds(Metric::uptime, now.mono - facts_.started_at);
   out.seconds(Metric::longest_turn, connections_->counters().longest_turn);
   if (facts_.figures != nullptr) {

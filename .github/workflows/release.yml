@@ -26,8 +26,8 @@ jobs:
         with:
           persist-credentials: false
 
-      - name: Check that the tag is the version in session/version.h
-        run: grep -F "kChainringVersion = \"${GITHUB_REF_NAME#v}\"" session/version.h
+      - name: Check that the tag is the version in base/release.h
+        run: grep -F "kChainringVersion = \"${GITHUB_REF_NAME#v}\"" base/release.h
 
       - name: Make the files
         run: ./dev release

@@ -3,7 +3,7 @@
 METRIC(build_info, "chainring_build_info", gauge, kRoles, .labels = "version role name",
     .doc = "Always 1. The labels give the release, the role and the name of the process.")
 METRIC(wire_version, "chainring_wire_version", gauge, kRoles,
-    .doc = "The version of the peer protocol. Processes with the same one work together, whatever their release.")
+    .doc = "The newest wire version that this program speaks.")
 METRIC(uptime, "chainring_uptime_seconds", gauge, kRoles,
     .doc = "Time since the process started.")
 METRIC(ready, "chainring_ready", gauge, kRoles,
@@ -215,6 +215,8 @@ METRIC(coordinator_sick, "chainring_coordinator_sick", gauge, kCoordinator, .lab
     .doc = "1 for each slow host, flapping host, slow link and slow disk. Leader only.")
 METRIC(coordinator_copies, "chainring_coordinator_copies", gauge, kCoordinator,
     .doc = "The configured number of copies of each slot.")
+METRIC(coordinator_upgrade_unfinished, "chainring_coordinator_upgrade_unfinished", gauge, kCoordinator,
+    .doc = "1 while some process speaks a newer wire version than the cluster uses. Only the leader has it.")
 METRIC(coordinator_stopped, "chainring_coordinator_stopped", gauge, kCoordinator,
     .doc = "1 from RING SHUTDOWN until the restarted cluster has a cluster map.")
 METRIC(coordinator_log_slots, "chainring_coordinator_log_slots", gauge, kCoordinator, .labels = "state",

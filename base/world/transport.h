@@ -17,6 +17,7 @@
 
 #include "base/result.h"
 #include "base/time.h"
+#include "base/world/cluster_version.h"
 #include "base/world/tls_state.h"
 
 namespace chainring {
@@ -126,6 +127,13 @@ class Transport {
 
   // "host:port" of the other end, for CLIENT LIST and logs. Empty for a dead id.
   [[nodiscard]] virtual std::string peer_name(ConnId conn) const = 0;
+
+  // The version of the frames on all links of this process.
+  [[nodiscard]] ClusterVersion& version() { return version_; }
+  [[nodiscard]] const ClusterVersion& version() const { return version_; }
+
+ private:
+  ClusterVersion version_;
 };
 
 }  // namespace chainring

@@ -36,7 +36,7 @@ std::vector<std::string> recover_words(std::string_view verb, const std::vector<
 
 // Adds the other workers of the node that has given this statement. The workers of a node have consecutive ports.
 void add_workers(Settings::NamedAddress at, std::string_view bytes, std::vector<Settings::NamedAddress>& nodes) {
-  const auto statement = decode<protocol::TableStatement>(bytes);
+  const auto statement = protocol::decode_statement(bytes);
   if (!statement || statement->workers < 2 || statement->workers > kWorkersMax) return;
   const std::optional<WorkerName> worker = parse_worker_name(statement->name);
   if (!worker) return;
@@ -101,15 +101,15 @@ class Recover {
 
   // Each statement may have a megabyte of users, and only the newest list counts.
   std::string without_repeated_users(const std::string& bytes) {
-    std::optional<protocol::TableStatement> statement = decode<protocol::TableStatement>(bytes);
-    if (!statement || statement->wire_version != protocol::kWireVersion || !statement->users.is_in_use()) return bytes;
+    std::optional<protocol::TableStatement> statement = protocol::decode_statement(bytes);
+    if (!statement || !statement->users.is_in_use()) return bytes;
     if (statement->users.revision > users_revision_) {
       users_revision_ = statement->users.revision;
       return bytes;
     }
     statement->newest_users = statement->newest_users.merged_with(protocol::UsersNote::of(statement->users));
     statement->users = {};
-    return encode(*statement);
+    return protocol::encode_statement(*statement);
   }
 
   // Asks all coordinators, again and again, because they may still be electing a leader.

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "cli/commands/restart_progress.h"
+#include "cli/commands/upgrade.h"
 #include "client/coordinator_survey.h"
 #include "client/options.h"
 #include "client/ring_connection.h"
@@ -16,6 +17,7 @@
 #include "console/interrupt.h"
 #include "console/phrases.h"
 #include "console/print.h"
+#include "console/progress_display.h"
 #include "io/real_clock.h"
 
 namespace chainring::cli {
@@ -39,6 +41,7 @@ class Restart {
     const Result<client::StatusReport> before = with_leader([&] { return ring.status(); });
     if (!before) return restart_failed(ring.explain(before.status()));
     remember(*before);
+    if (command_.rolling) return roll(*before);
     console::print_now(concat("These processes will exit, and their service managers have to start them again: ",
                               printable(titles_of(services_)),
                               ".\nThe cluster serves no client while the nodes save and load their data.\n"));
@@ -131,6 +134,81 @@ class Restart {
     return explain(report, missing);
   }
 
+  int roll(const client::StatusReport& before) {
+    if (!before.upgrade) {
+      return restart_failed("the running release has no rolling restart, so nothing was done; leave out --rolling");
+    }
+    const std::vector<RunningService> order = rolling_order(before);
+    console::print_now(
+        concat("These processes will exit one after the other, and their service managers have to start them again: ",
+               printable(titles_of(order)), ".\nThe clients of a router have to reconnect when it restarts.\n"));
+    if (before.coordinators.size() < 3 || (before.scaling && before.scaling->nodes < 2))
+      console::print_now(
+          "This cluster is too small to serve throughout: that takes three coordinators and two nodes.\n");
+    if (!command_.yes && !console::confirm("Begin the rolling restart?")) return restart_failed("nothing was done");
+
+    console::Interrupts interrupts;
+    Result<client::StatusReport> report = await_rest(nullptr, interrupts);
+    if (!report) return restart_failed(concat(report.status().message(), "\nno process was asked to exit"));
+    for (auto next = order.begin(); next != order.end(); ++next) {
+      console::print_now(concat('[', next - order.begin() + 1, '/', order.size(), "] restarting ",
+                                printable(concat(next->title, " on ", next->host)), '\n'));
+      report = await_rest(&*next, interrupts);
+      if (report) continue;
+      const std::string left = printable(titles_of({next + 1, order.end()}));
+      return restart_failed(
+          concat(report.status().message(), left.empty() ? "" : "\nthese were not restarted: ", left));
+    }
+    console::print_now(concat("all processes have restarted\n", report->upgrade ? upgrade_text(*report->upgrade) : ""));
+    return console::kDone;
+  }
+
+  // Has `service` restart, unless it is nullptr. Then it waits until the cluster can spare a process [one-at-a-time].
+  // Copying takes as long as the data needs, so the timeout begins again whenever a copy has advanced.
+  Result<client::StatusReport> await_rest(const RunningService* service, console::Interrupts& interrupts) {
+    console::ProgressDisplay display(console::ProgressDisplay::Start::delayed);
+    const Micros patience = command_.timeout_seconds * kMicrosPerSecond;
+    bool is_ordered = service == nullptr;
+    int64_t copied = 0;
+    for (Micros end = io::read_mono() + patience;;) {
+      std::optional<client::StatusReport> report = ask_status();
+      std::string why = report ? why_none_can_stop(*report) : "the coordinators have no leader";
+      const bool is_away =
+          service != nullptr && (!report || !not_restarted({*service}, running_services(*report)).empty());
+      if (report && why.empty() && !is_away) return *std::move(report);
+      if (why.empty() && !is_ordered) {
+        const Result<bool> ordered = order_restart(*service);
+        if (!ordered) return ordered.status();
+        is_ordered = *ordered;
+      }
+      const Micros now = io::read_mono();
+      if (report && std::exchange(copied, report->reshard.bytes_copied) < report->reshard.bytes_copied)
+        end = now + patience;
+      if (now >= end) {
+        if (is_away && (is_ordered || why.empty())) why = explain_absence(*service, report);
+        return Status(ErrorCode::unavailable,
+                      concat("stopped after ", command_.timeout_seconds, " s without progress: ", printable(why)));
+      }
+      display.show(printable(concat("waiting: ", why.empty() ? concat(service->title, " is not back yet") : why)), now);
+      if (!interrupts.wait(kRestartPollInterval)) return Status(ErrorCode::unavailable, "interrupted");
+    }
+  }
+
+  // Returns false if the order has to be repeated. The parent of workers exits when any of them gets it.
+  Result<bool> order_restart(const RunningService& service) {
+    for (const std::string& incarnation : service.incarnations) {
+      const Result<client::RedisReply> reply = rings_.front().command({"RING", "RESTART", incarnation});
+      if (reply && reply->integer == 1) return true;
+      if (!reply && reply.status().code() == ErrorCode::invalid_argument)
+        return Status(ErrorCode::invalid_argument, rings_.front().explain(reply.status()));
+    }
+    return false;
+  }
+
+  std::string explain_absence(const RunningService& service, const std::optional<client::StatusReport>& report) {
+    return why_not_back(service, ask_process(service), old_run_ids_[service.title], report ? report->wire_version : -1);
+  }
+
   [[nodiscard]] int succeed(const client::StatusReport& report, Micros began_at) const {
     console::print_now(concat("all processes have restarted with wire version ", report.wire_version,
                               ", and all slots are served again after ", (io::read_mono() - began_at) / kMicrosPerMilli,
@@ -141,9 +219,7 @@ class Restart {
   int explain(const std::optional<client::StatusReport>& report, const std::vector<RunningService>& missing) {
     std::string text = concat("the restart is not complete after ", command_.timeout_seconds, " s");
     for (const RunningService& service : missing) {
-      const int64_t wire_version = report ? report->wire_version : -1;
-      const std::string why = why_not_back(service, ask_process(service), old_run_ids_[service.title], wire_version);
-      append_text(text, "\n  ", printable(why));
+      append_text(text, "\n  ", printable(explain_absence(service, report)));
     }
     if (report) {
       append_text(text, '\n', report->slots.served, " of ", kSlotCount, " slots are served");
@@ -173,18 +249,22 @@ int run_restart(const RestartCommand& command) {
 }
 
 console::CommandParser define_restart(console::CommandBuilder app) {
-  app.description("Save all data and restart all processes, such as for an upgrade.");
+  app.description("Restart all processes, such as for an upgrade.");
   const auto command = std::make_shared<RestartCommand>();
   constexpr int kTimeoutSecondsMax = 86400;
   client::add_cluster_options(app, *command);
   app.add_option("--timeout", command->timeout_seconds,
-                 "How long to wait for the processes to come back, apart from saving and loading. [60]")
+                 "How long to wait for the processes to come back, apart from saving, loading and copying. [60]")
       .type_name("SECONDS")
       .range(1, kTimeoutSecondsMax);
+  app.add_flag("--rolling", command->rolling, "Restart one process at a time, while the cluster keeps serving.");
   app.add_flag("--yes", command->yes, "Do not ask for confirmation.");
   app.footer(
-      "The nodes save their data, and then every process exits. A service manager such as systemd has to start them\n"
-      "again. Clients are not served meanwhile. If saving fails, no process exits. See docs/operations/upgrade.md.\n"
+      "The processes exit, and a service manager such as systemd has to start them again. With --rolling, the command\n"
+      "waits until each is ready, and stops at the first that does not come back. Without it, the nodes save their "
+      "data\n"
+      "first, and clients are not served meanwhile. If saving fails, no process exits. See "
+      "docs/operations/restart.md.\n"
       "Exit status: 0 when all processes are back and all slots are served, 1 otherwise, 2 for a usage error.");
   return console::parser_for(command, run_restart);
 }

@@ -1,6 +1,6 @@
-// `chainring restart`: has all processes of a cluster save and exit, and waits until their service managers have
-// started them again [restart-in-order]. The program may be older or newer than the cluster, so it sends only commands
-// that clients can send.
+// `chainring restart`: has the processes of a cluster exit, and waits until their service managers have started them
+// again. They exit all at once [restart-in-order], or one after the other [one-at-a-time]. The program may be older or
+// newer than the cluster, so it sends only commands that clients can send.
 #pragma once
 
 #include "client/find_cluster.h"
@@ -10,7 +10,8 @@ namespace chainring::cli {
 
 struct RestartCommand : client::ClusterOptions {
   int64_t timeout_seconds = 60;  // for the processes to come back
-  bool yes = false;              // do not ask for confirmation
+  bool rolling = false;
+  bool yes = false;  // do not ask for confirmation
 };
 
 // Returns the exit status.

@@ -2,26 +2,32 @@
 
 #include <algorithm>
 
+#include <tuple>
 #include "base/text.h"
+#include "base/world/cluster_version.h"
+#include "cli/commands/wait.h"
 
 namespace chainring::cli {
 
 std::vector<RunningService> running_services(const client::StatusReport& report) {
   std::vector<RunningService> services;
-  const auto add = [&](const std::string& title, const auto& process, const std::string& incarnation) {
+  const auto add = [&](const std::string& title, const auto& process, const std::string& incarnation, bool is_ready) {
     auto service = std::ranges::find(services, title, &RunningService::title);
     if (service == services.end())
       service = services.insert(service, {title, process.host, static_cast<uint16_t>(process.port)});
     service->incarnations.insert(incarnation);
+    service->is_ready &= is_ready;
   };
   for (const client::StatusReport::Coordinator& one : report.coordinators) {
-    if (one.incarnation) add(concat("coordinator ", one.name), one, *one.incarnation);
+    if (one.incarnation) add(concat("coordinator ", one.name), one, *one.incarnation, one.ready.has_value());
   }
   for (const client::StatusReport::Member& one : report.members) {
-    if (one.renewed && one.lease_ms > 0) add(concat("node ", one.worker_of.value_or(one.name)), one, one.incarnation);
+    if (one.renewed && one.lease_ms > 0)
+      add(concat("node ", one.worker_of.value_or(one.name)), one, one.incarnation, one.ready.has_value());
   }
   for (const client::StatusReport::Router& one : report.routers) {
-    if (one.incarnation) add(concat("router ", one.worker_of.value_or(one.name)), one, *one.incarnation);
+    if (one.incarnation)
+      add(concat("router ", one.worker_of.value_or(one.name)), one, *one.incarnation, one.ready.has_value());
   }
   return services;
 }
@@ -37,6 +43,28 @@ std::vector<RunningService> not_restarted(const std::vector<RunningService>& bef
   return missing;
 }
 
+std::vector<RunningService> rolling_order(const client::StatusReport& report) {
+  std::vector<RunningService> services = running_services(report);
+  const std::string leader = concat("coordinator ", report.leader);
+  const auto found = std::ranges::find(services, leader, &RunningService::title);
+  const std::string last_host = found == services.end() ? "" : found->host;
+  std::ranges::stable_sort(services, {}, [&](const RunningService& one) {
+    return std::tuple(one.host == last_host, one.host, one.title == leader);
+  });
+  return services;
+}
+
+std::string why_none_can_stop(const client::StatusReport& report) {
+  for (const client::StatusReport::Coordinator& one : report.coordinators) {
+    if (!one.ready) return concat("coordinator ", one.name, one.incarnation ? " has not caught up" : " is unreachable");
+  }
+  if (std::string why = reason_to_wait(report, 0, kNever); !why.empty()) return why;
+  for (const RunningService& service : running_services(report)) {
+    if (!service.is_ready) return concat(service.title, " is not ready; `chainring health` on its host says why");
+  }
+  return {};
+}
+
 std::string why_not_back(const RunningService& service, const Result<ProcessInfo>& answer, std::string_view old_run_id,
                          int64_t leader_wire_version) {
   const std::string who = concat(service.title, " at ", service.host, ':', service.port);
@@ -45,7 +73,8 @@ std::string why_not_back(const RunningService& service, const Result<ProcessInfo
   const std::string wire =
       answer->wire_version.empty() ? "an earlier wire version" : concat("wire version ", answer->wire_version);
   if (leader_wire_version < 0) return concat(who, " runs with ", wire, ", but the coordinators have no leader");
-  if (answer->wire_version == concat(leader_wire_version))
+  const VersionOffer offer{static_cast<WireVersion>(parse_uint(answer->wire_version).value_or(0))};
+  if (offer.speaks(static_cast<WireVersion>(leader_wire_version)))
     return concat(who, " runs, but has not joined the cluster; its log has the reason");
   return concat(who, " has ", wire, ", but the leader has ", leader_wire_version,
                 "; install the same release on all hosts, and restart the processes that have another one");

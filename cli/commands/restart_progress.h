@@ -1,5 +1,5 @@
-// Compares the status of a cluster before and after `RING SHUTDOWN RESTART`, to find the processes that are not back.
-// Thread-safety: value types and pure functions.
+// Compares the status of a cluster before and after a restart, to find the processes that are not back. It also plans
+// the steps of a rolling restart. Thread-safety: value types and pure functions.
 #pragma once
 
 #include <optional>
@@ -17,6 +17,7 @@ struct RunningService {
   std::string host;   // of one of its processes, like the port
   uint16_t port = 0;
   std::set<std::string> incarnations = {};
+  bool is_ready = true;  // all its processes are
 };
 
 // The coordinators come first, then the nodes, then the routers.
@@ -25,6 +26,13 @@ struct RunningService {
 // Those of `before` that do not run in `now`, or still have one of their old processes.
 [[nodiscard]] std::vector<RunningService> not_restarted(const std::vector<RunningService>& before,
                                                         const std::vector<RunningService>& now);
+
+// The running services, host by host. The leader's host comes last, and the leader is the last one on it, so that the
+// leadership changes only once.
+[[nodiscard]] std::vector<RunningService> rolling_order(const client::StatusReport& report);
+
+// Says why no process should be stopped now, or returns an empty text [one-at-a-time].
+[[nodiscard]] std::string why_none_can_stop(const client::StatusReport& report);
 
 // What a process says about itself in INFO.
 struct ProcessInfo {

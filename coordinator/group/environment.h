@@ -24,11 +24,12 @@ struct Environment {
   Log& log;
   Now now = {};  // the turn's reading
 
+  [[nodiscard]] ClusterVersion& version() const { return transport.version(); }
   // REQUIRES: the setting is in milliseconds.
   [[nodiscard]] Micros micros(Setting id) const { return settings.number(id) * kMicrosPerMilli; }
   // A message on a closed link is lost.
   void send(ConnId link, FrameType type, const auto& message, std::string_view tail = {}) const {
-    if (std::string* out = transport.output(link)) protocol::append_frame(*out, type, message, tail);
+    protocol::send_frame(transport, link, type, message, tail);
   }
 };
 

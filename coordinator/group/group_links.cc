@@ -194,11 +194,11 @@ void GroupLinks::on_event(const NetEvent& event, Micros now, const peer::PeerIde
   if (other.link->conn() == kNoConn) return try_next_address(other);
   other.link->frames(now, [&](const protocol::Frame& frame) {
     if (frame.type == protocol::FrameType::name_taken) {
-      if (const auto taken = decode<protocol::NameTaken>(frame.payload)) name_holder_ = {taken->host, taken->port};
+      if (const auto taken = frame.read<protocol::NameTaken>()) name_holder_ = {taken->host, taken->port};
       return;
     }
     if (frame.type != protocol::FrameType::probe) return on_frame(frame);
-    const auto answer = decode<protocol::Probe>(frame.payload);
+    const auto answer = frame.read<protocol::Probe>();
     if (!answer || answer->name != other.name) return;
     other.founded = answer->founded;  // also when the disk is not the roster's: no further probe is needed
     on_probe(*answer);

@@ -11,9 +11,10 @@ namespace {
 
 constexpr std::string_view kFile = "identity";
 constexpr std::string_view kNewFile = "identity.new";
-constexpr uint32_t kFormat = 2;
+constexpr uint32_t kFormat = 3;
+constexpr uint32_t kFormatWithoutVersion = 2;
 
-// The file: format, checksum of what follows, identity.
+// The file: format, checksum of what follows, cluster version, identity.
 struct Header {
   uint32_t format = kFormat;
   uint64_t checksum = 0;
@@ -26,20 +27,24 @@ Result<Identity> parse(std::string_view file) {
   reader(header);
   const std::string_view body = reader.rest();
   std::optional<Identity> identity;
-  if (!reader.failed() && header.format == kFormat && header.checksum == protocol::key_hash(body)) {
-    identity = decode<Identity>(body);
+  WireVersion version = 0;
+  if (header.format == kFormat) reader(version);
+  const bool is_known = header.format == kFormat || header.format == kFormatWithoutVersion;
+  if (!reader.failed() && is_known && header.checksum == protocol::key_hash(body)) {
+    identity = decode<Identity>(reader.rest());
   }
   if (!identity || identity->disk_id == 0 || !well_formed(identity->roster)) {
     return Status(ErrorCode::corrupt,
                   "the file 'identity' is damaged, or was written by another version of the program");
   }
+  identity->wire_version = version;
   return *std::move(identity);
 }
 
 }  // namespace
 
 Status save_identity(Disk& disk, const Identity& identity) {
-  const std::string body = encode(identity);
+  const std::string body = encode(identity.wire_version) + encode(identity);
   Header header;
   header.checksum = protocol::key_hash(body);
   const Result<std::vector<std::string>> names = disk.list();

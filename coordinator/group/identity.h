@@ -25,6 +25,7 @@ struct Identity {
   Founders founders;
   // The newest known list of coordinators, with which the group is found after a start with an old configuration.
   Roster roster;
+  WireVersion wire_version = 0;  // the cluster version; 0: not known yet. The file has it before the other fields.
   void fields(auto& a) { a(name, disk_id, cluster_id, founders, roster); }
 };
 

@@ -33,8 +33,8 @@ bool Peers::on_handshake(ConnId conn, std::span<const std::string> said) {
   return true;
 }
 
-void Peers::on_cut(std::string_view payload) {
-  const auto heard = decode<protocol::CutNumber>(payload);
+void Peers::on_cut(const protocol::Frame& frame) {
+  const auto heard = frame.read<protocol::CutNumber>();
   if (!heard || heard->number <= cut_) return;
   cut_ = heard->number;
   for (const auto& [incarnation, conn] : node_links_) env_.send(conn, FrameType::cut, protocol::CutNumber{cut_});
@@ -46,6 +46,7 @@ void Peers::drop(ConnId conn) {
   const Peer& peer = dropped.mapped();
   node_links_.erase({peer.who.incarnation, conn});
   if (peer.relies_on_queries()) closed_link_heard_at_ = std::max(closed_link_heard_at_, peer.heard_at);
+  if (peer.who.versions.newest < env_.version().release().newest) older_link_closed_at_ = env_.now.mono;
   env_.transport.close(conn);
 }
 
@@ -63,6 +64,16 @@ ConnId Peers::link_of(Incarnation incarnation) const {
   return latest;
 }
 
+const peer::PeerIdentity* Peers::coordinator_named(std::string_view name) const {
+  for (const auto& other : group_.links().others()) {
+    if (other->name == name && other->link->up()) return &other->link->theirs();
+  }
+  for (const auto& [conn, peer] : peers_) {
+    if (peer.holds_name && peer.who.id == name) return &peer.who;
+  }
+  return nullptr;
+}
+
 std::vector<ConnId> Peers::supersede_earlier(ConnId conn) {
   std::vector<ConnId> earlier;
   const Incarnation incarnation = peers_.at(conn).who.incarnation;
@@ -77,7 +88,7 @@ std::vector<ConnId> Peers::supersede_earlier(ConnId conn) {
 void Peers::on_coordinator_frame(ConnId conn, Peer& peer, const protocol::Frame& frame) {
   if (!holds_name(conn, peer)) return;
   if (frame.type == FrameType::probe) {
-    const auto theirs = decode<protocol::Probe>(frame.payload);
+    const auto theirs = frame.read<protocol::Probe>();
     if (!theirs || theirs->name != peer.who.id) return;
     peer.host = theirs->host;
     peer.port = theirs->port;
@@ -97,7 +108,7 @@ void Peers::on_coordinator_frame(ConnId conn, Peer& peer, const protocol::Frame&
   }
   if (frame.type == FrameType::ping) return peer::send_pong(env_.transport, conn);
   if (frame.type != FrameType::raft || !group_.replica().founded()) return;
-  const auto message = decode<raft::Message>(frame.payload);
+  const auto message = frame.read<raft::Message>();
   if (!message) return env_.log.warning(concat("coordinator ", peer.who.id, " sent a malformed message"));
   group_.links().note_contact(*message, env_.now.mono);
   group_.replica().step(*message);
@@ -183,7 +194,7 @@ void Peers::on_table_version(ConnId conn, Peer& peer, TableVersion has) {
 // Only a new version makes this look at all peers.
 void Peers::push_tables() {
   if (tables_.newest() != ring_.version()) {
-    tables_.add(ring_.table());
+    tables_.add(ring_.table(), env_.version().current());
     for (auto& [conn, peer] : peers_) push_table(conn, peer);
   }
   for (const ConnId conn : tables_due_) {
@@ -197,7 +208,8 @@ void Peers::push_table(ConnId conn, Peer& peer) {
   std::string* const out = env_.transport.output(conn);
   if (out == nullptr) return;
   const std::string& payload = tables_.payload_for(peer.tables.base());
-  protocol::append_frame(*out, FrameType::table, [&](std::string& body) { body.append(payload); });
+  protocol::append_frame(*out, {FrameType::table, tables_.wire_version()},
+                         [&](std::string& body) { body.append(payload); });
   peer.tables.sent(tables_.newest(), env_.now.mono);
   tables_in_transit_.push_back(conn);
 }

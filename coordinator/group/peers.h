@@ -43,6 +43,7 @@ struct Peer {
   bool logged_as_foreign = false;  // it is a coordinator outside the group, and that was logged
 
   std::optional<protocol::ScriptsVersion> kept_scripts;  // that a node has, or was sent; nullopt: it has not said
+  bool is_ready = false;                                 // of a node or a router: the verdict in its last grant
   bool is_asked_for_statement = false;
 
   // Whether it has no lease, and asks the leader whether its users are the newest [admin-needs-contact].
@@ -59,12 +60,16 @@ class Peers {
   [[nodiscard]] bool on_handshake(ConnId conn, std::span<const std::string> said);
   void on_coordinator_frame(ConnId conn, Peer& peer, const protocol::Frame& frame);
   // Takes the `cut` frame of a node. A number that has risen is sent to all nodes at once [one-cut].
-  void on_cut(std::string_view payload);
+  void on_cut(const protocol::Frame& frame);
   void drop(ConnId conn);
 
   [[nodiscard]] Peer* find(ConnId conn);  // nullptr: none. Valid until it is dropped.
   [[nodiscard]] const std::unordered_map<ConnId, Peer>& all() const { return peers_; }
   [[nodiscard]] ConnId link_of(Incarnation incarnation) const;  // of a node; kNoConn: none
+  // Another coordinator that is linked with this one in either direction, or nullptr. Valid until links change.
+  [[nodiscard]] const peer::PeerIdentity* coordinator_named(std::string_view name) const;
+  // When a link of an earlier release than this one closed last.
+  [[nodiscard]] Micros older_link_closed_at() const { return older_link_closed_at_; }
   // Marks the earlier links of the same process as superseded, and returns them.
   [[nodiscard]] std::vector<ConnId> supersede_earlier(ConnId conn);
   // When a peer that relies_on_queries() was last heard on a link that has closed since.
@@ -97,6 +102,7 @@ class Peers {
   std::set<std::pair<Incarnation, ConnId>> node_links_;  // an index of peers_
   protocol::Cut cut_ = 0;                                // the highest cut number that a node has sent
   Micros closed_link_heard_at_ = INT64_MIN / 2;
+  Micros older_link_closed_at_ = INT64_MIN / 2;
   peer::Relays relays_{env_.transport};
   peer::LoggedRefusals logged_refusals_;
   NameClaims name_claims_{env_.micros(Setting::lease_ms)};

@@ -42,6 +42,10 @@ Status RaftGroup::start(raft::StateMachine& machine) {
   Result<Identity> identity = load_identity(env_.disk, env_.random, self_.id);
   if (!identity.ok()) return identity.status();
   identity_ = *std::move(identity);
+  if (identity_.wire_version != 0) {  // before the log is opened, which may repair it [misfit-refuses]
+    if (Status fits = env_.version().check(identity_.wire_version); !fits.ok()) return fits;
+    env_.version().learn(identity_.wire_version);
+  }
   self_.cluster_id = identity_.cluster_id;
   if (identity_.roster.version != 0) links_.follow(identity_.roster, identity_.disk_id, env_.now.mono);
   const Result<uint16_t> port = env_.transport.listen(
@@ -165,8 +169,19 @@ Micros RaftGroup::next_tick() const {
   return std::min(links_.next_tick(), replica_->founded() ? replica_->next_tick() : kNever);
 }
 
+// The event loop waits for this sync, which happens once in an upgrade.
+Status RaftGroup::keep_version() {
+  const ClusterVersion& version = env_.version();
+  if (!version.is_known() || identity_.wire_version == version.current()) return {};
+  identity_.wire_version = version.current();
+  env_.log.info(concat("the cluster has wire version ", version.current()));
+  return save_identity(env_.disk, identity_);
+}
+
 void RaftGroup::flush() {
+  if (env_.version().is_excluded()) end(env_.version().exclusion());
   if (ended_ || !replica_->founded()) return;
+  if (Status kept = keep_version(); !kept.ok()) return end(std::move(kept));
   if (Status flushed = replica_->flush(); !flushed.ok()) return end(std::move(flushed));
   if (ended_) return;  // an entry could not be applied
   for (const raft::Message& message : replica_->take_messages()) links_.send(message, env_.transport);

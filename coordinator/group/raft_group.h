@@ -56,7 +56,7 @@ class RaftGroup {
 
   // nullopt: Raft does not take the entry now.
   [[nodiscard]] std::optional<raft::Index> propose(const auto& entry) {
-    const Result<raft::Index> index = replica_->propose(encode_entry(entry));
+    const Result<raft::Index> index = replica_->propose(encode_entry(entry, env_.version().current()));
     return index.ok() ? std::optional(*index) : std::nullopt;
   }
   [[nodiscard]] bool is_pending(raft::Index proposed) const { return proposed > replica_->applied(); }
@@ -91,6 +91,7 @@ class RaftGroup {
 
  private:
   [[nodiscard]] Status open_replica(raft::StateMachine& machine);
+  [[nodiscard]] Status keep_version();
   void try_to_found();
   [[nodiscard]] Status found(const Founders& founders);
   [[nodiscard]] Status adopt_roster(const Roster& roster);

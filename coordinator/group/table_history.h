@@ -15,7 +15,10 @@ class TableHistory {
  public:
   static constexpr size_t kTablesMax = 4;
 
-  void add(protocol::TableMessage table);  // it becomes the newest one
+  void add(protocol::TableMessage table, WireVersion wire_version);
+  [[nodiscard]] WireVersion wire_version() const {
+    return wire_version_;
+  }  // of the payloads  // it becomes the newest one
   [[nodiscard]] TableVersion newest() const { return tables_.empty() ? 0 : tables_.back().table.version; }
   // The payload that gives the newest map to a peer with the version `base`. It is the whole map if that version is not
   // kept. REQUIRES: a map was added. Lifetime: until the next add().
@@ -28,7 +31,8 @@ class TableHistory {
   };
 
   std::deque<Kept> tables_;  // the oldest first
-  std::string whole_;        // the newest map
+  WireVersion wire_version_ = 0;
+  std::string whole_;  // the newest map
 };
 
 }  // namespace chainring::coordinator

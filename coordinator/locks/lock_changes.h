@@ -114,11 +114,9 @@ struct AppliedBatch {
   struct Request {
     LockReply reply;       // of a grant or a flush
     uint64_t changed = 0;  // of a grant: Lock::changed of its first name
-    void fields(auto& a) { a(reply, changed); }
   };
   std::vector<Request> requests;
   std::vector<uint8_t> parts_kept;  // 0: a lock has changed since the part's steps ran
-  void fields(auto& a) { a(requests, parts_kept); }
 };
 
 }  // namespace chainring::coordinator

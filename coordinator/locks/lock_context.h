@@ -32,6 +32,7 @@ class LockHost {
   // Returns the entry's index. An error with resource_exhausted means "not now"; any other, "not at this coordinator".
   [[nodiscard]] virtual Result<uint64_t> propose(LockBatch batch) = 0;
   [[nodiscard]] virtual const engine::Catalogue& scripts() const = 0;
+  [[nodiscard]] virtual const ClusterVersion& version() const = 0;
   [[nodiscard]] virtual uint64_t lock_count_max() const = 0;
   // How many coordinators beside the leader have an entry when it is committed.
   [[nodiscard]] virtual size_t replicas() const = 0;

@@ -54,13 +54,13 @@ void LockParticipant::on_frame(ConnId via, const protocol::Frame& frame, bool le
       on_steps(*attempt, reader);
     }
   } else if (frame.type == FrameType::prepare) {
-    const auto message = decode<protocol::Prepare>(frame.payload);
+    const auto message = frame.read<protocol::Prepare>();
     if (!message) return;
     if (Attempt* const attempt = attempt_of(via, message->id, message->before, leads)) {
       attempt->prepares = true;
       if (attempt->awaits == Awaits::home) advance(*attempt);
     }
-  } else if (const auto outcome = decode<protocol::Outcome>(frame.payload); outcome && leads) {
+  } else if (const auto outcome = frame.read<protocol::Outcome>(); outcome && leads) {
     on_outcome(via, *outcome);
   }
   continue_waiting();

@@ -48,6 +48,7 @@ uint64_t growth(int64_t more, int64_t earlier) {
 
 LockTrial::LockTrial(LockContext& context, Millis now)
     : context_(context), space_(context.space), database_(context.space.database()), now_(now) {
+  database_.follow(context.host.version());
   database_.record(&undo_);
 }
 

@@ -72,6 +72,24 @@ struct LogWaitReport {
 BOOST_DESCRIBE_STRUCT(LogWaitReport::Log, (), (node, verdict, ends_at_ms, text))
 BOOST_DESCRIBE_STRUCT(LogWaitReport, (), (state, slots, text, next, awaited, logs, in_no_log, oldest_ms))
 
+// Which process runs which release. It is a part of the status.
+struct UpgradeReport {
+  struct Release {
+    std::string release;
+    int64_t wire_version = 0;            // the newest one that it speaks
+    std::vector<std::string> processes;  // such as "node n1"
+  };
+  std::string state = "none";        // mixed: some process lacks the new release; ready: it can be finished
+  int64_t wire_version = 0;          // of the cluster
+  std::vector<Release> releases;     // the oldest first
+  std::vector<std::string> unheard;  // processes of the cluster whose release the leader does not know
+  std::string text, next;            // as in a problem; empty in the state "none"
+
+  [[nodiscard]] bool is_under_way() const { return state != "none"; }
+};
+BOOST_DESCRIBE_STRUCT(UpgradeReport::Release, (), (release, wire_version, processes))
+BOOST_DESCRIBE_STRUCT(UpgradeReport, (), (state, wire_version, releases, unheard, text, next))
+
 // The status without the chains of the slots, for which there are the two forms below.
 struct StatusSummary {
   struct Coordinator {
@@ -83,6 +101,7 @@ struct StatusSummary {
     bool voter = true;
     std::optional<int64_t> clock_ahead_ms = {};   // of the time of keys [head-expires]
     std::optional<std::string> incarnation = {};  // while the leader is linked with it
+    std::optional<bool> ready = {};               // true: it votes, and has caught up
   };
   struct MemberLoad : Figures {
     static constexpr bool kFlattened = true;  // in JSON, the fields belong to the member's own object
@@ -111,6 +130,7 @@ struct StatusSummary {
     std::optional<std::string> log = {};          // starting, counts, behind; none: it writes no append-only log
     std::optional<std::string> log_trouble = {};  // why its log is behind
     std::optional<std::string> outside = {};      // why it has no place despite `join yes`, and what gives it one
+    std::optional<bool> ready = {};               // true: the leader has found it ready
   };
   struct Router {
     std::string name, host;
@@ -119,6 +139,7 @@ struct StatusSummary {
     int64_t last_heard_ms = 0;
     std::optional<std::string> worker_of = {};  // the name of its router, if that runs as several workers
     std::optional<std::string> incarnation = {};
+    std::optional<bool> ready = {};  // as for a member
   };
   // A slot may count in several of these states.
   struct SlotCounts {
@@ -202,7 +223,8 @@ struct StatusSummary {
   Figures load;
   std::vector<HotSlot> hot_slots;
   ReshardReport reshard;
-  std::optional<Scaling> scaling;  // earlier releases do not have it
+  std::optional<Scaling> scaling;        // earlier releases do not have it
+  std::optional<UpgradeReport> upgrade;  // the same
   Locks locks;
   uint64_t users = 1;             // how many there are, with `default`; nothing else is told of them [page-is-public]
   std::vector<Setting> settings;  // that were set for all processes [shared-settings]
@@ -219,14 +241,15 @@ struct StatusSummary {
   bool shut_down = false;  // not in the JSON, so only the text of RING STATUS shows it
 };
 BOOST_DESCRIBE_STRUCT(StatusSummary::Coordinator, (),
-                      (name, host, port, state, applied, last_heard_ms, voter, clock_ahead_ms, incarnation))
+                      (name, host, port, state, applied, last_heard_ms, voter, clock_ahead_ms, incarnation, ready))
 BOOST_DESCRIBE_STRUCT(StatusSummary::MemberLoad, (Figures),
                       (keys, protected_keys, protected_bytes, refuses_writes, busy_us_per_s))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Latency, (), (count, mean_us, p99_us))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Member, (),
                       (id, name, incarnation, host, port, state, lease_ms, renewed, head_slots, slots, weight, placed,
-                       failure_host, zone, load, reads, writes, worker_of, workers, log, log_trouble, outside))
-BOOST_DESCRIBE_STRUCT(StatusSummary::Router, (), (name, host, port, version, last_heard_ms, worker_of, incarnation))
+                       failure_host, zone, load, reads, writes, worker_of, workers, log, log_trouble, outside, ready))
+BOOST_DESCRIBE_STRUCT(StatusSummary::Router, (),
+                      (name, host, port, version, last_heard_ms, worker_of, incarnation, ready))
 BOOST_DESCRIBE_STRUCT(StatusSummary::SlotCounts, (), (assigned, served, changing, lost, standing, short_of))
 BOOST_DESCRIBE_STRUCT(StatusSummary::HotSlot, (), (slot, busy_us_per_s, head))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Locks, (), (count, token, waiters, without_ttl, protected_keys))
@@ -243,7 +266,8 @@ BOOST_DESCRIBE_STRUCT(StatusSummary::Suggestion, (), (kind, what, next, rules))
 BOOST_DESCRIBE_STRUCT(StatusSummary, (),
                       (cluster_id, generation, version, leader, term, copies, wire_version, coordinators, members,
                        routers, slots, load, hot_slots, reshard, scaling, locks, users, settings, stop, last_loss,
-                       log_wait, went_back, pause_ms, expiry_held, quarantine, problems, warnings, suggestions))
+                       log_wait, went_back, pause_ms, expiry_held, quarantine, problems, warnings, suggestions,
+                       upgrade))
 
 // The reply to RING STATUS.
 struct StatusReport : StatusSummary {

@@ -253,6 +253,15 @@ std::string moves_text(const StatusReport& report) {
 
 }  // namespace
 
+std::string releases_text(const UpgradeReport& upgrade, bool with_names) {
+  std::string out;
+  for (const UpgradeReport::Release& one : upgrade.releases) {
+    const std::string names = with_names ? concat(" at ", join_with(", ", one.processes)) : "";
+    append_text(out, printable(concat("release: ", one.release, names)), '\n');
+  }
+  return out;
+}
+
 std::string to_text(const StatusReport& report) {
   std::string out = concat("cluster ", report.cluster_id, "  generation ", report.generation, "  map ", report.version,
                            "  copies ", report.copies, "  leader ", report.leader.empty() ? "NONE" : report.leader,
@@ -263,6 +272,7 @@ std::string to_text(const StatusReport& report) {
   append_text(out, slots_text(report), problems_text(report), logs_text(report), wanted_nodes_text(report),
               "reshard: ", reshard_text(report.reshard), '\n', moves_text(report), locks_text(report),
               report.users > 1 ? concat("users: ", report.users, '\n') : "", settings_text(report));
+  if (report.upgrade) out += releases_text(*report.upgrade, report.upgrade->releases.size() > 1);
   if (report.wire_version >= 0) append_text(out, "wire version: ", report.wire_version, '\n');
   return out;
 }

@@ -10,4 +10,7 @@ namespace chainring::coordinator {
 
 [[nodiscard]] std::string to_text(const StatusReport& report);
 
+// A line for each release that runs.
+[[nodiscard]] std::string releases_text(const UpgradeReport& upgrade, bool with_names);
+
 }  // namespace chainring::coordinator

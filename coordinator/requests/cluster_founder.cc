@@ -11,7 +11,19 @@ namespace chainring::coordinator {
 constexpr uint64_t kGeneration = 1;  // of a newly founded cluster
 constexpr size_t kHeardClustersMax = 16;
 
-void ClusterFounder::begin() { settings_index_ = 0; }
+// A cluster without a version begins with the highest one that all its coordinators speak [cluster-version].
+void ClusterFounder::begin() {
+  settings_index_ = 0;
+  ClusterVersion& version = env_.version();
+  if (version.is_known() || waits_for_recovery()) return;
+  const WireVersion newest = version.release().newest;
+  const auto speaks_newest = [&](const ListedCoordinator& listed) {
+    const peer::PeerIdentity* const other = peers_.coordinator_named(listed.name);
+    return listed.name == group_.self().id || (other != nullptr && other->versions.speaks(newest));
+  };
+  version.learn(std::ranges::all_of(group_.identity().roster.coordinators, speaks_newest) ? newest
+                                                                                          : oldest_spoken(newest));
+}
 
 SettingsEntry ClusterFounder::own_settings() const {
   return {static_cast<uint64_t>(env_.settings.number(Setting::lock_count_max))};
@@ -60,8 +72,8 @@ void ClusterFounder::ask_for_statement(ConnId conn, Peer& peer) {
     env_.send(conn, FrameType::statement_wanted, protocol::Ping{});
 }
 
-void ClusterFounder::on_statement(std::string_view payload) {
-  const auto statement = decode<protocol::TableStatement>(payload);
+void ClusterFounder::on_statement(const protocol::Frame& frame) {
+  const auto statement = frame.read<protocol::TableStatement>();
   if (!statement || !waits_for_recovery()) return;
   const uint64_t cluster_id = statement->table.cluster_id;
   if (heard_.size() < kHeardClustersMax || heard_.contains(cluster_id)) keep_newest(*statement, heard_[cluster_id]);
@@ -87,6 +99,7 @@ void ClusterFounder::recover(const LeaderRequest& request, bool is_built_in) {
   }
   Result<Recovery> recovery = evaluate_statements(args.subspan(1));
   if (!recovery.ok()) return refuse(recovery.status().message());
+  if (const Status fits = env_.version().check(recovery->wire_version); !fits.ok()) return refuse(fits.message());
   add_heard(*recovery);
   if (recovery->users && !is_built_in) return replies_.error(request.origin, peer::kOnlyBuiltInRecovers);
   const bool anyway = equals_ignoring_case(args[0], "found-anyway");
@@ -117,6 +130,7 @@ void ClusterFounder::check_recovery(Millis lock_time) {
   if (!recovery_ || env_.now.mono < recovery_->due) return;
   PendingRecovery& pending = *recovery_;
   add_heard(pending.recovery);  // a process may have connected during the wait
+  env_.version().learn(pending.recovery.wire_version);
   const auto index = requests_.propose(pending.origin, first_entry(pending.recovery, founding_entry(), lock_time));
   if (index) settings_index_ = *index;
   recovery_.reset();

@@ -14,9 +14,9 @@ namespace chainring::coordinator {
 class ClusterFounder {
  public:
   // REQUIRES: protocol::parse_placement_rules() accepts the setting placement-rules.
-  ClusterFounder(const Environment& env, const RingState& ring, RaftGroup& group, RingRequests& requests,
-                 Replies& replies)
-      : env_(env), ring_(ring), group_(group), requests_(requests), replies_(replies) {}
+  ClusterFounder(const Environment& env, const RingState& ring, RaftGroup& group, const Peers& peers,
+                 RingRequests& requests, Replies& replies)
+      : env_(env), ring_(ring), group_(group), peers_(peers), requests_(requests), replies_(replies) {}
 
   void begin();                 // of a leadership
   void tick(Millis lock_time);  // REQUIRES: this coordinator leads
@@ -27,7 +27,7 @@ class ClusterFounder {
   // Routers, and nodes that the operator does not list, may know newer users or settings than the listed nodes. So a
   // leader that waits for a recovery asks each process that connects.
   void ask_for_statement(ConnId conn, Peer& peer);
-  void on_statement(std::string_view payload);
+  void on_statement(const protocol::Frame& frame);
 
  private:
   // The founding of the next generation. It waits until no lease of the last generation can be valid [next-generation].
@@ -47,6 +47,7 @@ class ClusterFounder {
   const Environment& env_;
   const RingState& ring_;
   RaftGroup& group_;
+  const Peers& peers_;
   RingRequests& requests_;
   Replies& replies_;
   std::optional<PendingRecovery> recovery_;

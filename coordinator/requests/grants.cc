@@ -25,10 +25,10 @@ bool sensible(const protocol::Heartbeat& heartbeat) {
 
 }  // namespace
 
-void Grants::on_heartbeat(ConnId conn, Peer& peer, std::string_view payload) {
+void Grants::on_heartbeat(ConnId conn, Peer& peer, const protocol::Frame& frame) {
   if (peer.who.role != PeerRole::node) return;
   if (!group_.ready()) return peers_.send_not_leader(conn);
-  auto heartbeat = decode<protocol::Heartbeat>(payload);
+  auto heartbeat = frame.read<protocol::Heartbeat>();
   if (!heartbeat || !sensible(*heartbeat) || heartbeat->name != peer.who.id ||
       heartbeat->incarnation != peer.who.incarnation) {
     return env_.log.warning(concat("invalid heartbeat from node ", peer.who.id));
@@ -63,10 +63,10 @@ void Grants::on_heartbeat(ConnId conn, Peer& peer, std::string_view payload) {
   pending_grants_.push_back({conn, *std::move(heartbeat)});
 }
 
-void Grants::on_subscribe(ConnId conn, Peer& peer, std::string_view payload) {
+void Grants::on_subscribe(ConnId conn, Peer& peer, const protocol::Frame& frame) {
   if (peer.who.role != PeerRole::router) return;
   if (!group_.ready()) return peers_.send_not_leader(conn);
-  const auto subscribe = decode<protocol::Subscribe>(payload);
+  const auto subscribe = frame.read<protocol::Subscribe>();
   if (!subscribe || !is_showable(subscribe->host))
     return env_.log.warning(concat("router ", peer.who.id, " sent a malformed frame"));
   check_generation(peer.who.id, subscribe->version);
@@ -181,6 +181,9 @@ void Grants::grant(ConnId conn, const protocol::Heartbeat& heartbeat) {
 }
 
 void Grants::send_grant(ConnId conn, MemberId member, Micros sent_at, const protocol::Readiness& readiness) {
+  using enum protocol::Readiness::State;
+  if (Peer* const peer = peers_.find(conn))
+    peer->is_ready = readiness.state == ready || (readiness.state == outside && readiness.missing == 0);
   const Millis time = group_.clock().at(env_.now);
   env_.send(
       conn, FrameType::grant,

@@ -28,8 +28,8 @@ class Grants {
         user_feed_(user_feed) {}
 
   void begin() { map_check_.begin(ring_.version()); }  // of a leadership
-  void on_heartbeat(ConnId conn, Peer& peer, std::string_view payload);
-  void on_subscribe(ConnId conn, Peer& peer, std::string_view payload);
+  void on_heartbeat(ConnId conn, Peer& peer, const protocol::Frame& frame);
+  void on_subscribe(ConnId conn, Peer& peer, const protocol::Frame& frame);
   void link_closed(ConnId conn) {
     routers_.on_closed(conn);
     readiness_.on_closed(conn);

@@ -24,8 +24,8 @@ using protocol::TableMessage;
 using protocol::TableStatement;
 
 Result<TableStatement> parse_statement(std::string_view bytes) {
-  auto statement = decode<TableStatement>(bytes);
-  if (!statement || statement->wire_version != protocol::kWireVersion) {
+  auto statement = protocol::decode_statement(bytes);
+  if (!statement) {
     return refused("a node's reply to RING TABLE is truncated, or comes from another version of the program");
   }
   if (Result<ring::Table> table = ring::Table::from_message(statement->table); !table.ok()) {
@@ -168,6 +168,8 @@ Result<Recovery> evaluate_statements(std::span<const std::string_view> statement
     if (Status usable = check_statement(statement, recovery.table); !usable.ok()) return usable;
     recovery.lease_us = std::max(recovery.lease_us, statement.lease_us);
     last_generation = std::max(last_generation, statement.token_generation);  // [tokens-go-on]
+    if (statement.table.version != 0)
+      recovery.wire_version = std::max(recovery.wire_version, static_cast<WireVersion>(statement.wire_version));
     asked[statement.incarnation] = &statement;
     if (statement.table.cluster_id == recovery.table.cluster_id) add_statement(statement, recovery);
   }

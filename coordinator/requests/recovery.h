@@ -29,6 +29,7 @@ struct Recovery {
   std::vector<Node> stated;                       // nodes whose statements were given
   std::vector<Node> silent;                       // nodes that hold slots by the table and gave no statement
   std::vector<protocol::SlotRange> uncovered;     // slots that none of the stated nodes holds
+  WireVersion wire_version = 0;                   // the highest cluster version that any of them knows
   Micros lease_us = 0;                            // the longest lease that any of them was granted
   std::optional<std::vector<std::string>> users;  // the lines of the first list; nullopt: there never were users
   bool has_lost_users = false;                    // no node has the newest list, so `users` only switches `default` off

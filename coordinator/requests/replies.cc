@@ -95,7 +95,8 @@ void Replies::log_broken(std::string_view description) { env_.log.warning(concat
 void Replies::send(ConnId link, protocol::FrameType type, std::string_view payload) {
   std::string* out = env_.transport.output(link);
   if (out == nullptr) return;
-  protocol::append_frame(*out, type, [payload](std::string& body) { body.append(payload); });
+  protocol::append_frame(*out, protocol::label(type, env_.transport),
+                         [payload](std::string& body) { body.append(payload); });
 }
 
 ConnId Replies::link_of_head(Slot slot) const {

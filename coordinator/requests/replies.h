@@ -27,8 +27,9 @@ class Replies final : public LockHost {
  private:
   // The rest of LockHost.
   [[nodiscard]] Result<uint64_t> propose(LockBatch batch) override {
-    return group_.replica().propose(encode_entry(LockBatchEntry{std::move(batch)}));
+    return group_.replica().propose(encode_entry(LockBatchEntry{std::move(batch)}, version().current()));
   }
+  [[nodiscard]] const ClusterVersion& version() const override { return env_.version(); }
   [[nodiscard]] const engine::Catalogue& scripts() const override { return state_.scripts().catalogue(); }
   [[nodiscard]] uint64_t lock_count_max() const override { return ring_.settings().lock_count_max; }
   [[nodiscard]] size_t replicas() const override { return group_.replica().configuration().voters.size() / 2; }

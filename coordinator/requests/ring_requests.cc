@@ -74,6 +74,10 @@ constexpr std::string_view kRingHelp[] = {
     "SHUTDOWN [RESTART]",
     "    Shut down the whole cluster gracefully. OK means that the nodes have saved their slots, unless save-on-stop "
     "is off. Then stop the processes. With RESTART they exit by themselves, for a service manager to start them again.",
+    "RESTART <incarnation>",
+    "    Have one process drain and exit. Return 0 if the leader has no link to it. See chainring restart --rolling.",
+    "UPGRADE FINISH",
+    "    Raise the wire version of the cluster, after which the previous release cannot be put back.",
     "HELP",
     "    Print this help.",
 };
@@ -185,12 +189,12 @@ void RingRequests::run(const LeaderRequest& request, Millis lock_time) {
       break;
     }
     case CommandId::ring_table:  // the same statement as a node's, but not signed
-      writer.bulk(encode(protocol::TableStatement{.wire_version = protocol::kWireVersion,
-                                                  .name = group_.self().id,
-                                                  .incarnation = group_.self().incarnation,
-                                                  .lease_us = leader_.leases().lease_us(),
-                                                  .table = ring_.table(),
-                                                  .users = state_.user_list()}));
+      writer.bulk(protocol::encode_statement(protocol::TableStatement{.wire_version = env_.version().current(),
+                                                                      .name = group_.self().id,
+                                                                      .incarnation = group_.self().incarnation,
+                                                                      .lease_us = leader_.leases().lease_us(),
+                                                                      .table = ring_.table(),
+                                                                      .users = state_.user_list()}));
       break;
     case CommandId::ring_lost:
       writer.bulk(lost_json(ring_, leader_.leases(), env_.now.mono, reporter_.waits_for_logs(), leader_.kept()));

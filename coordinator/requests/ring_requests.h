@@ -22,7 +22,7 @@ class RingRequests {
         reporter_(reporter),
         replies_(replies) {}
 
-  // REQUIRES: a subcommand of RING other than RECOVER and COORDINATOR.
+  // REQUIRES: a subcommand of RING other than RECOVER, COORDINATOR, RESTART and UPGRADE.
   void run(const LeaderRequest& request, Millis lock_time);
   // The operator is answered when the entry is applied, or at once when Raft does not take it.
   std::optional<raft::Index> propose(const Origin& origin, const auto& entry) {

@@ -36,8 +36,8 @@ void UserFeed::ask_leader() {
 
 void UserFeed::on_leader_frame(const protocol::Frame& frame) {
   if (frame.type == FrameType::users) {
-    if (auto list = decode<protocol::UserList>(frame.payload)) clients_.follow(*std::move(list));
-  } else if (const auto valid = decode<protocol::UsersValid>(frame.payload)) {
+    if (auto list = frame.read<protocol::UserList>()) clients_.follow(*std::move(list));
+  } else if (const auto valid = frame.read<protocol::UsersValid>()) {
     clients_.users().note_leader();
     clients_.users().rely_until(valid->sent_at + valid->valid_us);
   }
@@ -58,8 +58,8 @@ void UserFeed::send(ConnId conn, Peer& peer) {
 }
 
 // A later leader was elected after the confirmed round began, and acknowledges no change for a lease.
-void UserFeed::on_query(ConnId conn, Peer& peer, std::string_view payload) {
-  const auto query = decode<protocol::UsersQuery>(payload);
+void UserFeed::on_query(ConnId conn, Peer& peer, const protocol::Frame& frame) {
+  const auto query = frame.read<protocol::UsersQuery>();
   if (!query || !group_.ready()) return;
   peer.users_revision = query->revision;
   send(conn, peer);

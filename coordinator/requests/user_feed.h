@@ -26,7 +26,7 @@ class UserFeed {
   // ---- At the leader
   // Sends the list, unless this link has had it, or the cluster has never had users.
   void send(ConnId conn);
-  void on_query(ConnId conn, Peer& peer, std::string_view payload);
+  void on_query(ConnId conn, Peer& peer, const protocol::Frame& frame);
   // A majority has confirmed this leader in a round that began at this time.
   void note_confirmed(Micros began_at) { confirmed_at_ = std::max(confirmed_at_, began_at); }
   // The revision of the users that this process's own clients go by.

@@ -85,9 +85,9 @@ void RingLeader::table_changed() {
 // A member's statement about itself. Returns nullopt while this coordinator cannot use it; the member repeats it. Also
 // returns nullopt for a statement about another member: an incarnation speaks for itself alone [new-incarnation].
 template <class Statement>
-std::optional<Statement> RingLeader::statement_of(const Peer& peer, std::string_view payload) const {
+std::optional<Statement> RingLeader::statement_of(const Peer& peer, const protocol::Frame& frame) const {
   if (!group_.ready()) return std::nullopt;
-  auto statement = decode<Statement>(payload);
+  auto statement = frame.read<Statement>();
   if (!statement) {
     env_.log.warning(concat("node ", peer.who.id, " sent a malformed frame"));
     return std::nullopt;
@@ -99,14 +99,14 @@ std::optional<Statement> RingLeader::statement_of(const Peer& peer, std::string_
 
 void RingLeader::on_statement(const Peer& peer, const protocol::Frame& frame) {
   if (frame.type == FrameType::stopped) {
-    const auto stopped = statement_of<protocol::Stopped>(peer, frame.payload);
+    const auto stopped = statement_of<protocol::Stopped>(peer, frame);
     if (stopped) barrier_.on_stopped(*stopped);
     barrier_due_ |= stopped.has_value();
   } else if (frame.type == FrameType::learned) {
-    const auto learned = statement_of<protocol::Learned>(peer, frame.payload);
+    const auto learned = statement_of<protocol::Learned>(peer, frame);
     if (learned) mover_.on_learned(*learned);
   } else if (frame.type == FrameType::rules_checked) {
-    const auto checked = statement_of<protocol::RulesChecked>(peer, frame.payload);
+    const auto checked = statement_of<protocol::RulesChecked>(peer, frame);
     if (checked) rules_check_.on_statement(*checked);
     rules_due_ |= checked.has_value();
   }

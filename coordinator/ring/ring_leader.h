@@ -112,7 +112,7 @@ class RingLeader {
   };
 
   template <class Statement>
-  [[nodiscard]] std::optional<Statement> statement_of(const Peer& peer, std::string_view payload) const;
+  [[nodiscard]] std::optional<Statement> statement_of(const Peer& peer, const protocol::Frame& frame) const;
   void schedule_checks();
   [[nodiscard]] Micros lease_length_due_at() const;
   void replicate_lease_length();

@@ -1,9 +1,10 @@
 // The entries of the coordinators' log. Each entry is one change of the replicated state.
 //
-// An entry is encoded as the version of the command set [deterministic-apply], its type, and the fields of one of the
-// structs below. The version is that of the wire, so that coordinators which talk to each other know the same entries.
-// Entries of earlier versions are read from disks: what a type means never changes, and something else takes another
-// type. A coordinator that does not know a version ends its process rather than guess. Thread-safety: plain values.
+// An entry is encoded as the cluster version (u8), its type, and the fields of one of the structs below. It keeps that
+// version in the log, and is applied by the rules of that version [deterministic-apply]. A coordinator that does not
+// know a version exits.
+//
+// Thread-safety: plain values.
 #pragma once
 
 #include <cstdint>
@@ -21,11 +22,8 @@
 
 namespace chainring::coordinator {
 
-inline constexpr uint8_t kCommandSetVersion{protocol::kWireVersion};
-inline constexpr uint8_t kOldestCommandSet = 5;
-[[nodiscard]] constexpr bool is_known_command_set(uint8_t version) {
-  return version >= kOldestCommandSet && version <= kCommandSetVersion;
-}
+inline constexpr uint8_t kOldestEntryVersion = 5;
+static_assert(kWireVersion <= UINT8_MAX, "entries and snapshots have one byte for it");
 
 enum class EntryType : uint8_t {
   found = 1,
@@ -73,6 +71,7 @@ enum class EntryType : uint8_t {
   scale = 65,
   serve_kept = 66,
   recover_with_shared = 72,
+  version = 73,
 };
 
 // Settings that an operator changes by restarting the coordinators with other values; the leader proposes its own.
@@ -88,6 +87,13 @@ struct LongestLeaseEntry {
   static constexpr EntryType kType = EntryType::longest_lease;
   Micros length = 0;  // lease-ms and drift-margin-ms together
   void fields(auto& a) { a(length); }
+};
+
+// Raises the cluster version [finish-when-all]. The entry itself still has the version before.
+struct VersionEntry {
+  static constexpr EntryType kType = EntryType::version;
+  uint8_t version = 0;
+  void fields(auto& a) { a(version); }
 };
 
 // The first entry of a cluster's life; later ones change nothing.
@@ -581,11 +587,19 @@ struct QuarantineEntry {
   void fields(auto& a) { a(verb, time, crash, tag); }
 };
 
+// An entry type that is newer than kFirstClusterVersion names its first version in a constant `kSince`.
 template <class E>
-[[nodiscard]] std::string encode_entry(const E& entry) {
+[[nodiscard]] constexpr bool exists_in(WireVersion version) {
+  if constexpr (requires { E::kSince; }) return version >= E::kSince;
+  return true;
+}
+
+// REQUIRES: exists_in<E>(version).
+template <class E>
+[[nodiscard]] std::string encode_entry(const E& entry, WireVersion version) {
+  ASSERT(exists_in<E>(version), "a new type of entry waits for the cluster version");
   std::string out;
-  ByteWriter writer(out);
-  writer(kCommandSetVersion, E::kType, entry);
+  VersionedWriter{out, version}(static_cast<uint8_t>(version), E::kType, entry);
   return out;
 }
 

@@ -80,7 +80,7 @@ class Members {
   template <class Archive>
   void fields(Archive& a) {
     a(members_);
-    if constexpr (std::is_same_v<Archive, ByteReader>) index_all();
+    if constexpr (Archive::kReads) index_all();
   }
 
  private:

@@ -96,6 +96,7 @@ class RingState {
   [[nodiscard]] const Roster& coordinators() const { return coordinators_; }
 
   [[nodiscard]] TableVersion version() const { return version_; }
+  void renumber() { ++version_; }  // makes a new cluster map with the same contents
   // The version at which chains or intentions last changed, or at which the cluster was stopped: afterwards an entry
   // that begins slots empty has another meaning.
   [[nodiscard]] TableVersion ranges_version() const { return ranges_version_; }

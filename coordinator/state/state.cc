@@ -39,7 +39,7 @@ std::string success_reply(const ServeEmptyEntry& entry) { return concat(":", slo
 // Decodes the one of `Entries` that has this type, and returns what `run` says of it. False when it is malformed, or
 // none of them.
 template <class... Entries>
-bool run_entry(EntryType type, ByteReader& reader, const auto& run) {
+bool run_entry(EntryType type, VersionedReader& reader, const auto& run) {
   const auto read_and_run = [&](auto entry) {
     reader(entry);
     return reader.complete() && run(entry);
@@ -67,14 +67,21 @@ bool State::run(uint64_t index, const E& entry, Applied& applied) {
 
 Result<Applied> State::apply(uint64_t index, std::string_view entry) {
   const Activity activity(Activity::Applying::entry);
-  ByteReader reader(entry);
+  ByteReader head(entry);
   uint8_t version = 0;
   EntryType type{};
-  reader(version, type);
-  if (!is_known_command_set(version)) {
-    return corrupt(index, concat("it is of command set ", version, ", this program runs ", kCommandSetVersion,
+  head(version, type);
+  VersionedReader reader(head.rest(), version);
+  if (!can_read(version)) {
+    return corrupt(index, concat("it is of command set ", version, ", this program runs ", newest_version_,
                                  "; start a newer program"));
   }
+  // The snapshots of earlier releases have digests of texts, so the digest begins anew [digest-without-texts].
+  if (wire_version_ < kFirstClusterVersion && version >= kFirstClusterVersion) {
+    digest_ = 0;
+    mark_ = {};
+  }
+  wire_version_ = std::max(wire_version_, version);
   if (version > kLastCommandSetWithoutHoldouts) ring_.begin_holdouts();
   Applied applied;
   const TableVersion table_before = ring_.version();
@@ -88,8 +95,8 @@ Result<Applied> State::apply(uint64_t index, std::string_view entry) {
                         SavedEntry, LogsFoundEntry, CrashSealEntry, QuarantineEntry, FoundWithRulesEntry,
                         ExpiryHoldEntry, RaiseTokensEntry, LogStateEntry, LogLengthsEntry, LogStartEntry,
                         ServeOlderEntry, UsersEntry, RecoverWithUsersEntry, ScaleEntry, ServeKeptEntry,
-                        RecoverWithSharedEntry>(type, reader,
-                                                [&](const auto& decoded) { return run(index, decoded, applied); })) {
+                        RecoverWithSharedEntry, VersionEntry>(
+                 type, reader, [&](const auto& decoded) { return run(index, decoded, applied); })) {
     return corrupt(index, "it is malformed, or of a type that this program does not know");
   }
   applied.table_changed = ring_.version() != table_before;
@@ -269,6 +276,14 @@ bool State::run(uint64_t index, const RaiseTokensEntry& entry, Applied& applied)
   return true;
 }
 
+// The new cluster map takes the version to all nodes and routers at once.
+bool State::run(uint64_t, const VersionEntry& entry, Applied&) {
+  if (entry.version <= wire_version_) return true;
+  wire_version_ = entry.version;
+  ring_.renumber();
+  return true;
+}
+
 bool State::restarted_since_pause() const {
   bool has_new_node = false;
   for (const Member& member : ring_.members()) {
@@ -289,6 +304,8 @@ Status State::compare_digest(ByteReader& reader) const {
   DigestEntry entry;
   reader(entry);
   if (!reader.complete()) return {ErrorCode::corrupt, "a digest in the log is malformed"};
+  // The digests of earlier releases have texts, which this one may have reworded.
+  if (wire_version_ < kFirstClusterVersion) return {};
   if (entry.index != mark_.index || entry.digest == mark_.digest) return {};
   return {ErrorCode::corrupt, concat("the state at log entry ", mark_.index, " differs from the leader's: this ",
                                      "coordinator's data cannot be trusted; restart it with an empty directory")};
@@ -300,18 +317,30 @@ void State::update_digest(uint64_t index, const Applied& applied) {
   std::string folded;
   ByteWriter writer(folded);
   writer(digest_, index, ring_.version(), ring_.ranges_version(), locks_.time(), locks_.count(), locks_.last_token());
-  if (applied.locks) writer(*applied.locks);
-  if (applied.lock) writer(applied.lock->expired, applied.lock->reply);
-  if (applied.ring_request) writer(applied.ring_request->expired, applied.ring_request->reply);
-  if (applied.shared) writer(applied.shared->expired, applied.shared->reply);
+  const auto fold = [&](const LockReply& reply) {
+    const std::string_view resp = reply.resp;
+    writer(resp.starts_with('-') ? resp.substr(0, resp.find(' ')) : resp, reply.token, reply.deadline);
+  };
+  if (applied.locks) {
+    for (const AppliedBatch::Request& request : applied.locks->requests) {
+      fold(request.reply);
+      writer(request.changed);
+    }
+    writer(applied.locks->parts_kept);
+  }
+  for (const std::optional<RequestOutcome>* outcome : {&applied.lock, &applied.ring_request, &applied.shared}) {
+    if (!*outcome) continue;
+    writer((*outcome)->expired);
+    fold((*outcome)->reply);
+  }
   if (applied.part_kept) writer(*applied.part_kept);
   digest_ = protocol::key_hash(folded);
   if (index / kDigestEvery != mark_.index / kDigestEvery) mark_ = {index, digest_};
 }
 
-void State::write_head(ByteWriter& out) const { out(kSnapshotFormat, kCommandSetVersion, digest_, mark_, ring_); }
+void State::write_head(VersionedWriter& out) const { out(kSnapshotFormat, wire_version_, digest_, mark_, ring_); }
 
-void State::write_tail(ByteWriter& out) const {
+void State::write_tail(VersionedWriter& out) const {
   answers_.write(out);
   scripts_.write(out);
   locks_.write_parts(out);
@@ -324,7 +353,7 @@ void State::write_tail(ByteWriter& out) const {
 
 std::string State::snapshot() const {
   std::string out;
-  ByteWriter writer(out);
+  VersionedWriter writer(out, wire_version_);
   write_head(writer);
   locks_.write(writer);
   write_tail(writer);
@@ -335,7 +364,7 @@ std::string State::snapshot() const {
 // Only locks can be many. All else is written at once.
 void State::begin_snapshot() {
   SnapshotInProgress& snapshot = snapshot_.emplace();
-  ByteWriter head(snapshot.head), tail(snapshot.tail);
+  VersionedWriter head(snapshot.head, wire_version_), tail(snapshot.tail, wire_version_);
   write_head(head);
   locks_.begin_snapshot(head);
   write_tail(tail);
@@ -368,14 +397,16 @@ Status State::restore(std::string_view snapshot) {
   ByteReader tail(snapshot.substr(body.size()));
   tail(checksum);
   if (checksum != protocol::key_hash(body)) return corrupt_snapshot("has a wrong checksum");
-  ByteReader reader(body);
+  ByteReader head(body);
   uint32_t format = 0;
   uint8_t version = 0;
-  reader(format, version);
-  if (format < kFormatWithoutScripts || format > kSnapshotFormat || !is_known_command_set(version)) {
+  head(format, version);
+  VersionedReader reader(head.rest(), version);
+  if (format < kFormatWithoutScripts || format > kSnapshotFormat || !can_read(version)) {
     return corrupt_snapshot(concat("is of format ", format, " and command set ", version, "; start a newer program"));
   }
-  State restored;
+  State restored(newest_version_);
+  restored.wire_version_ = version;
   reader(restored.digest_, restored.mark_, restored.ring_);
   restored.locks_.read(reader, {.types = format > kFormatOfStrings,
                                 .parts = format > kFormatWithoutParts,

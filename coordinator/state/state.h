@@ -2,8 +2,8 @@
 // the shared settings. Only applying a log entry changes it, and the same entries produce the same state at every
 // coordinator [deterministic-apply]. It therefore uses no clock, no randomness and no I/O.
 //
-// The replies to applied requests are stored for retries, so their texts are part of the state. Changing such a text
-// changes the state that an existing log produces.
+// The replies to applied requests are stored for retries. The digest has only the code of an error, so a release may
+// reword one [digest-without-texts]. Any other change of an outcome has to depend on the version of its entry.
 //
 // Thread-safety: none; one owner.
 #pragma once
@@ -57,10 +57,15 @@ struct DigestMark {
 
 class State {
  public:
+  // `newest` is the last wire version that this program speaks.
+  explicit State(WireVersion newest = kWireVersion) : newest_version_(newest) {}
+
   // Applies an entry. Each entry comes once, by ascending index. An error means that this program does not know the
   // entry, or that the digest differs from the leader's. The state is then unreliable and the process must end.
   [[nodiscard]] Result<Applied> apply(uint64_t index, std::string_view entry);
 
+  // The cluster version [cluster-version]. Below kFirstClusterVersion, no leader has chosen one yet.
+  [[nodiscard]] WireVersion wire_version() const { return wire_version_; }
   [[nodiscard]] const RingState& ring() const { return ring_; }
   [[nodiscard]] const LockSpace& locks() const { return locks_; }
   // For the leader, which rolls back what it changes.
@@ -110,8 +115,8 @@ class State {
     raft::RunningChecksum checksum;
   };
 
-  void write_head(ByteWriter& out) const;  // what stands before the locks in a snapshot,
-  void write_tail(ByteWriter& out) const;  // and after them
+  void write_head(VersionedWriter& out) const;  // what stands before the locks in a snapshot,
+  void write_tail(VersionedWriter& out) const;  // and after them
 
   // These return false when the entry cannot be. The first one takes the entries of the ring.
   template <class E>
@@ -132,6 +137,7 @@ class State {
   bool run(uint64_t index, const UsersEntry& entry, Applied& applied);
   bool run(uint64_t index, const QuarantineEntry& entry, Applied& applied);
   bool run(uint64_t index, const ExpiryHoldEntry& entry, Applied& applied);
+  bool run(uint64_t index, const VersionEntry& entry, Applied& applied);
   bool run(uint64_t index, const RaiseTokensEntry& entry, Applied& applied);
   template <class Run>
   [[nodiscard]] RequestOutcome answer_once(uint64_t index, const RequestTag& tag, Run&& execute);
@@ -142,6 +148,12 @@ class State {
   [[nodiscard]] Status compare_digest(ByteReader& reader) const;
   void update_digest(uint64_t index, const Applied& applied);
 
+  [[nodiscard]] bool can_read(uint8_t version) const {
+    return version >= kOldestEntryVersion && version <= newest_version_;
+  }
+
+  WireVersion newest_version_;
+  uint8_t wire_version_ = kOldestEntryVersion;
   RingState ring_;
   LockSpace locks_;
   ScriptSpace scripts_;

@@ -10,6 +10,7 @@
 #include "coordinator/report/json.h"
 #include "coordinator/status/presence.h"
 #include "coordinator/status/sickness_status.h"
+#include "coordinator/status/upgrade_status.h"
 #include "peer/coordinator_list.h"
 #include "peer/peer_secrets.h"
 #include "raft/configuration.h"
@@ -115,6 +116,7 @@ void Reporter::metrics(Now now, Millis lock_time, MetricsWriter& out) const {
     write_presence(ring_, facts, leader_.scaler().count().wanted(), out);
     reshard(ring_, facts, out);
     out.value(Metric::coordinator_lock_waiters, facts.locks.waiters);
+    out.value(Metric::coordinator_upgrade_unfinished, facts.upgrade && facts.upgrade->is_under_way() ? 1 : 0);
     quarantine_metrics(facts, out);
     write_sickness(ring_, facts, out);
   }
@@ -140,7 +142,7 @@ void Reporter::info(std::string_view section, session::InfoWriter& out) const {
   out.field("chainring_leader", host_and_port(group_.leading() ? group_.own_address() : group_.leader_address()));
   out.field("chainring_term", static_cast<int64_t>(group_.term()));
   out.field("chainring_applied", static_cast<int64_t>(group_.replica().founded() ? group_.replica().applied() : 0));
-  out.field("chainring_wire_version", int64_t{protocol::kWireVersion});
+  out.field("chainring_wire_version", int64_t{kWireVersion});
   out.field("chainring_table_version", static_cast<int64_t>(ring_.version()));
   out.field("chainring_locks", static_cast<int64_t>(state_.locks().count()));
   out.field("chainring_peers", static_cast<int64_t>(peers_.all().size()));
@@ -151,6 +153,7 @@ CoordinatorStatus Reporter::status_of(const ListedCoordinator& listed) const {
   status.voter = raft::is_voter(group_.replica().configuration(), listed.disk_id);
   if (listed.disk_id == group_.identity().disk_id) {
     status.incarnation = hex(group_.self().incarnation);
+    status.ready = true;
   } else {
     const GroupLinks::Other* other = group_.links().find(listed.disk_id);
     const Micros heard_at = other == nullptr ? -1 : other->heard_at;
@@ -160,6 +163,7 @@ CoordinatorStatus Reporter::status_of(const ListedCoordinator& listed) const {
                    : caught_up              ? "learner"
                                             : "catching up";
     if (other != nullptr && other->link->up()) status.incarnation = hex(other->link->theirs().incarnation);
+    if (status.state == "follower" && status.incarnation && caught_up) status.ready = true;
     status.applied = other == nullptr ? 0 : other->matched;
     status.last_heard_ms = heard_at < 0 ? -1 : (env_.now.mono - heard_at) / kMicrosPerMilli;
   }
@@ -276,6 +280,7 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
   for (const auto& [conn, peer] : peers_.all()) {
     const Member* const member = peer.who.role == PeerRole::node ? ring_.members().find(peer.who.incarnation) : nullptr;
     if (member != nullptr) facts.loads[member->listed.id] = peer.load;
+    if (member != nullptr && peer.is_ready) facts.ready.insert(member->listed.id);
     if (member != nullptr && peer.machine != 0) facts.machines[member->listed.id] = peer.machine;
     if (const auto node = node_of_worker(peer); !node.empty()) facts.workers.emplace(node, peer.load.workers);
     if (peer.has_newer_map) facts.with_newer_map.insert(peer.who.id);
@@ -283,11 +288,13 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
     for (const protocol::NodeTimes& times : peer.times) facts.times[times.member].add(times);
     facts.routers.push_back({peer.who.id, peer.host, peer.port, peer.tables.has(), age_ms(peer.heard_at)});
     facts.routers.back().incarnation = hex(peer.who.incarnation);
+    if (peer.is_ready) facts.routers.back().ready = true;
   }
   std::ranges::sort(facts.routers, {}, &StatusReport::Router::name);
   mark_router_workers(facts.routers);
   add_credentials(facts);
   add_health(facts);
+  facts.upgrade = upgrade_status(env_.version(), ring_, group_, peers_);
   facts.locks.count = state_.locks().count();
   facts.locks.without_ttl = state_.locks().count_without_ttl();
   facts.locks.waiters = locks_.waiters();

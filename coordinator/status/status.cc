@@ -139,9 +139,13 @@ StatusSummary status_summary(const RingState& ring, const StatusFacts& facts) {
   status.leader = facts.leader;
   status.term = facts.term;
   status.copies = ring.copies();
-  status.wire_version = protocol::kWireVersion;
+  status.wire_version = facts.upgrade ? facts.upgrade->wire_version : kWireVersion;
+  status.upgrade = facts.upgrade;
   status.coordinators.assign(facts.coordinators.begin(), facts.coordinators.end());
   status.members = member_reports(ring, facts);
+  for (StatusSummary::Member& member : status.members) {
+    if (member.lease_ms > 0 && facts.ready.contains(static_cast<MemberId>(member.id))) member.ready = true;
+  }
   status.routers = facts.routers;
   status.slots = count_slots(ring, facts.lease_ms);
   status.load = cluster_figures(ring, facts);
@@ -167,6 +171,8 @@ StatusSummary status_summary(const RingState& ring, const StatusFacts& facts) {
   status.warnings = warn_of_shared_machines(ring, facts);
   add_sickness(ring, facts, status.problems, status.warnings);
   find_security_warnings(facts, status.warnings);
+  if (facts.upgrade && facts.upgrade->is_under_way())
+    status.warnings.push_back({"upgrade_unfinished", facts.upgrade->text, facts.upgrade->next});
   status.suggestions = suggest_rules(ring.rules(), facts);
   status.shut_down = ring.stopped();
   return status;

@@ -78,6 +78,8 @@ struct StatusFacts {
   std::map<MemberId, std::string> log_troubles;  // why append-only logs are behind, as their nodes have said
   std::optional<int64_t> went_back_ms;           // since this leader let slots start from append-only logs
   std::optional<ScalingStatus> scaling;
+  std::optional<UpgradeReport> upgrade;
+  std::set<MemberId> ready;
   SickHosts::Hosts sick_hosts;
   std::vector<SlowLink> slow_links;
   std::map<std::string, Micros> slow_disks;  // how long syncs take, by role and name, as in "node n1"

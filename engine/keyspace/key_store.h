@@ -17,6 +17,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "base/shared_bytes.h"
+#include "base/world/cluster_version.h"
 #include "engine/copying_cursor.h"
 #include "engine/keyspace/deadline_index.h"
 #include "engine/keyspace/entry.h"
@@ -67,6 +68,8 @@ class KeyStore {
   [[nodiscard]] const ValueContext& context() const { return context_; }
   // Bounds for values that change from now on.
   void set_limits(const EncodingLimits& limits) { context_.limits = limits; }
+  void follow(const ClusterVersion& version) { version_ = &version; }
+  [[nodiscard]] const ClusterVersion& version() const { return *version_; }
 
   [[nodiscard]] uint64_t hash_of(std::string_view text) const { return hash_key(text, context_.hash_seed); }
   // REQUIRES: db < kDatabaseCount.
@@ -190,6 +193,7 @@ class KeyStore {
   void undo_step(Undo::Step& step);
 
   ValueContext context_;
+  const ClusterVersion* version_ = &kOwnVersion;
   std::vector<std::unique_ptr<SlotKeys>> slots_;
   std::vector<Counts> counts_;  // by slot, in one array, so that sampling reads little memory
   SlotMinimum earliest_;

@@ -15,6 +15,7 @@
 #include "engine/script/runtime.h"
 #include "engine/script/session_commands.h"
 #include "protocol/command/differences.h"
+#include "protocol/command/version_gate.h"
 #include "protocol/slot.h"
 
 namespace chainring::engine {
@@ -291,6 +292,10 @@ std::string_view Run::refusal(const protocol::CommandSpec* command) const {
     return "ERR Wrong number of args calling Redis command from script";
   }
   if (command->has(protocol::kNoScript)) return kNotAllowed;
+  if (call_.version().is_behind()) {
+    const std::string_view name = protocol::new_name_in(call_.version().release(), *command, args);
+    if (!name.empty()) return interpreter_.room.reply = protocol::needs_finished_upgrade(name);
+  }
   if (const std::optional<protocol::Denial> denial = judge(*command)) {
     host_->refused(*denial);
     std::string& error = interpreter_.room.reply;

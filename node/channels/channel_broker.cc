@@ -18,7 +18,7 @@ using protocol::FrameType;
 
 void ChannelBroker::on_frame(Incarnation from, ConnId via, const protocol::Frame& frame) {
   if (frame.type == FrameType::listeners) {
-    const auto told = decode<protocol::Listeners>(frame.payload);
+    const auto told = frame.read<protocol::Listeners>();
     if (!told) return;
     const auto [newest, first] = told_by_.try_emplace(from, via);
     const ConnId before = std::exchange(newest->second, via);
@@ -26,10 +26,10 @@ void ChannelBroker::on_frame(Incarnation from, ConnId via, const protocol::Frame
     listeners_.update(via, *told);
     know(via, *told, from);
   } else if (frame.type == FrameType::listeners_known) {
-    if (const auto known = decode<protocol::ListenersKnown>(frame.payload)) own_listeners_.known(via, known->version);
+    if (const auto known = frame.read<protocol::ListenersKnown>()) own_listeners_.known(via, known->version);
   } else if (frame.type != FrameType::published) {
     return;
-  } else if (const auto published = decode<protocol::Published>(frame.payload)) {
+  } else if (const auto published = frame.read<protocol::Published>()) {
     clients_.subscriptions().deliver(*published);
   }
 }

@@ -47,6 +47,7 @@ void MapFile::plan() {
 
 bool MapFile::is_outdated(const StoredMap& stored) const {
   if (stored.serial != serial_ || stored.users.merged_with(view_.users) != stored.users) return true;
+  if (stored.wire_version != view_.version.current()) return true;
   if (stored.table.version == 0) return false;
   const protocol::ScriptsVersion& scripts = view_.kept_scripts.version;
   return stored.table.version != view_.table.version() || stored.token_generation < view_.token_generation ||
@@ -58,7 +59,8 @@ bool MapFile::is_outdated(const StoredMap& stored) const {
 StoredMap MapFile::newest_map(bool with_table) const {
   const auto stored = stored_.find(view_.identity.cluster_id);
   const bool is_first = stored == stored_.end();
-  StoredMap map{.serial = serial_,
+  StoredMap map{.wire_version = view_.version.current(),
+                .serial = serial_,
                 .lease_us = view_.lease.length(),
                 .users = is_first ? view_.users : stored->second.users.merged_with(view_.users)};
   map.table.cluster_id = view_.identity.cluster_id;
@@ -115,16 +117,17 @@ void MapFile::read_files() {
   }
   const StoredMap& last = std::ranges::max_element(stored_, {}, serial_of_file)->second;
   serial_ = last.serial + 1;
-  found_ = protocol::TableStatement{.wire_version = protocol::kWireVersion,
-                                    .name = view_.identity.id,
-                                    .incarnation = view_.identity.incarnation,
-                                    .lease_us = last.lease_us,
-                                    .table = last.table,
-                                    .token_generation = last.token_generation,
-                                    .is_from_disk = last.table.version != 0,
-                                    .newest_users = last.users,
-                                    .settings = last.settings,
-                                    .scripts = last.scripts};
+  found_ = protocol::TableStatement{
+      .wire_version = std::max(last.wire_version, oldest_spoken(view_.version.release().newest)),
+      .name = view_.identity.id,
+      .incarnation = view_.identity.incarnation,
+      .lease_us = last.lease_us,
+      .table = last.table,
+      .token_generation = last.token_generation,
+      .is_from_disk = last.table.version != 0,
+      .newest_users = last.users,
+      .settings = last.settings,
+      .scripts = last.scripts};
   former_users_ = {last.table.cluster_id, last.users};
   if (last.table.version == 0) return;
   log_.info(concat("found cluster map ", last.table.version, " of cluster ", hex(last.table.cluster_id), " in ",
@@ -138,6 +141,10 @@ void MapFile::read_file(const std::string& name, uint64_t cluster_id) {
     if (all) bytes->swap(*all);
     return all.status();
   });
+  if (const WireVersion version = version_of_map_file(*bytes); version > view_.version.release().newest) {
+    misfit_ = {ErrorCode::invalid_argument, concat(name, ": ", view_.version.check(version).message())};
+    return;
+  }
   Result<StoredMap> map = read.ok() ? parse_map_file(*bytes) : Result<StoredMap>(read);
   if (!map || map->table.cluster_id != cluster_id) {
     former_users_ = {cluster_id, {.is_in_use = true}};  // the file may have told of users

@@ -37,6 +37,8 @@ class MapFile {
   void close(Micros deadline);
   [[nodiscard]] bool is_closing() const { return fiber_.is_running() && view_.now.mono < closes_by_; }
 
+  // An error if the directory is from a later cluster version. The node then has to exit [misfit-refuses].
+  [[nodiscard]] const Status& misfit() const { return misfit_; }
   // Whether add_to() reports the files of the directory.
   [[nodiscard]] bool has_read() const { return has_read_; }
   void add_to(protocol::DiskReport& report) const;
@@ -65,6 +67,7 @@ class MapFile {
   DiskFiber fiber_;
   protocol::FormerUsers former_users_;
   bool has_read_;
+  Status misfit_;
   bool is_refused_ = false;
   bool has_failed_ = false;  // the last write
   Micros next_write_at_ = 0;

@@ -26,9 +26,16 @@ std::optional<uint64_t> cluster_of_map_file(std::string_view name, std::string_v
 
 std::string map_file_bytes(const StoredMap& map) {
   std::string bytes(kLogFrameHeaderBytes, '\0');
-  ByteWriter{bytes}(map);
+  VersionedWriter{bytes, map.wire_version}(map);
   finish_log_frame(bytes, {}, 0, kMapFrame);
   return bytes;
+}
+
+WireVersion version_of_map_file(std::string_view bytes) {
+  uint32_t format = 0;
+  WireVersion version = 0;
+  if (const std::optional<LogFrame> frame = read_log_frame(bytes, {})) ByteReader{frame->payload}(format, version);
+  return format > kMapFormatWithoutVersion ? version : 0;
 }
 
 Result<StoredMap> parse_map_file(std::string_view bytes) {
@@ -37,7 +44,7 @@ Result<StoredMap> parse_map_file(std::string_view bytes) {
   uint32_t format = 0;
   ByteReader{frame->payload}(format);
   if (format > kMapFormat) return Status(ErrorCode::corrupt, "a later release has written it");
-  std::optional<StoredMap> map = decode<StoredMap>(frame->payload);
+  std::optional<StoredMap> map = decode<StoredMap>(frame->payload, version_of_map_file(bytes));
   if (!map) return Status(ErrorCode::corrupt, "it is malformed");
   return *std::move(map);
 }

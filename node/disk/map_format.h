@@ -16,13 +16,16 @@
 
 namespace chainring::node {
 
-inline constexpr uint32_t kMapFormat = 3;
+inline constexpr uint32_t kMapFormat = 4;
+inline constexpr uint32_t kMapFormatWithoutVersion = 3;
 inline constexpr uint32_t kMapFormatWithoutShared = 2;
 inline constexpr uint32_t kMapFormatWithoutUsers = 1;
 
 struct StoredMap {
-  uint32_t format = kMapFormat;  // a later format may have other fields after this one
-  uint64_t serial = 0;           // it is highest for the cluster that the node has belonged to last
+  uint32_t format = kMapFormat;
+  // The cluster version, or 0 in an earlier format. A later format may have other fields after this one.
+  WireVersion wire_version = 0;
+  uint64_t serial = 0;  // it is highest for the cluster that the node has belonged to last
   Micros lease_us = 0;
   uint64_t token_generation = 0;
   bool is_refused = false;            // coordinators of the map's generation have lacked it [newer-map-refused]
@@ -31,7 +34,9 @@ struct StoredMap {
   protocol::KeptSettings settings = {};
   protocol::KeptScripts scripts = {};
   void fields(auto& a) {
-    a(format, serial, lease_us, token_generation, is_refused);
+    a(format);
+    if (format > kMapFormatWithoutVersion) a(wire_version);
+    a(serial, lease_us, token_generation, is_refused);
     table.logged_fields(a);
     if (format > kMapFormatWithoutUsers) a(users);
     if (format > kMapFormatWithoutShared) a(settings, scripts);
@@ -43,6 +48,8 @@ struct StoredMap {
 [[nodiscard]] std::optional<uint64_t> cluster_of_map_file(std::string_view name, std::string_view node);
 
 [[nodiscard]] std::string map_file_bytes(const StoredMap& map);
+// Returns StoredMap::wire_version, also of a later format. It is 0 if the bytes are damaged.
+[[nodiscard]] WireVersion version_of_map_file(std::string_view bytes);
 // Fails if the bytes are damaged, or have a later format.
 [[nodiscard]] Result<StoredMap> parse_map_file(std::string_view bytes);
 

@@ -76,9 +76,8 @@ void MemberLinks::send_cut() {
 }
 
 void MemberLinks::send_cut(ConnId link) {
-  std::string* const out = view_.cut.number() == 0 ? nullptr : transport_.output(link);
-  if (out != nullptr)
-    protocol::append_frame(*out, protocol::FrameType::cut, protocol::CutNumber{view_.cut.number()}, {});
+  if (view_.cut.number() != 0)
+    protocol::send_frame(transport_, link, protocol::FrameType::cut, protocol::CutNumber{view_.cut.number()});
 }
 
 void MemberLinks::note_closed(Incarnation peer, ConnId link) {
@@ -219,11 +218,12 @@ void MemberLinks::send_messages() {
     std::string* const out = output_for(message);
     // Without a link the message is dropped. Its content is sent again when the link comes up.
     if (out == nullptr) continue;
-    protocol::append_frame(*out, message.type, [&](std::string& body) { body.append(message.payload); });
+    protocol::append_frame(*out, protocol::label(message.type, transport_),
+                           [&](std::string& body) { body.append(message.payload); });
     if (std::ranges::binary_search(in_other_zones_, message.to)) cross_zone_bytes_ += message.payload.size();
     const bool copies = message.type == protocol::FrameType::copy_part || message.type == protocol::FrameType::catch_up;
     if (copies && copies_[message.to].sent(message.payload.size(), view_.now.mono)) {
-      protocol::append_frame(*out, protocol::FrameType::ping, protocol::Ping{}, {});
+      protocol::append_frame(*out, protocol::label(protocol::FrameType::ping, transport_), protocol::Ping{}, {});
     }
   }
   // These come last, so that an offer follows the evictions of its turn.
@@ -231,7 +231,8 @@ void MemberLinks::send_messages() {
     const std::optional<ConnId> link = link_to(message.to);
     std::string* const out = link ? transport_.output(*link) : nullptr;
     if (out != nullptr)
-      protocol::append_frame(*out, message.type, [&](std::string& body) { body.append(message.payload); });
+      protocol::append_frame(*out, protocol::label(message.type, transport_),
+                             [&](std::string& body) { body.append(message.payload); });
   }
 }
 

@@ -22,8 +22,10 @@ namespace chainring::node {
 inline constexpr Micros kLockWaitTimeouts = 4;
 
 struct NodeView {
-  NodeView(Settings initial, Random& random, Incarnation chosen = 0)
-      : settings(std::move(initial)), identity(peer::own_identity(peer::PeerRole::node, settings, random, chosen)) {}
+  NodeView(Settings initial, Random& random, Incarnation chosen = 0, const ClusterVersion& of_cluster = kOwnVersion)
+      : settings(std::move(initial)),
+        identity(peer::own_identity(peer::PeerRole::node, settings, random, chosen)),
+        version(of_cluster) {}
 
   // Whether this node may serve its slots [lease-grant].
   [[nodiscard]] bool serving() const { return lease.valid(now.mono); }
@@ -46,9 +48,10 @@ struct NodeView {
 
   Settings settings;
   peer::PeerIdentity identity;
-  uint16_t port = 0;     // the port that was bound
-  uint64_t machine = 0;  // see protocol::Heartbeat
-  Now now;               // read once for each turn of the event loop
+  const ClusterVersion& version;  // the Transport owns it
+  uint16_t port = 0;              // the port that was bound
+  uint64_t machine = 0;           // see protocol::Heartbeat
+  Now now;                        // read once for each turn of the event loop
   uint64_t turn = 0;
   CutClock cut;
   std::optional<protocol::TableStatement> map_on_disk;  // as an earlier process has left it [map-on-disk]

@@ -24,7 +24,8 @@ class ReplyFrames {
   void send(ConnId link, protocol::FrameType type, const Message& message, std::string_view body = {}) {
     std::string* const out = transport_.output(link);
     if (out == nullptr) return;
-    if (body.size() <= kCopiedBytesMax) return protocol::append_frame(*out, type, message, body);
+    if (body.size() <= kCopiedBytesMax)
+      return protocol::append_frame(*out, protocol::label(type, transport_), message, body);
     links_[link].add(peer::PieceSender::kUnordered, type, encode(message), body);
   }
   // For a reply to a request in `slot`.

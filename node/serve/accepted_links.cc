@@ -119,6 +119,7 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
   for (protocol::Frame frame;; taken += frame.size) {
     state = protocol::parse_frame(input.substr(taken), frame);
     if (state != protocol::FrameState::ready) break;
+    if (!transport_.version().hear(frame.version, peer.who.vouches)) return false;
     peer.waits_for_turn = !peer.is_router() && member_bytes >= kMemberBytesPerTurn;
     const size_t unsent = peer.is_router() ? transport_.unsent(conn) : 0;
     if (peer.waits_for_turn || (peer.is_router() && !may_take(conn, peer, unsent))) break;
@@ -257,7 +258,7 @@ void AcceptedLinks::pass_on(ConnId conn, const Peer& peer, const protocol::Frame
     if (said.kind == Kind::monitored && too_much) continue;  // who watches misses some lines, and no client waits
     std::string* const out = transport_.output(link);
     if (out == nullptr) continue;
-    protocol::append_frame(*out, frame.type, said, tail);
+    protocol::append_frame(*out, protocol::label(frame.type, transport_), said, tail);
     ++passed.routers;
   }
   if (said.kind == Kind::call || said.kind == Kind::redirected) reply_frames_.send(conn, frame.type, passed);
@@ -279,8 +280,7 @@ void AcceptedLinks::tell_users(std::shared_ptr<const protocol::Users> users) {
 
 // The frame is not sent in pieces, which later frames could pass.
 void AcceptedLinks::send_users(ConnId conn) {
-  std::string* const out = users_ == nullptr ? nullptr : transport_.output(conn);
-  if (out != nullptr) protocol::append_frame(*out, FrameType::users, users_->list(), {});
+  if (users_ != nullptr) protocol::send_frame(transport_, conn, FrameType::users, users_->list());
 }
 
 void AcceptedLinks::confirm_alive() {

@@ -33,7 +33,7 @@ protocol::KeptScripts scripts_of_cluster(const NodeView& view, uint64_t cluster_
 // The map in the node's directory and the users in its memory may be of different clusters [users-recovered].
 protocol::TableStatement table_statement(const NodeView& view, const protocol::UserList& users) {
   protocol::TableStatement statement{
-      protocol::kWireVersion,         view.identity.id,     view.identity.incarnation, view.lease.length(),
+      view.version.current(),         view.identity.id,     view.identity.incarnation, view.lease.length(),
       view.lease.left(view.now.mono), view.table.message(), view.token_generation};
   const std::optional<protocol::TableStatement>& on_disk = view.map_on_disk;
   if (on_disk && view.table.version() == 0) statement = *on_disk;
@@ -75,7 +75,7 @@ void ClusterCommands::answer_ring_table(const session::ClientRequest& request) {
     peer::sign_statement(statement, peer::PeerSecrets(view_.settings), view_.now.wall);
   }
   std::string reply;
-  protocol::ReplyWriter(reply, request.resp).bulk(encode(statement));
+  protocol::ReplyWriter(reply, request.resp).bulk(protocol::encode_statement(statement));
   clients_.complete(request.ticket, reply);
 }
 

@@ -99,8 +99,8 @@ void LeaderRequests::on_reply(std::string_view payload) {
   dispatcher_.on_reply(*request, reply, body, view_.now.mono);
 }
 
-void LeaderRequests::on_script_ran(std::string_view payload) {
-  const auto ran = decode<protocol::ScriptRan>(payload);
+void LeaderRequests::on_script_ran(const protocol::Frame& frame) {
+  const auto ran = frame.read<protocol::ScriptRan>();
   const auto* const request = ran ? static_cast<session::Outstanding*>(lanes_.leader().find(ran->request)) : nullptr;
   if (request != nullptr) clients_.script_ran(request->to.ticket, *ran);
 }

@@ -313,7 +313,7 @@ void RouterRequests::request_took(Micros took) {
   if (out == nullptr) return nullptr;
   frame_begin_ = out->size();
   const protocol::Reply reply{requested.to.request, store_.chains().epoch(requested.slot), ReplyStatus::done};
-  protocol::begin_frame(*out, protocol::FrameType::reply, reply);
+  protocol::begin_frame(*out, protocol::label(protocol::FrameType::reply, transport_), reply);
   return out;
 }
 
@@ -343,14 +343,15 @@ void RouterRequests::release(Slot slot, const Destination& to, std::string_view 
 }
 
 [[gnu::noinline]] void RouterRequests::end_answers() {
-  if (!answers_.empty()) answers_.end(transport_.output(links_.link_from(answers_to_)));
+  if (!answers_.empty()) answers_.end(transport_.output(links_.link_from(answers_to_)), transport_.version().current());
 }
 
 void RouterRequests::answer_as_head(const WriteAnswer& answer, bool committed) {
   std::string* const out = transport_.output(links_.link_from(answer.sender));
   if (out == nullptr) return;  // the sender asks again by the number of the write
   const auto status = committed ? ReplyStatus::done : ReplyStatus::unsettled;
-  protocol::append_frame(*out, protocol::FrameType::write_reply, write_reply(view_.self, answer, status), answer.reply);
+  protocol::append_frame(*out, protocol::label(protocol::FrameType::write_reply, transport_),
+                         write_reply(view_.self, answer, status), answer.reply);
 }
 
 protocol::WriteReply RouterRequests::write_reply(MemberId head, const WriteAnswer& answer, ReplyStatus status) const {

@@ -75,6 +75,7 @@ Status Store::apply_table(const ring::Table& table, MemberId self, uint64_t leas
   if (!database_) {
     database_ = std::make_unique<engine::Database>(engine::DatabaseOptions{.hash_seed = table.message().hash_seed});
     database_->set_encoding_limits(encoding_limits_);
+    database_->follow(version_);
     database_->set_eviction(memory.eviction());
     provisional.emplace(*database_, blocking.waiters());
   }

@@ -26,7 +26,8 @@ namespace chainring::node {
 
 class Store final : private ChainObserver {
  public:
-  explicit Store(Random& random) : random_(random), chains_(*this) {}
+  explicit Store(Random& random, const ClusterVersion& version = kOwnVersion)
+      : random_(random), version_(version), chains_(*this) {}
 
   // See Membership::apply_table(). The first table has the seed of the database's hashes [slot-coverage].
   [[nodiscard]] Status apply_table(const ring::Table& table, MemberId self, uint64_t lease_number);
@@ -162,6 +163,7 @@ class Store final : private ChainObserver {
   bool expire_slot(Slot slot, Millis now);
 
   Random& random_;
+  const ClusterVersion& version_;
   std::unique_ptr<engine::Database> database_;
   engine::EncodingLimits encoding_limits_;
   KeyRules rules_;

@@ -32,7 +32,7 @@ void TransactionManager::send(ConnId link, FrameType type, std::string_view payl
   if (link == kNoConn) {
     to_self_.push_back({type, std::string(payload)});
   } else if (std::string* const out = transport_.output(link)) {
-    protocol::append_frame(*out, type, [&](std::string& body) { body.append(payload); });
+    protocol::append_frame(*out, protocol::label(type, transport_), [&](std::string& body) { body.append(payload); });
   }
 }
 

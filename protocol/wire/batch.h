@@ -53,9 +53,9 @@ class Batch {
   [[nodiscard]] size_t bytes() const { return size_; }
 
   // Appends the frame to a link's output, and begins the next batch. With nullptr, the items are dropped.
-  void end(std::string* out) {
+  void end(std::string* out, WireVersion version) {
     if (out != nullptr)
-      append_frame(*out, type_, [this](std::string& payload) { payload.append(room_.data(), size_); });
+      append_frame(*out, {type_, version}, [this](std::string& payload) { payload.append(room_.data(), size_); });
     size_ = 0;
     if (room_.size() > 4 * kFullBytes) room_ = std::vector<char>();
   }

@@ -11,13 +11,10 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/world/transport.h"
 #include "protocol/resp.h"
 
 namespace chainring::protocol {
-
-// Both ends of a link must have the same one. A change of the messages, or of the entries of the coordinators' log,
-// takes the next number; tests compare recorded bytes of both.
-inline constexpr uint32_t kWireVersion = 31;
 
 // Pinned: a number on the wire never changes its meaning.
 enum class FrameType : uint16_t {
@@ -100,7 +97,7 @@ enum class FrameType : uint16_t {
   statement = 82,         // the other way: TableStatement
 };
 
-// Header: payload length u32, type u16, zero u16; little-endian.
+// Header: payload length u32, type u16, wire version u16; little-endian.
 inline constexpr size_t kFrameHeaderBytes = 8;
 // The longest request fits with its header. So does its record: the request's ops and the answers that settle
 // retries. Code that fills frames with clients' data bounds that data: replies by kReplyBytesMax, records in
@@ -111,7 +108,33 @@ struct Frame {
   FrameType type{};
   std::string_view payload;  // into the input
   size_t size = 0;           // header and payload
+  WireVersion version = 0;
+
+  // Returns nullopt unless the payload is exactly one such message.
+  template <class Message>
+  [[nodiscard]] std::optional<Message> read() const {
+    return decode<Message>(payload, version);
+  }
+  // Decodes the message at the front of the payload, whose rest becomes `tail`. Returns false if it is malformed.
+  [[nodiscard]] bool split(auto& message, std::string_view& tail) const {
+    VersionedReader reader(payload, version);
+    reader(message);
+    tail = reader.rest();
+    return !reader.failed();
+  }
 };
+
+// What the header says about a payload.
+struct FrameLabel {
+  FrameType type{};
+  // Only the last frames of a crashing process have 0. They are prepared at its start, so their form never changes.
+  WireVersion version = 0;
+};
+
+// The label for a frame that leaves now [cluster-version].
+[[nodiscard]] inline FrameLabel label(FrameType type, const Transport& transport) {
+  return {type, transport.version().current()};
+}
 
 // A part of a large frame, whose next bytes follow (peer/pieces.h).
 struct Piece {
@@ -122,15 +145,14 @@ struct Piece {
 };
 
 enum class FrameState { need_more, ready, error };
-// Looks for one frame at the front of `input`. `error` (too long, or non-zero padding) means that the stream can no
-// longer be trusted: close the connection.
+// Looks for one frame at the front of `input`. After `error` the stream cannot be trusted, and the connection has to
+// be closed. The caller checks the version by ClusterVersion::hear().
 [[nodiscard, gnu::flatten]] inline FrameState parse_frame(std::string_view input, Frame& frame) {
   if (input.size() < kFrameHeaderBytes) return FrameState::need_more;
   ByteReader header(input.substr(0, kFrameHeaderBytes));
   uint32_t payload = 0;
-  uint16_t padding = 0;
-  header(payload, frame.type, padding);
-  if (payload > kFramePayloadMax || padding != 0) return FrameState::error;
+  header(payload, frame.type, frame.version);
+  if (payload > kFramePayloadMax) return FrameState::error;
   frame.size = kFrameHeaderBytes + payload;
   if (input.size() < frame.size) return FrameState::need_more;
   frame.payload = input.substr(kFrameHeaderBytes, payload);
@@ -156,25 +178,30 @@ inline void end_frame(std::string& out, size_t start) {
 }
 // Appends a frame whose payload is written by `write`, without copying it a second time.
 template <class Write>
-void append_frame(std::string& out, FrameType type, Write&& write) {
+void append_frame(std::string& out, FrameLabel label, Write&& write) {
   const size_t start = out.size();
   ByteWriter header(out);
-  header(uint64_t{static_cast<uint16_t>(type)} << 32);  // the length is filled in below
+  header(uint32_t{0}, label.type, label.version);  // the length is filled in below
   write(out);
   end_frame(out, start);
 }
 template <class Message>
-void append_frame(std::string& out, FrameType type, const Message& message, std::string_view tail) {
-  append_frame(out, type, [&](std::string& body) {
-    ByteWriter{body}(message);
+void append_frame(std::string& out, FrameLabel label, const Message& message, std::string_view tail) {
+  append_frame(out, label, [&](std::string& body) {
+    VersionedWriter{body, label.version}(message);
     body.append(tail);
   });
 }
 
+// Sends a message in the cluster version. On a dead connection it is lost.
+void send_frame(Transport& transport, ConnId conn, FrameType type, const auto& message, std::string_view tail = {}) {
+  if (std::string* const out = transport.output(conn)) append_frame(*out, label(type, transport), message, tail);
+}
+
 // Appends the header of a frame and a message in one step. end_frame() follows.
 template <class Message>
-void begin_frame(std::string& out, FrameType type, Message message) {
-  auto write = [&](const auto&... fields) { ByteWriter{out}(uint32_t{0}, type, uint16_t{0}, fields...); };
+void begin_frame(std::string& out, FrameLabel label, Message message) {
+  auto write = [&](const auto&... fields) { ByteWriter{out}(uint32_t{0}, label.type, label.version, fields...); };
   message.fields(write);  // REQUIRES: it names all its fields in one call
 }
 

@@ -267,6 +267,10 @@ struct TableStatement {
   }
 };
 
+// A statement also travels outside frames, as the reply to RING TABLE. It then has the form of its own `wire_version`.
+[[nodiscard]] std::string encode_statement(const TableStatement& statement);
+[[nodiscard]] std::optional<TableStatement> decode_statement(std::string_view bytes);
+
 struct NotLeader {
   std::string host;  // the leader's; empty when unknown
   uint16_t port = 0;

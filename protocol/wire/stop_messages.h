@@ -96,8 +96,7 @@ inline constexpr size_t kReportedCopiesMax = 64;
 // A start goes on without a disk that has not answered for so long, if other disks have the slots [stalled-disk].
 inline constexpr Micros kDiskStallsAfter = 5 * kMicrosPerSecond;
 
-// All slots are saved. The receiver exits as on SIGTERM, so that its service manager starts it again
-// [restart-in-order].
+// The receiver exits as on SIGTERM, so that its service manager starts it again [restart-in-order].
 struct RestartOrder {
   template <class A>
   void fields(A&) {}

@@ -19,9 +19,7 @@ constexpr std::string_view kTold = ":1\r\n";  // the answer of the router that h
 }  // namespace
 
 void OtherRouters::send(Lane* node, Kind kind, Incarnation to, uint64_t call, std::string_view tail) {
-  std::string* const out = node == nullptr ? nullptr : node->output();
-  const BetweenRouters header{kind, self_, to, call};
-  if (out != nullptr) protocol::append_frame(*out, protocol::FrameType::between_routers, header, tail);
+  if (node != nullptr) node->post(protocol::FrameType::between_routers, BetweenRouters{kind, self_, to, call}, tail);
 }
 
 // Another one each time: a frozen node that owes nothing does not count as silent.

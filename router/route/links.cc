@@ -99,15 +99,15 @@ Links::NodeLink& Links::add_node(const protocol::TableMember& member) {
   node->on_frame = [this, lane = &node->lane](const protocol::Frame& frame) {
     if (lane->crosses_zones) cross_zone_bytes_ += frame.size;
     if (frame.type == protocol::FrameType::piece) return lane->note_piece();
-    if (frame.type == protocol::FrameType::cut) return on_cut(frame.payload);
+    if (frame.type == protocol::FrameType::cut) return on_cut(frame);
     handler_.on_frame(*lane, frame);
   };
   return *node;
 }
 
 // A client may send its next write to any node as soon as it has the reply that follows this frame [one-cut].
-void Links::on_cut(std::string_view payload) {
-  const auto heard = decode<protocol::CutNumber>(payload);
+void Links::on_cut(const protocol::Frame& frame) {
+  const auto heard = frame.read<protocol::CutNumber>();
   if (!heard || heard->number <= cut_) return;
   cut_ = heard->number;
   for (const auto& [id, node] : nodes_) send_cut(node->lane);
@@ -115,8 +115,7 @@ void Links::on_cut(std::string_view payload) {
 
 // The frame may pass large requests that leave in pieces. That only moves these requests behind the node's mark.
 void Links::send_cut(Lane& lane) const {
-  std::string* const out = cut_ == 0 ? nullptr : lane.output();
-  if (out != nullptr) protocol::append_frame(*out, protocol::FrameType::cut, protocol::CutNumber{cut_}, {});
+  if (cut_ != 0) lane.post(protocol::FrameType::cut, protocol::CutNumber{cut_});
 }
 
 void Links::apply_table(const ring::Table& table, Micros now) {

@@ -123,7 +123,7 @@ class Links final : public session::Lanes {
   void index_chains(const ring::Table& table);
   void update_connection(NodeLink& node, Micros now);
   void choose_relay(NodeLink& node);
-  void on_cut(std::string_view payload);
+  void on_cut(const protocol::Frame& frame);
   void send_cut(Lane& lane) const;
   void update_leader_lane();
   void check_reachability(Micros now);

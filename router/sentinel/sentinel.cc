@@ -67,8 +67,8 @@ void Sentinel::remember_name(const std::string& name) {
   asked_names_.push_back(name);
 }
 
-void Sentinel::on_list(std::string_view payload) {
-  const auto list = decode<protocol::RouterList>(payload);
+void Sentinel::on_list(const protocol::Frame& frame) {
+  const auto list = frame.read<protocol::RouterList>();
   if (!list || list->routers.size() > protocol::kListedRoutersMax) {
     return log_.warning("the leader sent a malformed list of routers");
   }

@@ -27,7 +27,7 @@ class Sentinel {
 
   // `from` gets the reply, now or in a later tick(). REQUIRES: protocol::is_sentinel_query() for the command.
   void request(session::Clients& from, const session::ClientRequest& request);
-  void on_list(std::string_view payload);
+  void on_list(const protocol::Frame& frame);
   // The leader has answered the heartbeat that was sent at that time.
   void on_grant(Micros sent_at) { fresh_as_of_ = std::max(fresh_as_of_, sent_at); }
 

@@ -1,8 +1,8 @@
 #include "router/sentinel/sentinel_port.h"
 
 #include "base/text.h"
+#include "protocol/redis_version.h"
 #include "session/pubsub/subscriptions.h"
-#include "session/version.h"
 
 namespace chainring::router {
 namespace {
@@ -69,7 +69,7 @@ std::string SentinelPort::describe(const session::ClientRequest& request) const 
   const auto add = [&](std::string_view section, const std::string& lines) {
     if (asks_for_section(request.args.subspan(1), section)) append_text(text, text.empty() ? "" : "\r\n", lines);
   };
-  add("server", concat("# Server\r\nredis_version:", session::kRedisVersion, "\r\nredis_mode:sentinel\r\nrun_id:",
+  add("server", concat("# Server\r\nredis_version:", protocol::kRedisVersion, "\r\nredis_mode:sentinel\r\nrun_id:",
                        sentinel_id(sentinel_.choice().self()), "\r\ntcp_port:", port_, "\r\n"));
   add("clients", concat("# Clients\r\nconnected_clients:", clients_.count(), "\r\n"));
   add("sentinel", sentinel_info(clients_.address_of(request.ticket.client), sentinel_.view()));

@@ -9,11 +9,11 @@ namespace chainring::router {
 
 void Channels::on_frame(Lane& lane, const protocol::Frame& frame, Micros now) {
   if (frame.type == protocol::FrameType::listeners_known) {
-    if (const auto known = decode<protocol::ListenersKnown>(frame.payload)) {
+    if (const auto known = frame.read<protocol::ListenersKnown>()) {
       listener_links_.known(lane.conn(), known->version);
     }
   } else if (frame.type == protocol::FrameType::invalidated) {
-    auto invalidated = decode<protocol::Invalidated>(frame.payload);
+    auto invalidated = frame.read<protocol::Invalidated>();
     if (!invalidated) return;
     for (protocol::Invalidated::Key& changed : invalidated->keys) {
       // Blocking commands name their waiter. No id of a client here is that of a waiter.
@@ -21,13 +21,13 @@ void Channels::on_frame(Lane& lane, const protocol::Frame& frame, Micros now) {
     }
     clients_.tracking().invalidate(*invalidated);
   } else if (frame.type == protocol::FrameType::script_ran) {
-    const auto ran = decode<protocol::ScriptRan>(frame.payload);
+    const auto ran = frame.read<protocol::ScriptRan>();
     if (!ran) return;
     // When the reply has overtaken it, there are only commands to show.
     const InFlight* const item = lane.find(ran->request);
     const bool waits = item != nullptr && item->kind == InFlight::Kind::request;
     clients_.script_ran(waits ? static_cast<const Outstanding*>(item)->to.ticket : session::Ticket(), *ran);
-  } else if (const auto published = decode<protocol::Published>(frame.payload)) {
+  } else if (const auto published = frame.read<protocol::Published>()) {
     if (published->leased && published->sender == self_) take_lease(*published, now);
     clients_.subscriptions().deliver(*published);
   }

@@ -2,8 +2,8 @@
 
 #include "protocol/command/command_docs.h"
 #include "protocol/command/sentinel.h"
+#include "protocol/redis_version.h"
 #include "session/commands/commands.h"
-#include "session/version.h"
 
 namespace chainring::session {
 namespace {
@@ -81,7 +81,7 @@ void describe_server(CommandContext& call) {
   reply.bulk("server");
   reply.bulk("redis");
   reply.bulk("version");
-  reply.bulk(kRedisVersion);
+  reply.bulk(protocol::kRedisVersion);
   reply.bulk("proto");
   reply.integer(static_cast<int64_t>(call.client.options.resp));
   reply.bulk("id");

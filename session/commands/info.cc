@@ -2,9 +2,10 @@
 #include <algorithm>
 #include <cstdio>
 
+#include "base/release.h"
 #include "base/settings/percentiles.h"
+#include "protocol/redis_version.h"
 #include "session/commands/commands.h"
-#include "session/version.h"
 
 namespace chainring::session {
 namespace {
@@ -51,7 +52,7 @@ void server(Clients& clients, InfoWriter& out) {
   const RoleFacts& facts = clients.facts();
   const Now now = clients.env().now;
   const int64_t uptime = std::max<Micros>(now.mono - clients.statistics().started_at(), 0) / kMicrosPerSecond;
-  out.field("redis_version", kRedisVersion);
+  out.field("redis_version", protocol::kRedisVersion);
   out.field("redis_mode", clients.env().role.speaks_cluster ? "cluster" : "standalone");
   out.field("os", facts.os);
   out.field("arch_bits", 64);

@@ -1,14 +1,15 @@
 // COMMAND, CONFIG, INFO, TIME, ROLE, WAIT, LOLWUT, MEMORY DOCTOR and every HELP.
 #include <algorithm>
 
+#include "base/release.h"
 #include "peer/secret.h"
 #include "protocol/command/backup.h"
 #include "protocol/command/blocking.h"
 #include "protocol/command/command_docs.h"
 #include "protocol/error_kind.h"
 #include "protocol/glob.h"
+#include "protocol/redis_version.h"
 #include "session/commands/commands.h"
-#include "session/version.h"
 
 namespace chainring::session {
 namespace {
@@ -199,7 +200,8 @@ void lolwut(CommandContext& call) {
       "    o       o     a chain of three,\n"
       "     \\     /      closed to a ring\n"
       "      o---o\n\n";
-  call.reply.verbatim(concat(kPicture, "Redis ver. ", kRedisVersion, ", Chainring ver. ", kChainringVersion, '\n'));
+  call.reply.verbatim(
+      concat(kPicture, "Redis ver. ", protocol::kRedisVersion, ", Chainring ver. ", kChainringVersion, '\n'));
 }
 
 // Routers have their Backend answer instead.

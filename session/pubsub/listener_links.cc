@@ -8,9 +8,7 @@
 namespace chainring::session {
 
 void ListenerLinks::tell(ConnId link, const protocol::Listeners& told) {
-  if (std::string* out = transport_.output(link)) {
-    protocol::append_frame(*out, protocol::FrameType::listeners, told, {});
-  }
+  protocol::send_frame(transport_, link, protocol::FrameType::listeners, told);
 }
 
 void ListenerLinks::change(const protocol::Listeners& changes, Micros now, Micros known_here) {

@@ -97,7 +97,7 @@ std::string describe_request(const protocol::CrashReport& report) {
 
 CrashFrame::CrashFrame(uint64_t id, std::string_view process) {
   std::string start;
-  protocol::append_frame(start, protocol::FrameType::crashed,
+  protocol::append_frame(start, {protocol::FrameType::crashed},
                          [&](std::string& body) { ByteWriter{body}(id, process.substr(0, kProcessNameBytesMax)); });
   command_at_ = start.copy(frame_.data(), frame_.size());
 }

@@ -21,7 +21,7 @@ std::vector<InFlight*> Lane::close() {
   window_.clear();
   conn_ = kNoConn;
   backlog_ = 0;
-  batch_.end(nullptr);
+  batch_.end(nullptr, 0);
   pieces_ = {};
   unanswered_ = 0;
   return items;
@@ -42,7 +42,7 @@ void Lane::send_in_batch(InFlight& item, protocol::Request& header, std::string_
 
 [[gnu::noinline]] void Lane::end_batch() {
   sent_bytes_ += batch_.bytes();
-  if (has_batch()) batch_.end(transport_.output(conn_));
+  if (has_batch()) batch_.end(transport_.output(conn_), transport_.version().current());
 }
 
 std::span<InFlight* const> Lane::next_answered(uint64_t id) {

@@ -83,10 +83,10 @@ class Lane : public boost::intrusive::list_base_hook<boost::intrusive::link_mode
   // A piece of a reply has come: the other end is not silent.
   void note_piece() { active_since_check_ = true; }
 
-  // Where to append a frame that has no reply; nullptr when the connection is dead.
-  [[nodiscard]] std::string* output() {
+  // Sends a frame that has no reply, and may pass frames in pieces. It is lost if the connection is dead.
+  void post(protocol::FrameType type, const auto& message, std::string_view tail = {}) {
     end_batch();
-    return open() ? transport_.output(conn_) : nullptr;
+    if (open()) protocol::send_frame(transport_, conn_, type, message, tail);
   }
 
   // The item to which the reply with this id belongs. It is not in flight any more. nullptr when the id was forgotten
@@ -143,7 +143,7 @@ class Lane : public boost::intrusive::list_base_hook<boost::intrusive::link_mode
     std::string* const out = transport_.output(conn_);
     if (out == nullptr) return;  // the connection is dead already; close() follows and returns what is in flight
     const size_t before = out->size();
-    protocol::append_frame(*out, type, message, tail);
+    protocol::append_frame(*out, protocol::label(type, transport_), message, tail);
     backlog_ += out->size() - before;
     if (is_congested()) backlog_ = transport_.unsent(conn_);
   }

@@ -9,11 +9,6 @@ namespace chainring::session {
 
 using protocol::FrameType;
 
-template <class Message>
-void LockWaits::send(FrameType type, const Message& message, std::string_view tail) {
-  if (std::string* const out = leader_.output()) protocol::append_frame(*out, type, message, tail);
-}
-
 Micros LockWaits::request_timeout() const {
   return clients_.env().settings.number(Setting::request_timeout_ms) * kMicrosPerMilli;
 }
@@ -38,7 +33,7 @@ void LockWaits::set_give_up(Waits::iterator at, Micros time) {
 void LockWaits::stop(ClientId client) {
   if (by_client_.empty() || !by_client_.contains(client)) return;
   const auto at = waits_.find(by_client_.at(client));
-  if (!unsent_.contains(at->first)) send(FrameType::lock_leave, protocol::LockLeave{at->first});
+  if (!unsent_.contains(at->first)) leader_.post(FrameType::lock_leave, protocol::LockLeave{at->first});
   if (!clients_.has(client)) return finish(at, {});
   at->second.leaves = true;
   set_give_up(at, std::min(at->second.gives_up_at, clients_.env().now.mono + request_timeout()));
@@ -59,7 +54,8 @@ void LockWaits::on_reply(std::string_view payload, Micros now) {
   if (!protocol::split_payload(payload, reply, body)) return;
   const auto at = waits_.find(reply.id);
   if (at == waits_.end()) {
-    if (const auto grant = decode<protocol::LockGiveBack>(reply.give_back)) send(FrameType::lock_give_back, *grant);
+    if (const auto grant = decode<protocol::LockGiveBack>(reply.give_back))
+      leader_.post(FrameType::lock_give_back, *grant);
   } else if (reply.status == protocol::ReplyStatus::done) {
     finish(at, body);
   } else {
@@ -72,11 +68,11 @@ void LockWaits::on_reply(std::string_view payload, Micros now) {
 void LockWaits::ask(uint64_t id, Wait& wait, Micros now) {
   const ClientId client = wait.ticket.client;
   const std::string address = clients_.address_of(client);
-  send(FrameType::lock_wait,
-       protocol::LockWait{id, term_, client, address, wait.db, wait.resp, now - wait.came_at,
-                          clients_.users().list().revision},
-       wait.bytes);
-  if (wait.leaves) send(FrameType::lock_leave, protocol::LockLeave{id});
+  leader_.post(FrameType::lock_wait,
+               protocol::LockWait{id, term_, client, address, wait.db, wait.resp, now - wait.came_at,
+                                  clients_.users().list().revision},
+               wait.bytes);
+  if (wait.leaves) leader_.post(FrameType::lock_leave, protocol::LockLeave{id});
   wait.was_sent = true;
 }
 
@@ -99,7 +95,7 @@ void LockWaits::tick(Micros now) {
   if (waits_.empty()) return;
   while (!by_give_up_.empty() && by_give_up_.begin()->first <= now) {
     const auto at = waits_.find(by_give_up_.begin()->second);
-    if (!unsent_.contains(at->first)) send(FrameType::lock_leave, protocol::LockLeave{at->first});
+    if (!unsent_.contains(at->first)) leader_.post(FrameType::lock_leave, protocol::LockLeave{at->first});
     finish(at, protocol::error_reply(at->second.was_sent ? protocol::errors::kOutcomeUnknown
                                                          : protocol::errors::kClusterDown));
   }

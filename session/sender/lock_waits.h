@@ -55,8 +55,6 @@ class LockWaits {
   void ask(uint64_t id, Wait& wait, Micros now);
   void set_give_up(Waits::iterator at, Micros time);
   void finish(Waits::iterator at, std::string_view reply);
-  template <class Message>
-  void send(protocol::FrameType type, const Message& message, std::string_view tail = {});
   [[nodiscard]] Micros request_timeout() const;
 
   Lane& leader_;

@@ -150,7 +150,7 @@ std::vector<protocol::TableStatement> node_statements(const ClusterPlan& plan, c
     for (int i = 0; i < process.workers; ++i, ++worker.port) {
       const Result<client::RedisReply> answer = ask_once(worker, {"RING", "TABLE"});
       if (!answer) continue;
-      auto statement = decode<protocol::TableStatement>(answer->text);
+      auto statement = protocol::decode_statement(answer->text);
       if (statement && !statement->is_from_disk) statements.push_back(*std::move(statement));
     }
   }

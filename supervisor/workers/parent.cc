@@ -4,6 +4,7 @@
 #include <csignal>
 
 #include "base/quantity.h"
+#include "base/release.h"
 #include "base/text.h"
 #include "io/directory_lock.h"
 #include "io/logger.h"
@@ -16,7 +17,6 @@
 #include "server/host/redis_leftovers.h"
 #include "server/host/service_manager.h"
 #include "server/parent/parent_link.h"
-#include "session/version.h"
 #include "supervisor/signals.h"
 #include "supervisor/workers/takeover.h"
 #include "supervisor/workers/worker_pool.h"
@@ -150,8 +150,8 @@ int run_workers(const server::RoleCommand& command, const std::vector<std::strin
   const auto logger = server::open_process_log(settings);
   if (!logger) return parent_failed(settings, logger.status(), nullptr);
   io::Logger& log = **logger;
-  log.info(concat("chainring ", session::kChainringVersion, ": ", server::role_name(settings.role()), ' ', name,
-                  " with ", quantity_text(plan->size(), "worker")));
+  log.info(concat("chainring ", kChainringVersion, ": ", server::role_name(settings.role()), ' ', name, " with ",
+                  quantity_text(plan->size(), "worker")));
   for (const std::string& warning : server::mistyped_variable_warnings()) log.warning(warning);
   for (const std::string& warning : server::redis_leftover_warnings(settings)) log.warning(warning);
   if (const std::string warning = server::keep_own_log_on(settings, command.given); !warning.empty())

@@ -4,6 +4,7 @@
 
 #include <fstream>
 
+#include "base/release.h"
 #include "base/text.h"
 #include "cli/commands/ask.h"
 #include "cli/commands/recover.h"
@@ -16,7 +17,6 @@
 #include "cli/lock/run.h"
 #include "protocol/wire/frame.h"
 #include "server/role_command.h"
-#include "session/version.h"
 #include "supervisor/up/up.h"
 #include "tests/cli/program.h"
 #include "transfer/export.h"
@@ -147,7 +147,7 @@ TEST_CASE("parse_command_line: lock pattern changes the rules that are lock patt
 TEST_CASE("parse_command_line: help and version are texts, for every command") {
   CHECK(contains(parsed<console::ShowText>({"--help"}).text, "coordinator"));
   CHECK(parsed<console::ShowText>({"--version"}).text ==
-        concat("chainring ", session::kChainringVersion, "\nwire version ", protocol::kWireVersion, "\n"));
+        concat("chainring ", kChainringVersion, "\nwire version ", kWireVersion, "\n"));
   for (const char* command : {"up", "node", "router", "coordinator", "status", "reshard", "serve-empty", "serve-older",
                               "restart", "recover"}) {
     CHECK(contains(parsed<console::ShowText>({command, "--help"}).text, "Usage: "));

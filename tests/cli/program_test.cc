@@ -10,10 +10,10 @@
 #include <optional>
 #include <utility>
 
+#include "base/release.h"
 #include "base/settings/settings.h"
 #include "io/net/socket.h"
 #include "server/host/system.h"
-#include "session/version.h"
 
 namespace chainring::cli {
 namespace {
@@ -151,7 +151,7 @@ TEST_CASE("chainring node: its log begins with what runs, says that it serves, a
   Program node(arguments);
   REQUIRE(eventually([&] { return contains(text(log), "info n1: serving\n"); }));
   const std::string first = text(log).substr(0, text(log).find('\n'));
-  CHECK(contains(first, " info n1: chainring " + std::string(session::kChainringVersion) +
+  CHECK(contains(first, " info n1: chainring " + std::string(kChainringVersion) +
                             ": node n1 at 127.0.0.1, at a port that the system chooses"));
   std::filesystem::rename(log, log + ".old");
   node.signal(SIGHUP);

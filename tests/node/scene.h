@@ -146,7 +146,7 @@ class Scene {
   template <class Message>
   void send(ConnId conn, protocol::FrameType type, const Message& message, std::string_view tail = {}) {
     std::string bytes;
-    protocol::append_frame(bytes, type, message, tail);
+    protocol::append_frame(bytes, {type, kWireVersion}, message, tail);
     net.receive(conn, bytes);
     turn();
   }

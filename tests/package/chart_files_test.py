@@ -32,7 +32,7 @@ class ChartFiles(unittest.TestCase):
         self.assertEqual(used - known, set())
 
     def test_the_versions_are_those_of_the_program(self):
-        release = found(r'kChainringVersion = "(.*)"', "session/version.h")
+        release = found(r'kChainringVersion = "(.*)"', "base/release.h")
         self.assertEqual(found(r"^version: (.*)", CHART / "Chart.yaml"), release)
         self.assertEqual(found(r'^appVersion: "(.*)"', CHART / "Chart.yaml"), release)
         self.assertEqual(found(r'chainring/wire-version: "(.*)"', CHART / "Chart.yaml"),

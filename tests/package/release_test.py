@@ -14,7 +14,7 @@ import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(os.environ["CHAINRING_BUILD"])
-VERSION = re.search(r'kChainringVersion = "(.*)"', (ROOT / "session/version.h").read_text()).group(1)
+VERSION = re.search(r'kChainringVersion = "(.*)"', (ROOT / "base/release.h").read_text()).group(1)
 ARCHIVE = f"chainring-{VERSION}-linux-{platform.machine()}"
 CHART = f"chainring-{VERSION}.tgz"
 

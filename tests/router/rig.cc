@@ -258,7 +258,7 @@ void Rig::take_frames(Peer& peer) {
 template <class Message>
 void Rig::send_frame(ConnId conn, protocol::FrameType type, const Message& message, std::string_view tail) {
   std::string bytes;
-  protocol::append_frame(bytes, type, message, tail);
+  protocol::append_frame(bytes, {type, kWireVersion}, message, tail);
   transport.receive(conn, bytes);
 }
 

@@ -46,6 +46,9 @@ COMMAND(ring_remove, "ring|remove", "node", 3, kAdmin | kNoScript | kWrite | kRi
 COMMAND(ring_reshard, "ring|reshard", "", 2, kAdmin | kNoScript | kRingCommand, Routing::coordinator,
   .group = Group::ring, .since = "0.1.0", .complexity = "O(N) where N is the number of slots",
   .summary = "Returns the progress of the current resharding.")
+COMMAND(ring_restart, "ring|restart", "incarnation", 3, kAdmin | kNoScript | kRingCommand, Routing::coordinator,
+  .group = Group::ring, .since = "0.3.0", .complexity = "O(N) where N is the number of members",
+  .summary = "Has one process drain and exit, so that its service manager starts it again.")
 COMMAND(ring_resume, "ring|resume", "", 2, kAdmin | kNoScript | kWrite | kRingCommand, Routing::coordinator,
   .group = Group::ring, .since = "0.1.0", .complexity = "O(1)", .summary = "Resumes resharding after RING PAUSE.")
 COMMAND(ring_rules, "ring|rules", "<LIST | ADD pattern | REMOVE pattern>", -3, kAdmin | kNoScript | kRingCommand,
@@ -71,6 +74,9 @@ COMMAND(ring_table, "ring|table", "", 2, kAdmin | kNoScript | kRingCommand, Rout
 COMMAND(ring_tokens, "ring|tokens", "[ABOVE token]", -2, kAdmin | kNoScript | kRingCommand, Routing::coordinator,
   .group = Group::ring, .since = "0.2.0", .complexity = "O(1)",
   .summary = "Returns an upper bound of the fencing tokens, or makes all later tokens greater than a number.")
+COMMAND(ring_upgrade, "ring|upgrade", "FINISH", 3, kAdmin | kNoScript | kRingCommand, Routing::coordinator,
+  .group = Group::ring, .since = "0.3.0", .complexity = "O(N) where N is the number of members",
+  .summary = "Raises the cluster's wire version once all processes run the new release. It cannot be undone.")
 COMMAND(ring_weight, "ring|weight", "node weight", 4, kAdmin | kNoScript | kWrite | kRingCommand, Routing::coordinator,
   .group = Group::ring, .since = "0.1.0", .complexity = "O(N) where N is the number of slots",
   .summary = "Sets the weight of a node, which decides its share of the slots.")

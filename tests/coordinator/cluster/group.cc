@@ -93,7 +93,7 @@ void FakeNode::state_stops() {
 void FakeNode::on_frame(const protocol::Frame& frame) {
   heard_at_ = now_.mono;
   if (frame.type == protocol::FrameType::table && !mute) {
-    const auto message = ring::decode_table(frame.payload, table_.message());
+    const auto message = ring::decode_table(frame.payload, frame.version, table_.message());
     if (!message || message->version <= table_.version()) return;
     table_ = *ring::Table::from_message(*message);
     link_.set_generation(message->generation);
@@ -104,23 +104,23 @@ void FakeNode::on_frame(const protocol::Frame& frame) {
     }
     heartbeat();  // says at once what it applies
   } else if (frame.type == protocol::FrameType::shared) {
-    const auto said = decode<protocol::Shared>(frame.payload);
+    const auto said = frame.read<protocol::Shared>();
     if (!said) return;
     if (said->revision != shared_.revision) heartbeat_at_ = now_.mono;
     shared_ = *said;
   } else if (frame.type == protocol::FrameType::name_taken) {
-    const auto taken = decode<protocol::NameTaken>(frame.payload);
+    const auto taken = frame.read<protocol::NameTaken>();
     if (taken) name_holder_ = {taken->host, taken->port};
   } else if (frame.type == protocol::FrameType::grant) {
-    const auto grant = decode<protocol::Grant>(frame.payload);
+    const auto grant = frame.read<protocol::Grant>();
     if (!grant || grant->member != self_) return;
     lease_until_ = std::max(lease_until_, grant->sent_at + grant->lease_us);
     time_base_ = grant->wall_ms - now_.mono / kMicrosPerMilli;
     ++grants_;
   } else if (frame.type == protocol::FrameType::cut) {
-    cuts.push_back(decode<protocol::CutNumber>(frame.payload).value_or(protocol::CutNumber()).number);
+    cuts.push_back(frame.read<protocol::CutNumber>().value_or(protocol::CutNumber()).number);
   } else if (frame.type == protocol::FrameType::level) {
-    const auto level = decode<protocol::Level>(frame.payload);
+    const auto level = frame.read<protocol::Level>();
     if (!level) return;
     for (const protocol::LevelItem& item : level->items) {
       levels_.push_back(item);
@@ -223,18 +223,18 @@ void FakeRouter::on_frame(const protocol::Frame& frame) {
   if (frame.type == FrameType::shared || frame.type == FrameType::exited || frame.type == FrameType::table)
     heard.push_back(frame.type);
   if (frame.type == protocol::FrameType::table) {
-    if (const auto table = ring::decode_table(frame.payload, table_)) table_ = *table;
+    if (const auto table = ring::decode_table(frame.payload, frame.version, table_)) table_ = *table;
     link_.set_generation(table_.generation);
     link_.follow(table_.coordinators, now_.mono);
     return;
   }
   if (frame.type == protocol::FrameType::name_taken) {
-    const auto taken = decode<protocol::NameTaken>(frame.payload);
+    const auto taken = frame.read<protocol::NameTaken>();
     if (taken) name_holder_ = {taken->host, taken->port};
     return;
   }
   if (frame.type == protocol::FrameType::shared) {
-    const auto said = decode<protocol::Shared>(frame.payload);
+    const auto said = frame.read<protocol::Shared>();
     if (said && std::exchange(shared_revision_, said->revision) != said->revision) subscribe_at_ = now_.mono;
     return;
   }

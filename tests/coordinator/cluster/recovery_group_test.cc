@@ -43,7 +43,7 @@ struct Recovering : Group {
   std::string statement_of(const std::string& name, Micros lease_left = 0) {
     const FakeNode& node = running(name);
     const protocol::TableMember* listed = node.table().member(node.self());
-    return with_proof({protocol::kWireVersion, name, listed->incarnation, 450'000, lease_left, node.table().message()});
+    return with_proof({kWireVersion, name, listed->incarnation, 450'000, lease_left, node.table().message()});
   }
   std::string with_proof(protocol::TableStatement statement) {
     peer::sign_statement(statement, peer::PeerSecrets("secret"), world.local_now(host(0)).wall);

@@ -27,7 +27,7 @@ struct Lost : RingFixture {
   // What node `n<id>` says by the table of now.
   [[nodiscard]] TableStatement of(MemberId id) const {
     const protocol::TableMember& listed = ring.member(id)->listed;
-    return {protocol::kWireVersion, listed.name, listed.incarnation, kLease, 0, ring.table()};
+    return {kWireVersion, listed.name, listed.incarnation, kLease, 0, ring.table()};
   }
 };
 

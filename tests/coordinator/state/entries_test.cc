@@ -138,7 +138,7 @@ std::string sample(EntryType type) {
 }  // namespace
 
 TEST_CASE("entries: golden bytes, others need another kWireVersion, and another type than what disks may hold") {
-  std::string text = concat("kWireVersion ", protocol::kWireVersion, "\n");
+  std::string text = concat("kWireVersion ", kWireVersion, "\n");
   for (int type = 0; type < 256; ++type) {
     const std::string entry = sample(static_cast<EntryType>(type));
     if (!entry.empty()) append_text(text, type, " ", protocol::testing::hex(entry), "\n");

@@ -39,7 +39,7 @@ TEST_CASE("status_report: the documented object, word for word") {
   StatusFixture f;
   const std::string expected = concat(
       R"({"cluster_id":"c1","generation":1,"version":7,"leader":"c1","term":4,"copies":3,"wire_version":)",
-      protocol::kWireVersion,
+      kWireVersion,
       R"(,)"
       R"("coordinators":[{"name":"c1","host":"127.0.0.1","port":7301,"state":"leader","applied":12,"last_heard_ms":0,)"
       R"("voter":true},)"

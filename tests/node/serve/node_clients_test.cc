@@ -91,7 +91,7 @@ TEST_CASE("Node clients: nothing of a client overtakes its request that waits", 
   scene.turn();
   scene.relink();
   std::string grant;
-  protocol::append_frame(grant, protocol::FrameType::grant,
+  protocol::append_frame(grant, {protocol::FrameType::grant, kWireVersion},
                          protocol::Grant{kSelf, scene.now.mono, kSecond, scene.now.wall, 1}, {});
   scene.net.receive(scene.coordinator, grant);
   scene.net.receive(client, "SET a 2\r\n");  // in one turn with the lease, before what waits is looked at
@@ -150,7 +150,7 @@ TEST_CASE("Node clients: a lease that comes in the turn of the request finds it"
   scene.turn();
   scene.now.mono += 101 * kSecond;
   std::string grant;
-  protocol::append_frame(grant, protocol::FrameType::grant,
+  protocol::append_frame(grant, {protocol::FrameType::grant, kWireVersion},
                          protocol::Grant{kSelf, scene.now.mono, kSecond, scene.now.wall, 1}, {});
   scene.net.receive(client, "SET a 1\r\n");
   scene.net.receive(scene.coordinator, grant);

@@ -14,7 +14,7 @@ namespace {
 
 std::string frame_of(FrameType type, std::string_view payload) {
   std::string out;
-  append_frame(out, type, [&](std::string& body) { body.append(payload); });
+  append_frame(out, {type, kWireVersion}, [&](std::string& body) { body.append(payload); });
   return out;
 }
 
@@ -23,7 +23,7 @@ std::string frame_of(FrameType type, std::string_view payload) {
 TEST_CASE("append_frame: length, type, padding, payload") {
   CHECK(frame_of(FrameType::ack, "abc") == std::string("\3\0\0\0\37\0\0\0abc", 11));
   std::string out = "before";
-  append_frame(out, FrameType::gap, Gap{}, "tail");
+  append_frame(out, {FrameType::gap, kWireVersion}, Gap{}, "tail");
   Frame frame;
   REQUIRE(parse_frame(std::string_view(out).substr(6), frame) == FrameState::ready);
   CHECK(frame.type == FrameType::gap);

@@ -105,7 +105,7 @@ inline std::vector<std::string> golden_frames() {
     Numbering numbers;
     message.fields(numbers);
     std::string frame;
-    append_frame(frame, type, message, "");
+    append_frame(frame, {type, kWireVersion}, message, "");
     lines.push_back(concat(name, " ", hex(frame)));
   });
   return lines;

@@ -30,7 +30,7 @@ struct Exporting {
   ConnId sync_as_user(std::string_view rules, std::string_view options) {
     rig.tell(kNoMember, session::user_list(1, {concat("backup on >pw +replconf +sync %R~* ", rules)}));
     std::string valid;
-    protocol::append_frame(valid, protocol::FrameType::users_valid,
+    protocol::append_frame(valid, {protocol::FrameType::users_valid, kWireVersion},
                            protocol::UsersValid{rig.now(), 60 * kMicrosPerSecond}, {});
     rig.transport.receive(rig.link(kNoMember), valid);
     rig.share({.revision = revision = 2});

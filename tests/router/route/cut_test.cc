@@ -8,7 +8,7 @@ namespace {
 
 void send_cut_number(test::Rig& rig, MemberId from, protocol::Cut number) {
   std::string frame;
-  protocol::append_frame(frame, protocol::FrameType::cut, protocol::CutNumber{number}, {});
+  protocol::append_frame(frame, {protocol::FrameType::cut, kWireVersion}, protocol::CutNumber{number}, {});
   rig.send(rig.link(from), frame);
 }
 

@@ -35,7 +35,7 @@ TEST_CASE("Router: a broken link forgets the pieces of both directions") {
   const std::string large(2 * kCopiedBytesMax, 'x');
   const auto receive_piece = [&](size_t size, std::string_view bytes) {
     std::string frame;
-    protocol::append_frame(frame, protocol::FrameType::piece,
+    protocol::append_frame(frame, {protocol::FrameType::piece, kWireVersion},
                            protocol::Piece{0, protocol::FrameType::reply, static_cast<uint32_t>(size)}, bytes);
     rig.send(rig.link(1), frame);
   };

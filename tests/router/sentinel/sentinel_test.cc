@@ -30,7 +30,7 @@ struct SentinelScene {
 
   void from_leader(protocol::FrameType type, const auto& message) {
     std::string bytes;
-    protocol::append_frame(bytes, type, message, {});
+    protocol::append_frame(bytes, {type, kWireVersion}, message, {});
     rig.send(rig.leader(), bytes);
   }
   void list(State own, State other) {

@@ -221,8 +221,8 @@ TEST_CASE("Clients: a peer is asked to prove itself, and the role gets all that 
   Rig rig;
   rig.set(Setting::maxclients, "1");
   const ConnId conn = rig.connect();
-  const std::string challenge = rig.ask(conn, concat("PEER ", protocol::kWireVersion, " ab router r1 cd 77 node -"));
-  REQUIRE(challenge.starts_with(concat("+PEER ", protocol::kWireVersion, " ")));
+  const std::string challenge = rig.ask(conn, concat("PEER ", kWireVersion, " ab router r1 cd 77 node -"));
+  REQUIRE(challenge.starts_with(concat("+PEER ", kWireVersion, " ")));
   CHECK(rig.peers.empty());
   CHECK(rig.ask(rig.connect(), "PING") == kPongReply);  // the peer takes no client's place
   rig.transport.receive(conn, request("PEER proof another") + "frames");
@@ -231,11 +231,11 @@ TEST_CASE("Clients: a peer is asked to prove itself, and the role gets all that 
   const auto args = rig.clients.peer_args();
   const std::string nonce = challenge.substr(9, challenge.size() - 11);
   CHECK(std::vector<std::string>(args.begin(), args.end()) ==
-        std::vector<std::string>{"PEER", concat(protocol::kWireVersion), "ab", "router", "r1", "cd", "77", "node", "-",
-                                 nonce, "proof", "another"});
+        std::vector<std::string>{"PEER", concat(kWireVersion), "ab", "router", "r1", "cd", "77", "node", "-", nonce,
+                                 "proof", "another"});
   CHECK(rig.transport.input(conn) == "frames");
   const ConnId other = rig.connect();
-  const std::string again = rig.ask(other, concat("PEER ", protocol::kWireVersion, " ab router r1 cd 77 node -"));
+  const std::string again = rig.ask(other, concat("PEER ", kWireVersion, " ab router r1 cd 77 node -"));
   CHECK(again != challenge);
   rig.pass(2 * kMicrosPerSecond);
   CHECK_FALSE(rig.open(other));  // it does not answer

@@ -75,9 +75,11 @@ struct Group {
     if (!link.up()) return;
     std::string frame;
     if (at == leader) {
-      protocol::append_frame(frame, FrameType::grant, protocol::Grant{.lease_us = lease, .generation = generation}, {});
+      protocol::append_frame(frame, {FrameType::grant, kWireVersion},
+                             protocol::Grant{.lease_us = lease, .generation = generation}, {});
     } else {
-      protocol::append_frame(frame, FrameType::not_leader, protocol::NotLeader{named.host, named.port, heard}, {});
+      protocol::append_frame(frame, {FrameType::not_leader, kWireVersion},
+                             protocol::NotLeader{named.host, named.port, heard}, {});
     }
     transport.receive(conn, frame);
   }

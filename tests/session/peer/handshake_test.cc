@@ -17,7 +17,7 @@ namespace {
 
 using Words = std::vector<std::string>;
 
-const std::string kVersion = concat(protocol::kWireVersion);
+const std::string kVersion = concat(kWireVersion);
 constexpr std::string_view kWrongSecret =
     "ERR peer refused: wrong peer secret; peer-secret must be the same everywhere";
 
@@ -154,11 +154,11 @@ TEST_CASE("Handshake: a listener that does not know the secret is left") {
   SeededRandom random(5);
   peer::DialHandshake dialling;
   const Words words = words_of(dialling.begin(dialler, {peer::PeerRole::coordinator, "x"}, nullptr, random));
-  const Result<std::string> proof = dialling.on_line(concat("+PEER ", protocol::kWireVersion, " 5eed"), dialler);
+  const Result<std::string> proof = dialling.on_line(concat("+PEER ", kWireVersion, " 5eed"), dialler);
   REQUIRE(proof.ok());
   // It sends back the proof that it was given.
-  const Result<std::string> end = dialling.on_line(
-      concat("+PEER ", protocol::kWireVersion, " c1 coordinator x 33 ", words_of(*proof).at(1)), dialler);
+  const Result<std::string> end =
+      dialling.on_line(concat("+PEER ", kWireVersion, " c1 coordinator x 33 ", words_of(*proof).at(1)), dialler);
   CHECK(end.status().message() == "refused: it has not proved that it knows the peer secret");
   CHECK_FALSE(dialling.done());
 }

@@ -40,7 +40,7 @@ TEST_CASE("PeerLink: shakes hands and carries frames both ways") {
   rig.turn();
   CHECK_FALSE(rig.link.up());
   std::string rest = reply.substr(5);
-  protocol::append_frame(rest, FrameType::grant, protocol::Grant{.member = 7}, {});
+  protocol::append_frame(rest, {FrameType::grant, kWireVersion}, protocol::Grant{.member = 7}, {});
   rig.transport.receive(conn, rest);
   rig.turn();
   CHECK(rig.link.up());
@@ -142,9 +142,9 @@ TEST_CASE("PeerLink: who refuses, answers nonsense or is of another cluster is l
       Case{"-NOAUTH Authentication required.\r\n", "what answers there is a Redis server"},
       Case{"-ERR max number of clients reached\r\n", "refused: ERR max number of clients reached"},
       Case{std::string(600, 'x'), "what answers there is not a peer"},
-      Case{"+PEER 8 5eed\r\n", concat("ERR peer refused: this process uses wire version ", protocol::kWireVersion,
+      Case{"+PEER 8 5eed\r\n", concat("ERR peer refused: this process uses wire version ", kWireVersion,
                                       ", not '8'; run the same release everywhere")},
-      Case{concat("+PEER ", protocol::kWireVersion, " c1 node n2 5 77\r\n"), "what answers there is not a peer"});
+      Case{concat("+PEER ", kWireVersion, " c1 node n2 5 77\r\n"), "what answers there is not a peer"});
   LinkRig rig;
   const ConnId conn = rig.dialled();
   rig.transport.establish(conn);
@@ -204,12 +204,12 @@ TEST_CASE("PeerLink.set_keepalive: one that says nothing is asked, and dialled a
   CHECK_FALSE(rig.link.silent(rig.now, kPatience / 3));  // it has not been asked yet
   pass(10 * kMicrosPerMilli);
   std::string ping;
-  protocol::append_frame(ping, FrameType::ping, protocol::Ping{}, {});
+  protocol::append_frame(ping, {FrameType::ping, kWireVersion}, protocol::Ping{}, {});
   CHECK(rig.transport.take_output(conn) == ping);
   CHECK(rig.link.silent(rig.now, kPatience / 3));
 
   std::string pong;
-  protocol::append_frame(pong, FrameType::pong, protocol::Ping{}, {});
+  protocol::append_frame(pong, {FrameType::pong, kWireVersion}, protocol::Ping{}, {});
   rig.transport.receive(conn, pong);
   rig.turn();
   CHECK_FALSE(rig.link.silent(rig.now, 1));
@@ -242,7 +242,7 @@ TEST_CASE("PeerLink.next_tick: links that were heard at nearly the same time ask
   const auto tick_after_pong = [](Micros delay) {
     WatchedLink rig;
     std::string pong;
-    protocol::append_frame(pong, FrameType::pong, protocol::Ping{}, {});
+    protocol::append_frame(pong, {FrameType::pong, kWireVersion}, protocol::Ping{}, {});
     rig.transport.receive(rig.conn, pong);
     rig.now += delay;
     rig.turn();
@@ -354,7 +354,8 @@ TEST_CASE("PeerLink.set_address: the same address changes nothing, another one i
 TEST_CASE("consume_frames: frames may be cut at any byte") {
   std::string input;
   for (const FrameType type : {FrameType::ack, FrameType::gap, FrameType::records}) {
-    protocol::append_frame(input, type, [&](std::string& body) { body.append(static_cast<size_t>(type), 'x'); });
+    protocol::append_frame(input, {type, kWireVersion},
+                           [&](std::string& body) { body.append(static_cast<size_t>(type), 'x'); });
   }
   for (size_t cut = 0; cut <= input.size(); ++cut) {
     test::FakeTransport transport;
@@ -376,7 +377,7 @@ TEST_CASE("consume_frames: whoever handles a frame may close the connection") {
   test::FakeTransport transport;
   const ConnId conn = transport.accept();
   std::string input;
-  for (int i = 0; i < 3; ++i) protocol::append_frame(input, FrameType::ack, [](std::string&) {});
+  for (int i = 0; i < 3; ++i) protocol::append_frame(input, {FrameType::ack, kWireVersion}, [](std::string&) {});
   transport.receive(conn, input);
   int seen = 0;
   CHECK(peer::consume_frames(transport, conn, [&](const protocol::Frame&) {
@@ -393,8 +394,7 @@ TEST_CASE("answer_peer: a refusal is logged once for each peer, never with a sec
   const peer::PeerIdentity ours{0xc1, peer::PeerRole::node, "n1", 0x11, peer::PeerSecrets("the-secret")};
   const auto dial = [&](const std::string& id, const std::string& secret) {
     const ConnId conn = transport.accept("10.0.0.9:1234");
-    std::vector<std::string> words{"PEER", concat(protocol::kWireVersion), "c1", "router", id, "22", "7", "node", "",
-                                   "5eed"};
+    std::vector<std::string> words{"PEER", concat(kWireVersion), "c1", "router", id, "22", "7", "node", "", "5eed"};
     words.push_back(peer::peer_proof(secret, "dialler", words));
     return peer::answer_peer(transport, log, told, conn, words, ours, 0, 8).has_value();
   };

@@ -54,7 +54,7 @@ TEST_CASE("PieceSender: frames arrive whole and in their orders, by a bounded nu
       if (sender.takes(order, tail)) {
         sender.add(order, protocol::FrameType::reply, encode(id), tail);
       } else {
-        protocol::append_frame(*net.output(conn), protocol::FrameType::reply, id, tail);
+        protocol::append_frame(*net.output(conn), {protocol::FrameType::reply, kWireVersion}, id, tail);
       }
       if (random.below(3) == 0) turn();
     }

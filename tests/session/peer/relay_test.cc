@@ -20,8 +20,8 @@ struct Carrier {
   // A router that asks to be connected with 10.0.0.9:7409.
   ConnId ask(bool known = true, std::string_view secret = "s", std::string to = "10.0.0.9:7409") {
     const ConnId near = transport.accept();
-    std::vector<std::string> words{
-        "PEER", concat(protocol::kWireVersion), "c1", "router", "r1", "22", "7", "relay", std::move(to), "5eed"};
+    std::vector<std::string> words{"PEER",  concat(kWireVersion), "c1",  "router", "r1", "22", "7",
+                                   "relay", std::move(to),        "5eed"};
     words.push_back(peer::peer_proof(secret, "dialler", words));
     relays.answer(log, told, near, words, ours, known, now);
     return near;
@@ -50,7 +50,7 @@ TEST_CASE("Relays: the dialler is accepted, and then everything is carried both 
   REQUIRE(carrier.transport.dials().size() == 1);
   CHECK(carrier.transport.dials()[0].address == Address{"10.0.0.9", 7409});
   const ConnId far = carrier.far();
-  CHECK(carrier.transport.take_output(near).starts_with(concat("+PEER ", protocol::kWireVersion, " c1 node n1 11 ")));
+  CHECK(carrier.transport.take_output(near).starts_with(concat("+PEER ", kWireVersion, " c1 node n1 11 ")));
   carrier.transport.receive(near, "early");
   carrier.turn();
   carrier.transport.establish(far);

@@ -21,7 +21,7 @@ bool has_frame(std::string_view output, FrameType type) {
   for (; protocol::parse_frame(output, frame) == protocol::FrameState::ready; output.remove_prefix(frame.size)) {
     if (frame.type != type) continue;
     if (type != FrameType::outcome) return true;
-    const auto outcome = decode<protocol::Outcome>(frame.payload);
+    const auto outcome = frame.read<protocol::Outcome>();
     if (outcome && outcome->committed) return true;
   }
   return false;

@@ -1,0 +1,41 @@
+// The leader's part in a rolling upgrade: RING RESTART has one process exit, and RING UPGRADE FINISH raises the cluster
+// version (docs/design/upgrades.md).
+//
+// Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
+#pragma once
+
+#include <utility>
+
+#include "coordinator/requests/ring_requests.h"
+
+namespace chainring::coordinator {
+
+class UpgradeRequests {
+ public:
+  UpgradeRequests(const Environment& env, const State& state, RaftGroup& group, const Peers& peers,
+                  RingRequests& requests, Replies& replies)
+      : env_(env), state_(state), group_(group), peers_(peers), requests_(requests), replies_(replies) {}
+
+  void begin();  // of a leadership
+  // REQUIRES: group.ready(), for these three.
+  void tick();
+  void finish(const LeaderRequest& request);
+  void restart(const LeaderRequest& request);
+  // Returns true once, when RING RESTART has named this process.
+  [[nodiscard]] bool take_own_restart() { return std::exchange(restarts_itself_, false); }
+
+ private:
+  [[nodiscard]] bool order_restart(std::string_view incarnation);
+
+  const Environment& env_;
+  const State& state_;
+  RaftGroup& group_;
+  const Peers& peers_;
+  RingRequests& requests_;
+  Replies& replies_;
+  Micros leads_since_ = 0;
+  raft::Index proposed_ = 0;  // by tick()
+  bool restarts_itself_ = false;
+};
+
+}  // namespace chainring::coordinator
