@@ -11,7 +11,7 @@ from harness import BINARY, wait_for
 from supervisor import NODES, Supervisor
 
 KEYS = [f"key:{number}" for number in range(500)]
-MAP_VERSION_OFFSET = 69  # see node/disk/map_format.h
+MAP_VERSION_OFFSET = 71  # see node/disk/map_format.h
 
 
 def logged_cluster():

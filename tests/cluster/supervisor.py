@@ -17,16 +17,19 @@ ROLES = {"c": "coordinator", "n": "node", "r": "router"}
 
 
 class Supervisor:
-    """Coordinators c1..., the nodes n1 to n3, and the router r1. Use it as a context manager."""
+    """Coordinators from c1 on, the nodes n1 to n3, and routers from r1 on. Use it as a context manager."""
 
-    def __init__(self, coordinators=3, node_options=(), router_options=(), port=None):
+    def __init__(self, coordinators=3, node_options=(), router_options=(), port=None, routers=1):
         port = port or free_base_port()
         self.coordinators = [f"c{number + 1}" for number in range(coordinators)]
         self.ports = {name: port - 78 + number for number, name in enumerate(self.coordinators)}
-        self.ports.update({name: port + 22 + 3 * number for number, name in enumerate(NODES)}, r1=port)
+        self.ports.update({name: port + 22 + 3 * number for number, name in enumerate(NODES)})
+        self.routers = [f"r{number + 1}" for number in range(routers)]
+        self.ports.update({name: port - number for number, name in enumerate(self.routers)})
         self.options = {"c": ["--initial-nodes", 3], "n": [*node_options], "r": [*router_options]}
         self.times = ["--lease-ms", 1500, "--request-timeout-ms", 20000]  # patient on a busy machine
         self.programs = {}  # by name, where it is not BINARY
+        self.environment = None  # of the processes and the commands, if it is not that of the test
         self.directory = pathlib.Path(tempfile.mkdtemp(prefix="chainring-test-"))
         self.running = {}
         self.exits = {name: [] for name in self.ports}  # the statuses of the processes that have exited by themselves
@@ -65,7 +68,8 @@ class Supervisor:
         words = (self.programs.get(name, BINARY), ROLES[name[0]], "--name", name, "--port", self.ports[name],
                  "--http-port", "none", "--coordinators", self.coordinator_list(), "--dir", self.directory / name,
                  "--logfile", self.directory / f"{name}.log", *own_host, *self.times, *self.options[name[0]])
-        self.running[name] = subprocess.Popen([str(word) for word in words], start_new_session=True)
+        self.running[name] = subprocess.Popen([str(word) for word in words], start_new_session=True,
+                                              env=self.environment)
 
     def start(self, *names):
         with self.lock:
@@ -98,7 +102,7 @@ class Supervisor:
 
     def run(self, *words, at="c1", typed=""):
         return subprocess.run(self.command(*words, at=at), input=typed, capture_output=True, text=True, timeout=300,
-                              check=False)
+                              check=False, env=self.environment)
 
     def status(self):
         run = self.run("status", "--json")

@@ -1,12 +1,14 @@
-"""A cluster under load is upgraded, one process after the other, to a program with another version text and the same
-wire version. No acknowledged write is missing afterwards."""
+"""`chainring restart --rolling` and `chainring upgrade`, with a second program that only has another release number.
+tests/releases/two_builds_test.py does the same with two wire versions.
+
+[one-at-a-time]"""
 
 import os
 import subprocess
-import threading
 import unittest
 
-from harness import BINARY, Client, Processes, RedisError, wait_for
+from harness import BINARY
+from upgrade_load import Load, logged_cluster
 
 
 def version_of(program):
@@ -28,70 +30,39 @@ def next_release(directory):
     return path
 
 
-def release_at(port):
-    try:
-        with Client(port) as client:
-            info = client.call("INFO", "server").decode()
-    except OSError:
-        return None
-    return dict(line.split(":", 1) for line in info.splitlines() if ":" in line)["chainring_version"]
-
-
-class Writer(threading.Thread):
-    """Writes one key after the other. When its router ends, it goes on at the other one, as clients do."""
-
-    def __init__(self, ports, name):
-        super().__init__(daemon=True)
-        self.ports, self.name_of_keys = ports, name
-        self.acknowledged, self.errors = 0, []
-        self.stopping = threading.Event()
-
-    def run(self):
-        while not self.stopping.is_set():
-            self.ports = self.ports[::-1]
-            try:
-                with Client(self.ports[0]) as client:
-                    while not self.stopping.is_set():
-                        client.call("SET", f"{self.name_of_keys}:{self.acknowledged}", self.acknowledged)
-                        self.acknowledged += 1
-            except OSError:
-                continue
-            except RedisError as error:
-                self.errors.append(str(error))
-
-    def stop(self):
-        self.stopping.set()
-        self.join(30)
-
-
 class Upgrade(unittest.TestCase):
-    def test_programs_of_one_wire_version_are_rolled_under_load(self):
-        with Processes() as cluster:
+    def test_a_rolling_restart_replaces_each_process_once_and_clients_get_no_error(self):
+        with logged_cluster(BINARY, workers=2) as cluster, Load(cluster) as load:
             program = next_release(cluster.directory)
             (old, wire), (new, wire_of_new) = version_of(BINARY), version_of(program)
             self.assertNotEqual(old, new)
             self.assertEqual(wire, wire_of_new)
-            wait_for("the cluster to serve", cluster.is_whole, 60)
             self.assertEqual(f"wire version {cluster.status()['wire_version']}", wire)
-            writers = [Writer([cluster.ports["r1"], cluster.ports["r2"]], f"w{i}") for i in range(4)]
-            for writer in writers:
-                writer.start()
-            for name in cluster.ports:
-                before = writers[0].acknowledged
-                cluster.stop(name)
-                cluster.start(program, name)
-                wait_for(f"{name} to answer", lambda name=name: release_at(cluster.ports[name]) == new)
-                wait_for(f"all to be well after {name}", cluster.is_whole, 60)
-                wait_for("the load to go on", lambda before=before: writers[0].acknowledged > before)
-            for writer in writers:
-                writer.stop()
-                self.assertEqual(writer.errors, [])
-            with Client(cluster.ports["r1"]) as client:
-                for writer in writers:
-                    for first in range(0, writer.acknowledged, 1000):
-                        numbers = range(first, min(first + 1000, writer.acknowledged))
-                        values = client.pipeline([("GET", f"{writer.name_of_keys}:{i}") for i in numbers])
-                        self.assertEqual(values, [str(i).encode() for i in numbers])
+            self.assertIn(f"release: {old} at coordinator c1, ", cluster.run("upgrade").stdout)
+            self.assertIn("nothing was done", cluster.run("restart", "--rolling", typed="no\n").stderr)
+
+            cluster.programs = dict.fromkeys(cluster.ports, program)
+            run = cluster.run("restart", "--rolling", "--yes", at="r1")
+            self.assertEqual(run.returncode, 0, run.stdout + run.stderr)
+            self.assertIn("[8/8] restarting coordinator", run.stdout)
+            self.assertEqual(cluster.exits, {name: [0] for name in cluster.ports})
+            self.assertEqual([one["release"] for one in cluster.status()["upgrade"]["releases"]], [new])
+            self.assertIn("no upgrade to finish", cluster.run("upgrade", "finish").stdout)
+            load.goes_on()
+
+    def test_it_stops_at_the_first_process_that_does_not_come_back(self):
+        with logged_cluster(BINARY) as cluster, Load(cluster) as load:
+            first = next(name for name in cluster.coordinators if name != cluster.status()["leader"])
+            cluster.left_down.add(first)
+            run = cluster.run("restart", "--rolling", "--yes", "--timeout", 10, at="r1")
+            self.assertEqual(run.returncode, 1, run.stdout)
+            self.assertIn(f"coordinator {first} at {cluster.address(first)} has not come back", run.stderr)
+
+            again = cluster.run("restart", "--rolling", "--yes", "--timeout", 1, at="r1")
+            self.assertIn(f"coordinator {first} is unreachable", again.stderr)
+            self.assertIn("no process was asked to exit", again.stderr)
+            self.assertEqual([name for name, exits in cluster.exits.items() if exits], [first])
+            load.goes_on()
 
 
 if __name__ == "__main__":

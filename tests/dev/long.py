@@ -2,6 +2,7 @@
 
   seeds        the simulators and the torture test, with seeds that have not run before
   threads      the code that has threads, under the thread sanitizer
+  upgrades     real clusters that go from one release to another; this builds two more programs
   containers   the image, the release archive, compose.yaml and the chart; this needs micromamba
   mutations    all deliberate bugs of tests/mutations
 
@@ -23,7 +24,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 # The simulators' options, and as many seeds as take a few minutes. Each round runs all of them with other seeds.
 SIMULATIONS = (("raft", 5000), ("cluster", 200), ("cluster --calm", 100), ("cluster --failure", 100),
                ("cluster --restart", 60), ("cluster --users", 40), ("cluster --rolling", 10), ("cluster --power", 10),
-               ("cluster --sick", 48))
+               ("cluster --sick", 48), ("cluster --upgrade", 20))
 ROUNDS = 5
 # Threads write to disks, resolve names, make TLS handshakes, watch files and follow another server.
 TESTS_WITH_THREADS = ("^(base|io)_test", "^cluster: (restart|tls)$", "^disk: (stop|replay)$")
@@ -41,6 +42,7 @@ def seed_steps(record):
 PARTS = {
     "seeds": seed_steps,
     "threads": lambda _: [["test", "tsan", name] for name in TESTS_WITH_THREADS],
+    "upgrades": lambda _: [["test", "upgrades"]],
     "containers": lambda _: [["test", "containers"]],
     "mutations": lambda record: [["mutate", "--record", str(record.folder / "caught")]],
 }

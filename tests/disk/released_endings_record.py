@@ -1,6 +1,6 @@
 """Records the directories that a released program leaves after each way of stopping, for released_test.py:
 
-    tests/disk/build_released.sh 25af709 build/released
+    tests/releases/build_released.sh 25af709 build/released
     CHAINRING_BINARY=build/released/build/cli/chainring PYTHONPATH=tests/cluster \\
         python3 -B tests/disk/released_endings_record.py 25af709
 

@@ -1,6 +1,6 @@
 """Records what a released program stores, as an archive in testdata/ for released_test.py:
 
-    tests/disk/build_released.sh COMMIT build/released
+    tests/releases/build_released.sh COMMIT build/released
     CHAINRING_BINARY=build/released/build/cli/chainring PYTHONPATH=tests/cluster \\
         python3 -B tests/disk/released_record.py COMMIT
 

@@ -12,12 +12,12 @@ chainring_compile_together(cluster_world warm SOURCES
   clients/expiry_client.cc clients/router_client.cc clients/spanning_client.cc clients/waiting_client.cc
   cluster.cc hosts.cc invariants.cc lock_invariants.cc world.cc
   faults/fault_injector.cc faults/last_words.cc faults/parent.cc faults/recovery_duties.cc faults/restarts.cc
-  faults/rollouts.cc faults/sickness.cc
+  faults/rollouts.cc faults/sickness.cc faults/upgrades.cc
   power/ledger.cc power/ledger_client.cc power/load_checker.cc power/power_cuts.cc
   users/limited_client.cc users/pipelining_client.cc users/revocations.cc users/rights_history.cc
   users/users_operator.cc)
 target_link_libraries(cluster_world PUBLIC histories chainring_node chainring_router chainring_coordinator
-  raft_simulation sim_disk)
+  raft_simulation sim_disk source_path)
 add_executable(cluster_sim)
 chainring_compile_together(cluster_sim hot SOURCES cluster_sim.cc)
 target_link_libraries(cluster_sim PRIVATE cluster_world chainring_allocator)
@@ -52,6 +52,9 @@ chainring_test_needs("cluster simulation: users" TARGETS cluster_sim EXTENDED)
 add_test(NAME "cluster simulation: rolling" COMMAND cluster_sim --seeds 2 --rolling)
 set_tests_properties("cluster simulation: rolling" PROPERTIES TIMEOUT 600 COST 10)
 chainring_test_needs("cluster simulation: rolling" TARGETS cluster_sim)
+add_test(NAME "cluster simulation: upgrade" COMMAND cluster_sim --seeds 4 --upgrade)
+set_tests_properties("cluster simulation: upgrade" PROPERTIES TIMEOUT 600 COST 20)
+chainring_test_needs("cluster simulation: upgrade" TARGETS cluster_sim)
 add_test(NAME "cluster simulation: sick" COMMAND cluster_sim --seeds 24 --sick)
 set_tests_properties("cluster simulation: sick" PROPERTIES TIMEOUT 600 COST 30)
 chainring_test_needs("cluster simulation: sick" TARGETS cluster_sim EXTENDED)

@@ -8,6 +8,7 @@
 #include "tests/sim/clients/waiting_client.h"
 #include "tests/sim/faults/rollouts.h"
 #include "tests/sim/faults/sickness.h"
+#include "tests/sim/faults/upgrades.h"
 #include "tests/sim/power/power_cuts.h"
 #include "tests/sim/users/revocations.h"
 
@@ -73,6 +74,7 @@ Shape draw_shape(Random& random, const ClusterPlan& plan) {
   if (plan.scenario == Scenario::power) PowerCuts::adapt(shape, plan.nodes, random);
   if (plan.scenario == Scenario::users) Revocations::adapt(shape);
   if (plan.scenario == Scenario::rolling) Rollouts::adapt(shape);
+  if (plan.scenario == Scenario::upgrade) Upgrades::adapt(shape, random);
   if (plan.scenario == Scenario::sick) Sickness::adapt(shape, random);
   return shape;
 }
@@ -181,6 +183,8 @@ void Cluster::found() {
 }
 
 RunReport Cluster::run() {
+  std::optional<Upgrades> upgrades;
+  if (plan_.scenario == Scenario::upgrade) upgrades.emplace(*this);
   found();
   if (plan_.scenario == Scenario::power) return PowerCuts(*this).run();
   for (const HostId host : hosts_.clients()) world_.start(host);
@@ -202,6 +206,8 @@ RunReport Cluster::run() {
     Rollouts(*this).run();
   } else if (plan_.scenario == Scenario::sick) {
     Sickness(*this).run();
+  } else if (upgrades) {
+    upgrades->run();
   } else {
     go_through(plan_.scenario);
   }
@@ -230,7 +236,7 @@ RunReport Cluster::run() {
   duties_.update_losses();
   // Transactions and queues are not judged after a loss.
   const bool keeps_all = plan_.scenario == Scenario::calm || plan_.scenario == Scenario::restart ||
-                         plan_.scenario == Scenario::rolling || plan_.scenario == Scenario::sick;
+                         plan_.scenario == Scenario::rolling || plan_.scenario == Scenario::sick || upgrades;
   if (keeps_all && !notebook_.lost_slots.empty()) violate("nothing failed, and slots count as lost");
   if (violation_.empty() && !notebook_.complaints.empty()) violate(notebook_.complaints.front());
   if (violation_.empty()) judge_waits(report);

@@ -32,6 +32,7 @@ enum class Scenario {
   users,       // operators take rights away, while faults are aimed at these moments (users/revocations.h)
   rolling,     // the nodes are restarted one by one, within a grace period, while copying is slow (faults/rollouts.h)
   sick,        // one machine is sick for long, and then recovers or dies (faults/sickness.h)
+  upgrade,     // processes go back and forth between two releases, and the upgrade is finished (faults/upgrades.h)
 };
 
 struct ClusterPlan {
@@ -79,6 +80,7 @@ class Cluster {
   friend class PowerCuts;    // it directs the run in Scenario::power
   friend class Revocations;  // it directs the faults in Scenario::users
   friend class Rollouts;     // it directs the restarts in Scenario::rolling
+  friend class Upgrades;     // it directs the restarts in Scenario::upgrade
   friend class Sickness;     // it directs the faults in Scenario::sick
 
   // Runs until `done()`. It is a violation when that takes longer than `most`.

@@ -168,6 +168,7 @@ void World::start(HostId id) {
   host.events.clear();
   host.written.clear();
   host.transport = std::make_unique<SimTransport>(*this, id, host.life);
+  host.transport->version() = ClusterVersion(host.release);
   host.random = std::make_unique<SeededRandom>(random_.next());
   host.log = std::make_unique<QuietLog>(*this, host.name);
   host.process = host.factory(*host.transport, *host.random, *host.log);

@@ -86,6 +86,7 @@ class World {
 
   // A host runs one process at a time. `clock_ppm` is the drift of its monotonic clock against true time.
   HostId add_host(std::string name, uint16_t port, Factory factory, int32_t clock_ppm);
+  void install(HostId host, const Release& release) { hosts_[host].release = release; }  // for its next start
   void start(HostId host);
   void kill(HostId host);                   // like kill -9: sent bytes are still delivered, then the streams end
   void request_stop(HostId host);           // like SIGTERM
@@ -104,6 +105,8 @@ class World {
   [[nodiscard]] Process* process(HostId host) const { return hosts_[host].process.get(); }
   [[nodiscard]] const std::string& name(HostId host) const { return hosts_[host].name; }
   [[nodiscard]] uint16_t port(HostId host) const { return hosts_[host].port; }
+  // REQUIRES: running(host).
+  [[nodiscard]] const ClusterVersion& version(HostId host) const { return hosts_[host].transport->version(); }
   [[nodiscard]] Now local_now(HostId host) const;
 
   // Runs the next action. Returns false when none is left. `after_turn` is called after each turn of a process.
@@ -161,6 +164,7 @@ class World {
     std::string name;
     uint16_t port = 0;
     Factory factory;
+    Release release;
     int32_t clock_ppm = 0;
     Micros clock_set_at = 0;  // true time when the clock was last set, and the clock's value then
     Micros clock_then = 0;

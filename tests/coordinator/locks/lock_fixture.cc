@@ -5,6 +5,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "tests/coordinator/own_entries.h"
 #include "tests/support/source_path.h"
 
 namespace chainring::coordinator {

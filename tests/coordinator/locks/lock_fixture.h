@@ -15,6 +15,7 @@
 #include "coordinator/locks/lock_service.h"
 #include "coordinator/state/state.h"
 #include "protocol/wire/transaction.h"
+#include "tests/coordinator/own_entries.h"
 #include "tests/coordinator/ring/ring_fixture.h"
 
 namespace chainring::coordinator {
@@ -89,6 +90,7 @@ struct LockFixture : LockHost {
   [[nodiscard]] uint64_t token(std::string_view key) const;  // 0: the lock is free
 
   // ---- LockHost
+  [[nodiscard]] const ClusterVersion& version() const override { return kOwnVersion; }
 
   Result<uint64_t> propose(LockBatch batch) override;
   const engine::Catalogue& scripts() const override { return state.scripts().catalogue(); }

@@ -7,6 +7,7 @@
 #include "tests/support/number.h"
 
 #include <catch2/catch.hpp>
+#include "tests/coordinator/own_entries.h"
 
 namespace chainring::coordinator {
 namespace {

@@ -5,6 +5,7 @@
 #include "tests/coordinator/ring/ring_fixture.h"
 
 #include <catch2/catch.hpp>
+#include "tests/coordinator/own_entries.h"
 
 namespace chainring::coordinator {
 namespace {

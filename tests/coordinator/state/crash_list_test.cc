@@ -4,6 +4,7 @@
 #include "tests/coordinator/locks/lock_fixture.h"
 
 #include <catch2/catch.hpp>
+#include "tests/coordinator/own_entries.h"
 
 namespace chainring::coordinator {
 namespace {

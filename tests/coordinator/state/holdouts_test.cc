@@ -6,6 +6,7 @@
 #include "tests/coordinator/ring/ring_fixture.h"
 
 #include <catch2/catch.hpp>
+#include "tests/coordinator/own_entries.h"
 
 namespace chainring::coordinator {
 namespace {
@@ -45,7 +46,7 @@ struct StateWithOutsiders {
 }  // namespace
 
 TEST_CASE("Holdouts: a snapshot keeps whom an operator has removed, and nobody else", "[removal-stands]") {
-  StateWithOutsiders f(kCommandSetVersion);
+  StateWithOutsiders f(kWireVersion);
   const std::string snapshot = f.state.snapshot();
   f.state = State();
   REQUIRE(f.state.restore(snapshot).ok());
@@ -59,7 +60,7 @@ TEST_CASE("Holdouts: an upgrade holds out all outsiders, from an old log as from
   StateWithOutsiders replayed(27), restored(27);
   REQUIRE(restored.state.restore(replayed.snapshot_of_format_14()).ok());
   for (StateWithOutsiders* const f : {&replayed, &restored}) {
-    f->command_set = kCommandSetVersion;
+    f->command_set = kWireVersion;
     f->apply(register_entry("n4", 4));
     f->apply(LongestLeaseEntry{1});
     CHECK(f->reason_of("n2") == Holdouts::Reason::unknown);

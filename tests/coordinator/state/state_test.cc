@@ -6,6 +6,7 @@
 #include "tests/coordinator/locks/lock_fixture.h"
 
 #include <catch2/catch.hpp>
+#include "tests/coordinator/own_entries.h"
 
 namespace chainring::coordinator {
 namespace {
@@ -291,11 +292,11 @@ TEST_CASE("State.apply: an operator's wish is refused in one line, whatever it n
 TEST_CASE("State: the log and the snapshots of earlier command sets are read", "[deterministic-apply]") {
   LockFixture f;
   std::string older = encode_entry(LockTimeEntry{5});
-  older[0] = static_cast<char>(kOldestCommandSet);
+  older[0] = static_cast<char>(kOldestEntryVersion);
   REQUIRE(f.state.apply(2, older).ok());
   const std::string snapshot = f.state.snapshot();
   older = snapshot.substr(0, snapshot.size() - sizeof(uint64_t));
-  older[sizeof(uint32_t)] = static_cast<char>(kOldestCommandSet);
+  older[sizeof(uint32_t)] = static_cast<char>(kOldestEntryVersion);
   ByteWriter{older}(protocol::key_hash(older));
   State restored;
   REQUIRE(restored.restore(older).ok());
@@ -305,9 +306,9 @@ TEST_CASE("State: the log and the snapshots of earlier command sets are read", "
 TEST_CASE("State.apply: entries that this program cannot run are refused, not guessed", "[deterministic-apply]") {
   LockFixture f;
   std::string newer = encode_entry(LockTimeEntry{5});
-  newer[0] = static_cast<char>(kCommandSetVersion + 1);
+  newer[0] = static_cast<char>(kWireVersion + 1);
   REQUIRE_FALSE(f.state.apply(2, newer).ok());
-  newer[0] = static_cast<char>(kOldestCommandSet - 1);
+  newer[0] = static_cast<char>(kOldestEntryVersion - 1);
   REQUIRE_FALSE(f.state.apply(2, newer).ok());
   std::string unknown = encode_entry(LockTimeEntry{5});
   unknown[1] = 99;

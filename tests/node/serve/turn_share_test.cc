@@ -23,7 +23,7 @@ TEST_CASE("Node: a router's link has its share of each turn, and others are serv
   protocol::Batch batch(protocol::FrameType::request);
   for (request.id = 1; request.id <= kRequests; ++request.id) {
     batch.add(request, command);
-    if (request.id % per_batch == 0) batch.end(&requests);
+    if (request.id % per_batch == 0) batch.end(&requests, kWireVersion);
   }
   scene.net.receive(router, requests);
   size_t answered = 0;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "base/release.h"
 #include "base/text.h"
 
 namespace chainring::protocol::testing {
@@ -21,6 +22,8 @@ struct IsVector<std::vector<T>> : std::true_type {};
 // every change of order, width or type.
 class Numbering {
  public:
+  explicit Numbering(WireVersion version = kWireVersion) : version_(version) {}
+  [[nodiscard]] WireVersion version() const { return version_; }
   template <class... T>
   void operator()(T&... values) {
     (fill(values), ...);
@@ -45,6 +48,7 @@ class Numbering {
       value.fields(*this);
     }
   }
+  WireVersion version_;
   uint64_t next_ = 1;
 };
 
@@ -52,6 +56,7 @@ class Numbering {
 class Randomizing {
  public:
   explicit Randomizing(Random& random) : random_(random) {}
+  [[nodiscard]] static WireVersion version() { return kWireVersion; }
   template <class... T>
   void operator()(T&... values) {
     (fill(values), ...);

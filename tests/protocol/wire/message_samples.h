@@ -18,9 +18,9 @@
 
 namespace chainring::protocol::testing {
 
-// Calls visit(name, frame type, message) for a message of each kind. Raft's own is tested with raft.
+// Calls visit(name, frame type, message) for a message of each kind that `version` has. Raft's own is tested with raft.
 template <class Visit>
-void for_each_message(Visit visit) {
+void for_each_message(Visit visit, [[maybe_unused]] WireVersion version = kWireVersion) {
   visit("Probe", FrameType::probe, Probe{});
   visit("NotLeader", FrameType::not_leader, NotLeader{});
   visit("Ping", FrameType::ping, Ping{});
@@ -96,19 +96,6 @@ inline std::string hex(std::string_view bytes) {
     out.push_back(kDigits[static_cast<uint8_t>(c) & 15]);
   }
   return out;
-}
-
-// The lines of testdata/frames.txt: the wire version, and a frame of each kind whose fields are numbered.
-inline std::vector<std::string> golden_frames() {
-  std::vector<std::string> lines = {concat("kWireVersion ", kWireVersion)};
-  for_each_message([&](const char* name, FrameType type, auto message) {
-    Numbering numbers;
-    message.fields(numbers);
-    std::string frame;
-    append_frame(frame, {type, kWireVersion}, message, "");
-    lines.push_back(concat(name, " ", hex(frame)));
-  });
-  return lines;
 }
 
 }  // namespace chainring::protocol::testing

@@ -22,7 +22,7 @@ TEST_CASE("Router: each head gets the keys of an MSET in one frame, and one fram
       answers.add(protocol::WriteReply{head, one.header.id, one.header.slot, one.header.number, 1}, "+OK\r\n");
     }
     std::string frame;
-    answers.end(&frame);
+    answers.end(&frame, kWireVersion);
     rig.send(rig.link(head), frame);
   }
   CHECK(rig.read(client) == "+OK\r\n");

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # build_released.sh COMMIT FOLDER: builds the program of a released commit as FOLDER/build/cli/chainring, once.
-# released_record.py needs that program; the tests do not. Release 955918a also needs the package lua-cjson-dev.
+# run.sh and tests/disk/released_record.py use it. Release 955918a also needs the package lua-cjson-dev.
 set -euo pipefail
 commit=$1 folder=$2
 if [[ -x $folder/build/cli/chainring ]]; then exit; fi

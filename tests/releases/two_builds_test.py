@@ -1,0 +1,211 @@
+"""Upgrades between real programs: from this one to the made-up next release, and from release 0.2.0 to this one.
+`./dev test upgrades` builds the programs and runs this. It prints the longest waits of clients without a verdict.
+
+[cluster-version] [new-behaviour-waits] [finish-when-all] [misfit-refuses] [digest-without-texts]"""
+
+import os
+import shutil
+import signal
+import time
+import unittest
+
+from harness import BINARY as OLD, Client, RedisError, wait_for
+from supervisor import NODES
+from upgrade_load import Load, logged_cluster
+
+NEW = os.environ["CHAINRING_NEXT_BINARY"]
+RELEASED = os.environ["CHAINRING_RELEASED_BINARY"]
+POWER_CUT_LOSES_SECONDS = 5
+DIGEST_EVERY = 1024  # entries
+NEW_REQUESTS = [("BYTELEN", "k"), ("EVAL", "return redis.call('bytelen', KEYS[1])", 1, "k"),
+                ("EVAL", "return redis.call('bytelen', KEYS[1])", 1, "lock:k"),
+                ("EVAL", "redis.call('get', KEYS[2]) return redis.call('bytelen', KEYS[1])", 2, "k", "other"),
+                ("ACL", "SETUSER", "reader", "+bytelen")]
+
+
+def files_of(directory):
+    return {path: path.read_bytes() for path in directory.rglob("*") if path.is_file()}
+
+
+class TwoBuilds(unittest.TestCase):
+    def begin(self, program, **options):
+        self.cluster = self.enterContext(logged_cluster(program, default_times=True, **options))
+        self.load = self.enterContext(Load(self.cluster))
+        return self.cluster
+
+    def succeed(self, *words):
+        run = self.cluster.run(*words)
+        self.assertEqual(run.returncode, 0, run.stdout + run.stderr)
+        return run.stdout
+
+    def install(self, new_at):
+        self.cluster.programs = {name: NEW if name in new_at else OLD for name in self.cluster.ports}
+
+    def roll(self, new_at, state):
+        self.install(new_at)
+        self.load.take_longest_waits()
+        self.succeed("restart", "--rolling", "--yes")
+        self.load.goes_on()
+        print(f"rolled to the state '{state}'; longest waits in ms: {self.load.take_longest_waits()}", flush=True)
+        status = self.cluster.status()
+        self.assertEqual(status["upgrade"]["state"], state)
+        self.assertEqual("upgrade_unfinished" in [one["kind"] for one in status["warnings"]], state != "none")
+
+    def stop(self, name):
+        self.cluster.left_down.add(name)
+        self.cluster.running[name].send_signal(signal.SIGTERM)
+        wait_for(f"{name} to exit", lambda: name not in self.cluster.running, 60)
+
+    def start(self, *names):
+        self.cluster.left_down -= set(names)
+        self.cluster.start(*names)
+        self.cluster.settle()
+
+    def lead_with(self, program):
+        """Stops the leader until one with this program is elected."""
+        def is_elected():
+            leader = self.cluster.settle()["leader"]
+            if self.cluster.programs[leader] == program:
+                return leader
+            self.stop(leader)
+            self.start(leader)
+            return None
+        return wait_for("the other release to lead", is_elected, 120)
+
+    def cut_power(self):
+        """The processes stay down. What was acknowledged long enough before has to survive."""
+        safe, until = [one.steps for one in self.load.steppers], time.monotonic() + POWER_CUT_LOSES_SECONDS
+        while time.monotonic() < until:
+            self.load.goes_on()
+        self.cluster.kill(*self.cluster.ports)
+        self.load.stop()
+        for one, steps in zip(self.load.steppers, safe):
+            one.steps = steps
+
+    def resume(self):
+        self.load.verify()
+        self.load.start()
+
+    def assert_old_program_refuses(self, name):
+        cluster = self.cluster
+        before, logged = files_of(cluster.directory / name), len(cluster.log(name))
+        cluster.left_down.add(name)
+        cluster.programs[name] = OLD
+        cluster.start(name)
+        wait_for(f"the old {name} to exit", lambda: name not in cluster.running)
+        self.assertEqual(cluster.exits[name].pop(), 1)
+        self.assertIn("A finished upgrade cannot be rolled back", cluster.log(name)[logged:])
+        self.assertEqual(files_of(cluster.directory / name), before)
+        cluster.programs[name] = NEW
+
+    def assert_none_has_failed(self):
+        self.assertEqual({name: exits for name, exits in self.cluster.exits.items() if any(exits)}, {})
+
+    def test_old_mixed_new_old_new_and_finish(self):
+        cluster = self.begin(OLD)
+        version = cluster.status()["wire_version"]
+        self.roll(("c1", "n1", "r1"), "mixed")
+        refused = cluster.run("upgrade", "finish")
+        self.assertEqual(refused.returncode, 1)
+        self.assertIn("coordinator c2, coordinator c3, node n2, node n3, router r2", refused.stderr)
+        self.roll(cluster.ports, "ready")
+        for reply in cluster.ask(NEW_REQUESTS):
+            self.assertIn("chainring upgrade finish", str(reply))
+        self.roll((), "none")
+        self.roll(cluster.ports, "ready")
+        self.assertEqual(cluster.status()["wire_version"], version)
+        self.assertFalse([name for name in cluster.ports if "greeting" in cluster.log(name)])
+
+        self.succeed("upgrade", "finish")
+        self.load.goes_on(100)
+        print(f"finished; longest waits in ms: {self.load.take_longest_waits()}", flush=True)
+        self.assertEqual(cluster.status()["wire_version"], version + 1)
+        self.assertEqual(cluster.ask(NEW_REQUESTS), [0, 0, 0, 0, "OK"])
+        wait_for("the new entry and message", lambda: all("greeting" in cluster.log(name) for name in NODES))
+        self.stop("r2")
+        self.assert_old_program_refuses("r2")
+        self.start("r2")
+        self.cut_power()
+        for name in (*cluster.coordinators, *NODES):
+            self.assert_old_program_refuses(name)
+        self.start(*cluster.ports)
+        self.resume()
+        self.assert_none_has_failed()
+
+    def test_each_build_has_each_part_while_nodes_die_and_the_power_is_cut(self):
+        cluster = self.begin(OLD)
+        self.roll(("c1", "n1", "r1"), "mixed")
+        for program, node in ((NEW, "n2"), (OLD, "n1")):
+            self.lead_with(program)
+            follower = next(name for name in cluster.coordinators if cluster.programs[name] != program)
+            # The two builds word this refusal differently, and then compare their digests.
+            self.assertIsInstance(cluster.ask([("RING", "ADD", "nobody")])[0], RedisError)
+            self.load.goes_on(DIGEST_EVERY // 2)
+            self.stop(follower)
+            cluster.kill(node)
+            self.load.goes_on(DIGEST_EVERY // 2)  # the follower then needs a snapshot
+            self.start(follower, node)  # the node is a learner
+            chains = [one["chain"] for one in cluster.settle()["ranges"]]
+            for place in (0, -1):
+                self.assertEqual({cluster.programs[chain[place]] for chain in chains}, {OLD, NEW})
+        self.cut_power()
+        self.install(("c2", "c3", "n2", "n3", "r2"))  # each build opens the files of the other
+        self.start(*cluster.ports)
+        self.resume()
+        self.assert_none_has_failed()
+
+    def test_the_old_program_opens_all_files_of_the_new_one_before_finish(self):
+        cluster = self.begin(OLD, workers=2)
+        self.roll(cluster.ports, "ready")
+        self.cut_power()
+        self.install(())
+        self.start(*cluster.ports)
+        self.resume()
+
+        self.load.stop()
+        self.assertEqual(cluster.ask([("CONFIG", "SET", "appendonly", "no")]), ["OK"])  # so that nodes save their slots
+        for new_at in (cluster.ports, ()):
+            self.install(new_at)
+            self.succeed("restart", "--yes")
+            cluster.settle()
+        self.resume()
+        self.assert_none_has_failed()
+
+    def test_a_recovery_by_new_coordinators_does_not_finish_the_upgrade(self):
+        cluster = self.begin(OLD)
+        version = cluster.status()["wire_version"]
+        self.roll((*cluster.coordinators, "n1"), "mixed")
+        self.load.stop()
+        cluster.kill(*cluster.coordinators)
+        for name in cluster.coordinators:
+            shutil.rmtree(cluster.directory / name)
+        cluster.options["c"] += ["--founding", "recover"]
+        cluster.start(*cluster.coordinators)
+        nodes = ",".join(map(cluster.address, NODES))
+        wait_for("a recovery", lambda: cluster.run("recover", "--yes", "--nodes", nodes).returncode == 0, 60, 0.5)
+        self.assertEqual(cluster.settle()["wire_version"], version)
+        self.resume()
+        self.assert_none_has_failed()
+
+    def test_release_0_2_0_needs_one_last_full_restart(self):
+        cluster = self.begin(RELEASED)
+        self.assertIn("run `chainring restart`", cluster.run("upgrade").stderr)
+        self.assertIn("nothing was done", cluster.run("restart", "--rolling", "--yes").stderr)
+        self.assertIsInstance(cluster.ask([("RING", "ADD", "nobody")])[0], RedisError)
+        self.load.goes_on(DIGEST_EVERY // 2)
+        self.load.stop()
+        self.assertEqual(cluster.ask([("SET", "lock:held", "me")]), ["OK"])
+        self.install(())
+        self.succeed("restart", "--yes")
+        cluster.settle()
+        self.resume()
+        self.load.goes_on(DIGEST_EVERY // 2)
+        self.assertEqual(cluster.ask([("GET", "lock:held")]), [b"me"])
+        with self.assertRaisesRegex(RedisError, "WRONGPASS"):
+            Client(cluster.ports["r1"], user="app", password="wrong")
+        self.roll(cluster.ports, "ready")
+        self.assert_none_has_failed()
+
+
+if __name__ == "__main__":
+    unittest.main()
