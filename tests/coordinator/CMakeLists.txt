@@ -3,6 +3,6 @@ file(GLOB whole_groups RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS cl
 chainring_test(coordinator_tests LINK chainring_coordinator sim_disk EXCEPT ${whole_groups})
 
 # Whole groups in the simulated world of tests/sim.
-chainring_test(coordinator_group_tests LINK chainring_coordinator sim_disk
+chainring_test(coordinator_group_tests LINK chainring_coordinator sim_disk fake_transport
   SLOW "*whose link to the leader is cut*" "Group: nobody from before an orderly stop*"
   SOURCES ${whole_groups} ${PROJECT_SOURCE_DIR}/tests/sim/world.cc)

@@ -6,6 +6,7 @@
 import os
 import shutil
 import signal
+import subprocess
 import time
 import unittest
 
@@ -181,8 +182,9 @@ class TwoBuilds(unittest.TestCase):
             shutil.rmtree(cluster.directory / name)
         cluster.options["c"] += ["--founding", "recover"]
         cluster.start(*cluster.coordinators)
-        nodes = ",".join(map(cluster.address, NODES))
-        wait_for("a recovery", lambda: cluster.run("recover", "--yes", "--nodes", nodes).returncode == 0, 60, 0.5)
+        recover = [NEW, "recover", "--yes", "--nodes", ",".join(map(cluster.address, NODES)), "--coordinators",
+                   cluster.coordinator_list()]
+        wait_for("the leases to end", lambda: subprocess.call(recover, env=cluster.environment) == 0, 60, 0.5)
         self.assertEqual(cluster.settle()["wire_version"], version)
         self.resume()
         self.assert_none_has_failed()

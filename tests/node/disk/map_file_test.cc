@@ -169,6 +169,15 @@ TEST_CASE("MapFile: with appendonly off, the file stays as long as a log does", 
   CHECK(f.disk.list()->empty());
 }
 
+TEST_CASE("MapFile: a later cluster version is a reason to exit", "[misfit-refuses]") {
+  WrittenMap f;
+  CHECK(version_of_map_file(f.disk.contents(f.name)) == kWireVersion);
+  f.disk.replace_contents(
+      f.name, map_file_bytes({.format = GENERATE(kMapFormat, kMapFormat + 1), .wire_version = kWireVersion + 1}));
+  CHECK(f.second.find().empty());
+  CHECK(f.second.file.misfit().message().starts_with(concat(f.name, ": the cluster has wire version")));
+}
+
 TEST_CASE("map_format: a released file stays readable", "[map-on-disk]") {
   StoredMap map{
       .format = kMapFormatWithoutUsers, .serial = 2, .lease_us = 3, .token_generation = 4, .is_refused = true};

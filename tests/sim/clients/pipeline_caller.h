@@ -9,7 +9,6 @@
 
 #include "base/world/process.h"
 #include "base/world/transport.h"
-#include "protocol/reply_scan.h"
 #include "protocol/resp.h"
 
 namespace chainring::sim {
