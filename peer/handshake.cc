@@ -91,7 +91,7 @@ Result<PeerIdentity> parse_identity(std::span<const std::string_view> words) {
   if (!incarnation || *incarnation == 0) {
     return refused_peer(ErrorCode::invalid_argument, "the incarnation must be a hexadecimal number other than 0");
   }
-  return PeerIdentity{*cluster_id, *role, std::string(words[3]), *incarnation, {}, *versions};
+  return PeerIdentity{*cluster_id, *role, std::string(words[3]), *incarnation, PeerSecrets(), *versions};
 }
 
 std::string identity_text(const PeerIdentity& who) {

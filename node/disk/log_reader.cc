@@ -86,7 +86,7 @@ class LogReading {
     ByteReader{frame.payload}(format);
     if (format > kLogFormat)
       return {ErrorCode::corrupt, concat("it has the format ", format, "; start a newer program")};
-    const std::optional<LogFileHead> head = frame.read<LogFileHead>();
+    const std::optional<LogFileHead> head = decode<LogFileHead>(frame.payload);
     if (frame.type != kLogHeadFrame || !head || head->name != name || head->begins_at < position_)
       return {ErrorCode::corrupt, "it is from another log than its name says"};
     if (head->begins_at != position_) visitor_.on_gap(position_, {});
