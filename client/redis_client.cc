@@ -133,7 +133,7 @@ Result<RedisReply> RedisClient::command(const std::vector<std::string>& argument
   const Status error = error_of_reply({reply->str, reply->len});
   std::string text(error.message());
   // The reply names a forbidden command, but not the command that had a forbidden key or channel.
-  if (error.is(ErrorKind::no_permission) && !text.ends_with("command"))
+  if (error.is(ErrorKind::no_permission) && protocol::error_details(text).subject.empty())
     append_text(text, " (in ", printable(arguments.front()), ')');
   if (was_secret_refused_ &&
       error.is(ErrorKind::no_auth, ErrorKind::wrong_password, ErrorKind::no_permission, ErrorKind::denied))

@@ -121,7 +121,8 @@ class RedisClient::Login {
     const Result<RedisReply> answer = client.command(*proofs);
     if (!answer) return answer.status();
     if (!handshake.is_proved_by(answer->text)) {
-      return {ErrorCode::permission_denied, std::string(peer::kOperatorHasWrongSecret), ErrorKind::wrong_peer_secret};
+      return {ErrorCode::permission_denied, std::string(protocol::phrases::kWrongPeerSecret),
+              ErrorKind::wrong_peer_secret};
     }
     client.is_built_in_user_ = true;
     return {};

@@ -4,11 +4,12 @@
 
 #include "base/settings/worker_name.h"
 #include "base/text.h"
+#include "protocol/command/words.h"
 
 namespace chainring::client {
 namespace {
 
-constexpr std::string_view kUndo = "undo ", kBetweenChanges = ", ";
+constexpr std::string_view kUndo = "undo ";
 
 std::string_view verb(RingChange::Kind kind) {
   switch (kind) {
@@ -75,15 +76,8 @@ bool is_under_way(const RingChange& change, const ReshardReport& report) {
 }
 
 bool is_part_of(const RingChange& change, std::string_view named) {
-  std::string_view rest = named;
-  if (rest.starts_with(kUndo)) rest.remove_prefix(kUndo.size());
-  const std::string wanted = change.text();
-  while (!rest.empty()) {
-    const size_t end = rest.find(kBetweenChanges);
-    if (rest.substr(0, end) == wanted) return true;
-    rest = end == std::string_view::npos ? std::string_view() : rest.substr(end + kBetweenChanges.size());
-  }
-  return false;
+  if (named.starts_with(kUndo)) named.remove_prefix(kUndo.size());
+  return std::ranges::count(protocol::split_words(named, ','), change.text()) > 0;
 }
 
 std::string idle_node(const StatusReport& report, const std::vector<std::string>& nodes) {

@@ -13,8 +13,8 @@ constexpr std::string_view kOrSecret = ", or put the peer secret into CHAINRING_
 }  // namespace
 
 std::optional<RedisEndpoint> leader_in(std::string_view error, const RedisEndpoint& asked) {
-  return protocol::error_kind(error) == ErrorKind::not_leader ? parse_leader(error.substr(error.rfind(' ') + 1), asked)
-                                                              : std::nullopt;
+  if (protocol::error_kind(error) != ErrorKind::not_leader) return std::nullopt;
+  return parse_leader(protocol::error_details(error).subject, asked);
 }
 
 std::string explain_error(const Status& error) {

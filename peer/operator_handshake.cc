@@ -63,7 +63,8 @@ Result<std::string> accept_operator(const PeerSecrets& secrets, std::span<const 
       return concat('+', kOperatorAnswer, peer_proof(secret, kOperatorsAcceptorSide, words), "\r\n");
     }
   }
-  return Status(ErrorCode::permission_denied, std::string(kOperatorHasWrongSecret), ErrorKind::wrong_peer_secret);
+  return Status(ErrorCode::permission_denied, std::string(protocol::phrases::kWrongPeerSecret),
+                ErrorKind::wrong_peer_secret);
 }
 
 }  // namespace chainring::peer

@@ -33,7 +33,6 @@ namespace chainring::peer {
 
 // Two of the acceptor's errors. After the first, the operator tries again by TLS with the peers' key.
 inline constexpr std::string_view kOperatorNeedsKey = "ERR operator refused: this connection needs the peers' key";
-inline constexpr std::string_view kOperatorHasWrongSecret = protocol::phrases::kWrongPeerSecret;
 
 // The operator's part. Answers are given without the "+" and the line end.
 class OperatorHandshake {

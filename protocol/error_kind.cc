@@ -24,6 +24,11 @@ constexpr KnownError kKnownErrors[] = {
     {"ERR unknown subcommand", ErrorKind::unknown_subcommand},
     {"ERR wrong number of arguments", ErrorKind::wrong_arity},
     {"ERR no such key", ErrorKind::no_such_key},
+    {"ERR index out of range", ErrorKind::no_such_part},
+    {"ERR The XGROUP subcommand requires the key", ErrorKind::no_such_part},
+    {"NOGROUP", ErrorKind::no_such_part},
+    {"ERR Unmatched parenthesis", ErrorKind::unclosed_selector},
+    {"ERR Error in ACL SETUSER modifier '", ErrorKind::invalid_rule, "': "},
     {"ERR max number", ErrorKind::too_many_clients},
     {"ERR ", ErrorKind::needs_no_password, "without any password"},
     {"ERR ", ErrorKind::function_exists, " already exists"},
@@ -46,6 +51,11 @@ constexpr KnownError kKnownErrors[] = {
     {"ASK ", ErrorKind::ask},
 };
 
+std::string_view text_after(std::string_view mark, std::string_view text) {
+  const size_t at = text.find(mark);
+  return at == std::string_view::npos ? "" : text.substr(at + mark.size());
+}
+
 }  // namespace
 
 ErrorKind error_kind(std::string_view error) {
@@ -54,6 +64,23 @@ ErrorKind error_kind(std::string_view error) {
     if (error.starts_with(known.start) && error.find(known.part) != std::string_view::npos) return known.kind;
   }
   return ErrorKind::none;
+}
+
+ErrorDetails error_details(std::string_view error) {
+  switch (error_kind(error)) {
+    case ErrorKind::invalid_rule: {
+      const size_t end = error.rfind("': ");  // the rule may have these characters too
+      return {text_after("'", error.substr(0, end)), error.substr(end + 3)};
+    }
+    case ErrorKind::no_permission:
+      return {.subject = text_after(" to run the '", error.substr(0, error.rfind('\'')))};
+    case ErrorKind::not_leader:
+      return {.subject = error.substr(error.rfind(' ') + 1)};
+    case ErrorKind::other_refusal:
+      return {.reason = text_after(": ", error)};
+    default:
+      return {};
+  }
 }
 
 }  // namespace chainring::protocol

@@ -1,4 +1,4 @@
-// The kinds of errors that the program's own commands act on. Only error_kind() reads the text of an error reply, and
+// The kinds of errors that the program's own commands act on. Only this file reads the text of an error reply, and
 // all other code asks Status::is().
 //
 // Thread-safety: pure functions.
@@ -42,6 +42,9 @@ enum class ErrorKind : uint8_t {
   unknown_subcommand,
   wrong_arity,
   no_such_key,
+  no_such_part,  // of a value: an index of a list, or a stream or group that the command needs
+  unclosed_selector,
+  invalid_rule,
   too_many_clients,
   needs_no_password,
   function_exists,
@@ -74,6 +77,13 @@ inline constexpr std::string_view kUnsupportedType = "ERR the type of the value 
 
 // `error` is an error reply of Chainring, Redis or Valkey, with or without the minus sign before it.
 [[nodiscard]] ErrorKind error_kind(std::string_view error);
+
+// The parts of an error reply that commands pass on. They point into the reply, and are empty if it lacks them.
+struct ErrorDetails {
+  std::string_view subject = {};  // the rule of invalid_rule, the command of no_permission, the address of not_leader
+  std::string_view reason = {};   // of invalid_rule and other_refusal
+};
+[[nodiscard]] ErrorDetails error_details(std::string_view error);
 
 }  // namespace protocol
 }  // namespace chainring

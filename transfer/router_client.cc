@@ -4,6 +4,7 @@
 #include <cstdlib>
 
 #include "base/text.h"
+#include "client/coordinator_survey.h"
 #include "client/ring_connection.h"
 
 namespace chainring::transfer {
@@ -33,10 +34,9 @@ Result<client::RedisClient> connect_to_router(const client::ClusterOptions& opti
   }
   const Result<client::RedisReply> info = client->command({"INFO", "server"});
   if (!info) return explained(info.status());
-  if (info->text.find("chainring_role:router") != std::string::npos) return client;
-  if (info->text.find("chainring_role:") == std::string::npos) {
-    return Status(ErrorCode::invalid_argument, concat(ring.where(), " is not a Chainring process"));
-  }
+  const std::string role = client::info_field(info->text, "chainring_role");
+  if (role == "router") return client;
+  if (role.empty()) return Status(ErrorCode::invalid_argument, concat(ring.where(), " is not a Chainring process"));
   const Result<client::StatusReport> status = ring.status();
   if (!status) return explained(status.status());
   for (const client::StatusReport::Router& router : status->routers) {

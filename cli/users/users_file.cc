@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "console/phrases.h"
+#include "protocol/error_kind.h"
 #include "protocol/wire/user_messages.h"
 #include "server/config/config_lines.h"
 #include "server/config/setting_reader.h"
@@ -94,15 +95,13 @@ std::vector<FileLine> lines_of_file(std::string_view text) {
 // The error of User::apply() quotes the rule, so only its reason is passed on.
 Status rule_mistake(const Words& words, const Status& status) {
   if (status.code() == ErrorCode::resource_exhausted) return mistake("the user has too many rules, or too long ones");
-  const std::string_view error = status.message();
-  const size_t reason = error.rfind("': ");
-  if (error.find("Unmatched parenthesis") != std::string_view::npos)
-    return mistake("a selector lacks its closing parenthesis");
-  if (reason == std::string_view::npos) return mistake("the rules are not valid");
-  const auto is_named = [&](const std::string& word) { return error.substr(0, reason).ends_with(concat('\'', word)); };
-  const auto word = std::find_if(words.begin() + kFirstRule, words.end(), is_named);
-  return mistake(concat(word == words.end() ? "a rule" : concat("word ", word - words.begin() + 1),
-                        " is not valid: ", error.substr(reason + 3)));
+  const ErrorKind kind = protocol::error_kind(status.message());
+  if (kind == ErrorKind::unclosed_selector) return mistake("a selector lacks its closing parenthesis");
+  if (kind != ErrorKind::invalid_rule) return mistake("the rules are not valid");
+  const auto [rule, reason] = protocol::error_details(status.message());
+  const auto word = std::find(words.begin() + kFirstRule, words.end(), rule);
+  return mistake(
+      concat(word == words.end() ? "a rule" : concat("word ", word - words.begin() + 1), " is not valid: ", reason));
 }
 
 Result<User> user_of_words(Words words, NewChannels channels) {

@@ -169,12 +169,12 @@ Shutdown announce_shutdown(const ClusterPlan& plan, const client::RedisEndpoint&
     last = client ? client->command({"RING", "SHUTDOWN"}).status() : client.status();
     if (last.ok()) return {};
     if (client && last.is(ErrorKind::other_refusal)) {  // a follower answers NOTLEADER
-      const size_t reasons = std::min(last.message().find(": "), last.message().size());
-      return {refused, concat("some slots are NOT saved", last.message().substr(reasons))};
+      const std::string_view reason = protocol::error_details(last.message()).reason;
+      return {refused, concat("some slots are NOT saved", reason.empty() ? "" : ": ", reason)};
     }
     if (!client && io::read_mono() >= give_up_at) break;
     const Result<client::StatusReport> report = ring_status(plan, login, kCoordinatorRole);
-    if (report && report->leader == process.name && report->stop.state.starts_with("sav"))
+    if (report && report->leader == process.name && (report->stop.state == "saving" || report->stop.state == "saved"))
       return {saving, report->stop.text};
   }
   return {unanswered,

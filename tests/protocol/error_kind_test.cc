@@ -21,4 +21,14 @@ TEST_CASE("error_kind: a code within a reply, or a reply that is no error, has n
   CHECK(error_kind("") == ErrorKind::none);
 }
 
+TEST_CASE("error_details: finds what a reply names") {
+  const ErrorDetails rule = error_details("ERR Error in ACL SETUSER modifier 'a': b': Syntax error");
+  CHECK(rule.subject == "a': b");
+  CHECK(rule.reason == "Syntax error");
+  CHECK(error_details("NOPERM User o'k has no permissions to run the 'get' command").subject == "get");
+  CHECK(error_details("NOPERM No permissions to access a key").subject.empty());
+  CHECK(error_details("ERR not saved: n1: full").reason == "n1: full");
+  CHECK(error_details("ERR not saved").reason.empty());
+}
+
 }  // namespace chainring::protocol

@@ -94,12 +94,9 @@ Replay::Replay(ImportTarget& target, bool skip_unsupported, Evictions evictions)
                 [this](std::span<const std::string_view> words) { pipeline_.add(words); }) {}
 
 Status Replay::on_reply(std::string_view reply) {
-  // Redis gives most of these errors no code of their own.
-  constexpr std::array<std::string_view, 4> kMissesKey = {"-ERR no such key", "-ERR index out of range", "-NOGROUP",
-                                                          "-ERR The XGROUP subcommand requires the key"};
   Status status = requests_.on_reply(reply);
   if (status.ok() || evictions_ == Evictions::fail) return status;
-  if (std::ranges::none_of(kMissesKey, [&](std::string_view error) { return reply.starts_with(error); })) return status;
+  if (!client::error_of_reply(reply).is(ErrorKind::no_such_key, ErrorKind::no_such_part)) return status;
   if (missed_key_.ok()) missed_key_ = status;
   return {};
 }

@@ -55,13 +55,13 @@ TEST_CASE_METHOD(OperatorRig, "Operator: the secret makes a client the built-in 
 
 TEST_CASE_METHOD(OperatorRig, "Operator: a wrong, missing or old proof closes the connection", "[built-in-user]") {
   const ConnId wrong = connect();
-  CHECK(shake_hands(wrong, {"guess"}) == peer::kOperatorHasWrongSecret);
+  CHECK(shake_hands(wrong, {"guess"}) == protocol::phrases::kWrongPeerSecret);
   CHECK_FALSE(open(wrong));
   REQUIRE(shake_hands(connect()) == "OK");
   const std::vector<std::string> second = GENERATE(0, 1) == 0 ? last_proofs : std::vector<std::string>{"PING"};
   const ConnId conn = connect();
   REQUIRE_THAT(ask(conn, "PEER operator nonce 127.0.0.1:7379"), StartsWith("+PEER "));
-  CHECK(say(conn, second) == peer::kOperatorHasWrongSecret);
+  CHECK(say(conn, second) == protocol::phrases::kWrongPeerSecret);
   CHECK_FALSE(open(conn));
   CHECK_THAT(ask(connect(), "PEER operator"), StartsWith("-ERR operator refused: expected"));
   CHECK(peers.empty());
