@@ -33,13 +33,23 @@ class KeyDigests {
 
  private:
   static constexpr size_t kBucketCount = size_t{1} << 16;
+  // The clocks of the old server and of this machine may drift apart by twice this time between two scans.
+  static constexpr Millis kClockSlack = 100;
+
+  // A deadline that was computed from a TTL differs a little from scan to scan, so it cannot be part of a hash.
+  struct Contents {
+    [[nodiscard]] bool matches(const Contents& other) const;
+
+    uint64_t hash = 0;
+    uint64_t deadline = 0, slack = 0;  // in milliseconds
+  };
   struct Bucket {
-    uint64_t sum = 0, keys = 0;
+    Contents sum;  // each field may wrap around
+    uint64_t keys = 0;
   };
   struct Digest {
     uint64_t id = 0;  // a hash of the database and the name
-    uint64_t contents = 0;
-    Millis deadline = 0;
+    Contents contents;
   };
 
   using Visit = std::function<void(const Digest&, std::string_view name)>;

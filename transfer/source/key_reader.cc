@@ -37,12 +37,15 @@ Result<int64_t> take_header(char type, std::string_view command, std::string_vie
 
 std::string_view deadline_command(bool is_exact) { return is_exact ? "PEXPIRETIME" : "PTTL"; }
 
-Status take_deadline(std::string_view reply, DumpedKey& key) {
+Status take_deadline(std::string_view reply, Millis asked_at, DumpedKey& key) {
   const Result<int64_t> time = take_header(':', deadline_command(key.is_deadline_exact), reply, key);
   if (!time) return time.status();
   if (*time == kTtlOfAbsentKey) key.state = DumpedKey::State::absent;
-  key.deadline = engine::kNoDeadline;
-  if (*time >= 0) key.deadline = key.is_deadline_exact ? *time : deadline_after(io::read_clocks().wall, *time);
+  key.deadline = *time < 0 ? engine::kNoDeadline : *time;
+  if (*time < 0 || key.is_deadline_exact) return {};
+  const Millis now = io::read_clocks().wall;
+  key.deadline = deadline_after(now, *time);
+  key.reply_delay = std::max<Millis>(now - asked_at, 0);
   return {};
 }
 
@@ -106,13 +109,14 @@ bool KeyReader::tells_deadlines(std::string_view name) {
 
 Status KeyReader::read_batch(std::span<const std::string_view> names, const Take& take) {
   const bool is_exact = tells_deadlines(names.front());
+  const Millis asked_at = io::read_clocks().wall;
   size_t replies = 0, bytes = 1;
   DumpedKey key;
   const auto on_reply = [&](std::string_view reply) {
     bytes += reply.size();
     if (replies++ % 2 == 0) {
       key = {.db = db_, .name = names[replies / 2], .is_deadline_exact = is_exact};
-      return take_deadline(reply, key);
+      return take_deadline(reply, asked_at, key);
     }
     const Status taken = take_payload(reply, key);
     return taken.ok() ? take(key) : taken;

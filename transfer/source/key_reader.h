@@ -26,6 +26,7 @@ struct DumpedKey {
   std::string_view payload{};
   Millis deadline = 0;            // a time of day, or kNoDeadline
   bool is_deadline_exact = true;  // false if it was computed from a TTL
+  Millis reply_delay = 0;         // such a deadline is too late by at most this time
 };
 
 class KeyReader {

@@ -27,6 +27,23 @@ TEST_CASE("KeyDigests.compare: names what has changed, but no expired or repeate
   CHECK(found->is_complete);
 }
 
+TEST_CASE("KeyDigests.compare: without exact deadlines, a changed TTL counts and a late reply does not",
+          "[import-scans]") {
+  const auto add = [](transfer::KeyDigests& to, std::string_view name, Millis deadline, Millis delay = 0) {
+    REQUIRE(to.add({.name = name, .deadline = deadline, .is_deadline_exact = false, .reply_delay = delay}).ok());
+  };
+  transfer::KeyDigests before, after;
+  for (const char* name : {"longer", "shorter", "drifted", "late"}) add(before, name, 60'000);
+  add(after, "longer", 61'000);
+  add(after, "shorter", 59'000);
+  add(after, "drifted", 59'950);
+  add(after, "late", 65'000, 5000);
+  const Result<transfer::KeyDifferences> found = before.compare(after, 0, 2);
+  REQUIRE(found.ok());
+  CHECK(found->changed.text() == "2 ('longer' 'shorter')");
+  CHECK(found->is_complete);
+}
+
 TEST_CASE("KeyDigests.compare: looks at a limited number of keys, and says so", "[import-scans]") {
   transfer::KeyDigests before, after;
   for (int i = 0; i < 100; ++i) add_digest(after, concat(i), "1");
