@@ -26,9 +26,19 @@ std::string unknown_setting_text(std::string_view name, Role role) {
   return concat("unknown setting '", printable(name), "'", console::did_you_mean(name, names));
 }
 
+// Redis' CONFIG REWRITE writes this user into every file without a password. The rules restrict nothing.
+bool is_unrestricted_default_user(std::string_view value) {
+  std::vector<std::string_view> words = protocol::split_words(value, ' ');
+  if (words.empty() || words.front() != "default") return false;
+  std::erase_if(words, [](std::string_view word) { return word == "sanitize-payload" || word == "alldbs"; });
+  return console::join_with(" ", words) == "default on nopass ~* &* +@all";
+}
+
 }  // namespace
 
 void SettingReader::apply(const SettingOrigin& origin, std::string_view name, std::string_view value) {
+  // This line must not take the place of an earlier user, whose line is refused.
+  if (equals_ignoring_case(name, "user") && is_unrestricted_default_user(value)) return;
   if (find_redis_setting(name) != nullptr) {
     // A list in a compose file passes the quotation marks of `--save ""` on to the program.
     redis_values_[to_lower(name)] = {origin, std::string(unquoted(value))};

@@ -65,6 +65,22 @@ TEST_CASE("SettingReader: what protects data or access is refused in every sourc
   CHECK(read_by_up({}).refusal.empty());
 }
 
+TEST_CASE("SettingReader: the default user of Redis' CONFIG REWRITE is accepted, and hides no protection") {
+  const TempDirectory directory;
+  const auto read = [conf = directory.path() + "/redis.conf"](const std::string& text) {
+    std::ofstream(conf) << text;
+    return read_by_up({conf});
+  };
+  const std::string line = "user default on nopass ~* &* +@all\n";
+  CHECK(read(line).refusal.empty());
+  CHECK(read("user default on nopass sanitize-payload ~* &* +@all\n").refusal.empty());
+  CHECK(read("requirepass kept\n" + line).settings.text(Setting::requirepass) == "kept");
+  CHECK(contains(read("user ann on nopass ~* &* +@all\n" + line).refusal, ":1: user: "));
+  for (const char* rules : {"off nopass ~* &* +@all", "on >secret ~* &* +@all", "on nopass ~* &* +@all -keys"}) {
+    CHECK(contains(read(concat("user default ", rules)).refusal, ":1: user: "));
+  }
+}
+
 TEST_CASE("SettingReader: a protection turns on its equivalent, and is refused if that is turned off") {
   for (const ReadByUp& read : read_from_each_source("save", "60 1")) {
     CHECK(read.settings.flag(Setting::appendonly));
