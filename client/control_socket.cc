@@ -7,11 +7,13 @@
 #include <cstring>
 
 #include "base/text.h"
+#include "console/command_error.h"
 
 namespace chainring::client {
 namespace {
 
 constexpr char kFileName[] = "up.sock";
+constexpr Millis kUpTimeout = 5000;
 
 // A path through the open directory. A socket's path may have at most 107 bytes, and the directory's can be longer.
 std::string path_in(const io::Fd& directory) { return concat("/proc/self/fd/", directory.number(), '/', kFileName); }
@@ -43,6 +45,14 @@ Result<RedisClient> ControlSocket::connect(const std::string& directory, Millis 
   const io::Fd held = open_directory(directory);
   if (!held.is_open()) return Status(ErrorCode::not_found, concat("there is no directory ", directory));
   return RedisClient::connect_local(path_in(held), timeout);
+}
+
+Result<RedisReply> ControlSocket::ask(const std::string& directory, const std::vector<std::string>& words) {
+  Result<RedisClient> up = connect(directory, kUpTimeout);
+  Result<RedisReply> reply = up ? up->command(words) : up.status();
+  if (reply) return reply;
+  return {reply.status().code(),
+          concat("`chainring up` says: ", console::without_error_code(reply.status().message()))};
 }
 
 std::vector<pollfd> ControlSocket::poll_fds() const {

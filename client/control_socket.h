@@ -32,6 +32,8 @@ class ControlSocket {
 
   // Connects to the socket in this directory.
   [[nodiscard]] static Result<RedisClient> connect(const std::string& directory, Millis timeout);
+  // Sends one request there. The error is worded for an operator.
+  [[nodiscard]] static Result<RedisReply> ask(const std::string& directory, const std::vector<std::string>& words);
 
   // The descriptors to wait for with poll().
   [[nodiscard]] std::vector<pollfd> poll_fds() const;

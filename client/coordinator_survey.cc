@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "base/text_table.h"
 #include "io/real_clock.h"
+#include "protocol/command/words.h"
 
 namespace chainring::client {
 namespace {
@@ -13,16 +14,9 @@ namespace {
 constexpr Millis kSurveyTimeout = 1000;       // for each round trip; INFO waits for no disk
 constexpr Millis kFirstSurveyTimeout = 3000;  // a router may wait for a node that is silent
 
-Result<std::string> info_of(const RedisEndpoint& endpoint, Millis timeout) {
-  Result<RedisClient> client = RedisClient::connect(endpoint, timeout);
-  if (!client) return client.status();
-  Result<RedisReply> reply = client->command({"INFO", "chainring"});
-  return reply ? Result<std::string>(std::move(reply->text)) : Result<std::string>(reply.status());
-}
-
 void fill_in(SurveyedCoordinator& one, Millis timeout) {
-  const Result<std::string> answer = info_of(one.endpoint, timeout);
-  const auto field = [&](std::string_view name) { return answer ? info_field(*answer, name) : std::string(); };
+  const Result<RedisReply> answer = ask_once(one.endpoint, {"INFO", "chainring"}, timeout);
+  const auto field = [&](std::string_view name) { return answer ? info_field(answer->text, name) : std::string(); };
   one.state = field("chainring_coordinator_state");
   one.awaits = field("chainring_awaited_coordinators");
   one.leader = field("chainring_leader");
@@ -68,9 +62,7 @@ std::string next_step_text(const std::vector<SurveyedCoordinator>& coordinators,
 }  // namespace
 
 std::string info_field(std::string_view info, std::string_view field) {
-  while (!info.empty()) {
-    const std::string_view line = info.substr(0, info.find('\n'));
-    info.remove_prefix(std::min(line.size() + 1, info.size()));
+  for (const std::string_view line : protocol::split_words(info, '\n')) {
     if (!line.starts_with(field) || line.substr(field.size(), 1) != ":") continue;
     const std::string_view value = line.substr(field.size() + 1);
     return std::string(value.substr(0, value.find('\r')));
@@ -80,9 +72,7 @@ std::string info_field(std::string_view info, std::string_view field) {
 
 std::vector<SurveyedCoordinator> parse_coordinators(std::string_view list, const RedisEndpoint& login) {
   std::vector<SurveyedCoordinator> found;
-  while (!list.empty()) {
-    const std::string_view part = list.substr(0, list.find(','));
-    list.remove_prefix(std::min(part.size() + 1, list.size()));
+  for (const std::string_view part : protocol::split_words(list, ',')) {
     const auto address = parse_address(part);
     if (address) found.push_back({address->name, login.at(address->host, address->port), {}, {}});
   }
@@ -153,9 +143,9 @@ void ask_coordinators(std::vector<SurveyedCoordinator>& coordinators) {
 }
 
 std::string survey_coordinators(const RedisEndpoint& asked) {
-  const Result<std::string> info = info_of(asked, kFirstSurveyTimeout);
-  if (!info) return {};
-  std::vector<SurveyedCoordinator> found = parse_coordinators(info_field(*info, "chainring_coordinators"), asked);
+  SurveyedCoordinator first{{}, asked, {}, {}};
+  fill_in(first, kFirstSurveyTimeout);
+  std::vector<SurveyedCoordinator> found = parse_coordinators(first.group, asked);
   ask_coordinators(found);
   return survey_text(found);
 }

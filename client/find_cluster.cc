@@ -38,6 +38,17 @@ Settings settings_in(const std::string& file, Role role) {
   return settings;
 }
 
+// The value of a variable in a file that systemd reads (EnvironmentFile); empty when it has none.
+std::string environment_file_value(std::string_view text, std::string_view name) {
+  std::string found;
+  for (const std::string_view written : protocol::split_words(text, '\n')) {
+    const std::string_view line = server::trimmed(written);
+    if (!line.starts_with(concat(name, '='))) continue;
+    found = server::unquoted(server::trimmed(line.substr(name.size() + 1)));  // the last one counts
+  }
+  return found;
+}
+
 struct EnvironmentSecrets {
   std::string password, peer_secret, previous_peer_secret;
 };
@@ -118,8 +129,7 @@ Result<FoundCluster> find_up(const std::string& directory) {
                   concat("no `chainring up` runs in ", directory, " (", up.status().message(),
                          "); start it, or name another cluster with --dir, or with --host and --port"));
   }
-  const auto answer = up->command({"CLUSTER"});
-  Result<UpReport> report = answer ? parse_up(answer->text) : Result<UpReport>(answer.status());
+  Result<UpReport> report = parsed(up->command({"CLUSTER"}), parse_up);
   if (!report || report->routers.empty()) {
     return Status(ErrorCode::unavailable, concat("the `chainring up` in ", directory, " does not answer: ",
                                                  report ? "it names no router" : report.status().message()));
@@ -138,7 +148,9 @@ bool answers(const FoundCluster& found) {
 
 bool speaks_resp(const FoundCluster& found) {
   Result<RedisClient> client = RedisClient::connect({found.endpoint.host, found.endpoint.port, ""}, kTryTimeout);
-  return client && client->command({"PING"}).status().code() != ErrorCode::outcome_unknown;
+  if (!client) return false;
+  const Status pong = client->command({"PING"}).status();
+  return pong.ok() || pong.code() != ErrorCode::outcome_unknown;
 }
 
 // Whether the options mean a process of this `up`.
@@ -244,8 +256,7 @@ Result<FoundCluster> find_cluster(const ClusterOptions& options) {
   if (!addresses) return addresses.status();
   // The last address needs no probe, because the command itself reports a failure there.
   return *std::find_if(addresses->begin(), addresses->end() - 1, [](const FoundCluster& found) {
-    Result<RedisClient> client = RedisClient::connect(found.endpoint, kTryTimeout);
-    const Status status = client ? client->command({"PING"}).status() : client.status();
+    const Status status = ask_once(found.endpoint, {"PING"}, kTryTimeout).status();
     return status.ok() || status.code() == ErrorCode::invalid_argument;
   });
 }
@@ -285,18 +296,6 @@ std::string services_folder() {
   const std::filesystem::path own = prefix / "etc" / "chainring";
   std::error_code ignored;
   return std::filesystem::is_directory(own, ignored) ? own.string() : "/etc/chainring";
-}
-
-std::string environment_file_value(std::string_view text, std::string_view name) {
-  std::string found;
-  for (size_t begin = 0; begin < text.size();) {
-    const size_t end = std::min(text.find('\n', begin), text.size());
-    const std::string_view line = server::trimmed(text.substr(begin, end - begin));
-    begin = end + 1;
-    if (!line.starts_with(name) || line.substr(name.size(), 1) != "=") continue;
-    found = server::unquoted(server::trimmed(line.substr(name.size() + 1)));  // the last one counts
-  }
-  return found;
 }
 
 std::vector<FoundCluster> clusters_in(const std::string& folder) {

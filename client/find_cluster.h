@@ -65,7 +65,4 @@ struct FoundCluster {
 // the files can be read.
 [[nodiscard]] std::vector<FoundCluster> clusters_in(const std::string& folder);
 
-// The value of a variable in a file that systemd reads (EnvironmentFile); empty when it has none.
-[[nodiscard]] std::string environment_file_value(std::string_view text, std::string_view name);
-
 }  // namespace chainring::client

@@ -57,8 +57,7 @@ std::string to_text(const LostReport& report) {
 
 SlotsToEmpty slots_to_empty(const LostReport& report, const std::vector<std::string>& gone) {
   const auto is_given_up = [&](int64_t id) {
-    const auto member = std::find_if(report.members.begin(), report.members.end(),
-                                     [&](const LostReport::Member& listed) { return listed.id == id; });
+    const auto member = std::ranges::find(report.members, id, &LostReport::Member::id);
     return member == report.members.end() || member->state == "gone" || is_declared_gone(report, gone, member->name);
   };
   SlotsToEmpty given;

@@ -2,6 +2,7 @@
 
 #include <cstdlib>
 #include <string>
+
 #include "server/config/environment.h"
 
 namespace chainring::client {

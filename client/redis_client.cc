@@ -18,10 +18,6 @@
 namespace chainring::client {
 namespace {
 
-struct FreeReply {
-  void operator()(redisReply* reply) const { freeReplyObject(reply); }
-};
-
 timeval to_timeval(Millis time) { return {time / 1000, (time % 1000) * 1000}; }
 
 constexpr std::string_view kSecretRefusedNote = " (the peer secret was tried first, and refused)";
@@ -109,9 +105,9 @@ Result<RedisReply> RedisClient::command(const std::vector<std::string>& argument
   std::string request, input;
   protocol::append_request(request, std::vector<std::string_view>(arguments.begin(), arguments.end()));
   std::string_view unsent = request;
-  void* parsed = nullptr;
+  void* received = nullptr;
   // A server may answer before it has read the whole request, but it closes the connection then.
-  for (Micros moved_at = io::read_mono(); parsed == nullptr; input.clear()) {
+  for (Micros moved_at = io::read_mono(); received == nullptr; input.clear()) {
     const Millis waited = (io::read_mono() - moved_at) / kMicrosPerMilli;
     const Result<bool> moved = exchange(unsent, input, std::max<Millis>(timeout_ - waited, 0));
     if (!moved) return lost_connection(moved.status());
@@ -123,12 +119,12 @@ Result<RedisReply> RedisClient::command(const std::vector<std::string>& argument
     }
     redisReader* const reader = context_->reader;
     if (redisReaderFeed(reader, input.data(), input.size()) != REDIS_OK ||
-        redisReaderGetReply(reader, &parsed) != REDIS_OK) {
+        redisReaderGetReply(reader, &received) != REDIS_OK) {
       return lost_connection({ErrorCode::outcome_unknown, reader->errstr});
     }
   }
   has_had_reply_ = true;
-  const std::unique_ptr<redisReply, FreeReply> reply(static_cast<redisReply*>(parsed));
+  const std::unique_ptr<redisReply, void (*)(void*)> reply(static_cast<redisReply*>(received), freeReplyObject);
   if (reply->type != REDIS_REPLY_ERROR) return to_reply(*reply);
   const Status error = error_of_reply({reply->str, reply->len});
   std::string text(error.message());
@@ -162,6 +158,11 @@ Result<bool> RedisClient::exchange_plain(std::string_view& out, std::string& in,
   if (failed(sent) && got < 0) return lost();  // what has come may say why
   if (sent > 0) out.remove_prefix(static_cast<size_t>(sent));
   return got > 0 || sent > 0;
+}
+
+Result<RedisReply> ask_once(const RedisEndpoint& endpoint, const std::vector<std::string>& words, Millis timeout) {
+  Result<RedisClient> client = RedisClient::connect(endpoint, timeout);
+  return client ? client->command(words) : client.status();
 }
 
 }  // namespace chainring::client

@@ -93,4 +93,14 @@ class RedisClient {
   bool was_secret_refused_ = false;  // errors that keep the client out say so
 };
 
+// Sends one command over a connection of its own.
+[[nodiscard]] Result<RedisReply> ask_once(const RedisEndpoint& endpoint, const std::vector<std::string>& words,
+                                          Millis timeout);
+
+// Parses the text of a reply, or passes its error on.
+template <class Report>
+[[nodiscard]] Result<Report> parsed(const Result<RedisReply>& reply, Result<Report> (*parse)(std::string_view)) {
+  return reply ? parse(reply->text) : reply.status();
+}
+
 }  // namespace chainring::client

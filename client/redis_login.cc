@@ -9,7 +9,7 @@
 
 #include "base/text.h"
 #include "client/redis_client.h"
-#include "io/entropy.h"
+#include "console/secret_input.h"
 #include "io/net/socket.h"
 #include "peer/handshake.h"
 #include "peer/operator_handshake.h"
@@ -108,8 +108,7 @@ class RedisClient::Login {
 
   Status shake_hands(RedisClient& client) const {
     const OtherEnd end = other_end_of(client.socket());
-    peer::OperatorHandshake handshake(endpoint_.peer_secrets, end.dialled,
-                                      concat(hex(io::read_entropy()), hex(io::read_entropy())));
+    peer::OperatorHandshake handshake(endpoint_.peer_secrets, end.dialled, console::draw_secret());
     const Result<RedisReply> challenge = client.command(handshake.first_request());
     if (!challenge) return challenge.status();
     // A real process would not have asked. Whoever has, could pass the proof on within that other machine.

@@ -98,16 +98,6 @@ Result<std::string> RingConnection::ask(const std::vector<std::string>& words) {
   return std::move(reply->text);
 }
 
-Result<ReshardReport> RingConnection::reshard() {
-  const Result<std::string> json = ask({"RESHARD"});
-  return json ? parse_reshard(*json) : Result<ReshardReport>(json.status());
-}
-
-Result<StatusReport> RingConnection::status() {
-  const Result<std::string> json = ask({"STATUS", "JSON"});
-  return json ? parse_status(*json) : Result<StatusReport>(json.status());
-}
-
 std::string RingConnection::where() const {
   return concat(endpoint_.host, ':', endpoint_.port, origin_.empty() ? "" : concat(" (", origin_, ")"));
 }

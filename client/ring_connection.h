@@ -26,8 +26,8 @@ class RingConnection {
                                            const std::function<bool()>& keeps_waiting = {});
   // Sends `RING` with these words, and returns the reply's text.
   [[nodiscard]] Result<std::string> ask(const std::vector<std::string>& words);
-  [[nodiscard]] Result<ReshardReport> reshard();
-  [[nodiscard]] Result<StatusReport> status();
+  [[nodiscard]] Result<ReshardReport> reshard() { return parsed(command({"RING", "RESHARD"}), parse_reshard); }
+  [[nodiscard]] Result<StatusReport> status() { return parsed(command({"RING", "STATUS", "JSON"}), parse_status); }
 
   // Whether any connection has been made so far.
   [[nodiscard]] bool has_connected() const { return has_connected_; }
@@ -36,6 +36,7 @@ class RingConnection {
   // Explains an error of ask() to an operator: its meaning and the next step, and whom this has asked unless the ring
   // itself refuses.
   [[nodiscard]] std::string explain(const Status& error) const;
+  [[nodiscard]] Status explained(const Status& error) const { return {error.code(), explain(error)}; }
 
  private:
   [[nodiscard]] Result<RedisReply> ask_at(const RedisEndpoint& endpoint, const std::vector<std::string>& words,

@@ -12,6 +12,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <variant>
 #include <vector>
 
 namespace CLI {
@@ -42,15 +43,9 @@ class CommandBuilder {
  public:
   explicit CommandBuilder(CLI::App& app) : app_(&app) {}
 
-  OptionBuilder add_option(const char* name, std::string& value, const std::string& doc);
-  OptionBuilder add_option(const char* name, std::optional<std::string>& value, const std::string& doc);
-  OptionBuilder add_option(const char* name, std::vector<std::string>& value, const std::string& doc);
-  OptionBuilder add_option(const char* name, int& value, const std::string& doc);
-  OptionBuilder add_option(const char* name, int64_t& value, const std::string& doc);
-  OptionBuilder add_option(const char* name, std::optional<uint16_t>& value, const std::string& doc);
+  OptionBuilder add_option(const char* name, auto& value, const std::string& doc) { return bind(name, &value, doc); }
   OptionBuilder add_option_function(const char* name, const std::function<void(const std::string&)>& set,
                                     const char* doc);
-  OptionBuilder add_option(const char* name, std::optional<int>& value, const std::string& doc);
   OptionBuilder list_option(const std::string& name, const std::string& doc);  // only for help texts and suggestions
   OptionBuilder add_flag(const char* name, bool& value, const char* doc);
   CommandBuilder add_subcommand(const char* name, const char* doc);
@@ -60,14 +55,16 @@ class CommandBuilder {
   void description(const char* text);
   void footer(const char* text);
 
-  [[nodiscard]] const std::string& name() const;
-  [[nodiscard]] bool parsed() const;
   // False for a flag, and for an option that the command does not have.
   [[nodiscard]] bool takes_value(const std::string& option) const;
   // False if only the environment has set the option. REQUIRES: the command has this option.
   [[nodiscard]] bool was_typed(const char* option) const;
 
  private:
+  using Variable = std::variant<std::string*, std::optional<std::string>*, std::vector<std::string>*, int*, int64_t*,
+                                std::optional<int>*, std::optional<uint16_t>*>;
+  OptionBuilder bind(const char* name, Variable variable, const std::string& doc);
+
   CLI::App* app_;
 };
 

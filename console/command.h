@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "console/builders.h"
 
 namespace chainring::console {
@@ -56,14 +57,16 @@ template <class Options>
   return {[options, run] { return Invocation(*options, run); }};
 }
 
-// For a class that adds the options in its constructor, and has invocation() and perhaps take_arguments().
-template <class Parser>
-[[nodiscard]] CommandParser parser_of(CommandBuilder app) {
-  const auto own = std::make_shared<Parser>(app);
-  CommandParser parser{[own] { return own->invocation(); }};
-  if constexpr (requires { &Parser::take_arguments; })
-    parser.take_arguments = std::bind_front(&Parser::take_arguments, own);
-  return parser;
+// For a command whose options `finish` checks and completes.
+template <class Options>
+[[nodiscard]] CommandParser parser_for(const std::shared_ptr<Options>& options,
+                                       Result<Invocation> (*finish)(Options&)) {
+  return {[options, finish] { return finish(*options); }};
+}
+
+// The error for options that `command` does not take in this form.
+[[nodiscard]] inline Status wrong_usage(std::string_view command, std::string_view what) {
+  return {ErrorCode::invalid_argument, concat(what, "\ntry: chainring ", command, " --help")};
 }
 
 }  // namespace chainring::console

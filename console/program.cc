@@ -161,28 +161,8 @@ OptionBuilder OptionBuilder::needs(OptionBuilder other) { return OptionBuilder(*
 
 OptionBuilder OptionBuilder::excludes(OptionBuilder other) { return OptionBuilder(*option_->excludes(other.option_)); }
 
-OptionBuilder CommandBuilder::add_option(const char* name, std::string& value, const std::string& doc) {
-  return OptionBuilder(*app_->add_option(name, value, doc));
-}
-
-OptionBuilder CommandBuilder::add_option(const char* name, std::optional<std::string>& value, const std::string& doc) {
-  return OptionBuilder(*app_->add_option(name, value, doc));
-}
-
-OptionBuilder CommandBuilder::add_option(const char* name, std::vector<std::string>& value, const std::string& doc) {
-  return OptionBuilder(*app_->add_option(name, value, doc));
-}
-
-OptionBuilder CommandBuilder::add_option(const char* name, int& value, const std::string& doc) {
-  return OptionBuilder(*app_->add_option(name, value, doc));
-}
-
-OptionBuilder CommandBuilder::add_option(const char* name, int64_t& value, const std::string& doc) {
-  return OptionBuilder(*app_->add_option(name, value, doc));
-}
-
-OptionBuilder CommandBuilder::add_option(const char* name, std::optional<uint16_t>& value, const std::string& doc) {
-  return OptionBuilder(*app_->add_option(name, value, doc));
+OptionBuilder CommandBuilder::bind(const char* name, Variable variable, const std::string& doc) {
+  return OptionBuilder(*std::visit([&](auto* value) { return app_->add_option(name, *value, doc); }, variable));
 }
 
 OptionBuilder CommandBuilder::add_option_function(const char* name, const std::function<void(const std::string&)>& set,
@@ -208,10 +188,6 @@ void CommandBuilder::require_subcommand(size_t least, size_t greatest) { app_->r
 
 void CommandBuilder::footer(const char* text) { app_->footer(std::string(text)); }
 
-const std::string& CommandBuilder::name() const { return app_->get_name(); }
-
-bool CommandBuilder::parsed() const { return app_->parsed(); }
-
 bool CommandBuilder::takes_value(const std::string& option) const {
   const CLI::Option* const found = app_->get_option_no_throw(option);
   return found != nullptr && found->get_items_expected_max() > 0;
@@ -219,10 +195,6 @@ bool CommandBuilder::takes_value(const std::string& option) const {
 
 bool CommandBuilder::was_typed(const char* option) const {
   return std::ranges::count(app_->parse_order(), app_->get_option(option)) > 0;
-}
-
-OptionBuilder CommandBuilder::add_option(const char* name, std::optional<int>& value, const std::string& doc) {
-  return OptionBuilder(*app_->add_option(name, value, doc));
 }
 
 OptionBuilder CommandBuilder::list_option(const std::string& name, const std::string& doc) {

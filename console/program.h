@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "console/command.h"
-#include "console/command_doc.h"
+#include "console/manual.h"
 
 namespace chainring::console {
 

@@ -2,7 +2,6 @@
 // written every two seconds. Thread-safety: none; one owner.
 #pragma once
 
-#include <string>
 #include <string_view>
 
 #include "base/time.h"

@@ -37,17 +37,14 @@ class SilentTerminal {
   SilentTerminal(const SilentTerminal&) = delete;
   SilentTerminal& operator=(const SilentTerminal&) = delete;
 
-  // Returns when there is a line, or a signal waits.
-  void wait() const {
+  // Returns true when there is a line, or false when a signal is pending.
+  [[nodiscard]] bool wait_for_line() const {
     sigset_t pending;
     pollfd input{STDIN_FILENO, POLLIN, 0};
     do {
       sigpending(&pending);
       sigandset(&pending, &pending, &stops_);
     } while (sigisemptyset(&pending) == 1 && ::poll(&input, 1, kLookEveryMs) == 0);
-  }
-  [[nodiscard]] static bool has_line() {
-    pollfd input{STDIN_FILENO, POLLIN, 0};
     return ::poll(&input, 1, 0) == 1;
   }
 
@@ -65,8 +62,7 @@ Result<std::string> read_secret(std::string_view question) {
   if (is_at_terminal()) {
     std::fputs(concat(question, ": ").c_str(), stderr);
     const SilentTerminal terminal;
-    terminal.wait();
-    if (SilentTerminal::has_line()) std::getline(std::cin, secret);
+    if (terminal.wait_for_line()) std::getline(std::cin, secret);
   } else {
     std::getline(std::cin, secret);
   }

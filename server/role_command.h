@@ -3,10 +3,7 @@
 #pragma once
 
 #include <functional>
-#include <set>
-#include <string>
 #include <string_view>
-#include <vector>
 
 #include "base/settings/settings.h"
 #include "console/command.h"
@@ -14,20 +11,11 @@
 
 namespace chainring::server {
 
-struct RoleCommand {
-  Settings settings;  // file, environment, then options; validated
-  std::string config_file;
-  std::set<Setting> from_environment;
-  std::vector<std::string> warnings;         // for the log
-  std::set<Setting> from_secret_files = {};  // a part of from_environment
-  std::set<Setting> given = {};              // by an option, the file or the environment
-};
-
 [[nodiscard]] std::string_view role_name(Role role);
 
-// Lets a command take --config and all settings of `role`. `finish` gets what was typed.
-[[nodiscard]] console::CommandParser parser_of_settings(
-    console::CommandBuilder app, Role role, std::function<Result<console::Invocation>(SettingOptions&)> finish);
+// Lets a command take --config and all settings of `role`. `finish` gets their values.
+[[nodiscard]] console::CommandParser parser_of_settings(console::CommandBuilder app, Role role,
+                                                        std::function<Result<console::Invocation>(RoleCommand)> finish);
 
 // The invocations of these have a RoleCommand and no function, because only main() is linked with the roles.
 [[nodiscard]] console::CommandParser define_node(console::CommandBuilder app);

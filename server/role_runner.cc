@@ -5,12 +5,12 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cstdio>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
 #include <utility>
 
+#include "base/hex_id.h"
 #include "base/text.h"
 #include "io/crash_handler.h"
 #include "io/entropy.h"
@@ -31,7 +31,6 @@
 #include "server/host/redis_leftovers.h"
 #include "server/host/service_manager.h"
 #include "server/host/system.h"
-#include "server/host/system_memory.h"
 #include "server/host/tls_settings.h"
 #include "server/parent/exit_notices.h"
 #include "server/parent/parent_link.h"
@@ -155,17 +154,10 @@ class MeasuredProcess final : public Process {
   bool serves_ = false;
 };
 
-// Sixteen digits.
-std::string random_digits() {
-  char digits[17];
-  std::snprintf(digits, sizeof digits, "%016llx", static_cast<unsigned long long>(io::read_entropy()));
-  return digits;
-}
-
 session::RoleFacts facts_of_this_process(const std::string& config_file, const session::ProcessFigures& figures) {
   session::RoleFacts facts;
-  constexpr size_t kRunIdDigits = 40;  // as in Redis
-  facts.run_id = (random_digits() + random_digits() + random_digits()).substr(0, kRunIdDigits);
+  SeededRandom random(io::read_entropy());
+  facts.run_id = draw_hex_id(random);
   facts.pid = ::getpid();
   utsname system{};
   if (::uname(&system) == 0) facts.os = concat(system.sysname, ' ', system.release, ' ', system.machine);

@@ -6,7 +6,6 @@
 
 #include "base/random.h"
 #include "base/settings/settings.h"
-#include "base/world/disk.h"
 #include "base/world/process.h"
 #include "base/world/transport.h"
 #include "server/role_command.h"

@@ -8,7 +8,6 @@
 #include <cerrno>
 #include <csignal>
 #include <cstring>
-#include <span>
 
 #include "base/text.h"
 #include "io/fd.h"
@@ -17,20 +16,10 @@
 namespace chainring::supervisor {
 namespace {
 
-struct Prepared {
-  const char* executable;
-  char* const* arguments;
-  char* const* environment;
-  int input;
-  int output;  // -1: the child keeps those of its parent
-  int report;  // receives errno when exec fails
-  pid_t parent;
-  std::span<const int> inherited;
-  bool own_group;
-};
-
 // Runs in the child between fork and exec, so it makes only calls that are safe there.
-[[noreturn]] void exec_child(const Prepared& child) {
+// With an `output` of -1, the child keeps that of its parent. It returns only if exec fails.
+void exec_child(const ChildCommand& child, char* const* arguments, char* const* environment, int input, int output,
+                pid_t parent) {
   sigset_t none;
   sigemptyset(&none);
   sigprocmask(SIG_SETMASK, &none, nullptr);
@@ -38,17 +27,14 @@ struct Prepared {
   ::signal(io::kStopSignal, SIG_DFL);  // ends a child that is too young to handle it, and so holds no data
   if (child.own_group) ::setpgid(0, 0);
   ::prctl(PR_SET_PDEATHSIG, io::kStopSignal);
-  if (::getppid() != child.parent) ::_exit(1);  // the parent died before prctl()
-  ::dup2(child.input, STDIN_FILENO);
-  if (child.output >= 0) {
-    ::dup2(child.output, STDOUT_FILENO);
-    ::dup2(child.output, STDERR_FILENO);
+  if (::getppid() != parent) ::_exit(1);  // the parent died before prctl()
+  ::dup2(input, STDIN_FILENO);
+  if (output >= 0) {
+    ::dup2(output, STDOUT_FILENO);
+    ::dup2(output, STDERR_FILENO);
   }
   for (const int fd : child.inherited) ::fcntl(fd, F_SETFD, 0);
-  ::execve(child.executable, child.arguments, child.environment);
-  const int error = errno;
-  static_cast<void>(!::write(child.report, &error, sizeof error));
-  ::_exit(1);
+  ::execve(child.executable.c_str(), arguments, environment);
 }
 
 ChildExit child_exit_of(int status) {
@@ -81,10 +67,14 @@ Result<pid_t> start_child(const ChildCommand& command) {
   const io::Fd reading(ends[0]);
   io::Fd writing(ends[1]);
   const int output_fd = redirects ? output.number() : command.output;
-  const Prepared prepared{command.executable.c_str(), arguments.data(), environment.data(), input.number(),   output_fd,
-                          writing.number(),           ::getpid(),       command.inherited,  command.own_group};
+  const pid_t parent = ::getpid();
   const pid_t pid = ::fork();
-  if (pid == 0) exec_child(prepared);
+  if (pid == 0) {
+    exec_child(command, arguments.data(), environment.data(), input.number(), output_fd, parent);
+    const int error = errno;
+    static_cast<void>(!::write(writing.number(), &error, sizeof error));
+    ::_exit(1);
+  }
   if (pid < 0) return Status(ErrorCode::resource_exhausted, concat("cannot start a process: ", std::strerror(errno)));
   writing.reset();
   int error = 0;

@@ -12,7 +12,6 @@
 #include "client/options.h"
 #include "console/command_error.h"
 #include "console/interrupt.h"
-#include "console/phrases.h"
 #include "console/print.h"
 #include "console/progress_display.h"
 #include "engine/rdb/backup_file.h"
@@ -44,39 +43,31 @@ Result<std::filesystem::path> export_target(const std::string& file) {
   return path;
 }
 
-Status configure_sync(client::RedisClient& router, bool still) {
-  Status status = router.command({"REPLCONF", "capa", "eof"}).status();
-  if (status.ok()) status = router.command({"REPLCONF", "rdb-only", "1"}).status();
-  if (status.ok() && still) status = router.command({"REPLCONF", "still", "1"}).status();
-  return status;
+Result<client::RedisClient> connect_for_sync(const ExportCommand& command) {
+  Result<client::RedisClient> router = connect_to_router(command);
+  Status status = router ? router->command({"REPLCONF", "capa", "eof"}).status() : router.status();
+  if (status.ok()) status = router->command({"REPLCONF", "rdb-only", "1"}).status();
+  if (status.ok() && command.still) status = router->command({"REPLCONF", "still", "1"}).status();
+  return status.ok() ? std::move(router) : status;
 }
 
-// The file that a router sends in answer to SYNC.
-class Download {
- public:
-  Download(client::RedisClient router, SyncStream& stream) : router_(std::move(router)), stream_(stream) {}
-
-  // Returns the next bytes, or none at the end. While it waits, it gives `write` no bytes every kInterruptCheckEvery.
-  Result<std::string> next(const engine::RdbSink& write) {
-    Micros heard_at = io::read_mono();
-    for (std::string input; !stream_.whole(); input.clear()) {
-      if (Status goes_on = write(""); !goes_on.ok()) return goes_on;
-      const Result<bool> moved = router_.exchange(request_, input, kInterruptCheckEvery);
-      if (!moved) return stream_.failure().empty() ? moved.status() : Status(ErrorCode::unavailable, stream_.failure());
-      const Micros now = io::read_mono();
-      if (*moved) heard_at = now;
-      if (now - heard_at > kRouterSilenceMax * kMicrosPerMilli) return router_is_silent();
-      Result<std::string> piece = stream_.feed(input);
-      if (!piece || !piece->empty()) return piece;
-    }
-    return std::string();
+// Returns the next bytes of the file that a router sends in answer to SYNC, or none at the end. While it waits, it
+// gives `write` no bytes every kInterruptCheckEvery.
+Result<std::string> receive_piece(client::RedisClient& router, std::string_view& unsent, SyncStream& stream,
+                                  const engine::RdbSink& write) {
+  Micros heard_at = io::read_mono();
+  for (std::string input; !stream.whole(); input.clear()) {
+    if (Status goes_on = write(""); !goes_on.ok()) return goes_on;
+    const Result<bool> moved = router.exchange(unsent, input, kInterruptCheckEvery);
+    if (!moved) return stream.failure().empty() ? moved.status() : Status(ErrorCode::unavailable, stream.failure());
+    const Micros now = io::read_mono();
+    if (*moved) heard_at = now;
+    if (now - heard_at > kRouterSilenceMax * kMicrosPerMilli) return router_is_silent();
+    Result<std::string> piece = stream.feed(input);
+    if (!piece || !piece->empty()) return piece;
   }
-
- private:
-  client::RedisClient router_;
-  SyncStream& stream_;
-  std::string_view request_ = "*1\r\n$4\r\nSYNC\r\n";  // what is not sent yet
-};
+  return std::string();
+}
 
 Status pass_unchanged(const engine::RdbSource& source, const engine::RdbSink& sink) {
   for (;;) {
@@ -97,8 +88,8 @@ Result<int64_t> receive_file(client::RedisClient router, SyncStream& stream, eng
     if (size > 0 && display.due(now)) display.show(concat("exporting  ", bytes_text(size)), now);
     return write(piece);
   };
-  Download download(std::move(router), stream);
-  const engine::RdbSource source = [&] { return download.next(sink); };
+  std::string_view unsent = "*1\r\n$4\r\nSYNC\r\n";
+  const engine::RdbSource source = [&] { return receive_piece(router, unsent, stream, sink); };
   Status status = format == kRoutersFormat ? pass_unchanged(source, sink) : engine::convert_file(source, format, sink);
   if (!status.ok()) return status;
   return size;
@@ -138,9 +129,8 @@ Status export_file(const ExportCommand& command) {
   const auto opened = io::RealDisk::open_shared(path->parent_path().string());
   if (!opened) return opened.status();
   Disk& disk = **opened;
-  Result<client::RedisClient> router = connect_to_router(command);
+  Result<client::RedisClient> router = connect_for_sync(command);
   if (!router) return router.status();
-  if (Status configured = configure_sync(*router, command.still); !configured.ok()) return configured;
 
   console::Interrupts interrupts;
   const std::string unfinished = concat("chainring-export-", hex(io::read_entropy()), ".part");
@@ -166,9 +156,8 @@ Status export_to_standard_output(const ExportCommand& command) {
   if (::isatty(STDOUT_FILENO) == 1) {
     return {ErrorCode::invalid_argument, "standard output is a terminal; redirect it, or give the name of a file"};
   }
-  Result<client::RedisClient> router = connect_to_router(command);
+  Result<client::RedisClient> router = connect_for_sync(command);
   if (!router) return router.status();
-  if (Status configured = configure_sync(*router, command.still); !configured.ok()) return configured;
   SyncStream stream;
   const Result<int64_t> size =
       receive_file(*std::move(router), stream, command.format, [](std::string_view piece) -> Status {
@@ -180,56 +169,47 @@ Status export_to_standard_output(const ExportCommand& command) {
   return {};
 }
 
-}  // namespace
-
 int run_export(const ExportCommand& command) {
   const Status status = command.file == "-" ? export_to_standard_output(command) : export_file(command);
   return status.ok() ? console::kDone : console::fail_command("export", status.message());
 }
 
-namespace {
-
-class ExportParser {
- public:
-  explicit ExportParser(console::CommandBuilder app) {
-    app.add_option(
-           "FILE", command_.file,
-           "The file to write, or - for standard output. An old file is replaced only when the new one is complete.")
-        .type_name("FILE")
-        .required();
-    client::add_cluster_options(app, command_);
-    app.add_flag("--still", command_.still, "Pause all writes during the export, to get a point-in-time backup.");
-    app.add_option("--format", format_,
-                   "The oldest server that must load the file: redis-7.0, redis-7.4 or valkey-9. The last two keep the "
-                   "TTLs of hash fields there. [redis-7.0]")
-        .type_name("NAME");
-    app.footer(
-        "The cluster keeps serving during the export. Without --still, the file may contain only a part of a\n"
-        "transaction that spans several slots. `chainring import` can load the file in every format.");
-  }
-
-  [[nodiscard]] Result<console::Invocation> invocation() {
-    if (format_ == "redis-7.4") {
-      command_.format = {engine::RdbDialect::redis, engine::kRdbFieldDeadlinesVersion};
-    } else if (format_ == "valkey-9") {
-      command_.format = {engine::RdbDialect::valkey, engine::kRdbValkeyVersion};
-    } else if (format_ && format_ != "redis-7.0") {
-      return Status(ErrorCode::invalid_argument,
-                    "--format must be redis-7.0, redis-7.4 or valkey-9\ntry: chainring export --help");
-    }
-    return console::Invocation(command_, run_export);
-  }
-
- private:
-  ExportCommand command_;
-  std::optional<std::string> format_;
+struct ExportArguments {
+  ExportCommand command;
+  std::optional<std::string> format;
 };
+
+Result<console::Invocation> export_invocation(ExportArguments& given) {
+  if (given.format == "redis-7.4") {
+    given.command.format = {engine::RdbDialect::redis, engine::kRdbFieldDeadlinesVersion};
+  } else if (given.format == "valkey-9") {
+    given.command.format = {engine::RdbDialect::valkey, engine::kRdbValkeyVersion};
+  } else if (given.format && given.format != "redis-7.0") {
+    return console::wrong_usage("export", "--format must be redis-7.0, redis-7.4 or valkey-9");
+  }
+  return console::Invocation(given.command, run_export);
+}
 
 }  // namespace
 
 console::CommandParser define_export(console::CommandBuilder app) {
   app.description("Write all keys, locks and functions to an RDB file.");
-  return parser_of<ExportParser>(app);
+  const auto given = std::make_shared<ExportArguments>();
+  app.add_option(
+         "FILE", given->command.file,
+         "The file to write, or - for standard output. An old file is replaced only when the new one is complete.")
+      .type_name("FILE")
+      .required();
+  client::add_cluster_options(app, given->command);
+  app.add_flag("--still", given->command.still, "Pause all writes during the export, to get a point-in-time backup.");
+  app.add_option("--format", given->format,
+                 "The oldest server that must load the file: redis-7.0, redis-7.4 or valkey-9. The last two keep the "
+                 "TTLs of hash fields there. [redis-7.0]")
+      .type_name("NAME");
+  app.footer(
+      "The cluster keeps serving during the export. Without --still, the file may contain only a part of a\n"
+      "transaction that spans several slots. `chainring import` can load the file in every format.");
+  return console::parser_for(given, export_invocation);
 }
 
 }  // namespace chainring::transfer

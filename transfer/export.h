@@ -3,6 +3,7 @@
 #pragma once
 
 #include <string>
+
 #include "client/find_cluster.h"
 #include "console/command.h"
 #include "engine/rdb/rdb_format.h"
@@ -14,9 +15,6 @@ struct ExportCommand : client::ClusterOptions {
   bool still = false;  // writes pause meanwhile
   engine::RdbVersion format;
 };
-
-// Returns the exit status.
-[[nodiscard]] int run_export(const ExportCommand& command);
 
 [[nodiscard]] console::CommandParser define_export(console::CommandBuilder app);
 

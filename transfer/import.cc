@@ -9,6 +9,7 @@
 #include "console/print.h"
 #include "console/progress_display.h"
 #include "io/real_clock.h"
+#include "server/config/environment.h"
 #include "transfer/follow/follow.h"
 #include "transfer/import_requests.h"
 #include "transfer/import_target.h"
@@ -84,8 +85,7 @@ class ImportRun {
     }
     pipeline_.drain();
     requests_.forget_progress();
-    pipeline_.drain();
-    return pipeline_.status();
+    return pipeline_.drain();
   }
 
   void tell_progress() {
@@ -190,8 +190,6 @@ Status import_from_server(ImportTarget& target, const ImportCommand& command) {
   return import_by_scan(target, *source, command);
 }
 
-}  // namespace
-
 int run_import(const ImportCommand& command) {
   Result<ImportTarget> target = ImportTarget::connect(command);
   Status status = target.status();
@@ -199,92 +197,80 @@ int run_import(const ImportCommand& command) {
   return status.ok() ? console::kDone : console::fail_command("import", status.message());
 }
 
-namespace {
-
-class ImportParser {
- public:
-  explicit ImportParser(console::CommandBuilder app) {
-    console::OptionBuilder paths =
-        app.add_option(
-               "PATH", command_.paths,
-               "RDB files, append-only files or directories, - for standard input, or the directories of nodes.")
-            .type_name("FILE");
-    console::OptionBuilder from =
-        app.add_option("--from", from_url_,
-                       concat("Copy from the server or Redis Cluster at redis://[user@]host[:port], and cut over. "
-                              "rediss:// uses TLS. [credentials: $",
-                              kFromUserVariable, ", $", kFromPasswordVariable, ']'))
-            .type_name("URL")
-            .excludes(paths);
-    const auto add_for_from = [&](const char* name, std::string& value, const char* type, const char* doc) {
-      app.add_option(name, value, doc).type_name(type).needs(from);
-    };
-    add_for_from("--from-cacert", from_tls_.cacert, "FILE",
-                 "The authorities that may have signed the old server's certificate. [the system's]");
-    add_for_from("--from-cert", from_tls_.cert, "FILE", "The client's certificate for the old server.");
-    add_for_from("--from-key", from_tls_.key, "FILE", "The private key of --from-cert.");
-    add_for_from("--from-sni", from_tls_.sni, "NAME",
-                 "The name that the old server's certificate must have. [the host]");
-    client::add_cluster_options(app, command_);
-    console::OptionBuilder flush =
-        app.add_flag("--flush", command_.flush, "Delete all keys, locks and functions of the cluster first.");
-    app.add_flag("--replace", command_.replace,
-                 "Import RDB files into a cluster that has keys, and overwrite keys and functions of the same names.")
-        .excludes(flush)
-        .excludes(from);
-    app.add_flag("--skip-unsupported", command_.skip_unsupported,
-                 "Leave out and list the keys and commands that Chainring does not support, instead of failing.");
-    app.add_flag("--cut-over", command_.cut_over,
-                 "With --from: cut over without asking, and fail if the cluster has missed writes.")
-        .needs(from);
-    app.add_flag("--scan", command_.scan, "With --from: copy by SCAN and DUMP, even if the server allows PSYNC.")
-        .needs(from);
-    app.footer(
-        "The command reads files of Redis up to 8.8, Valkey up to 9.1 and Chainring, also if they are compressed with\n"
-        "gzip. It checks them before it writes, and never overwrites a lock that is held. To resume an interrupted\n"
-        "import of RDB files, run the same command again. See docs/operations/migration.md.");
-  }
-
-  [[nodiscard]] Result<console::Invocation> invocation() {
-    const auto misused = [](std::string_view why) {
-      return Status(ErrorCode::invalid_argument, concat(why, "\ntry: chainring import --help"));
-    };
-    // The message must not quote a URL, because it may hold a password.
-    const auto is_url = [](const std::string& path) { return path.find("://") != std::string::npos; };
-    if (std::ranges::any_of(command_.paths, is_url)) return misused("a URL is no PATH; put --from before it");
-    if (std::ranges::count(command_.paths, "-") > 1) return misused("standard input can be read only once");
-    if (!from_url_) {
-      if (command_.paths.empty()) return misused("PATH is required, unless --from names a server");
-      return console::Invocation(command_, run_import);
-    }
-    const auto variable = [](const char* name) {
-      const char* const value = std::getenv(name);
-      return std::string(value == nullptr ? "" : value);
-    };
-    Result<client::RedisEndpoint> server =
-        parse_server_url(*from_url_, variable(kFromUserVariable), variable(kFromPasswordVariable));
-    if (!server) return misused(server.status().message());
-    if (from_tls_.is_used() && !server->tls.enabled) {
-      return misused("--from-cacert, --from-cert, --from-key and --from-sni need a URL that begins with rediss://");
-    }
-    if (!from_tls_.key.empty() && from_tls_.cert.empty()) return misused("--from-key needs --from-cert");
-    from_tls_.enabled = server->tls.enabled;
-    server->tls = from_tls_;
-    command_.from = *std::move(server);
-    return console::Invocation(command_, run_import);
-  }
-
- private:
-  ImportCommand command_;
-  std::optional<std::string> from_url_;
-  client::TlsOptions from_tls_;
+struct ImportArguments {
+  ImportCommand command;
+  std::optional<std::string> from_url;
+  client::TlsOptions from_tls;
 };
+
+Result<console::Invocation> import_invocation(ImportArguments& given) {
+  const auto misused = [](std::string_view why) { return console::wrong_usage("import", why); };
+  // The message must not quote a URL, because it may hold a password.
+  const auto is_url = [](const std::string& path) { return path.find("://") != std::string::npos; };
+  if (std::ranges::any_of(given.command.paths, is_url)) return misused("a URL is no PATH; put --from before it");
+  if (std::ranges::count(given.command.paths, "-") > 1) return misused("standard input can be read only once");
+  if (!given.from_url) {
+    if (given.command.paths.empty()) return misused("PATH is required, unless --from names a server");
+    return console::Invocation(given.command, run_import);
+  }
+  const auto variable = [](const char* name) { return server::read_variable(name).value_or(""); };
+  Result<client::RedisEndpoint> server =
+      parse_server_url(*given.from_url, variable(kFromUserVariable), variable(kFromPasswordVariable));
+  if (!server) return misused(server.status().message());
+  if (given.from_tls.is_used() && !server->tls.enabled) {
+    return misused("--from-cacert, --from-cert, --from-key and --from-sni need a URL that begins with rediss://");
+  }
+  if (!given.from_tls.key.empty() && given.from_tls.cert.empty()) return misused("--from-key needs --from-cert");
+  given.from_tls.enabled = server->tls.enabled;
+  server->tls = given.from_tls;
+  given.command.from = *std::move(server);
+  return console::Invocation(given.command, run_import);
+}
 
 }  // namespace
 
 console::CommandParser define_import(console::CommandBuilder app) {
   app.description("Load keys from files, from a running Redis, or from the directories of stopped nodes.");
-  return parser_of<ImportParser>(app);
+  const auto given = std::make_shared<ImportArguments>();
+  console::OptionBuilder paths =
+      app.add_option("PATH", given->command.paths,
+                     "RDB files, append-only files or directories, - for standard input, or the directories of nodes.")
+          .type_name("FILE");
+  console::OptionBuilder from =
+      app.add_option("--from", given->from_url,
+                     concat("Copy from the server or Redis Cluster at redis://[user@]host[:port], and cut over. "
+                            "rediss:// uses TLS. [credentials: $",
+                            kFromUserVariable, ", $", kFromPasswordVariable, ']'))
+          .type_name("URL")
+          .excludes(paths);
+  const auto add_for_from = [&](const char* name, std::string& value, const char* type, const char* doc) {
+    app.add_option(name, value, doc).type_name(type).needs(from);
+  };
+  add_for_from("--from-cacert", given->from_tls.cacert, "FILE",
+               "The authorities that may have signed the old server's certificate. [the system's]");
+  add_for_from("--from-cert", given->from_tls.cert, "FILE", "The client's certificate for the old server.");
+  add_for_from("--from-key", given->from_tls.key, "FILE", "The private key of --from-cert.");
+  add_for_from("--from-sni", given->from_tls.sni, "NAME",
+               "The name that the old server's certificate must have. [the host]");
+  client::add_cluster_options(app, given->command);
+  console::OptionBuilder flush =
+      app.add_flag("--flush", given->command.flush, "Delete all keys, locks and functions of the cluster first.");
+  app.add_flag("--replace", given->command.replace,
+               "Import RDB files into a cluster that has keys, and overwrite keys and functions of the same names.")
+      .excludes(flush)
+      .excludes(from);
+  app.add_flag("--skip-unsupported", given->command.skip_unsupported,
+               "Leave out and list the keys and commands that Chainring does not support, instead of failing.");
+  app.add_flag("--cut-over", given->command.cut_over,
+               "With --from: cut over without asking, and fail if the cluster has missed writes.")
+      .needs(from);
+  app.add_flag("--scan", given->command.scan, "With --from: copy by SCAN and DUMP, even if the server allows PSYNC.")
+      .needs(from);
+  app.footer(
+      "The command reads files of Redis up to 8.8, Valkey up to 9.1 and Chainring, also if they are compressed with\n"
+      "gzip. It checks them before it writes, and never overwrites a lock that is held. To resume an interrupted\n"
+      "import of RDB files, run the same command again. See docs/operations/migration.md.");
+  return console::parser_for(given, import_invocation);
 }
 
 }  // namespace chainring::transfer

@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <vector>
+
 #include "client/find_cluster.h"
 #include "console/command.h"
 
@@ -24,9 +25,6 @@ struct ImportCommand : client::ClusterOptions {
   bool cut_over = false;  // do not ask before the old server is closed
   bool scan = false;      // copy by SCAN and DUMP even if the server could be followed
 };
-
-// Returns the exit status.
-[[nodiscard]] int run_import(const ImportCommand& command);
 
 [[nodiscard]] console::CommandParser define_import(console::CommandBuilder app);
 

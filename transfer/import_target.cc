@@ -103,10 +103,8 @@ Status ImportTarget::raise_tokens(uint64_t bound) {
   if (bound == 0) return {};
   Status raised = run({"RING", "TOKENS", "ABOVE", concat(bound)});
   if (!raised.is(ErrorKind::unknown_subcommand)) return raised;
-  console::print_error(
-      "import",
-      "warning: the cluster has an earlier release, so its fencing tokens may be lower than those of the "
-      "exported cluster");
+  import_warns(
+      "the cluster has an earlier release, so its fencing tokens may be lower than those of the exported cluster");
   return {};
 }
 

@@ -24,7 +24,11 @@ class Pipeline {
       : client_(client), on_reply_(std::move(on_reply)), peer_(peer) {}
 
   void add(std::span<const std::string_view> request);
-  void drain() { exchange_until(0, 0); }
+  // Waits for all replies, and returns status().
+  const Status& drain() {
+    exchange_until(0, 0);
+    return status_;
+  }
   // The first error of the connection or of `on_reply`. From then on nothing is sent. For NOPERM it names the
   // command, which the reply does not if a key was forbidden [import-rights].
   [[nodiscard]] const Status& status() const { return status_; }

@@ -22,25 +22,23 @@ Status router_is_silent() {
 Result<client::RedisClient> connect_to_router(const client::ClusterOptions& options) {
   if (!options.tls.key.empty() && options.tls.cert.empty())
     return Status(ErrorCode::invalid_argument, "--key needs --cert");
-  const Result<client::FoundCluster> cluster = client::find_cluster(options);
-  if (!cluster) return cluster.status();
-  const client::FoundCluster& found = *cluster;
-  client::RingConnection ring(found.endpoint, found.origin);
-  const auto explained = [&](const Status& error) { return Status(error.code(), ring.explain(error)); };
-  Result<client::RedisClient> client = client::RedisClient::connect(found.endpoint, kRouterCommandTimeout);
-  if (!client) return explained(client.status());
+  const Result<client::FoundCluster> found = client::find_cluster(options);
+  if (!found) return found.status();
+  client::RingConnection ring(found->endpoint, found->origin);
+  Result<client::RedisClient> client = client::RedisClient::connect(found->endpoint, kRouterCommandTimeout);
+  if (!client) return ring.explained(client.status());
   if (client->was_password_needless() && !options.password.empty()) {
     std::fputs("chainring: the password had no effect, because the cluster has none\n", stderr);
   }
   const Result<client::RedisReply> info = client->command({"INFO", "server"});
-  if (!info) return explained(info.status());
+  if (!info) return ring.explained(info.status());
   const std::string role = client::info_field(info->text, "chainring_role");
   if (role == "router") return client;
   if (role.empty()) return Status(ErrorCode::invalid_argument, concat(ring.where(), " is not a Chainring process"));
   const Result<client::StatusReport> status = ring.status();
-  if (!status) return explained(status.status());
+  if (!status) return ring.explained(status.status());
   for (const client::StatusReport::Router& router : status->routers) {
-    client = client::RedisClient::connect(found.endpoint.at(router.host, router.port), kRouterCommandTimeout);
+    client = client::RedisClient::connect(found->endpoint.at(router.host, router.port), kRouterCommandTimeout);
     if (client) return client;
   }
   return Status(ErrorCode::unavailable, concat("no router of the cluster at ", ring.where(), " answers; start one"));

@@ -108,6 +108,7 @@ constexpr std::string_view kRedisIntroduction = R"(
 - `bind` uses only the first of several addresses, and warns of the others.
 - Relative paths begin at the working directory of the process. In Redis, they begin at `dir`.
 - `port 0` does not turn TCP off, so it is refused together with `unixsocket`.
+- The line `user default on nopass ~* &* +@all`, which Redis' `CONFIG REWRITE` writes, is accepted and has no effect.
 
 The table below holds for options, variables, TOML and redis.conf alike. Only `user` has no variable, because
 `CHAINRING_USER` names the user that commands log in as. A value that the table does not list asks for what Chainring

@@ -30,17 +30,6 @@ bool is_about_users(const std::vector<std::string>& words) {
   return words.size() > 1 && equals_ignoring_case(words[0], "acl") && !equals_ignoring_case(words[1], "log");
 }
 
-}  // namespace
-
-std::string reply_lines(const client::RedisReply& reply, bool escapes) {
-  if (reply.kind == client::RedisReply::Kind::integer) return concat(reply.integer, '\n');
-  if (reply.kind != client::RedisReply::Kind::list)
-    return escapes ? escaped_lines(reply.text) : concat(reply.text, '\n');
-  std::string lines;
-  for (const client::RedisReply& element : reply.elements) lines += reply_lines(element, escapes);
-  return lines;
-}
-
 int run_ask(const AskCommand& command) {
   Result<client::FoundCluster> found =
       is_about_users(command.words) ? client::find_cluster_for_users(command) : client::find_cluster(command);
@@ -60,61 +49,54 @@ int run_ask(const AskCommand& command) {
                                                 : console::fail_command("ask", "cannot write to standard output");
 }
 
-namespace {
-
-class AskParser {
- public:
-  explicit AskParser(console::CommandBuilder app);
-
-  // Keeps the words of the Redis command, and returns the arguments before them. CLI11 must not see the words, because
-  // it takes -@all for an option and [a] for a list.
-  [[nodiscard]] std::vector<std::string> take_arguments(std::vector<std::string> arguments);
-
-  [[nodiscard]] Result<console::Invocation> invocation() const;
-
- private:
-  console::CommandBuilder app_;
-  AskCommand command_;
-};
-
-AskParser::AskParser(console::CommandBuilder app) : app_(app) {
-  constexpr int kTimeoutSecondsMax = 86400;
-  client::add_cluster_options(app, command_);
-  app.add_option("--db", command_.db, "The number of the database. [0]").type_name("N");
-  app.add_option("--timeout", command_.timeout_seconds, "How long to wait for the reply. [60]")
-      .type_name("SECONDS")
-      .range(1, kTimeoutSecondsMax);
-  app.add_option("WORDS", command_.words, "A Redis command and its arguments, after all options.");
-  app.footer(
-      "If the peer secret can be read, the command runs as the built-in user, who may do everything. So an operator\n"
-      "who is locked out gets in again with, for example: chainring ask ACL SETUSER default on +@all '~*' '&*'\n"
-      "Each element of the reply is printed on a line of its own. The exit status is 1 if the reply is an error.");
-}
-
-std::vector<std::string> AskParser::take_arguments(std::vector<std::string> arguments) {
-  if (arguments.empty() || arguments.front() != app_.name()) return arguments;
+// Keeps the words of the Redis command, and returns the arguments before them. CLI11 must not see the words, because
+// it takes -@all for an option and [a] for a list.
+std::vector<std::string> take_words(console::CommandBuilder app, AskCommand& command,
+                                    std::vector<std::string> arguments) {
   size_t end = 1;
   while (end < arguments.size() && arguments[end].starts_with('-') && arguments[end] != "--") {
-    end += app_.takes_value(arguments[end]) ? 2 : 1;
+    end += app.takes_value(arguments[end]) ? 2 : 1;
   }
   if (end >= arguments.size()) return arguments;
   const size_t first_word = arguments[end] == "--" ? end + 1 : end;
-  command_.words.assign(arguments.begin() + static_cast<ptrdiff_t>(first_word), arguments.end());
+  command.words.assign(arguments.begin() + static_cast<ptrdiff_t>(first_word), arguments.end());
   arguments.resize(end);
   return arguments;
 }
 
-Result<console::Invocation> AskParser::invocation() const {
-  if (!command_.words.empty()) return console::Invocation(command_, run_ask);
-  return Status(ErrorCode::invalid_argument,
-                "a command is required, as in: chainring ask ACL LIST\ntry: chainring ask --help");
+Result<console::Invocation> ask_invocation(AskCommand& command) {
+  if (command.words.empty()) return console::wrong_usage("ask", "a command is required, as in: chainring ask ACL LIST");
+  return console::Invocation(command, run_ask);
 }
 
 }  // namespace
 
+std::string reply_lines(const client::RedisReply& reply, bool escapes) {
+  if (reply.kind == client::RedisReply::Kind::integer) return concat(reply.integer, '\n');
+  if (reply.kind != client::RedisReply::Kind::list)
+    return escapes ? escaped_lines(reply.text) : concat(reply.text, '\n');
+  std::string lines;
+  for (const client::RedisReply& element : reply.elements) lines += reply_lines(element, escapes);
+  return lines;
+}
+
 console::CommandParser define_ask(console::CommandBuilder app) {
   app.description("Send one Redis command to the cluster, and print the reply.");
-  return parser_of<AskParser>(app);
+  const auto command = std::make_shared<AskCommand>();
+  constexpr int kTimeoutSecondsMax = 86400;
+  client::add_cluster_options(app, *command);
+  app.add_option("--db", command->db, "The number of the database. [0]").type_name("N");
+  app.add_option("--timeout", command->timeout_seconds, "How long to wait for the reply. [60]")
+      .type_name("SECONDS")
+      .range(1, kTimeoutSecondsMax);
+  app.add_option("WORDS", command->words, "A Redis command and its arguments, after all options.");
+  app.footer(
+      "If the peer secret can be read, the command runs as the built-in user, who may do everything. So an operator\n"
+      "who is locked out gets in again with, for example: chainring ask ACL SETUSER default on +@all '~*' '&*'\n"
+      "Each element of the reply is printed on a line of its own. The exit status is 1 if the reply is an error.");
+  console::CommandParser parser = console::parser_for(command, ask_invocation);
+  parser.take_arguments = std::bind_front(take_words, app, std::ref(*command));
+  return parser;
 }
 
 }  // namespace chainring::cli

@@ -19,9 +19,6 @@ struct AskCommand : client::ClusterOptions {
 // One line for each element; nil is an empty line. With `escapes`, control characters cannot reach a terminal. Pure.
 [[nodiscard]] std::string reply_lines(const client::RedisReply& reply, bool escapes);
 
-// Returns the exit status.
-[[nodiscard]] int run_ask(const AskCommand& command);
-
 [[nodiscard]] console::CommandParser define_ask(console::CommandBuilder app);
 
 }  // namespace chainring::cli

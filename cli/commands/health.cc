@@ -19,6 +19,13 @@
 namespace chainring::cli {
 namespace {
 
+struct HealthCommand {
+  std::string host = "127.0.0.1";
+  std::optional<uint16_t> http_port;  // none: the default ports of all roles
+  std::string probe = "ready";
+  std::string path;  // of the probe
+};
+
 constexpr Millis kProbeTimeout = 5 * kMillisPerSecond;
 constexpr size_t kProbeResponseBytesMax = 4096;
 
@@ -100,27 +107,13 @@ std::optional<uint16_t> http_port_of_up() {
   return shape ? std::optional(static_cast<uint16_t>(shape->port + kHttpPortOffset)) : std::nullopt;
 }
 
-}  // namespace
-
+// Returns the exit status, which is kDone only if every process that was asked has answered with status 200.
 int run_health(const HealthCommand& command) {
   std::signal(SIGPIPE, SIG_IGN);
   const std::optional<uint16_t> port = command.http_port ? command.http_port : http_port_of_up();
   if (port) return ask_one_port({command.host, *port}, command.path);
   return ask_default_ports(command.host, command.path);
 }
-
-namespace {
-
-class HealthParser {
- public:
-  explicit HealthParser(console::CommandBuilder app);
-
-  [[nodiscard]] Result<console::Invocation> invocation() const;
-
- private:
-  std::string probe_ = "ready";
-  HealthCommand command_;
-};
 
 // The variable may also be `auto` or `none`.
 std::optional<uint16_t> http_port_of_environment() {
@@ -130,34 +123,30 @@ std::optional<uint16_t> http_port_of_environment() {
   return error == std::errc() && end == text.data() + text.size() && port != 0 ? std::optional(port) : std::nullopt;
 }
 
-HealthParser::HealthParser(console::CommandBuilder app) {
-  app.add_option("PROBE", probe_, "live asks /livez, ready asks /readyz, and serving asks /healthz. [ready]")
-      .type_name("live|ready|serving");
-  app.add_option("--host", command_.host, "The address of the process. [127.0.0.1]").type_name("HOST");
-  app.add_option("--http-port", command_.http_port, "Its HTTP port. [$CHAINRING_HTTP_PORT]").type_name("N");
-  app.footer(
-      "Without a port, the command asks every process that listens on a default HTTP port (8379, 8401 and 8301).\n"
-      "If $CHAINRING_DIR is the directory of a `chainring up`, it asks the first router of that cluster instead.\n"
-      "The exit status is 0 if the answer is ok, and otherwise 1. No password is needed.");
-}
-
-Result<console::Invocation> HealthParser::invocation() const {
-  HealthCommand command = command_;
+Result<console::Invocation> health_invocation(HealthCommand& command) {
   if (!command.http_port) command.http_port = http_port_of_environment();
-  if (probe_ == "live") command.path = "/livez";
-  if (probe_ == "ready") command.path = "/readyz";
-  if (probe_ == "serving") command.path = "/healthz";
+  if (command.probe == "live") command.path = "/livez";
+  if (command.probe == "ready") command.path = "/readyz";
+  if (command.probe == "serving") command.path = "/healthz";
   if (!command.path.empty()) return console::Invocation(std::move(command), run_health);
-  return Status(ErrorCode::invalid_argument, concat("'", printable(probe_),
-                                                    "' is not a probe: use live, ready or serving\n"
-                                                    "try: chainring health --help"));
+  return console::wrong_usage("health",
+                              concat("'", printable(command.probe), "' is not a probe: use live, ready or serving"));
 }
 
 }  // namespace
 
 console::CommandParser define_health(console::CommandBuilder app) {
   app.description("Ask a process whether it is alive, ready or serving.");
-  return parser_of<HealthParser>(app);
+  const auto command = std::make_shared<HealthCommand>();
+  app.add_option("PROBE", command->probe, "live asks /livez, ready asks /readyz, and serving asks /healthz. [ready]")
+      .type_name("live|ready|serving");
+  app.add_option("--host", command->host, "The address of the process. [127.0.0.1]").type_name("HOST");
+  app.add_option("--http-port", command->http_port, "Its HTTP port. [$CHAINRING_HTTP_PORT]").type_name("N");
+  app.footer(
+      "Without a port, the command asks every process that listens on a default HTTP port (8379, 8401 and 8301).\n"
+      "If $CHAINRING_DIR is the directory of a `chainring up`, it asks the first router of that cluster instead.\n"
+      "The exit status is 0 if the answer is ok, and otherwise 1. No password is needed.");
+  return console::parser_for(command, health_invocation);
 }
 
 }  // namespace chainring::cli

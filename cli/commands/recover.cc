@@ -82,10 +82,7 @@ class Recover {
     for (size_t next = 0; next < nodes.size();) {
       const Settings::NamedAddress at = nodes[next++];  // a copy, because the list grows
       const std::string where = concat(at.host, ':', at.port);
-      Result<client::RedisClient> client =
-          client::RedisClient::connect(login_.at(at.host, at.port), kRecoverReplyTimeout);
-      const Result<client::RedisReply> answer =
-          client ? client->command({"RING", "TABLE"}) : Result<client::RedisReply>(client.status());
+      const auto answer = client::ask_once(login_.at(at.host, at.port), {"RING", "TABLE"}, kRecoverReplyTimeout);
       if (answer) {
         statements_.push_back(without_repeated_users(answer->text));
         add_workers(at, answer->text, nodes);
@@ -176,67 +173,57 @@ class Recover {
   uint64_t users_revision_ = 0;  // of the newest list among the statements
 };
 
-}  // namespace
-
 int run_recover(const RecoverCommand& command) {
   Result<client::RedisEndpoint> login = client::find_login(command);
   if (!login) return recover_failed(login.status().message());
   return Recover(command, *std::move(login)).run();
 }
 
-namespace {
-
 // Parses addresses in the notation of the setting `coordinators`.
 Result<std::vector<Settings::NamedAddress>> parse_addresses(std::string_view option, const std::string& text) {
   Settings settings(kNodeRole);
   if (Status set = settings.set(Setting::coordinators, text); !set.ok() || text.empty()) {
-    return Status(
-        ErrorCode::invalid_argument,
-        concat(option, ": '", shown_value(text), "' is not host:port,host:port\n", "try: chainring recover --help"));
+    return console::wrong_usage("recover", concat(option, ": '", shown_value(text), "' is not host:port,host:port"));
   }
   return settings.addresses(Setting::coordinators);
 }
 
-class RecoverParser {
- public:
-  explicit RecoverParser(console::CommandBuilder app) {
-    app.add_option("--nodes", nodes_, "The addresses of all nodes that are running.")
-        .type_name("HOST:PORT,...")
-        .required();
-    app.add_option("--coordinators", coordinators_, "The names and addresses of the new coordinators.")
-        .type_name("NAME=HOST:PORT,...")
-        .required();
-    client::add_login_options(app, command_);
-    app.add_flag("--accept-loss", command_.accept_loss, "Recover even if some slots are on none of these nodes.");
-    app.add_flag("--yes", command_.yes, "Do not ask for confirmation.");
-    app.footer(
-        "Use this when a majority of the coordinators has lost its disks. Do not restart the nodes: a node that has\n"
-        "restarted has data only with appendonly yes. Stop all old coordinators, start new ones at the old addresses\n"
-        "with empty directories and --founding recover, and then run this command. All Raft locks are lost.\n"
-        "A cluster that has users needs the peer secret, from the local configuration or $CHAINRING_PEER_SECRET.\n"
-        "See docs/operations/recovery.md.");
-  }
-
-  [[nodiscard]] Result<console::Invocation> invocation() {
-    const auto nodes = parse_addresses("--nodes", nodes_);
-    if (!nodes) return nodes.status();
-    const auto coordinators = parse_addresses("--coordinators", coordinators_);
-    if (!coordinators) return coordinators.status();
-    command_.nodes = *nodes;
-    command_.coordinators = *coordinators;
-    return console::Invocation(command_, run_recover);
-  }
-
- private:
-  RecoverCommand command_;
-  std::string nodes_, coordinators_;
+struct RecoverArguments {
+  RecoverCommand command;
+  std::string nodes, coordinators;
 };
+
+Result<console::Invocation> recover_invocation(RecoverArguments& given) {
+  const auto nodes = parse_addresses("--nodes", given.nodes);
+  if (!nodes) return nodes.status();
+  const auto coordinators = parse_addresses("--coordinators", given.coordinators);
+  if (!coordinators) return coordinators.status();
+  given.command.nodes = *nodes;
+  given.command.coordinators = *coordinators;
+  return console::Invocation(given.command, run_recover);
+}
 
 }  // namespace
 
 console::CommandParser define_recover(console::CommandBuilder app) {
   app.description("Bootstrap new coordinators from the nodes, after the old ones are lost.");
-  return parser_of<RecoverParser>(app);
+  const auto given = std::make_shared<RecoverArguments>();
+  app.add_option("--nodes", given->nodes, "The addresses of all nodes that are running.")
+      .type_name("HOST:PORT,...")
+      .required();
+  app.add_option("--coordinators", given->coordinators, "The names and addresses of the new coordinators.")
+      .type_name("NAME=HOST:PORT,...")
+      .required();
+  client::add_login_options(app, given->command);
+  app.add_flag("--accept-loss", given->command.accept_loss, "Recover even if some slots are on none of these nodes.");
+  app.add_flag("--yes", given->command.yes, "Do not ask for confirmation.");
+  app.footer(
+      "Use this when a majority of the coordinators has lost its disks. Do not restart the nodes: a node that has\n"
+      "restarted has data only with appendonly yes. Stop all old coordinators, start new ones at the old addresses\n"
+      "with empty directories and --founding recover, and then run this command. All Raft locks are lost.\n"
+      "A cluster that has users needs the peer secret, from the local configuration or $CHAINRING_PEER_SECRET.\n"
+      "See docs/operations/recovery.md.");
+  return console::parser_for(given, recover_invocation);
 }
 
 }  // namespace chainring::cli

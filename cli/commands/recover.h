@@ -2,6 +2,7 @@
 #pragma once
 
 #include <vector>
+
 #include "base/settings/settings.h"
 #include "client/find_cluster.h"
 #include "console/command.h"
@@ -14,9 +15,6 @@ struct RecoverCommand : client::LoginOptions {
   bool accept_loss = false;                          // go on although none of the nodes holds some of the slots
   bool yes = false;                                  // do not ask for confirmation
 };
-
-// Returns the exit status.
-[[nodiscard]] int run_recover(const RecoverCommand& command);
 
 [[nodiscard]] console::CommandParser define_recover(console::CommandBuilder app);
 

@@ -11,7 +11,6 @@
 #include "client/up_report.h"
 #include "console/command_error.h"
 #include "console/interrupt.h"
-#include "console/phrases.h"
 #include "console/print.h"
 #include "console/progress_display.h"
 #include "io/real_clock.h"
@@ -19,7 +18,6 @@
 namespace chainring::cli {
 namespace {
 
-constexpr Millis kUpTimeout = 5000;
 constexpr Micros kAskEvery = kMicrosPerSecond / 4;
 constexpr Micros kSendFor = 30 * kMicrosPerSecond;     // how long to retry while there is no leader
 constexpr Micros kSilenceMax = 60 * kMicrosPerSecond;  // while watching
@@ -148,9 +146,9 @@ class Reshard {
     if (!report) return fail_asking(report.status());
     change.name = client::idle_node(*report, up_->nodes);
     if (!change.name.empty() && keep(change.name).ok()) return console::kDone;
-    const Result<std::string> added = ask_up({"NODE", "ADD"});
+    const Result<client::RedisReply> added = ask_up({"NODE", "ADD"});
     if (!added) return fail(added.status().message());
-    change.name = *added;
+    change.name = added->text;
     return await_registered(change.name);
   }
 
@@ -175,9 +173,7 @@ class Reshard {
   int await_stop(const std::string& name) {
     const Micros end = io::read_mono() + kNodeRemovalTimeout;
     for (;;) {
-      const Result<std::string> answer = ask_up({"CLUSTER"});
-      const Result<client::UpReport> report =
-          answer ? client::parse_up(*answer) : Result<client::UpReport>(answer.status());
+      const Result<client::UpReport> report = client::parsed(ask_up({"CLUSTER"}), client::parse_up);
       if (report && !contains(report->nodes, name)) {
         console::print_now(concat(name, " was stopped; the next `chainring up` will not start it\n"));
         return console::kDone;
@@ -193,12 +189,8 @@ class Reshard {
   // A node that was just removed looks idle, but `up` is about to stop it unless it is told otherwise.
   Status keep(const std::string& name) { return ask_up({"NODE", "KEEP", name}).status(); }
 
-  Result<std::string> ask_up(const std::vector<std::string>& words) {
-    Result<client::RedisClient> client = client::ControlSocket::connect(command_.directory, kUpTimeout);
-    const auto reply = client ? client->command(words) : Result<client::RedisReply>(client.status());
-    if (reply) return reply->text;
-    return Status(reply.status().code(),
-                  concat("`chainring up` says: ", console::without_error_code(reply.status().message())));
+  Result<client::RedisReply> ask_up(const std::vector<std::string>& words) {
+    return client::ControlSocket::ask(command_.directory, words);
   }
 
   // ---- the ring ----------------------------------------------------------------------------------------------------
@@ -313,18 +305,21 @@ class Reshard {
     return console::kDone;
   }
 
+  int print_report(const std::vector<std::string>& words, const auto& parse, const auto& text_of) {
+    const Result<std::string> json = ring_.ask(words);
+    if (!json) return fail_asking(json.status());
+    const auto report = parse(*json);
+    if (!report && !command_.json) return fail(report.status().message());
+    console::print_now(command_.json ? concat(*json, '\n') : text_of(*report));
+    return console::kDone;
+  }
+
   int plan() {
     std::vector<std::string> words{"PLAN"};
     if (command_.change) {
       for (const std::string& word : command_.change->words()) words.push_back(word);
     }
-    const Result<std::string> json = ring_.ask(words);
-    if (!json) return fail_asking(json.status());
-    if (command_.json) return console::print_now(concat(*json, '\n')), console::kDone;
-    const Result<client::PlanReport> plan = client::parse_plan(*json);
-    if (!plan) return fail(plan.status().message());
-    console::print_now(to_text(*plan));
-    return console::kDone;
+    return print_report(words, client::parse_plan, [](const client::PlanReport& plan) { return to_text(plan); });
   }
 
   int status() {
@@ -333,13 +328,7 @@ class Reshard {
       if (end == End::idle) console::print_now("no slots are moving\n");
       return end == End::idle || end == End::interrupted ? console::kDone : console::kFailed;
     }
-    const Result<std::string> json = ring_.ask({"RESHARD"});
-    if (!json) return fail_asking(json.status());
-    if (command_.json) return console::print_now(concat(*json, '\n')), console::kDone;
-    const Result<client::ReshardReport> report = client::parse_reshard(*json);
-    if (!report) return fail(report.status().message());
-    console::print_now(concat(reshard_text(*report), '\n'));
-    return console::kDone;
+    return print_report({"RESHARD"}, client::parse_reshard, [](const auto& now) { return reshard_text(now) + '\n'; });
   }
 
   const ReshardCommand& command_;
@@ -349,95 +338,46 @@ class Reshard {
   client::ReshardReport::Last last_;  // as reported when the change had ended
 };
 
-}  // namespace
-
 int run_reshard(const ReshardCommand& command) {
   Result<client::FoundCluster> found = client::find_cluster(command);
   return found ? Reshard(command, *std::move(found)).run() : fail(found.status().message());
 }
 
-namespace {
-
-class ReshardParser {
- public:
-  explicit ReshardParser(console::CommandBuilder app);
-  [[nodiscard]] Result<console::Invocation> invocation() const;
-
- private:
-  using Kind = client::RingChange::Kind;
-
-  console::CommandBuilder add_verb(console::CommandBuilder app, const char* name, ReshardCommand::Verb verb,
-                                   const char* doc);
-  void add_changes(console::CommandBuilder app, ReshardCommand::Verb verb);
-
-  ReshardCommand command_;
-  std::string name_;
-  int64_t number_ = 0;
-};
-
-ReshardParser::ReshardParser(console::CommandBuilder app) {
-  app.require_subcommand(1, 1);
-  app.fallthrough();  // options may also follow the verb
-  client::add_cluster_options(app, command_);
-  app.add_flag("--no-wait", command_.no_wait, "Exit as soon as the change has begun, without showing progress.");
-  app.add_flag("--watch", command_.watch, "With status: keep showing the progress until the change is complete.");
-  app.add_flag("--json", command_.json, "With plan or status: print JSON (see docs/status.md).");
-  add_changes(app, ReshardCommand::Verb::change);
-  console::CommandBuilder plan =
-      add_verb(app, "plan", ReshardCommand::Verb::plan, "Show which slots a change would move, without moving them.");
-  plan.require_subcommand(0, 1);
-  plan.footer("Without a subcommand, this shows the plan of the change that is in progress or would come next.");
-  add_changes(plan, ReshardCommand::Verb::plan);
-  add_verb(app, "pause", ReshardCommand::Verb::pause,
-           "Pause resharding and repairs. A few slots that are already moving still finish.");
-  add_verb(app, "resume", ReshardCommand::Verb::resume, "Continue after a pause.");
-  add_verb(app, "cancel", ReshardCommand::Verb::cancel,
-           "Roll back the change in progress. Its slots return to their old nodes.");
-  add_verb(app, "status", ReshardCommand::Verb::status, "Show the progress of the current change.");
-  app.footer(
-      "The coordinators carry out the change. Ctrl-C only stops the display, and the change continues.\n"
-      "Exit status: 0 on success, 1 if the change failed or is not complete, 2 for a usage error.");
-}
-
-Result<console::Invocation> ReshardParser::invocation() const {
+Result<console::Invocation> reshard_invocation(ReshardCommand& command) {
   using Verb = ReshardCommand::Verb;
-  const Verb verb = command_.verb;
+  const Verb verb = command.verb;
   const auto misplaced = [](const char* option) {
-    return Status(ErrorCode::invalid_argument,
-                  concat(option, " cannot be used with this subcommand\ntry: chainring reshard --help"));
+    return console::wrong_usage("reshard", concat(option, " cannot be used with this subcommand"));
   };
-  if (command_.json && verb != Verb::plan && verb != Verb::status) return misplaced("--json");
-  if (command_.watch && (verb != Verb::status || command_.json)) return misplaced("--watch");
-  if (command_.no_wait && verb != Verb::change && verb != Verb::cancel) return misplaced("--no-wait");
-  return console::Invocation(command_, run_reshard);
+  if (command.json && verb != Verb::plan && verb != Verb::status) return misplaced("--json");
+  if (command.watch && (verb != Verb::status || command.json)) return misplaced("--watch");
+  if (command.no_wait && verb != Verb::change && verb != Verb::cancel) return misplaced("--no-wait");
+  return console::Invocation(command, run_reshard);
 }
 
-console::CommandBuilder ReshardParser::add_verb(console::CommandBuilder app, const char* name,
-                                                ReshardCommand::Verb verb, const char* doc) {
-  return app.add_subcommand(name, doc).fallthrough().callback([this, verb] { command_.verb = verb; });
-}
-
-void ReshardParser::add_changes(console::CommandBuilder app, ReshardCommand::Verb verb) {
+void add_changes(console::CommandBuilder app, ReshardCommand& command, ReshardCommand::Verb verb) {
+  using Kind = client::RingChange::Kind;
+  const auto change = std::make_shared<client::RingChange>();
   const auto add = [&](Kind kind, const char* name, const char* doc) {
-    return app.add_subcommand(name, doc).fallthrough().callback([this, kind, verb] {
-      command_.verb = verb;
-      command_.change = client::RingChange{kind, name_, number_};
+    return app.add_subcommand(name, doc).fallthrough().callback([&command, change, kind, verb] {
+      command.verb = verb;
+      command.change = client::RingChange{kind, change->name, change->number};
     });
   };
   console::CommandBuilder added = add(Kind::add, "add", "Give slots to a node that has registered.");
   console::OptionBuilder name =
-      added.add_option("NAME", name_, "The name of the node. [a new node, which `chainring up` starts]");
+      added.add_option("NAME", change->name, "The name of the node. [a new node, which `chainring up` starts]");
   if (verb == ReshardCommand::Verb::plan) name.required();
   add(Kind::remove, "remove", "Move all slots off a node. Under `chainring up`, the node is then stopped.")
-      .add_option("NAME", name_, "The name of the node.")
+      .add_option("NAME", change->name, "The name of the node.")
       .required();
   console::CommandBuilder weight = add(Kind::weight, "weight", "Change a node's share of the slots.");
-  weight.add_option("NAME", name_, "The name of the node.").required();
-  weight.add_option("N", number_, "The new weight. Nodes have the weight 100 by default.")
+  weight.add_option("NAME", change->name, "The name of the node.").required();
+  weight.add_option("N", change->number, "The new weight. Nodes have the weight 100 by default.")
       .required()
       .range(1u, kNodeWeightMax);
   add(Kind::copies, "copies", "Change how many copies of each slot there are.")
-      .add_option("N", number_, "The new number of copies.")
+      .add_option("N", change->number, "The new number of copies.")
       .required()
       .range(1u, kCopiesMax);
 }
@@ -446,7 +386,31 @@ void ReshardParser::add_changes(console::CommandBuilder app, ReshardCommand::Ver
 
 console::CommandParser define_reshard(console::CommandBuilder app) {
   app.description("Add or remove nodes, or change weights or the number of copies.");
-  return parser_of<ReshardParser>(app);
+  using Verb = ReshardCommand::Verb;
+  const auto command = std::make_shared<ReshardCommand>();
+  const auto add_verb = [&](const char* name, Verb verb, const char* doc) {
+    return app.add_subcommand(name, doc).fallthrough().callback([command, verb] { command->verb = verb; });
+  };
+  app.require_subcommand(1, 1);
+  app.fallthrough();  // options may also follow the verb
+  client::add_cluster_options(app, *command);
+  app.add_flag("--no-wait", command->no_wait, "Exit as soon as the change has begun, without showing progress.");
+  app.add_flag("--watch", command->watch, "With status: keep showing the progress until the change is complete.");
+  app.add_flag("--json", command->json, "With plan or status: print JSON (see docs/status.md).");
+  add_changes(app, *command, Verb::change);
+  console::CommandBuilder plan =
+      add_verb("plan", Verb::plan, "Show which slots a change would move, without moving them.");
+  plan.require_subcommand(0, 1);
+  plan.footer("Without a subcommand, this shows the plan of the change that is in progress or would come next.");
+  add_changes(plan, *command, Verb::plan);
+  add_verb("pause", Verb::pause, "Pause resharding and repairs. A few slots that are already moving still finish.");
+  add_verb("resume", Verb::resume, "Continue after a pause.");
+  add_verb("cancel", Verb::cancel, "Roll back the change in progress. Its slots return to their old nodes.");
+  add_verb("status", Verb::status, "Show the progress of the current change.");
+  app.footer(
+      "The coordinators carry out the change. Ctrl-C only stops the display, and the change continues.\n"
+      "Exit status: 0 on success, 1 if the change failed or is not complete, 2 for a usage error.");
+  return console::parser_for(command, reshard_invocation);
 }
 
 }  // namespace chainring::cli

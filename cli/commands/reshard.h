@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+
 #include "client/find_cluster.h"
 #include "client/ring_change.h"
 #include "console/command.h"
@@ -17,9 +18,6 @@ struct ReshardCommand : client::ClusterOptions {
   bool watch = false;
   bool no_wait = false;
 };
-
-// Returns the exit status.
-[[nodiscard]] int run_reshard(const ReshardCommand& command);
 
 [[nodiscard]] console::CommandParser define_reshard(console::CommandBuilder app);
 

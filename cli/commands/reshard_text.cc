@@ -2,7 +2,6 @@
 
 #include "base/text.h"
 #include "base/text_table.h"
-#include "console/phrases.h"
 
 namespace chainring::cli {
 namespace {

@@ -18,15 +18,8 @@ constexpr timespec kPause{0, 250'000'000};
 
 std::vector<std::string> request_of(const RulesCommand& command) {
   const char* const kind = command.of_locks ? "LOCKS" : "RULES";
-  switch (command.verb) {
-    case RulesCommand::Verb::add:
-      return {"RING", kind, "ADD", command.pattern};
-    case RulesCommand::Verb::remove:
-      return {"RING", kind, "REMOVE", command.pattern};
-    case RulesCommand::Verb::list:
-      break;
-  }
-  return {"RING", kind, "LIST"};
+  if (command.verb == RulesCommand::Verb::list) return {"RING", kind, "LIST"};
+  return {"RING", kind, command.verb == RulesCommand::Verb::add ? "ADD" : "REMOVE", command.pattern};
 }
 
 // Repeats the request while the answer is "unavailable". That is safe: a rule is added or removed only once.

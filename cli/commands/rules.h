@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+
 #include "client/find_cluster.h"
 #include "console/command.h"
 

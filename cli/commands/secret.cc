@@ -4,10 +4,12 @@
 #include <cstdio>
 #include <ctime>
 #include <map>
+#include <string>
+#include <vector>
 
 #include "base/text.h"
 #include "base/utf8.h"
-#include "cli/commands/user_password.h"
+#include "cli/commands/users.h"
 #include "client/control_socket.h"
 #include "client/coordinator_survey.h"
 #include "client/options.h"
@@ -69,6 +71,17 @@ int secret_failed(const SecretCommand& command, std::string_view why) {
 
 std::string_view title_of(const SecretCommand& command) { return command.of_peers ? "peer secret" : "password"; }
 
+std::string explain_at(const client::FoundCluster& found, const Status& error) {
+  return client::RingConnection(found.endpoint, found.origin).explain(error);
+}
+
+int keep_old_value(const SecretCommand& command) {
+  console::print_now(
+      concat("The old ", title_of(command),
+             " is still accepted. To drop it, run this command again with --yes and enter the same new value.\n"));
+  return console::kDone;
+}
+
 Result<std::string> read_new_value(const SecretCommand& command) {
   if (command.generate) {
     std::string drawn = console::draw_secret();
@@ -96,7 +109,7 @@ class SecretChange {
 
   int run() {
     Result<client::StatusReport> report = ask_status();
-    if (!report) return fail(client::RingConnection(found_.endpoint, found_.origin).explain(report.status()));
+    if (!report) return fail(explain_at(found_, report.status()));
     if (found_.up) use_addresses_of_up(*found_.up, *report);
     processes_ = processes_of(*report);
     const bool is_first = !command_.of_peers && present_.empty();
@@ -119,12 +132,7 @@ class SecretChange {
       console::print_now(concat("Pass the new ", title_, " to `chainring up` the next time you start it.\n"));
     }
     if (is_first) return console::kDone;
-    if (!may_forget()) {
-      console::print_now(
-          concat("The old ", title_,
-                 " is still accepted. To drop it, run this command again with --yes and enter the same new value.\n"));
-      return console::kDone;
-    }
+    if (!may_forget()) return keep_old_value(command_);
     // A process that accepts the new value under either name lets us set both to it. Clearing one is always allowed.
     const std::vector<std::string> alone = {setting_, new_, previous(), new_}, forget = {previous(), ""};
     all = everywhere([&](const Process& at) { return set(at, {alone, forget}); });
@@ -195,12 +203,9 @@ class SecretChange {
   // `chainring up` gives the secrets to the nodes that it adds, and to all at its next start.
   [[nodiscard]] bool tell_up(std::vector<std::string> pairs) const {
     if (!found_.up) return true;
-    Result<client::RedisClient> up = client::ControlSocket::connect(command_.directory, kSecretReplyTimeout);
     pairs.insert(pairs.begin(), {"CONFIG", "SET"});
-    const Status told = up ? up->command(pairs).status() : up.status();
-    if (!told.ok()) {
-      std::fputs(concat("`chainring up` says: ", console::without_error_code(told.message()), '\n').c_str(), stderr);
-    }
+    const Status told = client::ControlSocket::ask(command_.directory, pairs).status();
+    if (!told.ok()) std::fputs(concat(told.message(), '\n').c_str(), stderr);
     return told.ok();
   }
 
@@ -287,6 +292,64 @@ class SecretChange {
   std::map<std::string, std::vector<std::string>> places_;  // where the new one has to be written, and for whom
 };
 
+// Sends a command. If `found` is refused as the user whose password changes, it logs in with the new `password`.
+// Each call opens a new connection, because the operator may take hours between the steps.
+Result<client::RedisReply> ask_with_either_password(const SecretCommand& command, const client::FoundCluster& found,
+                                                    const std::string& password, const std::vector<std::string>& words,
+                                                    Millis timeout) {
+  Result<client::RedisReply> reply = client::RingConnection(found.endpoint).command(words, timeout);
+  const std::string_view own_name = found.endpoint.user.empty() ? protocol::kDefaultUser : found.endpoint.user;
+  if (own_name != command.whose || !reply.status().is(ErrorKind::wrong_password, ErrorKind::no_auth)) return reply;
+  client::RedisEndpoint ahead = found.endpoint;
+  ahead.password = password;
+  Result<client::RedisReply> second = client::RingConnection(ahead).command(words, timeout);
+  return second.status().is(ErrorKind::wrong_password) ? reply : second;
+}
+
+// For a user that the coordinators keep, this adds the new password, and later removes all others. Each step is one
+// ACL SETUSER that can be repeated, so the command can be run again after an interruption. Only the hash of `password`
+// leaves the process, unless it is needed to log in.
+int change_user_password(const SecretCommand& command, const client::FoundCluster& found, const std::string& password) {
+  const auto ask = [&](const std::vector<std::string>& words) {
+    return ask_with_either_password(command, found, password, words, kUserChangeTimeout);
+  };
+  const auto step_failed = [&](const Status& error) {
+    return secret_failed(command, concat(explain_at(found, error), "\nrun this command again with the same new value"));
+  };
+  const std::string name = printable(command.whose), rule = concat('#', protocol::hash_password(password));
+
+  // ACL SETUSER would create a user whose name was mistyped.
+  const Result<client::RedisReply> list = ask({"ACL", "LIST"});
+  if (!list) return secret_failed(command, explain_at(found, list.status()));
+  const auto line = std::ranges::find(list->elements, std::string_view(command.whose),
+                                      [](const client::RedisReply& one) { return protocol::name_in_line(one.text); });
+  if (line == list->elements.end())
+    return secret_failed(command, concat("there is no user ", name, "; ACL USERS lists them"));
+  const Result<protocol::User> user = protocol::User::parse(line->text);
+  if (!user) return secret_failed(command, concat("this program cannot read the rules of ", name));
+
+  const bool is_first = !user->needs_password();
+  if (is_first) {
+    console::print_now(
+        concat("The user ", name, " has no password yet. Once it is set, clients that do not send it are refused.\n"));
+    if (console::is_at_terminal() && !command.yes && !console::confirm("Continue?"))
+      return secret_failed(command, "nothing was changed");
+  }
+  if (const auto added = ask({"ACL", "SETUSER", command.whose, rule}); !added) return step_failed(added.status());
+  console::print_now(concat("all processes accept the new password of ", name,
+                            user->is_on() ? "" : " as soon as that user is switched on", '\n'));
+  if (is_first) return console::kDone;
+
+  const char* const question =
+      "Have you updated all clients? The old password will stop working, and the connections that used it are closed.";
+  if (!command.yes && !(console::is_at_terminal() && console::confirm(question))) return keep_old_value(command);
+  if (const auto alone = ask({"ACL", "SETUSER", command.whose, "resetpass", rule}); !alone) {
+    return step_failed(alone.status());
+  }
+  console::print_now("done: no process accepts the old password any more\n");
+  return console::kDone;
+}
+
 // The value of requirepass or requirepass-previous that is to be replaced by `value`, in a reply to CONFIG GET.
 std::string older_password(const client::RedisReply& settings, const std::string& value) {
   std::string older;
@@ -302,8 +365,7 @@ int change_password(const SecretCommand& command, const client::FoundCluster& fo
   if (command.whose != protocol::kDefaultUser) return change_user_password(command, found, value);
   const Result<client::RedisReply> settings = ask_with_either_password(
       command, found, value, {"CONFIG", "GET", "requirepass", "requirepass-previous"}, kSecretReplyTimeout);
-  if (!settings)
-    return secret_failed(command, client::RingConnection(found.endpoint, found.origin).explain(settings.status()));
+  if (!settings) return secret_failed(command, explain_at(found, settings.status()));
   if (settings->elements.empty()) return change_user_password(command, found, value);
   // Another user's own password must not become one of `default`.
   const bool is_default = found.endpoint.user.empty() || found.endpoint.user == protocol::kDefaultUser;
@@ -317,15 +379,13 @@ Status check_user_exists(const SecretCommand& command, const client::FoundCluste
   client::RingConnection ring(found.endpoint, found.origin);
   const Result<client::RedisReply> list = ring.command({"ACL", "LIST"});
   // A user who repeats the change of its own password may get in only with the one that it has yet to type.
-  if (!list) return command.generate ? Status(list.status().code(), ring.explain(list.status())) : Status();
+  if (!list) return command.generate ? ring.explained(list.status()) : Status();
   const auto is_named = [&](const client::RedisReply& line) {
     return protocol::name_in_line(line.text) == command.whose;
   };
   if (std::ranges::any_of(list->elements, is_named)) return {};
   return {ErrorCode::not_found, concat("there is no user ", printable(command.whose), "; ACL USERS lists them")};
 }
-
-}  // namespace
 
 int run_secret(const SecretCommand& command) {
   const Result<client::FoundCluster> found = client::find_cluster_for_users(command);
@@ -338,8 +398,6 @@ int run_secret(const SecretCommand& command) {
   if (!command.of_peers) return change_password(command, *found, *value);
   return SecretChange(command, *found, found->peer_secret, *value).run();
 }
-
-namespace {
 
 void add_secret_options(console::CommandBuilder to, SecretCommand& command) {
   client::add_cluster_options(to, command);

@@ -2,20 +2,18 @@
 #pragma once
 
 #include <string>
+
 #include "client/find_cluster.h"
 #include "console/command.h"
 
 namespace chainring::cli {
 
-// `chainring password` and `chainring secret`.
 struct SecretCommand : client::ClusterOptions {
   bool of_peers = false;          // the peers' secret, not the clients' password
   std::string whose = "default";  // the user whose password changes
   bool generate = false;          // draw the new value; otherwise it is read from standard input
   bool yes = false;               // do not ask for confirmation
 };
-
-[[nodiscard]] int run_secret(const SecretCommand& command);
 
 [[nodiscard]] console::CommandParser define_password(console::CommandBuilder app);
 [[nodiscard]] console::CommandParser define_secret(console::CommandBuilder app);

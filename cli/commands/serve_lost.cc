@@ -142,7 +142,7 @@ Result<LossProposal> propose(const ServeLostCommand& command, const client::Lost
 
 Result<client::LostReport> ask_for_lost(client::RingConnection& ring) {
   const Result<std::string> json = ring.ask({"LOST"});
-  if (!json) return Status(json.status().code(), ring.explain(json.status()));
+  if (!json) return ring.explained(json.status());
   return client::parse_lost(*json);
 }
 
@@ -155,8 +155,6 @@ Status confirm_proposal(const ServeLostCommand& command, client::RingConnection&
     return no_proposal("the cluster has changed meanwhile, so nothing was done; run the command again");
   return {};
 }
-
-}  // namespace
 
 int run_serve_lost(const ServeLostCommand& command) {
   const auto failed = [&](std::string_view why) {
@@ -190,8 +188,6 @@ int run_serve_lost(const ServeLostCommand& command) {
   console::print_now(concat(proposal->outcome, "; `chainring status` shows when they are served\n"));
   return console::kDone;
 }
-
-namespace {
 
 void add_loss_options(console::CommandBuilder to, ServeLostCommand& command) {
   client::add_cluster_options(to, command);

@@ -4,20 +4,17 @@
 
 #include <string>
 #include <vector>
+
 #include "client/find_cluster.h"
 #include "console/command.h"
 
 namespace chainring::cli {
 
-// `chainring serve-empty` and `chainring serve-older`.
 struct ServeLostCommand : client::ClusterOptions {
   bool from_older_logs = false;   // the slots are loaded from logs that may not count, instead of restarting empty
   std::vector<std::string> gone;  // names of absent nodes that will never come back
   bool yes = false;               // do not ask for confirmation
 };
-
-// Returns the exit status.
-[[nodiscard]] int run_serve_lost(const ServeLostCommand& command);
 
 [[nodiscard]] console::CommandParser define_serve_empty(console::CommandBuilder app);
 [[nodiscard]] console::CommandParser define_serve_older(console::CommandBuilder app);

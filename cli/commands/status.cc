@@ -43,25 +43,24 @@ int watch(const StatusCommand& command, const client::RedisEndpoint& asked, clie
   return console::kDone;
 }
 
-}  // namespace
-
 int run_status(const StatusCommand& command) {
   const Result<client::FoundCluster> cluster = client::find_cluster(command);
   if (!cluster) {
     std::fputs(concat("chainring: ", cluster.status().message(), '\n').c_str(), stderr);
     return console::kFailed;
   }
-  const client::FoundCluster& found = *cluster;
-  client::RingConnection ring(found.endpoint, found.origin);
-  if (command.watch) return watch(command, found.endpoint, ring);
+  client::RingConnection ring(cluster->endpoint, cluster->origin);
+  if (command.watch) return watch(command, cluster->endpoint, ring);
   const Result<std::string> text = describe(command, ring);
   if (!text) {
-    std::fputs(concat("chainring: ", error_text(found.endpoint, ring, text.status())).c_str(), stderr);
+    std::fputs(concat("chainring: ", error_text(cluster->endpoint, ring, text.status())).c_str(), stderr);
     return console::kFailed;
   }
   std::fputs(text->c_str(), stdout);
   return console::kDone;
 }
+
+}  // namespace
 
 console::CommandParser define_status(console::CommandBuilder app) {
   app.description("Show the state of the processes and slots, and any problems.");

@@ -11,9 +11,6 @@ struct StatusCommand : client::ClusterOptions {
   bool watch = false;
 };
 
-// Returns the exit status.
-[[nodiscard]] int run_status(const StatusCommand& command);
-
 [[nodiscard]] console::CommandParser define_status(console::CommandBuilder app);
 
 }  // namespace chainring::cli

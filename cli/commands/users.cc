@@ -1,14 +1,17 @@
 #include "cli/commands/users.h"
 
-#include <algorithm>
 #include <filesystem>
+#include <string>
+#include <utility>
+#include <vector>
 
 #include "base/quantity.h"
 #include "base/text.h"
-#include "cli/users/cluster_users.h"
 #include "cli/users/load_plan.h"
 #include "cli/users/users_file.h"
+#include "client/find_cluster.h"
 #include "client/options.h"
+#include "client/ring_connection.h"
 #include "console/command_error.h"
 #include "console/confirm.h"
 #include "console/print.h"
@@ -17,6 +20,13 @@
 
 namespace chainring::cli {
 namespace {
+
+// `chainring users save` and `chainring users load`.
+struct UsersCommand : client::ClusterOptions {
+  bool loads = false;
+  std::string file;
+  bool yes = false;  // do not ask for confirmation
+};
 
 int users_failed(std::string_view why) { return console::fail_command("users", why); }
 
@@ -31,16 +41,22 @@ Status write_users_file(const std::string& path, std::string_view text) {
   return server::write_file(real.string(), text);
 }
 
-Result<std::string> read_users_file(const std::string& path) {
-  const Result<server::FilePieces> next = server::read_pieces(path);
-  if (!next) return next.status();
-  for (std::string bytes; bytes.size() <= kUsersFileBytesMax;) {
-    const Result<std::string> piece = (*next)();
-    if (!piece) return piece.status();
-    if (piece->empty()) return bytes;
-    bytes += *piece;
+// Returns the lines of ACL LIST. The line of `default` is left out while requirepass is its password
+// [default-taken-over]: loading that line later would bring back an old password, or none at all.
+//
+// In the order below, a `default` that is taken over between the two questions is listed with its new line.
+Result<std::vector<std::string>> ask_user_lines(client::RingConnection& ring) {
+  const Result<client::RedisReply> setting = ring.command({"CONFIG", "GET", "requirepass"});
+  if (!setting) return setting.status();
+  const bool is_taken_over = setting->elements.empty();
+  Result<client::RedisReply> list = ring.command({"ACL", "LIST"});
+  if (!list) return list.status();
+  std::vector<std::string> lines;
+  for (client::RedisReply& line : list->elements) {
+    if (is_taken_over || protocol::name_in_line(line.text) != protocol::kDefaultUser)
+      lines.push_back(std::move(line.text));
   }
-  return Status(ErrorCode::invalid_argument, concat(path, " is longer than ", kUsersFileBytesMax >> 20, " MiB"));
+  return lines;
 }
 
 int save_users(const UsersCommand& command, const std::vector<std::string>& lines) {
@@ -58,10 +74,12 @@ int save_users(const UsersCommand& command, const std::vector<std::string>& line
 }
 
 Result<UsersFile> wanted_users(const UsersCommand& command, client::RingConnection& ring) {
-  Result<std::string> bytes = read_users_file(command.file);
+  Result<std::string> bytes = server::read_file(command.file, kUsersFileBytesMax);
   if (!bytes) return bytes.status();
+  if (bytes->size() > kUsersFileBytesMax)
+    return {ErrorCode::invalid_argument, concat(command.file, " is longer than ", kUsersFileBytesMax >> 20, " MiB")};
   const Result<client::RedisReply> setting = ring.command({"CONFIG", "GET", "acl-pubsub-default"});
-  if (!setting) return Status(setting.status().code(), ring.explain(setting.status()));
+  if (!setting) return ring.explained(setting.status());
   const bool has_all = !setting->elements.empty() && setting->elements.back().text == "allchannels";
   return parse_users_file(*std::move(bytes), command.file,
                           has_all ? protocol::NewChannels::all : protocol::NewChannels::none);
@@ -99,8 +117,6 @@ int load_users(const UsersCommand& command, const std::vector<std::string>& line
   return console::kDone;
 }
 
-}  // namespace
-
 int run_users(const UsersCommand& command) {
   const Result<client::FoundCluster> found = client::find_cluster_for_users(command);
   if (!found) return users_failed(found.status().message());
@@ -110,48 +126,34 @@ int run_users(const UsersCommand& command) {
   return command.loads ? load_users(command, *lines, ring) : save_users(command, *lines);
 }
 
-namespace {
+}  // namespace
 
-class UsersParser {
- public:
-  explicit UsersParser(console::CommandBuilder app);
-
-  [[nodiscard]] console::Invocation invocation() const { return {command_, run_users}; }
-
- private:
-  UsersCommand command_;
-};
-
-UsersParser::UsersParser(console::CommandBuilder app) {
+console::CommandParser define_users(console::CommandBuilder app) {
+  app.description("Save the users to a file, or load them from one.");
+  const auto command = std::make_shared<UsersCommand>();
   app.require_subcommand(1, 1);
   app.fallthrough();  // options may also follow the verb
-  client::add_cluster_options(app, command_);
+  client::add_cluster_options(app, *command);
   app.footer("An export has no users, so save them with this command. See docs/operations/security.md.");
 
   console::CommandBuilder save =
       app.add_subcommand("save", "Write all users to a file, with the hashes of their passwords.");
   save.fallthrough();
-  save.add_option("FILE", command_.file, "The file to write, or - for standard output. Only its owner can read it.")
+  save.add_option("FILE", command->file, "The file to write, or - for standard output. Only its owner can read it.")
       .type_name("FILE")
       .required();
   save.footer("The user default is left out for as long as requirepass is its password.");
 
   console::CommandBuilder load = app.add_subcommand("load", "Replace all users by those in a file.");
-  load.fallthrough().callback([this] { command_.loads = true; });
-  load.add_option("FILE", command_.file, "An ACL file, a redis.conf with user lines, or the output of ACL LIST.")
+  load.fallthrough().callback([command] { command->loads = true; });
+  load.add_option("FILE", command->file, "An ACL file, a redis.conf with user lines, or the output of ACL LIST.")
       .type_name("FILE")
       .required();
-  load.add_flag("--yes", command_.yes, "Do not ask for confirmation.");
+  load.add_flag("--yes", command->yes, "Do not ask for confirmation.");
   load.footer(
       "The command first shows who would be new, gone or changed. It then makes all changes, or none. If the file\n"
       "has no line for the user default, that user stays as it is.");
-}
-
-}  // namespace
-
-console::CommandParser define_users(console::CommandBuilder app) {
-  app.description("Save the users to a file, or load them from one.");
-  return parser_of<UsersParser>(app);
+  return console::parser_for(command, run_users);
 }
 
 }  // namespace chainring::cli

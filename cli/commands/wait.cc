@@ -20,6 +20,11 @@
 namespace chainring::cli {
 namespace {
 
+struct WaitCommand : client::ClusterOptions {
+  int nodes = 0;                // that the ring must have; 0: any number
+  int64_t timeout_seconds = 0;  // 0: no limit
+};
+
 constexpr Micros kWaitAsksEvery = kMicrosPerSecond / 4;
 
 std::string settled_text(const client::StatusReport& status, const client::StatusReport::Scaling& scaling) {
@@ -81,9 +86,8 @@ class Wait {
   static Result<Report> ask(client::RingConnection& ring, const std::vector<std::string>& words, Micros end,
                             Result<Report> (*parse)(std::string_view)) {
     const Millis left = (end - io::read_mono()) / kMicrosPerMilli;
-    const Result<client::RedisReply> reply =
-        ring.command(words, std::clamp(left, Millis{kMillisPerSecond}, client::RingConnection::kReplyTimeout));
-    return reply ? parse(reply->text) : Result<Report>(reply.status());
+    const Millis timeout = std::clamp(left, Millis{kMillisPerSecond}, client::RingConnection::kReplyTimeout);
+    return client::parsed(ring.command(words, timeout), parse);
   }
 
   // A refusal, such as for a wrong password, does not go away by itself. After any other error the cluster is looked
@@ -110,6 +114,8 @@ class Wait {
   std::string reason_;
 };
 
+int run_wait(const WaitCommand& command) { return Wait(command).run(); }
+
 }  // namespace
 
 std::string reason_to_wait(const client::StatusReport& status, int nodes, Micros waited) {
@@ -135,8 +141,6 @@ std::string reason_to_wait(const client::StatusReport& status, int nodes, Micros
   if (scaling.heard_age_ms > waited_ms) return "the leader has not heard from all nodes again yet";
   return {};
 }
-
-int run_wait(const WaitCommand& command) { return Wait(command).run(); }
 
 console::CommandParser define_wait(console::CommandBuilder app) {
   app.description("Wait until every slot has all its copies and no move is due.");

@@ -1,5 +1,5 @@
 // `chainring wait`: returns when every slot has its copies and no move is due [wait-not-early].
-// Thread-safety: none; run_wait() blocks the signals that end a process.
+// Thread-safety: none; the command blocks the signals that end a process.
 #pragma once
 
 #include <string>
@@ -10,17 +10,10 @@
 
 namespace chainring::cli {
 
-struct WaitCommand : client::ClusterOptions {
-  int nodes = 0;                // that the ring must have; 0: any number
-  int64_t timeout_seconds = 0;  // 0: no limit
-};
-
 // What is still to be waited for, in one line, or an empty text if nothing is.
 // `nodes` is the number that the ring must have; 0: any. `waited` is the time from the start of the command to the
 // moment at which it sent the request for this status. What the leader learned earlier than that does not count.
 [[nodiscard]] std::string reason_to_wait(const client::StatusReport& status, int nodes, Micros waited);
-
-[[nodiscard]] int run_wait(const WaitCommand& command);
 
 [[nodiscard]] console::CommandParser define_wait(console::CommandBuilder app);
 

@@ -6,8 +6,8 @@
 #include <optional>
 #include <string>
 #include <vector>
+
 #include "client/find_cluster.h"
-#include "console/command.h"
 
 namespace chainring::cli {
 

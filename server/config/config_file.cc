@@ -1,12 +1,15 @@
 #include "server/config/config_file.h"
 
 #include <optional>
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/settings/redis_settings.h"
+#include "base/settings/settings.h"
 #include "base/text.h"
+#include "base/utf8.h"
 #include "console/phrases.h"
-#include "server/config/config_hint.h"
 #include "server/config/config_lines.h"
 #include "server/config/toml_text.h"
 #include "server/host/system.h"
@@ -83,6 +86,38 @@ void read_toml_entry(const TomlEntry& entry, const std::string& file, SettingRea
                 concat(entry.key, ": expected ", expected_type(spec != nullptr ? spec->type : SettingType::text)));
 }
 
+const SettingSpec* setting_of(const ConfigLine& line, Role role) {
+  const SettingSpec* spec = find_setting(line.key);
+  return spec != nullptr && (spec->roles & role) != 0 && !spec->fixed ? spec : nullptr;
+}
+
+// The line with the value in TOML; the error when the setting does not take it.
+Result<std::string> as_toml(const SettingSpec& spec, const std::string& value, Role role, size_t number) {
+  Settings settings(role);
+  if (Status set = settings.set(spec.id, value); !set.ok()) return set;
+  if (spec.type == SettingType::secret) return concat(spec.name, " = \"...\"  # the value from line ", number);
+  return concat(spec.name, " = ", toml_value(spec, value));
+}
+
+// Whether TOML itself could read the value.
+bool is_toml(std::string_view value) { return parse_toml(concat("x = ", value), "").ok(); }
+
+// Returns the right lines for texts that lack their quotation marks, or else an empty text. No secret is repeated.
+std::string explain_config(std::string_view text, const std::string& file, Role role) {
+  if (!is_utf8(text)) return "";
+  std::string out;
+  for (const ConfigLine& line : config_lines(text)) {
+    const SettingSpec* spec = setting_of(line, role);
+    const bool is_bare = line.value.find_first_of("\"'[{") != 0;  // otherwise TOML's own message tells more
+    if (spec == nullptr || !line.assigns || !is_bare || is_toml(line.value)) continue;
+    const std::string value(trimmed(line.value.substr(0, line.value.find(" #"))));
+    const Result<std::string> toml = as_toml(*spec, value, role, line.number);
+    append_text(out, out.empty() ? "" : "\n", file, ':', line.number, ": ",
+                toml ? concat("not valid TOML; write: ", *toml) : std::string(toml.status().message()));
+  }
+  return out;
+}
+
 Status read_config_text(std::string_view text, const std::string& file, SettingReader& reader) {
   if (is_redis_conf(text)) {
     for (const ConfigLine& line : config_lines(text)) {
@@ -115,7 +150,7 @@ Status apply_config_file(const std::string& file, Settings& settings, std::set<S
 }
 
 Status read_config_file(const std::string& file, SettingReader& reader) {
-  const Result<std::string> text = read_file(file);
+  const Result<std::string> text = read_file(file, kFileBytesMax);
   if (!text) {
     return Status(ErrorCode::invalid_argument, concat(text.status().message(), "; check the name given with --config"));
   }

@@ -36,9 +36,7 @@ bool is_rewritten(const SettingSpec& spec, const Settings& before, const Setting
 }
 
 bool differ(const Settings& before, const Settings& now) {
-  const auto table = setting_table();
-  return std::any_of(table.begin(), table.end(),
-                     [&](const SettingSpec& spec) { return is_rewritten(spec, before, now); });
+  return std::ranges::any_of(setting_table(), [&](const SettingSpec& spec) { return is_rewritten(spec, before, now); });
 }
 
 bool has_secret(std::string_view text, const std::string& file) {

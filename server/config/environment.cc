@@ -19,19 +19,10 @@ bool is_service_link(std::string_view name, std::string_view value) {
 }
 
 Result<std::string> read_secret_file(const std::string& path) {
-  const Result<FilePieces> next = read_pieces(path);
-  if (!next) return next.status();
-  std::string secret;
-  for (;;) {
-    const Result<std::string> piece = (*next)();
-    if (!piece) return piece.status();
-    if (piece->empty()) break;
-    secret += *piece;
-    if (secret.size() > kSecretFileBytesMax) {
-      return Status(ErrorCode::invalid_argument, concat(path, " is too long for a secret"));
-    }
-  }
-  if (secret.ends_with('\n')) secret.resize(secret.size() - (secret.ends_with("\r\n") ? 2 : 1));
+  Result<std::string> secret = read_file(path, kSecretFileBytesMax);
+  if (!secret) return secret;
+  if (secret->size() > kSecretFileBytesMax) return {ErrorCode::invalid_argument, path + " is too long for a secret"};
+  if (secret->ends_with('\n')) secret->resize(secret->size() - (secret->ends_with("\r\n") ? 2 : 1));
   return secret;
 }
 

@@ -7,6 +7,7 @@
 #include "protocol/placement_rules.h"
 #include "server/config/config_file.h"
 #include "server/config/environment.h"
+#include "server/config/setting_reader.h"
 #include "server/host/machine.h"
 #include "server/host/system.h"
 
@@ -81,73 +82,20 @@ SettingOrigin origin_of_variable(const std::string& name) {
   return {SettingOrigin::Kind::variable, concat(name, ": ")};
 }
 
-}  // namespace
-
-std::vector<SettingOptions::Option> SettingOptions::of(Role role) {
-  std::vector<SettingSpec> specs(setting_table().begin(), setting_table().end());
-  std::ranges::stable_sort(specs, {}, &SettingSpec::subject);
-  std::vector<Option> options;
-  for (const SettingSpec& spec : specs) {
-    if ((spec.roles & role) == 0 || spec.fixed || spec.idle) continue;
-    const std::string_view initial = default_value(spec, role);
-    const std::string from = spec.type == SettingType::secret ? concat(" [$", environment_name(spec), "]") : "";
-    const std::string doc = concat(spec.doc, initial.empty() ? from : concat(" [", initial, "]"));
-    options.push_back({concat("--", spec.name), value_name(spec), doc, subject_heading(spec.subject), spec.everyday});
-  }
-  return options;
-}
-
-Status SettingOptions::resolve(Settings& settings, std::set<Setting>& given) {
-  SettingReader reader(settings, given);
-  if (!config_file_.empty()) {
-    if (Status read = read_config_file(config_file_, reader); !read.ok()) return read;
-    warn_of_readable_secrets(given);
-  }
-  if (Status read = apply_environment(reader); !read.ok()) return read;
-  for (const SettingArgument& option : typed_) apply_typed_option(option, reader);
-  if (Status read = reader.finish(); !read.ok()) return read;
-  warnings_.insert(warnings_.end(), reader.notes().begin(), reader.notes().end());
-  if (settings.role() != kUpCommand && settings.text(Setting::name).empty()) {
-    if (Status named = settings.set(Setting::name, default_process_name()); !named.ok()) return named;
-  }
-  const auto rules = protocol::parse_placement_rules(settings.text(Setting::placement_rules));
-  return rules ? settings.validate() : rules.status();
-}
-
-void SettingOptions::warn_of_readable_secrets(const std::set<Setting>& in_file) {
+// REQUIRES: only the file has been read so far.
+void warn_of_readable_secrets(RoleCommand& command) {
   std::vector<std::string_view> secrets;
-  for (const Setting id : in_file) {
+  for (const Setting id : command.given) {
     if (spec_of(id).type == SettingType::secret) secrets.push_back(spec_of(id).name);
   }
-  if (secrets.empty() || !all_can_read(config_file_)) return;
-  warnings_.push_back(concat("every user of this machine can read ", console::join_with(" and ", secrets), " in ",
-                             config_file_, ": chmod o-r ", config_file_));
+  if (secrets.empty() || !all_can_read(command.config_file)) return;
+  command.warnings.push_back(concat("every user of this machine can read ", console::join_with(" and ", secrets),
+                                    " in ", command.config_file, ": chmod o-r ", command.config_file));
 }
 
-Status SettingOptions::apply_environment(SettingReader& reader) {
-  const auto is_own = [&](const SettingSpec& spec) { return (spec.roles & reader.settings().role()) != 0; };
-  for (const std::string_view name : redis_names_with_variables()) {
-    const std::string variable = environment_name(name);
-    const std::string value = read_variable(variable).value_or("");
-    if (value.empty()) continue;
-    reader.apply(origin_of_variable(variable), name, value);
-    const SettingSpec* const aliased = find_setting(name);
-    if (aliased != nullptr && is_own(*aliased)) from_environment_.insert(aliased->id);
-  }
-  for (const SettingSpec& spec : setting_table()) {
-    const auto found = find_setting_variable(spec);
-    if (!found) return found.status();
-    const std::optional<SettingVariable>& variable = *found;
-    if (!variable) continue;
-    if (Status set = apply_variable(spec, *variable, reader); !set.ok()) return set;
-    if (is_own(spec)) from_environment_.insert(spec.id);
-    if (variable->names_file) from_secret_files_.insert(spec.id);
-  }
-  return {};
-}
-
-Status SettingOptions::apply_variable(const SettingSpec& spec, const SettingVariable& variable, SettingReader& reader) {
-  if (variable.names_file && is_worker_) {
+Status apply_variable(const SettingSpec& spec, const SettingVariable& variable, bool is_worker, SettingReader& reader,
+                      RoleCommand& command) {
+  if (variable.names_file && is_worker) {
     // These two only have to exist for validate().
     const bool is_required = spec.id == Setting::requirepass || spec.id == Setting::peer_secret;
     if (is_required) reader.apply(origin_of_variable(variable.name), spec.name, "*");
@@ -156,16 +104,74 @@ Status SettingOptions::apply_variable(const SettingSpec& spec, const SettingVari
   const Result<std::string> value = setting_value(variable);
   if (!value) return value.status();
   if (spec.type == SettingType::secret && value->empty() && !reader.settings().text(spec.id).empty()) {
-    return Status(
-        ErrorCode::invalid_argument,
-        concat(variable.name, variable.names_file ? ": names an empty file" : ": is empty", ", and would remove the ",
-               spec.name, " that is set in ", config_file_, "; unset the variable, or remove the line from the file"));
+    return Status(ErrorCode::invalid_argument,
+                  concat(variable.name, variable.names_file ? ": names an empty file" : ": is empty",
+                         ", and would remove the ", spec.name, " that is set in ", command.config_file,
+                         "; unset the variable, or remove the line from the file"));
   }
   if (variable.names_file && value->empty() && spec.id == Setting::requirepass) {
-    warnings_.push_back(concat(variable.name, " names an empty file, so no password is set"));
+    command.warnings.push_back(concat(variable.name, " names an empty file, so no password is set"));
   }
   reader.apply(origin_of_variable(variable.name), spec.name, *value);
   return {};
+}
+
+Status apply_environment(bool is_worker, SettingReader& reader, RoleCommand& command) {
+  const auto is_own = [&](const SettingSpec& spec) { return (spec.roles & reader.settings().role()) != 0; };
+  for (const std::string_view name : redis_names_with_variables()) {
+    const std::string variable = environment_name(name);
+    const std::string value = read_variable(variable).value_or("");
+    if (value.empty()) continue;
+    reader.apply(origin_of_variable(variable), name, value);
+    const SettingSpec* const aliased = find_setting(name);
+    if (aliased != nullptr && is_own(*aliased)) command.from_environment.insert(aliased->id);
+  }
+  for (const SettingSpec& spec : setting_table()) {
+    const auto found = find_setting_variable(spec);
+    if (!found) return found.status();
+    const std::optional<SettingVariable>& variable = *found;
+    if (!variable) continue;
+    if (Status set = apply_variable(spec, *variable, is_worker, reader, command); !set.ok()) return set;
+    if (is_own(spec)) command.from_environment.insert(spec.id);
+    if (variable->names_file) command.from_secret_files.insert(spec.id);
+  }
+  return {};
+}
+
+}  // namespace
+
+void list_settings(console::CommandBuilder app, Role role, bool only_everyday) {
+  std::vector<SettingSpec> specs(setting_table().begin(), setting_table().end());
+  std::ranges::stable_sort(specs, {}, &SettingSpec::subject);
+  for (const SettingSpec& spec : specs) {
+    if ((spec.roles & role) == 0 || spec.fixed || spec.idle || (only_everyday && !spec.everyday)) continue;
+    const std::string_view initial = default_value(spec, role);
+    const std::string from = spec.type == SettingType::secret ? concat(" [$", environment_name(spec), "]") : "";
+    const std::string doc = concat(spec.doc, initial.empty() ? from : concat(" [", initial, "]"));
+    app.list_option(concat("--", spec.name), doc)
+        .type_name(value_name(spec).c_str())
+        .group(only_everyday ? "Everyday settings" : subject_heading(spec.subject));
+  }
+}
+
+Result<RoleCommand> resolve_settings(Role role, const TypedSettings& typed, bool is_worker) {
+  RoleCommand command{Settings(role), typed.config_file, {}, {}};
+  Settings& settings = command.settings;
+  SettingReader reader(settings, command.given);
+  if (!command.config_file.empty()) {
+    if (Status read = read_config_file(command.config_file, reader); !read.ok()) return read;
+    warn_of_readable_secrets(command);
+  }
+  if (Status read = apply_environment(is_worker, reader, command); !read.ok()) return read;
+  for (const SettingArgument& option : typed.options) apply_typed_option(option, reader);
+  if (Status read = reader.finish(); !read.ok()) return read;
+  command.warnings.insert(command.warnings.end(), reader.notes().begin(), reader.notes().end());
+  if (settings.role() != kUpCommand && settings.text(Setting::name).empty()) {
+    if (Status named = settings.set(Setting::name, default_process_name()); !named.ok()) return named;
+  }
+  const auto rules = protocol::parse_placement_rules(settings.text(Setting::placement_rules));
+  if (Status valid = rules ? settings.validate() : rules.status(); !valid.ok()) return valid;
+  return command;
 }
 
 }  // namespace chainring::server

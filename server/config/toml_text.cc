@@ -1,8 +1,8 @@
 #include "server/config/toml_text.h"
 
 #include <algorithm>
-#include <cstdio>
 
+#include "base/hex_bytes.h"
 #include "base/text.h"
 #include "base/utf8.h"
 
@@ -144,9 +144,7 @@ std::string toml_quoted(std::string_view text) {
   std::string out = "\"";
   for (const char c : text) {
     if (static_cast<unsigned char>(c) < ' ' || c == '\x7f') {
-      char escape[8];
-      std::snprintf(escape, sizeof escape, "\\u%04x", static_cast<unsigned>(static_cast<unsigned char>(c)));
-      out += escape;
+      append_text(out, "\\u00", hex_of_bytes(std::string_view(&c, 1)));
     } else {
       if (c == '"' || c == '\\') out.push_back('\\');
       out.push_back(c);

@@ -63,14 +63,14 @@ std::string own_executable() {
   return size <= 0 ? std::string() : std::string(path, static_cast<size_t>(size));
 }
 
-Result<std::string> read_file(const std::string& path) {
+Result<std::string> read_file(const std::string& path, size_t enough_bytes) {
   const Result<FilePieces> next = read_pieces(path);
   if (!next) return next.status();
   for (std::string contents;;) {
     const Result<std::string> piece = (*next)();
     if (!piece) return piece.status();
-    if (piece->empty()) return contents;
     contents += *piece;
+    if (piece->empty() || contents.size() > enough_bytes) return contents;
   }
 }
 

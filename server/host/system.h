@@ -1,6 +1,7 @@
 // Small functions over the operating system that several commands use. Thread-safety: safe.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <string>
 
@@ -12,7 +13,8 @@ namespace chainring::server {
 [[nodiscard]] std::string own_executable();
 
 // The contents of a file; not_found when it does not exist. A broken symbolic link is another error.
-[[nodiscard]] Result<std::string> read_file(const std::string& path);
+// It stops reading as soon as it has more than `enough_bytes`, so that the caller can refuse an endless file.
+[[nodiscard]] Result<std::string> read_file(const std::string& path, size_t enough_bytes = SIZE_MAX);
 
 // Returns a function that gives the file's next piece each time, and none at the end. It keeps the file open.
 using FilePieces = std::function<Result<std::string>()>;

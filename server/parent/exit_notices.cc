@@ -3,7 +3,6 @@
 #include <unistd.h>
 
 #include <atomic>
-#include <cstdlib>
 #include <mutex>
 #include <system_error>
 #include <thread>
@@ -15,6 +14,7 @@
 #include "io/real_clock.h"
 #include "io/thread.h"
 #include "peer/exit_notifier.h"
+#include "server/config/environment.h"
 #include "server/host/tls_settings.h"
 
 namespace chainring::server {
@@ -51,8 +51,7 @@ Incarnation choose_child_incarnation(std::vector<std::string>& environment) {
 }
 
 Incarnation own_incarnation() {
-  const char* const variable = std::getenv(kIncarnationVariable);
-  const std::string_view value = variable == nullptr ? "" : variable;
+  const std::string value = read_variable(kIncarnationVariable).value_or("");
   const std::string parent = concat(::getppid(), ':');
   const Incarnation chosen = value.starts_with(parent) ? parse_uint(value.substr(parent.size())).value_or(0) : 0;
   return chosen != 0 ? chosen : draw_incarnation();

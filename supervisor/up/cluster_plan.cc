@@ -9,8 +9,7 @@
 #include "base/utf8.h"
 #include "server/config/config_file.h"
 #include "server/config/toml_text.h"
-#include "server/host/core_count.h"
-#include "server/host/system_memory.h"
+#include "server/host/machine.h"
 
 namespace chainring::supervisor {
 namespace {
@@ -37,13 +36,6 @@ constexpr ShapeField kShapeFields[] = {
 };
 constexpr int64_t kShapeNumberMax = 65535;
 constexpr std::string_view kNodesKey = "nodes";
-
-const ShapeField* find_field(std::string_view name) {
-  for (const ShapeField& field : kShapeFields) {
-    if (field.name == name) return &field;
-  }
-  return nullptr;
-}
 
 // The value that the command line or its configuration file gives for this name.
 std::optional<int64_t> requested_value(const UpCommand& up, std::string_view name) {
@@ -79,9 +71,9 @@ bool apply_entry(const server::TomlEntry& entry, ClusterShape& shape) {
     shape.nodes = *std::move(nodes);
     return true;
   }
-  const ShapeField* field = find_field(entry.key);
+  const ShapeField* field = std::ranges::find(kShapeFields, entry.key, &ShapeField::name);
   const auto* number = std::get_if<int64_t>(&entry.value);
-  if (field == nullptr || number == nullptr || *number < 1 || *number > kShapeNumberMax) return false;
+  if (field == std::end(kShapeFields) || number == nullptr || *number < 1 || *number > kShapeNumberMax) return false;
   field->set(shape, *number);
   return true;
 }
@@ -166,12 +158,6 @@ Status add_router_ports(ClusterPlan& plan, std::set<int>& taken, std::string_vie
 
 }  // namespace
 
-std::vector<int> node_numbers(int count) {
-  std::vector<int> numbers(static_cast<size_t>(count));
-  std::iota(numbers.begin(), numbers.end(), 1);
-  return numbers;
-}
-
 std::string to_toml(const ClusterShape& shape) {
   std::string text = "# The cluster that lives in this directory. Written by `chainring up`.\n";
   std::string names;
@@ -210,7 +196,8 @@ Result<ClusterShape> resolve_shape(const UpCommand& up, const std::optional<Clus
   if (up.nodes) {
     const auto has = static_cast<int>(shape.nodes.size());
     if (!remembered) {
-      shape.nodes = node_numbers(*up.nodes);
+      shape.nodes.resize(static_cast<size_t>(*up.nodes));
+      std::iota(shape.nodes.begin(), shape.nodes.end(), 1);
     } else if (*up.nodes != has) {
       add_conflict(kNodesKey, *up.nodes, has);
     }
@@ -246,6 +233,12 @@ std::string node_of_member(const std::string& member) {
 }
 
 std::string data_directory(const PlannedProcess& process) { return concat(process.directory, "/data"); }
+
+std::vector<PlannedProcess> ClusterPlan::with_role(Role role) const {
+  std::vector<PlannedProcess> found = processes;
+  std::erase_if(found, [role](const PlannedProcess& process) { return process.role != role; });
+  return found;
+}
 
 std::string endpoint_line(const ClusterPlan& plan, const PlannedProcess& process) {
   return concat(server::role_name(process.role), ' ', process.name, ' ', plan.address(process.role).host, ':',
@@ -300,9 +293,7 @@ Result<ClusterPlan> plan_cluster(const ClusterShape& shape, const Settings& up, 
 // Coordinators and `up` itself get what they need when idle, and the routers an eighth of the memory or more.
 int64_t memory_share(const ClusterPlan& plan, Role role, const Settings& settings) {
   const int64_t percent = server::own_system_memory(std::string(settings.text(Setting::cgroup_dir))).bytes / 100 + 1;
-  const auto count = [&](Role of) {
-    return std::max<int64_t>(std::ranges::count(plan.processes, of, &PlannedProcess::role), 1);
-  };
+  const auto count = [&](Role of) { return std::max<int64_t>(std::ssize(plan.with_role(of)), 1); };
   const int64_t others = (count(kCoordinatorRole) + 1) * kOtherProcessBaseBytes / 2 / percent + 1;
   const int64_t router = std::max(12 / count(kRouterRole), plan.workers * 3 * kOtherProcessBaseBytes / 2 / percent + 1);
   const int64_t node = (100 - others - router * count(kRouterRole)) / count(kNodeRole);
@@ -318,8 +309,7 @@ std::string coordinator_list(const ClusterPlan& plan) {
   const std::string& host = plan.others.host;
   const bool v6 = host.find(':') != std::string::npos;
   std::string list;
-  for (const PlannedProcess& process : plan.processes) {
-    if (process.role != kCoordinatorRole) continue;
+  for (const PlannedProcess& process : plan.with_role(kCoordinatorRole)) {
     append_text(list, list.empty() ? "" : ",", process.name, '=', v6 ? "[" : "", host, v6 ? "]:" : ":", process.port);
   }
   return list;

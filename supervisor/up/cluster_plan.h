@@ -35,9 +35,6 @@ struct ClusterShape {
 
 inline constexpr int kNodesMax = 200;  // for `up`, on one machine
 
-// 1 to `count`.
-[[nodiscard]] std::vector<int> node_numbers(int count);
-
 [[nodiscard]] std::string to_toml(const ClusterShape& shape);
 [[nodiscard]] Result<ClusterShape> shape_from_toml(std::string_view text, const std::string& file);
 
@@ -74,6 +71,7 @@ struct ClusterPlan {
   ListenAddress routers;
   ListenAddress others;  // of nodes and coordinators
   [[nodiscard]] const ListenAddress& address(Role role) const { return role == kRouterRole ? routers : others; }
+  [[nodiscard]] std::vector<PlannedProcess> with_role(Role role) const;
 
   // In starting order: coordinators, nodes, routers.
   std::vector<PlannedProcess> processes;

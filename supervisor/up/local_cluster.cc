@@ -23,6 +23,9 @@ constexpr Micros kNodeStopTimeout = 10 * kMicrosPerSecond;
 constexpr size_t kOutputTailBytesMax = 2000;
 constexpr char kSeeAbove[] = "see its log above";
 
+std::string title_of(const PlannedProcess& process) {
+  return concat(server::role_name(process.role), ' ', process.name);
+}
 std::string config_path(const PlannedProcess& process) { return process.directory + "/config.toml"; }
 std::string output_path(const PlannedProcess& process) { return process.directory + "/output"; }
 std::string pid_path(const PlannedProcess& process) { return process.directory + "/pid"; }
@@ -74,8 +77,8 @@ Status LocalCluster::check_ports(const PlannedProcess& process) const {
     const char* const option = port == process.sentinel_port ? "--sentinel-port"
                                : port == process.tls_port    ? "--tls-port"
                                                              : "--port";
-    return Status(listener.status().code(), concat(server::role_name(process.role), ' ', process.name, ": ",
-                                                   listener.status().message(), " with ", option));
+    return Status(listener.status().code(),
+                  concat(title_of(process), ": ", listener.status().message(), " with ", option));
   }
   return process.unixsocket.empty() ? Status() : server::open_client_socket(process.unixsocket, settings_).status();
 }
@@ -186,8 +189,8 @@ bool LocalCluster::start_or_wait(Member& member, Micros now) {
 
 void LocalCluster::start_later(Member& member, std::string_view why, Micros now) {
   const Micros delay = member.child.schedule_restart(now);
-  output_.trouble(concat(server::role_name(member.process.role), ' ', member.process.name, " will be started again in ",
-                         delay / kMicrosPerMilli, " ms; ", why));
+  output_.trouble(
+      concat(title_of(member.process), " will be started again in ", delay / kMicrosPerMilli, " ms; ", why));
 }
 
 // The file is for the operator. While it cannot be written, check_child() tries again.
@@ -258,13 +261,12 @@ Status LocalCluster::check_child(Member& member, Micros now) {
     clean_up_after(member);
     if (member.child.is_retired()) return {};
     if (process.role == kNodeRole) ++node_exits_;
-    output_.trouble(concat(server::role_name(process.role), ' ', process.name, " (pid ", pid, ") ", end->text()));
+    output_.trouble(concat(title_of(process), " (pid ", pid, ") ", end->text()));
     return on_child_exit(member, *end, now);
   }
   if (member.child.restart_at() > now) return {};
   if (start_or_wait(member, now)) {
-    output_.trouble(
-        concat(server::role_name(process.role), ' ', process.name, " was started again, pid ", member.child.pid()));
+    output_.trouble(concat(title_of(process), " was started again, pid ", member.child.pid()));
   }
   return {};
 }

@@ -28,8 +28,7 @@ std::vector<std::string> find_backups(const ClusterPlan& plan, std::string_view 
   namespace fs = std::filesystem;
   const std::string kept = engine::kept_backup_prefix(name);
   std::vector<std::pair<fs::file_time_type, std::string>> found;
-  for (const PlannedProcess& process : plan.processes) {
-    if (process.role != kRouterRole) continue;
+  for (const PlannedProcess& process : plan.with_role(kRouterRole)) {
     const Result<io::DirectoryListing> listing = io::list_directory(data_directory(process));
     if (!listing) continue;
     for (const std::string& file : listing->files) {
@@ -46,9 +45,6 @@ std::vector<std::string> find_backups(const ClusterPlan& plan, std::string_view 
 
 }  // namespace
 
-LossNotice::LossNotice(const LocalCluster& cluster, const Settings& settings, std::string directory, LinePrinter print)
-    : cluster_(cluster), settings_(settings), directory_(std::move(directory)), print_(std::move(print)) {}
-
 // Every node process registers as a new member. So the loss belongs to this start if it came after the registration of
 // a process that this `up` runs.
 void LossNotice::check_start(const client::StatusReport& report) {
@@ -59,7 +55,7 @@ void LossNotice::check_start(const client::StatusReport& report) {
   if (const std::optional<client::StatusReport::WentBack>& back = report.went_back) {
     known_start_ = back->version;
     const auto reader = std::ranges::find(report.members, back->last_reader, &client::StatusReport::Member::id);
-    if (reader != report.members.end() && reader->state != "gone") print_(printable(back->text));
+    if (reader != report.members.end() && reader->state != "gone") output_.trouble(printable(back->text));
   }
   warn_of_single_copies(report);
   for (const std::string& name : cluster_.running(kNodeRole)) {
@@ -76,8 +72,8 @@ void LossNotice::warn_of_single_copies(const client::StatusReport& report) const
   if (report.copies < 2 || cluster_.running(kNodeRole).size() < 2) return;
   const int64_t slots = slots_with_one_copy(report);
   if (slots == 0) return;
-  print_(concat(quantity_text(slots, "slot has", "slots have"),
-                " only one copy until the other nodes have copied them; see `chainring status`"));
+  output_.trouble(concat(quantity_text(slots, "slot has", "slots have"),
+                         " only one copy until the other nodes have copied them; see `chainring status`"));
 }
 
 void LossNotice::check_running(Micros now) {
@@ -93,7 +89,7 @@ void LossNotice::check_running(Micros now) {
   if (is_over && cluster_.plan().workers == 1) ask_at_ = kNever;
   if (report && report->went_back && report->went_back->version > known_start_) {
     known_start_ = report->went_back->version;
-    print_(printable(report->went_back->text));
+    output_.trouble(printable(report->went_back->text));
   }
   if (!report || !report->last_loss || report->last_loss->version <= known_version_) return;
   known_version_ = report->last_loss->version;
@@ -103,23 +99,25 @@ void LossNotice::check_running(Micros now) {
 void LossNotice::tell(const client::StatusReport::Loss& loss) const {
   if (loss.slots == 0) return;  // a recovery, which the operator ran and which has said what it loses
   const bool all = loss.slots == kSlotCount;
-  print_(all ? "all keys are gone: no node had a saved copy of them, so the cluster started EMPTY (locks are kept)"
-             : concat("the keys of ", loss.slots, " of ", kSlotCount,
-                      " slots are gone: no copy of them was left, so these slots started EMPTY"));
+  output_.trouble(
+      all ? "all keys are gone: no node had a saved copy of them, so the cluster started EMPTY (locks are kept)"
+          : concat("the keys of ", loss.slots, " of ", kSlotCount,
+                   " slots are gone: no copy of them was left, so these slots started EMPTY"));
   name_backups(all);
 }
 
 void LossNotice::name_backups(bool all_slots) const {
   const std::vector<std::string> backups = find_backups(cluster_.plan(), settings_.text(Setting::dbfilename));
-  if (backups.empty()) return print_(concat("there is no backup from SAVE or BGSAVE in ", directory_));
-  print_(concat("the last backup is ", backups[0], "; `chainring import ", backups[0], " --dir ", directory_,
-                all_slots ? "` restores it" : " --replace` restores it, and also overwrites the keys that are left"));
+  if (backups.empty()) return output_.trouble(concat("there is no backup from SAVE or BGSAVE in ", directory_));
+  output_.trouble(
+      concat("the last backup is ", backups[0], "; `chainring import ", backups[0], " --dir ", directory_,
+             all_slots ? "` restores it" : " --replace` restores it, and also overwrites the keys that are left"));
   const std::string_view name = settings_.text(Setting::dbfilename);
   if (std::filesystem::path(backups[0]).filename() == name) {
-    print_(concat("the next SAVE or BGSAVE renames that file to ", engine::kept_backup_prefix(name), "*"));
+    output_.trouble(concat("the next SAVE or BGSAVE renames that file to ", engine::kept_backup_prefix(name), "*"));
   }
   for (size_t i = 1; i < std::min(backups.size(), kBackupsNamedMax); ++i) {
-    print_(concat("an older backup is ", backups[i]));
+    output_.trouble(concat("an older backup is ", backups[i]));
   }
 }
 

@@ -14,7 +14,8 @@ namespace chainring::supervisor {
 class LossNotice {
  public:
   // `directory` is that of the cluster.
-  LossNotice(const LocalCluster& cluster, const Settings& settings, std::string directory, LinePrinter print);
+  LossNotice(const LocalCluster& cluster, const Settings& settings, std::string directory)
+      : cluster_(cluster), settings_(settings), directory_(std::move(directory)) {}
 
   // Reports a loss that happened during this start. `report` is from when the cluster was ready.
   void check_start(const client::StatusReport& report);
@@ -32,7 +33,7 @@ class LossNotice {
   const LocalCluster& cluster_;
   const Settings& settings_;
   const std::string directory_;
-  const LinePrinter print_;
+  const UpOutput output_{settings_};
   int64_t known_version_ = 0;  // of the last loss that needs no report any more
   int64_t known_start_ = 0;    // the same of the last start from append-only logs
   uint64_t node_exits_ = 0;    // that were seen

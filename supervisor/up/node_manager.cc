@@ -38,15 +38,6 @@ RemovalStep removal_step(const client::StatusReport& report, std::string_view no
   return client::is_in_effect(removal, report) ? RemovalStep::stop : RemovalStep::stay;
 }
 
-NodeManager::NodeManager(LocalCluster& cluster, UpCommand& up, std::string directory, ClusterShape shape,
-                         LinePrinter print, LinePrinter announce)
-    : cluster_(cluster),
-      up_(up),
-      directory_(std::move(directory)),
-      shape_(std::move(shape)),
-      print_(std::move(print)),
-      announce_(std::move(announce)) {}
-
 std::string NodeManager::answer(std::span<const std::string_view> words, UpPhase phase, Micros now) {
   const auto is = [&](size_t i, std::string_view word) { return equals_ignoring_case(words[i], word); };
   if (words.size() == 1 && is(0, "CLUSTER")) return bulk(describe());
@@ -67,33 +58,31 @@ std::string NodeManager::answer(std::span<const std::string_view> words, UpPhase
   return error("expected CLUSTER, NODE ADD, NODE RETIRE name, NODE KEEP name or CONFIG SET secret value");
 }
 
-Result<ClusterShape> NodeManager::one_more() const {
+Result<int> NodeManager::free_node_number() const {
   for (int number = 1; number <= kNodesMax; ++number) {
     if (std::find(shape_.nodes.begin(), shape_.nodes.end(), number) != shape_.nodes.end()) continue;
     const PlannedProcess node = planned_node(number, shape_, directory_, cluster_.plan().workers);
     const bool fits = std::ranges::max(ports_of(node)) <= 65535;
-    if (!fits || cluster_.has(node.name) || !cluster_.check_ports(node).ok()) continue;
-    ClusterShape shape = shape_;
-    shape.nodes.insert(std::upper_bound(shape.nodes.begin(), shape.nodes.end(), number), number);
-    return shape;
+    if (fits && !cluster_.has(node.name) && cluster_.check_ports(node).ok()) return number;
   }
   return Status(ErrorCode::resource_exhausted,
                 concat("there is no free name and port for another node; the limit is ", kNodesMax, " nodes"));
 }
 
 Result<std::string> NodeManager::add_node(Micros now) {
-  const Result<ClusterShape> shape = one_more();
-  if (!shape) return shape.status();
-  const auto added = std::mismatch(shape_.nodes.begin(), shape_.nodes.end(), shape->nodes.begin()).second;
+  const Result<int> added = free_node_number();
+  if (!added) return added.status();
+  ClusterShape shape = shape_;
+  shape.nodes.insert(std::ranges::upper_bound(shape.nodes, *added), *added);
   const PlannedProcess node = planned_node(*added, shape_, directory_, cluster_.plan().workers);
   const ClusterShape before = shape_;
-  if (Status saved = save_shape(*shape); !saved.ok()) return saved;
+  if (Status saved = save_shape(std::move(shape)); !saved.ok()) return saved;
   if (Status started = cluster_.add_node(node, up_, now); !started.ok()) {
     static_cast<void>(save_shape(before));
     return started;
   }
   share_memory(cluster_.plan(), up_.settings);
-  announce_(endpoint_line(cluster_.plan(), node));
+  output_.announce(endpoint_line(cluster_.plan(), node));
   return node.name;
 }
 
@@ -164,7 +153,7 @@ ClusterShape NodeManager::shape_without(const std::set<std::string>& names) cons
 void NodeManager::check_leaving_nodes(Micros now) {
   std::erase_if(stopping_, [&](const std::string& name) {
     if (cluster_.has(name)) return false;
-    print_(concat("node ", name, " has left the ring and was stopped"));
+    output_.progress(concat("node ", name, " has left the ring and was stopped"));
     return true;
   });
   if (leaving_.empty() || now < ask_at_) return;
@@ -177,7 +166,7 @@ void NodeManager::check_leaving_nodes(Micros now) {
     leaving_.erase(name);
     if (step == RemovalStep::stay) continue;
     if (Status saved = save_shape(shape_without({name})); !saved.ok()) {
-      print_(concat("node ", name, " will be started again the next time: ", saved.message()));
+      output_.progress(concat("node ", name, " will be started again the next time: ", saved.message()));
     }
     cluster_.stop_node(name, now);
     stopping_.insert(name);
@@ -198,7 +187,7 @@ void NodeManager::save_for_next_start() {
   if (report && report->copies > 0) shape.copies = static_cast<int>(report->copies);
   if (shape == shape_) return;
   if (Status saved = save_shape(std::move(shape)); !saved.ok()) {
-    print_(concat("cannot save the changed nodes and copies for the next start: ", saved.message()));
+    output_.progress(concat("cannot save the changed nodes and copies for the next start: ", saved.message()));
   }
 }
 

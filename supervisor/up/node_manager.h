@@ -30,10 +30,9 @@ enum class UpPhase { starting, serving, stopping };
 
 class NodeManager {
  public:
-  // `up` outlives it; only its secrets change. `shape` is the content of cluster.toml in `directory`. `announce` prints
-  // the endpoint of every node that is started here, as a line `node name host:port`.
-  NodeManager(LocalCluster& cluster, UpCommand& up, std::string directory, ClusterShape shape, LinePrinter print,
-              LinePrinter announce);
+  // `up` outlives it; only its secrets change. `shape` is the content of cluster.toml in `directory`.
+  NodeManager(LocalCluster& cluster, UpCommand& up, std::string directory, ClusterShape shape)
+      : cluster_(cluster), up_(up), directory_(std::move(directory)), shape_(std::move(shape)) {}
 
   // Answers the requests of `chainring` commands at the control socket, in RESP:
   //   CLUSTER           -> the JSON of an UpReport
@@ -57,7 +56,7 @@ class NodeManager {
   [[nodiscard]] Status keep(const std::string& name);
   [[nodiscard]] Status set_secrets(std::span<const std::string_view> pairs);
   [[nodiscard]] std::string describe() const;
-  [[nodiscard]] Result<ClusterShape> one_more() const;
+  [[nodiscard]] Result<int> free_node_number() const;
   [[nodiscard]] Status save_shape(ClusterShape shape);
   [[nodiscard]] ClusterShape shape_without(const std::set<std::string>& names) const;
 
@@ -65,8 +64,7 @@ class NodeManager {
   UpCommand& up_;
   const std::string directory_;
   ClusterShape shape_;
-  const LinePrinter print_;
-  const LinePrinter announce_;
+  const UpOutput output_{up_.settings};
   std::set<std::string> leaving_;   // retired nodes that have not left the ring
   std::set<std::string> stopping_;  // nodes that have left the ring, until their processes have ended
   Micros ask_at_ = 0;

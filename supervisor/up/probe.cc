@@ -21,18 +21,11 @@ client::RedisEndpoint endpoint(const ClusterPlan& plan, const PlannedProcess& pr
   return login.at(plan.address(process.role).host, process.port);
 }
 
-// Sends one command over a connection of its own.
-Result<client::RedisReply> ask_once(const client::RedisEndpoint& process, const std::vector<std::string>& words) {
-  Result<client::RedisClient> client = client::RedisClient::connect(process, kProbeTimeout);
-  if (!client) return client.status();
-  return client->command(words);
-}
-
 Result<client::RedisReply> ask_first_router(const ClusterPlan& plan, const client::RedisEndpoint& login,
                                             const std::vector<std::string>& words) {
   const auto router = std::ranges::find(plan.processes, kRouterRole, &PlannedProcess::role);
   if (router == plan.processes.end()) return Status(ErrorCode::not_found, "there is no router");
-  return ask_once(endpoint(plan, *router, login), words);
+  return client::ask_once(endpoint(plan, *router, login), words, kProbeTimeout);
 }
 
 std::string first_line(std::string_view text) { return std::string(text.substr(0, text.find('\n'))); }
@@ -58,9 +51,7 @@ bool any_slot_lacks_log(const ClusterPlan& plan, const client::RedisEndpoint& lo
 }
 
 Result<client::StatusReport> ask_status(client::RedisClient& client) {
-  const auto answer = client.command({"RING", "STATUS", "JSON"});
-  if (!answer) return answer.status();
-  return client::parse_status(answer->text);
+  return client::parsed(client.command({"RING", "STATUS", "JSON"}), client::parse_status);
 }
 
 Result<Probe> ask_router(const ClusterPlan& plan, const client::RedisEndpoint& router, Millis request_timeout) {
@@ -88,8 +79,7 @@ Result<Probe> ask_router(const ClusterPlan& plan, const client::RedisEndpoint& r
 
 Probe probe_cluster(const ClusterPlan& plan, const client::RedisEndpoint& login, Millis request_timeout) {
   Probe probe;
-  for (const PlannedProcess& process : plan.processes) {
-    if (process.role != kRouterRole) continue;
+  for (const PlannedProcess& process : plan.with_role(kRouterRole)) {
     Result<Probe> asked = ask_router(plan, endpoint(plan, process, login), request_timeout);
     if (!asked) {
       probe.reason = {concat("router ", process.name, " does not serve yet: ", first_line(asked.status().message()))};
@@ -122,8 +112,7 @@ Result<ClientLogin> client_login(const ClusterPlan& plan, const client::RedisEnd
 
 Result<client::StatusReport> ring_status(const ClusterPlan& plan, const client::RedisEndpoint& login, Role asked) {
   Status last(ErrorCode::unavailable, "there is no process to ask");
-  for (const PlannedProcess& process : plan.processes) {
-    if (process.role != asked) continue;
+  for (const PlannedProcess& process : plan.with_role(asked)) {
     Result<client::RedisClient> client = client::RedisClient::connect(endpoint(plan, process, login), kProbeTimeout);
     Result<client::StatusReport> report = client ? ask_status(*client) : Result<client::StatusReport>(client.status());
     if (report) return report;
@@ -135,20 +124,19 @@ Result<client::StatusReport> ring_status(const ClusterPlan& plan, const client::
 void share_memory(const ClusterPlan& plan, const Settings& settings) {
   const std::string share = std::to_string(memory_share(plan, kNodeRole, settings));
   const client::RedisEndpoint login = client::parent_login(settings);
-  for (const PlannedProcess& process : plan.processes) {
-    if (process.role != kNodeRole) continue;
+  for (const PlannedProcess& process : plan.with_role(kNodeRole)) {
     // A node that does not answer reads its share from its file when it starts.
-    static_cast<void>(ask_once(endpoint(plan, process, login), {"CONFIG", "SET", "memory-share", share}));
+    static_cast<void>(
+        client::ask_once(endpoint(plan, process, login), {"CONFIG", "SET", "memory-share", share}, kProbeTimeout));
   }
 }
 
 std::vector<protocol::TableStatement> node_statements(const ClusterPlan& plan, const client::RedisEndpoint& login) {
   std::vector<protocol::TableStatement> statements;
-  for (const PlannedProcess& process : plan.processes) {
-    if (process.role != kNodeRole) continue;
+  for (const PlannedProcess& process : plan.with_role(kNodeRole)) {
     client::RedisEndpoint worker = endpoint(plan, process, login);
     for (int i = 0; i < process.workers; ++i, ++worker.port) {
-      const Result<client::RedisReply> answer = ask_once(worker, {"RING", "TABLE"});
+      const Result<client::RedisReply> answer = client::ask_once(worker, {"RING", "TABLE"}, kProbeTimeout);
       if (!answer) continue;
       auto statement = decode<protocol::TableStatement>(answer->text);
       if (statement && !statement->is_from_disk) statements.push_back(*std::move(statement));
@@ -160,8 +148,7 @@ std::vector<protocol::TableStatement> node_statements(const ClusterPlan& plan, c
 Shutdown announce_shutdown(const ClusterPlan& plan, const client::RedisEndpoint& login, Micros give_up_at) {
   using enum Shutdown::State;
   Status last(ErrorCode::unavailable, "stop-within leaves no time to ask one");
-  for (const PlannedProcess& process : plan.processes) {
-    if (process.role != kCoordinatorRole) continue;
+  for (const PlannedProcess& process : plan.with_role(kCoordinatorRole)) {
     const Millis time_left = (give_up_at - io::read_mono()) / kMicrosPerMilli;
     if (time_left <= 0) break;
     Result<client::RedisClient> client =

@@ -136,9 +136,7 @@ std::string try_it_line(const std::string& host, int64_t port, const Settings& s
 void print_endpoints(const ClusterPlan& plan, const Settings& settings, const UpOutput& output) {
   const Result<ClientLogin> needs = client_login(plan, client::parent_login(settings));
   for (const Role role : {kRouterRole, kNodeRole, kCoordinatorRole}) {
-    for (const PlannedProcess& process : plan.processes) {
-      if (process.role == role) output.announce(endpoint_line(plan, process));
-    }
+    for (const PlannedProcess& process : plan.with_role(role)) output.announce(endpoint_line(plan, process));
   }
   for (const PlannedProcess& process : plan.processes) {
     if (!process.unixsocket.empty()) output.progress(concat("Unix socket of ", process.name, ": ", process.unixsocket));
@@ -170,7 +168,7 @@ class ClusterRun {
         settings_(settings),
         service_socket_(std::move(service_socket)),
         output_(settings),
-        losses_(cluster, settings, directory_, [this](const std::string& line) { output_.trouble(line); }) {}
+        losses_(cluster, settings, directory_) {}
 
   // The children of an `up` that was killed may still be saving [one-shutdown]. They bound that time themselves.
   // Returns no lock when a signal ends the wait.
@@ -389,8 +387,8 @@ class ClusterRun {
   bool service_knows_ = false;  // was told that the cluster is ready
 };
 
-}  // namespace
-
+// Runs until the cluster has been stopped, or could not start. No child process remains. Returns the exit status,
+// which is kFailed also when keys were meant to be saved and were not [loss-is-reported].
 int run_up(UpCommand command) {
   std::string service_socket =
       server::take_service_socket();  // first, for the child processes get what is in the environment
@@ -425,9 +423,7 @@ int run_up(UpCommand command) {
   Result<client::ControlSocket> control = client::ControlSocket::open(directory);
   if (!control) return fail(control.status());
   LocalCluster cluster(*std::move(plan), command.settings, !command.no_restart, output);
-  NodeManager nodes(
-      cluster, command, directory, *shape, [&](const std::string& line) { output.progress(line); },
-      [&](const std::string& line) { output.announce(line); });
+  NodeManager nodes(cluster, command, directory, *shape);
   ClusterRun run(cluster, nodes, signals, *control, command.settings, directory, std::move(service_socket));
   auto children_lock = run.await_earlier_children();
   if (!children_lock) return fail(children_lock.status());
@@ -444,8 +440,6 @@ int run_up(UpCommand command) {
   return run.go();
 }
 
-namespace {
-
 constexpr int kCoordinatorsMax = 7, kRoutersMax = 32;  // on one machine
 
 // All processes of `up` announce the same host, so `up` chooses it for them. In a container, only the routers
@@ -458,10 +452,11 @@ Status choose_host_of_up(UpCommand& up) {
   return up.settings.set(Setting::announce_host, own->host);
 }
 
-Result<console::Invocation> up_invocation(UpCommand up, server::SettingOptions& typed) {
-  if (Status resolved = typed.resolve(up.settings, up.given); !resolved.ok()) return resolved;
+Result<console::Invocation> up_invocation(UpCommand up, server::RoleCommand read) {
+  up.settings = std::move(read.settings);
+  up.given = std::move(read.given);
+  up.warnings = std::move(read.warnings);
   if (Status found = choose_host_of_up(up); !found.ok()) return found;
-  up.warnings = typed.warnings();
   return console::Invocation(std::move(up), run_up);
 }
 
@@ -471,7 +466,7 @@ console::CommandParser define_up(console::CommandBuilder app) {
   app.description("Start a whole cluster on this machine; Ctrl-C stops it.");
   const auto command = std::make_shared<UpCommand>(UpCommand{Settings(kUpCommand), {}, {}, {}, {}, {}, {}});
   console::CommandParser parser = server::parser_of_settings(
-      app, kUpCommand, [command](server::SettingOptions& typed) { return up_invocation(*command, typed); });
+      app, kUpCommand, [command](server::RoleCommand read) { return up_invocation(*command, std::move(read)); });
   const auto count = [&](const char* name, std::optional<int>& value, int least, int greatest, const char* doc) {
     app.add_option(name, value, doc).type_name("N").range(least, greatest);
   };

@@ -5,6 +5,7 @@
 #include <set>
 #include <string>
 #include <vector>
+
 #include "base/settings/settings.h"
 #include "console/command.h"
 
@@ -20,10 +21,6 @@ struct UpCommand {
   bool no_restart = false;            // leave children ended that have ended by themselves
   std::vector<std::string> warnings;  // for standard error
 };
-
-// Runs until the cluster has been stopped, or could not start. No child process remains. Returns the exit status,
-// which is kFailed also when keys were meant to be saved and were not [loss-is-reported].
-[[nodiscard]] int run_up(UpCommand command);
 
 [[nodiscard]] console::CommandParser define_up(console::CommandBuilder app);
 

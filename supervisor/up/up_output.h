@@ -6,7 +6,6 @@
 // Thread-safety: safe. No method waits for the reader of the output [log-never-blocks].
 #pragma once
 
-#include <functional>
 #include <string>
 #include <string_view>
 
@@ -15,8 +14,6 @@
 #include "io/log_format.h"
 
 namespace chainring::supervisor {
-
-using LinePrinter = std::function<void(const std::string& line)>;  // prints a line for the operator
 
 class UpOutput {
  public:

@@ -9,7 +9,7 @@
 #include "io/logger.h"
 #include "io/real_clock.h"
 #include "server/config/mistyped_variables.h"
-#include "server/host/core_count.h"
+#include "server/host/machine.h"
 #include "server/host/node_files.h"
 #include "server/host/own_address.h"
 #include "server/host/process_log.h"
@@ -159,11 +159,9 @@ int run_workers(const server::RoleCommand& command, const std::vector<std::strin
   if (Status found = server::complete_announced_host(settings, log); !found.ok())
     return parent_failed(settings, found, &log);
   const Status outcome = WorkerParent(settings, arguments, log).run(*std::move(plan));
-  if (outcome.ok()) {
-    log.info("graceful shutdown complete");
-    return console::kDone;
-  }
-  return parent_failed(settings, outcome, &log);
+  if (!outcome.ok()) return parent_failed(settings, outcome, &log);
+  log.info("graceful shutdown complete");
+  return console::kDone;
 }
 
 }  // namespace chainring::supervisor

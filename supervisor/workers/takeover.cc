@@ -10,7 +10,6 @@
 #include "base/quantity.h"
 #include "base/text.h"
 #include "client/find_cluster.h"
-#include "io/real_clock.h"
 #include "io/real_disk.h"
 #include "server/host/system.h"
 
@@ -38,9 +37,7 @@ Result<Takeover::Answer> Takeover::change_and_report(const client::RedisEndpoint
     words.insert(words.begin(), "RING");
     if (const Result<client::RedisReply> changed = client->command(words); !changed) return changed.status();
   }
-  const Result<client::RedisReply> reply = client->command({"RING", "STATUS", "JSON"});
-  if (!reply) return reply.status();
-  Result<client::StatusReport> report = client::parse_status(reply->text);
+  auto report = client::parsed(client->command({"RING", "STATUS", "JSON"}), client::parse_status);
   if (!report) return report.status();
   return Answer{*std::move(report)};
 }

@@ -12,7 +12,7 @@
 #include "cli/commands/secret.h"
 #include "cli/commands/serve_lost.h"
 #include "cli/commands/status.h"
-#include "cli/lock/inspect.h"
+#include "cli/lock/lock.h"
 #include "cli/lock/run.h"
 #include "protocol/wire/frame.h"
 #include "server/role_command.h"

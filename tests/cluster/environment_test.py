@@ -170,6 +170,14 @@ class Environment(unittest.TestCase):
             for line in self.log(host):
                 self.assertEqual(list(json.loads(line)), ["time", "level", "name", "message"])
 
+    def test_a_command_finds_a_router_that_has_no_password(self):
+        shared = {"CHAINRING_COORDINATORS": "c0=127.0.0.1:7301", "CHAINRING_INITIAL_NODES": "1"}
+        for host, role in (("c0", "coordinator"), ("n0", "node"), ("r0", "router")):
+            self.start(host, role, shared)
+        self.logged("r0", "serving")
+        run = self.command(shared, "ask", "PING")
+        self.assertEqual((run.returncode, run.stdout), (0, "PONG\n"), run.stderr)
+
     def test_password_names_the_file_that_has_to_change(self):
         shared = {**self.secrets, "CHAINRING_COORDINATORS": "c0=127.0.0.1:7301", "CHAINRING_INITIAL_NODES": "1"}
         for host, role in (("c0", "coordinator"), ("n0", "node"), ("r0", "router")):

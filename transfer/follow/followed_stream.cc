@@ -33,7 +33,7 @@ Status FollowedStream::add(std::span<const std::string_view> words, Millis arriv
     db_ = command->databases.front();
     is_db_selected_ = true;
   }
-  if (command->kind != LoggedCommand::Kind::write) return to_.replay.add(words);
+  if (command->kind != LoggedCommand::Kind::write) return to_.replay.add(*command, words);
   if (Status added = add_write(*command, words); !added.ok()) return added;
   const std::optional<Millis> ttl = relative_ttl(command->spec->id, words);
   if (!ttl) return {};
@@ -54,7 +54,7 @@ Status FollowedStream::add_write(const LoggedCommand& command, std::span<const s
   }
   if (id != Id::del && id != Id::unlink && id != Id::hdel) ++client_writes_;
   to_.repair.note(db_, command, words);
-  return to_.is_shared && id == Id::function_delete ? delete_library_once(words) : to_.replay.add(words);
+  return to_.is_shared && id == Id::function_delete ? delete_library_once(words) : to_.replay.add(command, words);
 }
 
 // Each master has its own copy of a library, but the cluster has only one.

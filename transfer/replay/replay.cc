@@ -43,8 +43,7 @@ Result<std::vector<engine::RdbRecord>> take_stand_ins(client::RedisClient& route
     const std::string stand_in = LockStandIns::name_for(lock);
     for (const std::string_view command : kCommands) pipeline.add(std::array<std::string_view, 2>{command, stand_in});
   }
-  pipeline.drain();
-  if (!pipeline.status().ok()) return pipeline.status();
+  if (!pipeline.drain().ok()) return pipeline.status();
   std::vector<engine::RdbRecord> records;
   for (size_t i = 0; i < locks.size(); ++i) {
     const protocol::ReplyValue& dump = replies[kCommands.size() * i];
@@ -68,10 +67,7 @@ class RecordWriter {
     requests_.add(record, file);
     return record.kind == engine::RdbRecord::Kind::end ? drain() : pipeline_.status();
   }
-  Status drain() {
-    pipeline_.drain();
-    return pipeline_.status();
-  }
+  Status drain() { return pipeline_.drain(); }
 
  private:
   Pipeline pipeline_;
@@ -165,13 +161,17 @@ Status Replay::load(const ImportFile& file) {
 }
 
 Status Replay::add(std::span<const std::string_view> words) {
-  if (Status added = requests_.add(words); !added.ok()) return added;
+  const Result<LoggedCommand> command = classify_logged(words);
+  return command ? add(*command, words) : command.status();
+}
+
+Status Replay::add(const LoggedCommand& command, std::span<const std::string_view> words) {
+  if (Status added = requests_.add(command, words); !added.ok()) return added;
   return is_time_to_watch() ? settle() : Status();
 }
 
 Status Replay::settle() {
-  pipeline_.drain();
-  if (!pipeline_.status().ok() || io::read_mono() < watch_at_) return pipeline_.status();
+  if (!pipeline_.drain().ok() || io::read_mono() < watch_at_) return pipeline_.status();
   return watch();
 }
 

@@ -36,6 +36,8 @@ class Replay {
   [[nodiscard]] Status begin(const ImportPlan& plan, bool flush);
   // Sends one more command, usually without waiting for its reply.
   [[nodiscard]] Status add(std::span<const std::string_view> words);
+  [[nodiscard]] Status add(const LoggedCommand& command,
+                           std::span<const std::string_view> words);  // classified already
   // Waits until all commands are answered. Call it at least every few seconds while there is nothing to add.
   [[nodiscard]] Status settle();
   // Writes the locks, and lets keys expire again. The cluster is then ready for clients.

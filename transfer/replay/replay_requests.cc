@@ -18,14 +18,12 @@ ReplayRequests::ReplayRequests(const LockNames& locks, bool skip_unsupported, Lo
       totals_(totals),
       send_(std::move(send)) {}
 
-Status ReplayRequests::add(std::span<const std::string_view> words) {
-  const Result<LoggedCommand> command = classify_logged(words);
-  if (!command) return command.status();
-  switch (command->kind) {
+Status ReplayRequests::add(const LoggedCommand& command, std::span<const std::string_view> words) {
+  switch (command.kind) {
     case LoggedCommand::Kind::write:
-      return write(*command, words);
+      return write(command, words);
     case LoggedCommand::Kind::select:
-      select(command->databases.front());
+      select(command.databases.front());
       break;
     case LoggedCommand::Kind::unsupported:
       if (!skip_unsupported_) return unsupported_command(words);

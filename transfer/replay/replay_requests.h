@@ -26,8 +26,9 @@ class ReplayRequests {
   ReplayRequests(const LockNames& locks, bool skip_unsupported, LockStandIns& stand_ins, ImportTotals& totals,
                  Send send);
 
-  // REQUIRES: !words.empty(), and the connection has the database of the last select(), or else database 0.
-  [[nodiscard]] Status add(std::span<const std::string_view> words);
+  // REQUIRES: `command` is classify_logged(words). The connection has the database of the last select(), or else
+  // database 0.
+  [[nodiscard]] Status add(const LoggedCommand& command, std::span<const std::string_view> words);
   void select(uint64_t db);
   // REQUIRES: once for each request, in their order, until one fails.
   [[nodiscard]] Status on_reply(std::string_view reply);

@@ -1,6 +1,5 @@
 #include "transfer/scan/scan_copy.h"
 
-#include "base/quantity.h"
 #include "base/text.h"
 #include "console/progress_display.h"
 #include "engine/rdb/rdb_libraries.h"

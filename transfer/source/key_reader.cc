@@ -102,13 +102,9 @@ Status KeyReader::read(uint64_t db, std::span<const std::string_view> names, con
   return status;
 }
 
-bool KeyReader::tells_deadlines(std::string_view name) {
-  if (!tells_deadlines_) tells_deadlines_ = client_.command({"PEXPIRETIME", std::string(name)}).ok();
-  return *tells_deadlines_;
-}
-
 Status KeyReader::read_batch(std::span<const std::string_view> names, const Take& take) {
-  const bool is_exact = tells_deadlines(names.front());
+  if (!tells_deadlines_) tells_deadlines_ = client_.command({"PEXPIRETIME", std::string(names.front())}).ok();
+  const bool is_exact = *tells_deadlines_;
   const Millis asked_at = io::read_clocks().wall;
   size_t replies = 0, bytes = 1;
   DumpedKey key;

@@ -10,7 +10,6 @@
 #include <functional>
 #include <optional>
 #include <span>
-#include <string>
 #include <string_view>
 
 #include "client/redis_client.h"
@@ -45,7 +44,6 @@ class KeyReader {
 
   [[nodiscard]] Status select(uint64_t db);
   [[nodiscard]] Status read_batch(std::span<const std::string_view> names, const Take& take);
-  [[nodiscard]] bool tells_deadlines(std::string_view name);
 
   client::RedisClient client_;
   uint64_t db_ = 0;

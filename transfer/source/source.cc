@@ -6,6 +6,7 @@
 
 #include "base/quantity.h"
 #include "base/text.h"
+#include "console/phrases.h"
 #include "console/print.h"
 #include "transfer/import_target.h"
 #include "transfer/source/server_url.h"
@@ -28,9 +29,7 @@ std::string layout_of(const client::RedisReply& slots) {
     const std::vector<client::RedisReply>& parts = range.elements;
     ranges.insert(concat(parts[0].integer, '-', parts[1].integer, ' ', parts[2].elements[2].text, '\n'));
   }
-  std::string layout;
-  for (const std::string& range : ranges) layout += range;
-  return layout;
+  return console::join_with("", ranges);
 }
 
 // A user who may send neither INFO nor CLUSTER must not take one master for the whole source.

@@ -21,7 +21,9 @@ struct Replayed {
       std::istringstream text{std::string(command)};
       std::vector<std::string> words;
       for (std::string word; text >> word;) words.push_back(word);
-      const Status added = requests.add(std::vector<std::string_view>(words.begin(), words.end()));
+      const std::vector<std::string_view> views(words.begin(), words.end());
+      const Result<transfer::LoggedCommand> logged = transfer::classify_logged(views);
+      const Status added = logged ? requests.add(*logged, views) : logged.status();
       if (!added.ok()) return std::string(added.message());
     }
     return std::exchange(sent, {});

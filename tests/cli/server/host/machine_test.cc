@@ -1,9 +1,8 @@
-#include "server/host/system_memory.h"
 
 #include <filesystem>
 
 #include "base/text.h"
-#include "server/host/core_count.h"
+#include "server/host/machine.h"
 #include "server/host/system.h"
 #include "tests/cli/program.h"
 
