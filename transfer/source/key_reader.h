@@ -10,7 +10,6 @@
 #include <functional>
 #include <optional>
 #include <span>
-#include <string>
 #include <string_view>
 
 #include "client/redis_client.h"
@@ -26,6 +25,7 @@ struct DumpedKey {
   std::string_view payload{};
   Millis deadline = 0;            // a time of day, or kNoDeadline
   bool is_deadline_exact = true;  // false if it was computed from a TTL
+  Millis reply_delay = 0;         // such a deadline is too late by at most this time
 };
 
 class KeyReader {
@@ -44,7 +44,6 @@ class KeyReader {
 
   [[nodiscard]] Status select(uint64_t db);
   [[nodiscard]] Status read_batch(std::span<const std::string_view> names, const Take& take);
-  [[nodiscard]] bool tells_deadlines(std::string_view name);
 
   client::RedisClient client_;
   uint64_t db_ = 0;
