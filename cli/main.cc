@@ -1,5 +1,5 @@
+#include "base/text.h"
 #include "cli/command_line.h"
-#include "console/phrases.h"
 #include "io/fatal_log.h"
 #include "protocol/command/words.h"
 #include "server/config/error_format.h"
@@ -25,9 +25,8 @@ int run(const std::vector<std::string>& arguments) {
   const Settings settings = server::settings_for_errors(arguments);
   const io::LogFormat format = io::log_format(settings.text(Setting::log_format));
   const std::string text(invocation.status().message());
-  io::print_fatal_error(
-      settings.text(Setting::name), format,
-      format == io::LogFormat::json ? console::join_with("; ", protocol::split_words(text, '\n')) : text);
+  io::print_fatal_error(settings.text(Setting::name), format,
+                        format == io::LogFormat::json ? join_with("; ", protocol::split_words(text, '\n')) : text);
   return console::kUsedWrongly;
 }
 

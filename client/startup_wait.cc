@@ -4,7 +4,6 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "client/status_report.h"
-#include "console/phrases.h"
 
 namespace chainring::client {
 

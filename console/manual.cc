@@ -6,7 +6,6 @@
 #include <set>
 
 #include "base/text.h"
-#include "console/phrases.h"
 
 namespace chainring::console {
 namespace {

@@ -10,12 +10,6 @@
 
 namespace chainring::console {
 
-[[nodiscard]] std::string join_with(std::string_view separator, const auto& parts) {
-  std::string text;
-  for (const auto& part : parts) append_text(text, text.empty() ? "" : separator, part);
-  return text;
-}
-
 // One word of a command that the operator may copy into a shell.
 [[nodiscard]] inline std::string shell_quoted(std::string_view value) {
   std::string text = printable(value);

@@ -1,13 +1,11 @@
 #include "session/clients.h"
 
-#include "session/client/admission.h"
 #include "session/client/limits.h"
 #include "session/commands/commands.h"
 #include "session/commands/debug_commands.h"
 #include "session/commands/transactions.h"
 #include "session/users/judge.h"
 #include "session/users/revocations.h"
-#include "session/users/user_changes.h"
 
 namespace chainring::session {
 namespace {

@@ -7,7 +7,6 @@
 
 #include "base/text.h"
 #include "base/utf8.h"
-#include "console/phrases.h"
 #include "transfer/file_survey.h"
 #include "transfer/input/directory_search.h"
 #include "transfer/input/manifest.h"

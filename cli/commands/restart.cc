@@ -14,7 +14,6 @@
 #include "console/command_error.h"
 #include "console/confirm.h"
 #include "console/interrupt.h"
-#include "console/phrases.h"
 #include "console/print.h"
 #include "io/real_clock.h"
 
@@ -77,7 +76,7 @@ class Restart {
     std::vector<std::string_view> titles;
     titles.reserve(services.size());
     for (const RunningService& service : services) titles.push_back(service.title);
-    return console::join_with(", ", titles);
+    return join_with(", ", titles);
   }
 
   // The given router may come back with another wire version than the coordinators, so these are asked too.

@@ -16,7 +16,6 @@
 #include "client/ring_connection.h"
 #include "console/command_error.h"
 #include "console/confirm.h"
-#include "console/phrases.h"
 #include "console/print.h"
 #include "console/secret_input.h"
 #include "protocol/users/user.h"
@@ -271,7 +270,7 @@ class SecretChange {
     if (places_.empty()) return "";
     std::string text = concat("Before any of these processes restarts, write the new ", title_, " to:\n");
     for (const auto& [place, processes] : places_) {
-      append_text(text, "  ", place, ": for ", console::join_with(", ", processes), '\n');
+      append_text(text, "  ", place, ": for ", join_with(", ", processes), '\n');
     }
     return text;
   }

@@ -11,7 +11,6 @@
 #include "client/ring_connection.h"
 #include "console/command_error.h"
 #include "console/confirm.h"
-#include "console/phrases.h"
 #include "console/print.h"
 #include "coordinator/report/log_text.h"
 
@@ -45,7 +44,7 @@ std::string consequences_of_emptying(const client::LostReport& report, const cli
   }
   return concat(text, "\n", quantity_text(given.emptied(), "slot"),
                 " will be served again, EMPTY: ", given.emptied() < given.count ? "the unsaved ones among " : "",
-                console::join_with(" ", given.slots),
+                join_with(" ", given.slots),
                 "\nTheir keys are then lost permanently, even if one of these nodes comes back.\n");
 }
 
@@ -88,8 +87,8 @@ Result<LossProposal> propose_kept(const client::LostReport& report, const std::v
   }
   std::erase_if(awaited, [&](const std::string& name) { return client::is_declared_gone(report, gone, name); });
   if (!awaited.empty()) {
-    return no_proposal(printable(concat("later data may be at ", console::join_with(", ", awaited),
-                                        ". Wait for these nodes. ", client::gone_advice(report, awaited))));
+    return no_proposal(printable(concat("later data may be at ", join_with(", ", awaited), ". Wait for these nodes. ",
+                                        client::gone_advice(report, awaited))));
   }
   std::string text = "\n";
   int64_t others = report.slots;
@@ -111,7 +110,7 @@ Result<LossProposal> propose_older(const client::LostReport& report, const std::
         "these slots have no append-only logs, and no running node has kept a copy; see chainring serve-empty");
   if (wait && wait->next.empty()) return no_proposal(concat(printable(wait->text), "; try again afterwards"));
   if (const std::vector<std::string> awaited = client::awaited_nodes(report, gone); !awaited.empty()) {
-    return no_proposal(concat("the latest data may be at ", console::join_with(", ", awaited),
+    return no_proposal(concat("the latest data may be at ", join_with(", ", awaited),
                               ". Wait for these nodes, or restart them with their directories. ",
                               client::gone_advice(report, awaited)));
   }
@@ -172,7 +171,7 @@ int run_serve_lost(const ServeLostCommand& command) {
   console::print_now(client::to_text(*report));
   if (const auto& names = report->may_have_kept) {
     console::print_now(concat("\nThese absent nodes may have kept older copies, if they are only frozen or cut off: ",
-                              printable(console::join_with(", ", *names)), '\n'));
+                              printable(join_with(", ", *names)), '\n'));
   }
   Result<LossProposal> proposal = propose(command, *report);
   if (!proposal) return failed(proposal.status().message());

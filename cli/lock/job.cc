@@ -9,7 +9,6 @@
 
 #include <cerrno>
 #include <cstring>
-#include <memory>
 
 #include "base/text.h"
 #include "cli/lock/descendants.h"

@@ -9,7 +9,6 @@
 #include "base/text.h"
 #include "base/text_table.h"
 #include "base/utf8.h"
-#include "console/phrases.h"
 
 namespace chainring::cli {
 namespace {
@@ -41,7 +40,7 @@ std::string difference(const User& before, const User& after) {
   if (before.is_on() != after.is_on()) parts.emplace_back(after.is_on() ? "switched on" : "switched off");
   if (old_parts.passwords != new_parts.passwords) parts.emplace_back("other passwords");
   if (old_parts.rights != new_parts.rights) parts.emplace_back("other rights");
-  return console::join_with(", ", parts);
+  return join_with(", ", parts);
 }
 
 bool can_administer(const User& user) {

@@ -10,7 +10,6 @@
 #include "base/settings/redis_settings.h"
 #include "base/text.h"
 #include "base/utf8.h"
-#include "console/phrases.h"
 #include "protocol/error_kind.h"
 #include "protocol/wire/user_messages.h"
 #include "server/config/config_lines.h"
@@ -175,7 +174,7 @@ Result<NewChannels> channels_of_line(const FileLine& line) {
   Settings settings(kRouterRole);
   std::set<Setting> given;
   server::SettingReader reader(settings, given);
-  const std::string value = console::join_with(" ", Words(line.words.begin() + 1, line.words.end()));
+  const std::string value = join_with(" ", Words(line.words.begin() + 1, line.words.end()));
   reader.apply_quoted({server::SettingOrigin::Kind::redis_conf, ""}, line.words.front(),
                       value.substr(0, value.find('#')));
   if (!reader.finish().ok()) return mistake("acl-pubsub-default must be allchannels or resetchannels");
@@ -200,7 +199,7 @@ class UsersFileReader {
       if (!taken.ok()) mistakes.push_back(at_line(line, taken.message()));
       if (mistakes.size() == kMistakesShownMax) break;
     }
-    if (!mistakes.empty()) return mistake(console::join_with("\n", mistakes));
+    if (!mistakes.empty()) return mistake(join_with("\n", mistakes));
     return std::move(read_);
   }
 
@@ -268,7 +267,7 @@ std::string users_file_text(std::span<const std::string> lines) {
       if (has_quotation_marks(word) || has_invisible_characters(word) || word.starts_with('>'))
         word = quoted_for_file(word);
     }
-    append_text(text, console::join_with(" ", words), '\n');
+    append_text(text, join_with(" ", words), '\n');
   }
   return text;
 }

@@ -3,7 +3,6 @@
 
 #include "base/check.h"
 #include "io/net/network.h"
-#include "io/real_clock.h"
 
 namespace chainring::io {
 namespace {

@@ -9,7 +9,6 @@
 #include "base/settings/settings.h"
 #include "base/text.h"
 #include "base/utf8.h"
-#include "console/phrases.h"
 #include "server/config/config_lines.h"
 #include "server/config/toml_text.h"
 #include "server/host/system.h"
@@ -65,13 +64,13 @@ std::optional<std::string> value_text(const TomlEntry::Value& value, SettingType
     return *flag ? "yes" : "no";
   }
   const auto* list = std::get_if<std::vector<std::string>>(&value);
-  if (list != nullptr && type == SettingType::address_list) return console::join_with(",", *list);
+  if (list != nullptr && type == SettingType::address_list) return join_with(",", *list);
   return std::nullopt;
 }
 
 // The value of a setting whose type does not matter; nullopt for a table, a fraction or a date.
 std::optional<std::string> untyped_value_text(const TomlEntry::Value& value) {
-  if (const auto* list = std::get_if<std::vector<std::string>>(&value)) return console::join_with(" ", *list);
+  if (const auto* list = std::get_if<std::vector<std::string>>(&value)) return join_with(" ", *list);
   return value_text(value, std::holds_alternative<bool>(value) ? SettingType::boolean : SettingType::bytes);
 }
 

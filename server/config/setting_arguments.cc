@@ -1,7 +1,7 @@
 #include "server/config/setting_arguments.h"
 
 #include "base/settings/redis_settings.h"
-#include "console/phrases.h"
+#include "base/text.h"
 
 namespace chainring::server {
 namespace {
@@ -31,7 +31,7 @@ SettingArgument take_setting_argument(const std::vector<std::string>& arguments,
     ++at;
   }
   if (words.empty() && name != "save" && name != "sentinel") return {name};  // Redis takes these two without a value
-  return {name, console::join_with(" ", words)};
+  return {name, join_with(" ", words)};
 }
 
 }  // namespace

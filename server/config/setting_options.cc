@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/text.h"
-#include "console/phrases.h"
 #include "protocol/placement_rules.h"
 #include "server/config/config_file.h"
 #include "server/config/environment.h"
@@ -89,8 +88,8 @@ void warn_of_readable_secrets(RoleCommand& command) {
     if (spec_of(id).type == SettingType::secret) secrets.push_back(spec_of(id).name);
   }
   if (secrets.empty() || !all_can_read(command.config_file)) return;
-  command.warnings.push_back(concat("every user of this machine can read ", console::join_with(" and ", secrets),
-                                    " in ", command.config_file, ": chmod o-r ", command.config_file));
+  command.warnings.push_back(concat("every user of this machine can read ", join_with(" and ", secrets), " in ",
+                                    command.config_file, ": chmod o-r ", command.config_file));
 }
 
 Status apply_variable(const SettingSpec& spec, const SettingVariable& variable, bool is_worker, SettingReader& reader,

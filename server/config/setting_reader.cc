@@ -5,7 +5,6 @@
 #include "base/settings/redis_settings.h"
 #include "base/text.h"
 #include "base/utf8.h"
-#include "console/phrases.h"
 #include "console/suggest.h"
 #include "protocol/command/words.h"
 #include "server/config/config_lines.h"
@@ -31,7 +30,7 @@ bool is_unrestricted_default_user(std::string_view value) {
   std::vector<std::string_view> words = protocol::split_words(value, ' ');
   if (words.empty() || words.front() != "default") return false;
   std::erase_if(words, [](std::string_view word) { return word == "sanitize-payload" || word == "alldbs"; });
-  return console::join_with(" ", words) == "default on nopass ~* &* +@all";
+  return join_with(" ", words) == "default on nopass ~* &* +@all";
 }
 
 }  // namespace
@@ -77,7 +76,7 @@ void SettingReader::apply_quoted(const SettingOrigin& origin, std::string_view n
   if (words->size() != 1 && !takes_several_words(name)) {
     return refuse(origin, concat(name, ": expected one value; put it in quotes if it is empty or has spaces"));
   }
-  apply(origin, name, console::join_with(" ", *words));
+  apply(origin, name, join_with(" ", *words));
 }
 
 void SettingReader::refuse(const SettingOrigin& origin, std::string_view why) {
@@ -141,9 +140,9 @@ void SettingReader::apply_redis_value(const std::string& name, const RedisValue&
 Status SettingReader::finish() {
   for (const auto& [name, value] : redis_values_) apply_redis_value(name, value);
   if (!without_effect_.empty()) {
-    notes_.push_back(concat("these settings have no effect here: ", console::join_with(", ", without_effect_)));
+    notes_.push_back(concat("these settings have no effect here: ", join_with(", ", without_effect_)));
   }
-  return mistakes_.empty() ? Status() : Status(ErrorCode::invalid_argument, console::join_with("\n", mistakes_));
+  return mistakes_.empty() ? Status() : Status(ErrorCode::invalid_argument, join_with("\n", mistakes_));
 }
 
 }  // namespace chainring::server

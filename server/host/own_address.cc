@@ -7,7 +7,6 @@
 #include "base/settings/loopback.h"
 #include "base/settings/process_name.h"
 #include "base/text.h"
-#include "console/phrases.h"
 #include "io/blocked_signals.h"
 #include "io/net/own_addresses.h"
 #include "io/real_clock.h"
@@ -83,7 +82,7 @@ Result<OwnAddress> choose_own_address(const Settings& settings, const MachineNet
     return OwnAddress{has_ipv6 ? "::1" : "127.0.0.1", "this machine has no other address"};
   return Status(may_change ? ErrorCode::unavailable : ErrorCode::invalid_argument,
                 concat("announce-host: is missing, and this machine has ",
-                       own.empty() ? "no address" : concat("the addresses ", console::join_with(", ", own)),
+                       own.empty() ? "no address" : concat("the addresses ", join_with(", ", own)),
                        may_change ? ", and no route to a coordinator is known" : "",
                        "; set it to the address at which the others reach this process"));
 }

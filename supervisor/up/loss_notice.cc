@@ -9,7 +9,6 @@
 #include "base/ids.h"
 #include "base/text.h"
 #include "base/utf8.h"
-#include "console/phrases.h"
 #include "engine/rdb/backup_file.h"
 #include "io/directory.h"
 #include "io/real_clock.h"

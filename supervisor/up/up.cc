@@ -10,7 +10,6 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "client/control_socket.h"
-#include "console/phrases.h"
 #include "console/secret_input.h"
 #include "io/directory_lock.h"
 #include "io/fatal_log.h"
@@ -318,7 +317,7 @@ class ClusterRun {
     Micros ask_at = role == kNodeRole ? began_at + kProgressEvery : kNever;
     while (cluster_.count_running(role) > 0 && !signals_.forced()) {
       if (io::read_mono() - began_at >= timeout) {
-        output_.trouble(concat("killing ", console::join_with(", ", cluster_.running(role)), ": still running after ",
+        output_.trouble(concat("killing ", join_with(", ", cluster_.running(role)), ": still running after ",
                                timeout / kMicrosPerSecond, " s"));
         break;
       }
@@ -334,8 +333,7 @@ class ClusterRun {
   void tell_saving() {
     const std::optional<client::StatusReport> report = leader_status();
     const bool saves = report && report->stop.state == "saving";
-    tell(saves ? report->stop.text
-               : concat("waiting for ", console::join_with(", ", cluster_.running(kNodeRole)), " to exit"),
+    tell(saves ? report->stop.text : concat("waiting for ", join_with(", ", cluster_.running(kNodeRole)), " to exit"),
          false);
   }
 

@@ -7,7 +7,6 @@
 
 #include "base/text.h"
 #include "client/redis_client.h"
-#include "console/phrases.h"
 #include "io/log_queue.h"
 #include "io/logger.h"
 #include "protocol/command/words.h"
@@ -65,8 +64,7 @@ void UpOutput::tell(LogLevel level, std::string_view line) const {
 
 void UpOutput::complain(LogLevel level, std::string_view text) const {
   if (is_log_)
-    return log(level, kOwnLogName,
-               console::join_with("; ", protocol::split_words(console::without_error_code(text), '\n')));
+    return log(level, kOwnLogName, join_with("; ", protocol::split_words(console::without_error_code(text), '\n')));
   print(STDERR_FILENO, concat("chainring up: ", console::without_error_code(text), '\n'));
 }
 

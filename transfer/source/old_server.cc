@@ -159,8 +159,8 @@ std::string OldServer::reopen_command() const {
       shell_option("--cacert", tls.cacert), shell_option("--cert", tls.cert), shell_option("--key", tls.key),
       shell_option("--sni", tls.sni), shell_option("--user", endpoint_.user), needs_password ? " --askpass " : " ");
   std::vector<std::string> lines;
-  for (const auto& words : config_set(replicas_, lag_)) lines.push_back(client + console::join_with(" ", words));
-  return console::join_with(" && ", lines);
+  for (const auto& words : config_set(replicas_, lag_)) lines.push_back(client + join_with(" ", words));
+  return join_with(" && ", lines);
 }
 
 }  // namespace chainring::transfer

@@ -6,7 +6,6 @@
 
 #include "base/quantity.h"
 #include "base/text.h"
-#include "console/phrases.h"
 #include "console/print.h"
 #include "transfer/import_target.h"
 #include "transfer/source/server_url.h"
@@ -29,7 +28,7 @@ std::string layout_of(const client::RedisReply& slots) {
     const std::vector<client::RedisReply>& parts = range.elements;
     ranges.insert(concat(parts[0].integer, '-', parts[1].integer, ' ', parts[2].elements[2].text, '\n'));
   }
-  return console::join_with("", ranges);
+  return join_with("", ranges);
 }
 
 // A user who may send neither INFO nor CLUSTER must not take one master for the whole source.

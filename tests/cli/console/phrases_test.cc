@@ -1,7 +1,7 @@
-#include "console/phrases.h"
 
 #include <catch2/catch.hpp>
 #include <vector>
+#include "base/text.h"
 
 namespace chainring::cli {
 
@@ -13,8 +13,8 @@ TEST_CASE("quantity_text: only one thing is singular") {
 }
 
 TEST_CASE("join_with: separators stand only between the parts") {
-  CHECK(console::join_with(", ", std::vector<std::string>{}).empty());
-  CHECK(console::join_with(", ", std::vector<std::string>{"n1", "n2"}) == "n1, n2");
+  CHECK(join_with(", ", std::vector<std::string>{}).empty());
+  CHECK(join_with(", ", std::vector<std::string>{"n1", "n2"}) == "n1, n2");
 }
 
 }  // namespace chainring::cli

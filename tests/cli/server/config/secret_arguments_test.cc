@@ -1,13 +1,13 @@
 #include "server/config/secret_arguments.h"
 
-#include "console/phrases.h"
+#include "base/text.h"
 #include "tests/cli/program.h"
 
 namespace chainring::cli {
 
 TEST_CASE("without_secrets: asterisks stand for secrets, and other arguments stay", "[no-secret-logged]") {
   const auto shown = [](std::vector<std::string> arguments) {
-    return console::join_with(" ", server::without_secrets(std::move(arguments)));
+    return join_with(" ", server::without_secrets(std::move(arguments)));
   };
   CHECK(shown({"node", "--requirepass", "a=b", "--peer-secret-previous=a=b", "--tls-key-file-pass", "x", "--dir",
                "a://b@c"}) == "node --requirepass *** --peer-secret-previous=*** --tls-key-file-pass * --dir a://b@c");

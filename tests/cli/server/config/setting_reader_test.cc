@@ -5,7 +5,6 @@
 #include "base/settings/redis_settings.h"
 #include "base/text.h"
 #include "cli/command_line.h"
-#include "console/phrases.h"
 #include "server/config/config_rewrite.h"
 #include "server/config/environment.h"
 #include "supervisor/up/up.h"
@@ -24,7 +23,7 @@ ReadByUp read_by_up(std::vector<std::string> arguments) {
   const Result<console::Invocation> invocation = parse_command_line(arguments);
   if (!invocation) return {Settings(kUpCommand), "", std::string(invocation.status().message())};
   const auto& up = *invocation->options<supervisor::UpCommand>();
-  return {up.settings, console::join_with("\n", up.warnings), ""};
+  return {up.settings, join_with("\n", up.warnings), ""};
 }
 
 // Gives one setting as an option, in TOML, in a redis.conf and as a variable.

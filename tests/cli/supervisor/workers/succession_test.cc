@@ -1,6 +1,6 @@
 #include "supervisor/workers/succession.h"
 
-#include "console/phrases.h"
+#include "base/text.h"
 #include "tests/cli/program.h"
 
 namespace chainring::cli {
@@ -25,7 +25,7 @@ struct SuccessionFixture {
   [[nodiscard]] std::string changes() const {
     Names texts;
     for (const client::RingChange& change : step().changes) texts.push_back(change.text());
-    return console::join_with(", ", texts);
+    return join_with(", ", texts);
   }
 
   supervisor::NodeMembers members;
