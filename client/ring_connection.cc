@@ -13,8 +13,8 @@ constexpr std::string_view kOrSecret = ", or put the peer secret into CHAINRING_
 }  // namespace
 
 std::optional<RedisEndpoint> leader_in(std::string_view error, const RedisEndpoint& asked) {
-  return protocol::error_kind(error) == ErrorKind::not_leader ? parse_leader(error.substr(error.rfind(' ') + 1), asked)
-                                                              : std::nullopt;
+  if (protocol::error_kind(error) != ErrorKind::not_leader) return std::nullopt;
+  return parse_leader(protocol::error_details(error).subject, asked);
 }
 
 std::string explain_error(const Status& error) {
@@ -96,16 +96,6 @@ Result<std::string> RingConnection::ask(const std::vector<std::string>& words) {
   Result<RedisReply> reply = command(all);
   if (!reply) return reply.status();
   return std::move(reply->text);
-}
-
-Result<ReshardReport> RingConnection::reshard() {
-  const Result<std::string> json = ask({"RESHARD"});
-  return json ? parse_reshard(*json) : Result<ReshardReport>(json.status());
-}
-
-Result<StatusReport> RingConnection::status() {
-  const Result<std::string> json = ask({"STATUS", "JSON"});
-  return json ? parse_status(*json) : Result<StatusReport>(json.status());
 }
 
 std::string RingConnection::where() const {

@@ -15,7 +15,6 @@
 #include "console/command_error.h"
 #include "console/confirm.h"
 #include "console/interrupt.h"
-#include "console/phrases.h"
 #include "console/print.h"
 #include "console/progress_display.h"
 #include "io/real_clock.h"
@@ -80,7 +79,7 @@ class Restart {
     std::vector<std::string_view> titles;
     titles.reserve(services.size());
     for (const RunningService& service : services) titles.push_back(service.title);
-    return console::join_with(", ", titles);
+    return join_with(", ", titles);
   }
 
   // The given router may come back with another wire version than the coordinators, so these are asked too.

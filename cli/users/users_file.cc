@@ -10,7 +10,7 @@
 #include "base/settings/redis_settings.h"
 #include "base/text.h"
 #include "base/utf8.h"
-#include "console/phrases.h"
+#include "protocol/error_kind.h"
 #include "protocol/wire/user_messages.h"
 #include "server/config/config_lines.h"
 #include "server/config/setting_reader.h"
@@ -94,15 +94,13 @@ std::vector<FileLine> lines_of_file(std::string_view text) {
 // The error of User::apply() quotes the rule, so only its reason is passed on.
 Status rule_mistake(const Words& words, const Status& status) {
   if (status.code() == ErrorCode::resource_exhausted) return mistake("the user has too many rules, or too long ones");
-  const std::string_view error = status.message();
-  const size_t reason = error.rfind("': ");
-  if (error.find("Unmatched parenthesis") != std::string_view::npos)
-    return mistake("a selector lacks its closing parenthesis");
-  if (reason == std::string_view::npos) return mistake("the rules are not valid");
-  const auto is_named = [&](const std::string& word) { return error.substr(0, reason).ends_with(concat('\'', word)); };
-  const auto word = std::find_if(words.begin() + kFirstRule, words.end(), is_named);
-  return mistake(concat(word == words.end() ? "a rule" : concat("word ", word - words.begin() + 1),
-                        " is not valid: ", error.substr(reason + 3)));
+  const ErrorKind kind = protocol::error_kind(status.message());
+  if (kind == ErrorKind::unclosed_selector) return mistake("a selector lacks its closing parenthesis");
+  if (kind != ErrorKind::invalid_rule) return mistake("the rules are not valid");
+  const auto [rule, reason] = protocol::error_details(status.message());
+  const auto word = std::find(words.begin() + kFirstRule, words.end(), rule);
+  return mistake(
+      concat(word == words.end() ? "a rule" : concat("word ", word - words.begin() + 1), " is not valid: ", reason));
 }
 
 Result<User> user_of_words(Words words, NewChannels channels) {
@@ -176,7 +174,7 @@ Result<NewChannels> channels_of_line(const FileLine& line) {
   Settings settings(kRouterRole);
   std::set<Setting> given;
   server::SettingReader reader(settings, given);
-  const std::string value = console::join_with(" ", Words(line.words.begin() + 1, line.words.end()));
+  const std::string value = join_with(" ", Words(line.words.begin() + 1, line.words.end()));
   reader.apply_quoted({server::SettingOrigin::Kind::redis_conf, ""}, line.words.front(),
                       value.substr(0, value.find('#')));
   if (!reader.finish().ok()) return mistake("acl-pubsub-default must be allchannels or resetchannels");
@@ -201,7 +199,7 @@ class UsersFileReader {
       if (!taken.ok()) mistakes.push_back(at_line(line, taken.message()));
       if (mistakes.size() == kMistakesShownMax) break;
     }
-    if (!mistakes.empty()) return mistake(console::join_with("\n", mistakes));
+    if (!mistakes.empty()) return mistake(join_with("\n", mistakes));
     return std::move(read_);
   }
 
@@ -269,7 +267,7 @@ std::string users_file_text(std::span<const std::string> lines) {
       if (has_quotation_marks(word) || has_invisible_characters(word) || word.starts_with('>'))
         word = quoted_for_file(word);
     }
-    append_text(text, console::join_with(" ", words), '\n');
+    append_text(text, join_with(" ", words), '\n');
   }
   return text;
 }

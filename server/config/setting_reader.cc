@@ -5,7 +5,6 @@
 #include "base/settings/redis_settings.h"
 #include "base/text.h"
 #include "base/utf8.h"
-#include "console/phrases.h"
 #include "console/suggest.h"
 #include "protocol/command/words.h"
 #include "server/config/config_lines.h"
@@ -26,9 +25,19 @@ std::string unknown_setting_text(std::string_view name, Role role) {
   return concat("unknown setting '", printable(name), "'", console::did_you_mean(name, names));
 }
 
+// Redis' CONFIG REWRITE writes this user into every file without a password. The rules restrict nothing.
+bool is_unrestricted_default_user(std::string_view value) {
+  std::vector<std::string_view> words = protocol::split_words(value, ' ');
+  if (words.empty() || words.front() != "default") return false;
+  std::erase_if(words, [](std::string_view word) { return word == "sanitize-payload" || word == "alldbs"; });
+  return join_with(" ", words) == "default on nopass ~* &* +@all";
+}
+
 }  // namespace
 
 void SettingReader::apply(const SettingOrigin& origin, std::string_view name, std::string_view value) {
+  // This line must not take the place of an earlier user, whose line is refused.
+  if (equals_ignoring_case(name, "user") && is_unrestricted_default_user(value)) return;
   if (find_redis_setting(name) != nullptr) {
     // A list in a compose file passes the quotation marks of `--save ""` on to the program.
     redis_values_[to_lower(name)] = {origin, std::string(unquoted(value))};
@@ -67,7 +76,7 @@ void SettingReader::apply_quoted(const SettingOrigin& origin, std::string_view n
   if (words->size() != 1 && !takes_several_words(name)) {
     return refuse(origin, concat(name, ": expected one value; put it in quotes if it is empty or has spaces"));
   }
-  apply(origin, name, console::join_with(" ", *words));
+  apply(origin, name, join_with(" ", *words));
 }
 
 void SettingReader::refuse(const SettingOrigin& origin, std::string_view why) {
@@ -131,9 +140,9 @@ void SettingReader::apply_redis_value(const std::string& name, const RedisValue&
 Status SettingReader::finish() {
   for (const auto& [name, value] : redis_values_) apply_redis_value(name, value);
   if (!without_effect_.empty()) {
-    notes_.push_back(concat("these settings have no effect here: ", console::join_with(", ", without_effect_)));
+    notes_.push_back(concat("these settings have no effect here: ", join_with(", ", without_effect_)));
   }
-  return mistakes_.empty() ? Status() : Status(ErrorCode::invalid_argument, console::join_with("\n", mistakes_));
+  return mistakes_.empty() ? Status() : Status(ErrorCode::invalid_argument, join_with("\n", mistakes_));
 }
 
 }  // namespace chainring::server

@@ -28,9 +28,7 @@ std::string layout_of(const client::RedisReply& slots) {
     const std::vector<client::RedisReply>& parts = range.elements;
     ranges.insert(concat(parts[0].integer, '-', parts[1].integer, ' ', parts[2].elements[2].text, '\n'));
   }
-  std::string layout;
-  for (const std::string& range : ranges) layout += range;
-  return layout;
+  return join_with("", ranges);
 }
 
 // A user who may send neither INFO nor CLUSTER must not take one master for the whole source.

@@ -5,7 +5,6 @@
 #include "base/settings/redis_settings.h"
 #include "base/text.h"
 #include "cli/command_line.h"
-#include "console/phrases.h"
 #include "server/config/config_rewrite.h"
 #include "server/config/environment.h"
 #include "supervisor/up/up.h"
@@ -24,7 +23,7 @@ ReadByUp read_by_up(std::vector<std::string> arguments) {
   const Result<console::Invocation> invocation = parse_command_line(arguments);
   if (!invocation) return {Settings(kUpCommand), "", std::string(invocation.status().message())};
   const auto& up = *invocation->options<supervisor::UpCommand>();
-  return {up.settings, console::join_with("\n", up.warnings), ""};
+  return {up.settings, join_with("\n", up.warnings), ""};
 }
 
 // Gives one setting as an option, in TOML, in a redis.conf and as a variable.
@@ -63,6 +62,22 @@ TEST_CASE("SettingReader: what protects data or access is refused in every sourc
   CHECK(read_by_up({"--user", "ann", "on", ">hidden", "-@all"}).refusal.ends_with("users load FILE` once"));
   const EnvironmentVariable login("CHAINRING_USER", "ann");
   CHECK(read_by_up({}).refusal.empty());
+}
+
+TEST_CASE("SettingReader: the default user of Redis' CONFIG REWRITE is accepted, and hides no protection") {
+  const TempDirectory directory;
+  const auto read = [conf = directory.path() + "/redis.conf"](const std::string& text) {
+    std::ofstream(conf) << text;
+    return read_by_up({conf});
+  };
+  const std::string line = "user default on nopass ~* &* +@all\n";
+  CHECK(read(line).refusal.empty());
+  CHECK(read("user default on nopass sanitize-payload ~* &* +@all\n").refusal.empty());
+  CHECK(read("requirepass kept\n" + line).settings.text(Setting::requirepass) == "kept");
+  CHECK(contains(read("user ann on nopass ~* &* +@all\n" + line).refusal, ":1: user: "));
+  for (const char* rules : {"off nopass ~* &* +@all", "on >secret ~* &* +@all", "on nopass ~* &* +@all -keys"}) {
+    CHECK(contains(read(concat("user default ", rules)).refusal, ":1: user: "));
+  }
 }
 
 TEST_CASE("SettingReader: a protection turns on its equivalent, and is refused if that is turned off") {
