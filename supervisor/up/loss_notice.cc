@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/quantity.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "engine/rdb/backup_file.h"
