@@ -90,7 +90,7 @@ class Stepper(threading.Thread):
         counted = self.call(client, ("EVAL", COUNT_STEP, 3, *map(self.key, ("count", "list", "stream")), step))
         assert counted == step, (counted, step)
         lock = (f"lock:{self.name}:{time.monotonic_ns()}", "owner")
-        token = self.call(client, ("LOCK", "ACQUIRE", *lock, 60000))[0]
+        token = self.call(client, ("LOCK", "ACQUIRE", *lock, "TTL", 60000))[0]
         assert token > self.token, (token, self.token)
         self.token = token
         assert self.call(client, ("LOCK", "RELEASE", *lock)) == 1

@@ -6,6 +6,7 @@
 #include "node/disk/log_format.h"
 #include "node/disk/map_format.h"
 #include "node/keys/slot_notes.h"
+#include "protocol/slot.h"
 #include "tests/engine/session.h"
 #include "tests/protocol/wire/message_samples.h"
 #include "tests/releases/frozen.h"

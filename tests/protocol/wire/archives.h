@@ -44,6 +44,8 @@ class Numbering {
     } else if constexpr (IsVector<T>::value) {
       value.resize(2);
       for (auto& item : value) fill(item);
+    } else if constexpr (requires { value.has_value(); }) {
+      fill(value.emplace());
     } else {
       value.fields(*this);
     }
