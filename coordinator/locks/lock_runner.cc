@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "engine/keyspace/entry.h"
+#include "protocol/command/command_docs.h"
 #include "protocol/slot.h"
 
 namespace chainring::coordinator {
@@ -22,31 +23,6 @@ constexpr uint64_t kLooksPerScript = 50;                // beside its elements
 constexpr Millis kSharedDeadlineMax = Millis{1} << 45;  // fields of hashes have shorter deadlines than keys
 constexpr size_t kLoggedBytesMax = 128;                 // of a name or an owner
 
-constexpr std::string_view kHelp[] = {
-    "LOCK <subcommand>. Subcommands are:",
-    "ACQUIRE <name> <owner> TTL <ms> [WAIT <ms>] [WITH <name> ...] [SHARED [MOST <count>]]",
-    "    Take a lock. Return its fencing token and its validity in milliseconds, or null. WAIT queues for it.",
-    "    WITH takes more locks, all or none. SHARED allows other shared holders, and MOST limits their number.",
-    "RENEW <name> <owner> TTL <ms> [WITH <name> ...]",
-    "    Give locks that the owner holds a new TTL. Return the token and the validity, or null.",
-    "RELEASE <name> <owner> [WITH <name> ...]",
-    "    Release locks that the owner holds. Return their number.",
-    "GUARD <name> <owner> [TOKEN <token>]",
-    "    After MULTI: run the transaction only while the owner holds the lock. Otherwise EXEC answers FENCED.",
-    "TOKEN <name> <owner>",
-    "    Return the fencing token while the owner holds the lock, else null.",
-    "INFO <name>",
-    "    Return the owner, token, remaining time, client and waiters of a lock.",
-    "LIST [MATCH <pattern>]",
-    "    Return the locks that are held.",
-    "BREAK <name>",
-    "    Release a lock regardless of its owner. The leading coordinator logs this.",
-    "FLUSH",
-    "    Drop all locks, for test suites.",
-    "HELP",
-    "    Print this help.",
-};
-
 std::string shown(std::string_view text) { return printable(text.substr(0, kLoggedBytesMax)); }
 
 std::string integer_reply(uint64_t number) { return concat(':', number, "\r\n"); }
@@ -56,8 +32,7 @@ std::string integer_reply(uint64_t number) { return concat(':', number, "\r\n");
 std::string lock_help(protocol::RespVersion resp) {
   std::string reply;
   ReplyWriter writer(reply, resp);
-  writer.array(std::size(kHelp));
-  for (const std::string_view line : kHelp) writer.simple(line);
+  protocol::answer_help(protocol::command(CommandId::lock), writer);
   return reply;
 }
 

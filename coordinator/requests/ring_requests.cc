@@ -6,6 +6,7 @@
 #include "coordinator/report/status_text.h"
 #include "coordinator/requests/lost_slots.h"
 #include "coordinator/status/reshard_plan.h"
+#include "protocol/command/command_docs.h"
 #include "protocol/error_kind.h"
 #include "protocol/rules_change.h"
 
@@ -23,60 +24,6 @@ constexpr size_t kPendingRepliesMax = 1024;
 constexpr std::string_view kStillLooking =
     "TRYAGAIN the keys are still being checked; send the command again to get the result";
 static_assert(kStillLooking.starts_with(protocol::phrases::kStillChecking));
-
-constexpr std::string_view kRingHelp[] = {
-    "RING <subcommand>. Subcommands are:",
-    "STATUS [JSON]",
-    "    Return the members, leases, slots, routers and coordinators, as tables or as JSON.",
-    "ADD <node>",
-    "    Give a registered node its share of the slots. They stay available while they move.",
-    "REMOVE <node>",
-    "    Move all slots of a node to the other nodes. After that, the node can be stopped.",
-    "WEIGHT <node> <weight>",
-    "    Give a node slots in proportion to this weight. The default is 100.",
-    "COPIES <count>",
-    "    Keep every slot on this number of nodes.",
-    "PLAN [ADD <node> | REMOVE <node> | WEIGHT <node> <weight> | COPIES <count>]",
-    "    Return as JSON what this change would move, or what is still to be moved. Nothing is moved.",
-    "RESHARD",
-    "    Return the progress of the current change as JSON.",
-    "PAUSE",
-    "    Start no further moves.",
-    "RESUME",
-    "    Continue the moves.",
-    "CANCEL",
-    "    Roll back the current change: slots move back to where they were.",
-    "COORDINATOR ADD <name> <host:port>",
-    "    Add a coordinator that runs at this address with an empty directory. If the name is known, it replaces the "
-    "coordinator of that name.",
-    "COORDINATOR REMOVE <name>",
-    "    Remove a coordinator from the group.",
-    "RULES LIST | ADD <pattern> | REMOVE <pattern>",
-    "    Manage the placement rules, which say what part of a key without a {tag} is its tag, as in bull:(*):**.",
-    "LOCKS LIST | ADD <pattern> | REMOVE <pattern>",
-    "    Manage the lock patterns, which make keys without a lock prefix into locks, as in **:lock.",
-    "LOST",
-    "    Return as JSON the slots that no node can serve, and the nodes that held them.",
-    "SERVE-EMPTY <first>-<last> [...] [GONE <node> [...]]",
-    "    Serve lost slots again, without their keys. GONE declares that absent nodes will never return.",
-    "SERVE-OLDER [GONE <node> [...]]",
-    "    Serve lost slots from copies that nodes have kept, or from the latest append-only logs, even if outdated.",
-    "LIFT <digest> | ALL",
-    "    Lift the quarantine of a request that crashed a process. STATUS lists the digests.",
-    "TABLE",
-    "    Return the cluster map as bytes for RING RECOVER. A node returns the newest map that it has applied.",
-    "RECOVER PLAN | FOUND | FOUND-ANYWAY <statement> [...]",
-    "    Bootstrap new coordinators from the nodes' replies to RING TABLE, after all were lost. See chainring recover.",
-    "EXPIRY HOLD|CHECK|RESUME",
-    "    Keep all keys from expiring while this connection to a router imports data.",
-    "TOKENS [ABOVE <token>]",
-    "    Return an upper bound of the fencing tokens, or make all later tokens greater than a number.",
-    "SHUTDOWN [RESTART]",
-    "    Shut down the whole cluster gracefully. OK means that the nodes have saved their slots, unless save-on-stop "
-    "is off. Then stop the processes. With RESTART they exit by themselves, for a service manager to start them again.",
-    "HELP",
-    "    Print this help.",
-};
 
 // The change request in `args`, the verb first. It is validated when it is applied.
 std::optional<ReshardEntry> parse_ring_request(std::span<const std::string_view> args) {
@@ -160,8 +107,7 @@ void RingRequests::run(const LeaderRequest& request, Millis lock_time) {
   ReplyWriter writer(body, request.resp);
   switch (request.spec->id) {
     case CommandId::ring_help:
-      writer.array(std::size(kRingHelp));
-      for (const std::string_view line : kRingHelp) writer.simple(line);
+      protocol::answer_help(protocol::command(CommandId::ring), writer);
       break;
     case CommandId::ring_status:
       if (args.size() == 1) {
