@@ -1,24 +1,10 @@
 #include "engine/list/list.h"
 
-#include <string>
-
-#include "base/check.h"
 #include "base/text.h"
 
 namespace chainring::engine {
 
 uint64_t list_size(const Value& list) { return type_ops(ValueType::list).elements(list); }
-
-Value make_list() { return {Encoding::listpack, Listpack::make()}; }
-
-void append_to_list(const ValueContext& context, Value& list, std::string_view text) {
-  std::string payload;
-  ByteWriter writer(payload);
-  writer.varint(list_size(list));
-  writer(text);
-  const Status status = type_ops(ValueType::list).run(context, list, kListInsert, payload, nullptr);
-  ASSERT(status.ok(), "an element can always be appended");
-}
 
 ListReader::ListReader(const Value& list, uint64_t index, Direction direction)
     : pack_(list.data), direction_(direction) {

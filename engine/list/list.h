@@ -14,10 +14,6 @@
 namespace chainring::engine {
 
 [[nodiscard]] uint64_t list_size(const Value& list);
-// An empty one.
-[[nodiscard]] Value make_list();
-// REQUIRES: the text is not part of the list, and not longer than kStringBytesMax.
-void append_to_list(const ValueContext& context, Value& list, std::string_view text);
 
 // Walks over a list's elements, towards its end or towards its front. Lifetime: until the list changes.
 class ListReader {

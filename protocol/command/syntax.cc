@@ -220,33 +220,8 @@ class SyntaxParser {
   int keys_ = 0;
 };
 
-std::string format(const Argument& argument);
-
-std::string format_all(const std::vector<Argument>& arguments, std::string_view separator) {
-  std::string out;
-  for (const Argument& argument : arguments) append_text(out, out.empty() ? "" : separator, format(argument));
-  return out;
-}
-
-std::string format(const Argument& argument) {
-  std::string value(argument.name);
-  if (argument.type == Type::block) value = format_all(argument.arguments, " ");
-  if (argument.type == Type::one_of) {
-    value = format_all(argument.arguments, " | ");
-    if (!argument.optional || argument.multiple || !argument.token.empty()) value = concat("<", value, ">");
-  }
-  if (argument.multiple) {
-    const std::string_view token = argument.multiple_token ? argument.token : std::string_view();
-    value = concat(value, " [", token, token.empty() ? "" : " ", value, " ...]");
-  }
-  if (argument.type != Type::pure_token && !argument.token.empty()) value = concat(argument.token, " ", value);
-  return argument.optional ? concat("[", value, "]") : value;
-}
-
 }  // namespace
 
 std::vector<Argument> parse_syntax(const CommandSpec& command) { return SyntaxParser(command).parse(); }
-
-std::string format_syntax(const std::vector<Argument>& arguments) { return format_all(arguments, " "); }
 
 }  // namespace chainring::protocol

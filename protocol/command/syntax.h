@@ -12,7 +12,6 @@
 // Thread-safety: pure functions. Ownership: names and tokens are views into the syntax.
 #pragma once
 
-#include <string>
 #include <string_view>
 #include <vector>
 
@@ -34,8 +33,5 @@ struct Argument {
 
 // Parses the syntax. Malformed syntax is a fault of the command table and ends the process.
 [[nodiscard]] std::vector<Argument> parse_syntax(const CommandSpec& command);
-
-// The tree as syntax again.
-[[nodiscard]] std::string format_syntax(const std::vector<Argument>& arguments);
 
 }  // namespace chainring::protocol

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/check.h"
 #include "base/random.h"
 #include "engine/list/list.h"
 
@@ -32,6 +33,15 @@ Model elements_from_behind(const Value& list) {
   return elements;
 }
 
+void append_to_list(const ValueContext& context, Value& list, std::string_view text) {
+  std::string payload;
+  ByteWriter writer(payload);
+  writer.varint(list_size(list));
+  writer(text);
+  const Status status = type_ops(ValueType::list).run(context, list, kListInsert, payload, nullptr);
+  ASSERT(status.ok(), "an element can always be appended");
+}
+
 struct ListValue {
   explicit ListValue(int64_t max_listpack_size) { context.limits.list_max_listpack_size = max_listpack_size; }
   ~ListValue() {
@@ -51,7 +61,7 @@ struct ListValue {
 
   const TypeOps& type = type_ops(ValueType::list);
   ValueContext context;
-  Value value = make_list();
+  Value value = {Encoding::listpack, Listpack::make()};
 };
 
 std::string random_text(Random& random) {

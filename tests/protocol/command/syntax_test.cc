@@ -1,5 +1,7 @@
 #include "protocol/command/syntax.h"
 
+#include "base/text.h"
+
 #include <catch2/catch.hpp>
 
 namespace chainring::protocol {
@@ -9,10 +11,34 @@ using Type = Argument::Type;
 
 std::vector<Argument> arguments_of(CommandId id) { return parse_syntax(command(id)); }
 
+// Writes the tree as syntax again.
+std::string format_argument(const Argument& argument);
+
+std::string format_arguments(const std::vector<Argument>& arguments, std::string_view separator) {
+  std::string out;
+  for (const Argument& argument : arguments) append_text(out, out.empty() ? "" : separator, format_argument(argument));
+  return out;
+}
+
+std::string format_argument(const Argument& argument) {
+  std::string value(argument.name);
+  if (argument.type == Type::block) value = format_arguments(argument.arguments, " ");
+  if (argument.type == Type::one_of) {
+    value = format_arguments(argument.arguments, " | ");
+    if (!argument.optional || argument.multiple || !argument.token.empty()) value = concat("<", value, ">");
+  }
+  if (argument.multiple) {
+    const std::string_view token = argument.multiple_token ? argument.token : std::string_view();
+    value = concat(value, " [", token, token.empty() ? "" : " ", value, " ...]");
+  }
+  if (argument.type != Type::pure_token && !argument.token.empty()) value = concat(argument.token, " ", value);
+  return argument.optional ? concat("[", value, "]") : value;
+}
+
 }  // namespace
 
 TEST_CASE("parse_syntax: the syntax of every row reads back as it was written") {
-  for (const CommandSpec& row : command_table()) CHECK(format_syntax(parse_syntax(row)) == row.syntax);
+  for (const CommandSpec& row : command_table()) CHECK(format_arguments(parse_syntax(row), " ") == row.syntax);
 }
 
 TEST_CASE("parse_syntax: SET has options of every form") {
