@@ -1,5 +1,6 @@
 // Deadlines of keys.
 #include "base/text.h"
+#include "engine/arguments.h"
 #include "engine/dispatch.h"
 #include "engine/string/set_options.h"
 
@@ -8,50 +9,24 @@ namespace {
 
 using protocol::CommandId;
 
-struct Conditions {
-  bool if_none = false;     // NX
-  bool if_any = false;      // XX
-  bool if_later = false;    // GT
-  bool if_earlier = false;  // LT
-};
-
-bool parse_conditions(Call& call, Conditions& conditions) {
+bool parse_conditions(Call& call, ExpireConditions& conditions) {
   for (size_t i = 3; i < call.args.size(); ++i) {
-    if (call.option(i, "nx")) {
-      conditions.if_none = true;
-    } else if (call.option(i, "xx")) {
-      conditions.if_any = true;
-    } else if (call.option(i, "gt")) {
-      conditions.if_later = true;
-    } else if (call.option(i, "lt")) {
-      conditions.if_earlier = true;
-    } else {
+    if (!conditions.take(call, i)) {
       const std::string_view option = call.args[i];  // Redis prints it as a C string
-      call.reply.error(concat("ERR Unsupported option ", option.substr(0, option.find('\0'))));
-      return false;
+      return refuse(call, concat("ERR Unsupported option ", option.substr(0, option.find('\0'))));
     }
   }
   if (conditions.if_none && (conditions.if_any || conditions.if_later || conditions.if_earlier)) {
-    call.reply.error("ERR NX and XX, GT or LT options at the same time are not compatible");
-    return false;
+    return refuse(call, "ERR NX and XX, GT or LT options at the same time are not compatible");
   }
   if (conditions.if_later && conditions.if_earlier) {
-    call.reply.error("ERR GT and LT options at the same time are not compatible");
-    return false;
+    return refuse(call, "ERR GT and LT options at the same time are not compatible");
   }
   return true;
 }
 
-// For GT and LT a key without a deadline has an infinite one. kNoDeadline is the greatest number.
-bool conditions_hold(const Conditions& conditions, const Entry& entry, Millis deadline) {
-  if (conditions.if_none && entry.has_deadline()) return false;
-  if (conditions.if_any && !entry.has_deadline()) return false;
-  if (conditions.if_later && deadline <= entry.deadline()) return false;
-  return !conditions.if_earlier || deadline < entry.deadline();
-}
-
 void expire_at(Call& call, int64_t unit_ms, Millis base) {
-  Conditions conditions;
+  ExpireConditions conditions;
   if (!parse_conditions(call, conditions)) return;
   int64_t at = 0;
   if (!call.integer(2, at)) return;
@@ -59,7 +34,7 @@ void expire_at(Call& call, int64_t unit_ms, Millis base) {
   const Millis deadline = as_deadline(at);
   const Key key = call.key(1);
   const Entry* entry = call.find(key);
-  if (entry == nullptr || !conditions_hold(conditions, *entry, deadline)) return call.reply.integer(0);
+  if (entry == nullptr || !conditions.allows(entry->deadline(), deadline)) return call.reply.integer(0);
   // A time to live of zero or less deletes the key even while expiry is held [import-holds-expiry].
   call.set_deadline(key, base == call.context.now && deadline <= base ? 0 : deadline);
   call.reply.integer(1);

@@ -1,5 +1,6 @@
 // Keys of any type, one by one.
 #include "base/text.h"
+#include "engine/arguments.h"
 #include "engine/dispatch.h"
 
 namespace chainring::engine {
@@ -35,8 +36,7 @@ void type(Call& call) {
 // caller's mistake from reaching the store.
 bool share_slot(Call& call, const Key& first, const Key& second) {
   if (first.slot == second.slot || call.context.joins_slots) return true;
-  call.reply.error(protocol::errors::kCrossSlot);
-  return false;
+  return refuse(call, protocol::errors::kCrossSlot);
 }
 
 enum class Renamed { done, no_source, target_present, failed };
@@ -75,13 +75,9 @@ bool parse_db(Call& call, size_t arg, uint8_t& db) {
   int64_t number = 0;
   if (!call.integer(arg, number)) return false;
   if (number < INT32_MIN || number > INT32_MAX) {
-    call.reply.error("ERR value is out of range, value must between -2147483648 and 2147483647");
-    return false;
+    return refuse(call, "ERR value is out of range, value must between -2147483648 and 2147483647");
   }
-  if (number < 0 || number >= kDatabaseCount) {
-    call.reply.error(protocol::errors::kDbIndex);
-    return false;
-  }
+  if (number < 0 || number >= kDatabaseCount) return refuse(call, protocol::errors::kDbIndex);
   db = static_cast<uint8_t>(number);
   return true;
 }
@@ -93,8 +89,7 @@ bool parse_copy_options(Call& call, CopyOptions& options) {
     } else if (call.option(i, "db") && i + 1 < call.args.size()) {
       if (!parse_db(call, ++i, options.db)) return false;
     } else {
-      call.reply.error(protocol::errors::kSyntax);
-      return false;
+      return refuse(call, protocol::errors::kSyntax);
     }
   }
   return true;

@@ -1,11 +1,11 @@
 // Commands about all keys of the slots given.
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <vector>
 
 #include "base/check.h"
 #include "base/text.h"
+#include "engine/arguments.h"
 #include "engine/dispatch.h"
 #include "engine/generic/cursor.h"
 #include "engine/keyspace/scanning.h"
@@ -15,16 +15,18 @@ namespace {
 
 using protocol::CommandId;
 
-// Visits the keyspaces of context.db that may hold keys, in the order of the ranges given.
-template <class Visit>
-void for_each_keyspace(const Call& call, Visit&& visit) {
+// Visits the slots in the order of the ranges given.
+void for_each_given_slot(const Call& call, const auto& visit) {
   for (const auto& [first, last] : call.context.slots) {
-    for (uint32_t slot = first; slot <= last && slot < kSlotCount; ++slot) {
-      if (Keyspace* keys = call.store.keyspace(static_cast<Slot>(slot), call.context.db)) {
-        visit(static_cast<Slot>(slot), *keys);
-      }
-    }
+    for (uint32_t slot = first; slot <= last && slot < kSlotCount; ++slot) visit(static_cast<Slot>(slot));
   }
+}
+
+// Visits their keyspaces of context.db that may hold keys.
+void for_each_keyspace(const Call& call, const auto& visit) {
+  for_each_given_slot(call, [&](Slot slot) {
+    if (const Keyspace* keys = call.store.keyspace(slot, call.context.db)) visit(*keys);
+  });
 }
 
 bool has_expired(const Call& call, const Entry& entry) {
@@ -37,7 +39,7 @@ void keys(Call& call) {
   NameMatcher matcher(call.args[1]);
   std::vector<std::string_view> matching;
   std::vector<Entry*> found;
-  for_each_keyspace(call, [&](Slot, const Keyspace& keyspace) {
+  for_each_keyspace(call, [&](const Keyspace& keyspace) {
     for (uint64_t position = 0; position != kEndPosition;) {
       found.clear();
       position = keyspace.table.scan(position, found);
@@ -62,21 +64,10 @@ struct ScanOptions {
   std::string_view type;  // empty: of any type
 };
 
-// Redis uses strtoul. Here only digits are accepted.
-bool parse_cursor(Call& call, Cursor& cursor) {
-  const std::string_view text = call.args[1];
-  uint64_t packed = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), packed);
-  if (error != std::errc{} || end != text.data() + text.size()) {
-    call.reply.error("ERR invalid cursor");
-    return false;
-  }
-  cursor = Cursor::unpack(packed);
-  return true;
-}
-
 bool parse_scan_options(Call& call, ScanOptions& options) {
-  if (!parse_cursor(call, options.cursor)) return false;
+  uint64_t packed = 0;
+  if (!parse_cursor(call, 1, packed)) return false;
+  options.cursor = Cursor::unpack(packed);
   for (size_t i = 2; i < call.args.size(); i += 2) {
     const bool has_value = i + 1 < call.args.size();
     if (call.option(i, "count") && has_value) {
@@ -89,8 +80,7 @@ bool parse_scan_options(Call& call, ScanOptions& options) {
       options.type = call.args[i + 1];
       continue;
     }
-    call.reply.error(protocol::errors::kSyntax);
-    return false;
+    return refuse(call, protocol::errors::kSyntax);
   }
   return true;
 }
@@ -142,14 +132,14 @@ void scan(Call& call) {
 
 void dbsize(Call& call) {
   uint64_t size = 0;
-  for_each_keyspace(call, [&](Slot, const Keyspace& keyspace) { size += keyspace.table.size(); });
+  for_each_keyspace(call, [&](const Keyspace& keyspace) { size += keyspace.table.size(); });
   call.reply.integer(static_cast<int64_t>(size));
 }
 
 // The keyspace that holds the `index`-th of all keys.
 const Keyspace* keyspace_of_index(const Call& call, uint64_t index) {
   const Keyspace* found = nullptr;
-  for_each_keyspace(call, [&](Slot, const Keyspace& keyspace) {
+  for_each_keyspace(call, [&](const Keyspace& keyspace) {
     if (found != nullptr) return;
     if (index < keyspace.table.size()) found = &keyspace;
     index -= std::min(index, keyspace.table.size());
@@ -160,7 +150,7 @@ const Keyspace* keyspace_of_index(const Call& call, uint64_t index) {
 const Entry* first_live(const Call& call) {
   const Entry* live = nullptr;
   std::vector<Entry*> found;
-  for_each_keyspace(call, [&](Slot, const Keyspace& keyspace) {
+  for_each_keyspace(call, [&](const Keyspace& keyspace) {
     for (uint64_t position = 0; live == nullptr && position != kEndPosition;) {
       found.clear();
       position = keyspace.table.scan(position, found);
@@ -176,7 +166,7 @@ void randomkey(Call& call) {
   constexpr int kTriesMax = 100;  // while expired keys are drawn; then any key that has not expired is taken
   ASSERT(call.context.random != nullptr, "RANDOMKEY needs a source");
   uint64_t size = 0;
-  for_each_keyspace(call, [&](Slot, const Keyspace& keyspace) { size += keyspace.table.size(); });
+  for_each_keyspace(call, [&](const Keyspace& keyspace) { size += keyspace.table.size(); });
   for (int tries = 0; size > 0 && tries < kTriesMax; ++tries) {
     const Keyspace* keyspace = keyspace_of_index(call, call.context.random->below(size));
     const Entry* entry = keyspace->table.random(*call.context.random);
@@ -191,11 +181,7 @@ void flush(Call& call, bool all_databases) {
   const bool known =
       call.args.size() == 1 || (call.args.size() == 2 && (call.option(1, "async") || call.option(1, "sync")));
   if (!known) return call.reply.error(protocol::errors::kSyntax);
-  for (const auto& [first, last] : call.context.slots) {
-    for (uint32_t slot = first; slot <= last && slot < kSlotCount; ++slot) {
-      call.flush(static_cast<Slot>(slot), all_databases);
-    }
-  }
+  for_each_given_slot(call, [&](Slot slot) { call.flush(slot, all_databases); });
   call.reply.ok();
 }
 void flushall(Call& call) { flush(call, true); }
@@ -205,8 +191,7 @@ void flushdb(Call& call) { flush(call, false); }
 bool parse_index(Call& call, size_t arg, std::string_view which, uint8_t& db) {
   const std::optional<int64_t> index = parse_int(call.args[arg]);
   if (!index || *index < INT32_MIN || *index > INT32_MAX) {
-    call.reply.error(concat("ERR invalid ", which, " DB index"));
-    return false;
+    return refuse(call, concat("ERR invalid ", which, " DB index"));
   }
   db = *index >= 0 && *index < kDatabaseCount ? static_cast<uint8_t>(*index) : kDatabaseCount;
   return true;
@@ -217,11 +202,7 @@ void swapdb(Call& call) {
   uint8_t second = 0;
   if (!parse_index(call, 1, "first", first) || !parse_index(call, 2, "second", second)) return;
   if (first == kDatabaseCount || second == kDatabaseCount) return call.reply.error(protocol::errors::kDbIndex);
-  for (const auto& [begin, end] : call.context.slots) {
-    for (uint32_t slot = begin; slot <= end && slot < kSlotCount && first != second; ++slot) {
-      call.swap_databases(static_cast<Slot>(slot), first, second);
-    }
-  }
+  if (first != second) for_each_given_slot(call, [&](Slot slot) { call.swap_databases(slot, first, second); });
   call.reply.ok();
 }
 

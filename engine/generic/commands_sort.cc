@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/text.h"
+#include "engine/arguments.h"
 #include "engine/dispatch.h"
 #include "engine/keyspace/many_elements.h"
 #include "engine/nested.h"
@@ -85,8 +86,7 @@ bool parse_option(Call& call, size_t& i, SortOptions& options) {
     options.get.push_back(call.args[++i]);
     return accept_pattern(call, "GET", options.get.back());
   } else {
-    call.reply.error(protocol::errors::kSyntax);
-    return false;
+    return refuse(call, protocol::errors::kSyntax);
   }
   return true;
 }
@@ -195,10 +195,7 @@ bool weigh(Call& call, const SortOptions& options, Lookup& lookup, std::vector<E
     }
     if (!weight && !options.by.empty()) continue;  // what is missing weighs 0
     const std::optional<double> score = parse_weight(std::string(weight.value_or(element.text)));
-    if (!score) {
-      call.reply.error("ERR One or more scores can't be converted into double");
-      return false;
-    }
+    if (!score) return refuse(call, "ERR One or more scores can't be converted into double");
     element.score = *score;
   }
   return true;

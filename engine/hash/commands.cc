@@ -1,5 +1,6 @@
 // Hashes: changing fields. commands_read.cc has reading, commands_deadlines.cc fields that expire.
 #include "base/text.h"
+#include "engine/arguments.h"
 #include "engine/hash/expired_fields.h"
 #include "engine/hash/fields.h"
 #include "engine/hash/hash_ops.h"
@@ -8,10 +9,10 @@
 
 namespace chainring::engine {
 
-const Entry* find_hash(Call& call, const Key& key, size_t first, size_t step, bool& fails) {
+FoundEntry find_hash(Call& call, const Key& key, size_t first, size_t step) {
   const Entry* entry = call.find(key);
-  fails = !call.is_type_or_absent(entry, ValueType::hash);
-  if (fails || entry == nullptr || HashValue::next_deadline(entry->value()) > call.context.expiry_time()) return entry;
+  if (!call.is_type_or_absent(entry, ValueType::hash)) return {entry, false};
+  if (entry == nullptr || HashValue::next_deadline(entry->value()) > call.context.expiry_time()) return {entry};
   const HashValue hash(call.store.context(), entry->value());
   TextList expired;
   for (size_t i = first; i < call.args.size(); i += step) {
@@ -21,12 +22,12 @@ const Entry* find_hash(Call& call, const Key& key, size_t first, size_t step, bo
     if (hash.find(call.args[i], found, scratch) && found.deadline <= call.context.expiry_time())
       expired.add(call, call.args[i]);
   }
-  if (expired.count() == 0) return entry;
+  if (expired.count() == 0) return {entry};
   if (call.context.events != 0) call.ops.mark(key.slot);
   call.change(key, kHashRemove, expired.texts());
   note_expired_fields(call, key);
   call.statistics.expired_elements += expired.count();
-  return entry;  // there is a field that has not expired, else the key would have been removed
+  return {entry};  // there is a field that has not expired, else the key would have been removed
 }
 
 const Entry& hash_to_fill(Call& call, const Key& key, const Entry* entry) {
@@ -54,9 +55,8 @@ std::optional<uint64_t> set_fields(Call& call) {
     return std::nullopt;
   }
   const Key key = call.key(1);
-  bool fails = false;
-  const Entry* found = find_hash(call, key, 2, 2, fails);
-  if (fails) return std::nullopt;
+  const auto [found, ok] = find_hash(call, key, 2, 2);
+  if (!ok) return std::nullopt;
   const Entry& entry = hash_to_fill(call, key, found);
   const uint64_t before = entry.elements();
   call.change(key, kHashSet, args_as_texts(call, 2));
@@ -72,9 +72,8 @@ void hmset(Call& call) {
 
 void hsetnx(Call& call) {
   const Key key = call.key(1);
-  bool fails = false;
-  const Entry* entry = find_hash(call, key, 2, 2, fails);
-  if (fails) return;
+  const auto [entry, ok] = find_hash(call, key, 2, 2);
+  if (!ok) return;
   HashValue::Field there;
   IntegerText scratch;
   const bool sets = !find_field(call, entry, call.args[2], there, scratch);
@@ -87,9 +86,8 @@ void hsetnx(Call& call) {
 
 void hdel(Call& call) {
   const Key key = call.key(1);
-  bool fails = false;
-  const Entry* entry = find_hash(call, key, 2, 1, fails);
-  if (fails) return;
+  const auto [entry, ok] = find_hash(call, key, 2, 1);
+  if (!ok) return;
   if (entry == nullptr) return call.reply.integer(0);
   call.reply.integer(static_cast<int64_t>(call.change_elements(key, *entry, kHashRemove, args_as_texts(call, 2))));
   remove_if_expired(call, key);
@@ -108,9 +106,8 @@ void hincrby(Call& call) {
   int64_t by = 0;
   if (!call.integer(3, by)) return;
   const Key key = call.key(1);
-  bool fails = false;
-  const Entry* entry = find_hash(call, key, 2, 2, fails);
-  if (fails) return;
+  const auto [entry, ok] = find_hash(call, key, 2, 2);
+  if (!ok) return;
   int64_t value = 0;
   HashValue::Field there;
   IntegerText scratch;
@@ -131,9 +128,8 @@ void hincrbyfloat(Call& call) {
   if (!by) return call.reply.error(protocol::errors::kNotFloat);
   if (!long_double_text(*by)) return call.reply.error("ERR value is NaN or Infinity");
   const Key key = call.key(1);
-  bool fails = false;
-  const Entry* entry = find_hash(call, key, 2, 2, fails);
-  if (fails) return;
+  const auto [entry, ok] = find_hash(call, key, 2, 2);
+  if (!ok) return;
   HashValue::Field there;
   IntegerText scratch;
   const auto value = find_field(call, entry, call.args[2], there, scratch) ? parse_long_double(there.value)

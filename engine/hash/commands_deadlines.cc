@@ -5,6 +5,7 @@
 #include <unordered_map>
 
 #include "base/text.h"
+#include "engine/arguments.h"
 #include "engine/hash/field_options.h"
 #include "engine/hash/fields.h"
 #include "engine/hash/hash_ops.h"
@@ -23,24 +24,16 @@ constexpr std::string_view kFieldsNotPositive = "ERR Number of fields must be a 
 constexpr int64_t kNoField = -2;
 constexpr int64_t kNoFieldDeadline = -1;
 
-// FIELDS numfields field ... from `at` to the end. Returns the index of the first field, or 0 and writes the error.
-size_t parse_fields(Call& call, size_t at) {
-  size_t first = 0;
-  if (at >= call.args.size() || !call.option(at, "fields")) {
-    call.reply.error(kFieldsMissing);
-  } else if (at + 1 >= call.args.size()) {
-    call.reply.error(kFieldsNotPositive);
-  } else {
-    const auto count = parse_int(call.args[at + 1]);
-    if (!count || *count < 1) {
-      call.reply.error(kFieldsNotPositive);
-    } else if (static_cast<uint64_t>(*count) != call.args.size() - at - 2) {
-      call.reply.error(kFieldsMismatch);
-    } else {
-      first = at + 2;
-    }
-  }
-  return first;
+// "FIELDS numfields field ..." follows the key, so the fields begin at this argument.
+constexpr size_t kFirstField = 4;
+
+// Writes the error and returns false when the arguments do not have that form.
+bool check_fields(Call& call) {
+  if (call.args.size() <= 2 || !call.option(2, "fields")) return refuse(call, kFieldsMissing);
+  if (call.args.size() < kFirstField) return refuse(call, kFieldsNotPositive);
+  uint64_t count = 0;
+  if (!parse_at_least(call, 3, 1, kFieldsNotPositive, count)) return false;
+  return count == call.args.size() - kFirstField || refuse(call, kFieldsMismatch);
 }
 
 // The fields of one command as it leaves them: what is stored, unless the command has decided otherwise.
@@ -88,9 +81,8 @@ void expire_fields_at(Call& call, int64_t unit_ms, Millis base) {
   constexpr int64_t kExpires = 1;
   constexpr int64_t kDeleted = 2;
   const Key key = call.key(1);
-  bool fails = false;
-  const Entry* entry = find_hash(call, key, 5, 1, fails);
-  if (fails) return;
+  const auto [entry, ok] = find_hash(call, key, 5, 1);
+  if (!ok) return;
   const auto deadline = parse_field_deadline(call, 2, unit_ms, base);
   if (!deadline) return;
   const auto options = parse_hexpire_options(call);
@@ -117,13 +109,11 @@ void hexpireat(Call& call) { expire_fields_at(call, kMillisPerSecond, -call.cont
 void hpexpireat(Call& call) { expire_fields_at(call, 1, -call.context.wall_ahead); }
 
 void reply_field_deadlines(Call& call, int64_t unit_ms, Millis base) {
-  bool fails = false;
-  const Entry* entry = find_hash_to_read(call, fails);
-  if (fails) return;
-  const size_t first = parse_fields(call, 2);
-  if (first == 0) return;
-  call.reply.array(call.args.size() - first);
-  for (const std::string_view field : call.args.subspan(first)) {
+  const auto [entry, ok] = find_hash_to_read(call);
+  if (!ok) return;
+  if (!check_fields(call)) return;
+  call.reply.array(call.args.size() - kFirstField);
+  for (const std::string_view field : call.args.subspan(kFirstField)) {
     HashValue::Field found;
     IntegerText scratch;
     if (!find_field(call, entry, field, found, scratch)) {
@@ -143,14 +133,12 @@ void hpexpiretime(Call& call) { reply_field_deadlines(call, 1, -call.context.wal
 
 void hpersist(Call& call) {
   const Key key = call.key(1);
-  bool fails = false;
-  const Entry* entry = find_hash(call, key, 4, 1, fails);
-  if (fails) return;
-  const size_t first = parse_fields(call, 2);
-  if (first == 0) return;
+  const auto [entry, ok] = find_hash(call, key, 4, 1);
+  if (!ok) return;
+  if (!check_fields(call)) return;
   Decisions decisions(call, entry);
-  call.reply.array(call.args.size() - first);
-  for (const std::string_view field : call.args.subspan(first)) {
+  call.reply.array(call.args.size() - kFirstField);
+  for (const std::string_view field : call.args.subspan(kFirstField)) {
     HashValue::Field found;
     IntegerText scratch;
     const bool is_there = decisions.find(field, found, scratch);
@@ -182,20 +170,17 @@ bool reply_values(Call& call, std::span<const std::string_view> fields, Decision
 
 void hgetdel(Call& call) {
   const Key key = call.key(1);
-  bool fails = false;
-  const Entry* entry = find_hash(call, key, 4, 1, fails);
-  if (fails) return;
-  const size_t first = parse_fields(call, 2);
-  if (first == 0) return;
+  const auto [entry, ok] = find_hash(call, key, 4, 1);
+  if (!ok) return;
+  if (!check_fields(call)) return;
   Decisions decisions(call, entry);
-  if (reply_values(call, call.args.subspan(first), decisions, 0)) decisions.apply(key, 0);
+  if (reply_values(call, call.args.subspan(kFirstField), decisions, 0)) decisions.apply(key, 0);
 }
 
 void hgetex(Call& call) {
   const Key key = call.key(1);
-  bool fails = false;
-  const Entry* entry = find_hash(call, key, 4, 1, fails);
-  if (fails) return;
+  const auto [entry, ok] = find_hash(call, key, 4, 1);
+  if (!ok) return;
   const auto options = parse_field_options(call);
   if (!options) return;
   Decisions decisions(call, entry);
@@ -218,9 +203,8 @@ void hsetex(Call& call) {
   const auto options = parse_field_options(call);
   if (!options) return;
   const Key key = call.key(1);
-  bool fails = false;
-  const Entry* entry = find_hash(call, key, static_cast<size_t>(options->fields.data() - call.args.data()), 2, fails);
-  if (fails) return;
+  const auto [entry, ok] = find_hash(call, key, static_cast<size_t>(options->fields.data() - call.args.data()), 2);
+  if (!ok) return;
   if (!setex_condition_holds(call, entry, *options)) return call.reply.integer(0);
   call.reply.integer(1);
   const auto append_texts = [&](size_t step) {

@@ -3,16 +3,16 @@
 #include <unordered_set>
 
 #include "base/text.h"
+#include "engine/arguments.h"
 #include "engine/hash/fields.h"
 #include "engine/keyspace/many_elements.h"
 #include "engine/keyspace/scanning.h"
 
 namespace chainring::engine {
 
-const Entry* find_hash_to_read(Call& call, bool& fails) {
+FoundEntry find_hash_to_read(Call& call) {
   const Entry* entry = call.find_to_read(call.key(1));
-  fails = !call.is_type_or_absent(entry, ValueType::hash);
-  return entry;
+  return {entry, call.is_type_or_absent(entry, ValueType::hash)};
 }
 
 bool find_field(Call& call, const Entry* entry, std::string_view field, HashValue::Field& found, IntegerText& scratch) {
@@ -59,15 +59,13 @@ void reply_value(Call& call, const Entry* entry, std::string_view field) {
 }
 
 void hget(Call& call) {
-  bool fails = false;
-  const Entry* entry = find_hash_to_read(call, fails);
-  if (!fails) reply_value(call, entry, call.args[2]);
+  const auto [entry, ok] = find_hash_to_read(call);
+  if (ok) reply_value(call, entry, call.args[2]);
 }
 
 void hmget(Call& call) {
-  bool fails = false;
-  const Entry* entry = find_hash_to_read(call, fails);
-  if (fails) return;
+  const auto [entry, ok] = find_hash_to_read(call);
+  if (!ok) return;
   LongReply reply(call);
   call.reply.array(call.args.size() - 2);
   for (const std::string_view field : call.args.subspan(2)) {
@@ -77,18 +75,16 @@ void hmget(Call& call) {
 }
 
 void hexists(Call& call) {
-  bool fails = false;
-  const Entry* entry = find_hash_to_read(call, fails);
-  if (fails) return;
+  const auto [entry, ok] = find_hash_to_read(call);
+  if (!ok) return;
   HashValue::Field found;
   IntegerText scratch;
   call.reply.integer(find_field(call, entry, call.args[2], found, scratch));
 }
 
 void hstrlen(Call& call) {
-  bool fails = false;
-  const Entry* entry = find_hash_to_read(call, fails);
-  if (fails) return;
+  const auto [entry, ok] = find_hash_to_read(call);
+  if (!ok) return;
   HashValue::Field found;
   IntegerText scratch;
   const bool is_there = find_field(call, entry, call.args[2], found, scratch);
@@ -96,17 +92,15 @@ void hstrlen(Call& call) {
 }
 
 void hlen(Call& call) {
-  bool fails = false;
-  const Entry* entry = find_hash_to_read(call, fails);
-  if (!fails) call.reply.integer(static_cast<int64_t>(live_fields(call, entry)));
+  const auto [entry, ok] = find_hash_to_read(call);
+  if (ok) call.reply.integer(static_cast<int64_t>(live_fields(call, entry)));
 }
 
 enum class Wanted { fields, values, both };
 
 void reply_all(Call& call, Wanted wanted) {
-  bool fails = false;
-  const Entry* entry = find_hash_to_read(call, fails);
-  if (fails) return;
+  const auto [entry, ok] = find_hash_to_read(call);
+  if (!ok) return;
   LongReply reply(call);
   const uint64_t count = live_fields(call, entry);
   wanted == Wanted::both ? call.reply.map(count) : call.reply.array(count);
@@ -192,9 +186,8 @@ void hrandfield(Call& call) {
     return call.reply.error(protocol::errors::kSyntax);
   }
   if (with_values && (count < -kPairsMax || count > kPairsMax)) return call.reply.error("ERR value is out of range");
-  bool fails = false;
-  const Entry* entry = find_hash_to_read(call, fails);
-  if (fails) return;
+  const auto [entry, ok] = find_hash_to_read(call);
+  if (!ok) return;
   if (counts) return reply_drawn(call, entry, count, with_values);
   HashScratch scratch;
   live_fields(call, entry) == 0 ? call.reply.null() : call.bulk(random_field(call, *entry, scratch).field);
@@ -203,9 +196,8 @@ void hrandfield(Call& call) {
 void hscan(Call& call) {
   ElementScan scan;
   if (!parse_element_cursor(call, scan)) return;
-  bool fails = false;
-  const Entry* entry = find_hash_to_read(call, fails);
-  if (fails) return;
+  const auto [entry, ok] = find_hash_to_read(call);
+  if (!ok) return;
   if (entry == nullptr) return reply_nothing_scanned(call);
   if (!parse_element_options(call, scan, true)) return;
   NameMatcher matcher(scan.pattern);

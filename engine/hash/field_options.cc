@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "engine/arguments.h"
 #include "engine/hash/fields.h"
 
 namespace chainring::engine {
@@ -11,14 +12,9 @@ namespace {
 constexpr std::string_view kFieldsTwice = "ERR FIELDS keyword specified multiple times";
 constexpr std::string_view kNoFieldsArgument = "ERR missing FIELDS argument";
 
-bool refuse_option(Call& call, std::string_view error) {
-  call.reply.error(error);
-  return false;
-}
-
 bool refuse_unknown_option(Call& call, size_t at) {
   constexpr size_t kShownBytesMax = 128;
-  return refuse_option(call, concat("ERR unknown argument: ", call.args[at].substr(0, kShownBytesMax)));
+  return refuse(call, concat("ERR unknown argument: ", call.args[at].substr(0, kShownBytesMax)));
 }
 
 // Takes the fields after FIELDS at `at`, each with `step` arguments, and moves `at` to the last of these. REQUIRES: an
@@ -26,9 +22,9 @@ bool refuse_unknown_option(Call& call, size_t at) {
 bool take_fields(Call& call, size_t& at, size_t step, std::string_view not_positive,
                  std::span<const std::string_view>& fields) {
   const int64_t count = parse_int(call.args[++at]).value_or(0);
-  if (count < 1 || count > INT32_MAX) return refuse_option(call, not_positive);
+  if (count < 1 || count > INT32_MAX) return refuse(call, not_positive);
   const size_t texts = static_cast<size_t>(count) * step;
-  if (texts >= call.args.size() - at) return refuse_option(call, "ERR wrong number of arguments");
+  if (texts >= call.args.size() - at) return refuse(call, "ERR wrong number of arguments");
   fields = call.args.subspan(at + 1, texts);
   at += texts;
   return true;
@@ -39,24 +35,13 @@ bool take_fields(Call& call, size_t& at, size_t step, std::string_view not_posit
 
 bool take_hexpire_option(Call& call, size_t& at, HexpireOptions& options) {
   if (call.option(at, "fields")) {
-    if (!options.fields.empty()) return refuse_option(call, kFieldsTwice);
+    if (!options.fields.empty()) return refuse(call, kFieldsTwice);
     if (at + 2 >= call.args.size()) {
-      return refuse_option(call, "ERR FIELDS requires at least numfields and one field argument");
+      return refuse(call, "ERR FIELDS requires at least numfields and one field argument");
     }
     return take_fields(call, at, 1, "ERR Parameter `numFields` should be greater than 0", options.fields);
   }
-  if (call.option(at, "nx")) {
-    options.if_none = true;
-  } else if (call.option(at, "xx")) {
-    options.if_any = true;
-  } else if (call.option(at, "gt")) {
-    options.if_later = true;
-  } else if (call.option(at, "lt")) {
-    options.if_earlier = true;
-  } else {
-    return refuse_unknown_option(call, at);
-  }
-  return true;
+  return options.take(call, at) || refuse_unknown_option(call, at);
 }
 
 bool take_field_lifetime(Call& call, size_t& at, bool sets, FieldOptions& options) {
@@ -65,15 +50,15 @@ bool take_field_lifetime(Call& call, size_t& at, bool sets, FieldOptions& option
   const bool absolute = call.option(at, "exat") || call.option(at, "pxat");
   if (!is_word && !in_seconds && !absolute && !call.option(at, "px")) return refuse_unknown_option(call, at);
   if (options.keeps_deadlines || options.deadline) {
-    return refuse_option(call, concat("ERR Only one of EX, PX, EXAT, PXAT or ", sets ? "KEEPTTL" : "PERSIST",
-                                      " arguments can be specified"));
+    return refuse(call, concat("ERR Only one of EX, PX, EXAT, PXAT or ", sets ? "KEEPTTL" : "PERSIST",
+                               " arguments can be specified"));
   }
   if (is_word) {
     options.keeps_deadlines = sets;
     if (!sets) options.deadline = kNoDeadline;
     return true;
   }
-  if (++at == call.args.size()) return refuse_option(call, "ERR missing expire time");
+  if (++at == call.args.size()) return refuse(call, "ERR missing expire time");
   options.deadline = parse_field_deadline(call, at, in_seconds ? kMillisPerSecond : 1,
                                           absolute ? -call.context.wall_ahead : call.context.now);
   return options.deadline.has_value();
@@ -82,17 +67,17 @@ bool take_field_lifetime(Call& call, size_t& at, bool sets, FieldOptions& option
 bool take_field_option(Call& call, size_t& at, FieldOptions& options) {
   const bool sets = call.command.id == protocol::CommandId::hsetex;
   if (call.option(at, "fields")) {
-    if (!options.fields.empty()) return refuse_option(call, kFieldsTwice);
-    if (at + 1 == call.args.size()) return refuse_option(call, protocol::errors::wrong_arity(call.command.name));
+    if (!options.fields.empty()) return refuse(call, kFieldsTwice);
+    if (at + 1 == call.args.size()) return refuse(call, protocol::errors::wrong_arity(call.command.name));
     return take_fields(call, at, sets ? 2 : 1, "ERR invalid number of fields", options.fields);
   }
   if (sets && (call.option(at, "fxx") || call.option(at, "fnx"))) {
     return !std::exchange(options.fields_exist, call.option(at, "fxx")).has_value() ||
-           refuse_option(call, "ERR Only one of FXX or FNX arguments can be specified");
+           refuse(call, "ERR Only one of FXX or FNX arguments can be specified");
   }
   if (sets && (call.option(at, "xx") || call.option(at, "nx"))) {
     const bool exists = call.option(at, "xx");
-    return std::exchange(options.key_exists, exists) != !exists || refuse_option(call, protocol::errors::kSyntax);
+    return std::exchange(options.key_exists, exists) != !exists || refuse(call, protocol::errors::kSyntax);
   }
   return take_field_lifetime(call, at, sets, options);
 }

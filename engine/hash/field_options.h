@@ -8,22 +8,14 @@
 #include <span>
 #include <string_view>
 
+#include "engine/arguments.h"
 #include "engine/call.h"
 
 namespace chainring::engine {
 
 // The options of HEXPIRE and its variants.
-struct HexpireOptions {
+struct HexpireOptions : ExpireConditions {
   std::span<const std::string_view> fields;
-  bool if_none = false;     // NX
-  bool if_any = false;      // XX; as in Valkey, GT or LT may come with it
-  bool if_later = false;    // GT
-  bool if_earlier = false;  // LT
-
-  // Whether a field with the deadline `old` gets the new one. A field without a deadline lives for ever.
-  [[nodiscard]] bool allows(Millis old, Millis deadline) const {
-    return !(old == kNoDeadline ? if_any : if_none) && (!if_later || deadline > old) && (!if_earlier || deadline < old);
-  }
 };
 
 // The options of HGETEX and HSETEX.

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string_view>
 
+#include "engine/arguments.h"
 #include "engine/dispatch.h"
 #include "engine/hash/hash_value.h"
 
@@ -15,10 +16,10 @@ namespace chainring::engine {
 
 // The key's hash, to be changed; nullptr when it is missing. Those of the fields named that have expired are removed,
 // so that the handler need not ask for deadlines. The names are the arguments from `first` on, every `step`-th. When
-// the key holds another type, `fails` is set and the error written.
-[[nodiscard]] const Entry* find_hash(Call& call, const Key& key, size_t first, size_t step, bool& fails);
+// the key holds another type, `ok` is false and the error written.
+[[nodiscard]] FoundEntry find_hash(Call& call, const Key& key, size_t first, size_t step);
 // The same for commands that read; nothing is removed.
-[[nodiscard]] const Entry* find_hash_to_read(Call& call, bool& fails);
+[[nodiscard]] FoundEntry find_hash_to_read(Call& call);
 
 // The field with its value, unless it is absent or has expired. `entry` may be nullptr.
 [[nodiscard]] bool find_field(Call& call, const Entry* entry, std::string_view field, HashValue::Field& found,

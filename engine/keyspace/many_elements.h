@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "base/bytes.h"
+#include "engine/arguments.h"
 #include "engine/call.h"
 
 namespace chainring::engine {
@@ -43,8 +44,7 @@ class LongReply {
   [[nodiscard]] bool fits() {
     if (call_.reply.out().size() - from_ <= call_.context.reply_bytes_max) return true;
     call_.reply.out().resize(from_);
-    call_.reply.error(protocol::errors::kReplyTooLong);
-    return false;
+    return refuse(call_, protocol::errors::kReplyTooLong);
   }
 
  private:
@@ -100,16 +100,14 @@ class TextList {
 [[nodiscard]] inline bool parse_draws(Call& call, size_t arg, int64_t& count) {
   if (!call.integer(arg, count)) return false;
   if (count != INT64_MIN) return true;
-  call.reply.error("ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807");
-  return false;
+  return refuse(call, "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807");
 }
 
 // Whether so many draws with repetitions (a negative count) can fit into a reply at all. Writes the error when not.
 [[nodiscard]] inline bool draws_fit(Call& call, int64_t count) {
   constexpr uint64_t kReplyBytesMin = 6;  // of an element
   if (static_cast<uint64_t>(-count) <= call.context.reply_bytes_max / kReplyBytesMin) return true;
-  call.reply.error(protocol::errors::kReplyTooLong);
-  return false;
+  return refuse(call, protocol::errors::kReplyTooLong);
 }
 
 }  // namespace chainring::engine

@@ -1,6 +1,6 @@
 #include "engine/keyspace/scanning.h"
 
-#include <charconv>
+#include "engine/arguments.h"
 
 namespace chainring::engine {
 
@@ -12,14 +12,7 @@ bool NameMatcher::matches(std::string_view name) {
   return matches;
 }
 
-// Redis uses strtoul. Here only digits are accepted.
-bool parse_element_cursor(Call& call, ElementScan& scan) {
-  const std::string_view text = call.args[2];
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), scan.position);
-  if (error == std::errc{} && end == text.data() + text.size()) return true;
-  call.reply.error("ERR invalid cursor");
-  return false;
-}
+bool parse_element_cursor(Call& call, ElementScan& scan) { return parse_cursor(call, 2, scan.position); }
 
 bool parse_element_options(Call& call, ElementScan& scan, bool has_values) {
   for (size_t i = 3; i < call.args.size(); ++i) {
@@ -36,8 +29,7 @@ bool parse_element_options(Call& call, ElementScan& scan, bool has_values) {
       scan.no_values = true;
       continue;
     }
-    call.reply.error(protocol::errors::kSyntax);
-    return false;
+    return refuse(call, protocol::errors::kSyntax);
   }
   return true;
 }

@@ -2,7 +2,9 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "engine/arguments.h"
 #include "engine/dispatch.h"
+#include "engine/keyspace/many_elements.h"
 #include "engine/list/ends.h"
 
 namespace chainring::engine {
@@ -16,9 +18,8 @@ using protocol::CommandId;
 
 void push_args(Call& call, ListEnd end, bool makes_key) {
   const Key key = call.key(1);
-  bool fails = false;
-  const Entry* entry = find_list(call, key, fails);
-  if (fails) return;
+  const auto [entry, ok] = find_list(call, key);
+  if (!ok) return;
   if (entry == nullptr && !makes_key) return call.reply.integer(0);
   call.reply.integer(static_cast<int64_t>(push(call, key, end, call.args.subspan(2))));
 }
@@ -31,15 +32,10 @@ void pop(Call& call, ListEnd end) {
   if (call.args.size() > 3) return call.reply.error(protocol::errors::wrong_arity(call.command.name));
   const bool counts = call.args.size() == 3;
   uint64_t count = 1;
-  if (counts) {
-    const auto asked = parse_int(call.args[2]);
-    if (!asked || *asked < 0) return call.reply.error("ERR value is out of range, must be positive");
-    count = static_cast<uint64_t>(*asked);
-  }
+  if (counts && !parse_pop_count(call, count)) return;
   const Key key = call.key(1);
-  bool fails = false;
-  const Entry* entry = find_list(call, key, fails);
-  if (fails) return;
+  const auto [entry, ok] = find_list(call, key);
+  if (!ok) return;
   if (entry == nullptr) return counts ? call.reply.null_array() : call.reply.null();
   if (!counts) return pop_one(call, key, *entry, end);
   if (count == 0) return call.reply.array(0);
@@ -77,15 +73,12 @@ void lrange(Call& call) {
   if (first > last) return call.reply.array(0);
 
   const auto count = static_cast<uint64_t>(last - first + 1);
-  const size_t reply_begin = call.reply.out().size();
+  LongReply reply(call);
   call.reply.array(count);
   ListReader reader(entry->value(), static_cast<uint64_t>(first));
   for (uint64_t i = 0; i < count; ++i, reader.next()) {
     reply_element(call, reader.get());
-    if (call.reply.out().size() - reply_begin > call.context.reply_bytes_max) {
-      call.reply.out().resize(reply_begin);
-      return call.reply.error(protocol::errors::kReplyTooLong);
-    }
+    if (!reply.fits()) return;
   }
 }
 

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/text.h"
+#include "engine/arguments.h"
 #include "engine/dispatch.h"
 #include "engine/list/ends.h"
 
@@ -27,9 +28,8 @@ constexpr uint64_t kComparedAtOnce = 1024;  // elements between two calls of Cal
 
 void lset(Call& call) {
   const Key key = call.key(1);
-  bool fails = false;
-  const Entry* entry = find_list(call, key, fails);
-  if (fails) return;
+  const auto [entry, ok] = find_list(call, key);
+  if (!ok) return;
   if (entry == nullptr) return call.reply.error(protocol::errors::kNoSuchKey);
   int64_t index = 0;
   if (!call.integer(2, index)) return;
@@ -46,9 +46,8 @@ void linsert(Call& call) {
   const bool behind = call.option(2, "after");
   if (!behind && !call.option(2, "before")) return call.reply.error(protocol::errors::kSyntax);
   const Key key = call.key(1);
-  bool fails = false;
-  const Entry* entry = find_list(call, key, fails);
-  if (fails) return;
+  const auto [entry, ok] = find_list(call, key);
+  if (!ok) return;
   if (entry == nullptr) return call.reply.integer(0);
   const ListMatch pivot(call.args[3]);
   uint64_t index = 0;
@@ -91,9 +90,8 @@ void lrem(Call& call) {
   int64_t wanted = 0;
   if (!call.integer(2, wanted)) return;
   const Key key = call.key(1);
-  bool fails = false;
-  const Entry* entry = find_list(call, key, fails);
-  if (fails) return;
+  const auto [entry, ok] = find_list(call, key);
+  if (!ok) return;
   if (entry == nullptr) return call.reply.integer(0);
   const Direction direction = wanted < 0 ? Direction::to_front : Direction::to_end;
   const uint64_t removed_max = wanted == 0 ? UINT64_MAX : magnitude(wanted);
@@ -119,9 +117,8 @@ void ltrim(Call& call) {
   int64_t last = 0;
   if (!call.integer(2, first) || !call.integer(3, last)) return;
   const Key key = call.key(1);
-  bool fails = false;
-  const Entry* entry = find_list(call, key, fails);
-  if (fails) return;
+  const auto [entry, ok] = find_list(call, key);
+  if (!ok) return;
   call.reply.ok();
   if (entry == nullptr) return;
   const auto size = static_cast<int64_t>(entry->elements());
@@ -139,41 +136,29 @@ struct PositionOptions {
   uint64_t compared_max = 0;      // 0 for all
 };
 
-// An argument of 0 or more.
-bool parse_size(Call& call, size_t arg, std::string_view error, uint64_t& size) {
-  const auto parsed = parse_int(call.args[arg]);
-  if (!parsed || *parsed < 0) {
-    call.reply.error(error);
-    return false;
-  }
-  size = static_cast<uint64_t>(*parsed);
-  return true;
-}
-
 bool parse_position_options(Call& call, PositionOptions& options) {
   for (size_t i = 3; i < call.args.size(); i += 2) {
     const bool has_value = i + 1 < call.args.size();
     if (has_value && call.option(i, "rank")) {
       if (!call.integer(i + 1, options.rank)) return false;
       if (options.rank == 0) {
-        call.reply.error(
+        return refuse(
+            call,
             "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to "
             "start from the end of the list");
-        return false;
       }
       if (options.rank == INT64_MIN) {
-        call.reply.error("ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807");
-        return false;
+        return refuse(call,
+                      "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807");
       }
     } else if (has_value && call.option(i, "count")) {
       uint64_t count = 0;
-      if (!parse_size(call, i + 1, "ERR COUNT can't be negative", count)) return false;
+      if (!parse_at_least(call, i + 1, 0, "ERR COUNT can't be negative", count)) return false;
       options.count = count;
     } else if (has_value && call.option(i, "maxlen")) {
-      if (!parse_size(call, i + 1, "ERR MAXLEN can't be negative", options.compared_max)) return false;
+      if (!parse_at_least(call, i + 1, 0, "ERR MAXLEN can't be negative", options.compared_max)) return false;
     } else {
-      call.reply.error(protocol::errors::kSyntax);
-      return false;
+      return refuse(call, protocol::errors::kSyntax);
     }
   }
   return true;

@@ -4,6 +4,7 @@
 
 #include "base/shared_bytes.h"
 #include "base/text.h"
+#include "engine/arguments.h"
 #include "engine/dispatch.h"
 #include "engine/list/ends.h"
 
@@ -24,12 +25,10 @@ struct Move {
 bool move_element(Call& call, const Move& ends) {
   const Key from = call.key(1);
   const Key to = call.key(2);
-  bool fails = false;
-  const Entry* entry = find_list(call, from, fails);
-  if (fails) return true;
+  const auto [entry, ok] = find_list(call, from);
+  if (!ok) return true;
   if (entry == nullptr) return false;
-  static_cast<void>(find_list(call, to, fails));
-  if (fails) return true;
+  if (!find_list(call, to).ok) return true;
   const uint64_t size = entry->elements();
   const uint64_t index = ends.from == ListEnd::left ? 0 : size - 1;
   IntegerText scratch;
@@ -80,22 +79,20 @@ void blmove(Call& call) {
 
 void brpoplpush(Call& call) { move_or_wait(call, {ListEnd::right, ListEnd::left}, 3); }
 
-// The first of these keys that has a list. An error is written, and `fails` set, when one before it has another type.
-const Entry* find_first_list(Call& call, size_t first_key, size_t keys, Key& key, bool& fails) {
-  const Entry* entry = nullptr;
-  for (size_t i = 0; i < keys && entry == nullptr && !fails; ++i) {
+// The first of these keys that has a list. It fails when a key before that one has another type.
+FoundEntry find_first_list(Call& call, size_t first_key, size_t keys, Key& key) {
+  for (size_t i = 0; i < keys; ++i) {
     key = call.key(first_key + i);
-    entry = find_list(call, key, fails);
+    if (const FoundEntry found = find_list(call, key); found.entry != nullptr) return found;
   }
-  return entry;
+  return {};
 }
 
 void pop_or_wait(Call& call, ListEnd end) {
   if (!check_timeout(call, call.args.size() - 1)) return;
   Key key{};
-  bool fails = false;
-  const Entry* entry = find_first_list(call, 1, call.args.size() - 2, key, fails);
-  if (fails) return;
+  const auto [entry, ok] = find_first_list(call, 1, call.args.size() - 2, key);
+  if (!ok) return;
   if (entry == nullptr) return call.reply.null_array();
   call.reply.array(2);
   call.reply.bulk(key.text);
@@ -104,74 +101,31 @@ void pop_or_wait(Call& call, ListEnd end) {
 void blpop(Call& call) { pop_or_wait(call, ListEnd::left); }
 void brpop(Call& call) { pop_or_wait(call, ListEnd::right); }
 
-struct PopMany {
-  size_t first_key;
-  size_t keys;
-  ListEnd end;
-  uint64_t count;
-};
-
-// An argument of 1 or more.
-std::optional<uint64_t> parse_count(Call& call, size_t arg, std::string_view error) {
-  const auto count = parse_int(call.args[arg]);
-  if (count && *count > 0) return static_cast<uint64_t>(*count);
-  call.reply.error(error);
-  return std::nullopt;
-}
-
-// numkeys key [key ...] LEFT | RIGHT [COUNT count]
-std::optional<PopMany> parse_pop_many(Call& call, size_t keys_arg) {
-  const auto keys = parse_count(call, keys_arg, "ERR numkeys should be greater than 0");
-  if (!keys) return std::nullopt;
-  const size_t behind = call.args.size() - keys_arg - 1;
-  if (*keys >= behind) {
-    call.reply.error(protocol::errors::kSyntax);
-    return std::nullopt;
-  }
-  const size_t end_arg = keys_arg + 1 + *keys;
-  const auto end = parse_list_end(call, end_arg);
-  if (!end) return std::nullopt;
-  PopMany pop{keys_arg + 1, *keys, *end, 1};
-  if (end_arg + 1 == call.args.size()) return pop;
-  if (end_arg + 2 >= call.args.size() || !call.option(end_arg + 1, "count")) {
-    call.reply.error(protocol::errors::kSyntax);
-    return std::nullopt;
-  }
-  const auto count = parse_count(call, end_arg + 2, "ERR count should be greater than 0");
-  if (!count) return std::nullopt;
-  if (end_arg + 3 < call.args.size()) {
-    call.reply.error(protocol::errors::kSyntax);
-    return std::nullopt;
-  }
-  pop.count = *count;
-  return pop;
-}
-
 // Returns false when there is nothing to take.
-bool pop_first_list(Call& call, const PopMany& pop) {
+bool pop_first_list(Call& call, const PopQuery& pop) {
   Key key{};
-  bool fails = false;
-  const Entry* entry = find_first_list(call, pop.first_key, pop.keys, key, fails);
-  if (fails) return true;
+  const auto [entry, ok] = find_first_list(call, pop.first_key, pop.keys, key);
+  if (!ok) return true;
   if (entry == nullptr) return false;
   const size_t reply_begin = call.reply.out().size();
   call.reply.array(2);
   call.reply.bulk(key.text);
   const size_t elements_begin = call.reply.out().size();
-  pop_many(call, key, *entry, pop.end, std::min(pop.count, entry->elements()));
+  pop_many(call, key, *entry, pop.from_back ? ListEnd::right : ListEnd::left, std::min(pop.count, entry->elements()));
   std::string& out = call.reply.out();
   if (out[elements_begin] == '-') out.erase(reply_begin, elements_begin - reply_begin);  // too much was asked for
   return true;
 }
 
 void lmpop(Call& call) {
-  const auto pop = parse_pop_many(call, 1);
-  if (pop && !pop_first_list(call, *pop)) call.reply.null_array();
+  PopQuery pop;
+  if (pop.parse(call, 1, "left", "right") && !pop_first_list(call, pop)) call.reply.null_array();
 }
 
 void blmpop(Call& call) {
-  const auto pop = parse_pop_many(call, 2);
-  if (pop && check_timeout(call, 1) && !pop_first_list(call, *pop)) call.reply.null_array();
+  PopQuery pop;
+  if (pop.parse(call, 2, "left", "right") && check_timeout(call, 1) && !pop_first_list(call, pop))
+    call.reply.null_array();
 }
 
 }  // namespace

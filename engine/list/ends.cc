@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/arguments.h"
 #include "protocol/reply.h"
 
 namespace chainring::engine {
@@ -38,10 +39,9 @@ std::optional<ListEnd> parse_list_end(Call& call, size_t arg) {
   return std::nullopt;
 }
 
-const Entry* find_list(Call& call, const Key& key, bool& fails) {
+FoundEntry find_list(Call& call, const Key& key) {
   const Entry* entry = call.find(key);
-  fails = !call.is_type_or_absent(entry, ValueType::list);
-  return entry;
+  return {entry, call.is_type_or_absent(entry, ValueType::list)};
 }
 
 uint64_t push(Call& call, const Key& key, ListEnd end, std::span<const std::string_view> texts) {

@@ -8,6 +8,7 @@
 #include <span>
 #include <string_view>
 
+#include "engine/arguments.h"
 #include "engine/call.h"
 #include "engine/list/list.h"
 
@@ -18,8 +19,8 @@ enum class ListEnd : uint8_t { left, right };
 // LEFT or RIGHT; writes the error when it is neither.
 [[nodiscard]] std::optional<ListEnd> parse_list_end(Call& call, size_t arg);
 
-// The key's list; nullptr when the key is absent. `fails` is set, and the error written, when it holds another type.
-[[nodiscard]] const Entry* find_list(Call& call, const Key& key, bool& fails);
+// The key's list; nullptr when the key is absent. `ok` is false, and the error written, when it holds another type.
+[[nodiscard]] FoundEntry find_list(Call& call, const Key& key);
 
 // Adds the texts one after the other at the end, so that those added on the left stand in reverse. Makes the key when
 // it is absent. Returns the new length. REQUIRES: a list or nothing is there, the texts are no part of it.

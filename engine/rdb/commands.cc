@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/text.h"
+#include "engine/arguments.h"
 #include "engine/call.h"
 #include "engine/dispatch.h"
 #include "engine/rdb/crc64.h"
@@ -186,19 +187,14 @@ bool parse_restore_options(Call& call, RestoreOptions& options) {
       options.absolute = true;
     } else if (call.option(i, "idletime") && has_value && options.frequency == -1) {
       if (!call.integer(++i, options.idle_seconds)) return false;
-      if (options.idle_seconds < 0) {
-        call.reply.error("ERR Invalid IDLETIME value, must be >= 0");
-        return false;
-      }
+      if (options.idle_seconds < 0) return refuse(call, "ERR Invalid IDLETIME value, must be >= 0");
     } else if (call.option(i, "freq") && has_value && options.idle_seconds == -1) {
       if (!call.integer(++i, options.frequency)) return false;
       if (options.frequency < 0 || options.frequency > 255) {
-        call.reply.error("ERR Invalid FREQ value, must be >= 0 and <= 255");
-        return false;
+        return refuse(call, "ERR Invalid FREQ value, must be >= 0 and <= 255");
       }
     } else {
-      call.reply.error(protocol::errors::kSyntax);
-      return false;
+      return refuse(call, protocol::errors::kSyntax);
     }
   }
   return true;
@@ -207,10 +203,7 @@ bool parse_restore_options(Call& call, RestoreOptions& options) {
 // Reads the deadline. Writes the error when it is none.
 bool parse_ttl(Call& call, const RestoreOptions& options, Millis& deadline) {
   if (!call.integer(2, deadline)) return false;
-  if (deadline < 0) {
-    call.reply.error("ERR Invalid TTL value, must be >= 0");
-    return false;
-  }
+  if (deadline < 0) return refuse(call, "ERR Invalid TTL value, must be >= 0");
   if (deadline == 0) {
     deadline = kNoDeadline;
   } else if (__builtin_add_overflow(deadline, options.absolute ? -call.context.wall_ahead : call.context.now,
@@ -223,8 +216,7 @@ bool parse_ttl(Call& call, const RestoreOptions& options, Millis& deadline) {
 // Reads a string into `value`, and anything else into `builder`. Writes the error when it is no value.
 bool parse_value(Call& call, Pacer& pacer, RdbValue& value, ValueBuilder& builder) {
   if (const Status verified = verify_payload(call.args[3], &pacer); !verified) {
-    call.reply.error(concat("ERR ", verified.message()));
-    return false;
+    return refuse(call, concat("ERR ", verified.message()));
   }
   const RdbFault fault =
       read_payload(call.args[3], kInflatedBytesMax, value, &pacer, [&] { return builder.add(value); });

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "engine/arguments.h"
 #include "engine/dispatch.h"
 #include "engine/keyspace/many_elements.h"
 #include "engine/keyspace/scanning.h"
@@ -156,11 +157,7 @@ void spop(Call& call) {
   if (call.args.size() > 3) return call.reply.error(protocol::errors::kSyntax);
   const bool counts = call.args.size() == 3;
   uint64_t count = 1;
-  if (counts) {
-    const auto asked = parse_int(call.args[2]);
-    if (!asked || *asked < 0) return call.reply.error("ERR value is out of range, must be positive");
-    count = static_cast<uint64_t>(*asked);
-  }
+  if (counts && !parse_pop_count(call, count)) return;
   const Key key = call.key(1);
   const Entry* entry = call.find(key);
   if (!call.is_type_or_absent(entry, ValueType::set)) return;

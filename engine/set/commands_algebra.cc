@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "base/text.h"
+#include "engine/arguments.h"
 #include "engine/dispatch.h"
 #include "engine/keyspace/many_elements.h"
 #include "engine/set/members.h"
@@ -138,16 +139,13 @@ void sunionstore(Call& call) {
 }
 
 void sintercard(Call& call) {
-  const auto count = parse_int(call.args[1]);
-  if (!count || *count <= 0) return call.reply.error("ERR numkeys should be greater than 0");
-  const auto keys = static_cast<uint64_t>(*count);
+  uint64_t keys = 0;
+  if (!parse_at_least(call, 1, 1, "ERR numkeys should be greater than 0", keys)) return;
   if (keys > call.args.size() - 2) return call.reply.error("ERR Number of keys can't be greater than number of args");
   uint64_t limit = 0;  // none
   for (size_t i = 2 + keys; i < call.args.size(); i += 2) {
     if (!call.option(i, "limit") || i + 1 == call.args.size()) return call.reply.error(protocol::errors::kSyntax);
-    const auto asked = parse_int(call.args[i + 1]);
-    if (!asked || *asked < 0) return call.reply.error("ERR LIMIT can't be negative");
-    limit = static_cast<uint64_t>(*asked);
+    if (!parse_at_least(call, i + 1, 0, "ERR LIMIT can't be negative", limit)) return;
   }
   Sources sources;
   if (!find_sources(call, 2, keys, true, sources)) return;

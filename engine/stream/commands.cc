@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "engine/arguments.h"
 #include "engine/dispatch.h"
 #include "engine/stream/stream_call.h"
 #include "engine/stream/trimming.h"
@@ -20,8 +21,7 @@ using protocol::CommandId;
 // The id that XADD gives an entry. Writes the error when there is none behind the last one.
 bool choose_id(Call& call, const StreamAddOptions& options, const StreamId& last, StreamId& id) {
   if (last == kGreatestStreamId) {
-    call.reply.error("ERR The stream has exhausted the last possible ID, unable to add more items");
-    return false;
+    return refuse(call, "ERR The stream has exhausted the last possible ID, unable to add more items");
   }
   const auto now = static_cast<uint64_t>(call.context.now + call.context.wall_ahead);
   if (!options.id_given) {
@@ -32,16 +32,14 @@ bool choose_id(Call& call, const StreamAddOptions& options, const StreamId& last
     id = last.seq == UINT64_MAX ? StreamId{} : StreamId{last.ms, last.seq + 1};
   }
   if (id > last) return true;
-  call.reply.error("ERR The ID specified in XADD is equal or smaller than the target stream top item");
-  return false;
+  return refuse(call, "ERR The ID specified in XADD is equal or smaller than the target stream top item");
 }
 
 bool fields_fit(Call& call, size_t first) {
   uint64_t bytes = 0;
   for (size_t i = first; i < call.args.size(); ++i) bytes += call.args[i].size();
   if (fits_block((call.args.size() - first) / 2, bytes)) return true;
-  call.reply.error("ERR Elements are too large to be stored");
-  return false;
+  return refuse(call, "ERR Elements are too large to be stored");
 }
 
 void xadd(Call& call) {
@@ -105,16 +103,15 @@ bool parse_set_id(Call& call, SetIdOptions& options) {
     const bool has_value = i + 1 < call.args.size();
     if (has_value && call.option(i, "entriesadded")) {
       if (!call.integer(i + 1, options.entries_added)) return false;
-      if (options.entries_added >= 0) continue;
-      call.reply.error("ERR entries_added must be positive");
+      if (options.entries_added < 0) return refuse(call, "ERR entries_added must be positive");
     } else if (has_value && call.option(i, "maxdeletedid")) {
       if (!parse_id(call, i + 1, options.max_deleted_id)) return false;
-      if (options.last_id >= options.max_deleted_id) continue;
-      call.reply.error("ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id");
+      if (options.last_id < options.max_deleted_id) {
+        return refuse(call, "ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id");
+      }
     } else {
-      call.reply.error(protocol::errors::kSyntax);
+      return refuse(call, protocol::errors::kSyntax);
     }
-    return false;
   }
   return true;
 }

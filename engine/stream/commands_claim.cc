@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "base/text.h"
+#include "engine/arguments.h"
 #include "engine/dispatch.h"
 #include "engine/keyspace/many_elements.h"
 #include "engine/stream/stream_call.h"
@@ -27,10 +28,7 @@ struct ClaimOptions {
 
 bool parse_idle_min(Call& call, std::string_view name, Millis& idle_min) {
   const auto parsed = parse_int(call.args[4]);
-  if (!parsed) {
-    call.reply.error(concat("ERR Invalid min-idle-time argument for ", name));
-    return false;
-  }
+  if (!parsed) return refuse(call, concat("ERR Invalid min-idle-time argument for ", name));
   idle_min = std::max<int64_t>(*parsed, 0);
   return true;
 }
@@ -38,10 +36,7 @@ bool parse_idle_min(Call& call, std::string_view name, Millis& idle_min) {
 // An option's number, with an error of its own.
 bool claim_number(Call& call, size_t arg, std::string_view option, int64_t& value) {
   const auto parsed = parse_int(call.args[arg]);
-  if (!parsed) {
-    call.reply.error(concat("ERR Invalid ", option, " option argument for XCLAIM"));
-    return false;
-  }
+  if (!parsed) return refuse(call, concat("ERR Invalid ", option, " option argument for XCLAIM"));
   value = *parsed;
   return true;
 }
@@ -64,8 +59,7 @@ bool parse_claim_options(Call& call, size_t first, ClaimOptions& options) {
     } else if (has_value && call.option(i, "lastid")) {
       if (!parse_id(call, ++i, options.last_id)) return false;
     } else {
-      call.reply.error(concat("ERR Unrecognized XCLAIM option '", call.args[i], "'"));
-      return false;
+      return refuse(call, concat("ERR Unrecognized XCLAIM option '", call.args[i], "'"));
     }
   }
   const bool is_time = options.delivered >= 0 && options.delivered <= call.context.now;
@@ -169,14 +163,10 @@ bool parse_auto_claim(Call& call, ClaimOptions& options, int64_t& count) {
     } else if (i + 1 < call.args.size() && call.option(i, "count")) {
       const auto given = parse_int(call.args[++i]);
       constexpr int64_t kCountMax = INT64_MAX / 16;
-      if (!given || *given < 1 || *given > kCountMax) {
-        call.reply.error("ERR COUNT must be > 0");
-        return false;
-      }
+      if (!given || *given < 1 || *given > kCountMax) return refuse(call, "ERR COUNT must be > 0");
       count = std::min(*given, kClaimedMax);
     } else {
-      call.reply.error(protocol::errors::kSyntax);
-      return false;
+      return refuse(call, protocol::errors::kSyntax);
     }
   }
   return true;
@@ -237,39 +227,34 @@ struct ReleaseOptions {
   }
 };
 
-// Returns nothing when the arguments are wrong; then the error is written.
-std::optional<ReleaseOptions> parse_release(Call& call) {
-  const auto fail = [&](std::string_view error) {
-    call.reply.error(error);
-    return std::nullopt;
-  };
-  ReleaseOptions options;
+// Returns false when the arguments are wrong; then the error is written.
+bool parse_release(Call& call, ReleaseOptions& options) {
   if (call.option(3, "silent")) {
     options.mode = ReleaseOptions::Mode::silent;
   } else if (call.option(3, "fatal")) {
     options.mode = ReleaseOptions::Mode::fatal;
   } else if (!call.option(3, "fail")) {
-    return fail("ERR mode must be SILENT, FAIL, or FATAL");
+    return refuse(call, "ERR mode must be SILENT, FAIL, or FATAL");
   }
   for (size_t i = 4; i < call.args.size(); ++i) {
     const size_t more = call.args.size() - i - 1;
     if (more > 0 && call.option(i, "ids")) {
       const int64_t count = parse_int(call.args[i + 1]).value_or(0);
-      if (count < 1) return fail("ERR numids must be a positive integer");
-      if (static_cast<uint64_t>(count) >= more) return fail("ERR number of IDs doesn't match numids");
+      if (count < 1) return refuse(call, "ERR numids must be a positive integer");
+      if (static_cast<uint64_t>(count) >= more) return refuse(call, "ERR number of IDs doesn't match numids");
       options.ids = {i + 2, static_cast<size_t>(count)};
       i += 1 + options.ids.count;
     } else if (more > 0 && call.option(i, "retrycount")) {
-      if (!call.integer(++i, options.deliveries)) return std::nullopt;
-      if (options.deliveries < 0) return fail("ERR Invalid RETRYCOUNT value, must be >= 0");
+      if (!call.integer(++i, options.deliveries)) return false;
+      if (options.deliveries < 0) return refuse(call, "ERR Invalid RETRYCOUNT value, must be >= 0");
     } else if (call.option(i, "force")) {
       options.force = true;
     } else {
-      return fail(concat("ERR Unrecognized XNACK option '", call.args[i], "'"));
+      return refuse(call, concat("ERR Unrecognized XNACK option '", call.args[i], "'"));
     }
   }
-  if (options.ids.count == 0) return fail("ERR syntax error, expected IDS keyword");
-  return options;
+  if (options.ids.count == 0) return refuse(call, "ERR syntax error, expected IDS keyword");
+  return true;
 }
 
 void xnack(Call& call) {
@@ -278,9 +263,9 @@ void xnack(Call& call) {
   if (!ok) return;
   const StreamGroup* group = stream == nullptr ? nullptr : stream->group(call.args[2]);
   if (group == nullptr) return no_such_group(call);
-  const auto options = parse_release(call);
+  ReleaseOptions options;
   std::vector<StreamId> ids;
-  if (!options || !parse_ids(call, options->ids, ids)) return;
+  if (!parse_release(call, options) || !parse_ids(call, options.ids, ids)) return;
   const bool repeats = has_repeats(call, ids);
   Release release{call.args[2], {}};
   const auto run = [&] {
@@ -291,8 +276,8 @@ void xnack(Call& call) {
   for (const StreamId& id : ids) {
     call.step();
     const StreamGroup::Pending* pending = group->pending().find(id);
-    if (pending == nullptr && !(options->force && stream->contains(id))) continue;
-    const uint64_t deliveries = options->deliveries_after(pending == nullptr ? 0 : pending->deliveries);
+    if (pending == nullptr && !(options.force && stream->contains(id))) continue;
+    const uint64_t deliveries = options.deliveries_after(pending == nullptr ? 0 : pending->deliveries);
     release.entries.push_back({{id, deliveries}, group->next_rank() + std::ssize(release.entries)});
     ++count;
     if (repeats) run();  // an id that comes again finds what was done before

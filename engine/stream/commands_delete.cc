@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/text.h"
+#include "engine/arguments.h"
 #include "engine/dispatch.h"
 #include "engine/keyspace/many_elements.h"
 #include "engine/stream/stream_call.h"
@@ -70,13 +71,8 @@ struct DeleteOptions {
   IdArguments ids;
 };
 
-// The arguments from `first` on. Returns nothing when they are wrong; then the error is written.
-std::optional<DeleteOptions> parse_delete(Call& call, size_t first) {
-  const auto fail = [&](std::string_view error) {
-    call.reply.error(error);
-    return std::nullopt;
-  };
-  DeleteOptions options;
+// The arguments from `first` on. Returns false when they are wrong; then the error is written.
+bool parse_delete(Call& call, size_t first, DeleteOptions& options) {
   bool references_given = false;
   for (size_t i = first; i < call.args.size(); ++i) {
     const size_t more = call.args.size() - i - 1;
@@ -85,18 +81,18 @@ std::optional<DeleteOptions> parse_delete(Call& call, size_t first) {
       references_given = true;
     } else if (more > 0 && call.option(i, "ids")) {
       const int64_t count = parse_int(call.args[i + 1]).value_or(0);
-      if (count < 1) return fail("ERR Number of IDs must be a positive integer");
+      if (count < 1) return refuse(call, "ERR Number of IDs must be a positive integer");
       if (static_cast<uint64_t>(count) >= more) {
-        return fail("ERR The `numids` parameter must match the number of arguments");
+        return refuse(call, "ERR The `numids` parameter must match the number of arguments");
       }
       options.ids = {i + 2, static_cast<size_t>(count)};
       i += 1 + options.ids.count;
     } else {
-      return fail(protocol::errors::kSyntax);
+      return refuse(call, protocol::errors::kSyntax);
     }
   }
-  if (options.ids.count == 0) return fail("ERR IDS option is required");
-  return options;
+  if (options.ids.count == 0) return refuse(call, "ERR IDS option is required");
+  return true;
 }
 
 // Each list is sorted.
@@ -152,12 +148,12 @@ void xdelex(Call& call) {
   const Key key = call.key(1);
   const auto [stream, ok] = find_stream(call, key);
   if (!ok) return;
-  const auto options = parse_delete(call, 2);
-  if (!options) return;
-  if (stream == nullptr) return reply_all_unknown(call, options->ids.count);
+  DeleteOptions options;
+  if (!parse_delete(call, 2, options)) return;
+  if (stream == nullptr) return reply_all_unknown(call, options.ids.count);
   std::vector<StreamId> ids;
-  if (!parse_ids(call, options->ids, ids)) return;
-  const Deleted deleted = delete_entries(call, key, *stream, options->references, sorted_distinct(call, ids));
+  if (!parse_ids(call, options.ids, ids)) return;
+  const Deleted deleted = delete_entries(call, key, *stream, options.references, sorted_distinct(call, ids));
   FirstMentions erased(deleted.erased);
   call.reply.array(ids.size());
   for (const StreamId& id : ids) {
@@ -171,14 +167,14 @@ void xackdel(Call& call) {
   const Key key = call.key(1);
   const auto [stream, ok] = find_stream(call, key);
   if (!ok) return;
-  const auto options = parse_delete(call, 3);
-  if (!options) return;
+  DeleteOptions options;
+  if (!parse_delete(call, 3, options)) return;
   const StreamGroup* group = stream == nullptr ? nullptr : stream->group(call.args[2]);
-  if (group == nullptr) return reply_all_unknown(call, options->ids.count);
+  if (group == nullptr) return reply_all_unknown(call, options.ids.count);
   std::vector<StreamId> ids;
-  if (!parse_ids(call, options->ids, ids)) return;
+  if (!parse_ids(call, options.ids, ids)) return;
   const std::vector<StreamId> were_pending = acknowledge_entries(call, key, *group, sorted_distinct(call, ids));
-  const Deleted deleted = delete_entries(call, key, *stream, options->references, were_pending);
+  const Deleted deleted = delete_entries(call, key, *stream, options.references, were_pending);
   FirstMentions acknowledged(were_pending);
   call.reply.array(ids.size());
   for (const StreamId& id : ids) {

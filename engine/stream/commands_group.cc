@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "engine/arguments.h"
 #include "engine/dispatch.h"
 #include "engine/stream/stream_call.h"
 
@@ -26,8 +27,7 @@ bool parse_group_options(Call& call, bool creates, GroupOptions& options) {
     } else if (i + 1 < call.args.size() && call.option(i, "entriesread")) {
       if (!call.integer(++i, options.entries_read)) return false;
       if (options.entries_read >= StreamGroup::kReadUnknown) continue;
-      call.reply.error("ERR value for ENTRIESREAD must be positive or -1");
-      return false;
+      return refuse(call, "ERR value for ENTRIESREAD must be positive or -1");
     } else {
       wrong_subcommand(call);
       return false;
@@ -165,10 +165,7 @@ bool parse_pending(Call& call, PendingOptions& options) {
   size_t first = 3;
   if (call.option(3, "idle")) {
     if (!call.integer(4, options.idle_min)) return false;
-    if (call.args.size() < 8) {
-      call.reply.error(protocol::errors::kSyntax);
-      return false;
-    }
+    if (call.args.size() < 8) return refuse(call, protocol::errors::kSyntax);
     first = 5;
   }
   if (!call.integer(first + 2, options.count)) return false;

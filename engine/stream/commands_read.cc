@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "base/text.h"
+#include "engine/arguments.h"
 #include "engine/dispatch.h"
 #include "engine/stream/progress.h"
 #include "engine/stream/stream_call.h"
@@ -101,58 +102,53 @@ struct ReadOptions {
 bool parse_timeout(Call& call, size_t arg) {
   const auto timeout = parse_int(call.args[arg]);
   if (timeout && *timeout >= 0 && *timeout <= INT64_MAX - call.context.now) return true;
-  call.reply.error(!timeout       ? "ERR timeout is not an integer or out of range"
-                   : *timeout < 0 ? "ERR timeout is negative"
-                                  : "ERR timeout is out of range");
-  return false;
+  return refuse(call, !timeout       ? "ERR timeout is not an integer or out of range"
+                      : *timeout < 0 ? "ERR timeout is negative"
+                                     : "ERR timeout is out of range");
 }
 
 std::string only_in_groups(std::string_view option) {
   return concat("ERR The ", option, " option is only supported by XREADGROUP. You called XREAD instead.");
 }
 
-// Returns nothing when the arguments are wrong; then the error is written.
-std::optional<ReadOptions> parse_read(Call& call, bool reads_group) {
-  ReadOptions options;
-  const auto fail = [&](std::string_view error) {
-    call.reply.error(error);
-    return std::nullopt;
-  };
+// Returns false when the arguments are wrong; then the error is written.
+bool parse_read(Call& call, bool reads_group, ReadOptions& options) {
   for (size_t i = 1; i < call.args.size() && options.first_key == 0; ++i) {
     const size_t more = call.args.size() - i - 1;
     if (more > 0 && call.option(i, "block")) {
-      if (!parse_timeout(call, ++i)) return std::nullopt;
+      if (!parse_timeout(call, ++i)) return false;
     } else if (more > 0 && call.option(i, "claim")) {
-      if (!reads_group) return fail(only_in_groups("CLAIM"));
+      if (!reads_group) return refuse(call, only_in_groups("CLAIM"));
       options.idle_min = parse_int(call.args[++i]);
-      if (!options.idle_min) return fail("ERR min-idle-time is not an integer or out of range");
-      if (*options.idle_min < 0) return fail("ERR min-idle-time must be a positive integer");
+      if (!options.idle_min) return refuse(call, "ERR min-idle-time is not an integer or out of range");
+      if (*options.idle_min < 0) return refuse(call, "ERR min-idle-time must be a positive integer");
     } else if (more > 0 && call.option(i, "count")) {
       int64_t count = 0;
-      if (!call.integer(++i, count)) return std::nullopt;
+      if (!call.integer(++i, count)) return false;
       options.count = count <= 0 ? UINT64_MAX : static_cast<uint64_t>(count);
     } else if (more > 0 && call.option(i, "streams")) {
       if (more % 2 != 0) {
-        return fail(concat("ERR Unbalanced '", call.command.name, "' list of streams: for each stream key an ID",
-                           reads_group ? " or '>'" : ", '+', or '$'", " must be specified."));
+        return refuse(call,
+                      concat("ERR Unbalanced '", call.command.name, "' list of streams: for each stream key an ID",
+                             reads_group ? " or '>'" : ", '+', or '$'", " must be specified."));
       }
       options.first_key = i + 1;
       options.keys = more / 2;
     } else if (more > 1 && call.option(i, "group")) {
-      if (!reads_group) return fail(only_in_groups("GROUP"));
+      if (!reads_group) return refuse(call, only_in_groups("GROUP"));
       options.in_group = true;
       options.group = call.args[++i];
       options.consumer = call.args[++i];
     } else if (call.option(i, "noack")) {
-      if (!reads_group) return fail(only_in_groups("NOACK"));
+      if (!reads_group) return refuse(call, only_in_groups("NOACK"));
       options.needs_no_acknowledgement = true;
     } else {
-      return fail(protocol::errors::kSyntax);
+      return refuse(call, protocol::errors::kSyntax);
     }
   }
-  if (options.first_key == 0) return fail(protocol::errors::kSyntax);
-  if (reads_group && !options.in_group) return fail("ERR Missing GROUP option for XREADGROUP");
-  return options;
+  if (options.first_key == 0) return refuse(call, protocol::errors::kSyntax);
+  if (reads_group && !options.in_group) return refuse(call, "ERR Missing GROUP option for XREADGROUP");
+  return true;
 }
 
 // The entries of one key, with the reply's form around them.
@@ -197,32 +193,31 @@ bool parse_read_id(Call& call, size_t arg, const Stream* stream, StreamId& id) {
     return true;
   }
   if (call.args[arg] != ">") return parse_id(call, arg, id);
-  call.reply.error(
-      "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.");
-  return false;
+  return refuse(
+      call, "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.");
 }
 
 void xread(Call& call) {
-  const auto options = parse_read(call, false);
-  if (!options) return;
+  ReadOptions options;
+  if (!parse_read(call, false, options)) return;
   struct Source {
     const Stream* stream;
     StreamId behind;
   };
-  std::vector<Source> sources(options->keys);
-  for (size_t i = 0; i < options->keys; ++i) {
-    const auto [stream, ok] = find_stream_to_read(call, call.key(options->first_key + i));
+  std::vector<Source> sources(options.keys);
+  for (size_t i = 0; i < options.keys; ++i) {
+    const auto [stream, ok] = find_stream_to_read(call, call.key(options.first_key + i));
     sources[i].stream = stream;
-    if (!ok || !parse_read_id(call, options->first_key + options->keys + i, stream, sources[i].behind)) return;
+    if (!ok || !parse_read_id(call, options.first_key + options.keys + i, stream, sources[i].behind)) return;
   }
   ReadReply reply(call);
   bool whole = true;
-  for (size_t i = 0; i < options->keys && whole; ++i) {
+  for (size_t i = 0; i < options.keys && whole; ++i) {
     const auto& [stream, behind] = sources[i];
     if (stream == nullptr || stream->size() == 0 || stream->top_id() <= behind) continue;
-    reply.begin_stream(call.args[options->first_key + i]);
+    reply.begin_stream(call.args[options.first_key + i]);
     StreamReader reader(*stream, *id_behind(behind), kGreatestStreamId);
-    const Written written = reply_entries(call, reply.begin(), reader, options->count);
+    const Written written = reply_entries(call, reply.begin(), reader, options.count);
     whole = written.whole;
     // What does not fit comes with the client's next call, which names the last id that it got.
     if (written.ids.empty()) reply.drop_stream();
@@ -249,16 +244,14 @@ bool parse_group_source(Call& call, const ReadOptions& options, size_t index, Gr
   source.stream = stream;
   source.group = stream == nullptr ? nullptr : stream->group(options.group);
   if (source.group == nullptr) {
-    call.reply.error(concat("NOGROUP No such key '", call.args[key_arg], "' or consumer group '", options.group,
-                            "' in XREADGROUP with GROUP option"));
-    return false;
+    return refuse(call, concat("NOGROUP No such key '", call.args[key_arg], "' or consumer group '", options.group,
+                               "' in XREADGROUP with GROUP option"));
   }
   if (const std::string_view id = call.args[id_arg]; id == "$" || id == "+") {
-    call.reply.error(concat("ERR The ", id,
-                            " ID is meaningless in the context of XREADGROUP: you want to read the history of this "
-                            "consumer by specifying a proper ID, or use the > ID to get new messages. The ",
-                            id, " ID would just return an empty result set."));
-    return false;
+    return refuse(call, concat("ERR The ", id,
+                               " ID is meaningless in the context of XREADGROUP: you want to read the history of this "
+                               "consumer by specifying a proper ID, or use the > ID to get new messages. The ",
+                               id, " ID would just return an empty result set."));
   }
   source.new_ones = call.args[id_arg] == ">";
   if (source.new_ones) return true;
@@ -281,10 +274,7 @@ void read_pending(Call& call, const ReadOptions& options, const GroupSource& sou
       const StreamId& id = pending[at].id;
       const size_t before = call.reply.out().size();
       if (reply_entry(call, *source.stream, id)) {
-        if (call.reply.out().size() - reply.begin() > call.context.reply_bytes_max && written != 0) {
-          call.reply.out().resize(before);
-          break;
-        }
+        if (written != 0 && !keep_if_it_fits(call, reply.begin(), before)) break;
         delivery.entries.push_back({id, source.group->pending().find(id)->next_deliveries()});
       } else {
         call.reply.array(2);
@@ -363,19 +353,19 @@ bool read_new(Call& call, const ReadOptions& options, const GroupSource& source,
 }
 
 void xreadgroup(Call& call) {
-  const auto options = parse_read(call, true);
-  if (!options) return;
-  std::vector<GroupSource> sources(options->keys);
-  for (size_t i = 0; i < options->keys; ++i) {
-    if (!parse_group_source(call, *options, i, sources[i])) return;
+  ReadOptions options;
+  if (!parse_read(call, true, options)) return;
+  std::vector<GroupSource> sources(options.keys);
+  for (size_t i = 0; i < options.keys; ++i) {
+    if (!parse_group_source(call, options, i, sources[i])) return;
   }
   ReadReply reply(call);
   bool whole = true;
-  for (size_t i = 0; i < options->keys && whole; ++i) {
+  for (size_t i = 0; i < options.keys && whole; ++i) {
     if (sources[i].new_ones) {
-      whole = read_new(call, *options, sources[i], reply);
+      whole = read_new(call, options, sources[i], reply);
     } else {
-      read_pending(call, *options, sources[i], reply);
+      read_pending(call, options, sources[i], reply);
     }
   }
   if (reply.finish()) return;

@@ -1,6 +1,7 @@
 #include "engine/stream/stream_call.h"
 
 #include "base/text.h"
+#include "engine/arguments.h"
 
 namespace chainring::engine {
 namespace {
@@ -20,19 +21,13 @@ bool parse_end(Call& call, size_t arg, uint64_t missing_seq, StreamId& id, bool&
     return true;
   }
   const auto parsed = parse_stream_id(text, missing_seq);
-  if (!parsed) {
-    call.reply.error(kInvalidStreamId);
-    return false;
-  }
+  if (!parsed) return refuse(call, kInvalidStreamId);
   id = *parsed;
   return true;
 }
 
 bool move_inwards(Call& call, const std::optional<StreamId>& neighbour, std::string_view which, StreamId& id) {
-  if (!neighbour) {
-    call.reply.error(concat("ERR invalid ", which, " ID for the interval"));
-    return false;
-  }
+  if (!neighbour) return refuse(call, concat("ERR invalid ", which, " ID for the interval"));
   id = *neighbour;
   return true;
 }
@@ -54,10 +49,7 @@ void wrong_subcommand(Call& call) {
 
 bool parse_id(Call& call, size_t arg, StreamId& id, uint64_t missing_seq) {
   const auto parsed = parse_stream_id(call.args[arg], missing_seq);
-  if (!parsed) {
-    call.reply.error(kInvalidStreamId);
-    return false;
-  }
+  if (!parsed) return refuse(call, kInvalidStreamId);
   id = *parsed;
   return true;
 }

@@ -65,9 +65,6 @@ class OpenArray {
   explicit OpenArray(protocol::ReplyWriter& reply) : reply_(reply), from_(reply.out().size()) {}
   void close(uint64_t count);
   void close_map(uint64_t pairs);
-  [[nodiscard]] size_t bytes() const { return reply_.out().size() - from_; }
-  // Takes back what was written since the beginning.
-  void discard() { reply_.out().resize(from_); }
 
  private:
   protocol::ReplyWriter& reply_;

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/arguments.h"
 #include "engine/stream/stream_call.h"
 
 namespace chainring::engine {
@@ -37,16 +38,13 @@ class TrimOptions {
   // Judges all options together.
   [[nodiscard]] bool finish(bool must_trim) {
     if (limit_ != 0 && trimming_.by == By::nothing) {
-      fail("ERR syntax error, LIMIT cannot be used without specifying a trimming strategy");
-      return false;
+      return refuse(call_, "ERR syntax error, LIMIT cannot be used without specifying a trimming strategy");
     }
     if (must_trim && trimming_.by == By::nothing) {
-      fail("ERR syntax error, XTRIM must be called with a trimming strategy");
-      return false;
+      return refuse(call_, "ERR syntax error, XTRIM must be called with a trimming strategy");
     }
     if (limit_given_ && !trimming_.approximate) {
-      fail("ERR syntax error, LIMIT cannot be used without the special ~ option");
-      return false;
+      return refuse(call_, "ERR syntax error, LIMIT cannot be used without the special ~ option");
     }
     trimming_.entries_max = limit_given_ ? static_cast<uint64_t>(limit_) : trimming_.approximate ? usual_limit() : 0;
     return true;
@@ -206,14 +204,10 @@ bool parse_add_options(Call& call, StreamAddOptions& options) {
       continue;
     }
     if (call.option(arg, "idmp") || call.option(arg, "idmpauto")) {
-      call.reply.error("ERR Chainring does not support idempotent XADD (the options IDMP and IDMPAUTO)");
-      return false;
+      return refuse(call, "ERR Chainring does not support idempotent XADD (the options IDMP and IDMPAUTO)");
     }
     const auto id = parse_new_stream_id(call.args[arg], options.seq_given);
-    if (!id) {
-      call.reply.error(kInvalidStreamId);
-      return false;
-    }
+    if (!id) return refuse(call, kInvalidStreamId);
     options.id = *id;
     options.id_given = true;
     break;
@@ -228,8 +222,7 @@ bool parse_trim_options(Call& call, StreamTrimming& trimming) {
     const auto outcome = reader.read(arg);
     if (outcome == TrimOptions::Outcome::failed) return false;
     if (outcome == TrimOptions::Outcome::taken) continue;
-    call.reply.error(protocol::errors::kSyntax);
-    return false;
+    return refuse(call, protocol::errors::kSyntax);
   }
   return reader.finish(true);
 }

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/text.h"
+#include "engine/arguments.h"
 #include "engine/string/bits.h"
 
 namespace chainring::engine {
@@ -32,8 +33,8 @@ bool parse_width(Call& call, std::string_view text, FieldOperation& operation) {
     operation.bits = static_cast<uint32_t>(*bits);
     return true;
   }
-  call.reply.error("ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.");
-  return false;
+  return refuse(call,
+                "ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.");
 }
 
 bool parse_overflow(Call& call, size_t arg, Overflow& overflow) {
@@ -44,8 +45,7 @@ bool parse_overflow(Call& call, size_t arg, Overflow& overflow) {
   } else if (call.option(arg, "fail")) {
     overflow = Overflow::fail;
   } else {
-    call.reply.error("ERR Invalid OVERFLOW type specified");
-    return false;
+    return refuse(call, "ERR Invalid OVERFLOW type specified");
   }
   return true;
 }
@@ -56,10 +56,7 @@ bool parse_operation_at(Call& call, size_t& at, FieldOperation& operation) {
   const bool gets = call.option(at, "get") && left >= 2;
   const bool sets = call.option(at, "set") && left >= 3;
   const bool increments = call.option(at, "incrby") && left >= 3;
-  if (!gets && !sets && !increments) {
-    call.reply.error(protocol::errors::kSyntax);
-    return false;
-  }
+  if (!gets && !sets && !increments) return refuse(call, protocol::errors::kSyntax);
   operation.kind = gets   ? FieldOperation::Kind::get
                    : sets ? FieldOperation::Kind::set
                           : FieldOperation::Kind::increment;
@@ -152,10 +149,7 @@ bool make_room(Call& call, const Key& key, const Entry* entry, const std::vector
     ++writes;
     size = std::max(size, (operation.offset + operation.bits - 1) / 8 + 1);
   }
-  if (size > kStringBytesMax) {
-    call.reply.error(kStringTooLong);
-    return false;
-  }
+  if (size > kStringBytesMax) return refuse(call, kStringTooLong);
   call.expect_change(writes, writes * key.text.size());  // each has an op
   if (entry == nullptr) call.set(key, {}, kNoDeadline);
   if (entry == nullptr || entry->text_size() < size) call.overwrite(key, size - 1, std::string_view("\0", 1));

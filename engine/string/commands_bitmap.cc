@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "base/text.h"
+#include "engine/arguments.h"
 #include "engine/dispatch.h"
 #include "engine/string/bits.h"
 
@@ -42,8 +43,7 @@ struct BitRange {
 bool parse_unit(Call& call, size_t arg, BitRange& range) {
   range.in_bits = call.option(arg, "bit");
   if (range.in_bits || call.option(arg, "byte")) return true;
-  call.reply.error(protocol::errors::kSyntax);
-  return false;
+  return refuse(call, protocol::errors::kSyntax);
 }
 
 uint64_t bits_set(Call& call, std::string_view text) {
@@ -274,8 +274,7 @@ bool parse_bit_offset(Call& call, std::string_view text, uint64_t unit, uint64_t
     offset = static_cast<uint64_t>(*parsed) * unit;
     if (offset / 8 < kStringBytesMax) return true;
   }
-  call.reply.error("ERR bit offset is not an integer or out of range");
-  return false;
+  return refuse(call, "ERR bit offset is not an integer or out of range");
 }
 
 void register_bitmap_commands(Dispatch& dispatch) {

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <string>
 
+#include "engine/arguments.h"
 #include "engine/dispatch.h"
 #include "engine/string/hyperloglog.h"
 
@@ -18,8 +19,7 @@ bool is_hyperloglog_or_absent(Call& call, const Entry* entry) {
   if (!call.is_string_or_absent(entry)) return false;
   TextScratch scratch;
   if (entry == nullptr || HyperLogLog::looks_valid(entry->text(scratch))) return true;
-  call.reply.error("WRONGTYPE Key is not a valid HyperLogLog string value.");
-  return false;
+  return refuse(call, "WRONGTYPE Key is not a valid HyperLogLog string value.");
 }
 
 // REQUIRES: a HyperLogLog, if it is there.
@@ -73,10 +73,7 @@ bool merge_keys(Call& call, size_t first, HyperLogLog::Registers& registers, boo
     const std::string_view text = entry->text(scratch);
     call.step(sizeof registers);
     dense = dense || HyperLogLog::is_dense(text);
-    if (!HyperLogLog::merge(text, registers)) {
-      call.reply.error(kCorruptHyperLogLog);
-      return false;
-    }
+    if (!HyperLogLog::merge(text, registers)) return refuse(call, kCorruptHyperLogLog);
   }
   return true;
 }

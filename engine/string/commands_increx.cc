@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "engine/arguments.h"
 #include "engine/dispatch.h"
 #include "engine/string/counters.h"
 #include "engine/string/float_text.h"
@@ -121,16 +122,12 @@ struct BoundedIncrement {
       number = parsed.value_or(0);
       return parsed.has_value();
     };
-    const auto fail = [&](std::string_view error) {
-      call.reply.error(error);
-      return false;
-    };
     if (!take("Increment", options.increment, by) || !take("LBOUND", options.lower_bound, lower_bound) ||
         !take("UBOUND", options.upper_bound, upper_bound)) {
       return false;
     }
-    if (lower_bound > upper_bound) return fail("ERR LBOUND can't be greater than UBOUND");
-    if (options.only_without_deadline && !options.expire) return fail("ERR ENX flag requires an expiration");
+    if (lower_bound > upper_bound) return refuse(call, "ERR LBOUND can't be greater than UBOUND");
+    if (options.only_without_deadline && !options.expire) return refuse(call, "ERR ENX flag requires an expiration");
     if (options.persists) deadline = kNoDeadline;
     if (!options.expire) return true;
     deadline = to_deadline(call, *options.expire);

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/text.h"
+#include "engine/arguments.h"
 #include "engine/set/set_value.h"
 #include "engine/zset/handlers.h"
 #include "engine/zset/score.h"
@@ -97,10 +98,7 @@ bool CombineQuery::parse_option(Call& call, size_t& at) {
   if (has_scores && left > sources.size() && call.option(at, "weights")) {
     for (Source& source : sources) {
       const auto weight = parse_score(call.args[++at]);
-      if (!weight) {
-        call.reply.error("ERR weight value is not a float");
-        return false;
-      }
+      if (!weight) return refuse(call, "ERR weight value is not a float");
       source.weight = *weight;
     }
   } else if (has_scores && left >= 2 && call.option(at, "aggregate")) {
@@ -114,21 +112,15 @@ bool CombineQuery::parse_option(Call& call, size_t& at) {
     } else if (call.option(at, "count")) {
       aggregate = Aggregate::count;
     } else {
-      call.reply.error(protocol::errors::kSyntax);
-      return false;
+      return refuse(call, protocol::errors::kSyntax);
     }
   } else if (result == Result::reply && call.option(at, "withscores")) {
     with_scores = true;
   } else if (result == Result::counted && left >= 2 && call.option(at, "limit")) {
-    const auto parsed = parse_int(call.args[++at]);
-    if (!parsed || *parsed < 0) {
-      call.reply.error("ERR LIMIT can't be negative");
-      return false;
-    }
-    limit = *parsed == 0 ? UINT64_MAX : static_cast<uint64_t>(*parsed);
+    if (!parse_at_least(call, ++at, 0, "ERR LIMIT can't be negative", limit)) return false;
+    if (limit == 0) limit = UINT64_MAX;
   } else {
-    call.reply.error(protocol::errors::kSyntax);
-    return false;
+    return refuse(call, protocol::errors::kSyntax);
   }
   ++at;
   return true;
@@ -137,15 +129,9 @@ bool CombineQuery::parse_option(Call& call, size_t& at) {
 bool CombineQuery::parse(Call& call, size_t numkeys) {
   int64_t keys = 0;
   if (!call.integer(numkeys, keys)) return false;
-  if (keys < 1) {
-    call.reply.error(concat("ERR at least 1 input key is needed for '", call.command.name, "' command"));
-    return false;
-  }
+  if (keys < 1) return refuse(call, concat("ERR at least 1 input key is needed for '", call.command.name, "' command"));
   const size_t first_key = numkeys + 1;
-  if (static_cast<uint64_t>(keys) > call.args.size() - first_key) {
-    call.reply.error(protocol::errors::kSyntax);
-    return false;
-  }
+  if (static_cast<uint64_t>(keys) > call.args.size() - first_key) return refuse(call, protocol::errors::kSyntax);
   if (!read_sources(call, first_key, static_cast<size_t>(keys))) return false;
   for (size_t at = first_key + static_cast<size_t>(keys); at < call.args.size();) {
     if (!parse_option(call, at)) return false;

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/text.h"
+#include "engine/arguments.h"
 #include "engine/keyspace/many_elements.h"
 #include "engine/string/float_text.h"
 #include "engine/zset/geo.h"
@@ -20,15 +21,11 @@ using protocol::CommandId;
 bool parse_place(Call& call, size_t arg, GeoPoint& point) {
   const auto longitude = parse_score(call.args[arg]);
   const auto latitude = longitude ? parse_score(call.args[arg + 1]) : std::nullopt;
-  if (!latitude) {
-    call.reply.error(protocol::errors::kNotFloat);
-    return false;
-  }
+  if (!latitude) return refuse(call, protocol::errors::kNotFloat);
   if (std::fabs(*longitude) > kLongitudeMax || std::fabs(*latitude) > kLatitudeMax) {
     char text[2 * 320 + 64];  // the longest double has 309 digits before its point
     std::snprintf(text, sizeof text, "ERR invalid longitude,latitude pair %f,%f", *longitude, *latitude);
-    call.reply.error(text);
-    return false;
+    return refuse(call, text);
   }
   point = {*longitude, *latitude};
   return true;
@@ -52,10 +49,7 @@ bool parse_length(Call& call, size_t arg, std::string_view error, double& length
 
 bool parse_radius(Call& call, size_t arg, GeoShape& shape) {
   if (!parse_length(call, arg, "ERR need numeric radius", shape.radius)) return false;
-  if (shape.radius < 0) {
-    call.reply.error("ERR radius cannot be negative");
-    return false;
-  }
+  if (shape.radius < 0) return refuse(call, "ERR radius cannot be negative");
   shape.is_box = false;
   shape.unit = parse_unit(call, arg + 1);
   return shape.unit != 0;
@@ -64,10 +58,7 @@ bool parse_radius(Call& call, size_t arg, GeoShape& shape) {
 bool parse_box(Call& call, size_t arg, GeoShape& shape) {
   if (!parse_length(call, arg, "ERR need numeric width", shape.width)) return false;
   if (!parse_length(call, arg + 1, "ERR need numeric height", shape.height)) return false;
-  if (shape.width < 0 || shape.height < 0) {
-    call.reply.error("ERR height or width cannot be negative");
-    return false;
-  }
+  if (shape.width < 0 || shape.height < 0) return refuse(call, "ERR height or width cannot be negative");
   shape.is_box = true;
   shape.unit = parse_unit(call, arg + 2);
   return shape.unit != 0;
@@ -187,7 +178,7 @@ class GeoSearch {
   [[nodiscard]] bool parse_fixed();
   [[nodiscard]] bool parse_options(size_t first);
   [[nodiscard]] bool parse_option(size_t& at);
-  [[nodiscard]] bool parse_search_option(size_t& at, bool& known);
+  [[nodiscard]] bool parse_search_option(size_t& at);
   [[nodiscard]] bool parse_member(size_t arg);
   [[nodiscard]] bool check_options();
 
@@ -254,10 +245,7 @@ bool GeoSearch::parse_option(size_t& at) {
   } else if (call_.option(at, "count") && behind > 0) {
     int64_t count = 0;
     if (!call_.integer(++at, count)) return false;
-    if (count <= 0) {
-      call_.reply.error("ERR COUNT must be > 0");
-      return false;
-    }
+    if (count <= 0) return refuse(call_, "ERR COUNT must be > 0");
     count_ = static_cast<uint64_t>(count);
   } else if (may_store_ && behind > 0 && (call_.option(at, "store") || call_.option(at, "storedist"))) {
     stores_distance_ = call_.option(at, "storedist");
@@ -265,18 +253,14 @@ bool GeoSearch::parse_option(size_t& at) {
   } else if (form_ == Form::search_and_store && call_.option(at, "storedist")) {
     stores_distance_ = true;
   } else {
-    bool known = false;
-    if (is_search() && !parse_search_option(at, known)) return false;
-    if (!known) call_.reply.error(protocol::errors::kSyntax);
-    return known;
+    return is_search() ? parse_search_option(at) : refuse(call_, protocol::errors::kSyntax);
   }
   return true;
 }
 
-bool GeoSearch::parse_search_option(size_t& at, bool& known) {
+bool GeoSearch::parse_search_option(size_t& at) {
   const size_t behind = call_.args.size() - at - 1;
   const size_t from = at + 1;
-  known = true;
   if (call_.option(at, "frommember") && behind >= 1 && !from_place_) {
     from_member_ = true;
     at += 1;
@@ -297,8 +281,7 @@ bool GeoSearch::parse_search_option(size_t& at, bool& known) {
     at += 3;
     return parse_box(call_, from, shape_);
   }
-  known = false;
-  return true;
+  return refuse(call_, protocol::errors::kSyntax);
 }
 
 bool GeoSearch::check_options() {
@@ -347,7 +330,7 @@ void GeoSearch::sort(std::deque<Found>& found) const {
 }
 
 void GeoSearch::reply(const std::deque<Found>& found) {
-  const size_t begin = call_.reply.out().size();
+  LongReply long_reply(call_);
   const int with = with_distance_ + with_hash_ + with_place_;
   call_.reply.array(found.size());
   for (const Found& one : found) {
@@ -356,10 +339,7 @@ void GeoSearch::reply(const std::deque<Found>& found) {
     if (with_distance_) reply_distance(call_, one.distance / shape_.unit);
     if (with_hash_) call_.reply.integer(static_cast<int64_t>(one.score));
     if (with_place_) reply_place(call_, one.point);
-    if (call_.reply.out().size() - begin > call_.context.reply_bytes_max) {
-      call_.reply.out().resize(begin);
-      return call_.reply.error(protocol::errors::kReplyTooLong);
-    }
+    if (!long_reply.fits()) return;
   }
 }
 

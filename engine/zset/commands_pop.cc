@@ -3,6 +3,7 @@
 #include <unordered_set>
 
 #include "base/text.h"
+#include "engine/arguments.h"
 #include "engine/keyspace/many_elements.h"
 #include "engine/zset/handlers.h"
 
@@ -24,62 +25,20 @@ void pop(Call& call, const Key& key, const Zset& zset, Extreme extreme, uint64_t
   if (reply.finish()) remove_ranks(call, key, zset, popped);
 }
 
-// An integer that has to be at least `least`, or the error.
-bool parse_at_least(Call& call, size_t arg, int64_t least, std::string_view error, int64_t& value) {
-  const auto parsed = parse_int(call.args[arg]);
-  if (parsed && *parsed >= least) {
-    value = *parsed;
-    return true;
-  }
-  call.reply.error(error);
-  return false;
-}
-
 void pop_some(Call& call, Extreme extreme) {
   if (call.args.size() > 3) return call.reply.error(protocol::errors::kSyntax);
   const bool counts = call.args.size() == 3;
-  int64_t count = 1;
-  if (counts && !parse_at_least(call, 2, 0, "ERR value is out of range, must be positive", count)) return;
+  uint64_t count = 1;
+  if (counts && !parse_pop_count(call, count)) return;
   const Key key = call.key(1);
   const Entry* entry = call.find(key);
   if (!call.is_type_or_absent(entry, ValueType::zset)) return;
   if (entry == nullptr || count == 0) return call.reply.array(0);
   const Zset zset(entry);
-  pop(call, key, zset, extreme, std::min(zset.size(), static_cast<uint64_t>(count)),
-      counts ? MembersReply::with_scores(call) : Scores::flat);
+  pop(call, key, zset, extreme, std::min(zset.size(), count), counts ? MembersReply::with_scores(call) : Scores::flat);
 }
 void zpopmin(Call& call) { pop_some(call, Extreme::min); }
 void zpopmax(Call& call) { pop_some(call, Extreme::max); }
-
-// "numkeys key [key ...] MIN | MAX [COUNT count]" from an argument on.
-struct PopQuery {
-  size_t first_key = 0;
-  size_t keys = 0;
-  Extreme extreme = Extreme::min;
-  uint64_t count = 1;
-
-  [[nodiscard]] bool parse(Call& call, size_t numkeys);
-};
-
-bool PopQuery::parse(Call& call, size_t numkeys) {
-  const auto syntax_error = [&] {
-    call.reply.error(protocol::errors::kSyntax);
-    return false;
-  };
-  int64_t number = 0;
-  if (!parse_at_least(call, numkeys, 1, "ERR numkeys should be greater than 0", number)) return false;
-  first_key = numkeys + 1;
-  if (static_cast<uint64_t>(number) >= call.args.size() - first_key) return syntax_error();
-  keys = static_cast<size_t>(number);
-  size_t at = first_key + keys;
-  if (!call.option(at, "min") && !call.option(at, "max")) return syntax_error();
-  extreme = call.option(at, "min") ? Extreme::min : Extreme::max;
-  if (++at == call.args.size()) return true;
-  if (!call.option(at, "count") || at + 1 == call.args.size()) return syntax_error();
-  if (!parse_at_least(call, at + 1, 1, "ERR count should be greater than 0", number)) return false;
-  count = static_cast<uint64_t>(number);
-  return at + 2 == call.args.size() || syntax_error();
-}
 
 // Takes members from the first key that has a sorted set. Returns false when none has.
 bool pop_first(Call& call, const PopQuery& query, Scores scores) {
@@ -89,7 +48,8 @@ bool pop_first(Call& call, const PopQuery& query, Scores scores) {
     if (!call.is_type_or_absent(entry, ValueType::zset)) return true;
     if (entry == nullptr) continue;
     const Zset zset(entry);
-    pop(call, key, zset, query.extreme, std::min(zset.size(), query.count), scores, true);
+    pop(call, key, zset, query.from_back ? Extreme::max : Extreme::min, std::min(zset.size(), query.count), scores,
+        true);
     return true;
   }
   return false;
@@ -97,18 +57,18 @@ bool pop_first(Call& call, const PopQuery& query, Scores scores) {
 
 void zmpop(Call& call) {
   PopQuery query;
-  if (query.parse(call, 1) && !pop_first(call, query, Scores::pairs)) call.reply.null_array();
+  if (query.parse(call, 1, "min", "max") && !pop_first(call, query, Scores::pairs)) call.reply.null_array();
 }
 
 void bzmpop(Call& call) {
   PopQuery query;
-  if (!query.parse(call, 2) || !check_timeout(call, 1)) return;
+  if (!query.parse(call, 2, "min", "max") || !check_timeout(call, 1)) return;
   if (!pop_first(call, query, Scores::pairs)) call.reply.null_array();
 }
 
 void pop_or_wait_for_member(Call& call, Extreme extreme) {
   if (!check_timeout(call, call.args.size() - 1)) return;
-  const PopQuery query{.first_key = 1, .keys = call.args.size() - 2, .extreme = extreme};
+  const PopQuery query{.first_key = 1, .keys = call.args.size() - 2, .from_back = extreme == Extreme::max};
   if (!pop_first(call, query, Scores::flat)) call.reply.null_array();
 }
 void bzpopmin(Call& call) { pop_or_wait_for_member(call, Extreme::min); }
@@ -154,10 +114,7 @@ void zrandmember(Call& call) {
   const size_t args = call.args.size();
   int64_t count = 1;
   if (args > 2) {
-    if (!call.integer(2, count)) return;
-    if (count == INT64_MIN) {
-      return call.reply.error(concat("ERR value is out of range, value must between ", -INT64_MAX, " and ", INT64_MAX));
-    }
+    if (!parse_draws(call, 2, count)) return;
     if (args > 4 || (args == 4 && !call.option(3, "withscores"))) return call.reply.error(protocol::errors::kSyntax);
     if (args == 4 && (count < -INT64_MAX / 2 || count > INT64_MAX / 2)) {
       return call.reply.error("ERR value is out of range");

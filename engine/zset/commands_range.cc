@@ -1,6 +1,7 @@
 // Sorted sets: members by their rank, by their score, and by their bytes.
 #include <algorithm>
 
+#include "engine/arguments.h"
 #include "engine/zset/handlers.h"
 
 namespace chainring::engine {
@@ -60,18 +61,15 @@ bool Query::parse_options(Call& call, size_t first_option, bool stores) {
     } else if (by == By::any && call.option(i, "byscore")) {
       by = By::score;
     } else {
-      call.reply.error(protocol::errors::kSyntax);
-      return false;
+      return refuse(call, protocol::errors::kSyntax);
     }
   }
   if (by == By::any) by = By::rank;
   if (limit != -1 && by == By::rank) {
-    call.reply.error("ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX");
-    return false;
+    return refuse(call, "ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX");
   }
   if (with_scores && by == By::lex) {
-    call.reply.error("ERR syntax error, WITHSCORES not supported in combination with BYLEX");
-    return false;
+    return refuse(call, "ERR syntax error, WITHSCORES not supported in combination with BYLEX");
   }
   return true;
 }

@@ -4,6 +4,8 @@
 #include <cmath>
 #include <vector>
 
+#include "engine/arguments.h"
+
 namespace chainring::engine {
 namespace {
 
@@ -78,8 +80,7 @@ void MembersReply::add(std::string_view member, double score) {
 bool MembersReply::finish() {
   if (!too_long_) return true;
   call_.reply.out().resize(begin_);
-  call_.reply.error(protocol::errors::kReplyTooLong);
-  return false;
+  return refuse(call_, protocol::errors::kReplyTooLong);
 }
 
 void add_members(Call& call, const AddOptions& options, std::span<const ScoredMember> members) {
