@@ -140,6 +140,11 @@ class Load(contextlib.AbstractContextManager):
         return waits
 
     def stop(self):
+        self.abandon()
+        self.check()
+
+    def abandon(self):
+        """Stops the clients, whatever errors they have got since the last check."""
         for one in self.steppers:
             one.stopping.set()
         for one in self.steppers:
@@ -152,7 +157,7 @@ class Load(contextlib.AbstractContextManager):
                 one.verify(client)
 
     def __exit__(self, kind, *_):
-        self.stop()
+        self.abandon()
         if kind is None:
             self.check()
             self.verify()

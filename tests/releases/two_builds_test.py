@@ -25,7 +25,8 @@ NEW_REQUESTS = [("BYTELEN", "k"), ("EVAL", "return redis.call('bytelen', KEYS[1]
 
 
 def files_of(directory):
-    return {path: path.read_bytes() for path in directory.rglob("*") if path.is_file()}
+    """The lock of a directory is left out, because it has the pid of its last holder."""
+    return {path: hash(path.read_bytes()) for path in directory.iterdir() if path.name != ".lock"}
 
 
 class TwoBuilds(unittest.TestCase):
@@ -79,7 +80,7 @@ class TwoBuilds(unittest.TestCase):
         while time.monotonic() < until:
             self.load.goes_on()
         self.cluster.kill(*self.cluster.ports)
-        self.load.stop()
+        self.load.abandon()
         for one, steps in zip(self.load.steppers, safe):
             one.steps = steps
 
