@@ -20,7 +20,7 @@ protocol::Heartbeat heartbeat_after_idling(Scene& scene) {
   static_cast<void>(idle_for(scene, 2 * kSecond));
   std::optional<protocol::Heartbeat> last;
   for (const Frame& frame : scene.frames(scene.coordinator)) {
-    if (frame.type == protocol::FrameType::heartbeat) last = frame.read<protocol::Heartbeat>();
+    if (frame.type == protocol::FrameType::heartbeat) last = decode<protocol::Heartbeat>(frame.payload);
   }
   REQUIRE(last.has_value());
   return last.value_or(protocol::Heartbeat());

@@ -319,7 +319,7 @@ TEST_CASE("Node: says that it stopped, and answers nothing of the old epoch", "[
   bool stated = false;
   for (const Frame& frame : scene.frames(scene.coordinator)) {
     if (frame.type != protocol::FrameType::stopped) continue;
-    const auto statement = frame.read<protocol::Stopped>();
+    const auto statement = decode<protocol::Stopped>(frame.payload);
     REQUIRE(statement);
     CHECK(statement->member == kSelf);
     CHECK(statement->epoch == 2);
@@ -531,7 +531,8 @@ TEST_CASE("Node: accuses a successor that is silent for a lease while it owes an
   const auto accused = [&] {
     std::vector<MemberId> found;
     for (const Frame& frame : scene.frames(scene.coordinator)) {
-      if (frame.type == protocol::FrameType::heartbeat) found = frame.read<protocol::Heartbeat>()->silent_members;
+      if (frame.type == protocol::FrameType::heartbeat)
+        found = decode<protocol::Heartbeat>(frame.payload)->silent_members;
     }
     return found;
   };

@@ -24,7 +24,8 @@ std::string value(Scene& scene, ConnId client, std::string_view name) {
 uint64_t known(Scene& scene) {
   uint64_t revision = 0;
   for (const Frame& frame : scene.frames(scene.coordinator)) {
-    if (frame.type == protocol::FrameType::heartbeat) revision = frame.read<protocol::Heartbeat>()->shared_revision;
+    if (frame.type == protocol::FrameType::heartbeat)
+      revision = decode<protocol::Heartbeat>(frame.payload)->shared_revision;
   }
   return revision;
 }

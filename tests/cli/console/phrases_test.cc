@@ -1,6 +1,7 @@
 
 #include <catch2/catch.hpp>
 #include <vector>
+#include "base/quantity.h"
 #include "base/text.h"
 
 namespace chainring::cli {

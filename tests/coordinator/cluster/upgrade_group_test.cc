@@ -38,7 +38,7 @@ TEST_CASE("Group: a program that is too old or too new leaves a directory as it 
   const auto before = files();
   Settings settings(kCoordinatorRole);
   REQUIRE(settings.set(Setting::name, "c1").ok());
-  testing::FakeTransport transport;
+  chainring::test::FakeTransport transport;
   transport.version() = ClusterVersion(GroupOfRelease::release(GENERATE(0, 3)));
   ImmediateDisk writer(disk);
   SeededRandom random(1);

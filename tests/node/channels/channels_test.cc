@@ -25,7 +25,7 @@ Said messages(Scene& scene, ConnId link) {
   Said said;
   for (const Frame& frame : scene.frames(link)) {
     if (frame.type != protocol::FrameType::published) continue;
-    const auto message = frame.read<protocol::Published>();
+    const auto message = decode<protocol::Published>(frame.payload);
     REQUIRE(message);
     said.push_back(concat(message->channel, ' ', message->message));
   }
@@ -98,7 +98,7 @@ Publication publish(Scene& scene, ConnId router, uint64_t number, std::string_vi
   scene.ask(router, number, {"PUBLISH", channel, "x"}, request);
   Publication heard;
   for (const Frame& frame : scene.frames(router)) {
-    if (frame.type == protocol::FrameType::published) heard.leased = frame.read<protocol::Published>()->leased;
+    if (frame.type == protocol::FrameType::published) heard.leased = decode<protocol::Published>(frame.payload)->leased;
     heard.answered = heard.answered || frame.type == protocol::FrameType::reply;
   }
   return heard;
@@ -207,7 +207,7 @@ Said forgotten(Scene& scene, ConnId link) {
   Said said;
   for (const Frame& frame : scene.frames(link)) {
     if (frame.type != protocol::FrameType::invalidated) continue;
-    const auto told = frame.read<protocol::Invalidated>();
+    const auto told = decode<protocol::Invalidated>(frame.payload);
     REQUIRE(told);
     if (told->all) said.emplace_back("*");
     for (const auto& key : told->keys) said.push_back(concat(key.key, ' ', key.by));
@@ -280,7 +280,7 @@ TEST_CASE("Node: before the answer, routers hear which keys a script has read, n
   for (const Frame& frame : scene.frames(router)) {
     types.push_back(frame.type);
     if (frame.type != protocol::FrameType::script_ran) continue;
-    const auto ran = frame.read<protocol::ScriptRan>();
+    const auto ran = decode<protocol::ScriptRan>(frame.payload);
     REQUIRE(ran);
     CHECK(ran->request == 7);
     CHECK_FALSE(ran->read_all);

@@ -40,7 +40,7 @@ std::string refusals_and_replies(Scene& scene, ConnId router) {
     protocol::Reply reply;
     std::string_view body;
     if (frame.type == FrameType::script_ran) {
-      const protocol::ScriptRan ran = frame.read<protocol::ScriptRan>().value();
+      const protocol::ScriptRan ran = decode<protocol::ScriptRan>(frame.payload).value();
       for (const auto& refusal : ran.refused) append_text(said, "refused ", refusal.object, "; ");
     } else if (frame.type == FrameType::reply && protocol::split_payload(frame.payload, reply, body)) {
       said += reply.status == protocol::ReplyStatus::bounced ? "bounced" : body;

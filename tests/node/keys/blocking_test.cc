@@ -44,7 +44,8 @@ struct Alone {
   std::vector<std::string> heard(ConnId router) {
     std::vector<std::string> said;
     for (const Frame& frame : scene.frames(router)) {
-      if (const auto turns = frame.read<protocol::TryAgain>(); frame.type == protocol::FrameType::try_again && turns) {
+      if (const auto turns = decode<protocol::TryAgain>(frame.payload);
+          frame.type == protocol::FrameType::try_again && turns) {
         for (const auto& turn : turns->turns) said.push_back(concat("turn ", turn.waiter));
         continue;
       }

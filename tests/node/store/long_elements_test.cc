@@ -138,7 +138,7 @@ TEST_CASE("Node: a long message leaves in pieces, and only frames of other slots
     protocol::Reply reply;
     std::string_view body;
     if (frame.type == protocol::FrameType::published) {
-      const std::string_view text = frame.read<protocol::Published>().value().message;
+      const std::string_view text = decode<protocol::Published>(frame.payload).value().message;
       order.emplace_back(text == message ? "long" : text.substr(0, 10));
     } else if (frame.type == protocol::FrameType::reply && protocol::split_payload(frame.payload, reply, body)) {
       order.push_back(concat(reply.id));
@@ -164,7 +164,7 @@ TEST_CASE("Store: a long message of a script is staged, and reaches its listener
   size_t heard = 0;
   for (const Frame& frame : head.scene.whole_frames(listener)) {
     if (frame.type != protocol::FrameType::published) continue;
-    CHECK((frame.read<protocol::Published>().value().message == message));
+    CHECK((decode<protocol::Published>(frame.payload).value().message == message));
     ++heard;
   }
   CHECK(heard == 1);

@@ -14,7 +14,7 @@ std::vector<bool> said_of(Slot slot, const std::vector<Frame>& frames) {
   std::vector<bool> said;
   for (const Frame& frame : frames) {
     if (frame.type != protocol::FrameType::ack) continue;
-    const auto ack = frame.read<protocol::Ack>();
+    const auto ack = decode<protocol::Ack>(frame.payload);
     REQUIRE(ack);
     for (const protocol::AckItem& item : ack->items) {
       if (item.slot == slot) said.push_back(item.memory_pressure);
@@ -60,7 +60,8 @@ TEST_CASE("Node: says with a heartbeat at once when it has no room for copies an
   const auto room = [&] {
     std::vector<CopyRoom> said;
     for (const Frame& frame : scene.frames(scene.coordinator)) {
-      if (frame.type == protocol::FrameType::heartbeat) said.push_back(frame.read<protocol::Heartbeat>()->room);
+      if (frame.type == protocol::FrameType::heartbeat)
+        said.push_back(decode<protocol::Heartbeat>(frame.payload)->room);
     }
     return said;
   };

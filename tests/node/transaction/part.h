@@ -41,10 +41,10 @@ struct Part {
     std::string all;
     for (const Frame& frame : scene.frames(home)) {
       if (frame.type == FrameType::step_results) {
-        results = frame.read<protocol::StepResults>().value();
+        results = decode<protocol::StepResults>(frame.payload).value();
         for (const protocol::StepResult& result : results.results) all += result.reply;
       } else if (frame.type == FrameType::vote) {
-        const protocol::Vote vote = frame.read<protocol::Vote>().value();
+        const protocol::Vote vote = decode<protocol::Vote>(frame.payload).value();
         append_text(all, kVerdicts[static_cast<size_t>(vote.verdict)], vote.error);
       } else if (frame.type == FrameType::finished) {
         all += "finished";

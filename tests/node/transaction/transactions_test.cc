@@ -223,7 +223,7 @@ TEST_CASE("Participant: keys that a transaction is about to write count for a ch
   bool found = false;
   for (const Frame& frame : part.scene.frames(part.scene.coordinator)) {
     if (frame.type != FrameType::rules_checked) continue;
-    found = found || frame.read<protocol::RulesChecked>()->found;
+    found = found || decode<protocol::RulesChecked>(frame.payload)->found;
   }
   CHECK(found);
 }
@@ -490,7 +490,8 @@ TEST_CASE("Participant: a slot is not reported free of matching keys while an op
   part.scene.pass(protocol::kHoldersWait / 2);
   size_t runs = 0;
   for (const Frame& frame : part.scene.frames(part.scene.coordinator)) {
-    if (frame.type == FrameType::rules_checked) runs = frame.read<protocol::RulesChecked>().value().runs.size();
+    if (frame.type == FrameType::rules_checked)
+      runs = decode<protocol::RulesChecked>(frame.payload).value().runs.size();
   }
   CHECK(runs == 2);  // the slots before it, and those after it
 }

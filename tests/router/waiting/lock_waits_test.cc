@@ -37,9 +37,9 @@ struct WaitingForLocks {
         all.push_back(concat("wait ", asked.id, " term ", asked.term));
         waited[asked.id] = asked.waited / kMicrosPerMilli;
       } else if (frame.type == protocol::FrameType::lock_leave) {
-        all.push_back(concat("leave ", frame.read<protocol::LockLeave>().value().id));
+        all.push_back(concat("leave ", decode<protocol::LockLeave>(frame.payload).value().id));
       } else {
-        all.push_back(concat("give back ", frame.read<protocol::LockGiveBack>().value().changed));
+        all.push_back(concat("give back ", decode<protocol::LockGiveBack>(frame.payload).value().changed));
       }
     }
     return all;
