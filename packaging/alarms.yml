@@ -388,6 +388,17 @@ groups:
           summary: "No backup is known to have succeeded in the last {{ $value | humanizeDuration }}"
           description: Read the log of the last backup job. If it has succeeded, check that kube-state-metrics is scraped.
 
+      # Only the leader has this metric. The range keeps an election from starting the day again.
+      - alert: ChainringUpgradeUnfinished
+        expr: max by (cluster) (max_over_time(chainring_coordinator_upgrade_unfinished[15m])) == 1
+        for: 1d
+        labels: { severity: warning }
+        annotations:
+          summary: An upgrade has been unfinished for a day
+          description: >-
+            New features are refused, and the next upgrade would fail. `chainring upgrade` shows which process runs
+            which release. Run `chainring upgrade finish`, or put the previous release back.
+
       - alert: ChainringNotWatched
         expr: >-
           (absent(up{job="chainring-coordinator"}) or absent(up{job="chainring-node"})

@@ -32,6 +32,7 @@ def healthy():
     for instance in COORDINATORS + NODES + ROUTERS:
         tell(instance, "up", "1")
         tell(instance, "chainring_ready", "1")
+        tell(instance, "chainring_wire_version", "32")
         tell(instance, "chainring_clients", "100")
         tell(instance, "chainring_clients_max", "10000")
         tell(instance, "chainring_clients_closed_total", f"5+1{ALWAYS}", reason="idle")
@@ -58,6 +59,7 @@ def healthy():
         tell("c1", "chainring_coordinator_slots", "0", state=state)
     for state in ("behind", "waiting", "stuck"):
         tell("c1", "chainring_coordinator_log_slots", "0", state=state)
+    tell("c1", "chainring_coordinator_upgrade_unfinished", "0")
     for instance in NODES:
         for state in ("counts", "behind"):
             tell(instance, "chainring_node_log_state", "1" if state == "counts" else "0", state=state)
@@ -187,9 +189,28 @@ CASES = [
     ("the backup is a day old", with_backups(age=DAY, age_max=2 * DAY), []),
     ("the backup is too old", with_backups(age=3 * DAY, age_max=2 * DAY), ["ChainringBackupTooOld"]),
     ("the age of the backup is unknown", with_backups(age_max=2 * DAY), ["ChainringBackupTooOld"]),
+    ("an upgrade has begun", changed("1", "upgrade_unfinished", of=changed("33", "wire_version", '"n1"')), []),
     ("the routers are no targets", without_job("chainring-router"), ["ChainringNotWatched"]),
     ("there are no routers", without_job("chainring-router", of=changed("0", "coordinator_routers")), []),
 ]
+
+UNFINISHED = "ChainringUpgradeUnfinished"
+# (what happens, what each leader says every ten minutes, {hour: whether the alarm rings then})
+UPGRADES = [
+    ("there is no upgrade", {"c1": "0x150"}, {25: False}),
+    ("it is finished after 25 hours", {"c1": "1x150 0x6"}, {23: False, 25: True, 26: False}),
+    ("nobody leads for a moment", {"c1": "1x71 stale", "c2": "_x73 1x80"}, {25: True}),
+    ("it is rolled back, and begun again", {"c1": "1x71 0x6 1x80"}, {25: False}),
+]
+
+
+def upgrade_test(what, leaders, rings):
+    return {"interval": "10m",
+            "input_series": [{"series": f'chainring_coordinator_upgrade_unfinished{{instance="{name}"}}',
+                              "values": values} for name, values in leaders.items()],
+            "promql_expr_test": [{"expr": f'count(ALERTS{{alertname="{UNFINISHED}",alertstate="firing"}})  # {what}',
+                                  "eval_time": f"{hour}h", "exp_samples": [{"value": 1}] if is_due else []}
+                                 for hour, is_due in rings.items()]}
 
 
 def promtool_test(what, series, alarms):
@@ -207,12 +228,15 @@ class Alarms(unittest.TestCase):
     def test_planned_changes_of_pods_never_ring(self):
         promtool.play([story.promtool_test() for story in pod_stories.planned_changes()], [RULES], pod_stories.INTERVAL)
 
+    def test_an_unfinished_upgrade_rings_after_a_day(self):
+        promtool.play([upgrade_test(*case) for case in UPGRADES], [RULES], "10m")
+
     def test_there_is_a_case_for_every_alarm(self):
         with open(RULES, encoding="utf-8") as file:
             alarms = re.findall(r"^ *- alert: (\w+)$", file.read(), re.MULTILINE)
         self.assertGreater(len(alarms), 10)
         rung = [expected for _, _, expected in CASES] + [story.alarms for story in pod_stories.failures()]
-        self.assertEqual(sorted(alarms), sorted(set().union(*rung)))
+        self.assertEqual(sorted(alarms), sorted({UNFINISHED}.union(*rung)))
 
     def test_the_rules_ask_for_metrics_that_there_are(self):
         with open(RULES, encoding="utf-8") as rules, open(METRICS, encoding="utf-8") as page:
