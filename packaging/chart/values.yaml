@@ -28,7 +28,7 @@ maxmemoryPolicy: noeviction
 appendonly: false
 
 # RollingUpdate restarts one pod of each role at a time. With OnDelete, coordinators and nodes keep running until you
-# delete their pods. An upgrade to another wire version needs OnDelete.
+# delete their pods. An upgrade from release 0.2.0 needs OnDelete.
 updateStrategy: RollingUpdate
 
 coordinators:

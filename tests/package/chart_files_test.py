@@ -36,7 +36,9 @@ class ChartFiles(unittest.TestCase):
         self.assertEqual(found(r"^version: (.*)", CHART / "Chart.yaml"), release)
         self.assertEqual(found(r'^appVersion: "(.*)"', CHART / "Chart.yaml"), release)
         self.assertEqual(found(r'chainring/wire-version: "(.*)"', CHART / "Chart.yaml"),
-                         found(r"kWireVersion = (\d+)", "protocol/wire/frame.h"))
+                         found(r"kWireVersion = (\d+)", "base/release.h"))
+        self.assertEqual(found(r"\$firstRolling := (\d+)", CHART / "templates/_checks.tpl"),
+                         found(r"kFirstClusterVersion = (\d+)", "base/release.h"))
 
     def test_the_schema_lists_all_settings(self):
         """The program ignores a variable with a mistyped name, so the schema has to refuse it."""

@@ -86,9 +86,18 @@ only those who run `helm upgrade`.
     {{- fail (printf "%s nodes hold data, so nodes.replicas cannot be %d yet. First upgrade with nodes.wanted=%d and nodes.replicas=%s, and run `chainring wait --nodes %d`."
       .data.nodes $replicas $replicas .data.nodes $replicas) -}}
   {{- end -}}
-  {{- $wire := get $installed "chainring/wire-version" -}}
-  {{- if and (ne $wire (index $.Chart.Annotations "chainring/wire-version")) (ne $.Values.updateStrategy "OnDelete") -}}
-    {{- fail (printf "The cluster has wire version %s, and this release has another, so a rolling update would hang. Follow docs/operations/kubernetes.md, which uses updateStrategy=OnDelete." $wire) -}}
+  {{- /* The chart cannot see whether an upgrade was finished. A program that does not fit exits, and stops the rollout. */ -}}
+  {{- $firstRolling := 32 -}}
+  {{- $from := int (get $installed "chainring/wire-version") -}}
+  {{- $to := int (index $.Chart.Annotations "chainring/wire-version") -}}
+  {{- if lt $from $firstRolling -}}
+    {{- if ne $.Values.updateStrategy "OnDelete" -}}
+      {{- fail (printf "The cluster has wire version %d, which is from before release 0.3.0, so a rolling update would hang. Follow docs/operations/kubernetes.md, which uses updateStrategy=OnDelete." $from) -}}
+    {{- end -}}
+  {{- else if gt $to (add1 $from) -}}
+    {{- fail (printf "The installed chart has wire version %d, and this one has %d. Upgrade one release at a time, and run `chainring upgrade finish` after each. To undo a rollback, use `helm rollback`." $from $to) -}}
+  {{- else if lt $to (sub $from 1) -}}
+    {{- fail (printf "The installed chart has wire version %d, and this one has %d. A cluster can go back by only one wire version, and only before `chainring upgrade finish`." $from $to) -}}
   {{- end -}}
   {{- if ne (int (get $installed "chainring/coordinators")) (int $.Values.coordinators.replicas) -}}
     {{- fail (printf "coordinators.replicas cannot be changed after the installation. It is %s." (get $installed "chainring/coordinators")) -}}

@@ -8,7 +8,7 @@ metadata:
     {{- include "chainring.labels" $it | nindent 4 }}
 spec:
   replicas: {{ int .Values.routers.replicas }}
-  # An old router stays until a new one is ready. Routers of another wire version become ready only when the other
+  # An old router stays until a new one is ready. In an upgrade from 0.2.0, new routers become ready only when the other
   # pods have been replaced, and are then all needed at once.
   strategy:
     type: RollingUpdate
