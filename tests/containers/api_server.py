@@ -26,6 +26,12 @@ def three_ports():
         return [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(3)]
 
 
+def succeeded(run):
+    if run.returncode != 0:
+        raise AssertionError(run.stdout + run.stderr)
+    return run.stdout
+
+
 class ApiServer(contextlib.ExitStack):
     """Use it as a context manager."""
 

@@ -19,27 +19,10 @@ import release  # noqa: E402
 import rollouts_test  # noqa: E402
 import side_by_side  # noqa: E402
 from certificates import Authority  # noqa: E402
+from charts import CHART, chart_values  # noqa: E402
 from description import NAMESPACE  # noqa: E402
 from network import SUBNET  # noqa: E402
 from scene import COPY_BYTES, Scene  # noqa: E402
-
-CHART = tools.ROOT / "packaging" / "chart"
-
-
-def chart_values(values):
-    def role(name, **own):
-        return {"settings": values.settings(name), **own}
-
-    return {"image": {"tag": values.image},
-            "auth": {"existingSecret": "auth"},
-            "updateStrategy": "OnDelete" if values.on_delete else "RollingUpdate",
-            "timing": {"leaseMs": values.lease_ms, "requestTimeoutMs": values.request_timeout_ms},
-            "backup": {"enabled": values.backups > 0, "keep": values.backups or 1, "accessMode": "ReadWriteMany",
-                       "mountInRouters": values.routers_save},
-            "coordinators": role("coordinator", readmit=values.readmit),
-            "nodes": role("node", replicas=values.nodes, wanted=values.wanted_nodes, workers=values.workers,
-                          terminationGracePeriodSeconds=values.grace_seconds),
-            "routers": role("router", preStopSeconds=values.pre_stop_seconds)}
 
 
 def render(values, secrets, *options):

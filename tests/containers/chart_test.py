@@ -13,10 +13,10 @@ import yaml
 
 import promtool
 import tools
-from api_server import ApiServer
+from api_server import ApiServer, succeeded
+from charts import CHART, later_chart
 from harness import wait_for
 
-CHART = tools.ROOT / "packaging/chart"
 SECRET = {"auth": {"existingSecret": "secrets"}}
 RELEASED = "25af709"  # the commit of the oldest chart from which an upgrade must work
 BACKUP = {"backup": {"enabled": True}}
@@ -79,12 +79,6 @@ REFUSED = [
 ]
 
 server = ApiServer()
-
-
-def succeeded(run):
-    if run.returncode != 0:
-        raise AssertionError(run.stdout + run.stderr)
-    return run.stdout
 
 
 def helm(*words, values):
@@ -312,6 +306,15 @@ class WithControllers(Installed):
         container, = self.wait_for_pods(3, "node")[0]["spec"]["containers"]
         self.assertEqual(container["resources"]["requests"], TRIAL["nodes"])
 
+    def test_a_rollback_replaces_the_pod_at_which_a_rollout_has_stopped(self):
+        def images():
+            return [pod["spec"]["containers"][0]["image"] for pod in self.wait_for_pods(3, "node")]
+        old = images()
+        succeeded(self.upgrade({"image": {"tag": "misfit"}}))
+        wait_for("the last pod to be replaced", lambda: images() == [*old[:2], "chainring:misfit"], 120, 0.5)
+        succeeded(server.run("helm", "rollback", "cache", *self.namespace))
+        wait_for("the old image to return", lambda: images() == old, 120, 0.5)
+
     def test_a_backup_can_be_started_by_hand(self):
         succeeded(self.upgrade(BACKUP))
         succeeded(kubectl("create", "job", "now", "--from=cronjob/cache-chainring-backup", *self.namespace))
@@ -324,14 +327,16 @@ class Upgrades(Installed):
         subprocess.run(["git", "-C", tools.ROOT, "archive", "--output", folder / "old.tar", RELEASED, "packaging"],
                        check=True)
         shutil.unpack_archive(folder / "old.tar", folder)
+        image = {"image": {"tag": "same"}}
         for apply in ("--server-side=true", "--server-side=false"):  # Helm 3 has only the second way
             with self.subTest(apply):
                 succeeded(server.run("helm", "uninstall", "cache", *self.namespace))
-                succeeded(self.upgrade({}, folder / "packaging/chart", [apply]))
+                succeeded(self.upgrade(image, folder / "packaging/chart", [apply]))
                 old = self.templates()
+                self.assert_refused(self.upgrade({}, options=[apply]), "a rolling update would hang")
                 for strategy in ("OnDelete", "RollingUpdate", "OnDelete"):
                     succeeded(self.upgrade({"updateStrategy": strategy}, options=[apply, "--reuse-values"]))
-                succeeded(self.upgrade(BACKUP, options=[apply]))
+                succeeded(self.upgrade(image | BACKUP, options=[apply]))
                 for role in ("coordinator", "node"):
                     self.assertEqual(self.templates()[role], old[role])
 
@@ -374,19 +379,29 @@ class Upgrades(Installed):
         succeeded(self.upgrade({}))
         self.assertEqual((self.stored("secret", "secrets"), self.templates()), (secret, templates))
 
-    def test_another_wire_version_needs_on_delete(self):
-        with tempfile.TemporaryDirectory() as folder:
-            chart = shutil.copytree(CHART, pathlib.Path(folder) / "chart")
-            about = yaml.safe_load((chart / "Chart.yaml").read_text(encoding="utf-8"))
-            about.update(version="99.0.0", appVersion="99.0.0", annotations={"chainring/wire-version": "999"})
-            (chart / "Chart.yaml").write_text(yaml.safe_dump(about), encoding="utf-8")
-            self.assert_refused(self.upgrade({}, chart), "a rolling update would hang")
-            self.assertIn("RING SHUTDOWN", succeeded(self.upgrade({"updateStrategy": "OnDelete"}, chart)))
-            self.assertEqual([one["spec"]["updateStrategy"] for one in self.stored("statefulsets")["items"]],
-                             2 * [{"type": "OnDelete"}])
-            templates = self.templates()
-            succeeded(self.upgrade({}, chart))
-            self.assertEqual(self.templates(), templates)
+    def later_chart(self, steps):
+        return later_chart(self.enterContext(tempfile.TemporaryDirectory()), steps)
+
+    def test_the_wire_version_changes_by_one_at_a_time(self):
+        second, third, first_templates = self.later_chart(1), self.later_chart(2), self.templates()
+        strategies = [{"updateStrategy": name} for name in ("RollingUpdate", "OnDelete")]
+        for values in strategies:
+            self.assert_refused(self.upgrade(values, third), "Upgrade one release at a time")
+        for chart in (second, third):
+            self.assertIn("-- chainring upgrade finish", succeeded(self.upgrade({}, chart)))
+        for values in strategies:
+            self.assert_refused(self.upgrade(values), "can go back by only one wire version")
+        succeeded(server.run("helm", "rollback", "cache", *self.namespace))
+        succeeded(self.upgrade({}))
+        self.assertEqual(self.templates(), first_templates)
+
+    def test_the_way_back_from_on_delete_changes_no_pod(self):
+        self.assertIn("RING SHUTDOWN", succeeded(self.upgrade({"updateStrategy": "OnDelete"})))
+        self.assertEqual([one["spec"]["updateStrategy"] for one in self.stored("statefulsets")["items"]],
+                         2 * [{"type": "OnDelete"}])
+        templates = self.templates()
+        succeeded(self.upgrade({}))
+        self.assertEqual(self.templates(), templates)
 
     def test_a_grace_period_that_is_too_short_for_the_memory_is_reported(self):
         self.assertNotIn("WARNING", succeeded(self.upgrade({})))

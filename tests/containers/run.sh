@@ -5,7 +5,7 @@ set -euo pipefail
 HERE=$(cd -- "$(dirname -- "$(readlink -f -- "${BASH_SOURCE[0]}")")" && pwd -P)
 ROOT=$(dirname -- "$(dirname -- "$HERE")")
 readonly HERE ROOT
-readonly PARTS=(workflows compose archive image chart chart_pods)
+readonly PARTS=(workflows compose archive image chart chart_pods chart_next)
 
 usage() {
   cat <<'HELP'
@@ -17,6 +17,7 @@ usage: ./dev test containers [PART] [--package FOLDER] [ARGUMENTS OF unittest]
   image        builds the image from the sources, and runs it
   chart        checks the Helm chart, also against an API server
   chart_pods   runs the rendered chart in simulated pods
+  chart_next   upgrades such pods to a made-up next release, which it builds unless CHAINRING_NEXT_BINARY is set
 
 Without PART, all parts run. With --package, the Debian package for the image comes from FOLDER, such as build/package
 or build/dist, and nothing is compiled for it. So does the archive, if FOLDER has one.
@@ -37,7 +38,7 @@ path_of_tools() {
 
 run_part() {
   local test=(/usr/bin/python3 "$HERE/$1_test.py" "${@:2}")
-  local isolated=("$ROOT/tests/torture/in_namespaces.sh" "${test[@]}") release=$package
+  local isolated=("$ROOT/tests/torture/in_namespaces.sh" "${test[@]}") release=$package next
   case $1 in
     workflows) PATH=$tools$PATH actionlint "$ROOT"/.github/workflows/*.yml ;;
     archive)
@@ -51,6 +52,10 @@ run_part() {
       ;;
     image)
       run_as_root /usr/bin/python3 "$HERE/image.py" ${package:+--package "$package"} && run_as_root "${isolated[@]}"
+      ;;
+    chart_next)
+      next=${CHAINRING_NEXT_BINARY:-$("$ROOT/tests/releases/build_next.sh")} &&
+        run_as_root "CHAINRING_NEXT_BINARY=$next" "${isolated[@]}"
       ;;
     *) run_as_root "${test[@]}" ;;
   esac

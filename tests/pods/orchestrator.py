@@ -71,6 +71,7 @@ class Orchestrator:
         self.history = []
         self.release = None
         self.pending = set()  # the names of pods that find no machine, and so are not started
+        self.failing_images = set()  # their containers may exit, and the pods then stay until they are deleted
         self.kill_delay_seconds = 0  # how long after the end of a grace period the kubelets send SIGKILL
         self.sources = Late(FILES_LATE_SECONDS, {})
         self.names = Late(NAMES_LATE_SECONDS, {})

@@ -186,6 +186,9 @@ class Pod:
     def _supervise(self):
         self._await_start()
         self._watch_container()
+        if self.template.image in self.cluster.failing_images:
+            self.exit_status = self._process.poll()
+            self._deleted.wait()
         if not self.terminating and not self.was_killed:  # a kubelet would start it again, and hide the fault
             raise AssertionError(f"{self.name} has ended by itself, with the status {self._process.returncode}")
 
