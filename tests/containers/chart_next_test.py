@@ -62,7 +62,7 @@ class NextRelease(Scene):
     def roll_back_too_late(self):
         """Returns the pods that have refused to run."""
         def refusing():
-            return [pod for pod in self.cluster.pods() if pod.exit_status is not None]
+            return [pod for pod in self.cluster.pods() if pod.exit_status is not None and not pod.terminating]
         self.cluster.failing_images.add(number_of(CHART))
         self.roll_back()
         self.cluster.wait("one pod of each role to exit", lambda: len(refusing()) == 3)
