@@ -25,7 +25,7 @@ using protocol::TableStatement;
 
 Result<TableStatement> parse_statement(std::string_view bytes) {
   auto statement = protocol::decode_statement(bytes);
-  if (!statement) {
+  if (!statement || statement->wire_version > kWireVersion) {
     return refused("a node's reply to RING TABLE is truncated, or comes from another version of the program");
   }
   if (Result<ring::Table> table = ring::Table::from_message(statement->table); !table.ok()) {

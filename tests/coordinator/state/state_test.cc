@@ -300,7 +300,7 @@ TEST_CASE("State: the log and the snapshots of earlier command sets are read", "
   ByteWriter{older}(protocol::key_hash(older));
   State restored;
   REQUIRE(restored.restore(older).ok());
-  REQUIRE(restored.snapshot() == snapshot);
+  REQUIRE(restored.snapshot() == older);  // a snapshot keeps its version [cluster-version]
 }
 
 TEST_CASE("State.apply: entries that this program cannot run are refused, not guessed", "[deterministic-apply]") {

@@ -20,8 +20,8 @@ std::string frame_of(FrameType type, std::string_view payload) {
 
 }  // namespace
 
-TEST_CASE("append_frame: length, type, padding, payload") {
-  CHECK(frame_of(FrameType::ack, "abc") == std::string("\3\0\0\0\37\0\0\0abc", 11));
+TEST_CASE("append_frame: length, type, version, payload") {
+  CHECK(frame_of(FrameType::ack, "abc") == std::string("\3\0\0\0\37\0", 6) + encode(kWireVersion) + "abc");
   std::string out = "before";
   append_frame(out, {FrameType::gap, kWireVersion}, Gap{}, "tail");
   Frame frame;
@@ -43,14 +43,16 @@ TEST_CASE("parse_frame: takes one frame and needs all of it") {
   CHECK(frame.size == bytes.size());
 }
 
-TEST_CASE("parse_frame: a frame that is too long or has bits in its padding ends the stream") {
+TEST_CASE("parse_frame: a frame that is too long or has an unknown version ends the stream") {
   Frame frame;
   // A request of 1 GiB and 64 MiB beside it, the most.
   CHECK(parse_frame(std::string("\0\0\0\104\24\0\0\0", 8), frame) == FrameState::need_more);
   CHECK(parse_frame(std::string("\1\0\0\104\24\0\0\0", 8), frame) == FrameState::error);
   CHECK(parse_frame(std::string("\377\377\377\377\24\0\0\0", 8), frame) == FrameState::error);
-  CHECK(parse_frame(std::string("\1\0\0\0\24\0\1\0", 8), frame) == FrameState::error);
-  CHECK(parse_frame(std::string("\1\0\0\0\24\0\0\200x", 9), frame) == FrameState::error);
+  for (const WireVersion version : {WireVersion{1}, WireVersion{0x8000}}) {
+    REQUIRE(parse_frame(std::string("\0\0\0\0\24\0", 6) + encode(version), frame) == FrameState::ready);
+    CHECK_FALSE(ClusterVersion().hear(frame.version, true));
+  }
 }
 
 TEST_CASE("parse_frame: unknown types pass, the receiver judges them") {

@@ -50,7 +50,8 @@ TEST_CASE("Relays: the dialler is accepted, and then everything is carried both 
   REQUIRE(carrier.transport.dials().size() == 1);
   CHECK(carrier.transport.dials()[0].address == Address{"10.0.0.9", 7409});
   const ConnId far = carrier.far();
-  CHECK(carrier.transport.take_output(near).starts_with(concat("+PEER ", kWireVersion, " c1 node n1 11 ")));
+  CHECK(carrier.transport.take_output(near).starts_with(
+      concat("+PEER ", kWireVersion, "/0/", kChainringVersion, " c1 node n1 11 ")));
   carrier.transport.receive(near, "early");
   carrier.turn();
   carrier.transport.establish(far);

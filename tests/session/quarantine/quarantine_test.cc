@@ -136,7 +136,7 @@ TEST_CASE("CrashFrame.build: writes the same bytes as the ordinary encoder") {
     const protocol::CrashReport report{7, "node n1", std::string(command.name), 0xfedcba9876543210,
                                        protocol::kQuarantineMs};
     std::string frame;
-    protocol::append_frame(frame, {protocol::FrameType::crashed, kWireVersion}, report, {});
+    protocol::append_frame(frame, {protocol::FrameType::crashed, 0}, report, {});
     CHECK(builder.build({command.name, report.digest}) == frame);
   }
 }
