@@ -38,7 +38,7 @@ std::string next_step_text(const std::vector<SurveyedCoordinator>& coordinators,
     if (one.state == "leader" || (one.state == "follower" && leader.empty())) leader = one.leader;
     if (one.state == "waiting") ++empty;
     if (one.state == "follower") ++voting;
-    if (one.state.empty()) append_text(missing, missing.empty() ? "" : ", ", one.name);
+    if (one.state.empty()) append_listed(missing, one.name);
   }
   if (!leader.empty()) {
     return concat("They have a leader at ", leader,

@@ -3,6 +3,7 @@
 #include <cstdlib>
 #include <string>
 
+#include "base/text.h"
 #include "server/config/environment.h"
 
 namespace chainring::client {
@@ -12,7 +13,7 @@ void add_login_options(console::CommandBuilder to, LoginOptions& options) {
     const auto set = [to, name, &value, &options](const std::string& given) {
       value = given;
       if (&value == &options.user || !to.was_typed(name)) return;
-      options.typed_options.append(options.typed_options.empty() ? "" : ", ").append(name);
+      append_listed(options.typed_options, name);
     };
     to.add_option_function(name, set, doc).envname(variable).type_name(type).group("Login");
   };

@@ -253,6 +253,11 @@ std::string moves_text(const StatusReport& report) {
 
 }  // namespace
 
+std::string some_names(std::span<const std::string> names, size_t shown_max) {
+  if (names.size() <= shown_max) return join_with(", ", names);
+  return concat(join_with(", ", names.first(shown_max)), " and ", names.size() - shown_max, " more");
+}
+
 std::string releases_text(const UpgradeReport& upgrade, bool with_names) {
   std::string out;
   for (const UpgradeReport::Release& one : upgrade.releases) {

@@ -4,6 +4,7 @@
 
 #include "base/quantity.h"
 #include "base/text.h"
+#include "coordinator/report/status_text.h"
 
 namespace chainring::coordinator {
 namespace {
@@ -12,9 +13,7 @@ using Obstacle = Scaler::Obstacle;
 
 std::string listed_nodes(const std::vector<std::string>& names) {
   constexpr size_t kShownMax = 8;
-  std::string text;
-  for (size_t i = 0; i < std::min(names.size(), kShownMax); ++i) append_text(text, i == 0 ? "" : ", ", names[i]);
-  return names.size() > kShownMax ? concat(text, " and ", names.size() - kShownMax, " more") : text;
+  return some_names(names, kShownMax);
 }
 
 std::string obstacle_text(Obstacle obstacle, const RingState& ring, const Scaler::Survey& survey) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "coordinator/report/status_text.h"
 
 namespace chainring::coordinator {
 namespace {
@@ -32,13 +33,8 @@ Offers offers_of_others(const RingState& ring, const RaftGroup& group, const Pee
   return offers;
 }
 
-std::string some_names(std::span<const std::string> names) {
-  constexpr size_t kShownMax = 20;
-  if (names.size() <= kShownMax) return join_with(", ", names);
-  return concat(join_with(", ", names.first(kShownMax)), " and ", names.size() - kShownMax, " more");
-}
-
 void describe_upgrade(UpgradeReport& report) {
+  constexpr size_t kShownMax = 20;
   const UpgradeReport::Release& target = report.releases.back();
   if (target.wire_version <= report.wire_version) return;
   report.state = "ready";
@@ -46,13 +42,13 @@ void describe_upgrade(UpgradeReport& report) {
   report.next = "run chainring upgrade finish; until then the previous release can be put back";
   if (!report.unheard.empty()) {
     report.state = "mixed";
-    append_text(report.text, "; the leader does not hear ", some_names(report.unheard));
+    append_text(report.text, "; the leader does not hear ", some_names(report.unheard, kShownMax));
     report.next = "start these processes with the new release, or remove them from the cluster";
   }
   for (const UpgradeReport::Release& older : report.releases) {
     if (older.wire_version == target.wire_version) break;
     report.state = "mixed";
-    append_text(report.text, "; release ", older.release, " still runs at ", some_names(older.processes));
+    append_text(report.text, "; release ", older.release, " still runs at ", some_names(older.processes, kShownMax));
     report.next = "install the same release on all hosts, and run chainring restart --rolling";
   }
 }

@@ -38,7 +38,7 @@ std::string cause_of_loss(const StopFacts& facts) {
   if (facts.forced) return "a second Ctrl-C killed the nodes";
   if (!facts.refusal.empty()) return facts.refusal;
   std::string causes;
-  for (const auto& [name, exit] : facts.failed_nodes) append_text(causes, causes.empty() ? "" : ", ", name, ' ', exit);
+  for (const auto& [name, exit] : facts.failed_nodes) append_listed(causes, name, ' ', exit);
   return concat(causes, "; see the nodes' logs");
 }
 

@@ -265,8 +265,7 @@ uint64_t WorkerPool::stop_progress() const {
 
 Status WorkerPool::outcome() const {
   std::string failures;
-  for (const auto& [name, exit] : workers_.failed())
-    append_text(failures, failures.empty() ? "" : ", ", "worker ", name, ' ', exit);
+  for (const auto& [name, exit] : workers_.failed()) append_listed(failures, "worker ", name, ' ', exit);
   return failures.empty() ? Status() : Status(ErrorCode::io_error, concat(failures, "; see the workers' logs"));
 }
 
