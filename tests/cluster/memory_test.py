@@ -16,6 +16,18 @@ def resident(pid, field="VmRSS"):
         return next(int(line.split()[1]) << 10 for line in status if line.startswith(field))
 
 
+def mapped_files(pids):
+    """The bytes of all parts of files that some of these processes maps, whether they are resident or not."""
+    parts = set()
+    for pid in pids:
+        with open(f"/proc/{pid}/maps", encoding="utf-8") as maps:
+            for addresses, _, offset, device, inode, *_ in map(str.split, maps):
+                first, end = (int(address, 16) for address in addresses.split("-"))
+                if inode != "0":
+                    parts.add((device, inode, offset, end - first))
+    return sum(size for *_, size in parts)
+
+
 class Growth:
     """How much the largest node has grown since it was empty."""
 
@@ -133,7 +145,10 @@ class Container(unittest.TestCase):
             peaks = {name: resident(cluster.pid(name), "VmHWM") // MB for name in cluster.endpoints()}
             self.assertLess(max(peaks.values()), self.share_of(cluster, "n1") // MB, peaks)
             self.assertLess(peaks["r1"], self.share_of(cluster, "r1") // MB, peaks)
-            self.assertLess(sum(peaks.values()) + resident(cluster.process.pid) // MB, self.LIMIT // MB, peaks)
+            # Each process counts the pages of the program and its libraries. They exist once, and are charged once.
+            pids = [cluster.process.pid, *map(cluster.pid, cluster.endpoints())]
+            private = sum(resident(pid, "VmHWM") - resident(pid, "RssFile") for pid in pids)
+            self.assertLess(private + mapped_files(pids), self.LIMIT, peaks)
 
 
 if __name__ == "__main__":
