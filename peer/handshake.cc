@@ -63,7 +63,7 @@ std::string offer_text(const VersionOffer& offer) {
 Result<VersionOffer> parse_offer(std::string_view text) {
   constexpr size_t kReleaseBytesMax = 32;
   const std::vector<std::string_view> parts = split_words(text, '/');
-  const bool is_whole = parts.size() == 3;
+  const bool is_whole = parts.size() >= 3;  // a later release may add parts
   const uint64_t newest = parse_uint(is_whole ? parts[0] : text).value_or(0);
   const uint64_t cluster = is_whole ? parse_uint(parts[1]).value_or(UINT64_MAX) : 0;
   const std::string_view release = is_whole ? parts[2] : "unknown";
@@ -173,9 +173,9 @@ Status agree_on_version(const PeerIdentity& ours, PeerIdentity& theirs, ClusterV
   }
   if (!theirs.versions.speaks(common))
     return refused_peer(ErrorCode::invalid_argument, theirs.versions.misfit_text(common));
-  theirs.vouches =
+  theirs.is_version_trusted =
       knows && theirs.cluster_id == ours.cluster_id && (is_coordinator || ours.role != PeerRole::coordinator);
-  version.meet(theirs.versions, theirs.vouches);
+  version.meet(theirs.versions, theirs.is_version_trusted);
   return {};
 }
 

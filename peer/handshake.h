@@ -50,7 +50,7 @@ struct PeerIdentity {
   Incarnation incarnation = 0;
   PeerSecrets secrets{};  // of this process; not set for another one
   VersionOffer versions = {};
-  bool vouches = false;  // of another process: its word about the cluster version counts here
+  bool is_version_trusted = false;  // of another process: its word about the cluster version counts here
 };
 
 // The identity of this process: its configured name and secrets, and an incarnation that is drawn for this start

@@ -51,7 +51,7 @@ std::string host_of(const std::string& address) { return address.substr(0, addre
 
 [[gnu::flatten]] bool consume_until(Transport& transport, ConnId conn,
                                     const std::function<void(const protocol::Frame&)>& on_frame, PieceReceiver* pieces,
-                                    bool vouches, const auto& is_closed) {
+                                    bool is_version_trusted, const auto& is_closed) {
   // The input is read once. Bytes that arrive later come with a later event, so a peer cannot keep this turn going for
   // ever.
   const std::string_view input = transport.input(conn);
@@ -60,7 +60,7 @@ std::string host_of(const std::string& address) { return address.substr(0, addre
     const protocol::FrameState state = protocol::parse_frame(rest, frame);
     if (state == protocol::FrameState::error) return false;
     if (state == protocol::FrameState::need_more) break;
-    if (!transport.version().hear(frame.version, vouches)) return false;
+    if (!transport.version().accept_frame(frame.version, is_version_trusted)) return false;
     if (frame.type != protocol::FrameType::piece || pieces == nullptr) {
       on_frame(frame);
     } else if (!take_piece(*pieces, frame, on_frame)) {
@@ -119,8 +119,9 @@ void send_pong(Transport& transport, ConnId conn, protocol::FrameType type) {
 }
 
 bool consume_frames(Transport& transport, ConnId conn, const std::function<void(const protocol::Frame&)>& on_frame,
-                    PieceReceiver* pieces, bool vouches) {
-  return consume_until(transport, conn, on_frame, pieces, vouches, [&] { return transport.input(conn).empty(); });
+                    PieceReceiver* pieces, bool is_version_trusted) {
+  return consume_until(transport, conn, on_frame, pieces, is_version_trusted,
+                       [&] { return transport.input(conn).empty(); });
 }
 
 Micros BackOff::next(Random& random) {
@@ -302,7 +303,8 @@ void PeerLink::update_relay_history(Micros now) {
 
 bool PeerLink::frames(Micros now, const std::function<void(const protocol::Frame&)>& on_frame) {
   if (!up_) return true;
-  if (consume_until(transport_, conn_, on_frame, &pieces_, theirs().vouches, [this] { return !up_; })) return true;
+  if (consume_until(transport_, conn_, on_frame, &pieces_, theirs().is_version_trusted, [this] { return !up_; }))
+    return true;
   fail("the other end sent a malformed frame", now);
   return false;
 }

@@ -47,9 +47,9 @@ void send_pong(Transport& transport, ConnId conn, protocol::FrameType type = pro
 
 // Takes the complete frames from the connection's input and gives them to `on_frame`, which may close the connection.
 // Returns false when the stream is broken (a malformed frame): then the caller must close it. `pieces` puts large
-// frames together, on links that have them. `vouches` is from the PeerIdentity of the sender.
+// frames together, on links that have them. `is_version_trusted` is from the PeerIdentity of the sender.
 bool consume_frames(Transport& transport, ConnId conn, const std::function<void(const protocol::Frame&)>& on_frame,
-                    PieceReceiver* pieces = nullptr, bool vouches = false);
+                    PieceReceiver* pieces = nullptr, bool is_version_trusted = false);
 
 // Growing waits between attempts. Each is drawn from the upper half of a bound that doubles from 40 ms to `most`, so
 // that processes that lost the same peer do not come back at the same moment.

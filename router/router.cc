@@ -159,7 +159,7 @@ void Router::on_frame(Lane& lane, const protocol::Frame& frame) {
       return apply_users(frame);
     case protocol::FrameType::memory_state: {
       protocol::MemoryState state;
-      if (std::string_view rest; protocol::split_payload(frame.payload, state, rest)) lane.memory() = state;
+      if (std::string_view rest; frame.split(state, rest)) lane.memory() = state;
       return;
     }
     case protocol::FrameType::crashed:  // it comes before the link breaks, so before anything is retried [crash-once]

@@ -12,7 +12,8 @@ std::string VersionOffer::misfit_text(WireVersion version) const {
   return concat("the cluster has wire version ", version, ", but release ", release, " speaks ",
                 is_old ? "at most " : "at least ", is_old ? newest : oldest_spoken(newest),
                 is_old ? ". A finished upgrade cannot be rolled back, so install the release that the cluster runs"
-                       : ". Upgrade one release at a time, and run `chainring upgrade finish` after each");
+                       : ". Put the previous release back on this host. Upgrade one release at a time, and run "
+                         "`chainring upgrade finish` after each");
 }
 
 WireVersion common_version(const VersionOffer& one, const VersionOffer& other) {
@@ -36,18 +37,18 @@ void ClusterVersion::learn(WireVersion version) {
   is_known_ = true;
 }
 
-void ClusterVersion::meet(const VersionOffer& theirs, bool vouches) {
+void ClusterVersion::meet(const VersionOffer& theirs, bool is_trusted) {
   const WireVersion common = common_version(offer(), theirs);
-  if (vouches) return learn(common);
+  if (is_trusted) return learn(common);
   if (is_known_) return;
   // An earlier peer may need the present version, so it stays if this peer does not mind.
   if (theirs.cluster != 0 || !theirs.speaks(current_)) current_ = common;
 }
 
-bool ClusterVersion::hear_other(WireVersion version, bool vouches) {
+bool ClusterVersion::accept_other_version(WireVersion version, bool is_trusted) {
   if (version == 0) return true;
   if (!offer().speaks(version)) return false;
-  if (vouches) learn(version);
+  if (is_trusted) learn(version);
   return true;
 }
 

@@ -42,12 +42,12 @@ class ClusterVersion {
 
   // The cluster has this version or a later one. REQUIRES: check(version) succeeds.
   void learn(WireVersion version);
-  // A handshake has ended. A peer `vouches` if its word about this cluster's version counts. REQUIRES: both speak their
-  // common_version().
-  void meet(const VersionOffer& theirs, bool vouches);
+  // A handshake has ended. A peer `is_trusted` if its word about this cluster's version counts. REQUIRES: both speak
+  // their common_version().
+  void meet(const VersionOffer& theirs, bool is_trusted);
   // A frame with this version has come. Returns false if this program cannot read it.
-  [[nodiscard]] bool hear(WireVersion version, bool vouches) {
-    return version == current_ || hear_other(version, vouches);
+  [[nodiscard]] bool accept_frame(WireVersion version, bool is_trusted) {
+    return version == current_ || accept_other_version(version, is_trusted);
   }
 
   // A coordinator has proved that the cluster has a version which this program does not speak. The process has to exit
@@ -57,7 +57,7 @@ class ClusterVersion {
   [[nodiscard]] Status exclusion() const { return check(excluded_by_); }
 
  private:
-  [[nodiscard]] bool hear_other(WireVersion version, bool vouches);
+  [[nodiscard]] bool accept_other_version(WireVersion version, bool is_trusted);
 
   Release release_;
   WireVersion current_;

@@ -17,6 +17,7 @@
 #include "console/interrupt.h"
 #include "console/print.h"
 #include "console/progress_display.h"
+#include "coordinator/report/settled.h"
 #include "io/real_clock.h"
 
 namespace chainring::cli {
@@ -39,8 +40,11 @@ class Restart {
     client::RingConnection& ring = rings_.front();
     const Result<client::StatusReport> before = with_leader([&] { return ring.status(); });
     if (!before) return restart_failed(ring.explain(before.status()));
-    remember(*before);
+    // The given router may come back with another wire version than the coordinators, so these are asked too.
+    for (const client::StatusReport::Coordinator& one : before->coordinators)
+      rings_.emplace_back(found_.endpoint.at(one.host, one.port));
     if (command_.rolling) return roll(*before);
+    remember(*before);
     console::print_now(concat("These processes will exit, and their service managers have to start them again: ",
                               printable(titles_of(services_)),
                               ".\nThe cluster serves no client while the nodes save and load their data.\n"));
@@ -82,11 +86,8 @@ class Restart {
     return join_with(", ", titles);
   }
 
-  // The given router may come back with another wire version than the coordinators, so these are asked too.
   void remember(const client::StatusReport& before) {
     services_ = running_services(before);
-    for (const client::StatusReport::Coordinator& one : before.coordinators)
-      rings_.emplace_back(found_.endpoint.at(one.host, one.port));
     for (const RunningService& service : services_) {
       if (const Result<ProcessInfo> info = ask_process(service)) old_run_ids_[service.title] = info->run_id;
     }
@@ -137,22 +138,29 @@ class Restart {
     if (!before.upgrade) {
       return restart_failed("the running release has no rolling restart, so nothing was done; leave out --rolling");
     }
-    const std::vector<RunningService> order = rolling_order(before);
+    Result<client::StatusReport> report = await_rest(nullptr);
+    if (!report) {
+      return restart_failed(concat(report.status().message(), "\nno process was asked to exit\n",
+                                   "Next: start or remove what is missing. If you cannot, restart the processes by "
+                                   "hand, as docs/operations/restart.md describes"));
+    }
+    remember(*report);
+    const std::vector<RunningService> order = rolling_order(*report);
+    std::set<std::string> routers;
+    for (const client::StatusReport::Router& one : report->routers) routers.insert(one.worker_of.value_or(one.name));
     console::print_now(
         concat("These processes will exit one after the other, and their service managers have to start them again: ",
                printable(titles_of(order)), ".\nThe clients of a router have to reconnect when it restarts.\n"));
-    if (before.coordinators.size() < 3 || (before.scaling && before.scaling->nodes < 2))
+    if (report->coordinators.size() < 3 || (report->scaling && report->scaling->nodes < 2) || routers.size() == 1) {
       console::print_now(
-          "This cluster is too small to serve throughout: that takes three coordinators and two nodes.\n");
+          "This cluster is too small to serve throughout: that takes three coordinators, two nodes and two routers.\n");
+    }
     if (!command_.yes && !console::confirm("Begin the rolling restart?")) return restart_failed("nothing was done");
 
-    console::Interrupts interrupts;
-    Result<client::StatusReport> report = await_rest(nullptr, interrupts);
-    if (!report) return restart_failed(concat(report.status().message(), "\nno process was asked to exit"));
     for (auto next = order.begin(); next != order.end(); ++next) {
       console::print_now(concat('[', next - order.begin() + 1, '/', order.size(), "] restarting ",
                                 printable(concat(next->title, " on ", next->host)), '\n'));
-      report = await_rest(&*next, interrupts);
+      report = await_rest(&*next);
       if (report) continue;
       const std::string left = printable(titles_of({next + 1, order.end()}));
       return restart_failed(
@@ -164,7 +172,9 @@ class Restart {
 
   // Has `service` restart, unless it is nullptr. Then it waits until the cluster can spare a process [one-at-a-time].
   // Copying takes as long as the data needs, so the timeout begins again whenever a copy has advanced.
-  Result<client::StatusReport> await_rest(const RunningService* service, console::Interrupts& interrupts) {
+  Result<client::StatusReport> await_rest(const RunningService* service) {
+    std::optional<console::Interrupts> interrupts;
+    if (service != nullptr) interrupts.emplace();  // before that, Ctrl-C has to work at the prompt
     console::ProgressDisplay display(console::ProgressDisplay::Start::delayed);
     const Micros patience = command_.timeout_seconds * kMicrosPerSecond;
     bool is_ordered = service == nullptr;
@@ -189,7 +199,8 @@ class Restart {
                       concat("stopped after ", command_.timeout_seconds, " s without progress: ", printable(why)));
       }
       display.show(printable(concat("waiting: ", why.empty() ? concat(service->title, " is not back yet") : why)), now);
-      if (!interrupts.wait(kRestartPollInterval)) return Status(ErrorCode::unavailable, "interrupted");
+      if (!interrupts) std::this_thread::sleep_for(std::chrono::microseconds(kRestartPollInterval));
+      if (interrupts && !interrupts->wait(kRestartPollInterval)) return Status(ErrorCode::unavailable, "interrupted");
     }
   }
 
@@ -198,6 +209,7 @@ class Restart {
     for (const std::string& incarnation : service.incarnations) {
       const Result<client::RedisReply> reply = rings_.front().command({"RING", "RESTART", incarnation});
       if (reply && reply->integer == 1) return true;
+      if (reply.status().is(ErrorKind::try_again)) return false;
       if (!reply && reply.status().code() == ErrorCode::invalid_argument)
         return Status(ErrorCode::invalid_argument, rings_.front().explain(reply.status()));
     }

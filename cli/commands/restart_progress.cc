@@ -1,33 +1,29 @@
 #include "cli/commands/restart_progress.h"
 
 #include <algorithm>
-
 #include <tuple>
+
 #include "base/text.h"
 #include "base/world/cluster_version.h"
-#include "cli/commands/wait.h"
 
 namespace chainring::cli {
 
 std::vector<RunningService> running_services(const client::StatusReport& report) {
   std::vector<RunningService> services;
-  const auto add = [&](const std::string& title, const auto& process, const std::string& incarnation, bool is_ready) {
+  const auto add = [&](const std::string& title, const auto& process, const std::string& incarnation) {
     auto service = std::ranges::find(services, title, &RunningService::title);
     if (service == services.end())
       service = services.insert(service, {title, process.host, static_cast<uint16_t>(process.port)});
     service->incarnations.insert(incarnation);
-    service->is_ready &= is_ready;
   };
   for (const client::StatusReport::Coordinator& one : report.coordinators) {
-    if (one.incarnation) add(concat("coordinator ", one.name), one, *one.incarnation, one.ready.has_value());
+    if (one.incarnation) add(concat("coordinator ", one.name), one, *one.incarnation);
   }
   for (const client::StatusReport::Member& one : report.members) {
-    if (one.renewed && one.lease_ms > 0)
-      add(concat("node ", one.worker_of.value_or(one.name)), one, one.incarnation, one.ready.has_value());
+    if (one.renewed && one.lease_ms > 0) add(concat("node ", one.worker_of.value_or(one.name)), one, one.incarnation);
   }
   for (const client::StatusReport::Router& one : report.routers) {
-    if (one.incarnation)
-      add(concat("router ", one.worker_of.value_or(one.name)), one, *one.incarnation, one.ready.has_value());
+    if (one.incarnation) add(concat("router ", one.worker_of.value_or(one.name)), one, *one.incarnation);
   }
   return services;
 }
@@ -52,17 +48,6 @@ std::vector<RunningService> rolling_order(const client::StatusReport& report) {
     return std::tuple(one.host == last_host, one.host, one.title == leader);
   });
   return services;
-}
-
-std::string why_none_can_stop(const client::StatusReport& report) {
-  for (const client::StatusReport::Coordinator& one : report.coordinators) {
-    if (!one.ready) return concat("coordinator ", one.name, one.incarnation ? " has not caught up" : " is unreachable");
-  }
-  if (std::string why = reason_to_wait(report, 0, kNever); !why.empty()) return why;
-  for (const RunningService& service : running_services(report)) {
-    if (!service.is_ready) return concat(service.title, " is not ready; `chainring health` on its host says why");
-  }
-  return {};
 }
 
 std::string why_not_back(const RunningService& service, const Result<ProcessInfo>& answer, std::string_view old_run_id,

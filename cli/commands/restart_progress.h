@@ -17,7 +17,6 @@ struct RunningService {
   std::string host;   // of one of its processes, like the port
   uint16_t port = 0;
   std::set<std::string> incarnations = {};
-  bool is_ready = true;  // all its processes are
 };
 
 // The coordinators come first, then the nodes, then the routers.
@@ -30,9 +29,6 @@ struct RunningService {
 // The running services, host by host. The leader's host comes last, and the leader is the last one on it, so that the
 // leadership changes only once.
 [[nodiscard]] std::vector<RunningService> rolling_order(const client::StatusReport& report);
-
-// Says why no process should be stopped now, or returns an empty text [one-at-a-time].
-[[nodiscard]] std::string why_none_can_stop(const client::StatusReport& report);
 
 // What a process says about itself in INFO.
 struct ProcessInfo {

@@ -1,10 +1,13 @@
 #include "cli/commands/upgrade.h"
 
+#include <unistd.h>
+
 #include "base/text.h"
 #include "base/utf8.h"
 #include "client/options.h"
 #include "client/ring_connection.h"
 #include "console/command_error.h"
+#include "console/confirm.h"
 #include "console/interrupt.h"
 #include "console/print.h"
 #include "coordinator/report/status_text.h"
@@ -18,6 +21,7 @@ constexpr Micros kFinishAsksEvery = kMicrosPerSecond / 4;
 
 struct UpgradeCommand : client::ClusterOptions {
   bool finishes = false;
+  bool yes = false;
 };
 
 // The request changes nothing the second time, so it is also repeated when its outcome is unknown.
@@ -49,10 +53,12 @@ int run_upgrade(const UpgradeCommand& command) {
     console::print_now(upgrade_text(upgrade));
     return console::kDone;
   }
-  if (const Status finished = finish_upgrade(ring); !finished.ok()) {
-    return fail(
-        concat(ring.explain(finished), upgrade.state == "mixed" ? concat("\nNext: ", printable(upgrade.next)) : ""));
-  }
+  if (upgrade.state != "ready") return fail(printable(upgrade.text) + "\nNext: " + printable(upgrade.next));
+  // The word `finish` is consent enough in a script.
+  if (!command.yes && ::isatty(STDIN_FILENO) == 1 &&
+      !console::confirm("The previous release cannot be put back afterwards. Finish the upgrade?"))
+    return fail("nothing was done");
+  if (const Status finished = finish_upgrade(ring); !finished.ok()) return fail(ring.explain(finished));
   console::print_now("the upgrade is finished, and the previous release can no longer be put back\n");
   return console::kDone;
 }
@@ -72,6 +78,7 @@ console::CommandParser define_upgrade(console::CommandBuilder app) {
   app.description("Show which process runs which release, and what to do next.");
   const auto command = std::make_shared<UpgradeCommand>();
   client::add_cluster_options(app, *command);
+  app.add_flag("--yes", command->yes, "With finish: do not ask for confirmation at a terminal.");
   app.add_subcommand("finish", "Switch the cluster to the new release for good. This cannot be undone.")
       .fallthrough()
       .callback([command] { command->finishes = true; });

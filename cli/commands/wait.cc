@@ -15,6 +15,7 @@
 #include "console/print.h"
 #include "console/progress_display.h"
 #include "coordinator/report/progress.h"
+#include "coordinator/report/settled.h"
 #include "io/real_clock.h"
 
 namespace chainring::cli {
@@ -121,14 +122,7 @@ int run_wait(const WaitCommand& command) { return Wait(command).run(); }
 std::string reason_to_wait(const client::StatusReport& status, int nodes, Micros waited) {
   if (!status.scaling) return "the status does not say whether nodes are to join or to leave";
   const client::StatusReport::Scaling& scaling = *status.scaling;
-  for (const client::StatusReport::Problem& problem : status.problems) {
-    if (problem.kind == "copies_without_room" || problem.kind == "slots_lost")
-      return printable(concat(problem.what, ". Next: ", problem.next));
-  }
-  if (!scaling.unsettled.empty()) return printable(scaling.unsettled);
-  if (status.reshard.state == "paused") return "resharding is paused until `chainring reshard resume`";
-  if (!status.reshard.idle()) return printable(coordinator::reshard_text(status.reshard));
-  if (status.slots.served < kSlotCount) return concat(status.slots.served, " of ", kSlotCount, " slots are served");
+  if (std::string why = coordinator::why_unsettled(status); !why.empty()) return why;
   if (nodes != 0 && scaling.nodes != nodes) {
     return concat("the ring has ", quantity_text(scaling.nodes, "node"), " instead of ", nodes,
                   scaling.wanted ? concat(", and the leader's count file says ", *scaling.wanted) : "",

@@ -27,6 +27,7 @@ bool Peers::on_handshake(ConnId conn, std::span<const std::string> said) {
       peer::answer_peer(env_.transport, env_.log, logged_refusals_, conn, said, ours, peers_.size(), kPeersMax);
   if (!theirs) return false;
   peers_[conn].who = *theirs;
+  if (theirs->role == PeerRole::coordinator) ordered_restart_.on_arrival(*theirs);
   if (theirs->role != PeerRole::node) return true;
   node_links_.emplace(theirs->incarnation, conn);
   if (cut_ != 0) env_.send(conn, FrameType::cut, protocol::CutNumber{cut_});
@@ -133,6 +134,7 @@ void Peers::resign() {
     peer.tables.leadership_ended();
     peer.has_newer_map = false;
   }
+  ordered_restart_.end();
   tables_ = {};
   tables_due_.clear();
 }

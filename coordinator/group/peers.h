@@ -8,6 +8,7 @@
 #include <unordered_map>
 
 #include "coordinator/group/name_claims.h"
+#include "coordinator/group/ordered_restart.h"
 #include "coordinator/group/raft_group.h"
 #include "coordinator/group/table_feed.h"
 #include "coordinator/group/table_history.h"
@@ -74,6 +75,12 @@ class Peers {
   [[nodiscard]] std::vector<ConnId> supersede_earlier(ConnId conn);
   // When a peer that relies_on_queries() was last heard on a link that has closed since.
   [[nodiscard]] Micros closed_link_heard_at() const { return closed_link_heard_at_; }
+  // A peer that is frozen or cut off keeps its link for a while.
+  [[nodiscard]] bool is_heard(const Peer& peer) const {
+    return env_.now.mono - peer.heard_at <= env_.micros(Setting::lease_ms);
+  }
+  [[nodiscard]] OrderedRestart& ordered_restart() { return ordered_restart_; }
+  [[nodiscard]] std::optional<std::string> restarting() const { return ordered_restart_.awaited(env_.now.mono); }
   [[nodiscard]] peer::Relays& relays() { return relays_; }
   [[nodiscard]] Micros next_tick() const { return relays_.next_tick(); }
   [[nodiscard]] const NameClaims& name_claims() const { return name_claims_; }
@@ -106,6 +113,7 @@ class Peers {
   peer::Relays relays_{env_.transport};
   peer::LoggedRefusals logged_refusals_;
   NameClaims name_claims_{env_.micros(Setting::lease_ms)};
+  OrderedRestart ordered_restart_;
   TableHistory tables_;
   std::vector<ConnId> tables_due_;         // links that may need the newest table, although it is not new in this turn
   std::vector<ConnId> tables_in_transit_;  // links whose table may still wait to leave

@@ -27,16 +27,17 @@ struct ReshardReport {
   std::string change;  // "add n4"; empty when idle, and during a repair
   int64_t slots_total = 0, slots_left = 0, copying = 0;
   int64_t keys_copied = 0, bytes_copied = 0, running_ms = 0;
-  int64_t left_ms = -1;      // -1: unknown
-  std::string trouble;       // why nothing moves
-  std::optional<Last> last;  // the totals of the last finished change
+  int64_t left_ms = -1;             // -1: unknown
+  std::string trouble;              // why nothing moves
+  std::optional<Last> last;         // the totals of the last finished change
+  std::optional<bool> paused = {};  // true: an operator has paused resharding, even if nothing is to move
 
   [[nodiscard]] bool idle() const { return state.empty() || state == "idle"; }
 };
 BOOST_DESCRIBE_STRUCT(ReshardReport::Last, (), (change, slots, bytes_copied, took_ms))
 BOOST_DESCRIBE_STRUCT(ReshardReport, (),
                       (state, change, slots_total, slots_left, copying, keys_copied, bytes_copied, running_ms, left_ms,
-                       trouble, last))
+                       trouble, last, paused))
 
 // The load of one node, or of the whole cluster.
 struct Figures {
@@ -79,16 +80,17 @@ struct UpgradeReport {
     int64_t wire_version = 0;            // the newest one that it speaks
     std::vector<std::string> processes;  // such as "node n1"
   };
-  std::string state = "none";        // mixed: some process lacks the new release; ready: it can be finished
-  int64_t wire_version = 0;          // of the cluster
-  std::vector<Release> releases;     // the oldest first
-  std::vector<std::string> unheard;  // processes of the cluster whose release the leader does not know
-  std::string text, next;            // as in a problem; empty in the state "none"
+  std::string state = "none";                  // mixed: some process lacks the new release; ready: it can be finished
+  int64_t wire_version = 0;                    // of the cluster
+  std::vector<Release> releases;               // the oldest first
+  std::vector<std::string> unheard;            // processes of the cluster whose release the leader does not know
+  std::string text, next;                      // as in a problem; empty in the state "none"
+  std::optional<std::string> restarting = {};  // the process that was ordered to restart, and is not back yet
 
   [[nodiscard]] bool is_under_way() const { return state != "none"; }
 };
 BOOST_DESCRIBE_STRUCT(UpgradeReport::Release, (), (release, wire_version, processes))
-BOOST_DESCRIBE_STRUCT(UpgradeReport, (), (state, wire_version, releases, unheard, text, next))
+BOOST_DESCRIBE_STRUCT(UpgradeReport, (), (state, wire_version, releases, unheard, text, next, restarting))
 
 // The status without the chains of the slots, for which there are the two forms below.
 struct StatusSummary {

@@ -182,8 +182,10 @@ void Grants::grant(ConnId conn, const protocol::Heartbeat& heartbeat) {
 
 void Grants::send_grant(ConnId conn, MemberId member, Micros sent_at, const protocol::Readiness& readiness) {
   using enum protocol::Readiness::State;
-  if (Peer* const peer = peers_.find(conn))
-    peer->is_ready = readiness.state == ready || (readiness.state == outside && readiness.missing == 0);
+  if (Peer* const peer = peers_.find(conn)) {
+    const bool is_ready = readiness.state == ready || (readiness.state == outside && readiness.missing == 0);
+    if (!std::exchange(peer->is_ready, is_ready) && is_ready) peers_.ordered_restart().on_arrival(peer->who);
+  }
   const Millis time = group_.clock().at(env_.now);
   env_.send(
       conn, FrameType::grant,

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "coordinator/report/settled.h"
 #include "coordinator/status/upgrade_status.h"
 #include "protocol/reply_errors.h"
 
@@ -42,17 +43,22 @@ void UpgradeRequests::finish(const LeaderRequest& request) {
   requests_.propose(request.origin, VersionEntry{static_cast<uint8_t>(newest)});
 }
 
-// The request names an incarnation, so a repeated one cannot restart the successor.
-void UpgradeRequests::restart(const LeaderRequest& request) {
+// The request names an incarnation, so a repeated one cannot restart the successor. The leader checks the status
+// itself, because two operators may have seen the same one [one-at-a-time].
+void UpgradeRequests::restart(const LeaderRequest& request, const StatusSummary& status) {
+  if (const std::string why = why_none_can_stop(status); !why.empty())
+    return replies_.error(request.origin, concat("TRYAGAIN ", why));
   replies_.done(request.origin, order_restart(request.command().args[2]) ? ":1\r\n" : ":0\r\n");
 }
 
 bool UpgradeRequests::order_restart(std::string_view incarnation) {
   bool is_found = hex(group_.self().incarnation) == incarnation;
   restarts_itself_ |= is_found;
+  if (is_found) peers_.ordered_restart().begin(group_.self(), env_.now.mono);
   const auto order = [&](const peer::PeerIdentity& who, ConnId link) {
     if (hex(who.incarnation) != incarnation) return;
     env_.send(link, FrameType::restart, protocol::RestartOrder{});
+    peers_.ordered_restart().begin(who, env_.now.mono);
     is_found = true;
   };
   for (const auto& other : group_.links().others()) {

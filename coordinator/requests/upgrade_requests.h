@@ -12,15 +12,15 @@ namespace chainring::coordinator {
 
 class UpgradeRequests {
  public:
-  UpgradeRequests(const Environment& env, const State& state, RaftGroup& group, const Peers& peers,
-                  RingRequests& requests, Replies& replies)
+  UpgradeRequests(const Environment& env, const State& state, RaftGroup& group, Peers& peers, RingRequests& requests,
+                  Replies& replies)
       : env_(env), state_(state), group_(group), peers_(peers), requests_(requests), replies_(replies) {}
 
   void begin();  // of a leadership
   // REQUIRES: group.ready(), for these three.
   void tick();
   void finish(const LeaderRequest& request);
-  void restart(const LeaderRequest& request);
+  void restart(const LeaderRequest& request, const StatusSummary& status);
   // Returns true once, when RING RESTART has named this process.
   [[nodiscard]] bool take_own_restart() { return std::exchange(restarts_itself_, false); }
 
@@ -30,7 +30,7 @@ class UpgradeRequests {
   const Environment& env_;
   const State& state_;
   RaftGroup& group_;
-  const Peers& peers_;
+  Peers& peers_;
   RingRequests& requests_;
   Replies& replies_;
   Micros leads_since_ = 0;

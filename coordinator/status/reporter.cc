@@ -162,8 +162,10 @@ CoordinatorStatus Reporter::status_of(const ListedCoordinator& listed) const {
                    : status.voter           ? "follower"
                    : caught_up              ? "learner"
                                             : "catching up";
-    if (other != nullptr && other->link->up()) status.incarnation = hex(other->link->theirs().incarnation);
-    if (status.state == "follower" && status.incarnation && caught_up) status.ready = true;
+    if (other != nullptr && other->link->up()) {
+      status.incarnation = hex(other->link->theirs().incarnation);
+      if (status.state == "follower" && caught_up && !other->ending) status.ready = true;
+    }
     status.applied = other == nullptr ? 0 : other->matched;
     status.last_heard_ms = heard_at < 0 ? -1 : (env_.now.mono - heard_at) / kMicrosPerMilli;
   }
@@ -288,7 +290,7 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
     for (const protocol::NodeTimes& times : peer.times) facts.times[times.member].add(times);
     facts.routers.push_back({peer.who.id, peer.host, peer.port, peer.tables.has(), age_ms(peer.heard_at)});
     facts.routers.back().incarnation = hex(peer.who.incarnation);
-    if (peer.is_ready) facts.routers.back().ready = true;
+    if (peer.is_ready && peers_.is_heard(peer)) facts.routers.back().ready = true;
   }
   std::ranges::sort(facts.routers, {}, &StatusReport::Router::name);
   mark_router_workers(facts.routers);

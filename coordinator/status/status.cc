@@ -231,6 +231,7 @@ ReshardReport reshard_report(const RingState& ring, const StatusFacts& facts) {
   const uint32_t total = std::max(ring.slots_left(), ring.slots_total());
   ReshardReport report;
   report.state = reshard_state(ring, facts);
+  if (ring.reshard().paused()) report.paused = true;
   report.change = ring.reshard().change().text;
   report.slots_total = total;
   report.slots_left = ring.slots_left();

@@ -29,7 +29,11 @@ Offers offers_of_others(const RingState& ring, const RaftGroup& group, const Pee
   for (const auto& [conn, peer] : peers.all()) {
     if (peer.who.role == PeerRole::router) routers[peer.who.id] = std::max(routers[peer.who.id], conn);
   }
-  for (const auto& [name, conn] : routers) offers[concat("router ", name)] = &peers.all().at(conn).who.versions;
+  for (const auto& [name, conn] : routers) {
+    const Peer& router = peers.all().at(conn);
+    offers[concat("router ", name)] = peers.is_heard(router) ? &router.who.versions : nullptr;
+  }
+  if (const std::optional<std::string> awaited = peers.restarting()) offers.try_emplace(*awaited, nullptr);
   return offers;
 }
 
@@ -43,13 +47,15 @@ void describe_upgrade(UpgradeReport& report) {
   if (!report.unheard.empty()) {
     report.state = "mixed";
     append_text(report.text, "; the leader does not hear ", some_names(report.unheard, kShownMax));
-    report.next = "start these processes with the new release, or remove them from the cluster";
+    report.next = "start these processes again with the new release, or stop them and remove them from the cluster";
   }
   for (const UpgradeReport::Release& older : report.releases) {
     if (older.wire_version == target.wire_version) break;
     report.state = "mixed";
     append_text(report.text, "; release ", older.release, " still runs at ", some_names(older.processes, kShownMax));
-    report.next = "install the same release on all hosts, and run chainring restart --rolling";
+    report.next =
+        "install the same release on all hosts, and run chainring restart --rolling; in Kubernetes, wait for the "
+        "rollout";
   }
 }
 
@@ -62,6 +68,7 @@ UpgradeReport upgrade_status(const ClusterVersion& version, const RingState& rin
   offers[concat("coordinator ", group.self().id)] = &own;
   UpgradeReport report;
   report.wire_version = version.current();
+  report.restarting = peers.restarting();
   std::map<std::pair<WireVersion, std::string>, std::vector<std::string>> by_release;
   for (const auto& [name, offer] : offers)
     (offer == nullptr ? report.unheard : by_release[{offer->newest, offer->release}]).push_back(name);

@@ -195,7 +195,7 @@ void hrandfield(Call& call) {
 
 void hscan(Call& call) {
   ElementScan scan;
-  if (!parse_element_cursor(call, scan)) return;
+  if (!parse_cursor(call, 2, scan.position)) return;
   const auto [entry, ok] = find_hash_to_read(call);
   if (!ok) return;
   if (entry == nullptr) return reply_nothing_scanned(call);

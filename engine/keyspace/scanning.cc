@@ -12,8 +12,6 @@ bool NameMatcher::matches(std::string_view name) {
   return matches;
 }
 
-bool parse_element_cursor(Call& call, ElementScan& scan) { return parse_cursor(call, 2, scan.position); }
-
 bool parse_element_options(Call& call, ElementScan& scan, bool has_values) {
   for (size_t i = 3; i < call.args.size(); ++i) {
     const bool has_argument = i + 1 < call.args.size();

@@ -48,9 +48,7 @@ struct ElementScan {
   bool no_values = false;
 };
 
-// The cursor of HSCAN, SSCAN and ZSCAN. Writes Redis' error and returns false when it is none.
-[[nodiscard]] bool parse_element_cursor(Call& call, ElementScan& scan);
-// Their options. Redis reads them only when the key is there. `has_values`: NOVALUES is known.
+// The options of HSCAN, SSCAN and ZSCAN. Redis reads them only when the key is there. `has_values`: NOVALUES is known.
 [[nodiscard]] bool parse_element_options(Call& call, ElementScan& scan, bool has_values);
 // What is answered for a missing key.
 void reply_nothing_scanned(Call& call);

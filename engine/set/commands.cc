@@ -196,7 +196,7 @@ void srandmember(Call& call) {
 
 void sscan(Call& call) {
   ElementScan scan;
-  if (!parse_element_cursor(call, scan)) return;
+  if (!parse_cursor(call, 2, scan.position)) return;
   const Entry* entry = call.find_to_read(call.key(1));
   if (entry == nullptr) return reply_nothing_scanned(call);
   if (!call.is_type_or_absent(entry, ValueType::set) || !parse_element_options(call, scan, false)) return;

@@ -2,6 +2,7 @@
 #include <cmath>
 #include <cstdio>
 
+#include "engine/arguments.h"
 #include "engine/keyspace/scanning.h"
 #include "engine/zset/handlers.h"
 
@@ -18,7 +19,7 @@ static_assert(sizeof(IntegerText) >= sizeof("-1.2345678901234567e-308") - 1, "a 
 
 void zscan(Call& call) {
   ElementScan scan;
-  if (!parse_element_cursor(call, scan)) return;
+  if (!parse_cursor(call, 2, scan.position)) return;
   const auto zset = zset_to_read(call, 1);
   if (!zset) return;
   if (zset->size() == 0) return reply_nothing_scanned(call);

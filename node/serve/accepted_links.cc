@@ -119,7 +119,7 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
   for (protocol::Frame frame;; taken += frame.size) {
     state = protocol::parse_frame(input.substr(taken), frame);
     if (state != protocol::FrameState::ready) break;
-    if (!transport_.version().hear(frame.version, peer.who.vouches)) return false;
+    if (!transport_.version().accept_frame(frame.version, peer.who.is_version_trusted)) return false;
     peer.waits_for_turn = !peer.is_router() && member_bytes >= kMemberBytesPerTurn;
     const size_t unsent = peer.is_router() ? transport_.unsent(conn) : 0;
     if (peer.waits_for_turn || (peer.is_router() && !may_take(conn, peer, unsent))) break;
@@ -247,7 +247,7 @@ void AcceptedLinks::pass_on(ConnId conn, const Peer& peer, const protocol::Frame
   using Kind = protocol::BetweenRouters::Kind;
   protocol::BetweenRouters said;
   std::string_view tail;
-  if (!peer.is_router() || !protocol::split_payload(frame.payload, said, tail)) return;
+  if (!peer.is_router() || !frame.split(said, tail)) return;
   protocol::BetweenRouters passed;
   passed.kind = Kind::passed;
   passed.call = said.call;

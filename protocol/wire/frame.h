@@ -146,7 +146,7 @@ struct Piece {
 
 enum class FrameState { need_more, ready, error };
 // Looks for one frame at the front of `input`. After `error` the stream cannot be trusted, and the connection has to
-// be closed. The caller checks the version by ClusterVersion::hear().
+// be closed. The caller checks the version by ClusterVersion::accept_frame().
 [[nodiscard, gnu::flatten]] inline FrameState parse_frame(std::string_view input, Frame& frame) {
   if (input.size() < kFrameHeaderBytes) return FrameState::need_more;
   ByteReader header(input.substr(0, kFrameHeaderBytes));

@@ -58,6 +58,8 @@ void LossNotice::check_start(const client::StatusReport& report) {
     if (reader != report.members.end() && reader->state != "gone") output_.trouble(printable(back->text));
   }
   warn_of_single_copies(report);
+  if (report.upgrade && report.upgrade->is_under_way())
+    output_.trouble(printable(concat(report.upgrade->text, ". Next: ", report.upgrade->next)));
   for (const std::string& name : cluster_.running(kNodeRole)) {
     int64_t newest = 0;
     for (const client::StatusReport::Member& member : report.members) {

@@ -4,16 +4,16 @@
 
 namespace chainring {
 
-TEST_CASE("ClusterVersion: only a peer that vouches raises it", "[version-spreads]") {
+TEST_CASE("ClusterVersion: only a trusted peer raises it", "[version-spreads]") {
   ClusterVersion version({"new", 41, {}}, 40);
   version.meet({41, 41}, false);
-  CHECK(version.hear(41, false));
+  CHECK(version.accept_frame(41, false));
   CHECK(version.is_behind());
-  CHECK(version.hear(41, true));
-  CHECK(version.hear(40, true));  // a frame that was in flight
+  CHECK(version.accept_frame(41, true));
+  CHECK(version.accept_frame(40, true));  // a frame that was in flight
   CHECK(version.current() == 41);
-  CHECK_FALSE(version.hear(39, true));
-  CHECK_FALSE(version.hear(42, true));
+  CHECK_FALSE(version.accept_frame(39, true));
+  CHECK_FALSE(version.accept_frame(42, true));
 }
 
 TEST_CASE("ClusterVersion: a process that has just started follows its peers and claims nothing", "[cluster-version]") {

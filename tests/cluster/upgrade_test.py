@@ -4,10 +4,11 @@ tests/releases/two_builds_test.py does the same with two wire versions.
 [one-at-a-time]"""
 
 import os
+import signal
 import subprocess
 import unittest
 
-from harness import BINARY
+from harness import BINARY, wait_for
 from upgrade_load import Load, logged_cluster
 
 
@@ -63,6 +64,38 @@ class Upgrade(unittest.TestCase):
             self.assertIn("no process was asked to exit", again.stderr)
             self.assertEqual([name for name, exits in cluster.exits.items() if exits], [first])
             load.goes_on()
+
+    def test_the_leader_refuses_an_order_while_the_cluster_cannot_spare_a_process(self):
+        with logged_cluster(BINARY) as cluster:
+            def order(name):
+                status = cluster.status()
+                process = next(one for one in status["coordinators"] + status["routers"] if one["name"] == name)
+                return "RING", "RESTART", process["incarnation"]
+
+            def await_answer(text):
+                wait_for(text, lambda: str(cluster.ask([("RING", "RESTART", "nobody")])[0]).startswith(text), 60)
+
+            await_answer("0")
+            cluster.ask([("RING", "PAUSE")])
+            await_answer("TRYAGAIN resharding is paused")
+            cluster.ask([("RING", "RESUME")])
+            wait_for("both routers", lambda: len(cluster.status()["routers"]) == 2)
+            cluster.running["r2"].send_signal(signal.SIGSTOP)
+            await_answer("TRYAGAIN router r2 is not ready")
+            self.assertEqual(cluster.status()["upgrade"]["unheard"], ["router r2"])
+            cluster.running["r2"].send_signal(signal.SIGCONT)
+
+            cluster.left_down.add("r2")
+            wait_for("r2", lambda: [one.get("ready") for one in cluster.status()["routers"]] == [True, True])
+            second, first = order("r2"), order("r1")
+            wait_for("the order", lambda: cluster.ask([second]) == [1])
+            self.assertIn("TRYAGAIN", str(cluster.ask([order("c2")])[0]))
+            wait_for("the exit", lambda: cluster.exits["r2"])
+            self.assertIn("router r2 was ordered to restart", str(cluster.ask([first])[0]))
+            self.assertEqual(cluster.status()["upgrade"]["unheard"], ["router r2"])
+            cluster.start("r2")
+            await_answer("0")
+            self.assertEqual([name for name, exits in cluster.exits.items() if exits], ["r2"])
 
 
 if __name__ == "__main__":

@@ -51,7 +51,7 @@ TEST_CASE("parse_frame: a frame that is too long or has an unknown version ends 
   CHECK(parse_frame(std::string("\377\377\377\377\24\0\0\0", 8), frame) == FrameState::error);
   for (const WireVersion version : {WireVersion{1}, WireVersion{0x8000}}) {
     REQUIRE(parse_frame(std::string("\0\0\0\0\24\0", 6) + encode(version), frame) == FrameState::ready);
-    CHECK_FALSE(ClusterVersion().hear(frame.version, true));
+    CHECK_FALSE(ClusterVersion().accept_frame(frame.version, true));
   }
 }
 
