@@ -141,7 +141,7 @@ class Restart {
     Result<client::StatusReport> report = await_rest(nullptr);
     if (!report) {
       return restart_failed(concat(report.status().message(), "\nno process was asked to exit\n",
-                                   "Next: start or remove what is missing. If you cannot, restart the processes by "
+                                   "Next: remove that cause first. If you cannot, restart the processes by "
                                    "hand, as docs/operations/restart.md describes"));
     }
     remember(*report);

@@ -23,7 +23,8 @@ class Participant {
   using TransactionId = protocol::TransactionId;
 
   // How long a part that has voted waits for the outcome before it asks. Asking too early only costs a message.
-  static constexpr Micros kAskInterval = 50 * kMicrosPerMilli;
+  // An outcome can be lost while its slot changes its head. The keys then stay locked for up to two of these.
+  static constexpr Micros kAskInterval = 15 * kMicrosPerMilli;
   // Further attempts are told to come again.
   static constexpr size_t kBranchesMax = 4096;
 
