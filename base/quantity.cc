@@ -1,5 +1,6 @@
 #include "base/quantity.h"
 
+#include <algorithm>
 #include <cmath>
 #include <cstdio>
 
@@ -21,6 +22,10 @@ std::string progress_bar(int64_t part, int64_t whole) {
   return concat('[', std::string(static_cast<size_t>(filled), '#'),
                 std::string(static_cast<size_t>(kBarWidth - filled), '.'), "] ", whole > 0 ? 100 * part / whole : 0,
                 " %");
+}
+
+std::string percent_text(double share) {
+  return concat(std::min(std::lround(100 * share), share < 1 ? 99L : 100L), " %");
 }
 
 std::string bytes_text(int64_t bytes) {

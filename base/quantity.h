@@ -17,6 +17,8 @@ namespace chainring {
 }
 // "[#####...............] 25 %". REQUIRES: 0 <= part <= whole, or whole <= 0.
 [[nodiscard]] std::string progress_bar(int64_t part, int64_t whole);
+// "25 %" for 0.25. Only the whole is "100 %".
+[[nodiscard]] std::string percent_text(double share);
 // "512 B", "41.2 MB"; units are powers of 1000.
 [[nodiscard]] std::string bytes_text(int64_t bytes);
 // "0.8 s", "12 s", "3 min 20 s", "2 h 5 min".

@@ -12,6 +12,7 @@
 # ./dev bench memory [WORD...]: bytes that values of every type take, beside redis-server.
 # ./dev bench hits [HISTORY...]: hit ratios of a full cache, beside each --peer PATH.
 # ./dev bench hits --trace FILE...: the same for real traces on three copies, also beside LRU, S3-FIFO and the optimum.
+# ./dev bench usage [--trace FILE...]: how accurate `chainring top` and the predicted hit ratios are.
 # ./dev bench cache [resident|bytes]: resident memory and bytes for each key, beside each --peer PATH.
 # ./dev bench large [KIND...]: what others wait for a value of ten million elements, or for one element of 100 MB.
 # ./dev bench disk [--keys N]: import, backup under load, orderly stop and start, beside redis-server.
@@ -79,7 +80,7 @@ if [[ ${1:-} == several ]]; then
   export NODE_PATH=$PWD/build/clients/node_modules
 fi
 case ${1:-} in
-  transactions | several | messages | locks | pipe | memory | hits | cache | large)
+  transactions | several | messages | locks | pipe | memory | hits | usage | cache | large)
     exec python3 "bench/$1.py" "${@:2}"
     ;;
 esac

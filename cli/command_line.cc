@@ -13,6 +13,7 @@
 #include "cli/commands/secret.h"
 #include "cli/commands/serve_lost.h"
 #include "cli/commands/status.h"
+#include "cli/commands/top.h"
 #include "cli/commands/upgrade.h"
 #include "cli/commands/users.h"
 #include "cli/commands/wait.h"
@@ -41,6 +42,7 @@ constexpr console::CommandRow kCommandRows[] = {
     {"router", kRunHeading, server::define_router},
     {"coordinator", kRunHeading, server::define_coordinator},
     {"status", kWatchHeading, define_status},
+    {"top", kWatchHeading, define_top},
     {"health", kWatchHeading, define_health},
     {"wait", kWatchHeading, define_wait},
     {"reshard", kChangeHeading, define_reshard},

@@ -25,7 +25,7 @@ bool read_value(const json::value& from, T& to) {
   if constexpr (std::is_same_v<T, bool>) {
     if (!from.is_bool()) return false;
     to = from.get_bool();
-  } else if constexpr (std::is_integral_v<T>) {
+  } else if constexpr (std::is_arithmetic_v<T>) {
     json::error_code failed;
     const T number = from.to_number<T>(failed);
     if (failed) return false;

@@ -10,7 +10,7 @@
 #   test      -O0   It runs once.
 
 chainring_unit(hot base base/settings base/world)
-chainring_unit(hot protocol protocol/command protocol/users protocol/wire)
+chainring_unit(hot protocol protocol/command protocol/usage protocol/users protocol/wire)
 chainring_unit(hottest engine engine/change engine/compression engine/eviction engine/keyspace engine/packed)
 chainring_unit(hot engine/string engine/generic engine/rdb)
 chainring_unit(hot engine/hash engine/list engine/set)
@@ -26,6 +26,7 @@ chainring_unit(hot node node/member node/serve node/channels node/disk/append_lo
 chainring_unit(hottest node/store node/chain node/deduplication node/execution node/limits)
 chainring_unit(hot node/transaction node/keys)
 chainring_unit(hot node/disk)
+chainring_unit(hot node/usage)
 
 chainring_unit(hot coordinator coordinator/locks coordinator/group/cluster_clock.cc coordinator/group/group_links.cc
   coordinator/group/peers.cc coordinator/group/raft_group.cc coordinator/requests/replies.cc coordinator/state/state.cc)

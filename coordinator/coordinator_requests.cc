@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "coordinator/coordinator.h"
 #include "peer/statement_proof.h"
+#include "protocol/usage/usage_replies.h"
 #include "session/users/judge.h"
 
 namespace chainring::coordinator {
@@ -202,6 +203,7 @@ void Coordinator::run(LeaderRequest request) {
   if (command.id == CommandId::ring_table && state_.users().is_in_use() && !is_built_in()) {
     return replies_.error(request.origin, peer::kOnlyBuiltInRecovers);  // [users-recovered]
   }
+  if (protocol::tracks_hot_keys(command.id)) return replies_.error(request.origin, "ERR send HOTKEYS to a router");
   if (command.id == CommandId::ring_coordinator) return group_changes_.run(request);
   if (command.id == CommandId::ring_upgrade) return upgrades_.finish(request);
   if (command.id == CommandId::ring_restart)

@@ -34,6 +34,17 @@ bool are_apart(const Key& first, const Key& second) {
 
 bool Call::is_guest(std::string_view name) const { return context.guests->contains(name); }
 
+void Call::observe_followed_write(const Key& key) {
+  if (!command.has(protocol::kWrite)) return;
+  writes_followed_key = true;
+  store.observation().observer->before_write(key);
+}
+
+void Call::observe_flush(unsigned databases) {
+  if (UsageObserver* const observer = store.observation().observer)
+    observer->on_flush(static_cast<uint16_t>(databases));
+}
+
 void Call::give_way(size_t elements) {
   Undo* const undo = store.recording();
   store.record(nullptr);  // what others change meanwhile is not undone with this command
@@ -101,6 +112,7 @@ Entry* Call::find_as_stored(const Key& key) {
 }
 
 [[gnu::flatten]] Entry* Call::find(const Key& key) {
+  observe_write(key);
   Entry* const entry = find_as_stored(key);
   if (entry != nullptr && entry->has_compressed_elements()) store.reshaper().expand_elements(key, *entry);
   return entry;
@@ -109,6 +121,10 @@ Entry* Call::find_as_stored(const Key& key) {
 [[gnu::flatten]] Entry* Call::find_to_read(const Key& key, Use use) {
   Entry* entry = find_as_stored(key);
   ++(entry == nullptr ? statistics.misses : statistics.hits);
+  if (sample_weight != 0 || store.observation().follows(key.hash)) {
+    store.observation().observer->on_read(*this, key, entry);
+    observe_write(key);
+  }
   if (entry == nullptr) {
     if (context.found_absent != nullptr) context.found_absent->add(key.db, key.hash);
   } else if (use == Use::touch) {
@@ -125,6 +141,7 @@ bool Call::is_type_or_absent(const Entry* entry, ValueType type) {
 }
 
 void Call::set(const Key& key, std::string_view text, Millis deadline) {
+  observe_write(key);
   if (deadline <= context.expiry_time()) {
     if (store.find(key) != nullptr) remove(key);
     return;
@@ -152,6 +169,7 @@ void Call::set_integer(const Key& key, int64_t value, Millis deadline) {
 }
 
 void Call::put(const Key& key, ValueType type, Value value, Millis deadline) {
+  observe_write(key);
   const bool replaces = store.find(key) != nullptr;
   store.put(key, type, value, deadline);
   if (deadline <= context.expiry_time()) {
@@ -313,6 +331,7 @@ bool Call::holds_keys(Slot slot, uint8_t db) const {
 }
 
 void Call::swap_databases(Slot slot, uint8_t first, uint8_t second) {
+  observe_flush(1U << first | 1U << second);
   if (!holds_keys(slot, first) && !holds_keys(slot, second)) return;
   store.swap_databases(slot, first, second);
   const char other = static_cast<char>(second);
@@ -320,6 +339,7 @@ void Call::swap_databases(Slot slot, uint8_t first, uint8_t second) {
 }
 
 void Call::flush(Slot slot, bool all_databases) {
+  observe_flush(all_databases ? UINT16_MAX : 1U << context.db);
   if (!all_databases) {
     if (!holds_keys(slot, context.db)) return;
     store.clear(slot, context.db);

@@ -44,6 +44,10 @@ struct Call {
   size_t unpaced = 0;                       // elements that step() has counted since the last pace
   // The hash of args[1], if it is known. The commands that this one calls share its context, but not this.
   std::optional<uint64_t> first_hash = {};
+  // For the UsageObserver.
+  bool writes_followed_key = false;
+  uint32_t sample_weight = 0;  // see UsageObserver::draw_command()
+  size_t paced = 0;            // the elements that pace() has counted
 
   // A handler asks it before it accepts a new option, or makes a new op [new-behaviour-waits].
   [[nodiscard]] const ClusterVersion& version() const { return store.version(); }
@@ -106,6 +110,7 @@ struct Call {
   // suspended meanwhile, while other slots are served; the keys of its slot stay as they are. Throws when it was given
   // up: whatever the command holds must free itself. Without a pacer nothing happens.
   void pace(size_t elements) {
+    paced += elements;
     if (context.pacer == nullptr) return;
     give_way(elements);
     keep_room();
@@ -133,6 +138,7 @@ struct Call {
   // Ends a command that may be one of many, in a script or a transaction: what it has counted is not lost.
   void finish() {
     constexpr size_t kFewElements = 16;  // whoever runs the commands counts about so many for each
+    if (writes_followed_key) store.observation().observer->after_writes();
     if (context.pacer != nullptr) unpaced > kFewElements ? pace(std::exchange(unpaced, 0)) : keep_room();
   }
 
@@ -142,6 +148,11 @@ struct Call {
   [[nodiscard]] bool option(size_t arg, std::string_view name) const;
 
  private:
+  void observe_write(const Key& key) {
+    if (store.observation().follows(key.hash)) observe_followed_write(key);
+  }
+  [[gnu::noinline]] void observe_followed_write(const Key& key);
+  void observe_flush(unsigned databases);
   void give_way(size_t elements);
   void keep_room();  // for the reply and the ops
   void make_room(std::string& out, size_t more);

@@ -109,7 +109,7 @@ void Database::execute(const protocol::CommandSpec& command, std::span<const std
   scratch.clear();
   Call call{command, args, context, reply, state_->store, state_->statistics, ops, scratch, state_->scripts};
   call.first_hash = context.key_hash;
-  if (context.events != 0) return run_with_events(call, handler);
+  if (context.events != 0 || state_->store.observation().samples) return run_observed(call, handler);
   handler(call);
   call.finish();
 }
@@ -212,6 +212,7 @@ uint64_t Database::evict(const Victim& victim, Ops& ops) {
   const uint64_t bytes = entry->memory_bytes();
   ops.add(victim.slot, {OpCode::drop, victim.db, entry->key(), {}});
   store.uses().note_eviction(*entry, victim.hash);
+  if (store.observation().samples) store.observation().observer->on_eviction(entry->key());
   store.remove({entry->key(), victim.hash, victim.slot, victim.db});
   ++state_->statistics.evicted;
   return bytes;

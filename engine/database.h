@@ -313,7 +313,7 @@ class Database {
   // The memory of Lua in the scripts that run or are suspended now.
   [[nodiscard]] uint64_t script_bytes_in_use() const;
 
-  // For the engine's own code that reads or makes whole slots (engine/rdb/slot_file.h).
+  // For code that reads or makes whole slots (engine/rdb/slot_file.h), and for a UsageObserver.
   [[nodiscard]] KeyStore& store();
 
  private:

@@ -5,6 +5,7 @@
 #include "base/beat.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "node/usage/usage.h"
 #include "session/diagnostics/slow_log.h"
 
 namespace chainring::node {
@@ -236,6 +237,7 @@ const protocol::NodeLoad& CoordinatorClient::load() {
     load_.rule_candidates = transactions_.rule_candidates();
     load_.protected_keys = store_.database()->protected_keys().keys;
     load_.protected_bytes = store_.database()->protected_keys().bytes;
+    load_.curve = store_.usage->curve().report(view_.key_time());
     load_.keys = count_headed_keys();
   }
   load_.memory = store_.memory.used_bytes();

@@ -191,7 +191,7 @@ void Node::on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId v
   using protocol::FrameType;
   if (Eviction::handles(frame.type)) {
     agenda_.wake(kEviction);
-    return store_.eviction.on_frame(from, frame.type, frame.payload, view_.now.mono);
+    return store_.eviction.on_frame(from, frame, view_.now.mono);
   }
   if (frame.type != FrameType::records && frame.type != FrameType::ack && frame.type != FrameType::ack_wanted)
     agenda_.wake_all();

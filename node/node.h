@@ -70,6 +70,7 @@ class Node final : public Process, private PeerFrameHandler {
     kFiles,
     kLog,
     kMemory,
+    kUsage,
     kCoordinators,
     kAcks
   };

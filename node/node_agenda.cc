@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "node/node.h"
+#include "node/usage/usage.h"
 
 namespace chainring::node {
 
@@ -85,6 +86,12 @@ void Node::add_background_parts() {
                     saver_.is_at_work() ? kNever : store_.defragmenter.next_work());
   };
   agenda_.add(kMemory, {"memory", itself, tend_memory, memory_due});
+
+  const auto count_usage = [this] {
+    if (store_.usage) store_.usage->work(view_.now.mono);
+  };
+  agenda_.add(kUsage,
+              {"usage", itself, count_usage, [this] { return store_.usage ? store_.usage->next_work() : kNever; }});
 
   const auto talk_to_leader = [this] {
     coordinator_.tick(stopping_);

@@ -2,6 +2,7 @@
 
 #include "base/text.h"
 #include "peer/coordinator_list.h"
+#include "protocol/usage/usage_replies.h"
 #include "ring/explain.h"
 #include "router/route/router_readiness.h"
 #include "session/client/limits.h"
@@ -36,6 +37,15 @@ void append_logs_info(const ring::Table& table, session::InfoWriter& out) {
   out.field("aof_enabled", is_enabled ? 1 : 0);
   out.field("aof_rewrite_in_progress", is_starting ? 1 : 0);
   out.field("aof_last_write_failed", is_behind ? 1 : 0);
+}
+
+template <class Report>
+std::vector<Report> decoded_answers(const NodeFigures& figures) {
+  std::vector<Report> reports;
+  for (const std::string& answer : figures.answers()) {
+    if (std::optional<Report> report = decode<Report>(answer)) reports.push_back(*std::move(report));
+  }
+  return reports;
 }
 
 }  // namespace
@@ -101,6 +111,25 @@ void Diagnostics::explain(const session::ClientRequest& request, Place place, bo
     reply.error(protocol::errors::kClusterDown);
   }
   clients_.complete(request.ticket, text);
+}
+
+std::unique_ptr<Operation> Diagnostics::usage(const session::ClientRequest& request, Micros deadline) {
+  std::vector<std::string> args(request.args.begin(), request.args.end());
+  auto render = [this, id = request.command->id, resp = request.resp,
+                 args = std::move(args)](const NodeFigures& figures) {
+    std::string text;
+    protocol::ReplyWriter reply(text, resp);
+    if (id == protocol::CommandId::ring_top) {
+      protocol::TopReport sum = protocol::sum_of_reports(decoded_answers<protocol::TopReport>(figures));
+      sum.nodes = static_cast<uint32_t>(links_.node_count());
+      reply.bulk(encode(sum));
+    } else {
+      const std::vector<std::string_view> views(args.begin(), args.end());
+      protocol::answer_hot_keys(id, views, decoded_answers<protocol::HotKeysReport>(figures), reply);
+    }
+    return text;
+  };
+  return operations_.make<NodeInfo>(request, deadline, std::move(render));
 }
 
 std::unique_ptr<Operation> Diagnostics::node_info(const session::ClientRequest& request, Micros deadline) {

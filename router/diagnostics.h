@@ -23,6 +23,8 @@ class Diagnostics {
   void note_slow(const Outstanding& request, Micros duration);
   // Answers EXPLAIN of a key at that place. `any_member`: reads may go to any member of its chain.
   void explain(const session::ClientRequest& request, Place place, bool any_member);
+  // The operation that answers HOTKEYS or RING TOP KEYS.
+  [[nodiscard]] std::unique_ptr<Operation> usage(const session::ClientRequest& request, Micros deadline);
   // The operation that answers a command with kAllNodes. The session writes the reply, and asks the next two for it.
   [[nodiscard]] std::unique_ptr<Operation> node_info(const session::ClientRequest& request, Micros deadline);
   void info(std::string_view section, session::InfoWriter& out) const;

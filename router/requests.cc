@@ -2,6 +2,7 @@
 
 #include "protocol/command/backup.h"
 #include "protocol/command/sentinel.h"
+#include "protocol/usage/usage_replies.h"
 #include "protocol/wire/lock_messages.h"
 #include "router/operation/fanout.h"
 #include "router/operation/flush.h"
@@ -110,6 +111,10 @@ void Requests::start_operations() {
   if (protocol::is_sentinel_query(command.id)) return sentinel_.request(clients_, request);
   if (protocol::is_backup(command.id)) return exports_.request(request, deadline);
   if (command.id == protocol::CommandId::ring_expiry) return expiry_holds_.request(request, deadline);
+  if (protocol::tracks_hot_keys(command.id) ||
+      (command.id == protocol::CommandId::ring_top && equals_ignoring_case(request.args[2], "keys"))) {
+    return operations_.begin_alone(diagnostics_.usage(request, deadline));
+  }
   if (command.has(protocol::kAllRouters)) {
     return operations_.begin(operations_.make<EveryRouter>(request, deadline, other_routers_));
   }

@@ -236,6 +236,10 @@ METRIC(coordinator_users, "chainring_coordinator_users", gauge, kCoordinator,
     .doc = "The number of users, including default.")
 METRIC(coordinator_locks, "chainring_coordinator_locks", gauge, kCoordinator,
     .doc = "Locks that are held.")
+METRIC(coordinator_estimated_hit_ratio, "chainring_coordinator_estimated_hit_ratio", gauge, kCoordinator,
+    .labels = "memory_percent",
+    .doc = "The hit ratio that the cluster would have with this percentage of today's maxmemory, from 25 to 400. It is "
+           "missing while there is no estimate. Leader only.")
 METRIC(coordinator_lock_waiters, "chainring_coordinator_lock_waiters", gauge, kCoordinator,
     .doc = "Clients that wait in LOCK ACQUIRE, or that were refused a lock in the last few seconds and still do not "
            "hold it. Leader only.")

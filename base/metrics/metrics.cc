@@ -163,6 +163,12 @@ void MetricsWriter::value(Metric metric, uint64_t value, Labels labels) {
   }
 }
 
+void MetricsWriter::ratio(Metric metric, double share, Labels labels) {
+  const MetricSpec& spec = begin(metric);
+  ASSERT(spec.type == MetricType::gauge, "a ratio can fall");
+  sample(spec, "", text_of(spec, labels), std::to_string(share));
+}
+
 void MetricsWriter::seconds(Metric metric, Micros duration, Labels labels) {
   const MetricSpec& spec = begin(metric);
   ASSERT(spec.type != MetricType::histogram, "a histogram is written whole");

@@ -52,6 +52,7 @@ class MetricsWriter {
   void declare(Metric metric) { begin(metric); }
   // For counters and gauges.
   void value(Metric metric, uint64_t value, Labels labels = {});
+  void ratio(Metric metric, double share, Labels labels = {});
   void seconds(Metric metric, Micros duration, Labels labels = {});
   // For histograms of durations, in seconds.
   void histogram(Metric metric, const LatencyHistogram& counts, Labels labels = {});

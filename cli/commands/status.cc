@@ -8,11 +8,10 @@
 #include "client/ring_connection.h"
 #include "client/status_report.h"
 #include "console/interrupt.h"
+#include "console/print.h"
 
 namespace chainring::cli {
 namespace {
-
-constexpr char kHomeAndClear[] = "\x1b[H\x1b[J";
 
 Result<std::string> describe(const StatusCommand& command, client::RingConnection& ring) {
   Result<std::string> json = ring.ask({"STATUS", "JSON"});
@@ -37,7 +36,7 @@ int watch(const StatusCommand& command, const client::RedisEndpoint& asked, clie
   do {
     const Result<std::string> text = describe(command, ring);
     const std::string shown = text ? *text : error_text(asked, ring, text.status());
-    std::fputs(concat(command.json ? "" : kHomeAndClear, shown).c_str(), stdout);
+    std::fputs(concat(command.json ? "" : console::kHomeAndClear, shown).c_str(), stdout);
     if (std::fflush(stdout) != 0) return console::kFailed;  // the reader of a pipe has ended
   } while (interrupts.wait(kMicrosPerSecond));
   return console::kDone;

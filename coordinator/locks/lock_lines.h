@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "coordinator/locks/lock_trial.h"
+#include "protocol/usage/heavy_names.h"
 
 namespace chainring::coordinator {
 
@@ -30,6 +31,9 @@ class LockLines {
 
   [[nodiscard]] size_t count() const { return waiters_.size(); }
   [[nodiscard]] size_t count(uint8_t db, std::string_view name) const;
+  void count_by_lock(protocol::HeavyNames& locks) const {
+    for (const auto& [key, line] : lines_) locks.add(key.second, key.first, {line.places.size()});
+  }
   [[nodiscard]] bool has_room(const LeaderRequest& request) const {
     return count() < kWaitersMax && bytes_ + request.bytes() <= kBytesMax;
   }

@@ -5,11 +5,12 @@
 #pragma once
 
 #include <algorithm>
-#include <unordered_set>
+#include <unordered_map>
 
 #include "base/text.h"
 #include "base/time.h"
 #include "coordinator/locks/lock_commands.h"
+#include "protocol/usage/heavy_names.h"
 
 namespace chainring::coordinator {
 
@@ -25,13 +26,18 @@ class LockPollers {
     period_ends_ = now + kPeriod;
   }
   // `client`: its id, which each process draws from a range of its own.
-  void note(const LockCommand& command, uint64_t client, bool has_changed) {
+  void note(const LockCommand& command, uint8_t db, uint64_t client, bool has_changed) {
     if ((has_changed && count() == 0) || !takes_lock(command)) return;
     earlier_.erase(client);
     if (has_changed) present_.erase(client);
-    if (!has_changed && present_.size() < kPollersMax) present_.insert(client);
+    if (!has_changed && present_.size() < kPollersMax)
+      present_[client] = protocol::NamedCounts::of(command.args[static_cast<size_t>(command.spec->first_key)], db, {1});
   }
   [[nodiscard]] size_t count() const { return present_.size() + earlier_.size(); }
+  void count_by_lock(protocol::HeavyNames& locks) const {
+    for (const auto& [client, lock] : present_) locks.add(lock);
+    for (const auto& [client, lock] : earlier_) locks.add(lock);
+  }
 
  private:
   static bool takes_lock(const LockCommand& command) {
@@ -42,8 +48,8 @@ class LockPollers {
            (id == CommandId::set && std::ranges::any_of(command.args.subspan(3), is_nx));
   }
 
-  std::unordered_set<uint64_t> present_;
-  std::unordered_set<uint64_t> earlier_;  // and not in present_
+  std::unordered_map<uint64_t, protocol::NamedCounts> present_;
+  std::unordered_map<uint64_t, protocol::NamedCounts> earlier_;  // and not in present_
   Micros period_ends_ = 0;
 };
 

@@ -302,7 +302,7 @@ bool LockService::run(Queue::iterator at, Pass& pass) {
   }
   if (end == End::conflict) at->key_hashes.push_back(result.key_hash);
   if (end == End::answered && !request.is_transaction() && !request.origin.waits && !result.reply.starts_with('-')) {
-    pollers_.note(request.command(), request.client, !result.effect.empty());
+    pollers_.note(request.command(), request.db, request.client, !result.effect.empty());
   }
   pass.has_flushed = result.effect.flushes;
   add_to_batch(request, std::move(result));

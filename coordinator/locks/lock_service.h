@@ -66,6 +66,12 @@ class LockService {
   [[nodiscard]] Millis time() const { return context_.time(); }
   // Clients that stand in a line, and those that poll.
   [[nodiscard]] size_t waiters() const { return lines_.count() + pollers_.count(); }
+  [[nodiscard]] protocol::CountList most_awaited() const {
+    protocol::HeavyNames locks;
+    lines_.count_by_lock(locks);
+    pollers_.count_by_lock(locks);
+    return locks.heaviest(protocol::HotKeysOptions::kCountMax);
+  }
   [[nodiscard]] const PatternVerdict& pattern_verdict() const { return removal_.verdict(); }
   [[nodiscard]] const std::map<LockKey, Micros>& lasting_pins() const { return context_.lasting_pins; }
 

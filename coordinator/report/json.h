@@ -62,13 +62,17 @@ class JsonWriter {
     out_.append(value ? "true" : "false");
     return *this;
   }
-  // Writes a boolean, an integer, a string, a vector or a described struct.
+  // Writes a boolean, a finite number, a string, a vector or a described struct.
   template <class T>
   JsonWriter& write(const T& value) {
     if constexpr (std::is_same_v<T, bool>) {
       return boolean(value);
     } else if constexpr (std::is_integral_v<T>) {
       return number(static_cast<int64_t>(value));
+    } else if constexpr (std::is_floating_point_v<T>) {
+      separate();
+      out_.append(std::to_string(value));
+      return *this;
     } else if constexpr (std::is_same_v<T, std::string>) {
       return text(value);
     } else if constexpr (requires { value.begin(); }) {

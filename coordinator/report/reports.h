@@ -92,6 +92,20 @@ struct UpgradeReport {
 BOOST_DESCRIBE_STRUCT(UpgradeReport::Release, (), (release, wire_version, processes))
 BOOST_DESCRIBE_STRUCT(UpgradeReport, (), (state, wire_version, releases, unheard, text, next, restarting))
 
+// The hit ratio that the cluster would have with more or less memory [hit-curve]. It is a part of the status.
+struct HitCurveReport {
+  struct Point {
+    int64_t memory_percent = 0;  // of today's maxmemory
+    uint64_t memory_bytes = 0;   // of all nodes
+    double hit_ratio = 0;
+  };
+  std::string state;               // estimated, too_few_reads, warming_up, no_eviction, upgrading
+  std::string text;                // one sentence
+  std::vector<Point> points = {};  // only in the state "estimated"
+};
+BOOST_DESCRIBE_STRUCT(HitCurveReport::Point, (), (memory_percent, memory_bytes, hit_ratio))
+BOOST_DESCRIBE_STRUCT(HitCurveReport, (), (state, text, points))
+
 // The status without the chains of the slots, for which there are the two forms below.
 struct StatusSummary {
   struct Coordinator {
@@ -225,8 +239,9 @@ struct StatusSummary {
   Figures load;
   std::vector<HotSlot> hot_slots;
   ReshardReport reshard;
-  std::optional<Scaling> scaling;        // earlier releases do not have it
-  std::optional<UpgradeReport> upgrade;  // the same
+  std::optional<Scaling> scaling;           // earlier releases do not have it
+  std::optional<UpgradeReport> upgrade;     // the same
+  std::optional<HitCurveReport> hit_curve;  // the same
   Locks locks;
   uint64_t users = 1;             // how many there are, with `default`; nothing else is told of them [page-is-public]
   std::vector<Setting> settings;  // that were set for all processes [shared-settings]
@@ -268,8 +283,8 @@ BOOST_DESCRIBE_STRUCT(StatusSummary::Suggestion, (), (kind, what, next, rules))
 BOOST_DESCRIBE_STRUCT(StatusSummary, (),
                       (cluster_id, generation, version, leader, term, copies, wire_version, coordinators, members,
                        routers, slots, load, hot_slots, reshard, scaling, locks, users, settings, stop, last_loss,
-                       log_wait, went_back, pause_ms, expiry_held, quarantine, problems, warnings, suggestions,
-                       upgrade))
+                       log_wait, went_back, pause_ms, expiry_held, quarantine, problems, warnings, suggestions, upgrade,
+                       hit_curve))
 
 // The reply to RING STATUS.
 struct StatusReport : StatusSummary {

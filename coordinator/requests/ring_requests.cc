@@ -118,6 +118,14 @@ void RingRequests::run(const LeaderRequest& request, Millis lock_time) {
         writer.error(protocol::errors::kSyntax);
       }
       break;
+    case CommandId::ring_top: {
+      if (!equals_ignoring_case(args[1], "locks"))
+        return replies_.error(request.origin, "ERR RING TOP takes LOCKS, or at a router KEYS");
+      protocol::TopReport report;
+      report.locks = reporter_.most_awaited_locks();
+      writer.bulk(encode(report));
+      break;
+    }
     case CommandId::ring_reshard:
       writer.bulk(json_of(reshard_report(ring_, reporter_.status_facts(lock_time))));
       break;

@@ -1,5 +1,6 @@
 #include "coordinator/status/load.h"
 
+#include "base/quantity.h"
 #include "coordinator/report/json.h"
 
 namespace chainring::coordinator {
@@ -44,6 +45,46 @@ Figures cluster_figures(const RingState& ring, const StatusFacts& facts) {
     if (is_in_ring(member) && tells_load(member, facts)) members.push_back(member.listed.id);
   }
   return sum_of(members, facts);
+}
+
+HitCurveReport hit_curve(const RingState& ring, const StatusFacts& facts) {
+  // With so many reads, chance alone changes a ratio by about one point.
+  constexpr uint64_t kSimulatedReadsMin = 1000;
+  constexpr uint64_t kReadsPerUnexplainedMin = 20;
+  if (facts.upgrade && facts.upgrade->wire_version < kUsageVersion)
+    return {"upgrading", "The hit ratio at other sizes is estimated once the upgrade is finished."};
+  protocol::CurveCounts sum{.more_hits = std::vector<int64_t>(protocol::kCurveSizes.size())};
+  uint64_t memory = 0;
+  for (const Member& member : ring.members()) {
+    if (!is_in_ring(member) || !tells_load(member, facts)) continue;
+    const protocol::NodeLoad& load = facts.loads.at(member.listed.id);
+    if (!load.evicts || load.memory_max == 0)
+      return {"no_eviction", "The hit ratio at other sizes is estimated only with maxmemory and a policy that evicts."};
+    memory += load.memory_max;
+    if (load.curve.more_hits.size() != sum.more_hits.size()) continue;
+    sum.reads += load.curve.reads;
+    sum.hits += load.curve.hits;
+    sum.simulated += load.curve.simulated;
+    sum.unexplained += load.curve.unexplained;
+    for (size_t i = 0; i < sum.more_hits.size(); ++i) sum.more_hits[i] += load.curve.more_hits[i];
+  }
+  if (std::min(sum.simulated, sum.reads) < kSimulatedReadsMin)
+    return {"too_few_reads", "There were too few reads to estimate the hit ratio at other sizes."};
+  if (sum.unexplained > sum.reads / kReadsPerUnexplainedMin)
+    return {"warming_up",
+            "The estimate of the hit ratio at other sizes needs more reads, because it began with a filled cache."};
+  HitCurveReport report{"estimated", ""};
+  std::map<uint32_t, std::string> texts;
+  for (size_t i = 0; i < sum.more_hits.size(); ++i) {
+    const uint32_t size = protocol::kCurveSizes.at(i);
+    const double hits = static_cast<double>(sum.hits) + static_cast<double>(sum.more_hits[i]);
+    report.points.push_back(
+        {size, memory / 4 * (size / 25), std::clamp(hits / static_cast<double>(sum.reads), 0.0, 1.0)});
+    texts[size] = percent_text(report.points.back().hit_ratio);
+  }
+  report.text = concat("The hit ratio is ", texts[100], ", and would be about ", texts[50],
+                       " with half the memory and about ", texts[200], " with twice as much.");
+  return report;
 }
 
 void LoadHistory::sample(const RingState& ring, const StatusFacts& facts, Micros now) {

@@ -14,6 +14,8 @@ namespace chainring::coordinator {
 // Of all members that are there. They have a limit of memory only when each has one.
 [[nodiscard]] Figures cluster_figures(const RingState& ring, const StatusFacts& facts);
 
+[[nodiscard]] HitCurveReport hit_curve(const RingState& ring, const StatusFacts& facts);
+
 class LoadHistory {
  public:
   static constexpr Micros kEvery = 5 * kMicrosPerSecond;

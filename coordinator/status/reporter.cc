@@ -117,6 +117,9 @@ void Reporter::metrics(Now now, Millis lock_time, MetricsWriter& out) const {
     reshard(ring_, facts, out);
     out.value(Metric::coordinator_lock_waiters, facts.locks.waiters);
     out.value(Metric::coordinator_upgrade_unfinished, facts.upgrade && facts.upgrade->is_under_way() ? 1 : 0);
+    out.declare(Metric::coordinator_estimated_hit_ratio);
+    for (const HitCurveReport::Point& point : hit_curve(ring_, facts).points)
+      out.ratio(Metric::coordinator_estimated_hit_ratio, point.hit_ratio, {concat(point.memory_percent)});
     quarantine_metrics(facts, out);
     write_sickness(ring_, facts, out);
   }

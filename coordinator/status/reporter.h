@@ -26,6 +26,7 @@ class Reporter {
   // The number of workers of this node, as those report it that have a link to this coordinator; 0: none of them has.
   [[nodiscard]] uint32_t workers_of(std::string_view node) const;
   [[nodiscard]] std::optional<LogWait> waits_for_logs() const;  // REQUIRES: RaftGroup::ready()
+  [[nodiscard]] protocol::CountList most_awaited_locks() const { return locks_.most_awaited(); }
   void info(std::string_view section, session::InfoWriter& out) const;
   void metrics(Now now, Millis lock_time, MetricsWriter& out) const;
   // REQUIRES: RaftGroup::ready().

@@ -149,6 +149,7 @@ StatusSummary status_summary(const RingState& ring, const StatusFacts& facts) {
   status.routers = facts.routers;
   status.slots = count_slots(ring, facts.lease_ms);
   status.load = cluster_figures(ring, facts);
+  status.hit_curve = hit_curve(ring, facts);
   status.hot_slots = hot_slots(ring, facts);
   status.reshard = reshard_report(ring, facts);
   if (facts.scaling) status.scaling = facts.scaling->report;

@@ -394,4 +394,13 @@ void run_with_events(Call& call, Handler handler) {
   }
 }
 
+void run_observed(Call& call, Handler handler) {
+  const Observation& observation = call.store.observation();
+  if (observation.samples) call.sample_weight = observation.observer->draw_command();
+  if (call.sample_weight == 0) return run_with_events(call, handler);
+  const size_t before = call.reply.out().size();
+  run_with_events(call, handler);
+  observation.observer->on_sampled_command(call, std::max(before, call.reply.out().size()) - before);
+}
+
 }  // namespace chainring::engine

@@ -19,4 +19,9 @@ std::optional<EvictionPolicy> parse_policy(std::string_view name) {
   return static_cast<EvictionPolicy>(found - std::begin(kPolicyNames));
 }
 
+Coldness unranked_coldness(EvictionPolicy policy, Millis ttl, Random& random) {
+  if (policy != EvictionPolicy::volatile_ttl) return static_cast<Coldness>(random.below(kColdnessPerDoubling));
+  return doublings_of(UINT64_MAX) - doublings_of(static_cast<uint64_t>(std::max<Millis>(ttl, 0)));
+}
+
 }  // namespace chainring::engine

@@ -4,6 +4,9 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
+#include "base/random.h"
+#include "base/time.h"
+#include "engine/eviction/coldness.h"
 
 namespace chainring::engine {
 
@@ -61,5 +64,11 @@ struct ProtectedKeys {
 [[nodiscard]] constexpr bool counts_frequency(EvictionPolicy policy) {
   return policy == EvictionPolicy::allkeys_lfu || policy == EvictionPolicy::volatile_lfu;
 }
+[[nodiscard]] constexpr bool ranks_by_use(EvictionPolicy policy) {
+  return uses_recency(policy) || counts_frequency(policy);
+}
+
+// The coldness of a key with this TTL. REQUIRES: !ranks_by_use(policy).
+[[nodiscard]] Coldness unranked_coldness(EvictionPolicy policy, Millis ttl, Random& random);
 
 }  // namespace chainring::engine

@@ -73,10 +73,7 @@ void memory_usage(Call& call) {
     if (!call.integer(4, samples)) return;
     if (samples < 0) return call.reply.error(protocol::errors::kSyntax);
   }
-  constexpr int64_t kPlaceBytes = sizeof(Entry*) + sizeof(uint8_t);  // the key's place in a bucket
-  if (const Entry* entry = asked_entry(call)) {
-    call.reply.integer(static_cast<int64_t>(entry->memory_bytes()) + kPlaceBytes);
-  }
+  if (const Entry* entry = asked_entry(call)) call.reply.integer(static_cast<int64_t>(memory_usage_of(*entry)));
 }
 
 }  // namespace

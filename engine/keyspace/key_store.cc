@@ -93,6 +93,16 @@ Entry* KeyStore::first_deadline(Slot slot, uint8_t& db) const {
   return keys == nullptr ? nullptr : keys->table.find(key.hash, key.text);
 }
 
+const Entry* KeyStore::find_by_hash(const KeyPlace& key) const {
+  const Keyspace* const keys = keyspace(key.slot, key.db);
+  const Entry* found = nullptr;
+  if (keys == nullptr) return found;
+  keys->table.for_each_like(key.hash, [&](const Entry* entry) {
+    if (hash_of(entry->key()) == key.hash) found = entry;
+  });
+  return found;
+}
+
 // Each loop reads what the one before it has loaded.
 [[gnu::flatten]] void KeyStore::look_ahead(std::span<const KeyPlace> keys) const {
   ASSERT(keys.size() <= kLookedAheadMax, "the caller looks ahead in steps");

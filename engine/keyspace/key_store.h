@@ -29,6 +29,7 @@
 #include "engine/ops.h"
 #include "engine/table/hash_table.h"
 #include "engine/table/key_place.h"
+#include "engine/usage_observer.h"
 #include "engine/value.h"
 
 namespace chainring::engine {
@@ -42,6 +43,11 @@ struct Key {
 };
 
 using Table = HashTable<Entry>;
+
+// What MEMORY USAGE reports: the entry with its value, and its place in a bucket.
+[[nodiscard]] inline uint64_t memory_usage_of(const Entry& entry) {
+  return entry.memory_bytes() + sizeof(Entry*) + sizeof(uint8_t);
+}
 
 // The keys of one slot in one database.
 struct Keyspace {
@@ -80,6 +86,7 @@ class KeyStore {
   }
 
   [[nodiscard]] Entry* find(const Key& key) const;
+  [[nodiscard]] const Entry* find_by_hash(const KeyPlace& key) const;
   // These load keys with their values, and elements of one value, so that the waits for memory overlap. REQUIRES:
   // kLookedAheadMax at most.
   void look_ahead(std::span<const KeyPlace> keys) const;
@@ -129,6 +136,7 @@ class KeyStore {
   void forget_guests(Undo& undo);
 
   [[nodiscard]] Reshaper& reshaper() { return reshaper_; }
+  [[nodiscard]] Observation& observation() { return observation_; }
   [[nodiscard]] KeyUses& uses() { return uses_; }
   [[nodiscard]] const KeyUses& uses() const { return uses_; }
   void note_access(Entry* entry) { uses_.note(*entry, all_.keys); }
@@ -208,6 +216,7 @@ class KeyStore {
   ProtectedKeys protected_;
   uint64_t in_flight_bytes_ = 0;
   uint64_t note_changes_ = 0;
+  Observation observation_;
   KeyUses uses_;
   Reshaper reshaper_{*this};
 };

@@ -27,7 +27,7 @@ void KeyUses::set(const EvictionSettings& settings) {
   policy_ = settings.policy;
   protected_bytes_max_ = settings.protected_bytes_max;
   counter_.set(settings.lfu_log_factor, settings.lfu_decay_minutes);
-  const bool ranks = uses_recency(policy_) || counts_frequency(policy_);
+  const bool ranks = ranks_by_use(policy_);
   if (std::exchange(ranks_, ranks) != ranks) ranking_.reset(now_);
 }
 

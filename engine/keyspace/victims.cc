@@ -23,16 +23,8 @@ struct RankedKey {
 };
 
 Coldness coldness_by_policy(const KeyUses& uses, const Entry& entry, uint64_t bytes, Random& random) {
-  switch (uses.policy()) {
-    case EvictionPolicy::allkeys_random:
-    case EvictionPolicy::volatile_random:
-      return static_cast<Coldness>(random.below(kColdnessPerDoubling));
-    case EvictionPolicy::volatile_ttl:
-      return doublings_of(UINT64_MAX) -
-             doublings_of(static_cast<uint64_t>(std::max<Millis>(entry.deadline() - uses.clock(), 0)));
-    default:
-      return uses.coldness(entry, bytes);
-  }
+  return ranks_by_use(uses.policy()) ? uses.coldness(entry, bytes)
+                                     : unranked_coldness(uses.policy(), entry.deadline() - uses.clock(), random);
 }
 
 uint64_t mean_bytes(const KeyStore& store) { return store.memory_bytes() / store.keys() + 1; }
@@ -106,13 +98,9 @@ Victims find_victims(const KeyStore& store, std::span<const protocol::SlotRange>
 }
 
 const Entry* entry_of(const KeyStore& store, const Victim& victim) {
-  const Keyspace* const keys = store.keyspace(victim.slot, victim.db);
-  const Entry* found = nullptr;
-  if (keys == nullptr) return found;
-  keys->table.for_each_like(victim.hash, [&](const Entry* entry) {
-    if (entry->usage() == victim.usage && store.hash_of(entry->key()) == victim.hash) found = entry;
-  });
-  if (found == nullptr || (found->is_protected() && store.spares_protected())) return nullptr;
+  const Entry* const found = store.find_by_hash({victim.hash, victim.slot, victim.db});
+  if (found == nullptr || found->usage() != victim.usage) return nullptr;
+  if (found->is_protected() && store.spares_protected()) return nullptr;
   return spares_keys_without_deadline(store.uses().policy()) && !found->has_deadline() ? nullptr : found;
 }
 

@@ -361,7 +361,7 @@ bool Run::run_command(const protocol::CommandSpec& command) {
   // Nothing but Lua's errors may pass through Lua.
   try {
     if (executor_ == nullptr) {
-      run_with_events(inner, dispatch().find(command.id));
+      run_observed(inner, dispatch().find(command.id));
     } else {
       room.reply = executor_->execute(
           {command, room.args, context_.db, version_, needs_memory(command), (flags_ & kNoWrites) == 0});

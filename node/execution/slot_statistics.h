@@ -13,6 +13,7 @@
 #include <bitset>
 #include <vector>
 
+#include <numeric>
 #include "base/ids.h"
 #include "base/time.h"
 #include "protocol/command/command.h"
@@ -45,6 +46,12 @@ class SlotStatistics {
 
   [[nodiscard]] const Use& of(Slot slot) const { return uses_[slot]; }
   [[nodiscard]] uint64_t cpu_ns(protocol::CommandId command) const { return by_command_[static_cast<size_t>(command)]; }
+
+  [[nodiscard]] uint64_t cpu_ns() const { return std::accumulate(by_command_.begin(), by_command_.end(), uint64_t{0}); }
+  // The measure by which requests share the time of a turn.
+  [[nodiscard]] static uint64_t work_of_request(size_t bytes, size_t elements) {
+    return kRequestWork + work_of(bytes) + elements * kElementWork;
+  }
 
   // Counters of the database.
   struct Keys {

@@ -231,7 +231,7 @@ void MemberLinks::send_messages() {
     const std::optional<ConnId> link = link_to(message.to);
     std::string* const out = link ? transport_.output(*link) : nullptr;
     if (out != nullptr)
-      protocol::append_frame(*out, protocol::label(message.type, transport_),
+      protocol::append_frame(*out, {message.type, message.version},
                              [&](std::string& body) { body.append(message.payload); });
   }
 }

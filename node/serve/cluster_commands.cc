@@ -7,7 +7,9 @@
 #include <vector>
 
 #include "base/text.h"
+#include "node/usage/usage.h"
 #include "peer/statement_proof.h"
+#include "protocol/usage/usage_replies.h"
 #include "ring/explain.h"
 #include "session/client/logins.h"
 
@@ -124,6 +126,12 @@ void ClusterCommands::answer(const session::ClientRequest& request) {
     case CommandId::cluster_slot_stats:
       protocol::answer_slot_stats(request.args, store_.slot_figures(Store::Shown::headed), reply);
       break;
+    case CommandId::hotkeys_get:
+    case CommandId::hotkeys_reset:
+    case CommandId::hotkeys_start:
+    case CommandId::hotkeys_stop:
+      answer_hot_keys(request, reply);
+      break;
     case CommandId::cluster_links:
       reply.array(0);
       break;
@@ -142,6 +150,13 @@ void ClusterCommands::answer(const session::ClientRequest& request) {
       reply.error(protocol::errors::unknown_command(request.args[0], request.args.data() + 1, request.args.size() - 1));
   }
   clients_.complete(request.ticket, out);
+}
+
+void ClusterCommands::answer_hot_keys(const session::ClientRequest& request, protocol::ReplyWriter& reply) {
+  const protocol::CommandId id = request.command->id;
+  std::vector<protocol::HotKeysReport> own;
+  if (store_.usage) own.push_back(store_.usage->hot_keys(id, request.args, {view_.now.mono, view_.key_time()}));
+  protocol::answer_hot_keys(id, request.args, own, reply);
 }
 
 void ClusterCommands::count_keys_in_slot(const session::ClientRequest& request, protocol::ReplyWriter& reply) const {

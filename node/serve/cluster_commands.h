@@ -14,7 +14,7 @@ namespace chainring::node {
 
 class ClusterCommands {
  public:
-  ClusterCommands(const NodeView& view, const Store& store, session::Clients& clients)
+  ClusterCommands(const NodeView& view, Store& store, session::Clients& clients)
       : view_(view), store_(store), clients_(clients) {}
 
   // CLUSTER.
@@ -26,12 +26,13 @@ class ClusterCommands {
   void outdate() { topology_.outdate(); }
 
  private:
+  void answer_hot_keys(const session::ClientRequest& request, protocol::ReplyWriter& reply);
   void count_keys_in_slot(const session::ClientRequest& request, protocol::ReplyWriter& reply) const;
   void list_keys_in_slot(const session::ClientRequest& request, protocol::ReplyWriter& reply) const;
   void follow_table();
 
   const NodeView& view_;
-  const Store& store_;
+  Store& store_;
   session::Clients& clients_;
   ClusterView topology_{static_cast<uint16_t>(view_.settings.number(Setting::replica_port_offset))};
 };

@@ -125,6 +125,7 @@ class RequestScheduler {
   void run_parked();
   // Whether it has run anything but plain commands (protocol::kPlain) since the last call.
   [[nodiscard]] bool take_unusual() { return std::exchange(is_unusual_, false); }
+  void note_unusual() { is_unusual_ = true; }  // for a request that is answered without this scheduler
   [[nodiscard]] Micros next_tick() const;
   // Drops what is parked of a link, or with kNoConn of a client. REQUIRES: no request is being run.
   void forget(ConnId link, session::ClientId client = 0);

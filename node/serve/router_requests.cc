@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "node/usage/usage.h"
+#include "protocol/usage/usage_replies.h"
 #include "session/client/latency_events.h"
 #include "session/clients.h"
 #include "session/users/judge.h"
@@ -258,7 +260,10 @@ void RouterRequests::on_slots_request(ConnId link, std::string_view payload) {
   const bool whole = parse(request);
   const bool is_info = whole && request.command->id == CommandId::info;  // its router does not ask again
   if (!is_info && has_other_users(request)) return send_back(request, ReplyStatus::bounced);
-  if (const auto reply = about_node(request, served)) return release_all(request.to, served, *reply);
+  if (const auto reply = about_node(request, served)) {
+    requests_.note_unusual();
+    return release_all(request.to, served, *reply);
+  }
   if (const std::string_view busy = requests_.busy_error(protocol::kNoSlot, view_.now.mono); !busy.empty()) {
     return release_all(request.to, served, protocol::error_reply(busy));
   }
@@ -283,6 +288,10 @@ std::optional<std::string> RouterRequests::about_node(const Request& request,
     writer.bulk(lines.out());
   } else if (id == CommandId::cluster_slot_stats) {
     writer.bulk(encode(protocol::SlotFiguresList{store_.slot_figures(Store::Shown::served)}));
+  } else if (id == CommandId::ring_top && store_.usage) {
+    writer.bulk(encode(store_.usage->top(view_.now.mono)));
+  } else if (protocol::tracks_hot_keys(id) && store_.usage) {
+    writer.bulk(encode(store_.usage->hot_keys(id, request.args, {view_.now.mono, view_.key_time()})));
   } else if (id == CommandId::memory_purge) {
     return sessions_.run(0, request.args, protocol::RespVersion::resp2);
   } else if (id == CommandId::script_kill || id == CommandId::function_kill) {

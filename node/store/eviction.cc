@@ -5,6 +5,8 @@
 #include <set>
 
 #include "base/bytes.h"
+#include "engine/keyspace/key_store.h"
+#include "node/usage/usage.h"
 #include "protocol/wire/runs.h"
 
 namespace chainring::node {
@@ -37,27 +39,35 @@ bool Eviction::handles(FrameType type) {
   return type == FrameType::memory_level || type == FrameType::eviction_offer || type == FrameType::keys_read;
 }
 
-void Eviction::on_frame(MemberId from, FrameType type, std::string_view payload, Micros now) {
+void Eviction::on_frame(MemberId from, const protocol::Frame& frame, Micros now) {
   if (from == kNoMember || !database_) return;
-  if (type == FrameType::memory_level) {
-    if (const auto level = decode<protocol::MemoryLevel>(payload)) memory_.member_levels().on_level(from, *level, now);
-  } else if (type == FrameType::eviction_offer) {
-    if (const auto offer = decode<protocol::EvictionOffer>(payload)) rounds_.on_offer(from, *offer, now);
-  } else if (const auto read = decode<protocol::KeysRead>(payload)) {
+  if (frame.type == FrameType::memory_level) {
+    if (const auto level = frame.read<protocol::MemoryLevel>()) memory_.member_levels().on_level(from, *level, now);
+  } else if (frame.type == FrameType::eviction_offer) {
+    if (const auto offer = frame.read<protocol::EvictionOffer>()) rounds_.on_offer(from, *offer, now);
+  } else if (const auto read = frame.read<protocol::KeysRead>()) {
     std::vector<engine::KeyPlace> keys;
     for (const auto& [slot, hash] : read->keys) {
       if (slot < kSlotCount) keys.push_back({hash, slot, 0});
     }
     database_->note_uses(keys);
+    usage_->curve().on_member_reads(from, *read);
   }
 }
+
+void Eviction::send(MemberId to, FrameType type, const auto& message) {
+  const WireVersion version = database_->store().version().current();
+  messages_.push_back({to, type, version, encode(message, version)});
+}
+
+bool Eviction::has_reads() const { return !reads_.empty() || (usage_ && usage_->curve().has_member_reads()); }
 
 void Eviction::work(const ring::Table& table, bool may_change, Now now) {
   if (may_change) memory_.choose_compression(1, 1);
   compression_goes_on_ = false;
   if (may_change && memory_.wants_compression()) compress(now.mono);
   MemberLevels& levels = memory_.member_levels();
-  if (!memory_.evicts() && levels.members().empty() && reads_.empty()) return;
+  if (!memory_.evicts() && levels.members().empty() && !has_reads()) return;
   follow(table);
   const auto is_committed = [this](const MemberLevels::Record& record) {
     return chains_.committed(record.slot) >= record.sequence;
@@ -72,7 +82,7 @@ void Eviction::work(const ring::Table& table, bool may_change, Now now) {
 Micros Eviction::next_work(Micros now) const {
   if (compression_goes_on_ || memory_.member_levels().has_work()) return now;
   if (!memory_.evicts()) return kNever;
-  const Micros report_at = reads_.empty() ? kNever : reads_reported_at_ + kReadReportInterval;
+  const Micros report_at = has_reads() ? reads_reported_at_ + kReadReportInterval : kNever;
   return std::max(now, std::min(rounds_.due(statement()), report_at));
 }
 
@@ -111,7 +121,7 @@ void Eviction::state_level(Micros now) {
     if (head == self()) {
       memory_.member_levels().on_level(head, said, now);
     } else {
-      messages_.push_back({head, FrameType::memory_level, encode(said)});
+      send(head, FrameType::memory_level, said);
     }
   }
 }
@@ -128,12 +138,15 @@ void Eviction::note_member_read(Slot slot, std::span<const uint64_t> key_hashes)
 }
 
 void Eviction::report_reads(const ring::Table& table, Micros now) {
-  if (reads_.empty() || now - reads_reported_at_ < kReadReportInterval) return;
+  if (!has_reads() || now - reads_reported_at_ < kReadReportInterval) return;
   reads_reported_at_ = now;
   std::map<MemberId, protocol::KeysRead> reports;
   for (const protocol::KeysRead::Key& key : reads_) reports[table.head(key.slot)].keys.push_back(key);
-  for (const auto& [head, report] : reports) {
-    if (head != kNoMember && head != self()) messages_.push_back({head, FrameType::keys_read, encode(report)});
+  for (const protocol::FollowedUse& read : usage_->curve().take_member_reads())
+    reports[table.head(read.slot)].followed.push_back(read);
+  for (auto& [head, report] : reports) {
+    report.followed_below = usage_->curve().followed_below();
+    if (head != kNoMember && head != self()) send(head, FrameType::keys_read, report);
   }
   reads_.clear();
   reads_seen_ = 0;
@@ -224,7 +237,7 @@ void Eviction::make_offers(Micros now) {
     if (id == self()) {
       rounds_.on_offer(id, offer, now);
     } else {
-      messages_.push_back({id, FrameType::eviction_offer, encode(offer)});
+      send(id, FrameType::eviction_offer, offer);
     }
   }
 }

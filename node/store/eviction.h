@@ -21,27 +21,31 @@
 
 namespace chainring::node {
 
+class Usage;  // node/usage/usage.h
+
 class Eviction {
  public:
   struct Message {
     MemberId to;
     protocol::FrameType type;
+    WireVersion version;
     std::string payload;
   };
 
   Eviction(DatabaseRef database, Chains& chains, const TransactionLocks& locks, const BusySlots& busy,
-           Committer& committer, MemoryLimit& memory, Random& random)
+           Committer& committer, MemoryLimit& memory, const std::unique_ptr<Usage>& usage, Random& random)
       : database_(database),
         chains_(chains),
         locks_(locks),
         busy_(busy),
         committer_(committer),
         memory_(memory),
+        usage_(usage),
         random_(random) {}
 
   [[nodiscard]] static bool handles(protocol::FrameType type);
-  // Malformed frames are ignored. REQUIRES: handles(type).
-  void on_frame(MemberId from, protocol::FrameType type, std::string_view payload, Micros now);
+  // Malformed frames are ignored. REQUIRES: handles(frame.type).
+  void on_frame(MemberId from, const protocol::Frame& frame, Micros now);
   // This member has answered a read of these keys although it is not their head [read-hints].
   void note_member_read(Slot slot, std::span<const uint64_t> key_hashes);
 
@@ -69,6 +73,8 @@ class Eviction {
   void pay_debts(const ring::Table& table, Now now);
   void pay_debt(const ring::Table& table, MemberId member, size_t& keys_left, Micros now);
   void make_offers(Micros now);
+  [[nodiscard]] bool has_reads() const;
+  void send(MemberId to, protocol::FrameType type, const auto& message);
   void report_reads(const ring::Table& table, Micros now);
 
   [[nodiscard]] Shared& shared_with(const ring::Table& table, MemberId member);
@@ -84,6 +90,7 @@ class Eviction {
   const BusySlots& busy_;
   Committer& committer_;
   MemoryLimit& memory_;
+  const std::unique_ptr<Usage>& usage_;  // set together with the database
   Random& random_;
 
   TableVersion followed_ = 0;

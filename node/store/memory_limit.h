@@ -22,6 +22,7 @@ class MemoryLimit {
   // `max` is maxmemory; 0: no limit. See also engine::Database::set_eviction().
   void set(uint64_t max, const engine::EvictionSettings& settings);
   [[nodiscard]] uint64_t max() const { return max_; }
+  [[nodiscard]] uint64_t target() const;  // the level that eviction aims for
   [[nodiscard]] const engine::EvictionSettings& eviction() const { return eviction_; }
   [[nodiscard]] bool evicts() const { return eviction_.policy != engine::EvictionPolicy::noeviction; }
 
@@ -121,7 +122,6 @@ class MemoryLimit {
   [[nodiscard]] bool is_short(Slot slot) const { return is_full() || chains_.acknowledgements().pressure_behind(slot); }
   [[nodiscard]] bool fits(Slot slot, uint64_t bytes) const;
   [[nodiscard]] bool may_compress() const;
-  [[nodiscard]] uint64_t target() const;
   [[nodiscard]] uint64_t capacity() const;
   [[nodiscard]] protocol::MemoryNeed need() const;
   void check_evicting(Micros now);

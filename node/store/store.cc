@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "node/keys/long_names.h"
 #include "node/limits/encoding_limits.h"
+#include "node/usage/usage.h"
 
 namespace chainring::node {
 namespace {
@@ -71,6 +72,9 @@ uint64_t bytes_of(std::span<const std::string_view> args) {
   return bytes;
 }
 
+Store::Store(Random& random, const ClusterVersion& version) : random_(random), version_(version), chains_(*this) {}
+Store::~Store() = default;
+
 Status Store::apply_table(const ring::Table& table, MemberId self, uint64_t lease_number) {
   if (!database_) {
     database_ = std::make_unique<engine::Database>(engine::DatabaseOptions{.hash_seed = table.message().hash_seed});
@@ -78,7 +82,14 @@ Status Store::apply_table(const ring::Table& table, MemberId self, uint64_t leas
     database_->follow(version_);
     database_->set_eviction(memory.eviction());
     provisional.emplace(*database_, blocking.waiters());
+    usage = std::make_unique<Usage>(*database_, statistics, [this] {
+      // Members of an earlier version would not report their reads [new-behaviour-waits].
+      const bool predicts = memory.evicts() && version_.current() >= kUsageVersion;
+      return CurveFeed::Room{predicts ? memory.target() : 0, chains_.remembered_bytes(), chains_.senders().bytes(),
+                             memory.eviction()};
+    });
   }
+  usage->set_headed(table.headed_by(self));
   replicas_ = table.replicas_of_all();
   rules_.placement = table.placement();
   rules_.lock_prefixes = table.message().lock_prefixes;
@@ -104,6 +115,7 @@ void Store::apply_settings(const Settings& settings, Log& log) {
   memory.set(static_cast<uint64_t>(budget.data),
              {*policy, number(Setting::maxmemory_samples), number(Setting::lfu_log_factor),
               number(Setting::lfu_decay_time), settings.number(Setting::compress_strings) != 0});
+  if (usage) usage->curve().fit();
   memory.set_in_flight_max(static_cast<size_t>(budget.in_flight));
   defragmenter.set(settings.flag(Setting::activedefrag), static_cast<uint64_t>(budget.free_pages));
   const int64_t fitting = settings.fitting_maxmemory();

@@ -26,8 +26,8 @@ namespace chainring::node {
 
 class Store final : private ChainObserver {
  public:
-  explicit Store(Random& random, const ClusterVersion& version = kOwnVersion)
-      : random_(random), version_(version), chains_(*this) {}
+  explicit Store(Random& random, const ClusterVersion& version = kOwnVersion);
+  ~Store() override;
 
   // See Membership::apply_table(). The first table has the seed of the database's hashes [slot-coverage].
   [[nodiscard]] Status apply_table(const ring::Table& table, MemberId self, uint64_t lease_number);
@@ -188,10 +188,11 @@ class Store final : private ChainObserver {
   Watches watches{database_, chains_, rules_};
   BlockingCommands blocking{database_};
   std::optional<ProvisionalChanges> provisional;  // once there is a database()
+  std::unique_ptr<Usage> usage;                   // the same
   Committer committer{database_, chains_, watches, blocking};
   PreparedWrites prepared{database_, chains_, locks_, committer};
   MemoryLimit memory{database_, chains_, committer};
-  Eviction eviction{database_, chains_, locks_, busy, committer, memory, random_};
+  Eviction eviction{database_, chains_, locks_, busy, committer, memory, usage, random_};
   Defragmenter defragmenter{database_, locks_, busy};
   LongExecutions executions{{database_, scripts.catalogue(), rules_, locks_, replicas_},
                             chains_,

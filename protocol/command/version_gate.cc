@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "protocol/command/differences.h"
 
 namespace chainring::protocol {
 namespace {
@@ -36,7 +37,7 @@ std::string_view new_name_in(const Release& release, const CommandSpec& command,
       if (equals_ignoring_case(args[i], name)) return name;
     }
     const auto names_it = [name](std::string_view rules) { return has_rule_for(rules, name); };
-    if (changes_users(command) && std::ranges::any_of(args, names_it)) return name;
+    if (changes_users(command) && !was_absent(name) && std::ranges::any_of(args, names_it)) return name;
   }
   return {};
 }

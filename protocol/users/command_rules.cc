@@ -37,7 +37,7 @@ std::map<std::string_view, CommandSet> make_category_sets() {
 }
 
 bool is_command_of_redis(std::string_view name) {
-  return find_command(name) != nullptr || find_absent(name) != nullptr;
+  return find_command(name) != nullptr || find_absent(name) != nullptr || was_absent(name);
 }
 
 }  // namespace

@@ -100,6 +100,8 @@ Verdict judge_other_keys(const Selector& selector, const CommandSpec& command, R
     case CommandId::save:
     case CommandId::bgsave:
     case CommandId::ring_export:
+    case CommandId::ring_top:  // [names-need-rights]
+    case CommandId::hotkeys_get:
       return need_all_keys(selector, KeyAccess::read);
     case CommandId::sort:
     case CommandId::sort_ro:

@@ -7,6 +7,8 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/release.h"
+#include "base/time.h"
 
 namespace chainring::protocol {
 
@@ -36,6 +38,20 @@ struct EvictionOffer {
   void fields(auto& a) { a(bytes, coldness); }
 };
 
+// A use of one of the keys that the prediction of hit ratios follows [hit-curve].
+struct FollowedUse {
+  enum class Kind : uint8_t { hit, miss, write, removal };
+
+  uint64_t hash = 0;
+  Millis at = 0;        // a time of keys
+  Millis deadline = 0;  // like `bytes`, only for a hit and a write
+  uint32_t bytes = 0;
+  Slot slot = 0;
+  uint8_t db = 0;
+  Kind kind = Kind::hit;
+  void fields(auto& a) { a(hash, at, deadline, bytes, slot, db, kind); }
+};
+
 // A sample of the keys for which a member has answered reads although it is not their head [read-hints].
 struct KeysRead {
   struct Key {
@@ -44,7 +60,13 @@ struct KeysRead {
     void fields(auto& a) { a(slot, hash); }
   };
   std::vector<Key> keys;
-  void fields(auto& a) { a(keys); }
+  // All reads of the keys whose hash, cut to its low 32 bits, is below `followed_below`.
+  std::vector<FollowedUse> followed = {};
+  uint32_t followed_below = 0;
+  void fields(auto& a) {
+    a(keys);
+    if (a.version() >= kUsageVersion) a(followed, followed_below);
+  }
 };
 
 }  // namespace chainring::protocol

@@ -7,7 +7,9 @@
 #include <string>
 #include <vector>
 
+#include <array>
 #include "base/ids.h"
+#include "base/release.h"
 
 namespace chainring::protocol {
 
@@ -24,6 +26,19 @@ struct RuleCandidate {
   bool has_bare_key = false;  // some keys end before that, and need the rule without it
   uint64_t transactions = 0;  // in the last one to two minutes
   void fields(auto& a) { a(rule, has_bare_key, transactions); }
+};
+
+// The sizes of memory for which the hit ratio is predicted, in percent of maxmemory.
+inline constexpr std::array<uint32_t, 7> kCurveSizes = {25, 50, 75, 100, 150, 200, 400};
+
+// A node's part of that prediction [hit-curve]. All figures count reads, of which older ones weigh less.
+struct CurveCounts {
+  uint64_t reads = 0;                   // that this node has answered
+  uint64_t hits = 0;                    // of those
+  uint64_t simulated = 0;               // the reads on which the rest is based
+  uint64_t unexplained = 0;             // real hits of keys that the simulation does not know yet
+  std::vector<int64_t> more_hits = {};  // than at today's size, for each of kCurveSizes; empty without a prediction
+  void fields(auto& a) { a(reads, hits, simulated, unexplained, more_hits); }
 };
 
 // At most a second old.
@@ -47,9 +62,11 @@ struct NodeLoad {
   uint64_t repeated_acquires = 0;  // so far; see engine::Database::Statistics
   std::vector<RuleCandidate> rule_candidates = {};
   uint32_t workers = 1;  // of its node; above 1, the process is a worker (base/settings/worker_name.h)
+  CurveCounts curve = {};
   void fields(auto& a) {
     a(keys, memory, memory_max, refuses_writes, requests, busy_us, hot_slots, writes, hits, misses, evictions,
       fitting_max, protected_keys, protected_bytes, evicts, repeated_acquires, rule_candidates, workers);
+    if (a.version() >= kUsageVersion) a(curve);
   }
 };
 

@@ -136,6 +136,7 @@ std::string WideMerge::take() {
 
 void NodeFigures::add(std::string_view section, std::string_view text, std::string_view host) {
   if (section == kSlotStats) return add_slots(text);
+  if (section == kPassedOn) return answers_.push_back(std::string(text));
   while (!text.empty()) {
     const size_t end = std::min(text.find('\n'), text.size());
     std::string_view line = text.substr(0, end);

@@ -90,6 +90,8 @@ class WideMerge {
 
 // Stands for the nodes' answers to CLUSTER SLOT-STATS among the sections of INFO.
 inline constexpr std::string_view kSlotStats = "cluster slot-stats";
+// The "section" of a request that is passed on as it is. The answers of the nodes are only collected.
+inline constexpr std::string_view kPassedOn = "passed on";
 
 // The nodes' figures for INFO, added up. Sections: keyspace, memory, stats, and kSlotStats.
 class NodeFigures {
@@ -113,12 +115,14 @@ class NodeFigures {
   [[nodiscard]] const std::map<uint32_t, Keyspace>& keyspace() const { return keyspace_; }
   // Of each slot that a node has told of, ascending.
   [[nodiscard]] std::vector<protocol::SlotFigures> slots() const;
+  [[nodiscard]] const std::vector<std::string>& answers() const { return answers_; }  // of kPassedOn
 
  private:
   void add_database(std::string_view name, std::string_view fields);
   void add_slots(std::string_view encoded);
 
   std::map<std::string, std::map<std::string, int64_t, std::less<>>, std::less<>> sections_;
+  std::vector<std::string> answers_;
   std::map<uint32_t, Keyspace> keyspace_;
   std::vector<protocol::SlotFigures> slots_;  // by slot; kNoSlot where no node has told of it
   std::set<std::string, std::less<>> hosts_;  // whose memory is counted

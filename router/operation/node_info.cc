@@ -14,16 +14,18 @@ struct NodeSection {
   std::string_view name;
   std::array<std::string_view, 2> request;
 };
-constexpr std::array<NodeSection, 5> kNodeSections = {{{"keyspace", {"INFO", "keyspace"}},
+constexpr std::array<NodeSection, 6> kNodeSections = {{{"keyspace", {"INFO", "keyspace"}},
                                                        {"memory", {"INFO", "memory"}},
                                                        {"stats", {"INFO", "stats"}},
                                                        {kSlotStats, {"CLUSTER", "SLOT-STATS"}},
-                                                       {kMemoryPurge, {"MEMORY", "PURGE"}}}};
+                                                       {kMemoryPurge, {"MEMORY", "PURGE"}},
+                                                       {kPassedOn, {}}}};
 constexpr std::array<std::string_view, 3> kAllSections = {"default", "all", "everything"};
 
 }  // namespace
 
 bool NodeInfo::wants(std::string_view section) const {
+  if (section == kPassedOn || !passed_on_.empty()) return section == kPassedOn && !passed_on_.empty();
   if (section == kSlotStats || section == kMemoryPurge) return sections_.size() == 1 && sections_.front() == section;
   if (sections_.empty()) return true;
   return std::any_of(sections_.begin(), sections_.end(), [section](const std::string& asked) {
@@ -42,7 +44,8 @@ void NodeInfo::start(Micros now) {
       if (!wants(section.name)) continue;
       const auto tag = static_cast<uint32_t>(asked_.size());
       asked_.push_back({section.name, node == nullptr ? std::string() : node->host, lane->member()});
-      send_call(*lane, tag, services_.table.headed_by(lane->member()), request_bytes(section.request));
+      send_call(*lane, tag, services_.table.headed_by(lane->member()),
+                passed_on_.empty() ? request_bytes(section.request) : passed_on_);
       ++missing_;
     }
   }

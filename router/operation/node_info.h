@@ -1,4 +1,4 @@
-// INFO, MEMORY STATS and CLUSTER SLOT-STATS: asks every node for its figures, so that a router describes the cluster.
+// INFO, HOTKEYS and their like: asks every node for its figures, so that a router describes the cluster.
 // Figures that do not come within kInfoWaitMax are left out, because clients use INFO to find out whether a server is
 // there at all.
 //
@@ -25,6 +25,9 @@ class NodeInfo final : public Operation {
   NodeInfo(Services& services, const session::ClientRequest& request, Micros deadline,
            std::vector<std::string> sections, Render render)
       : Operation(services, request, deadline), sections_(std::move(sections)), render_(std::move(render)) {}
+  // Passes the request itself on to the nodes.
+  NodeInfo(Services& services, const session::ClientRequest& request, Micros deadline, Render render)
+      : Operation(services, request, deadline), passed_on_(request_bytes(request.args)), render_(std::move(render)) {}
 
   void start(Micros now) override;
 
@@ -42,6 +45,7 @@ class NodeInfo final : public Operation {
   void finish();
 
   const std::vector<std::string> sections_;
+  const std::string passed_on_;
   const Render render_;
   NodeFigures figures_;
   struct Asked {

@@ -106,3 +106,19 @@ function drawCharts(lines, name, load) {
       el('small', {class: 'axis'}, el('span', {}, `${duration(lines.span)} ago`), ' ', el('span', {}, 'now')));
   }));
 }
+
+// Each point stands above its own label.
+function drawHitCurve(curve) {
+  byId('sizes-card').hidden = !curve;
+  if (!curve) return;
+  const places = curve.points.map((point, i) => `${2 * i + 1} ${(100 - 100 * point.hit_ratio).toFixed(1)}`);
+  const today = 2 * curve.points.findIndex(point => point.memory_percent === 100) + 1;
+  const frame = {class: 'chart', viewBox: `0 0 ${2 * places.length} 100`, preserveAspectRatio: 'none'};
+  show(byId('sizes'), el('p', {}, curve.text), places.length > 0 && [
+    el('svg', {...frame, 'aria-hidden': true}, el('path', {d: `M${places.join('L')}`}),
+      el('path', {d: `M${today} 0v100`}), el('path', {class: 'dots', d: places.map(place => `M${place}h0`).join('')})),
+    el('ul', {}, curve.points.map(({memory_percent, memory_bytes, hit_ratio}) => el('li', {},
+      el('b', {}, `${Math.min(Math.round(100 * hit_ratio), hit_ratio < 1 ? 99 : 100)}\u00a0%`), ' ',
+      small(memory_percent === 100 ? 'today' : `${memory_percent / 100}×`), ' ', small(bytes(memory_bytes))))),
+  ]);
+}

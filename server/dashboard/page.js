@@ -188,6 +188,7 @@ function drawLoad() {
   show(byId('load-title'), 'Load of ', member ? named(member.name) : 'the whole cluster');
   byId('whole').hidden = !member;
   drawCharts(lines, view.chosen, member ? loadOf(member) : status.load);
+  drawHitCurve(status.hit_curve);
   show(byId('facts'), [
     ['Keys in the cluster',
       count(status.members.reduce((sum, one) => sum + (loadOf(one).keys ?? 0), status.stop.keys))],

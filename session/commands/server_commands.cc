@@ -255,7 +255,7 @@ void add_server_commands(HandlerTable& table) {
        {CommandId::client_help, CommandId::config_help, CommandId::memory_help, CommandId::object_help,
         CommandId::ring_help, CommandId::cluster_help, CommandId::xgroup_help, CommandId::xinfo_help,
         CommandId::script_help, CommandId::function_help, CommandId::pubsub_help, CommandId::acl_help,
-        CommandId::latency_help, CommandId::slowlog_help, CommandId::module_help}) {
+        CommandId::latency_help, CommandId::slowlog_help, CommandId::module_help, CommandId::hotkeys_help}) {
     set_handler(table, id, help);
   }
   for (const CommandId id : protocol::kBackupCommands) set_handler(table, id, ask_router);

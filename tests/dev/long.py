@@ -2,7 +2,7 @@
 
   seeds        the simulators and the torture test, with seeds that have not run before
   threads      the code that has threads, under the thread sanitizer
-  upgrades     real clusters that go from one release to another; this builds two more programs
+  upgrades     real clusters that go from one release to another; this builds three more programs
   containers   the image, the release archive, compose.yaml and the chart; this needs micromamba
   mutations    all deliberate bugs of tests/mutations
 

@@ -17,16 +17,16 @@ namespace {
 template <class Message>
 void check_message(std::string_view payload) {
   Message message{};
-  ByteReader reader(payload);
+  VersionedReader reader(payload, kWireVersion);
   reader(message);
   if (reader.failed()) return;
   ASSERT(reader.rest().size() <= payload.size(), "a message takes bytes that are there");
-  const std::string bytes = encode(message);
+  const std::string bytes = encode(message, kWireVersion);
   Message back{};
-  ByteReader again(bytes);
+  VersionedReader again(bytes, kWireVersion);
   again(back);
   ASSERT(again.complete(), "our own messages are well-formed");
-  ASSERT(encode(back) == bytes, "a message survives");
+  ASSERT(encode(back, kWireVersion) == bytes, "a message survives");
 }
 
 void check_payload(protocol::FrameType type, std::string_view payload) {

@@ -20,7 +20,7 @@ protocol::Heartbeat heartbeat_after_idling(Scene& scene) {
   static_cast<void>(idle_for(scene, 2 * kSecond));
   std::optional<protocol::Heartbeat> last;
   for (const Frame& frame : scene.frames(scene.coordinator)) {
-    if (frame.type == protocol::FrameType::heartbeat) last = decode<protocol::Heartbeat>(frame.payload);
+    if (frame.type == protocol::FrameType::heartbeat) last = decode<protocol::Heartbeat>(frame.payload, kWireVersion);
   }
   REQUIRE(last.has_value());
   return last.value_or(protocol::Heartbeat());

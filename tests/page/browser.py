@@ -73,12 +73,22 @@ class Browser(webdriver.Chrome):
         """Of the console, since the last call."""
         return [entry["message"] for entry in self.get_log("browser") if entry["level"] in ("WARNING", "SEVERE")]
 
-    def save_picture(self, path, down_to="body"):
+    def save_picture(self, path, down_to="body", only=None):
         clip = self.execute_script("return {x: 0, y: 0, width: innerWidth, scale: 1, height: scrollY + 10 + "
                                    "document.querySelector(arguments[0]).getBoundingClientRect().bottom}", down_to)
+        if only:
+            clip.update(self.find(only).rect)
         taken = self.execute_cdp_cmd("Page.captureScreenshot", {"clip": clip, "captureBeyondViewport": True})
         with open(path, "wb") as file:
             file.write(base64.b64decode(taken["data"]))
+
+
+def use_as_cache(client, reads):
+    """Reads of which the misses are stored, on 40 MB of values."""
+    for _ in range(reads // 50):
+        keys = [f"private:{int(random.random() ** 3 * 10_000)}" for _ in range(50)]
+        found = client.pipeline([("GET", key) for key in keys])
+        client.pipeline([("SET", key, random.randbytes(4000)) for key, value in zip(keys, found) if value is None])
 
 
 class Traffic:

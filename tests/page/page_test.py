@@ -8,7 +8,7 @@ import unittest
 
 from selenium.webdriver.common.keys import Keys
 
-from browser import Browser, Traffic, fetch, fetch_json, url_of
+from browser import Browser, Traffic, fetch, fetch_json, url_of, use_as_cache
 from harness import BINARY, Cluster, wait_for
 from large_cluster import DEAD, NAMES, LargeCluster
 
@@ -107,6 +107,17 @@ class Page(unittest.TestCase):
             page.open(url_of(cluster, "c1"))
             os.kill(cluster.pid("r1"), signal.SIGKILL)
             self.told("#problems", "No router is running")
+
+    def test_it_plots_the_hit_ratio_at_other_sizes_once_there_are_enough_reads(self):
+        options = ("--lease-ms", 2000, "--maxmemory", "8m", "--maxmemory-policy", "allkeys-lru")
+        with Cluster(*options) as cluster, cluster.client() as client:
+            self.page.open(url_of(cluster))
+            self.told("#sizes", "too few reads", 30)
+            self.assertEqual(self.page.count("#sizes svg"), 0)
+            use_as_cache(client, 10_000)
+            self.told("#sizes", "with half the memory", 30)
+            self.assertEqual((self.page.count("#sizes svg"), self.page.count("#sizes li")), (1, 7))
+            self.assertEqual(self.page.execute_script(UNREADABLE), [])
 
     def test_it_suggests_a_rule_without_a_key_or_a_warning(self):
         with Cluster("--lease-ms", 2000) as cluster, cluster.client() as client:

@@ -6,7 +6,7 @@ import subprocess
 import sys
 import threading
 
-from browser import Browser, Traffic, url_of
+from browser import Browser, Traffic, url_of, use_as_cache
 from harness import BINARY, Cluster, wait_for
 
 
@@ -29,6 +29,14 @@ def main(folder):
         page.expect("#verdict", "1 node is down")
         threading.Event().wait(6)  # for the lines to show that clients go on
         page.save_picture(os.path.join(folder, "node-dies.png"), down_to="#nodes-card")
+
+    options = ("--maxmemory", "16m", "--maxmemory-policy", "allkeys-lru")
+    with Browser() as page, Cluster(*options) as cluster, cluster.client() as client:
+        use_as_cache(client, 200_000)
+        page.look(900, "light")
+        page.open(url_of(cluster))
+        page.expect("#sizes", "with half the memory")
+        page.save_picture(os.path.join(folder, "hit-curve.png"), only="#sizes-card")
 
 
 if __name__ == "__main__":

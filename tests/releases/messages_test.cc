@@ -6,6 +6,7 @@
 #include "engine/step.h"
 #include "protocol/slot_figures.h"
 #include "protocol/wire/transaction.h"
+#include "protocol/wire/usage_messages.h"
 #include "raft/message.h"
 #include "ring/table_change.h"
 #include "tests/protocol/wire/message_samples.h"
@@ -35,6 +36,10 @@ TEST_CASE("frames keep their bytes", "[releases-frozen]") {
     add("KeyLook", FrameType::step_results, engine::KeyLook());
     add("ValuePiece", FrameType::step_results, engine::ValuePiece());
     add("DatabaseFigures", FrameType::step_results, engine::DatabaseFigures());
+    if (version >= kUsageVersion) {
+      add("TopReport", FrameType::slots_reply, protocol::TopReport());
+      add("HotKeysReport", FrameType::slots_reply, protocol::HotKeysReport());
+    }
     return text;
   });
 }
@@ -47,7 +52,8 @@ TEST_CASE("a new command or cluster-wide setting is listed in kNewNames", "[new-
       if (setting.shared) names.push_back(setting.name);
     }
     if (version < kWireVersion) {
-      for (const std::string_view name : kNewNames) std::erase(names, name);
+      for (const std::string_view name : kNewNames)
+        std::erase_if(names, [name](auto one) { return one == name || one.starts_with(concat(name, '|')); });
     }
     std::ranges::sort(names);
     return join_with("\n", names) + '\n';

@@ -1,4 +1,4 @@
-"""Upgrades between real programs: from this one to the made-up next release, and from release 0.2.0 to this one.
+"""Upgrades between real programs: from this one to the made-up next release, and from earlier releases to this one.
 `./dev test upgrades` builds the programs and runs this. It prints the longest waits of clients without a verdict.
 
 [cluster-version] [new-behaviour-waits] [finish-when-all] [misfit-refuses] [digest-without-texts]"""
@@ -16,6 +16,7 @@ from upgrade_load import Load, logged_cluster
 
 NEW = os.environ["CHAINRING_NEXT_BINARY"]
 RELEASED = os.environ["CHAINRING_RELEASED_BINARY"]
+PREVIOUS = os.environ["CHAINRING_PREVIOUS_BINARY"]
 POWER_CUT_LOSES_SECONDS = 5
 DIGEST_EVERY = 1024  # entries
 NEW_REQUESTS = [("BYTELEN", "k"), ("EVAL", "return redis.call('bytelen', KEYS[1])", 1, "k"),
@@ -30,6 +31,8 @@ def files_of(directory):
 
 
 class TwoBuilds(unittest.TestCase):
+    old, new = OLD, NEW
+
     def begin(self, program, **options):
         self.cluster = self.enterContext(logged_cluster(program, default_times=True, **options))
         self.load = self.enterContext(Load(self.cluster))
@@ -41,7 +44,7 @@ class TwoBuilds(unittest.TestCase):
         return run.stdout
 
     def install(self, new_at):
-        self.cluster.programs = {name: NEW if name in new_at else OLD for name in self.cluster.ports}
+        self.cluster.programs = {name: self.new if name in new_at else self.old for name in self.cluster.ports}
 
     def roll(self, new_at, state):
         self.install(new_at)
@@ -190,6 +193,25 @@ class TwoBuilds(unittest.TestCase):
         self.resume()
         self.assert_none_has_failed()
 
+    def test_the_previous_release_rolls_to_this_one_and_back(self):
+        self.old, self.new = PREVIOUS, OLD
+        cluster = self.begin(PREVIOUS)
+        old_requests = [("CONFIG", "SET", "maxmemory", "1gb", "maxmemory-policy", "allkeys-lru"),
+                        ("ACL", "SETUSER", "app", "-hotkeys|get", "-hotkeys|other")]
+        for new_at, state in ((("c1", "n1", "r1"), "mixed"), (cluster.ports, "ready")):
+            self.assertEqual(cluster.ask(old_requests), ["OK", "OK"])
+            self.roll(new_at, state)
+            self.assertIn("chainring upgrade finish", str(cluster.ask([("HOTKEYS", "GET")])[0]))
+            self.assertIn("chainring upgrade finish", cluster.run("top", at="r1").stderr)
+        self.assertEqual(cluster.status()["hit_curve"]["state"], "upgrading")
+        self.roll((), "none")
+        self.roll(cluster.ports, "ready")
+        self.succeed("upgrade", "finish")
+        wait_for("an estimate", lambda: cluster.status()["hit_curve"]["state"] == "estimated", 60, 0.5)
+        self.assertIn("client0:*", self.succeed("top"))
+        self.assertEqual([name for name in cluster.ports if "malformed" in cluster.log(name)], [])
+        self.assert_none_has_failed()
+
     def test_release_0_2_0_needs_one_last_full_restart(self):
         cluster = self.begin(RELEASED)
         self.assertIn("run `chainring restart`", cluster.run("upgrade").stderr)
@@ -206,6 +228,7 @@ class TwoBuilds(unittest.TestCase):
         self.assertEqual(cluster.ask([("GET", "lock:held")]), [b"me"])
         with self.assertRaisesRegex(RedisError, "WRONGPASS"):
             Client(cluster.ports["r1"], user="app", password="wrong")
+        self.succeed("upgrade", "finish")
         self.roll(cluster.ports, "ready")
         self.assert_none_has_failed()
 

@@ -37,6 +37,24 @@ COMMAND(debug, "debug", "subcommand [arg [arg ...]]", -2, kAdmin | kNoScript | k
 COMMAND(explain, "explain", "name", 2, kNoScript | kLoading | kStale, Routing::session, .group = Group::server,
   .since = "0.1.0", .complexity = "O(1)",
   .summary = "Shows where a key is stored and why: its slot, placement rule, chain and node.")
+COMMAND(hotkeys, "hotkeys", "", -2, kContainer, Routing::session, .group = Group::server, .since = "8.6.0",
+  .complexity = "Depends on subcommand.", .summary = "Commands that find the hottest keys.")
+COMMAND(hotkeys_get, "hotkeys|get", "", 2, kAdmin | kNoScript | kNotQueued | kAllNodes, Routing::session,
+  .group = Group::server, .since = "8.6.0", .complexity = "O(N) where N is the number of nodes",
+  .summary = "Returns the hottest keys since HOTKEYS START.",
+  .tips = "nondeterministic_output request_policy:special response_policy:special")
+COMMAND(hotkeys_help, "hotkeys|help", "", 2, kLoading | kStale, Routing::session, .group = Group::server,
+  .since = "8.6.1", .complexity = "O(1)", .summary = "Lists the subcommands.")
+COMMAND(hotkeys_reset, "hotkeys|reset", "", 2, kAdmin | kNoScript | kNotQueued | kAllNodes, Routing::session,
+  .group = Group::server, .since = "8.6.0", .complexity = "O(N) where N is the number of nodes",
+  .summary = "Forgets the results of a tracking that has stopped.", .tips = "request_policy:special")
+COMMAND(hotkeys_start, "hotkeys|start", "METRICS count [CPU] [NET] [COUNT count] [DURATION seconds] [SAMPLE ratio]", -2,
+  kAdmin | kNoScript | kNotQueued | kAllNodes, Routing::session, .group = Group::server, .since = "8.6.0",
+  .complexity = "O(N) where N is the number of nodes",
+  .summary = "Starts to track which keys take the most CPU time or network bytes.", .tips = "request_policy:special")
+COMMAND(hotkeys_stop, "hotkeys|stop", "", 2, kAdmin | kNoScript | kNotQueued | kAllNodes, Routing::session,
+  .group = Group::server, .since = "8.6.0", .complexity = "O(N) where N is the number of nodes",
+  .summary = "Stops the tracking, and keeps its results.", .tips = "request_policy:special")
 COMMAND(latency, "latency", "", -2, kContainer, Routing::session, .group = Group::server, .since = "2.8.13",
   .complexity = "Depends on subcommand.", .summary = "Commands for latency monitoring.")
 COMMAND(latency_doctor, "latency|doctor", "", 2, kAdmin | kNoScript | kLoading | kStale, Routing::session,

@@ -74,6 +74,9 @@ COMMAND(ring_table, "ring|table", "", 2, kAdmin | kNoScript | kRingCommand, Rout
 COMMAND(ring_tokens, "ring|tokens", "[ABOVE token]", -2, kAdmin | kNoScript | kRingCommand, Routing::coordinator,
   .group = Group::ring, .since = "0.2.0", .complexity = "O(1)",
   .summary = "Returns an upper bound of the fencing tokens, or makes all later tokens greater than a number.")
+COMMAND(ring_top, "ring|top", "<KEYS | LOCKS>", 3, kAdmin | kNoScript | kRingCommand, Routing::coordinator,
+  .group = Group::ring, .since = "0.4.0", .complexity = "O(N) where N is the number of nodes, or of waiters",
+  .summary = "Returns what `chainring top` shows, in a binary form.")
 COMMAND(ring_upgrade, "ring|upgrade", "FINISH", 3, kAdmin | kNoScript | kRingCommand, Routing::coordinator,
   .group = Group::ring, .since = "0.3.0", .complexity = "O(N) where N is the number of members",
   .summary = "Raises the cluster's wire version once all processes run the new release. It cannot be undone.")

@@ -26,7 +26,7 @@ TEST_CASE("metric_table: names are our own, say their unit, and each has a sente
     CHECK(spec.name.find_first_not_of("abcdefghijklmnopqrstuvwxyz_") == std::string_view::npos);
     CHECK(spec.name.ends_with("_total") == (spec.type == MetricType::counter));
     if (spec.type == MetricType::histogram) CHECK(spec.name.ends_with("_seconds"));
-    CHECK(spec.labels.find_first_not_of("abcdefghijklmnopqrstuvwxyz ") == std::string_view::npos);
+    CHECK(spec.labels.find_first_not_of("abcdefghijklmnopqrstuvwxyz_ ") == std::string_view::npos);
     CHECK(spec.doc.ends_with('.'));
     CHECK(spec.doc.find_first_of("\n\\") == std::string_view::npos);  // HELP would have to escape them
     CHECK(spec.roles != 0);

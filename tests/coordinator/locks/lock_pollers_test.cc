@@ -10,16 +10,16 @@ TEST_CASE("LockPollers: a client counts once, until it gets the lock or asks no 
   const Words ann{"SET", "lock:a", "ann", "NX"}, bob{"LOCK", "ACQUIRE", "lock:a", "bob", "TTL", "9"};
   LockPollers pollers;
   pollers.tick(0);
-  pollers.note(command({"SETNX", "lock:a", "another token"}), 1, false);
-  pollers.note(command(bob), 2, false);
-  pollers.note(command({"GET", "lock:a"}), 3, false);
-  pollers.note(command({"SET", "lock:b", "cy", "XX"}), 4, false);
+  pollers.note(command({"SETNX", "lock:a", "another token"}), 0, 1, false);
+  pollers.note(command(bob), 0, 2, false);
+  pollers.note(command({"GET", "lock:a"}), 0, 3, false);
+  pollers.note(command({"SET", "lock:b", "cy", "XX"}), 0, 4, false);
   pollers.tick(LockPollers::kPeriod);
-  pollers.note(command(ann), 1, false);
+  pollers.note(command(ann), 0, 1, false);
   CHECK(pollers.count() == 2);
   pollers.tick(2 * LockPollers::kPeriod);
   CHECK(pollers.count() == 1);
-  pollers.note(command(ann), 1, true);
+  pollers.note(command(ann), 0, 1, true);
   CHECK(pollers.count() == 0);
 }
 

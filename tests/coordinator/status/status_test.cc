@@ -65,13 +65,15 @@ TEST_CASE("status_report: the documented object, word for word") {
       R"("pause_ms":0,"expiry_held":false,"quarantine":[],"problems":[{"kind":"coordinator_missing",)"
       R"("what":"coordinator c2 at 127.0.0.1:7302 does not answer: 1 of 2 are available, and 2 are needed",)"
       R"("next":"restart it; if its disk is lost, start it with an empty directory"}],"warnings":[],"suggestions":[],)"
+      R"("hit_curve":{"state":"too_few_reads",)"
+      R"("text":"There were too few reads to estimate the hit ratio at other sizes.","points":[]},)"
       R"("ranges":[{"first":0,"last":99,"epoch":1,"chain":["n1","n2","n3"],"next_epoch":2,"next_chain":["n1","n2"],)"
       R"("goal":[]},)"
       R"({"first":100,"last":16383,"epoch":1,"chain":["n1","n2","n3"],"next_epoch":0,"next_chain":[],)"
       R"("goal":[]}]})");
   REQUIRE(json_of(status_report(f.ring, f.facts)) == expected);
   CHECK(mentions(json_of(compact_status(f.ring, f.facts)),
-                 R"(directory"}],"warnings":[],"suggestions":[],"runs":[100,3,1,2,3,2,1,2,16284,3,1,2,3,0]})"));
+                 R"(other sizes.","points":[]},"runs":[100,3,1,2,3,2,1,2,16284,3,1,2,3,0]})"));
 }
 
 TEST_CASE("find_problems: refused writes, and a coordinator with an empty directory, with the next step") {

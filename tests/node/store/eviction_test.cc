@@ -186,7 +186,7 @@ TEST_CASE("Node: a member tells the head which keys it answered reads for, and t
   std::vector<uint64_t> told;
   for (const Frame& frame : scene.frames(middle.head)) {
     if (frame.type != protocol::FrameType::keys_read) continue;
-    const auto report = decode<protocol::KeysRead>(frame.payload);
+    const auto report = decode<protocol::KeysRead>(frame.payload, kWireVersion);
     for (const protocol::KeysRead::Key& key : report->keys) {
       if (key.slot == slot) told.push_back(key.hash);
     }

@@ -217,7 +217,8 @@ TEST_CASE("command_table: our own commands are marked by their version") {
   for (const CommandSpec& row : command_table()) {
     if (redis.contains(std::string(row.name))) continue;
     INFO(row.name);
-    const bool newer_redis = std::find(newer.begin(), newer.end(), row.name) != newer.end();
+    const bool newer_redis =
+        std::find(newer.begin(), newer.end(), row.name) != newer.end() || row.name.starts_with("hotkeys");
     const bool of_sentinel = row.name.starts_with("sentinel");  // a server that is no Sentinel does not list them
     CHECK((newer_redis || of_sentinel || row.since.starts_with("0.")));
   }

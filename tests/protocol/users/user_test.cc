@@ -51,7 +51,7 @@ TEST_CASE("User.parse: refuses other lines with a sentence") {
 
 TEST_CASE("User.apply: keeps rules about what only Redis has, and they have no effect") {
   constexpr std::string_view kRules =
-      "+@all -failover -migrate -acl|load +replicaof|no -@search -json.set -hotkeys|get";
+      "+@all -failover -migrate -acl|load +replicaof|no -@search -json.set -commandlog|get -hotkeys|other";
   const User user = user_with(concat("~* &* ", kRules));
   CHECK(user.line().ends_with(kRules));
   CHECK(user.rights().is_unlimited());

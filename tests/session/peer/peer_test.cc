@@ -204,7 +204,7 @@ TEST_CASE("PeerLink.set_keepalive: one that says nothing is asked, and dialled a
   CHECK_FALSE(rig.link.silent(rig.now, kPatience / 3));  // it has not been asked yet
   pass(10 * kMicrosPerMilli);
   std::string ping;
-  protocol::append_frame(ping, {FrameType::ping, kWireVersion}, protocol::Ping{}, {});
+  protocol::append_frame(ping, protocol::label(FrameType::ping, rig.transport), protocol::Ping{}, {});
   CHECK(rig.transport.take_output(conn) == ping);
   CHECK(rig.link.silent(rig.now, kPatience / 3));
 

@@ -1,0 +1,98 @@
+#include "cli/commands/top.h"
+
+#include <sys/ioctl.h>
+#include <unistd.h>
+#include <algorithm>
+
+#include "base/bytes.h"
+#include "base/text.h"
+#include "base/utf8.h"
+#include "cli/commands/top_view.h"
+#include "client/options.h"
+#include "client/ring_connection.h"
+#include "console/command_error.h"
+#include "console/interrupt.h"
+#include "console/print.h"
+#include "transfer/router_client.h"
+
+namespace chainring::cli {
+namespace {
+
+struct TopCommand : client::ClusterOptions {
+  bool json = false;
+  int count = 10;
+  int seconds = 3;
+};
+
+// The nodes keep counting for some seconds after each request.
+Result<protocol::TopReport> ask_top(const TopCommand& command, Result<client::RedisClient>& router) {
+  if (!router) router = transfer::connect_to_router(command);
+  if (!router) return router.status();
+  protocol::TopReport keys, locks;
+  for (const auto& [word, report] : {std::pair("KEYS", &keys), std::pair("LOCKS", &locks)}) {
+    const Result<client::RedisReply> reply = router->command({"RING", "TOP", word});
+    if (!reply) {
+      router = reply.status();  // the next call connects again
+      const bool lacks_right = reply.status().is(ErrorKind::no_permission);
+      return Status(reply.status().code(), lacks_right ? concat(printable(reply.status().message()),
+                                                                "; the user needs the rules +ring|top and %R~*")
+                                                       : client::explain_error(reply.status()));
+    }
+    ByteReader reader(reply->text);
+    reader(*report);
+    if (reader.failed()) return Status(ErrorCode::corrupt, "the reply to RING TOP is malformed");
+  }
+  keys.locks = std::move(locks.locks);
+  return keys;
+}
+
+// Shortens the lists until they fit the terminal, which cuts long lines while wrapping is off.
+void draw_top(const Result<protocol::TopReport>& report, size_t count) {
+  winsize window{};
+  const int rows = ::ioctl(STDOUT_FILENO, TIOCGWINSZ, &window) == 0 && window.ws_row > 0 ? window.ws_row : INT32_MAX;
+  std::string text = report ? top_text(*report, count, count) : concat(report.status().message(), '\n');
+  for (size_t room = 2 * count; report && room > 0 && std::ranges::count(text, '\n') >= rows; --room)
+    text = top_text(*report, std::max<size_t>(room / 2, 1), std::min(room, count));
+  console::print_now(concat(console::kHomeAndClear, report ? "\x1b[?7l" : "", text, "\x1b[?7h"));
+}
+
+int run_top(const TopCommand& command) {
+  const auto fail = [](const Status& why) { return console::fail_command("top", why.message()); };
+  Result<client::RedisClient> router = Status(ErrorCode::unavailable, "not connected");
+  Result<protocol::TopReport> report = ask_top(command, router);
+  if (!report) return fail(report.status());
+  const auto count = static_cast<size_t>(command.count);
+  console::Interrupts interrupts;
+  if (!command.json && ::isatty(STDOUT_FILENO) == 1) {
+    for (draw_top(report, count); interrupts.wait(kMicrosPerSecond);) draw_top(ask_top(command, router), count);
+    return console::kDone;
+  }
+  for (int left = command.seconds; left > 0; --left) {
+    if (!interrupts.wait(kMicrosPerSecond)) return console::fail_command("top", "interrupted");
+    report = ask_top(command, router);
+  }
+  if (!report) return fail(report.status());
+  console::print_now(command.json ? top_json(*report, count) : top_text(*report, count, count));
+  return console::kDone;
+}
+
+}  // namespace
+
+console::CommandParser define_top(console::CommandBuilder app) {
+  app.description("Show the hottest and largest keys, and what fills the memory.");
+  const auto command = std::make_shared<TopCommand>();
+  client::add_cluster_options(app, *command);
+  app.add_flag("--json", command->json, "Print JSON once (see docs/status.md).");
+  app.add_option("--count", command->count, "The most rows of each list. [10]")
+      .type_name("N")
+      .range(1, int{protocol::HotKeysOptions::kCountMax});
+  app.add_option("--seconds", command->seconds, "How long to measure before printing once. [3]")
+      .type_name("SECONDS")
+      .range(1, 3600);
+  app.footer(
+      "In a terminal, it refreshes every second until Ctrl-C. Otherwise it prints once. All figures are estimates.\n"
+      "The user needs the right to read all keys. See docs/operations/sizing.md.");
+  return console::parser_for(command, run_top);
+}
+
+}  // namespace chainring::cli

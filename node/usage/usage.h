@@ -1,0 +1,80 @@
+// Observes how the keys of a node are used, and answers RING TOP and HOTKEYS for it (docs/design/usage.md).
+//
+// Commands are sampled and keys are counted only while somebody asks. The prediction of hit ratios runs all the time.
+//
+// Deterministic. Thread-safety: none; one owner. What the constructor takes is not owned and outlives it. The wall time
+// of a Now is the time of keys.
+#pragma once
+
+#include <optional>
+
+#include "node/execution/slot_statistics.h"
+#include "node/usage/curve_feed.h"
+#include "node/usage/key_census.h"
+#include "node/usage/request_counts.h"
+
+namespace chainring::node {
+
+class Usage final : private engine::UsageObserver {
+ public:
+  // The counts of RING TOP cover one to two periods. They are dropped when nobody has asked for a period.
+  static constexpr Micros kTopPeriod = 5 * kMicrosPerSecond;
+
+  Usage(engine::Database& database, const SlotStatistics& statistics, std::function<CurveFeed::Room()> room);
+  ~Usage() override;
+  Usage(const Usage&) = delete;
+  Usage& operator=(const Usage&) = delete;
+
+  void set_headed(std::vector<protocol::SlotRange> slots);
+  [[nodiscard]] CurveFeed& curve() { return curve_; }
+
+  // The first call starts the counting, so it reports nothing yet.
+  [[nodiscard]] protocol::TopReport top(Micros now);
+  // Executes a subcommand of HOTKEYS. REQUIRES: protocol::tracks_hot_keys(id).
+  [[nodiscard]] protocol::HotKeysReport hot_keys(protocol::CommandId id, std::span<const std::string_view> args,
+                                                 Now now);
+
+  void work(Micros now);
+  [[nodiscard]] Micros next_work() const { return work_at_; }
+
+ private:
+  struct Top {
+    Micros asked_at;
+    RequestCounts present, earlier;
+    std::optional<KeyCensus> census = {}, last_census = {};
+    Micros census_began_at = 0, census_due_at = 0;
+  };
+  struct Tracking {
+    protocol::HotKeysReport report;  // final once it is not active
+    RequestCounts counts;
+    uint64_t cpu_ns_before = 0;
+  };
+
+  [[nodiscard]] uint32_t draw_command() override;
+  void on_sampled_command(const engine::Call& call, size_t reply_bytes) override;
+  void on_read(const engine::Call& call, const engine::Key& key, const engine::Entry* entry) override;
+  void before_write(const engine::Key& key) override { curve_.before_write(key); }
+  void after_writes() override { curve_.after_writes(); }
+  void on_flush(uint16_t databases) override { curve_.on_flush(databases); }
+  void on_eviction(std::string_view key) override;
+
+  void continue_top(Top& top, Micros now);
+  void update_tracking(Micros now);
+  void stop_tracking(Micros now);
+  void schedule(Micros now);
+  [[nodiscard]] uint64_t headed_keys() const;
+
+  engine::KeyStore& store_;
+  const SlotStatistics& statistics_;
+  CurveFeed curve_;
+  std::vector<protocol::SlotRange> headed_;
+  std::optional<Top> top_;
+  Tracking tracking_;
+  SeededRandom random_{1};
+  uint32_t weight_ = 1;    // one of so many commands is sampled
+  uint64_t commands_ = 0;  // since weighed_at_
+  Micros weighed_at_ = 0;
+  Micros work_at_ = kNever;
+};
+
+}  // namespace chainring::node
