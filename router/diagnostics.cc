@@ -137,7 +137,6 @@ std::unique_ptr<Operation> Diagnostics::node_info(const session::ClientRequest& 
   const bool of_slots = request.command->id == protocol::CommandId::cluster_slot_stats;
   std::vector<std::string> sections = {"memory", "keyspace"};
   if (of_slots) sections = {std::string(kSlotStats)};
-  if (request.command->id == protocol::CommandId::memory_purge) sections = {std::string(kMemoryPurge)};
   if (request.command->id == protocol::CommandId::info) sections.assign(args.begin() + 1, args.end());
   auto render = [this, of_slots, resp = request.resp, args = std::move(args)](const NodeFigures& figures) {
     const std::vector<std::string_view> views(args.begin(), args.end());
@@ -152,6 +151,8 @@ std::unique_ptr<Operation> Diagnostics::node_info(const session::ClientRequest& 
     }
     return text;
   };
+  if (request.command->id == protocol::CommandId::memory_purge)
+    return operations_.make<NodeInfo>(request, deadline, std::move(render));
   return operations_.make<NodeInfo>(request, deadline, std::move(sections), std::move(render));
 }
 

@@ -42,7 +42,7 @@ void HitCurve::limit_models() {
 void HitCurve::lower_threshold(uint32_t followed_below) {
   followed_below_ = followed_below;
   for (MiniatureCache& model : models_)
-    model.erase_if([=](const MiniatureCache::Key& key) { return static_cast<uint32_t>(key.id) >= followed_below; });
+    model.erase_if([this](const MiniatureCache::Key& key) { return !follows(key.id); });
   limit_models();
 }
 
@@ -53,7 +53,7 @@ size_t HitCurve::modelled_keys() const {
 }
 
 void HitCurve::add(const protocol::FollowedUse& use) {
-  if (static_cast<uint32_t>(use.hash) >= followed_below_) return;
+  if (!follows(use.hash)) return;
   waiting_.push_back(use);
   apply_until(use.at - kUsesWaitFor);
 }
@@ -61,7 +61,7 @@ void HitCurve::add(const protocol::FollowedUse& use) {
 // A client stores a key right after its miss, so the head hears of the write first. The clocks cannot order the two,
 // but the outcome of the read shows on which side of a change it belongs.
 void HitCurve::add_late(const protocol::FollowedUse& read) {
-  if (static_cast<uint32_t>(read.hash) >= followed_below_) return;
+  if (!follows(read.hash)) return;
   const UseKind later_change = read.kind == UseKind::miss ? UseKind::write : UseKind::removal;
   const UseKind earlier_change = read.kind == UseKind::miss ? UseKind::removal : UseKind::write;
   auto place = waiting_.end();
@@ -82,7 +82,7 @@ void HitCurve::flush(const std::function<bool(const MiniatureCache::Key&)>& goes
 void HitCurve::apply_until(Millis time) {
   for (; !waiting_.empty() && (waiting_.front().at <= time || waiting_.size() > kWaitingUsesMax);
        waiting_.pop_front()) {
-    if (static_cast<uint32_t>(waiting_.front().hash) < followed_below_) apply(waiting_.front());
+    if (follows(waiting_.front().hash)) apply(waiting_.front());
   }
 }
 

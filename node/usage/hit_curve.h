@@ -3,7 +3,7 @@
 // of each size. docs/design/usage.md has the reasons.
 //
 // Deterministic. Thread-safety: none; one owner. Limits: kModelledKeysMax keys in all models together, which take about
-// 1.3 MB. Times are those of keys.
+// 1.4 MB. Times are those of keys.
 #pragma once
 
 #include <array>
@@ -24,11 +24,10 @@ class HitCurve {
     double fixed = 0;  // it would be the same at any size
   };
 
-  // Keys from `followed_below` on are no longer followed. A
-  // much higher threshold than before empties the models, because they lack the additional keys.
+  // Keys from `followed_below` on are no longer followed. A much higher threshold than before empties the models,
+  // because they lack the additional keys.
   // REQUIRES: followed_below > 0.
   void fit(uint32_t followed_below, Memory memory, const engine::EvictionSettings& settings);
-  [[nodiscard]] uint32_t followed_below() const { return followed_below_; }
   [[nodiscard]] size_t modelled_keys() const;
 
   void add(const protocol::FollowedUse& use);
@@ -51,6 +50,7 @@ class HitCurve {
   void apply(const protocol::FollowedUse& use);
   void lower_threshold(uint32_t followed_below);
   void limit_models();
+  [[nodiscard]] bool follows(uint64_t hash) const { return static_cast<uint32_t>(hash) < followed_below_; }
   [[nodiscard]] double followed_share() const { return followed_below_ / double{UINT32_MAX}; }
 
   std::array<MiniatureCache, protocol::kCurveSizes.size()> models_;

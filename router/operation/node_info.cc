@@ -14,11 +14,10 @@ struct NodeSection {
   std::string_view name;
   std::array<std::string_view, 2> request;
 };
-constexpr std::array<NodeSection, 6> kNodeSections = {{{"keyspace", {"INFO", "keyspace"}},
+constexpr std::array<NodeSection, 5> kNodeSections = {{{"keyspace", {"INFO", "keyspace"}},
                                                        {"memory", {"INFO", "memory"}},
                                                        {"stats", {"INFO", "stats"}},
                                                        {kSlotStats, {"CLUSTER", "SLOT-STATS"}},
-                                                       {kMemoryPurge, {"MEMORY", "PURGE"}},
                                                        {kPassedOn, {}}}};
 constexpr std::array<std::string_view, 3> kAllSections = {"default", "all", "everything"};
 
@@ -26,7 +25,7 @@ constexpr std::array<std::string_view, 3> kAllSections = {"default", "all", "eve
 
 bool NodeInfo::wants(std::string_view section) const {
   if (section == kPassedOn || !passed_on_.empty()) return section == kPassedOn && !passed_on_.empty();
-  if (section == kSlotStats || section == kMemoryPurge) return sections_.size() == 1 && sections_.front() == section;
+  if (section == kSlotStats) return sections_.size() == 1 && sections_.front() == section;
   if (sections_.empty()) return true;
   return std::any_of(sections_.begin(), sections_.end(), [section](const std::string& asked) {
     if (equals_ignoring_case(asked, section)) return true;

@@ -14,9 +14,6 @@ namespace chainring::router {
 
 inline constexpr Micros kInfoWaitMax = 300 * kMicrosPerMilli;
 
-// The only "section" of MEMORY PURGE, for which nodes have no figures.
-inline constexpr std::string_view kMemoryPurge = "memory purge";
-
 class NodeInfo final : public Operation {
  public:
   // Returns the reply, as RESP, with these figures.
