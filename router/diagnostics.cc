@@ -39,11 +39,14 @@ void append_logs_info(const ring::Table& table, session::InfoWriter& out) {
   out.field("aof_last_write_failed", is_behind ? 1 : 0);
 }
 
+// A node of a later release may append fields to its report.
 template <class Report>
 std::vector<Report> decoded_answers(const NodeFigures& figures) {
   std::vector<Report> reports;
   for (const std::string& answer : figures.answers()) {
-    if (std::optional<Report> report = decode<Report>(answer)) reports.push_back(*std::move(report));
+    ByteReader reader(answer);
+    reader(reports.emplace_back());
+    if (reader.failed()) reports.pop_back();
   }
   return reports;
 }

@@ -4,6 +4,7 @@
 #include "tests/router/rig.h"
 
 #include <catch2/catch.hpp>
+#include "protocol/wire/usage_messages.h"
 
 namespace chainring::router {
 namespace {
@@ -255,6 +256,17 @@ void answer_info(Rig& rig, MemberId node, std::string_view keyspace, std::string
     const std::string& section = call.args[1];
     rig.answer(node, call, bulk(section == "keyspace" ? keyspace : section == "memory" ? memory : stats));
   }
+}
+
+TEST_CASE("Router.RING TOP: a report with further fields counts, and a truncated one does not") {
+  TwoNodes pair;
+  pair.rig.request(pair.client, {"RING", "TOP", "KEYS"});
+  protocol::TopReport report;
+  report.keys = 7;
+  pair.rig.answer(1, pair.rig.calls(1).at(0), bulk(encode(report) + "a later field"));
+  pair.rig.answer(2, pair.rig.calls(2).at(0), bulk(encode(report).substr(0, 20)));
+  report.nodes = 2;
+  CHECK(pair.rig.read(pair.client) == bulk(encode(report)));
 }
 
 TEST_CASE("Router.INFO: keyspace, memory and stats are sums over the nodes, the rest is its own") {
