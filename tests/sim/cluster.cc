@@ -372,7 +372,9 @@ void Cluster::judge_waits(RunReport& report) {
     Micros& flushed = flushed_at[operation.client];
     if (operation.kind == Operation::Kind::flush)
       flushed = operation.returned == kNever ? world_time_ : operation.returned;
-    const Micros ended = std::min(operation.returned, world_time_);
+    const auto forgotten = notebook_.forgotten_at.find(operation.place);
+    const Micros ended =
+        forgotten != notebook_.forgotten_at.end() ? forgotten->second : std::min(operation.returned, world_time_);
     const bool is_behind_flush = operation.kind != Operation::Kind::flush && operation.called < flushed;
     const Micros waited = ended - (is_behind_flush ? std::min(flushed, ended) : operation.called);
     report.longest_wait = std::max(report.longest_wait, waited);
@@ -385,6 +387,12 @@ void Cluster::judge_waits(RunReport& report) {
     if (!is_judged || waited <= allowed) continue;
     violate(concat("a client of a router waited for ", waited, " microseconds; ", allowed,
                    " are allowed: ", operation.key, " from ", operation.called));
+    if (operation.kind == Operation::Kind::flush) violation_ += ", by FLUSHALL";
+    for (const Notebook::AllSlotsCall& call : notebook_.all_slots_calls) {
+      if (is_ahead(call))
+        append_text(violation_, ", behind a read of all slots from ", call.called, " to ", call.answered);
+    }
+    return;
   }
 }
 

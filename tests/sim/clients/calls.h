@@ -14,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include <map>
 #include "base/ids.h"
 #include "base/random.h"
 #include "base/time.h"
@@ -57,6 +58,8 @@ struct Notebook {
     Micros called = 0, answered = 0;
   };
   std::vector<AllSlotsCall> all_slots_calls;
+  // When a client was told that the reply to its write was too long to be kept [run-once], by Operation::place.
+  std::map<uint64_t, Micros> forgotten_at;
   // Of transactions over several slots (spanning_client.h).
   struct Sum {
     Micros called = 0, returned = 0;

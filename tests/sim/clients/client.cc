@@ -525,7 +525,10 @@ void Client::answered_held(const Open& open, const protocol::ReplyValue& reply) 
 
 void Client::failed(const Open& open, const protocol::ReplyValue& reply) {
   const Operation& first = notebook_.operations[open.index];
-  if (may_be_forgotten(first) && reply.text.starts_with("TIMEOUT")) return;
+  if (may_be_forgotten(first) && reply.text.starts_with("TIMEOUT")) {
+    notebook_.forgotten_at[first.place] = world_time_;
+    return;
+  }
   if (!is_known_error(open, reply)) return complain(first.key, reply);
   if (reply.text.starts_with("TIMEOUT")) return note_given_up(open);
   // Of a command for several slots some may have had room.
