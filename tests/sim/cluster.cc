@@ -362,37 +362,35 @@ void Cluster::judge_waits(RunReport& report) {
   const Micros most = plan_.scenario == Scenario::calm
                           ? kCalmWaitMost
                           : kFailureWaitMost + (failed_with_two_copies_ ? coordinator::kDoubtFor : 0);
-  std::map<size_t, Micros> flushed_at;  // by client
+  struct Flush {
+    Micros called = 0, began = 0, ended = 0;
+  };
+  std::map<size_t, Flush> last_flush;  // by client
   for (const Operation& operation : notebook_.operations) {
     const bool at_a_router = operation.client <= hosts_.clients().size();
     if (!at_a_router || operation.called < everybody_knows_at_) continue;
     const bool is_judged = operation.called >= notebook_.no_errors_from;
     if (operation.returned == kNever && !is_judged) continue;
-    // What a client sends behind its FLUSHALL waits for that.
-    Micros& flushed = flushed_at[operation.client];
-    if (operation.kind == Operation::Kind::flush)
-      flushed = operation.returned == kNever ? world_time_ : operation.returned;
     const auto forgotten = notebook_.forgotten_at.find(operation.place);
     const Micros ended =
         forgotten != notebook_.forgotten_at.end() ? forgotten->second : std::min(operation.returned, world_time_);
-    const bool is_behind_flush = operation.kind != Operation::Kind::flush && operation.called < flushed;
-    const Micros waited = ended - (is_behind_flush ? std::min(flushed, ended) : operation.called);
+    // What a client sends behind its FLUSHALL waits for that, even another FLUSHALL. Each has one operation per key.
+    Flush& flush = last_flush[operation.client];
+    const bool is_flush = operation.kind == Operation::Kind::flush;
+    const Micros began =
+        is_flush && operation.called == flush.called ? flush.began : std::max(operation.called, flush.ended);
+    if (is_flush) flush = {operation.called, began, ended};
+    const Micros waited = ended - std::min(began, ended);
     report.longest_wait = std::max(report.longest_wait, waited);
     const auto is_ahead = [&](const Notebook::AllSlotsCall& call) {
       return call.client == operation.client && call.called <= operation.called && operation.called < call.answered;
     };
-    const bool needs_all_slots = operation.kind == Operation::Kind::flush ||
-                                 (waited > most && std::ranges::any_of(notebook_.all_slots_calls, is_ahead));
+    const bool needs_all_slots =
+        is_flush || (waited > most && std::ranges::any_of(notebook_.all_slots_calls, is_ahead));
     const Micros allowed = most + (needs_all_slots ? kAllSlotsMost : 0);
     if (!is_judged || waited <= allowed) continue;
     violate(concat("a client of a router waited for ", waited, " microseconds; ", allowed,
-                   " are allowed: ", operation.key, " from ", operation.called));
-    if (operation.kind == Operation::Kind::flush) violation_ += ", by FLUSHALL";
-    for (const Notebook::AllSlotsCall& call : notebook_.all_slots_calls) {
-      if (is_ahead(call))
-        append_text(violation_, ", behind a read of all slots from ", call.called, " to ", call.answered);
-    }
-    return;
+                   " are allowed: ", is_flush ? "FLUSHALL" : operation.key, " from ", operation.called));
   }
 }
 
