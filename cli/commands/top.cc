@@ -35,7 +35,7 @@ Result<protocol::TopReport> ask_top(const TopCommand& command, Result<client::Re
       router = reply.status();  // the next call connects again
       const bool lacks_right = reply.status().is(ErrorKind::no_permission);
       return Status(reply.status().code(), lacks_right ? concat(printable(reply.status().message()),
-                                                                "; the user needs the rules +ring|top and %R~*")
+                                                                "; the user needs the rules +info, +ring|top and %R~*")
                                                        : client::explain_error(reply.status()));
     }
     ByteReader reader(reply->text);
@@ -86,7 +86,8 @@ console::CommandParser define_top(console::CommandBuilder app) {
   app.add_option("--count", command->count, "The most rows of each list. [10]")
       .type_name("N")
       .range(1, int{protocol::HotKeysOptions::kCountMax});
-  app.add_option("--seconds", command->seconds, "How long to measure before printing once. [3]")
+  app.add_option("--seconds", command->seconds,
+                 "How long to measure before printing once. Requests count for ten seconds at most. [3]")
       .type_name("SECONDS")
       .range(1, 3600);
   app.footer(
