@@ -6,7 +6,7 @@ import re
 import unittest
 
 import promtool
-from harness import SharedCluster
+from harness import SharedCluster, wait_for
 from metrics_test import HTTP_OFFSET, get, parse
 
 with open(os.path.join(os.path.dirname(__file__), "../../packaging/dashboard.json"), encoding="utf-8") as file:
@@ -55,9 +55,17 @@ class Form(unittest.TestCase):
 
 
 class Queries(SharedCluster):
+    OPTIONS = (*SharedCluster.OPTIONS, "--maxmemory", "8mb", "--maxmemory-policy", "allkeys-lru")
+
+    def estimates_after_reads(self):
+        with self.cluster.client() as client:
+            client.pipeline([("GET", f"missing:{number}") for number in range(2000)])
+        return self.cluster.status()["hit_curve"]["state"] == "estimated"
+
     def setUp(self):
         """`series` is [(name, labels, values)] as Prometheus would keep them. Gauges are 1 and all else grows, so that
         no comparison hides what happens to be 0 in this cluster."""
+        wait_for("the hit ratio at other sizes", self.estimates_after_reads)
         for process in ("r1", "n1"):  # series by command and by error begin with the first of their kind
             with self.cluster.client(process) as client:
                 client.pipeline([["PING"], ["SET", "dashboard", "1"], ["GET", "dashboard"], ["DEL", "dashboard"],
