@@ -137,12 +137,13 @@ class Teller:
     def reset(self):
         self.news = {"operations": 0, "errors": [], "slow": [], "lost": [], "node_errors": []}
 
-    def note(self, called, returned, replies):
+    def note(self, called, returned, commands, replies):
         with self.lock:
             self.news["operations"] += len(replies)
             if returned - called >= SLOW_MICROS:
                 self.news["slow"].append([called, returned])
-            self.news["errors"] += [[called, returned, str(r)] for r in replies if isinstance(r, RedisError)]
+            self.news["errors"] += [[called, returned, f"{reply} ({' '.join(map(str, words[:2]))})"]
+                                    for words, reply in zip(commands, replies) if isinstance(reply, RedisError)]
 
     def note_lost(self, called, returned):
         with self.lock:
@@ -299,7 +300,8 @@ class RouterCaller(Caller):
                 returned = self.now()
                 call = waiting.popleft()
                 call.answered(called, returned, replies)
-                self.teller.note(called if self.waits_since is None else self.waits_since, returned, replies)
+                began = called if self.waits_since is None else self.waits_since
+                self.teller.note(began, returned, call.commands, replies)
                 self.waits_since = None
         except OSError as error:
             if isinstance(error, TimeoutError):

@@ -88,7 +88,7 @@ class Taker(RouterCaller):
             self.teller.note_lost(called, self.now())
             self.drop()
             return
-        self.teller.note(self.now(), self.now(), [reply])
+        self.teller.note(self.now(), self.now(), [words], [reply])
         outcome = self.outcome(reply)
         if outcome == "unknown":
             blind()
@@ -191,7 +191,7 @@ class Cacher(RouterCaller):
             self.teller.note_lost(called, self.now())
             self.drop()
             return RedisError("lost")
-        self.teller.note(called, self.now(), [reply])
+        self.teller.note(called, self.now(), [words], [reply])
         return reply
 
     def forget(self, push):
