@@ -52,7 +52,10 @@ bool LogSurvey::on_item(const LogItem& item, LogPosition position, Millis time) 
 }
 
 void LogSurvey::on_gap(LogPosition position, std::string_view damage) {
-  if (!damage.empty()) report_.trouble = damage;
+  if (!damage.empty()) {
+    report_.trouble = damage;
+    is_damaged_ = true;
+  }
   report_.is_closed = ends_sealed_ = false;
   for (History& history : slots_) end_history(history, position);
 }
@@ -84,12 +87,17 @@ LogPosition LogSurvey::position_of(protocol::Cut cut) const {
   return mark == marks_.end() ? report_.length : mark->second;
 }
 
+// A copy makes up for damage before it only if it has settled. Otherwise it may have writes from after the cut.
 void LogSurvey::list_slots() {
   report_.slots.clear();
+  const LogPosition lowest_cut_at = position_of(report_.lowest_cut);
   for (uint32_t number = 0; number < kSlotCount; ++number) {
     const auto slot = static_cast<Slot>(number);
-    if (slots_[slot].copies.empty()) continue;
-    protocol::append_run(report_.slots, protocol::CopyRun{slot, slot, slots_[slot].until},
+    const History& history = slots_[slot];
+    if (history.copies.empty()) continue;
+    const bool lacks_a_cut = is_damaged_ && history.copies.front().ends_at >= lowest_cut_at;
+    const Millis until = lacks_a_cut ? std::min(history.until, report_.ends_at) : history.until;
+    protocol::append_run(report_.slots, protocol::CopyRun{slot, slot, until},
                          [](const auto& a, const auto& b) { return a.until == b.until; });
   }
 }

@@ -80,6 +80,7 @@ class LogSurvey final : private LogVisitor {
   protocol::Cut highest_cut_ = protocol::kNoCut;
   std::vector<uint64_t> seals_;
   bool ends_sealed_ = false;
+  bool is_damaged_ = false;
   std::string rules_;
   LogPosition rules_since_ = 0;
   protocol::DiskCopy report_;

@@ -71,9 +71,7 @@ TEST_CASE("AppendLog: a pass ends although records come faster than its own pace
   }
 }
 
-TEST_CASE("AppendLog: keeps the files before a pass until every cut lies after it", "[one-cut]") {
-  testing::SimDisk disk;
-  LogRig rig(disk);
+void serve_until_a_pass_ends(LogRig& rig) {
   rig.serve();
   rig.write({"SET", LogRig::key(0), "1"});
   rig.pass(kSecond);
@@ -81,9 +79,34 @@ TEST_CASE("AppendLog: keeps the files before a pass until every cut lies after i
   while (rig.log.figures().passes == 0) write_something(rig), rig.turn();
   rig.set(Setting::auto_aof_rewrite_min_size, "1gb");
   rig.run_until([&] { return !rig.log.figures().is_in_pass; });
+}
+
+TEST_CASE("AppendLog: keeps the files before a pass until every cut lies after it", "[one-cut]") {
+  testing::SimDisk disk;
+  LogRig rig(disk);
+  serve_until_a_pass_ends(rig);
   const protocol::Cut ended_under = rig.view.cut.number();
   rig.run_until([&] { return log_files(disk).size() == 1; });
   CHECK(rig.view.cut.number() > ended_under + protocol::kCutWindow);
+}
+
+TEST_CASE("AppendLog: a pass makes up for damage before it only when every cut lies after it", "[log-loading]") {
+  testing::SimDisk disk;
+  LogRig rig(disk);
+  serve_until_a_pass_ends(rig);
+  const std::string old_file = log_files(disk).front();
+  std::string bytes = disk.contents(old_file);
+  bytes[bytes.size() / 4] ^= 1;
+  const bool has_settled = GENERATE(false, true);
+  rig.pass(has_settled ? 7 * kSecond : kSecond);
+  testing::SimDisk::Files files = disk.files();
+  files[old_file] = bytes;
+  testing::SimDisk damaged;
+  damaged.restore(files);
+
+  const protocol::DiskCopy found = LogRig(damaged, 2).survey().at(0);
+  CHECK_THAT(found.trouble, Catch::Contains("damaged at byte"));
+  CHECK(found.slots.at(0).until == (has_settled ? protocol::CopyRun::kToTheEnd : found.ends_at));
 }
 
 TEST_CASE("AppendLog: a node joins a chain only when the slots are synced and its log is noted",
