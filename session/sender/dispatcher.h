@@ -112,7 +112,7 @@ class Dispatcher {
   // The link of `lane` broke: `request` was in flight on it and will not be answered.
   void on_lost(Outstanding& request, const Lane& lane, Micros now);
   // The link of `lane` broke, and on_lost() was called for what was in flight on it.
-  void on_broken(const Lane& lane, Micros now) { ask_heads_again(&lane, now); }
+  void on_broken(const Lane& lane, Micros now);
   // The member of `lane` owes answers and gives none. Reads that other members can answer are sent to those. The silent
   // member's answers to them are ignored when they come later. Only reads are sent twice, so nothing is lost by it.
   void on_silent(Lane& lane, Micros now);
@@ -192,7 +192,8 @@ class Dispatcher {
   void send_waiting(SlotQueue& queue, Lane& lane, Micros now);
   void advance_parked(SlotQueue& queue, Micros now);
   void follow_chain(SlotQueue& queue, Micros now);
-  void ask_heads_again(const Lane* broken, Micros now);
+  template <class Filter>
+  void ask_heads_again(Filter may_lack_answer, Micros now);
   void return_misplaced(SlotQueue& queue);
   void postpone_behind_scripts(SlotQueue& queue);
   template <class Take>

@@ -64,16 +64,14 @@ void Dispatcher::on_lost(Outstanding& request, const Lane& lane, Micros now) {
   advance_parked(queue, now);
 }
 
-// The tail of a chain answers its writes, so answers may be lost: on the link that broke, or (nullptr) because another
-// member is the tail than the router thought. The head is asked again, by the numbers of the writes [head-owes].
-void Dispatcher::ask_heads_again(const Lane* broken, Micros now) {
+// The tail of a chain answers its writes, so an answer may be lost although the link to the head is sound. The head is
+// then asked again, by the number of the write [head-owes].
+template <class Filter>
+void Dispatcher::ask_heads_again(Filter may_lack_answer, Micros now) {
   std::vector<Outstanding*> writes;
   for (Outstanding& request : pool_) {
-    if (!request.out() || !request.is_write() || !is_slot(request.place)) continue;
-    const auto another_answers = [&] {
-      return request.tail != lanes_.chain(request.place).back()->member() && request.tail != request.lane->member();
-    };
-    if (broken == nullptr ? another_answers() : request.tail == broken->member()) writes.push_back(&request);
+    if (request.out() && request.is_write() && is_slot(request.place) && may_lack_answer(request))
+      writes.push_back(&request);
   }
   for (Outstanding* const write : writes) {
     if (!write->out()) continue;  // it has failed with another one
@@ -81,6 +79,10 @@ void Dispatcher::ask_heads_again(const Lane* broken, Micros now) {
     take_back(queue, *write);
     run_again(queue, *write, now);
   }
+}
+
+void Dispatcher::on_broken(const Lane& lane, Micros now) {
+  ask_heads_again([&](const Outstanding& write) { return write.tail == lane.member(); }, now);
 }
 
 void Dispatcher::on_open(Micros now) {
@@ -93,7 +95,7 @@ void Dispatcher::on_open(Micros now) {
 // This delays all requests, and runs for each of some dozen tables while slots move. So it touches only the queues that
 // the table concerns: all queues together are far larger than a cache.
 void Dispatcher::on_table(const protocol::TableMessage& table, bool anew, Micros now) {
-  queues_.learn_epochs(table, anew);
+  const auto changed = queues_.learn_epochs(table, anew);
   std::vector<Place> out;
   for (const Outstanding& request : pool_) {
     if (request.out() && is_slot(request.place)) out.push_back(request.place);
@@ -104,7 +106,9 @@ void Dispatcher::on_table(const protocol::TableMessage& table, bool anew, Micros
     SlotQueue& queue = queues_[place];
     if (queue.out() + queue.replica_reads() > 0) follow_chain(queue, now);
   }
-  ask_heads_again(nullptr, now);
+  // Even a chain that looks as before may have had another tail, in a table that this process has missed.
+  ask_heads_again([&](const Outstanding& write) { return changed[write.place] && write.tail != write.lane->member(); },
+                  now);
   on_open(now);
 }
 

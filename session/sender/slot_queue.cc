@@ -193,16 +193,20 @@ void SlotQueue::answered(const Outstanding& request, Epoch epoch) {
   if (request.attempt == attempt_) serving_ = true;
 }
 
-void SlotQueues::learn_epochs(const protocol::TableMessage& table, bool anew) {
+std::bitset<kSlotCount> SlotQueues::learn_epochs(const protocol::TableMessage& table, bool anew) {
   if (anew || table_epochs_.empty()) table_epochs_.assign(kSlotCount, 0);
   if (anew) {
     for (SlotQueue& queue : queues_) queue.restart_epochs(0);
   }
+  std::bitset<kSlotCount> changed;
   for (const protocol::TableRange& range : table.ranges) {
     for (uint32_t slot = range.first; slot <= range.last; ++slot) {
-      if (std::exchange(table_epochs_[slot], range.epoch) != range.epoch) queues_[slot].learn(range.epoch);
+      if (std::exchange(table_epochs_[slot], range.epoch) == range.epoch) continue;
+      queues_[slot].learn(range.epoch);
+      changed.set(slot);
     }
   }
+  return changed;
 }
 
 [[gnu::noinline]] void SlotQueues::park(SlotQueue& queue, Micros now) {

@@ -18,6 +18,7 @@
 // Thread-safety: none. Ownership: the requests are the caller's and must stay until they are removed.
 #pragma once
 
+#include <bitset>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -167,8 +168,9 @@ class SlotQueues {
   [[nodiscard]] bool has_slot(uint64_t slot) const { return slot >= first_ && slot < kSlotCount; }
   [[nodiscard]] SlotQueue& operator[](Place place) { return queues_[place - first_]; }
   [[nodiscard]] Place place_of(const SlotQueue& queue) const { return static_cast<Place>(index_of(queue) + first_); }
-  // `anew`: see Dispatcher::on_table(). REQUIRES: `first` is 0.
-  void learn_epochs(const protocol::TableMessage& table, bool anew);
+  // Returns the slots whose epochs differ from those in the last table. `anew`: see Dispatcher::on_table().
+  // REQUIRES: `first` is 0.
+  [[nodiscard]] std::bitset<kSlotCount> learn_epochs(const protocol::TableMessage& table, bool anew);
 
   void park(SlotQueue& queue, Micros now);
   // Nothing more is sent until everything that is in flight has been answered.

@@ -228,7 +228,8 @@ TEST_CASE("Router: a write is sent again when another member than it thought may
   const ConnId client = rig.connect();
   rig.request(client, {"INCR", kKey});
   REQUIRE(rig.requests(1).size() == 1);
-  rig.publish(rig.chain_table({1, 3}, 2));
+  const MemberId tail = GENERATE(3, 2);  // 2 has left and come back, and the router has missed the table between
+  rig.publish(rig.chain_table({1, tail}, 3));
   rig.advance(100);
   const auto again = rig.requests(1);
   REQUIRE(again.size() == 1);
