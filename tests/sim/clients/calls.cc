@@ -43,6 +43,16 @@ std::vector<std::string> joined(std::initializer_list<const std::vector<std::str
   return keys;
 }
 
+// As in Redis, a script in a transaction may be refused at its first write while the other commands run.
+void drop_refused_commands(std::vector<Operation::Command>& commands, const protocol::ReplyValue& reply) {
+  if (reply.items.size() != commands.size()) return;
+  std::vector<Operation::Command> executed;
+  for (size_t i = 0; i < commands.size(); ++i) {
+    if (commands[i][0] != "EVAL" || !says_out_of_memory(reply.items[i])) executed.push_back(commands[i]);
+  }
+  if (!executed.empty()) commands = std::move(executed);
+}
+
 struct Chance {
   uint64_t percent;
   Operation::Kind kind;
@@ -250,7 +260,8 @@ bool Calls::take(Operation& operation, const protocol::ReplyValue& reply) {
   using Reply = protocol::ReplyValue::Kind;
   const bool of_the_cluster = std::any_of(std::begin(kErrorsOfTheCluster), std::end(kErrorsOfTheCluster),
                                           [&](std::string_view error) { return reply.text.starts_with(error); });
-  if (operation.kind == Operation::Kind::run && says_out_of_memory(reply)) {  // some of its commands may have run
+  if (operation.kind == Operation::Kind::run && says_out_of_memory(reply)) {
+    drop_refused_commands(operation.commands, reply);
     operation.happened_by = world_time_;
     return true;
   }

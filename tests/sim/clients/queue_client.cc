@@ -25,8 +25,7 @@ std::vector<std::string> queue_keys() { return {kQueueLists[0], kQueueLists[1], 
 void QueueClient::call() {
   if (random_.percent(85)) return random_.percent(38) ? add() : take();
   const size_t first = random_.below(2);  // of two that begin at different ends, one is undone
-  what_ = Call::add;
-  added_ = added_end_;
+  what_ = Call::stir;
   send({"EVAL", std::string(kStir), "1", kQueueLists[first], kQueueLists[first], kQueueLists[1 - first]});
 }
 
@@ -92,6 +91,9 @@ void QueueClient::take_reply(const protocol::ReplyValue& reply) {
       if (reply.kind == Kind::array && reply.items.size() > 1) {
         notebook_.queues.taken.push_back({reply.items[1].text, asked_at_, world_time_});
       }
+      return;
+    case Call::stir:
+      notebook_.queues.scripts.push_back({asked_at_, world_time_});
       return;
     case Call::read:
       for (const protocol::ReplyValue& element : reply.items) notebook_.queues.left[read_].push_back(element.text);

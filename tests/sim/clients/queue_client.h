@@ -19,7 +19,7 @@ class QueueClient final : public RouterClient {
   using RouterClient::RouterClient;
 
  private:
-  enum class Call : uint8_t { add, take, read };
+  enum class Call : uint8_t { add, take, stir, read };
 
   void call() override;
   void take_reply(const protocol::ReplyValue& reply) override;

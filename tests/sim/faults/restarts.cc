@@ -29,16 +29,21 @@ void Restarts::kill(HostId host) {
 }
 
 void Restarts::ask_to_end(const std::vector<HostId>& hosts, Micros spread) {
-  for (const HostId host : hosts) {
-    within(spread, [this, host] {
-      if (world_.running(host)) world_.request_stop(host);
-    });
-  }
+  for (const HostId host : hosts) within(spread, [this, host] { ask_when_running(host); });
+}
+
+// A node that has lost its place is started again by its supervisor, which may happen in the middle of a stop.
+void Restarts::ask_when_running(HostId host) {
+  if (world_.running(host)) return world_.request_stop(host);
+  world_.at(world_.now() + kAtOnce, [this, host] {
+    if (is_stopping_) ask_when_running(host);
+  });
 }
 
 void Restarts::stop() {
   const Micros spread = world_.random().percent(25) ? kSlowly : kAtOnce;
   ending_ = hosts_.nodes();
+  is_stopping_ = true;
   if (world_.random().percent(50)) return stop_with_leader(spread);
   stop_without_leader(spread);
 }
@@ -160,9 +165,12 @@ void Restarts::fail_power() {
 }
 
 void Restarts::start(bool with_faults) {
+  is_stopping_ = false;
   for (const HostId host : ending_) {
     kill(host);  // its power is off
-    within(kMicrosPerSecond, [this, host] { world_.start(host); });
+    within(kMicrosPerSecond, [this, host] {
+      if (!world_.running(host)) world_.start(host);
+    });
   }
   if (!with_faults) return;
   std::vector<Files> files(hosts_.end());

@@ -29,6 +29,7 @@ class Restarts {
   void after(Micros delay, std::function<void()> step);
   void within(Micros most, std::function<void()> step);
   void kill(HostId host);
+  void ask_when_running(HostId host);
   void stop_with_leader(Micros spread);
   void stop_without_leader(Micros spread);
   void lose_leader();
@@ -42,6 +43,7 @@ class Restarts {
   World& world_;
   Hosts& hosts_;
   size_t steps_left_ = 0;
+  bool is_stopping_ = false;  // between stop() and start()
   std::vector<HostId> ending_;
   std::vector<Files> old_files_;  // by host, of the stop before
 };

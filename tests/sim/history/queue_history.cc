@@ -23,10 +23,13 @@ bool is_passed(const Fate& one, const Fate& other) {
   return one.taken != nullptr && other.taken->returned < one.taken->called;
 }
 
-// Whether `first` waited when the other client asked, and when the earlier of their elements came.
-bool waited_first(const QueueHistory::Taken& first, const QueueHistory::Taken& second, Micros added,
-                  Micros known_within) {
-  return first.called + known_within < std::min(second.called, added) && second.called < first.returned;
+// From when the client is in the wait queues of all its keys. Its router asks their heads one after the other.
+Micros waits_from(const QueueHistory& history, const QueueHistory::Taken& client, Micros known_within) {
+  Micros from = client.called + known_within;
+  for (const QueueHistory::Script& script : history.scripts) {
+    if (script.called < from) from = std::max(from, script.returned + known_within);
+  }
+  return from;
 }
 
 }  // namespace
@@ -74,6 +77,7 @@ std::optional<std::string> judge_order_of_waiters(const QueueHistory& history, M
   const Micros from = std::max(at_rest, history.last_unknown_at);  // an element that was given back has lost its place
   for (const QueueHistory::Taken& first : history.taken) {
     if (first.called < from) continue;
+    const Micros known_at = waits_from(history, first, known_within);
     const size_t got = indexes[first.element];
     for (const QueueHistory::Taken& second : history.taken) {
       const size_t other = indexes[second.element];
@@ -81,10 +85,13 @@ std::optional<std::string> judge_order_of_waiters(const QueueHistory& history, M
       const QueueHistory::Added& later = history.added[std::max(got, other)];
       const bool in_order = earlier.called == later.called || earlier.returned < later.called;
       if (earlier.queue != later.queue || !in_order) continue;
-      if (!waited_first(first, second, earlier.called, known_within)) continue;
+      const bool waited_first = known_at < std::min(second.called, earlier.called) && second.called < first.returned;
+      if (!waited_first) continue;
       ++judged;
       if (other < got) {
-        return concat("a client waited for ", first.element, ", and one that came later got ", second.element);
+        return concat("a client waited for ", first.element, " from ", first.called, " to ", first.returned,
+                      ", and one that came later got ", second.element, " (from ", second.called, " to ",
+                      second.returned, "), which was added to ", earlier.queue, " at ", earlier.called);
       }
     }
   }

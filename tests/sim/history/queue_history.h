@@ -25,6 +25,10 @@ struct QueueHistory {
     std::string element;
     Micros called = 0, returned = 0;
   };
+  struct Script {
+    Micros called = 0, returned = 0;
+  };
+  std::vector<Script> scripts;  // which lock the queues, in the order of their replies
   std::vector<Added> added;
   std::vector<Taken> taken;
   // Blocking commands whose client got no reply. Each may have taken an element, or given one back later.
@@ -37,7 +41,8 @@ struct QueueHistory {
 [[nodiscard]] std::optional<std::string> judge_queues(const QueueHistory& history, const std::string& moved_to);
 
 // Whether clients that waited for a queue got its elements in the order in which they came [waiter-turn]. From
-// `at_rest` on no head changes, and a client is known at the heads of its keys `known_within` after it has asked.
+// `at_rest` on no head changes, and a client is known at the heads of its keys `known_within` after it has asked, or
+// after the last script that may have held its request up.
 // Returns what is wrong. Counts in `judged` the pairs of clients that could have been in the wrong order.
 [[nodiscard]] std::optional<std::string> judge_order_of_waiters(const QueueHistory& history, Micros at_rest,
                                                                 Micros known_within, uint64_t& judged);

@@ -66,6 +66,10 @@ TEST_CASE("judge_order_of_waiters: who waits first gets what comes first") {
   history.last_unknown_at = 10;                                  // "a" may have been given back
   CHECK_FALSE(judge_order_of_waiters(history, 0, 50, judged));
   history.last_unknown_at = 0;
+  history.scripts = {{10, 120}};  // it may have held both up
+  CHECK_FALSE(judge_order_of_waiters(history, 0, 50, judged));
+  history.scripts = {{60, 120}};  // the first one was waiting already
+  CHECK(judge_order_of_waiters(history, 0, 50, judged));
   history.taken = {{"c", 0, 340}, {"a", 100, 320}};  // another queue
   CHECK_FALSE(judge_order_of_waiters(history, 0, 50, judged));
 }
