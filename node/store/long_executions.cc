@@ -1,4 +1,5 @@
 #include "node/store/long_executions.h"
+
 #include "protocol/wire/runs.h"
 
 namespace chainring::node {

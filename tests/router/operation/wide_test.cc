@@ -1,10 +1,10 @@
 // Cluster-wide reads: DBSIZE KEYS RANDOMKEY INFO.
 #include "base/text.h"
 #include "protocol/reply.h"
+#include "protocol/wire/usage_messages.h"
 #include "tests/router/rig.h"
 
 #include <catch2/catch.hpp>
-#include "protocol/wire/usage_messages.h"
 
 namespace chainring::router {
 namespace {

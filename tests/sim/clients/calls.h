@@ -10,11 +10,11 @@
 #pragma once
 
 #include <bitset>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include <map>
 #include "base/ids.h"
 #include "base/random.h"
 #include "base/time.h"
