@@ -91,6 +91,17 @@ TEST_CASE("copy_out: a copy made while keys are written, renamed and flushed is 
   REQUIRE(f.copy.digest(f.slot) == f.source.database.digest(f.slot));
 }
 
+TEST_CASE("copy_out: the rest of a half-copied key follows under its new name", "[half-copied]") {
+  Copying f(1);
+  f.cursor.piece_bytes = 4;
+  f.source.Line("set {t}old 0123456789abcdef");
+  while (f.copy.keys_in(f.slot, 0, 1).empty()) f.walk(1);
+  REQUIRE(f.copy.digest(f.slot) != f.source.database.digest(f.slot));
+  f.write(concat("rename {t}old {t}", GENERATE(range(0, 10))));  // before and behind the walk
+  while (!f.cursor.at_end()) f.walk(1);
+  CHECK(f.copy.digest(f.slot) == f.source.database.digest(f.slot));
+}
+
 TEST_CASE("copy_out: a long string goes in pieces, a turn's worth at a time, and whole_ops() parts them") {
   Copying f(1);
   const std::string text(3 * kCopyPieceBytes + 17, 'x');
