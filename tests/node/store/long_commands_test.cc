@@ -167,7 +167,7 @@ TEST_CASE("Long commands: when the table takes the slot, what was begun is undon
   const ConnId router = scene.router();
   const ConnId client = scene.client();
   CHECK(scene.say(client, "MULTI") == "+OK\r\n");
-  scene.say(client, "SET {t}c 1");
+  scene.say(client, "INCR {t}c");
   scene.say(client, "DEL {t}a");
   scene.say(client, "SET {t}a 5");
   scene.say(client, "LCS {t}b {t}b LEN");
@@ -184,7 +184,7 @@ TEST_CASE("Long commands: when the table takes the slot, what was begun is undon
     scene.table(2, {kSelf});
     scene.turn();
     scene.finish();
-    CHECK(scene.net.take_output(client) == "*4\r\n+OK\r\n:1\r\n+OK\r\n" + kLcs);
+    CHECK(scene.net.take_output(client) == "*4\r\n:1\r\n:1\r\n+OK\r\n" + kLcs);
     CHECK(scene.node.store().chains().applied(scene.slot) == before + 1);
   }
   SECTION("another node has it now") {
