@@ -192,6 +192,7 @@ void GroupLinks::on_event(const NetEvent& event, Micros now, const peer::PeerIde
     }
   }
   if (other.link->conn() == kNoConn) return try_next_address(other);
+  std::vector<protocol::Probe> answers;
   other.link->frames(now, [&](const protocol::Frame& frame) {
     if (frame.type == protocol::FrameType::name_taken) {
       if (const auto taken = frame.read<protocol::NameTaken>()) name_holder_ = {taken->host, taken->port};
@@ -201,8 +202,10 @@ void GroupLinks::on_event(const NetEvent& event, Micros now, const peer::PeerIde
     const auto answer = frame.read<protocol::Probe>();
     if (!answer || answer->name != other.name) return;
     other.founded = answer->founded;  // also when the disk is not the roster's: no further probe is needed
-    on_probe(*answer);
+    answers.push_back(*answer);
   });
+  // The roster in an answer may destroy `other` and its link.
+  for (const protocol::Probe& answer : answers) on_probe(answer);
 }
 
 void GroupLinks::send(const raft::Message& message, Transport& transport) {

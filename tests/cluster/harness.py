@@ -291,11 +291,20 @@ class Cluster:
     def __exit__(self, kind, *_):
         try:
             self.stop()
+            self.check_assertions()
         finally:
             if kind is not None:
                 print("\n".join(self.lines[-40:]))
                 self.print_logs()
             clean_up([self.process], self.directory if self.own_directory else None)
+
+    def check_assertions(self):
+        """`up` restarts a process that has crashed, so a test may not notice the crash in any other way."""
+        if self.program != BINARY or BINARY.endswith("_crashing"):
+            return
+        for output in filter(os.path.isfile, pathlib.Path(self.directory).glob("*/output")):
+            text = output.read_text(encoding="utf-8", errors="replace")
+            assert "ASSERT failed" not in text, f"{output}: {text}"
 
     def print_logs(self):
         print_logs(self.directory, "*/log")

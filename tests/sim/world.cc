@@ -53,6 +53,7 @@ std::string_view SimTransport::input(ConnId conn) const {
 
 void SimTransport::consume(ConnId conn, size_t bytes) {
   World::End* end = world_.end_of(conn, host_, life_);
+  ASSERT(end != nullptr || bytes == 0, "a dead connection has no input to consume");
   if (end == nullptr) return;
   ASSERT(bytes <= end->in.size() - end->taken, "only what is there can be consumed");
   end->taken += bytes;

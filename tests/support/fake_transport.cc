@@ -98,6 +98,7 @@ std::string_view FakeTransport::input(ConnId conn) const {
 
 void FakeTransport::consume(ConnId conn, size_t bytes) {
   Connection* connection = alive(conn);
+  ASSERT(connection != nullptr || bytes == 0, "a dead connection has no input to consume");
   if (connection == nullptr) return;
   ASSERT(bytes <= connection->input.size(), "only what has come can be consumed");
   connection->input = connection->input.substr(bytes);  // moves the rest into other memory

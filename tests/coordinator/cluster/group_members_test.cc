@@ -141,6 +141,25 @@ TEST_CASE("Group: a follower is removed, takes no part any more, and disturbs no
   REQUIRE(other.leader()->replica()->term() == before);
 }
 
+TEST_CASE("Group: a coordinator learns of a removal on its link to the removed one") {
+  Founded group;
+  const size_t fourth = group.new_coordinator();
+  group.start(fourth);
+  REQUIRE(group.ask(group.add_command(fourth)) == "+OK\r\n");
+  REQUIRE(group.ask(group.remove_command(0)) == "+OK\r\n");
+  group.pass(3 * kMicrosPerSecond);
+  for (size_t member = 1; member <= fourth; ++member) group.kill(member);
+  // Only the removed one can answer, and its roster ends the very link on which it arrives.
+  group.replace_disk(1);
+  group.start(1);
+  group.pass(kMicrosPerSecond);
+  group.start(2);
+  group.start(fourth);
+  REQUIRE(group.has_leader());
+  REQUIRE(group.ask(group.add_command(1)) == "+OK\r\n");
+  CHECK(group.voters() == "c2 c3 c4");
+}
+
 TEST_CASE("Group: the leader is removed, after it has handed over") {
   const uint64_t seed = GENERATE(range<uint64_t>(1, 11));
   CAPTURE(seed);
