@@ -403,8 +403,9 @@ def run_together(*modules):
     try:
         passed = unittest.TextTestRunner(verbosity=2).run(tests).wasSuccessful()
     finally:
-        for cluster in SharedCluster.kept.values():
-            cluster.__exit__(None if passed else AssertionError, None, None)
+        with contextlib.ExitStack() as exits:  # It stops all clusters, even if one reports a crash.
+            for cluster in SharedCluster.kept.values():
+                exits.callback(cluster.__exit__, None if passed else AssertionError, None, None)
     sys.exit(0 if passed else 1)
 
 
