@@ -126,6 +126,7 @@ class PeerLink {
   Change on_event(const NetEvent& event, Micros now, const PeerIdentity& ours);
   // Handles all complete frames; call it after `input` events while up. False: the stream broke and the link is down
   // now. A frame that came in pieces takes the place of its last one; the others are shown, too, as signs of progress.
+  // REQUIRES: `on_frame` does not destroy this link. It may drop or redial it.
   bool frames(Micros now, const std::function<void(const protocol::Frame&)>& on_frame);
 
   [[nodiscard]] ConnId conn() const { return conn_; }  // kNoConn while waiting

@@ -332,8 +332,8 @@ void Router::apply_table(const protocol::Frame& frame) {
   const auto message = ring::decode_table(frame.payload, frame.version, table_.message());
   if (!message) return log_.warning("the leader sent a truncated cluster map");
   const protocol::TableMessage& present = table_.message();
-  const bool anew = message->generation != present.generation;
-  if (anew ? message->generation < present.generation : message->version <= present.version) return;
+  const bool is_new_generation = message->generation != present.generation;
+  if (is_new_generation ? message->generation < present.generation : message->version <= present.version) return;
   if (identity_.cluster_id != 0 && identity_.cluster_id != message->cluster_id) {
     return log_.error("ignored a cluster map from the leader: it belongs to another cluster");
   }
@@ -346,7 +346,7 @@ void Router::apply_table(const protocol::Frame& frame) {
   clients_.overrides().adopt_lock_prefixes(message->lock_prefixes, settings_, log_);
   links_.apply_table(table_, now_.mono);
   if (other_rules) requests_.find_misplaced();
-  dispatcher_.on_table(table_.message(), anew, now_.mono);
+  dispatcher_.on_table(table_.message(), is_new_generation, now_.mono);
   retry_operations();
   log_.debug(concat("applied cluster map ", table_.version()));
 }

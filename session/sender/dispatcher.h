@@ -118,9 +118,9 @@ class Dispatcher {
   void on_silent(Lane& lane, Micros now);
   // A lane has opened: parked requests may be able to leave now.
   void on_open(Micros now);
-  // Call it when the lanes follow the table. `anew`: the table is of another generation of the cluster, so its epochs
-  // do not continue those of the last table.
-  void on_table(const protocol::TableMessage& table, bool anew, Micros now);
+  // Call it when the lanes follow the table. `is_new_generation`: the table is of another generation of the cluster, so
+  // its epochs do not continue those of the last table.
+  void on_table(const protocol::TableMessage& table, bool is_new_generation, Micros now);
 
   // The process has applied a new list of users. Lifetime: the judge outlives the dispatcher.
   void follow_users(const Judge& judge, Micros now);

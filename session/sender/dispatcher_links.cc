@@ -94,8 +94,8 @@ void Dispatcher::on_open(Micros now) {
 
 // This delays all requests, and runs for each of some dozen tables while slots move. So it touches only the queues that
 // the table concerns: all queues together are far larger than a cache.
-void Dispatcher::on_table(const protocol::TableMessage& table, bool anew, Micros now) {
-  const auto changed = queues_.learn_epochs(table, anew);
+void Dispatcher::on_table(const protocol::TableMessage& table, bool is_new_generation, Micros now) {
+  const auto changed = queues_.learn_epochs(table, is_new_generation);
   std::vector<Place> out;
   for (const Outstanding& request : pool_) {
     if (request.out() && is_slot(request.place)) out.push_back(request.place);

@@ -193,9 +193,9 @@ void SlotQueue::answered(const Outstanding& request, Epoch epoch) {
   if (request.attempt == attempt_) serving_ = true;
 }
 
-std::bitset<kSlotCount> SlotQueues::learn_epochs(const protocol::TableMessage& table, bool anew) {
-  if (anew || table_epochs_.empty()) table_epochs_.assign(kSlotCount, 0);
-  if (anew) {
+std::bitset<kSlotCount> SlotQueues::learn_epochs(const protocol::TableMessage& table, bool is_new_generation) {
+  if (is_new_generation || table_epochs_.empty()) table_epochs_.assign(kSlotCount, 0);
+  if (is_new_generation) {
     for (SlotQueue& queue : queues_) queue.restart_epochs(0);
   }
   std::bitset<kSlotCount> changed;

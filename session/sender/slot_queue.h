@@ -168,9 +168,9 @@ class SlotQueues {
   [[nodiscard]] bool has_slot(uint64_t slot) const { return slot >= first_ && slot < kSlotCount; }
   [[nodiscard]] SlotQueue& operator[](Place place) { return queues_[place - first_]; }
   [[nodiscard]] Place place_of(const SlotQueue& queue) const { return static_cast<Place>(index_of(queue) + first_); }
-  // Returns the slots whose epochs differ from those in the last table. `anew`: see Dispatcher::on_table().
-  // REQUIRES: `first` is 0.
-  [[nodiscard]] std::bitset<kSlotCount> learn_epochs(const protocol::TableMessage& table, bool anew);
+  // Returns the slots whose epochs differ from those in the last table. `is_new_generation`: see
+  // Dispatcher::on_table(). REQUIRES: `first` is 0.
+  [[nodiscard]] std::bitset<kSlotCount> learn_epochs(const protocol::TableMessage& table, bool is_new_generation);
 
   void park(SlotQueue& queue, Micros now);
   // Nothing more is sent until everything that is in flight has been answered.
