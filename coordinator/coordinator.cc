@@ -212,7 +212,8 @@ void Coordinator::on_event(const NetEvent& event) {
   if (event.kind == NetEvent::Kind::accepted) return clients_.accepted(event.conn, env_.now);
   if (group_.links().owns(event.conn)) {
     return group_.links().on_event(
-        event, env_.now.mono, group_.self(), group_.probe(), [this](const auto& answer) { group_.on_probe(answer); },
+        event, env_.now.mono, group_.self(), group_.probe(),
+        [this](const auto& answer) { group_.on_probe_answer(answer); },
         [this](const protocol::Frame& frame) { on_leader_frame(frame); });
   }
   if (Peer* peer = peers_.find(event.conn)) return on_peer_event(event, *peer);

@@ -34,6 +34,16 @@ Millis ClusterClock::median(Now now) const {
   return earlier_is_nearer ? earlier : later;
 }
 
+void ClusterClock::learn(Millis time, Now now) {
+  if (time == 0) return;
+  if (!known()) {
+    learns_until_ = now.mono + kHeardFor;
+    follow(time, now.mono);
+  } else if (now.mono < learns_until_) {
+    follow(no_earlier(time, at(now)), now.mono);
+  }
+}
+
 void ClusterClock::begin(Now now) {
   if (!ahead_of_mono_) ahead_of_mono_ = median(now);
 }

@@ -1,8 +1,8 @@
 // The time of keys [head-expires]: the median of the coordinators' wall clocks, carried on by a monotonic clock. So one
 // clock that jumps changes nothing, and a jump of the median counts when it has lasted for a minute.
 //
-// The leader steers the time. The others are told it once a second and carry it on, and so the next leader continues
-// it. Clocks of two machines are compared by messages, which are late by milliseconds.
+// The leader steers the time. The others ask for it once a second and carry it on, and so the next leader continues
+// it.
 //
 // Pure: time is an argument. Thread-safety: none; one owner.
 #pragma once
@@ -30,6 +30,9 @@ class ClusterClock {
   [[nodiscard]] bool known() const { return ahead_of_mono_.has_value(); }
   // Continues the time that another process has carried so far.
   void follow(Millis time, Micros now) { ahead_of_mono_ = time - now / kMicrosPerMilli; }
+  // Takes the time from a message of any process, unless it is known. That message may be late, so those of the next
+  // few seconds can still move the time forward, each by less than kSetBackFrom. A `time` of 0 is ignored.
+  void learn(Millis time, Now now);
   // Begins with the clocks themselves, unless the time is known.
   void begin(Now now);
   // The time of keys; this process's wall clock while it is not known.
@@ -55,6 +58,7 @@ class ClusterClock {
 
   std::map<uint64_t, Reading> readings_;  // of the other coordinators, by disk id
   std::optional<Millis> ahead_of_mono_;
+  Micros learns_until_ = 0;
   std::deque<Reading> medians_;  // of the last minute, one for each second
 };
 

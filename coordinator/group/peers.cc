@@ -99,7 +99,9 @@ void Peers::on_coordinator_frame(ConnId conn, Peer& peer, const protocol::Frame&
     peer.secrets = theirs->secrets;
     peer.tls = theirs->tls;
     group_.on_probe(*theirs);
-    env_.send(conn, FrameType::probe, group_.probe());
+    protocol::Probe answer = group_.probe();
+    answer.asked_at = theirs->asked_at;
+    env_.send(conn, FrameType::probe, answer);
     // A leader that waits for RING RECOVER has no list of coordinators yet.
     const bool foreign =
         group_.ready() && theirs->founded && find_disk(ring_.coordinators(), theirs->disk_id) == nullptr;

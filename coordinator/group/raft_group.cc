@@ -94,7 +94,17 @@ protocol::Probe RaftGroup::probe() const {
           ending_,
           env_.transport.tls_state(),
           identity_.founders.empty() && (!has_log || replica_->core()->log().last_index() == 0),
-          has_log ? sync_time() : 0};
+          has_log ? sync_time() : 0,
+          env_.now.mono};
+}
+
+// Only an answer corrects the time of keys, because nothing tells how late another probe is [no-early-expiry].
+void RaftGroup::on_probe_answer(const protocol::Probe& answer) {
+  const bool is_from_leader = !leading_ && answer.disk_id == following_ && answer.cluster_id == identity_.cluster_id;
+  on_probe(answer);
+  if (!is_from_leader || answer.time_ms == 0) return;
+  const Micros round_trip = answer.asked_at > 0 ? env_.now.mono - answer.asked_at : 0;
+  clock_.follow(corrected_time(clock_.known() ? clock_.at(env_.now) : 0, answer.time_ms, round_trip), env_.now.mono);
 }
 
 void RaftGroup::on_probe(const protocol::Probe& probe) {
@@ -106,8 +116,7 @@ void RaftGroup::on_probe(const protocol::Probe& probe) {
   const bool of_this_cluster = probe.founded && probe.cluster_id == identity_.cluster_id;
   if (of_this_cluster && find_disk(identity_.roster, probe.disk_id) != nullptr) {
     clock_.on_reading(probe.disk_id, probe.wall_ms, env_.now.mono);
-    const bool counts = !clock_.known() || (!leading_ && probe.disk_id == following_);
-    if (counts && probe.time_ms != 0) clock_.follow(probe.time_ms, env_.now.mono);
+    clock_.learn(probe.time_ms, env_.now);
   }
   if (!of_this_cluster || probe.list.version <= identity_.roster.version || !well_formed(probe.list)) return;
   if (Status learned = adopt_roster(probe.list); !learned.ok()) end(std::move(learned));

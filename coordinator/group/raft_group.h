@@ -36,6 +36,7 @@ class RaftGroup {
   [[nodiscard]] Status start(raft::StateMachine& machine);
   void begin_turn();
   void on_probe(const protocol::Probe& probe);
+  void on_probe_answer(const protocol::Probe& answer);
   void tick_links();
   [[nodiscard]] Micros next_tick() const;
   void flush();  // hands changes to the disk, sends messages, and calls the state machine

@@ -41,8 +41,8 @@ void Grants::on_heartbeat(ConnId conn, Peer& peer, const protocol::Frame& frame)
   map_check_.on_heard(heartbeat->name, ring_.version());
   user_feed_.send(conn);  // a node that has a cluster map must know whether there are users [users-recovered]
   peers_.on_table_version(conn, peer, heartbeat->applied);
-  // All coordinators were down, and the nodes went on.
-  if (!group_.clock().known() && heartbeat->time_ms != 0) group_.clock().follow(heartbeat->time_ms, env_.now.mono);
+  // If all coordinators were down, only the nodes know the time of keys.
+  group_.clock().learn(heartbeat->time_ms, env_.now);
   const Member* const member = ring_.members().find(heartbeat->incarnation);
   if (member == nullptr) return register_member(conn, *heartbeat);
   if (heartbeat->leaving) start_draining(*member);

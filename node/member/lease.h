@@ -17,11 +17,9 @@ class NodeLease {
   void grant(const protocol::Grant& grant, Now now) {
     if (!valid(now.mono)) ++number_;
     until_ = std::max(until_, grant.sent_at + grant.lease_us);
-    // The leader read the time at some moment since the heartbeat left.
     const Millis ours = wall_base_ == 0 ? 0 : advanced(now.mono);
-    const Millis latest = grant.wall_ms + std::max<Micros>(0, now.mono - grant.sent_at) / kMicrosPerMilli;
     wall_least_ = wall(now.mono);
-    wall_base_ = std::clamp(ours, grant.wall_ms, latest);
+    wall_base_ = corrected_time(ours, grant.wall_ms, now.mono - grant.sent_at);
     length_ = std::max(length_, grant.lease_us);
     wall_base_at_ = now.mono;
   }

@@ -115,7 +115,8 @@ void FakeNode::on_frame(const protocol::Frame& frame) {
     const auto grant = frame.read<protocol::Grant>();
     if (!grant || grant->member != self_) return;
     lease_until_ = std::max(lease_until_, grant->sent_at + grant->lease_us);
-    time_base_ = grant->wall_ms - now_.mono / kMicrosPerMilli;
+    time_base_ =
+        corrected_time(time(now_.mono), grant->wall_ms, now_.mono - grant->sent_at) - now_.mono / kMicrosPerMilli;
     ++grants_;
   } else if (frame.type == protocol::FrameType::cut) {
     cuts.push_back(frame.read<protocol::CutNumber>().value_or(protocol::CutNumber()).number);

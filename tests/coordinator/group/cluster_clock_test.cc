@@ -118,6 +118,23 @@ TEST_CASE("ClusterClock.follow: the next leader continues the time, whatever its
   CHECK(scene.ahead() == 0);
 }
 
+TEST_CASE("ClusterClock.learn: later messages move the time only forward, only a little, and only at first") {
+  Scene scene;
+  const auto learn = [&](Millis ahead) {
+    scene.clock.learn(scene.truth() + ahead, scene.now());
+    return scene.ahead();
+  };
+  scene.clock.learn(0, scene.now());
+  CHECK_FALSE(scene.clock.known());
+  CHECK(learn(-3000) == -3000);
+  CHECK(learn(0) == 0);
+  CHECK(learn(-2000) == 0);
+  CHECK(learn(-kDay) == 0);
+  CHECK(learn(kDay) == 0);
+  scene.pass(5);
+  CHECK(learn(2000) == 0);
+}
+
 TEST_CASE("ClusterClock.begin: without anybody who knows the time, the later of two clocks counts") {
   Scene scene;
   scene.others = {{2, -kDay}};

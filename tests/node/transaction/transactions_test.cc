@@ -115,6 +115,8 @@ TEST_CASE("Participant: what comes late, or behind a gap, does not count", "[lat
   ++part.sent[2];
   CHECK(part.prepare(2) == "moved");
   CHECK(part.vote(3, {"INCR", "a"}) == ":1\r\nyes");
+  part.home_epoch = 1;  // the step's epoch is current, but that of the attempt's leader is not
+  CHECK(part.step(4, {"SET", "b", "1"}) == "moved");
 }
 
 TEST_CASE("Participant: a step waits in line only if it may, and writers behind it", "[key-queue][no-deadlock]") {
