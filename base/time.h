@@ -24,7 +24,7 @@ inline constexpr Millis kSetBackFrom = 10 * kMillisPerSecond;
   return before - now < kSetBackFrom ? std::max(before, now) : now;
 }
 
-// The leader has answered a request with its time of keys, which it read at some moment of the round trip. Returns
+// Another process has answered a request with its time, which it read at some moment of the round trip. Returns
 // `ours`, corrected only as far as the answer proves it wrong. So a late answer sets no clock back.
 [[nodiscard]] constexpr Millis corrected_time(Millis ours, Millis answered, Micros round_trip) {
   return std::clamp(ours, answered, answered + std::max<Micros>(0, round_trip) / kMicrosPerMilli);

@@ -98,13 +98,20 @@ protocol::Probe RaftGroup::probe() const {
           env_.now.mono};
 }
 
-// Only an answer corrects the time of keys, because nothing tells how late another probe is [no-early-expiry].
+bool RaftGroup::is_from_member(const protocol::Probe& probe) const {
+  return probe.founded && probe.cluster_id == identity_.cluster_id &&
+         find_disk(identity_.roster, probe.disk_id) != nullptr;
+}
+
+// Clocks are compared by answers, because nothing tells how late another probe is [no-early-expiry].
 void RaftGroup::on_probe_answer(const protocol::Probe& answer) {
-  const bool is_from_leader = !leading_ && answer.disk_id == following_ && answer.cluster_id == identity_.cluster_id;
   on_probe(answer);
-  if (!is_from_leader || answer.time_ms == 0) return;
+  if (!clock_.known() || !is_from_member(answer)) return;
   const Micros round_trip = answer.asked_at > 0 ? env_.now.mono - answer.asked_at : 0;
-  clock_.follow(corrected_time(clock_.known() ? clock_.at(env_.now) : 0, answer.time_ms, round_trip), env_.now.mono);
+  const Millis ours = clock_.at(env_.now);
+  clock_.on_reading(answer.disk_id, corrected_time(ours, answer.wall_ms, round_trip), env_.now.mono);
+  if (leading_ || answer.disk_id != following_ || answer.time_ms == 0) return;
+  clock_.follow(corrected_time(ours, answer.time_ms, round_trip), env_.now.mono);
 }
 
 void RaftGroup::on_probe(const protocol::Probe& probe) {
@@ -113,11 +120,11 @@ void RaftGroup::on_probe(const protocol::Probe& probe) {
     founding_->add_probe(probe);
     try_to_found();
   }
-  const bool of_this_cluster = probe.founded && probe.cluster_id == identity_.cluster_id;
-  if (of_this_cluster && find_disk(identity_.roster, probe.disk_id) != nullptr) {
-    clock_.on_reading(probe.disk_id, probe.wall_ms, env_.now.mono);
+  if (is_from_member(probe)) {
     clock_.learn(probe.time_ms, env_.now);
+    if (!clock_.known()) clock_.on_reading(probe.disk_id, probe.wall_ms, env_.now.mono);
   }
+  const bool of_this_cluster = probe.founded && probe.cluster_id == identity_.cluster_id;
   if (!of_this_cluster || probe.list.version <= identity_.roster.version || !well_formed(probe.list)) return;
   if (Status learned = adopt_roster(probe.list); !learned.ok()) end(std::move(learned));
 }

@@ -93,6 +93,7 @@ class RaftGroup {
  private:
   [[nodiscard]] Status open_replica(raft::StateMachine& machine);
   [[nodiscard]] Status keep_version();
+  [[nodiscard]] bool is_from_member(const protocol::Probe& probe) const;
   void try_to_found();
   [[nodiscard]] Status found(const Founders& founders);
   [[nodiscard]] Status adopt_roster(const Roster& roster);

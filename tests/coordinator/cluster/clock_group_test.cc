@@ -89,6 +89,7 @@ TEST_CASE("Clocks in a group: late messages of the leader do not set the next le
   SECTION("the network delays them") { group.delay(group.host(leading), kDelay, 0); }
   group.pass(2 * kMicrosPerSecond);
   group.replace_leader(leading);
+  CHECK_FALSE(group.warned("correct that clock"));
   CHECK(std::abs(group.ahead()) < kLate);
 }
 
