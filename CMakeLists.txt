@@ -39,7 +39,8 @@ if(CHAINRING_SANITIZE)
 endif()
 
 # The package's program is compiled twice: what the first one notes of its work tells the compiler which code is used
-# (./dev package). The second one is optimised across files, which takes another few percent off each request.
+# (./dev package). Link-time optimization must stay off. With it, the functions that are marked gnu::flatten inline
+# most of the program, and the link does not finish.
 set(CHAINRING_PROFILE "" CACHE STRING "record: the program notes where its time goes; use: it is made for that")
 if(CHAINRING_PROFILE STREQUAL record)
   add_compile_options(-fprofile-generate -fprofile-update=prefer-atomic)
@@ -47,8 +48,6 @@ if(CHAINRING_PROFILE STREQUAL record)
 elseif(CHAINRING_PROFILE STREQUAL use)
   add_compile_options(-fprofile-use -fprofile-partial-training -Wno-missing-profile
                       -Wno-stringop-overflow -Wno-array-bounds)  # g++ 12 sees overflows in paths that cannot be
-  set(CMAKE_INTERPROCEDURAL_OPTIMIZATION ON)
-  add_link_options(-Wno-stringop-overflow -Wno-stringop-overread)  # the same
 endif()
 
 # On x86-64, g++ clears and copies a struct of more than 80 bytes with `rep stos` and `rep movs`. These instructions
