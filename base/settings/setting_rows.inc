@@ -122,7 +122,8 @@ SETTING(on_loss, "on-loss", choice, cluster, .roles = kCoordinator, .initial = "
            "cluster that has lost all slots always restarts empty.")
 SETTING(founding, "founding", choice, cluster, .roles = kCoordinator, .initial = "new", .choices = "new|recover",
     .doc = "What coordinators with empty directories do: bootstrap a new cluster, or wait for chainring recover.")
-SETTING(placement_rules, "placement-rules", text, cluster, .roles = kCoordinator, .initial = "bull:(*):**,bq:(*):**",
+SETTING(placement_rules, "placement-rules", text, cluster, .roles = kCoordinator,
+    .initial = "bull:(*):**,bq:(*):**,(unacked)**,(dramatiq):**",
     .doc = "The comma-separated placement rules of a new cluster. Empty means none. An existing cluster keeps its "
            "rules, which chainring rules lists and changes.")
 SETTING(lock_prefixes, "lock-prefixes", text, cluster, .initial = "lock:,redlock:",
@@ -275,6 +276,10 @@ SETTING(local_sockets, "local-sockets", boolean, network, .initial = "yes",
 SETTING(parked_bytes_max, "parked-bytes-max", bytes, clients, .roles = kRouter, .initial = "67108864", .least = kMiB,
     .greatest = 64 * kGiB, .live = true,
     .doc = "How many bytes of requests for unavailable slots a router queues before it stops reading from clients.")
+SETTING(split_commands, "split-commands", text, clients, .roles = kDataPath, .initial = "del,exists,mget,touch,unlink",
+    .live = true, .shared = true,
+    .doc = "The commands that a router splits if their keys are in several slots. A split command is faster, but not "
+           "atomic. The list is comma-separated, and can name del, exists, mget, mset, touch and unlink.")
 SETTING(read_from, "read-from", choice, clients, .roles = kRouter, .initial = "any", .choices = "head|any",
     .live = true,
     .doc = "Where a router sends reads: to any replica of the slot, depending on load, or only to the head of its "

@@ -3,8 +3,8 @@ name: chainring
 description: A distributed cache that speaks the Redis protocol and loses no acknowledged write in a failover
 type: application
 # Both versions are those of the program, and so is the wire version. tests/package/chart_files_test.py compares them.
-version: 0.4.0
-appVersion: "0.4.0"
+version: 0.5.0
+appVersion: "0.5.0"
 annotations:
   chainring/wire-version: "33"
 # The routers use the preStop action `sleep`.

@@ -50,6 +50,16 @@ struct EarlierAnswer {
   std::string_view reply;  // empty: not kept, because it was too long
   void fields(auto& a) { a(number, reply); }
 };
+// The decision of a group answers several writes, of any senders [group-decision]. Its record has an EarlierAnswer
+// with this number, which no write has. The reply of that one is an encoded vector of JoinedAnswer.
+inline constexpr uint64_t kJoinedAnswers = 0;
+struct JoinedAnswer {
+  Incarnation sender = 0;
+  uint64_t number = 0;
+  uint64_t answered_below = 0;
+  std::string_view reply;  // empty: not kept, because it was too long
+  void fields(auto& a) { a(sender, number, answered_below, reply); }
+};
 struct Record : RecordHead {
   // Hashes, with the seed of the table, of the keys that the command touched [reply-waits]. None: the whole slot
   // (FLUSHALL).

@@ -383,8 +383,8 @@ enum RequestFlag : uint16_t {
   kRequestHeadAnswers = 1u << 6,
   // The sender has got a reply to each of its writes below `answered_below`: so these are committed [reply-waits].
   kRequestAllAnswered = 1u << 7,
-  // With kRequestTransaction: its keys are in several slots, and the receiver, the head of one of them, leads it. No
-  // other request of its client is under way [transaction-order].
+  // With kRequestTransaction: its keys are in several slots, and the receiver, the head of one of them, leads it.
+  // Such requests of one `client` run in their order, and no other request of it is in flight [transaction-order].
   kRequestSpans = 1u << 8,
   // With kRequestSpans: it is one command without MULTI, so its reply is the command's own.
   kRequestSingle = 1u << 9,
@@ -425,7 +425,7 @@ struct Request {
   Epoch epoch = 0;              // of the slot as the sender knows it; for the coordinators' leader its term
   uint64_t number = 0;          // numbers the sender's writes to this slot, from 1; 0 for most reads [numbered-reads]
   uint64_t answered_below = 0;  // all writes of the sender to this slot with lower numbers are answered
-  uint64_t client = 0;          // a waiter, or a client that tracks keys
+  uint64_t client = 0;          // a waiter, a client that tracks keys, or the client of a transaction over slots
   uint32_t body_bytes = kRestOfFrame;
   Judgement judged = {};  // only with kRequestJudged; read it by judgement()
 

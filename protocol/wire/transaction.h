@@ -18,7 +18,7 @@ namespace chainring::protocol {
 // Limits of one transaction. It is one message, and so is its reply.
 inline constexpr size_t kTransactionCommandsMax = 65'536;
 inline constexpr size_t kTransactionBytesMax = size_t{64} << 20;
-inline constexpr size_t kWatchedKeysMax = 1024;  // of one client
+inline constexpr size_t kWatchedKeysMax = kTransactionCommandsMax;  // of one client
 
 // A SELECT that was queued: commands from index `from` on use database `db`.
 struct DatabaseChange {
