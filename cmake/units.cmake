@@ -35,7 +35,7 @@ chainring_unit(cold coordinator/status coordinator/requests)
 chainring_unit(cold coordinator/report)
 
 chainring_unit(hot router router/export router/operation router/peer router/route router/script router/sentinel
-  router/waiting)
+  router/transaction router/waiting)
 
 chainring_unit(cold console)
 chainring_unit(cold server server/config server/dashboard server/host server/parent)
@@ -57,7 +57,7 @@ chainring_unit(test tests/node/store tests/node/disk tests/node/execution tests/
 chainring_unit(test tests/node/serve tests/node/keys tests/node/transaction)
 chainring_unit(test tests/coordinator/state tests/coordinator/group tests/coordinator/requests tests/coordinator/status)
 chainring_unit(test tests/router/operation tests/router/export tests/router/peer tests/router/route
-  tests/router/sentinel tests/router/waiting)
+  tests/router/sentinel tests/router/transaction tests/router/waiting)
 chainring_unit(test tests/cli tests/cli/console tests/cli/server/config tests/cli/server/dashboard tests/cli/server/host
   tests/cli/server/parent tests/cli/supervisor tests/cli/supervisor/up tests/cli/supervisor/workers)
 chainring_unit(test tests/cli/commands tests/cli/client tests/cli/lock tests/cli/transfer tests/cli/users)

@@ -4,6 +4,7 @@
 #include "peer/coordinator_list.h"
 #include "protocol/usage/usage_replies.h"
 #include "ring/explain.h"
+#include "router/operation/lone_request.h"
 #include "router/route/router_readiness.h"
 #include "session/client/limits.h"
 #include "session/diagnostics/port_statistics.h"
@@ -94,12 +95,14 @@ void Diagnostics::note_slow(const Outstanding& request, Micros duration) {
   const Lane* const head = links_.lane(request.place);
   const protocol::TableMember* const node = head == nullptr ? nullptr : table_.member(head->member());
   const std::string_view server = node == nullptr ? std::string_view("the coordinators") : std::string_view(node->name);
-  if ((request.flags & protocol::kRequestTransaction) != 0) {
+  std::string_view command = (request.flags & protocol::kRequestTransaction) == 0 ? request.bytes.view() : "";
+  if ((request.flags & protocol::kRequestSingle) != 0) command = only_command_of(request.bytes);
+  if (command.empty()) {
     constexpr std::string_view kExec[] = {"EXEC"};
     return clients_.slow_log().note(request.to.ticket, kExec, duration, server);
   }
   protocol::RequestParser parser;
-  if (parser.parse(request.bytes) != protocol::RequestParser::State::ready) return;
+  if (parser.parse(command) != protocol::RequestParser::State::ready) return;
   clients_.slow_log().note(request.to.ticket, parser.args(), duration, server);
 }
 

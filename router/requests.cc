@@ -12,6 +12,8 @@
 #include "router/operation/split.h"
 #include "router/peer/every_router.h"
 #include "router/script/scripts_command.h"
+#include "router/transaction/split_commands.h"
+#include "session/client/client.h"
 #include "session/pubsub/tracking.h"
 
 namespace chainring::router {
@@ -26,8 +28,17 @@ uint16_t flags_of(const session::ClientRequest& request) {
 void note_places(const Plan& plan, session::WrittenPlaces& written) {
   if (plan.kind == Plan::Kind::all_slots) written.add_all();
   if (plan.kind == Plan::Kind::one_place) written.add(plan.place);
-  if (plan.kind != Plan::Kind::split) return;
+  if (plan.kind != Plan::Kind::split && plan.kind != Plan::Kind::spans) return;
   for (const Plan::Key& key : plan.keys) written.add(key.place);
+}
+
+// Whether the request comes from its client now. Otherwise it is routed again, and later ones may have come since.
+bool is_new(const session::ClientRequest& request) { return request.written != nullptr; }
+
+// The place of the first key that is no lock. REQUIRES: there are keys.
+Place first_slot_of(const Plan& plan) {
+  const auto rank = [](const Plan::Key& key) { return std::pair(!is_slot(key.place), key.order); };
+  return std::ranges::min_element(plan.keys, {}, rank)->place;
 }
 
 // Whether heads tell of changes of all that the request reads.
@@ -81,6 +92,7 @@ void Requests::start_operations() {
   std::erase_if(scripts_again_,
                 [this](const auto& script) { return !clients_.is_held(script.first, session::HoldReason::execution); });
   operations_.start_waiting();
+  if (!rounds_.empty()) rounds_.send(now_.mono, deadline());
 }
 
 // No cluster map is applied within a batch, so these places hold until the requests are sent.
@@ -97,7 +109,8 @@ void Requests::start_operations() {
 
 [[gnu::flatten]] void Requests::request(const session::ClientRequest& request) {
   backpressure_.throttle(request.ticket.client, [&] {
-    if (!request.is_placed || request.tracks || !request.guard.empty()) return start(request, deadline());
+    if (!request.is_placed || request.tracks || !request.guard.empty() || rounds_.has(request.ticket.client))
+      return start(request, deadline());
     if (protocol::may_write(*request.command)) request.written->add(request.slot);
     forward(request, request.slot, request.bytes, deadline());
   });
@@ -123,7 +136,8 @@ void Requests::start_operations() {
     return setting->stays_here() ? operations_.begin(std::move(setting)) : operations_.begin_alone(std::move(setting));
   }
   route(command, request.args, placing(), plan_);
-  if (request.written != nullptr && protocol::may_write(command)) note_places(plan_, *request.written);
+  if (is_new(request) && protocol::may_write(command)) note_places(plan_, *request.written);
+  if (plan_.kind == Plan::Kind::split) make_atomic(request);
   if (request.tracks && !can_track(plan_)) clients_.tracking().distrust(request.ticket);
   if (session::LockWaits::takes(request)) return lock_waits_.add(request);
   if (!request.guard.empty() && writes_data(command)) {
@@ -140,6 +154,11 @@ void Requests::start_operations() {
                                           request.names_client ? request.ticket.client : 0});
   }
   if (request.blocks && can_wait(plan_, command)) return begin_alone<Blocking>(request, deadline, plan_, waiting_keys_);
+  if (is_new(request) && rounds_.has(request.ticket.client) && plan_.kind != Plan::Kind::spans &&
+      !protocol::runs_script(command)) {
+    return rounds_.add({first_slot_of(plan_), request.db, flags_of(request), request.bytes, {request.ticket}, deadline},
+                       &command);
+  }
   switch (plan_.kind) {
     case Plan::Kind::one_place:
       return start_at_one_place(request, deadline);
@@ -159,6 +178,14 @@ void Requests::start_operations() {
   }
 }
 
+// [split-commands]. Until an upgrade is finished, nobody could list MSET, and its transactions would not join.
+void Requests::make_atomic(const session::ClientRequest& request) {
+  const std::string_view listed = settings_.text(Setting::split_commands);
+  if (!must_be_atomic(*request.command, listed, plan_.keys.size(), request.bytes.size()) || !has_groups()) return;
+  plan_.kind = Plan::Kind::spans;
+  plan_.place = first_slot_of(plan_);
+}
+
 void Requests::start_at_one_place(const session::ClientRequest& request, Micros deadline) {
   const protocol::CommandSpec& command = *request.command;
   if (protocol::publishes(command) && channels_.publish_here(request, now_.mono)) return;
@@ -168,11 +195,13 @@ void Requests::start_at_one_place(const session::ClientRequest& request, Micros 
   const Place place = plan_.keys.empty() && is_slot(plan_.place) ? served_slot() : plan_.place;
   std::string_view bytes = request.bytes;
   if (protocol::runs_script(command)) {
-    if (!plan_.keys.empty() && spanning_scripts_.spans(request.args[1])) return start_spanning(request, deadline);
+    using Way = SpanningScripts::Way;
+    // A script without keys may use other slots each time.
+    const Way way = plan_.keys.empty() ? Way::trial : spanning_scripts_.take_way(request.args[1], place);
+    if (way == Way::spanning) return start_spanning(request, deadline);
     bytes = eval_texts_.with_text(request, place);
-    // One that has not run yet may turn out to use keys of other slots, and one without keys may use others each time.
-    if (plan_.keys.empty() || !spanning_scripts_.stays(request.args[1])) {
-      return begin_alone<FirstRun>(request, deadline, place, flags_of(request), bytes, spanning_scripts_);
+    if (way == Way::trial) {
+      return begin_alone<TrialRun>(request, deadline, place, flags_of(request), bytes, spanning_scripts_);
     }
   }
   forward(request, place, bytes, deadline);
@@ -224,6 +253,7 @@ void Requests::submit_guarded(std::string_view guard_name, Dispatcher::Submissio
 
 void Requests::answered(const Recipient& to, Ending ending, std::string_view reply) {
   if (to.operation == nullptr) return clients_.complete(to.ticket, reply);
+  if (to.operation == &rounds_) return rounds_.answered(to, ending, reply);
   auto& operation = static_cast<Operation&>(*to.operation);
   operation.end_leg(to.leg, ending, reply, now_.mono);
   operations_.retire_if_finished(operation);
@@ -243,7 +273,7 @@ Place Requests::served_slot() const {
   return 0;
 }
 
-// ---- transactions: to one place as one request, or led by the head of their first key's slot
+// ---- transactions: to one place as one request, or led by the head of one of their slots
 
 void Requests::transaction(const session::ClientTransaction& transaction) {
   const session::ClientId client = transaction.ticket.client;
@@ -267,7 +297,9 @@ void Requests::transaction(const session::ClientTransaction& transaction) {
     const std::optional<Place> place = transaction.spans ? std::nullopt : std::optional(transaction.place);
     request.bytes = eval_texts_.with_texts(request.bytes, request.db, place);
   }
-  const bool may_span = transaction.spans || transaction.runs_scripts;  // scripts may use keys of other slots
+  if (transaction.spans) return submit_spanning(request, nullptr);
+  if (rounds_.has(client)) return rounds_.add(request, nullptr);
+  const bool may_span = transaction.runs_scripts;  // scripts may use keys of other slots
   request.alone = may_span && transaction.alone;
   backpressure_.throttle(client, [&] { may_span ? submit_alone(request) : dispatcher_.submit(request, now_.mono); });
 }
@@ -283,10 +315,62 @@ void Requests::submit_alone(const Dispatcher::Submission& request) {
 void Requests::start_spanning(const session::ClientRequest& request, Micros deadline) {
   if (request.tracks) clients_.tracking().distrust(request.ticket);  // no head tells of what it reads
   const uint16_t flags = spanning_flags(flags_of(request) | protocol::kRequestSingle);
-  const std::string payload = single_transaction(request.bytes);
-  Place home = home_for(plan_.place);
-  if (protocol::runs_script(*request.command)) home = contended_keys_.choose_home(plan_.keys, request.args, home);
-  begin_alone<LoneRequest>(request, deadline, home, flags, eval_texts_.with_texts(payload, request.db, std::nullopt));
+  const auto payload = offer(single_transaction(request.bytes));
+  const std::string_view whole =
+      protocol::runs_script(*request.command) ? eval_texts_.with_texts(*payload, request.db, std::nullopt) : *payload;
+  Dispatcher::Submission spanning{home_for(plan_.place), request.db, flags, whole, {request.ticket}, deadline};
+  if (request.names_client) spanning.client = request.ticket.client;
+  is_new(request) ? submit_spanning(spanning, request.command) : submit_alone(spanning);
+}
+
+// `command` is nullptr for a MULTI. REQUIRES: the request is the latest of its client.
+void Requests::submit_spanning(Dispatcher::Submission request, const protocol::CommandSpec* command) {
+  request.place = contended_keys_.choose_home(request.bytes, placing(), request.place);
+  rounds_.add(request, command);
+}
+
+// A request follows if it can wait in its client's queue, or if it changes only the connection. A script in one slot
+// does not follow, because each of its calls would cross the network. Neither does a request that may block.
+bool Requests::may_follow(const session::Client& client, const session::ParsedRequest& request) {
+  using Id = protocol::CommandId;
+  const protocol::CommandSpec& command = *request.command;
+  const session::Transaction& queued = client.transaction;
+  if (!rounds_.has_room(client.id) || client.options.guarded || clients_.tracking().tracks(client.id)) return false;
+  if (command.id == Id::exec) {
+    return is_slot(queued.place().value_or(kLockPlace)) && queued.next_wide().empty() &&
+           (queued.spans() || !queued.runs_scripts());
+  }
+  if (queued.open() || command.id == Id::multi || command.id == Id::select || command.id == Id::ping)
+    return command.id != Id::reset;
+  if (!command.has(protocol::kPlain) && !protocol::runs_script(command)) return false;
+  route(command, request.args, placing(), plan_);
+  if (plan_.kind == Plan::Kind::spans) return true;
+  const auto in_slot = [](const Plan::Key& key) { return is_slot(key.place); };
+  if (plan_.kind == Plan::Kind::refused || plan_.keys.empty() || !std::ranges::all_of(plan_.keys, in_slot))
+    return false;
+  return !protocol::runs_script(command) ||
+         spanning_scripts_.way_of(request.args[1], plan_.place) == SpanningScripts::Way::spanning;
+}
+
+bool Requests::send_ordinary(const Dispatcher::Submission& request, bool must_split) {
+  if (must_split) {
+    const protocol::CommandSpec& command = route_again(request.bytes);
+    if (plan_.kind == Plan::Kind::split) {
+      operations_.begin(operations_.make<Split>(request_again(request, command), plan_, request.deadline, true));
+      return true;
+    }
+  } else if ((request.flags & protocol::kRequestTransaction) != 0) {
+    dispatcher_.submit(request, now_.mono);
+    return true;
+  }
+  reroute(request);
+  return plan_.kind != Plan::Kind::spans;  // the placement rules may have changed
+}
+
+bool Requests::takes_visitors(Place home) const {
+  const Lane* const head = links_.lane(home);
+  return has_groups() && head != nullptr && head->open() && !table_.lacks_log(home) && !is_out_of_memory(home) &&
+         !table_.placement().changing();
 }
 
 // The lock keyspace leads no transaction. A slot of the request that was routed last does, if it has one.
@@ -308,14 +392,17 @@ void Requests::span(const Dispatcher::Submission& request) {
   plan_.keys.clear();
   if (!transaction) {
     const protocol::CommandSpec& command = route_again(request.bytes);
-    if (protocol::runs_script(command)) spanning_scripts_.spanned(command, parser_.args()[1]);
+    if (protocol::runs_script(command)) spanning_scripts_.note_run(command, parser_.args()[1], request.place, true);
   }
   const std::string whole(eval_texts_.with_texts(payload, request.db, std::nullopt));
   Dispatcher::Submission anew = request;
   anew.place = home_for(request.place);
   anew.flags = flags;
   anew.bytes = whole;
-  if (request.to.operation != nullptr) return dispatcher_.submit(anew, now_.mono);  // it runs alone already
+  if (request.to.operation != nullptr) {  // it runs alone already
+    if (request.to.operation != &rounds_) static_cast<Operation*>(request.to.operation)->has_spanned = true;
+    return dispatcher_.submit(anew, now_.mono);
+  }
   scripts_again_.try_emplace(request.to.ticket.client, request.to.ticket.position);
   submit_alone(anew);
 }
@@ -347,6 +434,7 @@ bool Requests::is_misplaced(const Outstanding& request) {
 }
 
 void Requests::find_misplaced() {
+  spanning_scripts_.forget();
   dispatcher_.find_misplaced([this](const Outstanding& request) {
     const bool misplaced = is_misplaced(request);
     if (misplaced) backpressure_.hold(request.to.ticket.client, {session::HoldReason::placement});
@@ -354,15 +442,19 @@ void Requests::find_misplaced() {
   });
 }
 
+// REQUIRES: route_again() has returned `command` for the request.
+session::ClientRequest Requests::request_again(const Dispatcher::Submission& request,
+                                               const protocol::CommandSpec& command) const {
+  session::ClientRequest again{request.to.ticket, &command,   parser_.args(),
+                               request.bytes,     request.db, protocol::resp_of(request.flags),
+                               now_.mono};
+  again.guard = clients_.guard_of(again.ticket.client);  // its lock may have become data
+  return again;
+}
+
 void Requests::reroute(const Dispatcher::Submission& request) {
   const protocol::CommandSpec& command = route_again(request.bytes);
-  if (request.to.operation == nullptr) {
-    session::ClientRequest again{request.to.ticket, &command,   parser_.args(),
-                                 request.bytes,     request.db, protocol::resp_of(request.flags),
-                                 now_.mono};
-    again.guard = clients_.guard_of(again.ticket.client);  // its lock may have become data
-    return start(again, request.deadline);
-  }
+  if (request.to.operation == nullptr) return start(request_again(request, command), request.deadline);
   if (plan_.kind != Plan::Kind::one_place) {  // a leg gets one reply, so it cannot be split
     return answered(request.to, Ending::not_run, protocol::error_reply(protocol::errors::kClusterDown));
   }
@@ -389,12 +481,7 @@ session::CommandPlacement Requests::placement(const protocol::CommandSpec& comma
   if (protocol::covers_keyspace(command)) return {served_slot(), {}, false, true};
   if (plan.kind == Plan::Kind::one_place && of_keys) return {plan.place, {}, plan.keys.empty()};
   if (plan.kind == Plan::Kind::split || plan.kind == Plan::Kind::spans) {
-    const auto is_lock = [](const Plan::Key& key) { return !is_slot(key.place); };
-    // The first one leads, but for locks.
-    const auto first = std::min_element(plan.keys.begin(), plan.keys.end(), [&](const auto& one, const auto& other) {
-      return std::pair(is_lock(one), one.order) < std::pair(is_lock(other), other.order);
-    });
-    return {first->place, {}, false, true};
+    return {first_slot_of(plan), {}, false, true};
   }
   // Redis queues an MSET whose last key has no value, and refuses it when it runs.
   if (command.routing == protocol::Routing::split_ok && args.size() % 2 == 0) return {served_slot(), {}, false, true};

@@ -2,7 +2,8 @@
 //
 // Each request is routed first (route/route.h). A simple request for one place goes straight to the Dispatcher, which
 // sends and retries it. A request that takes several steps, such as MGET across slots, becomes an Operation. A request
-// is routed again if it turns out that its keys belong to another slot or span several slots.
+// is routed again if it turns out that its keys belong to another slot or span several slots. Transactions over several
+// slots leave by Rounds.
 //
 // Thread-safety: none. The constructor's arguments are not owned and must outlive this object. The constructor reads
 // only the settings, so the other arguments need not be constructed yet.
@@ -15,17 +16,18 @@
 #include "router/export/expiry_holds.h"
 #include "router/export/exports.h"
 #include "router/peer/other_routers.h"
-#include "router/script/contended_keys.h"
 #include "router/script/eval_texts.h"
 #include "router/script/spanning_scripts.h"
 #include "router/sentinel/sentinel.h"
+#include "router/transaction/contended_keys.h"
+#include "router/transaction/rounds.h"
 #include "router/waiting/blocking.h"
 #include "router/waiting/channels.h"
 #include "session/sender/lock_waits.h"
 
 namespace chainring::router {
 
-class Requests final : public session::Backend, public Dispatcher::Receiver {
+class Requests final : public session::Backend, public Dispatcher::Receiver, private Rounds::Owner {
  public:
   Requests(session::Clients& clients, Links& links, Dispatcher& dispatcher, const ring::Table& table,
            const Settings& settings, const Now& now, Operations& operations, Backpressure& backpressure,
@@ -35,7 +37,9 @@ class Requests final : public session::Backend, public Dispatcher::Receiver {
   void settings_changed() override;
   // Starts the operations that have waited. Call it in every turn while has_operations().
   void start_operations();
-  [[nodiscard]] bool has_operations() const { return operations_.need_ticks() || !scripts_again_.empty(); }
+  [[nodiscard]] bool has_operations() const {
+    return operations_.need_ticks() || !rounds_.empty() || !scripts_again_.empty();
+  }
   [[nodiscard]] Exports& exports() { return exports_; }
   [[nodiscard]] Placing placing() const { return {lock_prefixes_, table_.placement()}; }
   void set_lock_prefixes(const std::vector<std::string>& prefixes) { lock_prefixes_ = prefixes; }
@@ -55,6 +59,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver {
   [[nodiscard]] bool joins(session::Place one, session::Place other) const override {
     return one == other || (one <= kLockPlace && other <= kLockPlace);
   }
+  [[nodiscard]] bool may_follow(const session::Client& client, const session::ParsedRequest& request) override;
   void transaction(const session::ClientTransaction& transaction) override;
   void client_gone(session::ClientId client) override {
     stop_waiting(client);
@@ -88,14 +93,21 @@ class Requests final : public session::Backend, public Dispatcher::Receiver {
     return clients_.address_of(to.ticket.client);
   }
 
+  // ---- Rounds::Owner
+  bool send_ordinary(const Dispatcher::Submission& request, bool must_split) override;
+  [[nodiscard]] bool takes_visitors(Place home) const override;
+
+  [[nodiscard]] bool has_groups() const { return clients_.env().transport.version().current() >= kGroupsVersion; }
   [[nodiscard]] Micros deadline() const { return now_.mono + timeout_; }
   void forward(const session::ClientRequest& request, Place place, std::string_view bytes, Micros deadline);
   void start(const session::ClientRequest& request, Micros deadline);
-  // These three REQUIRE that the request is in plan_.
+  // These four REQUIRE that the request is in plan_.
+  void make_atomic(const session::ClientRequest& request);
   void start_at_one_place(const session::ClientRequest& request, Micros deadline);
   void start_spanning(const session::ClientRequest& request, Micros deadline);
   [[nodiscard]] Place home_for(Place place) const;
   [[nodiscard]] bool writes_data(const protocol::CommandSpec& command) const;  // REQUIRES: the request is in plan_
+  void submit_spanning(Dispatcher::Submission request, const protocol::CommandSpec* command);
   void submit_guarded(std::string_view guard, Dispatcher::Submission request);
   template <class Kind = LoneRequest>
   void submit_alone(const Dispatcher::Submission& request);
@@ -105,6 +117,8 @@ class Requests final : public session::Backend, public Dispatcher::Receiver {
   }
   [[nodiscard]] Place served_slot() const;
   const protocol::CommandSpec& route_again(std::string_view bytes);
+  [[nodiscard]] session::ClientRequest request_again(const Dispatcher::Submission& request,
+                                                     const protocol::CommandSpec& command) const;
   [[nodiscard]] bool is_misplaced(const Outstanding& request);
 
   session::Clients& clients_;
@@ -130,6 +144,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver {
   protocol::RequestParser parser_;  // for requests that are routed again
   SpanningScripts spanning_scripts_;
   ContendedKeys contended_keys_;
+  Rounds rounds_{*this, clients_, dispatcher_, backpressure_};
   // By client: the position of the first script that has to begin again. Until its client is not held any more.
   std::unordered_map<session::ClientId, uint64_t> scripts_again_;
 };

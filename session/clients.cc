@@ -154,6 +154,10 @@ bool Clients::is_held(ClientId client, HoldReason reason) const {
   return found != nullptr && found->holds.has(reason);
 }
 
+void Clients::set_queued(ClientId client, bool queued) {
+  if (Client* const found = connections_->find(client)) found->state.queued = queued;
+}
+
 // Clients that have used up their share of the last turn go on at the end of this one, after the others.
 void Clients::begin_turn(Now now) {
   now_ = now;

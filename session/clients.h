@@ -152,6 +152,9 @@ class Clients {
   void hold(ClientId client, HoldReason reason);
   void release(ClientId client, HoldReason reason);
   [[nodiscard]] bool is_held(ClientId client, HoldReason reason) const;
+  // The Backend has a queue of the client's requests that no later one may overtake. Meanwhile a request waits until
+  // all earlier ones are answered, unless Backend::may_follow().
+  void set_queued(ClientId client, bool queued);
 
   void close_all();  // flushes and closes, whatever is under way
   // For an orderly stop: answers what has come, takes nothing more, and closes each client behind its last reply. Who

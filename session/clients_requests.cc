@@ -171,7 +171,8 @@ std::optional<Clients::Verdict> Clients::screen(Client& client, const ParsedRequ
     if (const std::optional<Verdict> verdict = check_rights(client, request)) return verdict;
   }
   if (pauses_->holds(client, *command, args)) return postpone(client, HoldReason::pause);
-  if (follows_earlier_requests(client, *command) && client.replies.pending() > 0)
+  const bool would_overtake = client.state.queued && !env_.backend.may_follow(client, request);
+  if ((would_overtake || follows_earlier_requests(client, *command)) && client.replies.pending() > 0)
     return postpone(client, HoldReason::order);
   return std::nullopt;
 }

@@ -130,7 +130,7 @@ METRIC(node_transactions, "chainring_node_transactions_total", counter, kNode,
     .doc = "Multi-slot transactions that this node has led and that changed data.")
 METRIC(node_transaction_attempts, "chainring_node_transaction_attempts_total", counter, kNode,
     .doc = "Attempts at multi-slot transactions. A transaction needs more than one if it conflicts with another or if "
-           "its slots move.")
+           "its slots move. Transactions that commit together share one.")
 METRIC(node_transactions_under_way, "chainring_node_transactions_under_way", gauge, kNode,
     .doc = "Multi-slot transactions in flight that this node leads.")
 METRIC(node_transactions_yielded, "chainring_node_transactions_yielded_total", counter, kNode, .labels = "reason",

@@ -255,6 +255,16 @@ Status Settings::set(Setting id, std::string_view value) {
         for (const double one : *percentiles)
           append_text(canonical, canonical.empty() ? "" : " ", percentile_text(one));
       }
+      if (id == S::split_commands && !value.empty()) {
+        canonical = to_lower(value);
+        const auto can_be_split = [](std::string_view name) {
+          return is_one_of(name, "del|exists|mget|mset|touch|unlink");
+        };
+        if (!std::ranges::all_of(split(canonical, ','), can_be_split)) {
+          return refuse(spec, value,
+                        "expected some of del, exists, mget, mset, touch and unlink, with commas between them");
+        }
+      }
       if (id == S::notify_keyspace_events) {
         const auto events = parse_keyspace_events(value);
         if (!events) return {ErrorCode::invalid_argument, "Invalid event class character. Use 'Ag$lshzxeKEtmdn'."};

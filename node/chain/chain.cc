@@ -55,10 +55,12 @@ std::vector<protocol::SlotRange> Chains::headed(std::span<const protocol::SlotRa
   // These answers are views into the table, so the table changes only when they are written.
   if (head.sender != 0) {
     body.earlier = senders_.take_unrecorded(record.slot, record.sender, record.answered_below);
+    if (record.joined != nullptr) body.earlier.push_back({protocol::kJoinedAnswers, *record.joined});
   }
   if (ChainLog* const log = applier_.writing_log()) log->applied(head, body);
   const auto remember_answer = [&] {
     if (head.sender != 0) senders_.record(head, head.number, body.reply);
+    if (record.joined != nullptr) senders_.record_joined(head, *record.joined);
   };
   if (state.successor != kNoMember) {
     write_body(out_.begin_record(state.successor, state.position, head), record.key_hashes, body);

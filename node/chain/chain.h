@@ -48,6 +48,7 @@ struct LocalRecord {
   std::span<const uint64_t> key_hashes;  // none: the whole slot
   std::string_view reply;                // never empty for a numbered write
   std::string_view ops;                  // kOpsBytesMax at most
+  const std::string* joined = nullptr;   // see protocol::kJoinedAnswers; only with a sender
 };
 
 class Chains {

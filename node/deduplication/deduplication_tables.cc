@@ -1,5 +1,7 @@
 #include "node/deduplication/deduplication_tables.h"
 
+#include "base/bytes.h"
+
 namespace chainring::node {
 
 template <class Change>
@@ -36,6 +38,24 @@ bool DeduplicationTables::has_room_for_read(Slot slot, size_t reply_bytes) {
     table.record(head.sender, number, head.answered_below, head.sequence, reply, now_);
   });
   limit_long_replies({head.slot, head.sender, number, SlotDeduplication::kept(reply).size()});
+}
+
+[[gnu::noinline]] void DeduplicationTables::record_earlier(const protocol::RecordHead& head,
+                                                           const std::vector<protocol::EarlierAnswer>& earlier) {
+  for (const auto& [number, reply] : earlier) {
+    number == protocol::kJoinedAnswers ? record_joined(head, reply) : record(head, number, reply);
+  }
+}
+
+[[gnu::noinline]] void DeduplicationTables::record_joined(const protocol::RecordHead& head, std::string_view joined) {
+  const auto answers = decode<std::vector<protocol::JoinedAnswer>>(joined);
+  if (!answers) return;
+  protocol::RecordHead own = head;
+  for (const protocol::JoinedAnswer& answer : *answers) {
+    own.sender = answer.sender;
+    own.answered_below = answer.answered_below;
+    if (answer.sender != 0 && answer.number != 0) record_other(own, answer.number, answer.reply);
+  }
 }
 
 void DeduplicationTables::note(Slot slot, Incarnation sender, uint64_t number, uint64_t answered_below, Sequence needs,

@@ -37,9 +37,11 @@ class DeduplicationTables {
   // The same for all answers that it carries. REQUIRES: it has a sender.
   void record_all(const protocol::RecordHead& head, const std::vector<protocol::EarlierAnswer>& earlier,
                   std::string_view reply) {
-    for (const protocol::EarlierAnswer& answer : earlier) record(head, answer.number, answer.reply);
+    if (!earlier.empty()) record_earlier(head, earlier);
     record(head, head.number, reply);
   }
+  // The same for the other members of a group, as protocol::kJoinedAnswers has them [group-decision].
+  void record_joined(const protocol::RecordHead& head, std::string_view joined);
   // Remembers the reply of a numbered write that ran and changed nothing, in case the write is sent again. The reply
   // may be sent when record `needs` is committed.
   void note(Slot slot, Incarnation sender, uint64_t number, uint64_t answered_below, Sequence needs,
@@ -70,6 +72,7 @@ class DeduplicationTables {
   // Changes the slot's table, and keeps bytes_ and due_ up to date.
   template <class Change>
   void change(Slot slot, Change&& change);
+  void record_earlier(const protocol::RecordHead& head, const std::vector<protocol::EarlierAnswer>& earlier);
   void record_other(const protocol::RecordHead& head, uint64_t number, std::string_view reply);
   void schedule(Slot slot);
   void limit_long_replies(const LongReplies::Reply& added);

@@ -76,6 +76,12 @@ bool TransactionLocks::may_go(Slot slot, uint64_t ticket) const {
   return waiter == state->waiters.end() || is_free(*state, waiter->second.keys, waiter->second.use, ticket);
 }
 
+bool TransactionLocks::is_locked(Slot slot, uint64_t ticket) const {
+  const State& state = slots_.at(slot);
+  const Waiter& waiter = state.waiters.at(ticket);
+  return is_locked(state, waiter.keys, waiter.use);
+}
+
 void TransactionLocks::leave(Slot slot, uint64_t ticket) {
   if (!known_[slot]) return;
   State& state = slots_[slot];

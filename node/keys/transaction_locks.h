@@ -57,6 +57,8 @@ class TransactionLocks {
   uint64_t join(Slot slot, std::span<const uint64_t> keys, Use use, std::function<void()> wake = {});
   // Whether the one with this ticket can use its keys now. True when the slot has forgotten its line.
   [[nodiscard]] bool may_go(Slot slot, uint64_t ticket) const;
+  // Whether a lock stops the one with this ticket, and not only the line. REQUIRES: it is in line.
+  [[nodiscard]] bool is_locked(Slot slot, uint64_t ticket) const;
   void leave(Slot slot, uint64_t ticket);
   // Grows when somebody may go who could not before.
   [[nodiscard]] uint64_t changes() const { return changes_; }

@@ -218,7 +218,7 @@ std::optional<Wait> RequestScheduler::run_transaction(Request& request, bool in_
     if (!name.empty()) return wait_for_script(request, std::move(name));
   }
   if (spans) {
-    leader_.begin(request, request.payload, request.db, request.has(protocol::kRequestSingle));
+    leader_.begin(request, request.payload, request.flags);
     return request.source->after_try(request, true);
   }
   const auto writes = [this](const auto& queued) { return may_change_keys(*queued.spec, queued.args); };
@@ -405,6 +405,14 @@ bool RequestScheduler::advance(Iterator parked) {
   if (!too_late && !must_wait(*parked)) {
     end_wait(*parked);
     std::optional<Wait> wait = parked->executed ? std::nullopt : run(request, &parked->wait);
+    // [key-queue]: it has waited behind another request of its router, and shares the turn of that one. Otherwise only
+    // one request of each router would run between two transactions.
+    const bool shares_turn = wait && wait->ticket != 0 && parked->wait.reason == HoldReason::order;
+    if (shares_turn && !store_.locks().is_locked(wait->slot, wait->ticket)) {
+      const Wait turn = *std::move(wait);
+      store_.locks().leave(turn.slot, turn.ticket);
+      wait = run(request, &turn);
+    }
     if (!wait) {
       remove(parked);
       return true;

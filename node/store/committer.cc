@@ -8,7 +8,7 @@ namespace chainring::node {
 // The tail answers a router's write with the record [tail-answers]. The record carries no reply that is too long to be
 // kept.
 void Committer::settle(const RequestContext& requested, Millis time, const engine::Ops& ops,
-                       std::span<const uint64_t> key_hashes, std::string& reply) {
+                       std::span<const uint64_t> key_hashes, std::string& reply, const std::string* joined) {
   if (requested.waiter != 0) blocking_.note_tried(requested, reply);
   Sequence needs = 0;
   if (!ops.empty()) {
@@ -28,6 +28,7 @@ void Committer::settle(const RequestContext& requested, Millis time, const engin
     record.key_hashes = key_hashes;
     record.reply = requested.number != 0 ? std::string_view(reply) : std::string_view();
     record.ops = ops.slots()[0].bytes;
+    record.joined = joined;
     needs = append(record, {requested.to.link, requested.client});
     if (publishes || ops.noted(engine::Ops::kEvent)) send_messages(requested.slot, needs, record.ops);
     note_read(requested, key_hashes);
@@ -40,6 +41,40 @@ void Committer::settle(const RequestContext& requested, Millis time, const engin
     note_answer(requested, needs, reply);
   }
   reply_when(requested.slot, needs, requested.to, reply);
+}
+
+// Each sender's earlier answers without a record go along, as they do with a record of its own.
+std::string Committer::encode_joined(std::span<const Answered> answers) {
+  std::vector<protocol::JoinedAnswer> joined;
+  size_t room = SlotDeduplication::kRepliesBytesMax;
+  for (const Answered& answer : answers) {
+    const RequestContext& requested = *answer.requested;
+    if (requested.number == 0) continue;
+    auto own = chains_.senders().take_unrecorded(requested.slot, requested.sender, requested.answered_below);
+    own.push_back({requested.number, *answer.reply});
+    for (const auto& [number, reply] : own) {
+      const std::string_view kept = reply.size() <= room ? reply : std::string_view();
+      room -= kept.size();
+      joined.push_back({requested.sender, number, requested.answered_below, kept});
+    }
+  }
+  return encode(joined);
+}
+
+// The record is that of the first write. The head answers the other requests.
+void Committer::settle_together(std::span<const Answered> answers, Millis time, const engine::Ops& ops,
+                                std::span<const uint64_t> key_hashes) {
+  if (answers.size() == 1) return settle(*answers[0].requested, time, ops, key_hashes, *answers[0].reply);
+  size_t first = 0;
+  while (first + 1 < answers.size() && answers[first].requested->number == 0) ++first;
+  RequestContext writer = *answers[first].requested;
+  writer.client = 0;  // a client with NOLOOP has to hear of the changes of the others
+  const std::string joined = encode_joined(answers.subspan(first + 1));
+  settle(writer, time, ops, key_hashes, *answers[first].reply, &joined);
+  const Sequence decision = chains_.rests_on(writer.slot, {});
+  for (const Answered& answer : answers) {
+    if (&answer != &answers[first]) reply_when(writer.slot, decision, answer.requested->to, *answer.reply);
+  }
 }
 
 // Comes behind the command's own changes, which its client knows.

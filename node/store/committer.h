@@ -28,7 +28,15 @@ class Committer {
 
   // Makes a record of a request's ops, if it has any, and answers it as reply_when() does.
   void settle(const RequestContext& requested, Millis time, const engine::Ops& ops,
-              std::span<const uint64_t> key_hashes, std::string& reply);
+              std::span<const uint64_t> key_hashes, std::string& reply, const std::string* joined = nullptr);
+  // The same for the ops of several requests to one slot. The record settles the retries of all [group-decision].
+  // REQUIRES: there are ops, and a request.
+  struct Answered {
+    const RequestContext* requested;
+    std::string* reply;
+  };
+  void settle_together(std::span<const Answered> answers, Millis time, const engine::Ops& ops,
+                       std::span<const uint64_t> key_hashes);
   // Makes a record that answers no request. No keys: the whole slot.
   Sequence append(Slot slot, Millis now, std::string_view ops, std::span<const uint64_t> key_hashes);
   // The same for ops that drop keys which have expired or are evicted. Listeners hear of the event.
@@ -62,6 +70,7 @@ class Committer {
   [[nodiscard]] const Outbox& outbox() const { return outbox_; }
 
  private:
+  [[nodiscard]] std::string encode_joined(std::span<const Answered> answers);
   Sequence append(const LocalRecord& record, Origin by);
   void note_answer(const RequestContext& requested, Sequence needs, std::string_view reply);  // it changed nothing
   void note_read(const RequestContext& requested, std::span<const uint64_t> key_hashes);

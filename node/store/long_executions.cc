@@ -164,7 +164,10 @@ void LongExecutions::end(ResumableExecution& run) {
     return requested.to.receiver->undone(requested.slot, requested.to, ending.wanted);
   if (run.script != nullptr) committer_.tell_calls(run.requested, run.script_keys, around_.rules.placement);
   statistics_.note(requested.slot, run.command(), requested.bytes, run.reply.size());
-  if (ending.noted) return prepared_.decide(requested, {*ending.noted, {requested.slot}}, {}, std::move(run.reply));
+  if (ending.noted) {
+    const Committer::Answered answer{&requested, &run.reply};
+    return prepared_.decide({*ending.noted, {requested.slot}}, requested.now, {}, {&answer, 1});
+  }
   if (!run.member_read) {
     // Transactions on other keys may have added records with a later time while this execution was suspended.
     const Millis time = chains_.execution_time(requested.slot, run.context().now);

@@ -51,20 +51,20 @@ Sequence PreparedWrites::change(Slot slot, Millis now, std::string_view ops) {
   return sequence;
 }
 
-void PreparedWrites::decide(const RequestContext& requested, const Decision& decision, std::string_view ops,
-                            std::string reply) {
+void PreparedWrites::decide(const Decision& decision, Millis now, std::string_view ops,
+                            std::span<const Committer::Answered> answers) {
+  const Slot home = decision.id.home;
   engine::Ops record;
-  std::string& all = record.bytes_of(requested.slot);
+  std::string& all = record.bytes_of(home);
   if (!decision.slots.empty()) {
     add_note(all, decision_note_name(decision.id), encode(decision.slots));
-    decided_.push_back(requested.slot);
+    decided_.push_back(home);
   }
-  apply_own(requested.slot, all.append(ops));
+  apply_own(home, all.append(ops));
   engine::for_each_op(ops, [&](const engine::Op& op, std::string_view) {
     if (engine::is_message(op.code)) record.note(engine::Ops::kMessage);
   });
-  committer_.settle(requested, chains_.execution_time(requested.slot, requested.now), record, committer_.keys_of(all),
-                    reply);
+  committer_.settle_together(answers, chains_.execution_time(home, now), record, committer_.keys_of(all));
 }
 
 PartRecorder PreparedWrites::recorder(PacedFiber& fiber, const protocol::TransactionId& id, Millis now) {

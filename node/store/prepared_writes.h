@@ -42,8 +42,8 @@ class PreparedWrites {
   [[nodiscard]] PartRecorder recorder(PacedFiber& fiber, const protocol::TransactionId& id, Millis now);
   // Applies these ops and makes a record of them. REQUIRES: they fit the present state.
   Sequence change(Slot slot, Millis now, std::string_view ops);
-  // Commits a transaction, by one record with the decision, home's own ops and the reply [decision-record, run-once].
-  void decide(const RequestContext& requested, const Decision& decision, std::string_view ops, std::string reply);
+  // Commits an attempt, by one record with the decision, home's own ops and the replies [decision-record, run-once].
+  void decide(const Decision& decision, Millis now, std::string_view ops, std::span<const Committer::Answered> answers);
   // The slots in which that has happened since the last call.
   [[nodiscard]] std::vector<Slot> take_decided() { return std::exchange(decided_, {}); }
   [[nodiscard]] bool any_decided() const { return !decided_.empty(); }

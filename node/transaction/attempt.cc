@@ -1,6 +1,8 @@
 #include "node/transaction/attempt.h"
 
 #include <algorithm>
+#include <array>
+#include <iterator>
 #include <utility>
 
 #include "base/bytes.h"
@@ -13,8 +15,6 @@ namespace {
 // Of the steps that one process has not answered: a megabyte, or some hundred short ones.
 constexpr size_t kUnansweredElementsMax = 4096;
 
-int lock_order(Slot slot) { return slot == protocol::kLockPart ? 0 : slot + 1; }
-
 bool may_change(const protocol::Step& step) {
   if (step.kind == protocol::Step::Kind::write) return step.db != engine::kGuestDatabase;
   return step.kind == protocol::Step::Kind::run && protocol::may_write(*protocol::find_command(step.args));
@@ -26,6 +26,18 @@ void Attempt::begin(PacedFiber& fiber) {
   fiber_ = &fiber;
   task_ = tasks_.current();
   now_ = view_.key_time();
+}
+
+void Attempt::add_member(KnownKeys& known, const RequestDigest& request) {
+  members_.push_back(&known);
+  known_count_ += known.count;
+  count_bytes();
+  act_for(known, request);
+}
+
+void Attempt::act_for(KnownKeys& known, const RequestDigest& request) {
+  known_ = &known;
+  if (std::exchange(request_, request) != request) flush();
 }
 
 void Attempt::give_up(Failure failure) {
@@ -42,16 +54,17 @@ Slot Attempt::locate(std::string_view key) {
   if (!is_lock && store_.rules().holds_back(key)) give_up({protocol::Vote::Verdict::moved, {}, true});
   const Slot slot = is_lock ? protocol::kLockPart : placement.slot_of(key);
   const uint64_t hash = is_lock ? protocol::key_hash(key) : store_.database()->hash_of(key);
-  if (!known_.hashes[slot].insert(hash).second) return slot;
-  ++known_.count;
+  if (!known_->hashes[slot].insert(hash).second) return slot;
+  ++known_->count;
+  ++known_count_;
   count_bytes();
-  known_.prefix.add(key, hash, slot);
+  known_->prefix.add(key, hash, slot);
   return slot;
 }
 
 void Attempt::count_bytes() {
   all_bytes_ -= counted_bytes_;
-  counted_bytes_ = result_bytes_ + known_.count * kBytesPerKey;
+  counted_bytes_ = result_bytes_ + known_count_ * kBytesPerKey;
   all_bytes_ += counted_bytes_;
 }
 
@@ -63,28 +76,45 @@ Attempt::Part Attempt::reach(Slot slot) {
   return {*link, epoch};
 }
 
-// [no-deadlock]: who holds locks waits only for higher slots, so nobody waits for ever. A process takes its steps in
+// A slot has one head under an epoch, and a step under another epoch is refused. So all leaders agree on this order.
+Attempt::LockOrder Attempt::lock_order(Slot slot) const {
+  if (slot == protocol::kLockPart) return {0, 0};
+  return {orders_by_head_ ? view_.table.head(slot) : 0, slot + 1U};
+}
+
+void Attempt::wait_for(const KnownKeys& keys) { claim(Locking::in_order, std::array{&keys}, {}); }
+
+void Attempt::lock(Locking locking, std::span<const std::string_view> marks) { claim(locking, members_, marks); }
+
+// [no-deadlock]: who holds locks waits only for later slots, so nobody waits for ever. A process takes its steps in
 // their order, so only the next process has to wait for their results.
-void Attempt::lock(Locking locking, const std::vector<std::string>& marks) {
-  std::map<int, Step> steps;
+void Attempt::claim(Locking locking, std::span<const KnownKeys* const> keys, std::span<const std::string_view> marks) {
+  std::map<LockOrder, Step> steps;
   const auto step_in = [&](Slot slot) -> Step& {
     fiber_->pace(1);
     return steps.try_emplace(lock_order(slot), Step{Step::Kind::lock, slot}).first->second;
   };
   // What is no mark of keys was made by the coordinators, who judge it.
-  for (const std::string& mark : marks)
+  for (const std::string_view mark : marks)
     step_in(Watches::slot_of_mark(mark).value_or(protocol::kLockPart)).args.push_back(mark);
-  for (const auto& [slot, hashes] : known_.hashes) {
-    static_cast<void>(reach(slot));  // nothing stays locked for a slot that is not served
-    if (locking != Locking::marked) step_in(slot).hashes.assign(hashes.begin(), hashes.end());
+  for (const KnownKeys* const known : keys) {
+    for (const auto& [slot, hashes] : known->hashes) {
+      static_cast<void>(reach(slot));  // nothing stays locked for a slot that is not served
+      if (locking != Locking::marked) std::ranges::copy(hashes, std::back_inserter(step_in(slot).hashes));
+    }
+    for (Slot slot = 0; known->all_slots && slot < kSlotCount; ++slot) step_in(slot).kind = Step::Kind::lock_all;
   }
-  for (Slot slot = 0; known_.all_slots && slot < kSlotCount; ++slot) step_in(slot).kind = Step::Kind::lock_all;
 
   ConnId link = kNoConn;
   for (auto& [order, step] : steps) {
+    if (keys.size() > 1) {
+      std::ranges::sort(step.hashes);
+      step.hashes.erase(std::unique(step.hashes.begin(), step.hashes.end()), step.hashes.end());
+    }
     step.may_wait = locking == Locking::in_order;
     const ConnId next = reach(step.slot).link;
     if (step.may_wait && std::exchange(link, next) != next) wait_for_results();
+    if (lock_order(step.slot) != order) give_up({protocol::Vote::Verdict::moved});  // it has a new head
     enqueue(step, 0);
   }
   if (locking != Locking::in_order) return;
@@ -110,7 +140,16 @@ void Attempt::send_arguments(Step& step, uint64_t bytes) {
   post({Step::Kind::arguments, step.slot, 0, {piece}});
 }
 
+void Attempt::begin_frame(Peer& peer) {
+  if (!peer.frame.empty()) return;
+  peer.request = request_;
+  ByteWriter{peer.frame}(protocol::Steps{id_, peer.steps, now_, request_});
+}
+
 void Attempt::enqueue(Step& step, Ticket ticket) {
+  // Raft locks have limits for a whole attempt, and a flush would change keys that later members watch [group-apart].
+  if (members_.size() > 1 && (step.slot == protocol::kLockPart || known_->all_slots))
+    give_up({protocol::Vote::Verdict::moved});
   constexpr size_t kLengthBytesMax = 5;
   const bool changes = may_change(step);
   uint64_t bytes = kLengthBytesMax;
@@ -122,12 +161,12 @@ void Attempt::enqueue(Step& step, Ticket ticket) {
     part = parts_.emplace(step.slot, reach(step.slot)).first;
     peers_[part->second.link].slots.push_back(step.slot);
   }
-  if (step.kind != Step::Kind::walk) highest_ = std::max(highest_, lock_order(step.slot));
+  if (step.kind != Step::Kind::walk) highest_ = std::max(highest_, std::optional(lock_order(step.slot)));
   Peer& peer = peers_[part->second.link];
   wait_until([&] { return peer.cost < kUnansweredElementsMax; });
   step.epoch = part->second.epoch;
+  begin_frame(peer);
   ByteWriter writer(peer.frame);
-  if (peer.frame.empty()) writer(protocol::Steps{id_, peer.steps, now_, request_});
   const size_t before = peer.frame.size();
   writer(step);
   ++peer.steps;
@@ -195,6 +234,9 @@ void Attempt::vote() {
   if (!records_) wait_for_results();
   if (records_ && view_.table.any_slot_lacks_log()) check_logs();
   check_time();
+  for (auto& [link, peer] : peers_) {
+    if (peer.request != request_) begin_frame(peer);  // a crash in the vote is not the fault of the last member
+  }
   flush();
   prepared_ = true;
   for (const auto& [link, peer] : peers_) {

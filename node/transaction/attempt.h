@@ -1,5 +1,6 @@
 // One attempt at a transaction, as home sees it: the steps that it sends to the heads of slots, their results, and the
-// votes [no-deadlock, transaction-time, late-is-void].
+// votes [no-deadlock, transaction-time, late-is-void]. It may run several transactions in a row, its *members*. For the
+// participants they are one transaction [group-commit].
 //
 // Pure. Thread-safety: none; one owner. What the constructor gets is not owned and outlives it. Limits: few steps are
 // unanswered at each process; results count against maxmemory-transactions.
@@ -9,6 +10,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -45,16 +47,8 @@ class Attempt {
 
   // `all_bytes` is the memory of all attempts. This one adds its own for as long as it exists.
   Attempt(const NodeView& view, const Store& store, Messenger& messenger, Tasks& tasks,
-          const protocol::TransactionId& id, KnownKeys& known, uint64_t& all_bytes)
-      : view_(view),
-        store_(store),
-        messenger_(messenger),
-        tasks_(tasks),
-        id_(id),
-        known_(known),
-        all_bytes_(all_bytes) {
-    count_bytes();
-  }
+          const protocol::TransactionId& id, uint64_t& all_bytes)
+      : view_(view), store_(store), messenger_(messenger), tasks_(tasks), id_(id), all_bytes_(all_bytes) {}
   ~Attempt() { all_bytes_ -= counted_bytes_; }
   Attempt(const Attempt&) = delete;
   Attempt& operator=(const Attempt&) = delete;
@@ -62,21 +56,27 @@ class Attempt {
   [[nodiscard]] const protocol::TransactionId& id() const { return id_; }
   // The time by which all steps judge what has expired. It does not change after lock() [transaction-time].
   [[nodiscard]] Millis now() const { return now_; }
-  void set_request(const RequestDigest& request) { request_ = request; }  // see protocol::Steps
 
   // ---- on the fiber. Each may suspend it, and gives it up when the attempt fails.
 
   void begin(PacedFiber& fiber);  // REQUIRES: it is that of the current task
   [[nodiscard]] PacedFiber& fiber() { return *fiber_; }
+  // Waits in line for these keys, and claims them. REQUIRES: it has sent no step yet.
+  void wait_for(const KnownKeys& keys);
+  // Adds a member, and acts for it. `known` is not owned and outlives the attempt.
+  void add_member(KnownKeys& known, const RequestDigest& request);
+  // The next keys and steps are those of this member. For `request`, see protocol::Steps.
+  void act_for(KnownKeys& known, const RequestDigest& request);
   // The key's slot, or protocol::kLockPart. The key is known from now on.
   Slot locate(std::string_view key);
-  void note_all_slots() { known_.all_slots = true; }
+  void note_all_slots() { known_->all_slots = true; }
   // Locks the keys of the marks before any step.
   enum class Locking : uint8_t {
     marked,    // steps lock their keys as they come
-    in_order,  // also the known keys, and it waits for them [no-deadlock]
+    at_once,   // also the known keys of all members; a locked key ends the attempt
+    in_order,  // the same keys, and it waits for them [no-deadlock]
   };
-  void lock(Locking locking, const std::vector<std::string>& marks);
+  void lock(Locking locking, std::span<const std::string_view> marks);
 
   // The step leaves when the fiber next waits. A locked key ends the attempt.
   [[nodiscard]] Ticket send(Step step);
@@ -95,6 +95,8 @@ class Attempt {
   void on_yes(ConnId via, const protocol::Vote& vote);
   [[nodiscard]] bool uses(ConnId link) const { return peers_.contains(link); }
   [[nodiscard]] bool fits(const ring::Table& table) const;
+  // Whether an upgrade has changed the order of locking since it began. It could then deadlock with later attempts.
+  [[nodiscard]] bool has_old_order() const { return !orders_by_head_ && view_.version.current() >= kGroupsVersion; }
   [[nodiscard]] const std::optional<Failure>& failure() const { return failure_; }
   [[nodiscard]] bool records() const { return records_; }                        // see protocol::Prepare
   [[nodiscard]] const std::vector<Slot>& recorded() const { return recorded_; }  // see protocol::Vote
@@ -116,6 +118,7 @@ class Attempt {
     std::vector<Slot> slots;
     std::string frame;       // that has not left yet
     std::string long_reply;  // as far as it has come
+    RequestDigest request;   // of the last frame
     uint64_t steps = 0;
     std::deque<Unanswered> unanswered;
     size_t cost = 0;  // of these, in elements
@@ -127,7 +130,12 @@ class Attempt {
     Epoch epoch;
   };
 
+  using LockOrder = std::pair<MemberId, uint32_t>;
+
+  [[nodiscard]] LockOrder lock_order(Slot slot) const;
   [[nodiscard]] Part reach(Slot slot);
+  void claim(Locking locking, std::span<const KnownKeys* const> keys, std::span<const std::string_view> marks);
+  void begin_frame(Peer& peer);
   void enqueue(Step& step, Ticket ticket);
   void send_arguments(Step& step, uint64_t bytes);
   void flush();
@@ -143,7 +151,10 @@ class Attempt {
   Messenger& messenger_;
   Tasks& tasks_;
   const protocol::TransactionId id_;
-  KnownKeys& known_;
+  const bool orders_by_head_ = view_.version.current() >= kGroupsVersion;
+  std::vector<const KnownKeys*> members_;
+  KnownKeys* known_ = nullptr;  // of the member for which it acts
+  size_t known_count_ = 0;      // the keys of all members
   uint64_t& all_bytes_;
   uint64_t counted_bytes_ = 0;  // its share of all_bytes_
   Tasks::Id task_ = 0;
@@ -151,7 +162,7 @@ class Attempt {
   PacedFiber* fiber_ = nullptr;
   std::map<ConnId, Peer> peers_;
   std::map<Slot, Part> parts_;
-  int highest_ = -1;  // in the order of locking, of all that it holds
+  std::optional<LockOrder> highest_;  // of all that it holds
   std::map<Ticket, protocol::StepResult> results_;
   uint64_t result_bytes_ = 0;
   Ticket last_ticket_ = 0;

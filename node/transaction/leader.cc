@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/text.h"
-#include "engine/paced_copy.h"
 #include "protocol/command/lock_call.h"
 #include "protocol/reply.h"
 #include "protocol/wire/runs.h"
@@ -18,6 +17,8 @@ using Verdict = protocol::Vote::Verdict;
 constexpr Micros kPause = 2 * kMicrosPerMilli;
 // How often those are looked at that are under way.
 constexpr Micros kCheckInterval = 50 * kMicrosPerMilli;
+// A group that has met so many conflicts breaks up. Its scripts keep finding keys that others have locked.
+constexpr size_t kGroupConflictsMax = 3;
 
 // The errors for a transaction that has run out of time [abort-is-told].
 constexpr std::string_view kStillWaits =
@@ -40,25 +41,49 @@ std::string_view error_for(const Attempt::Failure& failure) {
 
 }  // namespace
 
-void TransactionLeader::begin(const RequestContext& requested, std::string_view payload, uint8_t db, bool single) {
+void TransactionLeader::begin(const RequestContext& requested, std::string_view payload, uint16_t flags) {
   Running& running = running_[++last_number_];
   running.number = last_number_;
   running.requested = requested;
-  running.requested.db = db;
   running.payload.assign(payload);
-  running.single = single;
-  running.obstacle = kTooMany;
+  running.single = (flags & protocol::kRequestSingle) != 0;
+  running.obstacle = kStillWaits;
   running.users_revision = inputs_.sessions.users().list().revision;
   running.seed = inputs_.random.next();
   running.waits_from = running.told_at = requested.to.came_at;
-  running.lines_up = store_.locks().any(requested.slot);  // most likely its first key is locked
+  // A request that was sent before may have crashed its last leader. Alone, it can be blamed for that [crash-once].
+  running.may_join = protocol::sent_of(flags) == protocol::Sent::once && prepare_to_join(running);
   check_at_ = std::min(check_at_, view_.now.mono + kCheckInterval);
   if (requested.number != 0) {
     const bool is_new = writes_.emplace(write_of(requested), &running).second;
     ASSERT(is_new, "a request that comes again is attached to its transaction");
   }
+  queues_.add(running);
+  if (!GroupQueues::is_first(running)) return;
+  running.obstacle = kTooMany;
   if (due_.empty()) return start_attempt(running);
   due_.insert(running.number);
+}
+
+// Finds the named keys, and returns whether the transaction may be part of a group. A long one is parsed on its fiber.
+bool TransactionLeader::prepare_to_join(Running& running) const {
+  if (view_.version.current() < kGroupsVersion || running.payload.size() > GroupQueues::kMemberBytesMax) return false;
+  Result<protocol::Transaction> parsed = protocol::parse_transaction(running.payload, running.requested.db);
+  if (!parsed.ok()) return false;
+  const protocol::Transaction& transaction = running.transaction.emplace(*std::move(parsed));
+  std::vector<size_t> positions;
+  for (const protocol::QueuedCommand& command : transaction.commands) {
+    if (protocol::covers_keyspace(*command.spec) || command.spec->id == protocol::CommandId::lock_guard) return false;
+    if (!protocol::takes_keys(*command.spec)) continue;
+    protocol::key_positions(*command.spec, command.args, positions);
+    for (const size_t position : positions) {
+      const std::string_view key = command.args[position];
+      if (view_.table.is_lock(key) || running.named.size() == GroupQueues::kMemberKeysMax) return false;
+      running.named.emplace_back(view_.table.placement().slot_of(key), store_.database()->hash_of(key));
+    }
+  }
+  const auto is_of_slot = [](const std::string& mark) { return Watches::slot_of_mark(mark).has_value(); };
+  return transaction.marks.size() <= GroupQueues::kMemberKeysMax && std::ranges::all_of(transaction.marks, is_of_slot);
 }
 
 bool TransactionLeader::attach_retry(const RequestContext& again) {
@@ -72,7 +97,9 @@ bool TransactionLeader::attach_retry(const RequestContext& again) {
   if (same == writes_.end()) return false;
   RequestContext& known = same->second->requested;
   const Micros came_at = known.to.came_at;
+  const uint64_t client = known.client;  // its queue is found by it
   known = again;
+  known.client = client;
   known.to.came_at = came_at;
   return true;
 }
@@ -87,6 +114,8 @@ void TransactionLeader::forget(Running& running) {
   writes_.erase(write_of(running.requested));
   paused_.erase({running.begins_at, number});
   due_.erase(number);
+  if (running.position.later != nullptr) running.position.later->waits_from = view_.now.mono;
+  if (const Running* const next = queues_.remove(running)) due_.insert(next->number);
   running_.erase(number);
 }
 
@@ -107,14 +136,22 @@ void TransactionLeader::start_due() {
   }
 }
 
-void TransactionLeader::start_attempt(Running& running) {
+// Its sender asks the next head, or judges the request again. The later transactions of its client go back with it
+// [transaction-order].
+void TransactionLeader::send_back(Running& running) {
   const Slot home = running.requested.slot;
-  // Its sender asks the next head, or judges the request again.
-  if (!view_.serving() || !store_.chains().heads(home, 0) || is_outdated(running)) {
-    const Destination to = running.requested.to;
-    forget(running);
-    return to.receiver->undone(home, to, std::nullopt);
+  for (Running* next = &running; next != nullptr;) {
+    Running& undone = *std::exchange(next, next->position.later);
+    const Destination to = undone.requested.to;
+    forget(undone);
+    to.receiver->undone(home, to, std::nullopt);
   }
+}
+
+void TransactionLeader::start_attempt(Running& running) {
+  ASSERT(GroupQueues::is_first(running) && running.attempt == nullptr, "a queue has one attempt at a time");
+  const Slot home = running.requested.slot;
+  if (!view_.serving() || !store_.chains().heads(home, 0) || is_outdated(running)) return send_back(running);
   if (const session::Quarantine::Entry* const crash = view_.quarantine.find(running.request)) {
     store_.committer.refuse(running.requested, session::Quarantine::unknown_outcome(*crash));
     forget(running);
@@ -131,86 +168,13 @@ void TransactionLeader::start_attempt(Running& running) {
   const TransactionId id{home, store_.chains().epoch(home), ++last_number_};
   attempts_[id] = &running;
   ++counts_.attempts;
-  running.attempt = std::make_unique<Attempt>(view_, store_, messenger_, tasks_, id, running.known, bytes_);
+  running.attempt = std::make_unique<Attempt>(view_, store_, messenger_, tasks_, id, bytes_);
   const auto work = [this, &running](PacedFiber& fiber) {
     running.attempt->begin(fiber);
-    const RequestDigest request = identify(running);
-    const Activity activity(request);
     lock_keys(running);
     execute(running);
   };
-  running.task = tasks_.start(work, [this, &running] { conclude(running); });
-}
-
-// [crash-once]: a participant sees only its steps, so they carry the digest of the whole request. When it has crashed,
-// start_attempt() answers the request instead of retrying it.
-RequestDigest TransactionLeader::identify(Running& running) {
-  Attempt& attempt = *running.attempt;
-  if (running.request.command.empty()) {
-    const auto pace = [&] { attempt.fiber().pace(cost_of(session::RawRequest::kPaceBytes)); };
-    running.request = session::RawRequest{running.payload, true}.digest(pace);
-  }
-  if (view_.quarantine.find(running.request) != nullptr) attempt.give_up({Verdict::moved});
-  attempt.set_request(running.request);
-  return running.request;
-}
-
-// A script waits in line for its named keys before it runs. So it does not run in vain, and no Lua state waits with it.
-void TransactionLeader::lock_keys(Running& running) {
-  Attempt& attempt = *running.attempt;
-  if (!running.transaction) {
-    Result<protocol::Transaction> parsed = protocol::parse_transaction(running.payload, running.requested.db,
-                                                                       [&] { attempt.fiber().pace(cost_of() / 2); });
-    if (!parsed.ok())
-      attempt.give_up(
-          {Verdict::refused, concat("ERR a peer forwarded an invalid transaction: ", parsed.status().message())});
-    running.transaction = *std::move(parsed);
-  }
-  bool in_order = running.lines_up;
-  std::vector<size_t> positions;
-  for (const protocol::QueuedCommand& command : running.transaction->commands) {
-    if (command.db >= engine::kDatabaseCount)
-      attempt.give_up({Verdict::refused, std::string(protocol::errors::kDbIndex)});
-    if (protocol::runs_script(*command.spec)) in_order = true;
-    if (!protocol::takes_keys(*command.spec)) continue;
-    protocol::key_positions(*command.spec, command.args, positions);
-    for (const size_t position : positions) attempt.locate(command.args[position]);
-  }
-  attempt.lock(in_order ? Attempt::Locking::in_order : Attempt::Locking::marked, running.transaction->marks);
-  if (is_outdated(running)) attempt.give_up({Verdict::moved});
-}
-
-DeferredReply TransactionLeader::start(Running& running, const protocol::QueuedCommand& command) {
-  const RequestContext& requested = running.requested;
-  if (!protocol::runs_script(*command.spec)) {
-    const bool needs_memory = command.spec->has(protocol::kDenyOom);
-    return start_command(
-        {inputs_, *running.attempt, *command.spec, command.args, command.db, requested.resp, needs_memory});
-  }
-  if (running.scripts == nullptr) {
-    running.scripts = std::make_unique<SpanningScript>(view_, store_, inputs_, *running.attempt, running.seed);
-    running.scripts->begin_calls(requested.user, requested.tracks, requested.monitored);
-  }
-  running.script = command.spec;
-  running.scripts->run(command, requested.resp);
-  running.script = nullptr;
-  return known_reply(*running.attempt, std::move(running.scripts->reply));
-}
-
-void TransactionLeader::execute(Running& running) {
-  std::vector<DeferredReply> replies;
-  for (const protocol::QueuedCommand& command : running.transaction->commands)
-    replies.push_back(start(running, command));
-  running.attempt->vote();
-  running.reply = running.single ? std::string() : concat('*', replies.size(), "\r\n");
-  const auto give_way = [&] { running.attempt->fiber().pace(cost_of(engine::kBytesPerPace)); };
-  const size_t bytes = std::min<size_t>(running.attempt->result_bytes(), protocol::kReplyBytesMax);
-  engine::reserve_in_parts(running.reply, bytes, give_way);
-  for (const DeferredReply& reply : replies) {
-    engine::append_in_parts(running.reply, reply(), give_way);
-    if (running.reply.size() <= protocol::kReplyBytesMax) continue;
-    running.attempt->give_up({Verdict::refused, std::string(protocol::errors::kReplyTooLong)});
-  }
+  running.group = {tasks_.start(work, [this, &running] { conclude(running); }), {&running}, false, view_.now.mono};
 }
 
 // [late-is-void]: only the present attempt counts.
@@ -234,64 +198,103 @@ void TransactionLeader::on_vote(ConnId via, const protocol::Vote& vote) {
 
 // [vote-under-lease]: under the lease and the epoch in which the votes were asked for. A sender that has heard nothing
 // may have given the transaction up and written again: then it must not run behind that [run-once].
-void TransactionLeader::conclude(Running& running) {
-  const RequestDigest request = running.request;  // `running` is erased below
+void TransactionLeader::conclude(Running& first) {
+  const RequestDigest request = digest_of_group(first);
   const Activity activity(request);
-  const Attempt& attempt = *running.attempt;
-  if (attempt.failure()) return fail(running, Attempt::Failure(*attempt.failure()));
+  const Attempt& attempt = *first.attempt;
+  if (attempt.failure()) return fail(first, Attempt::Failure(*attempt.failure()));
   const TransactionId id = attempt.id();
   const bool leads = view_.serving() && store_.chains().heads_under(id.home, id.epoch);
   const std::string* const own = participant_.own_ops(id);
-  if (!leads || (attempt.records() && attempt.uses(kNoConn) && own == nullptr)) return fail(running, {Verdict::moved});
-  if (running.given_up) return refuse(running, protocol::errors::kOutcomeUnknown);
+  if (!leads || (attempt.records() && attempt.uses(kNoConn) && own == nullptr)) return fail(first, {Verdict::moved});
+  const std::vector<Running*> members = first.group.members;
+  if (std::ranges::any_of(members, &Running::given_up))
+    return fail(first, {Verdict::refused, std::string(protocol::errors::kOutcomeUnknown)});
 
-  if (running.scripts != nullptr)
-    store_.committer.tell_calls(running.requested, *running.scripts, view_.table.placement());
   const bool commits = attempt.records() && (!attempt.recorded().empty() || (own != nullptr && !own->empty()));
-  if (commits) {
-    running.requested.now = attempt.now();
-    store_.prepared.decide(running.requested, {id, attempt.recorded()}, own != nullptr ? *own : std::string_view(),
-                           std::move(running.reply));
-    participant_.end(id);
-    ++counts_.committed;
-  } else {
-    store_.committer.answer(running.requested, 0, std::move(running.reply));
+  std::vector<Committer::Answered> answers;
+  for (Running* const member : members) {
+    if (member->scripts != nullptr)
+      store_.committer.tell_calls(member->requested, *member->scripts, view_.table.placement());
+    if (member->known.hashes.size() > 1) candidates_.count(member->known.prefix, view_.now.mono);
+    if (commits) {
+      answers.push_back({&member->requested, &member->reply});
+    } else {
+      answer(*member, std::move(member->reply));
+    }
   }
-  if (running.known.hashes.size() > 1) candidates_.count(running.known.prefix, view_.now.mono);
-  end_attempt(running, commits);
-  forget(running);
+  if (commits) {
+    store_.prepared.decide({id, attempt.recorded()}, attempt.now(), own != nullptr ? *own : std::string_view(),
+                           answers);
+    participant_.end(id);
+    counts_.committed += members.size();
+  }
+  end_attempt(first, commits);
+  for (Running* const member : members) forget(*member);
+}
+
+// The decision of its client's previous transaction may still be lost. That one would then run later [client-order].
+void TransactionLeader::answer(Running& running, std::string reply) {
+  const RequestContext& requested = running.requested;
+  const Sequence needs = requested.client != 0 ? store_.chains().rests_on(requested.slot, {}) : 0;
+  store_.committer.answer(requested, needs, std::move(reply));
 }
 
 void TransactionLeader::end_attempt(Running& running, bool committed) {
   if (running.attempt == nullptr) return;
-  tasks_.cancel(running.task);
+  tasks_.cancel(running.group.task);
   if (!committed) running.attempt->release();
   attempts_.erase(running.attempt->id());
-  running.script = nullptr;
-  running.scripts.reset();
+  for (Running* const member : running.group.members) {
+    member->is_member = false;
+    member->script = nullptr;
+    member->scripts.reset();
+  }
+  running.group = {};
   running.attempt.reset();
+}
+
+void TransactionLeader::set_aside(Running& running) {
+  if (const Running* const next = queues_.set_aside(running)) due_.insert(next->number);
+}
+
+// [group-apart]: nothing has run, and each member gets attempts of its own. They will wait for each other's keys.
+void TransactionLeader::break_up(Running& first, bool only_watchers) {
+  const std::vector<Running*> members = first.group.members;
+  end_attempt(first);
+  for (Running* const member : members) {
+    if (!only_watchers || !member->transaction->marks.empty()) {
+      member->may_join = false;
+      ++member->conflicts;
+      if (member->position.earlier == nullptr) set_aside(*member);
+    }
+    if (GroupQueues::is_first(*member)) due_.insert(member->number);
+  }
 }
 
 // All locks are released before it waits [no-deadlock].
 void TransactionLeader::fail(Running& running, const Attempt::Failure& failure) {
+  const bool met_lock = failure.verdict == Verdict::busy;
+  const bool is_conflict = met_lock || failure.expired;
+  if (met_lock) ++counts_.met_locks;
+  if (is_conflict) ++running.conflicts;
+  if (running.group.is_shared && (!is_conflict || running.conflicts >= kGroupConflictsMax))
+    return break_up(running, failure.verdict == Verdict::changed);
   if (failure.verdict == Verdict::refused) return refuse(running, failure.error);
   end_attempt(running);
   if (failure.verdict == Verdict::changed) {
     std::string null;
     protocol::ReplyWriter(null, running.requested.resp).null_array();
-    store_.committer.answer(running.requested, 0, null);
-    forget(running);
-    return;
+    answer(running, std::move(null));
+    return forget(running);
   }
+  if (!is_conflict || running.conflicts >= kGroupConflictsMax) set_aside(running);
   if (!running.has_failed || (failure.expired && !running.met_expiry)) running.waits_from = view_.now.mono;
   running.has_failed = true;
   running.met_expiry = running.met_expiry || failure.expired;
   // The router may be near its time-out already, and has to wait for MISCONF [log-brakes].
   if (failure.lacks_log && running.obstacle != protocol::errors::kLogsBehind) tell_sender(running);
   running.obstacle = error_for(failure);
-  const bool met_lock = failure.verdict == Verdict::busy;
-  if (met_lock) ++counts_.met_locks;
-  running.lines_up = running.lines_up || met_lock || failure.expired;
   running.unserved = failure.unserved;
   // Only a new cluster map can show a log that counts. Without one, the transaction is refused before this pause ends.
   running.lacks_log = failure.lacks_log;
@@ -311,6 +314,7 @@ void TransactionLeader::refuse(Running& running, std::string_view error) {
     if (error.starts_with(kPlainCode)) error.remove_prefix(kPlainCode.size());
     text = concat(protocol::errors::kExecAbort, error);
   }
+  if (running.is_member && !GroupQueues::is_first(running)) break_up(GroupQueues::first_of(running));
   end_attempt(running);
   store_.committer.refuse(running.requested, text);
   forget(running);
@@ -343,7 +347,7 @@ size_t TransactionLeader::kill_scripts(std::span<const protocol::SlotRange> slot
     if (protocol::contains(slots, running.requested.slot)) killed.push_back(&running);
   }
   for (Running* const running : killed) {
-    tasks_.cancel(running->task);
+    tasks_.cancel(GroupQueues::first_of(*running).group.task);
     refuse(*running, killed_error(running->scripts->reply));
   }
   return killed.size();
@@ -362,11 +366,11 @@ void TransactionLeader::list_holders(std::vector<MemoryHolder>& holders) {
 bool TransactionLeader::may_wait_on(const Running& running) const {
   const Micros patience = kLockWaitTimeouts * view_.request_timeout();
   if (running.attempt != nullptr) return running.attempt->waits_since() > view_.now.mono - patience;
-  return !running.unserved && view_.now.mono < running.waits_from + patience;
+  return !running.unserved && !is_out_of_patience(running);
 }
 
 bool TransactionLeader::is_out_of_patience(const Running& running) const {
-  return running.attempt == nullptr &&
+  return running.attempt == nullptr && !running.is_member && running.position.earlier == nullptr &&
          view_.now.mono >= running.waits_from + kLockWaitTimeouts * view_.request_timeout();
 }
 
@@ -382,21 +386,31 @@ void TransactionLeader::tell_sender(Running& running) {
   messenger_.send(to.link, protocol::FrameType::reply, encode(told));
 }
 
+// [group-apart]: neither the members of a slow attempt nor those behind them wait for its end.
+void TransactionLeader::check_pace(Running& first) {
+  if (first.attempt->has_old_order()) return fail(first, {Verdict::moved});
+  if (view_.now.mono < first.group.since + slow_after()) return;
+  first.group.is_shared ? break_up(first) : set_aside(first);
+}
+
 // A sender gives its request up after request-timeout-ms without a message, and then nobody knows whether it ran. So it
 // is told in time that the transaction is under way, or that is refused before [abort-is-told].
 void TransactionLeader::check_timeouts() {
   const Micros now = view_.now.mono;
   check_at_ = running_.empty() ? kNever : now + kCheckInterval;
   const Micros timeout = view_.request_timeout();
-  for (auto at = running_.begin(); at != running_.end();) {
-    Running& running = (at++)->second;
+  uint64_t number = 0;
+  for (auto at = running_.begin(); at != running_.end(); at = running_.upper_bound(number)) {
+    Running& running = at->second;
+    number = running.number;
+    if (running.attempt != nullptr) check_pace(running);
     const bool due = now >= running.told_at + timeout / 2;
     // The attempts of one that meets an unserved slot again and again are short, and show nothing.
     const bool in_doubt = running.unserved && now < running.begins_at + timeout / 8;
     if (due && !in_doubt && may_wait_on(running)) tell_sender(running);
     if (is_out_of_patience(running) || running.told_at + timeout / 4 * 3 <= now) {
       refuse(running, running.attempt == nullptr || running.unserved ? running.obstacle : kStillWaits);
-    } else if (running.attempt == nullptr && running.begins_at <= now) {
+    } else if (running.attempt == nullptr && running.begins_at <= now && GroupQueues::is_first(running)) {
       start_attempt(running);  // also without room, because its home may have moved
     }
   }

@@ -7,6 +7,9 @@
 // is also retried when a slot has moved or a link has closed. A script claims its named keys in that way from its first
 // attempt on. If a right was revoked while it waited, it goes back to its sender [requests-state-revision].
 //
+// Transactions that would wait for each other share an attempt (group_queues.h). Each stays a request of its own, with
+// its own user, reply and number. No failure of a shared attempt reaches a client: its members run apart [group-apart].
+//
 // Only the check for timeouts, every 50 ms, and a change of the cluster visit all transactions [wake-next].
 //
 // Pure. Thread-safety: none; one owner. What the constructor gets is not owned and outlives it. Limits: those of one
@@ -24,12 +27,9 @@
 #include <utility>
 #include <vector>
 
-#include "base/shared_bytes.h"
-#include "node/execution/execution.h"
-#include "node/transaction/attempt.h"
+#include "node/transaction/group_queues.h"
 #include "node/transaction/participant.h"
 #include "node/transaction/rule_candidates.h"
-#include "node/transaction/spanning_script.h"
 
 namespace chainring::node {
 
@@ -50,9 +50,9 @@ class TransactionLeader {
                     Messenger& messenger, Tasks& tasks)
       : view_(view), store_(store), inputs_(inputs), participant_(participant), messenger_(messenger), tasks_(tasks) {}
 
-  // Leads the transaction, and answers the request. `payload`: as protocol/wire/transaction.h has it. `single`: it is
-  // one command without MULTI. REQUIRES: chains().heads(requested.slot, 0).
-  void begin(const RequestContext& requested, std::string_view payload, uint8_t db, bool single);
+  // Leads the transaction, and answers the request. `payload`: as protocol/wire/transaction.h has it. `flags`: of
+  // protocol::RequestFlag. REQUIRES: chains().heads(requested.slot, 0).
+  void begin(const RequestContext& requested, std::string_view payload, uint16_t flags);
   // The request came again, maybe by another link, while its transaction is under way: it will be answered there
   // [transaction-once]. Returns false when there is none. Call it for each write of a router: it also tells what its
   // sender has given up.
@@ -84,37 +84,8 @@ class TransactionLeader {
   }
 
  private:
-  struct Running {
-    uint64_t number = 0;  // in running_
-    RequestContext requested;
-    SharedBytes payload;
-    std::optional<protocol::Transaction> transaction;  // views of the same, once it is parsed
-    bool single = false;
-    RequestDigest request;        // empty until the first attempt has computed it
-    uint64_t users_revision = 0;  // of this node's list of users, when the request was admitted
-    uint64_t seed = 0;
-    KnownKeys known;
-    bool lines_up = false;   // it has met a locked key, or one that expired
-    bool unserved = false;   // see Attempt::Failure
-    bool lacks_log = false;  // it is paused until the next cluster map [log-brakes]
-    bool given_up = false;   // by its sender, which has written again since
-    Micros begins_at = 0;    // while there is no attempt
-    // Its arrival, the end of its first attempt, or the end of the first one that met an expiry. These may have
-    // computed for long.
-    Micros waits_from = 0;
-    bool has_failed = false;
-    bool met_expiry = false;
-    std::string_view obstacle;  // the error that says why there is no attempt now
-    Micros told_at = 0;         // when its sender learned last that it is under way
-
-    // The present attempt.
-    std::unique_ptr<Attempt> attempt;
-    Tasks::Id task = 0;
-    std::unique_ptr<SpanningScript> scripts;
-    const protocol::CommandSpec* script = nullptr;  // that runs now
-    std::string reply;
-  };
-
+  using Running = LedTransaction;
+  using Verdict = protocol::Vote::Verdict;
   using Write = std::tuple<Slot, Incarnation, uint64_t>;  // its home, its sender and its number
   [[nodiscard]] static Write write_of(const RequestContext& request) {
     return {request.slot, request.sender, request.number};
@@ -122,16 +93,28 @@ class TransactionLeader {
 
   [[nodiscard]] bool has_room() const { return attempts_.size() < kAttemptsMax && !store_.executions.is_crowded(); }
   [[nodiscard]] bool is_outdated(const Running& running) const;
+  // An attempt that takes longer than this holds nobody else back any more.
+  [[nodiscard]] Micros slow_after() const { return view_.request_timeout() / 8; }
+  // The request that is blamed for a crash in the work that the members have in common. Several members name none.
+  [[nodiscard]] static RequestDigest digest_of_group(const Running& first) {
+    return first.group.members.size() == 1 ? first.request : RequestDigest();
+  }
+  [[nodiscard]] bool prepare_to_join(Running& running) const;
   void start_due();
   void start_attempt(Running& running);
-  // On the fiber.
-  [[nodiscard]] RequestDigest identify(Running& running);
-  void lock_keys(Running& running);
-  void execute(Running& running);
-  [[nodiscard]] DeferredReply start(Running& running, const protocol::QueuedCommand& command);
+  void send_back(Running& running);
+  // On the fiber (leader_execution.cc).
+  void identify(Attempt& attempt, Running& member) const;
+  static void locate_keys(Attempt& attempt, Running& member);
+  void lock_keys(Running& first);
+  void execute(Running& first);
+  [[nodiscard]] DeferredReply start(Attempt& attempt, Running& member, const protocol::QueuedCommand& command);
 
-  void conclude(Running& running);
+  void conclude(Running& first);
+  void answer(Running& running, std::string reply);  // of a transaction that has changed nothing
   void fail(Running& running, const Attempt::Failure& failure);
+  void break_up(Running& first, bool only_watchers = false);
+  void set_aside(Running& running);
   void pause(Running& running, Micros length);
   void fail_if(const std::function<bool(const Attempt&)>& concerned);
   void end_attempt(Running& running, bool committed = false);
@@ -139,6 +122,7 @@ class TransactionLeader {
   void forget(Running& running);       // destroys it
   void tell_sender(Running& running);  // that the transaction is under way
   void check_timeouts();
+  void check_pace(Running& first);
   [[nodiscard]] bool is_out_of_patience(const Running& running) const;
   [[nodiscard]] bool may_wait_on(const Running& running) const;
   [[nodiscard]] Running* find(ConnId via, const TransactionId& id) const;
@@ -152,7 +136,8 @@ class TransactionLeader {
   uint64_t bytes_ = 0;                   // outlives the attempts
   std::map<uint64_t, Running> running_;  // by arrival
   std::map<Write, Running*> writes_;     // those with a request number
-  // Each transaction is in one of the next three.
+  GroupQueues queues_;
+  // The first transaction of each queue is in one of the next three.
   std::map<TransactionId, Running*> attempts_;
   std::set<std::pair<Micros, uint64_t>> paused_;  // begins_at and number of those whose attempt has failed
   std::set<uint64_t> due_;                        // the numbers of those that wait for room

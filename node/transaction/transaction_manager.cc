@@ -11,7 +11,6 @@ namespace {
 
 // What all transactions together do in one turn. It takes a millisecond or two.
 constexpr size_t kTransactionElementsPerTurn = 2048;
-constexpr std::string_view kNeedsTooMuch = "OOM the command needs more than maxmemory-transactions; rolled back";
 
 }  // namespace
 
@@ -110,7 +109,7 @@ void TransactionManager::limit_memory() {
   if (holders.empty()) return;
   if (holders.size() == 1) {
     store_.memory.count_too_large();
-    return holders.front().give_up(kNeedsTooMuch);
+    return holders.front().give_up(protocol::kNeedsTooMuchMemory);
   }
   ++yielded_for_memory_;
   const auto is_older = [](const MemoryHolder& one, const MemoryHolder& other) { return one.since < other.since; };

@@ -19,6 +19,9 @@ namespace chainring::protocol {
 inline constexpr size_t kTransactionCommandsMax = 65'536;
 inline constexpr size_t kTransactionBytesMax = size_t{64} << 20;
 inline constexpr size_t kWatchedKeysMax = kTransactionCommandsMax;  // of one client
+// Routers recognize this error of a node, so its text must not change.
+inline constexpr std::string_view kNeedsTooMuchMemory =
+    "OOM the command needs more than maxmemory-transactions; rolled back";
 
 // A SELECT that was queued: commands from index `from` on use database `db`.
 struct DatabaseChange {

@@ -47,5 +47,13 @@ class LoneRequest : public Operation {
   head.commands = 1;
   return encode(head).append(command);
 }
+// The reverse; empty for a transaction of several commands. REQUIRES: this router has made `payload`.
+[[nodiscard]] inline std::string_view only_command_of(std::string_view payload) {
+  protocol::TransactionHead head;
+  std::string_view commands;
+  const bool is_whole = protocol::split_payload(payload, head, commands);
+  ASSERT(is_whole, "a transaction begins with its head");
+  return head.commands == 1 ? commands : std::string_view();
+}
 
 }  // namespace chainring::router

@@ -101,6 +101,7 @@ class Operation : public session::LegOwner {
   void wait_until(Micros deadline) { deadline_ = std::max(deadline_, deadline); }
   // Its position in the owner's list.
   size_t index = 0;
+  bool has_spanned = false;  // its script has begun again as a transaction over several slots
   // Whether it concerns several slots at once. Then none of its client's other requests is under way with it: each
   // could see it done in part, or be seen by a part of it.
   const bool wide;

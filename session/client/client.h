@@ -82,6 +82,7 @@ struct Client {
     bool probed = false;           // it has waited for a lock, so the system probes it soon
     bool stalled = false;          // nothing is read or executed: from its first hold until it is resumed
     bool output_delayed = false;   // its replies wait for the rest of their pipeline
+    bool queued = false;           // see Clients::set_queued()
     bool resuming = false;         // is in the list of clients that will be resumed
   } state;
   bool listens = false;  // to a channel or pattern; kept by the Subscriptions

@@ -13,6 +13,7 @@ using Heard = std::vector<std::string>;
 struct Pipelined {
   explicit Pipelined(std::string_view commands) {
     rig.publish(rig.table({1}));
+    rig.split_commands("del,mget,mset,unlink");
     client = rig.connect();
     rig.send(client, commands);
   }

@@ -200,6 +200,7 @@ TEST_CASE("Router reads: the legs of MGET and EXISTS go to any member, those of 
     }
     for (const MemberId member : kMembers) CHECK(counts[member] > 5);
   }
+  rig.split_commands("mget,mset");
   rig.request(rig.connect(), {"MSET", keys[0], "1", keys[1], "2"});
   CHECK(rig.requests(kHead).size() == 2);
 }

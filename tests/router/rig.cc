@@ -363,6 +363,10 @@ void Rig::say(MemberId member, const protocol::BetweenRouters& message, std::str
   turn();
 }
 
+void Rig::split_commands(std::string_view names) {
+  share({.revision = 1, .settings = {{"split-commands", std::string(names)}}});
+}
+
 void Rig::share(const protocol::Shared& shared) {
   send_frame(leader(), protocol::FrameType::shared, shared);
   turn();

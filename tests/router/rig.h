@@ -127,6 +127,7 @@ class Rig {
   void say(MemberId member, const protocol::BetweenRouters& message, std::string_view tail = {});
   // The leader says what all processes share.
   void share(const protocol::Shared& shared);
+  void split_commands(std::string_view names);  // shares that setting
   // The member says that it crashes. forwarded_crashes() counts what the leader has got of that since the last call.
   void report_crash(MemberId member, const protocol::CrashReport& report);
   [[nodiscard]] size_t forwarded_crashes() { return std::exchange(forwarded_crashes_, 0); }

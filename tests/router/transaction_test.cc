@@ -69,7 +69,7 @@ std::vector<std::string> run_again(Rig& rig, size_t argument) {
 
 }  // namespace
 
-TEST_CASE("Router: a script over several slots is led by the head of the key that the last one named too",
+TEST_CASE("Router: a script over several slots is led by the head of the key that others name most",
           "[leader-at-shared-key]") {
   Rig rig;
   rig.publish(rig.table({1, 2}));
@@ -81,8 +81,10 @@ TEST_CASE("Router: a script over several slots is led by the head of the key tha
   };
   CHECK(run(key_in(1), 1) == 1);
   CHECK(run(key_in(2), 2) == 16000);
+  CHECK(run(key_in(3), 2) == 16000);
   CHECK(run(key_in(1), 2) == 16000);
-  CHECK(run(key_in(1), 1) == 1);  // both keys are equally recent, so the first one decides
+  CHECK(run(key_in(1), 2) == 16000);
+  CHECK(run(key_in(1), 1) == 1);  // both keys are about equally frequent, so the first one decides
 }
 
 TEST_CASE("Router.transaction: it is one request, and a write when one of its commands is") {

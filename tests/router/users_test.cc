@@ -70,6 +70,7 @@ TEST_CASE("Router: a command that waits for its client's earlier ones is judged 
   AppAtRouter at;
   const std::string_view command =
       GENERATE("MSET {s}a 1 x 1", "KEYS {s}a", "DBSIZE", "LOCK ACQUIRE x me TTL 1000 WAIT 1000");
+  at.rig.split_commands(GENERATE("mset", ""));
   at.rig.send(at.client, concat("SET {s}b 1\r\n", command, "\r\n"));
   at.revoke("~{s}b +@all -dbsize");
   at.bounce_all();

@@ -60,7 +60,8 @@ Shape draw_shape(Random& random, const ClusterPlan& plan) {
   if (random.percent(25)) shape.repair_after = 600 + static_cast<Millis>(random.below(1000));
   if (random.percent(40)) shape.expiry_clients = 3;
   if (random.percent(50)) shape.waiting_clients = 3 + random.below(3);
-  if (random.percent(15)) {  // what these clients count on would be gone
+  if (shape.eager_clients) shape.spanning_clients = 4;  // so that several wait for one, and form a group
+  if (random.percent(15)) {                             // what these clients count on would be gone
     shape.evicts = true;
     shape.spanning_clients = shape.expiry_clients = shape.queue_clients = shape.listening_clients =
         shape.waiting_clients = 0;

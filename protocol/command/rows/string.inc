@@ -75,7 +75,7 @@ COMMAND(mget, "mget", "key [key ...]", -2, kReadonly | kFast | kApartEach | kLon
 COMMAND(mset, "mset", "key value [key value ...]", -3, kWrite | kDenyOom | kApartEach, Routing::split_ok,
   .first_key = 1, .last_key = -1, .step = 2, .type = DataType::string, .group = Group::string, .since = "1.0.1",
   .complexity = "O(N) where N is the number of keys",
-  .summary = "Sets the strings of several keys; atomic only for the keys of one slot.", .categories = "string",
+  .summary = "Sets the strings of several keys.", .categories = "string",
   .key_use = "OW update", .tips = "request_policy:multi_shard response_policy:all_succeeded")
 COMMAND(msetex, "msetex",
   "numkeys key value [key value ...] [NX | XX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT "

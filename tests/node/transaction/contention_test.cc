@@ -1,4 +1,5 @@
 // Many transactions wait for one key. These tests count their work, which must not grow with their number.
+#include <map>
 #include <string>
 #include <vector>
 
@@ -36,7 +37,14 @@ TEST_CASE("TransactionLeader: scripts that wait for one key take one attempt and
   part.scene.settle();
   REQUIRE(part.scene.replies(router).empty());
   const TransactionLocks& locks = part.scene.node.store().locks();
-  REQUIRE(locks.waiting() == std::min<uint64_t>(scripts, TransactionLeader::kAttemptsMax));
+  // Those with the same home wait for the first one, and then run in groups.
+  std::map<Slot, uint64_t> by_home;
+  for (uint64_t number = 1; number <= scripts; ++number)
+    ++by_home[protocol::slot_of(home.empty() ? concat("own:", number) : home)];
+  uint64_t attempts = 0;
+  for (const auto& [slot, count] : by_home)
+    attempts += 1 + (count + GroupQueues::kMembersMax - 2) / GroupQueues::kMembersMax;
+  REQUIRE(locks.waiting() == std::min(by_home.size(), TransactionLeader::kAttemptsMax));
 
   part.end(1, "shared", false);
   const Said replies = part.scene.replies(router);
@@ -45,7 +53,7 @@ TEST_CASE("TransactionLeader: scripts that wait for one key take one attempt and
   CHECK(locks.looks() <= 10 * scripts);
   MetricsWriter metrics;
   part.scene.node.metrics(part.scene.now, metrics);
-  CHECK_THAT(metrics.text(), Catch::Contains(concat("\nchainring_node_transaction_attempts_total ", scripts, '\n')));
+  CHECK_THAT(metrics.text(), Catch::Contains(concat("\nchainring_node_transaction_attempts_total ", attempts, '\n')));
   CHECK_THAT(metrics.text(), Catch::Contains("\nchainring_node_transaction_memory_bytes 0\n"));
 }
 

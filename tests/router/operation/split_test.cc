@@ -41,6 +41,7 @@ TEST_CASE("Router.MSET: pairs stay together, numbered writes, OK when all are") 
   Rig rig;
   rig.publish(rig.table({1}));
   const ConnId client = rig.connect();
+  rig.split_commands("mget,mset");
   rig.request(client, {"MSET", key_in(1), "a", key_in(2), "b", key_in(1), "c"});
   const auto arrived = rig.requests(1);
   REQUIRE(arrived.size() == 2);
@@ -77,6 +78,7 @@ TEST_CASE("Router: a leg's error is the reply, when all legs have ended") {
   Rig rig;
   rig.publish(rig.table({1}));
   const ConnId client = rig.connect();
+  rig.split_commands("mget,mset");
   rig.request(client, {"MSET", key_in(1), "a", key_in(2), "b"});
   const auto arrived = rig.requests(1);
   rig.reply(1, arrived[1].header.id, "-OOM no\r\n");
@@ -101,6 +103,7 @@ TEST_CASE("Router: a write of which one leg ran and another was never sent is ou
   Rig rig;
   rig.publish(rig.table({1, kNoMember}));
   const ConnId client = rig.connect();
+  rig.split_commands("mget,mset");
   rig.request(client, {"MSET", key_in(1), "a", key_in(16000), "b"});
   rig.reply(1, rig.requests(1)[0].header.id, "+OK\r\n");
   rig.advance(3000);
@@ -112,6 +115,7 @@ TEST_CASE("Router: legs keep the order of their slot with the client's other req
   rig.publish(rig.table({1}));
   const ConnId client = rig.connect();
   rig.request(client, {"SET", key_in(1), "1"});
+  rig.split_commands("mget,mset");
   rig.request(client, {"MSET", key_in(1), "2", key_in(2), "2"});
   rig.request(client, {"SET", key_in(1), "3"});
   std::vector<std::string> of_slot;

@@ -11,6 +11,7 @@ TEST_CASE("Router: each head gets the keys of an MSET in one frame, and one fram
   rig.publish(rig.table({1, 2}));
   const ConnId client = rig.connect();
   const std::vector<std::string> keys = {test::key_in(1), test::key_in(9000), test::key_in(2), test::key_in(9001)};
+  rig.split_commands("mget,mset");
   rig.request(client, {"MSET", keys[0], "a", keys[1], "b", keys[2], "c", keys[3], "d"});
   for (const MemberId head : {1u, 2u}) {
     const std::vector<test::Arrived> arrived = rig.requests(head);

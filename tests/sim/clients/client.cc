@@ -426,7 +426,7 @@ void Client::answered(const protocol::ReplyValue& reply) {
 bool Client::take(size_t index, const protocol::ReplyValue& reply) {
   Operation& operation = notebook_.operations[index];
   if (!calls_.take(operation, reply)) return false;
-  if (is_record(operation)) settle(operation);
+  if (is_record(operation) && operation.called > mset_answered_at_) settle(operation);
   return true;
 }
 
@@ -442,6 +442,7 @@ void Client::settle(const Operation& write) {
 }
 
 void Client::answered_legs(const Open& open, const protocol::ReplyValue& reply) {
+  if (notebook_.operations[open.index].kind == Operation::Kind::set) mset_answered_at_ = world_time_;
   if (reply.kind == Kind::error) return failed(open, reply);
   const bool reads = notebook_.operations[open.index].kind == Operation::Kind::get;
   if (reads && reply.items.size() != open.count) return complain("MGET", reply);
@@ -543,7 +544,7 @@ void Client::failed(const Open& open, const protocol::ReplyValue& reply) {
 // A router numbers the writes that it sends, and gives up those that time out in the order of their numbers. For keys
 // that a placement rule may move nothing follows from this, because the next write may go to another slot.
 void Client::note_given_up(const Open& open) {
-  if (world_time_ - open.called < kGivenUpAfter) return;
+  if (world_time_ - open.called < kGivenUpAfter || open.called <= mset_answered_at_) return;
   for (size_t i = open.index; i < open.index + open.count; ++i) {
     if (!is_ruled(notebook_.operations[i].key)) given_up_.push_back({i, world_time_});
   }

@@ -138,6 +138,8 @@ class Client final : public Process {
     size_t index = 0;  // in the notebook's operations
     Micros told = 0;
   };
+  // What was called until then may have run as a transaction, under the numbers of another slot [transaction-order].
+  Micros mset_answered_at_ = 0;
   std::vector<GivenUp> given_up_;        // writes given up on this connection whose outcome is still open
   std::optional<std::string> same_key_;  // the key that an eager client uses again
   std::optional<size_t> watching_;       // the GET of a compare-and-set that is not finished

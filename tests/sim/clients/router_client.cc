@@ -52,6 +52,7 @@ void RouterClient::turn(Now now, std::span<const NetEvent> events) {
       take_push(reply);
     } else if (skipped_ > 0) {
       --skipped_;
+      take_skipped(reply);
     } else {
       asked_ = false;
       call_at_ = now.mono + static_cast<Micros>(random_.below(static_cast<uint64_t>(plan_.think_most)));

@@ -49,6 +49,7 @@ class RouterClient : public Process {
   [[nodiscard]] virtual size_t last_call_count() const = 0;
   virtual void opened() {}  // for set_up(), before any call
   virtual void lost() {}    // the connection; a call under way may have happened
+  virtual void take_skipped(const protocol::ReplyValue& /*reply*/) {}  // to set_up()
   virtual void take_push(const protocol::ReplyValue& /*push*/) {}
 
   void send(const Command& command);

@@ -83,6 +83,7 @@ void SpanningClient::call() {
   if (choice < 6) return ask({{"EXISTS", "ghost"}}, Call::look_for_ghost);
   if (choice < 32) return transfer();
   if (choice < 45) return ask(reads_of("GET", kAccounts), Call::sum);
+  if (choice < 55) return pipeline_lists();
   if (choice < 75) return use_lists(false);
   if (choice < 87) return use_twins();
   if (choice < 94) return ask(reads_of("EXISTS", kBatons), Call::count_batons);
@@ -157,22 +158,51 @@ void SpanningClient::use_lists(bool reads_all) {
   ask(commands, Call::lists);
 }
 
+// All clients begin with the same list, so their pipelines meet at one leader.
+void SpanningClient::pipeline_lists() {
+  const size_t count = 2 + random_.below(4);
+  for (size_t index = 0; index < count; ++index) {
+    std::vector<std::string> lists = {index == 0 ? kLists.front() : any(kLists)};
+    if (index % 2 == 0 || random_.percent(50)) lists.push_back(any_but(lists.front(), kLists));
+    ListTransaction transaction{plan_.id, {}, world_time_};
+    if (index > 0) transaction.follows = transaction_;
+    std::vector<Command> commands;
+    for (const std::string& list : lists) {
+      const std::string value = random_.percent(40) ? std::string() : concat(plan_.id, ".", notebook_.calls++);
+      transaction.steps.push_back({list, value});
+      commands.push_back(value.empty() ? Command{"LRANGE", list, "0", "-1"} : Command{"RPUSH", list, value});
+    }
+    transaction_ = notebook_.list_transactions.size();
+    notebook_.list_transactions.push_back(std::move(transaction));
+    if (index + 1 == count) return ask(commands, Call::lists);
+    if (commands.size() > 1) commands = {{"MULTI"}, commands[0], commands[1], {"EXEC"}};
+    for (const Command& command : commands) set_up(command);
+    pipelined_.resize(pipelined_.size() + commands.size());
+    pipelined_.back() = transaction_;
+  }
+}
+
+void SpanningClient::take_skipped(const protocol::ReplyValue& reply) {
+  if (pipelined_.empty()) return;
+  if (const std::optional<size_t> ended = pipelined_.front()) took_lists(*ended, reply);
+  pipelined_.pop_front();
+}
+
 void SpanningClient::take_reply(const protocol::ReplyValue& reply) {
+  if (what_ == Call::lists) return took_lists(transaction_, reply);
   if (what_ == Call::watched_read) return transfer_watched(reply);
   if (reply.kind == Kind::error) {
     const bool no_baton = what_ == Call::pass_baton && reply.text.starts_with("ERR no such key");
     if (no_baton) {
       ++notebook_.errors;
-    } else if (accepts(reply) && what_ == Call::lists && !is_unknown(reply)) {
-      notebook_.list_transactions[transaction_].outcome = Operation::Outcome::refused;
+    } else {
+      static_cast<void>(accepts(reply));
     }
     return;
   }
   switch (what_) {
     case Call::sum:
       return took_sum(reply);
-    case Call::lists:
-      return took_lists(reply);
     case Call::sort:
       if (reply.text != "123") complain("SORT", reply);
       return;
@@ -190,6 +220,7 @@ void SpanningClient::take_reply(const protocol::ReplyValue& reply) {
       if (!equal) seen_in_part("twins differ");
       return;
     }
+    case Call::lists:
     case Call::transfer:
     case Call::watched_transfer:
     case Call::pass_baton:
@@ -204,8 +235,12 @@ void SpanningClient::took_sum(const protocol::ReplyValue& reply) {
   notebook_.sums.push_back({asked_at_, world_time_, reply.items.size() == kAccounts.size() ? sum : INT64_MIN});
 }
 
-void SpanningClient::took_lists(const protocol::ReplyValue& reply) {
-  ListTransaction& transaction = notebook_.list_transactions[transaction_];
+void SpanningClient::took_lists(size_t index, const protocol::ReplyValue& reply) {
+  ListTransaction& transaction = notebook_.list_transactions[index];
+  if (reply.kind == Kind::error) {
+    if (accepts(reply) && !is_unknown(reply)) transaction.outcome = Operation::Outcome::refused;
+    return;
+  }
   const bool single = transaction.steps.size() == 1;
   if (!single && reply.items.size() != transaction.steps.size()) return complain("EXEC over several slots", reply);
   for (size_t i = 0; i < transaction.steps.size(); ++i) {

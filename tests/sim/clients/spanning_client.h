@@ -1,14 +1,17 @@
-// A simulated client of a router that runs transactions over many slots, one at a time:
+// A simulated client of a router that runs transactions over many slots:
 //
 // - money moves between accounts, by transactions, scripts and watched reads; in every read the sum is the same;
 // - what a script makes and removes again is seen by nobody, not by KEYS either;
 // - transactions and scripts append to several lists, one of them a lock, and read them (list_history.h);
+// - such transactions are pipelined, with ordinary commands between them, and run in their order;
 // - twins are written together, with one deadline; in every read they are equal;
 // - a baton is renamed from key to key; nobody ever sees two.
 //
 // Thread-safety: none.
 #pragma once
 
+#include <deque>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -41,6 +44,8 @@ class SpanningClient final : public RouterClient {
 
   void call() override;
   void take_reply(const protocol::ReplyValue& reply) override;
+  void take_skipped(const protocol::ReplyValue& reply) override;
+  void lost() override { pipelined_.clear(); }
   // Reads everything once more.
   void last_call(size_t left) override;
   [[nodiscard]] size_t last_call_count() const override { return 2; }
@@ -50,15 +55,17 @@ class SpanningClient final : public RouterClient {
   void use_twins();
   void transfer_watched(const protocol::ReplyValue& seen);
   void use_lists(bool reads_all);
-  void took_lists(const protocol::ReplyValue& reply);
+  void pipeline_lists();
+  void took_lists(size_t index, const protocol::ReplyValue& reply);
   void took_sum(const protocol::ReplyValue& reply);
   void seen_in_part(std::string_view what);
   void complain(std::string_view about, const protocol::ReplyValue& reply);
   [[nodiscard]] const std::string& any_but(const std::string& but, const std::vector<std::string>& keys);
 
   Call what_ = Call::transfer;
-  size_t transaction_ = 0;  // in the notebook, of lists
-  std::string from_, to_;   // accounts of a watched transfer
+  size_t transaction_ = 0;                       // in the notebook, of lists
+  std::deque<std::optional<size_t>> pipelined_;  // for each skipped reply, the transaction that it ends
+  std::string from_, to_;                        // accounts of a watched transfer
 };
 
 }  // namespace chainring::sim

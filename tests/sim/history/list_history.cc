@@ -105,6 +105,8 @@ class Judgement {
 
   void add_real_time() {
     for (size_t i = 0; i < transactions_.size(); ++i) {
+      const std::optional<size_t> earlier = transactions_[i].follows;
+      if (earlier && happened_[i] && transactions_[*earlier].outcome == Outcome::returned) order(*earlier, i);
       if (transactions_[i].outcome != Outcome::returned) continue;
       for (size_t j = 0; j < transactions_.size(); ++j) {
         if (happened_[j] && transactions_[i].returned < transactions_[j].called) order(i, j);

@@ -27,6 +27,7 @@ struct ListTransaction {
   Micros called = 0;
   Micros returned = kNever;
   Operation::Outcome outcome = Operation::Outcome::unknown;
+  std::optional<size_t> follows = {};  // the index of a transaction that came before it in the same pipeline
 };
 
 // A key that is set once and then expires counts as a list: it is empty while the key is there, and the expiry appends

@@ -1,0 +1,153 @@
+// The part of TransactionLeader that runs on an attempt's fiber. It takes a group, claims its keys, runs its members
+// one after the other, and collects the votes.
+#include <algorithm>
+#include <utility>
+
+#include "base/text.h"
+#include "engine/paced_copy.h"
+#include "node/transaction/leader.h"
+#include "protocol/reply.h"
+
+namespace chainring::node {
+namespace {
+
+// The marks of a group are judged before its first member runs, so they do not show what a member has changed.
+bool watches_keys_of(const LedTransaction& watcher, std::span<LedTransaction* const> earlier) {
+  for (const std::string& mark : watcher.transaction->marks) {
+    const Slot slot = Watches::slot_of_mark(mark).value_or(protocol::kLockPart);
+    std::vector<uint64_t> watched;
+    Watches::add_watched_keys({mark}, watched);
+    for (const LedTransaction* const member : earlier) {
+      const auto used = member->known.hashes.find(slot);
+      if (used == member->known.hashes.end()) continue;
+      if (std::ranges::any_of(watched, [&](uint64_t hash) { return used->second.contains(hash); })) return true;
+    }
+  }
+  return false;
+}
+
+void collect_reply(Attempt& attempt, LedTransaction& member, const std::vector<DeferredReply>& replies) {
+  member.reply = member.single ? std::string() : concat('*', replies.size(), "\r\n");
+  const auto give_way = [&] { attempt.fiber().pace(cost_of(engine::kBytesPerPace)); };
+  if (member.group.members.size() == 1) {
+    engine::reserve_in_parts(member.reply, std::min<size_t>(attempt.result_bytes(), protocol::kReplyBytesMax),
+                             give_way);
+  }
+  for (const DeferredReply& reply : replies) {
+    engine::append_in_parts(member.reply, reply(), give_way);
+    if (member.reply.size() <= protocol::kReplyBytesMax) continue;
+    attempt.give_up({protocol::Vote::Verdict::refused, std::string(protocol::errors::kReplyTooLong)});
+  }
+}
+
+}  // namespace
+
+// [crash-once]: a participant sees only its steps, so they carry the digest of the whole request. When it has crashed,
+// start_attempt() answers the request instead of retrying it.
+void TransactionLeader::identify(Attempt& attempt, Running& member) const {
+  if (member.request.command.empty()) {
+    const auto pace = [&] { attempt.fiber().pace(cost_of(session::RawRequest::kPaceBytes)); };
+    member.request = session::RawRequest{member.payload, true}.digest(pace);
+  }
+  if (view_.quarantine.find(member.request) != nullptr) attempt.give_up({Verdict::moved});
+}
+
+void TransactionLeader::locate_keys(Attempt& attempt, Running& member) {
+  const Activity activity(member.request);
+  if (!member.transaction) {
+    Result<protocol::Transaction> parsed =
+        protocol::parse_transaction(member.payload, member.requested.db, [&] { attempt.fiber().pace(cost_of() / 2); });
+    if (!parsed.ok())
+      attempt.give_up(
+          {Verdict::refused, concat("ERR a peer forwarded an invalid transaction: ", parsed.status().message())});
+    member.transaction = *std::move(parsed);
+  }
+  attempt.add_member(member.known, member.request);
+  std::vector<size_t> positions;
+  for (const protocol::QueuedCommand& command : member.transaction->commands) {
+    if (command.db >= engine::kDatabaseCount)
+      attempt.give_up({Verdict::refused, std::string(protocol::errors::kDbIndex)});
+    if (!protocol::takes_keys(*command.spec)) continue;
+    protocol::key_positions(*command.spec, command.args, positions);
+    for (const size_t position : positions) attempt.locate(command.args[position]);
+  }
+}
+
+// The attempt waits for the contended keys before it takes its group, so all that arrive meanwhile go along. A script
+// claims its named keys before it runs. So it does not run in vain, and no Lua state waits with it.
+void TransactionLeader::lock_keys(Running& first) {
+  Attempt& attempt = *first.attempt;
+  Running::Group& group = first.group;
+  const bool home_is_locked = store_.locks().any(first.requested.slot);
+  const KnownKeys contended = GroupQueues::take_contended(first, home_is_locked);
+  const bool awaits_turn = first.may_join && first.conflicts == 0 && !contended.hashes.empty();
+  group.is_shared = awaits_turn;
+  if (awaits_turn) attempt.wait_for(contended);
+
+  group.members = GroupQueues::group_of(first);
+  group.is_shared = awaits_turn || group.members.size() > 1;
+  group.since = view_.now.mono;
+  for (Running* const member : group.members) member->is_member = true;
+  bool has_scripts = false;
+  std::vector<std::string_view> marks;
+  for (Running* const member : group.members) {
+    identify(attempt, *member);
+    locate_keys(attempt, *member);
+    marks.insert(marks.end(), member->transaction->marks.begin(), member->transaction->marks.end());
+    const auto is_script = [](const protocol::QueuedCommand& command) { return protocol::runs_script(*command.spec); };
+    has_scripts = has_scripts || std::ranges::any_of(member->transaction->commands, is_script);
+  }
+  Attempt::Locking locking = has_scripts ? Attempt::Locking::at_once : Attempt::Locking::marked;
+  if (!awaits_turn && (has_scripts || home_is_locked || first.conflicts > 0)) locking = Attempt::Locking::in_order;
+  const RequestDigest request = digest_of_group(first);
+  const Activity activity(request);
+  attempt.act_for(first.known, request);
+  attempt.lock(locking, marks);
+  if (is_outdated(first)) attempt.give_up({Verdict::moved});  // the other members were admitted later
+}
+
+DeferredReply TransactionLeader::start(Attempt& attempt, Running& member, const protocol::QueuedCommand& command) {
+  const RequestContext& requested = member.requested;
+  if (!protocol::runs_script(*command.spec)) {
+    const bool needs_memory = command.spec->has(protocol::kDenyOom);
+    return start_command({inputs_, attempt, *command.spec, command.args, command.db, requested.resp, needs_memory});
+  }
+  if (member.scripts == nullptr) {
+    member.scripts = std::make_unique<SpanningScript>(view_, store_, inputs_, attempt, member.seed);
+    member.scripts->begin_calls(requested.user, requested.tracks, requested.monitored);
+  }
+  member.script = command.spec;
+  member.scripts->run(command, requested.resp);
+  member.script = nullptr;
+  return known_reply(attempt, std::move(member.scripts->reply));
+}
+
+// The members that have not begun when the group ends early stay in the queue, for the next group.
+void TransactionLeader::execute(Running& first) {
+  Attempt& attempt = *first.attempt;
+  std::vector<Running*>& members = first.group.members;
+  std::vector<std::vector<DeferredReply>> replies;
+  const Micros ends_at = view_.now.mono + slow_after() / 2;
+  first.group.since = view_.now.mono;
+  for (Running* const member : members) {
+    const auto earlier = std::span(members).first(replies.size());
+    if (!earlier.empty() && (view_.now.mono >= ends_at || watches_keys_of(*member, earlier))) break;
+    const Activity activity(member->request);
+    attempt.act_for(member->known, member->request);
+    std::vector<DeferredReply>& own = replies.emplace_back();
+    for (const protocol::QueuedCommand& command : member->transaction->commands)
+      own.push_back(start(attempt, *member, command));
+  }
+  for (; members.size() > replies.size(); members.pop_back()) members.back()->is_member = false;
+
+  const RequestDigest request = digest_of_group(first);
+  const Activity activity(request);
+  attempt.act_for(first.known, request);
+  attempt.vote();
+  for (size_t index = 0; index < members.size(); ++index) {
+    const Activity replying(members[index]->request);
+    collect_reply(attempt, *members[index], replies[index]);
+  }
+}
+
+}  // namespace chainring::node

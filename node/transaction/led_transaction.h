@@ -1,0 +1,74 @@
+// What the transaction leader keeps of one transaction over several slots, from its arrival until it is answered.
+//
+// Thread-safety: none; plain state. TransactionLeader owns it, and its address does not change.
+#pragma once
+
+#include <list>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/shared_bytes.h"
+#include "node/execution/execution.h"
+#include "node/transaction/spanning_script.h"
+
+namespace chainring::node {
+
+struct GroupQueue;
+
+struct LedTransaction {
+  using Key = std::pair<Slot, uint64_t>;  // with the hash, as in protocol::Step
+
+  uint64_t number = 0;  // ascends in the order of arrival
+  RequestContext requested;
+  SharedBytes payload;
+  std::optional<protocol::Transaction> transaction;  // views of the same, once it is parsed
+  bool single = false;
+  RequestDigest request;        // empty until the first attempt has computed it
+  uint64_t users_revision = 0;  // of this node's list of users, when the request was admitted
+  uint64_t seed = 0;
+  KnownKeys known;
+  bool may_join = false;   // it may commit together with others
+  std::vector<Key> named;  // by its commands, if it may join
+  size_t conflicts = 0;    // how often it has met a locked key, or one that expired
+  bool unserved = false;   // see Attempt::Failure
+  bool lacks_log = false;  // it is paused until the next cluster map [log-brakes]
+  bool given_up = false;   // by its sender, which has written again since
+  Micros begins_at = 0;    // while there is no attempt
+  // Its arrival, the end of its first attempt, or the end of the first one that met an expiry. These may have
+  // computed for long. The wait for earlier transactions of its own client does not count either.
+  Micros waits_from = 0;
+  bool has_failed = false;
+  bool met_expiry = false;
+  std::string_view obstacle;  // the error that says why there is no attempt now
+  Micros told_at = 0;         // when its sender learned last that it is under way
+
+  // Only GroupQueues changes these.
+  struct Position {
+    GroupQueue* queue = nullptr;
+    std::list<LedTransaction*>::iterator at;
+    LedTransaction* earlier = nullptr;  // the neighbours among the transactions of its client
+    LedTransaction* later = nullptr;
+    std::vector<Key> attracts;  // the named keys that lead others to its queue
+  } position;
+
+  // Only the first transaction of a queue has an attempt, which may run others too.
+  std::unique_ptr<Attempt> attempt;
+  struct Group {
+    Tasks::Id task = 0;
+    std::vector<LedTransaction*> members;  // in the order in which they run; this transaction is the first
+    bool is_shared = false;                // the attempt has claimed keys for others
+    Micros since = 0;                      // when the attempt began to wait, to claim its keys, or to run
+  } group;
+
+  // As a member of the present attempt.
+  bool is_member = false;
+  std::unique_ptr<SpanningScript> scripts;
+  const protocol::CommandSpec* script = nullptr;  // that runs now
+  std::string reply;
+};
+
+}  // namespace chainring::node

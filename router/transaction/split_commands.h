@@ -1,0 +1,32 @@
+// Decides whether a command such as MSET is split by slot, or runs as one transaction [split-commands].
+//
+// Thread-safety: pure functions.
+#pragma once
+
+#include <cstddef>
+#include <string_view>
+
+#include "protocol/command/command.h"
+#include "protocol/wire/transaction.h"
+
+namespace chainring::router {
+
+[[nodiscard]] inline bool can_be_split(const protocol::CommandSpec& command) {
+  using enum protocol::Routing;
+  return command.routing == split_sum || command.routing == split_values || command.routing == split_ok;
+}
+
+// Whether the reply says that a limit of transactions has refused the command. It can still run when it is split.
+[[nodiscard]] inline bool is_too_large_to_be_atomic(const protocol::CommandSpec& command, std::string_view reply) {
+  return can_be_split(command) && reply.starts_with('-') && reply.substr(1).starts_with(protocol::kNeedsTooMuchMemory);
+}
+
+// `listed` is the setting split-commands, in which no name is part of another. A command beyond the limits of a MULTI
+// is split, whatever the setting says.
+[[nodiscard]] inline bool must_be_atomic(const protocol::CommandSpec& command, std::string_view listed, size_t keys,
+                                         size_t bytes) {
+  return can_be_split(command) && listed.find(command.name) == std::string_view::npos &&
+         keys <= protocol::kTransactionCommandsMax && bytes <= protocol::kTransactionBytesMax;
+}
+
+}  // namespace chainring::router
