@@ -74,13 +74,13 @@ class Replicas:
 
     confirmation: list[tuple[Any, ...]] = [("WAIT", 2, 0)]
 
-    def __init__(self, network: Network, directory: str, peer: Peer) -> None:
+    def __init__(self, hosts: list[Host], directory: str, peer: Peer) -> None:
         self.name = peer.name
         # The ballast is far more compressible than real data. Like a node, a replica loads its copy without a disk.
         settings = ["--rdbcompression", "no", "--repl-diskless-load", "swapdb"]
-        follow = ["--replicaof", network.hosts[0].address, str(MASTER_PORT)]
+        follow = ["--replicaof", hosts[0].address, str(MASTER_PORT)]
         self.servers = [RedisNode(peer.program, host.name, host, MASTER_PORT, directory, *settings, *more)
-                        for host, more in zip(network.hosts, ([], follow, follow))]
+                        for host, more in zip(hosts, ([], follow, follow))]
 
     def start(self) -> None:
         for server in self.servers:
@@ -253,7 +253,7 @@ def run_round(options: argparse.Namespace, network: Network, top: str, rows: dic
     for part, measure, system in trials:
         directory = tempfile.mkdtemp(prefix=f"{part}-{system}-", dir=top)
         side: Ours | Replicas = (Ours(network, directory) if system == "chainring"
-                                 else Replicas(network, directory, options.peer))
+                                 else Replicas(network.hosts, directory, options.peer))
         print(f"  {side.name}: {part}", file=sys.stderr, flush=True)
         try:
             side.start()

@@ -25,6 +25,12 @@ def cpu_nanoseconds(pid):
     return time.clock_gettime_ns(~pid << 3 | 2)
 
 
+def idle_seconds() -> float:
+    """The time for which the cores have been idle or have waited for a disk, added up."""
+    with open("/proc/stat", encoding="ascii") as file:
+        return sum(map(int, file.readline().split()[4:6])) * TICK_SECONDS
+
+
 def age_seconds(pid: int) -> float:
     """The time since a process started, to within one clock tick."""
     with open(f"/proc/{pid}/stat", encoding="ascii", errors="replace") as file:

@@ -2,6 +2,7 @@
 # ./dev bench [PART...] [--seconds S] [--before PROGRAM] [--write]: speed beside Redis; --help lists the parts.
 # ./dev bench count [--only instructions]: instructions, system calls and wake-ups for each request and role.
 # ./dev bench zones: the latency of reads in three zones, and the bytes that cross zones, beside Redis.
+# ./dev bench applications [APPLICATION...]: job queues and caches on hosts that are apart, beside Redis; see --help.
 # ./dev bench hops: allocations and copies on each hop of a write.
 # ./dev bench transactions [--rounds N]: EXEC and scripts over several slots, beside those in one.
 # ./dev bench several [CASE...]: what touches several slots or takes long, and what others wait, beside redis-server.
@@ -75,9 +76,10 @@ if [[ ${1:-} == locks && -z ${LOCK_PAIRS_BINARY:-} ]]; then
   cmake --build build/release --target lock_pairs slow_sync >&2
   export LOCK_PAIRS_BINARY=$PWD/build/release/bench/load/lock_pairs
 fi
-if [[ ${1:-} == several ]]; then
+if [[ ${1:-} == applications ]]; then
   tests/clients/install_libraries.sh >&2
   export NODE_PATH=$PWD/build/clients/node_modules
+  PYTHONPATH=tests/cluster:tests/torture exec /usr/bin/python3 bench/applications.py "${@:2}"
 fi
 case ${1:-} in
   transactions | several | messages | locks | pipe | memory | hits | usage | cache | large)

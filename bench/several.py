@@ -12,7 +12,6 @@ import dataclasses
 import multiprocessing
 import os
 import statistics
-import subprocess
 import sys
 import time
 import typing
@@ -26,7 +25,6 @@ from harness import Client, Cluster, RedisError, RedisServer, wait_for  # noqa: 
 ANSWER_SECONDS = 20
 CASE_SECONDS = 1.5  # no further request is begun after these
 PROBE_SECONDS = 0.005
-JOBS = 2000
 
 THIRTEEN_CALLS = """
 local n = redis.call('INCR', KEYS[1]) local waiting = redis.call('LLEN', KEYS[2])
@@ -71,7 +69,7 @@ class Requests:
 
     @contextlib.contextmanager
     def prepared(self, side):
-        """Gives the function that is measured; that returns the seconds of each request, and a remark."""
+        """Gives the function that is measured; that returns the seconds of each request."""
         with side.client() as client:
             for command in self.fill():
                 client.call(*command)
@@ -92,25 +90,7 @@ class Requests:
             return seconds
 
         with concurrent.futures.ThreadPoolExecutor(self.clients) as pool:
-            yield lambda: (sum(pool.map(play, range(self.clients)), []), "")
-
-
-@dataclasses.dataclass
-class Jobs:
-    """All jobs together count as one request."""
-    title: str
-    prefix: str  # of the queue's keys
-
-    @contextlib.contextmanager
-    def prepared(self, side):
-        def play():
-            command = ["node", os.path.join(HERE, "load", "jobs.js"), str(side.port), str(JOBS), self.prefix]
-            run = subprocess.run(command, capture_output=True, text=True, timeout=ANSWER_SECONDS, check=False)
-            if run.returncode != 0:
-                raise RedisError(run.stderr.strip())
-            return [float(run.stdout)], f"{JOBS / float(run.stdout):,.0f} jobs a second"
-
-        yield play
+            yield lambda: sum(pool.map(play, range(self.clients)), [])
 
 
 def lmove(title, count):
@@ -151,8 +131,6 @@ CASES = {
     "calls-one": calls("one slot", "{queue}"),
     "finds-500": finds(500),
     "finds-2000": finds(2000),
-    "bull-plain": Jobs(f"BullMQ, {JOBS:,} jobs with a prefix that has no rule", "herd"),
-    "bull-rule": Jobs(f"BullMQ, {JOBS:,} jobs with its own prefix, for which a new cluster has a rule", "bull"),
     "set-10mb": Requests("SET of 10 MB", lambda n: [["SET", "long", b"v" * 10_000_000]], count=5),
     "set-100mb": Requests("SET of 100 MB", lambda n: [["SET", "long", b"v" * 100_000_000]], count=2),
     "sunionstore": Requests("SUNIONSTORE of 1,500,000 members in one slot",
@@ -206,7 +184,7 @@ def probe(side, pipe):
 
 def measure(side, case):
     """([median, p99, processor time, longest wait of others] in seconds, None for what is not known; a remark)"""
-    figures, errors = [None] * 4, 0
+    figures, errors, remark = [None] * 4, 0, ""
     try:
         side.insist("FLUSHALL")
         with case.prepared(side) as play:
@@ -216,14 +194,14 @@ def measure(side, case):
             ours.recv()
             try:
                 before = side.cpu_seconds()
-                seconds, remark = play()
+                seconds = play()
                 figures[:3] = (statistics.median(seconds), sorted(seconds)[len(seconds) * 99 // 100],
                                (side.cpu_seconds() - before) / len(seconds))
             finally:
                 ours.send("end")
                 figures[3], errors = ours.recv()
                 other.join()
-    except (TimeoutError, subprocess.TimeoutExpired):
+    except TimeoutError:
         remark = f"not done within {ANSWER_SECONDS} s"
     except (RedisError, OSError, AssertionError) as error:
         remark = f"failed: {str(error)[:70]}"

@@ -33,6 +33,13 @@ HEADER = ["load", "server", "read p50, us", "read p99, us", "write p50, us", "sh
           "such bytes for each request", "stale reads"]
 
 
+def enter_namespaces() -> None:
+    """Restarts this program in namespaces of its own. They have no network, so install the peers first."""
+    if os.getpid() != 1:
+        os.execv(IN_NAMESPACES, [IN_NAMESPACES, sys.executable, *sys.argv])
+    signal.signal(signal.SIGTERM, interrupt)  # The first process of a namespace would not notice it otherwise.
+
+
 def enter_network(descriptor: int) -> None:
     if ctypes.CDLL(None, use_errno=True).setns(descriptor, 0) != 0:
         raise OSError(ctypes.get_errno(), "cannot enter a network namespace")
@@ -111,7 +118,7 @@ class Zones:
             cluster.end()
 
     def peer(self, peer: servers.Peer) -> Iterator[list[str]]:
-        side = Replicas(self.network, tempfile.mkdtemp(dir=self.directory), peer)
+        side = Replicas(self.hosts, tempfile.mkdtemp(dir=self.directory), peer)
         primary, local, _ = side.servers
         try:
             side.start()
@@ -129,9 +136,7 @@ def main() -> None:
     servers.add_peer_option(parser, "redis")
     options = parser.parse_args()
     peers = servers.chosen_peers(parser, options)
-    if os.getpid() != 1:  # The namespaces have no network, so they are entered after the peers are installed.
-        os.execv(IN_NAMESPACES, [IN_NAMESPACES, sys.executable, *sys.argv])
-    signal.signal(signal.SIGTERM, interrupt)  # The first process of a namespace would not notice it otherwise.
+    enter_namespaces()
     print(f"Measured on {servers.describe(peers)}.\nValues have {options.value_bytes:,} bytes. The first read after "
           "each write asks for the key that was written.\n", flush=True)
     with tempfile.TemporaryDirectory(prefix="chainring-bench-") as directory:

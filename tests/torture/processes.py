@@ -203,7 +203,8 @@ class Cluster:
     """h1 to h3: a coordinator and a node each. h4: a spare node. Routers where they are wanted.
 
     `group` are options of the coordinators; those have disks of their own if wanted, small ones that can be filled.
-    `settings` are options of all processes. With four `initial_nodes`, the spare node is in the ring too.
+    `settings` are options of all processes. With four `initial_nodes`, the spare node is in the ring too. With more,
+    further hosts get a node each.
     """
 
     def __init__(self, hosts, directory, routers, group=(), small_disks=False, initial_nodes=3, settings=(),
@@ -222,7 +223,7 @@ class Cluster:
             if small_disks:
                 self.disks[f"c{number}"] = Disk(os.path.join(directory, f"c{number}"))
             add(f"c{number}", "coordinator", host, *group)
-        for number, host in enumerate(hosts[:4], start=1):
+        for number, host in enumerate(hosts[:max(4, initial_nodes)], start=1):
             add(f"n{number}", "node", host, "--workers", str(workers_each))
         for number, host in enumerate(routers, start=1):
             add(f"r{number}", "router", host)
