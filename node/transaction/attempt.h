@@ -28,6 +28,11 @@ struct KnownKeys {
   size_t count = 0;
   bool all_slots = false;  // as a whole
   SharedPrefix prefix;
+  // What IgnoredCalls passes from one attempt to the next [run-ahead].
+  struct {
+    uint64_t calls_max = UINT64_MAX;  // after so many ignored calls, scripts wait for every call
+    uint64_t first_attempt = 0;       // the number of the first attempt that ran a script
+  } ahead;
 };
 
 class Attempt {
@@ -70,6 +75,7 @@ class Attempt {
   [[nodiscard]] PacedFiber& fiber() { return *fiber_; }
   // The key's slot, or protocol::kLockPart. The key is known from now on.
   Slot locate(std::string_view key);
+  [[nodiscard]] KnownKeys& known() { return known_; }
   void note_all_slots() { known_.all_slots = true; }
   // Locks the keys of the marks before any step.
   enum class Locking : uint8_t {

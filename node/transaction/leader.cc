@@ -202,6 +202,7 @@ void TransactionLeader::execute(Running& running) {
   for (const protocol::QueuedCommand& command : running.transaction->commands)
     replies.push_back(start(running, command));
   running.attempt->vote();
+  if (running.scripts != nullptr) running.scripts->check_ignored_calls();
   running.reply = running.single ? std::string() : concat('*', replies.size(), "\r\n");
   const auto give_way = [&] { running.attempt->fiber().pace(cost_of(engine::kBytesPerPace)); };
   const size_t bytes = std::min<size_t>(running.attempt->result_bytes(), protocol::kReplyBytesMax);
@@ -274,7 +275,10 @@ void TransactionLeader::end_attempt(Running& running, bool committed) {
 
 // All locks are released before it waits [no-deadlock].
 void TransactionLeader::fail(Running& running, const Attempt::Failure& failure) {
-  if (failure.verdict == Verdict::refused) return refuse(running, failure.error);
+  if (failure.verdict == Verdict::refused) {
+    const bool is_in_doubt = running.scripts != nullptr && running.scripts->doubt_refusal();
+    return is_in_doubt ? fail(running, {Verdict::moved}) : refuse(running, failure.error);
+  }
   end_attempt(running);
   if (failure.verdict == Verdict::changed) {
     std::string null;
