@@ -28,8 +28,11 @@ class ScriptExecutor {
     protocol::RespVersion resp;
     bool needs_memory;  // it fails where memory is full
     bool script_may_write;
+    bool is_ignored;  // the script does not look at the reply [run-ahead]
+    bool raises;      // an error is raised in the script, as by redis.call()
   };
-  // Returns the reply. May suspend the caller, and throws to give the script up.
+  // Returns the reply. For an ignored call it may return a made-up one, and then has to deal with an error by itself.
+  // May suspend the caller, and throws to give the script up.
   [[nodiscard]] virtual std::string execute(const Called& called) = 0;
   // The script has ended by this error, and nothing may stay of what it has changed. Throws.
   virtual void undo(std::string_view error) = 0;

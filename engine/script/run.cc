@@ -10,6 +10,7 @@
 #include "engine/dispatch.h"
 #include "engine/script/conversion.h"
 #include "engine/script/environment.h"
+#include "engine/script/ignored_results.h"
 #include "engine/script/library.h"
 #include "engine/script/redis_library.h"
 #include "engine/script/runtime.h"
@@ -224,7 +225,7 @@ int Run::call(lua_State* lua, bool raises) {
   }
   const bool runs = error.empty();
   if (runs) {
-    if (!may_touch_keys(*command) || !run_command(*command)) return interpreter_.end(lua);
+    if (!may_touch_keys(*command) || !run_command(lua, *command, raises)) return interpreter_.end(lua);
     lua_settop(lua, 0);  // as many arguments as unpack() gives leave no room for the reply
     if (!room.reply.starts_with('-')) {
       push_reply(lua, room.reply);
@@ -343,7 +344,7 @@ bool Run::may_touch_keys(const protocol::CommandSpec& command) {
 }
 
 // Leaves the command's reply in the room. Returns false when the script has to end.
-bool Run::run_command(const protocol::CommandSpec& command) {
+bool Run::run_command(lua_State* lua, const protocol::CommandSpec& command, bool raises) {
   Interpreter::Room& room = interpreter_.room;
   if (host_ != nullptr) host_->calls(command, room.args, context_.db);
   room.reply.clear();
@@ -363,8 +364,8 @@ bool Run::run_command(const protocol::CommandSpec& command) {
     if (executor_ == nullptr) {
       run_observed(inner, dispatch().find(command.id));
     } else {
-      room.reply = executor_->execute(
-          {command, room.args, context_.db, version_, needs_memory(command), (flags_ & kNoWrites) == 0});
+      room.reply = executor_->execute({command, room.args, context_.db, version_, needs_memory(command),
+                                       (flags_ & kNoWrites) == 0, ignores_results(lua), raises});
       if (room.reply.starts_with("-OOM ")) return true;
     }
   } catch (...) {

@@ -69,7 +69,7 @@ class Run final : public Activity, private Pacer {
   [[nodiscard]] std::optional<protocol::Denial> judge(const protocol::CommandSpec& command) const;
   [[nodiscard]] bool needs_memory(const protocol::CommandSpec& command) const;
   [[nodiscard]] bool may_touch_keys(const protocol::CommandSpec& command);
-  [[nodiscard]] bool run_command(const protocol::CommandSpec& command);
+  [[nodiscard]] bool run_command(lua_State* lua, const protocol::CommandSpec& command, bool raises);
   [[nodiscard]] bool count_change();
   [[nodiscard]] size_t ops_bytes() const;
   // Makes `error` the reply to the whole script, which then has to end.

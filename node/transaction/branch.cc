@@ -222,6 +222,7 @@ protocol::StepResult Branch::run(const Step& step) {
 bool Branch::lock(const Step& step, std::span<const uint64_t> keys) {
   TransactionLocks& locks = store_.locks();
   if (keys.empty() && view_.table.placement().changing()) give_up(Verdict::moved);
+  if (step.in_script && !step.may_wait && locks.hides(step.slot, keys)) wait_for_voted(step, keys);
   if (!locks.may_claim(step.slot, id_, keys)) {
     if (!step.may_wait) give_up(Verdict::busy);
     const auto wake = [this, task = tasks_.current()] { tasks_.wake(task); };
@@ -238,6 +239,15 @@ bool Branch::lock(const Step& step, std::span<const uint64_t> keys) {
   if (!locks.claim(step.slot, id_, keys, clock_of(step.slot))) return false;
   locks.hide_from(step.slot, id_, store_.database()->earliest_deadline(step.slot, keys));
   return true;
+}
+
+// [wait-for-voted]. Once this attempt is asked to vote, it may have voted elsewhere, and others may wait for it there.
+void Branch::wait_for_voted(const Step& step, std::span<const uint64_t> keys) {
+  fiber_->wait_until([&] {
+    const bool must_vote = inbox_.back().type == FrameType::prepare;
+    return store_.locks().hides(step.slot, keys) ? must_vote : !store_.busy.contains(step.slot);
+  });
+  check_head(step.slot, step.epoch);
 }
 
 Millis Branch::clock_of(Slot slot) const { return store_.chains().execution_time(slot, view_.key_time()); }

@@ -72,6 +72,7 @@ class Branch {
   [[nodiscard]] protocol::StepResult run(const Step& step);
   void check_head(Slot slot, Epoch epoch);
   bool lock(const Step& step, std::span<const uint64_t> keys);  // returns whether it has claimed a new key
+  void wait_for_voted(const Step& step, std::span<const uint64_t> keys);
   void lock_marked(const Step& step, Part& part);
   void lock_named(const Step& step, const engine::ParsedStep& parsed, Part& part);
   void check_names(const protocol::Step& step, const engine::ParsedStep& parsed);

@@ -168,14 +168,30 @@ DeferredReply run_at_each(const PlannedCommand& command) {
 
 // ---- first: LMPOP, BZPOPMIN
 
-std::string run_at_first(const PlannedCommand& command) {
-  if (command.keys.back().position + 1 == command.args.size()) return command.syntax_error();  // which end?
-  std::string reply;
-  for (const PlannedCommand::Key& key : command.keys) {
-    reply = command.attempt.call(step_on_key(command, Kind::run, key)).reply;
-    if (!protocol::is_null_reply(reply)) break;
+// [ask-at-once]. The first key is tried alone, so that the others stay unclaimed if it has elements. A key that exists
+// has elements or the wrong type, so the command ends there.
+DeferredReply run_at_first(const PlannedCommand& command) {
+  constexpr size_t kLooksAtOnceMax = 1024;
+  Attempt& attempt = command.attempt;
+  std::span<const PlannedCommand::Key> keys = command.keys;
+  if (keys.back().position + 1 == command.args.size())
+    return known_reply(attempt, command.syntax_error());  // which end?
+  std::string reply = attempt.call(step_on_key(command, Kind::run, keys.front())).reply;
+  if (!protocol::is_null_reply(reply)) return known_reply(attempt, std::move(reply));
+  for (keys = keys.subspan(1); keys.size() > 1;) {
+    std::vector<Attempt::Ticket> tickets;
+    for (const PlannedCommand::Key& key : keys.first(std::min(keys.size(), kLooksAtOnceMax)))
+      tickets.push_back(attempt.send(command.step(Kind::look, key.slot, {key.name})));
+    const PlannedCommand::Key* first = nullptr;
+    for (size_t at = 0; at < tickets.size(); ++at) {
+      const bool exists = decode_reply<engine::KeyLook>(attempt, attempt.take(tickets[at]).reply).exists;
+      if (exists && first == nullptr) first = &keys[at];
+    }
+    if (first != nullptr) return reply_of(attempt, attempt.send(step_on_key(command, Kind::run, *first)));
+    keys = keys.subspan(tickets.size());
   }
-  return reply;
+  if (!keys.empty()) reply = attempt.call(step_on_key(command, Kind::run, keys.front())).reply;
+  return known_reply(attempt, std::move(reply));
 }
 
 // ---- pass: LMOVE, SMOVE
@@ -214,8 +230,9 @@ std::string pass_element(const PlannedCommand& command) {
 
 DeferredReply run_in_slot(const PlannedCommand& command, Slot slot) {
   protocol::Step step = command.step(Kind::run, slot);
-  if (!command.in_script) return reply_of(command.attempt, command.attempt.send(std::move(step)));
-  if (command.needs_memory) step.on_full = protocol::Step::OnFull::fails;
+  if (command.in_script && command.needs_memory) step.on_full = protocol::Step::OnFull::fails;
+  const bool is_awaited = command.in_script && (!command.is_ignored || slot == protocol::kLockPart);
+  if (!is_awaited) return reply_of(command.attempt, command.attempt.send(std::move(step)));
   return known_reply(command.attempt, command.attempt.call(std::move(step)).reply);
 }
 
@@ -256,7 +273,7 @@ DeferredReply start_command(PlannedCommand command) {
   const bool lacks_value = spec.step > 1 && (command.args.size() - 1) % static_cast<size_t>(spec.step) != 0;
   if (!well_formed || lacks_value) return known_reply(command.attempt, command.syntax_error());
   if (spec.has(protocol::kApartEach)) return run_at_each(command);
-  if (spec.has(protocol::kApartFirst)) return known_reply(command.attempt, run_at_first(command));
+  if (spec.has(protocol::kApartFirst)) return run_at_first(command);
   if (spec.has(protocol::kApartPass)) return known_reply(command.attempt, pass_element(command));
   return known_reply(command.attempt, spec.has(protocol::kApartMove) ? move_value(command) : run_with_guests(command));
 }

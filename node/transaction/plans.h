@@ -40,8 +40,9 @@ struct PlannedCommand {
   uint8_t db;
   protocol::RespVersion resp;
   bool needs_memory;           // it fails where memory is full
-  bool in_script = false;      // so its reply is needed at once
+  bool in_script = false;      // so its reply is needed at once, unless it is ignored
   bool locks_found = false;    // KEYS and its like lock what they name
+  bool is_ignored = false;     // by its script [run-ahead]
   std::vector<Key> keys = {};  // start_command() finds them
 
   [[nodiscard]] Step step(Step::Kind kind, Slot slot, std::vector<std::string_view> with) const {
@@ -55,7 +56,7 @@ struct PlannedCommand {
   [[nodiscard]] std::string syntax_error() const;
 };
 
-// Waits for a command's reply. Call it once, on the same fiber.
+// Waits for a command's reply. Call it once, on the same fiber. It may outlive the command's arguments.
 using DeferredReply = std::function<std::string()>;
 [[nodiscard]] DeferredReply known_reply(Attempt& attempt, std::string reply);
 

@@ -1,12 +1,15 @@
-// The scripts of one attempt. They run on its fiber at home, and each command that they call becomes steps.
+// The scripts of one attempt. They run on its fiber at home, and each command that they call becomes steps. They do
+// not wait for writes whose replies they ignore [run-ahead].
 //
 // Pure. Thread-safety: none. The arguments of the constructor outlive it.
 #pragma once
 
 #include <string>
+#include <utility>
 
 #include "base/random.h"
 #include "node/execution/script_calls.h"
+#include "node/transaction/ignored_calls.h"
 #include "node/transaction/plans.h"
 #include "protocol/wire/transaction.h"
 
@@ -35,7 +38,17 @@ class SpanningScript final : public ScriptCalls, private engine::ScriptExecutor,
     engine::Ops ops;
     store_.database()->execute(*command.spec, command.args, context, writer, ops);
     ASSERT(ops.empty(), "all that the script changes, it changes by steps");
+    std::string result = std::exchange(reply, {});  // SCRIPT KILL must not take it for an error
+    ignored_.end_script();
+    reply = std::move(result);
   }
+
+  // Ends the attempt if a script has missed an error. REQUIRES: called on the fiber, before any reply is used. After
+  // Attempt::vote() it does not wait.
+  void check_ignored_calls() { ignored_.check_all(); }
+  // Call it when the attempt is refused. Returns true if a missed error may have led there. The transaction must then
+  // be retried instead, which happens at most twice.
+  [[nodiscard]] bool doubt_refusal() { return ignored_.await_unchecked_next_time(); }
 
   // Whether SCRIPT KILL may end the script that runs now [kill-long]. Each script waits for the replies of its calls,
   // so being suspended does not show that it is long, as it does in one slot.
@@ -53,6 +66,7 @@ class SpanningScript final : public ScriptCalls, private engine::ScriptExecutor,
   void pace(size_t elements) override {
     elements_ += elements;
     attempt_.fiber().pace(elements);
+    ignored_.count_work(elements);
   }
 
   [[nodiscard]] const engine::Catalogue& catalogue() const override { return store_.scripts.catalogue(); }
@@ -63,10 +77,12 @@ class SpanningScript final : public ScriptCalls, private engine::ScriptExecutor,
 
   [[nodiscard]] std::string execute(const Called& called) override {
     elements_ += cost_of();
+    if (ignored_.take(called)) return ":0\r\n";
     return start_command({inputs_, attempt_, called.command, called.args, called.db, called.resp, called.needs_memory,
                           true, called.script_may_write})();
   }
   void undo(std::string_view error) override {
+    ignored_.check_all();
     attempt_.give_up({protocol::Vote::Verdict::refused, std::string(error)});
   }
 
@@ -75,6 +91,7 @@ class SpanningScript final : public ScriptCalls, private engine::ScriptExecutor,
   const PlanInputs& inputs_;
   Attempt& attempt_;
   SeededRandom random_;
+  IgnoredCalls ignored_{inputs_, attempt_, *this};
   // Of the script that runs now.
   Micros began_at_ = 0;
   size_t elements_ = 0;  // its work so far, as fibers count it

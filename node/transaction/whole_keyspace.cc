@@ -1,7 +1,8 @@
-// Plans for commands on all keys. Walks go from head to head, and at last to the locks. They show the transaction's own
-// changes and nothing provisional of others, and like those of a router they are no snapshots.
+// Plans for commands on all keys. Walks cover the slots in their order, and then the locks. They show the transaction's
+// own changes and nothing provisional of others, and like those of a router they are no snapshots.
 #include <algorithm>
 #include <charconv>
+#include <deque>
 #include <utility>
 
 #include "base/text.h"
@@ -20,17 +21,84 @@ using Kind = protocol::Step::Kind;
 // A position of a walk is a slot. The lock keyspace has as many, behind them, as in the cursors of SCAN.
 constexpr uint32_t kWalkEnd = 2 * kSlotCount;
 
-// Covers some slots from `at` on, and moves it behind them.
-std::string walk_on(const PlannedCommand& command, uint32_t& at, std::vector<std::string_view> args) {
-  const bool in_locks = at >= kSlotCount;
-  protocol::Step step =
-      command.step(Kind::walk, in_locks ? protocol::kLockPart : static_cast<Slot>(at), std::move(args));
-  step.last = static_cast<Slot>(in_locks ? at - kSlotCount : kSlotCount - 1);
-  step.resp = protocol::RespVersion::resp2;
-  protocol::StepResult result = command.attempt.call(std::move(step));
-  at = std::max<uint32_t>(at, result.last + (in_locks ? kSlotCount : 0)) + 1;
-  return std::move(result.reply);
-}
+// Asks the heads for one range of slots after the other. The next ranges are asked ahead of time [ask-at-once].
+class KeyspaceWalk {
+ public:
+  // A walk that may stop early asks ahead only for as many ranges as it has passed, which bounds the wasted work.
+  enum class Extent : uint8_t { whole, may_stop };
+
+  // Of SCAN, the cursor in `args` is replaced.
+  KeyspaceWalk(const PlannedCommand& command, std::vector<std::string_view> args, Extent extent)
+      : command_(command), args_(std::move(args)), ahead_(extent == Extent::whole ? kRangesAheadMax : 0) {}
+
+  // Covers some slots from `at` on, and moves it behind them. SCAN begins at `position` within the first slot.
+  std::string next(uint32_t& at, uint64_t position = 0) {
+    while (!asked_.empty() && asked_.front().first < at + (position == 0 ? 0 : 1)) take();
+    protocol::StepResult result;
+    if (at >= kSlotCount) {
+      result = command_.attempt.call(step_from(at, position));
+    } else {
+      if (asked_.empty() || asked_.front().first != at) asked_.push_front(ask(at, position));
+      while (asked_.size() <= ahead_ && asked_.back().end < kSlotCount) asked_.push_back(ask(asked_.back().end, 0));
+      ahead_ = std::min(ahead_ + 1, kRangesAheadMax);
+      result = take();
+    }
+    at = std::max<uint32_t>(at, result.last + (at >= kSlotCount ? kSlotCount : 0)) + 1;
+    return std::move(result.reply);
+  }
+
+  // REQUIRES: called if the walk stops before its end. Its steps must not wait once the votes are asked for
+  // [wait-for-voted].
+  void stop() {
+    while (!asked_.empty()) take();
+  }
+
+ private:
+  static constexpr size_t kRangesAheadMax = 256;
+
+  struct Asked {
+    uint32_t first, end;
+    Attempt::Ticket ticket;
+  };
+
+  // Lifetime: until the next call.
+  protocol::Step step_from(uint32_t at, uint64_t position) {
+    const auto slot = static_cast<Slot>(at % kSlotCount);
+    protocol::Step step = command_.step(Kind::walk, at >= kSlotCount ? protocol::kLockPart : slot, args_);
+    if (command_.spec.id == CommandId::scan) {
+      cursor_ = concat(uint64_t{slot} << engine::kPositionBits | position);
+      step.args[1] = cursor_;
+    }
+    step.last = at >= kSlotCount ? slot : last_of_head(slot);
+    step.resp = protocol::RespVersion::resp2;
+    return step;
+  }
+
+  [[nodiscard]] Slot last_of_head(Slot first) const {
+    const ring::Table& table = command_.inputs.table;
+    Slot last = table.range(first).last;
+    while (last < kSlotCount - 1 && table.head(last + 1) == table.head(first)) last = table.range(last + 1).last;
+    return last;
+  }
+
+  Asked ask(uint32_t at, uint64_t position) {
+    protocol::Step step = step_from(at, position);
+    const uint32_t end = uint32_t{step.last} + 1;
+    return {at, end, command_.attempt.send(std::move(step))};
+  }
+
+  protocol::StepResult take() {
+    const Attempt::Ticket ticket = asked_.front().ticket;
+    asked_.pop_front();
+    return command_.attempt.take(ticket);
+  }
+
+  const PlannedCommand& command_;
+  const std::vector<std::string_view> args_;
+  size_t ahead_;
+  std::deque<Asked> asked_;  // ascending
+  std::string cursor_;
+};
 
 // The keys that a walk names. A script that may write locks them: else it could rename what has gone meanwhile, and end
 // half done. Locks are left to their owners until it uses them.
@@ -38,21 +106,26 @@ class FoundKeys {
  public:
   explicit FoundKeys(const PlannedCommand& command) : command_(command) {}
 
-  // `reply`: a key, an array of keys, or null; of slots or of locks.
+  // `reply`: a key, an array of keys, or null; of slots or of locks. The keys count only after claim().
   void add(std::string_view reply) {
-    Attempt& attempt = command_.attempt;
-    std::vector<std::string_view> keys;
+    constexpr size_t kUnclaimedKeysMax = 16384;
     if (reply.starts_with('*')) static_cast<void>(protocol::take_number('*', reply));
-    while (const std::optional<std::string_view> key = protocol::take_bulk(reply)) keys.push_back(*key);
-    const bool locks = command_.locks_found && !keys.empty() && !command_.inputs.table.is_lock(keys.front());
-    std::vector<Slot> slots;  // all are known before one of them turns out to be locked
-    for (size_t at = 0; locks && at < keys.size(); ++at) slots.push_back(attempt.locate(keys[at]));
-    std::vector<Attempt::Ticket> tickets;
-    for (size_t at = 0; at < slots.size(); ++at)
-      tickets.push_back(attempt.send(command_.step(Kind::look, slots[at], {keys[at]})));
-    for (size_t at = 0; at < keys.size(); ++at) {
-      if (!tickets.empty() && !decode_reply<engine::KeyLook>(attempt, attempt.take(tickets[at]).reply).exists) continue;
-      protocol::ReplyWriter(bulks_, command_.resp).bulk(keys[at]);
+    while (const std::optional<std::string_view> key = protocol::take_bulk(reply)) {
+      const bool locks = command_.locks_found && !command_.inputs.table.is_lock(*key);
+      unclaimed_.push_back({std::string(*key), locks ? std::optional(command_.attempt.locate(*key)) : std::nullopt});
+    }
+    if (!command_.locks_found || unclaimed_.size() >= kUnclaimedKeysMax) claim();
+  }
+
+  // The keys of many replies are claimed together. So all are known before one of them turns out to be locked.
+  void claim() {
+    Attempt& attempt = command_.attempt;
+    for (Found& key : unclaimed_) {
+      if (key.slot) key.ticket = attempt.send(command_.step(Kind::look, *key.slot, {key.name}));
+    }
+    for (const Found& key : std::exchange(unclaimed_, {})) {
+      if (key.slot && !decode_reply<engine::KeyLook>(attempt, attempt.take(key.ticket).reply).exists) continue;
+      protocol::ReplyWriter(bulks_, command_.resp).bulk(key.name);
       ++count_;
     }
     if (bulks_.size() > protocol::kReplyBytesMax) {
@@ -65,25 +138,38 @@ class FoundKeys {
   [[nodiscard]] std::string array() const { return concat('*', count_, "\r\n", bulks_); }
 
  private:
+  struct Found {
+    std::string name;
+    std::optional<Slot> slot;  // if it has to be claimed
+    Attempt::Ticket ticket = 0;
+  };
+
   const PlannedCommand& command_;
+  std::vector<Found> unclaimed_;
   std::string bulks_;
   int64_t count_ = 0;
 };
 
 std::string walk_keys(const PlannedCommand& command) {
   FoundKeys found(command);
+  KeyspaceWalk walk(command, {command.args[0], command.args[1]}, KeyspaceWalk::Extent::whole);
   for (uint32_t at = 0; at < kWalkEnd;) {
-    std::string reply = walk_on(command, at, {command.args[0], command.args[1]});
-    if (reply.starts_with('-')) return reply;
+    std::string reply = walk.next(at);
+    if (reply.starts_with('-')) {
+      walk.stop();
+      return reply;
+    }
     found.add(reply);
   }
+  found.claim();
   return found.array();
 }
 
 std::string walk_dbsize(const PlannedCommand& command) {
   int64_t sum = 0;
+  KeyspaceWalk walk(command, {command.args[0]}, KeyspaceWalk::Extent::whole);
   for (uint32_t at = 0; at < kWalkEnd;) {
-    const std::string reply = walk_on(command, at, {command.args[0]});
+    const std::string reply = walk.next(at);
     std::string_view number = reply;
     sum += protocol::take_number(':', number).value_or(0);
   }
@@ -94,9 +180,10 @@ std::string walk_dbsize(const PlannedCommand& command) {
 std::string walk_randomkey(const PlannedCommand& command) {
   uint32_t drawn = 0;
   uint64_t sum = 0;
+  KeyspaceWalk sizes(command, {"DBSIZE"}, KeyspaceWalk::Extent::whole);
   for (uint32_t at = 0; at < kWalkEnd;) {
     const uint32_t first = at;
-    const std::string reply = walk_on(command, at, {"DBSIZE"});
+    const std::string reply = sizes.next(at);
     std::string_view number = reply;
     const auto keys = static_cast<uint64_t>(protocol::take_number(':', number).value_or(0));
     sum += keys;
@@ -104,7 +191,12 @@ std::string walk_randomkey(const PlannedCommand& command) {
   }
   FoundKeys found(command);
   for (uint32_t at : {drawn, uint32_t{0}}) {
-    while (sum > 0 && found.count() == 0 && at < kWalkEnd) found.add(walk_on(command, at, {command.args[0]}));
+    KeyspaceWalk walk(command, {command.args[0]}, KeyspaceWalk::Extent::may_stop);
+    while (sum > 0 && found.count() == 0 && at < kWalkEnd) {
+      found.add(walk.next(at));
+      found.claim();
+    }
+    walk.stop();
   }
   std::string reply = found.bulks();
   if (reply.empty()) protocol::ReplyWriter(reply, command.resp).null();
@@ -124,21 +216,24 @@ std::string walk_scan(const PlannedCommand& command) {
   if (!given) return "-ERR invalid cursor\r\n";
   FoundKeys found(command);
   uint64_t cursor = std::min(*given, kEnd - 1);
+  KeyspaceWalk walk(command, {command.args.begin(), command.args.end()}, KeyspaceWalk::Extent::may_stop);
   for (bool goes_on = true; goes_on && cursor < kEnd;) {
     const uint64_t offset = cursor < engine::kLockCursorsBegin ? 0 : engine::kLockCursorsBegin;
-    const std::string own = concat(cursor - offset);
-    std::vector<std::string_view> args(command.args.begin(), command.args.end());
-    args[1] = own;
     auto at = static_cast<uint32_t>(cursor >> engine::kPositionBits);
-    std::string reply = walk_on(command, at, std::move(args));
+    std::string reply = walk.next(at, cursor % (uint64_t{1} << engine::kPositionBits));
     std::string_view rest = reply;
     const std::optional<std::string_view> next =
         protocol::take_number('*', rest) == 2 ? protocol::take_bulk(rest) : std::nullopt;
-    if (!next) return reply;
+    if (!next) {
+      walk.stop();
+      return reply;
+    }
     cursor = offset + cursor_of(*next).value_or(kEnd);
     found.add(rest);
     goes_on = cursor >> engine::kPositionBits >= at;
   }
+  walk.stop();
+  found.claim();
   std::string reply = "*2\r\n";
   protocol::ReplyWriter(reply, command.resp).cursor(cursor < kEnd ? cursor : 0);
   return reply + found.array();
@@ -146,9 +241,9 @@ std::string walk_scan(const PlannedCommand& command) {
 
 std::string keyspace_lines(const PlannedCommand& command) {
   std::vector<engine::DatabaseFigures> sums(engine::kDatabaseCount);
+  KeyspaceWalk walk(command, {"INFO"}, KeyspaceWalk::Extent::whole);
   for (uint32_t at = 0; at < kWalkEnd;) {
-    const auto figures =
-        decode_reply<std::vector<engine::DatabaseFigures>>(command.attempt, walk_on(command, at, {"INFO"}));
+    const auto figures = decode_reply<std::vector<engine::DatabaseFigures>>(command.attempt, walk.next(at));
     for (size_t db = 0; db < std::min(sums.size(), figures.size()); ++db) {
       sums[db].keys += figures[db].keys;
       sums[db].expires += figures[db].expires;

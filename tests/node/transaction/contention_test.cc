@@ -90,4 +90,16 @@ TEST_CASE("Tasks: one that sleeps does not look at its condition until it is wok
   CHECK_FALSE(tasks.any_ready());
 }
 
+TEST_CASE("Branch: a script's step waits for a transaction that has voted, until its own attempt has to vote",
+          "[wait-for-voted]") {
+  Part part;
+  REQUIRE(part.vote(1, {"INCR", "a"}) == ":1\r\nyes");
+  protocol::Step step{protocol::Step::Kind::run, protocol::slot_of("a"), 0, {"INCR", "a"}};
+  step.in_script = true;
+  CHECK(part.send_step(2, step).empty());
+  CHECK(part.prepare(2) == "busy");
+  CHECK(part.send_step(3, step).empty());
+  CHECK_THAT(part.end(1, "a", true), Catch::Contains(":2\r\n"));
+}
+
 }  // namespace chainring::node::test
