@@ -3,7 +3,9 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "engine/keyspace/key_store.h"
 #include "protocol/command/blocking.h"
+#include "protocol/command/peek.h"
 
 namespace chainring::node {
 namespace {
@@ -40,7 +42,19 @@ BlockingCommands::BlockingCommands(DatabaseRef database)
         return database->elements_of(wish.slot, key, wish.db, wish.type);
       }) {}
 
+// A peek that finds a key changes no queue. Its client may pop elsewhere, so it must not hold up others here.
+BlockingCommands::Turn BlockingCommands::peek(const Execution& execution) {
+  KeyWaiters::Wish wish = wish_of(execution);
+  const engine::KeyStore& keys = database_->store();
+  const auto exists = [&](std::string_view key) { return keys.find(keys.key_in(wish.slot, key, wish.db)) != nullptr; };
+  if (std::ranges::any_of(wish.keys, exists)) return Turn::found;
+  if (!waiters_.add(waiter_of(execution), std::move(wish))) return Turn::refused;
+  waiters_.tried_in_vain(waiter_of(execution), execution.slot);
+  return Turn::later;
+}
+
 BlockingCommands::Turn BlockingCommands::line_up(const Execution& execution) {
+  if (protocol::is_peek(*execution.command, execution.args)) return peek(execution);
   const KeyWaiters::Waiter waiter = waiter_of(execution);
   if (!waiters_.add(waiter, wish_of(execution))) return Turn::refused;
   switch (waiters_.tries(waiter, execution.slot, count_)) {

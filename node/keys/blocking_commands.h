@@ -14,7 +14,8 @@ class BlockingCommands {
   explicit BlockingCommands(DatabaseRef database);
 
   // Puts the command's client in line, and says when it may take elements. REQUIRES: execution.waiter != 0.
-  enum class Turn : uint8_t { now, soon, later, refused };
+  // A peek (protocol/command/peek.h) is never run. It gets `found` if one of its keys exists.
+  enum class Turn : uint8_t { now, soon, later, refused, found };
   [[nodiscard]] Turn line_up(const Execution& execution);
   // Whether line_up() said `soon`: others are on their way that come first, so the command is neither run nor answered.
   // call() will say when to execute it again. Only with RequestContext::stays.
@@ -29,6 +30,8 @@ class BlockingCommands {
   [[nodiscard]] const KeyWaiters& waiters() const { return waiters_; }
 
  private:
+  [[nodiscard]] Turn peek(const Execution& execution);
+
   DatabaseRef database_;
   const KeyWaiters::Count count_;
   KeyWaiters waiters_;

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "protocol/command/peek.h"
 #include "protocol/resp.h"
 #include "protocol/split_replies.h"
 #include "router/operation/lone_request.h"
@@ -35,16 +36,33 @@ ConnId WaitingKeys::link_to(Place place) const {
 
 void WaitingKeys::add(uint64_t waiter, Place place) {
   std::vector<Waiter>& waiters = waiters_[client_of(waiter)];
-  std::erase_if(waiters, [waiter](const Waiter& one) { return one.id == waiter; });
-  waiters.push_back({waiter, place, link_to(place), table_.range(place).epoch});
+  const size_t part = waiter % kPartsMax;
+  if (waiters.size() <= part) waiters.resize(part + 1);
+  waiters[part] = {waiter, place, link_to(place), table_.range(place).epoch};
+}
+
+// The client's next command may wait under the same id already, so it has to ask again.
+void WaitingKeys::cancel(uint64_t waiter, Place place) {
+  Lane* const lane = links_.lane(place);
+  if (lane == nullptr || !lane->open()) return;
+  lane->tell(protocol::FrameType::stop_waiting, protocol::StopWaiting{place, waiter});
+  static_cast<void>(clients_.blocked().try_again(client_of(waiter)));
+}
+
+size_t WaitingKeys::first_woken(session::ClientId client) const {
+  const auto at = waiters_.find(client);
+  if (at == waiters_.end()) return 0;
+  const auto woken = std::ranges::find_if(at->second, &Waiter::is_woken);
+  return woken == at->second.end() ? 0 : static_cast<size_t>(woken - at->second.begin());
 }
 
 void WaitingKeys::remove(session::ClientId client, uint64_t served) {
   const auto at = waiters_.find(client);
   if (at == waiters_.end()) return;
   for (const Waiter& waiter : at->second) {
+    if (waiter.id == kNone || waiter.id == served) continue;
     Lane* const lane = links_.lane(waiter.place);
-    if (waiter.id == served || lane == nullptr || !lane->open() || lane->conn() != waiter.link) continue;
+    if (lane == nullptr || !lane->open() || lane->conn() != waiter.link) continue;
     lane->tell(protocol::FrameType::stop_waiting, protocol::StopWaiting{waiter.place, waiter.id});
   }
   waiters_.erase(at);
@@ -53,7 +71,7 @@ void WaitingKeys::remove(session::ClientId client, uint64_t served) {
 void WaitingKeys::retry_outdated() {
   for (const auto& [client, waiters] : waiters_) {
     const bool old = std::any_of(waiters.begin(), waiters.end(), [this](const Waiter& one) {
-      return one.link != link_to(one.place) || one.epoch != table_.range(one.place).epoch;
+      return one.id != kNone && (one.link != link_to(one.place) || one.epoch != table_.range(one.place).epoch);
     });
     if (old) clients_.blocked().try_again(client);
   }
@@ -61,6 +79,9 @@ void WaitingKeys::retry_outdated() {
 
 void WaitingKeys::on_turns(Lane& lane, const protocol::TryAgain& message) {
   for (const protocol::TryAgain::Turn& turn : message.turns) {
+    const auto known = waiters_.find(client_of(turn.waiter));
+    const size_t part = turn.waiter % kPartsMax;
+    if (known != waiters_.end() && part < known->second.size()) known->second[part].is_woken = true;
     // A client whose try is under way is not noted here yet, but waits all the same.
     const bool waits = clients_.blocked().try_again(client_of(turn.waiter));
     if (!waits) lane.tell(protocol::FrameType::stop_waiting, protocol::StopWaiting{turn.slot, turn.waiter});
@@ -69,7 +90,10 @@ void WaitingKeys::on_turns(Lane& lane, const protocol::TryAgain& message) {
 
 Blocking::Blocking(Services& services, const session::ClientRequest& request, Micros deadline, const Plan& plan,
                    WaitingKeys& waiting)
-    : Operation(services, request, deadline, Reach::alone), waiting_(waiting), command_(*request.command) {
+    : Operation(services, request, deadline, Reach::alone),
+      waiting_(waiting),
+      command_(*request.command),
+      client_(request.ticket.client) {
   const auto call = protocol::parse_blocking(command_, request.args);
   ASSERT(call.has_value(), "the session lets clients wait only in blocking commands");
   call_ = *call;
@@ -93,6 +117,7 @@ void Blocking::add_part(Place place, std::string bytes) {
     part.flags |= protocol::kRequestWaits;
     part.waiter = WaitingKeys::waiter_id(ticket_.client, parts_.size());
   }
+  part.lets_others_run = command_.id == CommandId::xread;
   parts_.push_back(std::move(part));
 }
 
@@ -110,41 +135,130 @@ void Blocking::start(Micros now) {
   if (parts_.size() > WaitingKeys::kPartsMax) {
     return answer_error("ERR the keys are in too many slots for one blocking command");
   }
+  if (call_.takes == Takes::all) {
+    read_streams(now);
+    return probe(1, parts_.size() - 1, now);
+  }
+  // The first key often has elements, and then probes would be wasted. That is unlikely if a later key woke the client.
   ask(parts_.back().looks ? 1 : 0, now);
+  if (parts_.size() <= 2) return;
+  woken_ = std::min(waiting_.first_woken(client_), parts_.size());
+  probe(1, woken_, now);
 }
 
-void Blocking::ask(uint32_t part, Micros now) {
-  submit_leg(part, parts_[part].place, parts_[part].flags, parts_[part].bytes, now, parts_[part].waiter);
+void Blocking::ask(size_t part, Micros now) {
+  Part& asked = parts_[part];
+  asked.state = Part::State::running;
+  ++in_flight_;
+  submit_leg(static_cast<uint32_t>(part), asked.place, asked.flags, asked.bytes, now, asked.waiter);
+}
+
+void Blocking::probe(size_t first, size_t end, Micros now) {
+  const bool peeks = call_.takes == Takes::first;
+  if (peeks && services_.links.transport().version().current() < kGroupsVersion) return;
+  const uint16_t probe_flags = protocol::request_flags(resp_, false) | (peeks ? protocol::kRequestWaits : 0);
+  for (size_t at = first; at < end; ++at) {
+    Part& part = parts_[at];
+    if (part.state != Part::State::unknown || !is_slot(part.place)) continue;
+    const std::string bytes = probe_request(part);
+    if (bytes.empty()) continue;
+    part.state = Part::State::probed;
+    ++in_flight_;
+    submit_leg(static_cast<uint32_t>(at), part.place, probe_flags, bytes, now, part.waiter);
+  }
+}
+
+// Empty if no request can tell. XPENDING fails like an XREADGROUP for the new entries of one stream.
+std::string Blocking::probe_request(const Part& part) const {
+  protocol::RequestParser parser;
+  if (parser.parse(part.bytes) != protocol::RequestParser::State::ready) return {};
+  std::vector<std::string_view> args(parser.args().begin(), parser.args().end());
+  if (call_.takes == Takes::first) {
+    args[protocol::timeout_position(command_, args.size())] = protocol::kPeekTimeout;
+    return request_bytes(args);
+  }
+  if (args.size() != call_.first_key + 2 || args.back() != ">") return {};
+  return request_bytes(
+      std::array<std::string_view, 6>{"XPENDING", args[call_.first_key], args[call_.group], "-", "+", "1"});
 }
 
 void Blocking::leg_ended(uint32_t leg, Ending ending, std::string_view reply, Micros now) {
+  --in_flight_;
   if (leg == kGiveBack) return finish({}, WaitingKeys::kNone);
-  const Part& part = parts_[leg];
-  const uint64_t waiter = part.waiter;
-  const bool found = !protocol::is_null_reply(reply);
-  if (found && (ending != Ending::replied || reply.starts_with('-'))) return finish(reply, WaitingKeys::kNone);
+  Part& part = parts_[leg];
+  const bool is_null = protocol::is_null_reply(reply);
+  if (is_finished_) {
+    if (is_null && part.waiter != WaitingKeys::kNone) waiting_.cancel(part.waiter, part.place);
+    if (in_flight_ == 0) answer({});
+    return;
+  }
+  const bool found = !is_null && ending == Ending::replied && !reply.starts_with('-');
+  if (part.state == Part::State::probed && !is_null && ending == Ending::replied) {
+    part.state = Part::State::ready;
+    part.lets_others_run = found;
+    return advance(now);
+  }
+  if ((is_null || (found && part.looks)) && part.waiter != WaitingKeys::kNone) waiting_.add(part.waiter, part.place);
   if (found && part.looks) {
-    if (waiter != WaitingKeys::kNone) waiting_.add(waiter, part.place);
     return services_.clients.has(ticket_.client) ? ask(leg - 1, now) : finish({}, WaitingKeys::kNone);
   }
   if (found && !services_.clients.has(ticket_.client)) {
     const std::string back = give_back(reply);
-    if (back.empty()) return finish({}, waiter);
+    if (back.empty()) return finish({}, part.waiter);
     waiting_.remove(std::exchange(ticket_, {}).client);  // the request is the router's own, which no revocation stops
+    ++in_flight_;
     return submit_leg(kGiveBack, part.place, Leg::write, back, now);
   }
-  if (found && call_.takes != Takes::all) return finish(reply, waiter);
-  if (found) found_.emplace_back(reply);
-  if (!found && waiter != WaitingKeys::kNone) waiting_.add(waiter, part.place);
-  if (leg + 1 < parts_.size()) return ask(leg + 1, now);
-  if (!found_.empty()) return finish(protocol::join_aggregates(found_), WaitingKeys::kNone);
-  if (!services_.clients.has(ticket_.client)) return finish(reply, WaitingKeys::kNone);
-  answer(reply);
+  if (found && call_.takes != Takes::all) return finish(reply, part.waiter);
+  if (call_.takes == Takes::moves) {
+    if (is_null && leg + 1 < parts_.size()) return ask(leg + 1, now);  // another client has taken the element
+    next_ = leg;
+  }
+  part.state = Part::State::done;
+  part.reply = reply;
+  advance(now);
 }
 
+void Blocking::advance(Micros now) {
+  for (; next_ < parts_.size() && parts_[next_].state == Part::State::done; ++next_) {
+    if (parts_[next_].reply.starts_with('-')) return finish(parts_[next_].reply, WaitingKeys::kNone);
+  }
+  if (next_ == parts_.size()) return conclude();
+  if (call_.takes == Takes::all) return read_streams(now);
+  const Part::State state = parts_[next_].state;
+  if (state == Part::State::probed || state == Part::State::running) return;
+  if (!services_.clients.has(client_)) return finish({}, WaitingKeys::kNone);
+  ask(next_, now);
+  const bool expects_elements = state == Part::State::ready || next_ == woken_;
+  if (!expects_elements && !std::exchange(has_probed_all_, true)) probe(next_ + 1, parts_.size(), now);
+}
+
+// A stream must not deliver entries to a consumer who gets the error of an earlier stream instead.
+void Blocking::read_streams(Micros now) {
+  for (; read_end_ < parts_.size(); ++read_end_) {
+    const Part::State state = parts_[read_end_].state;
+    if (state == Part::State::probed || state == Part::State::done) return;
+    if (read_end_ > next_ && !parts_[read_end_ - 1].lets_others_run) return;
+    ask(read_end_, now);
+  }
+}
+
+// All parts have replied, and only streams can have found something.
+void Blocking::conclude() {
+  std::vector<std::string> found;
+  for (Part& part : parts_) {
+    if (call_.takes == Takes::all && !protocol::is_null_reply(part.reply)) found.push_back(std::move(part.reply));
+  }
+  if (!found.empty()) return finish(protocol::join_aggregates(found), WaitingKeys::kNone);
+  if (!services_.clients.has(client_)) return finish({}, WaitingKeys::kNone);
+  answer(parts_.back().reply);
+}
+
+// The client does not wait for the legs of later keys, whose heads may be slow or down.
 void Blocking::finish(std::string_view reply, uint64_t served) {
-  waiting_.remove(ticket_.client, served);
-  answer(reply);
+  waiting_.remove(client_, served);
+  is_finished_ = true;
+  in_flight_ == 0 ? answer(reply) : detach(reply);
 }
 
 // The request that puts back what the reply has taken; empty when nothing was taken out of a key. An element that was
