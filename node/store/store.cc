@@ -349,6 +349,7 @@ bool Store::execute(const Execution& execution) {
 bool Store::has_turn(const Execution& execution) {
   const BlockingCommands::Turn turn = blocking.line_up(execution);
   if (turn == BlockingCommands::Turn::refused) committer.refuse(execution, kTooManyWait);
+  if (turn == BlockingCommands::Turn::found) committer.answer(execution, 0, ":1\r\n");
   if (turn != BlockingCommands::Turn::later) return turn == BlockingCommands::Turn::now;
   reply_.clear();
   ops_.clear();
