@@ -1,5 +1,8 @@
 #include "session/client/blocked_clients.h"
 
+#include <algorithm>
+#include <map>
+
 #include "session/client/connections.h"
 
 namespace chainring::session {
@@ -70,14 +73,19 @@ void BlockedClients::send_try(Client& client, Blocked& blocked) {
   blocked.woken = false;
   set_timer(client.id, blocked, blocked.until);
   const bool looks_up = !blocked.unknown_ids.empty();
-  const protocol::CommandSpec& command = looks_up ? protocol::command(CommandId::xrevrange) : *blocked.command;
+  const bool looks_up_one = blocked.unknown_ids.size() == 1;
+  const protocol::CommandSpec& command = looks_up_one ? protocol::command(CommandId::xrevrange) : *blocked.command;
   std::vector<std::string_view> args(blocked.args.begin(), blocked.args.end());
-  if (looks_up) args = {"XREVRANGE", args[blocked.unknown_ids.back() - blocked.call.keys], "+", "-", "COUNT", "1"};
+  if (looks_up_one) {
+    args = {"XREVRANGE", args[blocked.unknown_ids.back() - blocked.call.keys], "+", "-", "COUNT", "1"};
+  } else if (looks_up) {
+    std::ranges::fill(std::span(args).last(blocked.call.keys), "+");  // the last entry of each stream [ask-at-once]
+  }
   std::string bytes;
   protocol::append_request(bytes, args);
   client.arrivals.restart(client.awaited->position, env_.now.mono);  // durations are those of tries
   ClientRequest request = connections_.request_of(client, client.awaited->position, command, args, bytes);
-  request.blocks = !looks_up;
+  request.blocks = !looks_up_one;
   connections_.ask(client, request);
 }
 
@@ -87,9 +95,23 @@ bool BlockedClients::learn_id(Blocked& blocked, std::string_view reply) {
   const protocol::ReplyExtent extent = protocol::parse_reply(reply, entries);
   using Kind = protocol::ReplyValue::Kind;
   if (extent.state != protocol::ReplyExtent::State::ready || entries.kind == Kind::error) return false;
-  const bool any = !entries.items.empty() && !entries.items[0].items.empty();
-  blocked.args[blocked.unknown_ids.back()] = any ? entries.items[0].items[0].text : "0-0";
-  blocked.unknown_ids.pop_back();
+  std::map<std::string_view, std::string_view> last_ids;  // by key
+  const auto note = [&](std::string_view key, const protocol::ReplyValue& last) {
+    if (!last.items.empty() && !last.items[0].items.empty()) last_ids[key] = last.items[0].items[0].text;
+  };
+  if (blocked.unknown_ids.size() == 1) {
+    note(blocked.args[blocked.unknown_ids[0] - blocked.call.keys], entries);
+  } else if (entries.kind == Kind::map) {
+    for (size_t at = 0; at + 1 < entries.items.size(); at += 2) note(entries.items[at].text, entries.items[at + 1]);
+  } else {
+    for (const protocol::ReplyValue& stream : entries.items) {
+      if (stream.items.size() == 2) note(stream.items[0].text, stream.items[1]);
+    }
+  }
+  for (const size_t id : std::exchange(blocked.unknown_ids, {})) {
+    const auto last = last_ids.find(blocked.args[id - blocked.call.keys]);
+    blocked.args[id] = last == last_ids.end() ? "0-0" : last->second;
+  }
   return true;
 }
 
