@@ -156,27 +156,29 @@ TEST_CASE("Ahead: ignored calls take no longer than the commands of a MULTI", "[
   std::string near = "near";
   while (scene.chain(near) != scene.chain("a")) near += 'r';
   scene.say({"EVAL", concat("for n = 1, 20 do ", call, " end"), "2", "a", near, far});
-  CHECK(scene.delays() <= of_multi);
+  // The head reports failed calls for INFO, so it sends the reply instead of the tail.
+  const Micros for_report = call.find("fails") == std::string::npos ? 0 : 2;
+  CHECK(scene.delays() <= of_multi + for_report);
   CHECK(scene.say({"GET", far}) == "21");
 }
 
 // In one slot every call is awaited, so that run is the model.
 TEST_CASE("Ahead: a script has the same result, effects and statistics as in one slot", "[run-ahead]") {
-  const std::string body =
-      GENERATE("redis.call('incr', a)\nredis.call('lpush', b, 1)\nredis.call('incr', c) return 1",
-               "redis.call('incr', a) redis.pcall('lpush', b, 1) redis.call('incr', c) return 1",
-               "return {pcall(function() redis.call('incr', b) redis.call('incr', c) end)}",
-               "redis.call('incr', b)\nerror('another error')", "redis.call('incr', c) error('keeps the write')",
-               "redis.call('incr', a) redis.call('incr', b) while true do end",
-               "redis.call('incr', b) while true do redis.call('incr', c) end",
-               "redis.call('incr', b) while redis.call('get', b) == 'text' do end",
-               "redis.call('incr', a) redis.call('incr', b) redis.call('setrange', c, 0, string.rep('x', 9000000))",
-               "for n = 1, 9000 do redis.call('incr', n == 8000 and b or c) end",
-               "redis.call('mset', a, 1, c, 2) redis.call('rename', c, b) redis.call('rename', c, a)",
-               "redis.call('select', 1) redis.call('set', a, 1) redis.call('select', 0) redis.call('del', a, b)",
-               "local function f() return redis.call('incr', c) end f() return {f(), (f()), redis.call('incr', c)}",
-               "redis.call('set', c, 5) return {pcall(redis.call, 'incr', c)}",
-               "redis.call('set', c, 1) redis.call('append', c, string.rep('x', 300000)) redis.call('append', c, 2)");
+  const std::string body = GENERATE(
+      "redis.call('incr', a)\nredis.call('lpush', b, 1)\nredis.call('incr', c) return 1",
+      "redis.call('incr', a) redis.pcall('lpush', b, 1) redis.call('incr', c) return 1",
+      "return {pcall(function() redis.call('incr', b) redis.call('incr', c) end)}",
+      "redis.call('incr', b)\nerror('another error')", "redis.call('incr', c) error('keeps the write')",
+      "redis.call('incr', a) redis.call('incr', b) while true do end",
+      "redis.call('incr', b) while true do redis.call('incr', c) end",
+      "redis.call('incr', b) while redis.call('get', b) == 'text' do end",
+      "redis.call('incr', a) redis.call('incr', b) redis.call('setrange', c, 0, string.rep('x', 9000000))",
+      "for n = 1, 9000 do redis.call('incr', n == 8000 and b or c) end",
+      "redis.call('incr', a) redis.call('mset', a, 1, c, 2) redis.call('rename', c, b) redis.call('rename', c, a)",
+      "redis.call('select', 1) redis.call('set', a, 1) redis.call('select', 0) redis.call('del', a, b)",
+      "local function f() return redis.call('incr', c) end f() return {f(), (f()), redis.call('incr', c)}",
+      "redis.call('set', c, 5) return {pcall(redis.call, 'incr', c)}",
+      "redis.call('set', c, 1) redis.call('append', c, string.rep('x', 300000)) redis.call('append', c, 2)");
   const bool is_full = GENERATE(false, true);
   const auto outcome = [&](const std::string& tag) {
     DistantScene scene;
@@ -287,10 +289,10 @@ TEST_CASE("At once: the plans of transactions take few delays for many keys", "[
   check(with_100_keys({"SUNION"}, {}), "", 14);
   check(with_100_keys({"PFCOUNT"}, {}), "0", 14);
   scene.fill_tag(100);
-  check({"SORT", "tag", "BY", "*", "ALPHA", "GET", "*", "STORE", "sorted"}, "100", 30);
-  check({"EVAL", "return redis.call('dbsize')", "0"}, "102", 30);
-  check({"EVAL", "return #redis.call('scan', 0, 'count', 1000)[2]", "0"}, "102", 50);
-  check({"EVAL", "for _, key in ipairs(redis.call('keys', 'page*')) do redis.call('del', key) end", "0"}, "", 40);
+  check({"SORT", "tag", "BY", "*", "ALPHA", "GET", "*", "STORE", "sorted"}, "100", 20);
+  check({"EVAL", "return redis.call('dbsize')", "0"}, "102", 14);
+  check({"EVAL", "return #redis.call('scan', 0, 'count', 1000)[2]", "0"}, "102", 26);
+  check({"EVAL", "for _, key in ipairs(redis.call('keys', 'page*')) do redis.call('del', key) end", "0"}, "", 24);
   CHECK(scene.say({"DBSIZE"}) == "2");
 }
 
