@@ -132,7 +132,8 @@ void Branch::run_steps(std::string_view payload) {
   ByteReader reader(payload);
   protocol::Steps head;
   reader(head);
-  const RequestDigest request = request_ = session::detached(head.request);
+  const RequestDigest request = session::detached(head.request);
+  if (std::exchange(request_, request) != request) found_absent_ = {};  // the next member of a group begins
   const Activity activity(request);
   if (head.before != steps_) give_up(Verdict::moved);
   now_ = head.now;
@@ -222,6 +223,7 @@ protocol::StepResult Branch::run(const Step& step) {
 bool Branch::lock(const Step& step, std::span<const uint64_t> keys) {
   TransactionLocks& locks = store_.locks();
   if (keys.empty() && view_.table.placement().changing()) give_up(Verdict::moved);
+  if (step.in_script && !step.may_wait && locks.hides(step.slot, keys)) wait_for_voted(step, keys);
   if (!locks.may_claim(step.slot, id_, keys)) {
     if (!step.may_wait) give_up(Verdict::busy);
     const auto wake = [this, task = tasks_.current()] { tasks_.wake(task); };
@@ -238,6 +240,15 @@ bool Branch::lock(const Step& step, std::span<const uint64_t> keys) {
   if (!locks.claim(step.slot, id_, keys, clock_of(step.slot))) return false;
   locks.hide_from(step.slot, id_, store_.database()->earliest_deadline(step.slot, keys));
   return true;
+}
+
+// [wait-for-voted]. Once this attempt is asked to vote, it may have voted elsewhere, and others may wait for it there.
+void Branch::wait_for_voted(const Step& step, std::span<const uint64_t> keys) {
+  fiber_->wait_until([&] {
+    const bool must_vote = inbox_.back().type == FrameType::prepare;
+    return store_.locks().hides(step.slot, keys) ? must_vote : !store_.busy.contains(step.slot);
+  });
+  check_head(step.slot, step.epoch);
 }
 
 Millis Branch::clock_of(Slot slot) const { return store_.chains().execution_time(slot, view_.key_time()); }
@@ -320,9 +331,10 @@ RequestContext Branch::request_in(Slot slot) const {
 // As in Redis, what has begun to write goes on.
 bool Branch::has_room(const Step& step, const engine::ParsedStep& parsed, Part& part) {
   const bool grows = parsed.command == nullptr ? step.kind == Kind::write : parsed.command->has(protocol::kDenyOom);
-  if (!grows || part.has_room || step.on_full == Step::OnFull::goes_on) return true;
-  part.has_room = store_.memory.admits(step.slot, bytes_of(step.args));
-  return part.has_room;
+  if (!grows || part.has_room_for == request_.hash || step.on_full == Step::OnFull::goes_on) return true;
+  if (!store_.memory.admits(step.slot, bytes_of(step.args))) return false;
+  part.has_room_for = request_.hash;
+  return true;
 }
 
 // [long-lock-names]. A guest is checked when its value returns to its own slot.

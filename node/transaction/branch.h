@@ -8,6 +8,7 @@
 #include <boost/unordered/unordered_flat_set.hpp>
 #include <deque>
 #include <map>
+#include <optional>
 #include <string>
 
 #include "engine/absent_keys.h"
@@ -58,7 +59,7 @@ class Branch {
   struct Part {
     Epoch epoch = 0;
     bool used = false;                          // something of the transaction rests on its keys
-    bool has_room = false;                      // memory was judged
+    std::optional<uint64_t> has_room_for;       // the request for which memory was judged last
     boost::unordered_flat_set<uint64_t> shown;  // keys in their databases, whose deadlines are noted
   };
 
@@ -72,6 +73,7 @@ class Branch {
   [[nodiscard]] protocol::StepResult run(const Step& step);
   void check_head(Slot slot, Epoch epoch);
   bool lock(const Step& step, std::span<const uint64_t> keys);  // returns whether it has claimed a new key
+  void wait_for_voted(const Step& step, std::span<const uint64_t> keys);
   void lock_marked(const Step& step, Part& part);
   void lock_named(const Step& step, const engine::ParsedStep& parsed, Part& part);
   void check_names(const protocol::Step& step, const engine::ParsedStep& parsed);

@@ -280,7 +280,10 @@ void TransactionLeader::fail(Running& running, const Attempt::Failure& failure) 
   if (is_conflict) ++running.conflicts;
   if (running.group.is_shared && (!is_conflict || running.conflicts >= kGroupConflictsMax))
     return break_up(running, failure.verdict == Verdict::changed);
-  if (failure.verdict == Verdict::refused) return refuse(running, failure.error);
+  if (failure.verdict == Verdict::refused) {
+    const bool is_in_doubt = running.scripts != nullptr && running.scripts->doubt_refusal();
+    return is_in_doubt ? fail(running, {Verdict::moved}) : refuse(running, failure.error);
+  }
   end_attempt(running);
   if (failure.verdict == Verdict::changed) {
     std::string null;

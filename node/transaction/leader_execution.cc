@@ -145,8 +145,11 @@ void TransactionLeader::execute(Running& first) {
   attempt.act_for(first.known, request);
   attempt.vote();
   for (size_t index = 0; index < members.size(); ++index) {
-    const Activity replying(members[index]->request);
-    collect_reply(attempt, *members[index], replies[index]);
+    Running& member = *members[index];
+    const Activity replying(member.request);
+    attempt.act_for(member.known, member.request);
+    if (member.scripts != nullptr) member.scripts->check_ignored_calls();
+    collect_reply(attempt, member, replies[index]);
   }
 }
 
