@@ -66,6 +66,7 @@ void HttpServer::turn(Now now, std::span<const NetEvent> events) {
         break;
       case NetEvent::Kind::connected:
       case NetEvent::Kind::ended:
+      case NetEvent::Kind::broken:
         break;
       case NetEvent::Kind::drained:
         finish(event.conn);

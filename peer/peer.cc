@@ -237,6 +237,7 @@ PeerLink::Change PeerLink::on_event(const NetEvent& event, Micros now, const Pee
     }
     case NetEvent::Kind::accepted:
     case NetEvent::Kind::ended:
+    case NetEvent::Kind::broken:
     case NetEvent::Kind::drained:
       return Change::none;
   }

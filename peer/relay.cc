@@ -57,6 +57,7 @@ void Relays::on_event(const NetEvent& event, Micros now) {
       return forget(near);
     case NetEvent::Kind::accepted:
     case NetEvent::Kind::ended:
+    case NetEvent::Kind::broken:
       return;
   }
 }

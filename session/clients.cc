@@ -14,6 +14,14 @@ namespace {
 // leases.
 constexpr size_t kClosesPerTurnMax = 128;
 
+// Whether the client waits for something that it must not get once it is gone. A client that has given up during a
+// pause may have repeated its request elsewhere.
+bool must_stay_connected(const Client& client) {
+  const bool gets_export = client.last_command != nullptr && client.last_command->id == protocol::CommandId::sync;
+  return gets_export || client.holds.has(HoldReason::blocked) || client.holds.has(HoldReason::pause) ||
+         client.holds.has(HoldReason::login);
+}
+
 }  // namespace
 
 Clients::Clients(Settings& settings, Transport& transport, Random& random, Log& log, Backend& backend, RoleFacts facts)
@@ -87,6 +95,10 @@ Clients::Outcome Clients::on_event(const NetEvent& event, Now now) {
       client.state.ended = true;
       if (client.state.watched_for_end) connections_->kill(client);
       if (!client.state.stalled) outcome = serve(client);
+      break;
+    case NetEvent::Kind::broken:  // [sent-requests-run]
+      client.state.broken = true;
+      if (must_stay_connected(client)) connections_->kill(client);
       break;
     case NetEvent::Kind::drained:
       connections_->on_drained(client);

@@ -105,7 +105,7 @@ class Clients {
   // Whether the connection is a client's.
   [[nodiscard]] bool owns(ConnId conn) const;
 
-  // Handles `input`, `drained` and `closed` of a client's connection. A connection whose first request is PEER is a
+  // Handles the events of a client's connection. A connection whose first request is PEER is a
   // peer's. When the peer's part of the handshake is complete, or malformed, the outcome is became_peer. Then
   // peer_args() has the words for answer_peer() (valid until the next call), the bytes of the requests have been
   // consumed, and the role must answer and keep the connection.
@@ -124,7 +124,7 @@ class Clients {
   // Sends the client something that answers none of its requests, as RESP in its version. It comes behind all replies
   // that were completed before. Clients that are gone are ignored. It never calls the Backend.
   void push(ClientId client, std::string_view bytes);
-  // Whether the client is still connected.
+  // Whether the client is still served. That may outlast its connection [sent-requests-run].
   [[nodiscard]] bool has(ClientId client) const;
   // "host:port" of the client; empty when it is gone.
   [[nodiscard]] std::string address_of(ClientId client) const;

@@ -50,6 +50,12 @@ bool backend_logs_slow(const RoleTraits& role, const Client& client) {
   return role.fronts_cluster || (client.holds.any() && !client.awaited);
 }
 
+bool asks_to_wait_for_lock(const CommandSpec& command, std::span<const std::string_view> args) {
+  if (command.id != CommandId::lock_acquire || args.size() <= static_cast<size_t>(-command.arity)) return false;
+  const Result<protocol::LockCall> call = protocol::parse_lock_call(command, args);
+  return call.ok() && call->wait > 0;
+}
+
 HandlerTable make_table() {
   HandlerTable table{};
   add_acl_commands(table);
@@ -186,6 +192,7 @@ std::optional<Clients::Verdict> Clients::screen(Client& client, const ParsedRequ
 
 [[gnu::noinline]] Clients::Verdict Clients::postpone(Client& client, HoldReason reason) {
   connections_->hold(client, reason);
+  if (client.state.broken && reason == HoldReason::pause) connections_->close_after_replies(client);
   return Verdict::postponed;
 }
 
@@ -285,13 +292,13 @@ void Clients::ask_backend(Client& client, const ParsedRequest& request) {
     bytes = scratch_;
   }
   if (command.id == CommandId::watch) return transactions_->watch(client, command, args, bytes);
-  if (command.has(protocol::kBlocking)) {
-    if (const auto call = protocol::parse_blocking(command, args)) return blocked_->block(client, command, args, *call);
-  }
-  if (command.id == CommandId::lock_acquire && args.size() > static_cast<size_t>(-command.arity)) {
-    const Result<protocol::LockCall> call = protocol::parse_lock_call(command, args);
-    if (call.ok() && call->wait > 0) return blocked_->wait_for_lock(client, command, args);
-  }
+  const auto blocking = command.has(protocol::kBlocking) ? protocol::parse_blocking(command, args) : std::nullopt;
+  const bool is_lock_wait = asks_to_wait_for_lock(command, args);
+  // [sent-requests-run] ends here. Nobody would get what this command takes, and later ones may rely on it.
+  if (client.state.broken && (blocking || is_lock_wait || command.id == CommandId::sync))
+    return connections_->close_after_replies(client);
+  if (blocking) return blocked_->block(client, command, args, *blocking);
+  if (is_lock_wait) return blocked_->wait_for_lock(client, command, args);
   hand_over(client, request, bytes);
 }
 

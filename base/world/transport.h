@@ -42,6 +42,7 @@ struct NetEvent {
     connected,  // our connect() succeeded
     input,      // input(conn) has grown, or reading was switched on again with bytes waiting
     ended,      // the other end has closed its sending side, see allow_half_close(); input(conn) does not grow any more
+    broken,     // nobody receives the output any more, but the input can still be read; see allow_half_close()
     drained,    // the system has taken all output, after more than kOutputLowWater bytes were waiting
     closed,     // closed by the other end, by an error or by a failed connect(); the id is already dead
   };
@@ -117,6 +118,8 @@ class Transport {
 
   // With true, the connection stays open for output when the other end closes its sending side, and an `ended` event
   // comes after the last `input`. With false, as at first, the connection is closed then.
+  // With true, the id also outlives a reset [sent-requests-run]. A `broken` event comes, and output is discarded from
+  // then on. The input that has reached this host still comes, up to `ended`. `closed` follows after a bounded time.
   virtual void allow_half_close(ConnId conn, bool allowed) = 0;
 
   // Closes and forgets at once; unsent output is lost. No event follows. No effect on a dead id.

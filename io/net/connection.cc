@@ -127,6 +127,13 @@ Connection::Sent Connection::note_sent(ssize_t result) {
   return has_backlog_ ? Sent::part : Sent::all;
 }
 
+void Connection::discard_output() {
+  while (!sealed_.empty()) sealed_.pop_front();
+  output.clear();
+  sealed_bytes_ = encrypted_bytes_ = sent = 0;
+  if (tls != nullptr) tls->note_sent(tls->unsent_records().size());
+}
+
 void Connection::mark_peer_link() {
   if (tls == nullptr) return peer_socket.mark(fd.number(), unsent() == 0);
   // Processes of the cluster use the peers' key. Any other link with TLS gets no last words.

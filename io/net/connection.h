@@ -75,6 +75,8 @@ class Connection {
   Sent send(bool more);
   // The system took so many bytes of the waiting output, or there was an error: an errno, negative.
   Sent note_sent(ssize_t result);
+  // Forgets all waiting output, as if it had been sent.
+  void discard_output();
   // Tells the other end of a TLS connection that it was closed on purpose, if that can be sent at once.
   void send_closing_alert();
   // See Transport::mark_peer_link().
@@ -95,7 +97,7 @@ class Connection {
   size_t held_bytes = 0;
   std::string output;        // leaves behind the sealed parts
   size_t sent = 0;           // of the first sealed part, or else of `output`
-  Micros deadline = kNever;  // for connecting, flushing and lingering
+  Micros deadline = kNever;  // for connecting, flushing and lingering, and when it is broken
   Micros delayed_until = 0;  // see Transport::delay_output()
   bool is_tcp = true;        // or else it is a Unix socket
   bool is_local = false;     // see ConnOrigin
@@ -108,6 +110,7 @@ class Connection {
   bool waits_for_writable = false;
   bool half_close_allowed = false;
   bool peer_ended = false;        // the peer closed its sending side, and may still read our output
+  bool is_broken = false;         // every send fails, and the system's buffer has the rest of the input
   bool end_is_put_off = false;    // see NetworkOptions::ends_per_turn_max
   uint64_t input_event_turn = 0;  // the turn for which an `input` event is already queued
 

@@ -213,7 +213,7 @@ void Network::close(ConnId conn) {
 void Network::close_after_flush(ConnId conn) {
   Connection* connection = find(conn);
   if (connection == nullptr) return;
-  if (connection->state == Connection::State::connecting || connection->is_in_handshake()) {
+  if (connection->state == Connection::State::connecting || connection->is_in_handshake() || connection->is_broken) {
     return close_silently(*connection);
   }
   connection->state = Connection::State::flushing;
@@ -232,6 +232,22 @@ void Network::close_after_flush(ConnId conn) {
   }
   if (connection.peer_ended || ::shutdown(connection.fd.number(), SHUT_WR) != 0) return close_silently(connection);
   set_deadline(connection, kLingerTimeout);
+}
+
+// [sent-requests-run]: the system keeps what it has received before a reset. Returns false after it has closed the
+// connection instead.
+[[gnu::noinline]] bool Network::outlives_failure(Connection& connection) {
+  if (!connection.half_close_allowed || connection.state != Connection::State::open) {
+    close_with_event(connection);
+    return false;
+  }
+  if (std::exchange(connection.is_broken, true)) return true;
+  ::shutdown(connection.fd.number(), SHUT_WR);  // whatever has failed, no output may follow the discarded bytes
+  // Between turns, now_ is as old as the last wait was long.
+  if (connection.deadline == kNever) set_deadline(connection, read_mono() - now_ + options_.broken_timeout);
+  update_watch(connection);
+  queue_event(NetEvent::Kind::broken, connection.id);
+  return true;
 }
 
 [[gnu::noinline]] void Network::close_with_event(Connection& connection) {
@@ -326,7 +342,7 @@ void Network::watch_writable(Connection& connection, bool wanted) {
     to_receive_.push_back(connection.id);
   }
   int events = (connection.waits_for_writable ? EV_WRITE : 0) | (receives && ring_ == nullptr ? EV_READ : 0);
-  if (events == 0 && connection.peer_ended) events = EV_READ | EV_ET;
+  if (events == 0 && connection.peer_ended && !connection.is_broken) events = EV_READ | EV_ET;
   if (connection.watch == nullptr) {
     if (events == 0) return;
     connection.watch = std::make_unique<Watch>(poller_, connection.fd.number(),

@@ -40,6 +40,8 @@ struct NetworkOptions {
   // The ends of so many accepted connections are noticed in one turn, and further ones in the next turns. Closing takes
   // 20 to 40 us, so 10,000 clients that leave at once would cost a node its lease.
   size_t ends_per_turn_max = 128;
+  // A process has so long to use the input of a connection that is broken [sent-requests-run].
+  Micros broken_timeout = 60 * kMicrosPerSecond;
   // After how many silent seconds a connection is probed (TCP keep-alive); 0: never.
   int keepalive_seconds = 300;
   // Whether to use io_uring where the system has it.
@@ -196,6 +198,8 @@ class Network final : public Transport {
   std::string* begin_output(Connection& connection);
   void flush(Connection& connection);
   void on_sent(Connection& connection, size_t unsent_before, Connection::Sent sent);
+  void on_send_failed(Connection& connection);
+  [[nodiscard]] bool outlives_failure(Connection& connection);
   void on_output_sent(Connection& connection);
   void begin_lingering_close(Connection& connection);
 

@@ -20,7 +20,7 @@ bool has_failed(int socket) {
 
 [[gnu::flatten]] void Network::on_ready(Connection& connection, int events) {
   if (connection.state == Connection::State::connecting) return finish_connect(connection);
-  if (connection.peer_ended && has_failed(connection.fd.number())) return close_with_event(connection);
+  if (connection.peer_ended && has_failed(connection.fd.number()) && !outlives_failure(connection)) return;
   if ((events & EV_READ) != 0 && !connection.peer_ended) receive(connection);
   if (connection.state == Connection::State::closed || !connection.waits_for_writable || (events & EV_WRITE) == 0)
     return;
@@ -69,7 +69,7 @@ void Network::on_received(Connection& connection, Connection::Received received)
       on_input_end(connection);
       break;
     case Connection::Received::failed:
-      close_with_event(connection);
+      if (outlives_failure(connection)) on_input_end(connection);
       break;
   }
 }
@@ -106,7 +106,7 @@ void Network::allow_half_close(ConnId conn, bool allowed) {
   Connection* connection = find(conn);
   if (connection == nullptr) return;
   connection->half_close_allowed = allowed;
-  if (!allowed && connection->peer_ended) close_with_event(*connection);
+  if (!allowed && (connection->peer_ended || connection->is_broken)) close_with_event(*connection);
 }
 
 [[gnu::noinline]] void Network::on_discarded(Connection& connection, Connection::Received received) {

@@ -91,8 +91,14 @@ void Network::on_sent(Connection& connection, size_t unsent_before, Connection::
       }
       return watch_writable(connection, true);
     case Connection::Sent::failed:
-      return close_with_event(connection);
+      return on_send_failed(connection);
   }
+}
+
+[[gnu::noinline]] void Network::on_send_failed(Connection& connection) {
+  if (!outlives_failure(connection)) return;
+  connection.discard_output();
+  on_output_sent(connection);
 }
 
 void Network::on_output_sent(Connection& connection) {

@@ -75,6 +75,7 @@ struct Client {
     bool admitted = false;         // counts against maxclients; false for a client that came while the table was full
     bool asked = false;            // its first request has come
     bool ended = false;            // has closed its sending side
+    bool broken = false;           // is gone, but what it has sent still runs [sent-requests-run]
     bool closing = false;          // takes no more requests and closes when its replies have left
     bool leaving = false;          // it is about to be sent to another router; see Pauses::pause_leaving()
     bool dead = false;             // will be removed as soon as no caller works with it

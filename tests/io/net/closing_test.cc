@@ -137,7 +137,7 @@ TEST_CASE("Network.allow_half_close: after the end of the input the output still
 }
 
 TEST_CASE("Network.allow_half_close: a peer that vanishes after the end of its input is noticed at once") {
-  World world;
+  World world({.broken_timeout = 0});
   ConnId conn = kNoConn;
   {
     auto [client, accepted] = world.accept(world.listen());
@@ -149,7 +149,37 @@ TEST_CASE("Network.allow_half_close: a peer that vanishes after the end of its i
     world.loop.turn(world.process, 0);
   }
   REQUIRE(world.until([&] { return world.process.counts[NetEvent::Kind::closed] == 1; }));
+  CHECK(world.process.counts[NetEvent::Kind::broken] == 1);
   CHECK(world.net().output(conn) == nullptr);
+}
+
+TEST_CASE("Network.allow_half_close: unread input outlives a reset, and output is discarded", "[sent-requests-run]") {
+  const bool send_finds_it = GENERATE(false, true);
+  World world;
+  auto& counts = world.process.counts;
+  const std::string text = pattern(20'000);
+  ConnId conn = kNoConn;
+  {
+    auto [client, accepted] = world.accept(world.listen());
+    conn = accepted;
+    world.net().allow_half_close(conn, true);
+    world.net().set_reading(conn, false);
+    REQUIRE(client.send(text) == text.size());
+    world.net().write(conn, "unread, so that closing resets");
+    REQUIRE(world.until([&] { return world.net().unsent(conn) == 0; }));
+  }
+  if (send_finds_it) {
+    world.net().write(conn, pattern(8 << 20));
+    REQUIRE(world.until([&] { return counts[NetEvent::Kind::drained] + counts[NetEvent::Kind::closed] == 1; }));
+    REQUIRE(counts[NetEvent::Kind::broken] == 1);
+    CHECK(world.net().unsent(conn) == 0);
+  }
+  world.net().set_reading(conn, true);
+  REQUIRE(world.until([&] { return counts[NetEvent::Kind::ended] + counts[NetEvent::Kind::closed] == 1; }));
+  CHECK((world.net().input(conn) == text));
+  CHECK(counts[NetEvent::Kind::broken] == 1);
+  world.net().close_after_flush(conn);
+  CHECK(world.net().input_capacity() == 0);
 }
 
 TEST_CASE("Network: output to a peer that has gone is an event, not a signal") {

@@ -255,4 +255,22 @@ TEST_CASE("TlsSession.decrypt: an error that other code has left in OpenSSL's qu
   CHECK(peer.first->session.decrypt(begun_record, space).end == TlsSession::Decrypted::End::none);
 }
 
+TEST_CASE("Network with TLS: unread input outlives a reset", "[sent-requests-run]") {
+  TlsWorld tls;
+  auto accepted = tls.accept_peer();
+  const ConnId conn = accepted.second;
+  tls.net().allow_half_close(conn, true);
+  tls.net().set_reading(conn, false);
+  const std::string text = pattern(20'000);
+  accepted.first->write(text);
+  accepted.first->pump();
+  accepted.first.reset();
+  tls.net().write(conn, pattern(8 << 20));
+  REQUIRE(tls.world.until([&] { return tls.world.process.counts[NetEvent::Kind::broken] == 1; }));
+  CHECK(tls.net().unsent(conn) == 0);
+  tls.net().set_reading(conn, true);
+  REQUIRE(tls.world.until([&] { return tls.world.process.counts[NetEvent::Kind::ended] == 1; }));
+  CHECK((tls.net().input(conn) == text));
+}
+
 }  // namespace chainring::io

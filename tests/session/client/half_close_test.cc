@@ -120,4 +120,37 @@ TEST_CASE("Clients: a peer's connection closes as a whole") {
   CHECK(rig.transport.state(conn) == State::closed);
 }
 
+TEST_CASE("Clients: what a held client has sent before a reset runs, up to a command that waits",
+          "[sent-requests-run]") {
+  const std::string_view last = GENERATE("BLPOP list 0", "LOCK ACQUIRE lock:a me TTL 1000 WAIT 1000", "SYNC");
+  Rig rig;
+  const ConnId conn = rig.connect();
+  rig.ask(conn, "GET a");
+  const ClientId id = rig.backend.seen.at(0).ticket.client;
+  rig.clients.hold(id, HoldReason::execution);
+  rig.send(conn, request("MULTI") + request("INCR a") + request("EXEC") + request(last) + request("INCR b"));
+  rig.clients.on_event({NetEvent::Kind::broken, conn}, rig.now);
+  rig.turn();
+  CHECK(rig.clients.has(id));
+  size_t expected = 0;
+  SECTION("nothing stops it") { expected = 1; }
+  SECTION("it is killed") { CHECK(rig.ask(rig.connect(), concat("CLIENT KILL ID ", id)) == ":1\r\n"); }
+  SECTION("writes are paused") { CHECK(rig.ask(rig.connect(), "CLIENT PAUSE 1000 WRITE") == "+OK\r\n"); }
+  rig.clients.release(id, HoldReason::execution);
+  rig.turn();
+  rig.turn();
+  CHECK(rig.backend.transactions.size() == expected);
+  CHECK(rig.backend.seen.size() == 1);
+  CHECK_FALSE(rig.clients.has(id));
+}
+
+TEST_CASE("Clients: a reset ends a blocking command at once", "[sent-requests-run]") {
+  Rig rig;
+  rig.backend.at_once = false;
+  const ConnId conn = rig.connect();
+  rig.ask(conn, "BLPOP list 0");
+  rig.clients.on_event({NetEvent::Kind::broken, conn}, rig.now);
+  CHECK(rig.backend.gone.size() == 1);
+}
+
 }  // namespace chainring::session
