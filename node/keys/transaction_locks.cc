@@ -229,8 +229,8 @@ std::vector<protocol::SlotRange> TransactionLocks::without_locks(std::vector<pro
   std::vector<protocol::SlotRange> free;
   for (const auto& [first, last] : slots) {
     uint32_t from = first;
-    for (const auto& [locked, state] : slots_) {
-      if (locked < from || locked > last) continue;
+    for (auto at = slots_.lower_bound(first); at != slots_.end() && at->first <= last; ++at) {
+      const Slot locked = at->first;
       if (locked > from) free.push_back({static_cast<Slot>(from), static_cast<Slot>(locked - 1)});
       from = uint32_t{locked} + 1;
     }

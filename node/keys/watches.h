@@ -18,12 +18,14 @@
 #include "node/chain/chain.h"
 #include "node/execution/execution.h"
 #include "node/keys/slot_key.h"
+#include "protocol/wire/transaction.h"
 
 namespace chainring::node {
 
 class WatchedKeys {
  public:
-  static constexpr size_t kKeysMax = size_t{1} << 17;  // limit of each generation
+  // The limit of each generation, which then takes 12 MiB. So six clients can watch all they may at one node.
+  static constexpr size_t kKeysMax = 6 * protocol::kWatchedKeysMax;
 
   WatchedKeys() : whole_slots_(kSlotCount) {}
 

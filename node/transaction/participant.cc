@@ -1,5 +1,6 @@
 #include "node/transaction/participant.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/bytes.h"
@@ -109,14 +110,18 @@ void Participant::list_holders(std::vector<MemoryHolder>& holders) {
   }
 }
 
+// It looks at every lock. At a fixed interval, a transaction over thousands of slots would take quadratic time.
 void Participant::tick() {
+  constexpr Micros kIntervalPerLock = 8;
   if (view_.now.mono < ask_at_) return;
-  ask_at_ = view_.now.mono + kAskInterval;
+  Micros interval = 0;
   std::map<TransactionId, std::vector<Slot>> present;
   store_.locks().for_each_recorded([&](Slot slot, const TransactionLocks::Recorded& lock) {
+    interval += kIntervalPerLock;
     const bool in_hand = open_.contains(lock.id) || carried_out_.contains(lock.id);
     if (!in_hand && store_.chains().heads(slot, 0)) present[lock.id].push_back(slot);
   });
+  ask_at_ = view_.now.mono + std::max(interval, kAskInterval);
   for (const auto& [id, slots] : present) {
     const std::optional<ConnId> link = overdue_.contains(id) ? messenger_.link_to(id.home) : std::nullopt;
     if (link) messenger_.send(*link, FrameType::ask_outcome, encode(protocol::AskOutcome{id, slots}));

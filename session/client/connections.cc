@@ -8,6 +8,8 @@ using protocol::CommandId;
 // The memory of a client beside its buffers, its entries in tables included.
 constexpr size_t kClientBytes = 1024;
 static_assert(sizeof(Client) <= kClientBytes);
+// About the memory of a watched key that has a mark of its own.
+constexpr size_t kWatchedKeyBytes = 128;
 // A client that has to log in is closed when it leaves so many bytes of replies unread.
 constexpr size_t kOutputBeforeLoginMax = size_t{16} * 1024;
 
@@ -240,7 +242,7 @@ Client* Connections::close_next_dead() {
 
 size_t Connections::memory_of(const Client& client) const {
   return kClientBytes + env_.transport.input(client.conn).size() + env_.transport.unsent(client.conn) +
-         client.replies.waiting_bytes() + client.transaction.bytes();
+         client.replies.waiting_bytes() + client.transaction.bytes() + client.transaction.watched() * kWatchedKeyBytes;
 }
 
 size_t Connections::client_memory() const {

@@ -1,6 +1,5 @@
 #include "session/client/watch_counts.h"
 
-#include <algorithm>
 #include <functional>
 
 namespace chainring::session {
@@ -8,7 +7,8 @@ namespace chainring::session {
 uint64_t WatchCounts::hash_of(uint8_t db, std::string_view key) { return std::hash<std::string_view>()(key) + db; }
 
 WatchCounts::OfClient::~OfClient() {
-  for (const uint64_t hash : hashes_) {
+  if (hashes_ == nullptr) return;
+  for (const uint64_t hash : *hashes_) {
     const auto at = counts_->watchers_.find(hash);
     if (--at->second == 0) counts_->watchers_.erase(at);
   }
@@ -16,11 +16,9 @@ WatchCounts::OfClient::~OfClient() {
 
 void WatchCounts::OfClient::add(WatchCounts& counts, std::span<const uint64_t> hashes) {
   counts_ = &counts;
+  if (hashes_ == nullptr) hashes_ = std::make_unique<boost::unordered_flat_set<uint64_t>>();
   for (const uint64_t hash : hashes) {
-    const auto at = std::lower_bound(hashes_.begin(), hashes_.end(), hash);
-    if (at != hashes_.end() && *at == hash) continue;
-    hashes_.insert(at, hash);
-    ++counts.watchers_[hash];
+    if (hashes_->insert(hash).second) ++counts.watchers_[hash];
   }
 }
 

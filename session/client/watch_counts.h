@@ -5,11 +5,13 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
+#include <memory>
 #include <span>
 #include <string_view>
 #include <utility>
-#include <vector>
+
+#include <boost/unordered/unordered_flat_map.hpp>
+#include <boost/unordered/unordered_flat_set.hpp>
 
 namespace chainring::session {
 
@@ -28,7 +30,7 @@ class WatchCounts {
 
     // REQUIRES: `counts` is the same in all calls, and outlives this object.
     void add(WatchCounts& counts, std::span<const uint64_t> hashes);
-    [[nodiscard]] size_t size() const { return hashes_.size(); }
+    [[nodiscard]] size_t size() const { return hashes_ == nullptr ? 0 : hashes_->size(); }
 
    private:
     void swap(OfClient& other) noexcept {
@@ -37,14 +39,14 @@ class WatchCounts {
     }
 
     WatchCounts* counts_ = nullptr;
-    std::vector<uint64_t> hashes_;  // ascending
+    std::unique_ptr<boost::unordered_flat_set<uint64_t>> hashes_;  // nullptr before the first add()
   };
 
   [[nodiscard]] static uint64_t hash_of(uint8_t db, std::string_view key);
   [[nodiscard]] size_t keys() const { return watchers_.size(); }
 
  private:
-  std::map<uint64_t, size_t> watchers_;  // the number of clients, by the key's hash
+  boost::unordered_flat_map<uint64_t, size_t> watchers_;  // the number of clients, by the key's hash
 };
 
 }  // namespace chainring::session
