@@ -3,7 +3,7 @@
 import threading
 import unittest
 
-from harness import Client, RedisError, RedisServer, SharedCluster, alive
+from harness import Client, RedisError, RedisServer, SharedCluster, alive, wait_for
 
 # Each is one connection. All keys are in one slot.
 SCRIPTS = {
@@ -187,6 +187,41 @@ class Transactions(SharedCluster):
             self.assertEqual(client.call("EVAL", last, 0), b"1")  # it would never end without the first key
             client.call("RPUSH", "many", *range(70_000))
             self.assertEqual(client.call("SORT", "many", "BY", "weight:*", "LIMIT", 0, 1), [b"0"])
+
+    def test_what_was_sent_before_a_close_runs_in_order(self):
+        """[sent-requests-run]"""
+        push = "redis.call('set', KEYS[2], 1) redis.call('rpush', KEYS[1], ARGV[1])"
+        commands = []
+        for n in range(0, 40, 2):
+            commands += [("MULTI",), ("RPUSH", "sent", n), ("SET", f"sent:{n}", 1), ("EXEC",),
+                         ("EVAL", push, 2, "sent", f"sent:{n}", n + 1)]
+        with Client(self.port) as sender:
+            sender.send(b"".join(map(Client.encode, commands)))
+        with Client(self.port) as client:
+            wait_for("all to run", lambda: client.call("LRANGE", "sent", 0, -1) == [b"%d" % n for n in range(40)])
+
+    def test_a_client_watches_as_many_keys_as_a_transaction_has_commands(self):
+        for prefix in ("{watched}", "watched"):
+            keys = [f"{prefix}:{n}" for n in range(65_536)]
+            with Client(self.port) as client, Client(self.port) as other:
+                for is_changed in (False, True):
+                    self.assertEqual(client.call("WATCH", *keys), "OK")
+                    if is_changed:
+                        other.call("SET", keys[-1], 1)
+                    replies = client.pipeline([("MULTI",), ("SET", keys[0], 1), ("EXEC",)])
+                    self.assertEqual(replies[-1], None if is_changed else ["OK"])
+
+    def test_a_client_caches_what_it_has_read_over_several_slots(self):
+        """[interest-first]"""
+        keys = [b"cached:%d" % n for n in range(8)]
+        with Client(self.port) as client, Client(self.port) as other:
+            client.pipeline([("HELLO", 3), ("CLIENT", "TRACKING", "ON", "OPTIN")])
+            replies = client.pipeline([("CLIENT", "CACHING", "YES"), ("MULTI",), *(("PTTL", key) for key in keys),
+                                       ("MGET", *keys), ("EXEC",), ("PING",)])
+            self.assertEqual(replies[-2:], [[-2] * len(keys) + [[None] * len(keys)], "PONG"])
+            for key in keys:
+                other.pipeline([("MULTI",), ("SET", "uncached", 1), ("SET", key, 1), ("EXEC",)])
+                self.assertEqual(client.read(), [b"invalidate", [key]])
 
     def test_a_pipeline_of_ten_thousand_in_one_transaction(self):
         commands = [("MULTI",), *(("INCR", "{t}big") for _ in range(10000)), ("EXEC",)]

@@ -120,4 +120,59 @@ TEST_CASE("Router: a client does not keep what its own transaction has changed b
   CHECK(rig.read(client) == concat("*2\r\n$3\r\nold\r\n+OK\r\n", told(key)));
 }
 
+TEST_CASE("Router: a read over several slots is cached, because its heads hear of it first", "[interest-first]") {
+  const bool is_multi = GENERATE(false, true);
+  const std::string near = key_in(0);
+  const std::string far = key_in(16000);
+  Rig rig;
+  rig.publish(rig.table({1, 2}));
+  const ConnId client = caching_client(rig, {"OPTIN"});
+  rig.request(client, {"CLIENT", "CACHING", "YES"});
+  if (is_multi) rig.request(client, {"MULTI"});
+  rig.request(client, {"SUNION", near, far});
+  if (is_multi) rig.request(client, {"EXEC"});
+  const auto interest_at = [&](MemberId member) {
+    const auto arrived = rig.requests(member);
+    REQUIRE(arrived.size() == 1);
+    CHECK((arrived[0].header.flags & protocol::kRequestTracks) != 0);
+    CHECK((arrived[0].header.flags & (protocol::kRequestAnyMember | protocol::kRequestTransaction)) == 0);
+    return arrived[0].header.id;
+  };
+  rig.reply(1, interest_at(1), ":1\r\n");
+  REQUIRE(rig.requests(1).empty());
+  const auto behind_reply = [&] {
+    static_cast<void>(rig.read(client));
+    const std::string_view reply = "*1\r\n$1\r\nv\r\n";
+    rig.reply(1, rig.requests(1).at(0).header.id, reply);
+    const std::string got = rig.read(client);
+    REQUIRE(got.starts_with(reply));
+    return got.substr(reply.size());
+  };
+  SECTION("a head refuses") {
+    rig.reply(2, interest_at(2), "-ERR no\r\n");
+    CHECK(behind_reply().find(told(far)) != std::string::npos);
+  }
+  SECTION("a key changes, or its head is lost") {
+    const bool is_lost = GENERATE(false, true);
+    const bool before_reply = GENERATE(false, true);
+    rig.reply(2, interest_at(2), ":1\r\n");
+    if (!before_reply) CHECK(behind_reply().empty());
+    is_lost ? rig.break_link(2) : rig.invalidate(2, far);
+    CHECK((before_reply ? behind_reply() : rig.read(client)) == told(far));
+  }
+}
+
+TEST_CASE("Router: a transaction over several slots that heads cannot track is not cached", "[interest-first]") {
+  using Command = std::vector<std::string_view>;
+  const Command other = GENERATE(Command{"INCR", "a"}, Command{"GET", "lock:a"}, Command{"SORT_RO", "a", "BY", "w*"});
+  const std::string key = key_in(0);
+  Rig rig;
+  rig.publish(rig.table({1}));
+  const ConnId client = caching_client(rig);
+  for (const Command& command : {Command{"MULTI"}, Command{"GET", key}, other, Command{"EXEC"}})
+    rig.request(client, command);
+  rig.reply(1, rig.requests(1).at(0).header.id, "*2\r\n:1\r\n:1\r\n");
+  CHECK(rig.read(client).find(told(key)) != std::string::npos);
+}
+
 }  // namespace chainring::router
