@@ -10,6 +10,7 @@
 #include "router/operation/scan.h"
 #include "router/operation/settings_command.h"
 #include "router/operation/split.h"
+#include "router/operation/tracked_read.h"
 #include "router/peer/every_router.h"
 #include "router/script/scripts_command.h"
 #include "session/pubsub/tracking.h"
@@ -32,6 +33,7 @@ void note_places(const Plan& plan, session::WrittenPlaces& written) {
 
 // Whether heads tell of changes of all that the request reads.
 bool can_track(const Plan& plan) {
+  if (plan.kind == Plan::Kind::spans) return true;  // TrackedRead::try_begin() decides
   if (plan.kind == Plan::Kind::one_place) return is_slot(plan.place);
   const auto in_slot = [](const Plan::Key& key) { return is_slot(key.place); };
   return plan.kind == Plan::Kind::split && std::all_of(plan.keys.begin(), plan.keys.end(), in_slot);
@@ -250,9 +252,9 @@ void Requests::transaction(const session::ClientTransaction& transaction) {
   uint16_t flags = protocol::request_flags(transaction.resp, transaction.writes) | protocol::kRequestTransaction;
   if (transaction.tracks) flags |= protocol::kRequestTracks;
   if (transaction.spans && !transaction.runs_scripts) flags |= protocol::kRequestNoScripts;
-  // No head tells of what is read over several slots, nor of what the transaction itself changes behind a read.
-  const bool in_one_slot = !transaction.spans && is_slot(transaction.place);
-  if (transaction.tracks && (!in_one_slot || transaction.writes)) clients_.tracking().distrust(transaction.ticket);
+  // No head tells of Raft locks, nor of what the transaction itself changes behind a read.
+  if (transaction.tracks && (!is_slot(transaction.place) || transaction.writes))
+    clients_.tracking().distrust(transaction.ticket);
   if (transaction.spans) flags = spanning_flags(flags);
   Dispatcher::Submission request{transaction.place,   transaction.db,       flags,
                                  transaction.payload, {transaction.ticket}, deadline()};
@@ -269,7 +271,10 @@ void Requests::transaction(const session::ClientTransaction& transaction) {
   }
   const bool may_span = transaction.spans || transaction.runs_scripts;  // scripts may use keys of other slots
   request.alone = may_span && transaction.alone;
-  backpressure_.throttle(client, [&] { may_span ? submit_alone(request) : dispatcher_.submit(request, now_.mono); });
+  backpressure_.throttle(client, [&] {
+    if (transaction.spans && TrackedRead::try_begin(operations_, clients_, placing(), request)) return;
+    may_span ? submit_alone(request) : dispatcher_.submit(request, now_.mono);
+  });
 }
 
 // It is sent when all earlier requests of its client have been answered.
@@ -281,11 +286,12 @@ void Requests::submit_alone(const Dispatcher::Submission& request) {
 }
 
 void Requests::start_spanning(const session::ClientRequest& request, Micros deadline) {
-  if (request.tracks) clients_.tracking().distrust(request.ticket);  // no head tells of what it reads
   const uint16_t flags = spanning_flags(flags_of(request) | protocol::kRequestSingle);
   const std::string payload = single_transaction(request.bytes);
   Place home = home_for(plan_.place);
   if (protocol::runs_script(*request.command)) home = contended_keys_.choose_home(plan_.keys, request.args, home);
+  const Dispatcher::Submission whole{home, request.db, flags, payload, {request.ticket}, deadline};
+  if (TrackedRead::try_begin(operations_, clients_, placing(), whole)) return;
   begin_alone<LoneRequest>(request, deadline, home, flags, eval_texts_.with_texts(payload, request.db, std::nullopt));
 }
 
@@ -360,6 +366,7 @@ void Requests::reroute(const Dispatcher::Submission& request) {
     session::ClientRequest again{request.to.ticket, &command,   parser_.args(),
                                  request.bytes,     request.db, protocol::resp_of(request.flags),
                                  now_.mono};
+    again.tracks = (request.flags & protocol::kRequestTracks) != 0;
     again.guard = clients_.guard_of(again.ticket.client);  // its lock may have become data
     return start(again, request.deadline);
   }
