@@ -91,6 +91,7 @@ std::optional<std::string_view> PlacementRule::match(std::string_view key, MayGo
         within.begun = true;
       }
       if (part.kind == Kind::anything) {
+        if (now.part == parts_.size()) break;  // it matches the rest of the key
         anything = now;
         anything.begun = true;
         within.begun = false;
@@ -132,10 +133,12 @@ bool PlacementRule::may_fit(std::string_view name, size_t& steps) const {
   return match(name, [&steps] { return steps > 0 && --steps > 0; }) || steps == 0;
 }
 
-std::bitset<256> PlacementRule::first_bytes() const {
-  const Part& first = parts_.at(parts_.front().kind == Kind::open ? 1 : 0);
-  std::bitset<256> bytes;
-  return first.kind == Kind::literal ? bytes.set(static_cast<uint8_t>(first.byte)) : bytes.set();
+bool PlacementRule::may_have(size_t index, char byte) const {
+  for (const Part& part : parts_) {
+    if (part.kind == Kind::within_segment || part.kind == Kind::anything) return true;
+    if (part.kind == Kind::literal && index-- == 0) return part.byte == byte;
+  }
+  return false;
 }
 
 Result<PlacementRules> PlacementRules::compile(const std::vector<std::string>& patterns) {
@@ -147,7 +150,10 @@ Result<PlacementRules> PlacementRules::compile(const std::vector<std::string>& p
     if (std::find(patterns.begin(), pattern, *pattern) != pattern) return refused(*pattern, "is there already");
     Result<PlacementRule> rule = PlacementRule::compile(*pattern);
     if (!rule) return rule.status();
-    if (!is_lock_rule(*pattern)) rules.first_bytes_ |= rule->first_bytes();
+    for (size_t byte = 0; byte < rules.first_bytes_.size() && !is_lock_rule(*pattern); ++byte) {
+      rules.first_bytes_[byte] |= rule->may_have(0, static_cast<char>(byte));
+      rules.second_bytes_[byte] |= rule->may_have(1, static_cast<char>(byte));
+    }
     (is_lock_rule(*pattern) ? rules.lock_rules_ : rules.rules_).push_back(*std::move(rule));
   }
   return rules;

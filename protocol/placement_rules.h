@@ -12,11 +12,11 @@
 // Rules and patterns apply to names of at most kPlacementKeyBytesMax. That limit cannot change, because it has decided
 // where stored keys are. A longer name that fits a lock pattern is refused [long-lock-names].
 //
-// Thread-safety: immutable values. Cost: none for a key whose first byte begins no rule. A rule with wildcards takes at
-// most kPlacementKeyBytesMax squared steps, and hardly ever more than the key's length.
+// Thread-safety: immutable values. Cost: none for a key whose first two bytes begin no rule. A rule with wildcards
+// takes at most kPlacementKeyBytesMax squared steps, and hardly ever more than the key's length.
 #pragma once
 
-#include <bitset>
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -51,8 +51,8 @@ class PlacementRule {
   // Whether a name of any length fits the pattern. It subtracts its work from `steps`, and returns true when they run
   // out. REQUIRES: the rule is a lock pattern.
   [[nodiscard]] bool may_fit(std::string_view name, size_t& steps) const;
-  // The bytes with which a key that matches can begin.
-  [[nodiscard]] std::bitset<256> first_bytes() const;
+  // Whether a key that matches can have this byte at this index. It may be true although no such key matches.
+  [[nodiscard]] bool may_have(size_t index, char byte) const;
 
  private:
   enum class Kind : uint8_t { literal, within_segment, anything, open, close };
@@ -81,7 +81,8 @@ class PlacementRules {
   [[nodiscard]] Slot slot_of(std::string_view key) const { return slot_of(key, hash_tag(key)); }
   // REQUIRES: `tag` is hash_tag(key).
   [[nodiscard]] Slot slot_of(std::string_view key, std::string_view tag) const {
-    const bool may_match = !key.empty() && first_bytes_[static_cast<uint8_t>(key[0])];
+    const bool may_match =
+        key.size() < 2 || (first_bytes_[static_cast<uint8_t>(key[0])] && second_bytes_[static_cast<uint8_t>(key[1])]);
     return slot_of_tag(may_match ? tag_of(key) : tag);
   }
   // Whether a lock pattern matches. Keys that begin with a lock prefix are locks, too (protocol/lock_keys.h).
@@ -98,7 +99,10 @@ class PlacementRules {
 
   std::vector<PlacementRule> rules_;
   std::vector<PlacementRule> lock_rules_;
-  std::bitset<256> first_bytes_;  // of rules_; nearly every cluster has rules, and few keys match them
+  // The bytes with which keys that match rules_ can begin. Nearly every cluster has rules, and few keys match them. The
+  // first byte alone would not tell `user:1` from `unacked`.
+  std::array<bool, 256> first_bytes_{};
+  std::array<bool, 256> second_bytes_{};
 };
 
 // The rules of the setting placement-rules, which separates them by commas. The error is for the operator.

@@ -215,4 +215,14 @@ TEST_CASE("PlacementRule: a lock pattern is not empty, and escapes its parenthes
 }
 
 }  // namespace
+TEST_CASE("PlacementRules.slot_of: the look at the first two bytes hides no match") {
+  for (const char* pattern : {"(a)", "(a)*", "(a)b**", "a(b)**", "(ab)**", "a(*)", "*(b)", "(*):**", "**(a)"}) {
+    const PlacementRules rules = rules_of({pattern});
+    for (const char* key : {"", "a", "b", "aa", "ab", "ba", "abc", "a:b", "cab", "ab{c}"}) {
+      CAPTURE(pattern, key);
+      CHECK(rules.slot_of(key) == slot_of_tag(rules.tag_of(key)));
+    }
+  }
+}
+
 }  // namespace chainring::protocol
