@@ -3,6 +3,7 @@
   seeds        the simulators and the torture test, with seeds that have not run before
   threads      the code that has threads, under the thread sanitizer
   upgrades     real clusters that go from one release to another; this builds three more programs
+  package      ./dev release in a fresh clone, with its time and memory, and clusters from the files that it makes
   containers   the image, the release archive, compose.yaml and the chart; this needs micromamba
   mutations    all deliberate bugs of tests/mutations
 
@@ -43,6 +44,7 @@ PARTS = {
     "seeds": seed_steps,
     "threads": lambda _: [["test", "tsan", name] for name in TESTS_WITH_THREADS],
     "upgrades": lambda _: [["test", "upgrades"]],
+    "package": lambda _: [["test", "from-clone"]],
     "containers": lambda _: [["test", "containers"]],
     "mutations": lambda record: [["mutate", "--record", str(record.folder / "caught")]],
 }
