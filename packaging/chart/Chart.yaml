@@ -6,7 +6,7 @@ type: application
 version: 0.5.0
 appVersion: "0.5.0"
 annotations:
-  chainring/wire-version: "33"
+  chainring/wire-version: "34"
 # The routers use the preStop action `sleep`.
 kubeVersion: ">=1.30.0-0"
 keywords: [cache, redis]

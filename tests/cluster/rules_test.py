@@ -182,7 +182,10 @@ class NewClusters(unittest.TestCase):
 
     def test_job_queues_are_in_one_slot_and_tags_keep_theirs(self):
         with Cluster(*self.PATIENT) as cluster:
-            self.assertEqual(self.rules(cluster), [BULL, "bq:(*):**"])
+            self.assertEqual(self.rules(cluster), [BULL, "bq:(*):**", "(unacked)**", "(dramatiq):**"])
+            for key, tag in (("unacked_index", "unacked"), ("unacked_mutex", "unacked"),
+                             ("dramatiq:default.msgs", "dramatiq"), ("dramatiq:__acks__.7.default", "dramatiq")):
+                self.assertEqual(slot_at(cluster, "n1", key), slot_at(cluster, "n1", tag), key)
             for key in ("bull:mail:17", "bq:mail:jobs", "bull:{mail}:wait", "bull:other:{mail}", "{mail}:other:wait"):
                 self.assertEqual(slot_at(cluster, "n1", key), slot_at(cluster, "n1", "mail"), key)
 

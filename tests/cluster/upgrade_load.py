@@ -108,6 +108,39 @@ class Stepper(threading.Thread):
         assert [entry[1][1] for entry in client.call("XRANGE", self.key("stream"), "-", self.steps)] == numbers
 
 
+class Contender(Stepper):
+    """Each step is one pipeline: transactions on two sets that all contenders share, an MSET and an MGET."""
+
+    TRANSACTIONS = 4
+    SETS = ("shared:left", "shared:right")
+    begun = 0  # the last step that was sent
+
+    def members(self, step):
+        return [f"{self.name}:{step}:{number}" for number in range(self.TRANSACTIONS)]
+
+    def step(self, client, step):
+        is_repeated, self.begun = self.begun == step, step
+        members, keys, commands = self.members(step), [self.key(name) for name in "abc"], []
+        for member in members:
+            commands += [("MULTI",), ("GETSET", self.key("last"), member),
+                         *(("SADD", key, member) for key in self.SETS),
+                         *(("SCARD", key) for key in self.SETS), ("EXEC",)]
+        commands += [("MSET", *(word for key in keys for word in (key, step))), ("MGET", *keys)]
+        *replies, written, read = client.pipeline(commands)
+        assert (written, read) == ("OK", [b"%d" % step] * len(keys)), (written, read)
+        results = [reply for reply in replies if reply not in ("OK", "QUEUED")]
+        assert all(isinstance(result, list) for result in results), results
+        assert [result[0].decode() for result in results[1:]] == members[:-1], results  # in their order
+        for _, added_left, added_right, left, right in results:
+            assert (added_left, left) == (added_right, right), results  # each as a whole
+            assert added_left == 1 or is_repeated, results  # and once
+
+    def verify(self, client):
+        members = [member for step in range(1, self.steps + 1) for member in self.members(step)]
+        for key in self.SETS:
+            assert client.call("SMISMEMBER", key, *members) == [1] * len(members)
+
+
 class Load(contextlib.AbstractContextManager):
     """Two clients, which begin at different routers. The end of the context verifies all that was acknowledged."""
 
@@ -119,6 +152,12 @@ class Load(contextlib.AbstractContextManager):
         token = max((one.token for one in self.stopped), default=0)
         self.steppers = [Stepper(self.cluster, f"client{len(self.stopped) + number}", routers, token)
                          for number, routers in enumerate((self.cluster.routers, self.cluster.routers[::-1]))]
+        self.goes_on()
+
+    def add_contenders(self):
+        """Adds two for each router. They run until stop()."""
+        self.steppers += [Contender(self.cluster, f"contender{len(self.stopped) + number}", routers, 0)
+                          for number, routers in enumerate((self.cluster.routers, self.cluster.routers[::-1]) * 2)]
         self.goes_on()
 
     def check(self):

@@ -14,9 +14,9 @@ from harness import BINARY as OLD, Client, RedisError, wait_for
 from supervisor import NODES
 from upgrade_load import Load, logged_cluster
 
-NEW = os.environ["CHAINRING_NEXT_BINARY"]
-RELEASED = os.environ["CHAINRING_RELEASED_BINARY"]
-PREVIOUS = os.environ["CHAINRING_PREVIOUS_BINARY"]
+# A test that is run by itself needs only the programs that it uses.
+NEW, RELEASED, PREVIOUS = (os.environ.get(name, f"{name} is not set") for name in (
+    "CHAINRING_NEXT_BINARY", "CHAINRING_RELEASED_BINARY", "CHAINRING_PREVIOUS_BINARY"))
 POWER_CUT_LOSES_SECONDS = 5
 DIGEST_EVERY = 1024  # entries
 NEW_REQUESTS = [("BYTELEN", "k"), ("EVAL", "return redis.call('bytelen', KEYS[1])", 1, "k"),
@@ -196,19 +196,25 @@ class TwoBuilds(unittest.TestCase):
     def test_the_previous_release_rolls_to_this_one_and_back(self):
         self.old, self.new = PREVIOUS, OLD
         cluster = self.begin(PREVIOUS)
-        old_requests = [("CONFIG", "SET", "maxmemory", "1gb", "maxmemory-policy", "allkeys-lru"),
-                        ("ACL", "SETUSER", "app", "-hotkeys|get", "-hotkeys|other")]
-        for new_at, state in ((("c1", "n1", "r1"), "mixed"), (cluster.ports, "ready")):
-            self.assertEqual(cluster.ask(old_requests), ["OK", "OK"])
+        self.load.add_contenders()
+        version, rules = cluster.status()["wire_version"], cluster.ask([("RING", "RULES", "LIST")])
+        unruled = ("unacked_index", "dramatiq:default")  # the rules of a new cluster would put them into other slots
+        self.assertEqual(cluster.ask([("SET", key, "kept") for key in unruled]), ["OK", "OK"])
+        new_setting = ("CONFIG", "SET", "split-commands", "del")
+        for new_at, state in ((("c1", "n1", "r1"), "mixed"), (cluster.ports, "ready"),
+                              (("c2", "c3", "n2", "n3", "r1"), "mixed")):
             self.roll(new_at, state)
-            self.assertIn("chainring upgrade finish", str(cluster.ask([("HOTKEYS", "GET")])[0]))
-            self.assertIn("chainring upgrade finish", cluster.run("top", at="r1").stderr)
-        self.assertEqual(cluster.status()["hit_curve"]["state"], "upgrading")
+            self.assertIn("chainring upgrade finish", str(cluster.ask([new_setting])[0]))
+            self.assertEqual(cluster.ask([("CONFIG", "SET", "maxmemory-samples", len(new_at))]), ["OK"])
         self.roll((), "none")
         self.roll(cluster.ports, "ready")
         self.succeed("upgrade", "finish")
-        wait_for("an estimate", lambda: cluster.status()["hit_curve"]["state"] == "estimated", 60, 0.5)
-        self.assertIn("client0:*", self.succeed("top"))
+        self.load.goes_on(100)
+        self.assertEqual(cluster.status()["wire_version"], version + 1)
+        self.assertEqual(cluster.ask([new_setting]), ["OK"])
+        self.roll(cluster.ports, "none")
+        self.assertEqual(cluster.ask([("RING", "RULES", "LIST")]), rules)
+        self.assertEqual(cluster.ask([("GET", key) for key in unruled]), [b"kept", b"kept"])
         self.assertEqual([name for name in cluster.ports if "malformed" in cluster.log(name)], [])
         self.assert_none_has_failed()
 

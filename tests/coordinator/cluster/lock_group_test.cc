@@ -578,7 +578,8 @@ TEST_CASE("Locks in a group: a pattern makes names locks under every leader, and
   }
   group.kill_leader();
   CHECK(ask("RING LOCKS LIST") == "*1\r\n$7\r\n**:lock\r\n");
-  CHECK(ask("RING RULES LIST") == "*2\r\n$11\r\nbull:(*):**\r\n$9\r\nbq:(*):**\r\n");
+  CHECK(ask("RING RULES LIST") ==
+        "*4\r\n$11\r\nbull:(*):**\r\n$9\r\nbq:(*):**\r\n$11\r\n(unacked)**\r\n$13\r\n(dramatiq):**\r\n");
   REQUIRE(ask("SET job:lock me") == "+OK\r\n");
   CHECK_THAT(ask("RING LOCKS REMOVE **:lock"), Catch::StartsWith("-ERR a lock matches the pattern"));
   CHECK(ask("SET job:lock me PX 100") == "+OK\r\n");
