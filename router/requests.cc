@@ -10,6 +10,7 @@
 #include "router/operation/scan.h"
 #include "router/operation/settings_command.h"
 #include "router/operation/split.h"
+#include "router/operation/tracked_read.h"
 #include "router/peer/every_router.h"
 #include "router/script/scripts_command.h"
 #include "router/transaction/split_commands.h"
@@ -43,6 +44,7 @@ Place first_slot_of(const Plan& plan) {
 
 // Whether heads tell of changes of all that the request reads.
 bool can_track(const Plan& plan) {
+  if (plan.kind == Plan::Kind::spans) return true;  // TrackedRead::try_begin() decides
   if (plan.kind == Plan::Kind::one_place) return is_slot(plan.place);
   const auto in_slot = [](const Plan::Key& key) { return is_slot(key.place); };
   return plan.kind == Plan::Kind::split && std::all_of(plan.keys.begin(), plan.keys.end(), in_slot);
@@ -280,9 +282,9 @@ void Requests::transaction(const session::ClientTransaction& transaction) {
   uint16_t flags = protocol::request_flags(transaction.resp, transaction.writes) | protocol::kRequestTransaction;
   if (transaction.tracks) flags |= protocol::kRequestTracks;
   if (transaction.spans && !transaction.runs_scripts) flags |= protocol::kRequestNoScripts;
-  // No head tells of what is read over several slots, nor of what the transaction itself changes behind a read.
-  const bool in_one_slot = !transaction.spans && is_slot(transaction.place);
-  if (transaction.tracks && (!in_one_slot || transaction.writes)) clients_.tracking().distrust(transaction.ticket);
+  // No head tells of Raft locks, nor of what the transaction itself changes behind a read.
+  if (transaction.tracks && (!is_slot(transaction.place) || transaction.writes))
+    clients_.tracking().distrust(transaction.ticket);
   if (transaction.spans) flags = spanning_flags(flags);
   Dispatcher::Submission request{transaction.place,   transaction.db,       flags,
                                  transaction.payload, {transaction.ticket}, deadline()};
@@ -313,18 +315,20 @@ void Requests::submit_alone(const Dispatcher::Submission& request) {
 }
 
 void Requests::start_spanning(const session::ClientRequest& request, Micros deadline) {
-  if (request.tracks) clients_.tracking().distrust(request.ticket);  // no head tells of what it reads
   const uint16_t flags = spanning_flags(flags_of(request) | protocol::kRequestSingle);
   const auto payload = offer(single_transaction(request.bytes));
   const std::string_view whole =
       protocol::runs_script(*request.command) ? eval_texts_.with_texts(*payload, request.db, std::nullopt) : *payload;
   Dispatcher::Submission spanning{home_for(plan_.place), request.db, flags, whole, {request.ticket}, deadline};
   if (request.names_client) spanning.client = request.ticket.client;
-  is_new(request) ? submit_spanning(spanning, request.command) : submit_alone(spanning);
+  spanning.alone = request.alone;
+  if (is_new(request)) return submit_spanning(spanning, request.command);
+  if (!TrackedRead::try_begin(operations_, clients_, placing(), spanning)) submit_alone(spanning);
 }
 
 // `command` is nullptr for a MULTI. REQUIRES: the request is the latest of its client.
 void Requests::submit_spanning(Dispatcher::Submission request, const protocol::CommandSpec* command) {
+  if (TrackedRead::try_begin(operations_, clients_, placing(), request)) return;
   request.place = contended_keys_.choose_home(request.bytes, placing(), request.place);
   rounds_.add(request, command);
 }
@@ -448,6 +452,7 @@ session::ClientRequest Requests::request_again(const Dispatcher::Submission& req
   session::ClientRequest again{request.to.ticket, &command,   parser_.args(),
                                request.bytes,     request.db, protocol::resp_of(request.flags),
                                now_.mono};
+  again.tracks = (request.flags & protocol::kRequestTracks) != 0;
   again.guard = clients_.guard_of(again.ticket.client);  // its lock may have become data
   return again;
 }
