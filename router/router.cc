@@ -7,6 +7,7 @@
 #include "protocol/error_kind.h"
 #include "ring/table_change.h"
 #include "session/client/latency_events.h"
+#include "session/sender/joint_reads.h"
 #include "session/settings/setting_overrides.h"
 
 namespace chainring::router {
@@ -136,6 +137,7 @@ Status Router::readiness(Now now) const {
 void Router::on_frame(Lane& lane, const protocol::Frame& frame) {
   if (frame.type == protocol::FrameType::reply) return on_reply(lane, frame.payload);
   if (frame.type == protocol::FrameType::write_reply) return on_write_replies(frame.payload);
+  if (frame.type == protocol::FrameType::slots_reply) return on_slots_reply(lane, frame.payload);
   on_other_frame(lane, frame);
 }
 
@@ -145,8 +147,6 @@ void Router::on_frame(Lane& lane, const protocol::Frame& frame) {
   switch (frame.type) {
     case protocol::FrameType::lock_wait_reply:
       return lock_waits_.on_reply(frame.payload, now_.mono);
-    case protocol::FrameType::slots_reply:
-      return on_slots_reply(lane, frame.payload);
     case protocol::FrameType::try_again:
       if (const auto turns = frame.read<protocol::TryAgain>()) return waiting_keys_.on_turns(lane, *turns);
       return log_.warning("a peer sent a truncated wake-up for blocked clients");
@@ -224,25 +224,32 @@ void Router::on_write_reply(const protocol::WriteReply& reply, std::string_view 
 
 void Router::note_answer(Lane& lane, const Outstanding& request) {
   lane.times().add(request.is_write(), now_.mono - request.sent_at);
-  if (monitors_latency_) note_latency(lane, request);
+  if (monitors_latency_) note_latency(lane, request.came_at, request.sent_at);
 }
 
 // Apart: waiting here, until the slot had a head, and waiting for the node.
-[[gnu::noinline]] void Router::note_latency(const Lane& lane, const Outstanding& request) {
-  const Micros took = now_.mono - request.sent_at;
-  const Micros waited = request.sent_at - request.came_at;
+[[gnu::noinline]] void Router::note_latency(const Lane& lane, Micros came_at, Micros sent_at) {
+  const Micros took = now_.mono - sent_at;
+  const Micros waited = sent_at - came_at;
   if (std::max(took, waited) < kMicrosPerMilli) return;
   clients_.latency_events().note("wait-slot", {}, waited);
   const protocol::TableMember* const node = table_.member(lane.member());
   if (node != nullptr) clients_.latency_events().note("wait-node-", node->name, took);
 }
 
-void Router::on_slots_reply(Lane& lane, std::string_view payload) {
+[[gnu::noinline]] void Router::on_slots_reply(Lane& lane, std::string_view payload) {
   protocol::SlotsReply reply;
   std::string_view body;
   if (!protocol::split_payload(payload, reply, body)) return log_.warning("a peer sent a reply without a header");
   InFlight* const item = lane.take(reply.id);
   if (item == nullptr) return;
+  if (item->kind == InFlight::Kind::joint_read) {
+    auto& read = static_cast<session::JointReads::Call&>(*item);
+    lane.times().add(false, now_.mono - read.sent_at);
+    if (monitors_latency_) note_latency(lane, read.sent_at, read.sent_at);
+    return dispatcher_.joint_reads().on_reply(read, body, now_.mono);
+  }
+  agenda_.wake_all();
   if (item->kind != InFlight::Kind::slots_call) return on_item_lost(*item, lane);
   auto& call = static_cast<SlotsCall&>(*item);
   Operation& operation = *call.owner;
@@ -254,6 +261,9 @@ void Router::on_slots_reply(Lane& lane, std::string_view payload) {
 [[gnu::noinline]] void Router::on_item_lost(InFlight& item, const Lane& lane) {
   if (item.kind == InFlight::Kind::request) {
     return dispatcher_.on_lost(static_cast<Outstanding&>(item), lane, now_.mono);
+  }
+  if (item.kind == InFlight::Kind::joint_read) {
+    return dispatcher_.joint_reads().on_lost(static_cast<session::JointReads::Call&>(item), lane);
   }
   auto& call = static_cast<SlotsCall&>(item);
   call.owner->lose_call(call, now_.mono);
@@ -340,6 +350,7 @@ void Router::apply_table(const protocol::Frame& frame) {
   Result<ring::Table> table = ring::Table::from_message(*message);
   if (!table.ok()) return log_.error(concat("ignored a cluster map from the leader: ", table.status().message()));
   const bool other_rules = message->rules != present.rules || message->lock_prefixes != present.lock_prefixes;
+  if (other_rules || is_new_generation) dispatcher_.joint_reads().return_legs(now_.mono);
   table_ = *std::move(table);
   identity_.cluster_id = message->cluster_id;
   requests_.set_lock_prefixes(message->lock_prefixes);

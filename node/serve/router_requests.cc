@@ -248,6 +248,7 @@ void RouterRequests::on_slots_request(ConnId link, std::string_view payload) {
   protocol::SlotsRequest head;
   Request request;
   if (!protocol::split_payload(payload, head, request.payload) || !ascend(head.slots)) return;
+  if ((head.flags & protocol::kRequestSpans) != 0) return read_jointly(link, head, request.payload);
   const std::vector<protocol::SlotRange> served =
       view_.serving() ? store_.chains().headed(head.slots) : std::vector<protocol::SlotRange>();
   request.source = this;
@@ -272,6 +273,19 @@ void RouterRequests::on_slots_request(ConnId link, std::string_view payload) {
     return release_all(request.to, served, "-ERR a peer forwarded a command that nodes do not run\r\n");
   }
   requests_.submit(request);
+}
+
+void RouterRequests::read_jointly(ConnId link, const protocol::SlotsRequest& head, std::string_view body) {
+  JointReader::Answer read;
+  if (!sessions_.users().is_outdated(head.users_revision)) {  // [requests-state-revision]
+    read = joint_reader_.read(head, body, senders_.at(link).incarnation);
+  }
+  if (read.has_declined) ++counts_.referred;
+  if (read.command != CommandId::count_) {
+    ++counts_.requests[static_cast<size_t>(read.command)];
+    request_took(0);
+  }
+  reply_frames_.send(link, protocol::FrameType::slots_reply, protocol::SlotsReply{head.id, {}}, read.body);
 }
 
 // The reply to a command that concerns this process rather than its keys; nullopt for other commands.

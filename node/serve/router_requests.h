@@ -14,6 +14,7 @@
 
 #include "base/metrics/latency.h"
 #include "base/time.h"
+#include "node/serve/joint_reader.h"
 #include "node/serve/request_scheduler.h"
 #include "protocol/command/command.h"
 #include "protocol/wire/batch.h"
@@ -115,6 +116,7 @@ class RouterRequests final : private RequestSource, private AnswerSink {
   [[nodiscard]] bool parse(Request& request, const session::ParsedRequest* batched = nullptr);
   [[nodiscard]] std::optional<std::string> about_node(const Request& request,
                                                       std::span<const protocol::SlotRange> served);
+  void read_jointly(ConnId link, const protocol::SlotsRequest& head, std::string_view body);
   [[nodiscard]] bool has_other_users(const Request& request) const;
   [[nodiscard]] bool may_read(const Request& request) const;
   [[nodiscard]] bool must_bounce(const Request& request);
@@ -146,6 +148,7 @@ class RouterRequests final : private RequestSource, private AnswerSink {
   std::array<Parsed, session::RequestBatch::kRequestsMax> parsed_;
   protocol::Batch answers_{protocol::FrameType::write_reply};  // of the tail, until end_answers()
   Incarnation answers_to_ = 0;
+  JointReader joint_reader_{view_, store_};
   Counts counts_;
 };
 

@@ -66,7 +66,8 @@ class Store final : private ChainObserver {
   // the slot. REQUIRES: chains().view(slot).active, it is not busy, the arity fits, Database::runs(command), and the
   // command only reads.
   [[nodiscard]] bool read(const Execution& execution, Millis margin);
-  [[nodiscard]] uint64_t member_reads() const { return member_reads_; }  // the number of reads that read() has answered
+  [[nodiscard]] uint64_t member_reads() const { return member_reads_; }  // that it has answered without being the head
+  void count_member_read() { ++member_reads_; }
 
   // The number of keys that one cluster-wide command may walk over in a turn. It takes some milliseconds [short-turns].
   static constexpr size_t kKeysPerSlice = 65536;

@@ -64,12 +64,14 @@ void Split::start(Micros now) {
   const auto places = std::exchange(places_, {});
   const auto ends = std::exchange(ends_, {});
   const std::string requests = std::exchange(requests_, {});
+  uint16_t leg_flags = flags(kind_ == Leg::write);
+  if (kind_ == Leg::read_anywhere) leg_flags |= Dispatcher::kJointLeg;
   size_t begin = 0;
   for (uint32_t leg = 0; leg < places.size(); begin = ends[leg++]) {
     if (leg % kUsualLegs == 0) {
       services_.dispatcher.look_ahead({&places[leg], std::min(kUsualLegs, places.size() - leg)});
     }
-    submit_leg(leg, places[leg], kind_, std::string_view(requests).substr(begin, ends[leg] - begin), now);
+    submit_leg(leg, places[leg], leg_flags, std::string_view(requests).substr(begin, ends[leg] - begin), now);
   }
 }
 

@@ -1,7 +1,7 @@
 // A command whose keys are in several places: MGET, MSET, DEL, UNLINK, EXISTS, TOUCH. It is not atomic.
 //
-// Each place gets a request of its own, since slots move and fail over one by one. The requests for one node travel in
-// one batch.
+// Each place has a leg of its own, since slots move and fail over one by one. The writes for one node travel in one
+// batch, and its reads are one request [joint-read].
 //
 // Thread-safety: none.
 #pragma once

@@ -83,6 +83,8 @@ struct Client {
     bool stalled = false;          // nothing is read or executed: from its first hold until it is resumed
     bool output_delayed = false;   // its replies wait for the rest of their pipeline
     bool resuming = false;         // is in the list of clients that will be resumed
+    // It has sent a snapshot since it last had no request in flight [joint-order].
+    bool awaits_snapshots = false;
   } state;
   bool listens = false;  // to a channel or pattern; kept by the Subscriptions
 

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "protocol/reply.h"
+#include "session/sender/joint_reads.h"
 #include "session/users/judge.h"
 
 namespace chainring::session {
@@ -31,8 +32,13 @@ Dispatcher::Dispatcher(Lanes& lanes, Receiver& receiver, const Quarantine& quara
       quarantine_(quarantine),
       random_(random),
       queues_(first),
+      joint_reads_(std::make_unique<JointReads>(*this)),
       not_run_reply_(protocol::error_reply(protocol::errors::kClusterDown)),
       unknown_reply_(protocol::error_reply(protocol::errors::kOutcomeUnknown)) {}
+
+Dispatcher::~Dispatcher() = default;
+
+size_t Dispatcher::outstanding() const { return pool_.size() + joint_reads_->size(); }
 
 Outstanding& Dispatcher::keep(const Submission& submission) {
   Outstanding& request = pool_.add(submission.deadline);
@@ -102,11 +108,35 @@ void Dispatcher::look_ahead(Lane& lane, uint64_t id) {
 
 [[gnu::flatten, gnu::noinline]] void Dispatcher::submit(const Submission& submission, Micros now) {
   if ((!quarantine_.empty() || revoked_at_ != 0) && refuse_at_once(submission)) return;
+  if (joint_due_ != kNever || (submission.flags & protocol::kRequestSpans) != 0) [[unlikely]] {
+    if (joint_reads_->take_leg(submission, now)) return;
+  }
   Outstanding& request = keep(submission);
   request.came_at = now;
   order_.add(request, submission.key);
   if (!request.deferred) return enqueue(request, now);
   parked_bytes_ += request.cost();
+}
+
+// A leg that is still in flight goes to the same member again, because it may be crashing that one [crash-once].
+void Dispatcher::submit_apart(Submission leg, const Past& past, Micros now) {
+  leg.flags &= static_cast<uint16_t>(~protocol::kRequestSpans);
+  if (refuse_at_once(leg)) return;
+  Outstanding& read = keep(leg);
+  read.came_at = past.came_at;
+  read.lost(past.lost_at);
+  order_.add(read, {});
+  SlotQueue& queue = queues_[read.place];
+  if (read.deferred) {
+    parked_bytes_ += read.cost();
+  } else if (past.lane != nullptr && reads_anywhere_ && !queue.has_unknown_outcome() &&
+             !queue.may_have_request_of(read.to.ticket.client)) {
+    queue.append(read);
+    read.alone = read.replica_read = true;
+    send(queue, read, *past.lane);
+  } else {
+    enqueue(read, now);
+  }
 }
 
 void Dispatcher::enqueue(Outstanding& request, Micros now) {
@@ -403,6 +433,7 @@ void Dispatcher::run_again(SlotQueue& queue, Outstanding& request, Micros now) {
 }
 
 bool Dispatcher::waits_for(const Lane& lane) const {
+  if (joint_reads_->waits_for(lane)) return true;
   return std::any_of(pool_.begin(), pool_.end(),
                      [&](const Outstanding& one) { return one.lane == &lane || lanes_.lane(one.place) == &lane; });
 }
@@ -519,6 +550,7 @@ void Dispatcher::finish_unanswered(SlotQueue& queue, Outstanding& request) {
 }
 
 void Dispatcher::tick(Micros now) {
+  if (joint_due_ <= now) joint_reads_->tick(now);
   if (!refused_.empty()) {
     for (const auto& [to, error] : std::exchange(refused_, {})) receiver_.answered(to, Ending::replied, error);
   }

@@ -11,6 +11,7 @@
 // Thread-safety: none. Lanes, the Receiver, the Quarantine and the random source are not owned and outlive it.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -33,8 +34,13 @@ namespace chainring::session {
 // is sent again.
 inline constexpr size_t kHeldBytesMax = size_t{16} * 1024 * 1024;
 
+class JointReads;
+
 class Dispatcher {
  public:
+  // These flags mark a leg that may share a request with the other legs of its command [joint-read].
+  static constexpr uint16_t kJointLeg = protocol::kRequestAnyMember | protocol::kRequestSpans;
+
   struct Submission {
     Place place;
     uint8_t db;
@@ -65,6 +71,8 @@ class Dispatcher {
     [[nodiscard]] virtual bool has_scripts_again() const { return false; }
     [[nodiscard]] virtual bool is_behind_script(const Recipient&) const { return false; }
     virtual void postpone(const Submission&) {}
+    // Called instead of answered() for a snapshot that no node has answered, and then for its client's later ones.
+    virtual void run_as_transaction(const Submission&) {}
     // A request has taken longer than set_slow_after() says. `request` is whole, and about to be answered.
     virtual void took_long(const Outstanding& /*request*/, Micros /*duration*/) {}
     // Whether all earlier requests of the client have been answered. A wrong "no" is allowed; it costs a search.
@@ -75,6 +83,9 @@ class Dispatcher {
 
   // It sends to the places from `first` on. REQUIRES: that is 0 for on_table().
   Dispatcher(Lanes& lanes, Receiver& receiver, const Quarantine& quarantine, Random& random, Place first = 0);
+  ~Dispatcher();
+
+  [[nodiscard]] JointReads& joint_reads() { return *joint_reads_; }
 
   // How strongly reads prefer heads from now on, see choose_reader(). Reads of a hot slot never prefer the head.
   void set_read_locality(size_t answers) { read_locality_ = answers; }
@@ -140,7 +151,9 @@ class Dispatcher {
   // Gives up requests whose deadline has passed, sends deferred ones, and probes the parked places whose wait is over.
   void tick(Micros now);
   [[nodiscard]] Micros next_tick() const {
-    return refused_.empty() && !order_.has_changes() ? std::min(next_retry_, pool_.next_deadline()) : 0;
+    return refused_.empty() && !order_.has_changes()
+               ? std::min(std::min(next_retry_, joint_due_), pool_.next_deadline())
+               : 0;
   }
 
   [[nodiscard]] size_t parked_bytes() const { return parked_bytes_; }
@@ -154,13 +167,21 @@ class Dispatcher {
     uint64_t referred = 0;   // came back, because only the head may answer
   };
   [[nodiscard]] const ReadCounts& reads() const { return reads_; }
-  [[nodiscard]] size_t outstanding() const { return pool_.size(); }
+  [[nodiscard]] size_t outstanding() const;
   // Whether any request waits for the process at the other end of this lane. Looks at all that are outstanding.
   [[nodiscard]] bool waits_for(const Lane& lane) const;
 
  private:
+  friend class JointReads;
   enum class PoisonCheck : uint8_t { clear, suspected, confirmed };
+  // What has happened to a leg as part of a joint read.
+  struct Past {
+    Micros came_at;
+    MemberId lost_at = kNoMember;
+    Lane* lane = nullptr;  // where it is still in flight
+  };
 
+  void submit_apart(Submission leg, const Past& past, Micros now);
   [[nodiscard]] PoisonCheck check_poison(Outstanding& request, Micros now) const;
   // Whether it must not be sent again.
   [[nodiscard]] bool is_refused(Outstanding& request) const {
@@ -222,6 +243,8 @@ class Dispatcher {
   Micros next_retry_ = kNever;  // no later than the first retry that is due among the places that can be probed
   RequestPool pool_;
   PipelineOrder order_;
+  const std::unique_ptr<JointReads> joint_reads_;
+  Micros joint_due_ = kNever;  // when joint_reads_ needs a tick; kNever only while it has no reads
   std::vector<std::pair<Recipient, std::string>> refused_;  // by submit(), with their errors; tick() answers them
   std::optional<MemberId> congested_member_;
   size_t parked_bytes_ = 0;

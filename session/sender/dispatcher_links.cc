@@ -3,20 +3,16 @@
 #include <set>
 
 #include "session/sender/dispatcher.h"
+#include "session/sender/joint_reads.h"
 
 namespace chainring::session {
-namespace {
-
-// Reads leave a silent member only in chains of this length, so that one member has not run them.
-constexpr size_t kSparesOneFrom = 3;
-
-}  // namespace
 
 // A read is moved to another member only once: a request that made two members silent is not tried at a third. In a
 // chain of two it is not moved at all, because the silent member may be about to crash in it [crash-once]. When a read
 // moves, the later requests of its client for that slot move with it. They wait for the head when no other member may
 // answer.
 void Dispatcher::on_silent(Lane& lane, Micros now) {
+  joint_reads_->on_silent(lane);
   std::set<std::pair<Place, ClientId>> moved;
   for (InFlight* const item : lane.in_flight()) {
     if (item->kind != InFlight::Kind::request || item->lane != &lane) continue;

@@ -42,6 +42,7 @@ class Lane : public boost::intrusive::list_base_hook<boost::intrusive::link_mode
 
   [[nodiscard]] MemberId member() const { return member_; }
   [[nodiscard]] Distance distance() const { return distance_; }
+  [[nodiscard]] WireVersion version() const { return transport_.version().current(); }  // of the cluster
   void note_use() {
     if (!is_linked() && used_ != nullptr) used_->push_back(*this);
   }

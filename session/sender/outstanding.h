@@ -56,7 +56,7 @@ struct Recipient {
 
 // Anything to which a reply on a link refers by an id.
 struct InFlight {
-  enum class Kind : uint8_t { request, slots_call };
+  enum class Kind : uint8_t { request, slots_call, joint_read };
   explicit InFlight(Kind of_kind) : kind(of_kind) {}
 
   const Kind kind;

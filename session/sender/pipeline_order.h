@@ -42,6 +42,10 @@ class PipelineOrder {
     if (request.pipeline != nullptr) remove_from_pipeline(request);
   }
   void end_deferral(Outstanding& request);
+  [[nodiscard]] bool defers(ClientId client, Place place) {
+    const Pipeline* const pipeline = deferred_ == 0 ? nullptr : find(client);
+    return pipeline != nullptr && pipeline->deferred_at.contains(place);
+  }
 
   [[nodiscard]] bool has_changes() const { return !changed_.empty(); }
   // The deferred requests that may leave now, in their order. The caller ends their deferral.

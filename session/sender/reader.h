@@ -15,6 +15,9 @@ namespace chainring::session {
 // answers, and its last read took this much longer than that of a farther member that owes fewer.
 inline constexpr Micros kOverloadedFrom = 10 * kMicrosPerMilli;
 
+// Reads leave a silent member only in chains of this length, so that one member has not run them.
+inline constexpr size_t kSparesOneFrom = 3;
+
 // Among members that are equally near, it draws two and takes the one with less load, measured by the answers that it
 // owes this router (Mitzenmacher, "The power of two choices in randomized load balancing", 2001). That is as good as
 // looking at all members, and a slow member gets fewer reads. The head is preferred while it owes fewer answers than

@@ -111,6 +111,13 @@ bool SlotQueue::would_overtake(const Outstanding& read) const {
   return false;
 }
 
+bool SlotQueue::may_have_request_of(ClientId client) const {
+  size_t looked_at = 0;
+  return std::any_of(requests_.rbegin(), requests_.rend(), [&](const Outstanding& one) {
+    return one.to.ticket.client == client || ++looked_at == kLookBackMax;
+  });
+}
+
 Outstanding* SlotQueue::own_before(Outstanding& request) {
   if (request.alone) return nullptr;
   for (auto before = requests_.iterator_to(request); before != requests_.begin();) {

@@ -75,6 +75,8 @@ class alignas(64) SlotQueue {
   // `read` did.
   [[nodiscard]] bool would_overtake(const Outstanding& read) const;
 
+  // It is true without a search beyond kLookBackMax requests.
+  [[nodiscard]] bool may_have_request_of(ClientId client) const;
   // The client's nearest earlier request, held ones included; nullptr for none.
   [[nodiscard]] Outstanding* own_before(Outstanding& request);
   static constexpr uint16_t kHeldMax = 4096;
@@ -135,6 +137,8 @@ class alignas(64) SlotQueue {
   void restart_epochs(Epoch epoch) { epoch_ = epoch; }
 
   [[nodiscard]] uint64_t answered_below() const { return answered_below_; }
+  // The writes with lower numbers are known to be committed.
+  [[nodiscard]] uint64_t committed_below() const { return all_answered_ ? answered_below_ : 0; }
   [[nodiscard]] Requests& requests() { return requests_; }
   [[nodiscard]] const Requests& requests() const { return requests_; }
 

@@ -222,7 +222,14 @@ void Rig::take_frames(Peer& peer) {
     } else if (frame.type == protocol::FrameType::slots_request) {
       ArrivedCall& arrived = peer.calls.emplace_back();
       reader(arrived.header);
-      arrived.args = parse_args(reader.rest());
+      if ((arrived.header.flags & protocol::kRequestSpans) == 0) {
+        arrived.args = parse_args(reader.rest());
+      } else if (declines_joint_reads) {
+        send_frame(peer.conn, protocol::FrameType::slots_reply, protocol::SlotsReply{arrived.header.id, {}});
+        peer.calls.pop_back();
+      } else {
+        reader(arrived.joint);
+      }
     } else if (frame.type == protocol::FrameType::stop_waiting) {
       protocol::StopWaiting said;
       reader(said);

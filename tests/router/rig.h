@@ -17,6 +17,7 @@
 #include "base/world/process.h"
 #include "protocol/reply.h"
 #include "protocol/wire/frame.h"
+#include "protocol/wire/joint_read.h"
 #include "protocol/wire/lock_messages.h"
 #include "protocol/wire/messages.h"
 #include "router/router.h"
@@ -41,6 +42,7 @@ struct LockFrame {
 struct ArrivedCall {
   protocol::SlotsRequest header;
   std::vector<std::string> args;
+  protocol::JointRead joint = {};  // of a joint read, which has no `args`
 };
 
 class SilentLog final : public Log {
@@ -97,6 +99,7 @@ class Rig {
   [[nodiscard]] std::vector<Arrived> requests(MemberId member);
   [[nodiscard]] size_t request_frames(MemberId member) const { return find(member)->request_frames; }  // ever
   [[nodiscard]] std::vector<ArrivedCall> calls(MemberId member);
+  bool declines_joint_reads = true;  // at once; otherwise they are among the calls
   // Each cut number on the present link, with the number of request frames that came before it.
   using Cuts = std::vector<std::pair<protocol::Cut, size_t>>;
   [[nodiscard]] const Cuts& cuts(MemberId member) const { return find(member)->cuts; }

@@ -15,7 +15,7 @@ using test::key_in;
 using test::kUnknown;
 using test::Rig;
 
-TEST_CASE("Router.MGET: one request for each slot, the values in the keys' order, lock keys among them") {
+TEST_CASE("Router.MGET: one request for each declined slot, the values in the keys' order, lock keys among them") {
   Rig rig;
   rig.publish(rig.table({1, 2}));
   const ConnId client = rig.connect();

@@ -172,6 +172,7 @@ void Client::call_some() {
       const auto kind = random_.percent(60) ? Operation::Kind::incr : Operation::Kind::get;
       call_transaction(kind, draw_pair(random_));
     } else if (choice < 34) {
+      while (random_.percent(30)) call_many();  // [joint-order]
       call_many();
     } else if (choice < 40) {
       call_in_order();
@@ -246,6 +247,12 @@ void Client::call_many() {
     words.push_back(leg.key);
     if (kind == Operation::Kind::set) words.push_back(leg.argument);
     calls_.note(std::move(leg));
+  }
+  if (kind == Operation::Kind::get && random_.percent(30)) {  // [snapshot-read]; the reply looks like that of MGET
+    send({"MULTI"});
+    for (size_t i = 0; i < count; ++i) send({"GET", keys[i]});
+    words = {"EXEC"};
+    open_.insert(open_.end(), count + 1, Open{Open::What::plain});
   }
   send(words);
   open_.push_back({Open::What::legs, first, world_time_, count});

@@ -1,0 +1,19 @@
+// Decides whether a transaction over several slots is tried as a snapshot at one node [snapshot-read].
+//
+// Thread-safety: none. The arguments are not kept.
+#pragma once
+
+#include "router/route/route.h"
+#include "session/sender/joint_reads.h"
+
+namespace chainring::router {
+
+// Returns whether the dispatcher has taken the transaction. It then answers it, or hands it back through
+// Receiver::run_as_transaction(). Otherwise the caller runs it, after the snapshots that this call has handed back.
+//
+// Until a client's snapshots are answered, its session passes on only transactions that read, and reads of several
+// keys. REQUIRES: while JointReads::has_snapshots(), these come here too, even if they have only one slot.
+[[nodiscard]] bool try_snapshot(const session::Dispatcher::Submission& request, const Placing& placing,
+                                session::Dispatcher& dispatcher, session::Clients& clients, Micros now);
+
+}  // namespace chainring::router

@@ -1,0 +1,127 @@
+// The part of a Dispatcher that sends a read of several slots as one request to each of a few nodes [joint-read].
+//
+// A read has one *part* for each slot, and makes one *call* to each node. It is either a split command, whose parts are
+// its legs, or a *snapshot*, which is a transaction that only reads. Reads leave at the next tick(), and those of one
+// client end in their order. Nothing is retried here. A leg without an answer *falls back* to the queue of its slot,
+// and a snapshot falls back to a transaction.
+//
+// Invariant [joint-order]: while a client has a leg for a slot here, it has no request in the queue of that slot.
+//
+// Limits: kKeptBytesMax, and those of protocol/wire/joint_read.h.
+// Thread-safety: none. Ownership: the Dispatcher owns it.
+#pragma once
+
+#include <boost/container/small_vector.hpp>
+#include <list>
+#include <unordered_map>
+
+#include "session/sender/dispatcher.h"
+
+namespace chainring::session {
+
+class JointReads {
+ public:
+  using Submission = Dispatcher::Submission;
+  // Of all unanswered reads. Further ones are sent slot by slot, where backpressure applies.
+  static constexpr size_t kKeptBytesMax = size_t{16} << 20;
+
+  struct Call : InFlight {
+    Call() : InFlight(Kind::joint_read) {}
+    ClientId client = 0;
+    Micros sent_at = 0;
+    MemberId lost_at = kNoMember;  // the member that received it and gave no answer
+    std::string reply;
+    std::string_view unread;  // of `reply`
+  };
+
+  explicit JointReads(Dispatcher& dispatcher) : dispatcher_(dispatcher) {}
+
+  // Takes a request that is marked with Dispatcher::kJointLeg, and returns true. For any other request it makes way in
+  // the queue of its place, and returns false. REQUIRES: the legs of a command come in a row.
+  [[nodiscard]] bool take_leg(const Submission& request, Micros now);
+  // Takes a transaction that only reads keys of these slots, which ascend. Returns false if it cannot, or if there are
+  // no slots. The client's earlier snapshots have then fallen back. REQUIRES: request.alone or has_snapshots().
+  [[nodiscard]] bool take_snapshot(const Submission& request, std::span<const Place> slots, Micros now);
+  [[nodiscard]] bool has_snapshots(ClientId client) const;
+
+  // REQUIRES: the call has been taken from its lane. on_reply() may destroy it.
+  void on_reply(Call& call, std::string_view body, Micros now);
+  void on_lost(Call& call, const Lane& lane);
+  void on_silent(Lane& lane);
+  // All legs fall back, so that new placement rules find them.
+  void return_legs(Micros now);
+  void tick(Micros now);
+
+  [[nodiscard]] size_t size() const { return size_; }
+  [[nodiscard]] bool waits_for(const Lane& lane) const;
+
+ private:
+  struct Read;
+  struct Part {
+    Read* read = nullptr;
+    Place slot = 0;
+    uint32_t leg = 0;
+    uint32_t begin = 0;  // of its request in Read::bytes
+    uint32_t size = 0;
+    bool is_open = true;  // it has neither been answered nor fallen back
+    Epoch epoch = 0;
+    Lane* reader = nullptr;  // valid only while the read is being sent
+    Call* call = nullptr;
+    Part* earlier = nullptr;  // the client's other open legs for this slot
+    Part* later = nullptr;
+  };
+  struct Read {
+    Submission request{};  // without its bytes
+    std::string bytes;
+    Micros came_at = 0;
+    uint64_t users_revision = 0;  // by which it was judged
+    boost::container::small_vector<Part, 12> parts;
+    std::list<Call> calls;
+    bool is_sent = false;
+    bool is_indexed = false;
+
+    [[nodiscard]] bool is_snapshot() const { return (request.flags & protocol::kRequestTransaction) != 0; }
+    [[nodiscard]] Submission leg(const Part& part) const;
+    [[nodiscard]] size_t cost() const { return sizeof(Read) + bytes.size() + parts.size() * sizeof(Part); }
+  };
+  struct OfClient {
+    std::list<Read> reads;
+    // The last open leg for each slot. It is filled only when the client sends more, which most clients do not.
+    boost::unordered_flat_map<Place, Part*> last_legs;
+    bool has_changed = false;
+  };
+
+  [[nodiscard]] bool admits(const Submission& request) const;
+  [[nodiscard]] bool is_behind_request(const Submission& leg) const;
+  Read& begin_read(const Submission& request, Micros now);
+  void add_leg(const Submission& leg, Micros now);
+  void note_change(ClientId client);
+  void schedule();
+  static void index(OfClient& client, const Read* but = nullptr);
+
+  void send_new(OfClient& client, Micros now);
+  [[nodiscard]] std::span<Lane* const> readers_of(Place slot) const;
+  [[nodiscard]] Lane* common_reader(const Read& read, Lane* last);
+  void choose_readers(Read& read, Lane* last);
+  void send(Read& read, Lane& lane, Micros now);
+
+  void settle(ClientId id, Micros now);
+  [[nodiscard]] bool is_current(const Part& part) const;
+  void settle_legs(OfClient& client, Read& read, Micros now);
+  [[nodiscard]] bool settle_snapshot(Read& read, Micros now);
+  [[nodiscard]] bool answer(const Submission& request, const Part& part, std::string_view reply, Micros now);
+  void fall_back(OfClient& client, Part& part, Micros now);
+  void fall_back_snapshots(OfClient& client);
+  void forget(Read& read);
+
+  Dispatcher& dispatcher_;
+  std::unordered_map<ClientId, OfClient> clients_;
+  std::vector<ClientId> changed_;
+  Read* newest_ = nullptr;         // the read that may get further legs
+  Micros next_deadline_ = kNever;  // no later than that of any read
+  size_t kept_bytes_ = 0;
+  size_t size_ = 0;
+  std::string body_;  // scratch memory
+};
+
+}  // namespace chainring::session

@@ -1,0 +1,65 @@
+// What a node answers to a read of several slots, and what it declines.
+#include "tests/node/scene.h"
+
+#include <catch2/catch.hpp>
+
+namespace chainring::node::test {
+namespace {
+
+struct SnapshotAsker {
+  // Sends a transaction of one command on the keys `a` and `b`. The result is empty if the node declines.
+  std::string ask(const std::vector<std::string_view>& words = {"MGET", "a", "b"}) {
+    std::string body = encode(joint) + encode(protocol::TransactionHead{{}, {}, 1});
+    protocol::append_request(body, words);
+    scene.send(router, protocol::FrameType::slots_request, protocol::SlotsRequest{9, 0, flags, {}}, body);
+    return scene.slots_answers(router).at(0).body;
+  }
+
+  Scene& scene;
+  ConnId router = scene.router();
+  protocol::JointRead joint{{{protocol::slot_of("b"), 1}, {protocol::slot_of("a"), 1}}};
+  uint16_t flags =
+      protocol::kRequestSpans | protocol::kRequestTransaction | protocol::kRequestSingle | protocol::kRequestAnyMember;
+};
+
+TEST_CASE("JointReader: a member answers only with values that are committed now", "[snapshot-read][lease-check]") {
+  Middle middle;
+  Scene& scene = middle.scene;
+  SnapshotAsker asker{scene};
+  middle.replicate(1, "a", "1", scene.now.wall + 1000);
+  scene.acknowledge(middle.successor, protocol::slot_of("a"), 1);
+  REQUIRE(asker.ask() == "*2\r\n$1\r\n1\r\n$-1\r\n");
+  SECTION("a key is pending") { middle.replicate(1, "b", "2"); }
+  SECTION("a key is about to expire") { scene.advance(980'000); }
+  SECTION("the next epoch is promised") { scene.table(1, {kOther, kSelf, kThird}, 2, {kSelf, kThird}); }
+  SECTION("the router knows another epoch") { asker.joint.slots[0].epoch = 2; }
+  SECTION("the router knows other rules") { asker.joint.slots[0].slot = 0; }
+  SECTION("a slot does not exist") { asker.joint.slots[1].slot = kSlotCount; }
+  SECTION("only heads may read") { asker.flags ^= protocol::kRequestAnyMember; }
+  SECTION("the router has missed a revocation") {
+    protocol::UserList users;
+    users.revision = users.revoked_at = 2;
+    scene.send(scene.coordinator, protocol::FrameType::users, users);
+  }
+  SECTION("the lease is over") {
+    scene.advance(101 * kSecond);
+    CHECK(asker.ask({"GET", "b"}).empty());
+  }
+  CHECK(asker.ask().empty());
+  CHECK(scene.node.store().database()->statistics().hits == 1);
+  CHECK(scene.node.store().database()->statistics().misses == 1);
+}
+
+TEST_CASE("JointReader: declines what writes or takes long", "[short-turns]") {
+  Scene scene;
+  scene.serve({kSelf});
+  SnapshotAsker asker{scene};
+  REQUIRE(scene.say(scene.client(), "SADD a x") == ":1\r\n");
+  CHECK(asker.ask({"DEL", "a", "b"}).empty());
+  CHECK(asker.ask({"SRANDMEMBER", "a", "-1000000"}).empty());
+  CHECK(asker.ask({"SUNION", "a", "b"}) == "*1\r\n$1\r\nx\r\n");
+  CHECK(asker.ask({"EXISTS", "a", "b", "a"}) == ":2\r\n");
+}
+
+}  // namespace
+}  // namespace chainring::node::test

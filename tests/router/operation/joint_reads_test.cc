@@ -1,0 +1,172 @@
+// Reads of several slots that leave as one request, and how they fall back.
+#include "base/text.h"
+#include "tests/router/rig.h"
+
+#include <catch2/catch.hpp>
+
+namespace chainring::router {
+namespace {
+
+struct Joining {
+  using Heard = std::vector<std::string>;
+  struct Call : test::ArrivedCall {
+    MemberId member;
+  };
+
+  explicit Joining(const test::RigOptions& options = {}) : rig(options) {
+    rig.declines_joint_reads = false;
+    rig.publish(rig.chain_table({1, 2, 3}));
+  }
+  void say(std::string_view lines) { rig.send(client, concat(lines, "\r\n")); }
+  std::vector<Call> calls() {
+    std::vector<Call> all;
+    for (const MemberId member : {1u, 2u, 3u}) {
+      for (const test::ArrivedCall& call : rig.calls(member)) all.push_back({call, member});
+    }
+    return all;
+  }
+  Call only_call() {
+    const std::vector<Call> all = calls();
+    REQUIRE(all.size() == 1);
+    return all[0];
+  }
+  // The legs ascend by slot: b, c, a.
+  void answer(const Call& call, const Heard& replies) {
+    std::string body;
+    for (const std::string& reply : replies) ByteWriter{body}(reply);
+    rig.answer(call.member, call, body);
+  }
+  // Answers the ordinary requests that have arrived so far, and returns them.
+  Heard serve(std::string_view reply, Epoch epoch = 1) {
+    Heard heard;
+    const std::array arrived = {rig.requests(1), rig.requests(2), rig.requests(3)};
+    for (const MemberId member : {1u, 2u, 3u}) {
+      for (const test::Arrived& one : arrived[member - 1]) {
+        heard.push_back(one.args.empty() ? "EXEC" : concat(one.args[0], ' ', one.args[1]));
+        rig.reply(member, one.header.id, reply, epoch);
+      }
+    }
+    return heard;
+  }
+
+  test::Rig rig;
+  ConnId client = rig.connect();
+};
+
+constexpr std::string_view kReadingMulti = "MULTI\r\nEXISTS a b\r\nEXEC";
+
+TEST_CASE_METHOD(Joining, "Joint reads: MGET is one request, and only a declined slot is asked again", "[joint-read]") {
+  say("MGET a b c");
+  answer(only_call(), {"*1\r\n+b\r\n", "", "*1\r\n+a\r\n"});
+  CHECK(serve("*1\r\n+c\r\n") == Heard{"MGET c"});
+  CHECK(rig.read(client) == "*3\r\n+a\r\n+b\r\n+c\r\n");
+  CHECK(rig.router->outstanding() == 0);
+}
+
+TEST_CASE("Joint reads: with read-from head, each head gets one request", "[joint-read]") {
+  Joining at({.settings = {{Setting::read_from, "head"}}});
+  protocol::TableMessage table = at.rig.table({1, 2});
+  table.copies = 2;
+  table.ranges[0].chain = {1, 2};
+  table.ranges[1].chain = {2, 1};
+  at.rig.publish(table);
+  at.say("MGET a b c");
+  const auto calls = at.calls();
+  REQUIRE(calls.size() == 2);
+  CHECK(calls[0].joint.slots.size() == 2);
+  CHECK((calls[0].header.flags & protocol::kRequestAnyMember) == 0);
+}
+
+TEST_CASE("Joint reads: go to the nearest member", "[nearest-copy]") {
+  Joining at({.settings = {{Setting::failure_host, "here"}}});
+  protocol::TableMessage table = at.rig.chain_table({1, 2, 4}, 2);
+  table.members[2].failure_host = "here";
+  at.rig.publish(table);
+  for (int i = 0; i < 10; ++i) at.rig.request(at.rig.connect(), {"MGET", "a", "b"});
+  CHECK(at.rig.calls(4).size() == 10);
+}
+
+TEST_CASE_METHOD(Joining, "Joint reads: a later read falls back with an earlier one", "[joint-order][client-order]") {
+  say("EXISTS a b\r\nEXISTS a c");
+  const auto both = calls();
+  REQUIRE(both.size() == 2);
+  CHECK(both[0].member == both[1].member);
+  answer(both[1], {":0\r\n", ":0\r\n"});
+  answer(both[0], {":0\r\n", ""});
+  CHECK(serve(":1\r\n") == Heard{"EXISTS a", "EXISTS a"});
+  CHECK(rig.read(client) == ":1\r\n:1\r\n");
+}
+
+TEST_CASE_METHOD(Joining, "Joint reads: a later write does not overtake them", "[joint-order][client-order]") {
+  say("EXISTS a b");
+  const Call call = only_call();
+  say("INCR a");
+  CHECK(serve(":0\r\n") == Heard{"EXISTS a"});
+  CHECK(serve(":1\r\n") == Heard{"INCR a"});
+  answer(call, {":0\r\n", ":1\r\n"});
+  CHECK(rig.read(client) == ":0\r\n:1\r\n");
+}
+
+TEST_CASE_METHOD(Joining, "Joint reads: leave out a slot that their client uses otherwise", "[joint-order]") {
+  say(GENERATE("INCR a\r\nMGET a b c", "INCR x\r\nDEL a\r\nMGET a b c", "MGET a b c\r\nGET a"));
+  CHECK(only_call().joint.slots.size() == 2);
+}
+
+TEST_CASE_METHOD(Joining, "Joint reads: leave out a slot in which a write has timed out", "[run-once]") {
+  say("INCR a");
+  rig.advance(3000);
+  REQUIRE(rig.read(client) == test::kUnknown);
+  say("MGET a b c");
+  for (const Call& call : calls()) CHECK(call.joint.slots.back().slot != protocol::slot_of("a"));
+  CHECK(rig.requests(1).back().args == Heard{"MGET", "a"});
+}
+
+TEST_CASE_METHOD(Joining, "Joint reads: an answer from an older epoch is not used", "[lease-check]") {
+  say(GENERATE(std::string_view("EXISTS a b"), kReadingMulti));
+  const Call call = only_call();
+  rig.publish(rig.chain_table({1, 2, 3}, 2));
+  answer(call, {":0\r\n", ":0\r\n"});
+  CHECK_FALSE(serve(":1\r\n", 2).empty());
+}
+
+TEST_CASE_METHOD(Joining, "Joint reads: leave a member that is silent or lost", "[read-fallback]") {
+  say("EXISTS a b");
+  const Call call = only_call();
+  GENERATE(true, false) ? rig.advance(60) : rig.break_link(call.member);
+  CHECK(serve(":1\r\n").size() == 2);
+  CHECK(rig.read(client) == ":2\r\n");
+}
+
+TEST_CASE_METHOD(Joining, "Joint reads: do not reach the last copy while they may be poison", "[crash-once]") {
+  rig.publish(rig.chain_table({1, 2}, 2));
+  say("MGET a b");
+  const Call call = only_call();
+  SECTION("the member stays silent") {
+    rig.advance(3000);
+    CHECK(serve("").empty());
+    CHECK(rig.read(client) == test::kDown);
+  }
+  SECTION("the member reports a leg") {
+    const std::array<std::string_view, 2> leg = {"MGET", "a"};
+    rig.report_crash(call.member, {7, "node n1", "mget", session::digest_of(leg).hash, protocol::kQuarantineMs});
+    rig.break_link(call.member);
+    CHECK(serve("*1\r\n+b\r\n", 2) == Heard{"MGET b"});
+    CHECK_THAT(rig.read(client), Catch::StartsWith("-TIMEOUT"));
+  }
+  CHECK(rig.router->outstanding() == 0);
+}
+
+TEST_CASE_METHOD(Joining, "Joint reads: a write waits for snapshots that become transactions", "[joint-order]") {
+  say(concat(kReadingMulti, "\r\n", kReadingMulti, "\r\nINCR x"));
+  const auto both = calls();
+  REQUIRE(both.size() == 2);
+  CHECK(serve("").empty());
+  rig.answer(both[1].member, both[1], "*1\r\n:0\r\n");
+  rig.answer(both[0].member, both[0], "");
+  CHECK(serve("*1\r\n:2\r\n") == Heard{"EXEC"});
+  CHECK(serve("*1\r\n:2\r\n") == Heard{"EXEC"});
+  CHECK(serve(":1\r\n") == Heard{"INCR x"});
+}
+
+}  // namespace
+}  // namespace chainring::router
