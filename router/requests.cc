@@ -9,6 +9,7 @@
 #include "router/operation/guarded_write.h"
 #include "router/operation/scan.h"
 #include "router/operation/settings_command.h"
+#include "router/operation/snapshot.h"
 #include "router/operation/split.h"
 #include "router/peer/every_router.h"
 #include "router/script/scripts_command.h"
@@ -123,6 +124,7 @@ void Requests::start_operations() {
     return setting->stays_here() ? operations_.begin(std::move(setting)) : operations_.begin_alone(std::move(setting));
   }
   route(command, request.args, placing(), plan_);
+  if (dispatcher_.joint_reads().has_snapshots(request.ticket.client)) return start_spanning(request, deadline);
   if (request.written != nullptr && protocol::may_write(command)) note_places(plan_, *request.written);
   if (request.tracks && !can_track(plan_)) clients_.tracking().distrust(request.ticket);
   if (session::LockWaits::takes(request)) return lock_waits_.add(request);
@@ -269,7 +271,17 @@ void Requests::transaction(const session::ClientTransaction& transaction) {
   }
   const bool may_span = transaction.spans || transaction.runs_scripts;  // scripts may use keys of other slots
   request.alone = may_span && transaction.alone;
+  if (transaction.spans || dispatcher_.joint_reads().has_snapshots(client)) {
+    request.flags = spanning_flags(flags);
+    if (!is_slot(request.place)) request.place = served_slot();
+    return backpressure_.throttle(client, [&] { submit_spanning(request); });
+  }
   backpressure_.throttle(client, [&] { may_span ? submit_alone(request) : dispatcher_.submit(request, now_.mono); });
+}
+
+void Requests::submit_spanning(const Dispatcher::Submission& request) {
+  if (try_snapshot(request, placing(), dispatcher_, clients_, now_.mono)) return;
+  submit_alone(request);
 }
 
 // It is sent when all earlier requests of its client have been answered.
@@ -284,9 +296,12 @@ void Requests::start_spanning(const session::ClientRequest& request, Micros dead
   if (request.tracks) clients_.tracking().distrust(request.ticket);  // no head tells of what it reads
   const uint16_t flags = spanning_flags(flags_of(request) | protocol::kRequestSingle);
   const std::string payload = single_transaction(request.bytes);
-  Place home = home_for(plan_.place);
+  Place home = home_for(plan_.kind == Plan::Kind::split ? kLockPlace : plan_.place);
   if (protocol::runs_script(*request.command)) home = contended_keys_.choose_home(plan_.keys, request.args, home);
-  begin_alone<LoneRequest>(request, deadline, home, flags, eval_texts_.with_texts(payload, request.db, std::nullopt));
+  const std::string_view bytes = eval_texts_.with_texts(payload, request.db, std::nullopt);
+  const Recipient to{request.ticket};
+  const uint64_t client = request.names_client ? request.ticket.client : 0;
+  submit_spanning({home, request.db, flags, bytes, to, deadline, request.alone, client});
 }
 
 // The lock keyspace leads no transaction. A slot of the request that was routed last does, if it has one.

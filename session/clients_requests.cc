@@ -3,6 +3,7 @@
 #include "protocol/command/sentinel.h"
 #include "protocol/command/version_gate.h"
 #include "protocol/users/script_refusals.h"
+#include "protocol/wire/joint_read.h"
 #include "session/client/admission.h"
 #include "session/client/limits.h"
 #include "session/clients.h"
@@ -48,6 +49,15 @@ bool goes_to_backend(const RoleTraits& role, const CommandSpec& command) {
 // The Backend writes the SLOWLOG entry if it forwards the request, or if it holds the client while it works on it.
 bool backend_logs_slow(const RoleTraits& role, const Client& client) {
   return role.fronts_cluster || (client.holds.any() && !client.awaited);
+}
+
+// A snapshot may still become a transaction, so only what can be a snapshot too may follow it [joint-order].
+[[gnu::noinline]] bool waits_for_snapshots(Client& client, const ParsedRequest& request) {
+  const CommandSpec& command = *request.command;
+  client.state.awaits_snapshots = client.replies.pending() > 0;
+  if (!client.state.awaits_snapshots || command.id == CommandId::multi || command.id == CommandId::exec) return false;
+  return !protocol::reads_jointly(command) || request.bytes.size() > protocol::kJointReadBytesMax ||
+         (command.has(protocol::kOneKey) && !client.transaction.open());
 }
 
 HandlerTable make_table() {
@@ -171,6 +181,7 @@ std::optional<Clients::Verdict> Clients::screen(Client& client, const ParsedRequ
     if (const std::optional<Verdict> verdict = check_rights(client, request)) return verdict;
   }
   if (pauses_->holds(client, *command, args)) return postpone(client, HoldReason::pause);
+  if (client.state.awaits_snapshots && waits_for_snapshots(client, request)) return postpone(client, HoldReason::order);
   if (follows_earlier_requests(client, *command) && client.replies.pending() > 0)
     return postpone(client, HoldReason::order);
   return std::nullopt;
