@@ -9,6 +9,7 @@
 #include "router/operation/guarded_write.h"
 #include "router/operation/scan.h"
 #include "router/operation/settings_command.h"
+#include "router/operation/snapshot.h"
 #include "router/operation/split.h"
 #include "router/operation/tracked_read.h"
 #include "router/peer/every_router.h"
@@ -138,6 +139,7 @@ void Requests::start_operations() {
     return setting->stays_here() ? operations_.begin(std::move(setting)) : operations_.begin_alone(std::move(setting));
   }
   route(command, request.args, placing(), plan_);
+  if (dispatcher_.joint_reads().has_snapshots(request.ticket.client)) return start_spanning(request, deadline);
   if (is_new(request) && protocol::may_write(command)) note_places(plan_, *request.written);
   if (plan_.kind == Plan::Kind::split) make_atomic(request);
   if (request.tracks && !can_track(plan_)) clients_.tracking().distrust(request.ticket);
@@ -299,7 +301,12 @@ void Requests::transaction(const session::ClientTransaction& transaction) {
     const std::optional<Place> place = transaction.spans ? std::nullopt : std::optional(transaction.place);
     request.bytes = eval_texts_.with_texts(request.bytes, request.db, place);
   }
-  if (transaction.spans) return submit_spanning(request, nullptr);
+  if (transaction.spans || dispatcher_.joint_reads().has_snapshots(client)) {
+    request.flags = spanning_flags(flags);
+    request.alone = transaction.alone;
+    if (!is_slot(request.place)) request.place = served_slot();
+    return submit_spanning(request, nullptr);
+  }
   if (rounds_.has(client)) return rounds_.add(request, nullptr);
   const bool may_span = transaction.runs_scripts;  // scripts may use keys of other slots
   request.alone = may_span && transaction.alone;
@@ -319,7 +326,8 @@ void Requests::start_spanning(const session::ClientRequest& request, Micros dead
   const auto payload = offer(single_transaction(request.bytes));
   const std::string_view whole =
       protocol::runs_script(*request.command) ? eval_texts_.with_texts(*payload, request.db, std::nullopt) : *payload;
-  Dispatcher::Submission spanning{home_for(plan_.place), request.db, flags, whole, {request.ticket}, deadline};
+  const Place first = home_for(plan_.kind == Plan::Kind::split ? first_slot_of(plan_) : plan_.place);
+  Dispatcher::Submission spanning{first, request.db, flags, whole, {request.ticket}, deadline};
   if (request.names_client) spanning.client = request.ticket.client;
   spanning.alone = request.alone;
   if (is_new(request)) return submit_spanning(spanning, request.command);
@@ -328,6 +336,7 @@ void Requests::start_spanning(const session::ClientRequest& request, Micros dead
 
 // `command` is nullptr for a MULTI. REQUIRES: the request is the latest of its client.
 void Requests::submit_spanning(Dispatcher::Submission request, const protocol::CommandSpec* command) {
+  if (try_snapshot(request, placing(), dispatcher_, clients_, now_.mono)) return;
   if (TrackedRead::try_begin(operations_, clients_, placing(), request)) return;
   request.place = contended_keys_.choose_home(request.bytes, placing(), request.place);
   rounds_.add(request, command);

@@ -3,6 +3,7 @@
 #include "protocol/command/sentinel.h"
 #include "protocol/command/version_gate.h"
 #include "protocol/users/script_refusals.h"
+#include "protocol/wire/joint_read.h"
 #include "session/client/admission.h"
 #include "session/client/limits.h"
 #include "session/clients.h"
@@ -54,6 +55,15 @@ bool asks_to_wait_for_lock(const CommandSpec& command, std::span<const std::stri
   if (command.id != CommandId::lock_acquire || args.size() <= static_cast<size_t>(-command.arity)) return false;
   const Result<protocol::LockCall> call = protocol::parse_lock_call(command, args);
   return call.ok() && call->wait > 0;
+}
+
+// A snapshot may still become a transaction, so only what can be a snapshot too may follow it [joint-order].
+[[gnu::noinline]] bool waits_for_snapshots(Client& client, const ParsedRequest& request) {
+  const CommandSpec& command = *request.command;
+  client.state.awaits_snapshots = client.replies.pending() > 0;
+  if (!client.state.awaits_snapshots || command.id == CommandId::multi || command.id == CommandId::exec) return false;
+  return !protocol::reads_jointly(command) || request.bytes.size() > protocol::kJointReadBytesMax ||
+         (command.has(protocol::kOneKey) && !client.transaction.open());
 }
 
 HandlerTable make_table() {
@@ -177,6 +187,7 @@ std::optional<Clients::Verdict> Clients::screen(Client& client, const ParsedRequ
     if (const std::optional<Verdict> verdict = check_rights(client, request)) return verdict;
   }
   if (pauses_->holds(client, *command, args)) return postpone(client, HoldReason::pause);
+  if (client.state.awaits_snapshots && waits_for_snapshots(client, request)) return postpone(client, HoldReason::order);
   const bool would_overtake = client.state.queued && !env_.backend.may_follow(client, request);
   if ((would_overtake || follows_earlier_requests(client, *command)) && client.replies.pending() > 0)
     return postpone(client, HoldReason::order);

@@ -55,7 +55,9 @@ void Rounds::send(Micros now, Micros deadline) {
   for (const session::ClientId client : std::exchange(waiting_, {})) {
     Queue& queue = queues_.at(client);
     bool is_needed = clients_.has(client);
-    if (is_needed) backpressure_.throttle(client, [&] { is_needed = advance(queue, now, deadline); });
+    // The rest of a long pipeline has arrived, and is parsed in the next turn.
+    const bool is_growing = clients_.is_held(client, session::HoldReason::turn) && queue.requests.size() < kRequestsMax;
+    if (is_needed && !is_growing) backpressure_.throttle(client, [&] { is_needed = advance(queue, now, deadline); });
     if (!is_needed) {
       forget(client);
     } else if (queue.in_round == 0) {

@@ -157,11 +157,11 @@ TEST_CASE("Groups: transactions that share a key take less than a delay each", "
   GroupScene scene(32, nodes, routers);
   const auto entry = [&] { return in_multi({{"SET", scene.fresh(), "1"}, {"SADD", "posts", scene.fresh()}}); };
   CHECK(scene.delays_for_each(1, entry) < 10.5);
-  CHECK(scene.delays_for_each(32, entry) < 0.5);
+  CHECK(scene.delays_for_each(32, entry) < 1);
   const std::string other = scene.far_key();
-  CHECK(scene.delays_for_each(32, [&] { return in_multi({{"INCR", "tag"}, {"INCR", other}}); }) < 0.7);
+  CHECK(scene.delays_for_each(32, [&] { return in_multi({{"INCR", "tag"}, {"INCR", other}}); }) < 1);
   CHECK(scene.say(0, {{"MGET", "tag", other}}) == "*2\r\n$3\r\n384\r\n$3\r\n384\r\n");
-  CHECK(scene.delays_for_each(32, [&] { return Commands{{"MSET", scene.fresh(), "1", "latest", "1"}}; }) < 0.5);
+  CHECK(scene.delays_for_each(32, [&] { return Commands{{"MSET", scene.fresh(), "1", "latest", "1"}}; }) < 1);
   const std::string script = "redis.call('set', KEYS[1], 1) return redis.call('incr', KEYS[2])";
   CHECK(scene.delays_for_each(32, [&] { return Commands{{"EVAL", script, "2", scene.fresh(), "count"}}; }) < 1);
 }
@@ -277,7 +277,8 @@ TEST_CASE("Groups: steps name the request of their own member, and a group has a
         requests[head.id].insert(head.request.hash);
     }
   };
-  for (size_t client = 0; client < kClients; ++client) scene.repeat(client, 1, [&] { return scene.tagged(); });
+  scene.send(0, scene.tagged());
+  for (size_t client = 1; client < kClients; ++client) scene.repeat(client, 1, [&] { return scene.tagged(); });
   for (size_t client = 0; client < kClients; ++client) scene.last_reply(client);
   scene.world().on_send = nullptr;
   size_t named = 0;

@@ -1,5 +1,4 @@
 // Many transactions wait for one key. These tests count their work, which must not grow with their number.
-#include <map>
 #include <string>
 #include <vector>
 
@@ -17,7 +16,7 @@ void send_contender(Scene& scene, ConnId router, uint64_t number, std::string_vi
   protocol::Request request;
   request.id = request.number = number;
   request.epoch = request.attempt = 1;
-  request.slot = protocol::slot_of(home.empty() ? own : home);
+  request.slot = home.empty() ? static_cast<Slot>(number) : protocol::slot_of(home);
   request.flags = protocol::kRequestWrite | protocol::kRequestTransaction | protocol::kRequestSpans |
                   protocol::kRequestSingle | protocol::kRequestHeadAnswers;
   const std::string_view script = "redis.call('incr', KEYS[1]) return redis.call('incr', 'shared')";
@@ -38,13 +37,8 @@ TEST_CASE("TransactionLeader: scripts that wait for one key take one attempt and
   REQUIRE(part.scene.replies(router).empty());
   const TransactionLocks& locks = part.scene.node.store().locks();
   // Those with the same home wait for the first one, and then run in groups.
-  std::map<Slot, uint64_t> by_home;
-  for (uint64_t number = 1; number <= scripts; ++number)
-    ++by_home[protocol::slot_of(home.empty() ? concat("own:", number) : home)];
-  uint64_t attempts = 0;
-  for (const auto& [slot, count] : by_home)
-    attempts += 1 + (count + GroupQueues::kMembersMax - 2) / GroupQueues::kMembersMax;
-  REQUIRE(locks.waiting() == std::min(by_home.size(), TransactionLeader::kAttemptsMax));
+  const uint64_t attempts = home.empty() ? scripts : 2 + (scripts - 2) / GroupQueues::kMembersMax;
+  REQUIRE(locks.waiting() == (home.empty() ? std::min<uint64_t>(scripts, TransactionLeader::kAttemptsMax) : 1));
 
   part.end(1, "shared", false);
   const Said replies = part.scene.replies(router);

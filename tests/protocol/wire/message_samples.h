@@ -9,6 +9,7 @@
 #include "protocol/wire/chain_messages.h"
 #include "protocol/wire/channel_messages.h"
 #include "protocol/wire/frame.h"
+#include "protocol/wire/joint_read.h"
 #include "protocol/wire/lock_messages.h"
 #include "protocol/wire/messages.h"
 #include "protocol/wire/router_messages.h"
@@ -20,7 +21,7 @@ namespace chainring::protocol::testing {
 
 // Calls visit(name, frame type, message) for a message of each kind that `version` has. Raft's own is tested with raft.
 template <class Visit>
-void for_each_message(Visit visit, [[maybe_unused]] WireVersion version = kWireVersion) {
+void for_each_message(Visit visit, WireVersion version = kWireVersion) {
   visit("Probe", FrameType::probe, Probe{});
   visit("NotLeader", FrameType::not_leader, NotLeader{});
   visit("Ping", FrameType::ping, Ping{});
@@ -86,6 +87,9 @@ void for_each_message(Visit visit, [[maybe_unused]] WireVersion version = kWireV
   visit("UsersQuery", FrameType::users_query, UsersQuery{});
   visit("UsersValid", FrameType::users_valid, UsersValid{});
   visit("LockMessage", FrameType::reply, LockMessage{});
+  if (version < kGroupsVersion) return;
+  visit("JoinedAnswer", FrameType::records, JoinedAnswer{});
+  visit("JointRead", FrameType::slots_request, JointRead{});
 }
 
 inline std::string hex(std::string_view bytes) {
