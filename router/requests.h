@@ -87,7 +87,6 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   [[nodiscard]] bool has_scripts_again() const override { return !scripts_again_.empty(); }
   [[nodiscard]] bool is_behind_script(const Recipient& to) const override;
   void postpone(const Dispatcher::Submission& request) override;
-  void run_as_transaction(const Dispatcher::Submission& request) override { submit_spanning(request); }
   void run_as_transaction(const Dispatcher::Submission& request) override { submit_spanning(request, nullptr); }
   void took_long(const Outstanding& request, Micros duration) override { diagnostics_.note_slow(request, duration); }
   [[nodiscard]] bool is_next(const Recipient& to) const override { return clients_.is_next(to.ticket); }
@@ -111,7 +110,6 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   [[nodiscard]] bool writes_data(const protocol::CommandSpec& command) const;  // REQUIRES: the request is in plan_
   void submit_spanning(Dispatcher::Submission request, const protocol::CommandSpec* command);
   void submit_guarded(std::string_view guard, Dispatcher::Submission request);
-  void submit_spanning(const Dispatcher::Submission& request);
   template <class Kind = LoneRequest>
   void submit_alone(const Dispatcher::Submission& request);
   template <class Kind, class... Args>
