@@ -17,7 +17,7 @@ struct ReadScene : Scene {
   }
   // Those between the client and its router do not count.
   Micros delays_of(const std::vector<Command>& commands) {
-    world().faults().delay_least = world().faults().delay_most = kDelay;
+    world().faults() = {.delay_least = kDelay, .delay_most = 1};
     return (time_of(commands) - time_of({{"PING"}}) + kDelay / 2) / kDelay;
   }
   Micros time_of(const std::vector<Command>& commands) {
