@@ -69,7 +69,11 @@ void GroupChangeService::add(const Origin& origin, const Settings::NamedAddress&
   if (Status possible = check_add(view, whom.name); !known && !possible.ok()) {
     return answer(waiting, possible.message());
   }
-  if (candidate == nullptr || candidate->places.front() != Address{whom.host, whom.port}) begin_lookup(whom, now);
+  if (candidate == nullptr || candidate->places.front() != Address{whom.host, whom.port}) {
+    begin_lookup(whom, now);
+  } else if (std::ranges::find(waiting_, candidate->server, &Waiting::disk_id) != waiting_.end()) {
+    waiting.disk_id = candidate->server;  // the roster is proposed already, and the lookup ends when it is applied
+  }
   wait(std::move(waiting));
 }
 

@@ -87,6 +87,21 @@ TEST_CASE("Group: a coordinator that waits to be added says so at every start, o
   }
 }
 
+TEST_CASE("Group: a repeated request to add a coordinator is answered, whenever it comes") {
+  Founded group;
+  const size_t fourth = group.new_coordinator();
+  group.start(fourth);
+  group.pass(kMicrosPerSecond);
+  std::vector<size_t> calls;
+  for (int repeated = 0; repeated < 30; ++repeated) {
+    calls.push_back(group.router().call(group.add_command(fourth)));
+    group.world.wake(group.router_host());
+    group.pass(kMicrosPerMilli / 2);
+  }
+  group.pass(2 * kMicrosPerSecond);
+  for (const size_t call : calls) REQUIRE(group.router().calls(call).reply.value_or("none") == "+OK\r\n");
+}
+
 TEST_CASE("Group: what answers at the address has to be who is to be added") {
   Founded group;
   const std::string refused = [&] {
