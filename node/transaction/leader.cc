@@ -260,7 +260,8 @@ void TransactionLeader::set_aside(Running& running) {
 
 // [group-apart]: nothing has run, and each member gets attempts of its own. They will wait for each other's keys.
 void TransactionLeader::break_up(Running& first, bool only_watchers) {
-  const std::vector<Running*> members = first.group.members;
+  // A group that has ended early has still sent the marks of the transactions that it left in the queue.
+  const std::vector<Running*> members = only_watchers ? GroupQueues::group_of(first) : first.group.members;
   end_attempt(first);
   for (Running* const member : members) {
     if (!only_watchers || !member->transaction->marks.empty()) {

@@ -71,6 +71,8 @@ Shape draw_shape(Random& random, const ClusterPlan& plan) {
     shape.saves = true;
     shape.slow_commands = false;
   }
+  // This course judges the pause of one moving slot. A transaction may wait for several in turn.
+  shape.splits_mset = plan.scenario == Scenario::calm;
   if (plan.logs) shape.saves = shape.logs = true;
   if (plan.scenario == Scenario::power) PowerCuts::adapt(shape, plan.nodes, random);
   if (plan.scenario == Scenario::users) Revocations::adapt(shape);

@@ -240,14 +240,15 @@ TEST_CASE("Groups: WATCH sees the change of an earlier member, and fails no othe
   GroupScene scene(5);
   const std::string watched = scene.far_key();
   REQUIRE(scene.say(3, {{"WATCH", watched}}) == "+OK\r\n");
+  const bool has_changed_before = GENERATE(false, true);
+  if (has_changed_before) REQUIRE(scene.say(0, {{"SET", watched, "0"}}) == "+OK\r\n");
   REQUIRE(scene.say(2, {{"WATCH", scene.far_key()}}) == "+OK\r\n");
   scene.send(0, scene.tagged());
   scene.send(1, in_multi({{"INCR", "tag"}, {"INCR", watched}}));
   for (const size_t client : {2, 3, 4}) scene.send(client, scene.tagged());
-  CHECK(scene.last_reply(1) == tagged_reply(2));
-  CHECK(scene.last_reply(2) == tagged_reply(3));
   CHECK(scene.last_reply(3) == "*-1\r\n");
-  CHECK(scene.last_reply(4) == tagged_reply(4));
+  CHECK(std::set{scene.last_reply(1), scene.last_reply(2), scene.last_reply(4)} ==
+        std::set{tagged_reply(2), tagged_reply(3), tagged_reply(4)});
 }
 
 TEST_CASE("Groups: each member has its own user, database and protocol", "[group-commit]") {

@@ -137,6 +137,8 @@ Settings Hosts::settings(Role role, const std::string& name, uint16_t port) cons
         settings.set(Setting::request_timeout_ms, concat(shape_.lease + settings.number(Setting::request_timeout_ms))));
   }
   if (role == kRouterRole && !shape_.reads_keep_to_heads) must(settings.set(Setting::read_locality, "0"));
+  if (role == kRouterRole && shape_.splits_mset)
+    must(settings.set(Setting::split_commands, concat(settings.text(Setting::split_commands), ",mset")));
   if (role == kRouterRole && shape_.listening_clients > 0) must(settings.set(Setting::notify_keyspace_events, "K$"));
   if (role == kNodeRole) must(settings.set(Setting::maxmemory, concat(shape_.maxmemory)));
   if (role == kNodeRole && !shape_.saves) must(settings.set(Setting::save_on_stop, "no"));

@@ -54,6 +54,7 @@ struct Shape {
   bool has_peer_secret = false;  // without one, there can be no users
   int64_t stop_within = 0;       // seconds
   uint64_t copy_rate = 0;        // bytes per second; 0: no limit
+  bool splits_mset = false;      // [split-commands]
 };
 
 inline constexpr Micros kDiskJobTakes = 300;                     // usually, on average
