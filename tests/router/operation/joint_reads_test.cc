@@ -163,8 +163,7 @@ TEST_CASE_METHOD(Joining, "Joint reads: a write waits for snapshots that become 
   CHECK(serve("").empty());
   rig.answer(both[1].member, both[1], "*1\r\n:0\r\n");
   rig.answer(both[0].member, both[0], "");
-  CHECK(serve("*1\r\n:2\r\n") == Heard{"EXEC"});
-  CHECK(serve("*1\r\n:2\r\n") == Heard{"EXEC"});
+  CHECK(serve("*1\r\n:2\r\n") == Heard{"EXEC", "EXEC"});
   CHECK(serve(":1\r\n") == Heard{"INCR x"});
 }
 

@@ -123,7 +123,8 @@ TEST_CASE("Clients: a peer's connection closes as a whole") {
 TEST_CASE("Clients: what a held client has sent before a reset runs, up to a command that waits",
           "[sent-requests-run]") {
   const std::string_view last = GENERATE("BLPOP list 0", "LOCK ACQUIRE lock:a me TTL 1000 WAIT 1000", "SYNC");
-  Rig rig;
+  const std::string_view stopped_by = GENERATE("", "kill", "pause");
+  Rig rig(stopped_by.empty() ? kRouterTraits : kLoneRouter);  // only the first passes SYNC on, but KILL and PAUSE too
   const ConnId conn = rig.connect();
   rig.ask(conn, "GET a");
   const ClientId id = rig.backend.seen.at(0).ticket.client;
@@ -132,10 +133,9 @@ TEST_CASE("Clients: what a held client has sent before a reset runs, up to a com
   rig.clients.on_event({NetEvent::Kind::broken, conn}, rig.now);
   rig.turn();
   CHECK(rig.clients.has(id));
-  size_t expected = 0;
-  SECTION("nothing stops it") { expected = 1; }
-  SECTION("it is killed") { CHECK(rig.ask(rig.connect(), concat("CLIENT KILL ID ", id)) == ":1\r\n"); }
-  SECTION("writes are paused") { CHECK(rig.ask(rig.connect(), "CLIENT PAUSE 1000 WRITE") == "+OK\r\n"); }
+  const size_t expected = stopped_by.empty() ? 1 : 0;
+  if (stopped_by == "kill") CHECK(rig.ask(rig.connect(), concat("CLIENT KILL ID ", id)) == ":1\r\n");
+  if (stopped_by == "pause") CHECK(rig.ask(rig.connect(), "CLIENT PAUSE 1000 WRITE") == "+OK\r\n");
   rig.clients.release(id, HoldReason::execution);
   rig.turn();
   rig.turn();
