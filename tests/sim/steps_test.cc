@@ -155,7 +155,7 @@ TEST_CASE("Steps: guests count against maxmemory-transactions", "[refuse-early]"
   StepScene scene;
   for (const char* key : {"a", "b"}) scene.say({"SETRANGE", key, "4000000", "x"});
   REQUIRE(scene.say({"CONFIG", "SET", "maxmemory-transactions", "2mb"}) == "OK");
-  CHECK_THAT(scene.say({"SINTER", "a", "b"}), Catch::StartsWith("OOM the command needs more"));
+  CHECK_THAT(scene.say({"SINTERSTORE", "c", "a", "b"}), Catch::StartsWith("OOM the command needs more"));
   scene.wait([&] { return scene.is_at_rest(); });
 }
 
