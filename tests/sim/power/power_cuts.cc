@@ -396,6 +396,9 @@ void PowerCuts::recover() {
 
 // No log counts, so no slot may be served. Then the good disks are put back, or an operator accepts older data.
 void PowerCuts::stand_still(const Disks& good_disks) {
+  // A node with a full disk removes its outdated log while other logs count. Nothing older may be left then.
+  const auto has_log = [this](HostId node) { return !log_files_on(hosts_.disk_of(node)).empty(); };
+  const bool has_older = std::ranges::any_of(hosts_.nodes(), has_log);
   start_again();
   const auto serves = [this](HostId node) {
     const node::Node* const process = hosts_.node(node);
@@ -403,7 +406,7 @@ void PowerCuts::stand_still(const Disks& good_disks) {
   };
   run_until(kStandsStillFor, [&] { return std::ranges::any_of(hosts_.nodes(), serves); });
   if (std::ranges::any_of(hosts_.nodes(), serves)) fail("no log counts, and slots are served");
-  if (good_disks.empty() || (hosts_.nodes().size() == 3 && random_.percent(50))) {
+  if (good_disks.empty() || (hosts_.nodes().size() == 3 && random_.percent(50) && has_older)) {
     rollback_.is_older = true;
     rollback_.is_of_all = rollback_.ends_at_moment = false;
     order({"RING", "SERVE-OLDER"}, [this] { return cluster_.all_served(); });
