@@ -10,6 +10,9 @@
 namespace chainring::router {
 namespace {
 
+// A longer command may prove too large for a transaction. It ends its round, so that it can still be split.
+constexpr size_t kSurelyAtomicBytesMax = size_t{16} << 10;
+
 // Whether a leader has refused the request because of the state of its own slot. A script can return any error itself.
 bool is_refusal_of_home(const protocol::CommandSpec* command, std::string_view reply) {
   if (!reply.starts_with('-') || (command != nullptr && protocol::runs_script(*command))) return false;
@@ -89,7 +92,7 @@ size_t Rounds::size_of_round(const Queue& queue) const {
         next.request.place != home && visitors != visitors_.end() && visitors->second >= kVisitorsMax;
     if (is_crowded || next.must_split || index - size > kOrdinaryInRowMax) break;
     if (next.spans()) size = index + 1;
-    if (may_be_too_large(next.command, next.bytes.size())) break;  // only the last one can still be split
+    if (next.command != nullptr && can_be_split(*next.command) && next.bytes.size() > kSurelyAtomicBytesMax) break;
   }
   return size;
 }
@@ -130,7 +133,7 @@ void Rounds::answered(const Recipient& to, Ending ending, std::string_view reply
   Queued& queued = queue.requests.at(to.leg);
   const bool is_visitor = queued.request.place != queue.requests.front().request.place;
   const bool had_no_effect = ending == Ending::not_run || (ending == Ending::unknown && !queued.writes());
-  queued.must_split = queued.spans() && is_too_large_to_be_atomic(queued.command, queued.bytes.size(), reply);
+  queued.must_split = queued.spans() && queued.command != nullptr && is_too_large_to_be_atomic(*queued.command, reply);
   if (queued.must_split || (is_visitor && (had_no_effect || is_refusal_of_home(queued.command, reply)))) {
     queued.withheld = reply;
   } else {

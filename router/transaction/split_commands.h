@@ -16,18 +16,9 @@ namespace chainring::router {
   return command.routing == split_sum || command.routing == split_values || command.routing == split_ok;
 }
 
-// A transaction keeps its new values beside the old ones until it commits. So memory may refuse a long command that
-// fits when it is split.
-[[nodiscard]] inline bool may_be_too_large(const protocol::CommandSpec* command, size_t bytes) {
-  constexpr size_t kAlwaysAtomicBytesMax = size_t{16} << 10;
-  return command != nullptr && can_be_split(*command) && bytes > kAlwaysAtomicBytesMax;
-}
-
-// Whether a transaction of this command was refused for memory, and the command should now run split.
-[[nodiscard]] inline bool is_too_large_to_be_atomic(const protocol::CommandSpec* command, size_t bytes,
-                                                    std::string_view reply) {
-  if (command == nullptr || !can_be_split(*command) || !reply.starts_with("-OOM ")) return false;
-  return may_be_too_large(command, bytes) || reply.substr(1).starts_with(protocol::kNeedsTooMuchMemory);
+// Whether the reply says that a limit of transactions has refused the command. It can still run when it is split.
+[[nodiscard]] inline bool is_too_large_to_be_atomic(const protocol::CommandSpec& command, std::string_view reply) {
+  return can_be_split(command) && reply.starts_with('-') && reply.substr(1).starts_with(protocol::kNeedsTooMuchMemory);
 }
 
 // `listed` is the setting split-commands, in which no name is part of another. A command beyond the limits of a MULTI

@@ -109,19 +109,6 @@ TEST_CASE_METHOD(RoundRig, "Router: split-commands decides which commands are tr
   CHECK_THAT(read(client), Catch::Contains("expected some of del"));
 }
 
-TEST_CASE_METHOD(RoundRig, "Rounds: only a long MSET is split when memory refuses its transaction",
-                 "[split-commands]") {
-  const bool is_long = GENERATE(true, false);
-  request(client, {"MSET", test::key_in(1), std::string(is_long ? 20'000 : 20, 'x'), test::key_in(2), "x"});
-  const std::string refusal = protocol::error_reply(protocol::errors::kOutOfMemory);
-  reply(1, requests(1).at(0).header.id, refusal);
-  for (const test::Arrived& leg : requests(1)) {
-    CHECK_FALSE(spans(leg));
-    reply(1, leg.header.id, "+OK\r\n");
-  }
-  CHECK(read(client) == (is_long ? "+OK\r\n" : refusal));
-}
-
 TEST_CASE("SpanningScripts: what it learns follows the keys, and fades", "[script-habits]") {
   using Way = SpanningScripts::Way;
   SpanningScripts scripts;
