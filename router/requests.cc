@@ -308,9 +308,9 @@ void Requests::transaction(const session::ClientTransaction& transaction) {
     return submit_spanning(request, nullptr);
   }
   if (rounds_.has(client)) return rounds_.add(request, nullptr);
-  const bool may_span = transaction.runs_scripts;  // scripts may use keys of other slots
-  request.alone = may_span && transaction.alone;
-  backpressure_.throttle(client, [&] { may_span ? submit_alone(request) : dispatcher_.submit(request, now_.mono); });
+  request.alone = transaction.runs_scripts && transaction.alone;  // scripts may use keys of other slots
+  backpressure_.throttle(
+      client, [&] { transaction.runs_scripts ? submit_alone(request) : dispatcher_.submit(request, now_.mono); });
 }
 
 // It is sent when all earlier requests of its client have been answered.
@@ -340,6 +340,11 @@ void Requests::submit_spanning(Dispatcher::Submission request, const protocol::C
   if (TrackedRead::try_begin(operations_, clients_, placing(), request)) return;
   request.place = contended_keys_.choose_home(request.bytes, placing(), request.place);
   rounds_.add(request, command);
+}
+
+void Requests::run_as_transaction(const Dispatcher::Submission& request) {
+  const bool is_command = (request.flags & protocol::kRequestSingle) != 0;
+  submit_spanning(request, is_command ? &parse_again(only_command_of(request.bytes)) : nullptr);
 }
 
 // A request follows if it can wait in its client's queue, or if it changes only the connection. A script in one slot
@@ -388,10 +393,8 @@ bool Requests::takes_visitors(Place home) const {
 
 // The lock keyspace leads no transaction. A slot of the request that was routed last does, if it has one.
 Place Requests::home_for(Place place) const {
-  if (is_slot(place)) return place;
-  const auto key =
-      std::find_if(plan_.keys.begin(), plan_.keys.end(), [](const Plan::Key& one) { return is_slot(one.place); });
-  return key == plan_.keys.end() ? served_slot() : key->place;
+  if (!is_slot(place) && !plan_.keys.empty()) place = first_slot_of(plan_);
+  return is_slot(place) ? place : served_slot();
 }
 
 // ---- requests that begin again
@@ -408,16 +411,16 @@ void Requests::span(const Dispatcher::Submission& request) {
     if (protocol::runs_script(command)) spanning_scripts_.note_run(command, parser_.args()[1], request.place, true);
   }
   const std::string whole(eval_texts_.with_texts(payload, request.db, std::nullopt));
-  Dispatcher::Submission anew = request;
-  anew.place = home_for(request.place);
-  anew.flags = flags;
-  anew.bytes = whole;
+  Dispatcher::Submission again = request;
+  again.place = home_for(request.place);
+  again.flags = flags;
+  again.bytes = whole;
   if (request.to.operation != nullptr) {  // it runs alone already
     if (request.to.operation != &rounds_) static_cast<Operation*>(request.to.operation)->has_spanned = true;
-    return dispatcher_.submit(anew, now_.mono);
+    return dispatcher_.submit(again, now_.mono);
   }
   scripts_again_.try_emplace(request.to.ticket.client, request.to.ticket.position);
-  submit_alone(anew);
+  submit_alone(again);
 }
 
 void Requests::postpone(const Dispatcher::Submission& request) { submit_alone(request); }
@@ -427,14 +430,20 @@ bool Requests::is_behind_script(const Recipient& to) const {
   return to.operation == nullptr && script != scripts_again_.end() && script->second < to.ticket.position;
 }
 
-// Fills plan_ by the rules in force. REQUIRES: `bytes` are those of a request that was routed before.
-const protocol::CommandSpec& Requests::route_again(std::string_view bytes) {
+// REQUIRES for this and the next: `bytes` are those of a request that was routed before.
+const protocol::CommandSpec& Requests::parse_again(std::string_view bytes) {
   parser_.next();
   const bool whole = parser_.parse(bytes) == protocol::RequestParser::State::ready && !parser_.args().empty();
   const protocol::CommandSpec* const command = whole ? protocol::find_command(parser_.args()) : nullptr;
   ASSERT(command != nullptr, "what was placed before is a request");
-  route(*command, parser_.args(), placing(), plan_);
   return *command;
+}
+
+// Fills plan_ by the rules in force.
+const protocol::CommandSpec& Requests::route_again(std::string_view bytes) {
+  const protocol::CommandSpec& command = parse_again(bytes);
+  route(command, parser_.args(), placing(), plan_);
+  return command;
 }
 
 // A transaction stays where it is: its place was settled command by command, as they were queued.
@@ -472,9 +481,9 @@ void Requests::reroute(const Dispatcher::Submission& request) {
   if (plan_.kind != Plan::Kind::one_place) {  // a leg gets one reply, so it cannot be split
     return answered(request.to, Ending::not_run, protocol::error_reply(protocol::errors::kClusterDown));
   }
-  Dispatcher::Submission anew = request;
-  anew.place = plan_.place;
-  dispatcher_.submit(anew, now_.mono);
+  Dispatcher::Submission again = request;
+  again.place = plan_.place;
+  dispatcher_.submit(again, now_.mono);
 }
 
 // ---- what the session asks

@@ -87,7 +87,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   [[nodiscard]] bool has_scripts_again() const override { return !scripts_again_.empty(); }
   [[nodiscard]] bool is_behind_script(const Recipient& to) const override;
   void postpone(const Dispatcher::Submission& request) override;
-  void run_as_transaction(const Dispatcher::Submission& request) override { submit_spanning(request, nullptr); }
+  void run_as_transaction(const Dispatcher::Submission& request) override;
   void took_long(const Outstanding& request, Micros duration) override { diagnostics_.note_slow(request, duration); }
   [[nodiscard]] bool is_next(const Recipient& to) const override { return clients_.is_next(to.ticket); }
   [[nodiscard]] std::string address_of(const Recipient& to) const override {
@@ -117,6 +117,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
     operations_.begin_alone(operations_.make<Kind>(std::forward<Args>(args)...));
   }
   [[nodiscard]] Place served_slot() const;
+  const protocol::CommandSpec& parse_again(std::string_view bytes);
   const protocol::CommandSpec& route_again(std::string_view bytes);
   [[nodiscard]] session::ClientRequest request_again(const Dispatcher::Submission& request,
                                                      const protocol::CommandSpec& command) const;

@@ -44,7 +44,7 @@ void MemoryLimit::decide_backpressure() {
   const size_t uncommitted = chains_.uncommitted_bytes();
   const size_t held = committer_.outbox().bytes();
   const auto is_too_much = [this](size_t bytes, size_t usual_max) {
-    const size_t max = std::min(usual_max, in_flight_max_);
+    const size_t max = std::min(usual_max, static_cast<size_t>(budget_.in_flight));
     return bytes > (backpressure_ ? max / 2 : max);
   };
   const bool wanted = is_too_much(uncommitted, kUncommittedBytesMax) || is_too_much(held, kHeldBytesMax) ||
@@ -70,6 +70,16 @@ void MemoryLimit::set_may_evict(bool may_evict) {
 protocol::MemoryState MemoryLimit::memory_state() const {
   if (evicts()) return {};
   return {is_full(), chains_.acknowledgements().near_limit()};
+}
+
+// [in-flight-is-no-data]. The backlog gives way to everything else. Intent records may become data, so only a bounded
+// part of them is left out.
+uint64_t MemoryLimit::needed_bytes() const {
+  if (!database_) return 0;
+  const uint64_t stored = database_->memory_bytes();
+  const uint64_t undecided = stored - database_->garbage_bytes() - database_->settled_bytes();
+  const uint64_t left_out = std::min({undecided, max_ / 2, static_cast<uint64_t>(budget_.transactions)});
+  return stored - left_out + chains_.remembered_bytes() - chains_.backlog().bytes();
 }
 
 uint64_t MemoryLimit::target() const { return max_ - max_ / kSlackParts; }

@@ -8,6 +8,7 @@
 
 #include <functional>
 
+#include "base/settings/memory_budget.h"
 #include "node/limits/copy_room.h"
 #include "node/limits/member_levels.h"
 #include "node/limits/memory_ceiling.h"
@@ -26,7 +27,7 @@ class MemoryLimit {
   [[nodiscard]] const engine::EvictionSettings& eviction() const { return eviction_; }
   [[nodiscard]] bool evicts() const { return eviction_.policy != engine::EvictionPolicy::noeviction; }
 
-  // The database, deduplication tables, records that are kept, and held replies. This counts under `noeviction`.
+  // The database, deduplication tables, records that are kept, and held replies.
   [[nodiscard]] uint64_t used_bytes() const {
     return (database_ ? database_->memory_bytes() : 0) + chains_.remembered_bytes() + chains_.uncommitted_bytes() +
            committer_.outbox().bytes();
@@ -56,6 +57,11 @@ class MemoryLimit {
     ++(is_full() || bytes >= capacity() ? refused_.memory : refused_.chain_memory);
     return false;
   }
+  // How many bytes of transactions a leader may have in flight. Until its outcome, a change needs memory beside the
+  // values that it replaces [in-flight-is-no-data].
+  [[nodiscard]] uint64_t room_for_transactions() const {
+    return max_ == 0 ? UINT64_MAX : std::max<uint64_t>(max_ / kNearLimitParts, 1);
+  }
   // Whether requests wait until evictions have made room, here or at a member of a chain headed here [writes-wait].
   [[nodiscard]] bool holds_requests() const {
     return may_evict_ && (member_levels_.any_waits() || need() == protocol::MemoryNeed::wait);
@@ -70,7 +76,7 @@ class MemoryLimit {
       decide_backpressure();
   }
   void on_backpressure_change(std::function<void()> notify) { notify_ = std::move(notify); }
-  void set_in_flight_max(size_t bytes) { in_flight_max_ = bytes; }  // see MemoryBudget
+  void set_budget(const MemoryBudget& budget) { budget_ = budget; }
   void set_waits_for_disk(bool waits) { waits_for_disk_ = waits; }  // [log-brakes]
   // Writes that were refused.
   struct Refused {
@@ -116,9 +122,8 @@ class MemoryLimit {
   static constexpr size_t kInFlightBytesHarmless = size_t{1} << 20;  // no memory budget sets a lower limit
 
   void decide_backpressure();
-  // Under `noeviction`, the backlog gives way to everything else.
-  [[nodiscard]] uint64_t needed_bytes() const { return used_bytes() - chains_.backlog().bytes(); }
-  [[nodiscard]] bool is_full() const { return max_ != 0 && needed_bytes() > max_; }
+  [[nodiscard]] uint64_t needed_bytes() const;  // what counts under `noeviction`
+  [[nodiscard]] bool is_full() const { return max_ != 0 && used_bytes() > max_ && needed_bytes() > max_; }
   [[nodiscard]] bool is_short(Slot slot) const { return is_full() || chains_.acknowledgements().pressure_behind(slot); }
   [[nodiscard]] bool fits(Slot slot, uint64_t bytes) const;
   [[nodiscard]] bool may_compress() const;
@@ -140,7 +145,7 @@ class MemoryLimit {
   MemberLevels member_levels_;
   MemoryCeiling ceiling_;
   protocol::MemoryNeed need_ = protocol::MemoryNeed::none;  // as of check()
-  size_t in_flight_max_ = SIZE_MAX;
+  MemoryBudget budget_;
   bool backpressure_ = false;
   bool waits_for_disk_ = false;
   std::function<void()> notify_;

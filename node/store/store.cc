@@ -116,7 +116,7 @@ void Store::apply_settings(const Settings& settings, Log& log) {
              {*policy, number(Setting::maxmemory_samples), number(Setting::lfu_log_factor),
               number(Setting::lfu_decay_time), settings.number(Setting::compress_strings) != 0});
   if (usage) usage->curve().fit();
-  memory.set_in_flight_max(static_cast<size_t>(budget.in_flight));
+  memory.set_budget(budget);
   defragmenter.set(settings.flag(Setting::activedefrag), static_cast<uint64_t>(budget.free_pages));
   const int64_t fitting = settings.fitting_maxmemory();
   if (std::exchange(warned_maxmemory_, fitting == 0 ? -1 : budget.data) == budget.data || fitting == 0) return;

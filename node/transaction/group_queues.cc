@@ -91,7 +91,7 @@ LedTransaction* GroupQueues::set_aside(LedTransaction& transaction) {
   return advance(shared, was_first);
 }
 
-std::vector<LedTransaction*> GroupQueues::group_of(LedTransaction& first) {
+std::vector<LedTransaction*> GroupQueues::group_of(LedTransaction& first, uint64_t enough_bytes) {
   if (!first.may_join) return {&first};
   std::vector<LedTransaction*> members;
   size_t keys = 0;
@@ -101,6 +101,7 @@ std::vector<LedTransaction*> GroupQueues::group_of(LedTransaction& first) {
     bytes += next->payload.size();
     if (!next->may_join || members.size() == kMembersMax || keys > kKeysMax || bytes > kBytesMax) break;
     members.push_back(next);
+    if (bytes >= enough_bytes) break;
   }
   return members;
 }

@@ -52,8 +52,8 @@ class GroupQueues {
   [[nodiscard]] static bool is_first(const LedTransaction& transaction) {
     return &first_of(transaction) == &transaction;
   }
-  // The transactions that run in an attempt of `first`, in their order.
-  [[nodiscard]] static std::vector<LedTransaction*> group_of(LedTransaction& first);
+  // The transactions that run in an attempt of `first`, in their order. The group ends when it has `enough_bytes`.
+  [[nodiscard]] static std::vector<LedTransaction*> group_of(LedTransaction& first, uint64_t enough_bytes = kBytesMax);
   // The keys that the next group will most likely find locked. They are returned only once.
   [[nodiscard]] static KnownKeys take_contended(const LedTransaction& first, bool home_is_locked);
 

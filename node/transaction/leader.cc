@@ -15,10 +15,12 @@ using Verdict = protocol::Vote::Verdict;
 
 // Before a transaction begins again that has met a slot without a head, or a closed link.
 constexpr Micros kPause = 2 * kMicrosPerMilli;
-// How often those are looked at that are under way.
+// How often the transactions in flight are checked.
 constexpr Micros kCheckInterval = 50 * kMicrosPerMilli;
 // A group that has met so many conflicts breaks up. Its scripts keep finding keys that others have locked.
 constexpr size_t kGroupConflictsMax = 3;
+// A shorter transaction does not wait for the bytes of others.
+constexpr size_t kHeavyBytesMin = 2048;
 
 // The errors for a transaction that has run out of time [abort-is-told].
 constexpr std::string_view kStillWaits =
@@ -114,6 +116,7 @@ void TransactionLeader::forget(Running& running) {
   writes_.erase(write_of(running.requested));
   paused_.erase({running.begins_at, number});
   due_.erase(number);
+  heavy_.erase(number);
   if (running.position.later != nullptr) running.position.later->waits_from = view_.now.mono;
   if (const Running* const next = queues_.remove(running)) due_.insert(next->number);
   running_.erase(number);
@@ -130,10 +133,20 @@ void TransactionLeader::start_due() {
   for (; !paused_.empty() && paused_.begin()->first <= view_.now.mono; paused_.erase(paused_.begin())) {
     due_.insert(paused_.begin()->second);
   }
-  while (!due_.empty() && has_room()) {
-    Running& running = running_.at(*due_.begin());
-    is_out_of_patience(running) ? refuse(running, running.obstacle) : start_attempt(running);
+  while (Running* const running = next_to_start()) {
+    is_out_of_patience(*running) ? refuse(*running, running->obstacle) : start_attempt(*running);
   }
+}
+
+TransactionLeader::Running* TransactionLeader::next_to_start() {
+  const std::set<uint64_t>& line = !heavy_.empty() && has_room_for_bytes() ? heavy_ : due_;
+  return line.empty() || !has_room() ? nullptr : &running_.at(*line.begin());
+}
+
+// [in-flight-is-no-data]
+bool TransactionLeader::waits_for_bytes(const Running& running) const {
+  const bool is_behind_other = !heavy_.empty() && *heavy_.begin() < running.number;
+  return running.payload.size() >= kHeavyBytesMin && (is_behind_other || !has_room_for_bytes());
 }
 
 // Its sender asks the next head, or judges the request again. The later transactions of its client go back with it
@@ -159,12 +172,13 @@ void TransactionLeader::start_attempt(Running& running) {
   }
   paused_.erase({running.begins_at, running.number});
   running.lacks_log = false;
-  if (!has_room()) {
+  due_.erase(running.number);
+  heavy_.erase(running.number);
+  if (const bool is_heavy = waits_for_bytes(running); is_heavy || !has_room()) {
     running.obstacle = kTooMany;
-    due_.insert(running.number);
+    (is_heavy ? heavy_ : due_).insert(running.number);
     return;
   }
-  due_.erase(running.number);
   const TransactionId id{home, store_.chains().epoch(home), ++last_number_};
   attempts_[id] = &running;
   ++counts_.attempts;
@@ -175,6 +189,7 @@ void TransactionLeader::start_attempt(Running& running) {
     execute(running);
   };
   running.group = {tasks_.start(work, [this, &running] { conclude(running); }), {&running}, false, view_.now.mono};
+  carry(running, running.payload.size());
 }
 
 // [late-is-void]: only the present attempt counts.
@@ -250,6 +265,7 @@ void TransactionLeader::end_attempt(Running& running, bool committed) {
     member->script = nullptr;
     member->scripts.reset();
   }
+  carry(running, 0);
   running.group = {};
   running.attempt.reset();
 }
@@ -394,11 +410,12 @@ void TransactionLeader::tell_sender(Running& running) {
 void TransactionLeader::check_pace(Running& first) {
   if (first.attempt->has_old_order()) return fail(first, {Verdict::moved});
   if (view_.now.mono < first.group.since + slow_after()) return;
+  carry(first, 0);
   first.group.is_shared ? break_up(first) : set_aside(first);
 }
 
 // A sender gives its request up after request-timeout-ms without a message, and then nobody knows whether it ran. So it
-// is told in time that the transaction is under way, or that is refused before [abort-is-told].
+// is told in time that the transaction is in flight, or that is refused before [abort-is-told].
 void TransactionLeader::check_timeouts() {
   const Micros now = view_.now.mono;
   check_at_ = running_.empty() ? kNever : now + kCheckInterval;
@@ -421,7 +438,7 @@ void TransactionLeader::check_timeouts() {
 }
 
 Micros TransactionLeader::next_tick() const {
-  if (!due_.empty() && has_room()) return view_.now.mono;
+  if ((!due_.empty() || (!heavy_.empty() && has_room_for_bytes())) && has_room()) return view_.now.mono;
   return paused_.empty() ? check_at_ : std::min(check_at_, paused_.begin()->first);
 }
 

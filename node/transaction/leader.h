@@ -53,7 +53,7 @@ class TransactionLeader {
   // Leads the transaction, and answers the request. `payload`: as protocol/wire/transaction.h has it. `flags`: of
   // protocol::RequestFlag. REQUIRES: chains().heads(requested.slot, 0).
   void begin(const RequestContext& requested, std::string_view payload, uint16_t flags);
-  // The request came again, maybe by another link, while its transaction is under way: it will be answered there
+  // The request came again, maybe by another link, while its transaction is in flight: it will be answered there
   // [transaction-once]. Returns false when there is none. Call it for each write of a router: it also tells what its
   // sender has given up.
   [[nodiscard]] bool attach_retry(const RequestContext& again);
@@ -92,6 +92,10 @@ class TransactionLeader {
   }
 
   [[nodiscard]] bool has_room() const { return attempts_.size() < kAttemptsMax && !store_.executions.is_crowded(); }
+  [[nodiscard]] bool has_room_for_bytes() const { return carried_bytes_ < store_.memory.room_for_transactions(); }
+  [[nodiscard]] bool waits_for_bytes(const Running& running) const;
+  [[nodiscard]] Running* next_to_start();
+  void carry(Running& first, uint64_t bytes) { carried_bytes_ += bytes - std::exchange(first.group.bytes, bytes); }
   [[nodiscard]] bool is_outdated(const Running& running) const;
   // An attempt that takes longer than this holds nobody else back any more.
   [[nodiscard]] Micros slow_after() const { return view_.request_timeout() / 8; }
@@ -120,7 +124,7 @@ class TransactionLeader {
   void end_attempt(Running& running, bool committed = false);
   void refuse(Running& running, std::string_view error);
   void forget(Running& running);       // destroys it
-  void tell_sender(Running& running);  // that the transaction is under way
+  void tell_sender(Running& running);  // that the transaction is in flight
   void check_timeouts();
   void check_pace(Running& first);
   [[nodiscard]] bool is_out_of_patience(const Running& running) const;
@@ -137,10 +141,12 @@ class TransactionLeader {
   std::map<uint64_t, Running> running_;  // by arrival
   std::map<Write, Running*> writes_;     // those with a request number
   GroupQueues queues_;
-  // The first transaction of each queue is in one of the next three.
+  // The first transaction of each queue is in one of the next four.
   std::map<TransactionId, Running*> attempts_;
   std::set<std::pair<Micros, uint64_t>> paused_;  // begins_at and number of those whose attempt has failed
   std::set<uint64_t> due_;                        // the numbers of those that wait for room
+  std::set<uint64_t> heavy_;                      // and of those that wait until fewer bytes are in flight
+  uint64_t carried_bytes_ = 0;                    // the sum of LedTransaction::Group::bytes
   uint64_t last_number_ = 0;
   Micros check_at_ = kNever;
   RuleCandidates candidates_;

@@ -84,10 +84,15 @@ void TransactionLeader::lock_keys(Running& first) {
   group.is_shared = awaits_turn;
   if (awaits_turn) attempt.wait_for(contended);
 
-  group.members = GroupQueues::group_of(first);
+  group.members = GroupQueues::group_of(first, store_.memory.room_for_transactions());
   group.is_shared = awaits_turn || group.members.size() > 1;
   group.since = view_.now.mono;
-  for (Running* const member : group.members) member->is_member = true;
+  uint64_t bytes = 0;
+  for (Running* const member : group.members) {
+    member->is_member = true;
+    bytes += member->payload.size();
+  }
+  carry(first, bytes);
   bool has_scripts = false;
   std::vector<std::string_view> marks;
   for (Running* const member : group.members) {

@@ -44,7 +44,7 @@ struct LedTransaction {
   bool has_failed = false;
   bool met_expiry = false;
   std::string_view obstacle;  // the error that says why there is no attempt now
-  Micros told_at = 0;         // when its sender learned last that it is under way
+  Micros told_at = 0;         // when its sender learned last that it is in flight
 
   // Only GroupQueues changes these.
   struct Position {
@@ -62,6 +62,7 @@ struct LedTransaction {
     std::vector<LedTransaction*> members;  // in the order in which they run; this transaction is the first
     bool is_shared = false;                // the attempt has claimed keys for others
     Micros since = 0;                      // when the attempt began to wait, to claim its keys, or to run
+    uint64_t bytes = 0;                    // of its members' requests, while they hold others back
   } group;
 
   // As a member of the present attempt.

@@ -220,6 +220,27 @@ TEST_CASE("Groups: a member that is refused takes no other with it", "[group-apa
   CHECK(std::set{scene.last_reply(1), scene.last_reply(3)} == std::set{tagged_reply(2), tagged_reply(3)});
 }
 
+TEST_CASE("Groups: MSETs that only replace values get no OOM, and new values do", "[in-flight-is-no-data]") {
+  constexpr size_t kClients = 30;
+  GroupScene scene(kClients);
+  REQUIRE(scene.say(0, {{"CONFIG", "SET", "maxmemory", "12mb"}}) == "+OK\r\n");
+  scene.world().run_until(scene.world().now() + kMicrosPerSecond);
+  const auto count_stored = [&](std::string_view prefix) {
+    for (size_t client = 0; client < kClients; ++client) {
+      Command mset = {"MSET"};
+      for (int key = 0; key < 30; ++key)
+        mset.insert(mset.end(), {concat(prefix, client, ':', key), std::string(10'000, 'x')});
+      scene.repeat(client, 1, [mset] { return Commands{mset}; });
+    }
+    size_t stored = 0;
+    for (size_t client = 0; client < kClients; ++client) stored += scene.last_reply(client) == "+OK\r\n" ? 1 : 0;
+    return stored;
+  };
+  CHECK(count_stored("page:") == kClients);
+  CHECK(count_stored("page:") == kClients);
+  CHECK(count_stored("more:") < 2 * kClients / 3);
+}
+
 TEST_CASE("Groups: a slow member does not hold those before it, and is killed alone", "[group-apart]") {
   GroupScene scene(4);
   const std::string endless = "while redis.call('incr', KEYS[2]) > 0 do for i = 1, 50000 do end end";
