@@ -204,6 +204,7 @@ void Node::on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId v
   }
   if (frame.type == protocol::FrameType::crashed) return coordinator_.on_crash_report(frame.payload);
   if (!Chains::handles(frame.type)) return;  // frames of later versions are ignored
+  if (frame.type == FrameType::ack) accepted_links_.note_acknowledgement();
   const Status taken = store_.chains().on_frame(from, frame.type, frame.payload);
   if (!taken.ok()) log_.warning(concat("from node ", peer.id, ": ", taken.message()));
 }

@@ -54,6 +54,11 @@ class Node final : public Process, private PeerFrameHandler {
   [[nodiscard]] Incarnation incarnation() const { return view_.identity.incarnation; }
   [[nodiscard]] uint16_t port() const { return view_.port; }
   [[nodiscard]] const ring::Table& table() const { return view_.table; }
+  [[nodiscard]] size_t bytes_in_flight() const {
+    return sessions_.bytes_in_flight() + accepted_links_.bytes_in_flight() + requests_.bytes() +
+           transactions_.leader().request_bytes() + store_.chains().uncommitted_bytes() +
+           store_.committer.outbox().bytes();
+  }
 
  private:
   enum Part : uint8_t {

@@ -104,9 +104,9 @@ void Node::add_background_parts() {
 
 // While one of these goes on, any record or acknowledgement may give work to any part.
 bool Node::has_unusual_work() const {
-  return store_.busy.any() || !requests_.empty() || transactions_.is_active() || coordinator_.chains_change() ||
-         moved_keys_check_.under_way() || member_links_.has_news() || accepted_links_.needs_ticks() ||
-         drain_.has_begun() || agenda_.has_deadline(kFiles);
+  return store_.busy.any() || store_.executions.is_full() || !requests_.empty() || transactions_.is_active() ||
+         coordinator_.chains_change() || moved_keys_check_.under_way() || member_links_.has_news() ||
+         accepted_links_.needs_ticks() || drain_.has_begun() || agenda_.has_deadline(kFiles);
 }
 
 // This is all that plain requests, records and acknowledgements can cause [always-woken]. Any other event has woken all

@@ -108,6 +108,8 @@ class PeerLink {
     return heard_at_ >= 0 && now - heard_at_ >= how_long && (!up_ || pinged_at_ > heard_at_);
   }
 
+  // The owner does not read the link at present, so the other end is not silent.
+  void excuse_silence(Micros now) { heard_at_ = now; }
   // When the other end was last heard, or first dialled. -1 before the first tick() of a watched link.
   [[nodiscard]] Micros heard_at() const { return heard_at_; }
   // How long the last successful dial took, which is about three round trips.

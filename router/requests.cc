@@ -459,7 +459,7 @@ void Requests::find_misplaced() {
   spanning_scripts_.forget();
   dispatcher_.find_misplaced([this](const Outstanding& request) {
     const bool misplaced = is_misplaced(request);
-    if (misplaced) backpressure_.hold(request.to.ticket.client, {session::HoldReason::placement});
+    if (misplaced) backpressure_.hold(request.to.ticket.client, session::HoldReason::placement);
     return misplaced;
   });
 }

@@ -9,6 +9,8 @@
 
 #include "base/world/agenda.h"
 #include "base/world/process.h"
+#include "router/flow/patience.h"
+#include "router/flow/reply_flow.h"
 #include "router/free_pages.h"
 #include "router/requests.h"
 #include "router/route/leader_link.h"
@@ -43,9 +45,20 @@ class Router final : public Process, private Links::Handler {
   [[nodiscard]] uint16_t port() const { return port_; }
   [[nodiscard]] const ring::Table& table() const { return table_; }
   [[nodiscard]] size_t outstanding() const { return dispatcher_.outstanding(); }
+  [[nodiscard]] size_t bytes_in_flight() const { return clients_.bytes_in_flight(); }
 
  private:
-  enum Part : uint8_t { kLinks, kDispatcher, kOperations, kClients, kSentinel, kMessages, kWaiting, kLockWaits };
+  enum Part : uint8_t {
+    kLinks,
+    kDispatcher,
+    kReplyFlow,
+    kOperations,
+    kClients,
+    kSentinel,
+    kMessages,
+    kWaiting,
+    kLockWaits
+  };
 
   void fill_agenda();
   void wake_parts_with_work();
@@ -99,7 +112,9 @@ class Router final : public Process, private Links::Handler {
   Dispatcher dispatcher_;
   LeaderLink leader_{links_, dispatcher_, quarantine_, table_, settings_, log_};
   RouterReadiness readiness_;
-  Backpressure backpressure_{clients_, links_, dispatcher_, settings_};
+  Backpressure backpressure_{clients_, dispatcher_, settings_};
+  ReplyFlow reply_flow_{clients_, links_, dispatcher_};
+  Patience patience_{links_, dispatcher_, operations_, table_, settings_};
   EvalTexts eval_texts_{links_};
   WaitingKeys waiting_keys_{links_, table_, clients_};
   session::LockWaits lock_waits_{links_.leader(), clients_};

@@ -11,11 +11,14 @@ void Router::fill_agenda() {
   const auto tend_links = [this] {
     leader_.tick(now_.mono);
     links_.tick(now_.mono, identity_);
+    patience_.tick(now_.mono);
     if (std::exchange(links_opened_, false)) retry_operations();  // once, since it looks at all slots
   };
   agenda_.add(kLinks, {"links", all, tend_links, [this] { return std::min(leader_.next_tick(), links_.next_tick()); }});
   agenda_.add(kDispatcher, {"dispatcher", itself, [this] { dispatcher_.tick(now_.mono); },
                             [this] { return dispatcher_.next_tick(); }});
+  agenda_.add(kReplyFlow,
+              {"reply flow", all, [this] { reply_flow_.tick(now_.mono); }, [this] { return reply_flow_.next_tick(); }});
 
   const auto continue_operations = [this] {
     operations_.for_each_wide([&](Operation& operation) { operation.tick(now_.mono); });
@@ -58,7 +61,8 @@ void Router::fill_agenda() {
 
 // This is all that plain requests and their replies can cause [always-woken]. Any other event has woken all parts.
 void Router::wake_parts_with_work() {
-  if (clients_.take_unusual() || requests_.has_operations() || backpressure_.holds_any() || stopping())
+  if (clients_.take_unusual() || requests_.has_operations() || backpressure_.holds_any() || reply_flow_.has_work() ||
+      stopping())
     return agenda_.wake_all();
   if (clients_.has_work()) agenda_.wake(kClients);
   if (clients_.tracking().has_redirected()) agenda_.wake(kMessages);

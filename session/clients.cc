@@ -1,6 +1,7 @@
 #include "session/clients.h"
 
 #include "session/client/limits.h"
+#include "session/client/room.h"
 #include "session/commands/commands.h"
 #include "session/commands/debug_commands.h"
 #include "session/commands/transactions.h"
@@ -13,6 +14,8 @@ namespace {
 // One revocation may close thousands of clients at every node. Closing them in one turn would cost the nodes their
 // leases.
 constexpr size_t kClosesPerTurnMax = 128;
+// A client that only closes its sending side does so right behind its last request [abandoned-reads].
+constexpr Micros kHalfCloseWithin = 20 * kMicrosPerMilli;
 
 // Whether the client waits for something that it must not get once it is gone. A client that has given up during a
 // pause may have repeated its request elsewhere.
@@ -32,6 +35,7 @@ Clients::Clients(Settings& settings, Transport& transport, Random& random, Log& 
       latency_events_(std::make_unique<LatencyEvents>(env_)),
       connections_(std::make_unique<Connections>(env_, *latency_events_, facts_.client_ids_from)),
       limits_(std::make_unique<Limits>(env_, *connections_)),
+      room_(std::make_unique<Room>(env_, *connections_)),
       logins_(std::make_unique<Logins>(env_, *connections_)),
       refusal_log_(
           std::make_unique<RefusalLog>(env_, *connections_, facts_.client_ids_from,
@@ -51,6 +55,7 @@ Clients::Clients(Settings& settings, Transport& transport, Random& random, Log& 
           env_, *connections_, *tracking_,
           [this](const Client& client, auto args) { return run(client.id, args, client.options.resp); })),
       statistics_(std::make_unique<PortStatistics>(*this)) {
+  room_->follow_settings();
   // Without a peer secret there are no users to wait for [secret-first].
   if (settings.text(Setting::peer_secret).empty()) users_.note_leader();
   if (facts_.take_config_setter) facts_.take_config_setter([this](auto pairs) { set_own_settings(pairs); });
@@ -71,6 +76,12 @@ std::string_view Clients::guard_of(ClientId client) const {
   return found == nullptr ? std::string_view() : found->options.guard();
 }
 size_t Clients::count() const { return connections_->by_id().size(); }
+size_t Clients::waiting_for_room() const { return room_->waiting(); }
+size_t Clients::bytes_in_flight() const {
+  size_t bytes = connections_->client_memory();
+  for (const auto& [id, client] : connections_->by_id()) bytes += client->window.request_bytes();
+  return bytes;
+}
 
 void Clients::accepted(ConnId conn, Now now) {
   now_ = now;
@@ -83,7 +94,7 @@ Clients::Outcome Clients::on_event(const NetEvent& event, Now now) {
   Client* const found = connections_->on(event.conn);
   if (found == nullptr) return Outcome::handled;
   Client& client = *found;
-  client.active_at = now.mono;
+  const Micros last_active_at = std::exchange(client.active_at, now.mono);
   is_unusual_ |= event.kind != NetEvent::Kind::input || client.state.watched_for_end;
   auto outcome = Outcome::handled;
   switch (event.kind) {
@@ -93,11 +104,14 @@ Clients::Outcome Clients::on_event(const NetEvent& event, Now now) {
       break;
     case NetEvent::Kind::ended:
       client.state.ended = true;
+      client.state.has_timed_out = !client.state.stalled && now.mono > last_active_at + kHalfCloseWithin;
+      connections_->note_departure(client);
       if (client.state.watched_for_end) connections_->kill(client);
       if (!client.state.stalled) outcome = serve(client);
       break;
     case NetEvent::Kind::broken:  // [sent-requests-run]
       client.state.broken = true;
+      connections_->note_departure(client);
       if (must_stay_connected(client)) connections_->kill(client);
       break;
     case NetEvent::Kind::drained:
@@ -194,6 +208,7 @@ void Clients::resume_all() {
     client->state.resuming = false;
     if (client->state.dead || client->state.closing || client->holds.any()) continue;
     client->state.stalled = false;
+    client->active_at = now_.mono;
     const Outcome outcome = serve(*client);
     ASSERT(outcome == Outcome::handled, "nobody is held back before its first request");
     if (!client->state.stalled && !client->state.dead && !client->state.closing)
@@ -215,6 +230,8 @@ void Clients::flush(Now now) {
   is_unusual_ |= blocked_->next_tick() <= now.mono;
   blocked_->tick(pauses_->holds_writes());
   sleepers_->tick(*slow_log_);
+  room_->follow_settings();
+  room_->tick();
   resume_all();
   revocations_->review_logins();
   limits_->check_timeouts();
@@ -227,14 +244,15 @@ void Clients::flush(Now now) {
 }
 
 bool Clients::has_work() const {
-  return connections_->next_tick() == 0 || !waiting_for_turn_.empty() || limits_->has_too_much_memory();
+  return connections_->next_tick() == 0 || !waiting_for_turn_.empty() || limits_->has_too_much_memory() ||
+         room_->is_tight();
 }
 
 Micros Clients::next_tick() const {
   if (!waiting_for_turn_.empty() || (end_by_ != kNever && !winding_up_)) return 0;
   return std::min({connections_->next_tick(), limits_->next_tick(subscriptions_->clients() > 0), pauses_->next_tick(),
                    logins_->next_tick(), judge_->next_tick(), blocked_->next_tick(), sleepers_->next_tick(),
-                   statistics_->next_tick(), end_by_});
+                   statistics_->next_tick(), room_->next_tick(), end_by_});
 }
 
 }  // namespace chainring::session

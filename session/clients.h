@@ -31,6 +31,7 @@ class Pauses;
 class PortStatistics;
 class RefusalLog;
 class Revocations;
+class Room;
 class SettingOverrides;
 class Sleepers;
 class SlowLog;
@@ -162,6 +163,8 @@ class Clients {
   // is done when count() is 0. REQUIRES: accepted() is not called any more.
   void end_by(Micros latest) { end_by_ = latest; }
   [[nodiscard]] size_t count() const;
+  [[nodiscard]] size_t waiting_for_room() const;  // clients [work-needs-room]
+  [[nodiscard]] size_t bytes_in_flight() const;   // of requests and replies; it visits all clients
 
   // The metrics that every role has.
   void metrics(Now now, MetricsWriter& out) const;
@@ -189,6 +192,7 @@ class Clients {
   [[nodiscard]] LatencyEvents& latency_events() const { return *latency_events_; }
   [[nodiscard]] Connections& connections() const { return *connections_; }
   [[nodiscard]] Limits& limits() const { return *limits_; }
+  [[nodiscard]] Room& room() const { return *room_; }
   [[nodiscard]] Logins& logins() const { return *logins_; }
   [[nodiscard]] RefusalLog& refusal_log() const { return *refusal_log_; }
   [[nodiscard]] Judge& judge() const { return *judge_; }
@@ -234,6 +238,7 @@ class Clients {
   const std::unique_ptr<LatencyEvents> latency_events_;
   const std::unique_ptr<Connections> connections_;
   const std::unique_ptr<Limits> limits_;
+  const std::unique_ptr<Room> room_;
   const std::unique_ptr<Logins> logins_;
   const std::unique_ptr<RefusalLog> refusal_log_;
   const std::unique_ptr<Judge> judge_;

@@ -6,6 +6,7 @@
 #include "protocol/wire/joint_read.h"
 #include "session/client/admission.h"
 #include "session/client/limits.h"
+#include "session/client/room.h"
 #include "session/clients.h"
 #include "session/commands/commands.h"
 #include "session/commands/debug_commands.h"
@@ -65,6 +66,9 @@ bool asks_to_wait_for_lock(const CommandSpec& command, std::span<const std::stri
   return !protocol::reads_jointly(command) || request.bytes.size() > protocol::kJointReadBytesMax ||
          (command.has(protocol::kOneKey) && !client.transaction.open());
 }
+
+// [abandoned-reads]. The output of this client is discarded.
+[[gnu::noinline]] void skip_read(Connections& connections, Client& client) { connections.answer(client, "$-1\r\n"); }
 
 HandlerTable make_table() {
   HandlerTable table{};
@@ -143,7 +147,10 @@ Clients::Outcome Clients::serve(Client& client) {
   }
   connections_->counters().net_input_bytes += taken;
   if (taken > 0) env_.transport.consume(client.conn, taken);
+  if (const size_t pending = client.replies.pending(); pending > 0)
+    client.window.add_requests(taken, client.replies.head() + pending);
   connections_->account(client);
+  if (room_->is_limited() && verdict != Verdict::peer) room_->after_serving(client, taken > 0);
   connections_->remove_if_done(client);
   if (verdict != Verdict::peer) return Outcome::handled;
   env_.transport.allow_half_close(client.conn, false);
@@ -174,7 +181,8 @@ std::optional<Clients::Verdict> Clients::screen(Client& client, const ParsedRequ
   if (client.peer_words != nullptr) return shake_hands(client, args);
   if (!client.state.asked) {
     client.state.asked = is_unusual_ = true;
-    if (command != nullptr && command->id == CommandId::peer) return shake_hands(client, args);
+    if (command != nullptr && command->id == CommandId::peer && !client.state.waited_for_room)
+      return shake_hands(client, args);
     if (!is_admitted(client)) return Verdict::executed;
   }
   if (const Refused why = why_refused(env_, client, command, args.size()); why != Refused::no)
@@ -191,6 +199,7 @@ std::optional<Clients::Verdict> Clients::screen(Client& client, const ParsedRequ
   const bool would_overtake = client.state.queued && !env_.backend.may_follow(client, request);
   if ((would_overtake || follows_earlier_requests(client, *command)) && client.replies.pending() > 0)
     return postpone(client, HoldReason::order);
+  if (room_->is_tight() && !room_->admits(client, *command)) return Verdict::postponed;
   return std::nullopt;
 }
 
@@ -317,6 +326,8 @@ void Clients::ask_backend(Client& client, const ParsedRequest& request) {
 void Clients::hand_over(Client& client, const ParsedRequest& request, std::string_view bytes) {
   const CommandSpec& command = *request.command;
   const auto args = request.args;
+  if (client.state.broken && command.has(protocol::kReadonly)) [[unlikely]]
+    return skip_read(*connections_, client);
   ClientRequest asked = connections_->request_of(client, connections_->open_position(client), command, args, bytes);
   asked.names_client = tracking_->tracks(client.id);
   asked.tracks = asked.names_client && tracking_->track_request(asked.ticket, command, args);

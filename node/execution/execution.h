@@ -48,6 +48,7 @@ struct Destination {
   bool reads = false;                 // a direct client's request that changes nothing
   bool any_member = false;            // a router's read that any member of the chain may answer
   bool is_message = false;            // it answers no request, so it is dropped when its slot is lost
+  bool has_queued = false;            // `came_at` is only when its queue last moved [queue-is-no-failure]
 };
 
 // A request for one slot: its sender and its context.
@@ -81,6 +82,8 @@ struct RequestContext {
 class ReplyReceiver {
  public:
   virtual ~ReplyReceiver() = default;
+  // The bytes of replies that have not left yet on the link of this destination.
+  [[nodiscard]] virtual size_t backlog(const Destination& /*to*/) const { return 0; }
   // Sends the reply. The records that it depends on are committed.
   virtual void release(Slot slot, const Destination& to, std::string_view reply) = 0;
   // Sends a reply that covers `slots`. If one of them was lost, a router gets no slots and no reply, and asks again.

@@ -17,6 +17,9 @@ namespace chainring::node {
 
 class ReplyFrames {
  public:
+  // A small reply waits behind about so many unsent bytes.
+  static constexpr size_t kBacklogBytesMax = size_t{256} << 10;
+
   explicit ReplyFrames(Transport& transport) : transport_(transport) {}
 
   // Links that are closed are ignored.
@@ -53,10 +56,16 @@ class ReplyFrames {
     links_[link].add(peer::PieceSender::kBehindAll, type, encode(message), {});
   }
 
-  // The unsent bytes of a link, without the few replies that are leaving in pieces.
-  [[nodiscard]] size_t backlog(ConnId link) const {
+  // Whether further requests of this link have to wait [work-needs-room]. The few replies that are leaving in pieces
+  // hold nothing up, unless those of all links take more than `bytes_max`.
+  [[nodiscard]] bool is_full(ConnId link, size_t bytes_max) const {
     const auto found = links_.find(link);
-    return transport_.unsent(link) + (found == links_.end() ? 0 : found->second.waiting_bytes());
+    if (found == links_.end()) return transport_.unsent(link) > kBacklogBytesMax;
+    return transport_.unsent(link) + found->second.waiting_bytes() > kBacklogBytesMax || bytes_in_pieces() > bytes_max;
+  }
+  [[nodiscard]] size_t bytes_of(ConnId link) const {
+    const auto found = links_.find(link);
+    return transport_.unsent(link) + (found == links_.end() ? 0 : found->second.bytes());
   }
 
   [[nodiscard]] bool has_pieces() const { return !links_.empty(); }
@@ -64,18 +73,19 @@ class ReplyFrames {
     return std::any_of(links_.begin(), links_.end(),
                        [this](const auto& one) { return one.second.is_due(transport_, one.first); });
   }
-  // Call it once in a turn. Calls then(link) for each link that had pieces to send.
-  template <class Then>
-  void send_pieces(Then&& then) {
-    for (auto& [link, pieces] : links_) {
-      pieces.send(transport_, link);
-      then(link);
-    }
+  // Call it once in a turn.
+  void send_pieces() {
+    for (auto& [link, pieces] : links_) pieces.send(transport_, link);
     std::erase_if(links_, [](const auto& one) { return one.second.empty(); });
   }
   void forget(ConnId link) { links_.erase(link); }
 
  private:
+  [[nodiscard]] size_t bytes_in_pieces() const {
+    size_t bytes = 0;
+    for (const auto& [link, pieces] : links_) bytes += pieces.bytes();
+    return bytes;
+  }
   [[nodiscard]] bool has_message_of(ConnId link, Slot slot) const {
     const auto found = links_.find(link);
     return found != links_.end() && found->second.takes(slot, {});

@@ -25,6 +25,8 @@ static_assert(kRequestTimeoutMsMax * kMicrosPerMilli + kUnreadMax < SlotDeduplic
 // On an idle link a router sends a ping every third of a lease, which is shorter than the longest request timeout
 // [times-fit].
 static_assert(kRequestTimeoutMsMax * kMicrosPerMilli / 3 < kUnreadMax);
+// Routers hear of a queue well before they would take this node for silent [queue-is-no-failure].
+constexpr Micros kBusyInterval = 20 * kMicrosPerMilli;
 
 }  // namespace
 
@@ -64,12 +66,26 @@ void AcceptedLinks::drop(ConnId conn) {
 
 void AcceptedLinks::tick() {
   relays_.tick(view_.now.mono);
-  reply_frames_.send_pieces([this](ConnId conn) {
-    const auto at = peers_.find(conn);
-    if (at == peers_.end()) return;  // messages also leave on links that this node has dialled
-    at->second.full = is_full(conn);
-    update_reading(conn, at->second);
-  });
+  reply_frames_.send_pieces();
+  const Micros now = view_.now.mono;
+  const RequestScheduler& scheduler = requests_.scheduler();
+  const bool is_working =
+      store_.executions.has_commands() || (!scheduler.empty() && scheduler.advanced_at() + kBusyInterval > now);
+  const bool tells = is_working && now >= busy_at_;
+  if (!is_working || tells || busy_at_ == kNever) busy_at_ = is_working ? now + kBusyInterval : kNever;
+  recheck_at_ = has_blocked_ ? now + kBusyInterval : kNever;
+  if (!std::exchange(has_blocked_, false) && !tells) return;
+  for (auto& [conn, peer] : peers_) {
+    if (tells && peer.is_router()) say_busy(conn);
+    has_blocked_ |= peer.is_blocked;
+    if (peer.is_blocked && has_room(conn, transport_.unsent(conn)) && !std::exchange(peer.waits_for_turn, true))
+      waiting_.push_back(conn);
+  }
+}
+
+Micros AcceptedLinks::next_tick() const {
+  if (reply_frames_.has_pieces_due() || (has_blocked_ && recheck_at_ == kNever)) return view_.now.mono;
+  return std::min(relays_.next_tick(), recheck_at_);
 }
 
 bool AcceptedLinks::on_event(const NetEvent& event) {
@@ -88,9 +104,10 @@ void AcceptedLinks::on_peer_event(const NetEvent& event, Peer& peer) {
     case NetEvent::Kind::closed:
       return drop(event.conn);
     case NetEvent::Kind::drained:
-      peer.full = is_full(event.conn);
-      return update_reading(event.conn, peer);
+      if (!peer.is_blocked) return;
+      break;
     case NetEvent::Kind::input:
+      if (peer.waits_for_turn) return;  // it goes on behind the others
       break;
     default:
       return;
@@ -116,7 +133,10 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
   size_t taken = 0;
   size_t member_bytes = 0;  // weighted by what they cost
   protocol::FrameState state = protocol::FrameState::ready;
-  for (protocol::Frame frame;; taken += frame.size) {
+  const bool was_blocked = std::exchange(peer.is_blocked, false);
+  const size_t batch_taken = peer.batch_taken;
+  if (was_blocked || peer.scanned != 0) scan_ahead(conn, peer, input, 0);
+  for (protocol::Frame frame; peer.held.empty() || take_released(conn, peer); taken += frame.size) {
     state = protocol::parse_frame(input.substr(taken), frame);
     if (state != protocol::FrameState::ready) break;
     if (!transport_.version().accept_frame(frame.version, peer.who.is_version_trusted)) return false;
@@ -128,6 +148,7 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
       if (take_requests(conn, peer, frame.payload)) continue;
       break;
     }
+    if (frame.type == FrameType::hold_requests) scan_ahead(conn, peer, input, taken);
     std::shared_ptr<const std::string> owner;
     const bool is_piece = frame.type == FrameType::piece;
     if (is_piece && peer.pieces.add(frame, owner) == protocol::FrameState::error) return false;
@@ -138,8 +159,14 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
   }
   if (peer.is_router()) {
     store_.memory.update_backpressure();
-    peer.full = is_full(conn);
+    if (taken == input.size() && !peer.is_blocked) {
+      peer.busy_at = kNever;
+    } else {
+      scan_ahead(conn, peer, input, taken);
+      note_queue(conn, peer, taken > 0 || peer.batch_taken != batch_taken || !peer.is_blocked);
+    }
   }
+  peer.scanned -= std::min(peer.scanned, taken);
   if (peer.waits_for_turn && !waited) waiting_.push_back(conn);
   note_read(peer, taken, state == protocol::FrameState::need_more ? 0 : input.size() - taken);
   transport_.consume(conn, taken);
@@ -147,10 +174,46 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
   return state != protocol::FrameState::error;
 }
 
+// Applies the router's wishes in all whole frames from `from` on, each of them once.
+[[gnu::noinline]] void AcceptedLinks::scan_ahead(ConnId conn, Peer& peer, std::string_view input, size_t from) {
+  peer.scanned = std::clamp(peer.scanned, from, input.size());
+  for (protocol::Frame frame;
+       protocol::parse_frame(input.substr(peer.scanned), frame) == protocol::FrameState::ready;) {
+    peer.scanned += frame.size;
+    if (frame.type != FrameType::hold_requests || !peer.is_router()) continue;
+    const auto wishes = frame.read<protocol::HoldRequests>();
+    if (!wishes) continue;
+    peer.held.apply(*wishes);
+    requests_.scheduler().abandon(conn, wishes->abandoned);
+  }
+}
+
+// A part of the router's input is left, or has not arrived yet.
+[[gnu::noinline]] void AcceptedLinks::note_queue(ConnId conn, Peer& peer, bool has_moved) {
+  if (!has_moved) return;
+  if (peer.is_blocked) requests_.give_turn_to_parked(conn);
+  const bool tells = view_.now.mono >= peer.busy_at;
+  if (tells || peer.busy_at == kNever) peer.busy_at = view_.now.mono + kBusyInterval;
+  if (tells) say_busy(conn);
+}
+
+void AcceptedLinks::say_busy(ConnId conn) {
+  if (transport_.unsent(conn) > RouterRequests::kReplyBacklogMax) return;
+  peer::send_pong(transport_, conn, view_.version.current() >= kGroupsVersion ? FrameType::busy : FrameType::pong);
+}
+
+[[gnu::always_inline]] inline bool AcceptedLinks::has_room(ConnId conn, size_t unsent) const {
+  const bool is_backed_up = reply_frames_.has_pieces() ? reply_frames_.is_full(conn, store_.memory.queue_bytes_max())
+                                                       : unsent > ReplyFrames::kBacklogBytesMax;
+  return !is_backed_up && !store_.memory.backpressure() && !store_.executions.is_full();
+}
+
 [[gnu::always_inline]] inline bool AcceptedLinks::may_take(ConnId conn, Peer& peer, size_t unsent) {
   store_.memory.update_backpressure();
-  const bool is_backed_up = reply_frames_.has_pieces() ? is_full(conn) : unsent > RouterRequests::kReplyBacklogMax;
-  if (is_backed_up || store_.memory.backpressure()) return false;
+  if (!has_room(conn, unsent)) {
+    peer.is_blocked = has_blocked_ = true;
+    return false;
+  }
   peer.waits_for_turn = peer.share.used_up();
   return !peer.waits_for_turn;
 }
@@ -163,6 +226,12 @@ bool AcceptedLinks::take_requests(ConnId conn, Peer& peer, std::string_view item
     const std::span<const RouterRequests::Parsed> requests = requests_.parse_batch(items.substr(peer.batch_taken));
     if (requests.empty()) break;  // the rest is malformed
     for (const RouterRequests::Parsed& request : requests) {
+      if (!peer.held.empty() && holds(peer, request.head, items.substr(peer.batch_taken, request.size))) {
+        peer.batch_taken += request.size;
+        if (!peer.held.has_released()) continue;
+        if (!take_released(conn, peer) || !may_take(conn, peer, transport_.unsent(conn))) return false;
+        break;  // the batch has to be parsed again
+      }
       requests_.submit(peer.sender, request);
       peer.batch_taken += request.size;
       const size_t before = std::exchange(unsent, transport_.unsent(conn));
@@ -173,6 +242,35 @@ bool AcceptedLinks::take_requests(ConnId conn, Peer& peer, std::string_view item
   }
   peer.batch_taken = 0;
   return true;
+}
+
+[[gnu::noinline]] bool AcceptedLinks::holds(Peer& peer, const protocol::Request& head, std::string_view bytes) {
+  return head.slot < kSlotCount && peer.held.takes({head.id, head.slot, !is_replica_read(head)}, bytes);
+}
+
+// Returns false if some of them have to wait.
+[[gnu::noinline]] bool AcceptedLinks::take_released(ConnId conn, Peer& peer) {
+  while (peer.held.has_released()) {
+    const size_t unsent = transport_.unsent(conn);
+    if (!may_take(conn, peer, unsent)) return false;
+    const HeldRequests::Item item = peer.held.pop();
+    if (item.slot == protocol::kNoSlot) {
+      requests_.on_slots_request(conn, item.bytes, item.is_abandoned);
+    } else {
+      for (const auto& request : requests_.parse_batch(item.bytes))
+        requests_.submit(peer.sender, request, item.is_abandoned);
+    }
+    peer.share.add_request(item.bytes.size());
+    peer.share.add_reply(std::max(transport_.unsent(conn), unsent) - unsent);
+  }
+  return true;
+}
+
+void AcceptedLinks::on_slots_request(ConnId conn, Peer& peer, std::string_view payload) {
+  protocol::SlotsRequest head;
+  std::string_view body;
+  if (!peer.held.empty() && protocol::split_payload(payload, head, body) && peer.held.takes({head.id}, payload)) return;
+  requests_.on_slots_request(conn, payload);
 }
 
 // `left`: the bytes of whole frames that were not handled. A link that is always busy may never be read to its end. So
@@ -193,17 +291,15 @@ void AcceptedLinks::note_read(Peer& peer, size_t taken, size_t left) {
   peer.marked_at = view_.now.mono;
 }
 
-bool AcceptedLinks::is_full(ConnId conn) const {
-  return reply_frames_.backlog(conn) > RouterRequests::kReplyBacklogMax;
-}
-
 bool AcceptedLinks::is_stale(const Peer& peer) const {
   return peer.is_router() && view_.now.mono - peer.read_at > kUnreadMax;
 }
 
 void AcceptedLinks::update_reading(ConnId conn, const Peer& peer) {
-  const bool wanted = !peer.is_router() || (!peer.full && !store_.memory.backpressure());
-  transport_.set_reading(conn, wanted && !peer.waits_for_turn);
+  const bool waits = peer.waits_for_turn || peer.is_blocked;
+  if (!peer.is_router()) return transport_.set_reading(conn, !waits);
+  transport_.set_reading(
+      conn, !store_.memory.backpressure() && (!waits || transport_.input(conn).size() < kReadAheadBytesMax));
 }
 
 void AcceptedLinks::resume(const std::vector<ConnId>& links) {
@@ -222,15 +318,16 @@ void AcceptedLinks::on_frame(ConnId conn, Peer& peer, const protocol::Frame& fra
       return peer::send_pong(transport_, conn, FrameType::timed_pong);
     case FrameType::ping:
       return peer::send_pong(transport_, conn);
-    case FrameType::piece:  // not the last one
+    case FrameType::piece:          // not the last one
+    case FrameType::hold_requests:  // see scan_ahead()
       return;
     case FrameType::request:  // one large request, which came in pieces
       for (const RouterRequests::Parsed& request : requests_.parse_batch(frame.payload)) {
-        requests_.submit(peer.sender, request);
+        if (peer.held.empty() || !holds(peer, request.head, frame.payload)) requests_.submit(peer.sender, request);
       }
       return;
     case FrameType::slots_request:
-      return requests_.on_slots_request(conn, frame.payload);
+      return on_slots_request(conn, peer, frame.payload);
     case FrameType::stop_waiting:
       return requests_.on_stop_waiting(conn, frame.payload);
     case FrameType::between_routers:
@@ -284,10 +381,24 @@ void AcceptedLinks::send_users(ConnId conn) {
 }
 
 void AcceptedLinks::confirm_alive() {
-  if (!store_.memory.backpressure()) return;
+  const bool has_queue =
+      store_.memory.backpressure() || store_.chains().uncommitted_bytes() > ReplyFrames::kBacklogBytesMax;
+  const bool is_moving = std::exchange(has_acknowledgement_, false) && has_queue;
   for (const auto& [conn, peer] : peers_) {
-    if (peer.is_router()) peer::send_pong(transport_, conn);
+    if (!peer.is_router()) continue;
+    if (is_moving) {
+      say_busy(conn);
+    } else if (store_.memory.backpressure() || store_.executions.is_full()) {
+      peer::send_pong(transport_, conn);
+    }
   }
+}
+
+size_t AcceptedLinks::bytes_in_flight() const {
+  size_t bytes = 0;
+  for (const auto& [conn, peer] : peers_)
+    bytes += transport_.input(conn).size() + peer.held.bytes() + reply_frames_.bytes_of(conn);
+  return bytes;
 }
 
 size_t AcceptedLinks::count_routers() const {

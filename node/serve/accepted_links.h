@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "node/member/member_links.h"
+#include "node/serve/held_requests.h"
 #include "node/serve/router_requests.h"
 #include "peer/peer.h"
 #include "peer/relay.h"
@@ -24,6 +25,9 @@ namespace chainring::node {
 
 class AcceptedLinks {
  public:
+  // While a router's requests wait, so much of its link is still read, to find its protocol::HoldRequests.
+  static constexpr size_t kReadAheadBytesMax = size_t{1} << 20;
+
   AcceptedLinks(const NodeView& view, Store& store, MemberLinks& members, RouterRequests& requests,
                 ReplyFrames& reply_frames, PeerFrameHandler& handler, Transport& transport, Log& log)
       : view_(view),
@@ -52,19 +56,19 @@ class AcceptedLinks {
 
   void tick();
   [[nodiscard]] bool needs_ticks() const {
-    return reply_frames_.has_pieces() || (relays_.any() && relays_.next_tick() != kNever);
+    return has_blocked_ || reply_frames_.has_pieces() || (relays_.any() && relays_.next_tick() != kNever);
   }  // in every turn
-  [[nodiscard]] Micros next_tick() const {
-    return reply_frames_.has_pieces_due() ? view_.now.mono : relays_.next_tick();
-  }
+  [[nodiscard]] Micros next_tick() const;
 
   // Tells routers when this has changed.
   void tell_memory_state(const protocol::MemoryState& memory_state);
   // A right has been revoked. Sends the list to routers and to nodes that listen to channels, now and on their later
   // links, ahead of all further replies and messages [requests-state-revision].
   void tell_users(std::shared_ptr<const protocol::Users> users);
-  // Tells routers that this node is alive while backpressure keeps it from reading their pings.
+  // Tells routers that this node is alive while it does not read their pings, and whether its chains are moving.
   void confirm_alive();
+  void note_acknowledgement() { has_acknowledgement_ = true; }
+  [[nodiscard]] size_t bytes_in_flight() const;  // of the requests and replies on the links of routers
 
   // Of routers and members.
   [[nodiscard]] size_t count() const { return peers_.size(); }
@@ -83,9 +87,11 @@ class AcceptedLinks {
     bool listens = false;         // it has told this node its listeners
     bool waits_for_turn = false;  // its share of the turn is used up
     size_t batch_taken = 0;       // bytes of the requests in the first frame of its input that are submitted already
-    // Too many of its replies are unsent, so no more requests are read from it [memory-backpressure].
-    bool full = false;
-    Micros read_at = 0;  // all bytes that had arrived by this time have been handled
+    bool is_blocked = false;      // its next request waits for room [work-needs-room]
+    HeldRequests held;
+    size_t scanned = 0;       // so much of its input has been searched for protocol::HoldRequests
+    Micros busy_at = kNever;  // when it is told next that its requests queue up here
+    Micros read_at = 0;       // all bytes that had arrived by this time have been handled
     // A mark in the input: the bytes up to it had arrived by `marked_at`. Counted in bytes that are still to be
     // handled; 0 when there is no mark.
     size_t unread_to_mark = 0;
@@ -96,10 +102,16 @@ class AcceptedLinks {
   [[nodiscard]] bool take_frames(ConnId conn, Peer& peer);  // false when they are malformed
   [[nodiscard]] bool may_take(ConnId conn, Peer& peer, size_t unsent);
   [[nodiscard]] bool take_requests(ConnId conn, Peer& peer, std::string_view items);
+  [[nodiscard]] static bool holds(Peer& peer, const protocol::Request& head, std::string_view bytes);
+  [[nodiscard]] bool take_released(ConnId conn, Peer& peer);
+  void on_slots_request(ConnId conn, Peer& peer, std::string_view payload);
+  void scan_ahead(ConnId conn, Peer& peer, std::string_view input, size_t from);
+  void note_queue(ConnId conn, Peer& peer, bool has_moved);
+  void say_busy(ConnId conn);
   void on_frame(ConnId conn, Peer& peer, const protocol::Frame& frame);
   void pass_on(ConnId conn, const Peer& peer, const protocol::Frame& frame);  // what a router says to others
   void update_reading(ConnId conn, const Peer& peer);
-  [[nodiscard]] bool is_full(ConnId conn) const;
+  [[nodiscard]] bool has_room(ConnId conn, size_t unsent) const;
   [[nodiscard]] bool is_stale(const Peer& peer) const;
   void note_read(Peer& peer, size_t taken, size_t left);
   void send_users(ConnId conn);
@@ -117,6 +129,10 @@ class AcceptedLinks {
   std::vector<ConnId> waiting_;                   // they go on in the next turn
   protocol::MemoryState memory_state_;            // as told to routers
   std::shared_ptr<const protocol::Users> users_;  // as of the last revocation; nullptr before the first
+  bool has_blocked_ = false;                      // any peer may be blocked
+  Micros recheck_at_ = kNever;                    // of blocked peers
+  bool has_acknowledgement_ = false;              // since the last confirm_alive()
+  Micros busy_at_ = kNever;                       // when all routers are told next that long commands queue up here
   peer::LoggedRefusals logged_refusals_;
   peer::Relays relays_{transport_};
 };

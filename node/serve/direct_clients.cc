@@ -7,6 +7,7 @@
 #include "protocol/command/backup.h"
 #include "protocol/command/command.h"
 #include "protocol/lock_keys.h"
+#include "session/client/room.h"
 #include "session/diagnostics/monitors.h"
 #include "session/diagnostics/slow_log.h"
 #include "session/pubsub/tracking.h"
@@ -270,6 +271,8 @@ RequestSource::Admission DirectClients::admit(Request& request) {
   if (written_ != nullptr) written_->add(request.slot);
   return heads && open ? Admission::head : Admission::later;
 }
+
+bool DirectClients::has_room(const Destination& /*to*/) { return !clients_.room().is_flooded(); }
 
 std::optional<Wait> DirectClients::after_try(Request& request, bool taken) {
   if (taken && store_.busy.contains(request.slot)) return Wait{HoldReason::execution};

@@ -93,6 +93,7 @@ class DirectClients final : private session::Backend, private RequestSource {
   void resumed(const Destination& to) override;
   void undone(Slot slot, const Destination& to, std::optional<Slot> wanted) override;
   [[nodiscard]] Admission admit(Request& request) override;
+  [[nodiscard]] bool has_room(const Destination& to) override;
   [[nodiscard]] std::optional<Wait> after_try(Request& request, bool taken) override;
   void send_back(const Request& request, protocol::ReplyStatus status) override;
   void refuse(const Request& request, std::string_view why) override;

@@ -15,6 +15,11 @@ using protocol::ReplyStatus;
 using session::HoldReason;
 
 constexpr size_t kParkedPerTurnMax = 1000;
+constexpr Micros kRoomRecheck = 10 * kMicrosPerMilli;  // no event says that a part of the output has left
+
+bool waits_for_turn(const Wait& wait) {
+  return wait.reason == HoldReason::busy || wait.reason == HoldReason::order || wait.reason == HoldReason::room;
+}
 
 size_t cost(const Request& request) {
   return sizeof(OwnedRequest) + request.payload.size() + 2 * request.args.size_bytes() + request.slots.size_bytes();
@@ -56,7 +61,15 @@ std::optional<Wait> RequestScheduler::run(Request& request, const Wait* over) {
   const RequestSource::Admission admission = request.source->admit(request);
   if (admission == RequestSource::Admission::answered) return std::nullopt;
   if (admission == RequestSource::Admission::later) return Wait{HoldReason::slot, changes()};
+  if (request.is_abandoned && request.number == 0) {
+    request.source->refuse(request, kAbandonedRead);
+    return std::nullopt;
+  }
   if (is_busy(request)) return wait_unless_running(request, HoldReason::busy);
+  // An ordinary request has had room when it was read, a moment ago.
+  if ((over != nullptr || request.waiter != 0 || request.command == nullptr || store_.executions.is_full()) &&
+      !has_room(request))
+    return Wait{HoldReason::room};
   if (!view_.quarantine.empty() && refuse_quarantined(request)) return std::nullopt;
   const Activity activity(request);
   request.bytes = request.payload.size();
@@ -89,6 +102,11 @@ bool RequestScheduler::refuse_quarantined(const Request& request) {
 [[gnu::always_inline]] inline bool RequestScheduler::is_busy(const Request& request) const {
   if (request.slot != protocol::kNoSlot) return store_.busy.contains(request.slot);
   return request.is_direct() && store_.busy.any();
+}
+
+[[gnu::noinline]] bool RequestScheduler::has_room(const Request& request) const {
+  if (request.has(protocol::kRequestSpans) && leader_.is_full_for(request.payload.size())) return false;
+  return !store_.executions.is_full() && request.source->has_room(request.to);
 }
 
 std::optional<Wait> RequestScheduler::wait_unless_running(const Request& request, HoldReason reason) {
@@ -302,8 +320,9 @@ void RequestScheduler::park(Request& request, Wait wait) {
   // Large requests have a limit of their own, so that one of them leaves room for all others.
   const bool ordinary = cost(request) <= kParkedBytesMax;
   size_t& bytes = ordinary ? parked_bytes_ : large_bytes_;
-  const bool fits =
-      ordinary ? bytes + cost(request) <= kParkedBytesMax : bytes + request.payload.size() <= kLargeBytesMax;
+  // The budget of clients covers the requests of direct ones.
+  const size_t most = request.is_direct() || bytes == 0 ? kParkedBytesMax : store_.memory.queue_bytes_max();
+  const bool fits = ordinary ? bytes + cost(request) <= most : bytes + request.payload.size() <= kLargeBytesMax;
   if (!fits && wait.reason == HoldReason::log) return give_up(request, protocol::errors::kLogsBehind);
   if (request.to.any_member || (!fits && wait.reason != HoldReason::execution)) {
     if (wait.ticket != 0) store_.locks().leave(wait.slot, wait.ticket);
@@ -342,6 +361,14 @@ void RequestScheduler::forget(ConnId link, session::ClientId client) {
   }
 }
 
+void RequestScheduler::abandon(ConnId link, std::span<const uint64_t> ids) {
+  if (ids.empty()) return;
+  for (Parked& parked : parked_) {
+    const Destination& to = parked.request.to;
+    if (to.link == link && std::ranges::binary_search(ids, to.request)) parked.request.is_abandoned = true;
+  }
+}
+
 uint64_t RequestScheduler::changes() const {
   const uint64_t events = noted_changes_ + view_.table.version() + store_.locks().changes();
   return events * 4 + (view_.serving() ? 2 : 0) + (store_.memory.backpressure() ? 1 : 0);
@@ -354,6 +381,8 @@ bool RequestScheduler::must_wait(Parked& parked) const {
   switch (wait.reason) {
     case HoldReason::execution:
       return !parked.executed;
+    case HoldReason::room:
+      return view_.serving() && !has_room(parked.request);
     case HoldReason::slot:
       return wait.as_of == changes();
     case HoldReason::pause:
@@ -379,6 +408,7 @@ Micros RequestScheduler::deadline(const Parked& parked) const {
   const HoldReason reason = parked.wait.reason;
   const bool told = !request.is_direct() && request.slot != protocol::kNoSlot;
   if (reason == HoldReason::pause) return view_.paused_until;
+  if (reason == HoldReason::room) return view_.now.mono + kRoomRecheck;  // so it is never late
   // The error has to reach the client before the request times out.
   if (reason == HoldReason::log) return request.to.came_at + view_.request_timeout() / 4 * 3;
   if (reason == HoldReason::execution || (told && is_busy(request))) return kNever;
@@ -388,6 +418,7 @@ Micros RequestScheduler::deadline(const Parked& parked) const {
 void RequestScheduler::run_parked() {
   checked_as_of_ = changes();
   check_at_ = kNever;
+  advanced_.clear();
   size_t left = kParkedPerTurnMax;
   for (auto next = parked_.begin(); next != parked_.end() && left > 0;) {
     const auto parked = next++;
@@ -400,9 +431,19 @@ void RequestScheduler::run_parked() {
 // Tries the request again, or gives it up. Returns whether it has left the queue.
 bool RequestScheduler::advance(Iterator parked) {
   Request& request = parked->request;
+  // [queue-is-no-failure]: its time begins again whenever its queue moves.
+  const bool is_in_queue = waits_for_turn(parked->wait);
+  const bool has_moved =
+      is_in_queue ? advanced_.contains(request.slot)
+                  : parked->wait.reason == HoldReason::slot && !advanced_.empty() && store_.memory.backpressure();
+  const bool may_go = !must_wait(*parked);
+  if (has_moved || (may_go && parked->wait.reason == HoldReason::room)) {
+    request.to.came_at = view_.now.mono;
+    request.to.has_queued = true;
+  }
   // Replies to direct clients are given up at the same deadline: the outcome of a late write would be unknown.
   const bool too_late = request.is_direct() && deadline(*parked) <= view_.now.mono;
-  if (!too_late && !must_wait(*parked)) {
+  if (!too_late && may_go) {
     end_wait(*parked);
     std::optional<Wait> wait = parked->executed ? std::nullopt : run(request, &parked->wait);
     // [key-queue]: it has waited behind another request of its router, and shares the turn of that one. Otherwise only
@@ -412,6 +453,10 @@ bool RequestScheduler::advance(Iterator parked) {
       const Wait turn = *std::move(wait);
       store_.locks().leave(turn.slot, turn.ticket);
       wait = run(request, &turn);
+    }
+    if (!wait || wait->reason == HoldReason::execution) {
+      advanced_.insert(request.slot);
+      if (is_in_queue) advanced_at_ = view_.now.mono;
     }
     if (!wait) {
       remove(parked);

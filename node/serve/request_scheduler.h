@@ -11,6 +11,7 @@
 #include <list>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -39,6 +40,7 @@ struct Request : Execution {
   uint64_t users_revision = 0;                 // by which a router has judged it
   uint16_t flags = 0;                          // of protocol::RequestFlag
   bool slot_is_fixed = false;                  // a direct client's: the slot does not follow from its arguments
+  bool is_abandoned = false;                   // nobody waits for its reply [abandoned-reads]
 
   [[nodiscard]] bool has(protocol::RequestFlag flag) const { return (flags & flag) != 0; }
   [[nodiscard]] bool is_direct() const { return to.link == kNoConn; }
@@ -50,6 +52,9 @@ struct Request : Execution {
     anywhere = false;
   }
 };
+
+inline constexpr std::string_view kAbandonedRead =
+    "TRYAGAIN the connection was closed while this read was queued; it was not executed";
 
 // A copy of a request that owns what its views show.
 class OwnedRequest : public Request {
@@ -89,6 +94,8 @@ class RequestSource : public ReplyReceiver {
 
   // Asked before each try. It may set the slots.
   [[nodiscard]] virtual Admission admit(Request& request) = 0;
+  // Whether there is room for the reply to a request that has waited [work-needs-room].
+  [[nodiscard]] virtual bool has_room(const Destination& to) = 0;
   // The store has taken the request, or does not serve its keys here. Returns what the request waits for now.
   [[nodiscard]] virtual std::optional<Wait> after_try(Request& request, bool taken) = 0;
   // The request is not executed.
@@ -129,6 +136,7 @@ class RequestScheduler {
   [[nodiscard]] Micros next_tick() const;
   // Drops what is parked of a link, or with kNoConn of a client. REQUIRES: no request is being run.
   void forget(ConnId link, session::ClientId client = 0);
+  void abandon(ConnId link, std::span<const uint64_t> ids);  // see protocol::HoldRequests
 
   // Differs whenever something has happened that may let a parked request go on.
   [[nodiscard]] uint64_t changes() const;
@@ -143,6 +151,9 @@ class RequestScheduler {
   [[nodiscard]] std::vector<std::pair<Slot, Destination>> in_line() const;
   [[nodiscard]] bool empty() const { return parked_.empty(); }
   [[nodiscard]] size_t count_parked() const;  // of direct clients
+  [[nodiscard]] size_t bytes() const { return parked_bytes_ + large_bytes_; }
+  // When a request last ran after it had waited for its turn [queue-is-no-failure].
+  [[nodiscard]] Micros advanced_at() const { return advanced_at_; }
 
  private:
   struct Parked;
@@ -182,6 +193,7 @@ class RequestScheduler {
   void remove(Iterator parked);
   [[nodiscard]] Parked* find_suspended(const Destination& to);
   [[nodiscard]] bool is_busy(const Request& request) const;
+  [[nodiscard]] bool has_room(const Request& request) const;
   [[nodiscard]] bool must_wait(Parked& parked) const;
   [[nodiscard]] Micros deadline(const Parked& parked) const;
   [[nodiscard]] bool advance(Iterator parked);
@@ -200,6 +212,8 @@ class RequestScheduler {
   uint64_t checked_as_of_ = 0;  // changes() when run_parked() began last
   bool is_unusual_ = false;
   Micros check_at_ = kNever;
+  std::set<Slot> advanced_;  // the slots in which the present run_parked() has run a request
+  Micros advanced_at_ = 0;
 };
 
 }  // namespace chainring::node

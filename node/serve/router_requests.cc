@@ -18,13 +18,6 @@ using protocol::ReplyStatus;
 constexpr Micros kEarlyKeptFor = 100 * kMicrosPerMilli;
 constexpr size_t kEarlyBytesMax = size_t{16} << 20;
 
-// Whether the request is a read that any member of the chain may answer. Writes and transactions are for the head,
-// whatever the flags say.
-bool is_replica_read(const protocol::Request& request) {
-  constexpr uint16_t kHeadsOwn = protocol::kRequestWrite | protocol::kRequestTransaction;
-  return (request.flags & protocol::kRequestAnyMember) != 0 && (request.flags & kHeadsOwn) == 0 && request.number == 0;
-}
-
 // An older list than the sender's does not have the user's rights. The request is then bounced.
 protocol::UserRef user_of_scripts(const session::KnownUsers& users, const protocol::Judgement& judged) {
   return judged.revision > users.list().revision ? session::nobody() : users.users()->for_scripts(judged.user);
@@ -83,12 +76,13 @@ std::string malformed(const Request& request) {
          request.db < engine::kDatabaseCount;
 }
 
-void RouterRequests::submit(const Sender& sender, const Parsed& parsed) {
+void RouterRequests::submit(const Sender& sender, const Parsed& parsed, bool is_abandoned) {
   const protocol::Request& head = parsed.head;
   Request request;
   request.payload = parsed.payload;
   if (head.slot >= kSlotCount) return answer(sender.link, head.id, 0, ReplyStatus::bounced, {});
   request.source = this;
+  request.is_abandoned = is_abandoned;
   request.flags = head.flags;
   request.epoch = head.epoch;
   request.slot = head.slot;
@@ -164,7 +158,14 @@ bool RouterRequests::has_other_users(const Request& request) const {
   return view_.serving() && view.active && request.epoch <= view.epoch;
 }
 
+bool RouterRequests::has_room(const Destination& to) {
+  store_.memory.update_backpressure();
+  if (store_.memory.backpressure()) return false;
+  return to.link == turn_of_parked_ || !reply_frames_.is_full(to.link, store_.memory.queue_bytes_max());
+}
+
 std::optional<Wait> RouterRequests::after_try(Request& request, bool taken) {
+  turn_of_parked_ = kNoConn;
   if (!taken) {
     send_back(request, ReplyStatus::misplaced);
   } else if (request.waiter != 0 && store_.blocking.came_early()) {
@@ -244,11 +245,12 @@ void RouterRequests::give_up_early() {
   keeps_early_ = true;
 }
 
-void RouterRequests::on_slots_request(ConnId link, std::string_view payload) {
+void RouterRequests::on_slots_request(ConnId link, std::string_view payload, bool is_abandoned) {
   protocol::SlotsRequest head;
   Request request;
   if (!protocol::split_payload(payload, head, request.payload) || !ascend(head.slots)) return;
-  if ((head.flags & protocol::kRequestSpans) != 0) return read_jointly(link, head, request.payload);
+  if ((head.flags & protocol::kRequestSpans) != 0)
+    return is_abandoned ? skip_joint_read(link, head, request.payload) : read_jointly(link, head, request.payload);
   const std::vector<protocol::SlotRange> served =
       view_.serving() ? store_.chains().headed(head.slots) : std::vector<protocol::SlotRange>();
   request.source = this;
@@ -280,12 +282,29 @@ void RouterRequests::read_jointly(ConnId link, const protocol::SlotsRequest& hea
   if (!sessions_.users().is_outdated(head.users_revision)) {  // [requests-state-revision]
     read = joint_reader_.read(head, body, senders_.at(link).incarnation);
   }
+  // The router would keep these replies until the other legs have come, behind the requests of all other clients.
+  const bool is_limited = store_.memory.budget().in_flight != MemoryBudget::kUnlimited;
+  if (read.has_declined && is_limited && read.body.size() > kOutputLowWater) read.body = {};
   if (read.has_declined) ++counts_.referred;
   if (read.command != CommandId::count_) {
     ++counts_.requests[static_cast<size_t>(read.command)];
     request_took(0);
   }
   reply_frames_.send(link, protocol::FrameType::slots_reply, protocol::SlotsReply{head.id, {}}, read.body);
+}
+
+// Each leg gets an error, because the router would send a declined one again.
+void RouterRequests::skip_joint_read(ConnId link, const protocol::SlotsRequest& head, std::string_view body) {
+  const std::string error = protocol::error_reply(kAbandonedRead);
+  std::string replies;
+  protocol::JointRead joint;
+  if ((head.flags & protocol::kRequestTransaction) != 0) {
+    replies = error;
+  } else if (std::string_view legs; protocol::split_payload(body, joint, legs)) {
+    for (size_t left = std::min(joint.slots.size(), protocol::kJointReadSlotsMax); left > 0; --left)
+      ByteWriter{replies}(error);
+  }
+  reply_frames_.send(link, protocol::FrameType::slots_reply, protocol::SlotsReply{head.id, {}}, replies);
 }
 
 // The reply to a command that concerns this process rather than its keys; nullopt for other commands.
@@ -398,7 +417,7 @@ void RouterRequests::tell_who_waits() {
   const Micros interval = view_.request_timeout() / 3;
   tell_at_ = view_.now.mono + interval;
   for (const auto& [slot, to] : requests_.in_line()) {
-    const bool is_old = to.came_at + interval <= view_.now.mono;
+    const bool is_old = to.has_queued || to.came_at + interval <= view_.now.mono;
     if (is_old && to.link != kNoConn) answer(to.link, to.request, slot, ReplyStatus::in_line, {});
   }
 }

@@ -22,9 +22,16 @@
 
 namespace chainring::node {
 
+// Whether the request is a read that any member of the chain may answer. Writes and transactions are for the head,
+// whatever the flags say.
+[[nodiscard]] inline bool is_replica_read(const protocol::Request& request) {
+  constexpr uint16_t kHeadsOwn = protocol::kRequestWrite | protocol::kRequestTransaction;
+  return (request.flags & protocol::kRequestAnyMember) != 0 && (request.flags & kHeadsOwn) == 0 && request.number == 0;
+}
+
 class RouterRequests final : private RequestSource, private AnswerSink {
  public:
-  // Unsent replies on a router's link. Beyond this no more requests are taken from the link.
+  // Unsent replies on a router's link. Beyond this a tail leaves the answers to the head.
   static constexpr size_t kReplyBacklogMax = size_t{4} << 20;
 
   // The sender of requests by one link.
@@ -73,10 +80,14 @@ class RouterRequests final : private RequestSource, private AnswerSink {
   // Parses the first requests in `items`, the payload of a `request` frame, and loads their keys. The result is empty
   // if there is no whole request. Lifetime: that of `items`, and until the next call or table.
   [[nodiscard]] std::span<const Parsed> parse_batch(std::string_view items);
-  void submit(const Sender& sender, const Parsed& parsed);
+  void submit(const Sender& sender, const Parsed& parsed, bool is_abandoned = false);
 
-  void on_slots_request(ConnId link, std::string_view payload);
+  void on_slots_request(ConnId link, std::string_view payload, bool is_abandoned = false);
   void on_stop_waiting(ConnId link, std::string_view payload);
+
+  [[nodiscard]] RequestScheduler& scheduler() { return requests_; }
+  // New requests have just filled this link again. One parked request may still run, so that these do not starve.
+  void give_turn_to_parked(ConnId link) { turn_of_parked_ = link; }
 
   // It is these clients' turn to take elements, see KeyWaiters. REQUIRES: they are routers'.
   void call(const std::vector<KeyWaiters::Turn>& turns);
@@ -103,6 +114,8 @@ class RouterRequests final : private RequestSource, private AnswerSink {
   void resumed(const Destination& /*to*/) override { requests_.note_change(); }  // others may wait for the slot
   void undone(Slot slot, const Destination& to, std::optional<Slot> wanted) override;
   [[nodiscard]] Admission admit(Request& request) override;
+  [[nodiscard]] bool has_room(const Destination& to) override;
+  [[nodiscard]] size_t backlog(const Destination& to) const override { return reply_frames_.bytes_of(to.link); }
   [[nodiscard]] std::optional<Wait> after_try(Request& request, bool taken) override;
   [[nodiscard]] std::string* begin_reply(const RequestContext& requested) override;
   void end_reply(const RequestContext& requested, std::string& out, size_t begin, bool leaves) override;
@@ -117,6 +130,7 @@ class RouterRequests final : private RequestSource, private AnswerSink {
   [[nodiscard]] std::optional<std::string> about_node(const Request& request,
                                                       std::span<const protocol::SlotRange> served);
   void read_jointly(ConnId link, const protocol::SlotsRequest& head, std::string_view body);
+  void skip_joint_read(ConnId link, const protocol::SlotsRequest& head, std::string_view body);
   [[nodiscard]] bool has_other_users(const Request& request) const;
   [[nodiscard]] bool may_read(const Request& request) const;
   [[nodiscard]] bool must_bounce(const Request& request);
@@ -141,6 +155,7 @@ class RouterRequests final : private RequestSource, private AnswerSink {
   size_t early_bytes_ = 0;
   Micros give_up_early_at_ = kNever;
   bool keeps_early_ = true;
+  ConnId turn_of_parked_ = kNoConn;
   Micros tell_at_ = 0;      // when those who wait for long commands are told so again
   size_t frame_begin_ = 0;  // in the output, between begin_reply() and end_reply()
   protocol::RequestParser parser_;

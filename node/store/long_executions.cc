@@ -10,6 +10,9 @@ constexpr size_t kElementsPerTurn = 4096;
 // What a new one gets at least: most end in the turn in which they came.
 constexpr size_t kElementsLeast = 2048;
 constexpr size_t kIdleRunsMax = 8;
+constexpr size_t kSuspendedRunBytes = size_t{32} << 10;  // about the used part of its stack
+constexpr std::string_view kReplyNeverFits =
+    "OOM the reply is larger than the memory that this node has for replies; read the value in parts";
 
 }  // namespace
 
@@ -121,6 +124,7 @@ void LongExecutions::after_slice(std::unique_ptr<ResumableExecution> run, bool e
   if (!ended) {
     busy_.set(run->requested.slot, true);
     suspended_.push_back(std::move(run));
+    if (!suspended_.back()->was_suspended) count_buffers();
     return;
   }
   end(*run);
@@ -195,6 +199,42 @@ void LongExecutions::resume() {
     const bool ended = run->resume(budget_);
     after_slice(std::move(run), ended);
   }
+  limit_replies();
+  count_buffers();
+}
+
+bool LongExecutions::has_commands() const {
+  return std::ranges::any_of(suspended_,
+                             [](const auto& run) { return run->script == nullptr && run->fiber().is_ready(); });
+}
+
+// The largest command does not count, so that one alone holds up nobody [oldest-passes].
+void LongExecutions::count_buffers() {
+  uint64_t all = 0;
+  uint64_t largest = 0;
+  for (const auto& run : suspended_) {
+    const uint64_t bytes = run->script != nullptr ? 0 : kSuspendedRunBytes + run->requested.bytes + run->reply.size();
+    all += bytes;
+    largest = std::max(largest, bytes);
+  }
+  is_full_ = all - largest > memory_.queue_bytes_max();
+}
+
+// Replies grow after their reads have begun. When they outgrow the budget, the shortest read begins again later.
+void LongExecutions::limit_replies() {
+  std::vector<ResumableExecution*> reads;
+  uint64_t bytes = 0;
+  for (const auto& run : suspended_) {
+    if (run->script != nullptr || run->winds_up() || !run->ops.empty() || run->reply.size() < kSuspendedRunBytes ||
+        (!run->undoable() && protocol::may_write(protocol::command(run->command()))))
+      continue;
+    reads.push_back(run.get());
+    bytes += run->reply.size();
+  }
+  const auto most = static_cast<uint64_t>(memory_.budget().transactions);
+  if (reads.size() == 1 && bytes / 2 > most) return stop(*reads.front(), kReplyNeverFits);
+  if (reads.size() < 2 || bytes <= most) return;
+  stop(**std::ranges::min_element(reads, {}, [](const ResumableExecution* run) { return run->reply.size(); }), {});
 }
 
 void LongExecutions::abort(ResumableExecution& aborted) {

@@ -80,6 +80,10 @@ class LongExecutions {
   [[nodiscard]] uint64_t bytes() const;
   [[nodiscard]] bool frees_memory() const;
   void list_holders(std::vector<MemoryHolder>& holders);
+  // Whether a command that is no script is suspended. Such a command ends by itself.
+  [[nodiscard]] bool has_commands() const;
+  // Whether the requests and unfinished replies of these commands leave no room for more [work-needs-room].
+  [[nodiscard]] bool is_full() const { return is_full_; }
   // While it is, no script or long transaction begins.
   [[nodiscard]] bool is_crowded() const { return crowded_; }
   void set_crowded(bool crowded);
@@ -90,6 +94,8 @@ class LongExecutions {
   [[nodiscard]] size_t budget_for_one() const;
   void after_slice(std::unique_ptr<ResumableExecution> run, bool ended);
   [[nodiscard]] bool wind_up(ResumableExecution& run);
+  void count_buffers();
+  void limit_replies();
   void end(ResumableExecution& run);
   [[nodiscard]] ResumableExecution* run_of(Slot slot) const;
   [[nodiscard]] std::unique_ptr<ResumableExecution> take_suspended(const ResumableExecution& run);
@@ -108,6 +114,7 @@ class LongExecutions {
   std::vector<std::unique_ptr<ResumableExecution>> idle_runs_;
   size_t budget_ = 0;  // of this turn
   bool crowded_ = false;
+  bool is_full_ = false;
 };
 
 }  // namespace chainring::node

@@ -10,10 +10,9 @@ namespace {
 
 using protocol::MemoryNeed;
 
-// Backpressure [memory-backpressure]: when uncommitted records or held replies exceed these limits, no requests are
+// Backpressure [memory-backpressure]: when uncommitted records or held replies exceed their limits, no requests are
 // read until half of the limit is free.
 constexpr size_t kUncommittedBytesMax = size_t{256} << 20;
-constexpr size_t kHeldBytesMax = size_t{64} << 20;
 // The target is one part in so many below maxmemory. That part takes the writes that arrive during a round.
 constexpr uint64_t kSlackParts = 64;
 // A round evicts at most one part in so many, so that the next one can compare the heads again.
@@ -47,7 +46,7 @@ void MemoryLimit::decide_backpressure() {
     const size_t max = std::min(usual_max, static_cast<size_t>(budget_.in_flight));
     return bytes > (backpressure_ ? max / 2 : max);
   };
-  const bool wanted = is_too_much(uncommitted, kUncommittedBytesMax) || is_too_much(held, kHeldBytesMax) ||
+  const bool wanted = is_too_much(uncommitted, kUncommittedBytesMax) || is_too_much(held, kQueueBytesMax) ||
                       holds_requests() || waits_for_disk_;
   if (std::exchange(backpressure_, wanted) != wanted && notify_) notify_();
 }

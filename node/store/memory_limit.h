@@ -77,6 +77,11 @@ class MemoryLimit {
   }
   void on_backpressure_change(std::function<void()> notify) { notify_ = std::move(notify); }
   void set_budget(const MemoryBudget& budget) { budget_ = budget; }
+  [[nodiscard]] const MemoryBudget& budget() const { return budget_; }
+  // What each queue of requests or replies in this node may hold [work-needs-room].
+  [[nodiscard]] size_t queue_bytes_max() const {
+    return std::min(kQueueBytesMax, static_cast<size_t>(budget_.in_flight));
+  }
   void set_waits_for_disk(bool waits) { waits_for_disk_ = waits; }  // [log-brakes]
   // Writes that were refused.
   struct Refused {
@@ -119,6 +124,7 @@ class MemoryLimit {
   [[nodiscard]] Micros next_freeing(Micros now) const { return freeing_goes_on_ ? std::max(now, free_at_) : kNever; }
 
  private:
+  static constexpr size_t kQueueBytesMax = size_t{64} << 20;
   static constexpr size_t kInFlightBytesHarmless = size_t{1} << 20;  // no memory budget sets a lower limit
 
   void decide_backpressure();

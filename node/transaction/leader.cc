@@ -48,6 +48,7 @@ void TransactionLeader::begin(const RequestContext& requested, std::string_view 
   running.number = last_number_;
   running.requested = requested;
   running.payload.assign(payload);
+  request_bytes_ += payload.size();
   running.single = (flags & protocol::kRequestSingle) != 0;
   running.obstacle = kStillWaits;
   running.users_revision = inputs_.sessions.users().list().revision;
@@ -106,6 +107,10 @@ bool TransactionLeader::attach_retry(const RequestContext& again) {
   return true;
 }
 
+bool TransactionLeader::is_full_for(size_t bytes) const {
+  return bytes >= kHeavyBytesMin && running_.size() > 1 && request_bytes_ > store_.memory.queue_bytes_max();
+}
+
 bool TransactionLeader::leads_write(Slot home) const {
   const auto first = writes_.lower_bound({home, 0, 0});
   return first != writes_.end() && first->second->requested.slot == home;
@@ -119,6 +124,7 @@ void TransactionLeader::forget(Running& running) {
   heavy_.erase(number);
   if (running.position.later != nullptr) running.position.later->waits_from = view_.now.mono;
   if (const Running* const next = queues_.remove(running)) due_.insert(next->number);
+  request_bytes_ -= running.payload.size();
   running_.erase(number);
 }
 
@@ -174,6 +180,11 @@ void TransactionLeader::start_attempt(Running& running) {
   running.lacks_log = false;
   due_.erase(running.number);
   heavy_.erase(running.number);
+  if (const Destination& to = running.requested.to; to.receiver->backlog(to) > store_.memory.queue_bytes_max()) {
+    running.waits_from = view_.now.mono;
+    set_aside(running);  // the replies of other routers may have room
+    return pause(running, kCheckInterval / 4);
+  }
   if (const bool is_heavy = waits_for_bytes(running); is_heavy || !has_room()) {
     running.obstacle = kTooMany;
     (is_heavy ? heavy_ : due_).insert(running.number);
@@ -244,6 +255,7 @@ void TransactionLeader::conclude(Running& first) {
     participant_.end(id);
     counts_.committed += members.size();
   }
+  concluded_at_ = view_.now.mono;
   end_attempt(first, commits);
   for (Running* const member : members) forget(*member);
 }
@@ -389,9 +401,12 @@ bool TransactionLeader::may_wait_on(const Running& running) const {
   return !running.unserved && !is_out_of_patience(running);
 }
 
+// A transaction that only waits for its turn is patient while others end [queue-is-no-failure].
 bool TransactionLeader::is_out_of_patience(const Running& running) const {
+  const bool is_in_queue = !running.has_failed || running.obstacle == kTooMany;
+  const Micros since = is_in_queue ? std::max(running.waits_from, concluded_at_) : running.waits_from;
   return running.attempt == nullptr && !running.is_member && running.position.earlier == nullptr &&
-         view_.now.mono >= running.waits_from + kLockWaitTimeouts * view_.request_timeout();
+         view_.now.mono >= since + kLockWaitTimeouts * view_.request_timeout();
 }
 
 void TransactionLeader::work() {

@@ -58,6 +58,10 @@ class TransactionLeader {
   // sender has given up.
   [[nodiscard]] bool attach_retry(const RequestContext& again);
 
+  // Whether a request of this size has to wait before begin() [work-needs-room].
+  [[nodiscard]] bool is_full_for(size_t bytes) const;
+  [[nodiscard]] uint64_t request_bytes() const { return request_bytes_; }
+
   void on_results(ConnId via, protocol::StepResults results);
   void on_vote(ConnId via, const protocol::Vote& vote);
   [[nodiscard]] bool attempts(const TransactionId& id) const { return attempts_.contains(id); }
@@ -147,6 +151,8 @@ class TransactionLeader {
   std::set<uint64_t> due_;                        // the numbers of those that wait for room
   std::set<uint64_t> heavy_;                      // and of those that wait until fewer bytes are in flight
   uint64_t carried_bytes_ = 0;                    // the sum of LedTransaction::Group::bytes
+  uint64_t request_bytes_ = 0;                    // of running_
+  Micros concluded_at_ = 0;                       // when the last attempt succeeded
   uint64_t last_number_ = 0;
   Micros check_at_ = kNever;
   RuleCandidates candidates_;

@@ -91,6 +91,9 @@ enum class FrameType : uint16_t {
   // Like ping and pong, but a witness measures their time.
   timed_ping = 70,  // node -> node: Ping
   timed_pong = 71,  // the other way: Ping
+  // Flow control: protocol/wire/flow_messages.h.
+  hold_requests = 72,  // router -> node: HoldRequests
+  busy = 73,           // node -> router: Ping
   // For a recovery.
   kept_scripts = 80,      // coordinator -> node: KeptScripts
   statement_wanted = 81,  // coordinator -> node, router: Ping

@@ -112,6 +112,14 @@ void Operations::extend_waiting(session::ClientId client, Micros deadline) {
   }
 }
 
+void Operations::extend(const std::function<bool(session::Ticket)>& waits, Micros deadline) {
+  for (const List* const list : {&wide_, &waiting_}) {
+    for (const auto& operation : *list) {
+      if (waits(operation->ticket())) operation->wait_until(deadline);
+    }
+  }
+}
+
 void Operations::retire_if_finished(Operation& operation) {
   if (!operation.finished()) return;
   if (operation.reaches_cluster) --cluster_wide_;

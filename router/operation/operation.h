@@ -174,6 +174,7 @@ class Operations {
   void begin_alone(std::unique_ptr<Operation> operation);
   void start_waiting();  // at the end of each turn
   void extend_waiting(session::ClientId client, Micros deadline);
+  void extend(const std::function<bool(session::Ticket)>& waits, Micros deadline);  // see Dispatcher::extend()
   // Call it after each event of the operation. It may be destroyed.
   void retire_if_finished(Operation& operation);
   // Calls visit(operation) for each wide one, and retires those that are finished then.

@@ -7,6 +7,9 @@
 namespace chainring::router {
 namespace {
 
+// When so much of a frame has come without its end, the link has a queue [queue-is-no-failure].
+constexpr size_t kBulkBytesMin = 1024;
+
 std::set<MemberId> members_in_chains(const ring::Table& table) {
   std::set<MemberId> members;
   for (const protocol::TableRange& range : table.message().ranges) {
@@ -96,9 +99,10 @@ std::vector<const Lane*> Links::silent_node_lanes(Micros now) const {
 Links::NodeLink& Links::add_node(const protocol::TableMember& member) {
   auto& node = nodes_[member.id];
   node = std::make_unique<NodeLink>(*this, member);
-  node->on_frame = [this, lane = &node->lane](const protocol::Frame& frame) {
+  node->on_frame = [this, lane = &node->lane, link = &node->link](const protocol::Frame& frame) {
     if (lane->crosses_zones) cross_zone_bytes_ += frame.size;
-    if (frame.type == protocol::FrameType::piece) return lane->note_piece();
+    if (frame.type == protocol::FrameType::piece || frame.type == protocol::FrameType::busy)
+      return lane->note_busy(link->heard_at());
     if (frame.type == protocol::FrameType::cut) return on_cut(frame);
     handler_.on_frame(*lane, frame);
   };
@@ -175,6 +179,8 @@ bool Links::on_event(const NetEvent& event, Micros now, const peer::PeerIdentity
   node.link.on_event(event, now, ours);
   if (event.kind != NetEvent::Kind::input || !node.lane.open()) update_connection(node, now);
   if (node.lane.open() && !node.link.frames(now, node.on_frame)) update_connection(node, now);
+  if (event.kind == NetEvent::Kind::input && transport_.input(event.conn).size() > kBulkBytesMin)
+    node.lane.note_busy(now);
   node.lane.note_use();
   if (!node.lane.open()) handler_.on_change();
   return true;
@@ -189,6 +195,7 @@ void Links::tick(Micros now, const peer::PeerIdentity& ours) {
   for (const auto& [id, node] : nodes_) {
     if (node->gone) continue;
     node->link.set_keepalive(lease_);
+    if (!node->lane.is_reading()) node->link.excuse_silence(now);
     node->link.tick(now, ours);
     update_connection(*node, now);
     node->lane.send_pieces();

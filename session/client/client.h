@@ -14,6 +14,7 @@
 #include "session/client/reply_queue.h"
 #include "session/client/transaction.h"
 #include "session/client/turn_share.h"
+#include "session/client/window.h"
 
 namespace chainring::session {
 
@@ -45,6 +46,7 @@ struct Client {
 
   Holds holds;
   TurnShare share;
+  Window window;
   Transaction transaction;
   std::optional<Awaited> awaited;
   // The commands of its unanswered transactions, by the position of EXEC; nullptr before its first EXEC.
@@ -76,6 +78,8 @@ struct Client {
     bool asked = false;            // its first request has come
     bool ended = false;            // has closed its sending side
     bool broken = false;           // is gone, but what it has sent still runs [sent-requests-run]
+    bool has_timed_out = false;    // has ended after it waited for a reply, so it has probably left
+    bool waited_for_room = false;  // see Room::wait()
     bool closing = false;          // takes no more requests and closes when its replies have left
     bool leaving = false;          // it is about to be sent to another router; see Pauses::pause_leaving()
     bool dead = false;             // will be removed as soon as no caller works with it
@@ -94,6 +98,13 @@ struct Client {
     size_t output_bytes = 0;          // unsent, as last seen
     size_t counted_bytes = 0;         // its part of the memory counted for all clients
     Micros over_soft_since = kNever;  // when its unread replies rose above the soft limit
+    uint64_t written_bytes = 0;       // to its output, since it connected
+    // Room keeps the rest.
+    size_t promised_bytes = 0;    // beside the counted ones: for its requests in flight, and for reserved input
+    size_t reserved_bytes = 0;    // its input may grow to this size, and the request in it may begin
+    bool exceeds_budget = false;  // until its request or transaction is complete [oldest-passes]
+    uint64_t taken_bytes = 0;     // of the written ones, as last seen
+    Micros unread_since = kNever;
   } memory;
 
   struct Login {

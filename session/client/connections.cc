@@ -5,9 +5,9 @@ namespace {
 
 using protocol::CommandId;
 
-// The memory of a client beside its buffers, its entries in tables included.
-constexpr size_t kClientBytes = 1024;
-static_assert(sizeof(Client) <= kClientBytes);
+static_assert(sizeof(Client) <= Connections::kClientBytes);
+// About the memory of a request in flight, beside its bytes.
+constexpr size_t kPendingRequestBytes = 384;
 // About the memory of a watched key that has a mark of its own.
 constexpr size_t kWatchedKeyBytes = 128;
 // A client that has to log in is closed when it leaves so many bytes of replies unread.
@@ -30,6 +30,7 @@ Client& Connections::add(ConnId conn) {
 
 void Connections::erase(Client& client) {
   current_ = nullptr;
+  note_departure(client);
   discount(client);
   by_id_.erase(client.id);
   by_conn_.erase(by_conn_.find(client.conn));
@@ -66,6 +67,7 @@ void Connections::complete(Client& client, uint64_t position, std::string_view r
   if (may_have_errors(reply)) count_errors(client, position, reply);
   ++client.completed;
   client.share.add_reply(reply.size());
+  if (client.window.takes_note_of(reply.size())) note_long_reply(client, reply.size());
   if (!client.replies.is_first(position)) {
     client.replies.keep(position, reply);
     add_memory(client, reply.size());
@@ -76,6 +78,11 @@ void Connections::complete(Client& client, uint64_t position, std::string_view r
   check_output(client);
   if (client.state.closing) remove_if_done(client);
   if (client.state.stalled && client.holds.any()) release_for_backlog(client);
+}
+
+[[gnu::noinline]] void Connections::note_long_reply(Client& client, size_t bytes) {
+  client.window.note_reply(bytes);
+  has_surprise_ |= is_far_ahead(client);
 }
 
 // As in Redis, an error inside a transaction counts for its own command, and not for EXEC.
@@ -100,12 +107,14 @@ void Connections::complete(Client& client, uint64_t position, std::string_view r
   ReplyOutput output{env_.transport, client.conn, out, written != nullptr};
   client.replies.send(position, reply, output);
   const size_t added = output.added;
-  client.arrivals.left(
-      client.replies.head(), env_.now.mono, [this](CommandId command, Micros duration, uint64_t times) {
-        counters_.count_answered(command, duration, times, env_.settings.flag(Setting::latency_tracking));
-        if (duration < kMicrosPerMilli || command == CommandId::count_ || !latency_.is_on()) return;
-        latency_.note(protocol::command(command).has(protocol::kFast) ? "fast-command" : "command", {}, duration);
-      });
+  Micros took = 0;
+  client.arrivals.left(client.replies.head(), env_.now.mono, [&](CommandId command, Micros duration, uint64_t times) {
+    took = duration;
+    counters_.count_answered(command, duration, times, env_.settings.flag(Setting::latency_tracking));
+    if (duration < kMicrosPerMilli || command == CommandId::count_ || !latency_.is_on()) return;
+    latency_.note(protocol::command(command).has(protocol::kFast) ? "fast-command" : "command", {}, duration);
+  });
+  client.window.advance(client.replies.head(), client.replies.pending(), took, env_.now.mono);
   // The replies to a pipeline come from several nodes. They leave in one packet, as they would from Redis.
   if (client.arrivals.is_within_pipeline() && !client.state.stalled) {
     client.state.output_delayed = true;
@@ -114,6 +123,7 @@ void Connections::complete(Client& client, uint64_t position, std::string_view r
     end_delay(client);
   }
   client.memory.output_bytes += added;
+  client.memory.written_bytes += added;
   add_memory(client, added);
   counters_.net_output_bytes += added;
   return true;
@@ -132,6 +142,7 @@ void Connections::push(ClientId id, std::string_view bytes) {
   client->replies.push(bytes, output);
   end_delay(*client);
   client->memory.output_bytes += output.added;
+  client->memory.written_bytes += output.added;
   counters_.net_output_bytes += output.added;
   add_memory(*client, bytes.size());
   check_output(*client);
@@ -191,13 +202,18 @@ void Connections::check_output(Client& client) {
   if (!std::exchange(client.state.stalled, true)) env_.transport.set_reading(client.conn, false);
 }
 
+[[gnu::noinline]] void Connections::hold_for_window(Client& client) {
+  client.window.note_full(client.replies.head(), client.replies.pending(), env_.now.mono);
+  hold(client, HoldReason::pipeline);
+}
+
 void Connections::release(Client& client, HoldReason reason) {
   if (client.holds.remove(reason) && !client.holds.any()) resume_later(client);
 }
 
 [[gnu::noinline]] void Connections::release_for_backlog(Client& client) {
   if (client.replies.pending() == 0) release(client, HoldReason::order);
-  if (client.replies.pending() <= kPendingRepliesMax / 2) release(client, HoldReason::pipeline);
+  if (client.window.has_room(client.replies.pending())) release(client, HoldReason::pipeline);
   if (client.memory.output_bytes + client.replies.waiting_bytes() <= kOutputBytesSoftMax)
     release(client, HoldReason::output);
 }
@@ -257,7 +273,22 @@ void Connections::account(Client& client) {
   client.memory.counted_bytes = bytes;
 }
 
+// A blocked client may never get its reply.
+size_t Connections::awaited_bytes(const Client& client) {
+  const size_t pending = client.replies.pending();
+  if (pending == 0 || (pending == 1 && client.holds.has(HoldReason::blocked))) return 0;
+  const Window& window = client.window;
+  const size_t replies = window.reply_bytes() == 0 ? 0 : std::min(pending, window.replies_max()) * window.reply_bytes();
+  return window.request_bytes() + pending * kPendingRequestBytes + replies;
+}
+
+void Connections::promise(Client& client, size_t input_bytes) {
+  const size_t bytes = awaited_bytes(client) + std::max(client.memory.reserved_bytes, input_bytes) - input_bytes;
+  promised_bytes_ += bytes - std::exchange(client.memory.promised_bytes, bytes);
+}
+
 void Connections::add_memory(Client& client, size_t bytes) {
+  replied_bytes_ += bytes;
   client.memory.counted_bytes += bytes;
   client_bytes_ += bytes;
 }

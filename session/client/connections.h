@@ -21,6 +21,9 @@ namespace chainring::session {
 
 class Connections {
  public:
+  // The memory of a client beside its buffers, its entries in tables included.
+  static constexpr size_t kClientBytes = 1280;
+
   // Ids of clients are greater than `ids_from`.
   Connections(const Environment& env, LatencyEvents& latency, ClientId ids_from)
       : env_(env), latency_(latency), last_id_(ids_from) {}
@@ -82,7 +85,7 @@ class Connections {
   void hold(Client& client, HoldReason reason);
   void release(Client& client, HoldReason reason);  // does nothing without such a hold
   void hold_for_backlog(Client& client) {
-    if (client.replies.pending() >= kPendingRepliesMax) hold(client, HoldReason::pipeline);
+    if (client.window.is_full(client.replies.pending())) hold_for_window(client);
     if (client.memory.output_bytes + client.replies.waiting_bytes() > kOutputBytesSoftMax)
       hold(client, HoldReason::output);
   }
@@ -91,6 +94,19 @@ class Connections {
   }
   [[nodiscard]] std::vector<ClientId> take_resuming() { return std::exchange(resuming_, {}); }
   [[nodiscard]] Micros next_tick() const { return resuming_.empty() && dead_.empty() ? kNever : 0; }
+
+  // ---- Requests in flight that should not have been sent
+  // Whether the replies of a client have proved much longer than its window has expected [late-window].
+  [[nodiscard]] static bool is_far_ahead(const Client& client) {
+    return client.replies.pending() > 2 * client.window.replies_max();
+  }
+  [[nodiscard]] bool leaves_much_unread(const Client& client) const {
+    return env_.transport.unsent(client.conn) > kOutputBytesSoftMax;
+  }
+  void note_departure(const Client& client) { has_surprise_ |= client.replies.pending() > 0; }
+  // Whether a client has got far ahead or has left, since forget_surprise().
+  [[nodiscard]] bool has_surprise() const { return has_surprise_; }
+  void forget_surprise() { has_surprise_ = false; }
 
   // ---- Closing
   // Closes without waiting for replies or output, as soon as no caller works with the client.
@@ -107,7 +123,15 @@ class Connections {
   [[nodiscard]] size_t client_memory() const;                            // of all of them
   [[nodiscard]] size_t counted_memory() const { return client_bytes_; }  // the same, cheap, and never too small
   void account(Client& client);                                          // updates the memory that is counted for it
-  void discount(Client& client) { client_bytes_ -= std::exchange(client.memory.counted_bytes, 0); }
+  void discount(Client& client) {
+    client_bytes_ -= std::exchange(client.memory.counted_bytes, 0);
+    promised_bytes_ -= std::exchange(client.memory.promised_bytes, 0);
+  }
+  // Its requests in flight, and the replies that they are expected to get.
+  [[nodiscard]] static size_t awaited_bytes(const Client& client);
+  void promise(Client& client, size_t input_bytes);  // updates Client::memory.promised_bytes
+  [[nodiscard]] size_t bytes_in_flight() const { return client_bytes_ + promised_bytes_; }
+  [[nodiscard]] uint64_t replied_bytes() const { return replied_bytes_; }  // ever; an early reply counts twice
   [[nodiscard]] Counters& counters() { return counters_; }
   [[nodiscard]] RecentLoad& recent() { return recent_; }
   [[nodiscard]] WatchCounts& watch_counts() { return watch_counts_; }
@@ -116,8 +140,8 @@ class Connections {
   [[nodiscard]] bool send_replies(Client& client, uint64_t position, std::string_view reply, std::string* written);
   void count_errors(Client& client, uint64_t position, std::string_view reply);
   void end_delay(Client& client);
-  // With so many requests under way a client is not read any more, until half of them have been answered.
-  static constexpr size_t kPendingRepliesMax = 1024;
+  void hold_for_window(Client& client);
+  void note_long_reply(Client& client, size_t bytes);
   // While a client leaves so many bytes of replies unread, none of its requests are executed, whatever
   // client-output-buffer-limit allows.
   static constexpr size_t kOutputBytesSoftMax = size_t{32} * 1024 * 1024;
@@ -142,6 +166,9 @@ class Connections {
   std::vector<Dead> dead_;
   std::vector<ClientId> resuming_;
   size_t client_bytes_ = 0;
+  size_t promised_bytes_ = 0;
+  uint64_t replied_bytes_ = 0;
+  bool has_surprise_ = false;
   Counters counters_;
   RecentLoad recent_;
 };

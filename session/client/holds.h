@@ -15,7 +15,7 @@ namespace chainring::session {
 enum class HoldReason : uint8_t {
   // In every role.
   turn,       // its share of this turn is used up
-  pipeline,   // too many of its requests are under way
+  pipeline,   // its window is full
   output,     // it does not read its replies
   order,      // its earlier requests have to be answered first
   pause,      // CLIENT PAUSE
@@ -23,9 +23,10 @@ enum class HoldReason : uint8_t {
   users,      // this process cannot rely on its list of users
   blocked,    // it is in a blocking command
   execution,  // a request is under way that no later one may overtake
+  room,       // the clients of this process have too many bytes in flight
   // At routers.
   parked,     // too many bytes are parked
-  link,       // too many bytes wait to leave for a node
+  link,       // a node holds its requests back until their replies have room
   placement,  // its requests are routed again, since the placement rules have changed
   // At nodes.
   slot,    // the slot is between two chains, or this head has no lease or too much to commit
@@ -63,8 +64,8 @@ class Holds {
 
  private:
   static constexpr auto kNames = std::to_array<std::string_view>(
-      {"turn", "pipeline", "output", "order", "pause", "login", "users", "blocked", "execution", "parked", "link",
-       "placement", "slot", "busy", "keys", "script", "log"});
+      {"turn", "pipeline", "output", "order", "pause", "login", "users", "blocked", "execution", "room", "parked",
+       "link", "placement", "slot", "busy", "keys", "script", "log"});
   static_assert(kNames.size() == static_cast<size_t>(HoldReason::count_));
 
   uint32_t total_ = 0;

@@ -75,7 +75,7 @@ void Limits::evict_clients() {
   const int64_t set = env_.settings.number(Setting::maxmemory_clients);
   const MemoryBudget& budget = env_.settings.memory_budget();
   const int64_t asked = set < 0 ? budget.data / 100 * -set : set;
-  const int64_t bytes = asked == 0 ? budget.clients : std::min(asked, budget.clients);
+  const int64_t bytes = asked == 0 ? MemoryBudget::kUnlimited : asked;
   const size_t limit = std::max(static_cast<size_t>(bytes), kClientMemoryLimitMin);
   memory_max_ = limit;
   if (!has_too_much_memory()) return;
@@ -118,7 +118,8 @@ void Limits::check_timeouts() {
       connections_.close_before_login(*client, "the time limit for AUTH has passed");
       continue;
     }
-    const bool waits = client->replies.pending() > 0 || client->holds.has(HoldReason::pause) || client->listens;
+    const bool waits = client->replies.pending() > 0 || client->holds.has(HoldReason::pause) ||
+                       client->holds.has(HoldReason::room) || client->listens;
     const bool idle = timeout > 0 && !waits && env_.now.mono - client->active_at > timeout;
     if (idle) ++connections_.counters().idle_closed;
     if (idle || (unadmitted && env_.now.mono - client->created_at >= kUnadmittedTimeout)) connections_.kill(*client);

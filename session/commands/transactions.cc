@@ -170,6 +170,8 @@ void Transactions::run_queued(Client& client, uint64_t position) {
 
   const auto owner = offer(transaction.take_payload(client.options.db, env_.settings.number(Setting::databases)));
   const std::string_view payload = *owner;
+  client.window.add_requests(payload.size(), position + 1);
+  client.memory.exceeds_budget = false;
   const bool tracks = tracking_.tracks(client.id);
   const ClientTransaction request{{client.id, position},
                                   *transaction.place(),

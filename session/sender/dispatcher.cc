@@ -145,7 +145,6 @@ void Dispatcher::enqueue(Outstanding& request, Micros now) {
   queue.append(request);
   if (queue.order_constraint(request).kind == SlotQueue::OrderConstraint::Kind::none) request.alone = true;
   if (!try_replica_read(queue, request)) queue_for_head(queue, request, now);
-  if (request.out() && request.lane->is_congested()) congested_member_ = request.lane->member();
 }
 
 // What may have happened to the request while it was deferred is handled as for a parked one.

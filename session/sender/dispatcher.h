@@ -11,6 +11,7 @@
 // Thread-safety: none. Lanes, the Receiver, the Quarantine and the random source are not owned and outlive it.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -111,15 +112,14 @@ class Dispatcher {
   }
   // When the write of that number came; nullopt once it is answered.
   [[nodiscard]] std::optional<Micros> came_at(Place place, uint64_t number) { return queues_[place].came_at(number); }
-  // The member on whose lane too many bytes wait to leave, if submit() has met one since the last call. kNoMember
-  // stands for the coordinators' leader.
-  [[nodiscard]] std::optional<MemberId> take_congested_member() {
-    return std::exchange(congested_member_, std::nullopt);
-  }
 
   void on_reply(Outstanding& request, const protocol::Reply& reply, std::string_view body, Micros now);
   // The head of its place has said that the request is under way: it is given up at `deadline`, and not earlier.
   void wait_on(Outstanding& request, Micros deadline);
+  // The same for all requests with these tickets. REQUIRES: they include the later tickets of the same clients.
+  void extend(const std::function<bool(Ticket)>& waits, Micros deadline);
+  // Ends the parked reads of clients that have left [abandoned-reads].
+  void drop_unsent_reads(const std::function<bool(ClientId)>& is_gone, Micros now);
   // The link of `lane` broke: `request` was in flight on it and will not be answered.
   void on_lost(Outstanding& request, const Lane& lane, Micros now);
   // The link of `lane` broke, and on_lost() was called for what was in flight on it.
@@ -156,6 +156,8 @@ class Dispatcher {
                : 0;
   }
 
+  [[nodiscard]] const RequestPool& requests() const { return pool_; }
+  [[nodiscard]] bool is_parked(Place place) { return queues_[place].parked(); }
   [[nodiscard]] size_t parked_bytes() const { return parked_bytes_; }
   [[nodiscard]] size_t parked_places() const { return queues_.parked(); }
   // Since the start: requests that were taken back to be sent again, and requests that were given up at their deadline.
@@ -246,7 +248,6 @@ class Dispatcher {
   const std::unique_ptr<JointReads> joint_reads_;
   Micros joint_due_ = kNever;  // when joint_reads_ needs a tick; kNever only while it has no reads
   std::vector<std::pair<Recipient, std::string>> refused_;  // by submit(), with their errors; tick() answers them
-  std::optional<MemberId> congested_member_;
   size_t parked_bytes_ = 0;
   size_t held_bytes_ = 0;
   size_t misplaced_ = 0;

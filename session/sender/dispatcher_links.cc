@@ -1,4 +1,4 @@
-// The part of Dispatcher that moves requests when links break or fall silent, and when chains change.
+// The part of Dispatcher that moves requests when links break, are busy or fall silent, and when chains change.
 #include <algorithm>
 #include <set>
 
@@ -41,6 +41,31 @@ void Dispatcher::on_silent(Lane& lane, Micros now) {
       moved.insert(whose);
     }
     advance_parked(queue, now);
+  }
+}
+
+// The requests keep their order, so a held answer is still given up after what it waits for.
+void Dispatcher::extend(const std::function<bool(Ticket)>& waits, Micros deadline) {
+  std::vector<Outstanding*> waiting;
+  for (Outstanding& request : pool_) {
+    if (request.deadline <= deadline && waits(request.to.ticket)) waiting.push_back(&request);
+  }
+  for (Outstanding* const request : waiting) pool_.extend(*request, deadline);
+  joint_reads_->extend(waits, deadline);
+}
+
+void Dispatcher::drop_unsent_reads(const std::function<bool(ClientId)>& is_gone, Micros now) {
+  if (queues_.parked() == 0) return;
+  std::vector<Outstanding*> reads;
+  for (Outstanding& request : pool_) {
+    const bool is_parked_read = request.waits() && !request.deferred && !request.is_write();
+    if (is_parked_read && request.to.operation == nullptr && is_gone(request.to.ticket.client))
+      reads.push_back(&request);
+  }
+  for (Outstanding* const read : reads) {
+    parked_bytes_ -= read->cost();
+    finish(queues_[read->place], *read, Ending::not_run, not_run_reply_);
+    next_retry_ = now;
   }
 }
 

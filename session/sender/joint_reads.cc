@@ -137,6 +137,17 @@ void JointReads::schedule() {
   dispatcher_.joint_due_ = changed_.empty() ? next_deadline_ : 0;
 }
 
+void JointReads::extend(const std::function<bool(Ticket)>& waits, Micros deadline) {
+  for (auto& [id, client] : clients_) {
+    for (Read& read : client.reads) {
+      if (!waits(read.request.to.ticket)) continue;
+      read.request.deadline = std::max(read.request.deadline, deadline);
+      next_deadline_ = std::min(next_deadline_, read.request.deadline);
+    }
+  }
+  schedule();
+}
+
 void JointReads::tick(Micros now) {
   newest_ = nullptr;
   if (next_deadline_ <= now) {
@@ -236,7 +247,7 @@ void JointReads::choose_readers(Read& read, Lane* last) {
 
 void JointReads::send(Read& read, Lane& lane, Micros now) {
   Call& call = read.calls.emplace_back();
-  call.client = read.request.to.ticket.client;
+  call.ticket = read.request.to.ticket;
   call.sent_at = now;
   protocol::JointRead joint;
   joint.slots.reserve(read.parts.size());
@@ -271,14 +282,14 @@ void JointReads::send(Read& read, Lane& lane, Micros now) {
 void JointReads::on_reply(Call& call, std::string_view body, Micros now) {
   call.reply = body;
   call.unread = call.reply;
-  settle(call.client, now);
+  settle(call.ticket.client, now);
   schedule();
 }
 
 // The read is not settled here, because the caller may still have other calls of the same client in its hands.
 void JointReads::on_lost(Call& call, const Lane& lane) {
   call.lost_at = lane.member();
-  note_change(call.client);
+  note_change(call.ticket.client);
 }
 
 // As in Dispatcher::on_silent(), a read stays with a silent member of a short chain [crash-once].

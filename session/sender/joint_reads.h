@@ -27,7 +27,7 @@ class JointReads {
 
   struct Call : InFlight {
     Call() : InFlight(Kind::joint_read) {}
-    ClientId client = 0;
+    Ticket ticket;
     Micros sent_at = 0;
     MemberId lost_at = kNoMember;  // the member that received it and gave no answer
     std::string reply;
@@ -50,6 +50,7 @@ class JointReads {
   void on_silent(Lane& lane);
   // All legs fall back, so that new placement rules find them.
   void return_legs(Micros now);
+  void extend(const std::function<bool(Ticket)>& waits, Micros deadline);
   void tick(Micros now);
 
   [[nodiscard]] size_t size() const { return size_; }

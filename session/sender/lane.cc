@@ -20,7 +20,9 @@ std::vector<InFlight*> Lane::close() {
   first_id_ += window_.size();
   window_.clear();
   conn_ = kNoConn;
-  backlog_ = 0;
+  is_reading_ = true;
+  held_.clear();
+  busy_at_ = 0;
   batch_.end(nullptr, 0);
   pieces_ = {};
   unanswered_ = 0;
@@ -32,12 +34,9 @@ void Lane::send_in_batch(InFlight& item, protocol::Request& header, std::string_
     return send(item, protocol::FrameType::request, header, bytes, header.slot);
   }
   header.id = add_in_flight(item);
-  const size_t before = batch_.bytes();
-  if (before == 0) note_use();
+  if (!has_batch()) note_use();
   batch_.add(header, bytes);
-  backlog_ += protocol::kFrameHeaderBytes + batch_.bytes() - before;
   if (batch_.full()) end_batch();
-  if (is_congested()) backlog_ = transport_.unsent(conn_) + batch_.bytes();
 }
 
 [[gnu::noinline]] void Lane::end_batch() {
@@ -75,6 +74,8 @@ std::vector<InFlight*> Lane::in_flight() const {
 }
 
 bool Lane::check_silence(Micros now) {
+  if (!is_reading_) note_busy(now);
+  if (unanswered_ <= held_.size()) active_since_check_ = true;
   note_time(now);
   if (now < next_silence_check()) return false;
   inactive_since_ = now;

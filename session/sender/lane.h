@@ -21,9 +21,6 @@
 
 namespace chainring::session {
 
-// Bytes that may wait to leave on one link. Beyond it, clients whose requests go to that link are held back.
-inline constexpr size_t kLaneBacklogMax = size_t{4} * 1024 * 1024;
-
 class Lane : public boost::intrusive::list_base_hook<boost::intrusive::link_mode<boost::intrusive::auto_unlink>> {
  public:
   using List = boost::intrusive::list<Lane, boost::intrusive::constant_time_size<false>>;
@@ -81,8 +78,22 @@ class Lane : public boost::intrusive::list_base_hook<boost::intrusive::link_mode
   [[nodiscard]] bool has_pieces() const { return !pieces_.empty(); }
   [[nodiscard]] bool has_pieces_due() const { return pieces_.is_due(transport_, conn_); }
   void send_pieces() { pieces_.send(transport_, conn_); }
-  // A piece of a reply has come: the other end is not silent.
-  void note_piece() { active_since_check_ = true; }
+
+  // The link or its node is working through a queue [queue-is-no-failure]. So the other end is not silent.
+  void note_busy(Micros now) {
+    active_since_check_ = true;
+    silent_ = false;
+    busy_at_ = now;
+  }
+  [[nodiscard]] Micros busy_at() const { return busy_at_; }
+  [[nodiscard]] bool was_busy(Micros now) const { return busy_at_ != 0 && now - busy_at_ < 4 * kSilentAfter; }
+  // This end may be the reason why no replies come. It can stop reading, or ask the node to hold requests by their ids.
+  void set_reading(bool reading) {
+    if (std::exchange(is_reading_, reading) != reading) transport_.set_reading(conn_, reading);
+  }
+  [[nodiscard]] bool is_reading() const { return is_reading_; }
+  void set_held(std::vector<uint64_t> ids) { held_ = std::move(ids); }
+  [[nodiscard]] const std::vector<uint64_t>& held() const { return held_; }
 
   // Sends a frame that has no reply, and may pass frames in pieces. It is lost if the connection is dead.
   void post(protocol::FrameType type, const auto& message, std::string_view tail = {}) {
@@ -122,9 +133,6 @@ class Lane : public boost::intrusive::list_base_hook<boost::intrusive::link_mode
   [[nodiscard]] const AnswerTimes& times() const { return times_; }
   [[nodiscard]] protocol::MemoryState& memory() { return memory_; }  // as the node has reported it on this link
 
-  // Whether the frame of the last send() waits among more than kLaneBacklogMax bytes. Those that it passes do not
-  // count.
-  [[nodiscard]] bool is_congested() const { return backlog_ > kLaneBacklogMax; }
   [[nodiscard]] size_t unsent() const {
     return open() ? transport_.unsent(conn_) + pieces_.bytes() + batch_.bytes() : 0;
   }
@@ -136,17 +144,8 @@ class Lane : public boost::intrusive::list_base_hook<boost::intrusive::link_mode
     note_use();
     sent_bytes_ += tail.size();
     end_batch();
-    if (pieces_.takes(order, tail) && member_ != kNoMember) {
-      pieces_.add(order, type, encode(message), tail);
-      backlog_ = unsent();
-      return;
-    }
-    std::string* const out = transport_.output(conn_);
-    if (out == nullptr) return;  // the connection is dead already; close() follows and returns what is in flight
-    const size_t before = out->size();
-    protocol::append_frame(*out, protocol::label(type, transport_), message, tail);
-    backlog_ += out->size() - before;
-    if (is_congested()) backlog_ = transport_.unsent(conn_);
+    if (pieces_.takes(order, tail) && member_ != kNoMember) return pieces_.add(order, type, encode(message), tail);
+    protocol::send_frame(transport_, conn_, type, message, tail);  // if it is dead, close() returns what is in flight
   }
   uint64_t add_in_flight(InFlight& item);
   InFlight* replace(uint64_t id, InFlight* by);
@@ -157,7 +156,6 @@ class Lane : public boost::intrusive::list_base_hook<boost::intrusive::link_mode
   List* const used_;
   size_t sent_bytes_ = 0;
   ConnId conn_ = kNoConn;
-  size_t backlog_ = 0;  // counts what has left, too, until that would make it congested
   protocol::Batch batch_{protocol::FrameType::request};
   peer::PieceSender pieces_;
   AnswerTimes times_;
@@ -172,6 +170,9 @@ class Lane : public boost::intrusive::list_base_hook<boost::intrusive::link_mode
   Micros inactive_since_ = 0;        // the turn of its last answer, or of a request after it owed nothing
   bool active_since_check_ = false;  // one of these two has happened since the last check_silence()
   bool silent_ = false;
+  bool is_reading_ = true;
+  std::vector<uint64_t> held_;
+  Micros busy_at_ = 0;
 };
 
 inline InFlight* Lane::take(uint64_t id) {

@@ -2,6 +2,7 @@
 #include "base/check.h"
 #include "protocol/wire/chain_messages.h"
 #include "protocol/wire/channel_messages.h"
+#include "protocol/wire/flow_messages.h"
 #include "protocol/wire/frame.h"
 #include "protocol/wire/lock_messages.h"
 #include "protocol/wire/messages.h"
@@ -41,6 +42,7 @@ void check_payload(protocol::FrameType type, std::string_view payload) {
     case statement_wanted:
     case ping:
     case pong:
+    case busy:
     case timed_ping:
     case timed_pong:
       return check_message<protocol::Ping>(payload);
@@ -90,6 +92,8 @@ void check_payload(protocol::FrameType type, std::string_view payload) {
       return check_message<protocol::WriteReply>(payload);
     case try_again:
       return check_message<protocol::TryAgain>(payload);
+    case hold_requests:
+      return check_message<protocol::HoldRequests>(payload);
     case stop_waiting:
       return check_message<protocol::StopWaiting>(payload);
     case piece:

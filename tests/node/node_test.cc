@@ -433,14 +433,16 @@ TEST_CASE("Node: a router that does not take its replies is not read, and goes o
   scene.replies(router);
   get_big(scene, router, 2, 12);
   scene.settle();
+  CHECK(scene.net.reading(router));
+  scene.ask(router, 12, {"GET", std::string(AcceptedLinks::kReadAheadBytesMax, 'k')});
   CHECK_FALSE(scene.net.reading(router));
   size_t answered = scene.replies(router).size();
-  CHECK(answered == 4);  // the one that passes the bound of 4 MiB is the last
-  for (int turns = 0; turns < 10 && answered < 10; ++turns) {
+  CHECK(answered == 1);  // the one that passes the bound is the last
+  for (int turns = 0; turns < 10 && answered < 11; ++turns) {
     scene.settle();
     answered += scene.replies(router).size();
   }
-  CHECK(answered == 10);
+  CHECK(answered == 11);
   scene.turn();
   CHECK(scene.net.reading(router));
 }
@@ -456,11 +458,11 @@ TEST_CASE("Node: a router's link that is never read to its end, as it is always 
     get_big(scene, router, next, next + count);
     next += count;
   };
-  get(20);
+  get(5);
   for (int i = 0; i < 40; ++i) {
-    get(4);  // as many as are answered until too much waits to leave
+    get(1);  // as many as are answered until too much waits to leave
     scene.settle();
-    CHECK_FALSE(scene.net.reading(router));
+    CHECK_FALSE(scene.net.input(router).empty());
     scene.net.take_output(router);
     scene.advance(10 * kSecond);
   }
@@ -474,7 +476,7 @@ TEST_CASE("Node: what a router sent is not run when it has not taken its replies
   scene.ask(router, 1, {"SET", "big", std::string(kWholeValueBytes, 'x')}, 1);
   scene.replies(router);
   get_big(scene, router, 2, 200);
-  REQUIRE_FALSE(scene.net.reading(router));
+  REQUIRE_FALSE(scene.net.input(router).empty());
   scene.ask(router, 201, {"SET", "big", "what came late"}, 2);
   for (int i = 0; i < 20; ++i) {  // it takes some, and more is always left unread
     scene.advance(10 * kSecond);

@@ -41,7 +41,9 @@ std::vector<std::string> parse_args(std::string_view bytes) {
 Rig::Rig(const RigOptions& options) : random(options.seed) {
   session::RoleFacts facts;
   facts.disk = options.disk;
-  router.emplace(settings_of(options), transport, random, log, std::move(facts));
+  Settings settings = settings_of(options);
+  if (options.memory_bytes != 0) settings.set_system_memory({options.memory_bytes, true});
+  router.emplace(std::move(settings), transport, random, log, std::move(facts));
   accepts_ = options.linked;
   ASSERT(router->start(now_).ok(), "the fake transport listens");
   turn();
@@ -230,6 +232,12 @@ void Rig::take_frames(Peer& peer) {
       } else {
         reader(arrived.joint);
       }
+    } else if (frame.type == protocol::FrameType::hold_requests) {
+      protocol::HoldRequests wishes;
+      reader(wishes);
+      held.insert(wishes.held.begin(), wishes.held.end());
+      for (const uint64_t id : wishes.released) held.erase(id);
+      abandoned.insert(wishes.abandoned.begin(), wishes.abandoned.end());
     } else if (frame.type == protocol::FrameType::stop_waiting) {
       protocol::StopWaiting said;
       reader(said);

@@ -16,6 +16,7 @@
 #include "base/settings/settings.h"
 #include "base/world/process.h"
 #include "protocol/reply.h"
+#include "protocol/wire/flow_messages.h"
 #include "protocol/wire/frame.h"
 #include "protocol/wire/joint_read.h"
 #include "protocol/wire/lock_messages.h"
@@ -55,6 +56,7 @@ struct RigOptions {
   std::map<Setting, std::string> settings = {};
   bool linked = true;  // the coordinators can be reached from the beginning
   std::shared_ptr<BackgroundDisk> disk = nullptr;
+  int64_t memory_bytes = 0;  // of its cgroup
 };
 
 class Rig {
@@ -99,7 +101,8 @@ class Rig {
   [[nodiscard]] std::vector<Arrived> requests(MemberId member);
   [[nodiscard]] size_t request_frames(MemberId member) const { return find(member)->request_frames; }  // ever
   [[nodiscard]] std::vector<ArrivedCall> calls(MemberId member);
-  bool declines_joint_reads = true;  // at once; otherwise they are among the calls
+  bool declines_joint_reads = true;    // at once; otherwise they are among the calls
+  std::set<uint64_t> held, abandoned;  // by protocol::HoldRequests, at any member
   // Each cut number on the present link, with the number of request frames that came before it.
   using Cuts = std::vector<std::pair<protocol::Cut, size_t>>;
   [[nodiscard]] const Cuts& cuts(MemberId member) const { return find(member)->cuts; }

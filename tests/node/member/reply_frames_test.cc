@@ -61,12 +61,12 @@ TEST_CASE_METHOD(LargeValue, "Node: other replies pass a large one, and invalida
 
 TEST_CASE_METHOD(
     LargeValue,
-    "Node: a link is not read while large replies wait behind those that are leaving [memory-backpressure]") {
+    "Node: no request begins while large replies wait behind those that are leaving [memory-backpressure]") {
   constexpr size_t kRequests = peer::kStreamsMax + 3;
   for (uint64_t id = 1; id <= kRequests; ++id) {
     scene.ask(router, id, {"GET", "a"});
     scene.settle();
-    CHECK(scene.net.reading(router) == (id <= peer::kStreamsMax));
+    CHECK(scene.net.input(router).empty() == (id <= peer::kStreamsMax + 1));
   }
   SECTION("they leave") { CHECK(receive(2 * peer::kStreamsMax) == Said(kRequests, "large")); }
   SECTION("the link breaks") {

@@ -33,7 +33,7 @@ TEST_CASE("Node: a router's link has its share of each turn, and others are serv
     REQUIRE(answered == std::min(turn * session::kTurnRequestsMax, kRequests));
     if (answered < kRequests) {
       CHECK(scene.node.next_wake() <= scene.now.mono);
-      CHECK_FALSE(scene.net.reading(router));
+      CHECK_FALSE(scene.net.input(router).empty());
     }
   }
   CHECK(scene.net.reading(router));

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "protocol/wire/chain_messages.h"
 #include "protocol/wire/channel_messages.h"
+#include "protocol/wire/flow_messages.h"
 #include "protocol/wire/frame.h"
 #include "protocol/wire/joint_read.h"
 #include "protocol/wire/lock_messages.h"
@@ -49,6 +50,7 @@ void for_each_message(Visit visit, WireVersion version = kWireVersion) {
   visit("WriteReply", FrameType::write_reply, WriteReply{});
   visit("TryAgain", FrameType::try_again, TryAgain{});
   visit("StopWaiting", FrameType::stop_waiting, StopWaiting{});
+  if (version >= kGroupsVersion) visit("HoldRequests", FrameType::hold_requests, HoldRequests{});
   visit("Piece", FrameType::piece, Piece{});
   visit("MemoryState", FrameType::memory_state, MemoryState{});
   visit("MemoryLevel", FrameType::memory_level, MemoryLevel{});

@@ -1,0 +1,60 @@
+// The requests of one router's link that the router has asked this node to hold back [late-window]. They stay here as
+// if they had not arrived yet.
+//
+// Only a read for any member passes held requests of its slot. Any other request takes along those that have an order
+// [client-order]. The router sees to it that no request of a client passes a held read of that client.
+//
+// Pure. Thread-safety: none; one owner. Limits: kBytesMax, beyond which all are released, and kWishesMax.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "protocol/wire/flow_messages.h"
+#include "protocol/wire/messages.h"
+
+namespace chainring::node {
+
+class HeldRequests {
+ public:
+  static constexpr size_t kBytesMax = size_t{4} << 20;
+  static constexpr size_t kWishesMax = size_t{1} << 16;
+
+  struct Item {
+    uint64_t id = 0;
+    Slot slot = protocol::kNoSlot;  // kNoSlot: it is the payload of a `slots_request`
+    bool is_ordered = false;
+    bool is_abandoned = false;
+    std::string bytes = {};
+  };
+
+  // While this holds, requests need not pass takes().
+  [[nodiscard]] bool empty() const { return is_empty_; }
+  void apply(const protocol::HoldRequests& wishes);
+  // Returns false if the request may run now. Otherwise pop() returns it later.
+  [[nodiscard]] bool takes(Item item, std::string_view bytes);
+
+  // These requests have to run before any that the link has brought since.
+  [[nodiscard]] bool has_released() const { return !released_.empty(); }
+  [[nodiscard]] Item pop();  // REQUIRES: has_released()
+  [[nodiscard]] size_t bytes() const { return bytes_; }
+
+ private:
+  enum class Wish : uint8_t { hold, abandon };
+
+  void release(uint64_t id);
+  void release_before(Slot slot, uint64_t id);
+  void release_all();
+
+  bool is_empty_ = true;
+  std::map<uint64_t, Wish> wishes_;  // about requests that have not been read
+  std::map<uint64_t, Item> items_;
+  std::set<std::pair<Slot, uint64_t>> ordered_;  // of the items that are still held
+  std::set<uint64_t> released_;
+  uint64_t last_id_ = 0;
+  size_t bytes_ = 0;
+};
+
+}  // namespace chainring::node

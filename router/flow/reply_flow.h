@@ -1,0 +1,63 @@
+// Slows down the replies to requests that the router has sent already (docs/design/flow-control.md). It asks nodes to
+// hold back what exceeds a client's window [late-window], and to skip what nobody waits for [abandoned-reads]. While
+// replies fill the router's budget, it stops reading the links of nodes [work-needs-room].
+//
+// Each review works out anew what should be held, and tells the nodes the difference. It visits all requests in flight,
+// so reviews are spaced by the number of those.
+//
+// Thread-safety: none. What the constructor gets is not owned and outlives it.
+#pragma once
+
+#include <map>
+#include <set>
+#include <vector>
+
+#include "router/operation/operation.h"
+#include "session/client/room.h"
+
+namespace chainring::router {
+
+class ReplyFlow {
+ public:
+  ReplyFlow(session::Clients& clients, Links& links, Dispatcher& dispatcher)
+      : clients_(clients),
+        connections_(clients.connections()),
+        room_(clients.room()),
+        links_(links),
+        dispatcher_(dispatcher) {}
+
+  // Call tick() in every turn in which this holds, behind Dispatcher::tick().
+  [[nodiscard]] bool has_work() const { return due_at_ != kNever || connections_.has_surprise() || room_.is_flooded(); }
+  void tick(Micros now);
+  [[nodiscard]] Micros next_tick() const {
+    if (is_flooded_ != room_.has_flood()) return 0;
+    return connections_.has_surprise() ? review_at_ : due_at_;
+  }
+
+ private:
+  // Ids ascend, and no lane uses one twice.
+  struct Wishes {
+    std::vector<uint64_t> held;
+    std::vector<uint64_t> abandoned;
+  };
+
+  void review(Micros now);
+  [[nodiscard]] Wishes wishes_for(const Lane& lane, std::set<session::ClientId>& slowed, Micros now);
+  [[nodiscard]] bool exceeds_window(session::Client& client, uint64_t position, Micros now) const;
+  void tell(Lane& lane, const Wishes& wishes);
+  [[nodiscard]] std::set<MemberId> awaited_members() const;
+  void choose_links();
+
+  session::Clients& clients_;
+  session::Connections& connections_;
+  session::Room& room_;
+  Links& links_;
+  Dispatcher& dispatcher_;
+  std::map<MemberId, std::vector<uint64_t>> abandoned_;  // as the nodes have been told
+  std::set<session::ClientId> slowed_;  // nodes hold requests of these clients, so they must send no later ones
+  bool is_flooded_ = false;
+  Micros review_at_ = 0;  // at the earliest
+  Micros due_at_ = kNever;
+};
+
+}  // namespace chainring::router

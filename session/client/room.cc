@@ -1,0 +1,212 @@
+#include "session/client/room.h"
+
+#include <algorithm>
+
+namespace chainring::session {
+namespace {
+
+constexpr size_t kShareBytesMin = 4096;
+// A client's window is at most one part in so many of the room for heavy clients.
+constexpr size_t kWindowParts = 4;
+// Nobody reports a reply that the system takes bit by bit.
+constexpr Micros kRoomCheckInterval = 10 * kMicrosPerMilli;
+constexpr Micros kStalledAfter = 1500 * kMicrosPerMilli;
+constexpr std::string_view kNeverFits =
+    "OOM the request is larger than the memory that this process has for its clients; it was not executed";
+
+size_t bytes_of(const Client& client) { return client.memory.counted_bytes + client.memory.promised_bytes; }
+
+// No request of its own causes its output, so waiting cannot slow that down.
+bool gets_messages(const Client& client) {
+  return client.listens || (client.last_command != nullptr && client.last_command->id == protocol::CommandId::monitor);
+}
+
+}  // namespace
+
+void Room::follow_settings() {
+  const int64_t budget = env_.settings.memory_budget().clients;
+  half_ = budget == MemoryBudget::kUnlimited ? SIZE_MAX : static_cast<size_t>(budget) / 2;
+  const size_t idle_bytes = is_limited() ? connections_.by_id().size() * Connections::kClientBytes : 0;
+  tight_from_ = line_.empty() && readers_.empty() ? half_ + idle_bytes : 0;
+}
+
+size_t Room::share() const { return std::max(half_ / 2 / (connections_.by_id().size() + 1), kShareBytesMin); }
+
+size_t Room::used() const {
+  const size_t bytes = connections_.bytes_in_flight();
+  return bytes - std::min(bytes, connections_.by_id().size() * Connections::kClientBytes);
+}
+
+bool Room::must_read_first(const Client& client) const {
+  return used() > half_ && env_.transport.unsent(client.conn) > share();
+}
+
+// A node makes its replies at once. A router gets them from its links, which it stops reading in a flood.
+[[gnu::noinline]] bool Room::admits(Client& client, const protocol::CommandSpec& command) {
+  using protocol::Routing;
+  const bool makes_reply =
+      !env_.role.fronts_cluster && command.routing != Routing::session && command.routing != Routing::coordinator;
+  if (!makes_reply || !is_flooded()) return client.memory.reserved_bytes != 0 || take(client, 0);
+  wait(client, 0);
+  return false;
+}
+
+[[gnu::noinline]] void Room::after_serving(Client& client, bool has_begun_requests) {
+  auto& memory = client.memory;
+  const size_t received = env_.transport.input(client.conn).size();
+  if (has_begun_requests || received == 0) {
+    memory.reserved_bytes = 0;
+    memory.exceeds_budget = memory.exceeds_budget && client.transaction.open();
+  }
+  client.window.limit(half_ / kWindowParts);
+  const bool is_receiving = received != 0 && !client.state.stalled && !client.state.closing && !client.state.dead;
+  const size_t needed = is_receiving ? std::max(client.parser.bytes_needed(), received) : 0;
+  if ((needed + client.transaction.bytes()) / 2 > half_ && !client.awaited) {
+    client.transaction = {};
+    connections_.close_after_replies(client);
+    connections_.answer_error(client, kNeverFits);
+  } else if (needed > std::max(memory.reserved_bytes, kShareBytesMin) && take(client, needed - received)) {
+    memory.reserved_bytes = needed;
+  }
+  connections_.promise(client, received);
+}
+
+// Returns whether the client may have so many bytes more, and its next reply. Otherwise it waits for them.
+bool Room::take(Client& client, size_t bytes) {
+  const size_t wanted = bytes + client.window.reply_bytes();
+  if (client.memory.exceeds_budget || (line_.empty() && used() + wanted <= half_)) return true;
+  connections_.account(client);
+  connections_.promise(client, env_.transport.input(client.conn).size());
+  if (bytes_of(client) + wanted <= share()) return true;
+  wait(client, bytes);
+  return false;
+}
+
+// The requests of a peer's handshake are too short to wait here. So a connection that does cannot become a peer's.
+void Room::wait(Client& client, size_t bytes) {
+  if (client.peer_words != nullptr) return connections_.kill(client);
+  client.state.waited_for_room = true;
+  connections_.hold(client, HoldReason::room);
+  must_read_first(client) ? readers_.push_back(client.id) : line_.push_back({client.id, bytes});
+  tight_from_ = 0;
+  due_at_ = recount_at_;
+}
+
+bool Room::look_for_flood() {
+  const uint64_t added = connections_.replied_bytes() - replied_bytes_;
+  if ((totals_.replies + added) / 2 > half_ && added > half_ / 8) recount();
+  return has_flood();
+}
+
+void Room::recount() {
+  totals_ = {};
+  replied_bytes_ = connections_.replied_bytes();
+  recount_at_ = env_.now.mono + static_cast<Micros>(connections_.by_id().size() / 2);
+  const size_t light = share();
+  for (const auto& [id, client] : connections_.by_id()) {
+    if (client->state.dead) {
+      connections_.discount(*client);
+      continue;
+    }
+    connections_.account(*client);
+    connections_.promise(*client, env_.transport.input(client->conn).size());
+    const size_t unsent = env_.transport.unsent(client->conn);
+    const size_t replies = unsent + client->replies.waiting_bytes();
+    totals_.replies += replies;
+    totals_.early += client->replies.waiting_bytes();
+    if (bytes_of(*client) > light && !gets_messages(*client))
+      totals_.draining += replies + Connections::awaited_bytes(*client);
+    auto& memory = client->memory;
+    const uint64_t taken = memory.written_bytes - unsent;
+    if (std::exchange(memory.taken_bytes, taken) != taken || unsent == 0) memory.unread_since = kNever;
+    if (unsent != 0) memory.unread_since = std::min(memory.unread_since, env_.now.mono);
+  }
+}
+
+bool Room::is_stalled(const Client& client) const {
+  const Micros since = env_.now.mono - kStalledAfter;
+  if (client.memory.unread_since != kNever) return client.memory.unread_since <= since;
+  const bool is_unfinished = client.transaction.open() || !env_.transport.input(client.conn).empty();
+  return is_unfinished && !client.state.stalled && client.replies.pending() == 0 && client.active_at <= since;
+}
+
+// [only-stalled-closed]. The largest clients go first, until the others have room.
+void Room::close_stalled() {
+  if (!has_flood() && line_.empty()) return;
+  const bool is_jammed = totals_.early / 3 > half_;
+  const size_t light = share();
+  std::vector<Client*> culprits;
+  for (const auto& [id, client] : connections_.by_id()) {
+    if (client->state.dead) continue;
+    const bool cannot_wait = (has_flood() && gets_messages(*client) && !client->options.no_evict) ||
+                             (is_jammed && client->replies.waiting_bytes() > light);
+    if (!cannot_wait && !is_stalled(*client)) continue;
+    if (has_flood() ? client->memory.counted_bytes > 2 * Connections::kClientBytes : bytes_of(*client) > light)
+      culprits.push_back(client);
+  }
+  std::ranges::sort(culprits, std::greater(), [](const Client* one) { return std::pair(bytes_of(*one), one->id); });
+  const size_t wanted = line_.empty() ? 0 : line_.front().bytes + kOutputLowWater;
+  for (Client* const client : culprits) {
+    const bool has_stalled = is_stalled(*client);
+    if (has_stalled ? used() + wanted <= half_ / 2 : used() / 2 <= half_) continue;
+    env_.log.stranger_warning(
+        concat("closed client ", client->id, " at ", env_.transport.peer_name(client->conn), ": it held ",
+               bytes_of(*client), " bytes that other clients needed, and ",
+               has_stalled ? "did not read its replies or finish its request" : "its output could not be slowed down"));
+    ++connections_.counters().evicted_clients;
+    connections_.discount(*client);
+    connections_.kill(*client);
+  }
+  if (culprits.empty()) return;
+  recount();
+  call_waiters();
+}
+
+// [oldest-passes]: unfinished requests may fill the budget, and only more input can finish them.
+bool Room::may_exceed_budget() const {
+  const Client* const last = connections_.find_alive(exceeding_);
+  const bool is_taken = last != nullptr && last->memory.exceeds_budget && !last->state.closing &&
+                        (bytes_of(*last) > share() || !is_stalled(*last));
+  return !is_taken && totals_.draining <= half_ / 2;
+}
+
+void Room::call_waiters() {
+  std::erase_if(readers_, [this](ClientId id) {
+    Client* const client = connections_.find_alive(id);
+    if (client != nullptr && must_read_first(*client)) return false;
+    if (client != nullptr) connections_.release(*client, HoldReason::room);
+    return true;
+  });
+  for (; !line_.empty() && !has_flood(); line_.pop_front()) {
+    Client* const client = connections_.find_alive(line_.front().id);
+    if (client == nullptr) continue;
+    const size_t wanted = std::max(line_.front().bytes + client->window.reply_bytes(), kOutputLowWater);
+    if (used() + wanted > half_ && bytes_of(*client) + wanted > share() && !client->memory.exceeds_budget) {
+      if (!may_exceed_budget()) return;
+      if (Client* const last = connections_.find(exceeding_)) last->memory.exceeds_budget = false;
+      exceeding_ = client->id;
+      client->memory.exceeds_budget = true;
+    }
+    const size_t received = env_.transport.input(client->conn).size();
+    client->memory.reserved_bytes = received + wanted;
+    connections_.promise(*client, received);
+    connections_.release(*client, HoldReason::room);
+  }
+}
+
+void Room::tick() {
+  if (!is_tight()) {
+    totals_.replies = std::min(totals_.replies, half_);
+    due_at_ = kNever;
+    return;
+  }
+  due_at_ = recount_at_;
+  if (env_.now.mono < recount_at_) return;
+  recount();
+  call_waiters();
+  close_stalled();
+  follow_settings();
+  due_at_ = is_tight() ? std::max(recount_at_, env_.now.mono + kRoomCheckInterval) : kNever;
+}
+
+}  // namespace chainring::session

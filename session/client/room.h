@@ -1,0 +1,78 @@
+// The budget that all clients of a process share for their bytes in flight [work-needs-room]; see
+// docs/design/flow-control.md. It makes clients wait in a line, and closes those that keep others waiting for good.
+//
+// Connections keeps an upper bound of these bytes. Only when that is too high does this class visit all clients, and
+// it spaces these visits by the number of clients.
+//
+// Thread-safety: none. What the constructor gets is not owned and outlives it. Units: bytes.
+#pragma once
+
+#include <deque>
+#include <vector>
+
+#include "session/client/connections.h"
+
+namespace chainring::session {
+
+class Room {
+ public:
+  Room(const Environment& env, Connections& connections) : env_(env), connections_(connections) {}
+
+  [[nodiscard]] bool is_limited() const { return half_ != SIZE_MAX; }
+  // While this is false, every request may begin and tick() has nothing to do.
+  [[nodiscard]] bool is_tight() const { return connections_.bytes_in_flight() >= tight_from_; }
+  // Whether the client may begin this request. Otherwise it is held until there is room. REQUIRES: is_tight().
+  [[nodiscard]] bool admits(Client& client, const protocol::CommandSpec& command);
+  // Call it when a client has been served. It makes room for the rest of an unfinished request, or holds the client.
+  // REQUIRES: is_limited().
+  void after_serving(Client& client, bool has_begun_requests);
+
+  // Whether replies fill the whole budget. The role must then make or read no further ones.
+  [[nodiscard]] bool is_flooded() { return is_tight() && look_for_flood(); }
+  [[nodiscard]] bool has_flood() const { return is_tight() && totals_.replies / 2 > half_; }  // as last counted
+  // Whether most of these replies cannot leave before earlier ones have come. REQUIRES: is_flooded().
+  [[nodiscard]] bool is_out_of_order() const { return totals_.early > half_; }
+  // Whether the client has to read its replies before it gets more.
+  [[nodiscard]] bool must_read_first(const Client& client) const;
+
+  void follow_settings();
+  void tick();
+  [[nodiscard]] Micros next_tick() const { return due_at_; }
+  [[nodiscard]] size_t waiting() const { return line_.size(); }  // clients
+
+ private:
+  struct Waiter {
+    ClientId id;
+    size_t bytes;
+  };
+  struct Totals {
+    size_t replies = 0;
+    size_t early = 0;     // of the replies, those that wait for earlier ones
+    size_t draining = 0;  // what heavy clients will free without sending more
+  };
+
+  [[nodiscard]] size_t share() const;
+  [[nodiscard]] size_t used() const;
+  [[nodiscard]] bool take(Client& client, size_t bytes);
+  [[nodiscard]] bool look_for_flood();
+  [[nodiscard]] bool is_stalled(const Client& client) const;
+  [[nodiscard]] bool may_exceed_budget() const;
+  void wait(Client& client, size_t bytes);
+  void recount();
+  void close_stalled();
+  void call_waiters();
+
+  const Environment env_;
+  Connections& connections_;
+  size_t half_ = SIZE_MAX;        // of the budget
+  size_t tight_from_ = SIZE_MAX;  // 0 while clients wait
+  std::deque<Waiter> line_;
+  std::vector<ClientId> readers_;  // they wait until they have read their own replies
+  ClientId exceeding_ = 0;         // the last client that was allowed to exceed the budget
+  Totals totals_;                  // as of the last recount(), like the next one
+  uint64_t replied_bytes_ = 0;
+  Micros recount_at_ = 0;  // at the earliest
+  Micros due_at_ = kNever;
+};
+
+}  // namespace chainring::session

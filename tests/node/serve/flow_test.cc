@@ -1,0 +1,82 @@
+// Requests that wait at a node until their replies have room, or until their router releases them.
+#include "tests/node/scene.h"
+
+namespace chainring::node::test {
+namespace {
+
+struct FlowScene : Scene {
+  using Ids = std::vector<uint64_t>;
+
+  FlowScene() {
+    serve({kSelf});
+    ask(link, 1, {"SET", "page", std::string(300'000, 'x')}, 1);
+    REQUIRE(answered() == Ids{1});
+  }
+  void wish(const protocol::HoldRequests& wishes) { send(link, protocol::FrameType::hold_requests, wishes); }
+  // Reads the link until nothing comes any more.
+  Ids answered() {
+    Ids ids;
+    for (settle(); net.unsent(link) > 0; settle()) {
+      for (const std::string& reply : replies(link)) {
+        ids.push_back(std::stoull(reply));
+        if (reply.find("-TRYAGAIN") != std::string::npos) skipped.push_back(ids.back());
+      }
+    }
+    return ids;
+  }
+
+  const ConnId link = router();
+  Ids skipped;
+};
+
+TEST_CASE_METHOD(FlowScene, "HeldRequests: other reads pass held ones, which run when released", "[late-window]") {
+  for (uint64_t id = 2; id <= 7; ++id) ask_any(link, id, {"GET", "page"});
+  wish({{2, 3, 4, 5, 6}, {}, {}});  // the first has run already
+  CHECK(answered() == Ids{2, 7});
+  wish({{}, {3, 4}, {}});
+  CHECK(answered() == Ids{3, 4});
+  wish({{}, {}, {2, 5, 6}});
+  CHECK(answered() == Ids{5, 6});
+  CHECK(skipped == Ids{5, 6});
+}
+
+TEST_CASE_METHOD(FlowScene, "HeldRequests: writes keep their order and are never skipped", "[client-order]") {
+  ask_any(link, 2, {"GET", "page"});
+  ask(link, 3, {"APPEND", "a", "1"}, 1);
+  ask(link, 4, {"APPEND", "b", "1"}, 1);
+  ask(link, 5, {"APPEND", "a", "2"}, 2);
+  wish({{3, 4}, {}, {}});
+  CHECK(answered() == Ids{2, 3, 5});
+  wish({{}, {}, {4}});
+  CHECK(answered() == Ids{4});
+  CHECK(skipped.empty());
+}
+
+TEST_CASE_METHOD(FlowScene, "RequestScheduler: parked reads run only while their replies have room",
+                 "[work-needs-room][abandoned-reads]") {
+  ask(link, 2, {"EVAL", "for i = 1, 5000000 do end", "1", "page"}, 2);
+  for (uint64_t id = 3; id <= 20; ++id) ask(link, id, {"GET", "page"});
+  REQUIRE(net.unsent(link) == 0);
+  settle();
+  CHECK(net.unsent(link) > 300'000);
+  CHECK(net.unsent(link) < 600'000);
+  wish({{}, {}, {10, 11}});
+  CHECK(answered().size() == 19);
+  CHECK(skipped == Ids{10, 11});
+}
+
+TEST_CASE_METHOD(FlowScene, "AcceptedLinks: a node reports a queue only while it moves", "[queue-is-no-failure]") {
+  for (uint64_t id = 2; id <= 7; ++id) ask_any(link, id, {"GET", "page"});
+  pass(kSecond);
+  const auto count_reports = [this] {
+    return std::ranges::count(frames(link), protocol::FrameType::busy, &Frame::type);
+  };
+  CHECK(count_reports() == 0);
+  for (int round = 0; round < 2; ++round) {
+    pass(50'000);
+    CHECK(count_reports() == round);
+  }
+}
+
+}  // namespace
+}  // namespace chainring::node::test

@@ -1,0 +1,129 @@
+// What the router does about requests that it has sent, when replies are long, nodes are busy or clients leave.
+#include "base/text.h"
+#include "tests/router/rig.h"
+
+#include <catch2/catch.hpp>
+
+namespace chainring::router {
+namespace {
+
+struct FlowRig : test::Rig {
+  // Its clients have a budget of 8 MiB.
+  FlowRig() : Rig({.settings = {{Setting::maxmemory, "auto"}}, .memory_bytes = kOtherProcessBaseBytes + (32 << 20)}) {
+    lease = 500 * kMicrosPerMilli;
+    publish(table({1, 2}));
+  }
+  ConnId get(Slot first, Slot count) {
+    const ConnId client = connect();
+    for (Slot slot = first; slot < first + count; ++slot) request(client, {"GET", test::key_in(slot)});
+    return client;
+  }
+  void stay_busy(MemberId member, Millis duration) {
+    std::string frame;
+    protocol::append_frame(frame, {protocol::FrameType::busy, kWireVersion}, protocol::Ping{}, {});
+    for (; duration > 0; duration -= 20) {
+      send(link(member), frame);
+      advance(20);
+    }
+  }
+
+  const std::string page = concat("$1000000\r\n", std::string(1'000'000, 'v'), "\r\n");
+};
+
+TEST_CASE_METHOD(FlowRig, "ReplyFlow: a node holds what exceeds the window, until the client reads", "[late-window]") {
+  const ConnId client = get(0, 60);
+  const auto asked = requests(1);
+  size_t answered = 0;
+  const auto answer_released = [&] {
+    for (; answered < asked.size() && !held.contains(asked[answered].header.id); advance(1))
+      reply(1, asked[answered++].header.id, page);
+  };
+  answer_released();
+  CHECK(answered <= 5);
+  request(client, {"GET", "later"});
+  advance(10'000);
+  CHECK(router->outstanding() == asked.size() - answered);
+
+  SECTION("it reads") {
+    size_t received = 0;
+    for (int round = 0; round < 60; ++round, answer_released()) {
+      received += read(client).size();
+      advance(10);
+    }
+    CHECK(received == asked.size() * page.size());
+    CHECK(transport.reading(client));
+  }
+  SECTION("it leaves") {
+    transport.disconnect(client);
+    advance(10);
+    CHECK(abandoned.size() == asked.size() - answered);
+  }
+  SECTION("another client waits for one of its slots") {
+    request(connect(), {"SET", test::key_in(50), "v"});
+    bounce(1, requests(1).at(0).header.id);
+    advance(10);
+    CHECK_FALSE(held.contains(asked[50].header.id));
+    CHECK(held.contains(asked[49].header.id));
+  }
+}
+
+TEST_CASE_METHOD(FlowRig, "ReplyFlow: links are not read while replies fill the budget", "[work-needs-room]") {
+  std::map<ConnId, size_t> received;
+  for (Slot slot = 0; slot < 20; ++slot) received[get(slot, 1)] = 0;
+  const ConnId first_link = link(1);
+  for (const test::Arrived& one : requests(1)) reply(1, one.header.id, page);
+  CHECK(router->bytes_in_flight() < 10 * page.size());
+  for (int second = 0; second < 10; ++second, advance(1000)) {
+    for (auto& [client, bytes] : received) bytes += transport.take_output(client, 100).size();
+  }
+  for (int round = 0; round < 5; ++round, advance(10)) {
+    for (auto& [client, bytes] : received) bytes += read(client).size();
+  }
+  for (const auto& [client, bytes] : received) CHECK(bytes == page.size());
+  CHECK(link(1) == first_link);
+}
+
+TEST_CASE_METHOD(FlowRig, "ReplyFlow: the link that owes the earliest replies is still read", "[oldest-passes]") {
+  for (Slot slot = 0; slot < 20; ++slot) request(get(slot, 1), {"GET", test::key_in(16000)});
+  for (const test::Arrived& one : requests(2)) reply(2, one.header.id, page);
+  CHECK(transport.reading(link(1)));
+  CHECK_FALSE(transport.reading(link(2)));
+}
+
+TEST_CASE_METHOD(FlowRig, "Patience: only requests at a busy node outlast the timeout", "[queue-is-no-failure]") {
+  const ConnId queued = get(0, 1);
+  request(queued, {"DBSIZE"});
+  const ConnId elsewhere = get(16000, 1);
+  stay_busy(1, 10'000);
+  CHECK(read(queued).empty());
+  CHECK(read(elsewhere) == test::kDown);
+  advance(4000);
+  CHECK(read(queued) == test::kDown + test::kDown);
+}
+
+TEST_CASE_METHOD(FlowRig, "Router: a read at a busy member is not repeated at another", "[queue-is-no-failure]") {
+  publish(chain_table({1, 2, 3}, 2));
+  get(0, 1);
+  REQUIRE(requests(1).size() == 1);
+  stay_busy(1, 1000);
+  CHECK(requests(2).size() + requests(3).size() == 0);
+}
+
+TEST_CASE_METHOD(FlowRig, "ReplyFlow: the reads of a client that has timed out are skipped", "[abandoned-reads]") {
+  stay_busy(1, 20);
+  transport.end_input(get(0, 1));  // it only closes its sending side
+  const ConnId impatient = get(1, 1);
+  request(impatient, {"SET", test::key_in(2), "v"});
+  stay_busy(1, 100);
+  transport.end_input(impatient);
+  advance(1);
+  CHECK(abandoned == std::set{requests(1).at(1).header.id});
+
+  publish(table({1, kNoMember}, 2));
+  transport.disconnect(get(16000, 5));
+  advance(1);
+  CHECK(router->outstanding() == 3);
+}
+
+}  // namespace
+}  // namespace chainring::router

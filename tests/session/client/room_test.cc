@@ -1,0 +1,145 @@
+// The windows of clients, and the budget that they share.
+#include "session/client/room.h"
+
+#include "base/text.h"
+#include "tests/session/rig.h"
+
+#include <catch2/catch.hpp>
+
+namespace chainring::session {
+namespace {
+
+// Its clients have a budget of 4 MiB.
+struct RoomRig : Rig {
+  static constexpr size_t kBudget = size_t{4} << 20;
+
+  RoomRig() {
+    settings.set_system_memory({kOtherProcessBaseBytes + 4 * int64_t{kBudget}, true});
+    set(Setting::maxmemory, "auto");
+    turn();
+  }
+  // Sends as a socket would, up to the point where the process stops reading.
+  void feed(ConnId conn, std::string_view& bytes, size_t bytes_max = SIZE_MAX) {
+    constexpr size_t kSegment = 16384;
+    for (size_t fed = 0; !bytes.empty() && fed < bytes_max && transport.reading(conn); fed += kSegment) {
+      transport.receive(conn, bytes.substr(0, kSegment));
+      bytes.remove_prefix(std::min(kSegment, bytes.size()));
+      turn();
+    }
+  }
+};
+
+// The size at which a window settles, on a link that takes `each` for a request of 100 kB.
+size_t settled_window(Micros delay, Micros each) {
+  Window window;
+  std::deque<std::pair<Micros, Micros>> in_flight;  // when each request left, and when it is answered
+  Micros now = 0, free_at = 0;
+  for (uint64_t head = 0; head < 2000;) {
+    while (!window.is_full(in_flight.size())) {
+      free_at = std::max(free_at, now) + each;
+      in_flight.emplace_back(now, free_at + delay);
+      window.add_requests(100'000, head + in_flight.size());
+    }
+    window.note_full(head, in_flight.size(), now);
+    const auto [sent_at, answered_at] = in_flight.front();
+    in_flight.pop_front();
+    now = answered_at;
+    window.advance(++head, in_flight.size(), now - sent_at, now);
+  }
+  return window.size();
+}
+
+TEST_CASE("Window: it fills a distant link, and builds little queue on a slow one", "[client-window]") {
+  CHECK(settled_window(8000, 100) > 8'000'000);
+  CHECK(settled_window(100, 800) < 1'000'000);
+  CHECK(settled_window(100, 20'000) < 300'000);
+}
+
+TEST_CASE("Clients: long replies narrow a client's window, and short ones widen it again", "[client-window]") {
+  Rig rig;
+  const ConnId client = rig.connect();
+  for (int i = 0; i < 20; ++i) rig.send(client, request({"SET", "k", std::string(200'000, 'v')}));
+  rig.backend.at_once = false;
+  rig.backend.seen.clear();
+  for (int i = 0; i < 500; ++i) rig.send(client, request("GET k"));
+  CHECK(rig.backend.seen.size() == 5);
+  for (size_t i = 0; i < 50; ++i) {
+    rig.clients.complete(rig.backend.seen.at(i).ticket, "$-1\r\n");
+    rig.turn();
+  }
+  CHECK(rig.backend.seen.size() == 500);
+}
+
+TEST_CASE_METHOD(RoomRig, "Room: heavy clients take turns within the budget, and a small one passes",
+                 "[work-needs-room][oldest-passes]") {
+  backend.answer = [](const ClientRequest&) { return "+OK\r\n"; };
+  backend.transaction_reply = "*0\r\n";
+  std::string bytes;
+  SECTION("long values") { bytes = request({"SET", "k", std::string(1'000'000, 'v')}); }
+  SECTION("values that need most of the budget") { bytes = request({"SET", "k", std::string(3'000'000, 'v')}); }
+  SECTION("transactions, whose size is not known beforehand") {
+    bytes = request("MULTI");
+    for (int i = 0; i < 300; ++i) bytes += request({"SET", "k", std::string(2000, 'v')});
+    bytes += request("EXEC");
+  }
+  std::map<ConnId, std::string_view> unsent;
+  for (int i = 0; i < 20; ++i) unsent[connect()] = bytes;
+  const ConnId small = connect();
+  size_t most = 0, asked = 0;
+  while (backend.seen.size() + backend.transactions.size() < asked + unsent.size()) {
+    REQUIRE(++asked < 2000);
+    REQUIRE(ask(small, "GET k") == "+OK\r\n");
+    for (auto& [conn, rest] : unsent) {
+      feed(conn, rest, 100'000);
+      transport.take_output(conn);
+      most = std::max(most, clients.bytes_in_flight());
+    }
+    pass(kMicrosPerMilli);
+  }
+  CHECK(most < kBudget);
+  CHECK(clients.count() == unsent.size() + 1);
+}
+
+TEST_CASE_METHOD(RoomRig, "Room: a client is closed only if it stalls while others wait", "[only-stalled-closed]") {
+  const std::string set = request({"SET", "k", std::string(3'000'000, 'v')});
+  const ConnId first = connect();
+  std::string_view rest = set;
+  const bool finishes = GENERATE(true, false);
+  for (int i = 0; i < 2; ++i, pass(kMicrosPerMilli)) feed(first, rest, finishes ? SIZE_MAX : 500'000);
+  pass(10 * kMicrosPerSecond);
+  REQUIRE(open(first));
+
+  const auto go_on = [&] { finishes ? static_cast<void>(transport.take_output(first, 1000)) : feed(first, rest, 1); };
+  go_on();
+  const ConnId second = connect();
+  std::string_view other = set;
+  feed(second, other);
+  for (int i = 0; i < 10; ++i, pass(kMicrosPerSecond)) go_on();
+  CHECK(open(first));
+  CHECK(clients.waiting_for_room() == 1);
+  pass(2 * kMicrosPerSecond);
+  CHECK_FALSE(open(first));
+  feed(second, other);
+  CHECK(transport.take_output(second).size() > 3'000'000);
+}
+
+TEST_CASE_METHOD(RoomRig, "Room: a request that can never fit gets an error before it is read", "[work-needs-room]") {
+  CHECK_THAT(send(connect(), "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$5000000\r\n"), Catch::StartsWith("-OOM the request is"));
+}
+
+TEST_CASE_METHOD(RoomRig, "Room: no reply is made while unread ones fill the budget", "[work-needs-room]") {
+  backend.answer = [](const ClientRequest&) { return bulk(std::string(1'000'000, 'v')); };
+  std::vector<ConnId> readers(20);
+  for (ConnId& reader : readers) reader = connect();
+  for (const ConnId reader : readers) transport.receive(reader, request("GET k"));
+  turn();
+  CHECK(backend.seen.size() == 5);
+  CHECK(ask(connect(), "PING") == "+PONG\r\n");
+  for (int round = 0; round < 20; ++round, pass(kMicrosPerMilli)) {
+    for (const ConnId reader : readers) transport.take_output(reader);
+  }
+  CHECK(backend.seen.size() == readers.size());
+}
+
+}  // namespace
+}  // namespace chainring::session
