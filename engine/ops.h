@@ -24,6 +24,7 @@
 #include "base/ids.h"
 #include "base/short_bytes.h"
 #include "engine/long_texts.h"
+#include "engine/removed_elements.h"
 #include "engine/value_type.h"
 
 namespace chainring::engine {
@@ -135,6 +136,8 @@ struct LongOps {
   };
   std::vector<Placed> placed;
   size_t bytes = 0;  // of their payloads
+  // Only in the inverse of an op, which then has no ops.
+  std::unique_ptr<RemovedElements> removed;
 
   // Calls on_encoded(bytes) and on_long(op) in the order in which the ops run, from the offset `from` on.
   template <class OnEncoded, class OnLong>
@@ -161,6 +164,8 @@ class KeyOps {
   void add(OpCode code, const Rope& payload);
   // The bytes of all ops in `out` and `long_ops`.
   [[nodiscard]] size_t size() const { return out_.size() + (long_ops_ == nullptr ? 0 : long_ops_->bytes); }
+  // Hands them to the undo log, in place of inverse ops. REQUIRES: there are `long_ops`.
+  void keep(std::unique_ptr<RemovedElements> removed) { long_ops_->removed = std::move(removed); }
 
  private:
   void add_long(OpCode code, std::string_view payload);

@@ -263,7 +263,10 @@ Status KeyStore::change(const Key& key, OpCode code, std::string_view payload) {
   entry->set_value(value);
   change.resize(entry, type.bytes(value) - bytes_before);
   note_access(entry);
-  if (inverts) add_inverse(key, std::move(inverse), long_inverse);
+  if (inverts) {
+    const auto shrunk = static_cast<int64_t>(bytes_before - type.bytes(value));
+    add_inverse(key, std::move(inverse), long_inverse, shrunk);
+  }
   if (type.next_deadline == nullptr) return status;
 
   // An entry that is not timed yet is counted below, when it is learned again.

@@ -195,7 +195,8 @@ class KeyStore {
   // Whether a copy of the entry is kept, so that the change that follows needs no other step.
   [[nodiscard]] bool keep_copy(const Key& key, const Entry& entry);
   Undo::Step& add_step(Undo::Step::Kind kind, const Key& key, std::string text = {});
-  void add_inverse(const Key& key, std::string ops, LongOps& long_ops);
+  // `shrunk` is the number of bytes by which the op has made the value smaller.
+  void add_inverse(const Key& key, std::string ops, LongOps& long_ops, int64_t shrunk);
   [[nodiscard]] Entry* extract(const Key& key);  // the caller owns the entry
   void forget_step(Undo::Step& step);
   void undo_step(Undo::Step& step);

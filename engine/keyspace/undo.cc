@@ -1,5 +1,6 @@
 #include "engine/keyspace/undo.h"
 
+#include <algorithm>
 #include <ranges>
 #include <utility>
 
@@ -25,6 +26,8 @@ void Undo::append(Undo& later) {
   steps_.splice(steps_.end(), later.steps_);
   guest_steps_.splice(guest_steps_.end(), later.guest_steps_);
   bytes_ += std::exchange(later.bytes_, 0);
+  covered_bytes_ += std::exchange(later.covered_bytes_, 0);
+  later.spare_bytes_ = 0;
 }
 
 size_t Undo::Step::gather_some() {
@@ -38,8 +41,11 @@ size_t Undo::Step::gather_some() {
 
 size_t Undo::pop(Steps& steps) {
   const Step& last = steps.back();
-  const size_t weight = 1 + last.text.size() / (last.kind == Step::Kind::run ? kOpBytesPerStep : kTextBytesPerStep);
+  size_t weight = 1 + last.text.size() / (last.kind == Step::Kind::run ? kOpBytesPerStep : kTextBytesPerStep);
+  if (last.removed != nullptr) weight += last.removed->count;
   bytes_ -= last.bytes();
+  covered_bytes_ -= last.covered_bytes;
+  spare_bytes_ = 0;
   steps.pop_back();
   return weight;
 }
@@ -56,7 +62,8 @@ Undo::Step& KeyStore::add_step(Undo::Step::Kind kind, const Key& key, std::strin
 }
 
 // Steps are undone from the last to the first, so the ops are added in reverse order.
-void KeyStore::add_inverse(const Key& key, std::string ops, LongOps& long_ops) {
+void KeyStore::add_inverse(const Key& key, std::string ops, LongOps& long_ops, int64_t shrunk) {
+  const uint64_t bytes_before = undo_->bytes_;
   for (LongOps::Placed& placed : std::views::reverse(long_ops.placed)) {
     add_step(Undo::Step::Kind::run, key, ops.substr(placed.at));
     ops.resize(placed.at);
@@ -64,7 +71,19 @@ void KeyStore::add_inverse(const Key& key, std::string ops, LongOps& long_ops) {
     add_step(Undo::Step::Kind::run_long, key).long_op =
         std::make_unique<Undo::LongInverse>(Undo::LongInverse{std::move(placed.op), std::nullopt});
   }
-  add_step(Undo::Step::Kind::run, key, std::move(ops));
+  if (ops.size() > kCopiedBytesMax) ops.shrink_to_fit();
+  std::unique_ptr<RemovedElements>& removed = long_ops.removed;
+  Undo::Step& step = add_step(removed ? Undo::Step::Kind::put_back : Undo::Step::Kind::run, key, std::move(ops));
+  if (removed) undo_->bytes_ += removed->bytes;
+  step.removed = std::move(removed);
+
+  // What the op has freed pays for its steps. It still counts as used, so that no other write takes it [deletes-fit].
+  undo_->spare_bytes_ += shrunk;
+  const auto added = static_cast<int64_t>(std::min<uint64_t>(undo_->bytes_ - bytes_before, UINT32_MAX));
+  step.covered_bytes = static_cast<uint32_t>(std::clamp<int64_t>(undo_->spare_bytes_, 0, added));
+  undo_->spare_bytes_ -= step.covered_bytes;
+  undo_->covered_bytes_ += step.covered_bytes;
+  garbage_.count_kept(step.covered_bytes);
 }
 
 void KeyStore::keep(const Key& key, Entry* kept) {
@@ -88,6 +107,7 @@ bool KeyStore::keep_copy(const Key& key, const Entry& entry) {
 void KeyStore::undo_step(Undo::Step& step) {
   using Kind = Undo::Step::Kind;
   const Key key = key_in(step.slot, step.key, step.db);
+  garbage_.uncount_kept(step.covered_bytes);
   switch (step.kind) {
     case Kind::restore:
       if (step.kept == nullptr) return remove(key);
@@ -114,6 +134,13 @@ void KeyStore::undo_step(Undo::Step& step) {
       const Status status = change(key, step.long_op->op.code, *step.long_op->payload->take());
       ASSERT(status.ok(), "an inverse op fits the state that it was made for");
       return;
+    }
+    case Kind::put_back: {
+      Change change(*this, key, keyspace_for_writing(step.slot, step.db));
+      Entry* const entry = find(key);
+      const uint64_t bytes_before = entry->memory_bytes();
+      step.removed->put_back(entry->value());
+      return change.resize(entry, entry->memory_bytes() - bytes_before);
     }
     case Kind::swap:
       return swap_databases(step.slot, step.db, static_cast<uint8_t>(step.number));
@@ -144,6 +171,7 @@ bool KeyStore::roll_back_some(Undo& undo, size_t steps) {
 }
 
 void KeyStore::forget_step(Undo::Step& step) {
+  garbage_.uncount_kept(step.covered_bytes);
   if (step.kept != nullptr) {
     garbage_.uncount_kept(step.kept->memory_bytes());
     garbage_.add(step.kept);

@@ -14,6 +14,7 @@
 
 #include "base/ids.h"
 #include "engine/keyspace/entry.h"
+#include "engine/removed_elements.h"
 
 namespace chainring::engine {
 
@@ -26,8 +27,9 @@ class Undo {
   Undo(const Undo&) = delete;
   Undo& operator=(const Undo&) = delete;
   [[nodiscard]] bool empty() const { return steps_.empty() && guest_steps_.empty(); }
-  // About its memory, without the entries and tables that it keeps: the store counts those.
-  [[nodiscard]] uint64_t bytes() const { return bytes_; }
+  // About its memory, without the entries and tables that it keeps: the store counts those. It also counts what
+  // only takes the place of removed elements [deletes-fit].
+  [[nodiscard]] uint64_t bytes() const { return bytes_ - covered_bytes_; }
   // Takes the steps of `later`, which were recorded after these, in O(1).
   void append(Undo& later);
 
@@ -47,12 +49,14 @@ class Undo {
       write_back,  // the string has `text` at `offset` again, and `number` bytes
       run,         // `text` has ops
       run_long,    // `long_op` runs
+      put_back,    // the value has `removed` again
       fill,        // the database of the slot has these keys again
       swap,        // the database of the slot and `number` have each other's keys again
     };
     Kind kind = Kind::restore;
     Slot slot = 0;
     uint8_t db = 0;
+    uint32_t covered_bytes = 0;  // what the store counts for this step
     std::string key;
     Entry* kept = nullptr;
     int64_t number = 0;
@@ -60,9 +64,11 @@ class Undo {
     std::string text;
     std::unique_ptr<Keyspace> keyspace;
     std::unique_ptr<LongInverse> long_op;
+    std::unique_ptr<RemovedElements> removed;
 
     [[nodiscard]] size_t bytes() const {
-      return sizeof(Step) + key.size() + text.size() + (long_op == nullptr ? 0 : long_op->op.payload.size());
+      return sizeof(Step) + key.size() + text.size() + (long_op == nullptr ? 0 : long_op->op.payload.size()) +
+             (removed == nullptr ? 0 : removed->bytes);
     }
     // Copies the next part of a long op's payload. Returns the bytes copied, which are 0 when the step can be undone.
     size_t gather_some();
@@ -75,6 +81,8 @@ class Undo {
   Steps steps_;
   Steps guest_steps_;
   uint64_t bytes_ = 0;
+  uint64_t covered_bytes_ = 0;  // of all steps
+  int64_t spare_bytes_ = 0;     // by how much the values have shrunk beyond that; negative if they have grown
 };
 
 }  // namespace chainring::engine

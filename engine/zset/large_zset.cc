@@ -3,6 +3,7 @@
 #include <limits>
 
 #include "engine/table/hash_table_impl.h"
+#include "engine/value.h"
 
 namespace chainring::engine {
 
@@ -19,10 +20,7 @@ double LargeZset::set(std::string_view member, double score) {
     if (old != score) tree_.rescore(item, score);
     return old;
   }
-  ZsetItem* item = ZsetItem::make(member, score);
-  item_bytes_ += item->memory_bytes();
-  table_.insert(hash, item);
-  tree_.insert(item);
+  link(hash, ZsetItem::make(member, score));
   return std::numeric_limits<double>::quiet_NaN();
 }
 
@@ -33,7 +31,8 @@ double LargeZset::remove(std::string_view member) {
   const bool is_first = tree_.at(0).entry().item == item;
   const bool is_last = tree_.at(tree_.size() - 1).entry().item == item;
   tree_.erase(item);
-  drop(item);
+  unlink(item);
+  ZsetItem::destroy(item);
   if (is_first || is_last) load_end(is_first);
   return old;
 }
@@ -52,10 +51,40 @@ void LargeZset::load_end(bool first) {
   load_ahead(place.entry().item);
 }
 
-void LargeZset::drop(ZsetItem* item) {
+void LargeZset::link(uint64_t hash, ZsetItem* item) {
+  item_bytes_ += item->memory_bytes();
+  table_.insert(hash, item);
+  tree_.insert(item);
+}
+
+void LargeZset::unlink(ZsetItem* item) {
   item_bytes_ -= item->memory_bytes();
   table_.extract(hash_key(item->key(), seed_), item);
-  ZsetItem::destroy(item);
+}
+
+struct LargeZset::Taken final : RemovedElements {
+  ~Taken() override {
+    for (ZsetItem* item : items) ZsetItem::destroy(item);
+  }
+  void put_back(const Value& value) override {
+    ASSERT(value.encoding == Encoding::skiplist, "a sorted set is packed again only when its growth is rolled back");
+    auto& set = *static_cast<LargeZset*>(value.data);
+    for (ZsetItem* item : items) set.link(hash_key(item->key(), set.seed_), item);
+    items.clear();
+  }
+
+  std::vector<ZsetItem*> items;
+};
+
+std::unique_ptr<RemovedElements> LargeZset::take_range(uint64_t rank, uint64_t count) {
+  auto taken = std::make_unique<Taken>();
+  taken->items.reserve(count);
+  tree_.take(rank, count, taken->items);
+  const uint64_t bytes_before = item_bytes_;
+  for (ZsetItem* item : taken->items) unlink(item);
+  taken->count = count;
+  taken->bytes = bytes_before - item_bytes_ + count * sizeof(ZsetItem*);
+  return taken;
 }
 
 size_t LargeZset::free_some(size_t items_max) {

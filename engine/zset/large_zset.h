@@ -4,9 +4,11 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string_view>
 #include <vector>
 
+#include "engine/removed_elements.h"
 #include "engine/table/hash_table.h"
 #include "engine/zset/score_tree.h"
 #include "engine/zset/zset_item.h"
@@ -29,9 +31,8 @@ class LargeZset {
   double set(std::string_view member, double score);
   // The same answer.
   double remove(std::string_view member);
-  // Removes `count` members from `rank` on, and calls removed(member, score) for each. REQUIRES: there are as many.
-  template <class Removed>
-  void remove_range(uint64_t rank, uint64_t count, Removed&& removed);
+  // Removes `count` members from `rank` on. They are freed with the result. REQUIRES: there are as many.
+  [[nodiscard]] std::unique_ptr<RemovedElements> take_range(uint64_t rank, uint64_t count);
 
   // Frees about `items_max` members, and returns their number, until is_freed(). The set may only be freed further or
   // destroyed then.
@@ -39,7 +40,10 @@ class LargeZset {
   [[nodiscard]] bool is_freed() const { return table_.size() == 0; }
 
  private:
-  void drop(ZsetItem* item);
+  struct Taken;
+
+  void link(uint64_t hash, ZsetItem* item);
+  void unlink(ZsetItem* item);  // REQUIRES: the tree does not have it any more
   void load_end(bool first);
 
   uint64_t seed_;
@@ -47,21 +51,5 @@ class LargeZset {
   ScoreTree tree_;
   uint64_t item_bytes_ = 0;
 };
-
-template <class Removed>
-void LargeZset::remove_range(uint64_t rank, uint64_t count, Removed&& removed) {
-  std::vector<ZsetItem*> taken;
-  constexpr uint64_t kTakenAtOnce = 1024;
-  while (count > 0) {
-    taken.clear();
-    const uint64_t some = count < kTakenAtOnce ? count : kTakenAtOnce;
-    tree_.take(rank, some, taken);
-    for (ZsetItem* item : taken) {
-      removed(item->key(), item->score());
-      drop(item);
-    }
-    count -= some;
-  }
-}
 
 }  // namespace chainring::engine

@@ -100,6 +100,9 @@ class Inverse {
     }
     if (added_.shares() || changed_.shares()) write_members();
   }
+  void keep(std::unique_ptr<RemovedElements> removed) {
+    if (ops_ != nullptr) ops_->keep(std::move(removed));
+  }
   void write() {
     if (ops_ == nullptr) return;
     write_members();
@@ -189,9 +192,7 @@ Status run_remove_range(Value& value, std::string_view payload, Inverse& inverse
       [&](const ScoreTree::Entry& entry) { return is_before(entry.score, entry.item->key()); });
   const uint64_t end = large.in_order().count_while(
       [&](const ScoreTree::Entry& entry) { return !is_behind(entry.score, entry.item->key()); });
-  if (end > first) {
-    large.remove_range(first, end - first, [&](std::string_view member, double score) { inverse.note(member, score); });
-  }
+  if (end > first) inverse.keep(large.take_range(first, end - first));
   return {};
 }
 

@@ -155,6 +155,38 @@ TEST_CASE("PieceCutter: short pieces give the state of the whole", "[short-recor
   CHECK((rig.announced > 0) == (rig.paced && one.announces));
 }
 
+TEST_CASE("Undo: removed elements count as data, and not as memory of the undo log", "[deletes-fit]") {
+  const auto [add, removal] = GENERATE(table<std::string, std::string>({{"zadd k 1 ", "zremrangebyrank k 5 -5"},
+                                                                        {"zadd k 1 ", "zpopmin k 2900"},
+                                                                        {"rpush k ", "ltrim k 5 10"},
+                                                                        {"rpush k ", "lpop k 2900"},
+                                                                        {"sadd k ", "spop k 2900"},
+                                                                        {"hset k", "hdel k | #"},
+                                                                        {"xadd k * f ", "xtrim k maxlen 5"}}));
+  CAPTURE(removal);
+  LongChanges rig;
+  for (int i = 0; i < 3000; ++i)
+    rig.run(concat(add, add == "hset k" ? concat(' ', i, ' ') : "", i, std::string(900, 'x')));
+  Database& database = rig.head.database;
+  const uint64_t digest = rig.digest(), bytes = database.memory_bytes();
+  rig.paced = true;
+  Undo undo;
+  database.record(&undo);
+  rig.run(removal);
+  database.record(nullptr);
+  CHECK(undo.bytes() < bytes / 10);
+  CHECK(database.memory_bytes() > bytes * 3 / 4);
+  if (GENERATE(true, false)) {
+    database.roll_back(undo);
+    CHECK(rig.digest() == digest);
+    CHECK(database.memory_bytes() > bytes * 3 / 4);
+  } else {
+    database.forget(undo);
+    CHECK(database.memory_bytes() < bytes / 4);
+  }
+  CHECK(database.garbage_bytes() == 0);
+}
+
 TEST_CASE("a long command gives way, does what it does at once, and can be given up half way", "[long-command]") {
   const LongCase one = GENERATE(from_range(std::begin(kLongCases), std::end(kLongCases)));
   CAPTURE(one.before, one.command);
@@ -168,7 +200,7 @@ TEST_CASE("a long command gives way, does what it does at once, and can be given
   Undo undo;
   const auto take_back = [&] {
     database.record(nullptr);
-    while (database.roll_back_some(undo, 1000)) CHECK(undo.bytes() > 0);
+    while (database.roll_back_some(undo, 1000)) CHECK_FALSE(undo.empty());
     CHECK(undo.bytes() == 0);
     CHECK(rig.digest() == before);
   };
