@@ -197,6 +197,10 @@ void Node::on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId v
     agenda_.wake_all();
   if (frame.type == protocol::FrameType::cut) return on_cut(frame);
   if (frame.type == protocol::FrameType::users) return apply_users(frame);
+  if (frame.type == FrameType::receipt) {
+    if (const auto receipt = frame.read<protocol::Receipt>()) receipts_.on_receipt(peer.incarnation, *receipt);
+    return;
+  }
   if (ChannelBroker::handles(frame.type)) return channels_.on_frame(peer.incarnation, via, frame);
   if (TransactionManager::handles(frame.type)) {
     if (from != kNoMember) transactions_.on_frame(via, frame.type, frame.payload);
@@ -269,6 +273,10 @@ void Node::on_coordinator_frame(const protocol::Frame& frame) {
       return coordinator_.on_crash_report(frame.payload);
     case protocol::FrameType::kept_scripts:
       if (auto kept = frame.read<protocol::KeptScripts>()) view_.kept_scripts = *std::move(kept);
+      break;
+    case protocol::FrameType::scripts_change:
+      // The leader knows which copy it has sent on this link, so the change fits.
+      if (const auto change = frame.read<protocol::ScriptsChange>()) change->apply_to(view_.kept_scripts);
       break;
     case protocol::FrameType::name_taken:
       if (const auto taken = frame.read<protocol::NameTaken>(); taken && view_.self == kNoMember) {
@@ -369,6 +377,15 @@ void Node::expire() {
   if (store_.expire(store_.busy.idle_slots(headed), view_.key_time(), kExpiredKeysPerTurnMax) ==
       kExpiredKeysPerTurnMax) {
     expire_at_ = view_.now.mono;  // more keys have expired: go on in the next turn
+  }
+}
+
+void Node::ask_for_receipts() {
+  if (view_.now.mono < next_receipts()) return;
+  const Millis timeout = view_.settings.number(Setting::request_timeout_ms);
+  const auto link_of = [this](Incarnation router) { return member_links_.link_from(router); };
+  for (const auto& [link, wanted] : receipts_.ask(view_.now.mono, timeout, link_of)) {
+    protocol::send_frame(transport_, link, protocol::FrameType::receipt_wanted, wanted);
   }
 }
 

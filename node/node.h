@@ -13,6 +13,7 @@
 
 #include "base/world/agenda.h"
 #include "node/coordinator_client.h"
+#include "node/deduplication/receipts.h"
 #include "node/limits/copy_pace.h"
 #include "node/limits/copy_rate.h"
 #include "node/node_metrics.h"
@@ -107,6 +108,11 @@ class Node final : public Process, private PeerFrameHandler {
   // ---- keys and memory
   [[nodiscard]] Micros next_expiry() const;
   void expire();
+  [[nodiscard]] Micros next_receipts() const {
+    return receipts_.next_tick() != kNever && view_.version.current() >= kGroupsVersion ? receipts_.next_tick()
+                                                                                        : kNever;
+  }
+  void ask_for_receipts();
   void evict();
   [[nodiscard]] bool may_change_values() const;
   void copy_to_learners();
@@ -136,6 +142,7 @@ class Node final : public Process, private PeerFrameHandler {
   RouterRequests router_requests_{view_, store_, requests_, member_links_, reply_frames_, sessions_, info_, transport_};
   AcceptedLinks accepted_links_{view_, store_, member_links_, router_requests_, reply_frames_, *this, transport_, log_};
   MovedKeysCheck moved_keys_check_;
+  Receipts receipts_{store_.chains().senders()};
   Drain drain_{view_, store_, log_, coordinator_link_, saver_};
   CoordinatorClient coordinator_{view_,
                                  store_,

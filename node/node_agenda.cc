@@ -76,14 +76,15 @@ void Node::add_background_parts() {
   agenda_.add(kLog, {"log", itself, [this] { work_on_log(); }, [this] { return append_log_.next_tick(); }});
 
   const auto tend_memory = [this] {
+    ask_for_receipts();
     check_memory();
     store_.memory.free_some(view_.now.mono);
     Allocator* const allocator = sessions_.facts().allocator;
     if (allocator != nullptr && !saver_.is_at_work()) store_.defragmenter.work(*allocator, view_.now.mono);
   };
   const auto memory_due = [this] {
-    return std::min(store_.memory.next_freeing(view_.now.mono),
-                    saver_.is_at_work() ? kNever : store_.defragmenter.next_work());
+    return std::min({store_.memory.next_freeing(view_.now.mono), next_receipts(),
+                     saver_.is_at_work() ? kNever : store_.defragmenter.next_work()});
   };
   agenda_.add(kMemory, {"memory", itself, tend_memory, memory_due});
 
@@ -119,6 +120,7 @@ void Node::wake_parts_with_work() {
   if (channels_.has_invalidations()) agenda_.wake(kChannels);
   agenda_.wake_by(kWaiters, std::min(direct_clients_.next_tick(), store_.blocking.waiters().next_call()));
   agenda_.wake_by(kExpiry, expire_at_);
+  if (const Micros due = next_receipts(); due != kNever) agenda_.wake_by(kMemory, due);
   if (append_log_.is_in_use()) {
     agenda_.wake(kLogCopy);
     agenda_.wake(kLog);

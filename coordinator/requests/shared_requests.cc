@@ -10,9 +10,6 @@ namespace chainring::coordinator {
 namespace {
 
 constexpr size_t kWaitingUserChangesMax = 1024;
-// These limit the copies of the scripts for all nodes together, because a client may load thousands in a row.
-constexpr size_t kKeptBytesPerMicroMax = 8;
-constexpr Micros kKeptBurst = kMicrosPerSecond / 2;
 constexpr std::string_view kUsersNeedSecret =
     "ERR users need a peer secret: without one, whoever knows requirepass can pass for a node. Set it with "
     "`chainring secret`";
@@ -211,16 +208,15 @@ void SharedRequests::send(ConnId conn, Micros asked_at, const std::vector<std::s
 
 void SharedRequests::send_kept_scripts(ConnId conn) {
   Peer* const peer = peers_.find(conn);
-  const protocol::ScriptsVersion version = state_.scripts().version();
-  if (peer == nullptr || peer->kept_scripts.value_or(version) == version) return;
-  const size_t unsent = env_.transport.unsent(conn);
-  if (kept_scripts_paid_at_ > env_.now.mono + kKeptBurst || unsent > protocol::KeptScripts::kBytesMax / 2) return;
-  if (kept_scripts_.version != version) kept_scripts_ = state_.scripts().kept();
-  peer->kept_scripts = version;
-  env_.send(conn, FrameType::kept_scripts, kept_scripts_);
-  const size_t bytes = std::min(state_.scripts().bytes(), protocol::KeptScripts::kBytesMax);
-  kept_scripts_paid_at_ =
-      std::max(kept_scripts_paid_at_, env_.now.mono) + static_cast<Micros>(bytes / kKeptBytesPerMicroMax);
+  if (peer == nullptr || !peer->kept_scripts || env_.transport.unsent(conn) > protocol::KeptScripts::kBytesMax / 2)
+    return;
+  const auto send_payload = [&](FrameType type, std::string_view payload) {
+    if (std::string* const out = env_.transport.output(conn)) {
+      protocol::append_frame(*out, protocol::label(type, env_.transport), [&](std::string& body) { body += payload; });
+    }
+  };
+  peer->kept_scripts = script_feed_.update(state_.scripts(), *peer->kept_scripts, env_.transport.version().current(),
+                                           env_.now.mono, send_payload);
 }
 
 // One node's disk must not stop a cluster that serves. A cluster without a peer secret cannot have users

@@ -11,6 +11,7 @@
 
 #include "coordinator/requests/propagation.h"
 #include "coordinator/requests/replies.h"
+#include "coordinator/requests/script_feed.h"
 #include "coordinator/requests/user_feed.h"
 #include "coordinator/ring/lease.h"
 #include "session/quarantine/quarantine.h"
@@ -72,13 +73,12 @@ class SharedRequests {
   std::map<raft::Index, LeaderRequest> proposed_;
   uint64_t sent_revision_ = 1;
   protocol::ScriptsVersion sent_scripts_;
-  protocol::KeptScripts kept_scripts_;  // cached
-  Micros kept_scripts_paid_at_ = 0;     // when the copies that were sent so far are within their rate
-  raft::Index lockout_index_ = 0;       // of the entry that locks_out_for() has proposed
-  raft::Index unpause_index_ = 0;       // of the entry that end_pause_after_restart() has proposed
-  raft::Index users_index_ = 0;         // of the last change of users
-  raft::Index lapse_index_ = 0;         // of the entry that end_lapsed_hold() has proposed
-  raft::Index proposed_crash_ = 0;      // the last entry of replicate_crashes()
+  ScriptFeed script_feed_;
+  raft::Index lockout_index_ = 0;   // of the entry that locks_out_for() has proposed
+  raft::Index unpause_index_ = 0;   // of the entry that end_pause_after_restart() has proposed
+  raft::Index users_index_ = 0;     // of the last change of users
+  raft::Index lapse_index_ = 0;     // of the entry that end_lapsed_hold() has proposed
+  raft::Index proposed_crash_ = 0;  // the last entry of replicate_crashes()
 };
 
 }  // namespace chainring::coordinator

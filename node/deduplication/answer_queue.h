@@ -17,6 +17,8 @@
 
 namespace chainring::node {
 
+inline constexpr size_t kShortReplyBytesMax = 15;  // a std::string keeps so many bytes in place
+
 struct Answer {
   uint64_t number = 0;
   Sequence sequence : 63 = 0;  // the record that the reply depends on: it may be sent when that is committed
@@ -48,6 +50,8 @@ class AnswerQueue {
   }
   // REQUIRES: !empty().
   void pop_front() {
+    // Assigning a short string would keep the buffer of a long one.
+    if (first_.reply.capacity() > kShortReplyBytesMax) std::string().swap(first_.reply);
     if (!others_) {
       first_ = Answer();
       return;

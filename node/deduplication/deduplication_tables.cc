@@ -1,5 +1,7 @@
 #include "node/deduplication/deduplication_tables.h"
 
+#include <algorithm>
+
 #include "base/bytes.h"
 
 namespace chainring::node {
@@ -8,7 +10,11 @@ template <class Change>
 void DeduplicationTables::change(Slot slot, Change&& change) {
   SlotDeduplication& table = tables_[slot];
   bytes_ -= table.bytes();
+  const size_t before = table.answer_bytes();
   change(table);
+  const size_t after = table.answer_bytes();
+  answer_bytes_ += after - before;
+  if (after > kShortReplyBytesMax && !is_to_review_[slot]) plan_review(slot);
   bytes_ += table.bytes();
   if (!has_due_[slot] && table.senders() != 0) schedule(slot);
 }
@@ -16,6 +22,35 @@ void DeduplicationTables::change(Slot slot, Change&& change) {
 [[gnu::noinline]] void DeduplicationTables::schedule(Slot slot) {
   has_due_[slot] = true;
   due_.emplace(tables_[slot].first_silent_at(), slot);
+}
+
+[[gnu::noinline]] void DeduplicationTables::plan_review(Slot slot) {
+  is_to_review_[slot] = true;
+  to_review_.push_back(slot);
+  review_at_ = std::min(review_at_, now_ + kReviewEvery);
+}
+
+void DeduplicationTables::review(const std::function<bool(Slot, Incarnation, Micros)>& may_retry) {
+  std::erase_if(to_review_, [&](Slot slot) {
+    bool keeps_any = false;
+    change(slot, [&](SlotDeduplication& table) {
+      keeps_any = table.review([&](Incarnation sender, Micros wrote_at) { return may_retry(slot, sender, wrote_at); });
+    });
+    is_to_review_[slot] = keeps_any;
+    return !keeps_any;
+  });
+  reviewed_bytes_ = answer_bytes_;
+  review_at_ = to_review_.empty() ? kNever : now_ + kReviewEvery;
+}
+
+void DeduplicationTables::forget_answered(Slot slot, Incarnation sender, uint64_t answered_below) {
+  change(slot, [&](SlotDeduplication& table) { table.forget_answered(sender, answered_below); });
+  reviewed_bytes_ = std::min(reviewed_bytes_, answer_bytes_);
+}
+
+void DeduplicationTables::set_maxmemory(uint64_t bytes) {
+  constexpr uint64_t kAnswerParts = 8, kAnswerBytesMin = uint64_t{8} << 20;
+  answer_bytes_max_ = bytes == 0 ? SIZE_MAX : std::max(bytes / kAnswerParts, kAnswerBytesMin);
 }
 
 bool DeduplicationTables::has_room_for_read(Slot slot, size_t reply_bytes) {
@@ -71,7 +106,10 @@ void DeduplicationTables::limit_long_replies(const LongReplies::Reply& added) {
   const auto forget = [this](const LongReplies::Reply& reply) {
     change(reply.slot, [&](SlotDeduplication& table) { table.forget_reply(reply.sender, reply.number); });
   };
-  long_replies_.add(added, is_known, forget);
+  long_replies_.add(added, is_known, forget, [this] { return answer_bytes_ <= answer_bytes_max_; });
+  if (added.bytes <= kShortReplyBytesMax) return;
+  // A review of many slots has to be worth more bytes.
+  if (answer_bytes_ > reviewed_bytes_ + kReviewAfterBytes + to_review_.size() * sizeof(Answer)) review_at_ = now_;
 }
 
 void DeduplicationTables::restore(Slot slot, const std::vector<protocol::SenderRecord>& records, Micros forgotten_for) {

@@ -17,10 +17,17 @@ namespace chainring::node {
 
 class DeduplicationTables {
  public:
+  // A review is due after this time, or as soon as the answers have grown by about so many bytes.
+  static constexpr Micros kReviewEvery = kMicrosPerSecond;
+  static constexpr size_t kReviewAfterBytes = size_t{256} << 10;
+
   DeduplicationTables() : tables_(kSlotCount) {}
 
   // See Chains::note_time().
   void note_time(Micros now) { now_ = now; }
+
+  // Limits the long replies to a part of it. 0: there is no maxmemory.
+  void set_maxmemory(uint64_t bytes);
 
   [[nodiscard]] const SlotDeduplication& of(Slot slot) const { return tables_[slot]; }
   [[nodiscard]] SlotDeduplication::Found find(Slot slot, Incarnation sender, uint64_t number,
@@ -60,6 +67,14 @@ class DeduplicationTables {
   void restore(Slot slot, const std::vector<protocol::SenderRecord>& records, Micros forgotten_for);
   void clear(Slot slot);
 
+  // These two do what SlotDeduplication says [replies-forgotten]. A review visits only slots that have something to
+  // free. REQUIRES: `may_retry` does not change the tables.
+  void forget_answered(Slot slot, Incarnation sender, uint64_t answered_below);
+  void review(const std::function<bool(Slot, Incarnation, Micros wrote_at)>& may_retry);
+  [[nodiscard]] Micros next_review() const { return review_at_; }  // kNever if there is nothing to free
+  // The part of bytes() that replies and their queues take.
+  [[nodiscard]] size_t answer_bytes() const { return answer_bytes_; }
+
   // Forgets silent senders (SlotDeduplication::kSenderSilence) in up to `slots_max` of the slots that are due. A slot
   // is due when its oldest sender would be silent unless it had written again.
   void drop_silent(size_t slots_max);
@@ -75,10 +90,17 @@ class DeduplicationTables {
   void record_earlier(const protocol::RecordHead& head, const std::vector<protocol::EarlierAnswer>& earlier);
   void record_other(const protocol::RecordHead& head, uint64_t number, std::string_view reply);
   void schedule(Slot slot);
+  void plan_review(Slot slot);
   void limit_long_replies(const LongReplies::Reply& added);
 
   std::vector<SlotDeduplication> tables_;
   size_t bytes_ = 0;
+  size_t answer_bytes_ = 0;
+  size_t answer_bytes_max_ = SIZE_MAX;
+  size_t reviewed_bytes_ = 0;  // answer_bytes_ after the last review, or after a later receipt if that is less
+  std::vector<Slot> to_review_;
+  std::bitset<kSlotCount> is_to_review_;
+  Micros review_at_ = kNever;
   LongReplies long_replies_;
   std::priority_queue<Due, std::vector<Due>, std::greater<>> due_;  // each slot with a sender is in it once
   std::bitset<kSlotCount> has_due_;

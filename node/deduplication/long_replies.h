@@ -1,7 +1,7 @@
-// Limits the memory of long replies that slots remember for retries [run-once]. A slot remembers a sender's last answer
-// until the sender writes to it again. Long answers could take as much memory as the data itself, so all slots together
-// remember kBytesMax of them [memory-backpressure]. The oldest are forgotten first. When a write whose answer was
-// forgotten is sent again, its client is told that the outcome is unknown.
+// Limits the memory of long replies that slots remember for retries [run-once]. Receipts usually free them soon
+// [replies-forgotten]. A member gets none while it loads its log or has no link with the router, so the oldest replies
+// are forgotten at a limit. When a write whose answer was forgotten is sent again, its client is told that the outcome
+// is unknown.
 //
 // Thread-safety: none; one owner.
 #pragma once
@@ -25,8 +25,9 @@ class LongReplies {
 
   // A slot remembers one more reply. `is_known(reply)` is whether the slot still remembers a reply; `forget(reply)`
   // makes it forget one. A reply that the slot has forgotten by itself counts until all older ones are gone.
-  template <class IsKnown, class Forget>
-  void add(const Reply& reply, IsKnown&& is_known, Forget&& forget) {
+  // `has_room()` is whether the replies that are still remembered fit the node's memory.
+  template <class IsKnown, class Forget, class HasRoom>
+  void add(const Reply& reply, IsKnown&& is_known, Forget&& forget, HasRoom&& has_room) {
     if (reply.bytes >= kLongFrom) {
       replies_.push_back(reply);
       bytes_ += reply.bytes;
@@ -34,7 +35,7 @@ class LongReplies {
     while (replies_.size() > 1) {
       const Reply oldest = replies_.front();
       if (is_known(oldest)) {
-        if (bytes_ <= kBytesMax) return;
+        if (bytes_ <= kBytesMax && has_room()) return;
         forget(oldest);
       }
       bytes_ -= oldest.bytes;

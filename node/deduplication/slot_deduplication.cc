@@ -93,7 +93,6 @@ size_t SlotDeduplication::Sender::place_of(uint64_t number) const {
 
 bool SlotDeduplication::repeat_answer(const protocol::RecordHead& head, uint64_t number, std::string_view reply,
                                       Micros now) {
-  constexpr size_t kShortReplyBytesMax = 15;  // which a std::string keeps in place
   for (Sender& known : senders_) {
     if (known.id != head.sender) continue;
     const uint64_t answered_below = std::max(known.answered_below, head.answered_below);
@@ -210,6 +209,32 @@ void SlotDeduplication::forget_reply(Incarnation sender, uint64_t number) {
     known.drop_reply(place);
     bytes_ += known.bytes();
   }
+}
+
+void SlotDeduplication::forget_answered(Incarnation sender, uint64_t answered_below) {
+  const auto known = std::ranges::find(senders_, sender, &Sender::id);
+  if (known == senders_.end()) return;
+  known->answered_below = std::max(known->answered_below, answered_below);
+  bytes_ -= known->bytes();
+  while (!known->answers.empty() && known->answers[0].number < answered_below) known->forget_oldest();
+  bytes_ += known->bytes();
+}
+
+bool SlotDeduplication::review(const std::function<bool(Incarnation, Micros)>& may_retry) {
+  bool keeps_any = false;
+  for (Sender& known : senders_) {
+    if (known.answers.size() <= 1 && known.reply_bytes <= kShortReplyBytesMax) continue;
+    if (may_retry(known.id, known.wrote_at)) {
+      keeps_any = true;
+      continue;
+    }
+    bytes_ -= known.bytes();
+    for (size_t place = 0; place < known.answers.size(); ++place) {
+      if (known.answers[place].reply.size() > kShortReplyBytesMax) known.drop_reply(place);
+    }
+    bytes_ += known.bytes();
+  }
+  return keeps_any;
 }
 
 std::vector<protocol::SenderRecord> SlotDeduplication::records(Micros now) const {

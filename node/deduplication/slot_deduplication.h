@@ -9,6 +9,7 @@
 // Thread-safety: none; one owner. Ownership: owns the replies.
 #pragma once
 
+#include <functional>
 #include <string_view>
 #include <vector>
 
@@ -82,6 +83,13 @@ class SlotDeduplication {
   // Forgets the reply to this write. The write is refused from now on when it is sent again.
   void forget_reply(Incarnation sender, uint64_t number);
 
+  // Forgets the sender's answers below that number, as its next write would [replies-forgotten].
+  void forget_answered(Incarnation sender, uint64_t answered_below);
+  // Calls may_retry(sender, time of its last write) for each sender that has more than one short answer. If that
+  // returns false, the sender's replies are forgotten as by forget_reply(), except the short ones. Returns whether any
+  // call has returned true.
+  bool review(const std::function<bool(Incarnation, Micros)>& may_retry);
+
   // Frees the memory of senders that have been silent for kSenderSilence. The other calls ignore them already.
   void drop_silent(Micros now);
   [[nodiscard]] Micros first_silent_at() const;  // kNever without a sender
@@ -109,6 +117,8 @@ class SlotDeduplication {
   [[nodiscard]] size_t senders() const { return senders_.size(); }
   // The memory that it has allocated; 0 when it is empty.
   [[nodiscard]] size_t bytes() const { return bytes_; }
+  // The part of it that replies and their queues take.
+  [[nodiscard]] size_t answer_bytes() const { return bytes_ - senders_.size() * sizeof(Sender); }
 
  private:
   // An Answer whose reply is not copied yet.

@@ -40,6 +40,8 @@ void MapFile::plan() {
   const bool is_due = stored == stored_.end() ? view_.users.is_in_use : is_outdated(stored->second);
   if (is_due || (is_wanted && !has_table)) {
     fiber_.start([this, with_table = is_wanted || has_table] { write(newest_map(with_table)); });
+  } else if (has_table && lacks_shared(stored->second)) {
+    fiber_.start([this] { amend(); });
   } else if (has_table && !is_wanted) {
     fiber_.start([this] { remove_unless_logs_remain(); });
   }
@@ -49,9 +51,12 @@ bool MapFile::is_outdated(const StoredMap& stored) const {
   if (stored.serial != serial_ || stored.users.merged_with(view_.users) != stored.users) return true;
   if (stored.wire_version != view_.version.current()) return true;
   if (stored.table.version == 0) return false;
+  return stored.table.version != view_.table.version() || stored.token_generation < view_.token_generation;
+}
+
+bool MapFile::lacks_shared(const StoredMap& stored) const {
   const protocol::ScriptsVersion& scripts = view_.kept_scripts.version;
-  return stored.table.version != view_.table.version() || stored.token_generation < view_.token_generation ||
-         stored.settings.version() != view_.kept_settings.version() ||
+  return stored.settings.version() != view_.kept_settings.version() ||
          (scripts.revision != 0 && stored.scripts.version != scripts);
 }
 
@@ -159,16 +164,45 @@ void MapFile::write(const StoredMap& map) {
   next_write_at_ = view_.now.mono + kWriteEvery;
   const uint64_t cluster_id = map.table.cluster_id;
   FileWriter writer(*disk_, map_file_name(view_.identity.id, cluster_id), concat(view_.identity.id, ".unfinished-map"));
-  writer.append(map_file_bytes(map));
+  std::string bytes = map_file_bytes(map);
+  file_bytes_ = bytes.size();
+  amendment_room_ = 0;
+  writer.append(std::move(bytes));
   writer.finish();
   fiber_.await([&] { return writer.idle(); });
   const bool had_failed = std::exchange(has_failed_, !writer.status().ok());
   if (!has_failed_) {
     stored_[cluster_id] = map;
     refused_.reset();
+    if (map.wire_version >= kGroupsVersion) amendment_room_ = file_bytes_;
   } else if (!had_failed) {
     log_.warning(concat("the cluster map could not be written, and this is tried again: ", writer.status().message()));
   }
+}
+
+// The file is rewritten when it would double, and after any failure, because its end is then unknown.
+void MapFile::amend() {
+  StoredMap map = newest_map(true);
+  StoredMap& stored = stored_[map.table.cluster_id];
+  const MapAmendment amendment{map.settings, protocol::ScriptsChange::between(stored.scripts, map.scripts)};
+  const std::string bytes = map_amendment_bytes(stored, file_bytes_, amendment);
+  const uint64_t room = std::exchange(amendment_room_, 0);
+  if (bytes.size() > room || stored.lease_us != map.lease_us) return write(map);
+  next_write_at_ = view_.now.mono + kWriteEvery;
+  const std::string name = map_file_name(view_.identity.id, map.table.cluster_id);
+  const Status appended = fiber_.run([name, bytes, expected = file_bytes_](Disk& disk) {
+    const Result<std::unique_ptr<DiskFile>> file = disk.open(name);
+    if (!file) return file.status();
+    const Result<uint64_t> size = (*file)->size();
+    if (!size || *size != expected) return Status(ErrorCode::corrupt, "the file has changed");
+    const Status written = (*file)->append(bytes);
+    return written.ok() ? (*file)->sync() : written;
+  });
+  if (!appended.ok()) return write(map);
+  file_bytes_ += bytes.size();
+  amendment_room_ = room - bytes.size();
+  stored.settings = std::move(map.settings);
+  stored.scripts = std::move(map.scripts);
 }
 
 // Old logs stay until the cluster no longer needs them [old-logs-stay], and a recovery from them needs the map.

@@ -52,12 +52,14 @@ class MapFile {
   void plan();
   void warn_of_other_clusters();
   [[nodiscard]] bool is_outdated(const StoredMap& stored) const;
+  [[nodiscard]] bool lacks_shared(const StoredMap& stored) const;  // the settings or the scripts
   [[nodiscard]] StoredMap newest_map(bool with_table) const;
 
   // These run on the fiber.
   void read_files();
   void read_file(const std::string& name, uint64_t cluster_id);
   void write(const StoredMap& map);
+  void amend();
   void remove_unless_logs_remain();
 
   const NodeView& view_;
@@ -72,6 +74,9 @@ class MapFile {
   bool has_failed_ = false;  // the last write
   Micros next_write_at_ = 0;
   Micros closes_by_ = 0;
+  // The size of the file that this process has written last, and how much may be appended before it is rewritten.
+  uint64_t file_bytes_ = 0;
+  uint64_t amendment_room_ = 0;
   uint64_t serial_ = 1;                   // above those of all files that were found
   std::map<uint64_t, StoredMap> stored_;  // by cluster, as the files have them
   std::optional<StoredMap> refused_;      // still to be written

@@ -9,6 +9,7 @@ namespace chainring::node {
 namespace {
 
 constexpr uint8_t kMapFrame = 1;
+constexpr uint8_t kAmendmentFrame = 2;
 constexpr std::string_view kMapSuffix = ".map";
 
 }  // namespace
@@ -31,6 +32,13 @@ std::string map_file_bytes(const StoredMap& map) {
   return bytes;
 }
 
+std::string map_amendment_bytes(const StoredMap& map, uint64_t file_bytes, const MapAmendment& amendment) {
+  std::string bytes(kLogFrameHeaderBytes, '\0');
+  VersionedWriter{bytes, map.wire_version}(amendment);
+  finish_log_frame(bytes, {map.serial, file_bytes}, file_bytes, kAmendmentFrame);
+  return bytes;
+}
+
 WireVersion version_of_map_file(std::string_view bytes) {
   uint32_t format = 0;
   WireVersion version = 0;
@@ -46,6 +54,13 @@ Result<StoredMap> parse_map_file(std::string_view bytes) {
   if (format > kMapFormat) return Status(ErrorCode::corrupt, "a later release has written it");
   std::optional<StoredMap> map = decode<StoredMap>(frame->payload, version_of_map_file(bytes));
   if (!map) return Status(ErrorCode::corrupt, "it is malformed");
+  size_t position = kLogFrameHeaderBytes + frame->payload.size();
+  while (const std::optional<LogFrame> next = read_log_frame(bytes.substr(position), {map->serial, position})) {
+    std::optional<MapAmendment> amendment = decode<MapAmendment>(next->payload, map->wire_version);
+    if (next->type != kAmendmentFrame || !amendment || !amendment->scripts.apply_to(map->scripts)) break;
+    map->settings = std::move(amendment->settings);
+    position += kLogFrameHeaderBytes + next->payload.size();
+  }
   return *std::move(map);
 }
 

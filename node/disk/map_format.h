@@ -4,6 +4,9 @@
 // The file is named like "n1-8c31f0a2de01b457.map", after the node and the cluster. It is one frame of the type 1
 // (base/world/log_frame.h), whose payload is a StoredMap in the encoding of base/bytes.h.
 //
+// From cluster version 34 on, frames of the type 2 may follow, each with a MapAmendment. Their checksums are seeded
+// with the map's serial and their position. A crash may tear the last one, so a reader stops at the first damaged one.
+//
 // Thread-safety: pure functions and plain values.
 #pragma once
 
@@ -43,14 +46,23 @@ struct StoredMap {
   }
 };
 
+// A change of what all processes share [scripts-by-change].
+struct MapAmendment {
+  protocol::KeptSettings settings = {};
+  protocol::ScriptsChange scripts = {};
+  void fields(auto& a) { a(settings, scripts); }
+};
+
 [[nodiscard]] std::string map_file_name(std::string_view node, uint64_t cluster_id);
 // Returns the id of the cluster, or nullopt unless this is the name of a map file of that node.
 [[nodiscard]] std::optional<uint64_t> cluster_of_map_file(std::string_view name, std::string_view node);
 
 [[nodiscard]] std::string map_file_bytes(const StoredMap& map);
+// The bytes to append to the file of `map`, which has `file_bytes` so far.
+[[nodiscard]] std::string map_amendment_bytes(const StoredMap& map, uint64_t file_bytes, const MapAmendment& amendment);
 // Returns StoredMap::wire_version, also of a later format. It is 0 if the bytes are damaged.
 [[nodiscard]] WireVersion version_of_map_file(std::string_view bytes);
-// Fails if the bytes are damaged, or have a later format.
+// Returns the map with its amendments applied. Fails if the bytes are damaged, or have a later format.
 [[nodiscard]] Result<StoredMap> parse_map_file(std::string_view bytes);
 
 }  // namespace chainring::node

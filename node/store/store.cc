@@ -115,6 +115,7 @@ void Store::apply_settings(const Settings& settings, Log& log) {
   memory.set(static_cast<uint64_t>(budget.data),
              {*policy, number(Setting::maxmemory_samples), number(Setting::lfu_log_factor),
               number(Setting::lfu_decay_time), settings.number(Setting::compress_strings) != 0});
+  chains_.senders().set_maxmemory(memory.max());
   if (usage) usage->curve().fit();
   memory.set_budget(budget);
   defragmenter.set(settings.flag(Setting::activedefrag), static_cast<uint64_t>(budget.free_pages));

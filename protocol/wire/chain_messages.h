@@ -202,4 +202,20 @@ struct CopyEnd {
   void fields(auto& a) { a(slot, epoch, stream, part, summary, written_in); }
 };
 
+// A member asks a router which replies it still has to remember in these slots [replies-forgotten].
+struct ReceiptWanted {
+  std::vector<Slot> slots;
+  void fields(auto& a) { a(slots); }
+};
+struct Receipt {
+  struct OfSlot {
+    Slot slot = 0;
+    uint64_t answered_below = 0;  // as in a Request
+    void fields(auto& a) { a(slot, answered_below); }
+  };
+  Millis request_timeout_ms = 0;  // of the router
+  std::vector<OfSlot> slots = {};
+  void fields(auto& a) { a(request_timeout_ms, slots); }
+};
+
 }  // namespace chainring::protocol

@@ -59,6 +59,9 @@ enum class FrameType : uint16_t {
   memory_level = 37,    // member -> head: MemoryLevel
   eviction_offer = 38,  // the other way: EvictionOffer
   keys_read = 39,       // member -> head: KeysRead
+  // Remembered replies: protocol/wire/chain_messages.h.
+  receipt_wanted = 76,  // node -> router: ReceiptWanted
+  receipt = 77,         // the other way: Receipt
   // Between heads of slots: protocol/wire/transaction_messages.h.
   prepare = 41,       // home -> part: Prepare
   vote = 42,          // the other way: Vote
@@ -92,6 +95,7 @@ enum class FrameType : uint16_t {
   timed_ping = 70,  // node -> node: Ping
   timed_pong = 71,  // the other way: Ping
   // For a recovery.
+  scripts_change = 78,    // coordinator -> node: ScriptsChange
   kept_scripts = 80,      // coordinator -> node: KeptScripts
   statement_wanted = 81,  // coordinator -> node, router: Ping
   statement = 82,         // the other way: TableStatement

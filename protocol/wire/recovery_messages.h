@@ -71,6 +71,31 @@ struct KeptScripts {
   void fields(auto& a) { a(version, libraries, scripts, omitted); }
 };
 
+// The difference between two copies of the functions and scripts [scripts-by-change].
+struct ScriptsChange {
+  struct Added {
+    uint32_t index = 0;  // in the new list
+    std::string text;
+    void fields(auto& a) { a(index, text); }
+  };
+  struct OfList {
+    std::vector<uint32_t> removed;  // indexes in the old list, ascending
+    std::vector<Added> added;       // by ascending index
+    void fields(auto& a) { a(removed, added); }
+  };
+
+  ScriptsVersion from = {};
+  ScriptsVersion to = {};
+  OfList libraries = {};
+  OfList scripts = {};
+  OfList omitted = {};
+
+  [[nodiscard]] static ScriptsChange between(const KeptScripts& before, const KeptScripts& after);
+  // Returns false, and leaves the copy as it is, if the change was not made for it.
+  bool apply_to(KeptScripts& copy) const;
+  void fields(auto& a) { a(from, to, libraries, scripts, omitted); }
+};
+
 // What a node's directory says about the users of the cluster that the node has belonged to last [users-missed].
 struct FormerUsers {
   uint64_t cluster_id = 0;

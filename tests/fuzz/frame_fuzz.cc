@@ -36,6 +36,12 @@ void check_payload(protocol::FrameType type, std::string_view payload) {
       break;  // tests/raft
     case kept_scripts:
       return check_message<protocol::KeptScripts>(payload);
+    case scripts_change:
+      return check_message<protocol::ScriptsChange>(payload);
+    case receipt_wanted:
+      return check_message<protocol::ReceiptWanted>(payload);
+    case receipt:
+      return check_message<protocol::Receipt>(payload);
     case statement:
       return check_message<protocol::TableStatement>(payload);
     case statement_wanted:

@@ -89,6 +89,33 @@ TEST_CASE("Steps: a string is as it was when its change is taken back, though th
   CHECK(scene.say({"GET", "b"}) == text);
 }
 
+TEST_CASE("Steps: all members forget replies, whether their router stays or dies", "[replies-forgotten]") {
+  StepScene scene;
+  const std::string value(8000, 'x');
+  REQUIRE(scene.say({"MSET", "a", value, "b", value, "c", value}) == "OK");
+  REQUIRE(scene.say({"GETDEL", "a"}) == value);
+  REQUIRE(scene.exec({{"GETDEL", "b"}, {"GETDEL", "c"}}).size() > 2 * value.size());
+  const bool dies = GENERATE(false, true);
+  if (dies) scene.world().kill(scene.hosts().routers()[1]);
+  scene.world().run_until(scene.world().now() + (dies ? 9 : 2) * kMicrosPerSecond);
+  for (const HostId host : scene.hosts().nodes())
+    CHECK(scene.hosts().node(host)->store().chains().senders().bytes() < 1000);
+}
+
+TEST_CASE("Steps: a removal may be larger than the memory for transactions", "[deletes-fit]") {
+  StepScene scene;
+  for (int member = 0; member < 15'000;) {
+    Command add = {"ZADD", "b"};
+    for (int left = 1000; left > 0; --left) add.insert(add.end(), {"1", concat(member++, std::string(400, 'x'))});
+    REQUIRE(scene.say(add) == "1000");
+  }
+  REQUIRE(scene.say({"CONFIG", "SET", "maxmemory-transactions", "1mb"}) == "OK");
+  CHECK(scene.exec({{"DEL", "a"}, {"ZREMRANGEBYRANK", "b", "1", "4000"}}) == "0 4000");
+  REQUIRE(scene.say({"CONFIG", "SET", "maxmemory", "1mb"}) == "OK");
+  CHECK(scene.say({"ZREMRANGEBYRANK", "b", "1", "6000"}) == "6000");
+  CHECK(scene.eval("return redis.call('del', 'a') + redis.call('zremrangebyrank', 'b', 1, 4000)") == "4000");
+}
+
 TEST_CASE("Steps: scripts and MULTI see and change the whole keyspace") {
   StepScene scene;
   REQUIRE(scene.say({"MSET", "page:1", "x", "page:2", "x", "page:3", "x", "keep", "x", "lock:page", "x"}) == "OK");

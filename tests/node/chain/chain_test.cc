@@ -409,7 +409,7 @@ TEST_CASE("LongReplies.add: what a slot has forgotten by itself takes no place o
     replies.add(
         {kSlot, 77, number, LongReplies::kBytesMax / 10},
         [&](const LongReplies::Reply& reply) { return reply.number >= known_from; },
-        [&](const LongReplies::Reply&) { ++forgotten; });
+        [&](const LongReplies::Reply&) { ++forgotten; }, [] { return true; });
   };
   for (uint64_t number = 1; number <= 100; ++number) add(number, number);
   CHECK(forgotten == 0);

@@ -88,6 +88,31 @@ TEST_CASE("MapFile: the file follows the settings and the scripts", "[shared-rec
   CHECK(parse_map_file(f.disk.contents(f.name))->scripts.scripts.size() == 1);
 }
 
+TEST_CASE("MapFile: a new script is appended, and a torn end loses only that one", "[scripts-by-change]") {
+  WrittenMap f;
+  protocol::KeptScripts& kept = f.first.rig.view.kept_scripts;
+  const auto load = [&](size_t bytes) {
+    kept.scripts.emplace_back(bytes, ' ');
+    kept.version = {1, 0, kept.scripts.size()};
+    f.first.pass();
+    CHECK(parse_map_file(f.disk.contents(f.name))->scripts.scripts == kept.scripts);
+    return std::string(f.disk.contents(f.name));
+  };
+  const std::string whole = load(10'000);
+  load(1);
+  const std::string amended = load(2);
+  CHECK(amended.starts_with(whole));
+  CHECK(amended.size() < whole.size() + 300);
+  CHECK(parse_map_file(amended.substr(0, amended.size() - 1))->scripts.scripts.size() == 2);
+  CHECK_FALSE(load(20'000).starts_with(whole));
+  REQUIRE(f.disk.remove(f.name).ok());
+  load(3);
+  load(4);
+  f.disk.crash_keeping(0);
+  f.second.find();
+  CHECK(f.second.found.value_or(protocol::TableStatement{}).scripts.scripts == kept.scripts);
+}
+
 TEST_CASE("MapFile: an exit writes the last change, and does not wait long for the disk", "[shared-recovered]") {
   WrittenMap f;
   f.first.rig.apply_map();

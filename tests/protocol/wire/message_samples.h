@@ -88,6 +88,9 @@ void for_each_message(Visit visit, WireVersion version = kWireVersion) {
   visit("UsersValid", FrameType::users_valid, UsersValid{});
   visit("LockMessage", FrameType::reply, LockMessage{});
   if (version < kGroupsVersion) return;
+  visit("ReceiptWanted", FrameType::receipt_wanted, ReceiptWanted{});
+  visit("Receipt", FrameType::receipt, Receipt{});
+  visit("ScriptsChange", FrameType::scripts_change, ScriptsChange{});
   visit("JoinedAnswer", FrameType::records, JoinedAnswer{});
   visit("JointRead", FrameType::slots_request, JointRead{});
 }
