@@ -6,6 +6,7 @@
 #include "peer/name_taken.h"
 #include "protocol/error_kind.h"
 #include "ring/table_change.h"
+#include "router/receipt.h"
 #include "session/client/latency_events.h"
 #include "session/sender/joint_reads.h"
 #include "session/settings/setting_overrides.h"
@@ -147,6 +148,8 @@ void Router::on_frame(Lane& lane, const protocol::Frame& frame) {
   switch (frame.type) {
     case protocol::FrameType::lock_wait_reply:
       return lock_waits_.on_reply(frame.payload, now_.mono);
+    case protocol::FrameType::receipt_wanted:
+      return send_receipt(lane, frame, dispatcher_, settings_);
     case protocol::FrameType::try_again:
       if (const auto turns = frame.read<protocol::TryAgain>()) return waiting_keys_.on_turns(lane, *turns);
       return log_.warning("a peer sent a truncated wake-up for blocked clients");

@@ -73,12 +73,13 @@ protocol::MemoryState MemoryLimit::memory_state() const {
 }
 
 // [in-flight-is-no-data]. The backlog gives way to everything else. Intent records may become data, so only a bounded
-// part of them is left out.
+// part of them is left out. Remembered replies share that part [replies-forgotten].
 uint64_t MemoryLimit::needed_bytes() const {
   if (!database_) return 0;
   const uint64_t stored = database_->memory_bytes();
   const uint64_t undecided = stored - database_->garbage_bytes() - database_->settled_bytes();
-  const uint64_t left_out = std::min({undecided, max_ / 2, static_cast<uint64_t>(budget_.transactions)});
+  const uint64_t left_out =
+      std::min({undecided + chains_.senders().answer_bytes(), max_ / 2, static_cast<uint64_t>(budget_.transactions)});
   return stored - left_out + chains_.remembered_bytes() - chains_.backlog().bytes();
 }
 

@@ -111,6 +111,8 @@ class Dispatcher {
   }
   // When the write of that number came; nullopt once it is answered.
   [[nodiscard]] std::optional<Micros> came_at(Place place, uint64_t number) { return queues_[place].came_at(number); }
+  // No write to the place with a lower number will be sent again.
+  [[nodiscard]] uint64_t answered_below(Place place) { return queues_[place].answered_below(); }
   // The member on whose lane too many bytes wait to leave, if submit() has met one since the last call. kNoMember
   // stands for the coordinators' leader.
   [[nodiscard]] std::optional<MemberId> take_congested_member() {
