@@ -10,12 +10,13 @@
 namespace chainring::engine {
 
 struct Value;
+struct ValueContext;
 
 class RemovedElements {
  public:
   virtual ~RemovedElements() = default;
   // REQUIRES: the value is as the op has left it, and this is called at most once.
-  virtual void put_back(const Value& value) = 0;
+  virtual void put_back(const ValueContext& context, Value& value) = 0;
 
   // These do not change in put_back().
   size_t count = 0;

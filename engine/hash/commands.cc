@@ -89,19 +89,7 @@ void hdel(Call& call) {
   const auto [entry, ok] = find_hash(call, key, 2, 1);
   if (!ok) return;
   if (entry == nullptr) return call.reply.integer(0);
-  // An undo log copies the values of an op twice, so each op removes only a few large ones [deletes-fit].
-  const uint64_t at_once = call.store.recording() == nullptr
-                               ? call.args.size()
-                               : 1 + kBytesPerPace * entry->elements() / entry->memory_bytes();
-  uint64_t removed = 0;
-  for (size_t arg = 2; arg < call.args.size();) {
-    call.scratch.clear();
-    const size_t end = std::min<size_t>(arg + at_once, call.args.size());
-    for (; arg < end; ++arg) call.append_with_length(call.scratch, call.args[arg]);
-    removed += call.change_elements(key, *entry, kHashRemove, call.scratch);
-    if (arg < call.args.size()) call.pace(kElementsPerPace);
-  }
-  call.reply.integer(static_cast<int64_t>(removed));
+  call.reply.integer(static_cast<int64_t>(call.change_elements(key, *entry, kHashRemove, args_as_texts(call, 2))));
   remove_if_expired(call, key);
 }
 

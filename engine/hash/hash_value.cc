@@ -271,15 +271,29 @@ bool HashValue::remove(std::string_view field) {
     value_.data = pack.data();
     return true;
   }
+  HashField* const taken = take(field);
+  if (taken == nullptr) return false;
+  HashField::destroy(taken);
+  return true;
+}
+
+HashField* HashValue::take(std::string_view field) {
   HashFields& fields = this->fields();
   const uint64_t hash = hash_key(field, context_.hash_seed);
   HashField* found = fields.table.find(hash, field);
-  if (found == nullptr) return false;
+  if (found == nullptr) return nullptr;
   if (found->timed()) fields.deadlines.remove(found);
   fields.table.extract(hash, found);
   fields.field_bytes -= found->memory_bytes();
-  HashField::destroy(found);
-  return true;
+  return found;
+}
+
+void HashValue::put_back(HashField* taken) {
+  if (value_.encoding != Encoding::hashtable) become_table();
+  HashFields& fields = this->fields();
+  fields.field_bytes += taken->memory_bytes();
+  fields.table.insert(hash_key(taken->key(), context_.hash_seed), taken);
+  if (taken->timed()) fields.deadlines.add(taken, taken->deadline());
 }
 
 bool HashValue::set_deadline(std::string_view field, Millis deadline) {

@@ -124,6 +124,9 @@ class HashValue {
   // These return false when the field is not there.
   bool remove(std::string_view field);
   bool set_deadline(std::string_view field, Millis deadline);
+  // Removes the field, which the caller then owns. Returns nullptr if it is not there. REQUIRES: this is a hash table.
+  [[nodiscard]] HashField* take(std::string_view field);
+  void put_back(HashField* taken);  // REQUIRES: the hash has no field of that name
 
  private:
   [[nodiscard]] HashFields& fields() const { return *static_cast<HashFields*>(value_.data); }

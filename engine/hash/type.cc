@@ -111,6 +111,25 @@ void walk_hash(const Value& value, Place& place, size_t bytes, KeyOps& out) {
   }
 }
 
+class RemovedFields final : public RemovedElements {
+ public:
+  ~RemovedFields() override { std::ranges::for_each(fields_, HashField::destroy); }
+  void add(HashField* field) {
+    fields_.push_back(field);
+    ++count;
+    bytes += field->memory_bytes() + sizeof(HashField*);
+  }
+  void put_back(const ValueContext& context, Value& value) override {
+    HashValue hash(context, value);
+    for (HashField* field : fields_) hash.put_back(field);
+    fields_.clear();
+    value = hash.value();
+  }
+
+ private:
+  std::vector<HashField*> fields_;
+};
+
 // Carries out one op, and collects what takes it back.
 class HashChange {
  public:
@@ -122,6 +141,8 @@ class HashChange {
     if (code == kHashSetUntil || code == kHashExpireAt) reader(deadline);
     if (reader.failed() || deadline <= 0) return malformed_hash("a deadline of fields that is malformed");
     const bool has_values = code == kHashSet || code == kHashSetUntil || code == kHashSetKeeping;
+    if (inverts_ && code == kHashRemove && hash_.value().encoding == Encoding::hashtable)
+      removed_ = std::make_unique<RemovedFields>();
     ElementsAhead ahead = hash_.elements_ahead();
     auto next_field = [has_values, next = reader](std::string_view& field) mutable {
       std::string_view value;
@@ -131,6 +152,10 @@ class HashChange {
       ahead.before_one(next_field);
       if (!next_text(reader, field) || (has_values && !next_text(reader, value))) {
         return malformed_hash("fields of a hash that are malformed");
+      }
+      if (removed_ != nullptr) {
+        if (HashField* const taken = hash_.take(field)) removed_->add(taken);
+        continue;
       }
       if (inverts_) invert(field);
       if (has_values) {
@@ -145,7 +170,8 @@ class HashChange {
   }
 
   // The latest change is taken back first: a field may have changed more than once.
-  void write_inverse(KeyOps& out) const {
+  void write_inverse(KeyOps& out) {
+    if (removed_ != nullptr) return out.keep(std::move(removed_));
     std::for_each(inverse_.rbegin(), inverse_.rend(), [&](const auto& op) { out.add(op.first, op.second); });
   }
 
@@ -174,6 +200,7 @@ class HashChange {
   HashValue& hash_;
   bool inverts_;
   std::vector<std::pair<OpCode, Rope>> inverse_;
+  std::unique_ptr<RemovedFields> removed_;  // in place of inverse_
 };
 
 // In Redis a command that sets very many fields makes a hash table at once.

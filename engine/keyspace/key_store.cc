@@ -243,9 +243,14 @@ void KeyStore::overwrite(const Key& key, size_t offset, std::string_view text) {
 }
 
 Status KeyStore::change(const Key& key, OpCode code, std::string_view payload) {
+  return change_value(key, code, payload, nullptr);
+}
+
+Status KeyStore::change_value(const Key& key, OpCode code, std::string_view payload, RemovedElements* returning) {
   Keyspace& keys = keyspace_for_writing(key.slot, key.db);
   HashedPointer<Entry>* const place = keys.table.place(key.hash, key.text);
-  ASSERT(place != nullptr && is_op_of((*place)->type(), code), "a value of this type is there");
+  ASSERT(place != nullptr && (returning != nullptr || is_op_of((*place)->type(), code)),
+         "a value of this type is there");
   if ((*place)->has_compressed_elements()) reshaper_.expand_elements(key, **place);
   const TypeOps& type = type_ops((*place)->type());
   std::string inverse;
@@ -259,7 +264,9 @@ Status KeyStore::change(const Key& key, OpCode code, std::string_view payload) {
   const bool had_expiring_elements = entry->has_expiring_elements();
   Value value = entry->value();
   const uint64_t bytes_before = type.bytes(value);
-  Status status = type.run(context_, value, code, payload, inverts ? &inverse_ops : nullptr);
+  if (returning != nullptr) returning->put_back(context_, value);
+  Status status =
+      returning != nullptr ? Status() : type.run(context_, value, code, payload, inverts ? &inverse_ops : nullptr);
   entry->set_value(value);
   change.resize(entry, type.bytes(value) - bytes_before);
   note_access(entry);

@@ -198,6 +198,8 @@ class KeyStore {
   // `shrunk` is the number of bytes by which the op has made the value smaller.
   void add_inverse(const Key& key, std::string ops, LongOps& long_ops, int64_t shrunk);
   [[nodiscard]] Entry* extract(const Key& key);  // the caller owns the entry
+  // With `returning`, these elements are put back, and the op is ignored.
+  Status change_value(const Key& key, OpCode code, std::string_view payload, RemovedElements* returning);
   void forget_step(Undo::Step& step);
   void undo_step(Undo::Step& step);
 

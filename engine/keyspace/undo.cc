@@ -135,13 +135,8 @@ void KeyStore::undo_step(Undo::Step& step) {
       ASSERT(status.ok(), "an inverse op fits the state that it was made for");
       return;
     }
-    case Kind::put_back: {
-      Change change(*this, key, keyspace_for_writing(step.slot, step.db));
-      Entry* const entry = find(key);
-      const uint64_t bytes_before = entry->memory_bytes();
-      step.removed->put_back(entry->value());
-      return change.resize(entry, entry->memory_bytes() - bytes_before);
-    }
+    case Kind::put_back:
+      return static_cast<void>(change_value(key, {}, {}, step.removed.get()));
     case Kind::swap:
       return swap_databases(step.slot, step.db, static_cast<uint8_t>(step.number));
     case Kind::fill: {

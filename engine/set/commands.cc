@@ -141,11 +141,32 @@ void pop_one(Call& call, const Key& key, const Entry& entry) {
   call.remove_if_empty(key);
 }
 
+// Without a copy of all members ahead, a command that needs too much memory is stopped before it has taken it.
+// REQUIRES: the reply cannot become too long, and some member stays.
+void pop_in_parts(Call& call, const Key& key, const Entry& entry, uint64_t count) {
+  const uint64_t member_bytes = entry.memory_bytes() / entry.elements();
+  call.expect_change(count, count * member_bytes);
+  call.reply.set(count);
+  while (count > 0) {
+    TextList drawn;
+    draw_members(call, SetValue(call.store.context(), entry.value()), std::min(count, 1 + kBytesPerPace / member_bytes),
+                 [&](std::string_view member) { drawn.add(call, member); });
+    drawn.write(call);
+    call.change(key, kSetRemove, drawn.texts());
+    count -= drawn.count();
+  }
+}
+
 void pop_many(Call& call, const Key& key, const Entry& entry, uint64_t count) {
   if (count >= entry.elements()) {
     if (reply_members(call, entry.value())) call.remove(key);
     return;
   }
+  constexpr uint64_t kPoppedAtOnceBytesMax = uint64_t{1} << 20;
+  const uint64_t bytes = entry.memory_bytes();
+  const bool reply_fits = entry.encoding() == Encoding::hashtable && bytes <= call.context.reply_bytes_max / 2;
+  if (reply_fits && bytes / entry.elements() * count > kPoppedAtOnceBytesMax)
+    return pop_in_parts(call, key, entry, count);
   TextList drawn;
   draw_members(call, SetValue(call.store.context(), entry.value()), count,
                [&](std::string_view member) { drawn.add(call, member); });

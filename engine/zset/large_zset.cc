@@ -66,7 +66,7 @@ struct LargeZset::Taken final : RemovedElements {
   ~Taken() override {
     for (ZsetItem* item : items) ZsetItem::destroy(item);
   }
-  void put_back(const Value& value) override {
+  void put_back(const ValueContext&, Value& value) override {
     ASSERT(value.encoding == Encoding::skiplist, "a sorted set is packed again only when its growth is rolled back");
     auto& set = *static_cast<LargeZset*>(value.data);
     for (ZsetItem* item : items) set.link(hash_key(item->key(), set.seed_), item);
