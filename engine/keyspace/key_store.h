@@ -195,8 +195,11 @@ class KeyStore {
   // Whether a copy of the entry is kept, so that the change that follows needs no other step.
   [[nodiscard]] bool keep_copy(const Key& key, const Entry& entry);
   Undo::Step& add_step(Undo::Step::Kind kind, const Key& key, std::string text = {});
-  void add_inverse(const Key& key, std::string ops, LongOps& long_ops);
+  // `shrunk` is the number of bytes by which the op has made the value smaller.
+  void add_inverse(const Key& key, std::string ops, LongOps& long_ops, int64_t shrunk);
   [[nodiscard]] Entry* extract(const Key& key);  // the caller owns the entry
+  // With `returning`, these elements are put back, and the op is ignored.
+  Status change_value(const Key& key, OpCode code, std::string_view payload, RemovedElements* returning);
   void forget_step(Undo::Step& step);
   void undo_step(Undo::Step& step);
 

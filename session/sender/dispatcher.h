@@ -112,6 +112,8 @@ class Dispatcher {
   }
   // When the write of that number came; nullopt once it is answered.
   [[nodiscard]] std::optional<Micros> came_at(Place place, uint64_t number) { return queues_[place].came_at(number); }
+  // No write to the place with a lower number will be sent again.
+  [[nodiscard]] uint64_t answered_below(Place place) { return queues_[place].answered_below(); }
 
   void on_reply(Outstanding& request, const protocol::Reply& reply, std::string_view body, Micros now);
   // The head of its place has said that the request is under way: it is given up at `deadline`, and not earlier.
