@@ -4,6 +4,8 @@
 set(CHAINRING_LUA_SOURCE "" CACHE PATH "the sources of Lua 5.1.5, in place of Debian's library")
 set(CHAINRING_BITOP_SOURCE "" CACHE PATH "the sources of Lua BitOp 1.0, in place of Debian's library")
 add_library(chainring_lua INTERFACE)
+# engine/script/long_strings.h takes the calls of this function. It has the second name in Debian's library.
+target_link_options(chainring_lua INTERFACE LINKER:--wrap=luaS_newlstr LINKER:--wrap=_Z12luaS_newlstrP9lua_StatePKcm)
 
 function(link_lua_library variable file option)
   find_library(${variable} ${file})

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "engine/script/conversion.h"
 #include "engine/script/environment.h"
+#include "engine/script/long_strings.h"
 
 namespace chainring::engine {
 namespace {
@@ -101,6 +102,7 @@ Interpreter::Interpreter() {
 }
 
 int Interpreter::prepare(lua_State* lua) {
+  check_string_table(lua);
   // Lua creates these messages outside of any protected call, and calls exit() if that fails for lack of memory.
   // Strings are interned, so creating one that the registry already holds allocates nothing.
   for (const char* message : {"error in error handling", "C stack overflow"}) {
