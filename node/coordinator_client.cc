@@ -240,6 +240,7 @@ const protocol::NodeLoad& CoordinatorClient::load() {
     load_.curve = store_.usage->curve().report(view_.key_time());
     load_.keys = count_headed_keys();
   }
+  load_.overload = view_.overload;
   load_.memory = store_.memory.used_bytes();
   load_.memory_max = store_.memory.max();
   load_.evicts = store_.memory.evicts();

@@ -80,6 +80,7 @@ void Node::turn(Now now, std::span<const NetEvent> events) {
   ++view_.turn;
   if (append_log_.needs_marks() && view_.cut.tick(view_.key_time(), now.mono)) spread_cut();
   sessions_.begin_turn(now);
+  if (overload_.begin_turn(now)) report_overload();
   if (accepted_links_.any_waiting()) unread_links_ = accepted_links_.take_waiting();
   if (direct_clients_.has_walks()) direct_clients_.continue_walk();
   for (const NetEvent& event : events) {

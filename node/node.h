@@ -16,6 +16,7 @@
 #include "node/limits/copy_pace.h"
 #include "node/limits/copy_rate.h"
 #include "node/node_metrics.h"
+#include "session/diagnostics/overload_watch.h"
 
 namespace chainring::node {
 
@@ -82,6 +83,7 @@ class Node final : public Process, private PeerFrameHandler {
   void wake_parts_with_work();
   [[nodiscard]] bool has_unusual_work() const;
 
+  void report_overload();  // in node_overload.cc
   [[nodiscard]] Status why_not_serving(Now now) const;
 
   // ---- life
@@ -155,6 +157,7 @@ class Node final : public Process, private PeerFrameHandler {
   NodeMetrics metrics_{view_,         store_,        requests_,       direct_clients_, router_requests_,
                        transactions_, member_links_, accepted_links_, append_log_,     disk_budget_};
 
+  session::OverloadWatch overload_{sessions_};
   Agenda agenda_;
   std::vector<ConnId> unread_links_;  // that used up their share of the last turn
   bool was_serving_ = false;

@@ -89,6 +89,8 @@ Status Diagnostics::health(Now now) const {
 }
 
 void Diagnostics::note_slow(const Outstanding& request, Micros duration) {
+  const bool nodes_report = links_.transport().version().current() >= kGroupsVersion;
+  if (nodes_report && settings_.number(Setting::slowlog_log_slower_than) != 0) return;
   // A command with keys in many slots is one command to its client.
   const std::pair whose(request.to.ticket.client, request.to.ticket.position);
   if (request.to.operation != nullptr && std::exchange(last_slow_, whose) == whose) return;
@@ -97,13 +99,12 @@ void Diagnostics::note_slow(const Outstanding& request, Micros duration) {
   const std::string_view server = node == nullptr ? std::string_view("the coordinators") : std::string_view(node->name);
   std::string_view command = (request.flags & protocol::kRequestTransaction) == 0 ? request.bytes.view() : "";
   if ((request.flags & protocol::kRequestSingle) != 0) command = only_command_of(request.bytes);
-  if (command.empty()) {
-    constexpr std::string_view kExec[] = {"EXEC"};
-    return clients_.slow_log().note(request.to.ticket, kExec, duration, server);
-  }
+  if (command.empty()) command = "EXEC\r\n";
   protocol::RequestParser parser;
   if (parser.parse(command) != protocol::RequestParser::State::ready) return;
-  clients_.slow_log().note(request.to.ticket, parser.args(), duration, server);
+  if (!nodes_report) return clients_.slow_log().note(request.to.ticket, parser.args(), duration, server);
+  clients_.slow_log().add_run(request.to.ticket,
+                              {.slot = request.place, .args = session::SlowLog::shown(parser.args())}, server);
 }
 
 void Diagnostics::explain(const session::ClientRequest& request, Place place, bool any_member) {

@@ -22,7 +22,7 @@ struct Peer {
   std::string host;  // the address that it announces
   uint16_t port = 0;
   uint64_t machine = 0;                    // of a node; see protocol::Heartbeat
-  protocol::NodeLoad load;                 // of a node
+  protocol::NodeLoad load;                 // of a node; a router has only `overload`
   std::vector<protocol::NodeTimes> times;  // of a router: how long nodes take to answer it
   protocol::SecretMarks secrets;           // as it told last
   std::optional<TlsState> tls;             // the same

@@ -87,6 +87,25 @@ HitCurveReport hit_curve(const RingState& ring, const StatusFacts& facts) {
   return report;
 }
 
+void warn_of_overload(const StatusFacts& facts, std::vector<StatusReport::Problem>& warnings) {
+  const auto warn = [&](std::string_view process, const protocol::Overload& overload, std::string_view detail,
+                        std::string_view advice) {
+    warnings.push_back(
+        {"overloaded", concat(process, " has been overloaded for ", overload.seconds, " s: ", overload.text(), detail),
+         concat(advice, overload.waiting_clients > 0 ? "; more memory lets it serve more clients at once" : "")});
+  };
+  for (const auto& [name, load] : facts.overloaded_nodes) {
+    const protocol::HotSlot hottest = load.hot_slots.empty() ? protocol::HotSlot() : load.hot_slots.front();
+    warn(concat("node ", name), load.overload, hottest.busy_us == 0 ? "" : concat("; ", hottest.text()),
+         concat("find the cause with SLOWLOG GET, chainring top and the logs of the routers; then ",
+                hottest.busy_us > load.busy_us / 2 ? "make the commands of that slot cheaper, or spread its keys"
+                                                   : "reduce the load, or add a node (chainring reshard add)"));
+  }
+  for (const auto& [name, overload] : facts.overloaded_routers)
+    warn(concat("router ", name), overload, "",
+         "its log names the busiest client; reduce the load, or add routers or workers");
+}
+
 void LoadHistory::sample(const RingState& ring, const StatusFacts& facts, Micros now) {
   due_at_ = now + kEvery;
   if (!facts.loads.empty()) lines_[""].emplace_back(now, cluster_figures(ring, facts));

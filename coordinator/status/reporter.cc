@@ -288,8 +288,11 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
     if (member != nullptr && peer.is_ready) facts.ready.insert(member->listed.id);
     if (member != nullptr && peer.machine != 0) facts.machines[member->listed.id] = peer.machine;
     if (const auto node = node_of_worker(peer); !node.empty()) facts.workers.emplace(node, peer.load.workers);
+    const bool is_overloaded = peer.load.overload.seconds > 0 && peers_.is_heard(peer);
+    if (member != nullptr && is_overloaded) facts.overloaded_nodes[peer.who.id] = peer.load;
     if (peer.has_newer_map) facts.with_newer_map.insert(peer.who.id);
     if (peer.who.role != PeerRole::router || !peer.tables.wanted()) continue;
+    if (is_overloaded) facts.overloaded_routers[peer.who.id] = peer.load.overload;
     for (const protocol::NodeTimes& times : peer.times) facts.times[times.member].add(times);
     facts.routers.push_back({peer.who.id, peer.host, peer.port, peer.tables.has(), age_ms(peer.heard_at)});
     facts.routers.back().incarnation = hex(peer.who.incarnation);

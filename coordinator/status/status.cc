@@ -171,6 +171,7 @@ StatusSummary status_summary(const RingState& ring, const StatusFacts& facts) {
   status.problems = find_problems(ring, facts);
   status.warnings = warn_of_shared_machines(ring, facts);
   add_sickness(ring, facts, status.problems, status.warnings);
+  warn_of_overload(facts, status.warnings);
   find_security_warnings(facts, status.warnings);
   if (facts.upgrade && facts.upgrade->is_under_way())
     status.warnings.push_back({"upgrade_unfinished", facts.upgrade->text, facts.upgrade->next});

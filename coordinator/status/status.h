@@ -84,6 +84,8 @@ struct StatusFacts {
   std::vector<SlowLink> slow_links;
   std::map<std::string, Micros> slow_disks;  // how long syncs take, by role and name, as in "node n1"
   uint32_t kept_slots = 0;                   // that stand still, and of which a running node has an older copy
+  std::map<std::string, protocol::NodeLoad> overloaded_nodes;  // by name, like the next one
+  std::map<std::string, protocol::Overload> overloaded_routers;
   Mover::Progress moves;
   Mover::Copied copied;   // since the moving began
   int64_t change_ms = 0;  // how long the change of the ring has been under way, as far as this leader has seen

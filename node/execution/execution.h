@@ -93,6 +93,9 @@ class ReplyReceiver {
   // The execution was rolled back and has no reply, so the request may run again. `wanted` is the slot of the keys that
   // it turned out to use, or kNoSlot if they are in several slots.
   virtual void undone(Slot /*slot*/, const Destination& /*to*/, std::optional<Slot> /*wanted*/) {}
+  // A command of the request has executed for at least wants_runs_from() [slow-is-execution]. The outcome follows.
+  virtual void ran(const Destination& /*to*/, const protocol::RanLong& /*run*/) {}
+  [[nodiscard]] virtual Micros wants_runs_from() const { return kNever; }
 
   // The output buffer of the connection, so that a read can write its reply without a copy. Returns nullptr if the
   // reply cannot be sent now. Otherwise call end_reply() before any other use of the transport.

@@ -14,6 +14,7 @@
 
 #include "base/check.h"
 #include "base/fiber.h"
+#include "base/world/stopwatch.h"
 #include "engine/change/pieces.h"
 #include "engine/pacer.h"
 
@@ -39,12 +40,13 @@ class PacedFiber final : public engine::Pacer, private Fiber::Task {
     given_up_ = false;
     budget_ = budget;
     used_ = 0;
-    return fiber_.start(*this);
+    stopwatch_ = {};
+    return timed([this] { return fiber_.start(*this); });
   }
   bool resume(size_t budget) {
     budget_ = budget;
     used_ = 0;
-    return fiber_.resume();
+    return timed([this] { return fiber_.resume(); });
   }
   // Ends suspended work wherever it is, by engine::GivenUp.
   void cancel() {
@@ -56,6 +58,8 @@ class PacedFiber final : public engine::Pacer, private Fiber::Task {
   [[nodiscard]] bool is_ready() const { return awaited_ == nullptr || (*awaited_)(); }
   [[nodiscard]] bool given_up() const { return given_up_; }
   [[nodiscard]] size_t used() const { return used_; }  // of the last budget, or more
+  // How long the work has run since start(), without the time for which it was suspended.
+  [[nodiscard]] Micros worked() const { return stopwatch_.elapsed(); }
 
   // ---- for the work. Each throws engine::GivenUp when it was given up.
 
@@ -81,6 +85,13 @@ class PacedFiber final : public engine::Pacer, private Fiber::Task {
   }
 
  private:
+  template <class Enter>
+  bool timed(const Enter& enter) {
+    stopwatch_.start();
+    const bool ended = enter();
+    stopwatch_.stop();
+    return ended;
+  }
   void suspend() {
     fiber_.suspend();
     awaited_ = nullptr;
@@ -96,6 +107,7 @@ class PacedFiber final : public engine::Pacer, private Fiber::Task {
   }
 
   Fiber fiber_;
+  Stopwatch stopwatch_;
   std::function<void()> work_;
   const std::function<bool()>* awaited_ = nullptr;
   size_t budget_ = 0;

@@ -66,4 +66,9 @@ protocol::NodeLoad SlotStatistics::sample(Micros now, const Keys& keys) {
   return rates;
 }
 
+protocol::HotSlot SlotStatistics::hottest() const {
+  const auto most = std::ranges::max_element(sampled_, {}, &Sampled::us_per_second);
+  return most == sampled_.end() ? protocol::HotSlot() : protocol::HotSlot{most->slot, most->us_per_second};
+}
+
 }  // namespace chainring::node

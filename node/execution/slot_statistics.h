@@ -62,6 +62,8 @@ class SlotStatistics {
   static constexpr size_t kHottestMax = 10;
   // The rates since the last call, and the slots that took most time. Call it about once a second.
   [[nodiscard]] protocol::NodeLoad sample(Micros now, const Keys& keys);
+  // The slot that took most time, as of the last sample(). Its time is 0 if no slot was used.
+  [[nodiscard]] protocol::HotSlot hottest() const;
 
  private:
   // In some nanoseconds, so roughly; only the proportions count.

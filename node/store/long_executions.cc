@@ -158,6 +158,7 @@ void LongExecutions::end(ResumableExecution& run) {
   const ResumableExecution::Ending& ending = run.ending;
   const auto arguments = run.settle();
   const Activity activity(run);
+  run.report_times();
   if (std::exchange(run.was_suspended, false)) requested.to.receiver->resumed(requested.to);
   if (!ending.error.empty()) return committer_.refuse(requested, ending.error);
   if (ending.undone || run.fiber().given_up())

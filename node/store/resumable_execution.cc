@@ -21,11 +21,13 @@ constexpr size_t kKeptBytesMax = size_t{1} << 20;
 }  // namespace
 
 void execute_all(engine::Database& database, std::span<const protocol::QueuedCommand> commands,
-                 engine::ExecContext context, protocol::RespVersion resp, std::string& reply, engine::Ops& ops) {
+                 engine::ExecContext context, protocol::RespVersion resp, std::string& reply, engine::Ops& ops,
+                 const std::function<void(uint32_t)>& begins) {
   protocol::ReplyWriter writer(reply, resp);
   writer.array(commands.size());
   std::string beyond;  // replies that are dropped for lack of room
   for (const protocol::QueuedCommand& command : commands) {
+    if (begins) begins(static_cast<uint32_t>(&command - commands.data()));
     if (context.pacer != nullptr) context.pacer->pace(cost_of(command.args.back().size()));
     context.db = command.db;
     const bool room = reply.size() < kRepliesBytesMax;
@@ -82,6 +84,8 @@ bool ResumableExecution::begin(const RequestContext& request, const engine::Exec
   context_.scratch = &scratch_;
   context_.scripts = finds_keys ? &script_keys : nullptr;
   winds_up_ = false;
+  timed_command_ = protocol::kWholeRequest;
+  timed_until_ = 0;
   reply.clear();
   ops.clear();
   return recording([&] { return fiber_.start([this] { execute(); }, budget); });
@@ -113,9 +117,23 @@ void ResumableExecution::execute() {
 }
 
 void ResumableExecution::execute_commands() {
-  if (transaction_) return execute_all(database_, commands_, context_, requested.resp, reply, ops);
+  if (transaction_) {
+    return execute_all(database_, commands_, context_, requested.resp, reply, ops,
+                       [this](uint32_t command) { begin_timing(command); });
+  }
   protocol::ReplyWriter writer(reply, requested.resp);
   database_.execute(*commands_.front().spec, commands_.front().args, context_, writer, ops);
+}
+
+// The time since the last call belongs to the previous command.
+void ResumableExecution::begin_timing(uint32_t command) {
+  const Micros before = std::exchange(timed_until_, fiber_.worked());
+  times_.add(std::exchange(timed_command_, command), timed_until_ - before);
+}
+
+void ResumableExecution::report_times() {
+  begin_timing(protocol::kWholeRequest);
+  times_.report(requested, commands_, transaction_);
 }
 
 void ResumableExecution::pace(size_t elements) {
@@ -130,6 +148,8 @@ void ResumableExecution::expect_large_change() {
 
 bool ResumableExecution::wind_up(std::function<void()> then, size_t budget) {
   winds_up_ = true;
+  begin_timing(protocol::kWholeRequest);
+  timed_until_ = 0;  // the fiber starts again
   auto work = [this, then = std::move(then)] {
     const Activity activity(*this);
     while (database_.roll_back_some(undo_, kUndoneAtOnce)) fiber_.pace(kUndoneAtOnce * cost_of());

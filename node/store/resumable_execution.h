@@ -16,6 +16,7 @@
 #include "base/shared_bytes.h"
 #include "engine/keyspace/undo.h"
 #include "node/execution/paced_fiber.h"
+#include "node/execution/run_times.h"
 #include "node/store/script_keys.h"
 #include "protocol/wire/transaction.h"
 #include "protocol/wire/transaction_messages.h"
@@ -43,6 +44,8 @@ class ResumableExecution final : private engine::Pacer {
   void undo() { database_.roll_back(undo_); }
   // Returns the owner of large arguments. commands() and digest() stay valid while the caller keeps it.
   std::shared_ptr<const OfferedMemory> settle();
+  // After the end: see RunTimes::report().
+  void report_times();
 
   [[nodiscard]] PacedFiber& fiber() { return fiber_; }
   [[nodiscard]] bool undoable() const { return undoable_; }
@@ -81,6 +84,7 @@ class ResumableExecution final : private engine::Pacer {
   void copy_arguments();
   void execute();
   void execute_commands();
+  void begin_timing(uint32_t command);
   void pace(size_t elements) override;
   void expect_large_change() override;
   bool begin(const RequestContext& request, const engine::ExecContext& context, size_t budget);
@@ -89,6 +93,9 @@ class ResumableExecution final : private engine::Pacer {
 
   engine::Database& database_;
   PacedFiber fiber_;
+  RunTimes times_;
+  uint32_t timed_command_ = 0;  // the position of the command that runs, or protocol::kWholeRequest
+  Micros timed_until_ = 0;      // of fiber_.worked()
   engine::Undo undo_;
   engine::ExecContext context_;
   std::vector<protocol::QueuedCommand> commands_;
@@ -101,8 +108,9 @@ class ResumableExecution final : private engine::Pacer {
 };
 
 // Executes the commands of a transaction one after the other, and writes the array of their replies. Beyond a limit of
-// all replies, reads are not executed and writes are answered by an error.
+// all replies, reads are not executed and writes are answered by an error. `begins` gets the position of each command.
 void execute_all(engine::Database& database, std::span<const protocol::QueuedCommand> commands,
-                 engine::ExecContext context, protocol::RespVersion resp, std::string& reply, engine::Ops& ops);
+                 engine::ExecContext context, protocol::RespVersion resp, std::string& reply, engine::Ops& ops,
+                 const std::function<void(uint32_t)>& begins = {});
 
 }  // namespace chainring::node

@@ -499,6 +499,8 @@ std::function<Millis(std::string_view)> Store::time_of_keys(Millis now, const pr
 
 void Store::execute_over(std::vector<protocol::SlotRange> slots, const Execution& execution) {
   statistics.note_other_work();
+  Stopwatch stopwatch;
+  stopwatch.start();
   for (const protocol::SlotRange& range : slots) provisional->hide(range);
   reply_.clear();
   ops_.clear();
@@ -516,6 +518,7 @@ void Store::execute_over(std::vector<protocol::SlotRange> slots, const Execution
   context.looked_at = &looked_at;
   database_->execute(*execution.command, execution.args, context, writer, ops_);
   for (const engine::Ops::OfSlot& of : ops_.slots()) committer.append(of.slot, execution.now, of.bytes, {});
+  report_run(execution, protocol::kWholeRequest, execution.args, stopwatch.elapsed());
   committer.reply_over(std::move(slots), looked_at, execution.to, reply_);
 }
 

@@ -95,6 +95,10 @@ enum class FrameType : uint16_t {
   kept_scripts = 80,      // coordinator -> node: KeptScripts
   statement_wanted = 81,  // coordinator -> node, router: Ping
   statement = 82,         // the other way: TableStatement
+  // For SLOWLOG and the log, from wire version 34 on.
+  ran_long = 83,    // node -> router: RanLong
+  step_time = 84,   // part -> home: StepTime
+  overloaded = 85,  // node -> router: Overloaded
 };
 
 // Header: payload length u32, type u16, wire version u16; little-endian.

@@ -1,4 +1,5 @@
-// What nodes and routers tell the leading coordinator of load and latency, for RING STATUS.
+// What nodes and routers tell the leading coordinator of load and latency, for RING STATUS. Nodes also tell
+// routers which requests cause their load.
 //
 // Thread-safety: plain values.
 #pragma once
@@ -10,6 +11,7 @@
 #include <array>
 #include "base/ids.h"
 #include "base/release.h"
+#include "base/time.h"
 
 namespace chainring::protocol {
 
@@ -18,6 +20,38 @@ struct HotSlot {
   Slot slot = 0;
   uint32_t busy_us = 0;  // of a second
   void fields(auto& a) { a(slot, busy_us); }
+  [[nodiscard]] std::string text() const;  // a clause for people
+};
+
+// The state of a node or router that has more work than it can do [overload-named].
+struct Overload {
+  uint32_t seconds = 0;          // how long it has lasted; 0: the process is not overloaded
+  uint32_t busy_percent = 0;     // of the last second
+  uint32_t waiting_clients = 0;  // that wait for room
+  void fields(auto& a) { a(seconds, busy_percent, waiting_clients); }
+  [[nodiscard]] std::string text() const;  // a clause for people
+};
+
+// An overloaded node sends this once a second, so that routers can log the client.
+struct Overloaded {
+  static constexpr uint64_t kNone = UINT64_MAX;
+  uint64_t running = kNone;  // the id of the long request that runs in the node's busiest slot
+  void fields(auto& a) { a(running); }
+};
+
+// A node reports a command that has run for so long, even if its own slowlog-log-slower-than is higher.
+inline constexpr Micros kAlwaysReportedFrom = kMicrosPerMilli;
+// Stands for a command outside MULTI, or for all short commands of a transaction together.
+inline constexpr uint32_t kWholeRequest = UINT32_MAX;
+
+// How long a command has executed [slow-is-execution]. It comes before the reply, on the same link.
+struct RanLong {
+  uint64_t request = 0;              // its id on the link
+  uint32_t command = kWholeRequest;  // its position in the transaction
+  Slot slot = 0;                     // kNoSlot for a command such as KEYS
+  Micros duration = 0;
+  std::vector<std::string> args = {};  // as short as SLOWLOG shows them
+  void fields(auto& a) { a(request, command, slot, duration, args); }
 };
 
 // A placement rule that would have kept recent transactions of a node in one slot [no-key-shown].
@@ -63,10 +97,12 @@ struct NodeLoad {
   std::vector<RuleCandidate> rule_candidates = {};
   uint32_t workers = 1;  // of its node; above 1, the process is a worker (base/settings/worker_name.h)
   CurveCounts curve = {};
+  Overload overload = {};
   void fields(auto& a) {
     a(keys, memory, memory_max, refuses_writes, requests, busy_us, hot_slots, writes, hits, misses, evictions,
       fitting_max, protected_keys, protected_bytes, evicts, repeated_acquires, rule_candidates, workers);
     if (a.version() >= kUsageVersion) a(curve);
+    if (a.version() >= kGroupsVersion) a(overload);
   }
 };
 

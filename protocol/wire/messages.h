@@ -304,10 +304,12 @@ struct Subscribe {
   TlsState tls = {};
   std::vector<MemberId> unlinked_members = {};  // of the chains in that table [ready-router]
   std::vector<Assignment> assignments = {};     // that the router proposes or renews
+  Overload overload = {};
 
   void fields(auto& a) {
     a(name, incarnation, host, port, version, shared_revision, silent_members, tells_times, times, secrets);
     a(sentinel_port, serves, sent_at, tls, unlinked_members, assignments);
+    if (a.version() >= kGroupsVersion) a(overload);
   }
 };
 

@@ -103,6 +103,16 @@ struct StepResults {
   void fields(auto& a) { a(id, valid_from, valid_until, results); }
 };
 
+// How long steps have executed since the last such message [slow-is-execution]. It comes before the result of `step`,
+// which is the last of them.
+struct StepTime {
+  TransactionId id;
+  uint64_t step = 0;  // counted as Steps::before is
+  Micros duration = 0;
+
+  void fields(auto& a) { a(id, step, duration); }
+};
+
 // There are no further steps. Answered by a Vote.
 struct Prepare {
   TransactionId id;

@@ -161,7 +161,7 @@ void doctor(CommandContext& call) {
   if (!events.empty()) {
     text.append(
         "\nThe other events show where commands spent their time: `execution` is work in this process, and the `wait-` "
-        "events are waits for others. SLOWLOG GET lists the slow commands and, on a router, the nodes that answered "
+        "events are waits for others. SLOWLOG GET lists the slow commands and, on a router, the nodes that executed "
         "them. INFO commandstats shows the time per command, and INFO chainring on a router the time per node. "
         "`wait-slot` means that a slot was unavailable; `chainring status` shows whether any slot still is.\n");
   }

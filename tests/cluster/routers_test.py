@@ -109,6 +109,17 @@ class Routers(unittest.TestCase):
         self.here.call("SLOWLOG", "RESET")
         self.assertEqual(self.there.call("SLOWLOG", "LEN"), 0)
 
+    def test_the_slow_log_has_the_script_and_not_what_waited(self):
+        self.there.call("CLIENT", "SETNAME", "culprit")
+        address = "%s:%d" % self.there.socket.getsockname()
+        for keys in (["{slow}"], ["{slow}", "other"]):
+            self.here.call("SLOWLOG", "RESET")
+            self.there.send(Client.encode(["EVAL", "for i = 1, 3e7 do end", len(keys), *keys]))
+            self.here.call("INCR", "{slow}")
+            self.there.read()
+            (entry,) = self.here.call("SLOWLOG", "GET")
+            self.assertEqual((entry[3][0], entry[4].decode(), entry[5].split()[0]), (b"EVAL", address, b"culprit"))
+
     def test_settings_for_all_outlive_the_router_that_got_them(self):
         listener = self.connect("r1")
         listener.call("PSUBSCRIBE", "__keyevent@0__:*")

@@ -123,6 +123,12 @@ void check_payload(protocol::FrameType type, std::string_view payload) {
       return check_message<protocol::Steps>(payload);
     case step_results:
       return check_message<protocol::StepResults>(payload);
+    case step_time:
+      return check_message<protocol::StepTime>(payload);
+    case ran_long:
+      return check_message<protocol::RanLong>(payload);
+    case overloaded:
+      return check_message<protocol::Overloaded>(payload);
     case prepare:
       return check_message<protocol::Prepare>(payload);
     case vote:

@@ -25,7 +25,10 @@ using chainring::test::FakeTransport;
 
 class NullLog final : public Log {
  public:
-  void write(LogLevel, std::string_view) override {}
+  void write(LogLevel, std::string_view line) override {
+    if (on_line) on_line(line);
+  }
+  std::function<void(std::string_view)> on_line;
 };
 
 inline constexpr Incarnation kRouter = 0xabc, kCoordinator = 0xc0, kSuccessor = 0x52, kThirdIncarnation = 0x53;

@@ -47,7 +47,10 @@ struct ArrivedCall {
 
 class SilentLog final : public Log {
  public:
-  void write(LogLevel, std::string_view) override {}
+  void write(LogLevel, std::string_view line) override {
+    if (on_line) on_line(line);
+  }
+  std::function<void(std::string_view)> on_line;
 };
 
 struct RigOptions {

@@ -89,6 +89,9 @@ void for_each_message(Visit visit, WireVersion version = kWireVersion) {
   visit("LockMessage", FrameType::reply, LockMessage{});
   if (version < kGroupsVersion) return;
   visit("JoinedAnswer", FrameType::records, JoinedAnswer{});
+  visit("RanLong", FrameType::ran_long, RanLong{});
+  visit("StepTime", FrameType::step_time, StepTime{});
+  visit("Overloaded", FrameType::overloaded, Overloaded{});
   visit("JointRead", FrameType::slots_request, JointRead{});
 }
 

@@ -1,0 +1,31 @@
+// The part of Node that tells the log and the routers what overloads it [overload-named].
+#include "base/text.h"
+#include "node/node.h"
+#include "session/diagnostics/slow_log.h"
+
+namespace chainring::node {
+
+[[gnu::noinline]] void Node::report_overload() {
+  view_.overload = overload_.state();
+  if (view_.overload.seconds == 0) return;
+  const protocol::HotSlot hottest = store_.statistics.hottest();
+  Destination running;
+  for (const auto& [slot, to] : store_.executions.suspended()) {
+    if (slot == hottest.slot) running = to;
+  }
+  router_requests_.tell_overload(running);
+  if (!overload_.is_log_due()) return;
+
+  const session::SlowLog& slow_log = sessions_.slow_log();
+  std::string client = slow_log.heaviest_client({});
+  if (client.empty() && running.ticket.client != 0)
+    client = concat(slow_log.client_text(running.ticket.client), " is running a long command");
+  if (client.empty()) {
+    client = "the logs of the routers name their clients";
+    if (const session::ClientId direct = overload_.most_active_client(); direct != 0 && running.link == kNoConn)
+      append_text(client, ", and ", slow_log.client_text(direct), " is the most active direct one");
+  }
+  overload_.log(hottest.busy_us == 0 ? client : concat(hottest.text(), "; ", client));
+}
+
+}  // namespace chainring::node
