@@ -8,7 +8,7 @@
 namespace chainring::io {
 namespace {
 
-// The kernel answers all of these clocks without a system call.
+// The kernel answers all clocks but that of CPU time without a system call.
 timespec read(clockid_t clock) {
   timespec time{};
   ASSERT(::clock_gettime(clock, &time) == 0, "Linux has this clock");
@@ -46,6 +46,8 @@ Micros read_mono() {
 }
 
 Micros read_mono_for_wait() { return read_micros(CLOCK_MONOTONIC_RAW) + known_sleep.load(std::memory_order_relaxed); }
+
+Micros read_thread_cpu() { return read_micros(CLOCK_THREAD_CPUTIME_ID); }
 
 Now read_clocks() {
   const Micros mono = read_mono();

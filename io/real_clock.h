@@ -17,4 +17,7 @@ namespace chainring::io {
 // so no lease may depend on it.
 [[nodiscard]] Micros read_mono_for_wait();
 
+// The CPU time that the calling thread has used. It takes a system call.
+[[nodiscard]] Micros read_thread_cpu();
+
 }  // namespace chainring::io

@@ -66,6 +66,7 @@ void Router::turn(Now now, std::span<const NetEvent> events) {
   quarantine_.begin_turn(now.mono);
   dispatcher_.begin_turn(now.mono);
   clients_.begin_turn(now);
+  culprits_.begin_turn(now);
   for (const NetEvent& event : events) on_event(event);
   wake_parts_with_work();
   if (agenda_.work()) wake_parts_with_work();
@@ -155,6 +156,10 @@ void Router::on_frame(Lane& lane, const protocol::Frame& frame) {
     case protocol::FrameType::listeners_known:
     case protocol::FrameType::published:
       return channels_.on_frame(lane, frame, now_.mono);
+    case protocol::FrameType::ran_long:
+      return culprits_.on_ran_long(lane, frame);
+    case protocol::FrameType::overloaded:
+      return culprits_.on_overloaded(lane, frame);
     case protocol::FrameType::users:
       return apply_users(frame);
     case protocol::FrameType::memory_state: {

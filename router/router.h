@@ -9,6 +9,7 @@
 
 #include "base/world/agenda.h"
 #include "base/world/process.h"
+#include "router/culprits.h"
 #include "router/free_pages.h"
 #include "router/requests.h"
 #include "router/route/leader_link.h"
@@ -106,6 +107,7 @@ class Router final : public Process, private Links::Handler {
   Channels channels_{clients_, links_, dispatcher_, table_, transport_, identity_.incarnation};
   OtherRouters other_routers_{links_, clients_, identity_.incarnation};
   Diagnostics diagnostics_{clients_, links_, dispatcher_, table_, operations_, settings_};
+  Culprits culprits_{clients_, links_, leader_, table_};
   Sentinel sentinel_{clients_, links_, leader_, settings_, log_};
   SentinelPort sentinel_port_;
   HandOver hand_over_{clients_, sentinel_, leader_};

@@ -13,6 +13,7 @@
 #include "base/hex_id.h"
 #include "base/release.h"
 #include "base/text.h"
+#include "base/world/stopwatch.h"
 #include "io/crash_handler.h"
 #include "io/entropy.h"
 #include "io/logger.h"
@@ -356,6 +357,7 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
   // What a restarted worker has inherited from CONFIG SET is not in the file yet.
   ConfigRewriter rewriter(command.config_file, parent ? command.settings : settings, command.from_environment);
   session::RoleFacts facts = facts_of_this_process(command.config_file, figures);
+  Stopwatch::clocks = {io::read_mono_for_wait, io::read_thread_cpu};
   facts.incarnation = incarnation;
   facts.from_environment = names_from_environment(command);
   if (loop.transport().has_ring()) facts.multiplexing_api = "io_uring";

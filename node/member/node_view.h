@@ -54,6 +54,7 @@ struct NodeView {
   Now now;                        // read once for each turn of the event loop
   uint64_t turn = 0;
   CutClock cut;
+  protocol::Overload overload;                          // Node renews it once a second
   std::optional<protocol::TableStatement> map_on_disk;  // as an earlier process has left it [map-on-disk]
 
   // From the coordinators.

@@ -372,16 +372,14 @@ void DirectClients::unsettled(Slot /*slot*/, const Destination& to) {
   complete(to.ticket, protocol::error_reply(to.reads ? kUncertain : protocol::errors::kOutcomeUnknown));
 }
 
-// Short commands are not timed here: reading a clock for each would cost as much as many of them.
-void DirectClients::resumed(const Destination& to) {
-  const Request* const request = requests_.execution_ended(to);
-  if (request == nullptr) return;
-  const Micros duration = view_.now.mono - request->to.came_at;
-  const int64_t slow_after = view_.settings.number(Setting::slowlog_log_slower_than);
-  if (slow_after < 0 || duration < slow_after) return;
-  constexpr std::string_view kExec[] = {"EXEC"};
-  const auto args = request->command != nullptr ? request->args : std::span<const std::string_view>(kExec);
-  clients_.slow_log().note(request->to.ticket, args, duration, {});
+void DirectClients::resumed(const Destination& to) { requests_.execution_ended(to); }
+
+Micros DirectClients::wants_runs_from() const { return clients_.slow_log().wants_runs_from(); }
+
+// When SLOWLOG takes all commands, the session adds those for which it has not held the client.
+void DirectClients::ran(const Destination& to, const protocol::RanLong& run) {
+  if (wants_runs_from() > 0 || clients_.is_held(to.ticket.client, HoldReason::execution))
+    clients_.slow_log().add_run(to.ticket, run, {});
 }
 
 void DirectClients::undone(Slot /*slot*/, const Destination& to, std::optional<Slot> wanted) {

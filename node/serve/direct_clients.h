@@ -92,6 +92,8 @@ class DirectClients final : private session::Backend, private RequestSource {
   void unsettled(Slot slot, const Destination& to) override;
   void resumed(const Destination& to) override;
   void undone(Slot slot, const Destination& to, std::optional<Slot> wanted) override;
+  void ran(const Destination& to, const protocol::RanLong& run) override;
+  [[nodiscard]] Micros wants_runs_from() const override;
   [[nodiscard]] Admission admit(Request& request) override;
   [[nodiscard]] std::optional<Wait> after_try(Request& request, bool taken) override;
   void send_back(const Request& request, protocol::ReplyStatus status) override;

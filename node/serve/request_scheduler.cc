@@ -457,12 +457,10 @@ RequestScheduler::Parked* RequestScheduler::find_suspended(const Destination& to
   return found == parked_.end() ? nullptr : &*found;
 }
 
-const Request* RequestScheduler::execution_ended(const Destination& to) {
+void RequestScheduler::execution_ended(const Destination& to) {
   note_change();  // others may have waited for the slot
   Parked* const parked = find_suspended(to);
-  if (parked == nullptr) return nullptr;
-  parked->executed = true;
-  return &parked->request;
+  if (parked != nullptr) parked->executed = true;
 }
 
 bool RequestScheduler::execution_undone(const Destination& to, std::optional<Slot> slot) {

@@ -135,8 +135,8 @@ class RequestScheduler {
   // For such things beside the table, the lease, backpressure and locks.
   void note_change() { ++noted_changes_; }
   // A direct client's request stays parked while its execution is suspended, since it runs again when that is undone:
-  // in `slot`, if there is one. They return nullptr and false when the request is not parked so.
-  [[nodiscard]] const Request* execution_ended(const Destination& to);
+  // in `slot`, if there is one. The second returns false when the request is not parked so.
+  void execution_ended(const Destination& to);
   [[nodiscard]] bool execution_undone(const Destination& to, std::optional<Slot> slot);
 
   // The requests for one slot that are under way, or wait for others.

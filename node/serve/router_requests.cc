@@ -7,6 +7,7 @@
 #include "protocol/usage/usage_replies.h"
 #include "session/client/latency_events.h"
 #include "session/clients.h"
+#include "session/diagnostics/slow_log.h"
 #include "session/users/judge.h"
 
 namespace chainring::node {
@@ -408,6 +409,25 @@ void RouterRequests::undone(Slot slot, const Destination& to, std::optional<Slot
   if (wanted && wanted != protocol::kNoSlot)
     return answer(to.link, to.request, slot, ReplyStatus::misplaced, concat(*wanted));
   send_back(slot, to, wanted ? ReplyStatus::spans : ReplyStatus::bounced);  // later requests must not overtake it
+}
+
+Micros RouterRequests::wants_runs_from() const {
+  return view_.version.current() < kGroupsVersion ? kNever : sessions_.slow_log().wants_runs_from();
+}
+
+void RouterRequests::ran(const Destination& to, const protocol::RanLong& run) {
+  protocol::send_frame(transport_, to.link, protocol::FrameType::ran_long, run);
+}
+
+void RouterRequests::tell_overload(const Destination& running) {
+  if (view_.version.current() < kGroupsVersion) return;
+  constexpr auto kType = protocol::FrameType::overloaded;
+  if (running.receiver != nullptr)
+    return protocol::send_frame(transport_, running.link, kType, protocol::Overloaded{running.request});
+  for (const auto& [link, sender] : senders_) {
+    if (view_.member_of(sender.incarnation) == kNoMember)
+      protocol::send_frame(transport_, link, kType, protocol::Overloaded{});
+  }
 }
 
 }  // namespace chainring::node

@@ -87,6 +87,9 @@ class RouterRequests final : private RequestSource, private AnswerSink {
   // Tells routers which of their requests are in line. Call it once in a turn.
   void tell_who_waits();
 
+  // Asks routers to log who overloads this node. If a long request is `running`, only its router is asked.
+  void tell_overload(const Destination& running);
+
   [[nodiscard]] const Counts& counts() const { return counts_; }
 
  private:
@@ -102,6 +105,8 @@ class RouterRequests final : private RequestSource, private AnswerSink {
   void unsettled(Slot slot, const Destination& to) override;
   void resumed(const Destination& /*to*/) override { requests_.note_change(); }  // others may wait for the slot
   void undone(Slot slot, const Destination& to, std::optional<Slot> wanted) override;
+  void ran(const Destination& to, const protocol::RanLong& run) override;
+  [[nodiscard]] Micros wants_runs_from() const override;
   [[nodiscard]] Admission admit(Request& request) override;
   [[nodiscard]] std::optional<Wait> after_try(Request& request, bool taken) override;
   [[nodiscard]] std::string* begin_reply(const RequestContext& requested) override;

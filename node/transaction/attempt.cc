@@ -172,7 +172,7 @@ void Attempt::enqueue(Step& step, Ticket ticket) {
   ++peer.steps;
   const size_t cost =
       step.kind == Step::Kind::write && !is_long ? cost_of_applying(step.args[1]) : cost_of(peer.frame.size() - before);
-  peer.unanswered.push_back({ticket, cost, changes});
+  peer.unanswered.push_back({ticket, cost, changes, charged_});
   peer.cost += cost;
   fiber_->pace(cost);
 }
@@ -282,6 +282,14 @@ void Attempt::on_results(ConnId via, protocol::StepResults results) {
     count_bytes();
     results_.emplace(step.ticket, std::move(result));
   }
+}
+
+void Attempt::on_step_time(ConnId via, const protocol::StepTime& time) {
+  const Peer& peer = peers_.at(via);
+  const uint64_t answered = peer.steps - peer.unanswered.size();
+  if (time.step < answered || time.step >= peer.steps) return;
+  const Charged& charged = peer.unanswered[time.step - answered].charged;
+  if (charged.times != nullptr) charged.times->add(charged.command, time.duration);
 }
 
 void Attempt::on_yes(ConnId via, const protocol::Vote& vote) {

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "node/execution/paced_fiber.h"
+#include "node/execution/run_times.h"
 #include "node/member/node_view.h"
 #include "node/store/store.h"
 #include "node/transaction/messenger.h"
@@ -72,6 +73,12 @@ class Attempt {
   void add_member(KnownKeys& known, const RequestDigest& request);
   // The next keys and steps are those of this member. For `request`, see protocol::Steps.
   void act_for(KnownKeys& known, const RequestDigest& request);
+  // The time of the next steps counts for this command. So does that of the fiber, while the result exists. `times` is
+  // not owned and outlives the attempt.
+  [[nodiscard]] RunTimes::Scope charge(RunTimes& times, size_t command) {
+    charged_ = {&times, static_cast<uint32_t>(command)};
+    return {times, charged_.command, *fiber_};
+  }
   // The key's slot, or protocol::kLockPart. The key is known from now on.
   Slot locate(std::string_view key);
   void note_all_slots() { known_->all_slots = true; }
@@ -98,6 +105,7 @@ class Attempt {
   // ---- for the owner
 
   void on_results(ConnId via, protocol::StepResults results);
+  void on_step_time(ConnId via, const protocol::StepTime& time);
   void on_yes(ConnId via, const protocol::Vote& vote);
   [[nodiscard]] bool uses(ConnId link) const { return peers_.contains(link); }
   [[nodiscard]] bool fits(const ring::Table& table) const;
@@ -114,10 +122,15 @@ class Attempt {
  private:
   static constexpr size_t kBytesPerKey = 64;  // here and where it is locked
 
+  struct Charged {
+    RunTimes* times = nullptr;
+    uint32_t command = 0;
+  };
   struct Unanswered {
     Ticket ticket;  // 0: nobody takes the result
     size_t cost;
     bool may_change;
+    Charged charged;
   };
   // A process that takes part.
   struct Peer {
@@ -165,6 +178,7 @@ class Attempt {
   uint64_t counted_bytes_ = 0;  // its share of all_bytes_
   Tasks::Id task_ = 0;
   RequestDigest request_;
+  Charged charged_;
   PacedFiber* fiber_ = nullptr;
   std::map<ConnId, Peer> peers_;
   std::map<Slot, Part> parts_;

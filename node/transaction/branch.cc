@@ -139,11 +139,14 @@ void Branch::run_steps(std::string_view payload) {
   now_ = head.now;
   lease_.catch_up(now_, view_.now.mono);
   size_t bytes = 0;
+  Micros worked = fiber_->worked();
   for (Step step; !reader.complete(); ++steps_) {
     const size_t unread = reader.rest().size();
     reader(step);
     if (reader.failed()) give_up(Verdict::moved);
     protocol::StepResult result = receive(step);
+    const Micros before = std::exchange(worked, fiber_->worked());
+    count_step_time(worked - before);
     if (result.reply.size() > kStepPieceBytes) send_long_reply(result.reply);
     const size_t replied = results_.results.emplace_back(std::move(result)).reply.size();
     fiber_->pace(cost_of(unread - reader.rest().size() + replied));
@@ -153,6 +156,12 @@ void Branch::run_steps(std::string_view payload) {
     send_results();
   }
   send_results();
+}
+
+void Branch::count_step_time(Micros duration) {
+  unreported_ += duration;
+  if (unreported_ < protocol::kAlwaysReportedFrom || view_.version.current() < kGroupsVersion) return;
+  messenger_.send(via_, FrameType::step_time, encode(protocol::StepTime{id_, steps_, std::exchange(unreported_, 0)}));
 }
 
 protocol::StepResult Branch::receive(Step& step) {

@@ -67,6 +67,7 @@ class Branch {
   [[nodiscard]] protocol::StepResult receive(Step& step);
   void send_long_reply(std::string& reply);
   void send_results();
+  void count_step_time(Micros duration);
   void prepare(std::string_view payload);
   [[noreturn]] void give_up(protocol::Vote::Verdict verdict, std::string_view error = {});
 
@@ -103,6 +104,7 @@ class Branch {
   Millis expiry_stops_at_ = INT64_MAX;  // the earliest that a step has seen
   std::string arguments_;               // of the next step, when they come in pieces
   std::string own_ops_;
+  Micros unreported_ = 0;            // see protocol::StepTime
   engine::AbsentKeys found_absent_;  // by the attempt's scripts [protected-keys]
   bool over_ = false;
 };

@@ -41,6 +41,10 @@ std::string_view error_for(const Attempt::Failure& failure) {
   return failure.verdict == Verdict::busy ? protocol::errors::kKeysInUse : kInterrupted;
 }
 
+void report_times(LedTransaction& led) {
+  if (led.transaction) led.times.report(led.requested, led.transaction->commands, !led.single);
+}
+
 }  // namespace
 
 void TransactionLeader::begin(const RequestContext& requested, std::string_view payload, uint16_t flags) {
@@ -202,6 +206,10 @@ void TransactionLeader::on_results(ConnId via, protocol::StepResults results) {
   if (Running* const running = find(via, results.id)) running->attempt->on_results(via, std::move(results));
 }
 
+void TransactionLeader::on_step_time(ConnId via, const protocol::StepTime& time) {
+  if (Running* const running = find(via, time.id)) running->attempt->on_step_time(via, time);
+}
+
 void TransactionLeader::on_vote(ConnId via, const protocol::Vote& vote) {
   Running* const running = find(via, vote.id);
   if (running == nullptr) return;
@@ -229,6 +237,7 @@ void TransactionLeader::conclude(Running& first) {
   const bool commits = attempt.records() && (!attempt.recorded().empty() || (own != nullptr && !own->empty()));
   std::vector<Committer::Answered> answers;
   for (Running* const member : members) {
+    report_times(*member);
     if (member->scripts != nullptr)
       store_.committer.tell_calls(member->requested, *member->scripts, view_.table.placement());
     if (member->known.hashes.size() > 1) candidates_.count(member->known.prefix, view_.now.mono);
@@ -336,6 +345,7 @@ void TransactionLeader::refuse(Running& running, std::string_view error) {
   }
   if (running.is_member && !GroupQueues::is_first(running)) break_up(GroupQueues::first_of(running));
   end_attempt(running);
+  report_times(running);
   store_.committer.refuse(running.requested, text);
   forget(running);
 }

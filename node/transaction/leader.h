@@ -59,6 +59,7 @@ class TransactionLeader {
   [[nodiscard]] bool attach_retry(const RequestContext& again);
 
   void on_results(ConnId via, protocol::StepResults results);
+  void on_step_time(ConnId via, const protocol::StepTime& time);
   void on_vote(ConnId via, const protocol::Vote& vote);
   [[nodiscard]] bool attempts(const TransactionId& id) const { return attempts_.contains(id); }
   void link_closed(ConnId link);

@@ -140,8 +140,10 @@ void TransactionLeader::execute(Running& first) {
     const Activity activity(member->request);
     attempt.act_for(member->known, member->request);
     std::vector<DeferredReply>& own = replies.emplace_back();
-    for (const protocol::QueuedCommand& command : member->transaction->commands)
+    for (const protocol::QueuedCommand& command : member->transaction->commands) {
+      const RunTimes::Scope timed = attempt.charge(member->times, own.size());
       own.push_back(start(attempt, *member, command));
+    }
   }
   for (; members.size() > replies.size(); members.pop_back()) members.back()->is_member = false;
 

@@ -31,6 +31,7 @@ struct LedTransaction {
   uint64_t users_revision = 0;  // of this node's list of users, when the request was admitted
   uint64_t seed = 0;
   KnownKeys known;
+  RunTimes times;          // of all its attempts
   bool may_join = false;   // it may commit together with others
   std::vector<Key> named;  // by its commands, if it may join
   size_t conflicts = 0;    // how often it has met a locked key, or one that expired

@@ -17,7 +17,7 @@ constexpr size_t kTransactionElementsPerTurn = 2048;
 using protocol::FrameType;
 
 bool TransactionManager::handles(FrameType type) {
-  return type >= FrameType::prepare && type <= FrameType::step_results;
+  return (type >= FrameType::prepare && type <= FrameType::step_results) || type == FrameType::step_time;
 }
 
 std::optional<ConnId> TransactionManager::link_to(Slot slot) {
@@ -46,6 +46,8 @@ void TransactionManager::on_frame(ConnId via, FrameType type, std::string_view p
       return participant_.on_frame(via, type, payload);
     case FrameType::step_results:
       return take(protocol::StepResults{}, [&](auto& results) { leader_.on_results(via, std::move(results)); });
+    case FrameType::step_time:
+      return take(protocol::StepTime{}, [&](const auto& time) { leader_.on_step_time(via, time); });
     case FrameType::vote:
       return take(protocol::Vote{}, [&](const auto& vote) { leader_.on_vote(via, vote); });
     case FrameType::outcome:

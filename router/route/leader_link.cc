@@ -61,6 +61,7 @@ void LeaderLink::subscribe(Micros now) {
   message.serves = !draining_ && links_.reaches_a_node();
   if (proposals_) message.assignments = proposals_();
   message.sent_at = now;
+  message.overload = overload_;
   message.version = table_.version();
   message.secrets = secret_marks_.of(settings_);
   message.tls = links_.transport().tls_state();

@@ -34,6 +34,7 @@ class LeaderLink {
     draining_ = true;
     subscribe(now);
   }
+  void set_overload(const protocol::Overload& overload) { overload_ = overload; }  // for the next heartbeats
   void heard(Micros now) { heard_at_ = now; }
   // The router has this revision of what all processes share. The leader waits to hear that [shared-settings].
   void confirm_shared(const protocol::Shared& shared, Micros now) {
@@ -67,6 +68,7 @@ class LeaderLink {
   Incarnation incarnation_ = 0;
   uint16_t port_ = 0;
   bool draining_ = false;
+  protocol::Overload overload_;
   protocol::KeptSettings shared_;
   uint64_t users_revision_ = 0;
   peer::SecretMarksCache secret_marks_;
