@@ -9,6 +9,7 @@
 
 #include "base/world/agenda.h"
 #include "base/world/process.h"
+#include "router/culprits.h"
 #include "router/flow/patience.h"
 #include "router/flow/reply_flow.h"
 #include "router/free_pages.h"
@@ -121,6 +122,7 @@ class Router final : public Process, private Links::Handler {
   Channels channels_{clients_, links_, dispatcher_, table_, transport_, identity_.incarnation};
   OtherRouters other_routers_{links_, clients_, identity_.incarnation};
   Diagnostics diagnostics_{clients_, links_, dispatcher_, table_, operations_, settings_};
+  Culprits culprits_{clients_, links_, leader_, table_};
   Sentinel sentinel_{clients_, links_, leader_, settings_, log_};
   SentinelPort sentinel_port_;
   HandOver hand_over_{clients_, sentinel_, leader_};

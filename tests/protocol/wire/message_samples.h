@@ -94,6 +94,9 @@ void for_each_message(Visit visit, WireVersion version = kWireVersion) {
   visit("Receipt", FrameType::receipt, Receipt{});
   visit("ScriptsChange", FrameType::scripts_change, ScriptsChange{});
   visit("JoinedAnswer", FrameType::records, JoinedAnswer{});
+  visit("RanLong", FrameType::ran_long, RanLong{});
+  visit("StepTime", FrameType::step_time, StepTime{});
+  visit("Overloaded", FrameType::overloaded, Overloaded{});
   visit("JointRead", FrameType::slots_request, JointRead{});
 }
 
