@@ -10,9 +10,10 @@ chainring_compile_together(cluster_world warm SOURCES
   clients/calls.cc clients/client.cc clients/container_calls.cc clients/listening_client.cc clients/memory_client.cc
   clients/node_client.cc clients/operator.cc clients/queue_client.cc clients/recovery_operator.cc
   clients/expiry_client.cc clients/router_client.cc clients/spanning_client.cc clients/waiting_client.cc
-  cluster.cc hosts.cc invariants.cc lock_invariants.cc world.cc
+  cluster.cc hosts.cc invariants.cc lock_invariants.cc world.cc world_sockets.cc
   faults/fault_injector.cc faults/last_words.cc faults/parent.cc faults/recovery_duties.cc faults/restarts.cc
   faults/rollouts.cc faults/sickness.cc faults/upgrades.cc
+  greedy/crowd.cc greedy/heap_meter.cc greedy/loads.cc greedy/overload.cc
   power/ledger.cc power/ledger_client.cc power/load_checker.cc power/power_cuts.cc
   users/limited_client.cc users/pipelining_client.cc users/revocations.cc users/rights_history.cc
   users/users_operator.cc)
@@ -58,6 +59,9 @@ chainring_test_needs("cluster simulation: upgrade" TARGETS cluster_sim)
 add_test(NAME "cluster simulation: sick" COMMAND cluster_sim --seeds 24 --sick)
 set_tests_properties("cluster simulation: sick" PROPERTIES TIMEOUT 600 COST 30)
 chainring_test_needs("cluster simulation: sick" TARGETS cluster_sim EXTENDED)
+add_test(NAME "cluster simulation: greedy" COMMAND cluster_sim --seeds 16 --greedy)
+set_tests_properties("cluster simulation: greedy" PROPERTIES TIMEOUT 600 COST 20)
+chainring_test_needs("cluster simulation: greedy" TARGETS cluster_sim EXTENDED)
 add_test(NAME "cluster simulation: power" COMMAND cluster_sim --seeds 2 --power)
 set_tests_properties("cluster simulation: power" PROPERTIES TIMEOUT 600 COST 30)
 chainring_test_needs("cluster simulation: power" TARGETS cluster_sim EXTENDED)

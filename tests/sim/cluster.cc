@@ -9,6 +9,8 @@
 #include "tests/sim/faults/rollouts.h"
 #include "tests/sim/faults/sickness.h"
 #include "tests/sim/faults/upgrades.h"
+#include "tests/sim/greedy/loads.h"
+#include "tests/sim/greedy/overload.h"
 #include "tests/sim/power/power_cuts.h"
 #include "tests/sim/users/revocations.h"
 
@@ -37,6 +39,11 @@ constexpr Micros kLookEvery = 10 * kMicrosPerMilli;
 constexpr Millis kRepairLate = 10'000;  // longer than any node is away
 constexpr size_t kJudgeStatesMax = 2'000'000;
 constexpr uint64_t kUnjudgedKeysMost = 3;  // of a run
+constexpr int64_t kGreedyLinkBytesPerUs = 25;
+
+bool has_greedy_client(const ClusterPlan& plan) {
+  return plan.scenario == Scenario::all_faults && plan.seed % 16 == 13;
+}
 
 bool is_pair(const std::string& key) {
   const std::vector<std::string> all = pairs();
@@ -79,6 +86,8 @@ Shape draw_shape(Random& random, const ClusterPlan& plan) {
   if (plan.scenario == Scenario::rolling) Rollouts::adapt(shape);
   if (plan.scenario == Scenario::upgrade) Upgrades::adapt(shape, random);
   if (plan.scenario == Scenario::sick) Sickness::adapt(shape, random);
+  if (plan.scenario == Scenario::greedy) Overload::adapt(shape);
+  if (has_greedy_client(plan)) Overload::adapt_to_faults(shape);
   return shape;
 }
 
@@ -190,6 +199,7 @@ RunReport Cluster::run() {
   if (plan_.scenario == Scenario::upgrade) upgrades.emplace(*this);
   found();
   if (plan_.scenario == Scenario::power) return PowerCuts(*this).run();
+  if (plan_.scenario == Scenario::greedy) return Overload(*this).run();
   for (const HostId host : hosts_.clients()) world_.start(host);
   for (const HostId host : hosts_.node_clients()) world_.start(host);
   for (const HostId host : hosts_.spanning_clients()) world_.start(host);
@@ -345,12 +355,24 @@ void Cluster::fail_a_node() {
   }
 }
 
+void Cluster::go_through_all_faults() {
+  const int64_t usual_speed = world_.faults().bytes_per_us;
+  std::optional<HostId> greedy;  // its replies are not judged
+  if (has_greedy_client(plan_)) {
+    world_.faults().bytes_per_us = kGreedyLinkBytesPerUs;
+    greedy = Overload::start_crowd(world_, loads::bursts(hosts_.router_port(0)));
+  }
+  fault_injector_.begin();
+  run_for(plan_.faults_for / 3 * 2);
+  duties_.leave_lost_slots(true);
+  run_for(plan_.faults_for / 3);
+  if (greedy) world_.kill(*greedy);
+  world_.faults().bytes_per_us = usual_speed;
+}
+
 void Cluster::go_through(Scenario scenario) {
   if (scenario == Scenario::all_faults) {
-    fault_injector_.begin();
-    run_for(plan_.faults_for / 3 * 2);
-    duties_.leave_lost_slots(true);
-    run_for(plan_.faults_for / 3);
+    go_through_all_faults();
   } else if (scenario == Scenario::restart) {
     restart_twice();
   } else {

@@ -32,6 +32,7 @@ enum class Scenario {
   users,       // operators take rights away, while faults are aimed at these moments (users/revocations.h)
   rolling,     // the nodes are restarted one by one, within a grace period, while copying is slow (faults/rollouts.h)
   sick,        // one machine is sick for long, and then recovers or dies (faults/sickness.h)
+  greedy,      // no faults, but more load than the links and the memory can take (greedy/overload.h)
   upgrade,     // processes go back and forth between two releases, and the upgrade is finished (faults/upgrades.h)
 };
 
@@ -81,6 +82,7 @@ class Cluster {
   friend class Revocations;  // it directs the faults in Scenario::users
   friend class Rollouts;     // it directs the restarts in Scenario::rolling
   friend class Upgrades;     // it directs the restarts in Scenario::upgrade
+  friend class Overload;     // it directs the run in Scenario::greedy
   friend class Sickness;     // it directs the faults in Scenario::sick
 
   // Runs until `done()`. It is a violation when that takes longer than `most`.
@@ -88,6 +90,7 @@ class Cluster {
   void run_for(Micros length);
   void found();
   void go_through(Scenario scenario);
+  void go_through_all_faults();
   void stop_and_start(bool with_faults);
   void restart_twice();
   void fail_a_node();

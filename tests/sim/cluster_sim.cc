@@ -7,6 +7,7 @@
 // With --users operators take rights away from users, and give them back.
 // With --rolling the nodes are restarted one by one, and are killed when their grace period ends.
 // With --sick one machine is slow, lossy or stuttering for long, and then recovers or dies.
+// With --greedy nothing fails, and clients ask for more than the links and the memory can take.
 // With --upgrade the processes go back and forth between two releases, and then the upgrade is finished.
 // In the other courses, the nodes have logs in every hundredth seed, or in all seeds with --logs.
 // Exit status: 0 all held, 1 a violation (its seed is printed), 2 used wrongly.
@@ -61,6 +62,7 @@ std::optional<sim::Scenario> scenario_named(std::string_view option) {
   if (option == "--users") return sim::Scenario::users;
   if (option == "--rolling") return sim::Scenario::rolling;
   if (option == "--upgrade") return sim::Scenario::upgrade;
+  if (option == "--greedy") return sim::Scenario::greedy;
   if (option == "--sick") return sim::Scenario::sick;
   return std::nullopt;
 }
@@ -172,7 +174,7 @@ int main(int argc, char** argv) {
   if (!options) {
     std::fprintf(stderr,
                  "usage: cluster_sim --seeds N [--first S] | --seed S [--verbose] [--logs]\n"
-                 "  [--calm | --failure | --restart | --rolling | --sick | --upgrade | --users |\n"
+                 "  [--calm | --failure | --greedy | --restart | --rolling | --sick | --upgrade | --users |\n"
                  "   --power [--episode NAME] [--nodes N]]\n");
     return 2;
   }

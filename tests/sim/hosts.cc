@@ -71,6 +71,7 @@ Hosts::Hosts(World& world, const Shape& shape, Notebook& notebook, const Micros&
   for (size_t i = 0; i < shape.coordinators; ++i) {
     append_text(coordinator_list_, i == 0 ? "" : ",", "c", i + 1, "=127.0.0.1:", port_from(kCoordinatorPorts, i));
   }
+  world.limit_sockets(shape.socket_bytes);
   add_coordinators(shape);
   nodes_ = add_processes<node::Node>(
       kNodeRole, {.prefix = "n", .first_port = kNodePorts, .count = shape.nodes, .has_own_clock = true});
@@ -141,6 +142,11 @@ Settings Hosts::settings(Role role, const std::string& name, uint16_t port) cons
     must(settings.set(Setting::split_commands, concat(settings.text(Setting::split_commands), ",mset")));
   if (role == kRouterRole && shape_.listening_clients > 0) must(settings.set(Setting::notify_keyspace_events, "K$"));
   if (role == kNodeRole) must(settings.set(Setting::maxmemory, concat(shape_.maxmemory)));
+  const int64_t memory = role == kNodeRole ? shape_.node_memory : shape_.router_memory;
+  if (role != kCoordinatorRole && memory != 0) {
+    settings.set_system_memory({.bytes = memory, .is_cgroup_limit = true});
+    must(settings.set(Setting::maxmemory, "auto"));
+  }
   if (role == kNodeRole && !shape_.saves) must(settings.set(Setting::save_on_stop, "no"));
   if (role == kNodeRole && shape_.logs) {
     must(settings.set(Setting::appendonly, "yes"));

@@ -55,6 +55,9 @@ struct Shape {
   int64_t stop_within = 0;       // seconds
   uint64_t copy_rate = 0;        // bytes per second; 0: no limit
   bool splits_mset = false;      // [split-commands]
+  int64_t node_memory = 0;       // the limit from which `maxmemory auto` follows; 0: none
+  int64_t router_memory = 0;     // the same
+  size_t socket_bytes = 0;       // see World::limit_sockets()
 };
 
 inline constexpr Micros kDiskJobTakes = 300;                     // usually, on average

@@ -73,7 +73,7 @@ std::string* SimTransport::output(ConnId conn) {
 
 size_t SimTransport::unsent(ConnId conn) const {
   const World::End* end = world_.end_of(conn, host_, life_);
-  return end == nullptr ? 0 : end->out.size() + world_.waiting(*end);
+  return end == nullptr ? 0 : end->out.size() + end->backlog_bytes + world_.waiting(*end);
 }
 
 uint64_t SimTransport::backlog_sent(ConnId conn) const {
@@ -86,9 +86,8 @@ void SimTransport::set_reading(ConnId conn, bool reading) {
   if (end == nullptr) return;
   end->reading = reading;
   if (!reading) return;
-  end->in.append(end->unread);
-  end->unread.clear();
-  if (end->in.size() > end->taken) world_.event(host_, {NetEvent::Kind::input, conn});
+  if (world_.socket_bytes_ == 0) end->in.append(std::exchange(end->unread, {}));
+  if (end->in.size() + end->unread.size() > end->taken) world_.event(host_, {NetEvent::Kind::input, conn});
 }
 
 void SimTransport::close(ConnId conn) {
@@ -98,6 +97,8 @@ void SimTransport::close(ConnId conn) {
   end->out.clear();
   const uint64_t stream = conn / 2;
   const int other = static_cast<int>(1 - conn % 2);
+  const World::End& far = world_.streams_.at(stream).ends[other];
+  if (world_.on_close && far.open) world_.on_close(host_, far.host);
   world_.at(world_.now_ + world_.delay(), [&world = world_, stream, other] { world.deliver_end(stream, other); });
 }
 
@@ -308,6 +309,7 @@ void World::send(uint64_t stream, int from_side, Micros leaves) {
       return deliver_late(stream, from_side, std::move(bytes));
     }
   }
+  if (socket_bytes_ != 0) return queue_output(stream, from_side, bytes, leaves);
   if (bytes.size() <= kSegmentBytes) return send_segment(stream, from_side, std::move(bytes), leaves);
   for (size_t sent = 0; sent < bytes.size(); sent += kSegmentBytes) {
     send_segment(stream, from_side, bytes.substr(sent, kSegmentBytes), leaves);
@@ -368,6 +370,7 @@ void World::break_stream(uint64_t stream) {
 // only later.
 void World::deliver_late(uint64_t stream, int from_side, std::string bytes) {
   counts_.add(Fault::stream_late);
+  fill_socket(stream, from_side, SIZE_MAX);
   Stream& state = streams_[stream];
   End& from = state.ends[from_side];
   End& to = state.ends[1 - from_side];
@@ -390,7 +393,7 @@ void World::deliver(uint64_t stream, int side, std::string bytes) {
     end.stalled.push_back(std::move(bytes));
     return;
   }
-  (end.reading ? end.in : end.unread).append(bytes);
+  (end.reading && socket_bytes_ == 0 ? end.in : end.unread).append(bytes);
   if (end.reading) event(end.host, {NetEvent::Kind::input, conn_of(stream, side)});
 }
 
@@ -447,6 +450,9 @@ void World::turn(HostId id) {
     // Drops events of streams that this process has closed itself, or that ended after an earlier event.
     return e.kind != NetEvent::Kind::closed && end_of(e.conn, id, host.life) == nullptr;
   });
+  for (const NetEvent& happened : events) {
+    if (socket_bytes_ != 0 && happened.kind == NetEvent::Kind::input) read_socket(happened.conn);
+  }
   if (code_begins) code_begins(id);
   host.process->turn(local_now(id), events);
   if (code_ended) code_ended(id);
@@ -487,6 +493,7 @@ void World::send_written(HostId id, Micros leaves) {
       if (end.host != id || end.life != host.life || !end.open) continue;
       if (!end.out.empty()) send(stream, side, leaves);
       if (!end.flushing) continue;
+      fill_socket(stream, side, SIZE_MAX);
       end.open = false;
       at(leaves + delay(), [this, stream, other = 1 - side] { deliver_end(stream, other); });
     }

@@ -14,6 +14,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <queue>
@@ -98,6 +99,14 @@ class World {
   void set_wall(HostId host, Millis ahead);    // relative to true time
   void cut(HostId from, HostId to, bool cut);  // one direction; streams stall, and new ones are not established
   void heal_all();
+  // Each direction of a stream then holds about `bytes` that the receiver has not read, and the rest waits at the
+  // sender. With 0, as at first, it holds any amount. REQUIRES: no stream exists yet.
+  void limit_sockets(size_t bytes) { socket_bytes_ = bytes; }
+  struct Buffered {
+    size_t input = 0;   // bytes that the process has read and not consumed
+    size_t output = 0;  // bytes for which its limited sockets have no room yet
+  };
+  [[nodiscard]] Buffered buffered(HostId host) const;
   // Whether no host is paused or stalled, and both ends of every ended stream know of its end.
   [[nodiscard]] bool at_rest() const;
 
@@ -128,6 +137,7 @@ class World {
   std::function<Micros(HostId from, HostId to, size_t bytes)> extra_delay;
   std::function<void(HostId)> on_end;  // called when a process ended by itself
   std::function<void(HostId)> after_start, before_kill;
+  std::function<void(HostId, HostId other)> on_close;  // when a process closes an established stream; may be empty
   // Called with all that a turn has written to one stream; may be empty.
   std::function<void(HostId from, HostId to, std::string_view bytes)> on_send;
   // Whether the process dies while it sends what its turn has written, by stream. Then some of it does not leave; the
@@ -155,6 +165,12 @@ class World {
     std::vector<std::string> stalled;  // messages to this end that are delayed by a cut
     bool stalls_on = false;            // still stalled although the cut is over
     bool end_stalled = false;
+    // With limited sockets, all input passes `unread`, and all output passes `backlog`.
+    std::list<std::string> backlog;
+    size_t backlog_bytes = 0;
+    size_t in_sockets = 0;  // bytes that have left the backlog, and that the other end has not read
+    Micros link_free_at = 0;
+    bool awaits_drained = false;
   };
   struct Stream {
     End ends[2];  // [0] dialled
@@ -200,6 +216,9 @@ class World {
   // bandwidth.
   [[nodiscard]] Micros pass_link(uint64_t stream, int from_side, size_t bytes, Micros leaves);
   [[nodiscard]] size_t waiting(const End& end) const;  // bytes that wait for the link
+  void queue_output(uint64_t stream, int from_side, std::string_view bytes, Micros leaves);
+  size_t fill_socket(uint64_t stream, int from_side, size_t socket_bytes);  // returns how many bytes it took
+  void read_socket(ConnId conn);
   void break_stream(uint64_t stream);
   void deliver_late(uint64_t stream, int from_side, std::string bytes);
   void dial(uint64_t stream, HostId from, uint64_t life, uint16_t port);
@@ -221,6 +240,7 @@ class World {
   Micros now_ = 0;
   uint64_t order_ = 0;
   uint64_t next_stream_ = 1;
+  size_t socket_bytes_ = 0;
   NetworkFaults faults_;
   FaultCounts counts_;
   std::vector<Host> hosts_;
