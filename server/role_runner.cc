@@ -203,6 +203,11 @@ void log_sockets(const io::Network& network, const Settings& settings, Log& log)
   log.info(concat("network I/O uses epoll: ", unwanted ? "io-uring is set to no" : network.ring_trouble()));
 }
 
+void limit_socket_buffers(io::Network& network, const Settings& settings) {
+  const int64_t bytes = settings.memory_budget().sockets;
+  network.set_buffer_budget(bytes == MemoryBudget::kUnlimited ? 0 : static_cast<size_t>(bytes));
+}
+
 // Serves HTTP about `process`, unless the settings switch it off.
 Status serve_http(io::Loop& loop, const Settings& settings, const Process& process, Pages& pages, Log& log) {
   const std::optional<uint16_t> wanted = settings.http_port();
@@ -328,6 +333,7 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
   follow_peer_settings(tls, settings);
   network.tls = &tls;
   io::Loop loop(log, network);
+  limit_socket_buffers(loop.transport(), settings);
   if (settings.role() == kCoordinatorRole && !loop.transport().has_ring()) loop.time_short_waits();  // [gathered-entry]
   session::CrashFrame crash_frame(io::read_entropy(), concat(role_name(settings.role()), ' ', name));
   const Incarnation incarnation = settings.role() == kNodeRole ? own_incarnation() : 0;
@@ -365,6 +371,7 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
   facts.settings_changed = [&](const Settings& now) {
     log.set_min_level(io::log_level(now.text(Setting::loglevel)));
     loop.transport().set_keepalive(static_cast<int>(now.number(Setting::tcp_keepalive)));
+    limit_socket_buffers(loop.transport(), now);
     follow_tls_settings(tls, loop.transport(), now);
   };
   facts.load_files = [&](const Settings& next, auto pairs) { return load_named_certificates(tls, next, pairs); };

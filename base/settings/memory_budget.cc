@@ -14,16 +14,17 @@ int64_t part_of(int64_t spare, int64_t parts) { return std::max(spare / parts, k
 
 int64_t automatic_maxmemory(int64_t limit) { return std::max((limit - kNodeBaseBytes) / 5 * 3, kBudgetPartMin); }
 
-// A third of the spare memory is not assigned. It is for sparse pages, and for what arrives before a limit takes hold.
+// A sixth of the spare memory is not assigned. It is for sparse pages, and for what arrives before a limit takes hold.
 MemoryBudget node_budget(int64_t limit, int64_t data) {
   const int64_t spare = limit - kNodeBaseBytes - data;
-  return {data, part_of(spare, 4), part_of(spare, 6), part_of(spare, 16), part_of(spare, 8)};
+  return {data, part_of(spare, 4), part_of(spare, 6), part_of(spare, 16), part_of(spare, 8), part_of(spare, 6)};
 }
 
-// Half of the spare memory is not assigned. It is for the requests and replies in flight, which have no limit.
+// A quarter of the spare memory is not assigned. It is for sparse pages, and for what arrives before a limit takes
+// hold.
 MemoryBudget router_budget(int64_t limit) {
   const int64_t spare = limit - kOtherProcessBaseBytes;
-  return {0, MemoryBudget::kUnlimited, part_of(spare, 4), part_of(spare, 8), part_of(spare, 8)};
+  return {0, MemoryBudget::kUnlimited, part_of(spare, 4), part_of(spare, 8), part_of(spare, 8), part_of(spare, 4)};
 }
 
 }  // namespace chainring

@@ -26,6 +26,7 @@ struct MemoryBudget {
   int64_t clients = kUnlimited;
   int64_t in_flight = kUnlimited;   // each of uncommitted records, held replies, and a router's parked requests
   int64_t free_pages = kUnlimited;  // that the allocator keeps for reuse
+  int64_t sockets = kUnlimited;     // the kernel's buffers, and what is read ahead of the role [socket-budget]
 };
 
 // What `maxmemory auto` gives a node that may use `limit` in all.

@@ -21,6 +21,7 @@ bool lacks_resources(int error) { return error == EMFILE || error == ENFILE || e
 
 void Acceptor::add(Fd listener, uint16_t port) {
   const int fd = listener.number();
+  if (first_receive_bytes_ != 0) io::set_first_receive_buffer(fd, first_receive_bytes_);
   Socket& socket = sockets_.emplace_back();
   socket.fd = std::move(listener);
   socket.watch.emplace(poller_, fd, [this, &socket, port](int) { accept_pending(socket, port); }).set(EV_READ);
@@ -30,6 +31,11 @@ void Acceptor::add_file(Listener listener, uint16_t port, std::string_view path)
   add(std::move(listener.fd), port);
   sockets_.back().peer = concat(path, ":0");
   sockets_.back().is_common = listener.shared;
+}
+
+void Acceptor::set_first_receive_buffer(size_t bytes) {
+  first_receive_bytes_ = bytes;
+  for (const Socket& socket : sockets_) io::set_first_receive_buffer(socket.fd.number(), bytes);
 }
 
 void Acceptor::accept_pending(const Socket& socket, uint16_t port) {

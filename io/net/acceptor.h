@@ -25,6 +25,8 @@ class Acceptor {
   // The same for a Unix socket at `path`. As in Redis, its clients have the address "path:0".
   void add_file(Listener listener, uint16_t port, std::string_view path);
   void clear() { sockets_.clear(); }
+  // For all listeners, including later ones; see io::set_first_receive_buffer().
+  void set_first_receive_buffer(size_t bytes);
 
   // Accepting pauses while the system has no room for connections. When resume() is due; kNever without a pause.
   [[nodiscard]] Micros paused_until() const { return paused_until_; }
@@ -46,6 +48,7 @@ class Acceptor {
   const int& keepalive_seconds_;
   const Taker take_;
   std::list<Socket> sockets_;
+  size_t first_receive_bytes_ = 0;  // 0: the system's default
   Micros paused_until_ = kNever;
   Micros next_warning_at_ = 0;
 };

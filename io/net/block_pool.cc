@@ -1,6 +1,7 @@
 #include "io/net/block_pool.h"
 
 #include <bit>
+#include <cstring>
 
 namespace chainring::io {
 namespace {
@@ -32,6 +33,13 @@ Block BlockPool::take(size_t bytes) {
   Block block = std::move(free.back());
   free.pop_back();
   return block;
+}
+
+Block BlockPool::cut(Block block, size_t from, size_t count) {
+  Block exact = allocate(count);
+  std::memcpy(exact.memory.get(), block.memory.get() + from, count);
+  give(std::move(block));
+  return exact;
 }
 
 void BlockPool::give(Block block) {

@@ -36,6 +36,8 @@ class BlockPool {
   [[nodiscard]] Block take(size_t bytes);
   // Returns a block to the pool, which keeps it for reuse or frees it.
   void give(Block block);
+  // Gives the block back, and returns one that has just these of its bytes. REQUIRES: count > 0.
+  [[nodiscard]] Block cut(Block block, size_t from, size_t count);
 
  private:
   static constexpr size_t kClasses = 5;

@@ -12,9 +12,7 @@ namespace chainring::io {
 namespace {
 
 constexpr size_t kReadBytesMin = kBlockBytesMin;
-constexpr size_t kReadBytesMax = kBlockBytesMax;   // per connection and turn, so that every connection gets its turn
-constexpr size_t kSendBytesMax = size_t{2} << 20;  // the same; the system takes more as long as the other end reads
-constexpr size_t kEncryptedBytesMax = size_t{512} << 10;  // the same with TLS, where each byte takes more time
+constexpr size_t kEncryptedBytesMax = size_t{512} << 10;  // per connection and turn; each byte takes time
 
 // recv() with its outcome as an enum; `count` is valid for Received::bytes. The C library's recv() and send() would
 // spend two atomic operations on the cancellation of threads, which we never use.
@@ -36,13 +34,13 @@ Connection::Received receive_from(int fd, char* at, size_t size, size_t& count) 
 
 Connection::Received Connection::receive(BlockPool& pool) {
   const ReadBuffer::Space space = input.make_space(wanted_space(), pool);
-  const size_t asked = std::min(space.size, kReadBytesMax);
+  const size_t asked = std::min(space.size, read_bytes_max);
   size_t count = 0;
   const Received received = receive_from(fd.number(), space.at, asked, count);
   if (received != Received::bytes) return received;
   input.received(count);
   if (count == asked) {
-    read_bytes_ = std::min(2 * read_bytes_, kReadBytesMax);
+    read_bytes_ = std::max(std::min(2 * read_bytes_, read_bytes_max), kReadBytesMin);
   } else if (count < read_bytes_ / 4) {
     read_bytes_ = std::max(read_bytes_ / 2, kReadBytesMin);
   }
@@ -58,7 +56,7 @@ void Connection::take(Block block, size_t count, BlockPool& pool) {
 }
 
 Connection::Received Connection::receive_into(Block& block, size_t& count) const {
-  return receive_from(fd.number(), block.memory.get(), block.size, count);
+  return receive_from(fd.number(), block.memory.get(), std::min(block.size, read_bytes_max), count);
 }
 
 [[gnu::noinline]] Connection::Received Connection::discard() {
@@ -68,7 +66,7 @@ Connection::Received Connection::receive_into(Block& block, size_t& count) const
 }
 
 std::string_view Connection::next_text() const {
-  return (sealed_.empty() ? std::string_view(output) : sealed_[0].view()).substr(sent, kSendBytesMax);
+  return (sealed_.empty() ? std::string_view(output) : sealed_[0].view()).substr(sent, send_bytes_max);
 }
 
 [[gnu::noinline]] void Connection::seal_output() {
@@ -151,8 +149,9 @@ bool Connection::has_own_records() const {
 // Only a little is encrypted ahead, so that large bytes stay shared among the connections that have not sent them yet.
 [[gnu::noinline]] bool Connection::encrypt_output() {
   if (!tls->leaving.empty()) return true;
-  while (encrypted_bytes_ < std::min(unsent(), kOutputLowWater)) {
-    const std::string_view text = next_text().substr(0, kOutputLowWater - encrypted_bytes_);
+  const size_t ahead = std::min(kOutputLowWater, send_bytes_max);
+  while (encrypted_bytes_ < std::min(unsent(), ahead)) {
+    const std::string_view text = next_text().substr(0, ahead - encrypted_bytes_);
     if (text.size() > kRecordTextBytesMax) tls->leaving.reserve(text.size() + text.size() / 64);
     peer_socket.note_sent(false);  // the peer could not decrypt last words without this record
     if (!tls->session->encrypt(text, tls->leaving)) return false;

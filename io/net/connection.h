@@ -17,10 +17,15 @@
 #include "io/fd.h"
 #include "io/net/peer_sockets.h"
 #include "io/net/read_buffer.h"
+#include "io/net/socket_budget.h"
 #include "io/net/tls.h"
 #include "io/poller.h"
 
 namespace chainring::io {
+
+// Per connection and turn, so that every connection gets its turn. The system takes more as long as the other end
+// reads.
+inline constexpr size_t kSendBytesMax = size_t{2} << 20;
 
 class Connection {
  public:
@@ -109,10 +114,13 @@ class Connection {
   bool awaits_drained = false;  // more than kOutputLowWater bytes were waiting: a `drained` event must follow
   bool waits_for_writable = false;
   bool half_close_allowed = false;
-  bool peer_ended = false;        // the peer closed its sending side, and may still read our output
-  bool is_broken = false;         // every send fails, and the system's buffer has the rest of the input
-  bool end_is_put_off = false;    // see NetworkOptions::ends_per_turn_max
-  uint64_t input_event_turn = 0;  // the turn for which an `input` event is already queued
+  bool peer_ended = false;                 // the peer closed its sending side, and may still read our output
+  bool is_broken = false;                  // every send fails, and the system's buffer has the rest of the input
+  bool end_is_put_off = false;             // see NetworkOptions::ends_per_turn_max
+  uint64_t input_event_turn = 0;           // the turn for which an `input` event is already queued
+  size_t read_bytes_max = kBlockBytesMax;  // of one recv(), so that every connection gets its turn
+  size_t send_bytes_max = kSendBytesMax;   // of one send()
+  SocketBuffer receive_buffer, send_buffer;
 
  private:
   [[nodiscard]] size_t wanted_space() const { return input.size() == 0 ? read_bytes_ : read_bytes_ / 4; }

@@ -88,7 +88,7 @@ std::span<const NetEvent> Network::begin_turn(Micros now) {
     // What is to follow a send, beyond the next turn, is not left to the ring: wait() would not return because of it.
     const bool by_ring = ring_ != nullptr && connection->state == Connection::State::open &&
                          !connection->waits_for_writable && !connection->awaits_drained && connection->unsent() > 0 &&
-                         connection->unsent() <= kOutputLowWater;
+                         connection->unsent() <= std::min(kOutputLowWater, connection->send_bytes_max);
     if (by_ring && (connection->tls == nullptr || connection->encrypt_output())) {
       leaving_.push_back({connection, 0});
     } else if (connection->state != Connection::State::closed) {
@@ -122,6 +122,7 @@ bool Network::on_accepted(Accepted accepted) {
   connection.accepted_at = accepted.listener_port;
   connection.is_tcp = accepted.is_tcp;
   connection.is_local = accepted.is_local;
+  if (has_budget()) enter_budget(connection);
   if (options_.tls != nullptr) expect_tls(connection);
   watch_readable(connection, true);
   queue_event(NetEvent::Kind::accepted, connection.id);
@@ -191,6 +192,7 @@ void Network::dial(Connection& connection, const SocketAddress& address) {
   if (!is_connected(connection.fd.number())) return close_with_event(connection);
   connection.state = Connection::State::open;
   connection.waits_for_writable = false;
+  if (has_budget()) enter_budget(connection);
   if (connection.is_tcp && options_.tls != nullptr && options_.tls->encrypts_links()) {
     return begin_dialled_handshake(connection);
   }
@@ -262,6 +264,7 @@ void Network::close_after_flush(ConnId conn) {
   connection.peer_socket.forget();
   if (connection.tls != nullptr) retire_tls(connection);
   connection.fd.reset();
+  leave_budget(connection);
   input_capacity_ -= connection.input.capacity();
   const auto index = static_cast<uint32_t>(connection.id & kIndexMask);
   closed_.push_back(std::move(connections_[index]));

@@ -26,6 +26,7 @@
 #include "io/net/host_cache.h"
 #include "io/net/resolver.h"
 #include "io/net/socket.h"
+#include "io/net/socket_budget.h"
 #include "io/net/socket_ring.h"
 #include "io/poller.h"
 #include "io/tls/credentials.h"
@@ -73,6 +74,10 @@ class Network final : public Transport {
 
   // See NetworkOptions; for connections that are accepted from now on.
   void set_keepalive(int seconds) { options_.keepalive_seconds = seconds; }
+
+  // Limits the bytes in the socket buffers of all connections, with what is read ahead of the process [socket-budget].
+  // With 0, as at first, the kernel sizes the buffers. Open connections keep what they have.
+  void set_buffer_budget(size_t bytes);
 
   // Opens a further port, which accepts only TLS. REQUIRES: the options have credentials; called at most once.
   [[nodiscard]] Result<uint16_t> listen_for_tls(const Address& address);
@@ -155,6 +160,14 @@ class Network final : public Transport {
   void on_ring_received(SocketRing::Received& received);
   void take_block(Connection& connection, Block block, size_t count);
   void take_block_of_records(Connection& connection, Block block, size_t count);
+
+  [[nodiscard]] bool has_budget() const { return budget_.total() != 0; }
+  void enter_budget(Connection& connection);
+  void leave_budget(Connection& connection);
+  void fit_input(Connection& connection, size_t size_before);  // after a read, and never during a turn
+  void fit_output(Connection& connection);                     // before a send
+  [[nodiscard]] bool grow_buffer(const Connection& connection, SocketBuffer& buffer, size_t wanted);
+  void reclaim_buffers();
 
   void expect_tls(Connection& connection);
   void receive_records(Connection& connection);
@@ -256,6 +269,10 @@ class Network final : public Transport {
   std::vector<ConnId> to_cancel_;
   std::vector<std::string> spare_outputs_;
   size_t input_capacity_ = 0;
+
+  SocketBudget budget_;
+  Micros reclaim_at_ = 0;      // at the earliest
+  size_t next_reclaimed_ = 0;  // goes round `connections_`
 
   HandshakeLane peer_lane_;
   HandshakeLane client_lane_;

@@ -32,9 +32,10 @@ void Network::receive(Connection& connection) {
   if (connection.state != Connection::State::open) return on_discarded(connection, connection.discard());
   if (connection.tls != nullptr) return receive_records(connection);
   if (!has_room_for_input(connection, connection.growth())) return;
-  const size_t capacity_before = connection.input.capacity();
+  const size_t capacity_before = connection.input.capacity(), size_before = connection.input.size();
   const Connection::Received received = connection.receive(pool_);
   input_capacity_ += connection.input.capacity() - capacity_before;
+  if (has_budget()) fit_input(connection, size_before);
   on_received(connection, received);
 }
 

@@ -72,6 +72,7 @@ void Network::flush(Connection& connection) {
     return;
   }
   if (!connection.has_output()) return on_output_sent(connection);
+  if (has_budget()) fit_output(connection);
   const size_t unsent = connection.unsent();
   if (unsent > kOutputLowWater) connection.awaits_drained = true;
   // The end of the stream leaves in one packet with the last reply. A client then cannot see the reply, take the
@@ -125,7 +126,9 @@ void Network::recycle_output(Connection& connection) {
 
 void Network::mark_peer_link(ConnId conn) {
   Connection* const connection = find(conn);
-  if (connection != nullptr) connection->mark_peer_link();
+  if (connection == nullptr) return;
+  connection->mark_peer_link();
+  if (has_budget() && !connection->is_dialled()) enter_budget(*connection);
 }
 
 }  // namespace chainring::io

@@ -74,7 +74,13 @@ void Network::ask_ring() {
   for (const ConnId conn : to_cancel_) ring_->cancel_receive(conn);
   to_cancel_.clear();
   for (const ConnId conn : to_receive_) {
-    if (const Connection* const connection = find_any(conn)) ring_->receive(conn, connection->fd.number());
+    Connection* const connection = find_any(conn);
+    if (connection == nullptr) continue;
+    if (connection->wants_input || connection->is_in_handshake()) {
+      ring_->receive(conn, connection->fd.number());
+    } else {
+      connection->receiving = false;  // the process has stopped reading in this turn, so the input stays in the kernel
+    }
   }
   to_receive_.clear();
 }
@@ -121,6 +127,8 @@ void Network::on_ring_received(SocketRing::Received& received) {
     // set_reading(false) came too late. An end or an error is found again by the next receive.
     connection->held = std::move(received.block);
     connection->held_bytes = static_cast<size_t>(std::max(received.result, 0));
+    if (has_budget() && received.result > 0)
+      connection->held = pool_.cut(std::move(connection->held), 0, connection->held_bytes);
   } else if (received.result <= 0) {
     on_received(*connection, outcome_of(received.result));
   } else {
@@ -132,12 +140,13 @@ void Network::on_ring_received(SocketRing::Received& received) {
 void Network::take_block(Connection& connection, Block block, size_t count) {
   if (connection.tls != nullptr) return take_block_of_records(connection, std::move(block), count);
   if (!has_room_for_input(connection, connection.growth_by(block, count))) return;
-  const size_t capacity_before = connection.input.capacity();
+  const size_t capacity_before = connection.input.capacity(), size_before = connection.input.size();
   const bool is_full = count == block.size;
   connection.take(std::move(block), count, pool_);
   // More is likely to wait. Whatever else this finds, the ring finds it again, in the next turn.
   if (is_full) static_cast<void>(connection.receive(pool_));
   input_capacity_ += connection.input.capacity() - capacity_before;
+  if (has_budget()) fit_input(connection, size_before);
   queue_input_event(connection);
 }
 

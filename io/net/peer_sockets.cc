@@ -8,6 +8,8 @@
 #include <cstdint>
 #include <utility>
 
+#include "io/net/socket.h"
+
 namespace chainring::io {
 namespace {
 
@@ -29,6 +31,7 @@ std::atomic<int> highest_peer_socket = -1;
 void continue_last_words(int fd, uint16_t& state, std::string_view words) {
   if (state >= kBetweenFrames && size_t{state} - kBetweenFrames < words.size()) {
     words.remove_prefix(size_t{state} - kBetweenFrames);
+    limit_unsent(fd, true, INT32_MAX);  // [short-send-queue] must not hold the words back
     const ssize_t taken = ::send(fd, words.data(), words.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
     if (taken > 0) state = static_cast<uint16_t>(state + taken);
     if (std::cmp_equal(taken, words.size())) ::shutdown(fd, SHUT_WR);

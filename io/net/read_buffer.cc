@@ -69,6 +69,13 @@ void ReadBuffer::release_if_empty(BlockPool& pool) {
   begin_ = end_ = 0;
 }
 
+void ReadBuffer::shrink_to_fit(BlockPool& pool) {
+  if (size() == 0 || size() > block_.size / 4 || block_.size > kBlockBytesMax || offer_ != nullptr) return;
+  block_ = pool.cut(std::move(block_), begin_, size());
+  begin_ = 0;
+  end_ = block_.size;
+}
+
 void ReadBuffer::grow(size_t capacity, BlockPool& pool) {
   if (begin_ > 0 || block_.size <= kBlockBytesMax) return move_to(capacity, pool);
   offer_.reset();

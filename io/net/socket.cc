@@ -1,8 +1,10 @@
 #include "io/net/socket.h"
 
 #include <arpa/inet.h>
+#include <linux/sockios.h>
 #include <netdb.h>
 #include <netinet/tcp.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -12,12 +14,14 @@
 
 #include "base/text.h"
 #include "io/net/local_socket.h"
+#include "io/net/socket_budget.h"
 
 namespace chainring::io {
 namespace {
 
 constexpr int kLinkKeepAliveSeconds = 300;  // for connections that this process opens; these have their own heartbeats
 constexpr int kKeepAliveProbes = 3;
+constexpr int kReceiveBufferLock = 2;  // SOCK_RCVBUF_LOCK
 
 std::string describe(const Address& address) {
   const bool v6 = address.host.find(':') != std::string::npos;
@@ -29,8 +33,21 @@ void set_option(int fd, int level, int option, int value) {
   static_cast<void>(::setsockopt(fd, level, option, &value, sizeof value));
 }
 
+// Returns -1 if the system does not have the option.
+int socket_option(int fd, int option) {
+  int value = 0;
+  socklen_t size = sizeof value;
+  return ::getsockopt(fd, SOL_SOCKET, option, &value, &size) == 0 ? value : -1;
+}
+
+size_t queued_bytes(int fd, unsigned long queue) {
+  int bytes = 0;
+  return ::ioctl(fd, queue, &bytes) == 0 ? static_cast<size_t>(bytes) : 0;
+}
+
 void tune(int fd, int keepalive_seconds) {
   set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
+  limit_unsent(fd, true, kKernelUnsentBytesMax);
   if (keepalive_seconds != 0) keep_alive(fd, keepalive_seconds);
 }
 
@@ -181,6 +198,45 @@ void keep_alive(int fd, int seconds) {
   set_option(fd, IPPROTO_TCP, TCP_KEEPINTVL, std::max(seconds / kKeepAliveProbes, 1));
   set_option(fd, IPPROTO_TCP, TCP_KEEPCNT, kKeepAliveProbes);
 }
+
+size_t receive_buffer_size(int fd) { return static_cast<size_t>(std::max(socket_option(fd, SO_RCVBUF), 0)); }
+
+// A sender waits 200 ms before it splits a packet to fit the window, which may be only half of the buffer.
+size_t receive_buffer_needed(int fd) {
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  if (::getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return 0;
+  return 2 * (queued_bytes(fd, SIOCINQ) + size_t{2} * info.tcpi_rcv_mss);
+}
+
+void fix_receive_buffer(int fd, size_t bytes) {
+  const int half = static_cast<int>(bytes / 2);  // the kernel doubles it
+  set_option(fd, SOL_SOCKET, SO_RCVBUF, half);
+  if (receive_buffer_size(fd) < bytes - 1) {
+    // net.core.rmem_max is often only 208 KiB. It does not apply when the kernel makes room for a low-water mark.
+    release_receive_buffer(fd);
+    set_option(fd, SOL_SOCKET, SO_RCVLOWAT, half);
+    set_option(fd, SOL_SOCKET, SO_RCVLOWAT, 1);
+    set_option(fd, SOL_SOCKET, SO_BUF_LOCK, kReceiveBufferLock);
+  }
+  set_option(fd, IPPROTO_TCP, TCP_WINDOW_CLAMP, static_cast<int>(bytes));  // or else the window keeps its first limit
+}
+
+void release_receive_buffer(int fd) { set_option(fd, SOL_SOCKET, SO_BUF_LOCK, 0); }
+
+// With a fixed size, the handshake would choose a window scale that keeps the window small for ever.
+void set_first_receive_buffer(int listener, size_t bytes) {
+  if (socket_option(listener, SO_BUF_LOCK) < 0) return;
+  set_option(listener, SOL_SOCKET, SO_RCVBUF, static_cast<int>(bytes / 2));
+  release_receive_buffer(listener);
+}
+
+void limit_unsent(int fd, bool is_tcp, size_t bytes) {
+  if (is_tcp) return set_option(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, static_cast<int>(bytes));
+  set_option(fd, SOL_SOCKET, SO_SNDBUF, static_cast<int>(bytes));
+}
+
+bool holds_output(int fd) { return queued_bytes(fd, SIOCOUTQ) > 0; }
 
 std::optional<Accepted> accept_one(int listener, int keepalive_seconds) {
   union {

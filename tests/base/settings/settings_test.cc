@@ -111,7 +111,8 @@ TEST_CASE("Settings: auto and percentages in maxmemory refer to the process's sh
   CHECK(settings.text(Setting::maxmemory) == "auto");
   settings.set_system_memory({kLimit, true});
   CHECK(budget.data > kLimit / 2);
-  CHECK(kNodeBaseBytes + budget.data + budget.transactions + budget.clients + 2 * budget.in_flight + budget.free_pages <
+  CHECK(kNodeBaseBytes + budget.data + budget.transactions + budget.clients + 2 * budget.in_flight + budget.free_pages +
+            budget.sockets <
         kLimit);
   CHECK(settings.fitting_maxmemory() == 0);
 
