@@ -83,7 +83,7 @@ uint64_t SimTransport::backlog_sent(ConnId conn) const {
 
 void SimTransport::set_reading(ConnId conn, bool reading) {
   World::End* end = world_.end_of(conn, host_, life_);
-  if (end == nullptr) return;
+  if (end == nullptr || (world_.socket_bytes_ != 0 && end->reading == reading)) return;
   end->reading = reading;
   if (!reading) return;
   if (world_.socket_bytes_ == 0) end->in.append(std::exchange(end->unread, {}));

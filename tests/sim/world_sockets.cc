@@ -46,9 +46,7 @@ void World::read_socket(ConnId conn) {
   if (to.taken > to.in.size() / 2) to.in.erase(0, std::exchange(to.taken, 0));
   to.in.append(to.unread);
   to.unread.clear();
-  const size_t taken = fill_socket(conn / 2, from_side, socket_bytes_);
-  from.late += taken;
-  if (taken > 0) schedule_turn(from.host, now_ + 1);  // a real loop also has a turn when a socket becomes writable
+  from.late += fill_socket(conn / 2, from_side, socket_bytes_);
 }
 
 World::Buffered World::buffered(HostId host) const {

@@ -1,6 +1,9 @@
 #include "tests/sim/greedy/heap_meter.h"
 
+#include <unistd.h>
+
 #include <algorithm>
+#include <thread>
 
 #include "base/text.h"
 
@@ -22,11 +25,20 @@ void tell_jemalloc(const char* name, Value value) {
   if (mallctl != nullptr) mallctl(name, nullptr, nullptr, &value, sizeof value);
 }
 
+// jemalloc gives all free pages of an arena back when its last thread leaves, which would happen twice in each turn.
+unsigned with_idle_thread(unsigned arena) {
+  std::thread([arena] {
+    tell_jemalloc("thread.arena", arena);
+    for (;;) ::pause();
+  }).detach();
+  return arena;
+}
+
 // All worlds use the same arenas, because one that still has a block cannot be destroyed.
 unsigned metered_arena(size_t index) {
-  static std::vector<unsigned> arenas;
-  while (arenas.size() <= index) arenas.push_back(ask_jemalloc<unsigned>("arenas.create"));
-  return arenas[index];
+  static std::vector<unsigned> arenas = {with_idle_thread(0)};
+  while (arenas.size() <= index + 1) arenas.push_back(with_idle_thread(ask_jemalloc<unsigned>("arenas.create")));
+  return arenas[index + 1];
 }
 
 }  // namespace

@@ -9,8 +9,8 @@ using Exchange = Crowd::Exchange;
 
 constexpr size_t kPages = 12;
 constexpr size_t kPageBytes = 200'000;
-constexpr size_t kFeedItems = 1000;  // so many that LRANGE yields, and further requests are parked
-constexpr size_t kFeedItemBytes = 400;
+constexpr size_t kFeedItems = 5000;  // so many that LRANGE yields, and further requests are parked
+constexpr size_t kFeedItemBytes = 70;
 constexpr size_t kResultBytes = 16'000;
 constexpr const char* kOk = "+OK\r\n";
 
