@@ -19,6 +19,10 @@ set_tests_properties("torture: two pauses and a death" PROPERTIES
 add_test(NAME "torture: operator" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh
   --operator --actions "users,recover,functions,shutdown" --seed 1 --data-mb 4)
 set_tests_properties("torture: operator" PROPERTIES TIMEOUT 600 COST 30 ENVIRONMENT "${environment}")
+add_test(NAME "torture: greedy clients" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh
+  --greedy --kinds "readers,burst" --mbit 2000 --rounds 1 --seed 1)
+set_tests_properties("torture: greedy clients" PROPERTIES TIMEOUT 600 COST 15 ENVIRONMENT "${environment}")
+chainring_test_needs("torture: greedy clients" EXTENDED PACKAGES iproute2)
 add_test(NAME "torture: the checks" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/self_test.py)
 set_tests_properties("torture: the checks" PROPERTIES
   ENVIRONMENT "${environment};PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/cluster")

@@ -128,8 +128,9 @@ class Network:
         self.set({(host, other): wire for other in others if inward} |
                  {(other, host): wire for other in others if outward})
 
-    def throttle(self, host, kilobits_per_second):
-        host.shape("add", "tbf", "rate", f"{kilobits_per_second}kbit", "burst", "16kb", "latency", "200ms")
+    def throttle(self, host, kilobits_per_second, burst_kb=16, queue_ms=200):
+        host.shape("add", "tbf", "rate", f"{kilobits_per_second}kbit", "burst", f"{burst_kb}kb",
+                   "latency", f"{queue_ms}ms")
         self.throttled.append(host)
 
     def cut_from_port(self, port, processes):

@@ -120,6 +120,14 @@ class Member(Server):
             self.command += [name, ""]
         self.command[self.command.index(name) + 1] = str(value)
 
+    def limit_memory(self, megabytes):
+        """Sets `maxmemory auto`, and shows it a cgroup with this limit, which nothing enforces."""
+        cgroup = pathlib.Path(self.directory + ".cgroup")
+        cgroup.mkdir()
+        (cgroup / "memory.max").write_text(f"{megabytes << 20}\n")
+        self.set_option("--cgroup-dir", cgroup)
+        self.set_option("--maxmemory", "auto")
+
     def start(self, **more):
         super().start(env={**os.environ, **SECRETS}, **more)
 

@@ -21,6 +21,7 @@ import time
 
 import actions
 import faults
+import greedy
 import operations
 import power_cuts
 import sickness
@@ -295,6 +296,8 @@ def parse_options():
                       help=f"make hosts sick for a long time; the kinds are: {', '.join(sickness.KINDS)}")
     mode.add_argument("--operator", action="store_true",
                       help=f"take an operator's actions on small disks; the kinds are: {', '.join(actions.KINDS)}")
+    mode.add_argument("--greedy", action="store_true",
+                      help=f"overload a healthy cluster; the kinds are: {', '.join(greedy.KINDS)}")
     parser.add_argument("--kinds", help=f"kinds of incidents, separated by commas; all are: {', '.join(faults.ALL)}; "
                                         f"with --power-cuts they say when the cut comes: {', '.join(power_cuts.KINDS)}")
     parser.add_argument("--keys", type=int, default=50_000, help="how many keys are there from the beginning")
@@ -303,23 +306,24 @@ def parse_options():
                         help="write the table to this file as well, for tests/README.md")
     parser.add_argument("--keep", action="store_true", help="keep logs and histories in any case")
     of_modes = {name: module.add_options(parser.add_argument_group(f"options of --{name}"))
-                for name, module in (("sick", sickness), ("operator", operations))}
+                for name, module in (("sick", sickness), ("operator", operations), ("greedy", greedy))}
     options = parser.parse_args()
     for name, of_mode in of_modes.items():
         for option in of_mode:
             if not getattr(options, name) and getattr(options, option.dest) != option.default:
                 parser.error(f"{option.option_strings[0]} needs --{name}")
-    if min(options.workers, options.ballast_mb, options.copy_seconds, options.data_mb) < 1:
-        parser.error("--workers, --ballast-mb, --copy-seconds and --data-mb must be at least 1")
+    if min(options.workers, options.ballast_mb, options.copy_seconds, options.data_mb, options.mbit) < 1:
+        parser.error("--workers, --ballast-mb, --copy-seconds, --data-mb and --mbit must be at least 1")
     options.full_cache = options.full_cache or not options.sick
-    if (options.power_cuts or options.operator) and (options.pause or options.markdown):
-        parser.error("--power-cuts and --operator cannot be combined with --pause or --markdown")
+    if (options.power_cuts or options.operator or options.greedy) and (options.pause or options.markdown):
+        parser.error("--power-cuts, --operator and --greedy cannot be combined with --pause or --markdown")
     if options.actions:
         if options.kinds or options.rounds is not None:
             parser.error("--actions cannot be combined with --kinds or --rounds")
         options.kinds, options.rounds = options.actions, 1
     options.mode, known = ((power_cuts.PowerCuts, power_cuts.KINDS) if options.power_cuts else
                            (operations.Operator, actions.KINDS) if options.operator else
+                           (greedy.Overload, greedy.KINDS) if options.greedy else
                            (SickHosts, sickness.KINDS) if options.sick else (Torture, faults.ALL))
     options.kinds = list(known) if options.kinds is None else options.kinds.split(",")
     unknown = [kind for kind in options.kinds if kind not in known]
