@@ -1,109 +1,184 @@
-"""What a reader waits while another client fills the server by `redis-cli --pipe`.
+"""Heavy pipelines and overload: what they cost other clients, and how fast a lone bulk load is.
 
-Sides take turns in one run: redis-server, a node that the clients are connected to, and the router of the same cluster.
-One client sends a GET every few milliseconds; the other one runs `redis-cli --pipe`. Prints the
-environment, the medians of both clients on each side, and their ratios to redis-server's.
-
-All keys are in slots that one node heads, so that the same requests can go to that node directly.
+Chainring has three copies, and the peer has one. bench/README.md describes the parts.
 """
 
 import argparse
-import binascii
+import contextlib
+import functools
+import itertools
 import os
-import statistics
-import subprocess
-import sys
+import tempfile
 import time
+from collections.abc import Callable, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "cluster"))
-import machine  # noqa: E402
-import peers  # noqa: E402
-from harness import Client, Cluster, RedisServer  # noqa: E402
+import servers
+from clusters import RedisNode
+from distance import apart
+from harness import BINARY, Client, wait_for
+from network import Host, Network
+from pipelines import DATA_BYTES, SmallClient, offer, pipeline
+from processes import Cluster, Server
+from results import quantile
+from slices import Figures, Rounds, alternate
+from tables import OURS, markdown, number
+from zones import connect, enter_namespaces
 
-SLOTS = 16384
-VALUE = "x" * 64
-SIDES = ("redis-server", "node", "router")
-PAUSE_SECONDS = 0.001  # between two GETs: else the moments in which they are quick would count most
+PARTS = ("loopback", "neighbour", "overload", "distance")
+SMALL, LARGE = 64, 100_000  # bytes of a value
+BULK_REQUESTS = {SMALL: 80_000, LARGE: 600}
+LINK_KBIT, LINK_QUEUE_MS = 1_000_000, 5
+LINK_REQUESTS = 1000
+OVERLOAD_FACTOR, OVERLOAD_CLIENTS, OVERLOAD_SECONDS = 3, 50, 3.5
+USUAL_MS, USUAL_CALLS = 10, 20  # Latency is usual again when so many calls in a row are so quick.
+PATIENCE_SECONDS = 60
+MEMORY_MB = 1024  # of each node and router on the hosts
 
-
-def keys_headed_by(node, count):
-    """Keys of which the node is the head, by its CLUSTER SLOTS."""
-    with Client(node) as client:
-        ranges = [(first, last) for first, last, head, *_ in client.call("CLUSTER", "SLOTS") if head[1] == node]
-    headed = [False] * SLOTS
-    for first, last in ranges:
-        headed[first:last + 1] = [True] * (last + 1 - first)
-    keys, number = [], 0
-    while len(keys) < count:
-        key = f"pipe:{number}"
-        if headed[binascii.crc_hqx(key.encode(), 0) % SLOTS]:
-            keys.append(key)
-        number += 1
-    return keys
-
-
-def measure(port, feed, key, requests):
-    """Returns the median wait of a GET in ms, its 99th percentile, and the SETs per second, while the pipe runs."""
-    waits = []
-    with Client(port) as reader:
-        request = Client.encode(("GET", key))
-        with open(feed, "rb") as stdin, subprocess.Popen(["redis-cli", "-p", str(port), "--pipe"], stdin=stdin,
-                                                         stdout=subprocess.PIPE, text=True) as pipe:
-            begun = time.perf_counter()
-            while pipe.poll() is None:
-                sent = time.perf_counter()
-                reader.send(request)
-                reader.read()
-                waits.append(time.perf_counter() - sent)
-                time.sleep(PAUSE_SECONDS)
-            took = time.perf_counter() - begun
-            printed = pipe.stdout.read()
-    if f"errors: 0, replies: {requests}" not in printed:
-        sys.exit(f"bench: redis-cli --pipe says {printed}")
-    waits.sort()
-    return {"GET ms": statistics.median(waits) * 1e3, "GET p99 ms": waits[len(waits) * 99 // 100] * 1e3,
-            "SETs/s": requests / took}
+Connect = Callable[[], Client]
 
 
-def report(figures):
-    names = ("GET ms", "GET p99 ms", "SETs/s")
-    print(f"{'side':<14}" + "".join(f"{name:>32}{'ratio':>7}" for name in names))
-    beside = {name: statistics.median(one[name] for one in figures[SIDES[0]]) for name in names}
-    for side in SIDES:
-        line = f"{side:<14}"
-        for name in names:
-            values = [one[name] for one in figures[side]]
-            digits = 0 if name == "SETs/s" else 2
-            median = statistics.median(values)
-            text = f"{median:,.{digits}f} ({min(values):,.{digits}f}-{max(values):,.{digits}f})"
-            line += f"{text:>32}{median / beside[name]:>7.2f}"
-        print(line)
+def bulk(verb: str, value_bytes: int, count: int, dial: Connect) -> Figures:
+    with dial() as client:
+        return pipeline(client, verb, value_bytes, count)
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--requests", type=int, default=500_000, help="SETs in each measurement")
-    parser.add_argument("--copies", type=int, default=3)
-    options = parser.parse_args()
-    RedisServer.PROGRAM = peers.current("redis") or RedisServer.PROGRAM
-    figures = {side: [] for side in SIDES}
-    with RedisServer() as redis, Cluster("--copies", options.copies) as cluster:
-        node = cluster.endpoints()["n1"][1]
-        keys = keys_headed_by(node, 50_000)
-        feed = os.path.join(cluster.directory, "feed")
-        with open(feed, "w", encoding="ascii") as file:
-            for number in range(options.requests):
-                file.write(f"SET {keys[number % len(keys)]} {VALUE}\r\n")
-        ports = dict(zip(SIDES, (redis.port, node, cluster.port)))
-        print(f"{machine.describe()}; redis-server {RedisServer.version()}; 3 nodes, {options.copies} copies, "
-              "1 router; "
-              f"{options.requests:,} SETs of {len(VALUE)} bytes, {options.rounds} rounds")
-        for round_number in range(options.rounds):
-            for side in SIDES if round_number % 2 == 0 else SIDES[::-1]:
-                print(f"round {round_number + 1} of {options.rounds}, {side}", file=sys.stderr)
-                figures[side].append(measure(ports[side], feed, keys[0], options.requests))
-    report(figures)
+def beside_pipeline(verb: str, dial: Connect) -> Figures:
+    with dial() as heavy, dial() as client, ThreadPoolExecutor(1) as pool:
+        small, load = SmallClient(client), pool.submit(pipeline, heavy, verb, LARGE, LINK_REQUESTS)
+        while small.call() and not load.done():
+            pass
+    return load.result() | {"p99": quantile(small.waits_ms, 0.99), "errors": load.result()["errors"] + small.errors}
+
+
+def overload(dial: Connect) -> Figures:
+    """The overload ends when its clients disconnect."""
+    capacity = bulk("GET", LARGE, LINK_REQUESTS // 3, dial)["rate"]
+    with dial() as client:
+        with contextlib.ExitStack() as stack:
+            clients = [stack.enter_context(dial()) for _ in range(OVERLOAD_CLIENTS)]
+            served = offer(clients, LARGE, OVERLOAD_FACTOR * capacity, OVERLOAD_SECONDS)
+        small, quick = SmallClient(client), 0
+        ended = usual_from = time.monotonic()
+        while quick < USUAL_CALLS and usual_from < ended + PATIENCE_SECONDS:
+            quick = quick + 1 if small.call() < USUAL_MS else 0
+            if quick <= 1:
+                usual_from = time.monotonic()
+    return {"served": capacity and served["rate"] / capacity, "recovery": 1000 * (usual_from - ended),
+            "errors": served["errors"] + small.errors}
+
+
+def patient_client(host: Host, server: Server) -> Client:
+    client = connect(host, server)
+    client.socket.settimeout(PATIENCE_SECONDS)
+    return client
+
+
+class Bench(contextlib.ExitStack):
+    def __init__(self, options: argparse.Namespace, peers: Sequence[servers.Peer]) -> None:
+        super().__init__()
+        self.seconds, self.peers = options.seconds, peers
+        self.programs = {OURS: BINARY} | ({"before": os.path.abspath(options.before)} if options.before else {})
+        self.names = [*self.programs, *(peer.name for peer in peers)]
+        self.network = Network(2 + 3 * len(self.programs) + len(peers))
+        self.unused_hosts = iter(self.network.hosts)
+        self.routers_host, self.far_host = itertools.islice(self.unused_hosts, 2)
+
+    def directory(self) -> str:
+        return self.enter_context(tempfile.TemporaryDirectory(prefix="chainring-bench-"))
+
+    def start_chainring(self, name: str) -> Server:
+        # The long lease keeps a busy machine from causing a failover.
+        cluster = Cluster(list(itertools.islice(self.unused_hosts, 3)), self.directory(), [self.routers_host],
+                          settings=("--lease-ms", "1900"))
+        for member in cluster.members.values():
+            member.command[member.command.index(BINARY)] = self.programs[name]
+            if member.role != "coordinator":
+                member.limit_memory(MEMORY_MB)
+        router = cluster.members["r1"]
+        router.port += self.names.index(name)
+        router.set_option("--port", router.port)
+        self.callback(cluster.end)
+        cluster.start(cluster.members)
+        wait_for("the cluster", cluster.is_whole, every=0.1)
+        return router
+
+    def start_peer(self, peer: servers.Peer) -> Server:
+        server = RedisNode(peer.program, "peer", next(self.unused_hosts), 6379, self.directory())
+        server.start()
+        self.callback(server.kill, 0)
+        server.wait_until_up()
+        return server
+
+    @functools.cached_property
+    def entrances(self) -> dict[str, Server]:
+        started = [*map(self.start_chainring, self.programs), *map(self.start_peer, self.peers)]
+        for server in started:
+            bulk("SET", LARGE, DATA_BYTES // LARGE, server.client)
+        return dict(zip(self.names, started))
+
+    def clients_at(self, host: Host) -> dict[str, Connect]:
+        return {name: functools.partial(patient_client, host, server) for name, server in self.entrances.items()}
+
+    def measure(self, sides: Mapping[str, Connect], load: Callable[[Connect], Figures], **titles: str) -> None:
+        """Prints a row for each figure that has a title."""
+        rounds = alternate({name: functools.partial(load, dial) for name, dial in sides.items()}, self.seconds)
+        for figure, title in titles.items():
+            ratios = [str(rounds.ratio(figure, OURS, other)) if all(one[other][figure] for one in rounds) else ""
+                      for other in self.names[1:]]
+            cells = [title, *(cell(rounds, figure, name) for name in self.names), *ratios]
+            print(f"| {' | '.join(cells)} |", flush=True)
+
+    def measure_bulk(self, sides: Mapping[str, Connect], where: str) -> None:
+        for (size, count), verb in itertools.product(BULK_REQUESTS.items(), ("SET", "GET")):
+            self.measure(sides, functools.partial(bulk, verb, size, count),
+                         rate=f"{verb}s of {size:,} bytes a second, {where}")
+
+    def run(self, parts: Sequence[str]) -> None:
+        print(markdown(["figure", *self.names, *(f"ratio to {name}" for name in self.names[1:])], []), end="")
+        if "loopback" in parts:
+            ours = [servers.Chainring(3, name=name, program=program) for name, program in self.programs.items()]
+            with servers.running([*ours, *self.peers]) as running:
+                self.measure_bulk({name: functools.partial(Client, one.port) for name, one in running.items()},
+                                  "loopback")
+        self.network.throttle(self.routers_host, LINK_KBIT, burst_kb=256, queue_ms=LINK_QUEUE_MS)
+        for verb in ("GET", "SET") if "neighbour" in parts else ():
+            self.measure(self.clients_at(self.routers_host), functools.partial(beside_pipeline, verb),
+                         p99=f"p99 of a small client beside {verb}s that fill 1 Gbit/s, ms",
+                         rate=f"those {verb}s a second")
+        if "overload" in parts:
+            self.measure(self.clients_at(self.routers_host), overload,
+                         served=f"share of the capacity that is served when {OVERLOAD_FACTOR} times as much is offered",
+                         recovery="time until latency is usual after that, ms")
+        self.network.heal()
+        if "distance" in parts:  # This part is the last, because the delay cannot be removed.
+            self.enter_context(apart(self.network, 1))
+            self.measure_bulk(self.clients_at(self.far_host), "1 ms between hosts")
+
+
+def cell(rounds: Rounds, figure: str, side: str) -> str:
+    errors = sum(one[side]["errors"] for one in rounds)
+    return number(rounds.median(figure, side)) + (f" (errors: {errors:,.0f})" if errors else "")
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(prog="./dev bench pipe", description=__doc__)
+    parser.add_argument("parts", nargs="*", metavar="PART", help=f"{', '.join(PARTS)} (default: all)")
+    parser.add_argument("--seconds", type=servers.positive, default=6,
+                        help="for the rounds of a load, of which there are at least six (default: %(default)s)")
+    parser.add_argument("--before", metavar="PROGRAM", help="also compare with this chainring program")
+    servers.add_peer_option(parser, "redis")
+    options = parser.parse_intermixed_args()
+    if unknown := [name for name in options.parts if name not in PARTS]:
+        parser.error(f"there is no part '{unknown[0]}'; the parts are {', '.join(PARTS)}")
+    if options.before and not (os.path.isfile(options.before) and os.access(options.before, os.X_OK)):
+        parser.error("--before takes the path of a program")
+    peers = servers.chosen_peers(parser, options)
+    enter_namespaces()
+    conditions = servers.describe(peers)
+    with Bench(options, peers) as bench:
+        bench.run(options.parts or PARTS)
+    print(f"\nA ratio is Chainring's figure divided by the other's, with its 95 % interval.\nMeasured on {conditions}.")
 
 
 if __name__ == "__main__":

@@ -9,7 +9,7 @@
 # ./dev bench messages [--rounds N]: PUBLISH to many listeners and BLPOP by many workers, beside redis-server.
 # ./dev bench locks [PART...] [--quick]: locks beside --etcd PATH and --valkey PATH, failover, snapshots; see --help.
 # ./dev bench reads [--seconds S]: reads from any member beside reads from the head.
-# ./dev bench pipe [--rounds N] [--requests N]: what a reader waits while another client fills the server.
+# ./dev bench pipe [PART...] [--before PROGRAM]: bulk loads and overload, and what they cost others, beside Redis.
 # ./dev bench memory [WORD...]: bytes that values of every type take, beside redis-server.
 # ./dev bench hits [HISTORY...]: hit ratios of a full cache, beside each --peer PATH.
 # ./dev bench hits --trace FILE...: the same for real traces on three copies, also beside LRU, S3-FIFO and the optimum.
@@ -61,8 +61,8 @@ if [[ ${1:-} == hops ]]; then
   cmake --build build/release --target write_hops >&2
   exec build/release/tests/sim/write_hops
 fi
-if [[ ${1:-} == zones ]]; then
-  PYTHONPATH=tests/cluster:tests/torture exec python3 bench/zones.py "${@:2}"
+if [[ ${1:-} == zones || ${1:-} == pipe ]]; then
+  PYTHONPATH=tests/cluster:tests/torture exec python3 "bench/$1.py" "${@:2}"
 fi
 if [[ ${1:-} == transactions ]]; then
   cmake --build build/release --target transactions >&2
@@ -82,7 +82,7 @@ if [[ ${1:-} == applications ]]; then
   PYTHONPATH=tests/cluster:tests/torture exec /usr/bin/python3 bench/applications.py "${@:2}"
 fi
 case ${1:-} in
-  transactions | several | messages | locks | pipe | memory | hits | usage | cache | large)
+  transactions | several | messages | locks | memory | hits | usage | cache | large)
     exec python3 "bench/$1.py" "${@:2}"
     ;;
 esac
