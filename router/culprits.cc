@@ -1,7 +1,7 @@
 #include "router/culprits.h"
 
 #include "base/text.h"
-#include "router/operation/operation.h"
+#include "router/flow/ticket_of.h"
 #include "session/diagnostics/slow_log.h"
 
 namespace chainring::router {
@@ -10,9 +10,7 @@ namespace {
 // The client is 0 if the request was given up, or if this router has made it by itself.
 session::Ticket ticket_in_flight(const Lane& lane, uint64_t id) {
   const InFlight* const item = lane.find(id);
-  if (item == nullptr || item->kind == InFlight::Kind::joint_read) return {};
-  if (item->kind == InFlight::Kind::slots_call) return static_cast<const SlotsCall*>(item)->owner->ticket();
-  return static_cast<const Outstanding*>(item)->to.ticket;
+  return item == nullptr ? session::Ticket() : ticket_of(*item);
 }
 
 // REQUIRES: the map is not empty.
