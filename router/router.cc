@@ -198,7 +198,7 @@ void Router::on_frame(Lane& lane, const protocol::Frame& frame) {
   auto& request = static_cast<Outstanding&>(*item);
   if (waits_on) return requests_.extend_deadline(request);
   if (reply.status == protocol::ReplyStatus::not_leader) on_not_leader(body);
-  if (reply.status == protocol::ReplyStatus::done) note_answer(lane, request);
+  if (reply.status == protocol::ReplyStatus::done) note_answer(lane, request, body.size());
   if (request.place == kLockPlace) requests_.publish_lock_messages(body);
   dispatcher_.on_reply(request, reply, body, now_.mono);
 }
@@ -226,11 +226,12 @@ void Router::on_write_reply(const protocol::WriteReply& reply, std::string_view 
   auto& request = static_cast<Outstanding&>(*item);
   if (request.place != reply.slot || request.number != reply.number) return;
   static_cast<void>(head->take(reply.id));
-  if (reply.status == protocol::ReplyStatus::done) note_answer(*head, request);
+  if (reply.status == protocol::ReplyStatus::done) note_answer(*head, request, body.size());
   dispatcher_.on_reply(request, {reply.id, reply.epoch, reply.status}, body, now_.mono);
 }
 
-void Router::note_answer(Lane& lane, const Outstanding& request) {
+void Router::note_answer(Lane& lane, const Outstanding& request, size_t bytes) {
+  reply_flow_.note_reply(lane, request.place, bytes, request.sent_at, now_.mono);
   lane.times().add(request.is_write(), now_.mono - request.sent_at);
   if (monitors_latency_) note_latency(lane, request.came_at, request.sent_at);
 }
@@ -253,6 +254,7 @@ void Router::note_answer(Lane& lane, const Outstanding& request) {
   if (item == nullptr) return;
   if (item->kind == InFlight::Kind::joint_read) {
     auto& read = static_cast<session::JointReads::Call&>(*item);
+    reply_flow_.note_reply(lane, protocol::kNoSlot, body.size(), read.sent_at, now_.mono);
     lane.times().add(false, now_.mono - read.sent_at);
     if (monitors_latency_) note_latency(lane, read.sent_at, read.sent_at);
     return dispatcher_.joint_reads().on_reply(read, body, now_.mono);

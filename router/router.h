@@ -83,7 +83,7 @@ class Router final : public Process, private Links::Handler {
   void on_write_replies(std::string_view items);
   void on_write_reply(const protocol::WriteReply& reply, std::string_view body);
   void on_slots_reply(Lane& lane, std::string_view payload);
-  void note_answer(Lane& lane, const Outstanding& request);
+  void note_answer(Lane& lane, const Outstanding& request, size_t bytes);
   void note_latency(const Lane& lane, Micros came_at, Micros sent_at);
   void on_item_lost(InFlight& item, const Lane& lane);
   void apply_table(const protocol::Frame& frame);

@@ -104,14 +104,15 @@ Clients::Outcome Clients::on_event(const NetEvent& event, Now now) {
       break;
     case NetEvent::Kind::ended:
       client.state.ended = true;
-      client.state.has_timed_out = !client.state.stalled && now.mono > last_active_at + kHalfCloseWithin;
-      connections_->note_departure(client);
+      client.state.has_timed_out =
+          !client.state.stalled && now.mono > std::max(last_active_at, client.resumed_at) + kHalfCloseWithin;
+      connections_->note_surprise(client);
       if (client.state.watched_for_end) connections_->kill(client);
       if (!client.state.stalled) outcome = serve(client);
       break;
     case NetEvent::Kind::broken:  // [sent-requests-run]
       client.state.broken = true;
-      connections_->note_departure(client);
+      connections_->note_surprise(client);
       if (must_stay_connected(client)) connections_->kill(client);
       break;
     case NetEvent::Kind::drained:
@@ -208,7 +209,7 @@ void Clients::resume_all() {
     client->state.resuming = false;
     if (client->state.dead || client->state.closing || client->holds.any()) continue;
     client->state.stalled = false;
-    client->active_at = now_.mono;
+    client->resumed_at = now_.mono;
     const Outcome outcome = serve(*client);
     ASSERT(outcome == Outcome::handled, "nobody is held back before its first request");
     if (!client->state.stalled && !client->state.dead && !client->state.closing)

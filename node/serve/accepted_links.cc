@@ -298,8 +298,7 @@ bool AcceptedLinks::is_stale(const Peer& peer) const {
 void AcceptedLinks::update_reading(ConnId conn, const Peer& peer) {
   const bool waits = peer.waits_for_turn || peer.is_blocked;
   if (!peer.is_router()) return transport_.set_reading(conn, !waits);
-  transport_.set_reading(
-      conn, !store_.memory.backpressure() && (!waits || transport_.input(conn).size() < kReadAheadBytesMax));
+  transport_.set_reading(conn, !waits || transport_.input(conn).size() < kReadAheadBytesMax);
 }
 
 void AcceptedLinks::resume(const std::vector<ConnId>& links) {

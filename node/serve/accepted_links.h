@@ -39,7 +39,7 @@ class AcceptedLinks {
         transport_(transport),
         log_(log) {
     store.memory.on_backpressure_change([this] {
-      for (const auto& [conn, peer] : peers_) update_reading(conn, peer);
+      recheck_at_ = kNever;  // so that tick() is due at once
     });
   }
 

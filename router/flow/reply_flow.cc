@@ -12,6 +12,11 @@ namespace {
 // No event says that a client has read a part of its replies.
 constexpr Micros kReviewInterval = 10 * kMicrosPerMilli;
 constexpr size_t kRequestsPerMicro = 4;  // between two reviews
+// A link is crowded when a long reply takes twice this time. It then gets as many heavy requests as it answers in it.
+constexpr Micros kCrowdedQueue = 50 * kMicrosPerMilli;
+constexpr size_t kCrowdedRequestsMin = 3;
+// If no long reply comes for this time, the released requests wait for something else than the link.
+constexpr Micros kCrowdLasts = 10 * kCrowdedQueue;
 
 std::vector<uint64_t> without(const std::vector<uint64_t>& ids, const std::vector<uint64_t>& others) {
   std::vector<uint64_t> rest;
@@ -32,7 +37,17 @@ void ReplyFlow::tick(Micros now) {
   due_at_ = is_flooded_ || !slowed_.empty() ? std::max(review_at_, now + kReviewInterval) : kNever;
 }
 
+[[gnu::noinline]] void ReplyFlow::note_long_reply(const Lane& lane, Place place, Micros sent_at, Micros now) {
+  if (now - sent_at < 2 * kCrowdedQueue || lane.member() == kNoMember) return;
+  Crowd& crowd = crowds_[lane.member()];
+  crowd.places.insert(place);
+  crowd.replied_at.push_back(now);
+  while (crowd.replied_at.front() < now - kCrowdedQueue) crowd.replied_at.pop_front();
+  due_at_ = review_at_;
+}
+
 void ReplyFlow::review(Micros now) {
+  std::erase_if(crowds_, [now](const auto& crowd) { return crowd.second.replied_at.back() < now - kCrowdLasts; });
   const auto is_gone = [this](session::ClientId id) {
     const session::Client* const client = connections_.find_alive(id);
     return id != 0 && (client == nullptr || client->state.broken);
@@ -58,6 +73,15 @@ void ReplyFlow::review(Micros now) {
 // The requests of a parked slot are never held, because requests of other clients may wait for them.
 ReplyFlow::Wishes ReplyFlow::wishes_for(const Lane& lane, std::set<session::ClientId>& slowed, Micros now) {
   Wishes wishes;
+  const auto found = crowds_.find(lane.member());
+  const Crowd* const crowd = found == crowds_.end() ? nullptr : &found->second;
+  size_t heavy_requests = 0;
+  const auto exceeds_link = [&](const session::Client& client, const Outstanding* request) {
+    if (crowd == nullptr) return false;
+    const bool is_heavy = client.window.reply_bytes() > kLightReplyBytesMax ||
+                          (request != nullptr && crowd->places.contains(request->place));
+    return is_heavy && ++heavy_requests > kCrowdedRequestsMin + crowd->replied_at.size();
+  };
   for (const InFlight* const item : lane.in_flight()) {
     const session::Ticket ticket = ticket_of(*item);
     if (item->kind == InFlight::Kind::slots_call || ticket.client == 0) continue;
@@ -65,7 +89,7 @@ ReplyFlow::Wishes ReplyFlow::wishes_for(const Lane& lane, std::set<session::Clie
     session::Client* const client = connections_.find_alive(ticket.client);
     if (client == nullptr || client->state.broken || (client->state.has_timed_out && lane.was_busy(now))) {
       if (request == nullptr || !request->is_write()) wishes.abandoned.push_back(item->id);
-    } else if (exceeds_window(*client, ticket.position, now)) {
+    } else if (exceeds_window(*client, ticket.position, now) || exceeds_link(*client, request)) {
       slowed.insert(client->id);
       if (request == nullptr || !dispatcher_.is_parked(request->place)) wishes.held.push_back(item->id);
     }
@@ -74,10 +98,10 @@ ReplyFlow::Wishes ReplyFlow::wishes_for(const Lane& lane, std::set<session::Clie
 }
 
 bool ReplyFlow::exceeds_window(session::Client& client, uint64_t position, Micros now) const {
+  if (client.window.reply_bytes() != 0 && room_.must_read_first(client)) return true;
   if (!session::Connections::is_far_ahead(client) && !slowed_.contains(client.id)) return false;
   client.window.note_full(client.replies.head(), client.replies.pending(), now);
-  return position >= client.replies.head() + client.window.replies_max() || connections_.leaves_much_unread(client) ||
-         room_.must_read_first(client);
+  return position >= client.replies.head() + client.window.replies_max() || connections_.leaves_much_unread(client);
 }
 
 void ReplyFlow::tell(Lane& lane, const Wishes& wishes) {

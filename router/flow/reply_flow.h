@@ -1,6 +1,6 @@
 // Slows down the replies to requests that the router has sent already (docs/design/flow-control.md). It asks nodes to
-// hold back what exceeds a client's window [late-window], and to skip what nobody waits for [abandoned-reads]. While
-// replies fill the router's budget, it stops reading the links of nodes [work-needs-room].
+// hold back what exceeds the window of a client or link [late-window, link-window], and to skip what nobody waits for
+// [abandoned-reads]. While replies fill the router's budget, it stops reading the links of nodes [work-needs-room].
 //
 // Each review works out anew what should be held, and tells the nodes the difference. It visits all requests in flight,
 // so reviews are spaced by the number of those.
@@ -8,6 +8,7 @@
 // Thread-safety: none. What the constructor gets is not owned and outlives it.
 #pragma once
 
+#include <deque>
 #include <map>
 #include <set>
 #include <vector>
@@ -33,14 +34,26 @@ class ReplyFlow {
     if (is_flooded_ != room_.has_flood()) return 0;
     return connections_.has_surprise() ? review_at_ : due_at_;
   }
+  // Call it for each reply. `lane` is where the request was sent, and `place` is protocol::kNoSlot for a joint read.
+  void note_reply(const Lane& lane, Place place, size_t bytes, Micros sent_at, Micros now) {
+    if (bytes > kLightReplyBytesMax) note_long_reply(lane, place, sent_at, now);
+  }
 
  private:
+  static constexpr size_t kLightReplyBytesMax = size_t{8} << 10;
+
+  // A link on which long replies queue up [link-window].
+  struct Crowd {
+    std::set<Place> places;         // that have had long replies
+    std::deque<Micros> replied_at;  // the recent ones; never empty
+  };
   // Ids ascend, and no lane uses one twice.
   struct Wishes {
     std::vector<uint64_t> held;
     std::vector<uint64_t> abandoned;
   };
 
+  void note_long_reply(const Lane& lane, Place place, Micros sent_at, Micros now);
   void review(Micros now);
   [[nodiscard]] Wishes wishes_for(const Lane& lane, std::set<session::ClientId>& slowed, Micros now);
   [[nodiscard]] bool exceeds_window(session::Client& client, uint64_t position, Micros now) const;
@@ -54,6 +67,7 @@ class ReplyFlow {
   Links& links_;
   Dispatcher& dispatcher_;
   std::map<MemberId, std::vector<uint64_t>> abandoned_;  // as the nodes have been told
+  std::map<MemberId, Crowd> crowds_;
   std::set<session::ClientId> slowed_;  // nodes hold requests of these clients, so they must send no later ones
   bool is_flooded_ = false;
   Micros review_at_ = 0;  // at the earliest

@@ -132,6 +132,7 @@ struct Client {
   std::string library_version;
   const Micros created_at;
   Micros active_at;
+  Micros resumed_at = 0;  // after its last hold
   const protocol::CommandSpec* last_command = nullptr;
 };
 

@@ -30,7 +30,7 @@ Client& Connections::add(ConnId conn) {
 
 void Connections::erase(Client& client) {
   current_ = nullptr;
-  note_departure(client);
+  note_surprise(client);
   discount(client);
   by_id_.erase(client.id);
   by_conn_.erase(by_conn_.find(client.conn));

@@ -103,8 +103,8 @@ class Connections {
   [[nodiscard]] bool leaves_much_unread(const Client& client) const {
     return env_.transport.unsent(client.conn) > kOutputBytesSoftMax;
   }
-  void note_departure(const Client& client) { has_surprise_ |= client.replies.pending() > 0; }
-  // Whether a client has got far ahead or has left, since forget_surprise().
+  void note_surprise(const Client& client) { has_surprise_ |= client.replies.pending() > 0; }
+  // Whether a client has got far ahead, has to read first or has left, since forget_surprise().
   [[nodiscard]] bool has_surprise() const { return has_surprise_; }
   void forget_surprise() { has_surprise_ = false; }
 

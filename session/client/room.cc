@@ -114,6 +114,7 @@ void Room::recount() {
     const size_t replies = unsent + client->replies.waiting_bytes();
     totals_.replies += replies;
     totals_.early += client->replies.waiting_bytes();
+    if (client->window.reply_bytes() != 0 && must_read_first(*client)) connections_.note_surprise(*client);
     if (bytes_of(*client) > light && !gets_messages(*client))
       totals_.draining += replies + Connections::awaited_bytes(*client);
     auto& memory = client->memory;
@@ -127,7 +128,8 @@ bool Room::is_stalled(const Client& client) const {
   const Micros since = env_.now.mono - kStalledAfter;
   if (client.memory.unread_since != kNever) return client.memory.unread_since <= since;
   const bool is_unfinished = client.transaction.open() || !env_.transport.input(client.conn).empty();
-  return is_unfinished && !client.state.stalled && client.replies.pending() == 0 && client.active_at <= since;
+  return is_unfinished && !client.state.stalled && client.replies.pending() == 0 &&
+         std::max(client.active_at, client.resumed_at) <= since;
 }
 
 // [only-stalled-closed]. The largest clients go first, until the others have room.

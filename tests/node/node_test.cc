@@ -495,7 +495,7 @@ TEST_CASE("Node: replies that wait are bounded, also those to one batch of reque
   constexpr size_t kValueBytes = size_t{8} << 20;
   scene.ask(router, 1, {"SETRANGE", "big", concat(kValueBytes - 1), "x"}, 1);  // one short record
   get_big(scene, router, 2, 22);
-  CHECK_FALSE(scene.net.reading(router));
+  CHECK_FALSE(scene.net.input(router).empty());
   CHECK(scene.node.store().committer.outbox().count() == 8);  // the one that passes the bound of 64 MiB is the last
   CHECK(scene.node.store().memory.used_bytes() > 9 * kValueBytes);
   scene.acknowledge(successor, protocol::slot_of("big"), 1);

@@ -225,7 +225,7 @@ class Scene {
         for (std::string_view items = frame.payload; !items.empty(); add(to_write, body)) {
           REQUIRE(protocol::take_item(items, to_write, body));
         }
-      } else {
+      } else if (frame.type != protocol::FrameType::busy && frame.type != protocol::FrameType::receipt_wanted) {
         REQUIRE(frame.type == protocol::FrameType::reply);
         REQUIRE(protocol::split_payload(frame.payload, reply, body));
         add(reply, body);

@@ -67,6 +67,19 @@ TEST_CASE_METHOD(FlowRig, "ReplyFlow: a node holds what exceeds the window, unti
   }
 }
 
+TEST_CASE_METHOD(FlowRig, "ReplyFlow: a small request passes many readers of one long value", "[link-window]") {
+  for (int reader = 0; reader < 50; ++reader) get(0, 1);
+  get(1, 1);
+  const auto asked = requests(1);
+  stay_busy(1, 100);
+  reply(1, asked[0].header.id, page);
+  CHECK(held.size() > 40);
+  CHECK_FALSE(held.contains(asked[1].header.id));
+  CHECK_FALSE(held.contains(asked.back().header.id));
+  advance(1000);  // the released ones wait for something else
+  CHECK(held.empty());
+}
+
 TEST_CASE_METHOD(FlowRig, "ReplyFlow: links are not read while replies fill the budget", "[work-needs-room]") {
   std::map<ConnId, size_t> received;
   for (Slot slot = 0; slot < 20; ++slot) received[get(slot, 1)] = 0;

@@ -217,7 +217,7 @@ void Rig::take_frames(Peer& peer) {
     if (frame.type == protocol::FrameType::piece) {
       ASSERT(peer.pieces.add(frame, owner) != protocol::FrameState::error, "pieces fit together");
     }
-    ByteReader reader(frame.payload);
+    VersionedReader reader(frame.payload, frame.version);
     if (frame.type == protocol::FrameType::request) {
       ++peer.request_frames;
       for (std::string_view items = frame.payload; !items.empty();) take_request(items, peer.requests.emplace_back());

@@ -55,7 +55,7 @@ TEST_CASE("RunTimes: the head reports a long script before its reply, and none t
 TEST_CASE("RunTimes: the long command of a transaction is named, in one slot or in several", "[slow-is-execution]") {
   const FakeStopwatch clock(20);
   const bool spans = GENERATE(false, true);
-  const Words slow = GENERATE(kLongScript, Words{"LCS", "{a}1", "{a}2", "LEN"});
+  const Words slow = GENERATE(true, false) ? kLongScript : Words{"LCS", "{a}1", "{a}2", "LEN"};
   Part part;
   for (const char* key : {"{a}1", "{a}2"}) part.scene.say(part.client, concat("SETRANGE ", key, " 5000 x"));
   const ConnId router = part.scene.router();

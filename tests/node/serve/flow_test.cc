@@ -54,7 +54,7 @@ TEST_CASE_METHOD(FlowScene, "HeldRequests: writes keep their order and are never
 
 TEST_CASE_METHOD(FlowScene, "RequestScheduler: parked reads run only while their replies have room",
                  "[work-needs-room][abandoned-reads]") {
-  ask(link, 2, {"EVAL", "for i = 1, 5000000 do end", "1", "page"}, 2);
+  ask(link, 2, {"EVAL", "for i = 1, 5000000 do end -- {page}", "1", "page"}, 2);
   for (uint64_t id = 3; id <= 20; ++id) ask(link, id, {"GET", "page"});
   REQUIRE(net.unsent(link) == 0);
   settle();

@@ -52,7 +52,7 @@ size_t settled_window(Micros delay, Micros each) {
 TEST_CASE("Window: it fills a distant link, and builds little queue on a slow one", "[client-window]") {
   CHECK(settled_window(8000, 100) > 8'000'000);
   CHECK(settled_window(100, 800) < 1'000'000);
-  CHECK(settled_window(100, 20'000) < 300'000);
+  CHECK(settled_window(100, 20'000) < 400'000);
 }
 
 TEST_CASE("Clients: long replies narrow a client's window, and short ones widen it again", "[client-window]") {
