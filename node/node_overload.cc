@@ -25,7 +25,7 @@ namespace chainring::node {
     if (const session::ClientId direct = overload_.most_active_client(); direct != 0 && running.link == kNoConn)
       append_text(client, ", and ", slow_log.client_text(direct), " is the most active direct one");
   }
-  overload_.log(hottest.busy_us == 0 ? client : concat(hottest.text(), "; ", client));
+  overload_.log(hottest.busy_us < kMicrosPerSecond / 100 ? client : concat(hottest.text(), "; ", client));
 }
 
 }  // namespace chainring::node

@@ -13,6 +13,14 @@ session::Ticket ticket_in_flight(const Lane& lane, uint64_t id) {
   return item == nullptr ? session::Ticket() : ticket_of(*item);
 }
 
+// A node names only a long request in one slot. One over several slots is the oldest in flight, since others pass it.
+const InFlight* lasting_transaction(const Lane& lane, Micros now) {
+  const std::vector<InFlight*> items = lane.in_flight();
+  if (items.empty() || items.front()->kind != InFlight::Kind::request) return nullptr;
+  const auto* const oldest = static_cast<const Outstanding*>(items.front());
+  return (oldest->flags & protocol::kRequestSpans) != 0 && oldest->sent_at < now - kMicrosPerSecond ? oldest : nullptr;
+}
+
 // REQUIRES: the map is not empty.
 auto key_of_largest(const auto& sums) {
   return std::ranges::max_element(sums, {}, [](const auto& one) { return one.second; })->first;
@@ -44,7 +52,8 @@ void Culprits::on_overloaded(const Lane& lane, const protocol::Frame& frame) {
 std::string Culprits::cause_at(const Lane& lane, std::string_view node, uint64_t running) const {
   const session::SlowLog& slow_log = clients_.slow_log();
   if (std::string cause = slow_log.heaviest_client(node); !cause.empty()) return cause;
-  const InFlight* const item = running == protocol::Overloaded::kNone ? nullptr : lane.find(running);
+  const InFlight* const item =
+      running == protocol::Overloaded::kNone ? lasting_transaction(lane, clients_.env().now.mono) : lane.find(running);
   if (item == nullptr || item->kind != InFlight::Kind::request) return most_in_flight(std::array{&lane});
   const auto& request = static_cast<const Outstanding&>(*item);
   return concat(slow_log.client_text(request.to.ticket.client), " is running a long command in slot ", request.place);

@@ -96,7 +96,8 @@ void warn_of_overload(const StatusFacts& facts, std::vector<StatusReport::Proble
   };
   for (const auto& [name, load] : facts.overloaded_nodes) {
     const protocol::HotSlot hottest = load.hot_slots.empty() ? protocol::HotSlot() : load.hot_slots.front();
-    warn(concat("node ", name), load.overload, hottest.busy_us == 0 ? "" : concat("; ", hottest.text()),
+    warn(concat("node ", name), load.overload,
+         hottest.busy_us < kMicrosPerSecond / 100 ? "" : concat("; ", hottest.text()),
          concat("find the cause with SLOWLOG GET, chainring top and the logs of the routers; then ",
                 hottest.busy_us > load.busy_us / 2 ? "make the commands of that slot cheaper, or spread its keys"
                                                    : "reduce the load, or add a node (chainring reshard add)"));

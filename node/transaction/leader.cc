@@ -41,6 +41,12 @@ std::string_view error_for(const Attempt::Failure& failure) {
   return failure.verdict == Verdict::busy ? protocol::errors::kKeysInUse : kInterrupted;
 }
 
+// Only steps count in the statistics of slots, so a script that computes would not show there [overload-named].
+void count_computing(LedTransaction& led, SlotStatistics& statistics) {
+  if (led.script == nullptr || led.attempt == nullptr || led.attempt->waits_since() != kNever) return;
+  statistics.note_elements(led.requested.slot, led.script->id, led.attempt->fiber().used());
+}
+
 void report_times(LedTransaction& led) {
   if (led.transaction) led.times.report(led.requested, led.transaction->commands, !led.single);
 }
@@ -420,6 +426,7 @@ bool TransactionLeader::is_out_of_patience(const Running& running) const {
 }
 
 void TransactionLeader::work() {
+  if (!running_.empty()) count_computing(running_.begin()->second, store_.statistics);  // a long one becomes the oldest
   if (view_.now.mono >= check_at_) check_timeouts();
   start_due();
 }

@@ -95,4 +95,13 @@ TEST_CASE("Node: overload is logged once with its slot, and the router learns th
   }));
 }
 
+TEST_CASE("Node: a script over several slots that only computes counts for its leader's slot", "[overload-named]") {
+  Part part;
+  send_timed_write(part.scene, part.scene.router(), 1, work({{"EVAL", "while true do end", "2", "a", "b"}}),
+                   protocol::kRequestTransaction | protocol::kRequestSpans);
+  part.scene.now.worked = 1000;
+  for (int turn = 0; turn < 10; ++turn) part.scene.turn();
+  CHECK(part.scene.node.store().statistics.of(protocol::slot_of("a")).cpu_ns > 5'000'000);
+}
+
 }  // namespace chainring::node::test
