@@ -508,7 +508,7 @@ TEST_CASE("Node: replies that wait are bounded, also those to one batch of reque
   CHECK(answered == 21);
 }
 
-TEST_CASE("Node: what retries need counts against maxmemory", "[memory-backpressure]") {
+TEST_CASE("Node: remembered replies count against maxmemory only beyond half of it", "[in-flight-is-no-data]") {
   Scene scene;
   const ConnId router = scene.router();
   scene.serve({kSelf});
@@ -520,8 +520,12 @@ TEST_CASE("Node: what retries need counts against maxmemory", "[memory-backpress
   CHECK(scene.say(client, "INFO memory").find(concat("used_memory:", scene.node.store().memory.used_bytes())) !=
         std::string::npos);
   CHECK(scene.say(client, concat("CONFIG SET maxmemory ", before + 5'000)) == "+OK\r\n");
+  CHECK(scene.say(client, "SET {a}b 1") == "+OK\r\n");
+  const uint64_t last = 4 + before / 10'000;
+  for (uint64_t number = 3; number < last; ++number)
+    scene.ask(router, number, {"GETEX", "a", "EX", "100"}, number, 1, 2);
   CHECK(scene.say(client, "SET a 1").starts_with("-OOM "));
-  scene.ask(router, 3, {"DEL", "{a}none"}, 3, 1, 3);  // says that the answer has come
+  scene.ask(router, last, {"DEL", "{a}none"}, last, 1, last);  // says that the answers have come
   CHECK(scene.say(client, "SET a 1") == "+OK\r\n");
 }
 
