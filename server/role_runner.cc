@@ -41,6 +41,15 @@
 namespace chainring::server {
 namespace {
 
+// The CPU time that the event loop has used or waited for. On a crowded host, a loop that is never idle may get only a
+// part of a core [overload-named]. Some kernels do not report the waits.
+Micros read_wanted_cpu() {
+  static uint64_t waited_ns = 0;
+  uint64_t used = 0, waited = 0;
+  if (std::ifstream("/proc/thread-self/schedstat") >> used >> waited) waited_ns = waited;
+  return io::read_thread_cpu() + static_cast<Micros>(waited_ns / 1000);
+}
+
 constexpr Micros kFiguresEvery = 100 * kMicrosPerMilli;
 // Open files for logs, disk and peers, in addition to the clients' sockets: the first number, or where the system
 // allows few, half of them, but never less than the second one.
@@ -363,7 +372,7 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
   // What a restarted worker has inherited from CONFIG SET is not in the file yet.
   ConfigRewriter rewriter(command.config_file, parent ? command.settings : settings, command.from_environment);
   session::RoleFacts facts = facts_of_this_process(command.config_file, figures);
-  Stopwatch::clocks = {io::read_mono_for_wait, io::read_thread_cpu};
+  Stopwatch::clocks = {io::read_mono_for_wait, read_wanted_cpu};
   facts.incarnation = incarnation;
   facts.from_environment = names_from_environment(command);
   if (loop.transport().has_ring()) facts.multiplexing_api = "io_uring";

@@ -5,7 +5,7 @@
 
 namespace chainring::session {
 
-// The lengths of the turns lack the system calls between them, and the CPU time lacks the waits for a core. A long
+// The lengths of the turns lack the system calls between them, and the CPU time may lack waits for a core. A long
 // period counts as one second, because the process may have been stopped in the midst of a turn.
 [[gnu::noinline]] void OverloadWatch::sample(Micros now) {
   const Micros period = now - std::exchange(sample_at_, now + kMicrosPerSecond) + kMicrosPerSecond;
