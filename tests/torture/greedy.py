@@ -145,6 +145,8 @@ class Visit:
 
     async def talk(self, number):
         reader, writer = await asyncio.open_connection(self.server.host.address, self.server.port)
+        # With thousands of clients, this loop pauses for seconds. The kernel must be able to finish their requests.
+        writer.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 1 << 20)
         awaited, places = asyncio.Queue(), asyncio.Semaphore(self.crowd.depth)
 
         async def send():
@@ -220,7 +222,7 @@ class Overload:
             self.network.throttle(host, self.options.mbit * 1000, burst_kb=256, queue_ms=20)
         until = time.monotonic() + self.options.minutes * 60
         for kind in faults.deck(random.Random(self.options.seed), self.options.kinds, self.options.rounds):
-            if time.monotonic() > until or not all(member.is_running() for member in self.limited):
+            if time.monotonic() > until or self.violations:
                 break
             wait_for("a whole cluster", self.cluster.is_whole, WHOLE_SECONDS)
             asyncio.run(self.incident(kind))

@@ -73,8 +73,13 @@ RunReport Overload::run() {
   static_cast<void>(start(loads::lock_renewer(router)));
   watch_until_done({start(loads::loader(router))});
   heaps_at_rest_ = heaps_.read();
+  std::ranges::fill(peaks_, 0);
   world_.on_close = [this](HostId host, HostId other) {
     if (std::max(host, other) > hosts_.routers().back()) return;
+    // A link through a follower, which relays it to the leader, lasts only for a limited time.
+    const HostId lower = std::min(host, other);
+    const bool is_within_group = hosts_.is_coordinator(std::max(host, other));
+    if (is_within_group || (hosts_.is_coordinator(lower) && !hosts_.coordinator(lower)->leads())) return;
     cluster_.violate(concat(world_.name(host), " closed its link with ", world_.name(other)));
   };
 
