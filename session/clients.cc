@@ -99,13 +99,14 @@ Clients::Outcome Clients::on_event(const NetEvent& event, Now now) {
   auto outcome = Outcome::handled;
   switch (event.kind) {
     case NetEvent::Kind::input:
+      if (client.state.stalled && !client.state.watched_for_end && !client.state.leaving)
+        env_.transport.set_reading(client.conn, false);
       if (client.state.watched_for_end) blocked_->watch_for_end(client);
       if (!client.state.stalled) outcome = serve(client);
       break;
     case NetEvent::Kind::ended:
       client.state.ended = true;
-      client.state.has_timed_out =
-          !client.state.stalled && now.mono > std::max(last_active_at, client.resumed_at) + kHalfCloseWithin;
+      client.state.has_timed_out = now.mono > std::max(last_active_at, client.resumed_at) + kHalfCloseWithin;
       connections_->note_surprise(client);
       if (client.state.watched_for_end) connections_->kill(client);
       if (!client.state.stalled) outcome = serve(client);

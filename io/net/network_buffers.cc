@@ -75,7 +75,8 @@ void Network::leave_budget(Connection& connection) {
       apply_receive_size(connection);
   }
   // Thousands of clients may have a few bytes each, and a block for each of them would exceed the budget.
-  if (input_capacity_ <= budget_.total() / 4 || connection.is_link()) return;
+  if (input_capacity_ <= budget_.total() / 4 || connection.is_link() || connection.input.capacity() > kBlockBytesMax)
+    return;
   input_capacity_ -= connection.input.capacity();
   connection.input.shrink_to_fit(pool_);
   input_capacity_ += connection.input.capacity();

@@ -130,7 +130,9 @@ void Network::allow_half_close(ConnId conn, bool allowed) {
     return;
   }
   connection->input.consume(bytes);
-  if (connection->input.size() > 0 || connection->in_emptied_list) return;
+  // A client that is held keeps the beginning of its next request, which must not keep a large block.
+  const bool may_shrink = connection->input.size() == 0 || (has_budget() && !connection->is_link());
+  if (!may_shrink || connection->in_emptied_list) return;
   if (ring_ == nullptr && connection->is_link() && connection->input.capacity() <= kBlockBytesMin) return;
   connection->in_emptied_list = true;
   emptied_.push_back(connection);
@@ -151,6 +153,7 @@ void Network::probe_after(ConnId conn, int seconds) {
 void Network::release_input(Connection& connection) {
   const size_t capacity_before = connection.input.capacity();
   connection.input.release_if_empty(pool_);
+  if (!connection.reading && has_budget()) connection.input.shrink_to_fit(pool_);
   input_capacity_ -= capacity_before - connection.input.capacity();
 }
 

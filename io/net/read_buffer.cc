@@ -70,7 +70,8 @@ void ReadBuffer::release_if_empty(BlockPool& pool) {
 }
 
 void ReadBuffer::shrink_to_fit(BlockPool& pool) {
-  if (size() == 0 || size() > block_.size / 4 || block_.size > kBlockBytesMax || offer_ != nullptr) return;
+  if (size() == 0 || size() > block_.size / 4) return;
+  if (block_.size > kBlockBytesMax) return move_to(size(), pool);
   block_ = pool.cut(std::move(block_), begin_, size());
   begin_ = 0;
   end_ = block_.size;

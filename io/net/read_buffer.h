@@ -44,7 +44,7 @@ class ReadBuffer {
   void adopt(Block block, size_t count, BlockPool& pool);
 
   void release_if_empty(BlockPool& pool);
-  // Gives a small block back that is mostly empty, and keeps only the bytes. Invalidates views of bytes().
+  // Gives a block back that is mostly empty, and keeps only the bytes. Invalidates views of bytes().
   void shrink_to_fit(BlockPool& pool);
 
  private:

@@ -78,7 +78,9 @@ void AcceptedLinks::tick() {
   for (auto& [conn, peer] : peers_) {
     if (tells && peer.is_router()) say_busy(conn);
     has_blocked_ |= peer.is_blocked;
-    if (peer.is_blocked && has_room(conn, transport_.unsent(conn)) && !std::exchange(peer.waits_for_turn, true))
+    if (peer.is_blocked && transport_.backlog_sent(conn) > peer.clears_at)
+      peer.allowed_bytes = reply_frames_.bytes_of(conn) + session::kTurnBytesMax;
+    if (peer.is_blocked && has_room(conn, peer, transport_.unsent(conn)) && !std::exchange(peer.waits_for_turn, true))
       waiting_.push_back(conn);
   }
 }
@@ -136,7 +138,9 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
   const bool was_blocked = std::exchange(peer.is_blocked, false);
   const size_t batch_taken = peer.batch_taken;
   if (was_blocked || peer.scanned != 0) scan_ahead(conn, peer, input, 0);
-  for (protocol::Frame frame; peer.held.empty() || take_released(conn, peer); taken += frame.size) {
+  if (!peer.held.empty() && (peer.released_go_first || peer.held.bytes() > HeldRequests::kBytesMax))
+    take_released(conn, peer);
+  for (protocol::Frame frame;; taken += frame.size) {
     state = protocol::parse_frame(input.substr(taken), frame);
     if (state != protocol::FrameState::ready) break;
     if (!transport_.version().accept_frame(frame.version, peer.who.is_version_trusted)) return false;
@@ -158,6 +162,10 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
     peer.share.add_reply(std::max(transport_.unsent(conn), unsent) - unsent);
   }
   if (peer.is_router()) {
+    if (!peer.held.empty()) {
+      peer.released_go_first |= taken > 0 || peer.batch_taken != batch_taken;
+      take_released(conn, peer);
+    }
     store_.memory.update_backpressure();
     if (taken == input.size() && !peer.is_blocked) {
       peer.busy_at = kNever;
@@ -166,6 +174,9 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
       note_queue(conn, peer, taken > 0 || peer.batch_taken != batch_taken || !peer.is_blocked);
     }
   }
+  if (peer.is_blocked && (!was_blocked || peer.share.used_up() || taken > 0 || peer.allowed_bytes != 0))
+    peer.clears_at = transport_.backlog_sent(conn) + reply_frames_.bytes_of(conn);
+  peer.allowed_bytes = 0;
   peer.scanned -= std::min(peer.scanned, taken);
   if (peer.waits_for_turn && !waited) waiting_.push_back(conn);
   note_read(peer, taken, state == protocol::FrameState::need_more ? 0 : input.size() - taken);
@@ -202,15 +213,16 @@ void AcceptedLinks::say_busy(ConnId conn) {
   peer::send_pong(transport_, conn, view_.version.current() >= kGroupsVersion ? FrameType::busy : FrameType::pong);
 }
 
-[[gnu::always_inline]] inline bool AcceptedLinks::has_room(ConnId conn, size_t unsent) const {
+[[gnu::always_inline]] inline bool AcceptedLinks::has_room(ConnId conn, const Peer& peer, size_t unsent) const {
   const bool is_backed_up = reply_frames_.has_pieces() ? reply_frames_.is_full(conn, store_.memory.queue_bytes_max())
                                                        : unsent > ReplyFrames::kBacklogBytesMax;
-  return !is_backed_up && !store_.memory.backpressure() && !store_.executions.is_full();
+  if (is_backed_up && reply_frames_.bytes_of(conn) >= peer.allowed_bytes) return false;
+  return !store_.memory.backpressure() && !store_.executions.is_full();
 }
 
 [[gnu::always_inline]] inline bool AcceptedLinks::may_take(ConnId conn, Peer& peer, size_t unsent) {
   store_.memory.update_backpressure();
-  if (!has_room(conn, unsent)) {
+  if (!has_room(conn, peer, unsent)) {
     peer.is_blocked = has_blocked_ = true;
     return false;
   }
@@ -228,9 +240,7 @@ bool AcceptedLinks::take_requests(ConnId conn, Peer& peer, std::string_view item
     for (const RouterRequests::Parsed& request : requests) {
       if (!peer.held.empty() && holds(peer, request.head, items.substr(peer.batch_taken, request.size))) {
         peer.batch_taken += request.size;
-        if (!peer.held.has_released()) continue;
-        if (!take_released(conn, peer) || !may_take(conn, peer, transport_.unsent(conn))) return false;
-        break;  // the batch has to be parsed again
+        continue;
       }
       requests_.submit(peer.sender, request);
       peer.batch_taken += request.size;
@@ -248,11 +258,11 @@ bool AcceptedLinks::take_requests(ConnId conn, Peer& peer, std::string_view item
   return head.slot < kSlotCount && peer.held.takes({head.id, head.slot, !is_replica_read(head)}, bytes);
 }
 
-// Returns false if some of them have to wait.
-[[gnu::noinline]] bool AcceptedLinks::take_released(ConnId conn, Peer& peer) {
+[[gnu::noinline]] void AcceptedLinks::take_released(ConnId conn, Peer& peer) {
   while (peer.held.has_released()) {
     const size_t unsent = transport_.unsent(conn);
-    if (!may_take(conn, peer, unsent)) return false;
+    if (!may_take(conn, peer, unsent)) return;
+    peer.released_go_first = false;
     const HeldRequests::Item item = peer.held.pop();
     if (item.slot == protocol::kNoSlot) {
       requests_.on_slots_request(conn, item.bytes, item.is_abandoned);
@@ -263,7 +273,6 @@ bool AcceptedLinks::take_requests(ConnId conn, Peer& peer, std::string_view item
     peer.share.add_request(item.bytes.size());
     peer.share.add_reply(std::max(transport_.unsent(conn), unsent) - unsent);
   }
-  return true;
 }
 
 void AcceptedLinks::on_slots_request(ConnId conn, Peer& peer, std::string_view payload) {

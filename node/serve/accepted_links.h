@@ -88,10 +88,14 @@ class AcceptedLinks {
     bool waits_for_turn = false;  // its share of the turn is used up
     size_t batch_taken = 0;       // bytes of the requests in the first frame of its input that are submitted already
     bool is_blocked = false;      // its next request waits for room [work-needs-room]
+    // Other work may keep the link full. The blocked request runs anyway when the replies before it have left.
+    uint64_t clears_at = 0;    // a value of Transport::backlog_sent()
+    size_t allowed_bytes = 0;  // of replies on the link, for one turn
     HeldRequests held;
-    size_t scanned = 0;       // so much of its input has been searched for protocol::HoldRequests
-    Micros busy_at = kNever;  // when it is told next that its requests queue up here
-    Micros read_at = 0;       // all bytes that had arrived by this time have been handled
+    bool released_go_first = false;  // they take turns with the input
+    size_t scanned = 0;              // so much of its input has been searched for protocol::HoldRequests
+    Micros busy_at = kNever;         // when it is told next that its requests queue up here
+    Micros read_at = 0;              // all bytes that had arrived by this time have been handled
     // A mark in the input: the bytes up to it had arrived by `marked_at`. Counted in bytes that are still to be
     // handled; 0 when there is no mark.
     size_t unread_to_mark = 0;
@@ -103,7 +107,7 @@ class AcceptedLinks {
   [[nodiscard]] bool may_take(ConnId conn, Peer& peer, size_t unsent);
   [[nodiscard]] bool take_requests(ConnId conn, Peer& peer, std::string_view items);
   [[nodiscard]] static bool holds(Peer& peer, const protocol::Request& head, std::string_view bytes);
-  [[nodiscard]] bool take_released(ConnId conn, Peer& peer);
+  void take_released(ConnId conn, Peer& peer);
   void on_slots_request(ConnId conn, Peer& peer, std::string_view payload);
   void scan_ahead(ConnId conn, Peer& peer, std::string_view input, size_t from);
   void note_queue(ConnId conn, Peer& peer, bool has_moved);
@@ -111,7 +115,7 @@ class AcceptedLinks {
   void on_frame(ConnId conn, Peer& peer, const protocol::Frame& frame);
   void pass_on(ConnId conn, const Peer& peer, const protocol::Frame& frame);  // what a router says to others
   void update_reading(ConnId conn, const Peer& peer);
-  [[nodiscard]] bool has_room(ConnId conn, size_t unsent) const;
+  [[nodiscard]] bool has_room(ConnId conn, const Peer& peer, size_t unsent) const;
   [[nodiscard]] bool is_stale(const Peer& peer) const;
   void note_read(Peer& peer, size_t taken, size_t left);
   void send_users(ConnId conn);

@@ -8,7 +8,7 @@ namespace chainring::node {
 void HeldRequests::apply(const protocol::HoldRequests& wishes) {
   for (const uint64_t id : wishes.held) wishes_[id] = Wish::hold;
   for (const uint64_t id : wishes.released) {
-    wishes_.erase(id);
+    if (const auto wish = wishes_.find(id); wish != wishes_.end()) wish->second = Wish::release;
     release(id);
   }
   for (const uint64_t id : wishes.abandoned) {
@@ -26,18 +26,19 @@ void HeldRequests::apply(const protocol::HoldRequests& wishes) {
 bool HeldRequests::takes(Item item, std::string_view bytes) {
   const uint64_t id = item.id;
   const auto wish = wishes_.find(id);
-  const bool is_held = wish != wishes_.end() && wish->second == Wish::hold;
-  item.is_abandoned = wish != wishes_.end() && wish->second == Wish::abandon;
+  const bool is_named = wish != wishes_.end();  // even a released one is heavy, so the rest of the input may pass it
+  const bool is_held = is_named && wish->second == Wish::hold;
+  item.is_abandoned = is_named && wish->second == Wish::abandon;
   wishes_.erase(wishes_.begin(), wishes_.upper_bound(id));
   if ((id < last_id_ && !item.is_ordered) || bytes_ > kBytesMax) release_all();
   last_id_ = std::max(last_id_, id);
   if (!is_held && item.is_ordered) release_before(item.slot, id);
 
-  const bool waits = (is_held || item.is_abandoned || has_released()) && !items_.contains(id);
+  const bool waits = (is_named || released_in_.contains(item.slot)) && !items_.contains(id);
   if (waits) {
     item.bytes = bytes;
     bytes_ += sizeof(Item) + bytes.size();
-    if (!is_held) released_.insert(id);
+    if (!is_held) mark_released(id, item.slot);
     if (is_held && item.is_ordered) ordered_.emplace(item.slot, id);
     items_.emplace(id, std::move(item));
   }
@@ -49,21 +50,26 @@ void HeldRequests::release(uint64_t id) {
   const auto item = items_.find(id);
   if (item == items_.end()) return;
   if (item->second.is_ordered) release_before(item->second.slot, id + 1);
-  released_.insert(id);
+  mark_released(id, item->second.slot);
+}
+
+void HeldRequests::mark_released(uint64_t id, Slot slot) {
+  if (released_.insert(id).second) ++released_in_[slot];
 }
 
 void HeldRequests::release_before(Slot slot, uint64_t id) {
   const auto end = ordered_.lower_bound({slot, id});
-  for (auto at = ordered_.lower_bound({slot, 0}); at != end; at = ordered_.erase(at)) released_.insert(at->second);
+  for (auto at = ordered_.lower_bound({slot, 0}); at != end; at = ordered_.erase(at)) mark_released(at->second, slot);
 }
 
 void HeldRequests::release_all() {
-  for (const auto& [id, item] : items_) released_.insert(id);
+  for (const auto& [id, item] : items_) mark_released(id, item.slot);
   ordered_.clear();
 }
 
 HeldRequests::Item HeldRequests::pop() {
   Item item = std::move(items_.extract(released_.extract(released_.begin()).value()).mapped());
+  if (--released_in_[item.slot] == 0) released_in_.erase(item.slot);
   ordered_.erase({item.slot, item.id});
   bytes_ -= sizeof(Item) + item.bytes.size();
   is_empty_ = wishes_.empty() && items_.empty();

@@ -36,15 +36,15 @@ class HeldRequests {
   // Returns false if the request may run now. Otherwise pop() returns it later.
   [[nodiscard]] bool takes(Item item, std::string_view bytes);
 
-  // These requests have to run before any that the link has brought since.
   [[nodiscard]] bool has_released() const { return !released_.empty(); }
   [[nodiscard]] Item pop();  // REQUIRES: has_released()
   [[nodiscard]] size_t bytes() const { return bytes_; }
 
  private:
-  enum class Wish : uint8_t { hold, abandon };
+  enum class Wish : uint8_t { hold, release, abandon };
 
   void release(uint64_t id);
+  void mark_released(uint64_t id, Slot slot);
   void release_before(Slot slot, uint64_t id);
   void release_all();
 
@@ -53,6 +53,7 @@ class HeldRequests {
   std::map<uint64_t, Item> items_;
   std::set<std::pair<Slot, uint64_t>> ordered_;  // of the items that are still held
   std::set<uint64_t> released_;
+  std::map<Slot, size_t> released_in_;  // how many; no request passes them
   uint64_t last_id_ = 0;
   size_t bytes_ = 0;
 };

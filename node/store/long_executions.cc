@@ -226,8 +226,7 @@ void LongExecutions::limit_replies() {
   std::vector<ResumableExecution*> reads;
   uint64_t bytes = 0;
   for (const auto& run : suspended_) {
-    if (run->script != nullptr || run->winds_up() || !run->ops.empty() || run->reply.size() < kSuspendedRunBytes ||
-        (!run->undoable() && protocol::may_write(protocol::command(run->command()))))
+    if (run->script != nullptr || run->winds_up() || !run->ops.empty() || run->reply.size() < kSuspendedRunBytes)
       continue;
     reads.push_back(run.get());
     bytes += run->reply.size();

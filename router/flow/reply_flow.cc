@@ -11,7 +11,8 @@ namespace {
 
 // No event says that a client has read a part of its replies.
 constexpr Micros kReviewInterval = 10 * kMicrosPerMilli;
-constexpr size_t kRequestsPerMicro = 4;  // between two reviews
+constexpr Micros kOldestAwaitedFor = 2 * kMicrosPerSecond;  // longer than a failover
+constexpr size_t kRequestsPerMicro = 4;                     // between two reviews
 // A link is crowded when a long reply takes twice this time. It then gets as many heavy requests as it answers in it.
 constexpr Micros kCrowdedQueue = 50 * kMicrosPerMilli;
 constexpr size_t kCrowdedRequestsMin = 3;
@@ -29,8 +30,8 @@ std::vector<uint64_t> without(const std::vector<uint64_t>& ids, const std::vecto
 void ReplyFlow::tick(Micros now) {
   if (!has_work()) return;
   const bool was_flooded = std::exchange(is_flooded_, room_.is_flooded());
-  if (was_flooded != is_flooded_ || now >= review_at_) choose_links();
-  due_at_ = review_at_;
+  if (was_flooded != is_flooded_ || now >= review_at_) choose_links(now);
+  due_at_ = std::min(due_at_, review_at_ + kMicrosPerMilli);
   if (now < review_at_) return;
   review(now);
   review_at_ = now + static_cast<Micros>(dispatcher_.outstanding() / kRequestsPerMicro);
@@ -38,16 +39,18 @@ void ReplyFlow::tick(Micros now) {
 }
 
 [[gnu::noinline]] void ReplyFlow::note_long_reply(const Lane& lane, Place place, Micros sent_at, Micros now) {
-  if (now - sent_at < 2 * kCrowdedQueue || lane.member() == kNoMember) return;
-  Crowd& crowd = crowds_[lane.member()];
-  crowd.places.insert(place);
-  crowd.replied_at.push_back(now);
-  while (crowd.replied_at.front() < now - kCrowdedQueue) crowd.replied_at.pop_front();
+  const bool is_crowded = now - sent_at >= 2 * kCrowdedQueue || room_.is_half_full() || room_.is_out_of_order();
+  if (!is_crowded || lane.member() == kNoMember) return;
+  heavy_places_.insert(place);
+  std::deque<Micros>& replied_at = crowded_[lane.member()];
+  replied_at.push_back(now);
+  while (replied_at.front() < now - kCrowdedQueue) replied_at.pop_front();
   due_at_ = review_at_;
 }
 
 void ReplyFlow::review(Micros now) {
-  std::erase_if(crowds_, [now](const auto& crowd) { return crowd.second.replied_at.back() < now - kCrowdLasts; });
+  std::erase_if(crowded_, [now](const auto& link) { return link.second.back() < now - kCrowdLasts; });
+  if (!std::exchange(waits_for_memory_, false) && crowded_.empty()) heavy_places_.clear();
   const auto is_gone = [this](session::ClientId id) {
     const session::Client* const client = connections_.find_alive(id);
     return id != 0 && (client == nullptr || client->state.broken);
@@ -67,21 +70,16 @@ void ReplyFlow::review(Micros now) {
   }
   for (const session::ClientId client : slowed_) clients_.release(client, session::HoldReason::link);
   slowed_ = std::move(slowed);
+  room_.set_holds_requests(waits_for_memory_);
   abandoned_ = std::move(abandoned);
 }
 
-// The requests of a parked slot are never held, because requests of other clients may wait for them.
 ReplyFlow::Wishes ReplyFlow::wishes_for(const Lane& lane, std::set<session::ClientId>& slowed, Micros now) {
   Wishes wishes;
-  const auto found = crowds_.find(lane.member());
-  const Crowd* const crowd = found == crowds_.end() ? nullptr : &found->second;
-  size_t heavy_requests = 0;
-  const auto exceeds_link = [&](const session::Client& client, const Outstanding* request) {
-    if (crowd == nullptr) return false;
-    const bool is_heavy = client.window.reply_bytes() > kLightReplyBytesMax ||
-                          (request != nullptr && crowd->places.contains(request->place));
-    return is_heavy && ++heavy_requests > kCrowdedRequestsMin + crowd->replied_at.size();
-  };
+  LinkReview link;
+  if (const auto crowded = crowded_.find(lane.member()); crowded != crowded_.end())
+    link.heavy_max = kCrowdedRequestsMin + crowded->second.size();
+  if (room_.is_half_full()) link.heavy_max = 0;
   for (const InFlight* const item : lane.in_flight()) {
     const session::Ticket ticket = ticket_of(*item);
     if (item->kind == InFlight::Kind::slots_call || ticket.client == 0) continue;
@@ -89,12 +87,36 @@ ReplyFlow::Wishes ReplyFlow::wishes_for(const Lane& lane, std::set<session::Clie
     session::Client* const client = connections_.find_alive(ticket.client);
     if (client == nullptr || client->state.broken || (client->state.has_timed_out && lane.was_busy(now))) {
       if (request == nullptr || !request->is_write()) wishes.abandoned.push_back(item->id);
-    } else if (exceeds_window(*client, ticket.position, now) || exceeds_link(*client, request)) {
+    } else if (must_hold(link, *client, *item, now)) {
       slowed.insert(client->id);
-      if (request == nullptr || !dispatcher_.is_parked(request->place)) wishes.held.push_back(item->id);
+      wishes.held.push_back(item->id);
+      const bool ends_soon = room_.is_tight() || !connections_.leaves_much_unread(*client);
+      if (request != nullptr && !request->replica_read && ends_soon) ++link.held_in_order[request->place];
     }
   }
   return wishes;
+}
+
+// If a request is held, so are the later ones of its client in the same slot [client-order].
+bool ReplyFlow::must_hold(LinkReview& link, session::Client& client, const InFlight& item, Micros now) {
+  const Outstanding* const request = request_of(item);
+  const bool weighs = is_heavy(client, request);
+  const bool is_parked = request != nullptr && dispatcher_.is_parked(request->place);
+  if (!is_parked && exceeds_window(client, ticket_of(item).position, now)) return true;
+  const bool takes_many_along = room_.is_limited() && request != nullptr && !request->replica_read &&
+                                link.held_in_order[request->place] >= kCrowdedRequestsMin;
+  if (takes_many_along || (weighs && (link.heavy_max == 0 || room_.must_read_first(client))))
+    return waits_for_memory_ = true;
+  // [link-window]. Other clients may wait for any request of a parked slot, so those count apart [oldest-passes].
+  return weighs && ++(is_parked ? link.parked : link.heavy) > link.heavy_max;
+}
+
+// A joint read has no single slot. A client that has had few replies is judged by the joint reads of others.
+bool ReplyFlow::is_heavy(const session::Client& client, const Outstanding* request) const {
+  constexpr uint64_t kNewcomerRepliesMax = 16;
+  if (client.window.reply_bytes() > kLightReplyBytesMax) return true;
+  if (request != nullptr) return heavy_places_.contains(request->place);
+  return client.replies.head() < kNewcomerRepliesMax && heavy_places_.contains(protocol::kNoSlot);
 }
 
 bool ReplyFlow::exceeds_window(session::Client& client, uint64_t position, Micros now) const {
@@ -115,29 +137,37 @@ void ReplyFlow::tell(Lane& lane, const Wishes& wishes) {
   lane.post(protocol::FrameType::hold_requests, change);
 }
 
-// [oldest-passes]: the members that owe a reply for which later replies wait.
-std::set<MemberId> ReplyFlow::awaited_members() const {
-  std::set<MemberId> members;
+// Of the requests for whose replies later ones wait; nullptr if these are parked or held.
+const InFlight* ReplyFlow::oldest_request() const {
+  const InFlight* oldest = nullptr;
+  std::pair<Micros, session::ClientId> least(kNever, 0);
   for (const Lane* const lane : links_.open_node_lanes()) {
     for (const InFlight* const item : lane->in_flight()) {
       const session::Ticket ticket = ticket_of(*item);
       const session::Client* const client = connections_.find_alive(ticket.client);
-      if (client == nullptr || client->replies.waiting_bytes() == 0 || !client->replies.is_first(ticket.position))
+      if (client == nullptr || client->replies.waiting_bytes() <= kLightReplyBytesMax ||
+          !client->replies.is_first(ticket.position) || std::ranges::binary_search(lane->held(), item->id))
         continue;
-      members.insert(lane->member());
       const Outstanding* const request = request_of(*item);
-      if (request != nullptr && request->is_write()) members.insert(request->tail);
+      const std::pair age(request == nullptr ? 0 : request->sent_at, client->id);
+      if (age < least) oldest = item;
+      least = std::min(least, age);
     }
   }
-  return members;
+  return oldest;
 }
 
-// If the missing replies are those of parked requests, any link may have what these wait for.
-void ReplyFlow::choose_links() {
+// [oldest-passes]. If the oldest request stays unanswered, it may wait for a reply on any link.
+void ReplyFlow::choose_links(Micros now) {
   const bool is_out_of_order = is_flooded_ && room_.is_out_of_order();
-  const std::set<MemberId> awaited = is_out_of_order ? awaited_members() : std::set<MemberId>();
-  const bool reads_all = !is_flooded_ || (is_out_of_order && awaited.empty());
-  for (Lane* const lane : links_.open_node_lanes()) lane->set_reading(reads_all || awaited.contains(lane->member()));
+  const InFlight* const oldest = is_out_of_order ? oldest_request() : nullptr;
+  const auto named = oldest == nullptr ? decltype(oldest_)() : std::pair(oldest->lane->member(), oldest->id);
+  if (std::exchange(oldest_, named) != named || !is_out_of_order) oldest_since_ = now;
+  const Outstanding* const request = oldest == nullptr ? nullptr : request_of(*oldest);
+  const MemberId tail = request != nullptr && request->is_write() ? request->tail : kNoMember;
+  const bool reads_all = !is_flooded_ || now > oldest_since_ + kOldestAwaitedFor;
+  for (Lane* const lane : links_.open_node_lanes())
+    lane->set_reading(reads_all || lane->member() == named.first || lane->member() == tail);
 }
 
 }  // namespace chainring::router

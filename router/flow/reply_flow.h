@@ -28,7 +28,7 @@ class ReplyFlow {
         dispatcher_(dispatcher) {}
 
   // Call tick() in every turn in which this holds, behind Dispatcher::tick().
-  [[nodiscard]] bool has_work() const { return due_at_ != kNever || connections_.has_surprise() || room_.is_flooded(); }
+  [[nodiscard]] bool has_work() const { return due_at_ != kNever || connections_.has_surprise() || room_.is_tight(); }
   void tick(Micros now);
   [[nodiscard]] Micros next_tick() const {
     if (is_flooded_ != room_.has_flood()) return 0;
@@ -38,28 +38,37 @@ class ReplyFlow {
   void note_reply(const Lane& lane, Place place, size_t bytes, Micros sent_at, Micros now) {
     if (bytes > kLightReplyBytesMax) note_long_reply(lane, place, sent_at, now);
   }
+  // Whether this reply to a read has to be dropped, and the read sent again.
+  [[nodiscard]] bool lacks_room_for(const Outstanding& request, size_t bytes) {
+    return bytes > kLightReplyBytesMax && is_slot(request.place) && !request.is_write() && room_.is_jammed() &&
+           !clients_.is_next(request.to.ticket);
+  }
 
  private:
   static constexpr size_t kLightReplyBytesMax = size_t{8} << 10;
 
-  // A link on which long replies queue up [link-window].
-  struct Crowd {
-    std::set<Place> places;         // that have had long replies
-    std::deque<Micros> replied_at;  // the recent ones; never empty
-  };
   // Ids ascend, and no lane uses one twice.
   struct Wishes {
     std::vector<uint64_t> held;
     std::vector<uint64_t> abandoned;
   };
+  // What a review has found in the earlier requests of a link.
+  struct LinkReview {
+    size_t heavy_max = SIZE_MAX;
+    size_t heavy = 0;
+    size_t parked = 0;                      // heavy requests of parked slots
+    std::map<Place, size_t> held_in_order;  // how many a later request of the slot would take along
+  };
 
   void note_long_reply(const Lane& lane, Place place, Micros sent_at, Micros now);
   void review(Micros now);
   [[nodiscard]] Wishes wishes_for(const Lane& lane, std::set<session::ClientId>& slowed, Micros now);
+  [[nodiscard]] bool must_hold(LinkReview& link, session::Client& client, const InFlight& item, Micros now);
   [[nodiscard]] bool exceeds_window(session::Client& client, uint64_t position, Micros now) const;
   void tell(Lane& lane, const Wishes& wishes);
-  [[nodiscard]] std::set<MemberId> awaited_members() const;
-  void choose_links();
+  [[nodiscard]] bool is_heavy(const session::Client& client, const Outstanding* request) const;
+  [[nodiscard]] const InFlight* oldest_request() const;
+  void choose_links(Micros now);
 
   session::Clients& clients_;
   session::Connections& connections_;
@@ -67,7 +76,12 @@ class ReplyFlow {
   Links& links_;
   Dispatcher& dispatcher_;
   std::map<MemberId, std::vector<uint64_t>> abandoned_;  // as the nodes have been told
-  std::map<MemberId, Crowd> crowds_;
+  // The links on which long replies queue up, with the times of the last ones, of which there is at least one.
+  std::map<MemberId, std::deque<Micros>> crowded_;
+  std::set<Place> heavy_places_;          // that have had long replies meanwhile
+  bool waits_for_memory_ = false;         // some request was held for that in the last review
+  std::pair<MemberId, uint64_t> oldest_;  // the request that choose_links() has last waited for, by member and id
+  Micros oldest_since_ = 0;
   std::set<session::ClientId> slowed_;  // nodes hold requests of these clients, so they must send no later ones
   bool is_flooded_ = false;
   Micros review_at_ = 0;  // at the earliest

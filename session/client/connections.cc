@@ -199,7 +199,9 @@ void Connections::check_output(Client& client) {
 [[gnu::noinline]] void Connections::hold(Client& client, HoldReason reason) {
   client.holds.add(reason);
   end_delay(client);
-  if (!std::exchange(client.state.stalled, true)) env_.transport.set_reading(client.conn, false);
+  // While a node holds its requests, the client is read until it sends more, to see if it leaves [abandoned-reads].
+  if (!std::exchange(client.state.stalled, true) && reason != HoldReason::link)
+    env_.transport.set_reading(client.conn, false);
 }
 
 [[gnu::noinline]] void Connections::hold_for_window(Client& client) {

@@ -114,7 +114,7 @@ void Room::recount() {
     const size_t replies = unsent + client->replies.waiting_bytes();
     totals_.replies += replies;
     totals_.early += client->replies.waiting_bytes();
-    if (client->window.reply_bytes() != 0 && must_read_first(*client)) connections_.note_surprise(*client);
+    if (gets_messages(*client)) totals_.messages += replies;
     if (bytes_of(*client) > light && !gets_messages(*client))
       totals_.draining += replies + Connections::awaited_bytes(*client);
     auto& memory = client->memory;
@@ -134,14 +134,14 @@ bool Room::is_stalled(const Client& client) const {
 
 // [only-stalled-closed]. The largest clients go first, until the others have room.
 void Room::close_stalled() {
-  if (!has_flood() && line_.empty()) return;
-  const bool is_jammed = totals_.early / 3 > half_;
+  if (!has_flood() && line_.empty() && !holds_requests_) return;
+  const bool overflows = totals_.early / 3 > half_;
   const size_t light = share();
   std::vector<Client*> culprits;
   for (const auto& [id, client] : connections_.by_id()) {
     if (client->state.dead) continue;
     const bool cannot_wait = (has_flood() && gets_messages(*client) && !client->options.no_evict) ||
-                             (is_jammed && client->replies.waiting_bytes() > light);
+                             (overflows && client->replies.waiting_bytes() > light);
     if (!cannot_wait && !is_stalled(*client)) continue;
     if (has_flood() ? client->memory.counted_bytes > 2 * Connections::kClientBytes : bytes_of(*client) > light)
       culprits.push_back(client);
@@ -153,7 +153,7 @@ void Room::close_stalled() {
     if (has_stalled ? used() + wanted <= half_ / 2 : used() / 2 <= half_) continue;
     env_.log.stranger_warning(
         concat("closed client ", client->id, " at ", env_.transport.peer_name(client->conn), ": it held ",
-               bytes_of(*client), " bytes that other clients needed, and ",
+               bytes_of(*client), " bytes while requests waited for memory, and ",
                has_stalled ? "did not read its replies or finish its request" : "its output could not be slowed down"));
     ++connections_.counters().evicted_clients;
     connections_.discount(*client);
@@ -202,7 +202,7 @@ void Room::tick() {
     due_at_ = kNever;
     return;
   }
-  due_at_ = recount_at_;
+  due_at_ = std::min(due_at_, recount_at_ + kMicrosPerMilli);
   if (env_.now.mono < recount_at_) return;
   recount();
   call_waiters();

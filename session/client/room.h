@@ -30,8 +30,14 @@ class Room {
   // Whether replies fill the whole budget. The role must then make or read no further ones.
   [[nodiscard]] bool is_flooded() { return is_tight() && look_for_flood(); }
   [[nodiscard]] bool has_flood() const { return is_tight() && totals_.replies / 2 > half_; }  // as last counted
-  // Whether most of these replies cannot leave before earlier ones have come. REQUIRES: is_flooded().
-  [[nodiscard]] bool is_out_of_order() const { return totals_.early > half_; }
+  // Whether replies that wait for earlier ones fill half of the budget, or all of it.
+  [[nodiscard]] bool is_out_of_order() const { return is_tight() && totals_.early > half_; }
+  [[nodiscard]] bool is_jammed() { return is_flooded() && totals_.early / 2 > half_; }
+  // Whether replies that clients could read fill half of it. The role says when requests wait for that reason.
+  [[nodiscard]] bool is_half_full() const {
+    return is_tight() && totals_.replies > half_ + totals_.messages + totals_.early;
+  }
+  void set_holds_requests(bool holds) { holds_requests_ = holds; }
   // Whether the client has to read its replies before it gets more.
   [[nodiscard]] bool must_read_first(const Client& client) const;
 
@@ -48,6 +54,7 @@ class Room {
   struct Totals {
     size_t replies = 0;
     size_t early = 0;     // of the replies, those that wait for earlier ones
+    size_t messages = 0;  // and the output of subscribers and monitors
     size_t draining = 0;  // what heavy clients will free without sending more
   };
 
@@ -73,6 +80,7 @@ class Room {
   uint64_t replied_bytes_ = 0;
   Micros recount_at_ = 0;  // at the earliest
   Micros due_at_ = kNever;
+  bool holds_requests_ = false;
 };
 
 }  // namespace chainring::session
