@@ -128,6 +128,7 @@ void Network::mark_peer_link(ConnId conn) {
   Connection* const connection = find(conn);
   if (connection == nullptr) return;
   connection->mark_peer_link();
+  if (connection->is_tcp) limit_unsent(connection->fd.number(), true, kKernelUnsentBytesMax);  // [short-send-queue]
   if (has_budget() && !connection->is_dialled()) enter_budget(*connection);
 }
 

@@ -14,7 +14,6 @@
 
 #include "base/text.h"
 #include "io/net/local_socket.h"
-#include "io/net/socket_budget.h"
 
 namespace chainring::io {
 namespace {
@@ -47,7 +46,6 @@ size_t queued_bytes(int fd, unsigned long queue) {
 
 void tune(int fd, int keepalive_seconds) {
   set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
-  limit_unsent(fd, true, kKernelUnsentBytesMax);
   if (keepalive_seconds != 0) keep_alive(fd, keepalive_seconds);
 }
 

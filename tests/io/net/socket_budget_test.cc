@@ -107,6 +107,8 @@ TEST_CASE("Network: the kernel holds little unsent output, so a slow reader show
   World world;
   const uint16_t port = world.listen();
   auto [client, conn] = world.accept(port);
+  const bool is_link = GENERATE(true, false);
+  is_link ? world.net().mark_peer_link(conn) : world.net().set_buffer_budget(kTestedBudget);
   world.net().write(conn, std::string(size_t{32} << 20, 'x'));
   for (int round = 0; round < 5; ++round) {
     for (int turn = 0; turn < 5; ++turn) world.loop.turn(world.process, 0);
