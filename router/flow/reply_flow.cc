@@ -11,8 +11,7 @@ namespace {
 
 // No event says that a client has read a part of its replies.
 constexpr Micros kReviewInterval = 10 * kMicrosPerMilli;
-constexpr Micros kOldestAwaitedFor = 2 * kMicrosPerSecond;  // longer than a failover
-constexpr size_t kRequestsPerMicro = 4;                     // between two reviews
+constexpr size_t kRequestsPerMicro = 4;  // between two reviews
 // A link is crowded when a long reply takes twice this time. It then gets as many heavy requests as it answers in it.
 constexpr Micros kCrowdedQueue = 50 * kMicrosPerMilli;
 constexpr size_t kCrowdedRequestsMin = 3;
@@ -29,8 +28,9 @@ std::vector<uint64_t> without(const std::vector<uint64_t>& ids, const std::vecto
 
 void ReplyFlow::tick(Micros now) {
   if (!has_work()) return;
-  const bool was_flooded = std::exchange(is_flooded_, room_.is_flooded());
-  if (was_flooded != is_flooded_ || now >= review_at_) choose_links(now);
+  is_flooded_ = room_.is_flooded();
+  // Replies that wait for earlier ones cannot leave unless the links are read [oldest-passes].
+  for (Lane* const lane : links_.open_node_lanes()) lane->set_reading(!is_flooded_ || !room_.is_half_full());
   due_at_ = std::min(due_at_, review_at_ + kMicrosPerMilli);
   if (now < review_at_) return;
   review(now);
@@ -38,8 +38,11 @@ void ReplyFlow::tick(Micros now) {
   due_at_ = is_flooded_ || !slowed_.empty() ? std::max(review_at_, now + kReviewInterval) : kNever;
 }
 
-[[gnu::noinline]] void ReplyFlow::note_long_reply(const Lane& lane, Place place, Micros sent_at, Micros now) {
-  const bool is_crowded = now - sent_at >= 2 * kCrowdedQueue || room_.is_half_full() || room_.is_out_of_order();
+[[gnu::noinline]] void ReplyFlow::note_long_reply(const Lane& lane, Place place, size_t bytes, Micros sent_at,
+                                                  Micros now) {
+  const auto budget = static_cast<size_t>(clients_.env().settings.memory_budget().clients);
+  const bool is_crowded =
+      now - sent_at >= 2 * kCrowdedQueue || room_.is_half_full() || lane.unanswered() * bytes > budget / 2;
   if (!is_crowded || lane.member() == kNoMember) return;
   heavy_places_.insert(place);
   std::deque<Micros>& replied_at = crowded_[lane.member()];
@@ -102,8 +105,12 @@ bool ReplyFlow::must_hold(LinkReview& link, session::Client& client, const InFli
   const Outstanding* const request = request_of(item);
   const bool weighs = is_heavy(client, request);
   const bool is_parked = request != nullptr && dispatcher_.is_parked(request->place);
-  if (!is_parked && exceeds_window(client, ticket_of(item).position, now)) return true;
+  const uint64_t position = ticket_of(item).position;
+  const bool would_be_early = weighs && room_.is_out_of_order() && !client.replies.is_first(position);
+  if (!is_parked && (would_be_early || exceeds_window(client, position, now))) return true;
+  // A request that was sent late may be older than the held ones, which may in turn wait for it.
   const bool takes_many_along = room_.is_limited() && request != nullptr && !request->replica_read &&
+                                request->sent_at == request->came_at &&
                                 link.held_in_order[request->place] >= kCrowdedRequestsMin;
   if (takes_many_along || (weighs && (link.heavy_max == 0 || room_.must_read_first(client))))
     return waits_for_memory_ = true;
@@ -111,12 +118,14 @@ bool ReplyFlow::must_hold(LinkReview& link, session::Client& client, const InFli
   return weighs && ++(is_parked ? link.parked : link.heavy) > link.heavy_max;
 }
 
-// A joint read has no single slot. A client that has had few replies is judged by the joint reads of others.
+// Nothing is known about a new client, so its pipelines and joint reads are judged by those of the crowd.
 bool ReplyFlow::is_heavy(const session::Client& client, const Outstanding* request) const {
   constexpr uint64_t kNewcomerRepliesMax = 16;
   if (client.window.reply_bytes() > kLightReplyBytesMax) return true;
-  if (request != nullptr) return heavy_places_.contains(request->place);
-  return client.replies.head() < kNewcomerRepliesMax && heavy_places_.contains(protocol::kNoSlot);
+  if (request != nullptr && heavy_places_.contains(request->place)) return true;
+  if (heavy_places_.empty() || client.replies.head() >= kNewcomerRepliesMax) return false;
+  return client.replies.pending() > kCrowdedRequestsMin ||
+         (request == nullptr && heavy_places_.contains(protocol::kNoSlot));
 }
 
 bool ReplyFlow::exceeds_window(session::Client& client, uint64_t position, Micros now) const {
@@ -135,39 +144,6 @@ void ReplyFlow::tell(Lane& lane, const Wishes& wishes) {
   lane.set_held(wishes.held);
   if (change.held.empty() && change.released.empty() && change.abandoned.empty()) return;
   lane.post(protocol::FrameType::hold_requests, change);
-}
-
-// Of the requests for whose replies later ones wait; nullptr if these are parked or held.
-const InFlight* ReplyFlow::oldest_request() const {
-  const InFlight* oldest = nullptr;
-  std::pair<Micros, session::ClientId> least(kNever, 0);
-  for (const Lane* const lane : links_.open_node_lanes()) {
-    for (const InFlight* const item : lane->in_flight()) {
-      const session::Ticket ticket = ticket_of(*item);
-      const session::Client* const client = connections_.find_alive(ticket.client);
-      if (client == nullptr || client->replies.waiting_bytes() <= kLightReplyBytesMax ||
-          !client->replies.is_first(ticket.position) || std::ranges::binary_search(lane->held(), item->id))
-        continue;
-      const Outstanding* const request = request_of(*item);
-      const std::pair age(request == nullptr ? 0 : request->sent_at, client->id);
-      if (age < least) oldest = item;
-      least = std::min(least, age);
-    }
-  }
-  return oldest;
-}
-
-// [oldest-passes]. If the oldest request stays unanswered, it may wait for a reply on any link.
-void ReplyFlow::choose_links(Micros now) {
-  const bool is_out_of_order = is_flooded_ && room_.is_out_of_order();
-  const InFlight* const oldest = is_out_of_order ? oldest_request() : nullptr;
-  const auto named = oldest == nullptr ? decltype(oldest_)() : std::pair(oldest->lane->member(), oldest->id);
-  if (std::exchange(oldest_, named) != named || !is_out_of_order) oldest_since_ = now;
-  const Outstanding* const request = oldest == nullptr ? nullptr : request_of(*oldest);
-  const MemberId tail = request != nullptr && request->is_write() ? request->tail : kNoMember;
-  const bool reads_all = !is_flooded_ || now > oldest_since_ + kOldestAwaitedFor;
-  for (Lane* const lane : links_.open_node_lanes())
-    lane->set_reading(reads_all || lane->member() == named.first || lane->member() == tail);
 }
 
 }  // namespace chainring::router

@@ -36,7 +36,7 @@ class ReplyFlow {
   }
   // Call it for each reply. `lane` is where the request was sent, and `place` is protocol::kNoSlot for a joint read.
   void note_reply(const Lane& lane, Place place, size_t bytes, Micros sent_at, Micros now) {
-    if (bytes > kLightReplyBytesMax) note_long_reply(lane, place, sent_at, now);
+    if (bytes > kLightReplyBytesMax) note_long_reply(lane, place, bytes, sent_at, now);
   }
   // Whether this reply to a read has to be dropped, and the read sent again.
   [[nodiscard]] bool lacks_room_for(const Outstanding& request, size_t bytes) {
@@ -60,15 +60,13 @@ class ReplyFlow {
     std::map<Place, size_t> held_in_order;  // how many a later request of the slot would take along
   };
 
-  void note_long_reply(const Lane& lane, Place place, Micros sent_at, Micros now);
+  void note_long_reply(const Lane& lane, Place place, size_t bytes, Micros sent_at, Micros now);
   void review(Micros now);
   [[nodiscard]] Wishes wishes_for(const Lane& lane, std::set<session::ClientId>& slowed, Micros now);
   [[nodiscard]] bool must_hold(LinkReview& link, session::Client& client, const InFlight& item, Micros now);
   [[nodiscard]] bool exceeds_window(session::Client& client, uint64_t position, Micros now) const;
   void tell(Lane& lane, const Wishes& wishes);
   [[nodiscard]] bool is_heavy(const session::Client& client, const Outstanding* request) const;
-  [[nodiscard]] const InFlight* oldest_request() const;
-  void choose_links(Micros now);
 
   session::Clients& clients_;
   session::Connections& connections_;
@@ -78,10 +76,8 @@ class ReplyFlow {
   std::map<MemberId, std::vector<uint64_t>> abandoned_;  // as the nodes have been told
   // The links on which long replies queue up, with the times of the last ones, of which there is at least one.
   std::map<MemberId, std::deque<Micros>> crowded_;
-  std::set<Place> heavy_places_;          // that have had long replies meanwhile
-  bool waits_for_memory_ = false;         // some request was held for that in the last review
-  std::pair<MemberId, uint64_t> oldest_;  // the request that choose_links() has last waited for, by member and id
-  Micros oldest_since_ = 0;
+  std::set<Place> heavy_places_;        // that have had long replies meanwhile
+  bool waits_for_memory_ = false;       // some request was held for that in the last review
   std::set<session::ClientId> slowed_;  // nodes hold requests of these clients, so they must send no later ones
   bool is_flooded_ = false;
   Micros review_at_ = 0;  // at the earliest

@@ -61,6 +61,7 @@ TEST_CASE_METHOD(FlowRig, "ReplyFlow: a node holds what exceeds the window, unti
   SECTION("another client waits for one of its slots") {
     request(connect(), {"SET", test::key_in(50), "v"});
     bounce(1, requests(1).at(0).header.id);
+    CHECK(read(client).size() == answered * page.size());
     advance(10);
     CHECK_FALSE(held.contains(asked[50].header.id));
     CHECK(held.contains(asked[49].header.id));
@@ -96,11 +97,13 @@ TEST_CASE_METHOD(FlowRig, "ReplyFlow: links are not read while replies fill the 
   CHECK(link(1) == first_link);
 }
 
-TEST_CASE_METHOD(FlowRig, "ReplyFlow: the link that owes the earliest replies is still read", "[oldest-passes]") {
-  for (Slot slot = 0; slot < 20; ++slot) request(get(slot, 1), {"GET", test::key_in(16000)});
+TEST_CASE_METHOD(FlowRig, "ReplyFlow: early replies neither stop the links nor exceed the budget", "[oldest-passes]") {
+  for (Slot slot = 0; slot < 20; ++slot) request(get(slot, 1), {"GET", test::key_in(16000 + slot)});
   for (const test::Arrived& one : requests(2)) reply(2, one.header.id, page);
+  advance(100);
   CHECK(transport.reading(link(1)));
-  CHECK_FALSE(transport.reading(link(2)));
+  CHECK(router->bytes_in_flight() < 10 * page.size());
+  CHECK(requests(2).size() > 10);  // they are asked again
 }
 
 TEST_CASE_METHOD(FlowRig, "Patience: only requests at a busy node outlast the timeout", "[queue-is-no-failure]") {
