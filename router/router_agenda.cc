@@ -64,7 +64,7 @@ void Router::wake_parts_with_work() {
   if (clients_.take_unusual() || requests_.has_operations() || backpressure_.holds_any() || reply_flow_.has_work() ||
       stopping())
     return agenda_.wake_all();
-  if (clients_.has_work()) agenda_.wake(kClients);
+  if (clients_.has_work()) clients_.room().is_tight() ? agenda_.wake_all() : agenda_.wake(kClients);
   if (clients_.tracking().has_redirected()) agenda_.wake(kMessages);
   if (lock_waits_.any()) agenda_.wake(kLockWaits);
   agenda_.wake_by(kDispatcher, dispatcher_.next_tick());

@@ -65,7 +65,7 @@ Clients::~Clients() = default;
 
 // ---- connections ------------------------------------------------------------------------------------------------
 
-bool Clients::owns(ConnId conn) const { return connections_->on(conn) != nullptr; }
+bool Clients::owns(ConnId conn) const { return count() != 0 && connections_->on(conn) != nullptr; }
 bool Clients::has(ClientId client) const { return connections_->find(client) != nullptr; }
 std::string Clients::address_of(ClientId client) const {
   const Client* const found = connections_->find(client);

@@ -195,7 +195,7 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
     const auto wishes = frame.read<protocol::HoldRequests>();
     if (!wishes) continue;
     peer.held.apply(*wishes);
-    requests_.scheduler().abandon(conn, wishes->abandoned);
+    requests_.scheduler().follow(conn, *wishes);
   }
 }
 

@@ -361,11 +361,13 @@ void RequestScheduler::forget(ConnId link, session::ClientId client) {
   }
 }
 
-void RequestScheduler::abandon(ConnId link, std::span<const uint64_t> ids) {
-  if (ids.empty()) return;
+void RequestScheduler::follow(ConnId link, const protocol::HoldRequests& wishes) {
   for (Parked& parked : parked_) {
-    const Destination& to = parked.request.to;
-    if (to.link == link && std::ranges::binary_search(ids, to.request)) parked.request.is_abandoned = true;
+    if (parked.request.to.link != link) continue;
+    const auto is_among = [&](const auto& ids) { return std::ranges::binary_search(ids, parked.request.to.request); };
+    parked.request.is_abandoned |= is_among(wishes.abandoned);
+    parked.is_held =
+        (parked.is_held || is_among(wishes.held)) && !is_among(wishes.released) && !parked.request.is_abandoned;
   }
 }
 
@@ -443,7 +445,11 @@ bool RequestScheduler::advance(Iterator parked) {
   }
   // Replies to direct clients are given up at the same deadline: the outcome of a late write would be unknown.
   const bool too_late = request.is_direct() && deadline(*parked) <= view_.now.mono;
-  if (!too_late && may_go) {
+  // Any request that is not held takes the earlier ones of its queue along [late-window].
+  if (may_go && std::ranges::all_of(parked->queue->second, &Parked::is_held)) {
+    end_wait(*parked);
+    parked->wait = {HoldReason::room};
+  } else if (!too_late && may_go) {
     end_wait(*parked);
     std::optional<Wait> wait = parked->executed ? std::nullopt : run(request, &parked->wait);
     // [key-queue]: it has waited behind another request of its router, and shares the turn of that one. Otherwise only

@@ -22,6 +22,7 @@
 #include "base/shared_bytes.h"
 #include "node/channels/channel_broker.h"
 #include "protocol/resp.h"
+#include "protocol/wire/flow_messages.h"
 #include "protocol/wire/messages.h"
 #include "protocol/wire/transaction_messages.h"
 #include "session/client/holds.h"
@@ -136,7 +137,7 @@ class RequestScheduler {
   [[nodiscard]] Micros next_tick() const;
   // Drops what is parked of a link, or with kNoConn of a client. REQUIRES: no request is being run.
   void forget(ConnId link, session::ClientId client = 0);
-  void abandon(ConnId link, std::span<const uint64_t> ids);  // see protocol::HoldRequests
+  void follow(ConnId link, const protocol::HoldRequests& wishes);  // for the requests that are parked already
 
   // Differs whenever something has happened that may let a parked request go on.
   [[nodiscard]] uint64_t changes() const;
@@ -167,6 +168,7 @@ class RequestScheduler {
     Queues::iterator queue;
     size_t cost = 0;  // bytes
     bool executed = false;
+    bool is_held = false;  // [late-window]
   };
   using Iterator = std::list<Parked>::iterator;
 

@@ -378,7 +378,9 @@ void RouterRequests::release(Slot slot, const Destination& to, std::string_view 
   if (answer.sender != answers_to_ || answers_.full()) end_answers();
   if (answers_.empty()) {
     const ConnId link = links_.link_from(answer.sender);
-    if (transport_.output(link) == nullptr || transport_.unsent(link) > kReplyBacklogMax) return false;
+    const size_t most =
+        answer.reply.size() < protocol::Batch::kFullBytes ? kReplyBacklogMax : 2 * ReplyFrames::kBacklogBytesMax;
+    if (transport_.output(link) == nullptr || transport_.unsent(link) > most) return false;
     answers_to_ = answer.sender;
   }
   answers_.add(write_reply(head, answer, ReplyStatus::done), answer.reply);

@@ -27,7 +27,7 @@ std::vector<uint64_t> without(const std::vector<uint64_t>& ids, const std::vecto
 }  // namespace
 
 void ReplyFlow::tick(Micros now) {
-  if (!has_work()) return;
+  if (!has_work() && !room_.is_tight()) return;
   is_flooded_ = room_.is_flooded();
   // Replies that wait for earlier ones cannot leave unless the links are read [oldest-passes].
   for (Lane* const lane : links_.open_node_lanes()) lane->set_reading(!is_flooded_ || !room_.is_half_full());

@@ -27,8 +27,8 @@ class ReplyFlow {
         links_(links),
         dispatcher_(dispatcher) {}
 
-  // Call tick() in every turn in which this holds, behind Dispatcher::tick().
-  [[nodiscard]] bool has_work() const { return due_at_ != kNever || connections_.has_surprise() || room_.is_tight(); }
+  // Call tick() in every turn in which this or Room::is_tight() holds, behind Dispatcher::tick().
+  [[nodiscard]] bool has_work() const { return due_at_ != kNever || connections_.has_surprise(); }
   void tick(Micros now);
   [[nodiscard]] Micros next_tick() const {
     if (is_flooded_ != room_.has_flood()) return 0;

@@ -100,6 +100,7 @@ Links::NodeLink& Links::add_node(const protocol::TableMember& member) {
   auto& node = nodes_[member.id];
   node = std::make_unique<NodeLink>(*this, member);
   node->on_frame = [this, lane = &node->lane, link = &node->link](const protocol::Frame& frame) {
+    lane->last_frame_bytes = frame.size;
     if (lane->crosses_zones) cross_zone_bytes_ += frame.size;
     if (frame.type == protocol::FrameType::piece || frame.type == protocol::FrameType::busy)
       return lane->note_busy(link->heard_at());
@@ -179,7 +180,8 @@ bool Links::on_event(const NetEvent& event, Micros now, const peer::PeerIdentity
   node.link.on_event(event, now, ours);
   if (event.kind != NetEvent::Kind::input || !node.lane.open()) update_connection(node, now);
   if (node.lane.open() && !node.link.frames(now, node.on_frame)) update_connection(node, now);
-  if (event.kind == NetEvent::Kind::input && transport_.input(event.conn).size() > kBulkBytesMin)
+  const bool may_have_more = std::exchange(node.lane.last_frame_bytes, SIZE_MAX) > kBulkBytesMin;
+  if (may_have_more && event.kind == NetEvent::Kind::input && transport_.input(event.conn).size() > kBulkBytesMin)
     node.lane.note_busy(now);
   node.lane.note_use();
   if (!node.lane.open()) handler_.on_change();

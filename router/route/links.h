@@ -106,6 +106,7 @@ class Links final : public session::Lanes {
   struct NodeLane : Lane {
     using Lane::Lane;
     bool crosses_zones = false;
+    size_t last_frame_bytes = SIZE_MAX;  // in the present event
   };
   struct NodeLink {
     NodeLink(Links& links, const protocol::TableMember& member);

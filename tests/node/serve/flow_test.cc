@@ -60,8 +60,10 @@ TEST_CASE_METHOD(FlowScene, "RequestScheduler: parked reads run only while their
   settle();
   CHECK(net.unsent(link) > 300'000);
   CHECK(net.unsent(link) < 600'000);
-  wish({{}, {}, {10, 11}});
-  CHECK(answered().size() == 19);
+  wish({{15, 19, 20}, {}, {10, 11}});
+  CHECK(answered().size() == 17);
+  wish({{}, {19, 20}, {}});
+  CHECK(answered() == Ids{19, 20});
   CHECK(skipped == Ids{10, 11});
 }
 
