@@ -31,7 +31,9 @@ void MemberLevels::on_level(MemberId member, const protocol::MemoryLevel& level,
   for (const Batch& batch : in_flight_) {
     if (const auto paid = batch.bytes.find(member); paid != batch.bytes.end()) debt -= std::min(debt, paid->second);
   }
-  members_[member] = {level, now, debt, level.excess != 0};
+  // A question is answered even if the excess is gone. The member would otherwise take this head for silent.
+  Member& stated = members_[member];
+  stated = {level, now, debt, level.excess != 0 || stated.awaits_offer};
   summarize();
 }
 

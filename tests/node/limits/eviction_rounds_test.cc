@@ -100,6 +100,16 @@ TEST_CASE("MemberLevels: a member that has fallen silent holds and refuses nothi
   CHECK_FALSE(levels.may_refuse(1000));
 }
 
+TEST_CASE("MemberLevels: a head owes its offer although the excess has gone meanwhile", "[heads-evict]") {
+  MemberLevels levels;
+  protocol::MemoryLevel level;
+  level.excess = 100;
+  levels.on_level(2, level, 0);
+  level.excess = 0;
+  levels.on_level(2, level, 0);
+  CHECK(levels.members().at(2).awaits_offer);
+}
+
 TEST_CASE("MemoryCeiling: it follows a level down to maxmemory, and notices when no room comes", "[writes-wait]") {
   MemoryCeiling ceiling;
   ceiling.update(2000, 1000, 10, 0);
