@@ -1,5 +1,6 @@
 #include "server/role_runner.h"
 
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/utsname.h>
 #include <unistd.h>
@@ -311,6 +312,12 @@ int fail(const Settings& settings, const Status& status, Log* log) {
   return console::kFailed;
 }
 
+// Large pages that are partly used take about so much memory, which a small budget cannot spare [auto-fits].
+void fit_page_size(const MemoryBudget& budget) {
+  constexpr int64_t kLargePagesWasteBytes = 16 << 20;
+  if (budget.free_pages < kLargePagesWasteBytes) static_cast<void>(::prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0));
+}
+
 }  // namespace
 
 int run_role(const RoleCommand& command, const RoleFactory& make) {
@@ -322,6 +329,7 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
     parent = *std::move(inherited);
   }
   settings.set_system_memory(own_system_memory(std::string(settings.text(Setting::cgroup_dir))));
+  fit_page_size(settings.memory_budget());
   const std::string log_file(settings.text(Setting::logfile));
   const std::string name(settings.text(Setting::name));
   const auto logger = open_process_log(settings);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/settings/memory_budget.h"
 #include "engine/keyspace/small_blocks.h"
 
 namespace chainring::node {
@@ -10,6 +11,8 @@ namespace {
 constexpr uint64_t kSparseParts = 16;
 constexpr uint64_t kSparseBytesMin = 1 << 20;
 constexpr Micros kMeasureInterval = 100 * kMicrosPerMilli;
+// Large values can free several budgets of pages between two measurements, so the turnover is read more often.
+constexpr Micros kGlanceInterval = kMicrosPerMilli;
 constexpr uint64_t kAskAfterBytes = 8 << 20;
 constexpr Micros kAskInterval = 3 * kMicrosPerSecond;
 // A step takes about a quarter of a millisecond, and so about a third of a processor.
@@ -37,7 +40,9 @@ void Defragmenter::work(Allocator& allocator, Micros now) {
       work_at_ = now + pause_;
     }
   }
-  if (now < measure_at_) return;
+  if (now < glance_at_ && now < measure_at_) return;
+  glance_at_ = free_bytes_max_ < MemoryBudget::kUnlimited ? now + kGlanceInterval : kNever;
+  if (now < measure_at_ && allocator.turnover() - asked_turnover_ <= free_bytes_max_) return;
   measure_at_ = now + kMeasureInterval;
   measure(allocator, now);
 }
@@ -47,6 +52,7 @@ void Defragmenter::measure(Allocator& allocator, Micros now) {
   const uint64_t turnover = allocator.turnover();
   if (turnover >= ask_from_ || now >= ask_at_ || unused_.in_free_pages > free_bytes_max_) {
     ask_from_ = turnover + std::min(kAskAfterBytes, free_bytes_max_);
+    asked_turnover_ = turnover;
     ask_at_ = now + kAskInterval;
     unused_ = allocator.unused();
     if (unused_.in_free_pages > free_bytes_max_) allocator.purge(false);

@@ -38,13 +38,15 @@ class Defragmenter {
   bool moves_ = true;
   uint64_t free_bytes_max_ = UINT64_MAX;
   Allocator::Unused unused_;
-  uint64_t ask_from_ = 0;  // the turnover at which unused_ is outdated
-  Micros ask_at_ = 0;      // and the time
+  uint64_t asked_turnover_ = 0;  // when unused_ was read
+  uint64_t ask_from_ = 0;        // the turnover at which unused_ is outdated
+  Micros ask_at_ = 0;            // and the time
   uint64_t sparse_bytes_ = 0;
   uint64_t least_sparse_bytes_ = 0;  // since the last pass
   uint32_t slot_ = kSlotCount;       // at which the pass stands
   engine::CopyCursor cursor_;
   Micros measure_at_ = 0;
+  Micros glance_at_ = 0;
   Micros work_at_ = 0;  // the next step, or the earliest repetition of a pass
   Micros pause_ = 0;    // before that repetition
 };
