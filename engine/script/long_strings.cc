@@ -67,6 +67,8 @@ struct LuaThread {  // the beginning of lua_State
 constexpr uint8_t kBothWhites = 3;
 // Lua hashes all bytes of a shorter string.
 constexpr size_t kSampledBytesMin = 32;
+// The allocator has counted these bytes already. This little more only lets the script yield every few megabytes.
+constexpr size_t kWorkPerStringPiece = kBytesPerPace / Interpreter::kBytesPerWork / 16;
 
 LuaHeap& heap_of(lua_State* lua) { return *reinterpret_cast<LuaThread*>(lua)->heap; }
 
@@ -75,7 +77,7 @@ void for_each_string_piece(Interpreter& interpreter, size_t size, const auto& vi
   size_t at = 0;
   for (; size - at > kBytesPerPace; at += kBytesPerPace) {
     visit(at, kBytesPerPace);
-    interpreter.goes_on(kBytesPerPace / Interpreter::kBytesPerWork);
+    interpreter.goes_on(kWorkPerStringPiece);
   }
   visit(at, size - at);
 }
@@ -87,12 +89,12 @@ uint32_t hash_all_bytes(Interpreter& interpreter, std::string_view text) {
   return static_cast<uint32_t>(hash);
 }
 
-// Each comparison counts as work, so the script also yields among strings that were made to collide.
+// Each failed comparison counts as work, so the script also yields among strings that were made to collide.
 InternedString* find_interned(const LuaHeap& heap, std::string_view text, uint32_t hash) {
   for (InternedString* known = heap.bucket(hash); known != nullptr; known = known->next) {
     const bool may_be_equal = known->hash == hash && known->size == text.size();
-    heap.interpreter->goes_on(1 + (may_be_equal ? text.size() / Interpreter::kBytesPerWork : 0));
     if (may_be_equal && std::string_view(known->bytes(), known->size) == text) return known;
+    heap.interpreter->goes_on(1 + (may_be_equal ? text.size() / Interpreter::kBytesPerWork : 0));
   }
   return nullptr;
 }
