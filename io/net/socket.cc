@@ -1,7 +1,6 @@
 #include "io/net/socket.h"
 
 #include <arpa/inet.h>
-#include <linux/sockios.h>
 #include <netdb.h>
 #include <netinet/tcp.h>
 #include <sys/ioctl.h>
@@ -204,7 +203,7 @@ size_t receive_buffer_needed(int fd) {
   tcp_info info{};
   socklen_t size = sizeof info;
   if (::getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return 0;
-  return 2 * (queued_bytes(fd, SIOCINQ) + size_t{2} * info.tcpi_rcv_mss);
+  return 2 * (queued_bytes(fd, FIONREAD) + size_t{2} * info.tcpi_rcv_mss);
 }
 
 void fix_receive_buffer(int fd, size_t bytes) {
@@ -234,7 +233,7 @@ void limit_unsent(int fd, bool is_tcp, size_t bytes) {
   set_option(fd, SOL_SOCKET, SO_SNDBUF, static_cast<int>(bytes));
 }
 
-bool holds_output(int fd) { return queued_bytes(fd, SIOCOUTQ) > 0; }
+bool holds_output(int fd) { return queued_bytes(fd, TIOCOUTQ) > 0; }
 
 std::optional<Accepted> accept_one(int listener, int keepalive_seconds) {
   union {
