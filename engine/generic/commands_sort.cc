@@ -100,7 +100,7 @@ class Lookup {
   Text find(std::string_view pattern, std::string_view element) {
     if (pattern == "#") return element;
     const size_t star = pattern.find('*');
-    if (star == std::string_view::npos) return std::nullopt;
+    if (star == std::string_view::npos || is_full()) return std::nullopt;
     size_t arrow = pattern.find("->", star + 1);
     if (arrow != std::string_view::npos && arrow + 2 == pattern.size()) arrow = std::string_view::npos;
     const std::string_view name = pattern.substr(0, arrow);
@@ -120,6 +120,8 @@ class Lookup {
   }
 
   [[nodiscard]] bool refused() const { return refused_; }
+  // Whether the values that were found need more memory than a script may have. The command then fails [reply-fits].
+  [[nodiscard]] bool is_full() const { return kept_bytes_ > call_.context.script_bytes_max; }
 
  private:
   Text field(std::string_view key, std::string_view name) {
@@ -129,16 +131,19 @@ class Lookup {
     return keep(value);
   }
 
-  std::string_view keep(std::string_view text) {
+  Text keep(std::string_view text) {
+    kept_bytes_ += text.size();
+    if (is_full()) return std::nullopt;
     call_.step(text.size());
     char* const kept = static_cast<char*>(texts_.allocate(text.size() + 1, 1));
-    return {kept, text.copy(kept, text.size())};
+    return std::string_view(kept, text.copy(kept, text.size()));
   }
 
   Call& call_;
   const Slot slot_;
   Nested nested_;
   std::pmr::monotonic_buffer_resource texts_;  // what was found
+  size_t kept_bytes_ = 0;
   bool refused_ = false;
 };
 
@@ -288,6 +293,8 @@ void sort(Call& call) {
   }
   const Values values = values_of(call, options, lookup, within_limit(options, *elements));
   if (lookup.refused()) return refuse_pattern(call, options.get.empty() ? "BY" : "GET");
+  if (lookup.is_full())
+    return call.reply.error("OOM the values that SORT looks up need more memory than this node has for them");
   options.store ? store(call, *options.store, values) : answer(call, values);
 }
 

@@ -24,6 +24,7 @@ namespace {
 
 constexpr std::string_view kTookTooLong = "ERR the script ran too long; rolled back";
 constexpr std::string_view kResultTooLong = "ERR the script's result is too long; rolled back";
+constexpr std::string_view kOutgrowsBudget = "OOM the script needs more memory than this node has for it; rolled back";
 constexpr std::string_view kKilled = "ERR Script killed by user with SCRIPT KILL... script: ";
 constexpr std::string_view kOtherSlot =
     "ERR Script attempted to access keys that do not hash to the same slot; rolled back";
@@ -38,6 +39,16 @@ constexpr size_t kKeptReplyBytesMax = size_t{1} << 20;
 constexpr size_t kCompiledMax = 1000;
 // Instructions of Lua that take about as long as a command's work on one element.
 constexpr size_t kInstructionsPerElement = 10;
+
+// Ends a command whose reply the script could not hold.
+struct ReplyOutgrowsScript {};
+
+// Whether the memory budget of a node limits the script [reply-fits]. Scripts on Raft locks protect no keys, and have a
+// fixed limit.
+bool has_budget(const ExecContext& context) {
+  return context.pacer != nullptr && context.scripts != nullptr && context.protects &&
+         context.script_bytes_max < ExecContext().script_bytes_max;
+}
 
 // Redis' form of numbers as arguments: that of replies, but zero has no sign, and what is not a number has one.
 std::string number_text(double value) {
@@ -121,8 +132,12 @@ void Run::execute(lua_CFunction body) {
   if (executor_ == nullptr) store.record(&undo);  // an executor suspends the script, and others go on meanwhile
   const bool done = interpreter_.run(*this, body, this);
   store.record(nullptr);
+  const bool lacks_memory =
+      !done && has_budget(context_) && interpreter_.failure().message.ends_with("not enough memory");
+  if (lacks_memory) refuse(kOutgrowsBudget);
+  const bool is_undone = interpreter_.ended() || lacks_memory;
   // Who gives a script up and has an undo log takes its changes back, bit by bit.
-  if (interpreter_.ended() && (given_up_ == nullptr || outer_undo == nullptr)) {
+  if (is_undone && (given_up_ == nullptr || outer_undo == nullptr)) {
     store.roll_back(undo);
     call_.ops.cut_back(ops_before);
   } else if (outer_undo != nullptr) {
@@ -136,11 +151,11 @@ void Run::execute(lua_CFunction body) {
     refuse(concat(kKilled, name_, ", on ", at.source, ':', at.line, '.'));  // for an owner whose client asked for it
     std::rethrow_exception(std::exchange(given_up_, nullptr));
   }
-  if (interpreter_.ended() && executor_ != nullptr && changes_ > 0) {
+  if (is_undone && executor_ != nullptr && changes_ > 0) {
     const std::string_view error = std::string_view(call_.reply.out()).substr(reply_begin_);
     executor_->undo(error.substr(1, error.size() - 3));
   }
-  if (done || interpreter_.ended()) return;
+  if (done || is_undone) return;
 
   const Interpreter::Failure& failure = interpreter_.failure();
   std::string text = concat(failure.message, " script: ", name_);
@@ -229,7 +244,7 @@ int Run::call(lua_State* lua, bool raises) {
     lua_settop(lua, 0);  // as many arguments as unpack() gives leave no room for the reply
     if (!room.reply.starts_with('-')) {
       push_reply(lua, room.reply);
-      if (room.reply.capacity() > kKeptReplyBytesMax) room.reply = {};
+      if (room.reply.capacity() > kKeptReplyBytesMax) std::string().swap(room.reply);
       return 1;
     }
     error = std::string_view(room.reply).substr(1, room.reply.size() - 3);
@@ -368,7 +383,12 @@ bool Run::run_command(lua_State* lua, const protocol::CommandSpec& command, bool
                                        (flags_ & kNoWrites) == 0, ignores_results(lua), raises});
       if (room.reply.starts_with("-OOM ")) return true;
     }
+  } catch (const ReplyOutgrowsScript&) {
+    std::string().swap(room.reply);
+    refuse(kOutgrowsBudget);
+    return false;
   } catch (...) {
+    std::string().swap(room.reply);
     if (given_up_ == nullptr) given_up_ = std::current_exception();
     return false;
   }
@@ -421,6 +441,7 @@ Micros Run::clock() const {
 }
 
 void Run::pace(size_t elements) {
+  if (interpreter_.room.reply.size() > context_.script_bytes_max && has_budget(context_)) throw ReplyOutgrowsScript();
   instructions_ += elements * kInstructionsPerElement;
   if (!give_way(elements)) throw GivenUp();
 }

@@ -1,5 +1,6 @@
 #include "node/store/long_executions.h"
 
+#include "node/limits/reply_limit.h"
 #include "protocol/wire/runs.h"
 
 namespace chainring::node {
@@ -11,8 +12,14 @@ constexpr size_t kElementsPerTurn = 4096;
 constexpr size_t kElementsLeast = 2048;
 constexpr size_t kIdleRunsMax = 8;
 constexpr size_t kSuspendedRunBytes = size_t{32} << 10;  // about the used part of its stack
-constexpr std::string_view kReplyNeverFits =
-    "OOM the reply is larger than the memory that this node has for replies; read the value in parts";
+
+// The reply to GET and its like is allocated once and never copied, so it may be longer by half.
+bool outgrows(const ResumableExecution& run, const MemoryBudget& budget) {
+  if (run.reply.size() <= reply_bytes_max(budget)) return false;
+  const bool is_one_string = protocol::command(run.command()).has(protocol::kLongWithString) &&
+                             (run.command() != protocol::CommandId::mget || run.commands().front().args.size() == 2);
+  return !is_one_string || run.reply.size() / 3 * 2 > reply_bytes_max(budget);
+}
 
 }  // namespace
 
@@ -84,9 +91,10 @@ void LongExecutions::start(const Execution& execution, const engine::ExecContext
   run->finds_keys = run->script != nullptr || protocol::uses_key_patterns(*execution.command, execution.args);
   if (run->finds_keys) begin_script(*run, execution, execution.bytes);
   const bool undoable = run->finds_keys || execution.bytes > kShortRequestBytesMax ||
+                        execution.command->id == protocol::CommandId::hgetex ||
                         (!member_read && around_.database->may_have_long_elements(execution.slot, execution.db)) ||
                         (!member_read && around_.database->earliest_deadline() <= context.expiry_time());
-  const bool ended = run->start(execution, context, undoable, budget_for_one());
+  const bool ended = run->start(execution, within_budget(context, memory_.budget()), undoable, budget_for_one());
   after_slice(std::move(run), ended);
 }
 
@@ -103,7 +111,7 @@ void LongExecutions::start(const protocol::Transaction& transaction, const Reque
   }
   // The size of a transaction was judged as a whole. A refusal of its script alone would leave it half done.
   if (run->finds_keys) begin_script(*run, requested, 0);
-  const bool ended = run->start(transaction, requested, context, budget_for_one());
+  const bool ended = run->start(transaction, requested, within_budget(context, memory_.budget()), budget_for_one());
   after_slice(std::move(run), ended);
 }
 
@@ -221,20 +229,18 @@ void LongExecutions::count_buffers() {
   is_full_ = all - largest > memory_.queue_bytes_max();
 }
 
-// Replies grow after their reads have begun. When they outgrow the budget, the shortest read begins again later.
+// [reply-fits]. When replies outgrow the budget together, the execution with the shortest one begins again later.
 void LongExecutions::limit_replies() {
-  std::vector<ResumableExecution*> reads;
+  std::vector<ResumableExecution*> growing;
   uint64_t bytes = 0;
   for (const auto& run : suspended_) {
-    if (run->script != nullptr || run->winds_up() || !run->ops.empty() || run->reply.size() < kSuspendedRunBytes)
-      continue;
-    reads.push_back(run.get());
+    if (run->winds_up() || run->reply.size() < kSuspendedRunBytes) continue;
+    if (outgrows(*run, memory_.budget())) return stop(*run, kReplyNeverFits);
+    growing.push_back(run.get());
     bytes += run->reply.size();
   }
-  const auto most = static_cast<uint64_t>(memory_.budget().transactions);
-  if (reads.size() == 1 && bytes / 2 > most) return stop(*reads.front(), kReplyNeverFits);
-  if (reads.size() < 2 || bytes <= most) return;
-  stop(**std::ranges::min_element(reads, {}, [](const ResumableExecution* run) { return run->reply.size(); }), {});
+  if (growing.size() < 2 || bytes <= static_cast<uint64_t>(memory_.budget().transactions)) return;
+  stop(**std::ranges::min_element(growing, {}, [](const ResumableExecution* run) { return run->reply.size(); }), {});
 }
 
 void LongExecutions::abort(ResumableExecution& aborted) {

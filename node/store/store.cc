@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "node/keys/long_names.h"
 #include "node/limits/encoding_limits.h"
+#include "node/store/reply_estimate.h"
 #include "node/usage/usage.h"
 
 namespace chainring::node {
@@ -304,9 +305,11 @@ bool Store::reads_small_value(const Execution& execution) const {
 }
 
 [[gnu::always_inline]] inline bool Store::may_take_long(const Execution& execution) const {
-  const bool reads_string =
-      execution.command->has(protocol::kLongWithString) ||
-      (execution.args.size() > 3 && protocol::may_compare_digest(*execution.command, execution.args));
+  bool reads_string = execution.command->has(protocol::kLongWithString);
+  if (execution.args.size() > 3) {
+    if (may_reply_much(*database_, memory.budget(), execution)) return true;
+    reads_string = reads_string || protocol::may_compare_digest(*execution.command, execution.args);
+  }
   if (reads_string && database_->is_long_string(execution.slot, execution.args[1], execution.db)) return true;
   return (is_long(*execution.command, execution.args) && !reads_small_value(execution)) ||
          execution.bytes > kShortRequestBytesMax ||
@@ -407,6 +410,8 @@ bool Store::read(const Execution& execution, Millis margin) {
     if (deadline - margin <= context.now) return false;
   }
   if (may_take_long(execution)) {
+    if (memory.evicts() && may_reply_much(*database_, memory.budget(), execution))
+      eviction.note_member_read(execution.slot, key_hashes_);
     executions.start(execution, context, key_hashes_, true);
     return true;
   }
@@ -473,7 +478,8 @@ bool Store::execute(const protocol::Transaction& transaction, const RequestConte
     protocol::ReplyWriter(reply_, requested.resp).null_array();
     // The answer is remembered: if it were run again, it could succeed after later writes of its client.
     committer.answer(requested, committer.rests_on(requested, watched), reply_);
-  } else if (is_long(transaction, requested.bytes) || database_->may_have_long_elements(slot, requested.db)) {
+  } else if (is_long(transaction, requested.bytes) || database_->may_have_long_elements(slot, requested.db) ||
+             may_reply_much(*database_, memory.budget(), transaction, requested)) {
     executions.start(transaction, requested, context, key_hashes_);
   } else {
     execute_all(*database_, transaction.commands, context, requested.resp, reply_, ops_);

@@ -7,6 +7,7 @@
 #include "base/bytes.h"
 #include "engine/script/host.h"
 #include "node/keys/long_names.h"
+#include "node/limits/reply_limit.h"
 #include "node/store/prepared_writes.h"
 
 namespace chainring::node {
@@ -33,13 +34,14 @@ class AtExit {
   Action action_;
 };
 
-// What others change while a step is suspended must not get into its undo log.
+// What others change while a step is suspended must not get into its undo log. `check` may give the step up.
 class StepPacer final : public engine::Pacer {
  public:
-  StepPacer(PacedFiber& fiber, engine::Database& database, engine::Undo& undo)
-      : fiber_(fiber), database_(database), undo_(undo) {}
+  StepPacer(PacedFiber& fiber, engine::Database& database, engine::Undo& undo, std::function<void()> check)
+      : fiber_(fiber), database_(database), undo_(undo), check_(std::move(check)) {}
   void pace(size_t elements) override {
     database_.record(nullptr);
+    check_();
     fiber_.pace(elements);
     database_.record(&undo_);
   }
@@ -48,6 +50,7 @@ class StepPacer final : public engine::Pacer {
   PacedFiber& fiber_;
   engine::Database& database_;
   engine::Undo& undo_;
+  const std::function<void()> check_;
 };
 
 // Notes the keys that the patterns of SORT name, and that the step does not have.
@@ -383,7 +386,7 @@ protocol::StepResult Branch::execute(const Step& step, const engine::ParsedStep&
   });
   const protocol::SlotRange here[] = {{slot, slot}};
   std::string scratch;
-  engine::ExecContext context = store_.context_for(request_in(slot));
+  engine::ExecContext context = within_budget(store_.context_for(request_in(slot)), store_.memory.budget());
   context.now = now_;
   context.expiry_stops_at = expiry_stops_at();
   context.slots = here;
@@ -394,7 +397,9 @@ protocol::StepResult Branch::execute(const Step& step, const engine::ParsedStep&
 
   engine::Ops ops;
   engine::Undo undo;
-  StepPacer pacer(*fiber_, database, undo);
+  StepPacer pacer(*fiber_, database, undo, [&] {
+    if (result.reply.size() > reply_bytes_max(store_.memory.budget())) give_up(Verdict::refused, kReplyNeverFits);
+  });
   context.pacer = &pacer;
   // Also a step that is given up half way hides what it has done, until release() has taken that back.
   const AtExit keep_undo([&] {

@@ -9,6 +9,7 @@
 
 #include "base/random.h"
 #include "node/execution/script_calls.h"
+#include "node/limits/reply_limit.h"
 #include "node/transaction/ignored_calls.h"
 #include "node/transaction/plans.h"
 #include "protocol/wire/transaction.h"
@@ -26,7 +27,7 @@ class SpanningScript final : public ScriptCalls, private engine::ScriptExecutor,
     began_at_ = view_.now.mono;
     elements_ = 0;
     std::string scratch;
-    engine::ExecContext context;
+    engine::ExecContext context = within_budget({}, store_.memory.budget());
     context.now = attempt_.now();
     context.random = &random_;
     context.db = command.db;
@@ -64,6 +65,8 @@ class SpanningScript final : public ScriptCalls, private engine::ScriptExecutor,
   static constexpr size_t kShortElementsMax = 4096;
 
   void pace(size_t elements) override {
+    if (reply.size() > reply_bytes_max(store_.memory.budget()))
+      attempt_.give_up({protocol::Vote::Verdict::refused, std::string(kReplyNeverFits)});
     elements_ += elements;
     attempt_.fiber().pace(elements);
     ignored_.count_work(elements);

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "protocol/wire/runs.h"
+#include "router/operation/gathering_limit.h"
 
 namespace chainring::router {
 namespace {
@@ -40,7 +41,7 @@ void for_each_slot(const std::vector<protocol::SlotRange>& ranges, Visit&& visit
 Fanout::Fanout(Services& services, const session::ClientRequest& request, Micros deadline)
     : Operation(services, request, deadline),
       bytes_(request.bytes),
-      merge_(merge_of(request.command->id), request.resp) {
+      merge_(merge_of(request.command->id), request.resp, gathered_bytes_max(services)) {
   open_.set();
 }
 

@@ -14,7 +14,13 @@ namespace {
 
 constexpr std::string_view kSenseless = "-ERR unexpected reply from a node\r\n";
 
-std::string too_long() { return protocol::error_reply(protocol::errors::kReplyTooLong); }
+constexpr std::string_view kExceedsBudget =
+    "OOM the reply is larger than the memory that this router has for its clients; ask for less at once";
+
+// Only a memory budget sets a limit below that of the protocol.
+std::string too_long(size_t bytes_max) {
+  return protocol::error_reply(bytes_max < protocol::kReplyBytesMax ? kExceedsBudget : protocol::errors::kReplyTooLong);
+}
 
 bool is_error(std::string_view reply) { return reply.starts_with('-') || reply.starts_with('!'); }
 
@@ -42,7 +48,7 @@ void SplitMerge::keep(uint32_t leg, std::string_view values) {
     return;
   }
   replies_.clear();
-  fail(too_long());
+  fail(too_long(reply_bytes_max_));
 }
 
 void SplitMerge::add(uint32_t leg, Ending ending, std::string_view reply) {
@@ -79,7 +85,7 @@ std::string SplitMerge::take() {
   if (kind_ == Kind::sum) writer.integer(sum_);
   if (kind_ == Kind::marks) writer.bulk(encode(replies_));
   if (kind_ != Kind::values) return out;
-  return protocol::merge_values(replies_, keys_of_leg_).value_or(std::string(kSenseless));
+  return protocol::merge_values(std::exchange(replies_, {}), keys_of_leg_).value_or(std::string(kSenseless));
 }
 
 bool WideMerge::fail(std::string_view error) {
@@ -104,7 +110,7 @@ bool WideMerge::add(std::string_view reply, uint32_t slots, Random& random) {
   }
   const std::optional<int64_t> count = protocol::take_number(kind_ == Kind::concat ? '*' : ':', reply);
   if (!count || *count < 0) return fail(kSenseless);
-  if (body_.size() + reply.size() > reply_bytes_max_) return fail(too_long());
+  if (body_.size() + reply.size() > reply_bytes_max_) return fail(too_long(reply_bytes_max_));
   sum_ += static_cast<uint64_t>(*count);
   body_.append(reply);  // of an integer's reply nothing is left
   return true;

@@ -3,6 +3,8 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/shared_bytes.h"
+#include "router/operation/gathering_limit.h"
 
 namespace chainring::router {
 namespace {
@@ -39,7 +41,7 @@ Split::Split(Services& services, const session::ClientRequest& request, const Pl
              bool allow_replica_reads)
     : Operation(services, request, deadline, Reach::some_places),
       kind_(kind_of(*request.command, allow_replica_reads)),
-      merge_(merge_of(*request.command), kind_ == Leg::write, keys_by_leg(plan)) {
+      merge_(merge_of(*request.command), kind_ == Leg::write, keys_by_leg(plan), gathered_bytes_max(services)) {
   set_rank(session::rank_of(*request.command));
   const auto step = static_cast<size_t>(request.command->step);  // a key and its value, if it has one
   requests_.reserve(request.bytes.size() + kUsualLegs * (request.args[0].size() + 16));
@@ -77,7 +79,10 @@ void Split::start(Micros now) {
 
 void Split::leg_ended(uint32_t leg, Ending ending, std::string_view reply, Micros) {
   merge_.add(leg, ending, reply);
-  if (merge_.complete()) answer(merge_.take());
+  if (!merge_.complete()) return;
+  std::string merged = merge_.take();
+  if (merged.size() <= kCopiedBytesMax) return answer(merged);
+  answer(*offer(std::move(merged)));  // the client's output shares it
 }
 
 }  // namespace chainring::router

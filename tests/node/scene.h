@@ -52,7 +52,8 @@ struct Frame {
 
 class Scene {
  public:
-  Scene() : node(node_settings(), net, random, log) {
+  Scene() : Scene(node_settings()) {}
+  explicit Scene(Settings settings) : node(std::move(settings), net, random, log) {
     REQUIRE(node.start(now).ok());
     turn();
     coordinator = net.dials().back().conn;

@@ -40,6 +40,22 @@ TEST_CASE_METHOD(FlowScene, "HeldRequests: other reads pass held ones, which run
   CHECK(skipped == Ids{5, 6});
 }
 
+TEST_CASE_METHOD(FlowScene, "HeldRequests: a released request is held again, unless a later one needs it",
+                 "[late-window][client-order]") {
+  ask_any(link, 2, {"GET", "page"});
+  ask_any(link, 3, {"GET", "page"});
+  ask(link, 4, {"APPEND", "a", "1"}, 1);
+  ask(link, 5, {"APPEND", "a", "2"}, 2);
+  ask(link, 6, {"APPEND", "a", "3"}, 3);
+  wish({{3, 4, 5, 6}, {}, {}});
+  CHECK(answered() == Ids{2});
+  wish({{}, {3, 4, 5, 6}, {}});
+  wish({{4, 6}, {}, {}});
+  CHECK(answered() == Ids{3, 4, 5});
+  wish({{}, {6}, {}});
+  CHECK(answered() == Ids{6});
+}
+
 TEST_CASE_METHOD(FlowScene, "HeldRequests: writes keep their order and are never skipped", "[client-order]") {
   ask_any(link, 2, {"GET", "page"});
   ask(link, 3, {"APPEND", "a", "1"}, 1);
@@ -78,6 +94,60 @@ TEST_CASE_METHOD(FlowScene, "AcceptedLinks: a node reports a queue only while it
     pass(50'000);
     CHECK(count_reports() == round);
   }
+}
+
+// A reply may have 4 MiB.
+struct BudgetScene : Scene {
+  static Settings with_budget() {
+    Settings settings = node_settings();
+    settings.set_system_memory({kNodeBaseBytes + (20 << 20), true});
+    REQUIRE(settings.set(Setting::maxmemory, "auto").ok());
+    return settings;
+  }
+  static std::string often(std::string_view text) {
+    std::string all;
+    for (int i = 0; i < 100; ++i) all.append(text);
+    return all;
+  }
+
+  BudgetScene() : Scene(with_budget()) {
+    serve({kSelf});
+    REQUIRE(run("SETRANGE v 199999 x") == ":200000\r\n");
+  }
+  // Returns the beginning of the replies.
+  std::string run(std::string_view lines) {
+    std::string said = say(conn, lines);
+    settle();
+    return said.append(net.take_output(conn)).substr(0, 100);
+  }
+  std::string eval(std::string_view script) { return run(concat("EVAL \"", script, "\" 1 v")); }
+
+  const ConnId conn = client();
+};
+
+TEST_CASE_METHOD(BudgetScene, "LongExecutions: a reply that outgrows the budget is rolled back", "[reply-fits]") {
+  run(concat("MULTI\r\nINCR {v}n", often("\r\nGET v")));
+  CHECK_THAT(run("EXEC"), Catch::StartsWith("-OOM "));
+  for (const std::string& script :
+       {concat("local v = redis.call('get', 'v') return {", often("v,"), "}"),
+        concat("redis.pcall('mget'", often(",'v'"), ")"), concat("return #string.rep('x', 2e7)")}) {
+    CHECK_THAT(eval(concat("redis.call('incr', '{v}n') ", script)), Catch::StartsWith("-OOM "));
+  }
+  CHECK(run("EXISTS {v}n") == ":0\r\n");
+}
+
+TEST_CASE_METHOD(BudgetScene, "LongExecutions: one command cannot repeat a value beyond the budget", "[reply-fits]") {
+  eval("local v = redis.call('get', 'v') redis.call('hset', '{v}h', 'f', v) redis.call('sadd', '{v}s', v)");
+  run(concat("RPUSH {v}l", often(" h")));
+  for (const std::string& command : {concat("MGET", often(" v")), concat("HMGET {v}h", often(" f")),
+                                     concat("HGETEX {v}h EX 9 FIELDS 100", often(" f")),
+                                     concat("SRANDMEMBER {v}s -100"), concat("SORT {v}l BY nosort GET {v}*->f")}) {
+    INFO(command);
+    CHECK_THAT(run(command), Catch::StartsWith("-OOM "));
+  }
+  CHECK(run("HTTL {v}h FIELDS 1 f") == "*1\r\n:-1\r\n");
+  run("SETRANGE v 5999999 x");
+  CHECK_THAT(run("GET v"), Catch::StartsWith("$6000000"));
 }
 
 }  // namespace

@@ -96,7 +96,7 @@ TEST_CASE("SplitMerge.values: of more than a reply may have nothing is kept, and
   merge.add(1, Ending::replied, "*1\r\n$6\r\n123456\r\n");
   merge.add(2, Ending::replied, "*1\r\n$-1\r\n");
   REQUIRE(merge.complete());
-  CHECK(merge.take() == concat('-', protocol::errors::kReplyTooLong, "\r\n"));
+  CHECK(merge.take().starts_with("-OOM the reply is larger"));
 }
 
 TEST_CASE("WideMerge: ends with an error when it becomes longer than a reply may be") {
@@ -105,7 +105,7 @@ TEST_CASE("WideMerge: ends with an error when it becomes longer than a reply may
   CHECK(keys.add("*1\r\n$1\r\na\r\n", 10, random));
   CHECK(keys.add("*1\r\n$1\r\nb\r\n", 10, random));
   CHECK_FALSE(keys.add("*1\r\n$1\r\nc\r\n", 10, random));
-  CHECK(keys.take() == concat('-', protocol::errors::kReplyTooLong, "\r\n"));
+  CHECK(keys.take().starts_with("-OOM the reply is larger"));
 }
 
 TEST_CASE("WideMerge: an error is the whole reply") {

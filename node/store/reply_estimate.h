@@ -1,0 +1,46 @@
+// Finds the short requests whose replies may outgrow a memory budget, because they can return a value many times. They
+// have to run as long commands, which can be aborted [reply-fits]. No key is looked up: a value is at most as large as
+// its slot.
+//
+// Thread-safety: that of the database. Units: bytes.
+#pragma once
+
+#include "base/settings/memory_budget.h"
+#include "engine/database.h"
+#include "node/execution/execution.h"
+#include "protocol/wire/transaction.h"
+
+namespace chainring::node {
+
+[[nodiscard]] inline bool returns_value_per_argument(const protocol::CommandSpec& command) {
+  using protocol::CommandId;
+  return command.id == CommandId::mget || command.id == CommandId::hmget || command.id == CommandId::hgetex;
+}
+
+[[nodiscard]] inline uint64_t value_bytes_max(const engine::Database& database, Slot slot, uint8_t db) {
+  constexpr uint64_t kCompressionRatioMax = 256;
+  return database.slot_bytes(slot, db) * (database.strings_compressed() > 0 ? kCompressionRatioMax : 1);
+}
+
+[[nodiscard]] inline bool may_reply_much(const engine::Database& database, const MemoryBudget& budget,
+                                         const Execution& execution) {
+  if (!returns_value_per_argument(*execution.command) || budget.in_flight == MemoryBudget::kUnlimited) return false;
+  return value_bytes_max(database, execution.slot, execution.db) >
+         static_cast<uint64_t>(budget.in_flight) / execution.args.size();
+}
+
+// A transaction can also read what it has written itself.
+[[nodiscard]] inline bool may_reply_much(const engine::Database& database, const MemoryBudget& budget,
+                                         const protocol::Transaction& transaction, const RequestContext& requested) {
+  if (budget.in_flight == MemoryBudget::kUnlimited) return false;
+  uint64_t bytes = 0;
+  for (const protocol::QueuedCommand& command : transaction.commands) {
+    const protocol::CommandId id = command.spec->id;
+    if (id == protocol::CommandId::setrange || id == protocol::CommandId::setbit) return true;
+    const size_t values = returns_value_per_argument(*command.spec) ? command.args.size() : 1;
+    bytes += values * (value_bytes_max(database, requested.slot, command.db) + requested.bytes);
+  }
+  return bytes > static_cast<uint64_t>(budget.in_flight);
+}
+
+}  // namespace chainring::node
