@@ -370,6 +370,15 @@ bool Requests::may_follow(const session::Client& client, const session::ParsedRe
          spanning_scripts_.way_of(request.args[1], plan_.place) == SpanningScripts::Way::spanning;
 }
 
+// The first key stands for all.
+bool Requests::admits_heavy(const session::Client& client, const session::ParsedRequest& request) {
+  const bool is_script = protocol::runs_script(*request.command);
+  const size_t key = is_script ? 3 : 1;
+  if (key >= request.args.size() || !(is_script || request.command->has(protocol::kPlain))) return true;
+  const Place place = request.is_placed ? request.slot : placing().place_of(request.args[key]);
+  return flow_.admits(client, place, request.bytes.size(), now_.mono);
+}
+
 bool Requests::send_ordinary(const Dispatcher::Submission& request, bool must_split) {
   if (must_split) {
     const protocol::CommandSpec& command = route_again(request.bytes);

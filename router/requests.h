@@ -15,6 +15,7 @@
 #include "router/diagnostics.h"
 #include "router/export/expiry_holds.h"
 #include "router/export/exports.h"
+#include "router/flow/request_flow.h"
 #include "router/peer/other_routers.h"
 #include "router/script/eval_texts.h"
 #include "router/script/spanning_scripts.h"
@@ -40,6 +41,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   [[nodiscard]] bool has_operations() const {
     return operations_.need_ticks() || !rounds_.empty() || !scripts_again_.empty();
   }
+  [[nodiscard]] RequestFlow& flow() { return flow_; }
   [[nodiscard]] Exports& exports() { return exports_; }
   [[nodiscard]] Placing placing() const { return {lock_prefixes_, table_.placement()}; }
   void set_lock_prefixes(const std::vector<std::string>& prefixes) { lock_prefixes_ = prefixes; }
@@ -60,6 +62,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
     return one == other || (one <= kLockPlace && other <= kLockPlace);
   }
   [[nodiscard]] bool may_follow(const session::Client& client, const session::ParsedRequest& request) override;
+  [[nodiscard]] bool admits_heavy(const session::Client& client, const session::ParsedRequest& request) override;
   void transaction(const session::ClientTransaction& transaction) override;
   void client_gone(session::ClientId client) override {
     stop_waiting(client);
@@ -131,6 +134,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   const Now& now_;
   Operations& operations_;
   Backpressure& backpressure_;
+  RequestFlow flow_{clients_, links_};
   EvalTexts& eval_texts_;
   WaitingKeys& waiting_keys_;
   session::LockWaits& lock_waits_;

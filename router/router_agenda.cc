@@ -23,8 +23,11 @@ void Router::fill_agenda() {
   const auto continue_operations = [this] {
     operations_.for_each_wide([&](Operation& operation) { operation.tick(now_.mono); });
     backpressure_.tick();
+    requests_.flow().tick(now_.mono);
   };
-  const auto operations_due = [this] { return backpressure_.next_tick(now_.mono); };
+  const auto operations_due = [this] {
+    return std::min(backpressure_.next_tick(now_.mono), requests_.flow().next_tick(now_.mono));
+  };
   agenda_.add(kOperations, {"operations", all, continue_operations, operations_due});
 
   const auto serve_clients = [this] {
@@ -62,7 +65,7 @@ void Router::fill_agenda() {
 // This is all that plain requests and their replies can cause [always-woken]. Any other event has woken all parts.
 void Router::wake_parts_with_work() {
   if (clients_.take_unusual() || requests_.has_operations() || backpressure_.holds_any() || reply_flow_.has_work() ||
-      stopping())
+      requests_.flow().has_work() || stopping())
     return agenda_.wake_all();
   if (clients_.has_work()) clients_.room().is_tight() ? agenda_.wake_all() : agenda_.wake(kClients);
   if (clients_.tracking().has_redirected()) agenda_.wake(kMessages);

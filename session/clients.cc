@@ -1,6 +1,7 @@
 #include "session/clients.h"
 
 #include "session/client/limits.h"
+#include "session/client/read_ahead.h"
 #include "session/client/room.h"
 #include "session/commands/commands.h"
 #include "session/commands/debug_commands.h"
@@ -36,6 +37,7 @@ Clients::Clients(Settings& settings, Transport& transport, Random& random, Log& 
       connections_(std::make_unique<Connections>(env_, *latency_events_, facts_.client_ids_from)),
       limits_(std::make_unique<Limits>(env_, *connections_)),
       room_(std::make_unique<Room>(env_, *connections_)),
+      read_ahead_(std::make_unique<ReadAhead>(env_, *connections_, *room_)),
       logins_(std::make_unique<Logins>(env_, *connections_)),
       refusal_log_(
           std::make_unique<RefusalLog>(env_, *connections_, facts_.client_ids_from,
@@ -99,7 +101,8 @@ Clients::Outcome Clients::on_event(const NetEvent& event, Now now) {
   auto outcome = Outcome::handled;
   switch (event.kind) {
     case NetEvent::Kind::input:
-      if (client.state.stalled && !client.state.watched_for_end && !client.state.leaving)
+      if (client.state.stalled && !client.state.watched_for_end && !client.state.leaving &&
+          !read_ahead_->on_input(client))
         env_.transport.set_reading(client.conn, false);
       if (client.state.watched_for_end) blocked_->watch_for_end(client);
       if (!client.state.stalled) outcome = serve(client);
@@ -234,6 +237,7 @@ void Clients::flush(Now now) {
   sleepers_->tick(*slow_log_);
   room_->follow_settings();
   room_->tick();
+  read_ahead_->tick();
   resume_all();
   revocations_->review_logins();
   limits_->check_timeouts();
@@ -254,7 +258,7 @@ Micros Clients::next_tick() const {
   if (!waiting_for_turn_.empty() || (end_by_ != kNever && !winding_up_)) return 0;
   return std::min({connections_->next_tick(), limits_->next_tick(subscriptions_->clients() > 0), pauses_->next_tick(),
                    logins_->next_tick(), judge_->next_tick(), blocked_->next_tick(), sleepers_->next_tick(),
-                   statistics_->next_tick(), room_->next_tick(), end_by_});
+                   statistics_->next_tick(), room_->next_tick(), read_ahead_->next_tick(), end_by_});
 }
 
 }  // namespace chainring::session

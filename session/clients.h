@@ -31,6 +31,7 @@ class Pauses;
 class PortStatistics;
 class RefusalLog;
 class Revocations;
+class ReadAhead;
 class Room;
 class SettingOverrides;
 class Sleepers;
@@ -239,6 +240,7 @@ class Clients {
   const std::unique_ptr<Connections> connections_;
   const std::unique_ptr<Limits> limits_;
   const std::unique_ptr<Room> room_;
+  std::unique_ptr<ReadAhead> read_ahead_;
   const std::unique_ptr<Logins> logins_;
   const std::unique_ptr<RefusalLog> refusal_log_;
   const std::unique_ptr<Judge> judge_;

@@ -67,6 +67,13 @@ bool asks_to_wait_for_lock(const CommandSpec& command, std::span<const std::stri
          (command.has(protocol::kOneKey) && !client.transaction.open());
 }
 
+// [link-line]. Window::kRequestsMax bounds short requests well enough.
+bool is_heavy(const Client& client, const ParsedRequest& request) {
+  constexpr size_t kShortBytesMax = 512, kLightBytesMax = size_t{8} << 10;
+  const size_t bytes = request.bytes.size();
+  return bytes > kShortBytesMax && bytes * (client.replies.pending() + 1) > kLightBytesMax;
+}
+
 // [abandoned-reads]. The output of this client is discarded.
 [[gnu::noinline]] void skip_read(Connections& connections, Client& client) { connections.answer(client, "$-1\r\n"); }
 
@@ -200,6 +207,7 @@ std::optional<Clients::Verdict> Clients::screen(Client& client, const ParsedRequ
   if ((would_overtake || follows_earlier_requests(client, *command)) && client.replies.pending() > 0)
     return postpone(client, HoldReason::order);
   if (room_->is_tight() && !room_->admits(client, *command)) return Verdict::postponed;
+  if (is_heavy(client, request) && !env_.backend.admits_heavy(client, request)) return Verdict::postponed;
   return std::nullopt;
 }
 

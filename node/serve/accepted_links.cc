@@ -14,6 +14,8 @@ constexpr size_t kPeersMax = 4096;  // open links of routers and members
 // Records and copies that are taken from one member in a turn. One may be longer. With elements of a large sorted set
 // they are some milliseconds of work.
 constexpr size_t kMemberBytesPerTurn = size_t{32} << 10;
+// The input of all links may grow to this size while replies wait. It is well above what a router queues [link-line].
+constexpr size_t kBlockedInputBytesMax = 4 * AcceptedLinks::kReadAheadBytesMax;
 // Elements of large values are copied in no useful order, so each of them costs some cache misses.
 constexpr size_t kCopyWeight = 8;
 // A router's link that was not read for so long is closed without reading it, since a write in its input may be as old.
@@ -307,7 +309,12 @@ bool AcceptedLinks::is_stale(const Peer& peer) const {
 void AcceptedLinks::update_reading(ConnId conn, const Peer& peer) {
   const bool waits = peer.waits_for_turn || peer.is_blocked;
   if (!peer.is_router()) return transport_.set_reading(conn, !waits);
-  transport_.set_reading(conn, !waits || transport_.input(conn).size() < kReadAheadBytesMax);
+  if (!waits || transport_.input(conn).size() < kReadAheadBytesMax) return transport_.set_reading(conn, true);
+  // The router's wish to hold requests may come behind all that its link had queued [late-window].
+  size_t inputs = 0;
+  for (const auto& link : peers_) inputs += transport_.input(link.first).size();
+  const bool replies_wait = transport_.unsent(conn) > kOutputLowWater;
+  transport_.set_reading(conn, replies_wait && inputs < kBlockedInputBytesMax);
 }
 
 void AcceptedLinks::resume(const std::vector<ConnId>& links) {

@@ -16,6 +16,18 @@ void HeldRequests::apply(const protocol::HoldRequests& wishes) {
     if (const auto item = items_.find(id); item != items_.end()) item->second.is_abandoned = true;
     release(id);
   }
+  // A released request that has not begun can wait again, unless a later one of its slot is to run.
+  std::set<Slot> running;
+  for (auto at = released_.end(); at != released_.begin() && !wishes.held.empty() && bytes_ <= kBytesMax;) {
+    const Item& item = items_.at(*--at);
+    if (running.contains(item.slot) || !std::ranges::binary_search(wishes.held, item.id)) {
+      running.insert(item.slot);
+      continue;
+    }
+    at = released_.erase(at);
+    if (--released_in_[item.slot] == 0) released_in_.erase(item.slot);
+    if (item.is_ordered) ordered_.emplace(item.slot, item.id);
+  }
   // A client's later requests must be held if its earlier ones are. So the oldest wishes go.
   if (wishes_.size() > kWishesMax) release_all();
   while (wishes_.size() > kWishesMax) wishes_.erase(wishes_.begin());

@@ -45,6 +45,7 @@ void ReplyFlow::tick(Micros now) {
       now - sent_at >= 2 * kCrowdedQueue || room_.is_half_full() || lane.unanswered() * bytes > budget / 2;
   if (!is_crowded || lane.member() == kNoMember) return;
   heavy_places_.insert(place);
+  fitting_replies_ = budget / 4 / bytes;
   std::deque<Micros>& replied_at = crowded_[lane.member()];
   replied_at.push_back(now);
   while (replied_at.front() < now - kCrowdedQueue) replied_at.pop_front();
@@ -78,10 +79,10 @@ void ReplyFlow::review(Micros now) {
 }
 
 ReplyFlow::Wishes ReplyFlow::wishes_for(const Lane& lane, std::set<session::ClientId>& slowed, Micros now) {
-  Wishes wishes;
+  Wishes wishes{{}, lane.forgotten()};  // such as reads that have moved to another copy
   LinkReview link;
   if (const auto crowded = crowded_.find(lane.member()); crowded != crowded_.end())
-    link.heavy_max = kCrowdedRequestsMin + crowded->second.size();
+    link.heavy_max = kCrowdedRequestsMin + std::min(crowded->second.size(), fitting_replies_ / crowded_.size());
   if (room_.is_half_full()) link.heavy_max = 0;
   for (const InFlight* const item : lane.in_flight()) {
     const session::Ticket ticket = ticket_of(*item);
@@ -94,9 +95,12 @@ ReplyFlow::Wishes ReplyFlow::wishes_for(const Lane& lane, std::set<session::Clie
       slowed.insert(client->id);
       wishes.held.push_back(item->id);
       const bool ends_soon = room_.is_tight() || !connections_.leaves_much_unread(*client);
-      if (request != nullptr && !request->replica_read && ends_soon) ++link.held_in_order[request->place];
+      if (request == nullptr || request->replica_read || !ends_soon) continue;
+      HeldInSlot& held = link.held_in_order[request->place];
+      held = {held.count + 1, std::max(held.came_at, request->came_at)};
     }
   }
+  std::ranges::sort(wishes.abandoned);
   return wishes;
 }
 
@@ -108,14 +112,20 @@ bool ReplyFlow::must_hold(LinkReview& link, session::Client& client, const InFli
   const uint64_t position = ticket_of(item).position;
   const bool would_be_early = weighs && room_.is_out_of_order() && !client.replies.is_first(position);
   if (!is_parked && (would_be_early || exceeds_window(client, position, now))) return true;
-  // A request that was sent late may be older than the held ones, which may in turn wait for it.
-  const bool takes_many_along = room_.is_limited() && request != nullptr && !request->replica_read &&
-                                request->sent_at == request->came_at &&
-                                link.held_in_order[request->place] >= kCrowdedRequestsMin;
-  if (takes_many_along || (weighs && (link.heavy_max == 0 || room_.must_read_first(client))))
+  if ((request != nullptr && takes_many_along(link, *request, weighs)) ||
+      (weighs && (link.heavy_max == 0 || room_.must_read_first(client))))
     return waits_for_memory_ = true;
   // [link-window]. Other clients may wait for any request of a parked slot, so those count apart [oldest-passes].
   return weighs && ++(is_parked ? link.parked : link.heavy) > link.heavy_max;
+}
+
+bool ReplyFlow::takes_many_along(const LinkReview& link, const Outstanding& request, bool weighs) const {
+  const auto held = link.held_in_order.find(request.place);
+  if (!room_.is_limited() || request.replica_read || held == link.held_in_order.end()) return false;
+  // A request that was sent late may be older than the held ones, which may in turn wait for it.
+  const bool is_younger =
+      request.is_write() ? request.came_at >= held->second.came_at : request.sent_at == request.came_at;
+  return is_younger && held->second.count >= (weighs && room_.is_out_of_order() ? 1 : kCrowdedRequestsMin);
 }
 
 // Nothing is known about a new client, so its pipelines and joint reads are judged by those of the crowd.

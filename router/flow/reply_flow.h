@@ -52,12 +52,17 @@ class ReplyFlow {
     std::vector<uint64_t> held;
     std::vector<uint64_t> abandoned;
   };
+  // What a later request of the slot would take along.
+  struct HeldInSlot {
+    size_t count = 0;
+    Micros came_at = 0;  // of the youngest
+  };
   // What a review has found in the earlier requests of a link.
   struct LinkReview {
     size_t heavy_max = SIZE_MAX;
     size_t heavy = 0;
-    size_t parked = 0;                      // heavy requests of parked slots
-    std::map<Place, size_t> held_in_order;  // how many a later request of the slot would take along
+    size_t parked = 0;  // heavy requests of parked slots
+    std::map<Place, HeldInSlot> held_in_order;
   };
 
   void note_long_reply(const Lane& lane, Place place, size_t bytes, Micros sent_at, Micros now);
@@ -65,6 +70,7 @@ class ReplyFlow {
   [[nodiscard]] Wishes wishes_for(const Lane& lane, std::set<session::ClientId>& slowed, Micros now);
   [[nodiscard]] bool must_hold(LinkReview& link, session::Client& client, const InFlight& item, Micros now);
   [[nodiscard]] bool exceeds_window(session::Client& client, uint64_t position, Micros now) const;
+  [[nodiscard]] bool takes_many_along(const LinkReview& link, const Outstanding& request, bool weighs) const;
   void tell(Lane& lane, const Wishes& wishes);
   [[nodiscard]] bool is_heavy(const session::Client& client, const Outstanding* request) const;
 
@@ -76,6 +82,7 @@ class ReplyFlow {
   std::map<MemberId, std::vector<uint64_t>> abandoned_;  // as the nodes have been told
   // The links on which long replies queue up, with the times of the last ones, of which there is at least one.
   std::map<MemberId, std::deque<Micros>> crowded_;
+  size_t fitting_replies_ = 0;          // like the last long one, in a quarter of the budget
   std::set<Place> heavy_places_;        // that have had long replies meanwhile
   bool waits_for_memory_ = false;       // some request was held for that in the last review
   std::set<session::ClientId> slowed_;  // nodes hold requests of these clients, so they must send no later ones

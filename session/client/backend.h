@@ -138,6 +138,8 @@ class Backend {
                                                    std::span<const std::string_view> args) const = 0;
   // Whether the request may be taken up while earlier ones are queued; see Clients::set_queued().
   [[nodiscard]] virtual bool may_follow(const Client& /*client*/, const ParsedRequest& /*request*/) { return false; }
+  // Whether the links have room for this request of a heavy client. Otherwise the Backend holds the client.
+  [[nodiscard]] virtual bool admits_heavy(const Client& /*client*/, const ParsedRequest& /*request*/) { return true; }
   // Whether one transaction may have keys at both places.
   [[nodiscard]] virtual bool joins(Place one, Place other) const { return one == other; }
   // As request(), for the commands queued between MULTI and EXEC. The reply is the array of all their replies, or null

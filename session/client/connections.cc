@@ -133,9 +133,27 @@ void Connections::end_delay(Client& client) {
   if (std::exchange(client.state.output_delayed, false)) env_.transport.end_delay(client.conn);
 }
 
+// One message may go to thousands of clients before Room looks at the budget again.
+bool Connections::overflows_with_message(const Client& client, size_t bytes) const {
+  constexpr size_t kShortOutputMax = 4096;
+  if (client.memory.output_bytes + bytes <= kShortOutputMax || client.options.no_evict) return false;
+  const size_t used = client_bytes_ - std::min(client_bytes_, by_id_.size() * kClientBytes);
+  return used / 3 * 2 > static_cast<size_t>(env_.settings.memory_budget().clients) &&
+         env_.transport.unsent(client.conn) + bytes > kShortOutputMax;
+}
+
+void Connections::evict(Client& client, std::string_view why) {
+  env_.log.stranger_warning(concat("closed client ", client.id, " at ", env_.transport.peer_name(client.conn),
+                                   ": it held ", client.memory.counted_bytes + client.memory.promised_bytes,
+                                   " bytes while requests waited for memory, and ", why));
+  ++counters_.evicted_clients;
+  kill(client);
+}
+
 void Connections::push(ClientId id, std::string_view bytes) {
   Client* const client = find_alive(id);
   if (client == nullptr) return;
+  if (overflows_with_message(*client, bytes.size())) return evict(*client, "its output could not be slowed down");
   std::string* const out = env_.transport.output(client->conn);
   if (out == nullptr) return;  // the connection is gone, and its `closed` event is about to come
   ReplyOutput output{env_.transport, client->conn, out};
@@ -273,6 +291,14 @@ void Connections::account(Client& client) {
   const size_t bytes = memory_of(client);
   client_bytes_ += bytes - client.memory.counted_bytes;
   client.memory.counted_bytes = bytes;
+}
+
+void Connections::note_reading(Client& client) const {
+  auto& memory = client.memory;
+  const size_t unsent = env_.transport.unsent(client.conn);
+  const uint64_t taken = memory.written_bytes - unsent;
+  if (std::exchange(memory.taken_bytes, taken) != taken || unsent == 0) memory.unread_since = kNever;
+  if (unsent != 0) memory.unread_since = std::min(memory.unread_since, env_.now.mono);
 }
 
 // A blocked client may never get its reply.

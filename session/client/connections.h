@@ -103,6 +103,10 @@ class Connections {
   [[nodiscard]] bool leaves_much_unread(const Client& client) const {
     return env_.transport.unsent(client.conn) > kOutputBytesSoftMax;
   }
+  [[nodiscard]] bool may_have_much_unread() const {
+    return client_bytes_ > kOutputBytesSoftMax + by_id_.size() * kClientBytes;
+  }
+  void note_reading(Client& client) const;  // updates Client::memory.unread_since
   void note_surprise(const Client& client) { has_surprise_ |= client.replies.pending() > 0; }
   // Whether a client has got far ahead, has to read first or has left, since forget_surprise().
   [[nodiscard]] bool has_surprise() const { return has_surprise_; }
@@ -111,6 +115,7 @@ class Connections {
   // ---- Closing
   // Closes without waiting for replies or output, as soon as no caller works with the client.
   void kill(Client& client);
+  void evict(Client& client, std::string_view why);  // the same for lack of memory, with a line in the log
   // Takes no more requests of the client, and closes when the replies to the earlier ones have left.
   void close_after_replies(Client& client);
   void close_before_login(Client& client, std::string_view why);
@@ -139,6 +144,7 @@ class Connections {
  private:
   [[nodiscard]] bool send_replies(Client& client, uint64_t position, std::string_view reply, std::string* written);
   void count_errors(Client& client, uint64_t position, std::string_view reply);
+  [[nodiscard]] bool overflows_with_message(const Client& client, size_t bytes) const;
   void end_delay(Client& client);
   void hold_for_window(Client& client);
   void note_long_reply(Client& client, size_t bytes);

@@ -26,7 +26,7 @@ enum class HoldReason : uint8_t {
   room,       // the clients of this process have too many bytes in flight
   // At routers.
   parked,     // too many bytes are parked
-  link,       // a node holds its requests back until their replies have room
+  link,       // a link has no room for its requests, or for their replies
   placement,  // its requests are routed again, since the placement rules have changed
   // At nodes.
   slot,    // the slot is between two chains, or this head has no lease or too much to commit

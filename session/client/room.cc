@@ -58,6 +58,7 @@ bool Room::must_read_first(const Client& client) const {
     memory.reserved_bytes = 0;
     memory.exceeds_budget = memory.exceeds_budget && client.transaction.open();
   }
+  if (has_begun_requests) memory.unread_since = kNever;  // it may read only when it has sent all [read-ahead]
   client.window.limit(half_ / kWindowParts);
   const bool is_receiving = received != 0 && !client.state.stalled && !client.state.closing && !client.state.dead;
   const size_t needed = is_receiving ? std::max(client.parser.bytes_needed(), received) : 0;
@@ -114,13 +115,14 @@ void Room::recount() {
     const size_t replies = unsent + client->replies.waiting_bytes();
     totals_.replies += replies;
     totals_.early += client->replies.waiting_bytes();
-    if (gets_messages(*client)) totals_.messages += replies;
-    if (bytes_of(*client) > light && !gets_messages(*client))
+    if (gets_messages(*client)) {
+      totals_.messages += replies;
+    } else if (senders_.contains(id)) {
+      totals_.of_senders += unsent;
+    } else if (bytes_of(*client) > light) {
       totals_.draining += replies + Connections::awaited_bytes(*client);
-    auto& memory = client->memory;
-    const uint64_t taken = memory.written_bytes - unsent;
-    if (std::exchange(memory.taken_bytes, taken) != taken || unsent == 0) memory.unread_since = kNever;
-    if (unsent != 0) memory.unread_since = std::min(memory.unread_since, env_.now.mono);
+    }
+    connections_.note_reading(*client);
   }
 }
 
@@ -134,7 +136,7 @@ bool Room::is_stalled(const Client& client) const {
 
 // [only-stalled-closed]. The largest clients go first, until the others have room.
 void Room::close_stalled() {
-  if (!has_flood() && line_.empty() && !holds_requests_) return;
+  if (!has_flood() && line_.empty() && !holds_requests_ && senders_.empty()) return;
   const bool overflows = totals_.early / 3 > half_;
   const size_t light = share();
   std::vector<Client*> culprits;
@@ -151,13 +153,9 @@ void Room::close_stalled() {
   for (Client* const client : culprits) {
     const bool has_stalled = is_stalled(*client);
     if (has_stalled ? used() + wanted <= half_ / 2 : used() / 2 <= half_) continue;
-    env_.log.stranger_warning(
-        concat("closed client ", client->id, " at ", env_.transport.peer_name(client->conn), ": it held ",
-               bytes_of(*client), " bytes while requests waited for memory, and ",
-               has_stalled ? "did not read its replies or finish its request" : "its output could not be slowed down"));
-    ++connections_.counters().evicted_clients;
+    connections_.evict(*client, has_stalled ? "did not read its replies or finish its request"
+                                            : "its output could not be slowed down");
     connections_.discount(*client);
-    connections_.kill(*client);
   }
   if (culprits.empty()) return;
   recount();
@@ -168,7 +166,7 @@ void Room::close_stalled() {
 bool Room::may_exceed_budget() const {
   const Client* const last = connections_.find_alive(exceeding_);
   const bool is_taken = last != nullptr && last->memory.exceeds_budget && !last->state.closing &&
-                        (bytes_of(*last) > share() || !is_stalled(*last));
+                        !senders_.contains(exceeding_) && (bytes_of(*last) > share() || !is_stalled(*last));
   return !is_taken && totals_.draining <= half_ / 2;
 }
 
@@ -182,6 +180,10 @@ void Room::call_waiters() {
   for (; !line_.empty() && !has_flood(); line_.pop_front()) {
     Client* const client = connections_.find_alive(line_.front().id);
     if (client == nullptr) continue;
+    if (senders_.contains(client->id) && must_read_first(*client)) {
+      readers_.push_back(client->id);
+      continue;
+    }
     const size_t wanted = std::max(line_.front().bytes + client->window.reply_bytes(), kOutputLowWater);
     if (used() + wanted > half_ && bytes_of(*client) + wanted > share() && !client->memory.exceeds_budget) {
       if (!may_exceed_budget()) return;

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <deque>
+#include <set>
 #include <vector>
 
 #include "session/client/connections.h"
@@ -35,11 +36,14 @@ class Room {
   [[nodiscard]] bool is_jammed() { return is_flooded() && totals_.early / 2 > half_; }
   // Whether replies that clients could read fill half of it. The role says when requests wait for that reason.
   [[nodiscard]] bool is_half_full() const {
-    return is_tight() && totals_.replies > half_ + totals_.messages + totals_.early;
+    return is_tight() && totals_.replies > half_ + totals_.messages + totals_.early + totals_.of_senders;
   }
   void set_holds_requests(bool holds) { holds_requests_ = holds; }
   // Whether the client has to read its replies before it gets more.
   [[nodiscard]] bool must_read_first(const Client& client) const;
+
+  // These clients will read nothing until their turn to send has come [read-ahead].
+  void set_senders(std::set<ClientId> senders) { senders_ = std::move(senders); }
 
   void follow_settings();
   void tick();
@@ -53,9 +57,10 @@ class Room {
   };
   struct Totals {
     size_t replies = 0;
-    size_t early = 0;     // of the replies, those that wait for earlier ones
-    size_t messages = 0;  // and the output of subscribers and monitors
-    size_t draining = 0;  // what heavy clients will free without sending more
+    size_t early = 0;       // of the replies, those that wait for earlier ones
+    size_t messages = 0;    // and the output of subscribers and monitors
+    size_t of_senders = 0;  // and that of senders_
+    size_t draining = 0;    // what heavy clients will free without sending more
   };
 
   [[nodiscard]] size_t share() const;
@@ -74,6 +79,7 @@ class Room {
   size_t half_ = SIZE_MAX;        // of the budget
   size_t tight_from_ = SIZE_MAX;  // 0 while clients wait
   std::deque<Waiter> line_;
+  std::set<ClientId> senders_;
   std::vector<ClientId> readers_;  // they wait until they have read their own replies
   ClientId exceeding_ = 0;         // the last client that was allowed to exceed the budget
   Totals totals_;                  // as of the last recount(), like the next one

@@ -73,6 +73,14 @@ std::vector<InFlight*> Lane::in_flight() const {
   return items;
 }
 
+std::vector<uint64_t> Lane::forgotten() const {
+  std::vector<uint64_t> ids;
+  for (size_t i = 0; i < window_.size(); ++i) {
+    if (window_[i] == &forgotten_) ids.push_back(first_id_ + i);
+  }
+  return ids;
+}
+
 bool Lane::check_silence(Micros now) {
   if (!is_reading_) note_busy(now);
   if (unanswered_ <= held_.size()) active_since_check_ = true;

@@ -114,6 +114,7 @@ class Lane : public boost::intrusive::list_base_hook<boost::intrusive::link_mode
   // to writes may come from elsewhere [tail-answers]. REQUIRES: item.lane == this.
   void forget(InFlight& item, bool owed);
   [[nodiscard]] std::vector<InFlight*> in_flight() const;  // in the order in which they were sent
+  [[nodiscard]] std::vector<uint64_t> forgotten() const;   // the ids of those that are still owed, ascending
 
   // Answers that the other end owes, those to forgotten requests included. This is its load, as far as this router can
   // tell.

@@ -262,7 +262,7 @@ def write(path, text):
 def require_passing(workshop, mutations):
     built = workshop.build(sorted({target for mutation in mutations for target in mutation.target.split()}))
     if built.returncode != 0:
-        raise BadMutation("the code as it is does not build:\n" + built.stdout[-4000:])
+        raise BadMutation("the code as it is does not build:\n" + (built.stdout + built.stderr)[-4000:])
     tests = {tuple(mutation.command(workshop.build_folder)): mutation.name for mutation in mutations}
     for number, (command, name) in enumerate(tests.items()):
         if number % PASSED_TOLD_EVERY == 0:

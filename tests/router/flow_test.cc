@@ -106,6 +106,30 @@ TEST_CASE_METHOD(FlowRig, "ReplyFlow: early replies neither stop the links nor e
   CHECK(requests(2).size() > 10);  // they are asked again
 }
 
+TEST_CASE_METHOD(FlowRig, "RequestFlow: heavy writers take turns on a link, and others pass", "[link-line]") {
+  constexpr size_t kWriters = 30;
+  const std::string value(100'000, 'v');
+  stop_reading(1);
+  for (Slot slot = 0; slot < kWriters; ++slot) request(connect(), {"SET", test::key_in(slot), value});
+  request(connect(), {"SET", test::key_in(100), "small"});
+  request(connect(), {"SET", test::key_in(16000), value});
+  CHECK(requests(2).size() == 1);
+  CHECK(router->outstanding() < kWriters / 2);
+
+  SECTION("the link moves") {
+    go_on_reading(1);
+    advance(10);
+    auto arrived = requests(1);
+    REQUIRE(arrived.size() == kWriters + 1);
+    std::erase_if(arrived, [](const test::Arrived& one) { return one.args[2] == "small"; });
+    for (Slot slot = 0; slot < kWriters; ++slot) CHECK(arrived[slot].args[1] == test::key_in(slot));
+  }
+  SECTION("the link stands still") {
+    stay_busy(1, 600);
+    CHECK(router->outstanding() == kWriters + 2);
+  }
+}
+
 TEST_CASE_METHOD(FlowRig, "Patience: only requests at a busy node outlast the timeout", "[queue-is-no-failure]") {
   const ConnId queued = get(0, 1);
   request(queued, {"DBSIZE"});

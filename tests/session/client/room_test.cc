@@ -100,6 +100,59 @@ TEST_CASE_METHOD(RoomRig, "Room: heavy clients take turns within the budget, and
   CHECK(clients.count() == unsent.size() + 1);
 }
 
+TEST_CASE_METHOD(RoomRig, "ReadAhead: a client can send its whole pipeline before it reads", "[read-ahead]") {
+  const bool has_budget = GENERATE(true, false);
+  if (!has_budget) set(Setting::maxmemory, "0");
+  const std::string reply = concat("+", std::string(10'000, 'v'), "\r\n");
+  backend.answer = [&](const ClientRequest&) { return std::string(reply); };
+  constexpr size_t kRequests = 5000;
+  std::string pipeline;
+  for (size_t i = 0; i < kRequests; ++i) pipeline += request({"GET", std::string(100, 'k')});
+  const ConnId client = connect();
+  const auto send_pipeline = [&] {
+    std::string_view rest = pipeline;
+    for (int i = 0; i < 1000 && !rest.empty(); ++i, pass(kMicrosPerMilli)) feed(client, rest);
+    return rest.empty();
+  };
+  REQUIRE(send_pipeline());
+  CHECK(backend.seen.size() < kRequests);
+  size_t received = 0;
+  for (int i = 0; i < 1000; ++i, pass(kMicrosPerMilli)) received += transport.take_output(client).size();
+  CHECK(received == kRequests * reply.size());
+
+  // A client that never reads cannot send without end.
+  while (has_budget && send_pipeline()) REQUIRE(transport.input(client).size() < kBudget);
+}
+
+TEST_CASE_METHOD(RoomRig, "ReadAhead: pipelines that do not fit together take turns", "[read-ahead]") {
+  const std::string value(20'000, 'v'), reply = concat("+", value, "\r\n");
+  backend.answer = [&](const ClientRequest&) { return std::string(reply); };
+  constexpr size_t kRequests = 50, kClients = 30;
+  std::string pipeline;
+  for (size_t i = 0; i < kRequests; ++i) pipeline += request({"GETSET", "k", value});
+  std::map<ConnId, std::string_view> unsent;
+  for (size_t i = 0; i < kClients; ++i) unsent[connect()] = pipeline;
+  size_t received = 0, most = 0;
+  for (int round = 0; received < kClients * kRequests * reply.size(); ++round, pass(10 * kMicrosPerMilli)) {
+    REQUIRE(round < 3000);
+    REQUIRE(clients.count() == kClients);
+    for (auto& [conn, rest] : unsent) {
+      feed(conn, rest, 50'000);
+      if (rest.empty()) received += transport.take_output(conn).size();
+    }
+    most = std::max(most, clients.bytes_in_flight());
+  }
+  CHECK(most < kBudget * 3 / 2);
+}
+
+TEST_CASE_METHOD(RoomRig, "Clients: one message for many clients cannot outgrow the budget", "[work-needs-room]") {
+  for (int i = 0; i < 100; ++i) static_cast<void>(connect());
+  const std::string message(200'000, 'v');
+  for (const Client* const client : clients.connections().oldest_first()) clients.push(client->id, message);
+  CHECK(clients.bytes_in_flight() < 2 * kBudget);
+  CHECK(clients.bytes_in_flight() > kBudget);
+}
+
 TEST_CASE_METHOD(RoomRig, "Room: a client is closed only if it stalls while others wait", "[only-stalled-closed]") {
   const std::string set = request({"SET", "k", std::string(3'000'000, 'v')});
   const ConnId first = connect();
