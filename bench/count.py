@@ -24,7 +24,7 @@ from tables import markdown, number
 from harness import BINARY, Client, RedisError, free_base_port, wait_for  # servers.py has put it on the path
 
 LOADS = {f"{name}, {shape}": (Load(percent, batch, connections=1, keys=5000, in_order=True), requests)
-         for shape, batch, requests in (("alone", 1, 1500), ("batches of 200", 200, 20_000))
+         for shape, batch, requests in (("alone", 1, 10_000), ("batches of 200", 200, 20_000))
          for name, percent in (("GET", 0), ("SET", 100))}
 IDLE_SECONDS = 2
 NO_SLOW_LOG = ("--slowlog-log-slower-than", 10 ** 9)  # Under callgrind, every request would count as slow.

@@ -13,6 +13,9 @@ using Claim = SocketBudget::Claim;
 constexpr size_t kUsualBufferBytes = size_t{128} << 10;  // what Linux gives a new TCP socket for its input
 constexpr size_t kBufferGrowthFactor = 4;
 constexpr Micros kBufferIdleAfter = 500 * kMicrosPerMilli;
+// A client that empties its send queue in this time gets a longer one, which saves wake-ups [short-send-queue].
+constexpr Micros kFastReaderTakes = 20 * kMicrosPerMilli;
+constexpr size_t kFastReaderBytes = size_t{1} << 20;
 // One search for idle buffers takes less than a millisecond.
 constexpr Micros kReclaimEvery = 10 * kMicrosPerMilli;
 constexpr size_t kReclaimedConnectionsMax = 256;
@@ -84,8 +87,15 @@ void Network::leave_budget(Connection& connection) {
 
 [[gnu::noinline]] void Network::fit_output(Connection& connection) {
   SocketBuffer& buffer = connection.send_buffer;
-  if (connection.unsent() <= buffer.size) return;
-  const size_t wanted = std::min(std::bit_ceil(connection.unsent()), kKernelUnsentBytesMax);
+  if (connection.unsent() <= std::min(buffer.size, kKernelUnsentBytesMax)) return;
+  const bool reads_fast = !connection.is_link() && connection.backlog_sent() > 2 * kFastReaderBytes &&
+                          now_ - buffer.busy_at < kFastReaderTakes && !budget_.is_short();
+  if (!reads_fast && buffer.size > kKernelUnsentBytesMax) {
+    budget_.shrink(buffer, kKernelUnsentBytesMax);
+    apply_send_size(connection, buffer.size);
+  }
+  const size_t wanted =
+      std::min(std::bit_ceil(connection.unsent()), reads_fast ? kFastReaderBytes : kKernelUnsentBytesMax);
   if (grow_buffer(connection, buffer, wanted)) apply_send_size(connection, buffer.size);
 }
 

@@ -112,8 +112,9 @@ TEST_CASE("Network: the kernel holds little unsent output, so a slow reader show
   world.net().write(conn, std::string(size_t{32} << 20, 'x'));
   for (int round = 0; round < 5; ++round) {
     for (int turn = 0; turn < 5; ++turn) world.loop.turn(world.process, 0);
-    CHECK(queued_at(port, SIOCOUTQNSD) <= 2 * kKernelUnsentBytesMax);
     const uint64_t before = world.net().backlog_sent(conn);
+    const bool may_read_fast = !is_link && before > (2 << 20);
+    CHECK(queued_at(port, SIOCOUTQNSD) <= (may_read_fast ? 1 << 20 : kKernelUnsentBytesMax) + kKernelUnsentBytesMax);
     REQUIRE(client.receive());
     CHECK(world.until([&, id = conn] { return world.net().backlog_sent(id) > before; }));
   }
