@@ -139,7 +139,7 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
   protocol::FrameState state = protocol::FrameState::ready;
   const bool was_blocked = std::exchange(peer.is_blocked, false);
   const size_t batch_taken = peer.batch_taken;
-  if (was_blocked || peer.scanned != 0) scan_ahead(conn, peer, input, 0);
+  if (was_blocked || peer.scanned != 0 || !peer.held.empty()) scan_ahead(conn, peer, input, 0);
   if (!peer.held.empty() && (peer.released_go_first || peer.held.bytes() > HeldRequests::kBytesMax))
     take_released(conn, peer);
   for (protocol::Frame frame;; taken += frame.size) {

@@ -122,10 +122,12 @@ bool ReplyFlow::must_hold(LinkReview& link, session::Client& client, const InFli
 bool ReplyFlow::takes_many_along(const LinkReview& link, const Outstanding& request, bool weighs) const {
   const auto held = link.held_in_order.find(request.place);
   if (!room_.is_limited() || request.replica_read || held == link.held_in_order.end()) return false;
-  // A request that was sent late may be older than the held ones, which may in turn wait for it.
+  // A request that was sent late may be older than the held ones, which may in turn wait for it. So its wait is
+  // limited.
   const bool is_younger =
       request.is_write() ? request.came_at >= held->second.came_at : request.sent_at == request.came_at;
-  return is_younger && held->second.count >= (weighs && room_.is_out_of_order() ? 1 : kCrowdedRequestsMin);
+  const bool may_wait = is_younger || (weighs && clients_.env().now.mono - request.sent_at < 2 * kCrowdLasts);
+  return may_wait && held->second.count >= (weighs && room_.is_out_of_order() ? 1 : kCrowdedRequestsMin);
 }
 
 // Nothing is known about a new client, so its pipelines and joint reads are judged by those of the crowd.

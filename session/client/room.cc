@@ -137,7 +137,7 @@ bool Room::is_stalled(const Client& client) const {
 // [only-stalled-closed]. The largest clients go first, until the others have room.
 void Room::close_stalled() {
   if (!has_flood() && line_.empty() && !holds_requests_ && senders_.empty()) return;
-  const bool overflows = totals_.early / 3 > half_;
+  const bool overflows = totals_.early / 4 > half_;
   const size_t light = share();
   std::vector<Client*> culprits;
   for (const auto& [id, client] : connections_.by_id()) {
