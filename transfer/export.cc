@@ -193,7 +193,7 @@ Result<console::Invocation> export_invocation(ExportArguments& given) {
 }  // namespace
 
 console::CommandParser define_export(console::CommandBuilder app) {
-  app.description("Write all keys, locks and functions to an RDB file.");
+  app.description("Write all keys, locks, functions, rules and shared settings to an RDB file.");
   const auto given = std::make_shared<ExportArguments>();
   app.add_option(
          "FILE", given->command.file,

@@ -15,6 +15,7 @@
 #include "transfer/import_target.h"
 #include "transfer/pipeline.h"
 #include "transfer/replay/replay.h"
+#include "transfer/restore_config.h"
 #include "transfer/scan/scan_copy.h"
 #include "transfer/source/server_url.h"
 
@@ -46,6 +47,7 @@ Result<ImportOptions> prepare_import(ImportTarget& target, const ImportPlan& pla
   if (Status flushed = command.flush ? target.flush() : Status(); !flushed.ok()) return flushed;
   const Result<ImportPosition> from = find_start(target, plan, command.replace);
   if (!from) return from.status();
+  if (Status restored = restore_config(target, plan); !restored.ok()) return restored;
   const Result<Millis> now = target.time();
   if (!now) return now.status();
   if (Status raised = target.raise_tokens(plan.token_bound); !raised.ok()) return raised;
@@ -131,9 +133,12 @@ Result<ImportTotals> write_snapshots(ImportTarget& target, const ImportPlan& pla
 }
 
 Result<ImportTotals> replay_files(ImportTarget& target, const ImportPlan& plan, const ImportCommand& command) {
-  Replay replay(target, command.skip_unsupported);
-  if (Status empty = replay.check_empty(command.flush); !empty.ok()) return empty;
-  Status status = replay.begin(plan, command.flush);
+  Status status = Replay(target, command.skip_unsupported).check_empty(command.flush);
+  if (status.ok() && command.flush) status = target.flush();
+  if (status.ok()) status = restore_config(target, plan);
+  if (!status.ok()) return status;
+  Replay replay(target, command.skip_unsupported);  // it takes the lock patterns that the cluster has now
+  status = replay.begin(plan, false);
   if (status.ok()) status = replay.finish();
   if (!status.ok()) return with_restart_advice(status);
   return replay.totals();
@@ -141,8 +146,10 @@ Result<ImportTotals> replay_files(ImportTarget& target, const ImportPlan& plan, 
 
 Status import_files(ImportTarget& target, const ImportCommand& command) {
   const Micros begun = io::read_mono();
-  const Result<ImportPlan> plan = target.plan(
-      command.skip_unsupported, [&](const ImportChecks& checks) { return plan_import(command.paths, checks); });
+  const Result<ImportPlan> plan = target.plan(command.skip_unsupported, [&](ImportChecks checks) {
+    checks.keeps_config = command.keep_config;
+    return plan_import(command.paths, checks);
+  });
   if (!plan) return plan.status();
   const Result<ImportTotals> totals =
       plan->has_commands ? replay_files(target, *plan, command) : write_snapshots(target, *plan, command);
@@ -158,7 +165,7 @@ Status import_by_scan(ImportTarget& target, Source& source, const ImportCommand&
   console::print_now(
       "copying by SCAN and DUMP; the old server stays open, and the copy misses writes that it gets from now on\n");
   ScanCopy copy(target, source);
-  const Result<std::vector<InputFile>> files = copy.read();
+  const Result<std::vector<InputFile>> files = copy.read(command.skip_unsupported);
   if (!files) return with_nothing_written(files.status());
   const Result<ImportPlan> plan =
       target.plan(command.skip_unsupported, [&](const ImportChecks& checks) { return plan_snapshots(*files, checks); });
@@ -259,6 +266,9 @@ console::CommandParser define_import(console::CommandBuilder app) {
                "Import RDB files into a cluster that has keys, and overwrite keys and functions of the same names.")
       .excludes(flush)
       .excludes(from);
+  app.add_flag("--keep-config", given->command.keep_config,
+               "Do not restore the lock patterns, placement rules, settings and scripts of a backup.")
+      .excludes(from);
   app.add_flag("--skip-unsupported", given->command.skip_unsupported,
                "Leave out and list the keys and commands that Chainring does not support, instead of failing.");
   app.add_flag("--cut-over", given->command.cut_over,
@@ -267,7 +277,7 @@ console::CommandParser define_import(console::CommandBuilder app) {
   app.add_flag("--scan", given->command.scan, "With --from: copy by SCAN and DUMP, even if the server allows PSYNC.")
       .needs(from);
   app.footer(
-      "The command reads files of Redis up to 8.8, Valkey up to 9.1 and Chainring, also if they are compressed with\n"
+      "The command reads files of Redis up to 8.10, Valkey up to 9.1 and Chainring, also if they are compressed with\n"
       "gzip. It checks them before it writes, and never overwrites a lock that is held. To resume an interrupted\n"
       "import of RDB files, run the same command again. See docs/operations/migration.md.");
   return console::parser_for(given, import_invocation);

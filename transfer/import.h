@@ -22,8 +22,9 @@ struct ImportCommand : client::ClusterOptions {
   bool replace = false;                       // the cluster may have keys
   bool flush = false;                         // empty the cluster first
   bool skip_unsupported = false;
-  bool cut_over = false;  // do not ask before the old server is closed
-  bool scan = false;      // copy by SCAN and DUMP even if the server could be followed
+  bool keep_config = false;  // do not apply the rules, settings and scripts of a backup
+  bool cut_over = false;     // do not ask before the old server is closed
+  bool scan = false;         // copy by SCAN and DUMP even if the server could be followed
 };
 
 [[nodiscard]] console::CommandParser define_import(console::CommandBuilder app);

@@ -7,9 +7,11 @@
 
 #include "base/text.h"
 #include "base/utf8.h"
+#include "transfer/config_changes.h"
 #include "transfer/file_survey.h"
 #include "transfer/input/directory_search.h"
 #include "transfer/input/manifest.h"
+#include "transfer/input/stored_config.h"
 #include "transfer/node_logs.h"
 
 namespace chainring::transfer {
@@ -38,7 +40,9 @@ std::string slot_runs_text(const ImportSlots& slots) {
 
 class ImportPlanner {
  public:
-  explicit ImportPlanner(const ImportChecks& checks) : checks_(checks) {}
+  explicit ImportPlanner(ImportChecks checks) : checks_(std::move(checks)) {
+    plan_.keeps_config = checks_.keeps_config;
+  }
 
   Status add_paths(const std::vector<std::string>& paths) {
     std::vector<std::string> directories;
@@ -109,7 +113,53 @@ class ImportPlanner {
     if (role == FileRole::alone && node::LogFileName::parse(fs::path(path).filename().string()))
       return in_file(path, {ErrorCode::invalid_argument, "it is a part of a node's log; import the whole directory"});
     const Result<InputFile> input = open_input(path, [&](size_t bytes) { checks_.on_progress(bytes_read_ += bytes); });
-    return input ? add_input(*input, role) : input.status();
+    if (!input) return input.status();
+    if (Status added = role == FileRole::alone ? add_backup_config(*input) : Status(); !added.ok()) return added;
+    return add_input(*input, role);
+  }
+
+  Status add_backup_config(const InputFile& input) {
+    const Result<std::optional<engine::BackupConfig>> found = config_of_backup(input);
+    if (!found || !found->has_value()) return found.status();
+    const engine::BackupConfig& config = **found;
+    plan_.notes.push_back(concat(printable(input.path), ": ", consistency_text(config)));
+    return config.is_point_in_time.has_value() ? add_config(config) : Status();
+  }
+
+  Status add_nodes_config() {
+    if (const auto config = config_of_map_files(map_files_, cluster_id_)) return add_config(*config);
+    plan_.notes.emplace_back(
+        "the directories have no cluster map, so no lock patterns, placement rules or settings are restored");
+    return {};
+  }
+
+  // The keys of all files have to fit the lock patterns that the cluster will have.
+  Status add_config(const engine::BackupConfig& config) {
+    merge_config(plan_.config ? *plan_.config : plan_.config.emplace(), config);
+    if (checks_.keeps_config) return {};
+    Result<LockNames> locks = lock_names_of(restored_rules(checks_.rules, *plan_.config, false));
+    if (!locks) {
+      return {locks.status().code(),
+              concat("the rules of the backup cannot be restored: ", printable(locks.status().message()),
+                     "; add --keep-config to import without them")};
+    }
+    checks_.locks = *std::move(locks);
+    return checks_.skip_unsupported ? Status() : check_earlier_files();
+  }
+
+  Status check_earlier_files() {
+    for (const ImportFile& file : plan_.files) {
+      const Result<server::FilePieces> pieces = read_input(file.input);
+      if (!pieces) return pieces.status();
+      FileSurvey survey(checks_, FileRole::last_part, false);
+      survey.file.input = file.input;
+      Status read = survey.read([&] {
+        checks_.on_progress(bytes_read_);
+        return (*pieces)();
+      });
+      if (!read.ok()) return read;
+    }
+    return {};
   }
 
   Status add_parts(const std::vector<std::string>& parts) {
@@ -135,6 +185,7 @@ class ImportPlanner {
       return std::tie(b.head.epoch, a.path) < std::tie(a.head.epoch, b.path);
     });
     if (Status same = check_clusters(); !same.ok()) return same;
+    if (Status added = add_nodes_config(); !added.ok()) return added;
     return add_newest();
   }
 
@@ -154,6 +205,7 @@ class ImportPlanner {
       examples.try_emplace(log.last_file.cluster_id, log.path());
       newest_end_ = std::max(newest_end_, log.survey.report().ends_at);
     }
+    if (!examples.empty()) cluster_id_ = examples.begin()->first;
     if (examples.size() < 2) return {};
     return {ErrorCode::invalid_argument, printable(concat(examples.begin()->second, " and ", examples.rbegin()->second,
                                                           " come from different clusters"))};
@@ -163,6 +215,7 @@ class ImportPlanner {
   bool find_copies(const fs::path& directory, const std::vector<std::string>& files) {
     const size_t known = candidates_.size() + logs_.found.size();
     for (const std::string& name : files) {
+      if (name.ends_with(".map")) map_files_.push_back(directory / name);
       if (!name.ends_with(".rdb")) continue;
       if (Status read = read_head(directory / name); !read.ok()) damaged_.push_back({read, std::nullopt});
     }
@@ -242,10 +295,12 @@ class ImportPlanner {
       plan_.warnings.push_back(concat(quantity_text(slots.count(), "slot"), ' ', what, ": ", slot_runs_text(slots)));
   }
 
-  const ImportChecks& checks_;
+  ImportChecks checks_;
   ImportPlan plan_;
   std::vector<Candidate> candidates_;
   std::vector<Damaged> damaged_;
+  std::vector<std::string> map_files_;
+  uint64_t cluster_id_ = 0;  // of the directories
   NodeLogs logs_{[this](size_t bytes) { checks_.on_progress(bytes_read_ += bytes); }};
   ImportSlots covered_, noted_, earlier_, unclosed_;
   Millis newest_end_ = 0, oldest_end_ = INT64_MAX;  // times of keys: of all copies, and of those that are imported

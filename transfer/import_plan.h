@@ -8,10 +8,12 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "engine/rdb/backup_config.h"
 #include "engine/rdb/rdb_file.h"
 #include "transfer/import_locks.h"
 #include "transfer/input/command_reader.h"
@@ -41,11 +43,16 @@ struct ImportPlan {
   uint64_t token_bound = 0;       // no fencing token of the exported clusters is greater; 0 for other files
   std::set<std::string> modules;  // the first few module types that have data outside of keys
   std::vector<std::string> warnings;
+  std::vector<std::string> notes;
+  std::optional<engine::BackupConfig> config;  // of all files that have one
+  bool keeps_config = false;                   // as in ImportChecks
 };
 
 struct ImportChecks {
   LockNames locks;
-  Millis now = 0;  // the size of a lock that has expired by this time of day does not matter
+  engine::BackupConfig rules;  // of the cluster; with the config of a backup, they replace `locks`
+  bool keeps_config = false;   // the config of a backup will not be applied
+  Millis now = 0;              // the size of a lock that has expired by this time of day does not matter
   // Whether the plan may have keys of unknown types, locks that are too large, and unknown commands.
   bool skip_unsupported = false;
   std::function<void(std::string_view line)> on_skipped = [](std::string_view) {};  // for each such key

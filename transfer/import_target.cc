@@ -8,6 +8,7 @@
 #include "console/print.h"
 #include "console/progress_display.h"
 #include "io/real_clock.h"
+#include "transfer/config_changes.h"
 #include "transfer/router_client.h"
 
 namespace chainring::transfer {
@@ -34,20 +35,6 @@ Status be_the_only_import(client::RedisClient& router) {
   return {};
 }
 
-Result<protocol::PlacementRules> rules_and_lock_patterns(client::RedisClient& router) {
-  std::vector<std::string> rules;
-  for (const std::string kind : {"RULES", "LOCKS"}) {
-    const Result<client::RedisReply> listed = router.command({"RING", kind, "LIST"});
-    // A cluster of a release without lock patterns does not know the subcommand.
-    if (!listed && listed.status().is(ErrorKind::unknown_subcommand)) continue;
-    if (!listed) return listed.status();
-    for (const client::RedisReply& rule : listed->elements) {
-      rules.push_back(kind == "LOCKS" ? concat(protocol::kLockRuleMark, rule.text) : rule.text);
-    }
-  }
-  return protocol::PlacementRules::compile(rules);
-}
-
 }  // namespace
 
 void import_warns(std::string_view text) { console::print_error("import", concat("warning: ", text)); }
@@ -66,14 +53,29 @@ Result<ImportTarget> ImportTarget::connect(const client::ClusterOptions& options
   Result<client::RedisClient> router = connect_to_router(options);
   if (!router) return router.status();
   if (Status alone = be_the_only_import(*router); !alone.ok()) return alone;
-  const Result<client::RedisReply> prefixes = router->command({"CONFIG", "GET", "lock-prefixes"});
+  ImportTarget target(*std::move(router));
+  if (Status read = target.read_rules(); !read.ok()) return read;
+  target.router_.set_timeout(kRouterSilenceMax);  // commands for the whole cluster wait for a failover
+  return target;
+}
+
+Status ImportTarget::read_rules() {
+  const Result<client::RedisReply> prefixes = router_.command({"CONFIG", "GET", "lock-prefixes"});
   if (!prefixes) return prefixes.status();
-  if (prefixes->elements.size() != 2) return Status(ErrorCode::corrupt, "the router does not report its lock-prefixes");
-  Result<protocol::PlacementRules> rules = rules_and_lock_patterns(*router);
-  if (!rules) return rules.status();
-  router->set_timeout(kRouterSilenceMax);  // commands for the whole cluster wait for a failover
-  return ImportTarget(*std::move(router), {protocol::parse_lock_prefixes(prefixes->elements[1].text),
-                                           protocol::Placement(*std::move(rules))});
+  if (prefixes->elements.size() != 2) return {ErrorCode::corrupt, "the router does not report its lock-prefixes"};
+  rules_ = {.lock_prefixes = protocol::parse_lock_prefixes(prefixes->elements[1].text)};
+  for (const std::string kind : {"RULES", "LOCKS"}) {
+    const Result<client::RedisReply> listed = router_.command({"RING", kind, "LIST"});
+    // A cluster of a release without lock patterns does not know the subcommand.
+    if (!listed && listed.status().is(ErrorKind::unknown_subcommand)) continue;
+    if (!listed) return listed.status();
+    for (const client::RedisReply& rule : listed->elements) {
+      (kind == "LOCKS" ? rules_.lock_patterns : rules_.placement_rules).push_back(rule.text);
+    }
+  }
+  const Result<LockNames> names = lock_names_of(rules_);
+  if (names) locks_ = *names;
+  return names.status();
 }
 
 Result<Millis> ImportTarget::time() {
@@ -121,6 +123,7 @@ Result<ImportPlan> ImportTarget::plan(bool skip_unsupported, const MakePlan& mak
   console::ProgressDisplay display(console::ProgressDisplay::Start::delayed);
   ImportChecks checks;
   checks.locks = locks_;
+  checks.rules = rules_;
   checks.now = *today;
   checks.skip_unsupported = skip_unsupported;
   checks.on_progress = [&](uint64_t bytes) {
@@ -136,6 +139,7 @@ Result<ImportPlan> ImportTarget::plan(bool skip_unsupported, const MakePlan& mak
   display.end();
   if (!made) return with_nothing_written(made.status());
   for (const std::string& warning : made->warnings) import_warns(warning);
+  for (const std::string& note : made->notes) console::print_now(concat("note: ", note, '\n'));
   for (const std::string& module : made->modules) {
     console::print_now(concat("note: skipped data of the module type '", module, "' that belongs to no key\n"));
   }

@@ -27,6 +27,10 @@ class ImportTarget {
 
   [[nodiscard]] client::RedisClient& router() { return router_; }
   [[nodiscard]] const LockNames& locks() const { return locks_; }
+  // The lock prefixes, lock patterns and placement rules.
+  [[nodiscard]] const engine::BackupConfig& rules() const { return rules_; }
+  // Updates locks() and rules() from the cluster.
+  [[nodiscard]] Status read_rules();
 
   // Runs a command whose reply does not matter.
   [[nodiscard]] Status run(const std::vector<std::string>& words) { return router_.command(words).status(); }
@@ -46,9 +50,10 @@ class ImportTarget {
   [[nodiscard]] Result<ImportPlan> plan(bool skip_unsupported, const MakePlan& make);
 
  private:
-  ImportTarget(client::RedisClient router, LockNames locks) : router_(std::move(router)), locks_(std::move(locks)) {}
+  explicit ImportTarget(client::RedisClient router) : router_(std::move(router)) {}
 
   client::RedisClient router_;
+  engine::BackupConfig rules_;
   LockNames locks_;
   Micros ping_at_ = 0;
 };

@@ -45,13 +45,24 @@ Result<SharedEntry> refuse_sync_per_write(Result<SharedEntry> entry, const State
   return Status(ErrorCode::invalid_argument, concat("ERR CONFIG SET failed - ", kNoSyncPerWrite));
 }
 
+// A router sends RING EXPORT 0 SCRIPTS for a backup [backup-has-config].
+std::string exported_scripts(const LeaderRequest& request, const ScriptSpace& space) {
+  if (request.command().args[3] != "SCRIPTS") return protocol::error_reply(protocol::errors::kSyntax);
+  const protocol::KeptScripts kept = space.kept();
+  std::string body;
+  protocol::ReplyWriter writer(body, request.resp);
+  writer.array(kept.scripts.size());
+  for (const std::string& text : kept.scripts) writer.bulk(text);
+  return body;
+}
+
 }  // namespace
 
 bool SharedRequests::takes(const protocol::CommandSpec& command) {
   using protocol::CommandId;
   return command.has(protocol::kManagesScripts) || command.has(protocol::kSetsForAll) ||
          command.id == CommandId::ring_lift || command.id == CommandId::ring_expiry ||
-         command.id == CommandId::ring_tokens;
+         command.id == CommandId::ring_tokens || command.id == CommandId::ring_export;
 }
 
 // Of all nodes; nullptr when none has told one.
@@ -96,6 +107,8 @@ void SharedRequests::run(LeaderRequest request) {
     return propose(plan_lift(request.command().args[2], locks_.time()));
   if (request.spec->id == protocol::CommandId::ring_expiry)
     return propose(plan_hold(request.command().args, locks_.time(), group_.clock().at(env_.now)));
+  if (request.spec->id == protocol::CommandId::ring_export)
+    return replies_.done(request.origin, exported_scripts(request, state_.scripts()));
   if (request.spec->id == protocol::CommandId::ring_tokens) {
     if (request.command().args.size() > 2) return propose(plan_raise(request.command().args));
     const uint64_t bound = ((state_.locks().token_generation() + 1) << kTokenGenerationShift) - 1;

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "engine/hash/hash_value.h"
 #include "engine/rdb/crc64.h"
+#include "engine/rdb/hash_templates.h"
 #include "engine/rdb/unsupported.h"
 #include "engine/rdb/value_builder.h"
 #include "engine/rdb/value_writer.h"
@@ -79,6 +80,10 @@ class RdbFileReader::Parser {
     const bool behind_hash = std::exchange(behind_hash_, false);
     if (version_.dialect == RdbDialect::valkey && RdbOpcode{first} == kValkeySlotImport) {
       refuse_slot_import();
+      return false;
+    }
+    if (version_.dialect == RdbDialect::redis && RdbOpcode{first} == RdbOpcode::hash_template) {
+      templates_.read_template(reader_);
       return false;
     }
     switch (RdbOpcode{first}) {
@@ -154,7 +159,7 @@ class RdbFileReader::Parser {
     if (reader_.failed()) return false;
     in_key_ = true;
     if (is_unsupported(form, version_.dialect)) return report_unsupported(skip_unsupported_value(reader_, form));
-    value_.emplace(reader_, form, version_.dialect, options_.keeps_packed);
+    value_.emplace(reader_, form, version_.dialect, options_.keeps_packed, &templates_);
     if (!unsupported.empty()) {
       while (!value_->done()) read_piece(false);
       return report_unsupported(std::move(unsupported));
@@ -167,6 +172,8 @@ class RdbFileReader::Parser {
     if (options_.payloads) {
       reader_.capture(nullptr);
       record_.last ? write_footer(record_.payload, version_.number) : record_.payload.clear();
+      // RESTORE does not know the templates of this file.
+      if (has_template(form) && record_.last && !reader_.failed()) record_.payload = write_payload(record_.value);
     }
     if (record_.last && value_->is_empty()) return false;
     behind_hash_ = record_.value.type == ValueType::hash;
@@ -250,6 +257,7 @@ class RdbFileReader::Parser {
   RdbReader reader_;
   const RdbReadOptions options_;
   RdbRecord record_;
+  HashTemplates templates_;
   std::optional<RdbValueReader> value_;  // of the record's key
   std::map<std::string, std::string, std::less<>> aux_;
   RdbVersion version_{.number = 0};

@@ -1,5 +1,5 @@
 // RDB files, read and written in pieces, without a database. We write version 10, that of Redis 7.0, and read versions
-// 1 to 14 of Redis (up to 8.8) and version 80 of Valkey (up to 9.1). What version 10 cannot say stands in AUX fields,
+// 1 to 15 of Redis (up to 8.10) and version 80 of Valkey (up to 9.1). What version 10 cannot say stands in AUX fields,
 // which redis-server skips.
 //
 // Thread-safety: none.

@@ -9,9 +9,9 @@ namespace chainring::engine {
 
 inline constexpr uint16_t kRdbVersion = 10;                // what we write: Redis 7.0
 inline constexpr uint16_t kRdbFieldDeadlinesVersion = 12;  // Redis 7.4, the first whose hash fields expire
-inline constexpr uint16_t kRdbRedisVersionMax = 14;        // Redis 8.8
+inline constexpr uint16_t kRdbRedisVersionMax = 15;        // Redis 8.10
 inline constexpr uint16_t kRdbValkeyVersion = 80;          // Valkey 9.0 and 9.1; older releases write Redis' version 11
-inline constexpr std::string_view kRdbSupportedServers = "Redis up to 8.8 and Valkey up to 9.1";
+inline constexpr std::string_view kRdbSupportedServers = "Redis up to 8.10 and Valkey up to 9.1";
 // Of a string that holds others: a listpack, or an AUX field.
 inline constexpr size_t kRdbPackedBytesMax = size_t{1025} << 20;
 
@@ -57,6 +57,10 @@ enum class RdbForm : uint8_t {
   stream_with_producers = 26,  // Redis 8.6
   stream_with_released = 27,   // these two: Redis 8.8
   array = 28,
+  hash_template_listpack = 29,  // these four: Redis 8.10 (engine/rdb/hash_templates.h)
+  hash_template_listpack_ref = 30,
+  hash_template_array = 31,
+  hash_template_array_ref = 32,
 };
 // The last form of Valkey: a hash that has a deadline behind each value.
 inline constexpr RdbForm kValkeyHashExpiring{22};
@@ -66,7 +70,8 @@ inline constexpr uint64_t kRdbPlainNode = 1, kRdbPackedNode = 2;
 
 // What begins a record of a file, unless it is the form of a key's value.
 enum class RdbOpcode : uint8_t {
-  key_metadata = 243,  // of Redis; it stands before the form, also in a payload
+  hash_template = 242,  // of Redis
+  key_metadata = 243,   // of Redis; it stands before the form, also in a payload
   slot_sizes = 244,
   function = 245,
   function_first = 246,  // release candidates of Redis 7.0

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "engine/hash/hash_value.h"
 #include "engine/rdb/crc64.h"
+#include "engine/rdb/hash_templates.h"
 #include "engine/rdb/rdb_reader.h"
 #include "engine/rdb/rdb_writer.h"
 #include "engine/rdb/unsupported.h"
@@ -24,6 +25,7 @@ constexpr size_t kFooterBytes = kVersionBytes + 8;
 std::optional<ValueType> type_of(RdbForm form, RdbDialect dialect) {
   using enum RdbForm;
   if (dialect == RdbDialect::valkey && form > kValkeyHashExpiring) return std::nullopt;
+  if (has_template(form)) return ValueType::hash;
   switch (form) {
     case string:
       return ValueType::string;
@@ -128,6 +130,12 @@ void RdbValueReader::begin(RdbValue& piece) {
   empty_ = type != ValueType::string && type != ValueType::stream;
   if (form_ == hash_expiring || form_ == hash_expiring_listpack) earliest_ = reader_.little_endian(8);
   if (earliest_ > INT64_MAX) return reader_.fail();
+  if (has_template(form_)) {
+    const HashTemplates none;
+    templated_ = (templates_ != nullptr ? *templates_ : none).read_hash(reader_, form_);
+    piece.size = left_ = templated_->size() / 2;
+    return;
+  }
   switch (form_) {
     case string:
       left_ = reader_.begin_string(piece.text);
@@ -160,7 +168,7 @@ void RdbValueReader::read(RdbValue& piece, size_t bytes) {
     left_ -= part;
     return reader_.append_raw(part, piece.text);
   }
-  const auto used = [&] { return reader_.produced() + stream_bytes_ + piece.elements.size() * sizeof(std::string); };
+  const auto used = [&] { return reader_.produced() + unpacked_bytes_ + piece.elements.size() * sizeof(std::string); };
   for (const uint64_t before = used(); !done() && used() - before <= bytes;) {
     --left_;
     if (!read_part(piece)) reader_.fail();
@@ -195,6 +203,14 @@ bool RdbValueReader::read_part(RdbValue& piece) {
       const uint64_t after = reader_.length();
       return add_deadline(piece, after == 0 || after > INT64_MAX ? after : after - 1 + earliest_) && read_texts(2);
     }
+    case hash_template_listpack:
+    case hash_template_listpack_ref:
+    case hash_template_array:
+    case hash_template_array_ref:
+      for (int i = 0; i < 2; ++i, templated_->pop_front()) {
+        unpacked_bytes_ += piece.elements.emplace_back(std::move(templated_->front())).size();
+      }
+      return true;
     case list_listpacks: {
       const uint64_t kind = reader_.length();
       return kind == kRdbPlainNode ? read_texts(1) : kind == kRdbPackedNode && read_packed(piece, listpack, true);
@@ -217,7 +233,7 @@ bool RdbValueReader::read_part(RdbValue& piece) {
     case hash_expiring_listpack:
       return read_packed(piece, listpack, form_ == zset_listpack) && split_numbers(piece);
     default:
-      if (!stream_.read_part(piece.stream, stream_bytes_)) return false;
+      if (!stream_.read_part(piece.stream, unpacked_bytes_)) return false;
       left_ = stream_.done() ? 0 : 1;
       return true;
   }

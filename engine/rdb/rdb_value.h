@@ -1,4 +1,4 @@
-// Reads values in Redis' RDB format, as any server up to Redis 8.8 and Valkey 9.1 has written them: in files, and in
+// Reads values in Redis' RDB format, as any server up to Redis 8.10 and Valkey 9.1 has written them: in files, and in
 // the payloads that DUMP and RESTORE exchange: [form][value][version u16][CRC-64 of all before].
 //
 // Thread-safety: none.
@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,6 +18,8 @@
 #include "engine/value.h"
 
 namespace chainring::engine {
+
+class HashTemplates;
 
 // A value, or a piece of one.
 struct RdbValue {
@@ -43,11 +46,14 @@ class RdbValueReader {
  public:
   // REQUIRES: the reader stands at the value, and !is_unsupported().
   // With `keeps_packed`, listpacks that the keyspace can take are not taken apart.
-  RdbValueReader(RdbReader& reader, RdbForm form, RdbDialect dialect, bool keeps_packed = false)
+  // `templates` are those of the file. They are not owned, and may be null.
+  RdbValueReader(RdbReader& reader, RdbForm form, RdbDialect dialect, bool keeps_packed = false,
+                 const HashTemplates* templates = nullptr)
       : reader_(reader),
         form_(form),
         dialect_(dialect),
         keeps_packed_(keeps_packed),
+        templates_(templates),
         stream_(reader, form, keeps_packed) {}
 
   // Makes `piece` the next elements, until they take about `bytes` of memory. A fault is the reader's. REQUIRES:
@@ -67,12 +73,14 @@ class RdbValueReader {
   RdbForm form_;
   RdbDialect dialect_;
   bool keeps_packed_;
+  const HashTemplates* templates_;
+  std::optional<Texts> templated_;  // the fields and values of a hash with a template that are not returned yet
   RdbStreamReader stream_;
   bool begun_ = false;
   bool empty_ = false;
-  uint64_t left_ = 0;          // bytes of a string; 1 until a stream is done; else elements or listpacks
-  uint64_t earliest_ = 1;      // from which the deadlines of fields are counted
-  uint64_t stream_bytes_ = 0;  // of the entries so far
+  uint64_t left_ = 0;            // bytes of a string; 1 until a stream is done; else elements or listpacks
+  uint64_t earliest_ = 1;        // from which the deadlines of fields are counted
+  uint64_t unpacked_bytes_ = 0;  // of the entries so far, or of what was taken from templated_
 };
 
 // The beginning of a key, for one line of an error.

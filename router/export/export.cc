@@ -3,6 +3,7 @@
 #include "base/hex_id.h"
 #include "base/quantity.h"
 #include "session/client/connections.h"
+#include "session/settings/setting_overrides.h"
 #include "session/users/refusal_log.h"
 
 namespace chainring::router {
@@ -19,6 +20,7 @@ constexpr Micros kRepeatAfter = 5 * kMicrosPerMilli;
 std::string subject_of(const ExportRead& read) {
   if (is_slot(read.place)) return concat("slot ", read.place);
   if (read.kind == ExportRead::Kind::tokens) return "the fencing tokens";
+  if (read.kind == ExportRead::Kind::scripts) return "the scripts";
   return read.place == kLockPlace ? "the locks" : "the functions";
 }
 
@@ -34,7 +36,7 @@ Export::Export(Services& services, const session::ClientRequest& request, Micros
       command_(request.command->id),
       still_(options.still),
       state_(state),
-      walk_(options, services.random.next()) {}
+      walk_(options, services.random.next(), services.clients.env().transport.version().current()) {}
 
 // A still export stops everybody's writes, as CLIENT PAUSE does [export-rights].
 std::optional<protocol::Denial> Export::missing_right(const session::Client& client) const {
@@ -93,6 +95,9 @@ void Export::try_again(Micros /*now*/) {
     generation_ = table.generation;
     version_ = table.version;
     walk_.set_origin({table.cluster_id, table.version, table.last_loss});
+    engine::BackupConfig config{.is_point_in_time = still_, .lock_prefixes = table.lock_prefixes};
+    config.add_map_rules(table.rules);
+    walk_.add_config(config);
   }
   // A key that was read, deleted, and made again under other rules could be read again in another slot.
   if (table.rules != *rules_) return fail("the placement rules changed during the export; export again");
@@ -175,6 +180,9 @@ void Export::leg_ended(uint32_t leg, Ending /*ending*/, std::string_view reply, 
     round_.repeats = true;
     walk_.repeat(std::move(read));
   } else if (walk_.take(read, reply)) {
+    // A router that has just started knows the settings by the time that the leader has answered it.
+    if (read.kind == ExportRead::Kind::tokens)
+      walk_.add_config({.settings = services_.clients.overrides().cluster_wide()});
     note_progress(now);
   } else {
     return fail(concat(subject_of(read), " could not be read: ", error_text(reply)));

@@ -36,6 +36,8 @@ std::string ExportRead::request() const {
   switch (kind) {
     case ExportRead::Kind::functions:
       return request_of({"FUNCTION", "DUMP"});
+    case ExportRead::Kind::scripts:
+      return request_of({"RING", "EXPORT", "0", "SCRIPTS"});
     case ExportRead::Kind::tokens:
       return request_of({"RING", "TOKENS"});
     case ExportRead::Kind::settle:
@@ -54,6 +56,11 @@ std::string ExportRead::request() const {
 
 void ExportWalk::set_origin(const engine::BackupOrigin& origin) {
   if (std::exchange(lacks_origin_, false)) engine::write_origin(file_, origin);
+}
+
+void ExportWalk::add_config(const engine::BackupConfig& part) {
+  const std::string bytes = part.records();
+  if (!options_.functions_only && !bytes.empty()) records_.emplace_back(bytes);
 }
 
 // Each kind of read ends before the next begins: no slot is read while a transaction of another may still change it.
@@ -80,6 +87,8 @@ bool ExportWalk::take(const ExportRead& read, std::string_view reply) {
   switch (read.kind) {
     case ExportRead::Kind::functions:
       return take_functions(reply);
+    case ExportRead::Kind::scripts:
+      return take_scripts(reply);
     case ExportRead::Kind::tokens:
       return take_token_bound(reply);
     case ExportRead::Kind::settle:
@@ -105,7 +114,20 @@ bool ExportWalk::take_functions(std::string_view reply) {
   if (!payload || !engine::verify_payload(*payload)) return false;
   records_.emplace_back(engine::without_footer(*payload));  // files have libraries in the same form
   begun_ = true;
-  if (!options_.functions_only) due_.push_back({ExportRead::Kind::tokens});
+  if (!options_.functions_only) due_.push_back({reads_scripts_ ? ExportRead::Kind::scripts : ExportRead::Kind::tokens});
+  return true;
+}
+
+bool ExportWalk::take_scripts(std::string_view reply) {
+  if (!take_number('*', reply)) return false;
+  engine::BackupConfig part;
+  while (!reply.empty()) {
+    const std::optional<std::string_view> text = take_bulk(reply);
+    if (!text) return false;
+    part.scripts.emplace_back(*text);
+  }
+  add_config(part);
+  due_.push_back({ExportRead::Kind::tokens});
   return true;
 }
 

@@ -9,7 +9,9 @@
 #include <string>
 #include <vector>
 
+#include "base/release.h"
 #include "base/shared_bytes.h"
+#include "engine/rdb/backup_config.h"
 #include "engine/rdb/backup_file.h"
 #include "engine/rdb/rdb_file.h"
 #include "router/route/route.h"
@@ -22,7 +24,7 @@ struct ExportOptions {
 };
 
 struct ExportRead {
-  enum class Kind : uint8_t { functions, tokens, settle, keys, count_locks, list_locks, lock };
+  enum class Kind : uint8_t { functions, scripts, tokens, settle, keys, count_locks, list_locks, lock };
   Kind kind = Kind::functions;
   Place place = kRingPlace;
   uint8_t db = 0;
@@ -33,10 +35,14 @@ struct ExportRead {
 
 class ExportWalk {
  public:
-  ExportWalk(const ExportOptions& options, uint64_t hash_seed) : options_(options), hash_seed_(hash_seed) {}
+  // `version` is the cluster version. Before version 34, the leader cannot list its scripts.
+  ExportWalk(const ExportOptions& options, uint64_t hash_seed, WireVersion version)
+      : options_(options), hash_seed_(hash_seed), reads_scripts_(version >= kGroupsVersion) {}
 
   // A file with keys begins with its origin, so it has no bytes before this call. REQUIRES: called at most once.
   void set_origin(const engine::BackupOrigin& origin);
+  // Adds a part of the config [backup-has-config]. REQUIRES: no keys have been taken.
+  void add_config(const engine::BackupConfig& part);
 
   // None: all is read. REQUIRES: take() or repeat() was called for each read of the last round; !has_bytes().
   [[nodiscard]] std::vector<ExportRead> next_round(size_t reads_max);
@@ -56,6 +62,7 @@ class ExportWalk {
  private:
   void plan_round(size_t reads_max);
   [[nodiscard]] bool take_functions(std::string_view reply);
+  [[nodiscard]] bool take_scripts(std::string_view reply);
   [[nodiscard]] bool take_token_bound(std::string_view reply);
   [[nodiscard]] bool take_keys(const ExportRead& read, std::string_view reply);
   [[nodiscard]] bool take_lock_names(const ExportRead& read, std::string_view reply);
@@ -63,6 +70,7 @@ class ExportWalk {
 
   const ExportOptions options_;
   const uint64_t hash_seed_;
+  const bool reads_scripts_;
   std::deque<ExportRead> due_{ExportRead{}};
   bool begun_ = false;  // the functions have come
   bool lacks_origin_ = !options_.functions_only;

@@ -79,4 +79,12 @@ Settings SettingOverrides::own(Settings settings) const {
   return settings;
 }
 
+std::map<std::string, std::string> SettingOverrides::cluster_wide() const {
+  std::map<std::string, std::string> values;
+  for (const auto& [id, known] : overrides_) {
+    if (known.told) values.emplace(setting_table()[static_cast<size_t>(id)].name, *known.told);
+  }
+  return values;
+}
+
 }  // namespace chainring::session

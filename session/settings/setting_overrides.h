@@ -33,6 +33,8 @@ class SettingOverrides {
   void note_own(std::span<const std::string_view> pairs, const Settings& settings);
   // `settings` with the values of this process in the place of what is set for all.
   [[nodiscard]] Settings own(Settings settings) const;
+  // The values that the coordinators have for all processes, by name.
+  [[nodiscard]] std::map<std::string, std::string> cluster_wide() const;
 
  private:
   struct Override {

@@ -1,6 +1,6 @@
 """`chainring import --from` a hosted server, a replica, a Redis Cluster and a full cache.
 
-[import-scans] [operator-cuts-over] [import-all-masters] [import-evicts]
+[import-scans] [operator-cuts-over] [import-all-masters] [import-evicts] [scan-reads-plainly]
 
 CHAINRING_TEST_SERVER names another server program, as in replay_test.py.
 """
@@ -10,7 +10,7 @@ import unittest
 
 from harness import Client, RedisError, free_base_port, wait_for
 from import_test import ELEMENTS, LATER, LIBRARY, stream_state
-from replay_test import ChosenServer, FromServer, Writer, everything, in_batches
+from replay_test import HISTORY, NEWER_HISTORY, ChosenServer, FromServer, Writer, everything, in_batches
 
 
 def without(*commands):
@@ -54,6 +54,19 @@ class Sources(FromServer):
         self.assertEqual(stream_state(self.ours, "log")[1:], stream_state(self.redis, "log")[1:])
         self.assertEqual(self.ours.call("FCALL", "answer", 0), 42)
         self.assertEqual(self.ours.call("LOCK", "LIST", "MATCH", "lock:one"), [b"lock:one"])
+
+    def test_values_without_a_readable_payload_are_copied_by_plain_commands(self):
+        for options in (without("DUMP"), (*without("DUMP"), "--rename-command", "ECHO", "DUMP")):
+            self.start_source(*options)
+            self.redis.pipeline(HISTORY + NEWER_HISTORY)
+            in_batches(self.redis, [("XADD", "log", "*", "a", number) for number in range(300)])
+            self.save(("RPUSH", "long", *ELEMENTS), ("SET", "", ""), "ZADD scores -inf a 0.5 b",
+                      "XGROUP CREATE log g 0", "XREADGROUP GROUP g ann COUNT 30 STREAMS log >", "XTRIM log MAXLEN 290")
+            self.assertIn("no key has changed", self.copy("--scan", "--cut-over"))
+            self.assert_equal_data()
+            self.assertEqual(stream_state(self.ours, "log")[1:], stream_state(self.redis, "log")[1:])
+        self.save("ACL SETUSER ann on >p ~* +@all -xinfo")
+        self.assertRegex(self.copy("--scan", credentials="ann:p@", status=1), "XINFO failed: NOPERM.*\nnothing was")
 
     def test_a_user_with_few_rights_is_told_what_is_missing(self):
         self.save("ACL SETUSER ann on >s3cret ~a* +scan +dump +pttl", "SET a 1 EX 1000", "SELECT 2", "SET a2 1")

@@ -19,7 +19,7 @@ namespace chainring::transfer {
 
 struct KeyDifferences {
   NamedCount added, changed, deleted;
-  bool is_complete = true;  // false if there were too many keys to look at
+  bool is_complete = true;  // false if more keys may differ than those that were found
 };
 
 class KeyDigests {
@@ -28,7 +28,8 @@ class KeyDigests {
 
   // A key may be added again. REQUIRES: the key is present.
   [[nodiscard]] Status add(const DumpedKey& key);
-  // A key whose deadline has passed by `now` does not count as deleted.
+  // Keys and hash fields whose deadline has passed by `now` do not count [expiry-is-no-write]. It holds the digests of
+  // about `keys_max` keys in memory. REQUIRES: keys_max > 0.
   [[nodiscard]] Result<KeyDifferences> compare(KeyDigests& later, Millis now, uint64_t keys_max = kComparedKeysMax);
 
  private:
@@ -50,12 +51,15 @@ class KeyDigests {
   struct Digest {
     uint64_t id = 0;  // a hash of the database and the name
     Contents contents;
+    bool is_live = false;  // it has certainly not expired
   };
 
   using Visit = std::function<void(const Digest&, std::string_view name)>;
-  [[nodiscard]] Status visit(const std::vector<bool>& buckets, const Visit& take);
+  [[nodiscard]] Status visit(const std::vector<bool>& buckets, Millis now, const Visit& take);
+  [[nodiscard]] Result<std::vector<Bucket>> sums(Millis now);
+  [[nodiscard]] Status compare_keys(KeyDigests& later, const std::vector<bool>& chosen, Millis now,
+                                    KeyDifferences& found);
 
-  std::vector<Bucket> buckets_{kBucketCount};
   BufferedFile file_;
   std::string record_;  // kept for its memory
 };

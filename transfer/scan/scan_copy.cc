@@ -1,6 +1,7 @@
 #include "transfer/scan/scan_copy.h"
 
 #include "base/text.h"
+#include "console/print.h"
 #include "console/progress_display.h"
 #include "engine/rdb/rdb_libraries.h"
 #include "io/real_clock.h"
@@ -29,6 +30,28 @@ Result<std::vector<std::string>> libraries_of(OldServer& server) {
   return codes;
 }
 
+Status skip_scanned_key(const DumpedKey& key, bool may_skip) {
+  const std::string what = concat("the key ", quoted_name(key.name), " in database ", key.db,
+                                  ", which has an unsupported type: ", quoted_name(key.unsupported_type));
+  if (!may_skip) {
+    return {ErrorCode::invalid_argument,
+            concat("cannot copy ", what, "; add --skip-unsupported to leave such keys out")};
+  }
+  console::print_now(concat("skipping ", what, '\n'));
+  return {};
+}
+
+// Keys expire by the clock of their server, which may be ahead of ours [expiry-is-no-write].
+Millis latest_time(Source& source) {
+  Millis latest = io::read_clocks().wall;
+  for (OldServer& server : source.servers()) {
+    const Result<client::RedisReply> info = server.ask({"INFO", "server"});
+    const auto time = info ? parse_int(client::info_field(info->text, "server_time_usec")) : std::nullopt;
+    latest = std::max(latest, time.value_or(0) / kMicrosPerMilli);
+  }
+  return latest;
+}
+
 std::string differences_text(const KeyDifferences& found) {
   std::string lines;
   const auto add = [&](std::string_view what, const NamedCount& keys) {
@@ -37,7 +60,7 @@ std::string differences_text(const KeyDifferences& found) {
   add("new keys, which the cluster lacks", found.added);
   add("changed keys, which have their old value or TTL in the cluster", found.changed);
   add("deleted keys, which the cluster still has", found.deleted);
-  if (!found.is_complete) lines += "\n  too many keys have changed or expired to compare them all";
+  if (!found.is_complete) lines += "\n  too many keys have changed to compare them all";
   return lines;
 }
 
@@ -129,11 +152,11 @@ std::string ScanCopy::write_counters() {
   return counters;
 }
 
-Result<std::vector<InputFile>> ScanCopy::read() {
+Result<std::vector<InputFile>> ScanCopy::read(bool skip_unsupported) {
   counters_ = write_counters();
   DumpFiles files;
   Status scanned = scan_all("reading", [&](const DumpedKey& key) {
-    const Status added = files.add(key);
+    const Status added = key.unsupported_type.empty() ? files.add(key) : skip_scanned_key(key, skip_unsupported);
     return added.ok() ? digests_.add(key) : added;
   });
   if (!scanned.ok()) return scanned;
@@ -149,7 +172,7 @@ Status ScanCopy::check_unchanged() {
   KeyDigests later;
   const Status scanned = scan_all("comparing", [&](const DumpedKey& key) { return later.add(key); });
   const Result<KeyDifferences> found =
-      scanned.ok() ? digests_.compare(later, io::read_clocks().wall) : Result<KeyDifferences>(scanned);
+      scanned.ok() ? digests_.compare(later, latest_time(source_)) : Result<KeyDifferences>(scanned);
   if (!found) {
     return {found.status().code(),
             concat("it is unknown whether the old server has changed during the copy: ", found.status().message())};

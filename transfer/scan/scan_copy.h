@@ -18,7 +18,7 @@ class ScanCopy {
   ScanCopy(ImportTarget& target, Source& source) : target_(target), source_(source) {}
 
   // Reads all keys and functions into RDB files, and shows its progress. It writes nothing to the cluster.
-  [[nodiscard]] Result<std::vector<InputFile>> read();
+  [[nodiscard]] Result<std::vector<InputFile>> read(bool skip_unsupported);
   // Fails if the source differs from the copy by now, or if that is unknown. The error names some keys.
   // REQUIRES: read() has succeeded.
   [[nodiscard]] Status check_unchanged();

@@ -13,6 +13,7 @@
 #include "transfer/import_totals.h"
 #include "transfer/pipeline.h"
 #include "transfer/source/old_server.h"
+#include "transfer/source/plain_reads.h"
 #include "transfer/source/relative_ttl.h"
 
 namespace chainring::transfer {
@@ -87,45 +88,72 @@ Status KeyReader::scan(uint64_t db, const Take& take) {
     cursor = page->elements[0].text;
     std::vector<std::string_view> names;
     for (const client::RedisReply& name : page->elements[1].elements) names.emplace_back(name.text);
-    if (Status taken = read(db, names, take); !taken.ok()) return taken;
+    if (Status taken = read_batches(names, true, take); !taken.ok()) return taken;
   } while (cursor != "0");
   return {};
 }
 
 Status KeyReader::read(uint64_t db, std::span<const std::string_view> names, const Take& take) {
-  Status status = select(db);
+  const Status selected = select(db);
+  return selected.ok() ? read_batches(names, false, take) : selected;
+}
+
+Status KeyReader::read_batches(std::span<const std::string_view> names, bool falls_back, const Take& take) {
+  Status status;
   while (status.ok() && !names.empty()) {
     const size_t count = std::min(names.size(), batch_keys_);
-    status = read_batch(names.first(count), take);
+    status = read_batch(names.first(count), falls_back, take);
     names = names.subspan(count);
   }
   return status;
 }
 
-Status KeyReader::read_batch(std::span<const std::string_view> names, const Take& take) {
+Status KeyReader::read_batch(std::span<const std::string_view> names, bool falls_back, const Take& take) {
   if (!tells_deadlines_) tells_deadlines_ = client_.command({"PEXPIRETIME", std::string(names.front())}).ok();
   const bool is_exact = *tells_deadlines_;
   const Millis asked_at = io::read_clocks().wall;
   size_t replies = 0, bytes = 1;
   DumpedKey key;
+  std::vector<DumpedKey> unreadable;
   const auto on_reply = [&](std::string_view reply) {
     bytes += reply.size();
     if (replies++ % 2 == 0) {
       key = {.db = db_, .name = names[replies / 2], .is_deadline_exact = is_exact};
       return take_deadline(reply, asked_at, key);
     }
-    const Status taken = take_payload(reply, key);
-    return taken.ok() ? take(key) : taken;
+    const bool lacks_dump =
+        falls_back && reply.starts_with('-') && protocol::error_kind(reply) == ErrorKind::unknown_command;
+    if (Status taken = lacks_dump ? Status() : take_payload(reply, key); !taken.ok()) return taken;
+    if (!falls_back || key.state != DumpedKey::State::present || is_readable_payload(key.payload)) return take(key);
+    unreadable.push_back(key);
+    return Status();
   };
   Pipeline pipeline(client_, on_reply, Pipeline::Peer::old_server);
   for (const std::string_view name : names) {
     pipeline.add(std::array<std::string_view, 2>{deadline_command(is_exact), name});
     pipeline.add(std::array<std::string_view, 2>{"DUMP", name});
   }
-  pipeline.drain();
+  Status status = pipeline.drain();
+  if (status.ok() && !unreadable.empty()) status = read_plainly(unreadable, bytes, take);
   const size_t fitting = kDumpBatchBytes * names.size() / bytes;
   batch_keys_ = std::clamp<size_t>(fitting, 1, std::min(2 * batch_keys_, kDumpBatchKeysMax));
-  return pipeline.status();
+  return status;
+}
+
+Status KeyReader::read_plainly(std::span<DumpedKey> keys, size_t& bytes, const Take& take) {
+  std::vector<std::string_view> names;
+  for (const DumpedKey& key : keys) names.push_back(key.name);
+  const Result<std::vector<PlainValue>> values = read_plain_values(client_, names);
+  if (!values) return values.status();
+  for (size_t i = 0; i < keys.size(); ++i) {
+    DumpedKey& key = keys[i];
+    key.payload = (*values)[i].payload;
+    key.unsupported_type = (*values)[i].unsupported_type;
+    if (key.payload.empty() && key.unsupported_type.empty()) key.state = DumpedKey::State::absent;
+    bytes += key.payload.size();
+    if (Status taken = take(key); !taken.ok()) return taken;
+  }
+  return {};
 }
 
 }  // namespace chainring::transfer

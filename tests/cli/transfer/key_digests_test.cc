@@ -1,8 +1,10 @@
 #include "transfer/scan/key_digests.h"
 
 #include "base/text.h"
+#include "engine/rdb/rdb_value.h"
 #include "engine/value.h"
 #include "tests/cli/program.h"
+#include "transfer/source/plain_reads.h"
 
 namespace chainring::cli {
 namespace {
@@ -51,6 +53,53 @@ TEST_CASE("KeyDigests.compare: looks at a limited number of keys, and says so", 
   REQUIRE(found.ok());
   CHECK(found->added.count <= 10);
   CHECK_FALSE(found->is_complete);
+}
+
+TEST_CASE("KeyDigests.compare: any number of keys may expire or be repeated", "[expiry-is-no-write]") {
+  transfer::KeyDigests before, after;
+  for (int i = 0; i < 100; ++i) add_digest(before, concat("expired", i), "1", i);
+  for (int i = 0; i < 30; ++i) {
+    for (transfer::KeyDigests* scan : {&before, &before, &after}) add_digest(*scan, concat(i), "1");
+  }
+  const bool is_written = GENERATE(false, true);
+  if (is_written) add_digest(after, "expired7", "1", 500);
+  const Result<transfer::KeyDifferences> found = before.compare(after, 100, 10);
+  REQUIRE(found.ok());
+  CHECK(found->added.count + found->deleted.count == 0);
+  CHECK(found->changed.count == (is_written ? 1 : 0));
+  CHECK((found->is_complete || is_written));
+}
+
+TEST_CASE("KeyDigests.compare: fields that expire do not change their hash", "[expiry-is-no-write]") {
+  const auto hash = [](engine::Texts pairs, std::vector<Millis> deadlines) {
+    engine::RdbValue value;
+    value.type = engine::ValueType::hash;
+    value.elements = std::move(pairs);
+    value.deadlines = std::move(deadlines);
+    return engine::write_payload(value);
+  };
+  transfer::KeyDigests before, after;
+  for (const char* name : {"shrunk", "swapped"})
+    add_digest(before, name, hash({"a", "1", "b", "2", "c", "3"}, {engine::kNoDeadline, engine::kNoDeadline, 99}));
+  for (const char* name : {"emptied", "prolonged"}) add_digest(before, name, hash({"a", "1"}, {99}));
+  add_digest(before, "deleted", hash({"a", "1", "b", "2"}, {99, 500}));
+  add_digest(after, "shrunk", hash({"b", "2", "a", "1"}, {}));
+  add_digest(after, "swapped", hash({"a", "2", "b", "1"}, {}));
+  add_digest(after, "prolonged", hash({"a", "1"}, {500}));
+  const Result<transfer::KeyDifferences> found = before.compare(after, 100);
+  REQUIRE(found.ok());
+  CHECK(found->changed.text() == "2 ('swapped' 'prolonged')");
+  CHECK(found->deleted.text() == "1 ('deleted')");
+}
+
+TEST_CASE("is_readable_payload: is false for a later version and an unknown encoding", "[scan-reads-plainly]") {
+  const auto is_readable = [](std::string payload, uint16_t version) {
+    engine::write_footer(payload, version);
+    return transfer::is_readable_payload(payload);
+  };
+  CHECK(is_readable("\1\1\1x", engine::kRdbRedisVersionMax));
+  CHECK_FALSE(is_readable("\1\1\1x", engine::kRdbRedisVersionMax + 1));
+  CHECK_FALSE(is_readable("\77\1\1x", engine::kRdbRedisVersionMax));
 }
 
 }  // namespace

@@ -158,7 +158,7 @@ TEST_CASE("RESTORE: names a type that we lack, and a version that is too new") {
   auto held = held_by("redis-8.8");
   CHECK(importer.restore("k", held["array"].payload) == "-ERR the type of the value is not supported: array\r\n");
   CHECK_THAT(importer.restore("k", held["vectors"].payload), Catch::Contains("not supported: vector set"));
-  for (const uint16_t version : {uint16_t{15}, uint16_t{79}, uint16_t{81}}) {
+  for (const uint16_t version : {uint16_t{16}, uint16_t{79}, uint16_t{81}}) {
     const std::string error =
         concat("ERR DUMP payload version or checksum are wrong: unsupported RDB version ", version, " (supported: ");
     CHECK_THAT(importer.restore("k", with_version("\x00\x01v"s, version)), Catch::Contains(error));
@@ -190,6 +190,35 @@ TEST_CASE("RESTORE: type 22 is another hash in Valkey than in Redis", "[import-e
   CHECK(importer.describe("k") == "[hash -1 [[far v 70368744177663] [lasts v -1]]]");
   const std::string of_redis(without_footer(held_by("redis-8.8")["timed-table"].payload));
   CHECK(importer.restore("k", with_version(of_redis, 80)) == "-ERR Bad data format\r\n");
+}
+
+// No server has written these bytes. They follow the layouts in engine/rdb/hash_templates.h.
+TEST_CASE("RdbFileReader: the hash templates of Redis 8.10 give ordinary hashes", "[import-equal]") {
+  const std::string names = "\2\1f\1g", packed_names = "\15\15\0\0\0\2\0\201f\2\201g\2\377"s;
+  const std::string values = "\1x\300\5", packed_values = "\16\16\0\0\0\3\0\7\1\201x\2\5\1\377"s;
+  const std::string known = "\362\7" + names;
+  const std::pair<char, std::string> forms[] = {
+      {29, concat('\0', packed_names, packed_values)}, {29, concat('\1', names, packed_values)}, {30, packed_values},
+      {31, concat('\0', packed_names, values)},        {31, concat('\1', names, values)},        {32, "\7" + values}};
+  Importer importer;
+  for (const auto& [form, body] : forms) {
+    const std::string record = concat(form, "\1k", body);
+    CHECK(importer.import(file_with("REDIS0015", known + record)).empty());
+    CHECK(importer.describe("k") == "[hash -1 [[f x -1] [g 5 -1]]]");
+    CHECK(importer.Line("del k") == ":1\r\n");
+    for (size_t size = 0; size < body.size(); ++size) {
+      CHECK(importer.restore("p", with_version(form + body.substr(0, size), 15)) == "-ERR Bad data format\r\n");
+    }
+    if (form % 2 == 0) {
+      CHECK_THAT(importer.import(file_with("REDIS0015", record)), Catch::Contains("template of Redis 8.10 is missing"));
+    } else {
+      CHECK(importer.restore("p", with_version(form + body, 15)) == "+OK\r\n");
+      CHECK(importer.describe("p") == "[hash -1 [[f x -1] [g 5 -1]]]");
+    }
+  }
+  for (const std::string& bad : {known + known, "\362\7\0"s, "\362\7\1\1f\36\1k" + packed_values, "\37\1k\2"s}) {
+    CHECK_THAT(importer.import(file_with("REDIS0015", bad)), Catch::Contains("template of Redis 8.10 is malformed"));
+  }
 }
 
 TEST_CASE("RdbFileReader: goes on behind the data of modules") {

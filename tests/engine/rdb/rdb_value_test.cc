@@ -204,7 +204,7 @@ TEST_CASE("read_payload: compressed strings are bounded") {
 
 TEST_CASE("verify_payload: not newer versions, not other checksums, nothing short") {
   CHECK(verify_payload(with_footer("x", 14)).ok());
-  CHECK_FALSE(verify_payload(with_footer("x", 15)).ok());
+  CHECK_FALSE(verify_payload(with_footer("x", 16)).ok());
   std::string changed = with_footer("x");
   changed[0] = 'y';
   CHECK_FALSE(verify_payload(changed).ok());

@@ -56,6 +56,7 @@ struct Exporting {
     seen.insert(line);
     if (const auto special = replies.find(line); special != replies.end()) return special->second;
     if (line == "FUNCTION DUMP") return as_bulk(engine::write_libraries({}));
+    if (line == "RING EXPORT 0 SCRIPTS") return "*1\r\n" + as_bulk("return 1");
     if (line == "RING TOKENS") return ":2199023255551\r\n";
     if (line == "DBSIZE") return has_locks && asked.header.db == 3 ? ":1\r\n" : ":0\r\n";
     if (line.ends_with("lock:gone")) return "*2\r\n:-2\r\n$-1\r\n";
@@ -119,7 +120,7 @@ TEST_CASE_METHOD(Exporting, "Export: a slot goes on from its cursor at the next 
   CHECK(is_whole(sent));
   CHECK_THAT(sent, Contains("\r\nREDIS0010") && Contains("firstsecond") && Contains("chainring-keys\0014") &&
                        Contains("chainring-hashes-with-deadlines\0012"));
-  CHECK(seen.size() == kSlotCount + 4);
+  CHECK(seen.size() == kSlotCount + 5);
   CHECK(rig.transport.state(client) == test::FakeTransport::State::closed);
 }
 
@@ -152,6 +153,23 @@ TEST_CASE_METHOD(Exporting, "Export: the bound of the fencing tokens stands befo
   const ConnId client = sync();
   serve();
   CHECK_THAT(rig.read(client), Contains("chainring-token-bound\r2199023255551first"));
+}
+
+TEST_CASE_METHOD(Exporting, "Export: the rules, settings and scripts stand before the keys", "[backup-has-config]") {
+  protocol::TableMessage map = rig.table({1});
+  map.lock_prefixes = {"m:"};
+  map.rules = {"(q)*", ")j:*"};
+  rig.publish(map);
+  rig.share({.revision = 2, .settings = {{"hz", "20"}}});
+  replies = {{"RING EXPORT 0 0", piece("0", "first")}};
+  const ConnId client = sync();
+  serve();
+  const std::string sent = rig.read(client);
+  CHECK(is_whole(sent));
+  for (const char* field : {"point-in-time\2no", "lock-prefix\2m:", "lock-pattern\3j:*", "placement-rule\4(q)*",
+                            "setting\5hz 20", "script\10return 1"}) {
+    CHECK_THAT(sent.substr(0, sent.find("first")), Contains(concat("chainring-", field)));
+  }
 }
 
 TEST_CASE_METHOD(Exporting, "Export: a lock that SCAN names twice is in the file once, a released one is not") {
