@@ -168,6 +168,13 @@ uint64_t RealDisk::free_bytes() const {
   return ::fstatvfs(directory_fd_.number(), &status) == 0 ? uint64_t{status.f_bavail} * status.f_frsize : 0;
 }
 
+// If the directory was removed or replaced, the next process would not find what this one writes.
+bool RealDisk::is_writable() const {
+  struct stat opened{}, named{};
+  return ::fstat(directory_fd_.number(), &opened) == 0 && ::stat(directory_.c_str(), &named) == 0 &&
+         opened.st_dev == named.st_dev && opened.st_ino == named.st_ino && ::access(directory_.c_str(), W_OK) == 0;
+}
+
 Status RealDisk::error(std::string_view what, std::string_view name, int number) const {
   return disk_error(what, name.empty() ? directory_ : concat(directory_, '/', name), number);
 }

@@ -30,6 +30,7 @@ class RealDisk final : public Disk {
 
   // For this process; 0 when the system does not tell.
   [[nodiscard]] uint64_t free_bytes() const override;
+  [[nodiscard]] bool is_writable() const override;
   // The durations of all syncs of files.
   [[nodiscard]] LatencyHistogram sync_durations() const {
     const std::scoped_lock lock(sync_durations_->mutex);

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "node/usage/usage.h"
+#include "protocol/wire/problems.h"
 #include "session/diagnostics/slow_log.h"
 
 namespace chainring::node {
@@ -109,6 +110,8 @@ void CoordinatorClient::abort_quarantined() {
 
 void CoordinatorClient::tick(bool stopping) {
   const Micros interval = view_.settings.number(Setting::heartbeat_ms) * kMicrosPerMilli;
+  // Only a leader binds the node. A coordinator that lags may have named a cluster that a recovery has replaced.
+  if (!link_.up() && view_.table.version() == 0 && view_.users.revision == 0) view_.identity.cluster_id = 0;
   link_.tick(view_.now.mono, view_.identity);
   // A coordinator that has not answered for so long does not lead, or does not receive the heartbeats. Without another
   // one this node would lose its lease.
@@ -186,8 +189,10 @@ void CoordinatorClient::send_heartbeat() {
   heartbeat.kept = store_.chains().learner().kept();
   heartbeat.load = load();
   heartbeat.time_ms = view_.key_time();
+  heartbeat.wall_ms = view_.now.wall;
   heartbeat.shared_revision = view_.shared_revision;
   heartbeat.kept_scripts = view_.kept_scripts.version;
+  heartbeat.other_clusters = map_file_.other_clusters();
   heartbeat.former_users = map_file_.former_users();
   heartbeat.wanted_scripts = store_.scripts.wanted();
   if (const ResumableExecution* run = store_.executions.longest_function())
@@ -247,6 +252,8 @@ const protocol::NodeLoad& CoordinatorClient::load() {
   load_.refuses_writes = store_.memory.refuses_writes();
   load_.fitting_max = static_cast<uint64_t>(view_.settings.fitting_maxmemory());
   load_.workers = static_cast<uint32_t>(view_.settings.number(Setting::workers));
+  load_.problems.clear();
+  if (disk_budget_.lacks_directory()) load_.report(protocol::Problem::dir_unwritable, load_.memory);
   return load_;
 }
 

@@ -1,5 +1,9 @@
 # Alerting rules for a Chainring cluster. List this file under `rule_files` in Prometheus. An alert with severity=critical
-# should page someone, and one with severity=warning can wait until the morning.
+# should page someone, and one with severity=warning can wait until the morning. One with severity=info names a risk
+# that you may have accepted.
+#
+# The first three alerts cover every problem that `chainring status` can show. The others report what a leader cannot
+# know, or report one problem sooner and with more detail.
 #
 # The rules expect scrape jobs named chainring-coordinator, chainring-node and chainring-router, each with all processes
 # of its role as targets. If one Prometheus watches several clusters, give their targets a label `cluster`.
@@ -31,6 +35,39 @@ groups:
         expr: >-
           sum by (cluster) (resets(chainring_coordinator_slots{state="short"}[5m])) > 0
           or sum by (cluster) (resets(chainring_coordinator_reshard_slots{state="left"}[5m])) > 0
+
+      # The last value bridges an election. Two kinds are expected while a rolling restart makes progress.
+      - record: cluster:problem
+        expr: >-
+          (max by (cluster, kind, severity) (chainring_coordinator_problem)
+          or max by (cluster, kind, severity) (last_over_time(chainring_coordinator_problem[1m])))
+          unless on (cluster, kind)
+          (chainring_coordinator_problem{kind=~"one_copy_left|nodes_missing"} and on (cluster) cluster:copying)
+          unless on (cluster) cluster:stopped_in_order == 1
+
+      - alert: ChainringCriticalProblem
+        expr: cluster:problem{severity="critical"} == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "The cluster has a critical problem: {{ $labels.kind }}"
+          description: "`chainring status` describes it, and says what to do next."
+
+      - alert: ChainringProblem
+        expr: cluster:problem{severity="warning"} == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The cluster has a problem: {{ $labels.kind }}"
+          description: "`chainring status` describes it, and says what to do next."
+
+      - alert: ChainringLastingRisk
+        expr: cluster:problem{severity="info"} == 1
+        for: 1d
+        labels: { severity: info }
+        annotations:
+          summary: "The cluster has run with a risk for a day: {{ $labels.kind }}"
+          description: "`chainring status` describes it, and says what to do next."
 
       - alert: ChainringClusterVanished
         expr: >-

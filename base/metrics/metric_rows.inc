@@ -211,6 +211,8 @@ METRIC(coordinator_nodes_wanted, "chainring_coordinator_nodes_wanted", gauge, kC
 METRIC(coordinator_slots, "chainring_coordinator_slots", gauge, kCoordinator, .labels = "state",
     .doc = "Slots by state: served, changing, short (too few copies), single (only one copy is left), lost, standing "
            "(unavailable, because no replica has a lease), unassigned. Leader only.")
+METRIC(coordinator_problem, "chainring_coordinator_problem", gauge, kCoordinator, .labels = "kind severity",
+    .doc = "1 while the status lists a problem or a warning of this kind, and 0 otherwise. Leader only.")
 METRIC(coordinator_sick, "chainring_coordinator_sick", gauge, kCoordinator, .labels = "kind name",
     .doc = "1 for each slow host, flapping host, slow link and slow disk. Leader only.")
 METRIC(coordinator_copies, "chainring_coordinator_copies", gauge, kCoordinator,

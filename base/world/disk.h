@@ -42,6 +42,7 @@ class Disk {
   [[nodiscard]] virtual Status remove(std::string_view name) = 0;
   [[nodiscard]] virtual Status sync_directory() = 0;
   [[nodiscard]] virtual uint64_t free_bytes() const = 0;
+  [[nodiscard]] virtual bool is_writable() const = 0;  // whether files may be created, given enough room
 };
 
 }  // namespace chainring

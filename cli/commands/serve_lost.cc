@@ -4,6 +4,7 @@
 #include <map>
 #include <set>
 
+#include "base/quantity.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "client/lost_report.h"
@@ -56,9 +57,8 @@ Result<LossProposal> propose_empty(const client::LostReport& report, const std::
   }
   if (given.count == 0) {
     return no_proposal(
-        "the absent nodes may still come back with their data. Wait for them, or restart them under their old names, "
-        "which tells the cluster that the old processes are gone. If a node will never run again, name it with --gone "
-        "NAME");
+        "the absent nodes may still come back with their data. Resume or reconnect those that hang or are cut off, and "
+        "start those that have exited. If a node will never run again, name it with --gone NAME");
   }
   LossProposal proposal{consequences_of_emptying(report, given),
                         "Continue without these nodes?",
@@ -111,7 +111,7 @@ Result<LossProposal> propose_older(const client::LostReport& report, const std::
   if (wait && wait->next.empty()) return no_proposal(concat(printable(wait->text), "; try again afterwards"));
   if (const std::vector<std::string> awaited = client::awaited_nodes(report, gone); !awaited.empty()) {
     return no_proposal(concat("the latest data may be at ", join_with(", ", awaited),
-                              ". Wait for these nodes, or restart them with their directories. ",
+                              ". Wait for these nodes, and start those that have exited with their directories. ",
                               client::gone_advice(report, awaited)));
   }
   if (wait && gone.empty() && wait->in_no_log == wait->slots)

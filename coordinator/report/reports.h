@@ -217,8 +217,9 @@ struct StatusSummary {
     int64_t left_ms = 0;
   };
   struct Problem {
-    std::string kind;        // for programs
-    std::string what, next;  // the problem and the next step, each without a final full stop
+    std::string kind;           // for programs
+    std::string what, next;     // the problem and the next step, each without a final full stop
+    std::string severity = {};  // of its kind; earlier releases do not have it
   };
   // Something that would make a healthy cluster faster. The first three fields are those of a problem.
   struct Suggestion {
@@ -278,7 +279,7 @@ BOOST_DESCRIBE_STRUCT(StatusSummary::Scaling, (),
                       (wanted, nodes, running, missing, joining, leaving, unsettled, count_trouble, count_age_ms,
                        heard_age_ms))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Quarantined, (), (command, digest, process, left_ms))
-BOOST_DESCRIBE_STRUCT(StatusSummary::Problem, (), (kind, what, next))
+BOOST_DESCRIBE_STRUCT(StatusSummary::Problem, (), (kind, what, next, severity))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Suggestion, (), (kind, what, next, rules))
 BOOST_DESCRIBE_STRUCT(StatusSummary, (),
                       (cluster_id, generation, version, leader, term, copies, wire_version, coordinators, members,
@@ -387,6 +388,10 @@ struct RecoveryReport {
   std::optional<uint64_t> users;   // how many come back, with `default`
   std::optional<bool> users_lost;  // true: no node has the newest list, so `default` will be off
   std::optional<Shared> shared;    // earlier releases do not report it
+  // Both are set only if the coordinators have a cluster [recovery-replaces].
+  std::optional<std::string> replaces;
+  std::optional<uint64_t> replaced_keys;
+  std::optional<bool> restarts;  // true: the processes that have joined another cluster will exit
 };
 BOOST_DESCRIBE_STRUCT(RecoveryReport::Node, (), (name, version, slots, from_disk))
 BOOST_DESCRIBE_STRUCT(RecoveryReport::Range, (), (first, last))
@@ -395,6 +400,6 @@ BOOST_DESCRIBE_STRUCT(RecoveryReport::Shared, (),
                        scripts_outdated, user_names))
 BOOST_DESCRIBE_STRUCT(RecoveryReport, (),
                       (cluster_id, generation, version, lease_ms, stated, silent, uncovered, uncovered_slots, users,
-                       users_lost, shared))
+                       users_lost, shared, replaces, replaced_keys, restarts))
 
 }  // namespace chainring::coordinator

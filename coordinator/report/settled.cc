@@ -3,6 +3,7 @@
 #include "base/ids.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "coordinator/report/findings.h"
 #include "coordinator/report/progress.h"
 
 namespace chainring::coordinator {
@@ -19,7 +20,7 @@ std::string not_ready_text(std::string_view role, const auto& process) {
 
 std::string why_unsettled(const StatusSummary& status) {
   for (const StatusSummary::Problem& problem : status.problems) {
-    if (problem.kind == "copies_without_room" || problem.kind == "slots_lost")
+    if (is_kind(problem, Problem::copies_without_room) || is_kind(problem, Problem::slots_lost))
       return printable(concat(problem.what, ". Next: ", problem.next));
   }
   if (status.scaling && !status.scaling->unsettled.empty()) return printable(status.scaling->unsettled);

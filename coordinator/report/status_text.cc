@@ -9,6 +9,7 @@
 #include "base/quantity.h"
 #include "base/settings/worker_name.h"
 #include "base/text_table.h"
+#include "coordinator/report/findings.h"
 #include "coordinator/report/log_text.h"
 #include "coordinator/report/progress.h"
 
@@ -158,26 +159,16 @@ std::string slots_text(const StatusReport& report) {
   append_text(out, '\n');
   if (const int64_t standing = report.slots.standing - (report.log_wait ? report.log_wait->slots : 0); standing > 0) {
     append_text(out, "STANDING: no node is available for ", quantity_text(standing, "slot"),
-                ". Service resumes when one of their nodes returns with its data; `chainring serve-empty` lists these "
-                "nodes.\n");
-  }
-  if (report.slots.lost > 0) {
-    append_text(out, "LOST: every copy of ", quantity_text(report.slots.lost, "slot"),
-                " is gone. Start a node that has their saved files, or run `chainring serve-empty` to serve them "
-                "without their keys.\n");
-  }
-  if (std::ranges::count(report.problems, "older_copies_kept", &StatusReport::Problem::kind) > 0) {
-    append_text(out, "Try `chainring serve-older` first, because other nodes have kept older copies.\n");
+                ". Service resumes when one of their nodes returns with its data.\n");
   }
   return out;
 }
 
-// Lost slots have a line of their own above.
 std::string problems_text(const StatusReport& report) {
   std::string out;
   for (const auto& problem : report.problems) {
-    if (problem.kind == "slots_lost") continue;
-    append_text(out, "PROBLEM: ", problem.what, ". Next: ", problem.next, ".\n");
+    append_text(out, is_kind(problem, Problem::slots_lost) ? "LOST: " : "PROBLEM: ", problem.what,
+                ". Next: ", problem.next, ".\n");
   }
   for (const auto& warning : report.warnings) {
     append_text(out, "WARNING: ", warning.what, ". Next: ", warning.next, ".\n");

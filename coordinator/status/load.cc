@@ -87,12 +87,12 @@ HitCurveReport hit_curve(const RingState& ring, const StatusFacts& facts) {
   return report;
 }
 
-void warn_of_overload(const StatusFacts& facts, std::vector<StatusReport::Problem>& warnings) {
+void warn_of_overload(const StatusFacts& facts, Findings& found) {
   const auto warn = [&](std::string_view process, const protocol::Overload& overload, std::string_view detail,
                         std::string_view advice) {
-    warnings.push_back(
-        {"overloaded", concat(process, " has been overloaded for ", overload.seconds, " s: ", overload.text(), detail),
-         concat(advice, overload.waiting_clients > 0 ? "; more memory lets it serve more clients at once" : "")});
+    found.add(Problem::overloaded,
+              concat(process, " has been overloaded for ", overload.seconds, " s: ", overload.text(), detail),
+              concat(advice, overload.waiting_clients > 0 ? "; more memory lets it serve more clients at once" : ""));
   };
   for (const auto& [name, load] : facts.overloaded_nodes) {
     const protocol::HotSlot hottest = load.hot_slots.empty() ? protocol::HotSlot() : load.hot_slots.front();

@@ -10,6 +10,7 @@
 #include "coordinator/report/json.h"
 #include "coordinator/status/presence.h"
 #include "coordinator/status/sickness_status.h"
+#include "coordinator/status/status_problems.h"
 #include "coordinator/status/upgrade_status.h"
 #include "peer/coordinator_list.h"
 #include "peer/peer_secrets.h"
@@ -122,6 +123,7 @@ void Reporter::metrics(Now now, Millis lock_time, MetricsWriter& out) const {
       out.ratio(Metric::coordinator_estimated_hit_ratio, point.hit_ratio, {concat(point.memory_percent)});
     quarantine_metrics(facts, out);
     write_sickness(ring_, facts, out);
+    find_problems(ring_, facts).write(out);
   }
   out.value(Metric::coordinator_lease_grants, leader_.lease_grants());
   out.value(Metric::coordinator_users, user_count(state_.users()));
@@ -302,6 +304,8 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
   mark_router_workers(facts.routers);
   add_credentials(facts);
   add_health(facts);
+  facts.other_clusters = other_clusters(ring_, peers_, env_.version().current());
+  facts.are_all_users_off = state_.users().are_all_off();
   facts.upgrade = upgrade_status(env_.version(), ring_, group_, peers_);
   facts.locks.count = state_.locks().count();
   facts.locks.without_ttl = state_.locks().count_without_ttl();
@@ -321,7 +325,9 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
   for (const auto& [id, report] : leader_.log_book().reports()) {
     if (!report.trouble.empty()) facts.log_troubles[id] = printable(report.trouble);
   }
-  if (const Micros at = log_events_.went_back_at(); at != kNever) facts.went_back_ms = age_ms(at);
+  facts.went_back_ms = leader_.age_of(ring_.losses().went_back_at);
+  if (const Micros at = log_events_.went_back_at(); at != kNever && !facts.went_back_ms)
+    facts.went_back_ms = age_ms(at);
   facts.scaling =
       scaling_status(ring_, leader_.scaler(), leader_.leases(), env_.now.mono, leader_.is_scaling_proposed());
   facts.moves = leader_.mover().progress();

@@ -115,26 +115,26 @@ int64_t age_in_ms(Micros at, Micros now) {
 }
 
 // Until a new leader has heard all nodes, too few of them seem to run.
-std::vector<StatusReport::Problem> scaling_problems(const RingState& ring, const Scaler::Survey& survey,
-                                                    const StatusReport::Scaling& report, bool has_heard_all) {
-  std::vector<StatusReport::Problem> problems;
+Findings scaling_problems(const RingState& ring, const Scaler::Survey& survey, const StatusReport::Scaling& report,
+                          bool has_heard_all) {
+  Findings found;
   if (survey.count.state == NodeCount::State::unusable) {
-    problems.push_back({"count_unusable", concat(survey.count.trouble, ", so no node joins or leaves by itself"),
-                        "write the wanted number of nodes into that file"});
+    found.add(Problem::count_unusable, concat(survey.count.trouble, ", so no node joins or leaves by itself"),
+              "write the wanted number of nodes into that file");
   }
-  if (!has_heard_all || ring.stopped()) return problems;
+  if (!has_heard_all || ring.stopped()) return found;
   const bool is_too_low = survey.to_leaving == Obstacle::count_below_copies;
   if (!report.leaving.empty() && (is_too_low || survey.to_leaving == Obstacle::too_few_stay)) {
-    problems.push_back({"removal_blocked",
-                        due_text("leave", report.leaving, obstacle_text(survey.to_leaving, ring, survey)),
-                        is_too_low ? "raise the count, or keep fewer copies (chainring reshard copies)"
-                                   : "start or add the nodes below the count, and keep the others running until then"});
+    found.add(Problem::removal_blocked,
+              due_text("leave", report.leaving, obstacle_text(survey.to_leaving, ring, survey)),
+              is_too_low ? "raise the count, or keep fewer copies (chainring reshard copies)"
+                         : "start or add the nodes below the count, and keep the others running until then");
   }
   if (survey.missing() > 0) {
-    problems.push_back({"nodes_missing", missing_nodes_text(survey),
-                        "start the missing nodes, or lower the count in node-count-file"});
+    found.add(Problem::nodes_missing, missing_nodes_text(survey),
+              "start the missing nodes, or lower the count in node-count-file");
   }
-  return problems;
+  return found;
 }
 
 }  // namespace
@@ -170,7 +170,7 @@ ScalingStatus scaling_status(const RingState& ring, const Scaler& scaler, const 
   }
   report.unsettled = unsettled_text(ring, survey, report, awaited_members_text(ring, leases, now));
   if (report.unsettled.empty() && is_proposed) report.unsettled = "nodes are being added or removed";
-  status.problems = scaling_problems(ring, survey, report, has_heard_all);
+  status.found = scaling_problems(ring, survey, report, has_heard_all);
   return status;
 }
 

@@ -6,9 +6,8 @@
 #include <map>
 #include <optional>
 #include <string>
-#include <vector>
 
-#include "coordinator/report/reports.h"
+#include "coordinator/report/findings.h"
 #include "coordinator/ring/scaler.h"
 
 namespace chainring::coordinator {
@@ -16,7 +15,7 @@ namespace chainring::coordinator {
 struct ScalingStatus {
   StatusReport::Scaling report;
   std::map<MemberId, std::string> outside;  // for members with `join yes` and no place: why, and what adds them
-  std::vector<StatusReport::Problem> problems;
+  Findings found;
 };
 
 // `is_proposed` says that a ScaleEntry has been proposed and is not applied yet.

@@ -3,14 +3,10 @@
 // Thread-safety: pure functions over the caller's values.
 #pragma once
 
-#include <vector>
-
-#include "coordinator/status/status_problems.h"
+#include "coordinator/status/status.h"
 
 namespace chainring::coordinator {
 
-// Both append to the list.
-void find_security_problems(const StatusFacts& facts, std::vector<StatusProblem>& problems);
-void find_security_warnings(const StatusFacts& facts, std::vector<StatusProblem>& warnings);
+void find_security_problems(const StatusFacts& facts, Findings& found);
 
 }  // namespace chainring::coordinator

@@ -28,7 +28,7 @@ bool has_several_failure_hosts(const std::vector<MemberId>& chain, const RingSta
 
 }  // namespace
 
-std::vector<StatusReport::Problem> warn_of_shared_machines(const RingState& ring, const StatusFacts& facts) {
+void warn_of_shared_machines(const RingState& ring, const StatusFacts& facts, Findings& found) {
   uint32_t slots = 0;
   bool is_placement_misled = false;
   for (const protocol::TableRange& range : ring.ranges()) {
@@ -36,12 +36,14 @@ std::vector<StatusReport::Problem> warn_of_shared_machines(const RingState& ring
     slots += slot_count(range);
     is_placement_misled = is_placement_misled || has_several_failure_hosts(range.chain, ring);
   }
-  if (slots == 0) return {};
-  return {{"copies_on_one_machine",
-           concat("all copies of ", quantity_text(slots, "slot"), " may be on one machine, and would fail with it"),
-           is_placement_misled
-               ? "set failure-host of each node to the name of its machine, and spread the nodes over several machines"
-               : "spread the nodes over several machines, unless one is enough for this data"}};
+  if (slots == 0) return;
+  found.add(
+      Problem::copies_on_one_machine,
+      concat("all copies of ", quantity_text(slots, "slot"), " may be on one machine, and would fail with it"),
+      is_placement_misled
+          ? "set failure-host of each node to the name of its machine, and spread the nodes over several machines, one "
+            "node at a time"
+          : "spread the nodes over several machines, one node at a time, unless one machine is enough for this data");
 }
 
 }  // namespace chainring::coordinator

@@ -5,14 +5,11 @@
 // Thread-safety: a pure function over the caller's values.
 #pragma once
 
-#include <vector>
-
 #include "coordinator/status/status.h"
 
 namespace chainring::coordinator {
 
-// Returns at most one warning. A slot counts if it has several copies, and all their nodes report the same machine.
-[[nodiscard]] std::vector<StatusReport::Problem> warn_of_shared_machines(const RingState& ring,
-                                                                         const StatusFacts& facts);
+// Adds at most one warning. A slot counts if it has several copies, and all their nodes report the same machine.
+void warn_of_shared_machines(const RingState& ring, const StatusFacts& facts, Findings& found);
 
 }  // namespace chainring::coordinator

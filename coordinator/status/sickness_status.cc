@@ -32,35 +32,34 @@ uint32_t slots_with_one_copy(const RingState& ring) {
   return slots;
 }
 
-void add_sickness(const RingState& ring, const StatusFacts& facts, std::vector<StatusReport::Problem>& problems,
-                  std::vector<StatusReport::Problem>& warnings) {
+void add_sickness(const RingState& ring, const StatusFacts& facts, Findings& found) {
   std::string holders;
   for (const auto& [name, count] : only_copies(ring)) append_listed(holders, name);
   if (!holders.empty()) {
-    problems.push_back(
-        {"one_copy_left",
-         concat("only one copy is left of ", quantity_text(slots_with_one_copy(ring), "slot"), ", at ", holders),
-         "bring the other nodes back, and stop no further node until they have their copies"});
+    found.add(Problem::one_copy_left,
+              concat("only one copy is left of ", quantity_text(slots_with_one_copy(ring), "slot"), ", at ", holders),
+              "bring the other nodes back, and stop no further node until they have their copies");
   }
   for (const auto& [host, sick] : facts.sick_hosts) {
-    problems.push_back({sick.symptom == SickHost::Symptom::slow ? "host_slow" : "host_flapping",
-                        sickness_text(host, sick),
-                        sick.measure == SickHost::Measure::overloaded
-                            ? "find the slot with chainring status, and spread its keys or make its commands cheaper"
-                            : "check the network, the CPU and the swap of that host; if it is far away by design, "
-                              "raise slow-host-ms"});
+    found.add(sick.symptom == SickHost::Symptom::slow ? Problem::host_slow : Problem::host_flapping,
+              sickness_text(host, sick),
+              sick.measure == SickHost::Measure::overloaded
+                  ? "find the slot with chainring status, and spread its keys or make its commands cheaper"
+                  : "check the network, the CPU and the swap of that host; if it is far away by design, "
+                    "raise slow-host-ms at the coordinators");
   }
   for (const SlowLink& link : shown_links(facts)) {
-    warnings.push_back({"link_slow",
-                        concat("the link between nodes ", ring.member(link.from)->listed.name, " and ",
-                               ring.member(link.to)->listed.name, " takes up to ", link.takes / kMicrosPerMilli,
-                               " ms, while others take ", link.others_take / kMicrosPerMilli + 1, " ms"),
-                        "check the network between their hosts; if they are far apart by design, raise slow-host-ms"});
+    found.add(Problem::link_slow,
+              concat("the link between nodes ", ring.member(link.from)->listed.name, " and ",
+                     ring.member(link.to)->listed.name, " takes up to ", link.takes / kMicrosPerMilli,
+                     " ms, while others take ", link.others_take / kMicrosPerMilli + 1, " ms"),
+              "check the network between their hosts; if they are far apart by design, raise slow-host-ms at the "
+              "coordinators");
   }
   for (const auto& [name, took] : facts.slow_disks) {
-    warnings.push_back({"disk_slow",
-                        concat("the disk of ", name, " has taken ", took / kMicrosPerMilli, " ms for its last sync"),
-                        "if this lasts, check that disk, or move the directory to a faster one"});
+    found.add(Problem::disk_slow,
+              concat("the disk of ", name, " has taken ", took / kMicrosPerMilli, " ms for its last sync"),
+              "if this lasts, check that disk, or move the directory to a faster one");
   }
 }
 

@@ -12,8 +12,7 @@ namespace chainring::coordinator {
 // Slots that have one copy, although the ring has the nodes for more.
 [[nodiscard]] uint32_t slots_with_one_copy(const RingState& ring);
 
-void add_sickness(const RingState& ring, const StatusFacts& facts, std::vector<StatusReport::Problem>& problems,
-                  std::vector<StatusReport::Problem>& warnings);
+void add_sickness(const RingState& ring, const StatusFacts& facts, Findings& found);
 void write_sickness(const RingState& ring, const StatusFacts& facts, MetricsWriter& out);
 
 }  // namespace chainring::coordinator

@@ -8,9 +8,6 @@
 #include "base/text.h"
 #include "coordinator/status/load.h"
 #include "coordinator/status/rule_suggestions.h"
-#include "coordinator/status/security_status.h"
-#include "coordinator/status/shared_machines.h"
-#include "coordinator/status/sickness_status.h"
 #include "coordinator/status/status_problems.h"
 #include "protocol/wire/frame.h"
 #include "protocol/wire/log_state_names.h"
@@ -168,13 +165,9 @@ StatusSummary status_summary(const RingState& ring, const StatusFacts& facts) {
   for (const protocol::CrashReport& crash : facts.quarantined) {
     status.quarantine.push_back({crash.command, session::digest_text(crash.digest), crash.process, crash.left_ms});
   }
-  status.problems = find_problems(ring, facts);
-  status.warnings = warn_of_shared_machines(ring, facts);
-  add_sickness(ring, facts, status.problems, status.warnings);
-  warn_of_overload(facts, status.warnings);
-  find_security_warnings(facts, status.warnings);
-  if (facts.upgrade && facts.upgrade->is_under_way())
-    status.warnings.push_back({"upgrade_unfinished", facts.upgrade->text, facts.upgrade->next});
+  const Findings found = find_problems(ring, facts);
+  status.problems = found.problems();
+  status.warnings = found.warnings();
   status.suggestions = suggest_rules(ring.rules(), facts);
   status.shut_down = ring.stopped();
   return status;

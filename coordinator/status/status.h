@@ -21,6 +21,7 @@
 #include "coordinator/ring/mover.h"
 #include "coordinator/ring/sick_hosts.h"
 #include "coordinator/state/ring_state.h"
+#include "coordinator/status/other_clusters.h"
 #include "coordinator/status/scaling_status.h"
 #include "coordinator/status/stop_status.h"
 
@@ -74,9 +75,11 @@ struct StatusFacts {
   Millis pause_ms = 0;                            // what is left of CLIENT PAUSE
   bool expiry_held = false;
   std::vector<protocol::CrashReport> quarantined;  // one for each request that is refused [crash-once]
+  OtherClusters other_clusters;
+  bool are_all_users_off = false;
   StopStatus stop;
   std::map<MemberId, std::string> log_troubles;  // why append-only logs are behind, as their nodes have said
-  std::optional<int64_t> went_back_ms;           // since this leader let slots start from append-only logs
+  std::optional<int64_t> went_back_ms;           // since slots last started from append-only logs
   std::optional<ScalingStatus> scaling;
   std::optional<UpgradeReport> upgrade;
   std::set<MemberId> ready;
@@ -91,7 +94,7 @@ struct StatusFacts {
   int64_t change_ms = 0;  // how long the change of the ring has been under way, as far as this leader has seen
   int64_t moving_ms = 0;  // the same without pauses
   std::optional<ChangeMeter::Totals> last_change;
-  std::optional<int64_t> began_empty_ms;  // since this leader let lost slots begin again, empty
+  std::optional<int64_t> began_empty_ms;  // since lost slots last restarted empty by themselves
   uint32_t began_empty_slots = 0;
 };
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <map>
 #include <set>
 
 #include "base/quantity.h"
@@ -9,7 +10,11 @@
 #include "base/text.h"
 #include "coordinator/group/cluster_clock.h"
 #include "coordinator/ring/kept_book.h"
+#include "coordinator/ring/node_count.h"
+#include "coordinator/status/load.h"
 #include "coordinator/status/security_status.h"
+#include "coordinator/status/shared_machines.h"
+#include "coordinator/status/sickness_status.h"
 #include "engine/eviction/eviction.h"
 #include "raft/quorum.h"
 #include "ring/table.h"
@@ -42,56 +47,111 @@ std::vector<std::string> find_awaited(const RingState& ring, const StatusFacts& 
   return names;
 }
 
-void find_unserved_slots(const RingState& ring, const StatusFacts& facts, std::vector<StatusProblem>& problems) {
+// The advice for slots whose current copies do not come back. It never gives up keys that a node has kept
+// [advice-works]. `options` name the nodes that are gone.
+std::string last_resort(const RingState& ring, const StatusFacts& facts, std::string_view options = {}) {
+  if (facts.kept_slots > 0) return concat("run chainring serve-older", options, " to serve the older copies");
+  const std::string keepers = join_with(", ", absent_keepers(ring));
+  return concat(keepers.empty() ? "" : concat("wait for ", keepers, ", which may have kept older copies; otherwise "),
+                "run chainring serve-empty", options, " to serve the slots without their keys");
+}
+
+void find_unserved_slots(const RingState& ring, const StatusFacts& facts, Findings& found) {
   const SlotCounts slots = count_slots(ring, facts.lease_ms);
+  const std::vector<std::string> awaited = slots.standing > 0 ? find_awaited(ring, facts) : std::vector<std::string>();
+  const std::string gone = gone_options(awaited, absent_parents(ring.members()));
   if (facts.kept_slots > 0) {
-    problems.push_back(
-        {"older_copies_kept",
-         concat("running nodes have kept older copies of ", quantity_text(facts.kept_slots, "unavailable slot")),
-         "do not restart the running nodes; if the current copies do not come back, run chainring serve-older instead "
-         "of serve-empty"});
+    found.add(Problem::older_copies_kept,
+              concat("running nodes have kept older copies of ", quantity_text(facts.kept_slots, "unavailable slot")),
+              concat("do not restart the running nodes; if the current copies do not come back, ",
+                     last_resort(ring, facts, gone)));
   }
   if (slots.lost > 0) {
-    const std::string keepers = join_with(", ", absent_keepers(ring));
-    problems.push_back(
-        {"slots_lost", concat("every copy of ", quantity_text(slots.lost, "slot"), " is gone, so they are not served"),
-         concat(keepers.empty() ? "" : concat("wait for ", keepers, ", which may have kept older copies; otherwise "),
-                "chainring serve-empty lists them, and can serve them again without their keys")});
+    found.add(Problem::slots_lost,
+              concat("every copy of ", quantity_text(slots.lost, "slot"), " is gone, so they are not served"),
+              last_resort(ring, facts));
   }
   if (facts.stop.missing > 0) {
-    problems.push_back({"files_missing", facts.stop.text,
-                        concat("start these nodes with their directories, or run ",
-                               facts.stop.missing_have_logs
-                                   ? "chainring serve-older to load the slots from the logs of the other nodes"
-                                   : "chainring serve-empty to serve the slots without their keys")});
+    found.add(Problem::files_missing, facts.stop.text,
+              concat("start these nodes with their directories, or ",
+                     facts.stop.missing_have_logs ? concat("run chainring serve-older", gone,
+                                                           " to load the slots from the logs of the other nodes")
+                                                  : last_resort(ring, facts, gone)));
   }
-  if (const std::optional<LogWait>& wait = facts.stop.logs; wait && !wait->next.empty())
-    problems.push_back({wait->state == "stuck" ? "no_log_counts" : "slots_standing", wait->text, wait->next});
+  if (const std::optional<LogWait>& wait = facts.stop.logs; wait && !wait->next.empty()) {
+    const bool is_stuck = wait->state == "stuck";
+    found.add(is_stuck ? Problem::no_log_counts : Problem::slots_standing, wait->text,
+              is_stuck && !wait->oldest_ms
+                  ? concat("restart a node with a directory that has their log, or ", last_resort(ring, facts))
+                  : wait->next);
+  }
   if (const int64_t standing = slots.standing - facts.stop.sealed - facts.stop.unsealed_in_logs; standing > 0) {
-    const std::vector<std::string> awaited = find_awaited(ring, facts);
-    std::string names, words = gone_options(awaited, absent_parents(ring.members()));
-    for (const std::string& name : awaited) append_listed(names, name);
-    if (facts.stop.unsealed > 0) {
-      append_text(words, "; ", facts.stop.unsealed, " of these slots are saved, and keep their keys either way");
-    }
-    problems.push_back(
-        {"slots_standing",
-         concat("no node that holds ", quantity_text(standing, "slot"), " has a lease",
-                names.empty() ? "" : ": they wait for ", names),
-         concat("restart their nodes; if these will never run again, run chainring serve-empty", words)});
-  }
-  if (facts.began_empty_ms && *facts.began_empty_ms < kLossToldForMs) {
-    const std::string why =
-        facts.began_empty_slots == kSlotCount
-            ? "all data nodes had restarted, so the cluster"
-            : concat("every copy of ", quantity_text(facts.began_empty_slots, "slot"), " was lost, so they");
-    problems.push_back({"began_empty", concat(why, " started empty ", *facts.began_empty_ms / 1000, " s ago"),
-                        "refill the cache if necessary; this line disappears after a day"});
+    found.add(Problem::slots_standing,
+              concat("no node that holds ", quantity_text(standing, "slot"), " has a lease",
+                     awaited.empty() ? "" : ": they wait for ", join_with(", ", awaited)),
+              concat("resume or reconnect the nodes that hang or are cut off, because a restart would lose their keys; "
+                     "start those that have exited; if they will never run again, ",
+                     last_resort(ring, facts, gone),
+                     facts.stop.unsealed == 0 ? ""
+                                              : concat("; ", facts.stop.unsealed,
+                                                       " of these slots are saved, and keep their keys either way")));
   }
 }
 
+void find_empty_start(const StatusFacts& facts, Findings& found) {
+  if (facts.began_empty_ms && *facts.began_empty_ms < kLossToldForMs) {
+    const std::string why =
+        facts.began_empty_slots == kSlotCount
+            ? "every copy of all slots was lost, so the cluster"
+            : concat("every copy of ", quantity_text(facts.began_empty_slots, "slot"), " was lost, so they");
+    found.add(Problem::began_empty, concat(why, " started empty ", *facts.began_empty_ms / 1000, " s ago"),
+              "refill the cache or import a backup if necessary; this line disappears after a day");
+  }
+}
+
+// The figures of the running nodes whose heartbeats report this problem, by their names.
+std::map<std::string, uint64_t> reporters_of(Problem problem, const RingState& ring, const StatusFacts& facts) {
+  std::map<std::string, uint64_t> figures;
+  for (const auto& [id, load] : facts.loads) {
+    const Member* const member = ring.member(id);
+    const std::optional<uint64_t> figure = load.figure_of(problem);
+    if (figure && member != nullptr && member->is_there()) figures[member->listed.name] = *figure;
+  }
+  return figures;
+}
+
+// [unwritable-dir-named] The remedy needs a restart, which loses the keys that no other node has.
+void find_unwritable_dirs(const RingState& ring, const StatusFacts& facts, Findings& found) {
+  const auto nodes = reporters_of(Problem::dir_unwritable, ring, facts);
+  if (nodes.empty()) return;
+  std::string names;
+  uint64_t bytes = 0;
+  for (const auto& [name, used] : nodes) {
+    append_listed(names, name);
+    bytes += used;
+  }
+  // The workers of a node restart together.
+  const auto is_on_one_node = [&](const protocol::TableRange& range) {
+    std::set<std::string_view> holders;
+    for (const MemberId id : range.chain) {
+      const std::string& name = ring.member(id)->listed.name;
+      if (!nodes.contains(name)) return false;
+      holders.insert(node_of(name, [&](std::string_view node) { return facts.workers.contains(node); }));
+    }
+    return holders.size() == 1;
+  };
+  found.add(Problem::dir_unwritable,
+            concat("dir is read-only or missing at ", names, ", so ", bytes, " bytes of data cannot be saved there"),
+            concat("create dir and make it writable; under systemd, also add it to ReadWritePaths with systemctl edit; "
+                   "if the problem stays, ",
+                   std::ranges::any_of(ring.ranges(), is_on_one_node)
+                       ? "stop the clients, run chainring export FILE, restart these nodes, run chainring serve-empty "
+                         "if slots are then missing, and run chainring import --replace FILE"
+                       : "run chainring restart --rolling"));
+}
+
 // A head refuses writes when any member of the slot's chain is near its limit [memory-backpressure].
-void find_refused_writes(const RingState& ring, const StatusFacts& facts, std::vector<StatusProblem>& problems) {
+void find_refused_writes(const RingState& ring, const StatusFacts& facts, Findings& found) {
   const auto refuses = [&](MemberId id) {
     const auto load = facts.loads.find(id);
     return load != facts.loads.end() && load->second.refuses_writes;
@@ -105,14 +165,13 @@ void find_refused_writes(const RingState& ring, const StatusFacts& facts, std::v
   for (const Member& member : ring.members()) {
     if (refuses(member.listed.id)) append_listed(names, member.listed.name);
   }
-  problems.push_back(
-      {"writes_refused",
-       concat("maxmemory is reached at ", names, ": writes that need memory are refused in ", slots, " of ", kSlotCount,
-              " slots"),
-       "raise maxmemory there (CONFIG SET maxmemory), delete keys, or add a node (chainring reshard add)"});
+  found.add(Problem::writes_refused,
+            concat("maxmemory is reached at ", names, ": writes that need memory are refused in ", slots, " of ",
+                   kSlotCount, " slots"),
+            "raise maxmemory there (CONFIG SET maxmemory), delete keys, or add a node (chainring reshard add)");
 }
 
-void find_unfitting_limits(const RingState& ring, const StatusFacts& facts, std::vector<StatusProblem>& problems) {
+void find_unfitting_limits(const RingState& ring, const StatusFacts& facts, Findings& found) {
   std::string names;
   uint64_t fitting = UINT64_MAX;
   for (const Member& member : ring.members()) {
@@ -122,14 +181,14 @@ void find_unfitting_limits(const RingState& ring, const StatusFacts& facts, std:
     fitting = std::min(fitting, load->second.fitting_max);
   }
   if (names.empty()) return;
-  problems.push_back({"maxmemory_beyond_cgroup",
-                      concat("maxmemory does not fit the memory limit of the cgroup at ", names,
-                             ", so the system may kill all copies of a key at once"),
-                      concat("set maxmemory to auto (CONFIG SET maxmemory auto), or to at most ", fitting, " bytes")});
+  found.add(Problem::maxmemory_beyond_cgroup,
+            concat("maxmemory does not fit the memory limit of the cgroup at ", names,
+                   ", so the system may kill all copies of a key at once"),
+            concat("set maxmemory to auto (CONFIG SET maxmemory auto), or to at most ", fitting, " bytes"));
 }
 
 // [protected-keys]
-void find_lock_problems(const RingState& ring, const StatusFacts& facts, std::vector<StatusProblem>& problems) {
+void find_lock_problems(const RingState& ring, const StatusFacts& facts, Findings& found) {
   std::string names;
   for (const Member& member : ring.members()) {
     const auto load = facts.loads.find(member.listed.id);
@@ -138,28 +197,28 @@ void find_lock_problems(const RingState& ring, const StatusFacts& facts, std::ve
     append_listed(names, member.listed.name);
   }
   if (!names.empty()) {
-    problems.push_back({"protection_exceeded",
-                        concat("protected keys (made by SET NX, or by a script that found them absent) take more than ",
-                               "a sixteenth of maxmemory at ", names, ", so locks among them can be evicted"),
-                        "let the coordinators keep your locks (chainring lock pattern add), or raise maxmemory"});
+    found.add(Problem::protection_exceeded,
+              concat("protected keys (made by SET NX, or by a script that found them absent) take more than ",
+                     "a sixteenth of maxmemory at ", names, ", so locks among them can be evicted"),
+              "raise maxmemory, or let the coordinators keep your locks (chainring lock pattern add, while none of "
+              "them is held)");
   }
   if (const auto& pins = facts.pins; pins.count > 0) {  // the status shows no names of locks [page-is-public]
-    problems.push_back(
-        {"locks_pinned",
-         concat("unfinished guarded writes or transactions have pinned ", quantity_text(pins.count, "lock"),
-                " for up to ", pins.oldest_ms / kMillisPerSecond, " s",
-                pins.oldest_token == 0 ? "" : concat(", such as the one with the token ", pins.oldest_token),
-                "; a pinned lock does not expire, and nobody can renew or release it"),
-         "chainring lock list names the locks; the pins end when the nodes serve all slots again"});
+    found.add(Problem::locks_pinned,
+              concat("unfinished guarded writes or transactions have pinned ", quantity_text(pins.count, "lock"),
+                     " for up to ", pins.oldest_ms / kMillisPerSecond, " s",
+                     pins.oldest_token == 0 ? "" : concat(", such as the one with the token ", pins.oldest_token),
+                     "; a pinned lock does not expire, and nobody can renew or release it"),
+              "chainring lock list names the locks; the pins end when the nodes serve all slots again");
   }
   if (!facts.sees_redlock) return;
-  problems.push_back({"redlock_on_one_cluster",
-                      "SET NX often fails with the same value that the key already holds: a Redlock client may be "
-                      "treating several routers of this cluster as independent servers, and never gets its majority",
-                      "give that client one address, or another key prefix at each address"});
+  found.add(Problem::redlock_on_one_cluster,
+            "SET NX often fails with the same value that the key already holds: a Redlock client may be "
+            "treating several routers of this cluster as independent servers, and never gets its majority",
+            "give that client one address, or another key prefix at each address");
 }
 
-void find_missing_room(const RingState& ring, const StatusFacts& facts, std::vector<StatusProblem>& problems) {
+void find_missing_room(const RingState& ring, const StatusFacts& facts, Findings& found) {
   const bool has_count = facts.scaling && facts.scaling->report.wanted.has_value();
   for (const auto& [id, slots] : facts.moves.without_room) {
     const Member* const member = ring.member(id);
@@ -168,47 +227,50 @@ void find_missing_room(const RingState& ring, const StatusFacts& facts, std::vec
     const std::string used = load == facts.loads.end() ? std::string()
                                                        : concat(": it uses ", load->second.memory, " of ",
                                                                 load->second.memory_max, " bytes of its maxmemory");
-    problems.push_back({"copies_without_room",
-                        concat("node ", member->listed.name, " has no free memory for its copies of ",
-                               quantity_text(slots, "slot"), used),
-                        concat("raise maxmemory at ", member->listed.name, " (CONFIG SET maxmemory), delete keys, or ",
-                               has_count ? "raise the count in node-count-file (again, after a scale-down)"
-                                         : "add a node (chainring reshard add)")});
+    found.add(Problem::copies_without_room,
+              concat("node ", member->listed.name, " has no free memory for its copies of ",
+                     quantity_text(slots, "slot"), used),
+              concat("raise maxmemory at ", member->listed.name, " (CONFIG SET maxmemory), delete keys, or ",
+                     has_count ? "raise the count in node-count-file (again, after a scale-down)"
+                               : "add a node (chainring reshard add)"));
   }
   if (!facts.stop.without_room_for_log.empty()) {
-    problems.push_back({"disk_without_room",
-                        concat("the disk may be too full for the append-only log at ", facts.stop.without_room_for_log,
-                               ": a log needs room for four times the data, and for six seconds of writes"),
-                        "free some space in dir there, lower maxmemory, or add a node (chainring reshard add)"});
+    found.add(Problem::disk_without_room,
+              concat("the disk may be too full for the append-only log at ", facts.stop.without_room_for_log,
+                     ": a log needs room for four times the data, and for six seconds of writes"),
+              "free some space in dir there, or add a node (chainring reshard add)");
   }
   if (facts.stop.without_room.empty()) return;
-  problems.push_back({"disk_without_room",
-                      concat("the disk may be too full to save the data at shutdown, at ", facts.stop.without_room),
-                      "free some space in dir there, or turn saving off: CONFIG SET save-on-stop no"});
+  found.add(
+      Problem::disk_without_room,
+      concat("the disk may be too full to save the data at shutdown, at ", facts.stop.without_room),
+      "free some space in dir there, or, if a shutdown may lose the keys, turn saving off: CONFIG SET save-on-stop no");
 }
 
 // [log-behind, log-brakes]
-void find_logs_behind(const RingState& ring, const StatusFacts& facts, std::vector<StatusProblem>& problems) {
+void find_logs_behind(const RingState& ring, const StatusFacts& facts, Findings& found) {
   if (const uint32_t slots = slots_with_all_logs_behind(ring); slots > 0) {
-    problems.push_back({"all_logs_behind",
-                        concat("all append-only logs of ", quantity_text(slots, "slot"),
-                               " are behind, so their writes wait, and then fail with MISCONF"),
-                        "repair the disk of one of their nodes, or go on without logs: CONFIG SET appendonly no"});
+    found.add(Problem::all_logs_behind,
+              concat("all append-only logs of ", quantity_text(slots, "slot"),
+                     " are behind, so their writes wait, and then fail with MISCONF"),
+              "repair the disk of one of their nodes, or go on without logs: CONFIG SET appendonly no");
   }
+  const auto unwritable = reporters_of(Problem::dir_unwritable, ring, facts);
   for (const Member& member : ring.members()) {
     const MemberId id = member.listed.id;
     if (!member.is_there() || ring.stop().append_logs.state_of(id) != protocol::LogState::behind) continue;
     const auto trouble = facts.log_troubles.find(id);
-    problems.push_back(
-        {"log_behind",
-         concat("the append-only log of ", member.listed.name, " is behind, so it does not count after a crash",
-                trouble == facts.log_troubles.end() ? "" : concat(": ", trouble->second)),
-         "check the speed and the free space of its disk; the log then catches up by itself"});
+    found.add(Problem::log_behind,
+              concat("the append-only log of ", member.listed.name, " is behind, so it does not count after a crash",
+                     trouble == facts.log_troubles.end() ? "" : concat(": ", trouble->second)),
+              unwritable.contains(member.listed.name)
+                  ? "make its dir writable, as described above"
+                  : "check the speed and the free space of its disk; the log then catches up by itself");
   }
 }
 
 // A node reports its log before it joins a chain, so nodes without slots are left out.
-void find_mixed_logs(const RingState& ring, std::vector<StatusProblem>& problems) {
+void find_mixed_logs(const RingState& ring, Findings& found) {
   if (ring.stop().append_logs.all().empty()) return;
   std::string without;
   bool some_have_logs = false;
@@ -222,33 +284,32 @@ void find_mixed_logs(const RingState& ring, std::vector<StatusProblem>& problems
     }
   }
   if (!some_have_logs || without.empty()) return;
-  problems.push_back({"appendonly_differs",
-                      concat("some nodes write an append-only log, but appendonly is off at ", without,
-                             ", so a slot may have fewer logs than copies, or none"),
-                      "send CONFIG SET appendonly yes to a router, which sets it at all nodes"});
+  found.add(Problem::appendonly_differs,
+            concat("some nodes write an append-only log, but appendonly is off at ", without,
+                   ", so a slot may have fewer logs than copies, or none"),
+            "send CONFIG SET appendonly yes to a router, which sets it at all nodes");
 }
 
-void find_bad_start(const RingState& ring, const StatusFacts& facts, std::vector<StatusProblem>& problems) {
+void find_bad_start(const RingState& ring, const StatusFacts& facts, Findings& found) {
   if (!facts.went_back_ms || *facts.went_back_ms >= kLossToldForMs) return;
   const std::optional<StatusReport::WentBack> back = went_back(ring);
   if (!back || !(back->older || back->doubtful)) return;
-  problems.push_back({back->older ? "started_older" : "started_doubtful", back->text,
-                      concat(back->older ? "" : "check that the disks keep what they have synced, and ",
-                             "repeat later writes if necessary; this problem disappears after a day")});
+  found.add(back->older ? Problem::started_older : Problem::started_doubtful, back->text,
+            concat(back->older ? "" : "check that the disks keep what they have synced, and ",
+                   "repeat later writes if necessary; this problem disappears after a day"));
 }
 
-void find_quarantined_requests(const StatusFacts& facts, std::vector<StatusProblem>& problems) {
+void find_quarantined_requests(const StatusFacts& facts, Findings& found) {
   for (const protocol::CrashReport& report : facts.quarantined) {
-    problems.push_back(
-        {"request_quarantined",
-         concat("a request crashed ", report.process, " (", session::describe_request(report),
-                "), and identical requests are refused for another ", (report.left_ms + 999) / 1000, " s"),
-         concat("stop the client that sends it, and report the bug; RING LIFT ", session::digest_text(report.digest),
-                " accepts the request again")});
+    found.add(Problem::request_quarantined,
+              concat("a request crashed ", report.process, " (", session::describe_request(report),
+                     "), and identical requests are refused for another ", (report.left_ms + 999) / 1000, " s"),
+              concat("stop the client that sends it, and report the bug; RING LIFT ",
+                     session::digest_text(report.digest), " accepts the request again"));
   }
 }
 
-void find_missing_coordinators(const StatusFacts& facts, std::vector<StatusProblem>& problems) {
+void find_missing_coordinators(const StatusFacts& facts, Findings& found) {
   const auto is_missing = [](const CoordinatorStatus& one) { return one.voter && one.state == "unreachable"; };
   const auto voters = std::count_if(facts.coordinators.begin(), facts.coordinators.end(),
                                     [](const CoordinatorStatus& one) { return one.voter; });
@@ -258,60 +319,81 @@ void find_missing_coordinators(const StatusFacts& facts, std::vector<StatusProbl
     const std::string left = concat(voters - missing, " of ", voters, " are available, and ",
                                     raft::majority_of(static_cast<size_t>(voters)), " are needed");
     if (one.empty_at.host.empty()) {
-      problems.push_back({"coordinator_missing",
-                          concat("coordinator ", one.name, " at ", one.host, ":", one.port, " does not answer: ", left),
-                          "restart it; if its disk is lost, start it with an empty directory"});
+      found.add(Problem::coordinator_missing,
+                concat("coordinator ", one.name, " at ", one.host, ":", one.port, " does not answer: ", left),
+                "restart it; if its disk is lost, start it with an empty directory");
     } else {
       const std::string where = concat(one.empty_at.host, ":", one.empty_at.port);
-      problems.push_back({"coordinator_empty",
-                          concat("coordinator ", one.name, " runs at ", where,
-                                 " with an empty directory, so it is not a member: ", left),
-                          concat(one.readmission, one.readmission.empty() ? "" : "; ", "RING COORDINATOR ADD ",
-                                 one.name, " ", where, " makes it a member again")});
+      found.add(Problem::coordinator_empty,
+                concat("coordinator ", one.name, " runs at ", where,
+                       " with an empty directory, so it is not a member: ", left),
+                concat(one.readmission, one.readmission.empty() ? "" : "; ", "RING COORDINATOR ADD ", one.name, " ",
+                       where, " makes it a member again"));
     }
   }
 }
 
 // [newer-map-refused]
-void find_newer_maps(const StatusFacts& facts, std::vector<StatusProblem>& problems) {
+void find_newer_maps(const StatusFacts& facts, Findings& found) {
   if (facts.with_newer_map.empty()) return;
   const std::string names = join_with(", ", facts.with_newer_map);
-  problems.push_back({"coordinators_outdated",
-                      concat("the directories of the coordinators have been put back to an earlier state, so they "
-                             "refuse the nodes that have a newer cluster map on their disks: ",
-                             names),
-                      "replace the coordinators with chainring recover, and then run chainring serve-older"});
+  found.add(Problem::coordinators_outdated,
+            concat("the directories of the coordinators have been put back to an earlier state, so they "
+                   "refuse the nodes that have a newer cluster map on their disks: ",
+                   names),
+            "stop all coordinators, start them with empty directories and --founding recover, and run chainring "
+            "recover with the addresses of all nodes; the status then says whether to run chainring serve-older");
 }
 
-void find_odd_clocks(const StatusFacts& facts, std::vector<StatusProblem>& problems) {
+// [users-missed]
+void find_users_off(const StatusFacts& facts, Findings& found) {
+  if (!facts.are_all_users_off) return;
+  found.add(
+      Problem::all_users_off, "all users are switched off, so no client can log in",
+      concat(facts.other_clusters.empty() ? "" : "a recovery of the other cluster brings its users back; otherwise ",
+             "run chainring users load FILE, or create the users with chainring ask ACL SETUSER"));
+}
+
+void find_odd_clocks(const StatusFacts& facts, Findings& found) {
   for (const CoordinatorStatus& one : facts.coordinators) {
     if (!one.clock_ahead_ms || std::abs(*one.clock_ahead_ms) < ClusterClock::kOddFrom) continue;
-    problems.push_back({"clock_odd",
-                        concat("the clock of coordinator ", one.name, " at ", one.host, ":", one.port, " is ",
-                               clock_text(*one.clock_ahead_ms), " the time of keys"),
-                        "correct the clock of its host, and keep it synchronized (NTP)"});
+    found.add(Problem::clock_odd,
+              concat("the clock of coordinator ", one.name, " at ", one.host, ":", one.port, " is ",
+                     clock_text(*one.clock_ahead_ms), " the time of keys"),
+              "correct the clock of its host, and keep it synchronized (NTP)");
   }
 }
 
 }  // namespace
 
-std::vector<StatusProblem> find_problems(const RingState& ring, const StatusFacts& facts) {
-  std::vector<StatusProblem> problems;
-  find_newer_maps(facts, problems);
-  find_unserved_slots(ring, facts, problems);
-  find_quarantined_requests(facts, problems);
-  find_refused_writes(ring, facts, problems);
-  find_logs_behind(ring, facts, problems);
-  find_mixed_logs(ring, problems);
-  find_bad_start(ring, facts, problems);
-  find_missing_room(ring, facts, problems);
-  if (facts.scaling) problems.insert(problems.end(), facts.scaling->problems.begin(), facts.scaling->problems.end());
-  find_unfitting_limits(ring, facts, problems);
-  find_lock_problems(ring, facts, problems);
-  find_missing_coordinators(facts, problems);
-  find_odd_clocks(facts, problems);
-  find_security_problems(facts, problems);
-  return problems;
+Findings find_problems(const RingState& ring, const StatusFacts& facts) {
+  Findings found;
+  find_other_clusters(ring, facts.other_clusters, found);
+  find_users_off(facts, found);
+  find_newer_maps(facts, found);
+  find_unserved_slots(ring, facts, found);
+  find_empty_start(facts, found);
+  find_unwritable_dirs(ring, facts, found);
+  find_quarantined_requests(facts, found);
+  find_refused_writes(ring, facts, found);
+  find_logs_behind(ring, facts, found);
+  find_mixed_logs(ring, found);
+  find_bad_start(ring, facts, found);
+  find_missing_room(ring, facts, found);
+  // The nodes that seem to be missing must not be restarted while they have the data of another cluster.
+  const auto is_in_memory = [](const auto& one) { return !one.second.in_memory.empty(); };
+  if (facts.scaling && std::ranges::none_of(facts.other_clusters, is_in_memory)) found.add(facts.scaling->found);
+  find_unfitting_limits(ring, facts, found);
+  find_lock_problems(ring, facts, found);
+  find_missing_coordinators(facts, found);
+  find_odd_clocks(facts, found);
+  find_security_problems(facts, found);
+  add_sickness(ring, facts, found);
+  warn_of_shared_machines(ring, facts, found);
+  warn_of_overload(facts, found);
+  if (facts.upgrade && facts.upgrade->is_under_way())
+    found.add(Problem::upgrade_unfinished, facts.upgrade->text, facts.upgrade->next);
+  return found;
 }
 
 }  // namespace chainring::coordinator

@@ -9,6 +9,7 @@ uint64_t bytes_beyond(uint64_t bytes, uint64_t limit) { return bytes - std::min(
 
 void DiskBudget::measure() {
   if (measuring_ && measuring_->done) {
+    is_writable_ = measuring_->status.ok();
     measuring_.reset();
     free_ = *measured_;
     in_files_at_free_ = log_at_job_.in_files;
@@ -21,7 +22,7 @@ void DiskBudget::measure() {
   log_at_job_ = log_;
   measuring_ = disk_->submit([measured = measured_](Disk& disk) {
     *measured = disk.free_bytes();
-    return Status();
+    return disk.is_writable() ? Status() : Status(ErrorCode::permission_denied, "dir is not writable");
   });
 }
 
@@ -51,6 +52,10 @@ uint64_t DiskBudget::shortfall() const {
   if (!logs && (!view_.settings.flag(Setting::save_on_stop) || has_old_copies_)) return 0;
   const uint64_t copies = logs && !has_old_copies_ ? bytes_beyond(4 * data(), log_.in_files) : data();
   return bytes_beyond(std::max<uint64_t>(1, copies + while_settling_), room());
+}
+
+bool DiskBudget::lacks_directory() const {
+  return !is_writable_ && (view_.settings.flag(Setting::save_on_stop) || view_.settings.flag(Setting::appendonly));
 }
 
 }  // namespace chainring::node

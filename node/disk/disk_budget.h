@@ -40,6 +40,8 @@ class DiskBudget {
   [[nodiscard]] bool needs_room_of_old_logs() const { return makes_room_first_ && view_.serving() && is_tight(); }
   // How much more free space this process needs; 0 if it has enough.
   [[nodiscard]] uint64_t shortfall() const;
+  // Whether the node is to save its data, and cannot write to its directory [unwritable-dir-named].
+  [[nodiscard]] bool lacks_directory() const;
 
  private:
   [[nodiscard]] uint64_t room() const;
@@ -55,6 +57,7 @@ class DiskBudget {
   LogUse log_at_job_;
   uint64_t in_files_at_free_ = 0;
   uint64_t while_settling_ = 0;  // the records that come until the files before a pass can go
+  bool is_writable_ = disk_ != nullptr;
   bool has_old_copies_ = false;
   bool makes_room_first_ = false;
 };

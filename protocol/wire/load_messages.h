@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -75,6 +76,15 @@ struct CurveCounts {
   void fields(auto& a) { a(reads, hits, simulated, unexplained, more_hits); }
 };
 
+enum class Problem : uint8_t;  // protocol/wire/problems.h
+
+// A problem that only the node can see [one-problem-table]. The leader skips a kind that it does not know.
+struct NodeProblem {
+  std::string kind;
+  uint64_t figure = 0;  // its unit depends on the kind
+  void fields(auto& a) { a(kind, figure); }
+};
+
 // At most a second old.
 struct NodeLoad {
   uint64_t keys = 0;        // in the slots that it heads
@@ -98,12 +108,15 @@ struct NodeLoad {
   uint32_t workers = 1;  // of its node; above 1, the process is a worker (base/settings/worker_name.h)
   CurveCounts curve = {};
   Overload overload = {};
+  std::vector<NodeProblem> problems = {};  // at most one of each kind
   void fields(auto& a) {
     a(keys, memory, memory_max, refuses_writes, requests, busy_us, hot_slots, writes, hits, misses, evictions,
       fitting_max, protected_keys, protected_bytes, evicts, repeated_acquires, rule_candidates, workers);
     if (a.version() >= kUsageVersion) a(curve);
-    if (a.version() >= kGroupsVersion) a(overload);
+    if (a.version() >= kGroupsVersion) a(overload, problems);
   }
+  void report(Problem problem, uint64_t figure);
+  [[nodiscard]] std::optional<uint64_t> figure_of(Problem problem) const;  // nullopt: it is not reported
 };
 
 // How long requests of one kind took of late, from when they were sent to a node until they were answered.

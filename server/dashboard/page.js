@@ -96,6 +96,7 @@ function findVerdict(down) {
   if (servedSlots() < SLOTS) return ['bad', servedSlots() === 0 ? 'No keys are served' : 'Some keys are not served'];
   if (hasProblem('all_logs_behind')) return ['bad', 'The logs are behind: writes are refused'];
   if (hasProblem('writes_refused')) return ['bad', 'Memory is full: writes are refused'];
+  if (status.problems.some(({severity}) => severity === 'critical')) return ['bad', 'Data is lost or at risk'];
   if (status.routers.every(isSilent)) return ['warn', 'The nodes serve all keys, but no router answers'];
   if (status.pause_ms > 0) return ['warn', 'Clients are paused'];
   if (down.length > 0) {

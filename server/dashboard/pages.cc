@@ -1,6 +1,7 @@
 #include "server/dashboard/pages.h"
 
 #include "base/text.h"
+#include "coordinator/report/findings.h"
 #include "coordinator/report/json.h"
 #include "protocol/wire/frame.h"
 
@@ -8,9 +9,16 @@ namespace chainring::server {
 
 extern const std::string_view kPageHtml;
 
-constexpr std::string_view kWithoutLeader =
-    R"({"leader":"","problems":[{"kind":"no_leader","what":"no leading coordinator answers this process",)"
-    R"("next":"chainring status shows which coordinators run; a majority of them must be running"}]})";
+namespace {
+
+std::string status_without_leader() {
+  coordinator::Findings found;
+  found.add(protocol::Problem::no_leader, "no leading coordinator answers this process",
+            "chainring status shows which coordinators run; a majority of them must be running");
+  return concat(R"({"leader":"","problems":)", coordinator::json_of(found.problems()), '}');
+}
+
+}  // namespace
 
 std::optional<io::HttpResponse> Pages::get(std::string_view target, const Process& process, Now now) {
   constexpr std::string_view kText = "text/plain; charset=utf-8";
@@ -62,7 +70,7 @@ void Pages::ask_leader(Process& process, Micros now) {
       process.ask_status(static_cast<StatusKind>(kind));
     } else if (now >= fetch.give_up_at) {
       fetch.give_up_at = kNever;
-      fetch.answer.set(std::string(kWithoutLeader), now);
+      fetch.answer.set(status_without_leader(), now);
     }
     next_tick_ = std::min(next_tick_, fetch.give_up_at);
   }

@@ -4,6 +4,7 @@
 
 #include "base/ids.h"
 #include "base/text.h"
+#include "coordinator/report/findings.h"
 #include "supervisor/up/cluster_plan.h"
 
 namespace chainring::supervisor {
@@ -90,7 +91,7 @@ Status judge_stop(const StopFacts& facts) {
 }
 
 bool can_be_rescued(const client::StatusReport& report, const std::set<std::string>& running) {
-  if (std::ranges::count(report.problems, "disk_without_room", &client::StatusReport::Problem::kind) > 0) return true;
+  if (coordinator::has_problem(report, protocol::Problem::disk_without_room)) return true;
   return slots_held_only_by(report, [&](const std::string& name) { return !running.contains(node_of_member(name)); }) ==
          0;
 }

@@ -3,7 +3,7 @@
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 foreach(name up shared coordinators failure secrets reshard moves recover routers upgrade long_elements cache memory
              locks protected script_users workers expiry_hold restart
-             recover_from_logs recover_users user_commands presence probes scaling info top)
+             other_cluster recover_from_logs recover_users user_commands presence probes scaling info top advice)
   add_test(NAME "cluster: ${name}" COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
   set_tests_properties("cluster: ${name}" PROPERTIES TIMEOUT 900 COST 15
     ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONDONTWRITEBYTECODE=1")
@@ -57,11 +57,12 @@ chainring_test_needs("cluster: crash")
 
 foreach(name coordinators secrets moves recover upgrade long_elements memory protected script_users expiry_hold
              recover_from_logs recover_users user_commands presence probes scaling connecting transfer_rights
-             environment container crash)
+             other_cluster environment container crash advice)
   chainring_test_needs("cluster: ${name}" EXTENDED)
 endforeach()
-foreach(name locks workers reshard
+foreach(name locks workers reshard advice
              up coordinators secrets recover routers upgrade script_users expiry_hold restart recover_from_logs
-             recover_users user_commands presence probes scaling connecting transfer_rights environment container tls)
+             recover_users user_commands presence probes scaling connecting transfer_rights environment container
+             other_cluster tls)
   chainring_test_needs("cluster: ${name}" WAITS)
 endforeach()

@@ -14,6 +14,7 @@ import subprocess
 import threading
 import unittest
 
+from advice import following
 from harness import BINARY, Cluster, RedisError, alive, wait_for
 from metrics_test import HTTP_OFFSET, get, value
 
@@ -127,8 +128,9 @@ class Nodes(CrashCase):
         for shown in (text, metrics, str(status), *map(self.log, self.cluster.endpoints())):
             self.assertNotRegex(shown, r"\{secret\}|crash-segv|hidden")
 
-        self.assertEqual(self.ask("RING", "LIFT", digest), 1)
-        self.assertEqual(self.status()["quarantine"], [])
+        with following("request_quarantined", self.status, f"RING LIFT {digest}"):
+            self.assertEqual(self.ask("RING", "LIFT", digest), 1)
+            self.assertEqual(self.status()["quarantine"], [])
         self.assertEqual(self.crash([request], "set", repair=False), digest)
 
     def test_two_copies_survive_reads_and_every_kind_of_crash(self):

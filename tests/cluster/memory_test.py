@@ -7,6 +7,7 @@ import subprocess
 import tempfile
 import unittest
 
+from advice import following
 from caches import MB, NODES, cache, figures, names, send_all, settle, write
 from harness import BINARY, Client, RedisError, wait_for
 
@@ -93,8 +94,8 @@ class Container(unittest.TestCase):
             wait_for("the warning", lambda: self.warns(cluster))
             with open(os.path.join(cluster.directory, "n1", "log"), encoding="utf-8") as log:
                 self.assertIn("does not fit the memory limit of the cgroup", log.read())
-            client.call("CONFIG", "SET", "maxmemory", "auto")
-            wait_for("the end of the warning", lambda: not self.warns(cluster))
+            with following("maxmemory_beyond_cgroup", cluster.status, "CONFIG SET maxmemory auto"):
+                client.call("CONFIG", "SET", "maxmemory", "auto")
             automatic = figures(cluster, "maxmemory")[0]
             self.assertTrue(self.LIMIT / 10 < automatic < self.LIMIT / 4, automatic)
             client.call("CONFIG", "SET", "maxmemory", "90%")

@@ -7,6 +7,7 @@ import subprocess
 import tempfile
 import unittest
 
+from advice import following
 from harness import BINARY, Client, free_base_port, wait_for
 
 KEYS, VALUE = 2000, "v" * 200
@@ -133,10 +134,12 @@ class Scaling(unittest.TestCase):
             self.assertIn("raise the count", pods.run("reshard", "add", "p-4").stderr)
             pods.stop("p-3", "p-4")
 
-            pods.set_count(5)
+            pods.set_count(2)
+            with following("removal_blocked", pods.status, "raise the count"):
+                pods.set_count(5)
             wait_for("the missing nodes in the status", lambda: pods.status()["scaling"]["missing"] == 2)
-            self.assertIn("nodes_missing", pods.problems())
-            pods.start_nodes([3, 4])
+            with following("nodes_missing", pods.status, "start the missing nodes"):
+                pods.start_nodes([3, 4])
             pods.wait("--nodes", 5)
             self.assertEqual((pods.holders(), pods.keys()), (five, KEYS))
 
@@ -176,8 +179,9 @@ class Scaling(unittest.TestCase):
             pods.fill()
 
             pods.set_count("one")
-            wait_for("the problem", lambda: "count_unusable" in pods.problems())
-            self.assertEqual(pods.status()["scaling"]["nodes"], 2)
+            with following("count_unusable", pods.status, "write the wanted number of nodes into that file"):
+                self.assertEqual(pods.status()["scaling"]["nodes"], 2)
+                pods.set_count(2)
 
             with Client(pods.port + 22) as stays:
                 stays.call("CONFIG", "SET", "maxmemory", KEYS * len(VALUE) // 4)  # half of what it has
@@ -193,7 +197,9 @@ class Scaling(unittest.TestCase):
                 self.assertTrue(any("node p-0 has no free memory" in line and "raise the count" in line
                                     for line in patient.stderr))
                 self.assertEqual((pods.holders(), pods.keys()), (["p-0", "p-1"], KEYS))
-                stays.call("CONFIG", "SET", "maxmemory", 0)
+                with (following("writes_refused", pods.status, "raise maxmemory there"),
+                      following("copies_without_room", pods.status, "raise maxmemory at p-0") as advice):
+                    stays.call(*advice.command("CONFIG SET maxmemory"), "100mb")
             _, errors = patient.communicate()
             self.assertEqual(patient.returncode, 0, errors)
             self.assertEqual((pods.holders(), pods.keys()), (["p-0"], KEYS))

@@ -11,6 +11,7 @@ import threading
 import unittest
 import urllib.request
 
+from advice import following
 from harness import BINARY, RedisError, SharedCluster, wait_for
 
 PASSWORD = "the-password-itself"
@@ -143,10 +144,14 @@ class Secrets(SharedCluster):
         return subprocess.run([BINARY, *words, *where], input=typed, capture_output=True,
                               text=True, timeout=60, check=False, env={**os.environ, "REDISCLI_AUTH": password})
 
+    def status(self, password=PASSWORD):
+        run = self.chainring("status", "--json", password=password)
+        return json.loads(run.stdout) if run.returncode == 0 else None
+
     def problems(self, password=PASSWORD):
         """Their kinds; None while nobody answers."""
-        run = self.chainring("status", "--json", password=password)
-        return [problem["kind"] for problem in json.loads(run.stdout)["problems"]] if run.returncode == 0 else None
+        status = self.status(password)
+        return status and [problem["kind"] for problem in status["problems"]]
 
     def test_two_commands_change_both_secrets_under_load(self):
         with Load(self.cluster, PASSWORD) as load:
@@ -180,10 +185,11 @@ class Secrets(SharedCluster):
             client.call("AUTH", PASSWORD)
             client.call("CONFIG", "SET", "requirepass", "half-way", "requirepass-previous", PASSWORD)
             client.call("CONFIG", "SET", "peer-secret", "half-way", "peer-secret-previous", SECRET)
-        wait_for("the problem", lambda: self.problems() == ["peer_secrets_differ"])
-        self.assertEqual(self.chainring("secret", typed=f"{SECRET}\n").returncode, 0)
-        wait_for("the other problem", lambda: self.problems() == ["passwords_differ"])
-        self.assertEqual(self.chainring("password", "--yes", typed=f"{PASSWORD}\n").returncode, 0)
+        with following("peer_secrets_differ", self.status, "run chainring secret") as advice:
+            self.assertEqual(self.chainring(*advice.command("chainring secret"), typed=f"{SECRET}\n").returncode, 0)
+        with following("passwords_differ", self.status, "run chainring password") as advice:
+            run = self.chainring(*advice.command("chainring password"), "--yes", typed=f"{PASSWORD}\n")
+            self.assertEqual(run.returncode, 0)
         wait_for("no problem", lambda: self.problems() == [])
 
     def test_who_does_not_answer_is_named_and_the_old_secret_stays(self):

@@ -9,6 +9,7 @@ import promtool
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../..")
 RULES = os.path.join(ROOT, "packaging/alarms.yml")
+PROBLEM_ROWS = os.path.join(ROOT, "protocol/wire/problem_rows.inc")
 METRICS = os.path.join(ROOT, "docs/metrics.md")
 
 MINUTES = 15  # each case lasts so long; what fires is asked at its end
@@ -213,6 +214,25 @@ def upgrade_test(what, leaders, rings):
                                  for hour, is_due in rings.items()]}
 
 
+BY_SEVERITY = {"critical": "ChainringCriticalProblem", "warning": "ChainringProblem", "info": "ChainringLastingRisk"}
+
+
+def problem(kind, severity, leader="c1"):
+    return f'chainring_coordinator_problem{{instance="{leader}",kind="{kind}",severity="{severity}"}}'
+
+
+CASES += [
+    ("data is lost, and the leader changes",
+     healthy() | {problem("began_empty", "critical"): "1x55 stale",
+                  problem("began_empty", "critical", "c2"): "_x58 1x9"},
+     ["ChainringCriticalProblem"]),
+    ("a problem has ended", healthy() | {problem("slots_lost", "critical"): "1x58 0x9"}, []),
+    ("slots stand still after RING SHUTDOWN", STOPPED | {problem("slots_standing", "critical"): f"1{ALWAYS}"}, []),
+    ("a restarted node gets the second copies",
+     changed(f"9000-9{ALWAYS}", '"short"', of=TWO_NODES) | {problem("one_copy_left", "critical"): f"1{ALWAYS}"}, []),
+]
+
+
 def promtool_test(what, series, alarms):
     firing = f'count by (alertname) (ALERTS{{alertstate="firing"}}) > bool 0  # {what}'
     return promtool.case(series, MINUTES, {firing: [f'{{alertname="{alarm}"}}' for alarm in alarms]})
@@ -231,12 +251,22 @@ class Alarms(unittest.TestCase):
     def test_an_unfinished_upgrade_rings_after_a_day(self):
         promtool.play([upgrade_test(*case) for case in UPGRADES], [RULES], "10m")
 
+    def test_every_kind_of_problem_rings_with_its_severity(self):
+        """[one-problem-table]"""
+        with open(PROBLEM_ROWS, encoding="utf-8") as file:
+            rows = re.findall(r"^PROBLEM\((\w+), (\w+),", file.read(), re.MULTILINE)
+        self.assertIn(("began_empty", "critical"), rows)
+        firing = 'count by (alertname, kind, severity) (ALERTS{alertstate="firing",kind!=""})'
+        alarms = [f'{{alertname="{BY_SEVERITY[level]}",kind="{kind}",severity="{level}"}}' for kind, level in rows]
+        case = promtool.case({problem(*row): "1x25" for row in rows}, 25 * 60, {firing: alarms})
+        promtool.play([case | {"interval": "1h"}], [RULES], "1h")
+
     def test_there_is_a_case_for_every_alarm(self):
         with open(RULES, encoding="utf-8") as file:
             alarms = re.findall(r"^ *- alert: (\w+)$", file.read(), re.MULTILINE)
         self.assertGreater(len(alarms), 10)
         rung = [expected for _, _, expected in CASES] + [story.alarms for story in pod_stories.failures()]
-        self.assertEqual(sorted(alarms), sorted({UNFINISHED}.union(*rung)))
+        self.assertEqual(sorted(alarms), sorted({UNFINISHED, *BY_SEVERITY.values()}.union(*rung)))
 
     def test_the_rules_ask_for_metrics_that_there_are(self):
         with open(RULES, encoding="utf-8") as rules, open(METRICS, encoding="utf-8") as page:

@@ -172,6 +172,8 @@ class Page(unittest.TestCase):
             self.assertRegex(self.page.text("#problems"), r"n1 ends at 1970-01-02 00:00:00\sUTC: it was behind")
             self.assertIn("log is behind: <b>no space</b>", self.page.text("#nodes"))
             self.assertRegex(self.page.text("#facts"), r"1970-01-01 00:00:01\sUTC")
+            large.status.update(problems=[{"kind": "of_a_later_release", "what": "bad", "severity": "critical"}])
+            self.told("#verdict", "Data is lost or at risk", 30)
 
     def test_two_hundred_odd_names_stay_text_and_are_found_by_keyboard(self):
         page = self.page

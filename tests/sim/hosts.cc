@@ -179,6 +179,7 @@ void Hosts::add_coordinators(const Shape& shape) {
     must(own.set(Setting::initial_nodes, concat(shape.founders)));
     must(own.set(Setting::snapshot_entries, "100"));
     must(own.set(Setting::repair_after_ms, concat(shape.repair_after)));
+    if (shape.empty_on_loss) must(own.set(Setting::on_loss, "empty"));
     // The factory outlives the process, and keeps its two threads.
     return [this, own, disk, host, threads = std::array<std::shared_ptr<SlowDisk>, 2>()](
                Transport& transport, Random& random, Log& log) mutable {
@@ -199,6 +200,7 @@ std::vector<HostId> Hosts::add_processes(Role role, const Row& row) {
                                                                                            Random& random, Log& log) {
       session::RoleFacts facts;
       if (shape.saves) facts.disk = std::make_shared<SlowDisk>(world, *disk, *pace);
+      if (shape.adapt_facts) shape.adapt_facts(own.text(Setting::name), facts);
       auto process = std::make_unique<Runs>(own, transport, random, log, std::move(facts));
       if constexpr (std::is_same_v<Runs, node::Node>) {
         if (shape.piece_bytes != 0) process->set_piece_bytes(shape.piece_bytes);

@@ -50,6 +50,7 @@ struct Shape {
   uint64_t maxmemory = 0;        // of each node; 0: no limit
   bool saves = false;            // nodes have disks
   bool logs = false;             // nodes write append-only logs; REQUIRES: saves
+  bool empty_on_loss = false;
   Millis lease = 0;              // 0: the default
   bool has_peer_secret = false;  // without one, there can be no users
   int64_t stop_within = 0;       // seconds
@@ -58,6 +59,8 @@ struct Shape {
   int64_t node_memory = 0;       // the limit from which `maxmemory auto` follows; 0: none
   int64_t router_memory = 0;     // the same
   size_t socket_bytes = 0;       // see World::limit_sockets()
+  // Changes what the system gives to the node or router of this name, at each of its starts. It may be empty.
+  std::function<void(std::string_view name, session::RoleFacts&)> adapt_facts = {};
 };
 
 inline constexpr Micros kDiskJobTakes = 300;                     // usually, on average

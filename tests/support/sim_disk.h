@@ -29,6 +29,7 @@ class SimDisk final : public Disk {
   [[nodiscard]] Status remove(std::string_view name) override;
   [[nodiscard]] Status sync_directory() override;
   [[nodiscard]] uint64_t free_bytes() const override;
+  [[nodiscard]] bool is_writable() const override { return true; }
 
   // The power fails. Open files are unusable from now on, and the disk has only the data that survived.
   void crash(Random& random);

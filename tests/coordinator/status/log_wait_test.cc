@@ -148,7 +148,7 @@ TEST_CASE("log_wait: says why a log does not count", "[log-behind][log-lengths][
   f.ring.apply(ServeOlderEntry{{1, 2}, {}});
   f.activate(f.load());
   f.facts.went_back_ms = 0;
-  CHECK(f.problem_kinds() == Texts{"started_older", "one_copy_left"});
+  CHECK(f.problem_kinds() == Texts{"one_copy_left", "started_older"});
   f.facts.went_back_ms = int64_t{25} * 3600 * 1000;
   CHECK(f.problem_kinds() == Texts{"one_copy_left"});
   CHECK_THAT(to_text(f.status()), Catch::Contains("went back to 1970-01-01 00:00:50.500 UTC; an operator"));
@@ -178,7 +178,7 @@ TEST_CASE("status_report: warns of a start from a log that was shorter than its 
   f.restart_all({f.log_of(1, 50), f.log_of(2, 50), f.log_of(3, 50), f.log_of(4, 50)});
   f.activate(f.load());
   f.facts.went_back_ms = 0;
-  CHECK(f.problem_kinds() == Texts{"started_doubtful", "one_copy_left"});
+  CHECK(f.problem_kinds() == Texts{"one_copy_left", "started_doubtful"});
 }
 
 TEST_CASE("went_back: is not claimed for slots that have restarted empty instead") {

@@ -13,7 +13,7 @@ struct ScalingStatusFixture : ScalingFixture {
   [[nodiscard]] std::string unsettled() const { return status().report.unsettled; }
   [[nodiscard]] std::string problem_kinds() const {
     std::string kinds;
-    for (const StatusReport::Problem& problem : status().problems) kinds += problem.kind;
+    for (const StatusReport::Problem& problem : status().found.problems()) kinds += problem.kind;
     return kinds;
   }
 };

@@ -14,10 +14,10 @@ TEST_CASE("warn_of_shared_machines: only slots whose nodes all report one machin
   StatusFacts facts;
   facts.lease_ms = {1, 1, 1, 1};
   facts.renewed = {true, true, true, true};
-  CHECK(warn_of_shared_machines(f.ring, facts).empty());
+  CHECK(status_report(f.ring, facts).warnings.empty());
   const size_t problems = status_report(f.ring, facts).problems.size();
   facts.machines = {{1, 7}, {2, 8}, {3, 7}, {4, 7}};
-  CHECK(warn_of_shared_machines(f.ring, facts).empty());
+  CHECK(status_report(f.ring, facts).warnings.empty());
   facts.machines = {{1, 7}, {2, 7}};
   const StatusReport report = status_report(f.ring, facts);
   REQUIRE(report.warnings.size() == 1);

@@ -64,7 +64,8 @@ TEST_CASE("status_report: the documented object, word for word") {
       R"("on_one_disk":0,"missing":0,"keys":0,"bytes":0,"text":""},)"
       R"("pause_ms":0,"expiry_held":false,"quarantine":[],"problems":[{"kind":"coordinator_missing",)"
       R"("what":"coordinator c2 at 127.0.0.1:7302 does not answer: 1 of 2 are available, and 2 are needed",)"
-      R"("next":"restart it; if its disk is lost, start it with an empty directory"}],"warnings":[],"suggestions":[],)"
+      R"("next":"restart it; if its disk is lost, start it with an empty directory","severity":"warning"}],)"
+      R"("warnings":[],"suggestions":[],)"
       R"("hit_curve":{"state":"too_few_reads",)"
       R"("text":"There were too few reads to estimate the hit ratio at other sizes.","points":[]},)"
       R"("ranges":[{"first":0,"last":99,"epoch":1,"chain":["n1","n2","n3"],"next_epoch":2,"next_chain":["n1","n2"],)"
@@ -82,7 +83,7 @@ TEST_CASE("find_problems: refused writes, and a coordinator with an empty direct
   f.facts.coordinators[1].empty_at = {"10.0.0.9", 7302};
   f.facts.loads[1] = {5, 900, 1000, false, 0, 0, {}};
   f.facts.loads[2] = {6, 990, 1000, true, 0, 0, {}};
-  const std::vector<StatusProblem> problems = find_problems(f.ring, f.facts);
+  const std::vector<StatusReport::Problem> problems = find_problems(f.ring, f.facts).problems();
   REQUIRE(problems.size() == 2);
   CHECK(problems[0].kind == "writes_refused");
   CHECK(mentions(problems[0].what, "reached at n2: writes that need memory are refused in 16384 of 16384 slots"));
@@ -146,13 +147,13 @@ TEST_CASE("find_problems: processes with other secrets than the leader") {
   f.facts.lease_ms = {1, 1, 1};
   f.facts.coordinators.pop_back();
   f.facts.other_password = {"n2", "r1"};
-  std::vector<StatusProblem> problems = find_problems(f.ring, f.facts);
+  std::vector<StatusReport::Problem> problems = find_problems(f.ring, f.facts).problems();
   REQUIRE(problems.size() == 1);
   CHECK(problems[0].kind == "passwords_differ");
   CHECK(mentions(problems[0].what, "n2, r1 and the leader c1"));
   CHECK(mentions(problems[0].next, "chainring password"));
   f.facts.other_peer_secret = {"n3"};  // then nobody can tell whether the passwords differ, too
-  problems = find_problems(f.ring, f.facts);
+  problems = find_problems(f.ring, f.facts).problems();
   REQUIRE(problems.size() == 1);
   CHECK(problems[0].kind == "peer_secrets_differ");
   CHECK(mentions(problems[0].what, "n3 and the leader c1"));
@@ -161,26 +162,37 @@ TEST_CASE("find_problems: processes with other secrets than the leader") {
 TEST_CASE("find_problems: certificates that expire within 14 days") {
   constexpr Millis kDay = Millis{24} * 3600 * kMillisPerSecond;
   StatusFixture f;
-  const size_t others = find_problems(f.ring, f.facts).size();
+  const size_t others = find_problems(f.ring, f.facts).problems().size();
   f.facts.certificate_left_ms = {{"n1", 14 * kDay}};
-  CHECK(find_problems(f.ring, f.facts).size() == others);
+  CHECK(find_problems(f.ring, f.facts).problems().size() == others);
   f.facts.certificate_left_ms.insert({{"n2", 14 * kDay - 1}, {"r1", 3 * kDay - 1}});
-  const StatusProblem problem = find_problems(f.ring, f.facts).at(others);
+  const StatusReport::Problem problem = find_problems(f.ring, f.facts).problems().at(others);
   CHECK(problem.kind == "certificate_ending");
   CHECK(mentions(problem.what, ": n2, r1. The first one expires within 3 days"));
   f.facts.certificate_left_ms["c1"] = -1;
-  CHECK(mentions(find_problems(f.ring, f.facts).at(others).what, ": c1, n2, r1. The first one has expired"));
+  CHECK(mentions(find_problems(f.ring, f.facts).problems().at(others).what, ": c1, n2, r1. The first one has expired"));
 }
 
 TEST_CASE("find_problems: lost slots and those without a lease") {
   StatusFixture f;
   f.facts.coordinators.pop_back();
   f.facts.lease_ms = {0, 0, 0};
-  REQUIRE(find_problems(f.ring, f.facts).size() == 1);
-  CHECK(find_problems(f.ring, f.facts)[0].kind == "slots_standing");
+  REQUIRE(find_problems(f.ring, f.facts).problems().size() == 1);
+  CHECK(find_problems(f.ring, f.facts).problems()[0].kind == "slots_standing");
   f.facts.began_empty_ms = 3000;
   f.facts.began_empty_slots = 12;
-  CHECK(find_problems(f.ring, f.facts).back().what == "every copy of 12 slots was lost, so they started empty 3 s ago");
+  CHECK(find_problems(f.ring, f.facts).problems().back().what ==
+        "every copy of 12 slots was lost, so they started empty 3 s ago");
+}
+
+TEST_CASE("find_problems: it skips the kinds in a heartbeat that it does not know", "[one-problem-table]") {
+  StatusFixture f;
+  f.facts.coordinators.pop_back();
+  f.facts.loads[1].problems = {{"of_a_later_release", 1}};
+  f.facts.loads[2].problems = {{"of_a_later_release", 1}, {"dir_unwritable", 700}};
+  const std::vector<StatusReport::Problem> problems = find_problems(f.ring, f.facts).problems();
+  REQUIRE(problems.size() == 1);
+  CHECK(mentions(problems[0].what, "at n2, so 700 bytes"));
 }
 
 TEST_CASE("status_report: each protected key counts once, although several nodes hold it", "[protected-keys]") {
@@ -205,7 +217,7 @@ TEST_CASE("find_problems: protected keys beyond their share where keys are evict
     f.facts.loads[member].evicts = member != 3;
   }
   f.facts.sees_redlock = true;
-  const std::vector<StatusProblem> problems = find_problems(f.ring, f.facts);
+  const std::vector<StatusReport::Problem> problems = find_problems(f.ring, f.facts).problems();
   REQUIRE(problems.size() == 2);
   CHECK(problems[0].kind == "protection_exceeded");
   CHECK(mentions(problems[0].what, "of maxmemory at n2, so"));
@@ -219,7 +231,7 @@ TEST_CASE("find_problems: a pin that lasts is named by its token", "[pins-shown]
   f.facts.lease_ms = {1, 1, 1};
   f.facts.coordinators.pop_back();
   f.facts.pins = {2, 7000, 4711};
-  const std::vector<StatusProblem> problems = find_problems(f.ring, f.facts);
+  const std::vector<StatusReport::Problem> problems = find_problems(f.ring, f.facts).problems();
   REQUIRE(problems.size() == 1);
   CHECK(problems[0].kind == "locks_pinned");
   CHECK(mentions(problems[0].what, "2 locks for up to 7 s, such as the one with the token 4711"));

@@ -1,0 +1,117 @@
+// All kinds of problem, with the most urgent first [one-problem-table]. A row is PROBLEM(kind, severity, meaning), and
+// may go on with the other fields of ProblemSpec. The meaning is Markdown for docs/status.md. A released kind keeps its
+// name. CONTRIBUTING.md explains how to add one.
+
+PROBLEM(no_leader, critical,
+    "The process that you asked [by HTTP](#by-http) cannot reach a leader. The leader's metrics cannot have this "
+    "kind.",
+    .has_metric = false)
+PROBLEM(other_cluster_data, critical,
+    "The named nodes have [the data of another "
+    "cluster](operations/recovery.md#the-coordinators-have-started-a-new-cluster), in memory or on disk. The "
+    "coordinators may have lost their directories.")
+PROBLEM(coordinators_outdated, critical,
+    "[The coordinators' directories have been put "
+    "back](operations/recovery.md#the-coordinators-directories-were-put-back), so they refuse the nodes that have a"
+    " newer cluster map on their disks.")
+PROBLEM(all_users_off, critical,
+    "Every user is switched off, so no client can log in. [The users may be "
+    "lost](operations/recovery.md#the-users-are-lost).")
+PROBLEM(dir_unwritable, critical,
+    "The named nodes [cannot write to their `dir`](#a-directory-that-is-not-writable), although `save-on-stop` or "
+    "`appendonly` is on.")
+PROBLEM(older_copies_kept, critical,
+    "Running nodes have kept older copies of unavailable slots. `chainring serve-older` can serve them.")
+PROBLEM(slots_lost, critical,
+    "[Every copy of some slots is lost](operations/recovery.md#every-copy-of-a-slot-is-lost), and they are not "
+    "served.")
+PROBLEM(files_missing, critical,
+    "Some slots were saved in a graceful shutdown, but no running node has their files.")
+PROBLEM(slots_standing, critical,
+    "Some slots are unavailable, because none of their nodes has a lease. With append-only logs, they may also wait"
+    " for the last of their nodes to be started again.")
+PROBLEM(no_log_counts, critical,
+    "All nodes of some slots have crashed, and [none of their append-only logs counts](#slots-that-wait-for-logs).")
+PROBLEM(began_empty, critical,
+    "Lost slots were automatically restarted without their keys. The entry stays for a day.")
+PROBLEM(all_logs_behind, critical,
+    "The append-only logs of all nodes of some slots are behind, so writes to these slots fail with `MISCONF`.")
+PROBLEM(one_copy_left, critical,
+    "Some slots have only one copy, although the ring has the nodes for more.")
+
+PROBLEM(request_quarantined, warning,
+    "A request crashed a process, and [equal requests are refused](#quarantined-requests).")
+PROBLEM(writes_refused, warning,
+    "A node has reached `maxmemory`, so its slots refuse writes that need memory.")
+PROBLEM(log_behind, warning,
+    "The disk of a node is too slow or has failed, so its append-only log does not count after a crash. There is "
+    "one entry for each such node.")
+PROBLEM(appendonly_differs, warning,
+    "Some nodes write an append-only log, and others that hold slots do not.")
+PROBLEM(started_older, warning,
+    "Slots were loaded from logs that did not count, after `chainring serve-older`. The entry stays for a day.")
+PROBLEM(started_doubtful, warning,
+    "Slots were loaded from a log that was shorter than its node had reported as synced. The entry stays for a day.")
+PROBLEM(copies_without_room, warning,
+    "A node has too little free memory for the copies that it should receive.")
+PROBLEM(disk_without_room, warning,
+    "A node's disk may be too full to save its data in a graceful shutdown. An append-only log needs room for four "
+    "times the data.")
+PROBLEM(count_unusable, warning,
+    "The leader's [count file](#scaling) cannot be read or holds no number, so no node joins or leaves by itself.")
+PROBLEM(removal_blocked, warning,
+    "Nodes are beyond the wanted count, but the count is below `copies`, or too few running nodes would stay.")
+PROBLEM(nodes_missing, warning,
+    "Fewer nodes are running than the count file asks for.")
+PROBLEM(maxmemory_beyond_cgroup, warning,
+    "A node's `maxmemory` does not fit into the memory limit of its cgroup.")
+PROBLEM(protection_exceeded, warning,
+    "The [protected keys](locks.md#protected-keys) of the named nodes take more than a sixteenth of `maxmemory`, so"
+    " they can be evicted.")
+PROBLEM(locks_pinned, warning,
+    "A guarded write or transaction has [pinned a lock](lock-reference.md#finding-and-breaking-a-stuck-lock) for "
+    "more than a second.")
+PROBLEM(redlock_on_one_cluster, warning,
+    "A [Redlock client](locks.md#redlock) seems to use several addresses of this one cluster. The entry stays for "
+    "up to two minutes.")
+PROBLEM(coordinator_missing, warning,
+    "A voting coordinator does not answer.")
+PROBLEM(coordinator_empty, warning,
+    "A coordinator runs with an empty directory, so it takes no part until it is added again.")
+PROBLEM(clock_odd, warning,
+    "A coordinator's wall clock differs by 2 s or more from the time by which keys expire.")
+PROBLEM(passwords_differ, warning,
+    "The processes do not all accept the same `requirepass`. This is no longer checked once an ACL command has "
+    "changed the user `default`.")
+PROBLEM(peer_secrets_differ, warning,
+    "The processes do not all accept the same `peer-secret`.")
+PROBLEM(certificate_ending, warning,
+    "The TLS certificate of some process, or an authority in its chain, expires within 14 days or has expired.")
+PROBLEM(renewal_refused, warning,
+    "The TLS files of the named processes have changed but cannot be used, so the previous certificates stay in "
+    "use.")
+PROBLEM(host_slow, warning,
+    "A [host is sick](operations/recovery.md#a-host-is-sick), and answers slowly. The text says whether it is out "
+    "of its chains.")
+PROBLEM(host_flapping, warning,
+    "A [host is sick](operations/recovery.md#a-host-is-sick), and keeps losing its lease.")
+
+PROBLEM(copies_on_one_machine, info,
+    "All copies of some slots are on nodes that run under the same kernel, so they would fail together.")
+PROBLEM(link_slow, info,
+    "The link between two nodes takes longer than `slow-host-ms`, and five times as long as their other links.")
+PROBLEM(disk_slow, info,
+    "The last sync of a coordinator took `election-ms` or longer, or that of a node's append-only log took half a "
+    "second.")
+PROBLEM(overloaded, info,
+    "The named node or router [has more work than it can "
+    "do](operations/monitoring.md#finding-the-cause-of-an-overload), so its clients wait.")
+PROBLEM(tls_settings_differ, info,
+    "The routers differ in the named TLS settings. Each may have its own certificate, paths and port numbers.")
+PROBLEM(peer_secret_weak, info,
+    "The peer secret has fewer than 16 bytes, or is also a password of clients. The HTTP ports leave this warning "
+    "out, because they have no login.",
+    .has_metric = false)
+PROBLEM(upgrade_unfinished, info,
+    "Some process has a newer wire version than the cluster uses. [Finish the upgrade](operations/upgrade.md), or "
+    "roll it back.")
