@@ -71,6 +71,17 @@ std::string to_text(const RecoveryReport& report) {
                 '\n');
   }
   if (report.shared) append_shared(out, *report.shared);
+  if (report.replaces) {
+    append_text(out, "REPLACED: cluster ", *report.replaces,
+                ", which these coordinators serve now, with its users, settings and ",
+                quantity_text(report.replaced_keys.value_or(0), "key"),
+                ". If you need them, run `chainring export` first.\n");
+  }
+  if (report.restarts.value_or(false)) {
+    out.append(
+        "RESTARTED: any nodes and routers that have joined the new cluster. They exit gracefully, so start them again "
+        "unless a service manager does.\n");
+  }
   append_text(out,
               "LOST: all locks, whoever holds them. New locks get greater fencing tokens than all earlier ones.\n");
   return out;

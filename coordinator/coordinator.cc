@@ -53,10 +53,12 @@ void Coordinator::turn(Now now, std::span<const NetEvent> events) {
   group_.begin_turn();
   if (group_.leading()) locks_.tick(cluster_now());
   for (const NetEvent& event : events) on_event(event);
+  if (group_.leading()) group_.steer_clock();
   group_.tick_links();
   wake_parts_with_work();
   agenda_.work();
   group_.flush();
+  if (replacement_ && !group_.is_pending(replacement_->index)) lead_recovered_cluster();
   group_.sync_roster();
   user_feed_.follow();
   if (std::exchange(followed_shared_revision_, state_.shared_revision()) != state_.shared_revision()) {
@@ -81,17 +83,24 @@ void Coordinator::turn(Now now, std::span<const NetEvent> events) {
 void Coordinator::lead_locks() {
   if (!group_.leading()) return;
   group_.replica().set_heartbeat_note(locks_.time());
-  if (const Millis ahead = group_.clock().steer(env_.now); std::abs(ahead) >= ClusterClock::kOddFrom) {
-    env_.log.warning(concat("the time of keys was ", clock_text(-ahead),
-                            " the coordinators' clocks for a minute, and has been set to them"));
-  }
   founder_.tick(locks_.time());
+  if (const std::optional<ClusterFounder::Replacement> proposed = founder_.take_replacement()) {
+    // No entry that was planned for this cluster may follow the one that replaces it [recovery-replaces].
+    leadership(false, group_.term(), disk_id());
+    replacement_ = proposed;
+  }
   if (!group_.ready()) return;
   group_changes_.tick();
   leader_.check_orderly_stop();
   locks_.end_turn();
   grants_.begin_round();
   grants_.push_router_list();
+}
+
+void Coordinator::lead_recovered_cluster() {
+  replies_.done(std::exchange(replacement_, std::nullopt)->origin, "+OK\r\n");
+  leadership(true, group_.term(), disk_id());
+  leader_.on_founded();
 }
 
 void Coordinator::lead_ring() {
@@ -217,6 +226,10 @@ void Coordinator::on_event(const NetEvent& event) {
         [this](const protocol::Frame& frame) { on_leader_frame(frame); });
   }
   if (Peer* peer = peers_.find(event.conn)) return on_peer_event(event, *peer);
+  if (peers_.strangers().owns(event.conn)) {
+    if (const auto statement = peers_.strangers().on_event(event)) founder_.hear(*statement);
+    return;
+  }
   if (peers_.relays().owns(event.conn)) return peers_.relays().on_event(event, env_.now.mono);
   if (clients_.owns(event.conn) && clients_.on_event(event, env_.now) == session::Clients::Outcome::became_peer &&
       peers_.on_handshake(event.conn, clients_.peer_args())) {
@@ -235,14 +248,22 @@ void Coordinator::drop_peer(ConnId conn) {
   peers_.drop(conn);
 }
 
+void Coordinator::follow_cluster(uint64_t earlier) {
+  if (state_.ring().cluster_id() == earlier) return;
+  followed_rules_.reset();
+  follow_rules();
+  if (earlier != 0) peers_.strangers().note_replaced(earlier);
+  drop_other_clusters(earlier);
+}
+
 // Until a coordinator has a cluster, it accepts the nodes and routers of any. Those of another cluster must get no
-// lease, settings or users from this one [cluster-identity].
-void Coordinator::drop_other_clusters() {
+// lease, settings or users from this one [cluster-identity]. Neither must those of a cluster that was replaced.
+void Coordinator::drop_other_clusters(uint64_t earlier) {
   const uint64_t own = state_.ring().cluster_id();
   std::vector<ConnId> strangers;
   for (const auto& [conn, peer] : peers_.all()) {
-    const uint64_t theirs = peer.who.cluster_id;
-    if (peer.who.role != PeerRole::coordinator && own != 0 && theirs != 0 && theirs != own) strangers.push_back(conn);
+    const uint64_t theirs = peer.who.cluster_id != 0 ? peer.who.cluster_id : earlier;
+    if (peer.who.role != PeerRole::coordinator && theirs != 0 && theirs != own) strangers.push_back(conn);
   }
   for (const ConnId conn : strangers) drop_peer(conn);
 }
@@ -304,17 +325,14 @@ void Coordinator::on_exit_notice(const Peer& peer, const protocol::Frame& frame)
 
 void Coordinator::apply(const raft::Entry& entry) {
   if (finished()) return;
-  const bool founded_before = state_.ring().founded();
+  const uint64_t cluster_before = state_.ring().cluster_id();
   const Result<Applied> applied = state_.apply(entry.index, entry.data);
   if (!applied.ok()) return group_.end(applied.status());
   if (Status fits = follow_version(); !fits.ok()) return group_.end(std::move(fits));
   if (!applied->locks) agenda_.wake_all();
-  if (group_.leading() && !founded_before) leader_.on_founded();
+  if (group_.leading() && cluster_before == 0) leader_.on_founded();
   if (applied->table_changed) table_changed();
-  if (!founded_before && state_.ring().founded()) {
-    follow_rules();
-    drop_other_clusters();
-  }
+  follow_cluster(cluster_before);
   if (group_.leading() && applied->locks) locks_.applied(entry.index, *applied->locks);
   ring_requests_.applied(entry.index, applied->ring_request);
   if (applied->shared) shared_.applied(entry.index, *applied->shared);
@@ -371,16 +389,18 @@ void Coordinator::begin_snapshot() {
 }
 
 Status Coordinator::restore(std::string_view snapshot) {
+  const uint64_t cluster_before = state_.ring().cluster_id();
   Status restored = state_.restore(snapshot);
   if (restored.ok()) restored = follow_version();
   if (!restored.ok()) return restored;
   table_changed();
-  drop_other_clusters();
+  follow_cluster(cluster_before);
   return {};
 }
 
 void Coordinator::leadership(bool leading, raft::Term term, raft::ServerId leader) {
   agenda_.wake_all();
+  if (replacement_) replies_.outcome_unknown(std::exchange(replacement_, std::nullopt)->origin);
   if (group_.leading() && !(leading && term == group_.term())) {
     group_.resign();
     grants_.resign();

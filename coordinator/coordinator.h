@@ -57,7 +57,9 @@ class Coordinator final : public Process, private raft::StateMachine, private se
   void on_status_wanted(ConnId conn, const protocol::Frame& frame);
   void on_exit_notice(const Peer& peer, const protocol::Frame& frame);
   void drop_peer(ConnId conn);
-  void drop_other_clusters();
+  void follow_cluster(uint64_t earlier);  // the id that this coordinator had before, or 0
+  void drop_other_clusters(uint64_t earlier);
+  void lead_recovered_cluster();
   void on_request(ConnId conn, Peer& peer, std::string_view payload);
   void on_lock_wait(ConnId conn, Peer& peer, const protocol::Frame& frame);
   // The command in a peer's frame. If it is none, the peer is answered and the result is nullptr.
@@ -126,8 +128,9 @@ class Coordinator final : public Process, private raft::StateMachine, private se
   // What the lock service was last told: the rules in force, and the beginning of their change.
   std::optional<std::pair<std::vector<std::string>, TableVersion>> followed_rules_;
   Agenda agenda_;
-  uint64_t followed_shared_revision_ = 1;  // by this process itself
-  uint64_t proposed_digest_ = 0;           // the index of the last mark that was proposed
+  std::optional<ClusterFounder::Replacement> replacement_;  // Raft's leader acts as a follower until it is applied
+  uint64_t followed_shared_revision_ = 1;                   // by this process itself
+  uint64_t proposed_digest_ = 0;                            // the index of the last mark that was proposed
   Micros asked_to_end_at_ = kNever;
   Micros exit_by_ = kNever;  // the deadline that stop-within sets [stop-in-time]
   Micros stays_until_ = 0;   // at least, after that

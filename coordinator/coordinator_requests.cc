@@ -199,10 +199,13 @@ void Coordinator::run(LeaderRequest request) {
     return replies_.error(request.origin, concat("ERR unknown subcommand '", unknown, "'. See COMMAND DOCS."));
   }
   const auto is_built_in = [&] { return clients_.logins().is_built_in(request.origin.ticket.client); };
-  if (command.id == CommandId::ring_recover) return founder_.recover(request, is_built_in());
-  if (command.id == CommandId::ring_table && state_.users().is_in_use() && !is_built_in()) {
+  const bool recovers = command.id == CommandId::ring_recover || command.id == CommandId::ring_table;
+  if (recovers && state_.users().is_in_use() && !is_built_in()) {
     return replies_.error(request.origin, peer::kOnlyBuiltInRecovers);  // [users-recovered]
   }
+  if (command.id == CommandId::ring_recover) return founder_.recover(request, is_built_in());
+  if (command.id == CommandId::ring_table && request.command().args.size() > 2)
+    return replies_.error(request.origin, "ERR only nodes keep the maps of other clusters; send this to a node");
   if (protocol::tracks_hot_keys(command.id)) return replies_.error(request.origin, "ERR send HOTKEYS to a router");
   if (command.id == CommandId::ring_coordinator) return group_changes_.run(request);
   if (command.id == CommandId::ring_upgrade) return upgrades_.finish(request);

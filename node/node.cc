@@ -37,7 +37,7 @@ Node::Node(Settings settings, Transport& transport, Random& random, Log& log, se
       append_log_(view_, store_, disk_budget_, log, facts.disk),
       disk_copies_(view_, store_, disk_budget_, log, facts.disk.get()),
       saver_(view_, store_, append_log_, disk_copies_, disk_budget_, log, facts.disk.get()),
-      map_file_(view_, view_.map_on_disk, log, facts.disk.get()),
+      map_file_(view_, view_.on_disk, log, facts.disk.get()),
       direct_clients_(view_, view_.settings, store_, requests_, channels_, info_, transport, random, log,
                       node_facts(std::move(facts), random)) {
   view_.machine = sessions_.facts().machine;
@@ -69,6 +69,8 @@ Status Node::start(Now now) {
 }
 
 void Node::turn(Now now, std::span<const NetEvent> events) {
+  if (now.wall - view_.now.wall >= kClockStepFrom) [[unlikely]]
+    view_.lease.check_for_step(view_.now, now, view_.settings.number(Setting::heartbeat_ms) * kMicrosPerMilli);
   view_.now = now;
   agenda_.begin_turn(now.mono);
   if (std::exchange(was_serving_, view_.serving()) != view_.serving()) agenda_.wake_all();
@@ -136,6 +138,7 @@ void Node::begin_final_save() {
   store_.chains().membership().stop_for_good();
   disk_copies_.stop();
   saver_.begin_final_save();
+  if (saver_.is_saving()) map_file_.note_final_save();
 }
 
 Status Node::health(Now now) const {
@@ -230,6 +233,7 @@ void Node::work_on_files() {
   disk_copies_.work();
   saver_.work();
   if (view_.cut.hear(disk_copies_.last_mark(), view_.now.mono)) spread_cut();
+  if (store_.database() != nullptr && store_.database()->counts().keys > 0) map_file_.note_keys();
   map_file_.work();
   if (!map_file_.misfit().ok()) return end(map_file_.misfit());
   if (!drain_.has_begun()) drain_.warn_of_long_save();
@@ -315,7 +319,8 @@ void Node::apply_users(const protocol::Frame& frame) {
   auto list = frame.read<protocol::UserList>();
   const uint64_t revoked_at = sessions_.users().list().revoked_at;
   if (!list || !sessions_.follow(*std::move(list))) return;
-  view_.users = protocol::UsersNote::of(sessions_.users().list());
+  view_.kept_users = sessions_.users().list();
+  view_.users = protocol::UsersNote::of(view_.kept_users);
   direct_clients_.leader_requests().follow_users();
   if (sessions_.users().list().revoked_at != revoked_at) accepted_links_.tell_users(sessions_.users().users());
 }

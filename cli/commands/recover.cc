@@ -1,6 +1,7 @@
 #include "cli/commands/recover.h"
 
 #include <algorithm>
+#include <set>
 
 #include "base/bytes.h"
 #include "base/settings/shown_value.h"
@@ -57,12 +58,20 @@ class Recover {
 
   int run() {
     if (const Status asked = ask_nodes(); !asked.ok()) return recover_failed(asked.message());
-    if (statements_.empty()) return recover_failed("none of these nodes answers: there is nothing to recover from");
+    if (answers_.empty()) return recover_failed("none of these nodes answers: there is nothing to recover from");
+    const Result<std::string> cluster = choose_cluster();
+    if (!cluster) return recover_failed(cluster.status().message());
+    if (const Status asked = collect_statements(*cluster); !asked.ok()) return recover_failed(asked.message());
     const Result<std::string> json = ask_leader(recover_words("PLAN", statements_));
     if (!json) return recover_failed(json.status().message());
     const Result<client::RecoveryReport> plan = client::parse_recovery(*json);
     if (!plan) return recover_failed(plan.status().message());
     console::print_now(client::to_text(*plan));
+    if (plan->replaces && command_.cluster.empty() &&
+        (plan->replaced_keys > 0u || with_keys_.contains(*plan->replaces))) {
+      return recover_failed(
+          concat("these coordinators have a cluster with keys; to replace it, add --cluster ", plan->cluster_id));
+    }
     if (plan->uncovered_slots > 0 && !command_.accept_loss) {
       return recover_failed(
           "add the nodes that hold these slots to --nodes, or recover anyway with --accept-loss; the slots then wait "
@@ -76,6 +85,11 @@ class Recover {
   }
 
  private:
+  struct Answer {
+    client::RedisEndpoint node;
+    std::string statement;  // about the cluster that the node has belonged to last
+  };
+
   // A node that refuses must not count as absent, because it may be the one that knows of users [users-recovered].
   Status ask_nodes() {
     std::vector<Settings::NamedAddress> nodes = command_.nodes;
@@ -84,7 +98,8 @@ class Recover {
       const std::string where = concat(at.host, ':', at.port);
       const auto answer = client::ask_once(login_.at(at.host, at.port), {"RING", "TABLE"}, kRecoverReplyTimeout);
       if (answer) {
-        statements_.push_back(without_repeated_users(answer->text));
+        answers_.push_back({login_.at(at.host, at.port), answer->text});
+        note_clusters(answer->text);
         add_workers(at, answer->text, nodes);
       } else if (answer.status().is(ErrorKind::no_permission)) {
         return {ErrorCode::permission_denied, concat("node at ", where, ": ", answer.status().message())};
@@ -94,6 +109,49 @@ class Recover {
       }
     }
     return {};
+  }
+
+  void note_clusters(std::string_view bytes) {
+    const auto statement = protocol::decode_statement(bytes);
+    if (!statement) return;
+    for (const uint64_t id : statement->with_keys) with_keys_.insert(hex(id));
+    if (statement->wire_version < kGroupsVersion && statement->table.version != 0)
+      with_keys_.insert(hex(statement->table.cluster_id));
+  }
+
+  // Returns an empty id if the nodes have no keys. The command never guesses between two clusters with keys.
+  Result<std::string> choose_cluster() {
+    if (!command_.cluster.empty()) return command_.cluster;
+    std::vector<std::string> ids(with_keys_.begin(), with_keys_.end());
+    for (client::RingConnection& ring : rings_) {
+      if (ids.size() < 2) break;
+      if (const Result<client::StatusReport> present = ring.status()) std::erase(ids, present->cluster_id);
+    }
+    if (ids.size() < 2) return ids.empty() ? std::string() : ids.front();
+    std::string why =
+        concat("the nodes have keys of several clusters: ", join_with(", ", ids), "; choose one with --cluster");
+    if (const auto last = protocol::decode_statement(answers_.front().statement); last && last->table.cluster_id != 0)
+      append_text(why, ". Node ", last->name, " has belonged to ", hex(last->table.cluster_id), " last");
+    return Status(ErrorCode::invalid_argument, why);
+  }
+
+  Status collect_statements(const std::string& cluster) {
+    bool is_found = cluster.empty();
+    for (Answer& answer : answers_) {
+      auto statement = protocol::decode_statement(answer.statement);
+      const uint64_t last = statement ? statement->table.cluster_id : 0;
+      if (!cluster.empty() && last != 0 && hex(last) != cluster) {
+        const auto other = client::ask_once(answer.node, {"RING", "TABLE", cluster}, kRecoverReplyTimeout);
+        if (!other) return {other.status().code(), concat("node ", statement->name, ": ", other.status().message())};
+        answer.statement = other->text;
+        statement = protocol::decode_statement(answer.statement);
+      }
+      is_found = is_found || !statement || hex(statement->table.cluster_id) == cluster;
+      statements_.push_back(without_repeated_users(answer.statement));
+    }
+    if (is_found) return {};
+    return {ErrorCode::not_found, concat("none of these nodes has a map of cluster '", shown_value(cluster),
+                                         "'; `chainring status` names the data that they have")};
   }
 
   // Each statement may have a megabyte of users, and only the newest list counts.
@@ -169,6 +227,8 @@ class Recover {
   const client::RedisEndpoint login_;
   console::Interrupts interrupts_;
   std::vector<client::RingConnection> rings_;
+  std::vector<Answer> answers_;
+  std::set<std::string> with_keys_;  // ids of clusters
   std::vector<std::string> statements_;
   uint64_t users_revision_ = 0;  // of the newest list among the statements
 };
@@ -214,13 +274,16 @@ console::CommandParser define_recover(console::CommandBuilder app) {
   app.add_option("--coordinators", given->coordinators, "The names and addresses of the new coordinators.")
       .type_name("NAME=HOST:PORT,...")
       .required();
+  app.add_option("--cluster", given->command.cluster, "The cluster to recover, if the nodes have keys of several.")
+      .type_name("ID");
   client::add_login_options(app, given->command);
   app.add_flag("--accept-loss", given->command.accept_loss, "Recover even if some slots are on none of these nodes.");
   app.add_flag("--yes", given->command.yes, "Do not ask for confirmation.");
   app.footer(
       "Use this when a majority of the coordinators has lost its disks. Do not restart the nodes: a node that has\n"
-      "restarted has data only with appendonly yes. Stop all old coordinators, start new ones at the old addresses\n"
+      "restarted has only what it has saved or logged. Stop all old coordinators, start new ones at the old addresses\n"
       "with empty directories and --founding recover, and then run this command. All Raft locks are lost.\n"
+      "If the new coordinators have bootstrapped a new cluster, `chainring status` prints the command to run.\n"
       "A cluster that has users needs the peer secret, from the local configuration or $CHAINRING_PEER_SECRET.\n"
       "See docs/operations/recovery.md.");
   return console::parser_for(given, recover_invocation);

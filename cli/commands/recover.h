@@ -1,6 +1,7 @@
 // `chainring recover`: the next generation of a cluster that has lost all its coordinators [next-generation].
 #pragma once
 
+#include <string>
 #include <vector>
 
 #include "base/settings/settings.h"
@@ -11,7 +12,8 @@ namespace chainring::cli {
 
 struct RecoverCommand : client::LoginOptions {
   std::vector<Settings::NamedAddress> nodes;         // the living nodes, whose tables are read
-  std::vector<Settings::NamedAddress> coordinators;  // new ones, with empty directories
+  std::vector<Settings::NamedAddress> coordinators;  // the new ones
+  std::string cluster;                               // its hexadecimal id; empty: the only one that the nodes have
   bool accept_loss = false;                          // go on although none of the nodes holds some of the slots
   bool yes = false;                                  // do not ask for confirmation
 };

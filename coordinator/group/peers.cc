@@ -23,9 +23,20 @@ bool Peers::on_handshake(ConnId conn, std::span<const std::string> said) {
     relays_.answer(env_.log, logged_refusals_, conn, said, ours, known, env_.now.mono);
     return false;
   }
+  // A stranger takes the link only from a coordinator that names no cluster.
+  peer::PeerIdentity neutral = ours;
+  neutral.cluster_id = 0;
+  const bool asks_stranger = !in_group && group_.ready() && dialler->role != PeerRole::parent &&
+                             peer::clusters_differ(ours, *dialler) && peer::accept_peer(neutral, said).ok() &&
+                             strangers_.on_dial(*dialler);
+  if (asks_stranger) ours = neutral;
   const auto theirs =
       peer::answer_peer(env_.transport, env_.log, logged_refusals_, conn, said, ours, peers_.size(), kPeersMax);
   if (!theirs) return false;
+  if (asks_stranger) {
+    strangers_.adopt(conn, *theirs);
+    return false;
+  }
   peers_[conn].who = *theirs;
   if (theirs->role == PeerRole::coordinator) ordered_restart_.on_arrival(*theirs);
   if (theirs->role != PeerRole::node) return true;

@@ -10,6 +10,7 @@
 #include "coordinator/group/name_claims.h"
 #include "coordinator/group/ordered_restart.h"
 #include "coordinator/group/raft_group.h"
+#include "coordinator/group/strangers.h"
 #include "coordinator/group/table_feed.h"
 #include "coordinator/group/table_history.h"
 #include "peer/relay.h"
@@ -46,6 +47,7 @@ struct Peer {
   std::optional<protocol::ScriptsVersion> kept_scripts;  // that a node has, or was sent; nullopt: it has not said
   bool is_ready = false;                                 // of a node or a router: the verdict in its last grant
   bool is_asked_for_statement = false;
+  std::vector<protocol::ClusterFiles> other_clusters;  // in a node's directory [data-never-hidden]
 
   // Whether it has no lease, and asks the leader whether its users are the newest [admin-needs-contact].
   [[nodiscard]] bool relies_on_queries() const {
@@ -81,6 +83,8 @@ class Peers {
   }
   [[nodiscard]] OrderedRestart& ordered_restart() { return ordered_restart_; }
   [[nodiscard]] std::optional<std::string> restarting() const { return ordered_restart_.awaited(env_.now.mono); }
+  [[nodiscard]] Strangers& strangers() { return strangers_; }
+  [[nodiscard]] const Strangers& strangers() const { return strangers_; }
   [[nodiscard]] peer::Relays& relays() { return relays_; }
   [[nodiscard]] Micros next_tick() const { return relays_.next_tick(); }
   [[nodiscard]] const NameClaims& name_claims() const { return name_claims_; }
@@ -111,6 +115,7 @@ class Peers {
   Micros closed_link_heard_at_ = INT64_MIN / 2;
   Micros older_link_closed_at_ = INT64_MIN / 2;
   peer::Relays relays_{env_.transport};
+  Strangers strangers_{env_};
   peer::LoggedRefusals logged_refusals_;
   NameClaims name_claims_{env_.micros(Setting::lease_ms)};
   OrderedRestart ordered_restart_;

@@ -33,8 +33,8 @@ SettingsEntry ClusterFounder::own_settings() const {
 // change, when theirs differ.
 void ClusterFounder::tick(Millis lock_time) {
   if (group_.is_pending(settings_index_)) return;
-  if (waits_for_recovery()) return check_recovery(lock_time);
-  heard_.clear();
+  if (recovery_ || waits_for_recovery()) return check_recovery(lock_time);
+  heard_.erase(ring_.cluster_id());
   std::optional<raft::Index> index;
   if (!ring_.founded()) {
     index = group_.propose(FoundWithRulesEntry{founding_entry(), founding_rules()});
@@ -75,8 +75,12 @@ void ClusterFounder::ask_for_statement(ConnId conn, Peer& peer) {
 void ClusterFounder::on_statement(const protocol::Frame& frame) {
   const auto statement = frame.read<protocol::TableStatement>();
   if (!statement || !waits_for_recovery()) return;
-  const uint64_t cluster_id = statement->table.cluster_id;
-  if (heard_.size() < kHeardClustersMax || heard_.contains(cluster_id)) keep_newest(*statement, heard_[cluster_id]);
+  hear(*statement);
+}
+
+void ClusterFounder::hear(const protocol::TableStatement& statement) {
+  const uint64_t cluster_id = statement.table.cluster_id;
+  if (heard_.size() < kHeardClustersMax || heard_.contains(cluster_id)) keep_newest(statement, heard_[cluster_id]);
 }
 
 void ClusterFounder::add_heard(Recovery& recovery) const {
@@ -84,16 +88,38 @@ void ClusterFounder::add_heard(Recovery& recovery) const {
     add_statement(heard->second, recovery);
 }
 
+// Returns an empty text if the cluster of these statements may take the place of the present one.
+std::string ClusterFounder::why_not_replaced(std::span<const std::string_view> statements) const {
+  if (!ring_.founded() || env_.version().current() < kGroupsVersion) return "these coordinators have a cluster already";
+  for (const std::string_view bytes : statements) {
+    const auto statement = protocol::decode_statement(bytes);
+    if (statement && statement->table.cluster_id == ring_.cluster_id())
+      return concat("these coordinators have a cluster already, and node ", statement->name, " has its map");
+  }
+  for (const StrangeNode& node : peers_.strangers().nodes()) {
+    // It would exit when it learns of the cluster version [misfit-refuses].
+    if (node.address.host.empty())
+      return concat("node ", node.name, " does not speak the wire version that these coordinators have chosen");
+  }
+  return {};
+}
+
+// All numbers go on rising for the coordinators themselves, and for clients that have seen both clusters.
+void ClusterFounder::plan_replacement(Recovery& recovery) const {
+  recovery.replaces = ring_.cluster_id();
+  recovery.generation = std::max(recovery.generation, ring_.generation() + 1);
+  for (const auto& [conn, peer] : peers_.all()) recovery.replaced_keys += peer.load.keys;
+}
+
 void ClusterFounder::recover(const LeaderRequest& request, bool is_built_in) {
   const auto refuse = [&](std::string_view why) { replies_.error(request.origin, concat("ERR ", why)); };
   if (!group_.leading()) return replies_.answer(request.origin, ReplyStatus::not_leader, {});
-  if (!waits_for_recovery()) {
-    return refuse(
-        "these coordinators have a cluster already. A recovery needs new ones, started with empty directories and "
-        "--founding recover");
-  }
   if (recovery_) return refuse("a recovery is already in progress");
   const std::span<const std::string_view> args = request.command().args.subspan(2);  // behind RING RECOVER
+  if (const std::string why = waits_for_recovery() ? "" : why_not_replaced(args.subspan(1)); !why.empty()) {
+    return refuse(
+        concat(why, ". This recovery needs new coordinators, started with empty directories and --founding recover"));
+  }
   if (const Status allowed = check_sender(args.subspan(1), is_built_in, env_.settings, env_.now.wall); !allowed.ok()) {
     return replies_.error(request.origin, allowed.message());
   }
@@ -101,6 +127,8 @@ void ClusterFounder::recover(const LeaderRequest& request, bool is_built_in) {
   if (!recovery.ok()) return refuse(recovery.status().message());
   if (const Status fits = env_.version().check(recovery->wire_version); !fits.ok()) return refuse(fits.message());
   add_heard(*recovery);
+  if (ring_.founded()) plan_replacement(*recovery);
+  if (recovery->generation > kGenerationMax) return refuse("these coordinators have reached the last generation");
   if (recovery->users && !is_built_in) return replies_.error(request.origin, peer::kOnlyBuiltInRecovers);
   const bool anyway = equals_ignoring_case(args[0], "found-anyway");
   if (equals_ignoring_case(args[0], "plan")) {
@@ -131,8 +159,15 @@ void ClusterFounder::check_recovery(Millis lock_time) {
   PendingRecovery& pending = *recovery_;
   add_heard(pending.recovery);  // a process may have connected during the wait
   env_.version().learn(pending.recovery.wire_version);
-  const auto index = requests_.propose(pending.origin, first_entry(pending.recovery, founding_entry(), lock_time));
-  if (index) settings_index_ = *index;
+  for (const uint64_t joined : pending.recovery.joined_clusters) peers_.strangers().note_replaced(joined);
+  const RecoverWithSharedEntry entry = first_entry(pending.recovery, founding_entry(), lock_time);
+  if (!ring_.founded()) {
+    settings_index_ = requests_.propose(pending.origin, entry).value_or(0);
+  } else if (const auto index = group_.propose(entry)) {
+    replacement_ = Replacement{*index, pending.origin};
+  } else {
+    replies_.answer(pending.origin, ReplyStatus::bounced, {});
+  }
   recovery_.reset();
 }
 

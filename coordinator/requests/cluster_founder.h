@@ -1,5 +1,6 @@
 // Proposes the first entry of a cluster, and later the leader's settings. With RING RECOVER an empty group founds the
-// next generation of a cluster that has lost all its coordinators [next-generation].
+// next generation of a cluster that has lost all its coordinators [next-generation]. So does a group that has
+// bootstrapped a new cluster meanwhile [recovery-replaces].
 //
 // Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
 #pragma once
@@ -13,9 +14,15 @@ namespace chainring::coordinator {
 
 class ClusterFounder {
  public:
+  // A proposed entry that replaces the present cluster, and the request that waits for it.
+  struct Replacement {
+    raft::Index index = 0;
+    Origin origin;
+  };
+
   // REQUIRES: protocol::parse_placement_rules() accepts the setting placement-rules.
-  ClusterFounder(const Environment& env, const RingState& ring, RaftGroup& group, const Peers& peers,
-                 RingRequests& requests, Replies& replies)
+  ClusterFounder(const Environment& env, const RingState& ring, RaftGroup& group, Peers& peers, RingRequests& requests,
+                 Replies& replies)
       : env_(env), ring_(ring), group_(group), peers_(peers), requests_(requests), replies_(replies) {}
 
   void begin();                 // of a leadership
@@ -23,11 +30,14 @@ class ClusterFounder {
   [[nodiscard]] Micros next_tick() const { return recovery_ ? recovery_->due : kNever; }
   void recover(const LeaderRequest& request, bool is_built_in);
   void resign();
+  // Call it after tick(). The caller must propose nothing until that entry is applied, and then answers the request.
+  [[nodiscard]] std::optional<Replacement> take_replacement() { return std::exchange(replacement_, std::nullopt); }
 
   // Routers, and nodes that the operator does not list, may know newer users or settings than the listed nodes. So a
   // leader that waits for a recovery asks each process that connects.
   void ask_for_statement(ConnId conn, Peer& peer);
   void on_statement(const protocol::Frame& frame);
+  void hear(const protocol::TableStatement& statement);
 
  private:
   // The founding of the next generation. It waits until no lease of the last generation can be valid [next-generation].
@@ -41,16 +51,19 @@ class ClusterFounder {
   [[nodiscard]] FoundEntry founding_entry() const;
   [[nodiscard]] std::vector<std::string> founding_rules() const;
   [[nodiscard]] bool waits_for_recovery() const;
+  [[nodiscard]] std::string why_not_replaced(std::span<const std::string_view> statements) const;
+  void plan_replacement(Recovery& recovery) const;
   void add_heard(Recovery& recovery) const;
   void check_recovery(Millis lock_time);
 
   const Environment& env_;
   const RingState& ring_;
   RaftGroup& group_;
-  const Peers& peers_;
+  Peers& peers_;
   RingRequests& requests_;
   Replies& replies_;
   std::optional<PendingRecovery> recovery_;
+  std::optional<Replacement> replacement_;
   std::map<uint64_t, protocol::TableStatement> heard_;  // the newest of what the processes have stated, by cluster
   raft::Index settings_index_ = 0;                      // of the last entry that was proposed
 };

@@ -37,6 +37,8 @@ void Grants::on_heartbeat(ConnId conn, Peer& peer, const protocol::Frame& frame)
   if (group_.ended()) return;
   peer.host = heartbeat->host;
   peer.port = heartbeat->port;
+  if (heartbeat->other_clusters.size() <= protocol::ClusterFiles::kClustersMax)
+    peer.other_clusters = std::move(heartbeat->other_clusters);
   if (refuse_newer_map(conn, peer, *heartbeat) || shared_.locks_out_for(*heartbeat)) return;
   map_check_.on_heard(heartbeat->name, ring_.version());
   user_feed_.send(conn);  // a node that has a cluster map must know whether there are users [users-recovered]
@@ -45,6 +47,7 @@ void Grants::on_heartbeat(ConnId conn, Peer& peer, const protocol::Frame& frame)
   group_.clock().learn(heartbeat->time_ms, env_.now);
   const Member* const member = ring_.members().find(heartbeat->incarnation);
   if (member == nullptr) return register_member(conn, *heartbeat);
+  group_.clock().on_node_reading(member->listed.id, heartbeat->wall_ms, env_.now.mono);
   if (heartbeat->leaving) start_draining(*member);
   leader_.on_health_report(member->listed.id, *heartbeat);
   leader_.on_room_report(member->listed.id, heartbeat->room);

@@ -59,9 +59,10 @@ const TableMessage& newest_of(const std::vector<TableStatement>& statements) {
 Status check_newest(const TableMessage& newest, bool any_from_disk) {
   if (newest.version == 0 || newest.ranges.empty()) {
     return refused(
-        "none of these nodes has a cluster map with slots, so there is nothing to recover; bootstrap a new cluster");
+        "none of these nodes has a cluster map with slots, so there is nothing to recover from. If their directories "
+        "have saved slots, bootstrap a new cluster, and load them with chainring import");
   }
-  if (newest.stopped && !any_from_disk) {
+  if (newest.stopped && !newest.saves && !any_from_disk) {
     return refused("the cluster was shut down gracefully, so its nodes hold no data in memory that could be recovered");
   }
   return {};
@@ -157,9 +158,12 @@ Result<Recovery> evaluate_statements(std::span<const std::string_view> statement
   if (parsed.empty()) return refused("no node has reported a cluster map");
   Recovery recovery;
   recovery.table = newest_of(parsed);
-  std::set<std::string_view> restarted;  // these nodes have the logs of all their earlier processes [map-on-disk]
+  std::set<std::string_view> restarted;  // these nodes have the files of all their earlier processes [map-on-disk]
   for (const TableStatement& statement : parsed) {
-    if (statement.is_from_disk) restarted.insert(statement.name);
+    // A process that has registered since the slots were sealed has their files too.
+    const bool has_files =
+        !statement.table.seals.empty() && std::ranges::count(statement.with_keys, statement.table.cluster_id) != 0;
+    if (statement.is_from_disk || has_files) restarted.insert(statement.name);
   }
   if (Status usable = check_newest(recovery.table, !restarted.empty()); !usable.ok()) return usable;
   uint64_t last_generation = recovery.table.generation;
@@ -171,6 +175,7 @@ Result<Recovery> evaluate_statements(std::span<const std::string_view> statement
     if (statement.table.version != 0)
       recovery.wire_version = std::max(recovery.wire_version, static_cast<WireVersion>(statement.wire_version));
     asked[statement.incarnation] = &statement;
+    if (statement.runs_in != 0) recovery.joined_clusters.insert(statement.runs_in);
     if (statement.table.cluster_id == recovery.table.cluster_id) add_statement(statement, recovery);
   }
   if (last_generation >= kGenerationMax)
@@ -221,7 +226,8 @@ RecoverWithSharedEntry first_entry(const Recovery& recovery, FoundEntry own, Mil
           .users = recovery.users.value_or(std::vector<std::string>()),
           .settings = settings_of(recovery),
           .scripts = recovery.newest.scripts,
-          .time = lock_time};
+          .time = lock_time,
+          .replaces = recovery.replaces};
 }
 
 std::string recovery_json(const Recovery& recovery) {
@@ -233,6 +239,11 @@ std::string recovery_json(const Recovery& recovery) {
   report.stated = recovery.stated;
   report.silent = recovery.silent;
   report.shared = shared_report(recovery);
+  if (recovery.replaces != 0) {
+    report.replaces = hex(recovery.replaces);
+    report.replaced_keys = recovery.replaced_keys;
+  }
+  if (recovery.replaces != 0 || !recovery.joined_clusters.empty()) report.restarts = true;
   if (recovery.users) {
     report.users = protocol::count_users(*recovery.users);
     report.users_lost = recovery.has_lost_users;

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -35,6 +36,11 @@ struct Recovery {
   bool has_lost_users = false;                    // no node has the newest list, so `users` only switches `default` off
   protocol::TableStatement newest;  // only the users, settings and scripts, each from the process that knew best
   bool has_logs = false;            // some node has an append-only log
+
+  // [recovery-replaces]
+  uint64_t replaces = 0;  // the cluster that the coordinators have now, or 0
+  uint64_t replaced_keys = 0;
+  std::set<uint64_t> joined_clusters;  // the other clusters in which the stated nodes run
 };
 
 // `statements` are the nodes' replies to RING TABLE. The error names a statement that cannot be used, and why. A lease

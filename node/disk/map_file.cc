@@ -1,12 +1,44 @@
 #include "node/disk/map_file.h"
 
+#include "base/settings/worker_name.h"
 #include "base/text.h"
-#include "node/disk/log_format.h"
+#include "node/disk/copy_name.h"
 
 namespace chainring::node {
 namespace {
 
+using protocol::ClusterFiles;
+
 uint64_t serial_of_file(const std::pair<const uint64_t, StoredMap>& file) { return file.second.serial; }
+
+// Whether the node has used this name with another number of workers, so that no running process has it.
+bool is_former_name(const NodeView& view, std::string_view name) {
+  const int64_t workers = view.settings.number(Setting::workers);
+  const std::optional<WorkerName> self = workers > 1 ? parse_worker_name(view.identity.id) : std::nullopt;
+  if (!self) return worker_number(name, view.identity.id) != 0;
+  return name == self->parent || worker_number(name, self->parent) > workers;
+}
+
+// Whether a cluster that is recovered from this map would load the copy.
+bool is_loaded_by(const protocol::TableMessage& table, const CopyName& copy) {
+  if (copy.kind == CopyName::Kind::log) return !table.ranges.empty();
+  if (copy.kind == CopyName::Kind::sealed) return std::ranges::count(table.seals, copy.id, &protocol::Seal::id) != 0;
+  return std::ranges::count(table.members, copy.id, &protocol::TableMember::incarnation) != 0;
+}
+
+protocol::TableStatement statement_of_file(const NodeView& view, const StoredMap& map) {
+  return {.wire_version = std::max(map.wire_version, oldest_spoken(view.version.release().newest)),
+          .name = view.identity.id,
+          .incarnation = view.identity.incarnation,
+          .lease_us = map.lease_us,
+          .table = map.table,
+          .token_generation = map.token_generation,
+          .is_from_disk = map.table.version != 0,
+          .newest_users = map.users,
+          .settings = map.settings,
+          .scripts = map.scripts,
+          .users = map.user_list};
+}
 
 }  // namespace
 
@@ -29,22 +61,47 @@ void MapFile::close(Micros deadline) {
 
 void MapFile::plan() {
   if (!has_read_) return fiber_.start([this] { read_files(); });
-  if (!found_clusters_.empty() && view_.table.version() != 0) warn_of_other_clusters();
-  if (view_.now.mono < next_write_at_) return;
+  if (view_.table.version() != 0 && !std::exchange(has_warned_, true)) warn_of_other_clusters();
+  if (view_.now.mono >= next_listing_at_ && closes_by_ == 0) {
+    next_listing_at_ = view_.now.mono + kWriteEvery;
+    if (has_warned_ && std::ranges::any_of(other_clusters(), &ClusterFiles::has_keys))
+      return fiber_.start([this] { list_again(); });
+  }
+  const auto stored = stored_.find(view_.identity.cluster_id);
+  const bool hurries = !has_failed_ && stored != stored_.end() && is_urgent(stored->second);
+  if (view_.now.mono < next_write_at_ && !hurries) return;
   if (refused_) return fiber_.start([this, map = *refused_] { write(map); });
   // The settings of the cluster come with the first lease.
   if (view_.self == kNoMember || view_.lease.length() == 0) return;
-  const auto stored = stored_.find(view_.identity.cluster_id);
-  const bool is_wanted = view_.settings.flag(Setting::appendonly);
+  const bool is_wanted = view_.settings.flag(Setting::appendonly) || saves_slots();
   const bool has_table = stored != stored_.end() && stored->second.table.version != 0;
   const bool is_due = stored == stored_.end() ? view_.users.is_in_use : is_outdated(stored->second);
-  if (is_due || (is_wanted && !has_table)) {
+  if (is_due || hurries || (is_wanted && !has_table)) {
     fiber_.start([this, with_table = is_wanted || has_table] { write(newest_map(with_table)); });
   } else if (has_table && lacks_shared(stored->second)) {
     fiber_.start([this] { amend(); });
   } else if (has_table && !is_wanted) {
-    fiber_.start([this] { remove_unless_logs_remain(); });
+    fiber_.start([this] { remove_unless_copies_remain(); });
   }
+}
+
+// The file of an earlier cluster version has no seals, so it would not lead to the saved slots.
+bool MapFile::saves_slots() const {
+  const protocol::TableMessage& table = view_.table.message();
+  const auto is_saved_here = [&](const protocol::TableRange& range) {
+    return view_.seal_of(range) != nullptr && ring::contains(range.chain, view_.self);
+  };
+  const bool has_seal = !table.seals.empty() && std::ranges::any_of(table.ranges, is_saved_here);
+  return view_.version.current() >= kGroupsVersion &&
+         (is_final_ || (has_seal && view_.settings.flag(Setting::save_on_stop)));
+}
+
+// Whether a crash would now hide keys, or bring back a right that was taken away.
+bool MapFile::is_urgent(const StoredMap& stored) const {
+  if (stored.wire_version < kGroupsVersion) return false;
+  if (stored.table.version == 0) return saves_slots();
+  return (has_keys_ && !stored.has_keys) || stored.user_list.revision < view_.kept_users.revoked_at ||
+         (stored.table.version != view_.table.version() && saves_slots());
 }
 
 bool MapFile::is_outdated(const StoredMap& stored) const {
@@ -73,17 +130,30 @@ StoredMap MapFile::newest_map(bool with_table) const {
   map.token_generation = view_.token_generation;
   map.table = view_.table.message();
   map.settings = view_.kept_settings;
+  map.user_list = view_.kept_users;
+  map.has_keys = has_keys_ || std::ranges::any_of(found_.files, [&](const ClusterFiles& files) {
+                   return files.has_keys &&
+                          ClusterFiles::prefix_of(files.cluster_id) == ClusterFiles::prefix_of(map.table.cluster_id);
+                 });
   map.scripts = is_first || view_.kept_scripts.version.revision != 0 ? view_.kept_scripts : stored->second.scripts;
   return map;
 }
 
+std::vector<ClusterFiles> MapFile::other_clusters() const {
+  std::vector<ClusterFiles> others;
+  for (const ClusterFiles& files : found_.files) {
+    if (ClusterFiles::prefix_of(files.cluster_id) != ClusterFiles::prefix_of(view_.identity.cluster_id))
+      others.push_back(files);
+  }
+  return others;
+}
+
 void MapFile::warn_of_other_clusters() {
-  for (const uint64_t other : std::exchange(found_clusters_, {})) {
-    if (other == view_.identity.cluster_id) continue;
-    log_.warning(concat(view_.settings.text(Setting::dir), " has the append-only log or the cluster map of cluster ",
-                        hex(other), ", but the coordinators run cluster ", hex(view_.identity.cluster_id),
-                        ". This node leaves these files as they are. If the coordinators have lost their directories, "
-                        "`chainring recover` can bring that data back: see docs/operations/recovery.md"));
+  for (const ClusterFiles& other : other_clusters()) {
+    if (!other.has_keys) continue;
+    log_.warning(concat(other.directory, " has the data of cluster ", hex(other.cluster_id),
+                        ", but the coordinators run cluster ", hex(view_.identity.cluster_id),
+                        ". This node leaves these files as they are. `chainring status` shows the way to that data"));
   }
 }
 
@@ -110,33 +180,49 @@ void MapFile::read_files() {
   if (const Result<std::set<std::string>> present = fiber_.list()) {
     for (const std::string& name : *present) {
       if (const auto cluster_id = cluster_of_map_file(name, view_.identity.id)) read_file(name, *cluster_id);
-      const std::optional<LogFileName> log = LogFileName::parse(name);
-      if (log && log->node == view_.identity.id && found_clusters_.size() < kClustersMax)
-        found_clusters_.insert(log->cluster_id);
     }
+    note_files(*present);
   }
   has_read_ = true;
   if (stored_.empty()) return;
-  for (const auto& [cluster_id, map] : stored_) {
-    if (map.table.version != 0) found_clusters_.insert(cluster_id);
-  }
   const StoredMap& last = std::ranges::max_element(stored_, {}, serial_of_file)->second;
   serial_ = last.serial + 1;
-  found_ = protocol::TableStatement{
-      .wire_version = std::max(last.wire_version, oldest_spoken(view_.version.release().newest)),
-      .name = view_.identity.id,
-      .incarnation = view_.identity.incarnation,
-      .lease_us = last.lease_us,
-      .table = last.table,
-      .token_generation = last.token_generation,
-      .is_from_disk = last.table.version != 0,
-      .newest_users = last.users,
-      .settings = last.settings,
-      .scripts = last.scripts};
+  for (const auto& [cluster_id, map] : stored_)
+    found_.maps.insert(&map == &last ? found_.maps.begin() : found_.maps.end(), statement_of_file(view_, map));
   former_users_ = {last.table.cluster_id, last.users};
   if (last.table.version == 0) return;
   log_.info(concat("found cluster map ", last.table.version, " of cluster ", hex(last.table.cluster_id), " in ",
                    view_.settings.text(Setting::dir)));
+}
+
+// An operator may have moved the files of another cluster away.
+void MapFile::list_again() {
+  if (const Result<std::set<std::string>> present = fiber_.list()) note_files(*present);
+  next_listing_at_ = view_.now.mono + kWriteEvery;
+}
+
+void MapFile::note_files(const std::set<std::string>& names) {
+  std::map<uint64_t, ClusterFiles> by_prefix;
+  for (const std::string& name : names) {
+    const auto parsed = CopyName::parse(name);
+    if (!parsed) continue;
+    const CopyName& copy = parsed->first;
+    const bool is_own = copy.node == view_.identity.id;
+    if (!is_own && !is_former_name(view_, copy.node)) continue;
+    const auto map = std::ranges::find_if(stored_, [&](const auto& one) { return copy.is_of_cluster(one.first); });
+    const bool is_known = map != stored_.end();
+    const uint64_t named = copy.kind == CopyName::Kind::sealed ? copy.id >> 32 << 32 : copy.scope;
+    ClusterFiles& files = by_prefix[ClusterFiles::prefix_of(named)];
+    files.cluster_id = std::max(files.cluster_id, is_known ? map->first : named);
+    files.directory = view_.settings.text(Setting::dir);
+    files.has_keys |= !is_own || !is_known || map->second.has_keys;
+    files.has_map |= is_own && is_known && is_loaded_by(map->second.table, copy);
+    files.is_of_other_workers |= !is_own;
+  }
+  found_.files.clear();
+  for (const auto& [prefix, files] : by_prefix)
+    found_.files.insert(files.has_keys ? found_.files.begin() : found_.files.end(), files);
+  if (found_.files.size() > kClustersMax) found_.files.resize(kClustersMax);
 }
 
 void MapFile::read_file(const std::string& name, uint64_t cluster_id) {
@@ -205,20 +291,22 @@ void MapFile::amend() {
   stored.scripts = std::move(map.scripts);
 }
 
-// Old logs stay until the cluster no longer needs them [old-logs-stay], and a recovery from them needs the map.
-void MapFile::remove_unless_logs_remain() {
+// Old copies stay until the cluster no longer needs them [old-logs-stay], and a recovery from them needs the map.
+void MapFile::remove_unless_copies_remain() {
   next_write_at_ = view_.now.mono + kWriteEvery;
   const uint64_t cluster_id = view_.identity.cluster_id;
-  const auto is_own_log = [&](const std::string& name) {
-    const std::optional<LogFileName> log = LogFileName::parse(name);
-    return log && log->node == view_.identity.id && log->cluster_id == cluster_id;
+  const auto is_own_copy = [&](const std::string& name) {
+    const auto copy = CopyName::parse(name);
+    return copy && copy->first.node == view_.identity.id && copy->first.is_of_cluster(cluster_id);
   };
   const Result<std::set<std::string>> present = fiber_.list();
-  if (!present || std::ranges::any_of(*present, is_own_log)) return;
+  if (!present || std::ranges::any_of(*present, is_own_copy) || saves_slots()) return;
   if (const StoredMap note = newest_map(false); note.users.is_in_use) return write(note);
   const std::string name = map_file_name(view_.identity.id, cluster_id);
-  if (!present->contains(name) || fiber_.run([name](Disk& disk) { return disk.remove(name); }).ok())
+  if (!present->contains(name) || fiber_.run([name](Disk& disk) { return disk.remove(name); }).ok()) {
     stored_.erase(cluster_id);
+    next_write_at_ = 0;  // a save may begin at any time
+  }
 }
 
 }  // namespace chainring::node

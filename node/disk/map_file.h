@@ -1,9 +1,10 @@
-// Keeps the node's newest cluster map in a file beside its append-only log [map-on-disk]. A recovery starts from that
-// file when the coordinators' disks are lost. The file also shows when their directories have been put back
-// [newer-map-refused]. Each cluster has a file of its own, and those of other clusters are never changed.
+// Keeps the node's newest cluster map in a file beside its append-only log or its saved slots [map-on-disk]. A recovery
+// starts from that file when the coordinators' disks are lost. The file also shows when their directories have been put
+// back [newer-map-refused]. Each cluster has a file of its own. The files of other clusters are reported, and never
+// changed [data-never-hidden].
 //
-// The file also has what all processes share [shared-recovered]. A node without a log keeps a file only if the cluster
-// has users, and that file has no map [users-missed].
+// The file also has what all processes share [shared-recovered]. A node without slots on its disk keeps a file only if
+// the cluster has users, and that file has no map [users-missed].
 //
 // Thread-safety: none; one owner. The arguments of the constructor outlive it.
 #pragma once
@@ -18,12 +19,12 @@ namespace chainring::node {
 
 class MapFile {
  public:
-  // The file is written at most this often, because its syncs delay those of the log.
+  // An ordinary change is written at most this often, because the syncs delay those of the log.
   static constexpr Micros kWriteEvery = kMicrosPerSecond;
-  static constexpr size_t kClustersMax = 16;  // the files of earlier clusters are ignored
+  static constexpr size_t kClustersMax = protocol::ClusterFiles::kClustersMax;  // earlier maps are ignored
 
-  // `found` is set to what the directory has about the cluster that the node has belonged to last. `disk` may be null.
-  MapFile(const NodeView& view, std::optional<protocol::TableStatement>& found, Log& log, BackgroundDisk* disk)
+  // `found` is set to what the directory has. `disk` may be null.
+  MapFile(const NodeView& view, FoundOnDisk& found, Log& log, BackgroundDisk* disk)
       : view_(view), found_(found), log_(log), disk_(disk), fiber_(view, disk), has_read_(disk == nullptr) {}
   ~MapFile() { fiber_.cancel(); }
   MapFile(const MapFile&) = delete;
@@ -32,6 +33,8 @@ class MapFile {
   // Each turn. A write that has to wait begins in a later turn, at the latest with the next heartbeat.
   void work();
   [[nodiscard]] Micros next_tick() const { return fiber_.next_tick(); }
+  void note_keys() { has_keys_ = true; }  // the node holds some
+  void note_final_save() { is_final_ = true; }
   // The process is about to exit, so a write that is due begins at once. The exit waits for it until `deadline`, and
   // for kWriteEvery at most.
   void close(Micros deadline);
@@ -42,6 +45,7 @@ class MapFile {
   // Whether add_to() reports the files of the directory.
   [[nodiscard]] bool has_read() const { return has_read_; }
   void add_to(protocol::DiskReport& report) const;
+  [[nodiscard]] std::vector<protocol::ClusterFiles> other_clusters() const;
   [[nodiscard]] const protocol::FormerUsers& former_users() const { return former_users_; }
 
   // The leader does not register this node, because of the map in its file.
@@ -51,6 +55,8 @@ class MapFile {
  private:
   void plan();
   void warn_of_other_clusters();
+  [[nodiscard]] bool saves_slots() const;
+  [[nodiscard]] bool is_urgent(const StoredMap& stored) const;
   [[nodiscard]] bool is_outdated(const StoredMap& stored) const;
   [[nodiscard]] bool lacks_shared(const StoredMap& stored) const;  // the settings or the scripts
   [[nodiscard]] StoredMap newest_map(bool with_table) const;
@@ -58,12 +64,14 @@ class MapFile {
   // These run on the fiber.
   void read_files();
   void read_file(const std::string& name, uint64_t cluster_id);
+  void list_again();
+  void note_files(const std::set<std::string>& names);
   void write(const StoredMap& map);
   void amend();
-  void remove_unless_logs_remain();
+  void remove_unless_copies_remain();
 
   const NodeView& view_;
-  std::optional<protocol::TableStatement>& found_;
+  FoundOnDisk& found_;
   Log& log_;
   BackgroundDisk* const disk_;
   DiskFiber fiber_;
@@ -71,16 +79,19 @@ class MapFile {
   bool has_read_;
   Status misfit_;
   bool is_refused_ = false;
+  bool is_final_ = false;
+  bool has_keys_ = false;
+  bool has_warned_ = false;  // of other clusters
   bool has_failed_ = false;  // the last write
   Micros next_write_at_ = 0;
   Micros closes_by_ = 0;
+  Micros next_listing_at_ = 0;
   // The size of the file that this process has written last, and how much may be appended before it is rewritten.
   uint64_t file_bytes_ = 0;
   uint64_t amendment_room_ = 0;
   uint64_t serial_ = 1;                   // above those of all files that were found
   std::map<uint64_t, StoredMap> stored_;  // by cluster, as the files have them
   std::optional<StoredMap> refused_;      // still to be written
-  std::set<uint64_t> found_clusters_;     // of maps and logs, until the node knows its own cluster
 };
 
 }  // namespace chainring::node

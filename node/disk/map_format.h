@@ -32,10 +32,12 @@ struct StoredMap {
   Micros lease_us = 0;
   uint64_t token_generation = 0;
   bool is_refused = false;            // coordinators of the map's generation have lacked it [newer-map-refused]
-  protocol::TableMessage table = {};  // only its logged_fields(); only the cluster id if the node has no log
-  protocol::UsersNote users = {};     // never a name or a hash [users-recovered]
+  protocol::TableMessage table = {};  // its logged_fields() and seals; only the cluster id if no slots are on disk
+  protocol::UsersNote users = {};     // [users-recovered]
   protocol::KeptSettings settings = {};
   protocol::KeptScripts scripts = {};
+  protocol::UserList user_list = {};  // only together with a cluster map
+  bool has_keys = true;               // false: the node has never seen a key of this cluster
   void fields(auto& a) {
     a(format);
     if (format > kMapFormatWithoutVersion) a(wire_version);
@@ -43,6 +45,7 @@ struct StoredMap {
     table.logged_fields(a);
     if (format > kMapFormatWithoutUsers) a(users);
     if (format > kMapFormatWithoutShared) a(settings, scripts);
+    if (wire_version >= kGroupsVersion) a(table.seals, user_list, has_keys);
   }
 };
 

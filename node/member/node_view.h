@@ -2,7 +2,7 @@
 //
 // The components of a node get it as a const reference. It holds only values, so no component can reach another one
 // through it. Node sets the time, the cut number and `users`, and CoordinatorClient sets what the coordinators send.
-// The three other writers get a reference to one field: CONFIG SET changes `settings`, MapFile sets `map_on_disk`, and
+// The three other writers get a reference to one field: CONFIG SET changes `settings`, MapFile sets `on_disk`, and
 // a transaction may advance the clock of `lease`.
 //
 // Thread-safety: none; all calls come from one event loop. Node owns it, and it outlives the components.
@@ -20,6 +20,12 @@ namespace chainring::node {
 
 // A request waits for keys that a transaction has locked for at most this many times request-timeout-ms.
 inline constexpr Micros kLockWaitTimeouts = 4;
+
+// What earlier processes have left in the node's directory [map-on-disk].
+struct FoundOnDisk {
+  std::vector<protocol::TableStatement> maps;  // the first is of the cluster that the node has belonged to last
+  std::vector<protocol::ClusterFiles> files;
+};
 
 struct NodeView {
   NodeView(Settings initial, Random& random, Incarnation chosen = 0, const ClusterVersion& of_cluster = kOwnVersion)
@@ -54,8 +60,8 @@ struct NodeView {
   Now now;                        // read once for each turn of the event loop
   uint64_t turn = 0;
   CutClock cut;
-  protocol::Overload overload;                          // Node renews it once a second
-  std::optional<protocol::TableStatement> map_on_disk;  // as an earlier process has left it [map-on-disk]
+  protocol::Overload overload;  // Node renews it once a second
+  FoundOnDisk on_disk;
 
   // From the coordinators.
   NodeLease lease;
@@ -71,6 +77,7 @@ struct NodeView {
   // These are only kept for a recovery [shared-recovered].
   protocol::KeptSettings kept_settings;
   protocol::KeptScripts kept_scripts;
+  protocol::UserList kept_users;
 };
 
 }  // namespace chainring::node

@@ -23,30 +23,43 @@ constexpr size_t kListedKeysMax = 100'000;
 
 bool is_slot(int64_t number) { return number >= 0 && number < int64_t{kSlotCount}; }
 
-// REQUIRES: the node has stated this cluster.
+// Returns nullptr if the directory had no map file of that cluster. An empty id stands for the last cluster.
+const protocol::TableStatement* map_on_disk(const NodeView& view, std::string_view id) {
+  const auto found = std::ranges::find_if(
+      view.on_disk.maps, [&](const auto& map) { return id.empty() || hex(map.table.cluster_id) == id; });
+  return found == view.on_disk.maps.end() ? nullptr : &*found;
+}
+
 protocol::KeptScripts scripts_of_cluster(const NodeView& view, uint64_t cluster_id) {
-  const std::optional<protocol::TableStatement>& on_disk = view.map_on_disk;
-  if (view.kept_scripts.version.revision != 0) return view.kept_scripts;
-  return on_disk && on_disk->table.cluster_id == cluster_id ? on_disk->scripts : protocol::KeptScripts();
+  if (cluster_id == view.identity.cluster_id && view.kept_scripts.version.revision != 0) return view.kept_scripts;
+  const protocol::TableStatement* const on_disk = map_on_disk(view, hex(cluster_id));
+  return on_disk != nullptr ? on_disk->scripts : protocol::KeptScripts();
 }
 
 }  // namespace
 
 // The map in the node's directory and the users in its memory may be of different clusters [users-recovered].
-protocol::TableStatement table_statement(const NodeView& view, const protocol::UserList& users) {
-  protocol::TableStatement statement{
-      view.version.current(),         view.identity.id,     view.identity.incarnation, view.lease.length(),
-      view.lease.left(view.now.mono), view.table.message(), view.token_generation};
-  const std::optional<protocol::TableStatement>& on_disk = view.map_on_disk;
-  if (on_disk && view.table.version() == 0) statement = *on_disk;
-  const uint64_t cluster_id = statement.table.cluster_id;
-  if (on_disk && on_disk->table.cluster_id == cluster_id) {
-    statement.newest_users = on_disk->newest_users;
-    statement.settings = on_disk->settings;
+protocol::TableStatement table_statement(const NodeView& view, const protocol::UserList& users,
+                                         std::string_view wanted) {
+  const uint64_t joined = view.table.message().cluster_id;
+  protocol::TableStatement statement{view.version.current(), view.identity.id, view.identity.incarnation, 0, 0, {}};
+  if (view.table.version() != 0 && (wanted.empty() || wanted == hex(joined))) {
+    statement.lease_us = view.lease.length();
+    statement.lease_left_us = view.lease.left(view.now.mono);
+    statement.table = view.table.message();
+    statement.token_generation = view.token_generation;
+    if (const protocol::TableStatement* const on_disk = map_on_disk(view, hex(joined))) {
+      statement.newest_users = on_disk->newest_users;
+      statement.settings = on_disk->settings;
+    }
+  } else {
+    if (const protocol::TableStatement* const on_disk = map_on_disk(view, wanted)) statement = *on_disk;
+    statement.runs_in = joined;
   }
+  const uint64_t cluster_id = statement.table.cluster_id;
   if (statement.table.version != 0 && cluster_id == view.identity.cluster_id) {
     statement.newest_users = statement.newest_users.merged_with(protocol::UsersNote::of(users));
-    statement.users = users;
+    if (users.revision >= statement.users.revision) statement.users = users;
     if (view.kept_settings.revision != 0) statement.settings = view.kept_settings;
   }
   statement.workers = static_cast<uint32_t>(view.settings.number(Setting::workers));
@@ -66,7 +79,15 @@ void ClusterCommands::follow_table() {
 
 // A node that has heard nothing yet does not know whether there are users. It has no map then, and gives nothing away.
 void ClusterCommands::answer_ring_table(const session::ClientRequest& request) {
-  protocol::TableStatement statement = table_statement(view_, clients_.users().list());
+  if (request.args.size() > 3)
+    return clients_.complete(request.ticket, protocol::error_reply(protocol::errors::kSyntax));
+  protocol::TableStatement statement =
+      table_statement(view_, clients_.users().list(), request.args.size() == 3 ? request.args[2] : std::string_view());
+  for (const protocol::ClusterFiles& files : view_.on_disk.files) {
+    if (files.has_keys && files.has_map) statement.with_keys.push_back(files.cluster_id);
+  }
+  if (store_.database() != nullptr && store_.database()->counts().keys > 0)
+    statement.with_keys.push_back(view_.identity.cluster_id);
   const bool has_users = statement.newest_users.is_in_use || clients_.users().is_in_use();
   if (has_users && !clients_.logins().is_built_in(request.ticket.client)) {
     return clients_.complete(request.ticket, protocol::error_reply(peer::kOnlyBuiltInRecovers));

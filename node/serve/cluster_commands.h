@@ -9,8 +9,10 @@
 
 namespace chainring::node {
 
-// What this node knows for a recovery, without a signature and without the scripts.
-[[nodiscard]] protocol::TableStatement table_statement(const NodeView& view, const protocol::UserList& users);
+// What this node knows for a recovery, without a signature and without the scripts. It is about the cluster
+// whose hexadecimal id is `wanted`, or by default about the one that the node has belonged to last.
+[[nodiscard]] protocol::TableStatement table_statement(const NodeView& view, const protocol::UserList& users,
+                                                       std::string_view wanted = {});
 
 class ClusterCommands {
  public:

@@ -171,6 +171,7 @@ struct Heartbeat {
   std::vector<std::string> wanted_scripts;  // as Scripts::Known::name [shared-scripts]
   std::vector<RunningFunction> functions;   // the one that has run for longest, if any
   Millis time_ms = 0;                       // the time of keys, as the node carries it on [head-expires]; 0: not known
+  Millis wall_ms = 0;                       // its own wall clock [step-at-once]; 0: not known
   SecretMarks secrets = {};
   DiskReport disk = {};
   LogReport log = {};
@@ -181,6 +182,7 @@ struct Heartbeat {
   WitnessReport witness = {};
   std::vector<LearnedRun> kept = {};  // each with the last epoch in which it was up to date [kept-copy]
   Micros sync_time = 0;               // of its append-only log
+  std::vector<ClusterFiles> other_clusters = {};
   ScriptsVersion kept_scripts = {};
   FormerUsers former_users = {};
   void fields(auto& a) {
@@ -188,6 +190,7 @@ struct Heartbeat {
       silent_members, load, shared_revision, wanted_scripts, functions, time_ms, secrets, disk, log, tls, joins,
       machine, witness, kept, sync_time);
     a(kept_scripts, former_users);
+    if (a.version() >= kGroupsVersion) a(wall_ms, other_clusters);
   }
 };
 
@@ -260,9 +263,12 @@ struct TableStatement {
   uint32_t workers = 0;                  // as in NodeLoad
   KeptSettings settings = {};
   KeptScripts scripts = {};
+  uint64_t runs_in = 0;                  // the cluster that the process has joined, if that is not the one of `table`
+  std::vector<uint64_t> with_keys = {};  // all clusters of which a recovery would find keys at this node
   UserList users = {};  // the list that it still has. It comes last, because SLOWLOG shows how an argument begins.
   void fields(auto& a) {
     a(wire_version, name, incarnation, lease_us, lease_left_us, table, token_generation, is_from_disk);
+    if (a.version() >= kGroupsVersion) a(runs_in, with_keys);
     a(signed_at, proofs, newest_users, workers, settings, scripts, users);
   }
 };

@@ -103,4 +103,19 @@ struct FormerUsers {
   void fields(auto& a) { a(cluster_id, note); }
 };
 
+// The saved slots and logs of one cluster in a node's directory [data-never-hidden]. No file contains this struct.
+struct ClusterFiles {
+  static constexpr size_t kClustersMax = 16;  // of one node
+
+  uint64_t cluster_id = 0;  // the lower half is 0 if there are only sealed slots, whose names lack it
+  std::string directory = {};
+  bool has_keys = false;             // false only if the map file says so
+  bool has_map = false;              // a recovery can load the files by the map beside them
+  bool is_of_other_workers = false;  // the node wrote some of them when it had another number of workers
+
+  // This half of the id is in the names of all files.
+  [[nodiscard]] static uint64_t prefix_of(uint64_t id) { return id >> 32; }
+  void fields(auto& a) { a(cluster_id, directory, has_keys, has_map, is_of_other_workers); }
+};
+
 }  // namespace chainring::protocol

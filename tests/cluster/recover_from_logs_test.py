@@ -7,6 +7,7 @@ import struct
 import subprocess
 import unittest
 
+from advice import following
 from harness import BINARY, wait_for
 from supervisor import NODES, Supervisor
 
@@ -52,13 +53,13 @@ def refused_nodes(cluster):
 
 
 class RecoverFromLogs(unittest.TestCase):
-    def recover(self, cluster, value):
+    def recover(self, cluster, value, *options):
         """REQUIRES: the coordinator does not run, and the nodes have been started."""
         shutil.rmtree(cluster.directory / "c1")
         cluster.options["c"] += ["--founding", "recover"]
         cluster.start("c1")
         words = [BINARY, "recover", "--yes", "--nodes", ",".join(map(cluster.address, NODES)), "--coordinators",
-                 cluster.coordinator_list()]
+                 cluster.coordinator_list(), *options]
         run = subprocess.run(words, capture_output=True, text=True, timeout=120, check=False)
         self.assertEqual(run.returncode, 0, run.stdout + run.stderr)
         self.assertIn("chainring serve-older", run.stdout)
@@ -98,10 +99,9 @@ class RecoverFromLogs(unittest.TestCase):
             self.assertEqual(files_of(cluster, old_id), old_files)
             for name in NODES:
                 self.assertIn(f"of cluster {old_id}, but the coordinators run cluster {new_id}", cluster.log(name))
-                (cluster.directory / name / f"{name}-{new_id}.map").unlink()
 
             self.start_nodes(cluster)
-            self.recover(cluster, "old")
+            self.recover(cluster, "old", "--cluster", old_id)
             self.assertGreater(cluster.ask([("LOCK", "ACQUIRE", "lock:a", "you", "TTL", 1000)])[0][0], token)
 
     def test_settings_and_functions_come_back_from_the_directories_of_workers(self):
@@ -158,8 +158,9 @@ class RecoverFromLogs(unittest.TestCase):
             self.assertEqual(len(wait_for("the status", cluster.status)["members"]), len(NODES))
             self.assertFalse(any(cluster.exits.values()), cluster.exits)
 
-            cluster.kill("c1")
-            self.recover(cluster, "v")
+            with following("coordinators_outdated", cluster.status, "with empty directories and --founding recover"):
+                cluster.kill("c1")
+                self.recover(cluster, "v")
 
 
 if __name__ == "__main__":

@@ -10,8 +10,9 @@ import struct
 import subprocess
 import unittest
 
+from advice import following
 from harness import BINARY, Client, RedisError, wait_for
-from recover_from_logs_test import kept_version, refused_nodes
+from recover_from_logs_test import refused_nodes
 from supervisor import NODES, Supervisor
 
 PASSWORD = "the-password-of-default"
@@ -22,8 +23,8 @@ LOGINS = {"app": "app-password", "dismissed": "dismissed-password", "default": P
 
 
 class ClusterWithUsers(Supervisor):
-    def __init__(self, *node_options):
-        super().__init__(coordinators=1, node_options=node_options)
+    def __init__(self, *node_options, coordinators=1):
+        super().__init__(coordinators=coordinators, node_options=node_options)
 
     def client(self, user, at="r1"):
         return Client(self.ports[at], 60, user=user, password=LOGINS[user])
@@ -71,13 +72,12 @@ class ClusterWithUsers(Supervisor):
         self.operate("ACL", "DELUSER", "dismissed")
 
     def dismiss_while_n3_hears_nothing(self):
-        """Returns the status."""
         self.dismiss_unheard_by("n3")
 
         def failover():
             status = self.status()
-            return status and status["slots"]["served"] == status["slots"]["short"] == 16384 and status
-        return wait_for("the chains to go on without n3", failover, 60, 0.1)
+            return status and status["slots"]["served"] == status["slots"]["short"] == 16384
+        wait_for("the chains to go on without n3", failover, 60, 0.1)
 
     def replace_coordinator(self):
         if "c1" in self.running:
@@ -162,39 +162,30 @@ class RecoverUsers(unittest.TestCase):
             cluster.operate("ACL", "SETUSER", "app", "-get")
             wait_for("the router to refuse app", lambda: str(cluster.read_key("app")).startswith("NOPERM"), 60, 0.1)
 
-    def test_an_older_list_is_not_used_when_the_nodes_with_the_newest_one_have_restarted(self):
-        with ClusterWithUsers("--appendonly", "yes") as cluster:
+    def test_an_older_list_is_not_used_when_the_nodes_with_the_newest_one_have_crashed(self):
+        with ClusterWithUsers() as cluster:
             cluster.add_users()
-            status = cluster.dismiss_while_n3_hears_nothing()
+            cluster.dismiss_while_n3_hears_nothing()
             saved = cluster.directory / "users.acl"
             self.assert_done(cluster.run("users", "save", saved), "saved 2 users")
 
-            def has_note(name):
-                has_map = kept_version(cluster, name, status["cluster_id"]) >= status["version"]
-                return has_map and cluster.has_note(name, 4)
-
-            def has_key(name):
-                with contextlib.suppress(FileNotFoundError):  # an old log has just been removed
-                    return any(b"the-value" in path.read_bytes() for path in (cluster.directory / name).glob("*.aof"))
-                return False
-            wait_for("the nodes' files", lambda: all(has_note(name) and has_key(name) for name in ("n1", "n2")), 60)
+            wait_for("the nodes' files", lambda: all(cluster.has_note(name, 4) for name in ("n1", "n2")), 60)
             cluster.kill("c1", "r1", "n1", "n2")
             cluster.start("r1", "n1", "n2")
             os.kill(cluster.running["n3"].pid, signal.SIGCONT)
-            wait_for("the maps", lambda: all("found cluster map" in cluster.log(name) for name in ("n1", "n2")), 60)
             cluster.replace_coordinator()
 
-            self.assert_statements_refused(cluster)
+            def know_of_users():
+                with contextlib.suppress(OSError):
+                    return all(str(reply).startswith("NOPERM") for reply in cluster.statements())
+                return False
+            wait_for("the nodes to read their files", know_of_users, 60, 0.1)
             self.assert_done(cluster.recover(), "LOST: all users")
             for user in LOGINS:
                 wait_for(f"{user} to be refused", lambda user=user: "WRONGPASS" in str(cluster.read_key(user)), 60, 0.1)
             self.assertRegex(cluster.operate("ACL", "LIST"), r"\A[^\n]*user default off [^#\n]*-@all\W*\Z")
-            self.assert_done(cluster.run("users", "load", saved, "--yes"), "loaded 2 users")
-
-            def waits_for_operator():
-                return any(one["kind"] == "no_log_counts" for one in (cluster.status() or {}).get("problems", []))
-            wait_for("the slots to wait for an operator", waits_for_operator, 120, 0.1)
-            self.assertEqual(cluster.run("serve-older", "--yes").returncode, 0)
+            with following("all_users_off", cluster.status, "chainring users load FILE"):
+                self.assert_done(cluster.run("users", "load", saved, "--yes"), "loaded 2 users")
             cluster.await_value("app")
             self.assertRegex(cluster.read_key("dismissed"), "^WRONGPASS")
 

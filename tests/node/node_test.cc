@@ -112,7 +112,7 @@ TEST_CASE("Node: RING TABLE tells the newest table that was applied, and the lea
   const auto stated = [&] {
     const std::string reply = scene.say(client, "RING TABLE");
     const size_t begin = reply.find("\r\n") + 2;
-    return decode<protocol::TableStatement>(reply.substr(begin, reply.size() - begin - 2));
+    return protocol::decode_statement(reply.substr(begin, reply.size() - begin - 2));
   };
   const auto now = stated();
   REQUIRE(now);

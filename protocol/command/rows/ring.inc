@@ -68,8 +68,8 @@ COMMAND(ring_shutdown, "ring|shutdown", "[RESTART]", -2, kAdmin | kNoScript | kR
 COMMAND(ring_status, "ring|status", "[JSON]", -2, kAdmin | kNoScript | kRingCommand, Routing::coordinator,
   .group = Group::ring, .since = "0.1.0", .complexity = "O(N) where N is the number of members",
   .summary = "Returns the state of the cluster: members, roles, epochs, leases and slots.")
-COMMAND(ring_table, "ring|table", "", 2, kAdmin | kNoScript | kRingCommand, Routing::coordinator, .group = Group::ring,
-  .since = "0.1.0", .complexity = "O(N) where N is the number of slots",
+COMMAND(ring_table, "ring|table", "[cluster-id]", -2, kAdmin | kNoScript | kRingCommand, Routing::coordinator,
+  .group = Group::ring, .since = "0.1.0", .complexity = "O(N) where N is the number of slots",
   .summary = "Returns the newest cluster map that a node has applied, as bytes for RING RECOVER.")
 COMMAND(ring_tokens, "ring|tokens", "[ABOVE token]", -2, kAdmin | kNoScript | kRingCommand, Routing::coordinator,
   .group = Group::ring, .since = "0.2.0", .complexity = "O(1)",

@@ -47,7 +47,7 @@ struct Recovering : Group {
   }
   std::string with_proof(protocol::TableStatement statement) {
     peer::sign_statement(statement, peer::PeerSecrets("secret"), world.local_now(host(0)).wall);
-    return encode(statement);
+    return protocol::encode_statement(statement);
   }
   std::string recover(std::string_view verb, const std::vector<std::string>& statements) {
     std::vector<std::string_view> words{"RING", "RECOVER", verb};
@@ -115,9 +115,9 @@ TEST_CASE("Recovery: is refused while a lease runs, where slots are not covered,
   Recovering group;
   group.start_empty();
   REQUIRE(group.recover("FOUND", {group.statement_of("n1", 1000)}).find("holds a lease") != std::string::npos);
-  protocol::TableStatement alone = *decode<protocol::TableStatement>(group.statement_of("n1"));
+  protocol::TableStatement alone = *protocol::decode_statement(group.statement_of("n1"));
   alone.incarnation = 4711;
-  REQUIRE(group.recover("FOUND", {encode(alone)}).starts_with("-NOPERM"));
+  REQUIRE(group.recover("FOUND", {protocol::encode_statement(alone)}).starts_with("-NOPERM"));
   REQUIRE(group.recover("FOUND", {group.with_proof(alone)}).find("none of these nodes holds 16384 of the slots") !=
           std::string::npos);
   REQUIRE(group.recover("FUND", group.statements()).starts_with("-ERR syntax"));
@@ -136,6 +136,29 @@ TEST_CASE("Recovery: empty coordinators that bootstrap a new cluster drop the no
   REQUIRE(group.has_leader());
   CHECK(group.leader()->state().ring().cluster_id() != group.cluster);
   CHECK(group.leader()->state().ring().members().size() == 0);
+}
+
+TEST_CASE("Recovery: the old cluster takes the place of one that empty coordinators have bootstrapped",
+          "[recovery-replaces]") {
+  Recovering group(GENERATE(range<uint64_t>(1, 6)));
+  for (const char* name : {"n1", "n2", "n3"}) group.running(name).keep_cluster();
+  group.configure(Setting::founding, std::string(Settings(kCoordinatorRole).text(Setting::founding)));
+  group.start_coordinators();
+  REQUIRE(group.has_leader());
+  REQUIRE(group.ask("SET lock:new me").starts_with("+OK"));
+  CHECK(group.recover("PLAN", group.statements()).find("\"replaces\"") != std::string::npos);
+  REQUIRE(group.recover("FOUND", group.statements()) == "+OK\r\n");
+  const auto check_recovered = [&] {
+    REQUIRE(group.within(5 * kMicrosPerSecond, [&] { return group.leader() != nullptr && group.all_served(); }));
+    CHECK(group.leader()->state().ring().cluster_id() == group.cluster);
+    CHECK(group.ask("GET lock:new") == "$-1\r\n");
+    CHECK(group.ask("SET lock:a me").starts_with("+OK"));
+    CHECK(group.leader()->state().locks().last_token() > group.token);
+  };
+  check_recovered();
+  for (size_t i = 0; i < 3; ++i) group.kill(i);
+  group.start_coordinators();  // they replay the entries of both clusters
+  check_recovered();
 }
 
 TEST_CASE("Recovery: an old group whose disks come back is refused, and ends", "[cluster-identity]") {

@@ -34,7 +34,7 @@ struct Lost : RingFixture {
 
 Result<Recovery> weigh(const std::vector<TableStatement>& statements) {
   std::vector<std::string> bytes;
-  for (const TableStatement& statement : statements) bytes.push_back(encode(statement));
+  for (const TableStatement& statement : statements) bytes.push_back(protocol::encode_statement(statement));
   return evaluate_statements(std::vector<std::string_view>(bytes.begin(), bytes.end()));
 }
 
@@ -146,6 +146,18 @@ TEST_CASE("RingState.apply: a recovered generation goes on with the members and 
   REQUIRE(ring.placement_revision() != ring.target_revision());
 }
 
+TEST_CASE("RingState.apply: a recovered generation keeps the seals that saved files name", "[map-on-disk]") {
+  Lost lost;
+  const Epoch epoch = lost.intend({{0, 99, {1, 2}}});
+  lost.ring.apply(SealEntry{epoch, 7, 1000});
+  const RingState ring = recovered(*weigh({lost.of(1), lost.of(2), lost.of(3)}));
+  const protocol::Seal* const seal = ring.stop().seal_of(ring.range_of(0));
+  REQUIRE(seal != nullptr);
+  CHECK(seal->id == lost.ring.stop().seals.at(0).id);
+  CHECK(ring.range_of(0).next_epoch == seal->held);
+  CHECK(ring.range_of(100).next_epoch > seal->held);
+}
+
 TEST_CASE("RingState.apply: a recovered generation gives no member id again, and is founded once") {
   Lost lost;
   RingState ring = recovered(*weigh({lost.of(1)}));
@@ -160,7 +172,7 @@ TEST_CASE("RingState.apply: a recovered generation gives no member id again, and
 TEST_CASE("RingState.apply: who is not there after the recovery is left out when its lease is over") {
   Lost lost;
   RingState ring = recovered(*weigh({lost.of(1), lost.of(2)}));
-  Planner planner({0, false, 0, 0});
+  Planner planner({0, 0, 0});
   planner.begin();
   LeaseBook leases(RingFixture::kLease, RingFixture::kMargin);
   Micros now = lost.now;
@@ -261,7 +273,7 @@ std::string sender_refusal(const TableStatement& statement, bool is_built_in, Mi
                            std::string_view secret = "secret") {
   Settings settings(kCoordinatorRole);
   REQUIRE(settings.set(Setting::peer_secret, secret).ok());
-  const std::string bytes = encode(statement);
+  const std::string bytes = protocol::encode_statement(statement);
   return std::string(check_sender(std::vector<std::string_view>{bytes}, is_built_in, settings, now).message());
 }
 

@@ -26,7 +26,7 @@ struct MapKeeper {
   }
 
   LogRig rig;
-  std::optional<protocol::TableStatement> found;
+  FoundOnDisk found;
   MapFile file{rig.view, found, rig.lines, rig.background.get()};
 };
 
@@ -55,7 +55,7 @@ TEST_CASE("MapFile: the next process finds the newest cluster map after a power 
   CHECK(f.disk.syncs() == syncs + 2);  // the write that had to wait, and one for all later changes
   f.disk.crash_keeping(0);
   CHECK(f.second.find() == std::vector<protocol::KeptMap>{{kCluster, 21}});
-  const protocol::TableStatement found = f.second.found.value_or(protocol::TableStatement{});
+  const protocol::TableStatement found = f.second.found.maps.at(0);
   CHECK(found.is_from_disk);
   CHECK(found.table.ranges == f.first.rig.map.ranges);
   CHECK(found.table.members == f.first.rig.map.members);
@@ -70,7 +70,7 @@ TEST_CASE("MapFile: the file says which list of users was the newest, and never 
   f.first.pass();
   f.second.rig.apply_map();  // the next process has no list
   f.second.pass();
-  CHECK(f.second.found.value_or(protocol::TableStatement{}).newest_users == note);
+  CHECK(f.second.found.maps.at(0).newest_users == note);
   CHECK(parse_map_file(f.disk.contents(f.name))->serial == 2);
   CHECK(parse_map_file(f.disk.contents(f.name))->users == note);
 }
@@ -84,7 +84,7 @@ TEST_CASE("MapFile: the file follows the settings and the scripts", "[shared-rec
   f.first.pass();
   f.second.rig.apply_map();  // the next process has no scripts yet
   f.second.pass();
-  CHECK(f.second.found.value_or(protocol::TableStatement{}).settings.values == f.first.rig.view.kept_settings.values);
+  CHECK(f.second.found.maps.at(0).settings.values == f.first.rig.view.kept_settings.values);
   CHECK(parse_map_file(f.disk.contents(f.name))->scripts.scripts.size() == 1);
 }
 
@@ -110,7 +110,7 @@ TEST_CASE("MapFile: a new script is appended, and a torn end loses only that one
   load(4);
   f.disk.crash_keeping(0);
   f.second.find();
-  CHECK(f.second.found.value_or(protocol::TableStatement{}).scripts.scripts == kept.scripts);
+  CHECK(f.second.found.maps.at(0).scripts.scripts == kept.scripts);
 }
 
 TEST_CASE("MapFile: an exit writes the last change, and does not wait long for the disk", "[shared-recovered]") {
@@ -135,7 +135,7 @@ TEST_CASE("MapFile: without a log, the file says only that there are users", "[u
   CHECK(f.second.find().empty());
   CHECK(f.second.file.former_users().cluster_id == kCluster);
   CHECK(f.second.file.former_users().note == f.first.rig.view.users);
-  CHECK_FALSE(f.second.found.value_or(protocol::TableStatement{}).is_from_disk);
+  CHECK_FALSE(f.second.found.maps.at(0).is_from_disk);
 }
 
 TEST_CASE("MapFile: a failed write keeps the earlier map, and is repeated") {
@@ -155,7 +155,7 @@ TEST_CASE("MapFile: a damaged file is ignored") {
   bytes.back() ^= 1;
   f.disk.replace_contents(f.name, bytes);
   CHECK(f.second.find().empty());
-  CHECK_FALSE(f.second.found);
+  CHECK(f.second.found.maps.empty());
   CHECK(f.second.file.former_users().note.is_in_use);
 }
 
@@ -168,7 +168,7 @@ TEST_CASE("MapFile: a refusal outlasts the process", "[newer-map-refused]") {
   CHECK(MapKeeper(f.disk).find() == std::vector<protocol::KeptMap>{{kCluster, 1, true}});
 }
 
-TEST_CASE("MapFile: a new cluster gets a file of its own, which a recovery prefers", "[map-on-disk]") {
+TEST_CASE("MapFile: a new cluster gets a file of its own, which is found first", "[map-on-disk]") {
   WrittenMap f;
   const std::string before = f.disk.contents(f.name);
   const uint64_t other = GENERATE(kCluster - 1, kCluster + 1);
@@ -178,7 +178,7 @@ TEST_CASE("MapFile: a new cluster gets a file of its own, which a recovery prefe
   CHECK(f.disk.contents(f.name) == before);
   MapKeeper third(f.disk);
   CHECK(third.find().size() == 2);
-  CHECK(third.found.value_or(protocol::TableStatement{}).table.cluster_id == other);
+  CHECK(third.found.maps.at(0).table.cluster_id == other);
 }
 
 TEST_CASE("MapFile: with appendonly off, the file stays as long as a log does", "[map-on-disk]") {
@@ -192,6 +192,47 @@ TEST_CASE("MapFile: with appendonly off, the file stays as long as a log does", 
   REQUIRE(f.disk.remove(log).ok());
   f.first.pass(5 * kSecond);
   CHECK(f.disk.list()->empty());
+}
+
+TEST_CASE("MapFile: saved slots get a map with their seal and the users", "[map-on-disk][users-recovered]") {
+  WrittenMap f;
+  f.first.rig.set(Setting::appendonly, "no");
+  f.first.pass();
+  REQUIRE(f.disk.list()->empty());
+  f.first.rig.view.kept_users = {7, 0, {"user app on"}};
+  if (GENERATE(true, false)) {
+    f.first.file.note_final_save();
+  } else {
+    f.first.rig.range() = {0, LogRig::kLastSlot, 3, {f.first.rig.view.self}, 4, {f.first.rig.view.self}, {}};
+    f.first.rig.map.seals = {{3, 4, 5}};
+    f.first.rig.view.table = *ring::Table::from_message(f.first.rig.map);
+  }
+  f.first.pass(kSecond / 5);
+  REQUIRE(f.second.find().size() == 1);
+  CHECK(f.second.found.maps.at(0).table.seals.size() == f.first.rig.map.seals.size());
+  CHECK(f.second.found.maps.at(0).users.lines == f.first.rig.view.kept_users.lines);
+}
+
+TEST_CASE("MapFile: the files of another cluster are reported until they are moved away", "[data-never-hidden]") {
+  WrittenMap f;
+  const bool has_keys = GENERATE(true, false);
+  if (has_keys) f.first.file.note_keys();
+  f.first.pass(kSecond / 5);
+  const std::string node = GENERATE("n1", "n1-2");
+  const std::string log = LogFileName{node, kCluster, 7, 1}.text();
+  REQUIRE(f.disk.open(log).ok());
+  REQUIRE(f.disk.open(LogFileName{"n2", kCluster, 8, 1}.text()).ok());
+  f.second.rig.view.identity.cluster_id = f.second.rig.map.cluster_id = ~kCluster;
+  f.second.rig.apply_map();
+  f.second.pass();
+  const protocol::ClusterFiles files = f.second.file.other_clusters().at(0);
+  CHECK(files.cluster_id == kCluster);
+  CHECK(files.has_map == (node == "n1"));
+  CHECK(files.is_of_other_workers == (node != "n1"));
+  CHECK(files.has_keys == (has_keys || node != "n1"));
+  REQUIRE(f.disk.remove(log).ok());
+  f.second.pass();
+  CHECK(std::ranges::none_of(f.second.file.other_clusters(), &protocol::ClusterFiles::has_keys));
 }
 
 TEST_CASE("MapFile: a later cluster version is a reason to exit", "[misfit-refuses]") {

@@ -14,8 +14,8 @@ TEST_CASE("Node: RING TABLE is signed while there are no users, and then refused
   REQUIRE(scene.say(client, "CONFIG SET peer-secret secret") == "+OK\r\n");
   const std::string reply = scene.say(client, "RING TABLE");
   const size_t begin = reply.find("\r\n") + 2;
-  const auto statement = decode<protocol::TableStatement>(reply.substr(begin, reply.size() - begin - 2))
-                             .value_or(protocol::TableStatement{});
+  const auto statement =
+      protocol::decode_statement(reply.substr(begin, reply.size() - begin - 2)).value_or(protocol::TableStatement{});
   CHECK(peer::is_signed(statement, peer::PeerSecrets("secret"), statement.signed_at));
 
   scene.send(scene.coordinator, protocol::FrameType::users, protocol::UserList{5, 0, {"user app off"}});

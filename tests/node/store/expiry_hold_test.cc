@@ -169,7 +169,7 @@ TEST_CASE("Node: RING TABLE tells the generation of the fencing tokens", "[token
   protocol::ReplyValue reply;
   const std::string bytes = scene.say(scene.client(), "RING TABLE");
   REQUIRE(protocol::parse_reply(bytes, reply).state == protocol::ReplyExtent::State::ready);
-  CHECK(decode<protocol::TableStatement>(reply.text).value().token_generation == 5);
+  CHECK(protocol::decode_statement(reply.text).value().token_generation == 5);
 }
 
 }  // namespace chainring::node::test
