@@ -7,7 +7,7 @@
 namespace chainring::sim {
 namespace {
 
-constexpr Shape kSixNodes{.nodes = 6, .founders = 6, .clients = 0, .node_clients = 0, .spanning_clients = 0};
+const Shape kSixNodes{.nodes = 6, .founders = 6, .clients = 0, .node_clients = 0, .spanning_clients = 0};
 
 void disturb(Scene& scene, HostId victim, int seed) {
   seed % 2 == 0 ? scene.world().pause(victim, 200 * kMicrosPerMilli) : scene.world().kill(victim);
