@@ -24,6 +24,9 @@ inline constexpr Millis kSetBackFrom = 10 * kMillisPerSecond;
   return before - now < kSetBackFrom ? std::max(before, now) : now;
 }
 
+// A wall clock that gains so much at once has stepped ahead [step-at-once]. A smaller gain counts as drift.
+inline constexpr Millis kClockStepFrom = kMillisPerSecond;
+
 // Another process has answered a request with its time, which it read at some moment of the round trip. Returns
 // `ours`, corrected only as far as the answer proves it wrong. So a late answer sets no clock back.
 [[nodiscard]] constexpr Millis corrected_time(Millis ours, Millis answered, Micros round_trip) {

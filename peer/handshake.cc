@@ -169,6 +169,9 @@ Status agree_on_version(const PeerIdentity& ours, PeerIdentity& theirs, ClusterV
   const bool is_coordinator = theirs.role == PeerRole::coordinator;
   if (!own.speaks(common)) {
     if (knows && is_coordinator) version.exclude(common);
+    // A coordinator names no cluster to nodes until it has applied its log.
+    const bool is_own_node = knows && theirs.role == PeerRole::node && !clusters_differ(ours, theirs);
+    if (is_own_node && theirs.versions.newest < oldest_spoken(own.newest)) version.note_old_node();
     return refused_peer(ErrorCode::invalid_argument, own.misfit_text(common));
   }
   if (!theirs.versions.speaks(common))

@@ -12,7 +12,8 @@ std::string VersionOffer::misfit_text(WireVersion version) const {
   return concat("the cluster has wire version ", version, ", but release ", release, " speaks ",
                 is_old ? "at most " : "at least ", is_old ? newest : oldest_spoken(newest),
                 is_old ? ". A finished upgrade cannot be rolled back, so install the release that the cluster runs"
-                       : ". Put the previous release back on this host. Upgrade one release at a time, and run "
+                       : ". Stop all processes of the cluster, and start them with this release. To avoid that outage, "
+                         "put the previous release back on this host, upgrade one release at a time, and run "
                          "`chainring upgrade finish` after each");
 }
 

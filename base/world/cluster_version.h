@@ -5,6 +5,7 @@
 #pragma once
 
 #include <string>
+#include <utility>
 
 #include "base/release.h"
 #include "base/result.h"
@@ -56,6 +57,10 @@ class ClusterVersion {
   [[nodiscard]] bool is_excluded() const { return excluded_by_ != 0; }
   [[nodiscard]] Status exclusion() const { return check(excluded_by_); }
 
+  // A running node of this cluster has no version in common with this program [stopped-opens].
+  void note_old_node() { has_met_old_node_ = true; }
+  [[nodiscard]] bool take_old_node() { return std::exchange(has_met_old_node_, false); }
+
  private:
   [[nodiscard]] bool accept_other_version(WireVersion version, bool is_trusted);
 
@@ -63,6 +68,7 @@ class ClusterVersion {
   WireVersion current_;
   WireVersion excluded_by_ = 0;
   bool is_known_;
+  bool has_met_old_node_ = false;
 };
 
 // For code that runs outside a cluster, and may use all that this program has.

@@ -2,6 +2,10 @@
 
 #include <unistd.h>
 
+#include <algorithm>
+#include <cstring>
+
+#include "base/release.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "client/options.h"
@@ -23,6 +27,21 @@ struct UpgradeCommand : client::ClusterOptions {
   bool finishes = false;
   bool yes = false;
 };
+
+// Says what to do if this program is newer than some process of the cluster, and is empty otherwise
+// [installed-is-not-finished].
+std::string only_installed(const coordinator::UpgradeReport& upgrade) {
+  const std::string own(kChainringVersion);
+  const auto older = std::ranges::find_if(upgrade.releases, [&](const auto& running) {
+    return running.wire_version < kWireVersion || ::strverscmp(running.release.c_str(), own.c_str()) < 0;
+  });
+  if (older == upgrade.releases.end()) return {};
+  const bool can_roll = older->wire_version >= oldest_spoken(kWireVersion);
+  return concat("release ", own, " is installed here, but the cluster still runs ", printable(older->release),
+                "\nNext: install it on all hosts, and run chainring restart",
+                can_roll ? " --rolling" : ", which is an outage",
+                "; under chainring up, stop up and start it again; then run chainring upgrade finish");
+}
 
 // The request changes nothing the second time, so it is also repeated when its outcome is unknown.
 Status finish_upgrade(client::RingConnection& ring) {
@@ -49,6 +68,8 @@ int run_upgrade(const UpgradeCommand& command) {
         "and run `chainring restart`");
   }
   const coordinator::UpgradeReport& upgrade = *report->upgrade;
+  const std::string installed = only_installed(upgrade);
+  if (command.finishes && !upgrade.is_under_way() && !installed.empty()) return fail(installed);
   if (!command.finishes || !upgrade.is_under_way()) {
     console::print_now(upgrade_text(upgrade));
     return console::kDone;
@@ -59,6 +80,7 @@ int run_upgrade(const UpgradeCommand& command) {
       !console::confirm("The previous release cannot be put back afterwards. Finish the upgrade?"))
     return fail("nothing was done");
   if (const Status finished = finish_upgrade(ring); !finished.ok()) return fail(ring.explain(finished));
+  if (!installed.empty()) return fail(concat("only the earlier upgrade is finished: ", installed));
   console::print_now("the upgrade is finished, and the previous release can no longer be put back\n");
   return console::kDone;
 }
@@ -69,6 +91,7 @@ std::string upgrade_text(const coordinator::UpgradeReport& upgrade) {
   std::string text = concat(releases_text(upgrade, true), "wire version: ", upgrade.wire_version, '\n');
   if (!upgrade.unheard.empty()) append_text(text, "not heard: ", printable(join_with(", ", upgrade.unheard)), '\n');
   if (upgrade.is_under_way()) return concat(text, "The upgrade is unfinished. Next: ", printable(upgrade.next), ".\n");
+  if (const std::string installed = only_installed(upgrade); !installed.empty()) return concat(text, installed, '\n');
   return concat(text,
                 "There is no upgrade to finish. To begin one, install the next release on all hosts, and run chainring "
                 "restart --rolling.\n");

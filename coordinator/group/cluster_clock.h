@@ -1,5 +1,6 @@
 // The time of keys [head-expires]: the median of the coordinators' wall clocks, carried on by a monotonic clock. So one
-// clock that jumps changes nothing, and a jump of the median counts when it has lasted for a minute.
+// clock that jumps changes nothing. A step ahead of most clocks counts at once [step-at-once]. Any other change of the
+// median counts when it has lasted for a minute.
 //
 // The leader steers the time. The others ask for it once a second and carry it on, and so the next leader continues
 // it.
@@ -12,6 +13,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "base/time.h"
 
@@ -24,8 +26,13 @@ class ClusterClock {
   // A wall clock that is further away from the time of keys is wrong, and operators are told.
   static constexpr Millis kOddFrom = 2 * kMillisPerSecond;
 
-  // Another coordinator's wall clock; `coordinator` is its disk id.
-  void on_reading(uint64_t coordinator, Millis wall, Micros now);
+  // Another coordinator's wall clock; `coordinator` is its disk id. It was asked `round_trip` before `now`.
+  void on_reading(uint64_t coordinator, Millis wall, Micros now, Micros round_trip = 0);
+  // A node's wall clock, which counts only while the group has one coordinator. A `wall` of 0 is ignored.
+  void on_node_reading(uint64_t member, Millis wall, Micros now);
+  void set_alone(bool is_alone) { is_alone_ = is_alone; }  // whether the group has no other coordinator
+  // Returns true once after a clock has stepped ahead. The leader then asks the other coordinators for their clocks.
+  [[nodiscard]] bool take_wish_for_readings() { return std::exchange(wants_readings_, false); }
 
   [[nodiscard]] bool known() const { return ahead_of_mono_.has_value(); }
   // Continues the time that another process has carried so far.
@@ -40,7 +47,7 @@ class ClusterClock {
     return ahead_of_mono_ ? *ahead_of_mono_ + now.mono / kMicrosPerMilli : now.wall;
   }
 
-  void begin_leading() { medians_.clear(); }
+  void begin_leading();
   // The leader calls it each turn. Returns by how much the time was set forward (back: negative) in this turn.
   Millis steer(Now now);
 
@@ -53,13 +60,27 @@ class ClusterClock {
   struct Reading {
     Micros at = 0;
     Millis ahead_of_mono = 0;
+    Micros asked_at = 0;
   };
   [[nodiscard]] Millis median(Now now) const;
+  void note_change(Millis from, Millis to, Micros now);
+  [[nodiscard]] bool some_node_shows(Millis clock, Micros now) const;
+  [[nodiscard]] bool is_disputed(Micros now) const;
+  [[nodiscard]] Millis confirmed_step(Micros now) const;
+  void follow_step(Now now);
+  void follow_medians(Now now);
 
   std::map<uint64_t, Reading> readings_;  // of the other coordinators, by disk id
   std::optional<Millis> ahead_of_mono_;
   Micros learns_until_ = 0;
   std::deque<Reading> medians_;  // of the last minute, one for each second
+
+  std::map<uint64_t, Reading> node_readings_;  // of the last few seconds, by member id
+  std::optional<Millis> own_;                  // this leader's wall clock at the last steer()
+  std::optional<Reading> before_step_;         // the time before its last step, for a minute
+  Micros step_seen_at_ = 0;                    // when some clock was last found to have stepped ahead
+  bool wants_readings_ = false;
+  bool is_alone_ = false;
 };
 
 // "3600.0 s ahead of", "0.5 s behind"

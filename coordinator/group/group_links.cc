@@ -156,6 +156,10 @@ void GroupLinks::tick(Micros now, const peer::PeerIdentity& ours, const protocol
   if (candidate_ != nullptr) tick(*candidate_, now, ours, probe);
 }
 
+void GroupLinks::probe_soon() {
+  for (const auto& other : others_) other->probe_at = 0;
+}
+
 Micros GroupLinks::next_tick() const {
   Micros next = kNever;
   const auto look_at = [&](const Other& other) {

@@ -66,6 +66,7 @@ class GroupLinks {
   void stop_lookup() { candidate_.reset(); }
 
   void tick(Micros now, const peer::PeerIdentity& ours, const protocol::Probe& probe);
+  void probe_soon();  // the next tick() sends a probe to all others
   [[nodiscard]] Micros next_tick() const;
   [[nodiscard]] bool owns(ConnId conn) const;
   // `on_probe` is called for answers to probes, and `on_frame` for answers of other kinds. REQUIRES: owns(event.conn).

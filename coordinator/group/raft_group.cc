@@ -1,6 +1,7 @@
 #include "coordinator/group/raft_group.h"
 
 #include <algorithm>
+#include <cstdlib>
 
 #include "base/quantity.h"
 #include "base/text.h"
@@ -15,6 +16,8 @@ namespace {
 constexpr Micros kHeartbeatsHeard = 3;
 // Longer than sync_time() remembers a sync, so that one slow sync is logged once.
 constexpr Micros kSlowSyncWarningInterval = 120 * kMicrosPerSecond;
+// A running node without a leader dials every coordinator several times within this time.
+constexpr Micros kOldNodesDialWithin = 3 * kMicrosPerSecond;
 
 // The configured coordinators without this one.
 std::vector<Settings::NamedAddress> others(const Settings& settings) {
@@ -42,7 +45,10 @@ Status RaftGroup::start(raft::StateMachine& machine) {
   Result<Identity> identity = load_identity(env_.disk, env_.random, self_.id);
   if (!identity.ok()) return identity.status();
   identity_ = *std::move(identity);
-  if (identity_.wire_version != 0) {  // before the log is opened, which may repair it [misfit-refuses]
+  raises_from_ = env_.now.mono + kOldNodesDialWithin;
+  // An older version is left to the next leader, so that a running cluster can still refuse this program.
+  if (identity_.wire_version >= oldest_spoken(env_.version().release().newest)) {
+    // This comes before the log is opened, which may repair it [misfit-refuses].
     if (Status fits = env_.version().check(identity_.wire_version); !fits.ok()) return fits;
     env_.version().learn(identity_.wire_version);
   }
@@ -109,7 +115,7 @@ void RaftGroup::on_probe_answer(const protocol::Probe& answer) {
   if (!clock_.known() || !is_from_member(answer)) return;
   const Micros round_trip = answer.asked_at > 0 ? env_.now.mono - answer.asked_at : 0;
   const Millis ours = clock_.at(env_.now);
-  clock_.on_reading(answer.disk_id, corrected_time(ours, answer.wall_ms, round_trip), env_.now.mono);
+  clock_.on_reading(answer.disk_id, corrected_time(ours, answer.wall_ms, round_trip), env_.now.mono, round_trip);
   if (leading_ || answer.disk_id != following_ || answer.time_ms == 0) return;
   clock_.follow(corrected_time(ours, answer.time_ms, round_trip), env_.now.mono);
 }
@@ -171,7 +177,25 @@ Status RaftGroup::found(const Founders& founders) {
 
 void RaftGroup::begin_turn() {
   again_ = false;
-  if (replica_->founded()) replica_->tick(env_.now.mono);
+  // A raised version would make such a node exit without saving its keys [stopped-opens].
+  if (must_raise_version() && env_.version().take_old_node()) {
+    raises_from_ = env_.now.mono + kOldNodesDialWithin;
+    if (!std::exchange(has_logged_old_node_, true)) {
+      env_.log.warning(
+          "waiting for the nodes of an older release to stop: restart them with this release, or put the previous "
+          "release back on this host");
+    }
+  }
+  if (replica_->founded() && !waits_for_old_nodes()) replica_->tick(env_.now.mono);
+}
+
+void RaftGroup::steer_clock() {
+  clock_.set_alone(links_.others().empty());
+  if (const Millis ahead = clock_.steer(env_.now); std::abs(ahead) >= ClusterClock::kOddFrom) {
+    env_.log.warning(
+        concat("the time of keys was ", clock_text(-ahead), " the coordinators' clocks, and has been set to them"));
+  }
+  if (clock_.take_wish_for_readings()) links_.probe_soon();
 }
 
 void RaftGroup::tick_links() {
@@ -182,6 +206,7 @@ void RaftGroup::tick_links() {
 }
 
 Micros RaftGroup::next_tick() const {
+  if (waits_for_old_nodes()) return std::min(links_.next_tick(), raises_from_);
   return std::min(links_.next_tick(), replica_->founded() ? replica_->next_tick() : kNever);
 }
 
@@ -220,6 +245,11 @@ void RaftGroup::set_leader(bool leading, raft::Term term, raft::ServerId leader)
   if (leading && !std::exchange(leading_, true)) {
     env_.log.info(concat("term ", term, ": leading"));
     clock_.begin_leading();
+    if (must_raise_version()) {
+      env_.version().learn(env_.version().current());
+      env_.log.info(
+          concat("raising the wire version from ", identity_.wire_version, ", which this release does not speak"));
+    }
   }
   if (followed && leader != identity_.disk_id) env_.log.info(concat("term ", term, ": following ", name_of(leader)));
 }

@@ -37,6 +37,7 @@ class RaftGroup {
   void begin_turn();
   void on_probe(const protocol::Probe& probe);
   void on_probe_answer(const protocol::Probe& answer);
+  void steer_clock();  // REQUIRES: leading()
   void tick_links();
   [[nodiscard]] Micros next_tick() const;
   void flush();  // hands changes to the disk, sends messages, and calls the state machine
@@ -93,6 +94,9 @@ class RaftGroup {
  private:
   [[nodiscard]] Status open_replica(raft::StateMachine& machine);
   [[nodiscard]] Status keep_version();
+  // Whether the directory has a cluster version that this program no longer speaks [stopped-opens].
+  [[nodiscard]] bool must_raise_version() const { return identity_.wire_version != 0 && !env_.version().is_known(); }
+  [[nodiscard]] bool waits_for_old_nodes() const { return must_raise_version() && env_.now.mono < raises_from_; }
   [[nodiscard]] bool is_from_member(const protocol::Probe& probe) const;
   void try_to_found();
   [[nodiscard]] Status found(const Founders& founders);
@@ -121,6 +125,8 @@ class RaftGroup {
   std::optional<GroupRole> logged_role_;
   uint64_t compared_roster_ = 0;  // the version that the setting `coordinators` was last compared with
   Micros next_slow_sync_warning_ = 0;
+  Micros raises_from_ = 0;
+  bool has_logged_old_node_ = false;
   std::optional<Status> ended_;
 };
 

@@ -148,8 +148,8 @@ CertificateList authorities_of(const TlsContext& context, const std::string& dir
 }
 
 Certificates describe_context(const TlsContext& context, const CertificateList& authorities) {
-  Certificates loaded{context, served_validity(context, authorities, read_clocks().wall)};
-  loaded.is_limited_by_authority = loaded.validity.until < validity_of(SSL_CTX_get0_certificate(context.get())).until;
+  Certificates loaded{context, {}};
+  loaded.set_validity(served_validity(context, authorities, read_clocks().wall));
   for (const std::shared_ptr<X509>& authority : authorities) {
     loaded.authorities.insert(public_key_of(authority.get()));
     loaded.authorities_until = std::max(loaded.authorities_until.value_or(0), validity_of(authority.get()).until);
@@ -163,6 +163,11 @@ bool offers_version(SSL_CTX* context, const TlsVersion& version) {
 }
 
 }  // namespace
+
+void Certificates::set_validity(Validity of_chain) {
+  validity = of_chain;
+  is_limited_by_authority = validity.until < validity_of(SSL_CTX_get0_certificate(context.get())).until;
+}
 
 bool Certificates::offers_protocol_of(const SSL* session) const {
   const auto* const version = std::ranges::find(kTlsVersions, SSL_version(session), &TlsVersion::number);

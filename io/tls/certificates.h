@@ -38,6 +38,7 @@ struct Certificates {
   AuthorityKeys authorities = {};                // of ca_cert_file and ca_cert_dir
   std::optional<Millis> authorities_until = {};  // when the last of them expires, by the wall clock
 
+  void set_validity(Validity of_chain);  // and is_limited_by_authority
   // Whether the context would agree on the version and the cipher of this session. REQUIRES: its handshake is done.
   [[nodiscard]] bool offers_protocol_of(const ssl_st* session) const;
   // The names of the versions that the context offers.

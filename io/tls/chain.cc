@@ -82,6 +82,12 @@ std::vector<X509*> certificates_in(const STACK_OF(X509) * stack) {
   return all;
 }
 
+std::vector<X509*> issuers_in_file(const TlsContext& context) {
+  STACK_OF(X509)* chain = nullptr;
+  SSL_CTX_get0_chain_certs(context.get(), static_cast<void*>(&chain));
+  return certificates_in(chain);
+}
+
 }  // namespace
 
 void read_certificates(const std::string& path, CertificateList& list) {
@@ -105,9 +111,7 @@ Validity validity_of(const X509* certificate) {
 }
 
 Validity served_validity(const TlsContext& context, const CertificateList& authorities, Millis wall) {
-  STACK_OF(X509)* chain = nullptr;
-  SSL_CTX_get0_chain_certs(context.get(), static_cast<void*>(&chain));
-  std::vector<X509*> issuers = certificates_in(chain);
+  std::vector<X509*> issuers = issuers_in_file(context);
   // OpenSSL completes the chain from the authorities only if the certificate is alone in its file.
   const bool serves_authorities = issuers.empty();
   CertificateList known = authorities;
@@ -115,6 +119,26 @@ Validity served_validity(const TlsContext& context, const CertificateList& autho
   for (const std::shared_ptr<X509>& authority : known) {
     if (serves_authorities || is_root(authority.get())) issuers.push_back(authority.get());
   }
+  return PathSearch(std::move(issuers), wall).validity_from(SSL_CTX_get0_certificate(context.get()));
+}
+
+std::optional<Validity> validity_after(const TlsContext& context, const TlsContext& accepted,
+                                       const AuthorityKeys& completing, Millis wall) {
+  std::vector<X509*> before = issuers_in_file(accepted);
+  AuthorityKeys sent = before.empty() ? completing : AuthorityKeys();
+  for (X509* const one : before) {
+    if (!is_root(one)) sent.insert(public_key_of(one));
+  }
+  before.push_back(SSL_CTX_get0_certificate(accepted.get()));
+  int signatures = 0;
+  const auto is_known = [&](X509* issuer) {
+    return !is_root(issuer) && !sent.contains(public_key_of(issuer)) && std::ranges::any_of(before, [&](X509* one) {
+      return X509_check_issued(issuer, one) == X509_V_OK && ++signatures <= kChainSignaturesMax &&
+             X509_verify(one, X509_get0_pubkey(issuer)) == 1;
+    });
+  };
+  std::vector<X509*> issuers = issuers_in_file(context);
+  if (std::erase_if(issuers, is_known) == 0) return std::nullopt;
   return PathSearch(std::move(issuers), wall).validity_from(SSL_CTX_get0_certificate(context.get()));
 }
 

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -39,6 +40,12 @@ void read_certificates(const std::string& path, CertificateList& list);
 // first that has not ended at `wall`, or else the last. `authorities` are those that the context trusts. It reads files
 // of the system's authorities. REQUIRES: the context has a certificate.
 [[nodiscard]] Validity served_validity(const TlsContext& context, const CertificateList& authorities, Millis wall);
+
+// The same without the cross-certificates of an authority that clients have to know already, because they accept the
+// chain of `accepted` without it. `completing` are the authorities from which that chain may have been completed.
+// Returns nullopt if the context serves no such certificate. It reads no file. REQUIRES: both have a certificate.
+[[nodiscard]] std::optional<Validity> validity_after(const TlsContext& context, const TlsContext& accepted,
+                                                     const AuthorityKeys& completing, Millis wall);
 
 // Whether the authorities by which the handshake has accepted the client's certificate are all among `trusted`.
 [[nodiscard]] bool is_still_trusted(const ssl_st* session, const AuthorityKeys& trusted);

@@ -30,7 +30,10 @@ std::string describe_validity(const Certificates& certificates, std::string_view
     return concat(subject, "is not valid before ", utc_text(certificates.validity.from));
   return concat(subject, wall < certificates.validity.until ? "is valid until " : "expired at ",
                 utc_text(certificates.validity.until),
-                certificates.is_limited_by_authority ? " (the end of an authority in its chain)" : "");
+                certificates.is_limited_by_authority
+                    ? " (the end of an authority in its chain; if that is a cross-certificate which clients do not "
+                      "need, remove it from the file)"
+                    : "");
 }
 
 // It is the same on every machine, and 0 for an empty text.
@@ -42,7 +45,8 @@ uint32_t setting_mark(std::string_view text) {
 
 }  // namespace
 
-TlsCredentials::TlsCredentials(Log& log, Micros watch_interval) : log_(log), watch_interval_(watch_interval) {}
+TlsCredentials::TlsCredentials(Log& log, Micros watch_interval, Now (*clocks)())
+    : log_(log), watch_interval_(watch_interval), clocks_(clocks) {}
 
 TlsCredentials::~TlsCredentials() = default;
 
@@ -60,6 +64,7 @@ Status TlsCredentials::load(const CertificateOptions& options) {
     if (Status adopted = adopt(load_certificates(options), options.cert_file); !adopted.ok()) return adopted;
   }
   options_ = options;
+  refused_.reset();
   if (watch_ != nullptr) watch_->watch(options, std::move(stamp));
   return {};
 }
@@ -71,6 +76,7 @@ void TlsCredentials::follow(const CertificateOptions& options) {
   logged_refusal_ = loaded.message();
   log_.error(concat("the TLS settings have changed, but the previous certificates stay in use: ", logged_refusal_));
   options_ = options;
+  refused_.reset();
   ++revision_;
   if (watch_ != nullptr) watch_->watch(options, {});
 }
@@ -94,11 +100,17 @@ TlsState TlsCredentials::state() const {
 
 Status TlsCredentials::adopt(Result<Certificates> loaded, const std::string& cert_file) {
   if (!loaded) return loaded.status();
-  const Millis wall = read_clocks().wall;
+  const Millis wall = clocks_().wall;
+  if (loaded->validity.includes(wall)) {
+    accepted_ = *loaded;
+  } else if (accepted_) {  // [chain-as-served]
+    const auto without_cross = validity_after(loaded->context, accepted_->context, accepted_->authorities, wall);
+    if (without_cross) loaded->set_validity(*without_cross);
+  }
   const std::string validity = describe_validity(*loaded, cert_file, wall);
   if (loaded->validity.includes(wall)) {
     log_.info(validity);
-  } else if (certificates_ && certificates_->validity.includes(wall)) {
+  } else if (!may_replace_present(*loaded, wall)) {
     return {ErrorCode::invalid_argument, validity};
   } else {
     log_.error(concat(validity, ", so clients will refuse it; replace the file, which needs no restart"));
@@ -111,11 +123,19 @@ Status TlsCredentials::adopt(Result<Certificates> loaded, const std::string& cer
   return {};
 }
 
+bool TlsCredentials::may_replace_present(const Certificates& next, Millis wall) const {
+  const bool is_present_valid = certificates_ && certificates_->validity.includes(wall);
+  return next.validity.includes(wall) || !is_present_valid;
+}
+
 void TlsCredentials::refresh() {
   if (watch_ == nullptr) return;
   std::optional<Result<Certificates>> loaded = watch_->take();
+  if (!loaded && refused_ && may_replace_present(*refused_, clocks_().wall)) loaded.emplace(*refused_);
   if (!loaded) return;
-  const Status adopted = adopt(*std::move(loaded), options_.cert_file);
+  const Status adopted = adopt(*loaded, options_.cert_file);
+  refused_.reset();
+  if (!adopted.ok() && loaded->ok()) refused_ = **loaded;
   if (adopted.ok() || adopted.message() == logged_refusal_) return;
   logged_refusal_ = adopted.message();
   log_.error(concat("the TLS files have changed, but the previous certificates stay in use: ", logged_refusal_));

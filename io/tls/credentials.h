@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/metrics/metrics.h"
 #include "base/world/tls_state.h"
+#include "io/real_clock.h"
 #include "io/tls/certificates.h"
 #include "io/tls/peer_key.h"
 #include "io/tls/session.h"
@@ -24,7 +25,7 @@ class CertificateWatch;
 class TlsCredentials {
  public:
   // It looks at the files of the certificates once in each `watch_interval`.
-  explicit TlsCredentials(Log& log, Micros watch_interval = kMicrosPerSecond);
+  explicit TlsCredentials(Log& log, Micros watch_interval = kMicrosPerSecond, Now (*clocks)() = read_clocks);
   ~TlsCredentials();
   TlsCredentials(const TlsCredentials&) = delete;
   TlsCredentials& operator=(const TlsCredentials&) = delete;
@@ -35,7 +36,8 @@ class TlsCredentials {
   // For settings that have changed already. If the files cannot be used, it logs that, keeps the present certificates,
   // and tries again later. tls-auth-clients takes effect in any case.
   void follow(const CertificateOptions& options);
-  // Takes what was loaded because the files have changed. Call it in each turn.
+  // Takes what was loaded because the files have changed. It takes a certificate that was refused for its dates as soon
+  // as that is valid, or the present one is not. Call it in each turn.
   void refresh();
   [[nodiscard]] const CertificateOptions& options() const { return options_; }
   // nullptr: clients cannot use TLS.
@@ -66,11 +68,15 @@ class TlsCredentials {
 
  private:
   [[nodiscard]] Status adopt(Result<Certificates> loaded, const std::string& cert_file);
+  [[nodiscard]] bool may_replace_present(const Certificates& next, Millis wall) const;
 
   Log& log_;
   const Micros watch_interval_;
+  Now (*const clocks_)();
   CertificateOptions options_;
   std::optional<Certificates> certificates_;
+  std::optional<Certificates> accepted_;     // the last ones whose whole chain was valid when they came into use
+  std::optional<Certificates> refused_;      // those in the files, while their dates keep them out of use
   std::unique_ptr<CertificateWatch> watch_;  // from the first certificate on
   std::string logged_refusal_;               // why the changed files are not used
   uint64_t revision_ = 0;

@@ -15,13 +15,24 @@ class NodeLease {
  public:
   // The lease begins when the heartbeat was sent, by this node's own clock. Grants may come in any order.
   void grant(const protocol::Grant& grant, Now now) {
-    if (!valid(now.mono)) ++number_;
-    until_ = std::max(until_, grant.sent_at + grant.lease_us);
     const Millis ours = wall_base_ == 0 ? 0 : advanced(now.mono);
     wall_least_ = wall(now.mono);
     wall_base_ = corrected_time(ours, grant.wall_ms, now.mono - grant.sent_at);
     length_ = std::max(length_, grant.lease_us);
     wall_base_at_ = now.mono;
+    if (grant.sent_at < awaits_step_until_ && is_behind(now)) return;
+    if (!valid(now.mono)) ++number_;
+    until_ = std::max(until_, grant.sent_at + grant.lease_us);
+  }
+  // Ends the lease if this machine's wall clock has stepped ahead of the time of keys since `before`. That time may be
+  // about to follow, which would cut the TTL of what is written now [step-at-once]. Grants count again when it has
+  // followed, or after a few heartbeats.
+  void check_for_step(Now before, Now now, Micros heartbeat_interval) {
+    constexpr Micros kHeartbeatsAwaited = 3;
+    const Millis step = now.wall - before.wall - (now.mono - before.mono) / kMicrosPerMilli;
+    if (wall_base_ == 0 || step < kClockStepFrom || !is_behind(now) || now.mono < awaits_step_until_) return;
+    awaits_step_until_ = now.mono + kHeartbeatsAwaited * heartbeat_interval;
+    give_up();
   }
   // Ends the lease early. The time of keys goes on.
   void give_up() { until_ = 0; }
@@ -38,11 +49,13 @@ class NodeLease {
   void catch_up(Millis time, Micros now) { wall_least_ = no_earlier(time, wall(now)); }
 
  private:
+  [[nodiscard]] bool is_behind(Now now) const { return now.wall - wall(now.mono) >= kClockStepFrom; }
   [[nodiscard]] Millis advanced(Micros now) const {
     return wall_base_ + std::max<Micros>(0, now - wall_base_at_) / kMicrosPerMilli;
   }
 
   Micros until_ = 0;
+  Micros awaits_step_until_ = 0;
   Micros length_ = 0;
   uint64_t number_ = 0;
   Millis wall_base_ = 0;

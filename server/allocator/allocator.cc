@@ -9,6 +9,7 @@
 #include "server/allocator/allocator.h"
 
 #include <jemalloc/jemalloc.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include <array>
@@ -44,6 +45,24 @@ bool commit(extent_hooks_t*, void* extent, size_t, size_t offset, size_t length,
   return false;
 }
 
+// Unlike jemalloc's own hook, this keeps the mapping, and with it the advice to use large pages.
+bool commit_with_access(extent_hooks_t* hooks, void* extent, size_t size, size_t offset, size_t length,
+                        unsigned arena) {
+  if (::mprotect(static_cast<char*>(extent) + offset, length, PROT_READ | PROT_WRITE) != 0) return true;
+  return commit(hooks, extent, size, offset, length, arena);
+}
+
+// jemalloc reserves memory without access rights unless /proc/sys says that the system overcommits [any-overcommit].
+// Only then does its own hook decommit anything.
+bool reserves_without_access(extent_hooks_t* own) {
+  const auto bytes = static_cast<size_t>(::sysconf(_SC_PAGESIZE));
+  void* const page = ::mmap(nullptr, bytes, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  if (page == MAP_FAILED) return true;
+  const bool decommits = own->decommit == nullptr || !own->decommit(own, page, bytes, 0, bytes, 0);
+  ::munmap(page, bytes);
+  return decommits;
+}
+
 // The first arena is that of the main thread, which keeps all data.
 bool install_hooks() {
   static extent_hooks_t hooks;
@@ -53,6 +72,10 @@ bool install_hooks() {
   hooks = *present;
   hooks.decommit = decommit;
   hooks.commit = commit;
+  if (reserves_without_access(present)) {
+    hooks.commit = commit_with_access;
+    heap_pages.keep_mappings();
+  }
   extent_hooks_t* ours = &hooks;
   return mallctl("arena.0.extent_hooks", nullptr, nullptr, static_cast<void*>(&ours), sizeof ours) == 0;
 }

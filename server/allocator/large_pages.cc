@@ -50,6 +50,11 @@ struct alignas(uint64_t) LargePages::Page {
 
 LargePages::LargePages(PageSizes sizes) : sizes_(sizes), small_per_large_(sizes.large_bytes / sizes.small_bytes) {}
 
+void LargePages::keep_mappings() {
+  const std::scoped_lock lock(mutex_);
+  keeps_mappings_ = true;
+}
+
 LargePages::Page* LargePages::page_at(uintptr_t address) {
   const uintptr_t number = address / sizes_.large_bytes;
   if (number / kPagesPerGroup >= kGroups) return nullptr;
@@ -101,7 +106,8 @@ bool LargePages::release(void* begin, size_t bytes) {
   mark(begin, bytes, true, [this](Page& page, uintptr_t start) {
     const bool is_free = page.released_count == small_per_large_;
     if (page.is_excluded && is_free) {
-      if (map_zeros(std::bit_cast<void*>(start), sizes_.large_bytes) != MAP_FAILED) set_excluded(page, start, false);
+      if (keeps_mappings_ || map_zeros(std::bit_cast<void*>(start), sizes_.large_bytes) != MAP_FAILED)
+        set_excluded(page, start, false);
     } else if (!page.is_excluded && !is_free) {
       set_excluded(page, start, true);
       release_holes(page, start);

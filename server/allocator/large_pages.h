@@ -28,6 +28,9 @@ class LargePages {
  public:
   // REQUIRES: both sizes are powers of two, and multiples of the system's small pages.
   explicit LargePages(PageSizes sizes);
+  // Free large pages are not mapped again from now on. Without overcommit, the system may remove the old mapping and
+  // then refuse the new one.
+  void keep_mappings();
 
   // The memory reads as zeros afterwards. Returns false if it could not be given back, and is unchanged.
   [[nodiscard]] bool release(void* begin, size_t bytes);
@@ -52,6 +55,7 @@ class LargePages {
   std::mutex mutex_;
   std::array<std::byte*, kGroups> groups_{};
   size_t excluded_count_ = 0;
+  bool keeps_mappings_ = false;
 };
 
 }  // namespace chainring::server

@@ -16,6 +16,7 @@ import subprocess
 import tempfile
 import unittest
 
+from advice import following
 from certificates import Authority, replace_file
 from harness import BINARY, Client, Cluster, RedisError, alive, free_base_port, wait_for
 from metrics_test import HTTP_OFFSET, value
@@ -257,6 +258,24 @@ class LoneRouter(TlsCase):
         self.assertTrue(is_served(self.port, self.anonymous))
         self.assertEqual(self.days_left(), 10)
 
+    def test_an_expired_cross_certificate_of_the_root_in_use_does_not_count(self):
+        root, chain = self.authority, self.folder / "chain.crt"
+        cross = Authority(self.folder, "cross", days=-1, issuer=Authority(self.folder, "former"), like=root)
+        issuer = Authority(self.folder, "issuer", issuer=root)
+        expired = Authority(self.folder, "expired", days=-1, issuer=root, like=issuer)
+        self.start(*self.server.options())
+
+        def renew(signer, served, days):
+            leaf = signer.issue("leaf", days=days)
+            replace_file(chain, pathlib.Path(leaf.cert).read_bytes() + b"".join(one.pem for one in served))
+            return str(self.configure("tls-cert-file", chain, "tls-key-file", leaf.key))
+
+        for days, (signer, served) in enumerate(((root, [cross]), (issuer, [issuer, cross]), (issuer, [issuer])), 40):
+            self.assertEqual(renew(signer, served, days), "OK")
+            self.assertTrue(is_served(self.port, self.anonymous))
+            self.assertEqual(self.days_left(), days)
+            self.assertIn("expired at", renew(issuer, [expired, cross], 90))
+
     def test_a_stricter_setting_closes_only_the_connections_that_it_forbids(self):
         other = Authority(self.folder, "other")
         both = self.folder / "both.crt"
@@ -368,7 +387,8 @@ class Clusters(TlsCase):
             self.assert_serves()
         self.assertEqual(self.plain_links(), 0)
 
-        self.authority.issue("server")
+        with following("certificate_ending", self.cluster.status, "replace the files"):
+            self.authority.issue("server")
         wait_for("the new certificate", lambda: is_served(self.ports["r1"], self.anonymous), 60)
         with self.cluster.client(tls=self.anonymous) as client:
             self.assertEqual(client.call("GET", "kept"), b"value")
@@ -385,12 +405,17 @@ class Clusters(TlsCase):
         self.assertEqual(said("tls_settings_differ") + said("renewal_refused") + said("peer_secret_weak"), "")
         client.call("CONFIG", "SET", "tls-protocols", "TLSv1.3")
         wait_for("the difference", lambda: said("tls_settings_differ").endswith("of r2 in tls-protocols"))
+        with following("tls_settings_differ", self.cluster.status, "give all routers the same settings"):
+            self.enterContext(self.cluster.client("r2")).call("CONFIG", "SET", "tls-protocols", "TLSv1.3")
         client.call("ACL", "SETUSER", "app", f">{secret}")
         self.assertTrue(said("peer_secret_weak"))
         self.authority.issue("server", days=-1)
         wait_for("the refusal", lambda: said("renewal_refused").endswith("c1, c2, c3, n1, n2, n3, r1, r2"), 60)
         wait_for("the page", lambda: "renewal_refused" in metrics(self.ports["r1"], path="/status.json"))
         self.assertNotIn("peer_secret_weak", metrics(self.ports["r1"], path="/status.json"))
+        self.assertNotIn("peer_secret_weak", "".join(metrics(self.ports[name]) for name in ("c1", "c2", "c3")))
+        with following("renewal_refused", self.cluster.status, "correct the files"):
+            self.authority.issue("server")
         client.call("ACL", "DELUSER", "app")
         self.assertFalse(said("peer_secret_weak"))
         client.call("CONFIG", "SET", "requirepass", secret)
@@ -399,6 +424,9 @@ class Clusters(TlsCase):
     def test_the_status_warns_of_a_short_secret(self):
         self.start("--nodes", 1, "--copies", 1, "--coordinators", 1, environment={"CHAINRING_PEER_SECRET": "short"})
         self.assertIn("WARNING: the peer secret is short", self.cluster.command("status").stdout)
+        with following("peer_secret_weak", self.cluster.status, "run chainring secret") as advice:
+            run = self.cluster.command(*advice.command("chainring secret"))
+            self.assertEqual(run.returncode, 0, run.stderr)
 
     def test_a_handshake_that_hangs_holds_up_neither_the_node_nor_its_peers(self):
         # OpenSSL looks for an authority in a file that is named after it. Here that file is a pipe.

@@ -26,7 +26,7 @@ def next_release(directory):
         program = file.read()
     path = os.path.join(directory, "chainring-next")
     with open(path, "wb") as file:
-        file.write(program.replace(release, release[:-1] + (b"8" if release.endswith(b"9") else b"9")))
+        file.write(program.replace(release, release[:-1] + (b"a" if release.endswith(b"9") else b"9")))
     os.chmod(path, 0o700)
     return path
 
@@ -41,6 +41,11 @@ class Upgrade(unittest.TestCase):
             self.assertEqual(f"wire version {cluster.status()['wire_version']}", wire)
             self.assertIn(f"release: {old} at coordinator c1, ", cluster.run("upgrade").stdout)
             self.assertIn("nothing was done", cluster.run("restart", "--rolling", typed="no\n").stderr)
+            # [installed-is-not-finished]
+            early = subprocess.run([program, *cluster.command("upgrade", "finish")[1:]], capture_output=True, text=True,
+                                   timeout=60, check=False, env=cluster.environment)
+            self.assertEqual(early.returncode, 1, early.stdout)
+            self.assertIn(f"release {new} is installed here, but the cluster still runs {old}", early.stderr)
 
             cluster.programs = dict.fromkeys(cluster.ports, program)
             run = cluster.run("restart", "--rolling", "--yes", at="r1")

@@ -385,8 +385,7 @@ class Upgrades(Installed):
     def test_the_wire_version_changes_by_one_at_a_time(self):
         second, third, first_templates = self.later_chart(1), self.later_chart(2), self.templates()
         strategies = [{"updateStrategy": name} for name in ("RollingUpdate", "OnDelete")]
-        for values in strategies:
-            self.assert_refused(self.upgrade(values, third), "Upgrade one release at a time")
+        self.assert_refused(self.upgrade({}, third), "Upgrade one release at a time")
         for chart in (second, third):
             self.assertIn("-- chainring upgrade finish", succeeded(self.upgrade({}, chart)))
         for values in strategies:
@@ -394,6 +393,9 @@ class Upgrades(Installed):
         succeeded(server.run("helm", "rollback", "cache", *self.namespace))
         succeeded(self.upgrade({}))
         self.assertEqual(self.templates(), first_templates)
+
+    def test_a_full_restart_may_skip_releases(self):
+        self.assertIn("RING SHUTDOWN", succeeded(self.upgrade({"updateStrategy": "OnDelete"}, self.later_chart(2))))
 
     def test_the_way_back_from_on_delete_changes_no_pod(self):
         self.assertIn("RING SHUTDOWN", succeeded(self.upgrade({"updateStrategy": "OnDelete"})))

@@ -5,7 +5,9 @@
         python3 -B tests/disk/released_endings_record.py 25af709
 
 It writes one archive to testdata/ for each of the ENDINGS, with the same layout as those of released_record.py. The
-release must have append-only logs, workers and users.
+release must have append-only logs, workers and users. Further arguments choose some of the endings.
+
+With CHAINRING_NEXT_BINARY, that program takes over before the ending, and the upgrade stays unfinished.
 """
 
 import json
@@ -74,19 +76,31 @@ def record(cluster):
                             for group, commands in reads.items()}}
 
 
+def begin_upgrade(cluster, program):
+    stop(cluster)
+    cluster.program = program
+    cluster.start()
+    with cluster.client(timeout=PATIENCE_SECONDS) as client:
+        log_until_snapshot(client, cluster.folder)
+    assert cluster.status()["upgrade"]["state"] == "ready"
+
+
 def is_kept(entry):
     return not entry.name.endswith(LEFT_OUT) and "/log." not in entry.name  # The latter are the messages of workers.
 
 
 def main():
-    if len(sys.argv) != 2:
+    if len(sys.argv) < 2:
         sys.exit(__doc__)
     enter_own_network()
-    for name, (end, workers, appendonly) in ENDINGS.items():
+    for name in sys.argv[2:] or ENDINGS:
+        end, workers, appendonly = ENDINGS[name]
         with LoggedCluster(3, "--snapshot-entries", SNAPSHOT_ENTRIES, "--workers", workers, appendonly=appendonly,
                            copies=2, coordinators=3, port=PORT) as cluster:
             recorded = cluster.folder / "recorded.json"
             recorded.write_text(json.dumps(record(cluster), indent=1), encoding="utf-8")
+            if "CHAINRING_NEXT_BINARY" in os.environ:
+                begin_upgrade(cluster, os.environ["CHAINRING_NEXT_BINARY"])
             end(cluster)
             with tarfile.open(HERE / "testdata" / f"{sys.argv[1]}-{name}.tar.xz", "w:xz") as archive:
                 archive.add(recorded, recorded.name)

@@ -1,4 +1,4 @@
-"""Today's program opens all that released programs stored: the archives in testdata/.
+"""Today's program opens all that released programs stored: the archives in testdata/ [stopped-opens].
 
 released_record.py and released_endings_record.py have made them.
 """
@@ -117,6 +117,24 @@ class Release25af709NoLeader(SavedFolder, unittest.TestCase):
 
 class Release25af709NoLeaderNoLog(SavedFolder, unittest.TestCase):
     RELEASE = "25af709-no-leader-no-log"
+
+
+class Release8f125c8Stop(ReleasedFolder, unittest.TestCase):
+    RELEASE = "8f125c8-stop"
+
+
+class Release8f125c8Crash(ReleasedFolder, unittest.TestCase):
+    RELEASE = "8f125c8-crash"
+
+
+class Release8f125c8Unfinished(ReleasedFolder, unittest.TestCase):
+    """Release 0.4.0 has run on the directories of 0.3.0, without `upgrade finish`."""
+
+    RELEASE = "8f125c8-aa493de-stop"
+
+
+class ReleaseAa493deCrash(ReleasedFolder, unittest.TestCase):
+    RELEASE = "aa493de-crash"
 
 
 if __name__ == "__main__":

@@ -94,8 +94,8 @@ only those who run `helm upgrade`.
     {{- if ne $.Values.updateStrategy "OnDelete" -}}
       {{- fail (printf "The cluster has wire version %d, which is from before release 0.3.0, so a rolling update would hang. Follow docs/operations/kubernetes.md, which uses updateStrategy=OnDelete." $from) -}}
     {{- end -}}
-  {{- else if gt $to (add1 $from) -}}
-    {{- fail (printf "The installed chart has wire version %d, and this one has %d. Upgrade one release at a time, and run `chainring upgrade finish` after each. To undo a rollback, use `helm rollback`." $from $to) -}}
+  {{- else if and (gt $to (add1 $from)) (ne $.Values.updateStrategy "OnDelete") -}}
+    {{- fail (printf "The installed chart has wire version %d, and this one has %d. Upgrade one release at a time, and run `chainring upgrade finish` after each. To skip releases with an outage, follow docs/operations/kubernetes.md, which uses updateStrategy=OnDelete. To undo a rollback, use `helm rollback`." $from $to) -}}
   {{- else if lt $to (sub $from 1) -}}
     {{- fail (printf "The installed chart has wire version %d, and this one has %d. A cluster can go back by only one wire version, and only before `chainring upgrade finish`." $from $to) -}}
   {{- end -}}

@@ -25,7 +25,7 @@ TEST_CASE("Group: a new cluster has the highest version that all founders speak"
   CHECK(GroupOfRelease({2, 1, 1}).leader()->state().wire_version() == kWireVersion + 1);
 }
 
-TEST_CASE("Group: a program that is too old or too new leaves a directory as it is", "[misfit-refuses]") {
+TEST_CASE("Group: a program that is too old leaves a directory as it is", "[misfit-refuses]") {
   GroupOfRelease group({1, 1, 1});
   group.kill(0);
   testing::SimDisk& disk = group.disk(0);
@@ -39,7 +39,7 @@ TEST_CASE("Group: a program that is too old or too new leaves a directory as it 
   Settings settings(kCoordinatorRole);
   REQUIRE(settings.set(Setting::name, "c1").ok());
   chainring::test::FakeTransport transport;
-  transport.version() = ClusterVersion(GroupOfRelease::release(GENERATE(0, 3)));
+  transport.version() = ClusterVersion(GroupOfRelease::release(0));
   ImmediateDisk writer(disk);
   SeededRandom random(1);
   ErrorLog log;

@@ -1,4 +1,4 @@
-// The time of keys: one clock does not change it, and what most clocks say for a minute does [head-expires].
+// The time of keys: one clock does not change it, and what most clocks say does [head-expires].
 #include "coordinator/group/cluster_clock.h"
 
 #include <map>
@@ -56,19 +56,41 @@ TEST_CASE("ClusterClock.steer: one clock of three changes nothing, however long 
   }
 }
 
-TEST_CASE("ClusterClock.steer: a jump of most clocks counts after a minute") {
-  for (const Millis jump : {kDay, -kDay}) {
-    Scene scene;
-    scene.begin();
-    scene.own = scene.others[2] = jump;
-    scene.pass(60);
-    CHECK(scene.ahead() == 0);
-    scene.pass(1);
-    CHECK(scene.ahead() == jump);
-  }
+TEST_CASE("ClusterClock.steer: a jump back of most clocks counts after a minute") {
+  Scene scene;
+  scene.begin();
+  scene.own = scene.others[2] = -kDay;
+  scene.pass(60);
+  CHECK(scene.ahead() == 0);
+  scene.pass(1);
+  CHECK(scene.ahead() == -kDay);
 }
 
-TEST_CASE("ClusterClock.steer: a jump that is taken back within a minute never counts") {
+TEST_CASE("ClusterClock.steer: a step ahead of most clocks counts at once, and so does its reversal",
+          "[step-at-once]") {
+  Scene scene;
+  scene.begin();
+  scene.own = 2 * kDay;
+  scene.others[2] = kDay;
+  scene.pass(1);
+  CHECK(scene.ahead() == kDay);
+  scene.others[2] = 0;
+  scene.pass(1);
+  CHECK(scene.ahead() == 0);
+}
+
+TEST_CASE("ClusterClock.steer: two clocks that are wrong in turn are no majority", "[step-at-once]") {
+  Scene scene;
+  scene.begin();
+  scene.others[2] = kDay;
+  scene.pass(2);
+  scene.others.erase(2);  // its last reading stays for a while
+  (GENERATE(true, false) ? scene.own : scene.others[3]) = kDay;
+  scene.pass(2);
+  CHECK(scene.ahead() == 0);
+}
+
+TEST_CASE("ClusterClock.steer: a jump that nobody confirms never counts if it is taken back within a minute") {
   Scene scene;
   scene.others.clear();
   scene.begin();

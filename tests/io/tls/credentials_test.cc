@@ -92,6 +92,29 @@ TEST_CASE("TlsCredentials: changed files are loaded, unless they are damaged", "
   CHECK_FALSE(tls.credentials.state().is_renewal_refused);
 }
 
+TEST_CASE("TlsCredentials.refresh: a refused renewal is served when the present certificate has expired",
+          "[certificates-reload]") {
+  static Millis wall = 0;
+  wall = read_clocks().wall;
+  const TempDirectory directory;
+  MemoryLog log;
+  TlsCredentials credentials(log, kMicrosPerMilli, [] { return Now{0, wall}; });
+  REQUIRE(credentials.load(write_certificate(directory.path())).ok());
+  TlsWorld tls;
+  write_certificate(directory.path(), -9, -3);
+  const auto is_refusal = [](const auto& line) { return line.find("expired at") != std::string::npos; };
+  REQUIRE(tls.world.until([&] {
+    credentials.refresh();
+    return std::ranges::any_of(log.lines, is_refusal);
+  }));
+  const TlsContext before = credentials.context();
+  CHECK(days_left(credentials) == 30);
+  wall = credentials.state().certificate_ends_ms;
+  credentials.refresh();
+  CHECK(credentials.context() != before);
+  CHECK_FALSE(credentials.state().is_renewal_refused);
+}
+
 TEST_CASE("TlsCredentials.load: a secret in place of a path is not repeated", "[no-secret-logged]") {
   TlsWorld tls;
   CertificateOptions options = write_certificate(tls.directory.path());

@@ -54,7 +54,8 @@ struct Block {
 
 }  // namespace
 
-TEST_CASE("the allocator: memory of many small blocks is given back, though it was free in parts for a while") {
+TEST_CASE("the allocator: memory of many small blocks is given back, though it was free in parts for a while",
+          "[any-overcommit]") {
   std::vector<void*> blocks(256 * kMegabyte / 1024);
   for (void*& block : blocks) block = std::memset(std::malloc(1024), 1, 1024);
   const size_t full = resident_bytes();
@@ -69,7 +70,7 @@ TEST_CASE("the allocator: memory of many small blocks is given back, though it w
 }
 
 TEST_CASE("the allocator: a few blocks all over the heap keep little memory once they are repacked",
-          "[resident-follows]") {
+          "[resident-follows][any-overcommit]") {
   const size_t empty = resident_bytes();
   std::vector<Block> blocks(128 * kMegabyte / 640);
   for (Block& block : blocks) {
