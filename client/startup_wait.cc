@@ -13,20 +13,17 @@ WaitReason startup_wait_reason(const StatusReport& report, int nodes) {
     return std::count_if(report.members.begin(), report.members.end(),
                          [&](const auto& member) { return ((member.state == states) || ...); });
   };
-  // All nodes run by now. A node that still had the lost data would have its old place in the ring.
-  // When all slots are lost, the cluster begins again by itself.
-  if (report.slots.lost > 0 && report.slots.lost < kSlotCount && count("joining", "up") >= nodes) {
-    return {concat("every copy of ", quantity_text(report.slots.lost, "slot"),
-                   " is lost, because the nodes did not shut down gracefully; to continue without those keys (locks "
-                   "are kept), start with --on-loss empty"),
-            true};
-  }
   if (report.stop.state == "loading" || report.stop.state == "waiting") {
     const bool all_run = count("joining", "up", "leaving") >= nodes;
     if (report.log_wait && report.log_wait->state == "stuck" && all_run)
-      return {printable(concat(report.log_wait->text, ". Next: ", report.log_wait->next)), false, true};
+      return {printable(concat(report.log_wait->text, ". Next: ", report.log_wait->next)), true};
     const bool stuck = report.stop.missing > 0 && all_run;
-    return {concat(printable(report.stop.text), stuck ? "; `chainring serve-empty` accepts the loss" : ""), false,
+    return {concat(printable(report.stop.text), stuck ? "; `chainring serve-empty` accepts the loss" : ""), true};
+  }
+  // All nodes run by now. After a restart of all of them, lost slots restart empty by themselves [one-loss-rule].
+  if (report.slots.lost > 0 && report.slots.lost < kSlotCount && count("joining", "up") >= nodes) {
+    return {concat("every copy of ", quantity_text(report.slots.lost, "slot"),
+                   " is lost; if this lasts, `chainring status` says what to do"),
             true};
   }
   // A node that was being removed at the stop has brought its slots back, and has no place.

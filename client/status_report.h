@@ -23,9 +23,8 @@ using coordinator::StatusReport;
 
 // The reason why a starting cluster does not serve yet.
 struct WaitReason {
-  std::string what;             // one line; empty: every node is up and every slot is served
-  bool needs_operator = false;  // waiting longer does not help
-  bool has_no_limit = false;    // saved data is loaded, or waits for the operator
+  std::string what;           // one line; empty: every node is up and every slot is served
+  bool has_no_limit = false;  // saved data is loaded, or waits for the operator
 };
 [[nodiscard]] WaitReason startup_wait_reason(const StatusReport& report, int nodes);
 

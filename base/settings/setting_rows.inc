@@ -118,8 +118,9 @@ SETTING(initial_nodes, "initial-nodes", integer, cluster, .roles = kCoordinator,
     .doc = "The number of nodes that must register before the first slots are assigned. With 0, the cluster waits for "
            "RING ADD.")
 SETTING(on_loss, "on-loss", choice, cluster, .roles = kCoordinator, .initial = "wait", .choices = "wait|empty",
-    .doc = "What happens when every copy of a slot is lost: wait for an operator, or serve the slot again, empty. A "
-           "cluster that has lost all slots always restarts empty.")
+    .doc = "What happens when every copy of a slot is lost: wait for an operator, or serve the slot again, empty. With "
+           "empty, an absent node is given up after repair-after-ms. After a restart of all nodes, slots that were "
+           "never saved always restart empty.")
 SETTING(founding, "founding", choice, cluster, .roles = kCoordinator, .initial = "new", .choices = "new|recover",
     .doc = "What coordinators with empty directories do: bootstrap a new cluster, or wait for chainring recover.")
 SETTING(placement_rules, "placement-rules", text, cluster, .roles = kCoordinator,

@@ -4,7 +4,7 @@
 //
 // Taking the stop back loses no data that a live node holds. Each acknowledged write is at every member of its chain,
 // so the chains go on with the remaining members, as after any failure. Slots whose every member has ended then count
-// as lost, and begin again, empty, only when an operator says so [last-copy].
+// as lost [one-loss-rule].
 //
 // Volatile: each coordinator measures the time by its own clock, whether it leads or not. So the time does not begin
 // anew when the leader changes, only when a coordinator restarts. Pure: time is an argument. Thread-safety: none; one

@@ -110,7 +110,6 @@ Plan Planner::plan(const RingState& ring, const LeaseBook& leases, Micros now, M
     return plan;
   }
   plan_failover(ring, leases, now, plan);
-  if (!plan.intention) plan_refounding(ring, leases, now, plan);
   return plan;
 }
 
@@ -283,27 +282,6 @@ bool Planner::still_settling(const protocol::TableRange& range, size_t live, Mic
 
 void Planner::settle_at(const protocol::TableRange& range, Micros when) {
   std::fill(settled_at_.begin() + range.first, settled_at_.begin() + range.last + 1, when);
-}
-
-// Slots whose every member is gone. When these are all slots, nothing is left to wait for, and no operator is asked.
-// Who is only absent may be frozen or cut off, and is waited for.
-void Planner::plan_refounding(const RingState& ring, const LeaseBook& leases, Micros now, Plan& plan) {
-  Slots lost;
-  for (const protocol::TableRange& range : ring.ranges()) {
-    if (!ring.lost(range)) continue;
-    for (uint32_t slot = range.first; slot <= range.last; ++slot) lost.set(slot);
-  }
-  if (lost.none() || (!lost.all() && !options_.empty_on_loss)) return;
-  if (!options_.empty_on_loss && kept_ != nullptr && kept_->may_have_any(ring)) return;  // [kept-copy]
-  for (const Member& member : ring.members()) {  // all begin together, so that little has to move afterwards
-    const MemberId id = member.listed.id;
-    if (lost.all() && member.in_target() && leases.ends(id) == 0 && is_expected(id, now)) return;
-  }
-  IntentionEntry entry;
-  entry.from_empty = true;
-  entry.planned_on = ring.ranges_version();
-  entry.runs = chains_from_empty(ring, leases, now, lost);
-  if (!entry.runs.empty()) plan.intention = std::move(entry);
 }
 
 }  // namespace chainring::coordinator

@@ -1,6 +1,6 @@
 // Plans changes of membership and chains that are urgent: the first table, chains without members that lapsed or are
 // about to end, the start after an orderly stop [intention-first, last-copy, orderly-stop]. Moves towards the target,
-// which are not urgent, are planned by the Mover.
+// which are not urgent, are planned by the Mover. The LossPlanner decides about slots that no member can serve.
 //
 // Volatile: a new leader plans anew from the replicated state and its own record of leases. Pure: time is an argument.
 // Thread-safety: none; one owner.
@@ -24,7 +24,6 @@ namespace chainring::coordinator {
 
 struct PlannerOptions {
   size_t initial_nodes = 0;    // so many nodes must be up for the first table; 0: all that an operator has added
-  bool empty_on_loss = false;  // chains whose every member is gone begin again, empty, also when others are not lost
   Micros settle_us = 0;        // how long the members of a chain that stood still may take to return together
   Micros repair_after_us = 0;  // how long a member may be absent before it is struck from the target, or forgotten
   Micros second_copy_us = 0;   // added to settle_us while only one of them has returned [second-copy]
@@ -39,6 +38,11 @@ struct Plan {
 };
 
 using Slots = std::bitset<kSlotCount>;
+
+// Returns no slots for a range that is malformed.
+[[nodiscard]] inline Slots slots_between(uint32_t first, uint32_t last) {
+  return first > last || last >= kSlotCount ? Slots() : ~Slots() >> (kSlotCount - 1 - (last - first)) << first;
+}
 
 [[nodiscard]] ring::Candidate candidate_of(const protocol::TableMember& listed);
 
@@ -58,8 +62,6 @@ class Planner {
   [[nodiscard]] bool note_workers(MemberId member, uint32_t workers) {
     return workers > 1 && workers_.try_emplace(member, workers).second;
   }
-  // Without `on-loss = "empty"`, lost slots wait for an operator while this book may have older copies. Not owned.
-  void consult(const KeptBook& kept) { kept_ = &kept; }
   // The next proposals, at this lock time. REQUIRES: everything proposed from earlier plans has been applied or lost.
   [[nodiscard]] Plan plan(const RingState& ring, const LeaseBook& leases, Micros now, Millis lock_time);
   // When plan() may return something else although neither state nor leases have changed; kNever: not by time alone.
@@ -74,7 +76,6 @@ class Planner {
   void plan_first_table(const RingState& ring, const LeaseBook& leases, Micros now, Plan& plan) const;
   [[nodiscard]] size_t count_nodes(const std::vector<ring::Candidate>& members) const;
   void plan_failover(const RingState& ring, const LeaseBook& leases, Micros now, Plan& plan);
-  void plan_refounding(const RingState& ring, const LeaseBook& leases, Micros now, Plan& plan);
   [[nodiscard]] static Chain serving(const RingState& ring, const LeaseBook& leases, const Chain& chain, Micros now);
   [[nodiscard]] bool is_expected(MemberId id, Micros now);
   [[nodiscard]] bool may_drop_from_target(const RingState& ring, const LeaseBook& leases, Micros now);
@@ -87,7 +88,6 @@ class Planner {
   static constexpr Micros kSettled = 0;
 
   PlannerOptions options_;
-  const KeptBook* kept_ = nullptr;
   // By slot: kNever while its chain stands still. When a member is back: until when the chain waits for the others.
   // Else kSettled. Each slot has its own time, because chains stand still at different times, and some for good.
   std::vector<Micros> settled_at_ = std::vector<Micros>(kSlotCount, kSettled);

@@ -21,12 +21,9 @@ RingLeader::RingLeader(const Environment& env, const RingState& ring, RaftGroup&
       group_(group),
       peers_(peers),
       planner_({.initial_nodes = static_cast<size_t>(env.settings.number(Setting::initial_nodes)),
-                .empty_on_loss = env.settings.text(Setting::on_loss) == "empty",
                 .settle_us = leases_.lease_us(),
                 .repair_after_us = env.micros(Setting::repair_after_ms),
-                .second_copy_us = kDoubtFor}) {
-  planner_.consult(kept_);
-}
+                .second_copy_us = kDoubtFor}) {}
 
 void RingLeader::begin() {
   ++leaderships_;
@@ -40,6 +37,7 @@ void RingLeader::begin() {
   seal_planner_.begin();
   log_book_.begin(env_.now.mono);
   start_planner_.begin();
+  loss_planner_.begin();
   mover_.begin(ring_.members().last_id());
   scaler_.begin();
   change_meter_.begin();
@@ -128,7 +126,7 @@ void RingLeader::on_health_report(MemberId member, const protocol::Heartbeat& he
   suspects_.on_report(member, heartbeat.witness, leases_, env_.now.mono);
   sick_hosts_.on_load(member, heartbeat.load);
   accuse({false, member}, heartbeat.silent_members);
-  plan_due_ |= kept_.on_report(ring_, member, heartbeat.applied, heartbeat.kept) && lost_slots_ > 0;
+  plan_due_ |= kept_.on_report(ring_, member, heartbeat.applied, heartbeat.kept) && loss_planner_.has_unserved_slots();
 }
 
 bool RingLeader::note_exit(Incarnation exited) {
@@ -189,7 +187,7 @@ void RingLeader::advance(Millis lock_time) {
 
 Micros RingLeader::next_plan() const {
   const Micros moves = start_planner_.holds_moves() ? kNever : std::min(mover_.next_check(), scaler_.next_check());
-  return std::min({planner_.next_check(), start_planner_.next_check(), moves});
+  return std::min({planner_.next_check(), start_planner_.next_check(), loss_planner_.next_check(), moves});
 }
 
 Micros RingLeader::next_tick() const {
@@ -214,6 +212,8 @@ void RingLeader::propose_plan(Millis lock_time) {
   }
   if (from_disk.ends_at != 0 && group_.clock().at(env_.now) < from_disk.ends_at)
     group_.clock().follow(from_disk.ends_at, env_.now.mono);  // what had expired stays so
+  if (from_disk.start) from_disk.start->time = group_.clock().at(env_.now);
+  if (!plan.states && !plan.intention && !from_disk.start && propose_loss()) return;
   std::optional<raft::Index> last;
   const auto propose_part = [&](const auto& part) {
     if (!part) return;
@@ -236,8 +236,59 @@ void RingLeader::propose_plan(Millis lock_time) {
     propose_part(moves.intention);
     if (last) log_moves(moves);
   }
-  if (!plan.states) log_lost_slots();  // absent members may be gone when the states are applied
+  // Absent members may be gone when the states are applied, and lost slots may restart empty after a load.
+  if (!plan.states && !start_planner_.holds_moves()) log_lost_slots();
   if (last) proposed_.plan = *last;
+}
+
+// Returns whether members or slots are to be given up.
+bool RingLeader::propose_loss() {
+  LossPlanner::Plan plan = loss_planner_.plan(env_.now.mono);
+  if (plan.empty) plan.empty->lost_at = group_.clock().at(env_.now);
+  std::optional<raft::Index> index;
+  const auto propose = [&](const auto& part) {
+    if (part) index = group_.propose(*part);
+    return part.has_value();
+  };
+  if (!propose(plan.end_of_stop) && !propose(plan.given_up) && !propose(plan.recovered_logs) && !propose(plan.empty))
+    return false;
+  plan_due_ = true;  // an entry that was not accepted or changed nothing is planned again
+  if (!index) return true;
+  proposed_.plan = *index;
+  if (plan.given_up) deny_leases(plan.given_up->gone, *index);
+  if (plan.empty && env_.version().current() < kGroupsVersion)
+    began_empty_ = {env_.now.mono, slot_count(plan.empty->runs)};
+  log_loss(plan);
+  return true;
+}
+
+void RingLeader::log_loss(const LossPlanner::Plan& plan) {
+  if (plan.end_of_stop) env_.log.info("resuming after a graceful shutdown without the absent nodes, as on-loss says");
+  if (plan.recovered_logs) env_.log.info("the logs from before the recovery are loaded, because on-loss is empty");
+  if (plan.given_up) {
+    for (const MemberId id : plan.given_up->gone) {
+      env_.log.warning(concat("node ", ring_.member(id)->listed.name,
+                              " has not returned within repair-after-ms, so its copies are given up, as on-loss says"));
+    }
+  }
+  if (!plan.empty) return;
+  if (const uint32_t slots = slot_count(plan.empty->runs); slots == kSlotCount) {
+    env_.log.warning(
+        "all keys are gone, because no running node has a current copy: the cluster starts EMPTY (locks are kept)");
+  } else {
+    env_.log.warning(concat("the keys of ", quantity_text(slots, "slot"),
+                            " are gone, because no running node has a current copy: these slots restart empty"));
+  }
+}
+
+std::optional<Millis> RingLeader::age_of(Millis recorded) const {
+  if (recorded == 0) return std::nullopt;
+  return std::max<Millis>(0, group_.clock().at(env_.now) - recorded);
+}
+
+RingLeader::BeganEmpty RingLeader::began_empty() const {
+  const std::optional<Millis> age = age_of(ring_.losses().emptied_at);
+  return age ? BeganEmpty{env_.now.mono - *age * kMicrosPerMilli, ring_.losses().emptied_slots} : began_empty_;
 }
 
 // Returns whether nodes are to be added or removed.
@@ -324,17 +375,6 @@ void RingLeader::log_plan(const Plan& plan) {
   }
   if (plan.intention) {
     const uint32_t slots = slot_count(plan.intention->runs);
-    const bool loses = plan.intention->from_empty && !ring_.ranges().empty() && !ring_.stopped();
-    if (loses) began_empty_ = {env_.now.mono, slots};
-    if (loses && slots == kSlotCount) {
-      env_.log.warning(
-          "all keys are gone, because every node has restarted without saved data: the cluster starts EMPTY (locks are "
-          "kept)");
-    } else if (loses) {
-      env_.log.warning(concat("the keys of ", quantity_text(slots, "slot"),
-                              " are gone, because all their nodes have restarted without saved data: these slots "
-                              "restart empty, as on-loss says"));
-    }
     env_.log.info(concat("changing the chains of ", quantity_text(slots, "slot"),
                          plan.intention->from_empty ? ", starting empty" : ""));
   }

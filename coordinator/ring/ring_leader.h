@@ -13,6 +13,7 @@
 #include "coordinator/ring/exit_list.h"
 #include "coordinator/ring/lapse_judge.h"
 #include "coordinator/ring/log_book.h"
+#include "coordinator/ring/loss_planner.h"
 #include "coordinator/ring/orderly_stop.h"
 #include "coordinator/ring/planner.h"
 #include "coordinator/ring/rules_check.h"
@@ -89,12 +90,14 @@ class RingLeader {
   [[nodiscard]] const Scaler& scaler() const { return scaler_; }
   [[nodiscard]] bool is_scaling_proposed() const { return group_.is_pending(proposed_.scale); }
   [[nodiscard]] const ChangeMeter& change_meter() const { return change_meter_; }
-  // When this coordinator last let slots begin again without an operator; kNever: it has not.
+  // When slots last restarted empty without an operator, by the monotonic clock; kNever: not known [loss-recorded].
   struct BeganEmpty {
     Micros at = kNever;
     uint32_t slots = 0;
   };
-  [[nodiscard]] BeganEmpty began_empty() const { return began_empty_; }
+  [[nodiscard]] BeganEmpty began_empty() const;
+  // The age of a time in the LossRecord; nullopt for 0.
+  [[nodiscard]] std::optional<Millis> age_of(Millis recorded) const;
   // Since the start of the process.
   [[nodiscard]] uint64_t leaderships() const { return leaderships_; }
   [[nodiscard]] uint64_t lease_grants() const { return lease_grants_; }
@@ -123,12 +126,14 @@ class RingLeader {
   [[nodiscard]] Micros next_plan() const;
   [[nodiscard]] std::optional<raft::Index> propose_stop();
   void propose_plan(Millis lock_time);
+  [[nodiscard]] bool propose_loss();
   [[nodiscard]] bool propose_scaling();
   void advance_barrier();
   void renew(const std::vector<IntendedRun>& runs);
   void check_rules_change();
   [[nodiscard]] bool begin_time(MemberId for_whom);
   void log_plan(const Plan& plan);
+  void log_loss(const LossPlanner::Plan& plan);
   void log_moves(const Mover::Plan& moves);
   void log_lost_slots();
 
@@ -143,12 +148,18 @@ class RingLeader {
   Planner planner_;
   SealPlanner seal_planner_{ring_, leases_};
   LogBook log_book_{ring_};
-  StartPlanner start_planner_{ring_, leases_, seal_planner_, env_.settings.text(Setting::on_loss) == "empty"};
+  StartPlanner start_planner_{ring_, leases_, seal_planner_};
   Mover mover_;
   Scaler scaler_{{.has_count_file = !env_.settings.text(Setting::node_count_file).empty(),
                   .has_initial_nodes = env_.settings.number(Setting::initial_nodes) != 0}};
   ChangeMeter change_meter_;
   KeptBook kept_;
+  LossPlanner loss_planner_{ring_,
+                            leases_,
+                            start_planner_,
+                            kept_,
+                            {.empty_on_loss = env_.settings.text(Setting::on_loss) == "empty",
+                             .patience = std::max(env_.micros(Setting::repair_after_ms), leases_.length())}};
   WitnessBook witnesses_;
   LapseJudge lapses_{ring_, leases_, witnesses_};
   SickHosts sick_hosts_{ring_, leases_, witnesses_, env_.micros(Setting::slow_host_ms)};
@@ -165,7 +176,7 @@ class RingLeader {
   bool rules_due_ = false;
   uint32_t lost_slots_ = 0;  // as last logged, like the next one
   uint32_t standing_slots_ = 0;
-  BeganEmpty began_empty_;
+  BeganEmpty began_empty_;  // stands in for the LossRecord below the cluster version kGroupsVersion
   uint64_t leaderships_ = 0;
   uint64_t lease_grants_ = 0;
 };

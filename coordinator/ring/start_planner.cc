@@ -206,8 +206,7 @@ StartPlanner::Plan StartPlanner::plan_cut(Micros now) {
   progress_.phase = check_nodes(ranges, now);
   if (progress_.phase != Phase::loading) return {};
 
-  Slots in_no_log;
-  const std::vector<Choice> choices = choose(ranges, now, in_no_log);
+  const std::vector<Choice> choices = choose(ranges, now);
   const auto is_stalled = [&](const auto& one) { return one.second.is_stalled && is_live(one.first); };
   const auto counts = [](const Choice& one) { return one.offer.counts() && one.offer.worth == LogWorth::counts; };
   const bool have_all = progress_.without_log.empty() && std::ranges::all_of(choices, counts);
@@ -217,9 +216,7 @@ StartPlanner::Plan StartPlanner::plan_cut(Micros now) {
   }
   if (choices.empty()) {
     progress_.phase = Phase::stuck;
-    if (!empty_on_loss_ || in_no_log.none()) return {};
-    const IntentionEntry entry{chains_from_empty(ring_, leases_, now, in_no_log), true, ring_.ranges_version()};
-    return {std::nullopt, entry.runs.empty() ? std::nullopt : std::optional(entry)};
+    return {};
   }
   const protocol::LogStart start = start_for(choices, ranges);
   if (start.sources == ring_.stop().append_logs.start().sources) return {std::nullopt, first_barrier(now)};
@@ -236,7 +233,9 @@ bool StartPlanner::needs_log(const protocol::TableRange& range, Micros now) cons
   for (const MemberId id : range.chain) {
     const protocol::DiskReport* const report = report_of_heir(id, now);
     const AppendLogNote* const note = ring_.stop().append_logs.of(id);
-    const bool may_come = report == nullptr ? note == nullptr || !note->is_given_up : !has_searched(*report, *seal);
+    const bool is_given_up =
+        note != nullptr ? note->is_given_up : ring_.members().newest(ring_.member(id)->listed.name) == nullptr;
+    const bool may_come = report == nullptr ? !is_given_up : !has_searched(*report, *seal);
     if (may_come && ring_.stop().has_files(*seal, id)) return false;
   }
   for (uint32_t first = range.first; first <= range.last;) {
@@ -291,11 +290,10 @@ std::vector<StartPlanner::Offer> StartPlanner::offers_for(const protocol::TableR
   return offers;
 }
 
-std::vector<StartPlanner::Choice> StartPlanner::choose(const RangeList& ranges, Micros now, Slots& in_no_log) {
+std::vector<StartPlanner::Choice> StartPlanner::choose(const RangeList& ranges, Micros now) {
   std::vector<Choice> choices;
   for (const protocol::TableRange* const range : ranges) {
     const std::vector<Offer> offers = offers_for(*range, now);
-    const bool has_trouble = std::ranges::any_of(offers, [](const Offer& one) { return !one.copy->trouble.empty(); });
     const bool may_be_older = ring_.stop().append_logs.may_be_older(range->chain);
     for (uint32_t number = range->first; number <= range->last; ++number) {
       const auto slot = static_cast<Slot>(number);
@@ -314,7 +312,6 @@ std::vector<StartPlanner::Choice> StartPlanner::choose(const RangeList& ranges, 
         choices.push_back({range, slot, *best});
       } else {
         protocol::append_run(progress_.without_log, {slot, slot});
-        in_no_log[slot] = !best && !has_trouble;
       }
     }
   }

@@ -61,8 +61,8 @@ class StartPlanner {
     std::vector<protocol::SlotRange> without_log = {};  // known from Phase::loading on
   };
 
-  StartPlanner(const RingState& ring, const LeaseBook& leases, const SealPlanner& seals, bool empty_on_loss)
-      : ring_(ring), leases_(leases), seals_(seals), empty_on_loss_(empty_on_loss) {}
+  StartPlanner(const RingState& ring, const LeaseBook& leases, const SealPlanner& seals)
+      : ring_(ring), leases_(leases), seals_(seals) {}
 
   // Call it when a leadership begins.
   void begin() {
@@ -112,14 +112,13 @@ class StartPlanner {
   [[nodiscard]] std::vector<protocol::KeptCut> cuts_to_keep(const RangeList& ranges) const;
   [[nodiscard]] Phase check_nodes(const RangeList& ranges, Micros now);
   [[nodiscard]] std::vector<Offer> offers_for(const protocol::TableRange& range, Micros now) const;
-  [[nodiscard]] std::vector<Choice> choose(const RangeList& ranges, Micros now, Slots& in_no_log);
+  [[nodiscard]] std::vector<Choice> choose(const RangeList& ranges, Micros now);
   [[nodiscard]] protocol::LogStart start_for(const std::vector<Choice>& choices, const RangeList& ranges) const;
   [[nodiscard]] std::optional<IntentionEntry> first_barrier(Micros now) const;
 
   const RingState& ring_;
   const LeaseBook& leases_;
   const SealPlanner& seals_;
-  const bool empty_on_loss_;
   Progress progress_;
   Micros loaded_at_ = kNever;  // since when loaded slots wait
   Micros next_check_ = kNever;

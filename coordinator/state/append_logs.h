@@ -12,7 +12,7 @@ struct AppendLogNote {
   // The last two notes of its synced length [log-lengths].
   uint64_t length_demanded = 0;
   uint64_t length_expected = 0;
-  bool is_given_up = false;   // an operator has said that its node will not come back
+  bool is_given_up = false;   // its node is not waited for any more
   bool may_be_older = false;  // an operator lets every log count for the chains of this member [serve-older]
   void fields(auto& a) { a(status, length_demanded, length_expected, is_given_up, may_be_older); }
 };

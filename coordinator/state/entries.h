@@ -13,6 +13,7 @@
 
 #include "base/bytes.h"
 #include "base/ids.h"
+#include "base/release.h"
 #include "base/time.h"
 #include "coordinator/locks/lock_changes.h"
 #include "protocol/wire/chain_messages.h"
@@ -147,8 +148,12 @@ struct RecoverWithSharedEntry {
   std::vector<std::string> users;  // as in protocol::UserList
   protocol::KeptSettings settings;
   protocol::KeptScripts scripts;
-  Millis time = 0;  // the leader's lock time
-  void fields(auto& a) { a(recover, has_users, users, settings, scripts, time); }
+  Millis time = 0;        // the leader's lock time
+  uint64_t replaces = 0;  // the cluster whose whole state is dropped for it, or 0 [recovery-replaces]
+  void fields(auto& a) {
+    a(recover, has_users, users, settings, scripts, time);
+    if (a.version() >= kGroupsVersion) a(recover.table.seals, replaces);
+  }
 };
 
 // The next list of coordinators [cluster-identity]. It changes nothing when its version is not the next one, or when it
@@ -199,15 +204,19 @@ struct IntendedRun {
 struct IntentionEntry {
   static constexpr EntryType kType = EntryType::intention;
   std::vector<IntendedRun> runs;  // ascending, disjoint
-  // The slots begin again without data: for the first table, after an orderly stop [orderly-stop], or when an operator
-  // has declared their data lost [last-copy].
+  // The slots begin again without data: for the first table, after an orderly stop [orderly-stop], or when their data
+  // is lost [one-loss-rule].
   bool from_empty = false;
   // The RingState::ranges_version() that it was planned for; with any other one it changes nothing.
   TableVersion planned_on = 0;
   // The change is a move that is not urgent, and is withdrawn when it takes long [intention-first]. Its chains are the
   // slots' goals.
   bool planned = false;
-  void fields(auto& a) { a(runs, from_empty, planned_on, planned); }
+  Millis lost_at = 0;  // the time of keys, if the leader gives up the keys of these slots [loss-recorded]
+  void fields(auto& a) {
+    a(runs, from_empty, planned_on, planned);
+    if (a.version() >= kGroupsVersion) a(lost_at);
+  }
 };
 
 // Activates the epoch in all slots that still intend it [intention-first, stop-promise].
@@ -280,6 +289,7 @@ struct GoalsEntry {
 
 // An operator's declaration that the data of these slots is lost for good, so that they begin again, empty [last-copy].
 // It refers to the chains as they are: when one of them has changed or can be served again, the whole entry is void.
+// The leader also proposes it without runs, to give up absent members [loss-patience].
 struct ServeEmptyEntry {
   static constexpr EntryType kType = EntryType::serve_empty;
   std::vector<IntendedRun> runs;  // with the new chains; none when all of the slots come back from logs
@@ -380,7 +390,11 @@ struct LogStartEntry {
   static constexpr EntryType kType = EntryType::log_start;
   protocol::LogStart start;     // its id is assigned when the entry is applied
   TableVersion planned_on = 0;  // as an intention's
-  void fields(auto& a) { a(start, planned_on); }
+  Millis time = 0;              // of keys [loss-recorded]
+  void fields(auto& a) {
+    a(start, planned_on);
+    if (a.version() >= kGroupsVersion) a(time);
+  }
 };
 
 // An operator lets slots that stand still start from any append-only log of this cluster [serve-older].

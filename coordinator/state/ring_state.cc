@@ -31,6 +31,28 @@ bool RingState::needs_crash_seal(const protocol::TableRange& range) const {
   return !stopped_ && stop_.has_unsealed_log(range) && members_.all_gone(range.chain);
 }
 
+MemberId RingState::last_restarted() const {
+  const auto may_return = [&](MemberId id) { return id <= losses_.last_before_outage && !members_.all_gone({id}); };
+  const auto waits = [&](const protocol::TableRange& range) { return std::ranges::any_of(basis(range), may_return); };
+  return std::ranges::any_of(ranges_, waits) ? kNoMember : losses_.last_before_outage;
+}
+
+void RingState::follow_outage() {
+  MemberId newest = kNoMember;
+  bool is_down = true;
+  for (const protocol::TableRange& range : ranges_) {
+    for (const MemberId id : basis(range)) {
+      newest = std::max(newest, id);
+      const Member* const holder = member(id);
+      if (holder == nullptr || !holder->is_there()) continue;
+      is_down = false;
+      if (id <= losses_.last_before_outage) losses_.last_before_outage = kNoMember;
+      if (losses_.last_before_outage == kNoMember) return;
+    }
+  }
+  if (is_down) losses_.last_before_outage = newest;
+}
+
 uint32_t RingState::slots_left() const {
   uint32_t left = 0;
   for_each_part(ranges_, target_,
@@ -46,6 +68,7 @@ void RingState::refresh_states() {
     for (const MemberId id : range.chain) held[id] += slot_count(range);
   }
   members_.refresh_states(held);
+  follow_outage();
   place_sizes_.measure(members_, held, target_, target_revision_ == placement_revision_);
 }
 
@@ -80,12 +103,24 @@ void RingState::apply(const RecoverEntry& entry) {
   reshard_.holdouts().begin_with_outsiders(members_);  // the table does not tell who was removed [removal-stands]
   next_member_ = std::max(next_member_, members_.last_id() + 1);
   ranges_ = entry.table.ranges;
-  std::vector<IntendedRun> runs;
+  stop_.seals = entry.table.seals;
+  std::vector<IntendedRun> runs, sealed;
   for (protocol::TableRange& range : ranges_) {
-    append_run(runs, range.first, range.last, basis(range));
+    const protocol::Seal* const seal = stop_.seal_of(range);
+    const bool is_starting = seal != nullptr && range.next_epoch != seal->held && !range.next_chain.empty();
+    append_run(seal == nullptr || is_starting ? runs : sealed, range.first, range.last,
+               is_starting ? range.next_chain : basis(range));
     range.goal.clear();
   }
-  intend(runs, false, false);
+  // Sealed slots keep the epoch that their files name, and start as after any stop [map-on-disk]. The map does not say
+  // whether a barrier has made their copies equal.
+  if (!sealed.empty()) intend(sealed, false, false);
+  for (protocol::Seal& seal : stop_.seals) {
+    seal.held = epochs_;
+    stop_.final_saves.add_crash_seal(seal.epoch);
+    stop_.time = std::max(stop_.time, seal.time);
+  }
+  if (!runs.empty()) intend(runs, false, false);
   note_loss(0);
   ++placement_revision_;  // the target is computed anew
 }
@@ -152,6 +187,9 @@ void RingState::apply(const IntentionEntry& entry) {
   }
   if (entry.from_empty && stopped_) restart_after_stop();
   intend(entry.runs, entry.from_empty, entry.planned);
+  if (entry.lost_at == 0 || last_loss_.version != version_) return;
+  losses_.emptied_at = entry.lost_at;
+  losses_.emptied_slots = last_loss_.slots;
 }
 
 void RingState::intend(const std::vector<IntendedRun>& runs, bool from_empty, bool planned) {
@@ -311,6 +349,7 @@ void RingState::apply(const LogStartEntry& entry) {
   if (entry.planned_on != ranges_version_) return;
   protocol::LogStart start = entry.start;
   start.id = ++version_;
+  losses_.went_back_at = entry.time;
   stop_.append_logs.set_start(std::move(start));
 }
 

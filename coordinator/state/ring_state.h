@@ -35,6 +35,17 @@ struct LastLoss {
   void fields(auto& a) { a(version, slots, last_member); }
 };
 
+// What the next leader has to know about losses [loss-recorded]. No outcome of an entry depends on it. The times are
+// those of keys. They are 0 if the event has never happened, or only before the cluster version kGroupsVersion.
+struct LossRecord {
+  Millis emptied_at = 0;  // when slots last restarted empty without an operator
+  uint32_t emptied_slots = 0;
+  Millis went_back_at = 0;  // when append-only logs were last chosen for a start
+  // The newest member of any chain when no chain had a running member. It is reset when one of them returns.
+  MemberId last_before_outage = kNoMember;
+  void fields(auto& a) { a(emptied_at, emptied_slots, went_back_at, last_before_outage); }
+};
+
 class RingState {
  public:
   // Each call increases the version when it changes anything in the table.
@@ -75,6 +86,13 @@ class RingState {
     if (!reshard_.holdouts().has_begun()) reshard_.holdouts().begin_with_outsiders(members_);
   }
 
+  // Call it when the cluster version reaches kGroupsVersion. Earlier snapshots have no record of losses, so it begins
+  // at the same entry at every coordinator.
+  void begin_loss_record() {
+    losses_.last_before_outage = kNoMember;
+    follow_outage();
+  }
+
   // Whether the request is allowed; the error says why not, and what to do.
   [[nodiscard]] Status check(const ReshardEntry& entry) const { return reshard_.check(entry, members_); }
   [[nodiscard]] Status check(const ServeEmptyEntry& entry) const;
@@ -110,6 +128,8 @@ class RingState {
   [[nodiscard]] bool lost(const protocol::TableRange& range) const;
   // Whether every member of the range's chain is gone, and one has left a log [memory-before-disk].
   [[nodiscard]] bool needs_crash_seal(const protocol::TableRange& range) const;
+  // If the members of all chains were down together and are all gone now, the newest of them; otherwise kNoMember.
+  [[nodiscard]] MemberId last_restarted() const;
   [[nodiscard]] Epoch last_epoch() const { return epochs_; }  // the greatest epoch so far
 
   // Whether the cluster was stopped in order and has no new table yet [orderly-stop]. Members up to stopped_before()
@@ -151,6 +171,8 @@ class RingState {
   void read_newest_fields(ByteReader& reader) { reader(longest_lease_, last_loss_, stop_.final_saves); }
   void read_append_logs(ByteReader& reader) { reader(stop_.append_logs); }  // from format 13 on
   void read_holdouts(ByteReader& reader) { reader(reshard_.holdouts()); }   // from format 15 on
+  void read_losses(ByteReader& reader) { reader(losses_); }                 // from format 16 on
+  [[nodiscard]] const LossRecord& losses() const { return losses_; }
   [[nodiscard]] const LastLoss& last_loss() const { return last_loss_; }
   [[nodiscard]] const StopNote& stop() const { return stop_; }
   [[nodiscard]] const PlaceSizes& place_sizes() const { return place_sizes_; }
@@ -159,6 +181,7 @@ class RingState {
   void intend(const std::vector<IntendedRun>& runs, bool from_empty, bool planned);
   void seal_after_crash(const std::vector<IntendedRun>& runs, uint32_t random, Millis time);
   void note_loss(uint32_t slots);
+  void follow_outage();
   void declare_gone(const std::vector<MemberId>& members);
   void give_place(MemberId beginner);
   void restart_after_stop();
@@ -194,6 +217,7 @@ class RingState {
   PlaceSizes place_sizes_;
   StopNote stop_;
   LastLoss last_loss_;
+  LossRecord losses_;
 };
 
 }  // namespace chainring::coordinator

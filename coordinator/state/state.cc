@@ -8,7 +8,8 @@
 namespace chainring::coordinator {
 namespace {
 
-constexpr uint32_t kSnapshotFormat = 15;
+constexpr uint32_t kSnapshotFormat = 16;
+constexpr uint32_t kFormatWithoutLosses = 15;      // still written below the cluster version kGroupsVersion
 constexpr uint32_t kFormatWithoutHoldouts = 14;    // removals were not remembered
 constexpr uint32_t kFormatWithoutUsers = 13;       // there was only the user `default`
 constexpr uint32_t kFormatWithoutAppendLogs = 12;  // nodes wrote no append-only logs
@@ -81,6 +82,7 @@ Result<Applied> State::apply(uint64_t index, std::string_view entry) {
     digest_ = 0;
     mark_ = {};
   }
+  const bool had_loss_record = wire_version_ >= kGroupsVersion;
   wire_version_ = std::max(wire_version_, version);
   if (version > kLastCommandSetWithoutHoldouts) ring_.begin_holdouts();
   Applied applied;
@@ -99,6 +101,7 @@ Result<Applied> State::apply(uint64_t index, std::string_view entry) {
                  type, reader, [&](const auto& decoded) { return run(index, decoded, applied); })) {
     return corrupt(index, "it is malformed, or of a type that this program does not know");
   }
+  if (!had_loss_record && wire_version_ >= kGroupsVersion) ring_.begin_loss_record();
   applied.table_changed = ring_.version() != table_before;
   update_digest(index, applied);
   return applied;
@@ -232,8 +235,20 @@ bool State::run(uint64_t index, const RecoverWithUsersEntry& entry, Applied& app
 }
 
 bool State::run(uint64_t index, const RecoverWithSharedEntry& entry, Applied& applied) {
-  if (ring_.founded()) return true;
-  run(index, entry.recover, applied);
+  RecoverEntry recover = entry.recover;
+  if (ring_.founded()) {
+    if (entry.replaces != ring_.cluster_id() || recover.found.cluster_id == 0 || recover.table.ranges.empty())
+      return true;
+    // Only what belongs to the Raft group stays [recovery-replaces].
+    recover.found.coordinators = ring_.coordinators();
+    State blank(newest_version_);
+    blank.wire_version_ = wire_version_;
+    blank.digest_ = digest_;
+    blank.mark_ = mark_;
+    blank.ring_.begin_holdouts();
+    *this = std::move(blank);
+  }
+  run(index, recover, applied);
   if (!ring_.founded()) return true;
   if (entry.has_users) users_.recover(entry.users, ring_.generation());
   shared_settings_.recover(entry.settings);
@@ -338,7 +353,9 @@ void State::update_digest(uint64_t index, const Applied& applied) {
   if (index / kDigestEvery != mark_.index / kDigestEvery) mark_ = {index, digest_};
 }
 
-void State::write_head(VersionedWriter& out) const { out(kSnapshotFormat, wire_version_, digest_, mark_, ring_); }
+void State::write_head(VersionedWriter& out) const {
+  out(wire_version_ < kGroupsVersion ? kFormatWithoutLosses : kSnapshotFormat, wire_version_, digest_, mark_, ring_);
+}
 
 void State::write_tail(VersionedWriter& out) const {
   answers_.write(out);
@@ -349,6 +366,7 @@ void State::write_tail(VersionedWriter& out) const {
   ring_.write_newest_fields(out);
   out(last_member_at_pause_, crashes_, quarantine_time_, expiry_hold_, ring_.stop().append_logs, users_);
   out(ring_.reshard().holdouts());
+  if (wire_version_ >= kGroupsVersion) out(ring_.losses());
 }
 
 std::string State::snapshot() const {
@@ -428,6 +446,7 @@ Status State::restore(std::string_view snapshot) {
   if (format > kFormatWithoutAppendLogs) restored.ring_.read_append_logs(reader);
   if (format > kFormatWithoutUsers) reader(restored.users_);
   if (format > kFormatWithoutHoldouts) restored.ring_.read_holdouts(reader);
+  if (format > kFormatWithoutLosses) restored.ring_.read_losses(reader);
   if (!reader.complete()) return corrupt_snapshot("is malformed");
   *this = std::move(restored);
   return {};

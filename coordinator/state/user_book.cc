@@ -18,7 +18,13 @@ Status refused_change(std::string_view why) { return {ErrorCode::invalid_argumen
 // The position of the user's line, or where it would be.
 auto line_at(auto& lines, std::string_view name) { return std::ranges::lower_bound(lines, name, {}, name_in_line); }
 
+bool is_switched_off(std::string_view line) {
+  return line.substr(line.find(' ') + 1 + name_in_line(line).size()).starts_with(" off");
+}
+
 }  // namespace
+
+bool UserBook::are_all_off() const { return has(kDefaultUser) && std::ranges::all_of(list_.lines, is_switched_off); }
 
 const std::string* UserBook::line_of(std::string_view name) const {
   const auto at = line_at(list_.lines, name);
@@ -140,9 +146,7 @@ Status UserBook::check_limits(const UsersEntry& entry) const {
   after.apply(entry, 0);
   size_t bytes = 0;
   for (const std::string& line : after.list_.lines) {
-    const bool is_off =
-        std::string_view(line).substr(line.find(' ') + 1 + name_in_line(line).size()).starts_with(" off");
-    bytes += line.size() - (is_off ? 1 : 0);
+    bytes += line.size() - (is_switched_off(line) ? 1 : 0);
   }
   if (after.count() - (after.has(kDefaultUser) ? 1 : 0) > protocol::kUsersMax) {
     return refused_change(concat("there may be at most ", protocol::kUsersMax, " users besides default"));

@@ -25,6 +25,7 @@ class UserBook {
   void recover(const std::vector<std::string>& lines, uint64_t generation);
 
   [[nodiscard]] uint64_t changes() const { return changes_; }
+  [[nodiscard]] bool are_all_off() const;  // including `default`
   [[nodiscard]] bool is_in_use() const { return list_.is_in_use(); }
   [[nodiscard]] uint64_t revoked_at() const { return list_.revoked_at; }
   [[nodiscard]] size_t count() const { return list_.lines.size(); }

@@ -98,7 +98,7 @@ LogLine judge_log_of(const RingState& ring, const SealPlanner::Reports& reports,
     }
   }
   if (note == nullptr || note->status.state == LogState::off) return line("off", "the node had appendonly no");
-  if (found == nullptr && note->is_given_up) return line("given_up", "an operator has declared the node gone");
+  if (found == nullptr && note->is_given_up) return line("given_up", "the node was declared gone");
   if (found == nullptr && writer.gone()) return line("awaited", "the node does not run");
   if (found == nullptr) return line("awaited", "the node is absent, and may still have the slots in memory");
   if (!found->has_surveyed) return line("unread", "the node has not read its logs yet");

@@ -11,11 +11,6 @@
 
 namespace chainring::coordinator {
 
-// Returns no slots for a range that is malformed.
-[[nodiscard]] inline Slots slots_between(uint32_t first, uint32_t last) {
-  return first > last || last >= kSlotCount ? Slots() : ~Slots() >> (kSlotCount - 1 - (last - first)) << first;
-}
-
 struct LogWait : LogWaitReport {
   Slots from_logs;  // the slots that `slots` counts, and those that are started from logs meanwhile
 };

@@ -53,7 +53,8 @@ std::string last_resort(const RingState& ring, const StatusFacts& facts, std::st
   if (facts.kept_slots > 0) return concat("run chainring serve-older", options, " to serve the older copies");
   const std::string keepers = join_with(", ", absent_keepers(ring));
   return concat(keepers.empty() ? "" : concat("wait for ", keepers, ", which may have kept older copies; otherwise "),
-                "run chainring serve-empty", options, " to serve the slots without their keys");
+                "run chainring serve-empty", options,
+                facts.stop.unsealed > 0 ? "" : " to serve the slots without their keys");
 }
 
 void find_unserved_slots(const RingState& ring, const StatusFacts& facts, Findings& found) {

@@ -200,6 +200,7 @@ void DiskCopies::add_to(protocol::DiskReport& report) const {
     if (view_.self == kNoMember ? name.node != view_.identity.id : !is_own(name)) continue;
     protocol::DiskCopy told{.writer = name.id, .ends_at = name.ends_at, .is_log = name.kind == CopyName::Kind::log};
     if (copy.survey) told = copy.survey->report();
+    if (copy.is_damaged) told.trouble = "a saved file is damaged or missing";  // [one-loss-rule]
     for (const auto& [slot, source] : loaded_) {
       if (source.id == name.id && source.cut == (told.is_log ? LogSurvey::kAllRecords : 0))
         protocol::append_run(told.complete, {slot, slot, source.epoch});
@@ -275,9 +276,10 @@ void DiskCopies::load_chosen() {
 }
 
 // Loads those of the slots that the file has.
-void DiskCopies::load_save(const CopyName& name, const Copy& copy, uint64_t number, const std::vector<Slot>& slots) {
+void DiskCopies::load_save(const CopyName& name, Copy& copy, uint64_t number, const std::vector<Slot>& slots) {
   const std::string file = name.file(number);
   if (!copy.files.contains(number)) {
+    copy.is_damaged |= copy.files.upper_bound(number) != copy.files.end();
     if (trouble_.empty()) trouble_ = concat(file, " is not in ", view_.settings.text(Setting::dir));
     return;
   }
@@ -301,6 +303,7 @@ void DiskCopies::load_save(const CopyName& name, const Copy& copy, uint64_t numb
       engine::load_slot_file(*store_.database(), fiber_.pacer(), fiber_.read(file), check_head, begin_slot);
   const std::vector<Slot> read = std::exchange(unverified_, {});
   if (!outcome.ok()) {
+    copy.is_damaged = true;
     progress_.done -= static_cast<uint32_t>(read.size());
     for (const Slot slot : read) store_.database()->clear_slot(slot);
     if (trouble_.empty()) trouble_ = concat(file, ": ", outcome.message());

@@ -54,7 +54,8 @@ class DiskCopies {
   struct Copy {
     std::set<uint64_t> files;
     std::optional<LogSurvey> survey;
-    bool is_used = false;  // this process has written it, or has loaded it without a fault
+    bool is_used = false;     // this process has written it, or has loaded it without a fault
+    bool is_damaged = false;  // a file of the save cannot be read, or is missing although a later one is there
   };
   // Where a sealed slot comes from.
   struct Source {
@@ -82,7 +83,7 @@ class DiskCopies {
   void survey();
   void search();
   void load_chosen();
-  void load_save(const CopyName& name, const Copy& copy, uint64_t number, const std::vector<Slot>& slots);
+  void load_save(const CopyName& name, Copy& copy, uint64_t number, const std::vector<Slot>& slots);
   void load_log(LogSurvey& survey, const std::vector<Slot>& slots, protocol::Cut cut);
 
   // Which copies go, in spare_copies.cc.

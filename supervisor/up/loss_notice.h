@@ -23,10 +23,9 @@ class LossNotice {
   // until all slots are served again, and every few seconds if nodes have workers. That blocks for a bounded time.
   void check_running(Micros now);
 
+ private:
   // `all_slots`: no other keys are left, so an import overwrites nothing.
   void name_backups(bool all_slots) const;
-
- private:
   void warn_of_single_copies(const client::StatusReport& report) const;
   void tell(const client::StatusReport::Loss& loss) const;
 

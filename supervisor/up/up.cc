@@ -214,10 +214,6 @@ class ClusterRun {
       const auto [reason, report, refusal] =
           probe_cluster(cluster_.plan(), login(), settings_.number(Setting::request_timeout_ms));
       may_hold_data_ = may_hold_data_ || (report && report->slots.served > 0);
-      if (reason.needs_operator && settings_.text(Setting::on_loss) == "wait") {
-        losses_.name_backups(false);
-        return Status(ErrorCode::unavailable, reason.what);
-      }
       if (reason.what.empty()) {
         cluster_.set_ready();
         phase_ = UpPhase::serving;

@@ -1,5 +1,6 @@
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
-foreach(name stop deadline loss released export import restore replay sources streams serve_older power_cut bad_log log_format)
+foreach(name stop deadline loss released export import restore replay sources streams serve_older
+    power_cut bad_log log_format)
   add_test(NAME "disk: ${name}" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
   set_tests_properties("disk: ${name}" PROPERTIES TIMEOUT 900 COST 15
     ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/cluster")

@@ -218,7 +218,7 @@ TEST_CASE("Final save: stands in for the files of a seal that the nodes never he
   scene.wait([&] { return !scene.ring().stop().seals.empty(); });
   scene.world().after_turn = nullptr;
   scene.end(scene.hosts().nodes());
-  REQUIRE_THAT(scene.disk(0).list()->front(), Catch::Contains("-final-"));
+  REQUIRE_THAT(scene.disk(0).list()->at(1), Catch::Contains("-final-"));  // the first one may be the map
   scene.world().heal_all();
   scene.start_all();
   scene.recover();

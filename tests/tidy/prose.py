@@ -14,7 +14,8 @@ BARE_NAME = re.compile(r"`([A-Za-z_][\w:/]*)(?:\(\))?`")
 
 RULE = r"[a-z]{2,}(?:-[a-z]+)+"
 DEFINITION = re.compile(rf"(?m)^- \*\*\[({RULE})\]\*\*")
-CITATION = re.compile(rf"\[{RULE}(?:,[\s/#]+{RULE})*\](?!\()")
+LAST_ARGUMENT = rf"(?<=[A-Z] )\[{RULE}\]`"  # in the syntax of a command
+CITATION = re.compile(rf"(?!{LAST_ARGUMENT})\[{RULE}(?:,[\s/#]+{RULE})*\](?!\()")
 RULE_NUMBER = re.compile(r"\b[GRT][1-9]\d?\b")
 
 

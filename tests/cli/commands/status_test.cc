@@ -169,18 +169,15 @@ TEST_CASE("startup_wait_reason: leader, then nodes, then slots, then nothing") {
   CHECK(client::startup_wait_reason(report, 3).what.empty());
   report.leader.clear();
   CHECK(client::startup_wait_reason(report, 3).what == "the coordinators are electing a leader");
-  CHECK_FALSE(client::startup_wait_reason(report, 3).needs_operator);
+  CHECK_FALSE(client::startup_wait_reason(report, 3).has_no_limit);
 }
 
-TEST_CASE("startup_wait_reason: slots that are lost need the operator once all nodes are there") {
+TEST_CASE("startup_wait_reason: slots that are lost are named once all nodes are there") {
   client::StatusReport report = example();  // n2 is absent and could bring back what it held
   CHECK(client::startup_wait_reason(report, 3).what == "2 of 3 nodes are up");
   report.members[1].state = "joining";
-  CHECK(client::startup_wait_reason(report, 3).needs_operator);
+  CHECK(client::startup_wait_reason(report, 3).has_no_limit);
   CHECK(contains(client::startup_wait_reason(report, 3).what, "every copy of 1 slot is lost"));
-  CHECK(contains(client::startup_wait_reason(report, 3).what, "start with --on-loss empty"));
-  CHECK_FALSE(
-      contains(client::startup_wait_reason(report, 3).what, "serve-empty"));  // `up` ends, and nobody is left to ask
 }
 
 TEST_CASE("startup_wait_reason: when no log counts, the cluster stays up for chainring serve-older") {
@@ -194,7 +191,7 @@ TEST_CASE("startup_wait_reason: when no log counts, the cluster stays up for cha
   wait.next = "chainring serve-older helps";
   const client::WaitReason reason = client::startup_wait_reason(report, 3);
   CHECK(reason.what == "no log counts. Next: chainring serve-older helps");
-  CHECK((reason.has_no_limit && !reason.needs_operator));
+  CHECK(reason.has_no_limit);
 }
 
 TEST_CASE("to_text: what a process calls itself cannot forge a row, or move the cursor") {

@@ -34,7 +34,7 @@ struct EndedChain : RingFixture {
   }
 
   SealPlanner seals{ring, leases};
-  StartPlanner planner{ring, leases, seals, false};
+  StartPlanner planner{ring, leases, seals};
 };
 
 TEST_CASE("copies_to_note: takes the saves of the node's own earlier processes that a chain names",

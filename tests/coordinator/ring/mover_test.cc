@@ -133,7 +133,7 @@ struct RepairFixture : MoverFixture {
     return slots;
   }
 
-  Planner planner{{0, false, kLease, kRepair}};
+  Planner planner{{0, kLease, kRepair}};
 };
 
 TEST_CASE("Mover.plan: slots stay with the last log that counts", "[log-behind]") {

@@ -14,8 +14,8 @@ using protocol::MemberState;
 constexpr Micros kSettle = 450'000, kRepair = 60'000'000;
 
 struct PlannerFixture : RingFixture {
-  explicit PlannerFixture(int members, size_t initial = 0, bool empty_on_loss = false)
-      : RingFixture(members), planner({initial, empty_on_loss, kSettle, kRepair}) {}
+  explicit PlannerFixture(int members, size_t initial = 0)
+      : RingFixture(members), planner({initial, kSettle, kRepair}) {}
 
   Plan plan() { return planner.plan(ring, leases, now, lock_time()); }
   // Plans, and applies what was planned; whether anything was.
@@ -298,48 +298,6 @@ TEST_CASE("Planner.plan: a later incarnation makes an earlier one gone, when its
   REQUIRE(f.state(1) == MemberState::gone);
   REQUIRE(f.state(again) == MemberState::joining);  // empty, and listed
   REQUIRE(f.intended(0) == Chain{2, 3});
-}
-
-TEST_CASE("Planner.plan: a chain whose every incarnation is gone stands, or begins empty when that is wanted",
-          "[last-copy]") {
-  const bool empty_on_loss = GENERATE(false, true);
-  PlannerFixture f(3, 0, empty_on_loss);
-  f.activate(f.intend({{0, 99, {1, 2}}, {100, kSlotCount - 1, {3}}}, true));
-  const MemberId again1 = f.add("n1"), again2 = f.add("n2");
-  f.let_leases_end();
-  f.grant({again1, again2, 3});
-  f.settle();
-  REQUIRE(f.state(1) == MemberState::gone);
-  if (!empty_on_loss) {
-    REQUIRE(f.ring.lost(f.ring.ranges()[0]));
-    REQUIRE(f.intended(0).empty());
-  } else {
-    REQUIRE(f.ring.ranges()[0].chain.empty());
-    REQUIRE(f.intended(0).size() == 3);
-  }
-  REQUIRE(f.ring.range_of(100).chain == Chain{3});
-}
-
-TEST_CASE("Planner.plan: when every member of every chain is gone, all begins again, and who is absent is awaited",
-          "[last-copy]") {
-  PlannerFixture f(3);
-  f.activate(f.intend({{0, 99, {1, 2}}, {100, kSlotCount - 1, {2, 3}}}, true));
-  const MemberId again1 = f.add("n1"), again2 = f.add("n2");
-  for (int i = 0; i < 3; ++i) {  // longer than kRepair
-    f.now += kRepair / 2;
-    f.grant({again1, again2});
-    f.settle();
-    REQUIRE(f.ring.range_of(0).chain == Chain{1, 2});
-    REQUIRE(f.intended(0).empty());
-  }
-  const MemberId again3 = f.add("n3");
-  f.settle();
-  REQUIRE(f.intended(0).empty());  // it has no lease yet
-  f.grant({again3});
-  f.settle();
-  REQUIRE(f.ring.range_of(0).chain.empty());
-  REQUIRE(f.intended(0).size() == 3);
-  REQUIRE(f.intended(100).size() == 3);
 }
 
 TEST_CASE("Planner.plan: after an orderly stop no lapse is acted on until the nodes are back as new ones",

@@ -13,7 +13,7 @@ struct PowerCut : RingFixture {
   using DiskCopy = protocol::DiskCopy;
   static constexpr Slot kLast = kSlotCount - 1;
 
-  explicit PowerCut(bool empty_on_loss = false) : RingFixture(4, 2), planner(ring, leases, seals, empty_on_loss) {
+  PowerCut() : RingFixture(4, 2), planner(ring, leases, seals) {
     activate(intend({{0, 9, {1, 2}}, {10, kLast, {3, 4}}}, true));
     for (MemberId id = 1; id <= 4; ++id) {
       ring.apply(LogStateEntry{{id, 1, protocol::LogState::counts}});

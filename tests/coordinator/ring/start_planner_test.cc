@@ -110,17 +110,6 @@ TEST_CASE("StartPlanner: a log that ends between its last two notes counts after
   CHECK(f.start().is_doubtful);
 }
 
-TEST_CASE("StartPlanner: with on-loss empty, only slots that are in no log restart empty", "[serve-older]") {
-  PowerCut f(true);
-  f.ring.apply(LogStateEntry{{1, 2, LogState::behind}});
-  f.restart(1, {log_of(1, 50)});
-  for (const MemberId id : {2, 3, 4}) f.restart(id, {});
-  const std::optional<IntentionEntry> empty = f.plan().intention;
-  REQUIRE(empty);
-  CHECK(empty->from_empty);
-  CHECK(empty->runs.front().first == 10);
-}
-
 TEST_CASE("StartPlanner: no cut is chosen while complete copies bring all slots back", "[logs-together]") {
   PowerCut f;
   f.restart_all({log_of(1, 50), log_of(2, 50), log_of(3, 50), log_of(4, 50)});

@@ -294,10 +294,10 @@ TEST_CASE("State: the log and the snapshots of earlier command sets are read", "
   std::string older = encode_entry(LockTimeEntry{5});
   older[0] = static_cast<char>(kOldestEntryVersion);
   REQUIRE(f.state.apply(2, older).ok());
-  const std::string snapshot = f.state.snapshot();
-  older = snapshot.substr(0, snapshot.size() - sizeof(uint64_t));
-  older[sizeof(uint32_t)] = static_cast<char>(kOldestEntryVersion);
-  ByteWriter{older}(protocol::key_hash(older));
+  State earlier;
+  REQUIRE(earlier.apply(1, encode_entry(found_entry(), kOldestEntryVersion)).ok());
+  older = earlier.snapshot();
+  REQUIRE(older[sizeof(uint32_t)] == static_cast<char>(kOldestEntryVersion));
   State restored;
   REQUIRE(restored.restore(older).ok());
   REQUIRE(restored.snapshot() == older);  // a snapshot keeps its version [cluster-version]
@@ -356,7 +356,7 @@ TEST_CASE("State.restore: takes snapshots of format 7, and learns the sizes of t
                        encode(ring.last_loss()).size() + encode(ring.stop().final_saves).size() +
                        encode(twin.state.crashes()).size() + sizeof(Millis) + encode(twin.state.expiry_hold()).size() +
                        encode(ring.stop().append_logs).size() + encode(twin.state.users()).size() +
-                       encode(ring.reshard().holdouts()).size() + sizeof(uint64_t);
+                       encode(ring.reshard().holdouts()).size() + encode(ring.losses()).size() + sizeof(uint64_t);
   std::string before;
   ByteWriter{before}(uint32_t{7});
   before.append(now, before.size(), now.size() - before.size() - added);
@@ -365,6 +365,21 @@ TEST_CASE("State.restore: takes snapshots of format 7, and learns the sizes of t
   REQUIRE(ring.ranges().size() == 1);
   change_all(false);
   REQUIRE(ring.place_sizes().of("n1") == kSlotCount);
+}
+
+TEST_CASE("State.restore: keeps the record of a loss, unless the previous release has to read it", "[loss-recorded]") {
+  const WireVersion version = GENERATE(as<WireVersion>(), kGroupsVersion - 1, kGroupsVersion);
+  State state, restored;
+  uint64_t index = 0;
+  const auto apply = [&](const auto& entry) { REQUIRE(state.apply(++index, encode_entry(entry, version)).ok()); };
+  apply(found_entry());
+  apply(register_entry("n1", 5));
+  apply(IntentionEntry{{{0, kSlotCount - 1, {1}}}, true, state.ring().ranges_version()});
+  apply(ActivationEntry{state.ring().last_epoch()});
+  apply(IntentionEntry{{{0, 9, {1}}}, true, state.ring().ranges_version(), false, 1234});
+  REQUIRE(restored.restore(state.snapshot()).ok());
+  CHECK(restored.ring().losses().emptied_at == (version == kGroupsVersion ? 1234 : 0));
+  CHECK(restored.ring().losses().emptied_slots == (version == kGroupsVersion ? 10 : 0));
 }
 
 TEST_CASE("State.restore: a damaged snapshot is refused and changes nothing") {

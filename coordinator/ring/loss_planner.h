@@ -1,0 +1,82 @@
+// Decides which slots are lost, and restart empty without an operator [one-loss-rule, loss-patience]. It does not ask
+// why the nodes of a slot have ended, but only what may still bring the slot back (docs/design/persistence.md).
+//
+// Volatile: a new leader waits for absent nodes from the beginning. Pure: time is an argument. Thread-safety: none; one
+// owner. What the constructor takes is not owned and outlives it. Limits: one timer for each member.
+#pragma once
+
+#include <map>
+#include <optional>
+
+#include "coordinator/ring/kept_book.h"
+#include "coordinator/ring/start_planner.h"
+
+namespace chainring::coordinator {
+
+// What may bring back a slot that no member serves. A slot has the last of these that any source offers.
+enum class Prospect : uint8_t {
+  none,
+  by_operator,  // there may be older copies, or files that are missing or damaged
+  awaited,      // a node without a lease may have it, in memory or on disk
+  returning,    // a running node has it, or is still looking for it
+};
+
+// The rule. `all_restarted`: the slot has not been served since all nodes of the cluster were replaced together.
+[[nodiscard]] bool restarts_empty(Prospect prospect, bool empty_on_loss, bool all_restarted);
+
+class LossPlanner {
+ public:
+  struct Options {
+    bool empty_on_loss = false;
+    Micros patience = 0;  // for how long a node is awaited with `empty_on_loss`
+  };
+  // At most one part is set.
+  struct Plan {
+    std::optional<StopLapsedEntry> end_of_stop = {};  // of a stop without saving, which waits for all nodes
+    std::optional<ServeEmptyEntry> given_up = {};     // has only `gone`; they get no lease until it is applied
+    std::optional<ServeOlderEntry> recovered_logs = {};
+    std::optional<IntentionEntry> empty = {};
+  };
+
+  LossPlanner(const RingState& ring, const LeaseBook& leases, const StartPlanner& starts, const KeptBook& kept,
+              Options options)
+      : ring_(ring), leases_(leases), starts_(starts), kept_(kept), options_(options) {}
+
+  // Call it when a leadership begins.
+  void begin() {
+    absences_.clear();
+    next_check_ = kNever;
+  }
+  // REQUIRES: the Planner and the StartPlanner have just planned, and have nothing to propose.
+  [[nodiscard]] Plan plan(Micros now);
+  [[nodiscard]] Micros next_check() const { return next_check_; }
+  // Whether some slots had no running member at the last plan().
+  [[nodiscard]] bool has_unserved_slots() const { return !absences_.empty(); }
+
+ private:
+  using RangeList = std::vector<const protocol::TableRange*>;
+  struct Absence {
+    Micros length = 0;  // the sum of the times for which the member was awaited
+    bool lasts = false;
+  };
+
+  [[nodiscard]] Micros longest_service(Micros now) const;
+  void count_absences(const RangeList& unserved, Micros now);
+  [[nodiscard]] bool is_overdue(MemberId id) const;
+  [[nodiscard]] Prospect prospect_at(const Member& holder, const protocol::TableRange& range, Micros now) const;
+  [[nodiscard]] Prospect prospect_of(const protocol::TableRange& range, Micros now) const;
+  [[nodiscard]] std::vector<MemberId> members_to_give_up(const RangeList& unserved, Micros now) const;
+  [[nodiscard]] std::vector<MemberId> members_with_recovered_logs(const RangeList& unserved, const Slots& lost) const;
+  [[nodiscard]] Slots lost_slots(const RangeList& unserved, Micros now) const;
+
+  const RingState& ring_;
+  const LeaseBook& leases_;
+  const StartPlanner& starts_;
+  const KeptBook& kept_;
+  const Options options_;
+  std::map<MemberId, Absence> absences_;  // of the members of the chains that nobody serves
+  Micros counted_at_ = 0;
+  Micros next_check_ = kNever;
+};
+
+}  // namespace chainring::coordinator
