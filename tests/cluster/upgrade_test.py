@@ -1,7 +1,7 @@
 """`chainring restart --rolling` and `chainring upgrade`, with a second program that only has another release number.
 tests/releases/two_builds_test.py does the same with two wire versions.
 
-[one-at-a-time]"""
+[one-at-a-time] [installed-is-not-finished]"""
 
 import os
 import signal

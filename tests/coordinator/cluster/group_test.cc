@@ -487,7 +487,7 @@ TEST_CASE("Group: when all nodes were killed, the cluster begins again by itself
   REQUIRE_FALSE(group.all_served());
   const std::string status = group.ask("RING STATUS JSON");
   REQUIRE(status.find("they wait for n1\"") != std::string::npos);
-  REQUIRE(status.find("chainring serve-empty --gone n1\"") != std::string::npos);
+  REQUIRE(status.find("chainring serve-empty --gone n1 to serve") != std::string::npos);
   REQUIRE(group.within(6 * kMicrosPerSecond, [&] { return group.all_served(); }));
   REQUIRE_FALSE(group.warned(kBegins));
 

@@ -205,7 +205,7 @@ TEST_CASE("Mover.plan: a repair does not wait for a node that was added and is a
   REQUIRE(f.copies({1, 3}) == std::map<size_t, uint32_t>{{2, kSlotCount}});
 
   // A planner that never gives n4 up shows that nothing waits for repair-after-ms.
-  f.planner = Planner({0, false, RingFixture::kLease, 1000 * RepairFixture::kRepair});
+  f.planner = Planner({0, RingFixture::kLease, 1000 * RepairFixture::kRepair});
   const MemberId back = f.add("n2");
   f.pass(60 * kMicrosPerSecond, {1, 3, back});
   uint32_t wanted = 0;
