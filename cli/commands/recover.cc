@@ -18,6 +18,7 @@
 #include "io/real_clock.h"
 #include "protocol/wire/frame.h"
 #include "protocol/wire/messages.h"
+#include "server/config/environment.h"
 
 namespace chainring::cli {
 namespace {
@@ -58,7 +59,10 @@ class Recover {
 
   int run() {
     if (const Status asked = ask_nodes(); !asked.ok()) return recover_failed(asked.message());
-    if (answers_.empty()) return recover_failed("none of these nodes answers: there is nothing to recover from");
+    if (answers_.empty())
+      return recover_failed(
+          "none of these nodes answers, so their data could not be checked. Keep their directories, check the "
+          "addresses, and start the nodes that do not run");
     const Result<std::string> cluster = choose_cluster();
     if (!cluster) return recover_failed(cluster.status().message());
     if (const Status asked = collect_statements(*cluster); !asked.ok()) return recover_failed(asked.message());
@@ -103,6 +107,12 @@ class Recover {
         add_workers(at, answer->text, nodes);
       } else if (answer.status().is(ErrorKind::no_permission)) {
         return {ErrorCode::permission_denied, concat("node at ", where, ": ", answer.status().message())};
+      } else if (answer.status().is(ErrorKind::no_auth, ErrorKind::wrong_password)) {
+        return {
+            ErrorCode::permission_denied,
+            concat("node at ", where, " refuses the login: ", answer.status().message(),
+                   "\nNothing was changed. Give the directory of `chainring up` with --dir, or put the peer secret "
+                   "into CHAINRING_PEER_SECRET. A cluster without users also accepts its password in REDISCLI_AUTH.")};
       } else {
         console::print_now(concat("node at ", where,
                                   " does not answer: ", console::without_error_code(answer.status().message()), '\n'));
@@ -233,8 +243,31 @@ class Recover {
   uint64_t users_revision_ = 0;  // of the newest list among the statements
 };
 
+// Without --dir, the `up` in the default directory counts only if it runs these coordinators.
+Result<client::RedisEndpoint> recovery_login(const RecoverCommand& command) {
+  client::ClusterOptions options;
+  static_cast<client::LoginOptions&>(options) = command;
+  options.directory_given = true;
+  const bool is_named = !command.directory.empty();
+  if (const auto usual = server::setting_in_environment(Setting::dir); usual && !usual->empty())
+    options.directory = *usual;
+  if (is_named) options.directory = command.directory;
+  const Result<client::FoundCluster> found = client::find_cluster(options);
+  if (is_named && !found) {
+    if (found.status().code() != ErrorCode::not_found) return found.status();
+    return Status(ErrorCode::not_found,
+                  concat("no `chainring up` runs in ", command.directory, "; start it, or leave out --dir"));
+  }
+  const auto is_of_up = [&](const Settings::NamedAddress& at) {
+    return found && found->up && at.host == found->up->host &&
+           std::ranges::count(found->up->coordinators, at.port) != 0;
+  };
+  if (is_named || std::ranges::any_of(command.coordinators, is_of_up)) return found->endpoint;
+  return client::find_login(command);
+}
+
 int run_recover(const RecoverCommand& command) {
-  Result<client::RedisEndpoint> login = client::find_login(command);
+  Result<client::RedisEndpoint> login = recovery_login(command);
   if (!login) return recover_failed(login.status().message());
   return Recover(command, *std::move(login)).run();
 }
@@ -276,6 +309,9 @@ console::CommandParser define_recover(console::CommandBuilder app) {
       .required();
   app.add_option("--cluster", given->command.cluster, "The cluster to recover, if the nodes have keys of several.")
       .type_name("ID");
+  app.add_option("--dir", given->command.directory,
+                 "The directory of a cluster that `chainring up` runs. [$CHAINRING_DIR, or ./chainring-data]")
+      .type_name("DIR");
   client::add_login_options(app, given->command);
   app.add_flag("--accept-loss", given->command.accept_loss, "Recover even if some slots are on none of these nodes.");
   app.add_flag("--yes", given->command.yes, "Do not ask for confirmation.");

@@ -14,6 +14,7 @@ struct RecoverCommand : client::LoginOptions {
   std::vector<Settings::NamedAddress> nodes;         // the living nodes, whose tables are read
   std::vector<Settings::NamedAddress> coordinators;  // the new ones
   std::string cluster;                               // its hexadecimal id; empty: the only one that the nodes have
+  std::string directory;                             // of the `chainring up` that has the secrets; empty: not given
   bool accept_loss = false;                          // go on although none of the nodes holds some of the slots
   bool yes = false;                                  // do not ask for confirmation
 };

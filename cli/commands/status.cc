@@ -7,6 +7,7 @@
 #include "client/options.h"
 #include "client/ring_connection.h"
 #include "client/status_report.h"
+#include "client/up_advice.h"
 #include "console/interrupt.h"
 #include "console/print.h"
 
@@ -19,7 +20,7 @@ Result<std::string> describe(const StatusCommand& command, client::RingConnectio
   if (command.json) return concat(*json, '\n');
   const Result<client::StatusReport> report = client::parse_status(*json);
   if (!report) return report.status();
-  return to_text(*report);
+  return command.directory_given ? client::with_up_directory(to_text(*report), command.directory) : to_text(*report);
 }
 
 // When no coordinator leads, each of them is asked by itself.

@@ -20,6 +20,8 @@ struct StrangeNode {
   std::string name;
   uint64_t cluster_id = 0;
   Address address;  // without a host: its release cannot talk to these coordinators
+  bool may_have_keys = true;
+  std::vector<uint64_t> on_disk;  // further clusters with keys and a map, up to ClusterFiles::kClustersMax
 };
 
 class Strangers {

@@ -43,7 +43,9 @@ void describe_upgrade(UpgradeReport& report) {
   if (target.wire_version <= report.wire_version) return;
   report.state = "ready";
   report.text = concat("the upgrade to release ", target.release, " is unfinished");
-  report.next = "run chainring upgrade finish; until then the previous release can be put back";
+  report.next = concat("run chainring upgrade finish; until then the previous release can be put back, but only ",
+                       report.wire_version == kUsageVersion ? "0.4.0, which has" : "one that has", " wire version ",
+                       report.wire_version);
   if (!report.unheard.empty()) {
     report.state = "mixed";
     append_text(report.text, "; the leader does not hear ", some_names(report.unheard, kShownMax));

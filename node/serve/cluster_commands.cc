@@ -39,8 +39,8 @@ protocol::KeptScripts scripts_of_cluster(const NodeView& view, uint64_t cluster_
 }  // namespace
 
 // The map in the node's directory and the users in its memory may be of different clusters [users-recovered].
-protocol::TableStatement table_statement(const NodeView& view, const protocol::UserList& users,
-                                         std::string_view wanted) {
+protocol::TableStatement table_statement(const NodeView& view, const protocol::UserList& users, std::string_view wanted,
+                                         bool may_have_keys) {
   const uint64_t joined = view.table.message().cluster_id;
   protocol::TableStatement statement{view.version.current(), view.identity.id, view.identity.incarnation, 0, 0, {}};
   if (view.table.version() != 0 && (wanted.empty() || wanted == hex(joined))) {
@@ -64,6 +64,10 @@ protocol::TableStatement table_statement(const NodeView& view, const protocol::U
   }
   statement.workers = static_cast<uint32_t>(view.settings.number(Setting::workers));
   statement.scripts = {};
+  for (const protocol::ClusterFiles& files : view.on_disk.files) {
+    if (files.has_keys && files.has_map) statement.with_keys.push_back(files.cluster_id);
+  }
+  if (may_have_keys) statement.with_keys.push_back(view.identity.cluster_id);
   return statement;
 }
 
@@ -82,12 +86,8 @@ void ClusterCommands::answer_ring_table(const session::ClientRequest& request) {
   if (request.args.size() > 3)
     return clients_.complete(request.ticket, protocol::error_reply(protocol::errors::kSyntax));
   protocol::TableStatement statement =
-      table_statement(view_, clients_.users().list(), request.args.size() == 3 ? request.args[2] : std::string_view());
-  for (const protocol::ClusterFiles& files : view_.on_disk.files) {
-    if (files.has_keys && files.has_map) statement.with_keys.push_back(files.cluster_id);
-  }
-  if (store_.database() != nullptr && store_.database()->counts().keys > 0)
-    statement.with_keys.push_back(view_.identity.cluster_id);
+      table_statement(view_, clients_.users().list(), request.args.size() == 3 ? request.args[2] : std::string_view(),
+                      store_.database() != nullptr && store_.database()->counts().keys > 0);
   const bool has_users = statement.newest_users.is_in_use || clients_.users().is_in_use();
   if (has_users && !clients_.logins().is_built_in(request.ticket.client)) {
     return clients_.complete(request.ticket, protocol::error_reply(peer::kOnlyBuiltInRecovers));

@@ -11,8 +11,9 @@ namespace chainring::node {
 
 // What this node knows for a recovery, without a signature and without the scripts. It is about the cluster
 // whose hexadecimal id is `wanted`, or by default about the one that the node has belonged to last.
+// `may_have_keys` is about the memory of the node.
 [[nodiscard]] protocol::TableStatement table_statement(const NodeView& view, const protocol::UserList& users,
-                                                       std::string_view wanted = {});
+                                                       std::string_view wanted = {}, bool may_have_keys = true);
 
 class ClusterCommands {
  public:

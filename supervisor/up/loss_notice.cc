@@ -10,6 +10,8 @@
 #include "base/quantity.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "client/up_advice.h"
+#include "coordinator/report/findings.h"
 #include "engine/rdb/backup_file.h"
 #include "io/directory.h"
 #include "io/real_clock.h"
@@ -56,6 +58,11 @@ void LossNotice::check_start(const client::StatusReport& report) {
     known_start_ = back->version;
     const auto reader = std::ranges::find(report.members, back->last_reader, &client::StatusReport::Member::id);
     if (reader != report.members.end() && reader->state != "gone") output_.trouble(printable(back->text));
+  }
+  for (const client::StatusReport::Problem& problem : report.problems) {  // [data-never-hidden]
+    if (!coordinator::is_kind(problem, protocol::Problem::other_cluster_data)) continue;
+    output_.trouble(
+        client::with_up_directory(printable(concat("PROBLEM: ", problem.what, ". Next: ", problem.next)), directory_));
   }
   warn_of_single_copies(report);
   if (report.upgrade && report.upgrade->is_under_way())

@@ -4,14 +4,15 @@
 
 import contextlib
 import re
+import shlex
 import shutil
 import signal
 import subprocess
 import unittest
 
 from advice import following
-from harness import BINARY, wait_for
-from recover_users_test import ClusterWithUsers
+from harness import BINARY, Cluster, wait_for
+from recover_users_test import ONLY_PASSWORD, ClusterWithUsers
 from supervisor import NODES
 
 LIBRARY = "#!lua name=jobs\nredis.register_function('one', function() return 1 end)"
@@ -53,7 +54,7 @@ class OtherCluster(unittest.TestCase):
         with following("other_cluster_data", status, words) as advice:
             yield advice
 
-    def recover(self, cluster, cluster_id, where):
+    def run_recovery(self, cluster, cluster_id, where):
         with self.advice(cluster, cluster_id, where, "chainring recover") as advice:
             words = re.search(r"chainring (recover( --\S+ \S+)+)", advice.next)[1].split()
 
@@ -62,6 +63,9 @@ class OtherCluster(unittest.TestCase):
                 return None if "holds a lease" in run.stderr else run
             run = wait_for("the old leases to end", attempt, 60, 0.1)
             self.assertEqual(run.returncode, 0, run.stdout + run.stderr)
+
+    def recover(self, cluster, cluster_id, where):
+        self.run_recovery(cluster, cluster_id, where)
         cluster.await_value("app")
         self.assertRegex(cluster.read_key("dismissed"), "^WRONGPASS")
         self.assertIn("987654321", cluster.operate("CONFIG", "GET", "maxmemory", at="r1"))
@@ -94,7 +98,7 @@ class OtherCluster(unittest.TestCase):
             self.recover(cluster, old, "on the disks of n1-1, n1-2, n2-1, n2-2, n3-1, n3-2")
             self.assertNotIn("other_cluster_data", str(cluster.status()["problems"]))
 
-    def test_from_sealed_slots_and_with_the_keys_of_the_replaced_cluster(self):
+    def test_from_sealed_slots_after_two_losses_and_with_the_keys_of_the_replaced_cluster(self):
         with ClusterWithUsers() as cluster:
             old = self.fill(cluster)
             stop(cluster, *NODES, "r1")
@@ -104,7 +108,11 @@ class OtherCluster(unittest.TestCase):
             cluster.operate("SET", "meanwhile", "written", at="r1")
             new = cluster.status()["cluster_id"]
             self.assertIn(f"to replace it, add --cluster {old}", cluster.recover().stderr)
-            self.recover(cluster, old, "on the disks of n1, n2, n3")
+            lose_coordinators(cluster)
+            with self.advice(cluster, old, "on the disks of n1, n2, n3", f"first follow the advice for cluster {new}"):
+                self.run_recovery(cluster, new, "in the memory of n1, n2, n3")
+                await_slots(cluster)
+                self.recover(cluster, old, "on the disks of n1, n2, n3")
             self.import_files(cluster, new)
             self.assertRegex(cluster.operate("MGET", "key", "meanwhile", at="r1"), "(?s)the-value.*written")
 
@@ -125,6 +133,28 @@ class OtherCluster(unittest.TestCase):
             with self.advice(cluster, new, "in the memory of n1, n2, n3", "restart these nodes and the routers"):
                 cluster.send_signal(signal.SIGTERM, *NODES, "r1")
             cluster.await_value("app")
+
+    def test_up_prints_a_command_that_logs_in(self):
+        cluster = Cluster("--coordinators", 1, "--nodes", 1, "--copies", 1)
+        cluster.environment = {name: value for name, value in ONLY_PASSWORD.items() if name != "REDISCLI_AUTH"}
+
+        def run(words):
+            return subprocess.run([BINARY, *words], input="yes\n", capture_output=True, text=True, check=False,
+                                  env=cluster.environment)
+        with cluster:
+            cluster.command("ask", "SET", "key", "the-value")
+            wait_for("a user", lambda: cluster.command("ask", "ACL", "SETUSER", "app", "on", ">x").returncode == 0)
+            cluster.stop()
+            shutil.rmtree(f"{cluster.directory}/c1")
+            cluster.start()
+            printed = re.search(r"PROBLEM: .* run chainring (recover .*) to serve", "\n".join(cluster.lines))[1]
+            self.assertIn(printed, cluster.command("status").stdout)
+            refused = run(re.sub("--dir .* --nodes", "--nodes", printed).split())
+            self.assertRegex(refused.stderr, "(?s)refuses the login.*with --dir")
+            done = run(shlex.split(printed))
+            self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+            wait_for("the key", lambda: "the-value" in cluster.command("ask", "GET", "key").stdout, 60, 0.1)
+            self.assertIn("app", cluster.command("ask", "ACL", "USERS").stdout)
 
     def test_slots_without_a_map_are_imported(self):
         with ClusterWithUsers() as cluster:
