@@ -254,6 +254,7 @@ const protocol::NodeLoad& CoordinatorClient::load() {
   load_.workers = static_cast<uint32_t>(view_.settings.number(Setting::workers));
   load_.problems.clear();
   if (disk_budget_.lacks_directory()) load_.report(protocol::Problem::dir_unwritable, load_.memory);
+  if (const size_t files = disk_copies_.kept_files(); files > 0) load_.report(protocol::Problem::began_empty, files);
   return load_;
 }
 

@@ -215,7 +215,7 @@ std::optional<StatusReport::WentBack> went_back(const RingState& ring) {
   back.text = concat(quantity_text(back.slots, "slot was", "slots were"),
                      " loaded from append-only logs, and the data went back to ", utc_text(start.moment));
   if (start.is_older) {
-    append_text(back.text, "; an operator has accepted logs that did not count, so a transaction may be there by half");
+    append_text(back.text, "; logs that did not count were accepted, so a transaction may be there by half");
   } else if (start.is_doubtful) {
     append_text(
         back.text,

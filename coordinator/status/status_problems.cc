@@ -99,17 +99,6 @@ void find_unserved_slots(const RingState& ring, const StatusFacts& facts, Findin
   }
 }
 
-void find_empty_start(const StatusFacts& facts, Findings& found) {
-  if (facts.began_empty_ms && *facts.began_empty_ms < kLossToldForMs) {
-    const std::string why =
-        facts.began_empty_slots == kSlotCount
-            ? "every copy of all slots was lost, so the cluster"
-            : concat("every copy of ", quantity_text(facts.began_empty_slots, "slot"), " was lost, so they");
-    found.add(Problem::began_empty, concat(why, " started empty ", *facts.began_empty_ms / 1000, " s ago"),
-              "refill the cache or import a backup if necessary; this line disappears after a day");
-  }
-}
-
 // The figures of the running nodes whose heartbeats report this problem, by their names.
 std::map<std::string, uint64_t> reporters_of(Problem problem, const RingState& ring, const StatusFacts& facts) {
   std::map<std::string, uint64_t> figures;
@@ -119,6 +108,32 @@ std::map<std::string, uint64_t> reporters_of(Problem problem, const RingState& r
     if (figure && member != nullptr && member->is_there()) figures[member->listed.name] = *figure;
   }
   return figures;
+}
+
+// [lost-keys-stay] The files may also have old values of keys that exist, so the advice puts the present ones back.
+void find_empty_start(const RingState& ring, const StatusFacts& facts, Findings& found) {
+  std::string keepers;
+  for (const auto& [name, files] : reporters_of(Problem::began_empty, ring, facts))
+    append_listed(keepers, concat(name, " (", quantity_text(files, "file"), ")"));
+  const bool is_recent = facts.began_empty_ms && *facts.began_empty_ms < kLossToldForMs;
+  const bool are_all = facts.began_empty_slots == kSlotCount;
+  const std::string slots = !is_recent ? "some slots"
+                            : are_all  ? "all slots"
+                                       : quantity_text(facts.began_empty_slots, "slot");
+  const std::string when = is_recent ? concat(' ', *facts.began_empty_ms / 1000, " s ago") : "";
+  if (!keepers.empty()) {
+    found.add(Problem::began_empty,
+              concat(slots, " started empty", when, ", and older files that may have their keys are kept at ", keepers),
+              "move the files that *.kept lists in dir at these nodes into one new directory (cat *.kept | xargs mv -t "
+              "DIRECTORY); to get the keys back, stop the clients, run chainring export FILE, run chainring import "
+              "--replace DIRECTORY, and run chainring import --replace FILE, which puts the newer values back; keys "
+              "that were deleted meanwhile may return");
+  } else if (is_recent) {
+    found.add(
+        Problem::began_empty,
+        concat("every copy of ", slots, " was lost, so ", are_all ? "the cluster" : "they", " started empty", when),
+        "refill the cache or import a backup if necessary; this line disappears after a day");
+  }
 }
 
 // [unwritable-dir-named] The remedy needs a restart, which loses the keys that no other node has.
@@ -373,7 +388,7 @@ Findings find_problems(const RingState& ring, const StatusFacts& facts) {
   find_users_off(facts, found);
   find_newer_maps(facts, found);
   find_unserved_slots(ring, facts, found);
-  find_empty_start(facts, found);
+  find_empty_start(ring, facts, found);
   find_unwritable_dirs(ring, facts, found);
   find_quarantined_requests(facts, found);
   find_refused_writes(ring, facts, found);

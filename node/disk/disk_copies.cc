@@ -11,6 +11,7 @@ namespace chainring::node {
 void DiskCopies::set_wanted(bool wanted) {
   const bool is_tight = budget_.is_tight();
   plan_due_ |= std::exchange(was_tight_, is_tight) != is_tight || (budget_.needs_room_of_old_logs() && has_log());
+  plan_due_ |= view_.now.mono >= update_kept_at_;
   if (std::exchange(is_wanted_, wanted) != wanted && wanted) plan_due_ = report_due_ = true;
 }
 
@@ -23,7 +24,8 @@ bool DiskCopies::is_to_load(Slot slot, Epoch epoch) const {
 // Slots that are sealed no more are about to change or to be dropped. The task begins again with the others.
 void DiskCopies::follow_table() {
   const protocol::TableMessage& table = view_.table.message();
-  if (!last_loss_at_start_) last_loss_at_start_ = table.last_loss;
+  if (has_looked_) keep_after_loss();
+  previous_map_ = table.version;
   plan_due_ = true;
   std::erase_if(loaded_, [&](const auto& one) {
     const protocol::TableRange& range = view_.table.range(one.first);
@@ -63,6 +65,7 @@ void DiskCopies::advance() {
   log_.error(concat("some slots could not be loaded: ", stuck.message()));
   cancel();
   copies_.clear();
+  update_kept_at_ = kNever;
   unreadable_ = stuck.message();
   has_looked_ = view_.self != kNoMember;
   has_listed_ = report_due_ = true;
@@ -74,6 +77,7 @@ void DiskCopies::plan() {
   if (!has_listed_) return begin(&DiskCopies::list);
   if (view_.self == kNoMember) return;  // another process with this name may still write
   if (!has_looked_) return begin(&DiskCopies::look);
+  if (view_.now.mono >= update_kept_at_) return begin(&DiskCopies::update_kept_list);
   const protocol::TableMessage& table = view_.table.message();
   const auto is_predecessor = [&](MemberId id) { return view_.table.member(id)->name == view_.identity.id; };
   for (const protocol::TableRange& range : table.ranges) {
@@ -158,10 +162,12 @@ void DiskCopies::list() {
 
 void DiskCopies::look() {
   list();
+  read_kept_list();
+  keep_after_loss();
   has_looked_ = true;
   size_t unused = 0;
   for (const auto& [name, copy] : copies_) {
-    if (name.kind != CopyName::Kind::log && name.node == view_.identity.id && !may_count(name))
+    if (name.kind != CopyName::Kind::log && name.node == view_.identity.id && !may_count(name) && copy.kept == Kept::no)
       unused += copy.files.size();
   }
   if (unused == 0) return;
@@ -229,7 +235,7 @@ void DiskCopies::search() {
     for (const auto& [number, slots] : by_file) {
       progress_.total = static_cast<uint32_t>(wanted_.size());
       copy.survey ? load_log(*copy.survey, slots, LogSurvey::kAllRecords) : load_save(name, copy, number, slots);
-      copy.is_used = has_loaded_ = trouble_.empty();
+      copy.is_used = copy.survey ? trouble_.empty() : !copy.is_damaged;
     }
   }
   end_search();

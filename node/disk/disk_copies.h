@@ -45,17 +45,20 @@ class DiskCopies {
   [[nodiscard]] uint64_t bytes_read() const { return fiber_.bytes_read(); }
   // The highest mark in the surveyed logs; 0 for none. New logs go on from there, even if the clock was set back.
   [[nodiscard]] protocol::Cut last_mark() const { return last_mark_; }
+  [[nodiscard]] size_t kept_files() const;  // that stay because of a loss [lost-keys-stay]
   void add_to(protocol::DiskReport& report) const;
   // Whether the report has news for the leader, so that a heartbeat should be sent at once.
   [[nodiscard]] bool take_report_due() { return std::exchange(report_due_, false); }
 
  private:
   using Task = void (DiskCopies::*)();
+  enum class Kept : uint8_t { no, by_predecessor, by_this_process };
   struct Copy {
     std::set<uint64_t> files;
     std::optional<LogSurvey> survey;
     bool is_used = false;     // this process has written it, or has loaded it without a fault
     bool is_damaged = false;  // a file of the save cannot be read, or is missing although a later one is there
+    Kept kept = Kept::no;
   };
   // Where a sealed slot comes from.
   struct Source {
@@ -90,7 +93,12 @@ class DiskCopies {
   [[nodiscard]] bool may_count(const CopyName& name) const;
   [[nodiscard]] bool is_spare(const CopyName& name, const Copy& copy) const;
   [[nodiscard]] std::vector<CopyName> needless() const;
-  void remove_needless();  // on the fiber
+  [[nodiscard]] bool may_have_lost_slots(const CopyName& name, const Copy& copy) const;
+  void keep_after_loss();
+  // These run on the fiber.
+  void read_kept_list();
+  void update_kept_list();
+  void remove_needless();
 
   const NodeView& view_;
   Store& store_;
@@ -100,7 +108,6 @@ class DiskCopies {
   bool has_listed_;
   bool has_looked_ = false;  // since the registration, after which no earlier process writes
   bool has_surveyed_ = false;
-  bool has_loaded_ = false;  // a complete copy
   bool plan_due_ = true;
   bool report_due_ = false;
   bool is_wanted_ = false;
@@ -118,9 +125,12 @@ class DiskCopies {
   TableVersion loading_for_ = 0;  // LogStart::id, like the next one
   TableVersion loaded_for_ = 0;
   protocol::Cut last_mark_ = 0;
-  std::string unreadable_;                          // why the directory could not be read
-  std::string trouble_;                             // why a sealed slot has no complete copy
-  std::optional<TableVersion> last_loss_at_start_;  // as the first cluster map of this process had it
+  std::string unreadable_;  // why the directory could not be read
+  std::string trouble_;     // why a sealed slot has no complete copy
+
+  TableVersion known_loss_ = 0;    // the last one for which this node has chosen the copies to keep
+  TableVersion previous_map_ = 0;  // the last one that follow_table() has finished with
+  Micros update_kept_at_ = kNever;
 };
 
 }  // namespace chainring::node

@@ -283,6 +283,45 @@ TEST_CASE("DiskCopies: stay until all chains are whole again and have logs", "[o
   CHECK(third.digests() == f.first.digests());
 }
 
+TEST_CASE("DiskCopies: a log from before a loss outlasts restarts", "[lost-keys-stay]") {
+  CountedLog f;
+  const std::string old_file = f.file();
+  std::optional<LogRig> node;
+  const auto restart = [&](MemberId id, TableVersion last_loss) {
+    node.emplace(f.disk, id);
+    node->map.last_loss = last_loss;
+    node->serve();
+    node->pass(kSecond);
+  };
+  for (const MemberId id : {2, 3, 4}) {
+    restart(id, 1);
+    CHECK(node->copies.kept_files() == 1);
+    CHECK(log_files(f.disk).size() == 2);
+    REQUIRE(std::ranges::count(log_files(f.disk), old_file) == 1);
+  }
+  CHECK(f.disk.contents(concat("n1-", hex(kCluster), "-1.kept")) == old_file + "\n");
+
+  size_t kept = 0;
+  SECTION("until it is moved away") { REQUIRE(f.disk.remove(old_file).ok()); }
+  SECTION("until its room is needed") {
+    node->write({"SET", LogRig::key(0), std::string(200'000, 'v')});
+    node->pass(kSecond);
+    f.disk.set_capacity(node->budget.reserve() + node->budget.data() * 3);
+    node->set(Setting::workers, "4");
+  }
+  SECTION("until the next loss") {
+    restart(5, 2);
+    kept = 1;
+  }
+  for (int grants = 0; grants < 4; ++grants) {
+    node->copies.set_wanted(false);
+    node->pass(kSecond);
+  }
+  CHECK(node->copies.kept_files() == kept);
+  CHECK(std::ranges::count(log_files(f.disk), old_file) == 0);
+  CHECK(f.disk.list()->size() == log_files(f.disk).size() + kept);
+}
+
 TEST_CASE("log_format: the bytes of the items are those of released programs", "[log-format]") {
   std::string items;
   const RecordBody body{{}, {}, {{6, "e"}}, "r", "o"};
