@@ -252,7 +252,9 @@ void Node::on_coordinator_frame(const protocol::Frame& frame) {
   if (frame.type == protocol::FrameType::cut) return on_cut(frame);
   if (saver_.is_final()) return;
   if (frame.type == protocol::FrameType::statement_wanted) {
-    coordinator_link_.link().send(protocol::FrameType::statement, table_statement(view_, sessions_.users().list()));
+    const bool has_keys = store_.database() != nullptr && store_.database()->counts().keys > 0;
+    coordinator_link_.link().send(protocol::FrameType::statement,
+                                  table_statement(view_, sessions_.users().list(), {}, has_keys));
     return;
   }
   coordinator_.heard();

@@ -322,8 +322,7 @@ void AppendLog::copy_some() {
       std::max<uint64_t>(goes_ahead ? own_bytes : 0, std::min<uint64_t>(owed_bytes_, kCopiedBytesAtStart));
   const bool lacked_slots = copier_->lacks_slots();
   const size_t copied = allowed == 0 ? 0 : copier_->copy(allowed, marks_);
-  // A slot's stored replies are one item of any size. Without this allowance, every new attempt would fail at that
-  // slot.
+  // One step can copy much more than it may. Without this allowance, every new attempt would fail at that step.
   if (copied > allowed) longest_record_bytes_ = std::max(longest_record_bytes_, copied - allowed);
   owed_bytes_ -= std::min<uint64_t>(owed_bytes_, copied);
   const bool goes_on = goes_ahead && copied >= allowed;

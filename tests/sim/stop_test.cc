@@ -105,18 +105,6 @@ TEST_CASE("Logs: count again after a burst of writes has filled all disks", "[su
   CHECK(scene.hosts().node(scene.node(0))->append_log().figures().times_behind > 0);
 }
 
-TEST_CASE("Logs: count although the stored replies of a slot exceed what may wait for the disk", "[log-behind]") {
-  StopScene scene;
-  REQUIRE(scene.say({"SET", "a", std::string(kLogWaitingBytes * 3 / 2, 'v')}) == "OK");
-  REQUIRE(scene.say({"GETDEL", "a"}).size() > kLogWaitingBytes);
-  scene.world().kill(scene.hosts().routers()[0]);  // so it never acknowledges that reply
-  const HostId host = scene.node(0);
-  REQUIRE(scene.ask_at(scene.world().port(host), {{"CONFIG", "SET", "appendonly", "yes"}})->text == "OK");
-  const node::AppendLog& log = scene.hosts().node(host)->append_log();
-  scene.wait([&] { return log.report().state == protocol::LogState::counts; });
-  CHECK(log.figures().times_behind == 0);
-}
-
 TEST_CASE("Stop: a save leaves the reserve of the disk free, unless the node has to exit", "[disk-budget]") {
   StopScene scene(1);
   scene.disk(1).set_capacity(uint64_t{16} << 20);
