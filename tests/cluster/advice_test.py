@@ -4,12 +4,14 @@
 
 import json
 import os
+import re
 import shutil
 import signal
+import subprocess
 import unittest
 
 from advice import following
-from harness import Cluster, wait_for
+from harness import Client, Cluster, wait_for
 from metrics_test import HTTP_OFFSET, get
 from scaling_test import KEYS, Pods
 
@@ -59,6 +61,32 @@ class Advice(unittest.TestCase):
             with following("slots_standing", pods.status, "never run again, run chainring serve-empty") as advice:
                 self.assert_done(pods.run(*advice.command("chainring serve-empty"), "--yes"))
             self.assertTrue(0 < pods.keys() < KEYS)
+
+    def test_the_keys_of_a_host_that_returns_too_late_are_imported(self):
+        with Pods("--copies", 1) as pods:
+            start_filled(pods, 2)
+            with Client(pods.port) as client:
+                client.call("CONFIG", "SET", "appendonly", "yes")
+            wait_for("the logs", lambda: all(one.get("log") == "counts" for one in pods.status()["members"]), 60)
+            pods.processes["p-1"].kill()
+            pods.stop("p-1")
+
+            def is_given_up():
+                pods.run("serve-empty", "--gone", "p-1", "--yes")
+                pods.run("serve-empty", "--yes")
+                return pods.holders() == ["p-0"]
+            wait_for("the empty slots", is_given_up, 60, 0.2)
+            pods.start_nodes([1])
+            pods.wait()
+            self.assertLess(pods.keys(), KEYS)
+            with following("began_empty", pods.status, "move the files that *.kept lists") as advice:
+                os.mkdir(pods.path("old"))
+                move = re.search(r"\((cat .*) DIRECTORY\)", advice.next)[1]
+                subprocess.run(f"{move} ../old", shell=True, cwd=pods.path("p-1"), check=True)
+                self.assert_done(pods.run(*advice.command("chainring export"), pods.path("keys.rdb")))
+                pods.run(*advice.command("chainring import"), pods.path("old"))  # It reports the absent slots.
+                self.assert_done(pods.run(*advice.command("chainring import"), pods.path("keys.rdb")))
+            self.assertEqual(pods.keys(), KEYS)
 
     def test_the_cause_of_an_overload_is_found_and_made_cheaper(self):
         with Cluster(*SMALL) as cluster, cluster.client() as client, cluster.client() as operator:

@@ -53,7 +53,7 @@ struct Frame {
 class Scene {
  public:
   Scene() : Scene(node_settings()) {}
-  explicit Scene(Settings settings) : node(std::move(settings), net, random, log) {
+  explicit Scene(const Settings& settings) : node(settings, net, random, log) {
     REQUIRE(node.start(now).ok());
     turn();
     coordinator = net.dials().back().conn;
