@@ -151,7 +151,7 @@ TEST_CASE("log_wait: says why a log does not count", "[log-behind][log-lengths][
   CHECK(f.problem_kinds() == Texts{"one_copy_left", "started_older"});
   f.facts.went_back_ms = int64_t{25} * 3600 * 1000;
   CHECK(f.problem_kinds() == Texts{"one_copy_left"});
-  CHECK_THAT(to_text(f.status()), Catch::Contains("went back to 1970-01-01 00:00:50.500 UTC; an operator"));
+  CHECK_THAT(to_text(f.status()), Catch::Contains("went back to 1970-01-01 00:00:50.500 UTC; logs that did not count"));
 }
 
 TEST_CASE("log_wait: a slot that had left its node goes back to that time, however late the log ends") {
