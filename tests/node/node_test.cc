@@ -434,7 +434,7 @@ TEST_CASE("Node: a router that does not take its replies is not read, and goes o
   get_big(scene, router, 2, 12);
   scene.settle();
   CHECK(scene.net.reading(router));
-  scene.ask(router, 12, {"GET", std::string(4 * AcceptedLinks::kReadAheadBytesMax, 'k')});
+  scene.ask(router, 12, {"GET", std::string(4 * node::AcceptedLinks::kReadAheadBytesMax, 'k')});
   CHECK_FALSE(scene.net.reading(router));
   size_t answered = scene.replies(router).size();
   CHECK(answered == 1);  // the one that passes the bound is the last

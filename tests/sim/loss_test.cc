@@ -8,7 +8,7 @@ class LossScene : public StopScene {
  public:
   static constexpr int kPatienceSeconds = 6;
 
-  explicit LossScene(int copies, Shape shape = {}) : StopScene(copies, completed(shape)) {
+  explicit LossScene(int copies, const Shape& shape = {}) : StopScene(copies, completed(shape)) {
     if (shape.logs) pass(7);  // the copies in the logs settle
   }
 
