@@ -51,9 +51,9 @@ void Coordinator::turn(Now now, std::span<const NetEvent> events) {
   clients_.begin_turn(now);
   peers_.update_table_feeds();
   group_.begin_turn();
-  if (group_.leading()) locks_.tick(cluster_now());
+  if (leading_) leading_->locks.tick(cluster_now());
   for (const NetEvent& event : events) on_event(event);
-  if (group_.leading()) group_.steer_clock();
+  if (leading_) group_.steer_clock();
   group_.tick_links();
   wake_parts_with_work();
   agenda_.work();
@@ -62,68 +62,70 @@ void Coordinator::turn(Now now, std::span<const NetEvent> events) {
   group_.sync_roster();
   user_feed_.follow();
   if (std::exchange(followed_shared_revision_, state_.shared_revision()) != state_.shared_revision()) {
-    const protocol::Shared shared = shared_.shared();
+    const protocol::Shared shared = shared_of(state_, leading_ ? leading_->locks.time() : state_.lock_time());
     clients_.follow(shared);
     quarantine_.follow(shared.crashes);
   }
   // Routers have to hear of a request that has crashed a node before a failover lets them retry it [crash-once].
-  if (group_.ready() && leader_.exits_due() && quarantine_.unconfirmed().empty()) leader_.end_leases_of_exited();
+  if (group_.ready() && leading_->ring.exits_due() && quarantine_.unconfirmed().empty())
+    leading_->ring.end_leases_of_exited();
   if (!group_.replica().founded()) peers_.log_strangers();
-  if (!stopping()) outages_.tick();
+  if (!stopping()) leader_outages_.tick();
+  if (!stopping() && leading_) leading_->outages.tick();
   if (group_.ready()) peers_.push_tables();
-  if (ring_requests_.take_restart_due()) order_restart();
-  if (upgrades_.take_own_restart()) exit_for_restart();
-  reporter_.end_turn();
+  if (std::exchange(kept_.restarts.cluster_is_due, false)) order_restart();
+  if (std::exchange(kept_.restarts.own_is_due, false)) exit_for_restart();
+  process_reporter_.end_turn();
   state_.locks().free_some(kFreedLocksPerTurnMax);
   if (asked_to_end_at_ != kNever && !stopping()) end_unless_needed();
-  if (stopping() && (!group_.leading() || now.mono >= stop_at_)) group_.end(Status());
+  if (stopping() && (!leading_ || now.mono >= stop_at_)) group_.end(Status());
   if (!finished()) agenda_.end_turn();
 }
 
 void Coordinator::lead_locks() {
-  if (!group_.leading()) return;
-  group_.replica().set_heartbeat_note(locks_.time());
-  founder_.tick(locks_.time());
-  if (const std::optional<ClusterFounder::Replacement> proposed = founder_.take_replacement()) {
+  if (!leading_) return;
+  group_.replica().set_heartbeat_note(leading_->locks.time());
+  leading_->founder.tick(leading_->locks.time());
+  if (const std::optional<ClusterFounder::Replacement> proposed = leading_->founder.take_replacement()) {
     // No entry that was planned for this cluster may follow the one that replaces it [recovery-replaces].
     leadership(false, group_.term(), disk_id());
     replacement_ = proposed;
   }
   if (!group_.ready()) return;
-  group_changes_.tick();
-  leader_.check_orderly_stop();
-  locks_.end_turn();
-  grants_.begin_round();
-  grants_.push_router_list();
+  leading_->group_changes.tick();
+  leading_->ring.check_orderly_stop();
+  leading_->locks.end_turn();
+  leading_->grants.begin_round();
+  leading_->grants.push_router_list();
 }
 
 void Coordinator::lead_recovered_cluster() {
   replies_.done(std::exchange(replacement_, std::nullopt)->origin, "+OK\r\n");
   leadership(true, group_.term(), disk_id());
-  leader_.on_founded();
+  leading_->ring.on_founded();
 }
 
 void Coordinator::lead_ring() {
   if (!group_.ready()) return;
-  shared_.end_pause_after_restart();  // before the entries that let slots be served again
-  leader_.on_pattern_verdict(locks_.pattern_verdict());
-  leader_.advance(locks_.time());
-  reporter_.tick(locks_.time());
-  ring_requests_.tick();
-  upgrades_.tick();
-  shared_.end_lapsed_hold();
-  shared_.change_users();
-  shared_.tick();
-  shared_.replicate_crashes(quarantine_);
+  leading_->shared.end_pause_after_restart();  // before the entries that let slots be served again
+  leading_->ring.on_pattern_verdict(leading_->locks.pattern_verdict());
+  leading_->ring.advance(leading_->locks.time());
+  leading_->reporter.tick(leading_->locks.time());
+  leading_->ring_requests.tick();
+  leading_->upgrades.tick();
+  leading_->shared.end_lapsed_hold();
+  leading_->shared.change_users();
+  leading_->shared.tick();
+  leading_->shared.replicate_crashes(quarantine_);
   const DigestMark& mark = state_.digest_mark();
-  if (mark.index != proposed_digest_ && group_.propose(DigestEntry{mark.index, mark.digest})) {
-    proposed_digest_ = mark.index;
+  if (mark.index != leading_->proposed_digest && group_.propose(DigestEntry{mark.index, mark.digest})) {
+    leading_->proposed_digest = mark.index;
   }
 }
 
 Micros Coordinator::next_wake() const {
   if (finished()) return kNever;
-  if (state_.locks().has_garbage() || (group_.leading() && group_.wants_turn())) return env_.now.mono;
+  if (state_.locks().has_garbage() || (leading_ && group_.wants_turn())) return env_.now.mono;
   const Micros end = asked_to_end_at_ == kNever || stopping() ? stop_at_ : std::min(stays_until_, exit_by_);
   return std::min({group_.next_tick(), agenda_.next_wake(), end});
 }
@@ -160,7 +162,7 @@ void Coordinator::end_unless_needed() {
     return member.is_there() && ring.in_any_chain(member.listed.id);
   };
   if (std::ranges::any_of(ring.members(), holds_data)) {
-    const bool is_led = group_.leading() || group_.has_heard_leader();
+    const bool is_led = leading_ || group_.has_heard_leader();
     const bool saves = saving_of(ring) == Saving::under_way;
     if (saves && is_led) asked_to_end_at_ = now.mono;
     if (group_.majority_ends() && (saves || !ring.stopped()) && now.mono < asked_to_end_at_ + kWaitForNodes) {
@@ -172,18 +174,18 @@ void Coordinator::end_unless_needed() {
   clients_.close_all();
   // A handover that takes longer saves nothing, because the others hold an election after the same time.
   stop_at_ = std::min(now.mono + env_.micros(Setting::election_ms), exit_by_);
-  if (group_.leading() && !group_.hand_over()) stop_at_ = now.mono;
+  if (leading_ && !group_.hand_over()) stop_at_ = now.mono;
 }
 
 void Coordinator::metrics(Now now, MetricsWriter& out) const {
   clients_.metrics(now, out);
-  reporter_.metrics(now, locks_.time(), out);
+  process_reporter_.metrics(now, group_.ready() ? &leading_->reporter : nullptr, out);
 }
 
 Status Coordinator::health(Now now) const {
   if (stopping()) return Status(ErrorCode::unavailable, "this coordinator is stopping");
   if (!group_.replica().founded()) return Status(ErrorCode::unavailable, "the group is not bootstrapped yet");
-  if (group_.leading() || !group_.leader_address().host.empty()) return clients_.limits().health(now);
+  if (leading_ || !group_.leader_address().host.empty()) return clients_.limits().health(now);
   return Status(ErrorCode::unavailable, "this coordinator knows no leader");
 }
 
@@ -199,10 +201,16 @@ Status Coordinator::readiness(Now now) const {
                                                   : unready("this coordinator is catching up with the leader");
 }
 
+void Coordinator::on_count_file(const Result<std::string>& contents, Micros read_at) {
+  kept_.ring.note_count_file(env_, contents, read_at);
+  if (leading_) leading_->ring.follow_count();
+}
+
 void Coordinator::ask_status(StatusKind kind) {
   const protocol::StatusHead head{kind};
   if (group_.ready())
-    return clients_.facts().on_status(encode(head) + reporter_.status(kind, locks_.time()), env_.now.mono);
+    return clients_.facts().on_status(encode(head) + leading_->reporter.status(kind, leading_->locks.time()),
+                                      env_.now.mono);
   const auto* const leader = group_.replica().founded() ? group_.links().find(group_.replica().leader()) : nullptr;
   if (leader != nullptr) leader->link->send(FrameType::status_wanted, head);
 }
@@ -213,7 +221,7 @@ void Coordinator::on_status_wanted(ConnId conn, const protocol::Frame& frame) {
   std::string_view rest;
   if (!frame.split(head, rest) || !rest.empty() || !head.is_known()) return;
   if (!group_.ready() || env_.transport.unsent(conn) > kStatusBacklogBytesMax) return;
-  env_.send(conn, FrameType::status, head, reporter_.status(head.kind, locks_.time()));
+  env_.send(conn, FrameType::status, head, leading_->reporter.status(head.kind, leading_->locks.time()));
 }
 
 void Coordinator::on_event(const NetEvent& event) {
@@ -227,7 +235,7 @@ void Coordinator::on_event(const NetEvent& event) {
   }
   if (Peer* peer = peers_.find(event.conn)) return on_peer_event(event, *peer);
   if (peers_.strangers().owns(event.conn)) {
-    if (const auto statement = peers_.strangers().on_event(event)) founder_.hear(*statement);
+    if (const auto statement = peers_.strangers().on_event(event)) kept_.statements.hear(*statement);
     return;
   }
   if (peers_.relays().owns(event.conn)) return peers_.relays().on_event(event, env_.now.mono);
@@ -243,8 +251,10 @@ void Coordinator::on_leader_frame(const protocol::Frame& frame) {
 }
 
 void Coordinator::drop_peer(ConnId conn) {
-  locks_.link_closed(conn);
-  grants_.link_closed(conn);
+  if (leading_) {
+    leading_->locks.link_closed(conn);
+    leading_->grants.link_closed(conn);
+  }
   peers_.drop(conn);
 }
 
@@ -291,24 +301,31 @@ void Coordinator::on_peer_frame(ConnId conn, Peer& peer, const protocol::Frame& 
   if (frame.type == FrameType::restart && peer.holds_name) return exit_for_restart();
   if (peer.who.role == PeerRole::coordinator) return peers_.on_coordinator_frame(conn, peer, frame);
   if (peer.who.role == PeerRole::node && frame.type == FrameType::cut) return peers_.on_cut(frame);
-  if (peer.who.role == PeerRole::node && LockParticipant::handles(frame.type)) {
-    return locks_.participant().on_frame(conn, frame, group_.ready());
-  }
   if (frame.type == FrameType::request) return on_request(conn, peer, frame.payload);
   if (frame.type == FrameType::lock_wait) return on_lock_wait(conn, peer, frame);
+  if (leading_) {
+    if (frame.type == FrameType::statement) return leading_->founder.on_statement(frame);
+    leading_->founder.ask_for_statement(conn, peer);
+  }
+  if (group_.ready()) return on_frame_for_leader(conn, peer, frame);
+  if (frame.type == FrameType::heartbeat || frame.type == FrameType::subscribe) return peers_.send_not_leader(conn);
+  if (peer.who.role == PeerRole::node) LockParticipant::refuse(replies_, conn, frame);
+}
+
+void Coordinator::on_frame_for_leader(ConnId conn, Peer& peer, const protocol::Frame& frame) {
+  if (peer.who.role == PeerRole::node && LockParticipant::handles(frame.type))
+    return leading_->locks.participant().on_frame(conn, frame);
   if (frame.type == FrameType::lock_leave) {
-    if (const auto leave = frame.read<protocol::LockLeave>()) locks_.leave({peer.who.incarnation, leave->id});
+    if (const auto leave = frame.read<protocol::LockLeave>()) leading_->locks.leave({peer.who.incarnation, leave->id});
     return;
   }
   if (frame.type == FrameType::lock_give_back) {
-    if (const auto grant = frame.read<protocol::LockGiveBack>(); grant && group_.ready()) locks_.give_back(*grant);
+    if (const auto grant = frame.read<protocol::LockGiveBack>()) leading_->locks.give_back(*grant);
     return;
   }
-  if (frame.type == FrameType::statement) return founder_.on_statement(frame);
-  founder_.ask_for_statement(conn, peer);
-  if (frame.type == FrameType::heartbeat) return grants_.on_heartbeat(conn, peer, frame);
-  if (frame.type == FrameType::subscribe) return grants_.on_subscribe(conn, peer, frame);
-  leader_.on_statement(peer, frame);
+  if (frame.type == FrameType::heartbeat) return leading_->grants.on_heartbeat(conn, peer, frame);
+  if (frame.type == FrameType::subscribe) return leading_->grants.on_subscribe(conn, peer, frame);
+  leading_->ring.on_statement(peer, frame);
 }
 
 // A node speaks only for itself, and a router cannot know of an exit [early-failover]. The parent's notice is passed
@@ -319,7 +336,9 @@ void Coordinator::on_exit_notice(const Peer& peer, const protocol::Frame& frame)
   if (!notice) return env_.log.warning(concat("peer ", peer.who.id, " sent a malformed frame"));
   const PeerRole role = peer.who.role;
   if (role == PeerRole::router || (role == PeerRole::node && notice->incarnation != peer.who.incarnation)) return;
-  if (!leader_.note_exit(notice->incarnation) || role != PeerRole::parent) return;
+  if (!kept_.ring.exits.add(notice->incarnation)) return;
+  if (leading_) leading_->ring.on_exit();
+  if (role != PeerRole::parent) return;
   for (const auto& other : group_.links().others()) other->link->send(FrameType::exited, *notice);
 }
 
@@ -330,13 +349,14 @@ void Coordinator::apply(const raft::Entry& entry) {
   if (!applied.ok()) return group_.end(applied.status());
   if (Status fits = follow_version(); !fits.ok()) return group_.end(std::move(fits));
   if (!applied->locks) agenda_.wake_all();
-  if (group_.leading() && cluster_before == 0) leader_.on_founded();
+  if (leading_ && cluster_before == 0) leading_->ring.on_founded();
   if (applied->table_changed) table_changed();
   follow_cluster(cluster_before);
-  if (group_.leading() && applied->locks) locks_.applied(entry.index, *applied->locks);
-  ring_requests_.applied(entry.index, applied->ring_request);
-  if (applied->shared) shared_.applied(entry.index, *applied->shared);
-  if (applied->rules_outcome) ring_requests_.on_rules_outcome(*applied->rules_outcome);
+  if (!leading_) return;
+  if (applied->locks) leading_->locks.applied(entry.index, *applied->locks);
+  leading_->ring_requests.applied(entry.index, applied->ring_request);
+  if (applied->shared) leading_->shared.applied(entry.index, *applied->shared);
+  if (applied->rules_outcome) leading_->ring_requests.on_rules_outcome(*applied->rules_outcome);
 }
 
 // It fails at a coordinator that was rolled back just before the upgrade was finished.
@@ -352,9 +372,12 @@ Status Coordinator::follow_version() {
 
 void Coordinator::table_changed() {
   agenda_.wake_all();
-  leader_.table_changed();
-  grants_.table_changed();
   const RingState& ring = state_.ring();
+  kept_.ring.follow(ring, env_.now.mono);
+  if (leading_) {
+    leading_->ring.table_changed();
+    leading_->grants.table_changed();
+  }
   if (!ring.founded()) return;
   follow_rules();
   clients_.overrides().adopt_lock_prefixes(ring.lock_prefixes(), env_.settings, env_.log);
@@ -377,7 +400,8 @@ void Coordinator::follow_rules() {
     names.removes_pattern = std::ranges::count_if(next, protocol::is_lock_rule) <
                             std::ranges::count_if(ring.rules(), protocol::is_lock_rule);
   }
-  locks_.set_names(std::move(names));
+  if (leading_) leading_->locks.set_names(names);
+  kept_.lock_names = std::move(names);
 }
 
 void Coordinator::begin_snapshot() {
@@ -401,27 +425,15 @@ Status Coordinator::restore(std::string_view snapshot) {
 void Coordinator::leadership(bool leading, raft::Term term, raft::ServerId leader) {
   agenda_.wake_all();
   if (replacement_) replies_.outcome_unknown(std::exchange(replacement_, std::nullopt)->origin);
-  if (group_.leading() && !(leading && term == group_.term())) {
+  if (leading_ && !(leading && term == group_.term())) {
     group_.resign();
-    grants_.resign();
-    locks_.resign();
-    ring_requests_.resign();
-    shared_.resign();
-    group_changes_.resign();
-    founder_.resign();
-    leader_.resign();
-    peers_.resign();
+    leading_->abort_requests();
+    leading_.reset();
+    peers_.redirect_to_next_leader();
   }
-  const bool begins = leading && !group_.leading();
   group_.set_leader(leading, term, leader);
-  if (!begins) return;
-  founder_.begin();
-  upgrades_.begin();
-  leader_.begin();
-  grants_.begin();
-  outages_.begin();
-  locks_.begin(std::max(group_.replica().heartbeat_note(), state_.lock_time()), cluster_now());
-  proposed_digest_ = state_.digest_mark().index;
+  if (leading && !leading_)
+    leading_ = std::make_unique<Leadership>(env_, state_, group_, peers_, replies_, user_feed_, kept_);
 }
 
 }  // namespace chainring::coordinator

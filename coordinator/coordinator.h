@@ -2,18 +2,17 @@
 // a turn, and hands frames, commands and applied entries to the parts that own their subjects.
 //
 // Only the leader answers nodes, routers and clients; the other coordinators redirect to it. The leader's volatile
-// knowledge (granted leases, statements, waiting requests) begins anew with each leadership.
+// knowledge (granted leases, statements, waiting requests) is in a Leadership, which lives for one term.
 //
 // Owns no socket, file, clock or thread; it uses Transport, Disk, Random and the turn's `now`. Thread-safety: none; all
 // calls come from one event loop. Transport, the disks, Random and Log are not owned and outlive it.
 #pragma once
 
+#include <memory>
+
 #include "base/world/agenda.h"
-#include "coordinator/requests/cluster_founder.h"
-#include "coordinator/requests/grants.h"
-#include "coordinator/requests/group_change_service.h"
-#include "coordinator/requests/upgrade_requests.h"
-#include "coordinator/status/outage_log.h"
+#include "coordinator/leadership.h"
+#include "coordinator/status/process_reporter.h"
 
 namespace chainring::coordinator {
 
@@ -35,12 +34,12 @@ class Coordinator final : public Process, private raft::StateMachine, private se
   [[nodiscard]] Status readiness(Now now) const override;
   void ask_status(StatusKind kind) override;
   // Takes a reading of node-count-file that began at this monotonic time. Call it right before a turn.
-  void on_count_file(const Result<std::string>& contents, Micros read_at) { leader_.on_count_file(contents, read_at); }
+  void on_count_file(const Result<std::string>& contents, Micros read_at);
 
   // For checkers in tests. REQUIRES: start() has succeeded.
   [[nodiscard]] const State& state() const { return state_; }
   [[nodiscard]] const raft::Replica* replica() const { return &group_.replica(); }
-  [[nodiscard]] const LeaseBook& leases() const { return leader_.leases(); }
+  [[nodiscard]] const LeaseBook& leases() const { return leading_->ring.leases(); }  // REQUIRES: leads()
   [[nodiscard]] bool leads() const { return group_.leading(); }
   [[nodiscard]] uint64_t disk_id() const { return group_.identity().disk_id; }
   [[nodiscard]] uint16_t port() const { return group_.port(); }
@@ -53,6 +52,7 @@ class Coordinator final : public Process, private raft::StateMachine, private se
   void on_event(const NetEvent& event);
   void on_peer_event(const NetEvent& event, Peer& peer);
   void on_peer_frame(ConnId conn, Peer& peer, const protocol::Frame& frame);
+  void on_frame_for_leader(ConnId conn, Peer& peer, const protocol::Frame& frame);
   void on_leader_frame(const protocol::Frame& frame);
   void on_status_wanted(ConnId conn, const protocol::Frame& frame);
   void on_exit_notice(const Peer& peer, const protocol::Frame& frame);
@@ -88,9 +88,11 @@ class Coordinator final : public Process, private raft::StateMachine, private se
   [[nodiscard]] Status restore(std::string_view snapshot) override;
   void read_ready(uint64_t context) override {
     agenda_.wake(kRing);
-    grants_.end_round(context, group_.leading());
+    if (leading_) leading_->grants.end_round(context, true);
   }
-  void read_failed(uint64_t context) override { grants_.end_round(context, false); }
+  void read_failed(uint64_t context) override {
+    if (leading_) leading_->grants.end_round(context, false);
+  }
   void leadership(bool leading, raft::Term term, raft::ServerId leader) override;
 
   // session::Backend
@@ -99,8 +101,10 @@ class Coordinator final : public Process, private raft::StateMachine, private se
                                                     std::span<const std::string_view> args) const override;
   void transaction(const session::ClientTransaction& transaction) override;
   void client_gone(session::ClientId client) override { stop_waiting(client); }  // Clients ignores late replies
-  void stop_waiting(session::ClientId client) override { locks_.leave({0, client}); }
-  void info(std::string_view section, session::InfoWriter& out) override { reporter_.info(section, out); }
+  void stop_waiting(session::ClientId client) override {
+    if (leading_) leading_->locks.leave({0, client});
+  }
+  void info(std::string_view section, session::InfoWriter& out) override { process_reporter_.info(section, out); }
   [[nodiscard]] int64_t replicas(std::span<const session::Place> written) const override;
   void settings_changed() override { group_.settings_changed(); }
 
@@ -111,26 +115,20 @@ class Coordinator final : public Process, private raft::StateMachine, private se
   RaftGroup group_{env_, state_.ring()};
   session::Clients clients_;
   Peers peers_{env_, state_.ring(), group_};
-  RingLeader leader_{env_, state_.ring(), group_, peers_};
-  OutageLog outages_{env_, state_.ring(), group_};
+  LeaderOutageLog leader_outages_{env_, group_};
   Replies replies_{env_, state_, group_, peers_, clients_};
-  LockService locks_{state_.locks(), state_.answers(), replies_, env_.random};
-  Reporter reporter_{env_, state_, group_, peers_, leader_, locks_};
-  UserFeed user_feed_{env_, state_, group_, peers_, leader_.leases(), clients_};
-  SharedRequests shared_{env_, state_, group_, peers_, replies_, leader_.leases(), locks_, user_feed_};
-  Grants grants_{env_, state_, group_, peers_, leader_, shared_, locks_, user_feed_};
-  RingRequests ring_requests_{env_, state_, group_, peers_, leader_, reporter_, replies_};
-  ClusterFounder founder_{env_, state_.ring(), group_, peers_, ring_requests_, replies_};
-  UpgradeRequests upgrades_{env_, state_, group_, peers_, ring_requests_, replies_};
-  GroupChangeService group_changes_{env_, group_, peers_, replies_};
+  UserFeed user_feed_{env_, state_, group_, peers_, clients_};
+  AcrossTerms kept_;
+  ProcessReporter process_reporter_{env_, state_, group_, peers_, kept_.ring};
+  // It is set whenever group_.leading() or group_.ready(). RaftGroup::flush() and lead_locks() may destroy it.
+  std::unique_ptr<Leadership> leading_;
 
   protocol::RequestParser parser_;
-  // What the lock service was last told: the rules in force, and the beginning of their change.
+  // What the names of locks were last derived from: the rules in force, and the beginning of their change.
   std::optional<std::pair<std::vector<std::string>, TableVersion>> followed_rules_;
   Agenda agenda_;
   std::optional<ClusterFounder::Replacement> replacement_;  // Raft's leader acts as a follower until it is applied
   uint64_t followed_shared_revision_ = 1;                   // by this process itself
-  uint64_t proposed_digest_ = 0;                            // the index of the last mark that was proposed
   Micros asked_to_end_at_ = kNever;
   Micros exit_by_ = kNever;  // the deadline that stop-within sets [stop-in-time]
   Micros stays_until_ = 0;   // at least, after that

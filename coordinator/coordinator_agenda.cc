@@ -15,13 +15,15 @@ void Coordinator::fill_agenda() {
   agenda_.add(kClients,
               {"clients", all, serve_clients, [this] { return std::min(clients_.next_tick(), peers_.next_tick()); }});
   const auto locks_due = [this] {
-    if (!group_.leading()) return kNever;
-    return std::min({founder_.next_tick(), locks_.next_tick(), group_changes_.next_tick(),
-                     group_.ready() ? grants_.next_tick() : kNever});
+    if (!leading_) return kNever;
+    return std::min({leading_->founder.next_tick(), leading_->locks.next_tick(), leading_->group_changes.next_tick(),
+                     group_.ready() ? leading_->grants.next_tick() : kNever});
   };
   agenda_.add(kLeading, {"locks and leases", all, [this] { lead_locks(); }, locks_due});
   const auto ring_due = [this] {
-    return group_.leading() ? std::min({leader_.next_tick(), ring_requests_.next_tick(), shared_.next_tick()}) : kNever;
+    return leading_ ? std::min({leading_->ring.next_tick(), leading_->ring_requests.next_tick(),
+                                leading_->shared.next_tick()})
+                    : kNever;
   };
   agenda_.add(kRing, {"ring", all, [this] { lead_ring(); }, ring_due});
 }
@@ -29,7 +31,7 @@ void Coordinator::fill_agenda() {
 // This is all that requests for locks and their Raft messages can cause [always-woken]. Any other event has woken all
 // parts.
 void Coordinator::wake_parts_with_work() {
-  if (group_.leading()) agenda_.wake(kLeading);
+  if (leading_) agenda_.wake(kLeading);
   if (clients_.count() > 0 || peers_.relays().any()) agenda_.wake(kClients);
 }
 

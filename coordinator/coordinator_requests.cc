@@ -4,12 +4,24 @@
 #include "base/text.h"
 #include "coordinator/coordinator.h"
 #include "peer/statement_proof.h"
+#include "protocol/command/command_docs.h"
 #include "protocol/usage/usage_replies.h"
 #include "session/users/judge.h"
 
 namespace chainring::coordinator {
 
 using protocol::CommandId;
+
+namespace {
+
+std::string help_reply(CommandId container, protocol::RespVersion resp) {
+  std::string body;
+  protocol::ReplyWriter writer(body, resp);
+  protocol::answer_help(protocol::command(container), writer);
+  return body;
+}
+
+}  // namespace
 
 void Coordinator::on_request(ConnId conn, Peer& peer, std::string_view payload) {
   protocol::Request header;
@@ -50,7 +62,7 @@ void Coordinator::on_request(ConnId conn, Peer& peer, std::string_view payload) 
   const session::RawRequest raw{command, (header.flags & protocol::kRequestTransaction) != 0};
   if (refuse_quarantined(origin, raw, protocol::sent_of(header.flags))) return;
   const Activity activity(raw);
-  if (raw.is_transaction) return locks_.submit(of_peer(LeaderRequest(origin, command)));
+  if (raw.is_transaction) return leading_->locks.submit(of_peer(LeaderRequest(origin, command)));
   if (const protocol::CommandSpec* const spec = parse(origin, command, header.db)) {
     run(of_peer(LeaderRequest(origin, *spec, parser_.args())));
   }
@@ -90,7 +102,9 @@ void Coordinator::on_lock_wait(ConnId conn, Peer& peer, const protocol::Frame& f
   }
   if (peer.is_superseded) return;
   if (!std::exchange(peer.has_waits, true)) {
-    for (const ConnId earlier : peers_.supersede_earlier(conn)) locks_.forget_waiters(earlier);
+    for (const ConnId earlier : peers_.supersede_earlier(conn)) {
+      if (leading_) leading_->locks.forget_waiters(earlier);
+    }
   }
   const Origin origin{.link = conn, .request = wait.id, .ticket = {}, .waits = true};
   if (!group_.ready()) return replies_.answer(origin, ReplyStatus::not_leader, {});
@@ -111,7 +125,7 @@ void Coordinator::on_lock_wait(ConnId conn, Peer& peer, const protocol::Frame& f
   request.resp = wait.resp == protocol::RespVersion::resp3 ? wait.resp : protocol::RespVersion::resp2;
   request.waiter = {peer.who.incarnation, wait.id};
   request.waits_since = env_.now.mono - std::clamp<Micros>(wait.waited, 0, protocol::kLockWaitMsMax * kMicrosPerMilli);
-  locks_.submit(std::move(request));
+  leading_->locks.submit(std::move(request));
 }
 
 // [crash-once]: the sender may not have heard of the crash. Nobody knows the outcome of a write that was sent before.
@@ -166,7 +180,7 @@ session::CommandPlacement Coordinator::placement(const protocol::CommandSpec& co
   if (protocol::publishes(command)) refusal = "ERR a coordinator has no channels; publish at a router";
   for (const std::string_view key : wanted.keys()) {
     const bool needs_lock = refusal.empty() && !protocol::runs_script(command);
-    if (needs_lock && !locks_.names().contains(key)) refusal = protocol::not_a_lock(key);
+    if (needs_lock && !kept_.lock_names.contains(key)) refusal = protocol::not_a_lock(key);
   }
   if (!refusal.empty()) return {{}, std::move(refusal)};
   return {kLocks, {}};
@@ -182,7 +196,7 @@ void Coordinator::transaction(const session::ClientTransaction& transaction) {
   add_client(request);
   request.db = transaction.db;
   request.resp = transaction.resp;
-  locks_.submit(std::move(request));
+  leading_->locks.submit(std::move(request));
 }
 
 // A write to a lock is acknowledged when a majority has it.
@@ -190,10 +204,15 @@ int64_t Coordinator::replicas(std::span<const session::Place>) const {
   return static_cast<int64_t>(group_.replica().configuration().voters.size() / 2);
 }
 
+// REQUIRES: RaftGroup::ready(), except for RING HELP, LOCK HELP and RING RECOVER.
 void Coordinator::run(LeaderRequest request) {
   const protocol::CommandSpec& command = *request.spec;
   if (!command.has(protocol::kTakesKeys | protocol::kLockCommand)) agenda_.wake_all();
-  if (SharedRequests::takes(command)) return shared_.run(std::move(request));
+  if (command.id == CommandId::lock_help)
+    return replies_.done(request.origin, help_reply(CommandId::lock, request.resp));
+  if (command.id == CommandId::ring_help)
+    return replies_.done(request.origin, help_reply(CommandId::ring, request.resp));
+  if (SharedRequests::takes(command)) return leading_->shared.run(std::move(request));
   if (command.id == CommandId::ring || command.id == CommandId::lock) {
     const std::string_view unknown = request.command().args[1].substr(0, 128);
     return replies_.error(request.origin, concat("ERR unknown subcommand '", unknown, "'. See COMMAND DOCS."));
@@ -203,16 +222,17 @@ void Coordinator::run(LeaderRequest request) {
   if (recovers && state_.users().is_in_use() && !is_built_in()) {
     return replies_.error(request.origin, peer::kOnlyBuiltInRecovers);  // [users-recovered]
   }
-  if (command.id == CommandId::ring_recover) return founder_.recover(request, is_built_in());
+  if (!group_.leading()) return replies_.answer(request.origin, ReplyStatus::not_leader, {});
+  if (command.id == CommandId::ring_recover) return leading_->founder.recover(request, is_built_in());
   if (command.id == CommandId::ring_table && request.command().args.size() > 2)
     return replies_.error(request.origin, "ERR only nodes keep the maps of other clusters; send this to a node");
   if (protocol::tracks_hot_keys(command.id)) return replies_.error(request.origin, "ERR send HOTKEYS to a router");
-  if (command.id == CommandId::ring_coordinator) return group_changes_.run(request);
-  if (command.id == CommandId::ring_upgrade) return upgrades_.finish(request);
+  if (command.id == CommandId::ring_coordinator) return leading_->group_changes.run(request);
+  if (command.id == CommandId::ring_upgrade) return leading_->upgrades.finish(request);
   if (command.id == CommandId::ring_restart)
-    return upgrades_.restart(request, reporter_.report_after_login(locks_.time()));
-  if (command.has(protocol::kRingCommand)) return ring_requests_.run(request, locks_.time());
-  locks_.submit(std::move(request));
+    return leading_->upgrades.restart(request, leading_->reporter.report_after_login(leading_->locks.time()));
+  if (command.has(protocol::kRingCommand)) return leading_->ring_requests.run(request, leading_->locks.time());
+  leading_->locks.submit(std::move(request));
 }
 
 }  // namespace chainring::coordinator

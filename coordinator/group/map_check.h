@@ -18,15 +18,12 @@ class MapCheck {
  public:
   static constexpr size_t kNamesMax = 4 * kMembersMax;
 
-  // A leadership begins, and the cluster map has this version.
-  void begin(TableVersion version) {
-    inherited_ = version;
-    heard_.clear();
-  }
+  // The cluster map has this version at the beginning of the term.
+  explicit MapCheck(TableVersion inherited) : inherited_(inherited) {}
 
   // The leader sends its cluster maps to a process with this name.
   void on_heard(const std::string& node, TableVersion version) {
-    if (heard_.size() >= kNamesMax) begin(version);
+    if (heard_.size() >= kNamesMax) *this = MapCheck(version);
     heard_.insert(node);
   }
 
@@ -38,7 +35,7 @@ class MapCheck {
   }
 
  private:
-  TableVersion inherited_ = 0;
+  TableVersion inherited_;
   std::set<std::string> heard_;
 };
 

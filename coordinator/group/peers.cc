@@ -141,7 +141,7 @@ void Peers::order_restart() {
 }
 
 // Nodes and routers that were served here have to find the next leader.
-void Peers::resign() {
+void Peers::redirect_to_next_leader() {
   for (auto& [conn, peer] : peers_) {
     if (peer.tables.wanted()) send_not_leader(conn);
     peer.tables.leadership_ended();

@@ -98,8 +98,8 @@ class Peers {
   void update_table_feeds();
   void push_tables();
   void send_not_leader(ConnId conn);
-  void order_restart();  // of the nodes and routers that are linked now
-  void resign();
+  void order_restart();            // of the nodes and routers that are linked now
+  void redirect_to_next_leader();  // the links outlast a term
   void log_strangers();
 
  private:

@@ -62,6 +62,11 @@ class RaftGroup {
     return index.ok() ? std::optional(*index) : std::nullopt;
   }
   [[nodiscard]] bool is_pending(raft::Index proposed) const { return proposed > replica_->applied(); }
+  // Begins a round of read-index and returns its context; nullopt: Raft refuses it. A round may end after the
+  // leadership that began it, so no context is used twice [state-of-a-term].
+  [[nodiscard]] std::optional<uint64_t> begin_read() {
+    return replica_->read(++last_read_).ok() ? std::optional(last_read_) : std::nullopt;
+  }
 
   [[nodiscard]] raft::Replica& replica() const { return *replica_; }
   [[nodiscard]] GroupLinks& links() { return links_; }
@@ -120,6 +125,7 @@ class RaftGroup {
   bool again_ = false;
   bool ending_ = false;
   raft::Term term_ = 0;
+  uint64_t last_read_ = 0;
   raft::ServerId following_ = raft::kNobody;
   std::string logged_missing_;  // the coordinators that the log has named as missing
   std::optional<GroupRole> logged_role_;

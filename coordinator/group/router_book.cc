@@ -34,14 +34,6 @@ void RouterBook::on_closed(ConnId link) {
   if (processes_.erase(link) > 0) due_at_ = 0;
 }
 
-void RouterBook::clear() {
-  processes_.clear();
-  addresses_.clear();
-  assigned_.clear();
-  list_ = {};
-  complete_at_ = updated_at_ = due_at_ = kNever;
-}
-
 bool RouterBook::update(Micros now) {
   if (now < due_at_) return false;
   // Routers leave a leader that does not answer, which says nothing about their health. So it starts over.

@@ -31,8 +31,6 @@ class RouterBook {
   void on_report(ConnId link, const protocol::ListedRouter& router, bool serves, Micros now);
   void on_assignments(std::span<const protocol::Assignment> proposed, Micros now);
   void on_closed(ConnId link);
-  // Forgets everything, because the leadership has ended.
-  void clear();
 
   // Takes the reports into account, and returns whether list() has changed. Call it at the end of each turn.
   [[nodiscard]] bool update(Micros now);
@@ -63,8 +61,8 @@ class RouterBook {
   void update_assignments(Micros now);
   [[nodiscard]] Micros recovery_time(int failures) const;
 
-  const Micros lease_;
-  const Micros heartbeat_;
+  Micros lease_;
+  Micros heartbeat_;
   std::map<ConnId, Process> processes_;  // those that serve
   std::map<Key, Entry> addresses_;
   std::map<protocol::HostGroup, Assigned> assigned_;

@@ -63,7 +63,6 @@ class LockBatcher {
   [[nodiscard]] std::vector<PendingAnswer> end_logged();
   [[nodiscard]] std::vector<PendingAnswer> end_unlogged();
   [[nodiscard]] std::vector<PendingAnswer> abandon();
-  void resign() { unlogged_ = DeduplicationTable(); }  // the next leader may answer otherwise
 
  private:
   void note_number(const RequestTag& tag);

@@ -63,10 +63,8 @@ class LockHost {
 // clock has counted since.
 class LockClock {
  public:
-  void begin(Millis base, Micros now) {
-    base_ = base;
-    begun_ = now;
-  }
+  LockClock(Millis base, Micros now) : base_(base), begun_(now) {}
+
   [[nodiscard]] Millis at(Micros now) const { return base_ + (now - begun_) / kMicrosPerMilli; }
   // The monotonic time at which at() reaches `time`.
   [[nodiscard]] Micros when(Millis time) const {
@@ -77,8 +75,8 @@ class LockClock {
   }
 
  private:
-  Millis base_ = 0;
-  Micros begun_ = 0;
+  Millis base_;
+  Micros begun_;
 };
 
 // Which names are locks [lock-patterns].
@@ -106,10 +104,10 @@ struct LockContext {
   LockSpace& space;
   LockHost& host;
   Random& random;
+  LockClock clock;
   LockNames names = {};
   uint64_t names_version = 0;
   Now now = {};  // of this turn, with the time of keys as its wall clock
-  LockClock clock = {};
   LookBudget looks = {};
   uint64_t in_flight = 0;  // the index of the entry that is not applied yet; 0: there is none [one-entry]
   // Rounds of read-index are numbered. Who increments `last_round` may answer when `confirmed_round` has reached it.

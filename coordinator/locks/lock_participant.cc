@@ -42,13 +42,22 @@ void LockParticipant::vote(ConnId via, const protocol::Vote& vote) {
   context_.host.send(via, FrameType::vote, encode(vote));
 }
 
-void LockParticipant::on_frame(ConnId via, const protocol::Frame& frame, bool leads) {
+void LockParticipant::refuse(LockHost& host, ConnId via, const protocol::Frame& frame) {
+  const auto vote_moved = [&](auto head) {
+    std::string_view rest;
+    if (frame.split(head, rest)) host.send(via, FrameType::vote, encode(protocol::Vote{head.id, Verdict::moved}));
+  };
+  if (frame.type == FrameType::steps) vote_moved(protocol::Steps());
+  if (frame.type == FrameType::prepare) vote_moved(protocol::Prepare());
+}
+
+void LockParticipant::on_frame(ConnId via, const protocol::Frame& frame) {
   if (frame.type == FrameType::steps) {
     ByteReader reader(frame.payload);
     protocol::Steps header;
     reader(header);
     if (reader.failed()) return;
-    if (Attempt* const attempt = attempt_of(via, header.id, header.before, leads)) {
+    if (Attempt* const attempt = attempt_of(via, header.id, header.before)) {
       const RequestDigest request = attempt->request = session::detached(header.request);
       const Activity activity(request);
       on_steps(*attempt, reader);
@@ -56,18 +65,17 @@ void LockParticipant::on_frame(ConnId via, const protocol::Frame& frame, bool le
   } else if (frame.type == FrameType::prepare) {
     const auto message = frame.read<protocol::Prepare>();
     if (!message) return;
-    if (Attempt* const attempt = attempt_of(via, message->id, message->before, leads)) {
+    if (Attempt* const attempt = attempt_of(via, message->id, message->before)) {
       attempt->prepares = true;
       if (attempt->awaits == Awaits::home) advance(*attempt);
     }
-  } else if (const auto outcome = frame.read<protocol::Outcome>(); outcome && leads) {
+  } else if (const auto outcome = frame.read<protocol::Outcome>()) {
     on_outcome(via, *outcome);
   }
   continue_waiting();
 }
 
-LockParticipant::Attempt* LockParticipant::attempt_of(ConnId via, const TransactionId& id, uint64_t before,
-                                                      bool leads) {
+LockParticipant::Attempt* LockParticipant::attempt_of(ConnId via, const TransactionId& id, uint64_t before) {
   if (std::ranges::find(fenced_, id, &Fenced::id) != fenced_.end()) return nullptr;  // its vote is on the way
   const auto [at, is_new] = attempts_.try_emplace(id);
   Attempt& attempt = at->second;
@@ -77,7 +85,7 @@ LockParticipant::Attempt* LockParticipant::attempt_of(ConnId via, const Transact
     attempt.names_version = context_.names_version;
   }
   const bool same_link = std::exchange(attempt.via, via) == via || is_new;
-  const bool fits = leads && same_link && before == attempt.steps && !attempt.prepares;  // [late-is-void]
+  const bool fits = same_link && before == attempt.steps && !attempt.prepares;  // [late-is-void]
   if (fits && attempts_.size() <= kAttemptsMax) return &attempt;
   end(attempt, fits ? Verdict::busy : Verdict::moved);
   return nullptr;
@@ -382,16 +390,11 @@ void LockParticipant::link_closed(ConnId link) {
 }
 
 // The links stay, and this coordinator may lead again: so nobody else would tell home that it waits in vain.
-void LockParticipant::resign() {
+void LockParticipant::abort_requests() {
   refused();
   for (const Attempt& part : std::exchange(prepared_, {})) vote(part.via, {part.id, Verdict::moved});
   for (const Fenced& guard : std::exchange(fenced_, {})) vote(guard.via, {guard.id, Verdict::moved});
   for (const auto& [id, attempt] : attempts_) vote(attempt.via, {id, Verdict::moved});
-  context_.reserved.clear();
-  endings_.clear();
-  attempts_.clear();
-  bytes_ = 0;
-  present_.clear();
 }
 
 // Not while a step waits for earlier entries: it would reserve anew, and wait for the next ones.

@@ -47,10 +47,11 @@ class LockParticipant {
   explicit LockParticipant(LockContext& context) : context_(context) {}
 
   [[nodiscard]] static bool handles(protocol::FrameType type);
-  // A frame of a node. `leads`: whether this coordinator leads; another one votes `moved`.
-  void on_frame(ConnId via, const protocol::Frame& frame, bool leads);
+  // Answers a frame of a node at a coordinator that does not lead, with the vote `moved`.
+  static void refuse(LockHost& host, ConnId via, const protocol::Frame& frame);
+  void on_frame(ConnId via, const protocol::Frame& frame);
   void link_closed(ConnId link);
-  void resign();
+  void abort_requests();  // at the end of the term
 
   // Whether parts or outcomes wait for a batch.
   [[nodiscard]] bool has_entries() const { return !prepared_.empty() || !endings_.empty(); }
@@ -116,7 +117,7 @@ class LockParticipant {
   };
 
   // The attempt that a message continues or begins; nullptr when the vote is against it.
-  [[nodiscard]] Attempt* attempt_of(ConnId via, const TransactionId& id, uint64_t before, bool leads);
+  [[nodiscard]] Attempt* attempt_of(ConnId via, const TransactionId& id, uint64_t before);
   void on_steps(Attempt& attempt, ByteReader& steps);
   void on_outcome(ConnId via, const protocol::Outcome& outcome);
   void advance(Attempt& attempt);  // may end it

@@ -7,7 +7,6 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "engine/keyspace/entry.h"
-#include "protocol/command/command_docs.h"
 #include "protocol/slot.h"
 
 namespace chainring::coordinator {
@@ -28,13 +27,6 @@ std::string shown(std::string_view text) { return printable(text.substr(0, kLogg
 std::string integer_reply(uint64_t number) { return concat(':', number, "\r\n"); }
 
 }  // namespace
-
-std::string lock_help(protocol::RespVersion resp) {
-  std::string reply;
-  ReplyWriter writer(reply, resp);
-  protocol::answer_help(protocol::command(CommandId::lock), writer);
-  return reply;
-}
 
 LockResult LockRunner::run(const LeaderRequest& request, bool is_next) {
   const Activity activity(request);

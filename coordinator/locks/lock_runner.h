@@ -57,7 +57,4 @@ class LockRunner {
   LockResult result_;  // of the request that runs
 };
 
-// The reply to LOCK HELP.
-[[nodiscard]] std::string lock_help(protocol::RespVersion resp);
-
 }  // namespace chainring::coordinator

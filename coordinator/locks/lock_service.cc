@@ -43,15 +43,17 @@ std::string examine(const LeaderRequest& request, std::vector<uint64_t>& key_has
 
 // ---- leadership
 
-void LockService::begin(Millis known_time, Now now) {
+LockService::LockService(LockSpace& space, const DeduplicationTable& answers, LockHost& host, Random& random,
+                         LockNames names, Millis known_time, Now now)
+    : context_{space, host, random, LockClock(std::max(known_time, space.time()), now.mono)},
+      batcher_(answers),
+      proposed_at_(now.mono - kExpiryInterval) {
   context_.now = now;
-  context_.clock.begin(std::max(known_time, context_.space.time()), now.mono);
   batcher_.set_time(time());
-  proposed_at_ = now.mono - kExpiryInterval;
-  removal_.begin();
+  set_names(std::move(names));
 }
 
-void LockService::resign() {
+void LockService::abort_requests() {
   LockHost& host = context_.host;
   for (const Unconfirmed& batch : std::exchange(unconfirmed_, {})) {
     for (const PendingAnswer& pending : batch.answers) host.answer(pending.origin, ReplyStatus::not_leader, {});
@@ -67,22 +69,14 @@ void LockService::resign() {
   }
   for (const LeaderRequest& waiter : lines_.take_all()) host.answer(waiter.origin, ReplyStatus::not_leader, {});
   while (!queue_.empty()) turn_away(queue_.begin(), ReplyStatus::not_leader);
-  walks_.resign();
-  ahead_.clear();
-  context_.lasting_pins.clear();
-  participant_.resign();
-  batcher_.resign();
-  unpinned_.clear();
-  held_reply_bytes_ = 0;
-  context_.in_flight = 0;
-  context_.wanted.clear();
-  asked_round_ = context_.confirmed_round = context_.last_round;
+  walks_.abort_requests();
+  participant_.abort_requests();
 }
 
 void LockService::set_names(LockNames names) {
   context_.names = std::move(names);
   ++context_.names_version;
-  removal_.begin();
+  removal_.restart();
 }
 
 void LockService::tick(Now now) {
@@ -98,9 +92,6 @@ void LockService::tick(Now now) {
 void LockService::submit(LeaderRequest request) {
   LockHost& host = context_.host;
   gathering_.came(request.client_key());
-  if (request.spec->id == CommandId::lock_help) {
-    return host.answer(request.origin, ReplyStatus::done, lock_help(request.resp));
-  }
   std::vector<uint64_t> key_hashes;
   const bool has_receiver = request.gives_back == 0;
   if (const std::string error = examine(request, key_hashes); !error.empty()) {

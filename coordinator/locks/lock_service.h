@@ -33,17 +33,15 @@ class LockService {
   // Of replies that wait for a round. With more, no further request runs.
   static constexpr size_t kHeldReplyBytesMax = size_t{128} << 20;
 
-  LockService(LockSpace& space, const DeduplicationTable& answers, LockHost& host, Random& random)
-      : context_{space, host, random}, batcher_(answers) {}
+  // The lock time continues from `known_time`, the greatest one that this coordinator knows.
+  LockService(LockSpace& space, const DeduplicationTable& answers, LockHost& host, Random& random, LockNames names,
+              Millis known_time, Now now);
 
-  // Leadership began. The lock time continues from the greatest one that this coordinator knows.
-  void begin(Millis known_time, Now now);
   // Leadership is lost. Every request is answered: `unsettled` when it is a numbered write whose entry the next leader
-  // may still commit, else `not_leader`.
-  void resign();
-  // The placement rules have changed, or a change of them has begun or ended. Also called while it does not lead.
+  // may still commit, else `not_leader`. Destroy the service afterwards.
+  void abort_requests();
+  // The placement rules have changed, or a change of them has begun or ended.
   void set_names(LockNames names);
-  [[nodiscard]] const LockNames& names() const { return context_.names; }
 
   // ---- a turn: tick(), then requests and frames, then end_turn(), then take_round()
 

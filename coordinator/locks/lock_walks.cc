@@ -113,10 +113,9 @@ void LockWalks::work() {
   }
 }
 
-void LockWalks::resign() {
+void LockWalks::abort_requests() {
   for (const Walk& walk : std::exchange(walks_, {}))
     context_.host.answer(walk.request.origin, ReplyStatus::not_leader, {});
-  looks_owed_ = 0;
 }
 
 std::optional<std::string> LockWalks::advance(Walk& walk, LookBudget& looks) {
@@ -191,7 +190,7 @@ std::string LockWalks::scan(const LockCommand& command, LookBudget& looks) {
 
 // ---- PatternRemoval
 
-void PatternRemoval::begin() {
+void PatternRemoval::restart() {
   verdict_ = {context_.names.removes_pattern, std::nullopt};
   waits_until_ = 0;
   works_at_ = 0;

@@ -32,7 +32,7 @@ class LockWalks {
   [[nodiscard]] bool awaits_expiry() const {
     return !walks_.empty() && context_.space.earliest_deadline() <= walks_.front().came_at;
   }
-  void resign();
+  void abort_requests();  // at the end of the term
 
  private:
   struct Walk {
@@ -75,8 +75,8 @@ class PatternRemoval {
 
   explicit PatternRemoval(LockContext& context) : context_(context) {}
 
-  void begin();  // the names have changed, or the leadership has begun
-  void work();   // REQUIRES: no entry is in flight
+  void restart();  // the names have changed
+  void work();     // REQUIRES: no entry is in flight
   [[nodiscard]] Micros next_tick() const { return verdict_.is_open ? works_at_ : kNever; }
   [[nodiscard]] const PatternVerdict& verdict() const { return verdict_; }
 

@@ -11,9 +11,18 @@ namespace chainring::coordinator {
 constexpr uint64_t kGeneration = 1;  // of a newly founded cluster
 constexpr size_t kHeardClustersMax = 16;
 
+void HeardStatements::hear(const protocol::TableStatement& statement) {
+  const uint64_t cluster_id = statement.table.cluster_id;
+  if (heard_.size() < kHeardClustersMax || heard_.contains(cluster_id)) keep_newest(statement, heard_[cluster_id]);
+}
+
+void HeardStatements::add_to(Recovery& recovery) const {
+  if (const auto heard = heard_.find(recovery.table.cluster_id); heard != heard_.end())
+    add_statement(heard->second, recovery);
+}
+
 // A cluster without a version begins with the highest one that all its coordinators speak [cluster-version].
-void ClusterFounder::begin() {
-  settings_index_ = 0;
+void ClusterFounder::choose_version() {
   ClusterVersion& version = env_.version();
   if (version.is_known() || waits_for_recovery()) return;
   const WireVersion newest = version.release().newest;
@@ -34,7 +43,7 @@ SettingsEntry ClusterFounder::own_settings() const {
 void ClusterFounder::tick(Millis lock_time) {
   if (group_.is_pending(settings_index_)) return;
   if (recovery_ || waits_for_recovery()) return check_recovery(lock_time);
-  heard_.erase(ring_.cluster_id());
+  heard_.forget(ring_.cluster_id());
   std::optional<raft::Index> index;
   if (!ring_.founded()) {
     index = group_.propose(FoundWithRulesEntry{founding_entry(), founding_rules()});
@@ -64,7 +73,7 @@ std::vector<std::string> ClusterFounder::founding_rules() const {
 }
 
 bool ClusterFounder::waits_for_recovery() const {
-  return group_.leading() && !ring_.founded() && env_.settings.text(Setting::founding) == "recover";
+  return !ring_.founded() && env_.settings.text(Setting::founding) == "recover";
 }
 
 void ClusterFounder::ask_for_statement(ConnId conn, Peer& peer) {
@@ -75,17 +84,7 @@ void ClusterFounder::ask_for_statement(ConnId conn, Peer& peer) {
 void ClusterFounder::on_statement(const protocol::Frame& frame) {
   const auto statement = frame.read<protocol::TableStatement>();
   if (!statement || !waits_for_recovery()) return;
-  hear(*statement);
-}
-
-void ClusterFounder::hear(const protocol::TableStatement& statement) {
-  const uint64_t cluster_id = statement.table.cluster_id;
-  if (heard_.size() < kHeardClustersMax || heard_.contains(cluster_id)) keep_newest(statement, heard_[cluster_id]);
-}
-
-void ClusterFounder::add_heard(Recovery& recovery) const {
-  if (const auto heard = heard_.find(recovery.table.cluster_id); heard != heard_.end())
-    add_statement(heard->second, recovery);
+  heard_.hear(*statement);
 }
 
 // Returns an empty text if the cluster of these statements may take the place of the present one.
@@ -113,7 +112,6 @@ void ClusterFounder::plan_replacement(Recovery& recovery) const {
 
 void ClusterFounder::recover(const LeaderRequest& request, bool is_built_in) {
   const auto refuse = [&](std::string_view why) { replies_.error(request.origin, concat("ERR ", why)); };
-  if (!group_.leading()) return replies_.answer(request.origin, ReplyStatus::not_leader, {});
   if (recovery_) return refuse("a recovery is already in progress");
   const std::span<const std::string_view> args = request.command().args.subspan(2);  // behind RING RECOVER
   if (const std::string why = waits_for_recovery() ? "" : why_not_replaced(args.subspan(1)); !why.empty()) {
@@ -126,7 +124,7 @@ void ClusterFounder::recover(const LeaderRequest& request, bool is_built_in) {
   Result<Recovery> recovery = evaluate_statements(args.subspan(1));
   if (!recovery.ok()) return refuse(recovery.status().message());
   if (const Status fits = env_.version().check(recovery->wire_version); !fits.ok()) return refuse(fits.message());
-  add_heard(*recovery);
+  heard_.add_to(*recovery);
   if (ring_.founded()) plan_replacement(*recovery);
   if (recovery->generation > kGenerationMax) return refuse("these coordinators have reached the last generation");
   if (recovery->users && !is_built_in) return replies_.error(request.origin, peer::kOnlyBuiltInRecovers);
@@ -157,7 +155,7 @@ void ClusterFounder::recover(const LeaderRequest& request, bool is_built_in) {
 void ClusterFounder::check_recovery(Millis lock_time) {
   if (!recovery_ || env_.now.mono < recovery_->due) return;
   PendingRecovery& pending = *recovery_;
-  add_heard(pending.recovery);  // a process may have connected during the wait
+  heard_.add_to(pending.recovery);  // a process may have connected during the wait
   env_.version().learn(pending.recovery.wire_version);
   for (const uint64_t joined : pending.recovery.joined_clusters) peers_.strangers().note_replaced(joined);
   const RecoverWithSharedEntry entry = first_entry(pending.recovery, founding_entry(), lock_time);
@@ -171,10 +169,8 @@ void ClusterFounder::check_recovery(Millis lock_time) {
   recovery_.reset();
 }
 
-void ClusterFounder::resign() {
-  if (!recovery_) return;
-  replies_.answer(recovery_->origin, ReplyStatus::not_leader, {});
-  recovery_.reset();
+void ClusterFounder::abort_requests() {
+  if (recovery_) replies_.answer(recovery_->origin, ReplyStatus::not_leader, {});
 }
 
 }  // namespace chainring::coordinator

@@ -12,6 +12,18 @@
 
 namespace chainring::coordinator {
 
+// The newest of what processes have stated of their clusters, for a recovery. Each link is asked only once, so this
+// outlasts a term [state-of-a-term].
+class HeardStatements {
+ public:
+  void hear(const protocol::TableStatement& statement);
+  void forget(uint64_t cluster_id) { heard_.erase(cluster_id); }
+  void add_to(Recovery& recovery) const;
+
+ private:
+  std::map<uint64_t, protocol::TableStatement> heard_;  // by cluster
+};
+
 class ClusterFounder {
  public:
   // A proposed entry that replaces the present cluster, and the request that waits for it.
@@ -22,14 +34,15 @@ class ClusterFounder {
 
   // REQUIRES: protocol::parse_placement_rules() accepts the setting placement-rules.
   ClusterFounder(const Environment& env, const RingState& ring, RaftGroup& group, Peers& peers, RingRequests& requests,
-                 Replies& replies)
-      : env_(env), ring_(ring), group_(group), peers_(peers), requests_(requests), replies_(replies) {}
+                 Replies& replies, HeardStatements& heard)
+      : env_(env), ring_(ring), group_(group), peers_(peers), requests_(requests), replies_(replies), heard_(heard) {
+    choose_version();
+  }
 
-  void begin();                 // of a leadership
-  void tick(Millis lock_time);  // REQUIRES: this coordinator leads
+  void tick(Millis lock_time);
   [[nodiscard]] Micros next_tick() const { return recovery_ ? recovery_->due : kNever; }
   void recover(const LeaderRequest& request, bool is_built_in);
-  void resign();
+  void abort_requests();  // at the end of the term
   // Call it after tick(). The caller must propose nothing until that entry is applied, and then answers the request.
   [[nodiscard]] std::optional<Replacement> take_replacement() { return std::exchange(replacement_, std::nullopt); }
 
@@ -37,7 +50,6 @@ class ClusterFounder {
   // leader that waits for a recovery asks each process that connects.
   void ask_for_statement(ConnId conn, Peer& peer);
   void on_statement(const protocol::Frame& frame);
-  void hear(const protocol::TableStatement& statement);
 
  private:
   // The founding of the next generation. It waits until no lease of the last generation can be valid [next-generation].
@@ -53,7 +65,7 @@ class ClusterFounder {
   [[nodiscard]] bool waits_for_recovery() const;
   [[nodiscard]] std::string why_not_replaced(std::span<const std::string_view> statements) const;
   void plan_replacement(Recovery& recovery) const;
-  void add_heard(Recovery& recovery) const;
+  void choose_version();
   void check_recovery(Millis lock_time);
 
   const Environment& env_;
@@ -62,10 +74,10 @@ class ClusterFounder {
   Peers& peers_;
   RingRequests& requests_;
   Replies& replies_;
+  HeardStatements& heard_;
   std::optional<PendingRecovery> recovery_;
   std::optional<Replacement> replacement_;
-  std::map<uint64_t, protocol::TableStatement> heard_;  // the newest of what the processes have stated, by cluster
-  raft::Index settings_index_ = 0;                      // of the last entry that was proposed
+  raft::Index settings_index_ = 0;  // of the last entry that was proposed
 };
 
 }  // namespace chainring::coordinator

@@ -27,7 +27,6 @@ bool sensible(const protocol::Heartbeat& heartbeat) {
 
 void Grants::on_heartbeat(ConnId conn, Peer& peer, const protocol::Frame& frame) {
   if (peer.who.role != PeerRole::node) return;
-  if (!group_.ready()) return peers_.send_not_leader(conn);
   auto heartbeat = frame.read<protocol::Heartbeat>();
   if (!heartbeat || !sensible(*heartbeat) || heartbeat->name != peer.who.id ||
       heartbeat->incarnation != peer.who.incarnation) {
@@ -51,6 +50,7 @@ void Grants::on_heartbeat(ConnId conn, Peer& peer, const protocol::Frame& frame)
   if (heartbeat->leaving) start_draining(*member);
   leader_.on_health_report(member->listed.id, *heartbeat);
   leader_.on_room_report(member->listed.id, heartbeat->room);
+  leader_.on_load_report(member->listed.id, heartbeat->load);
   leader_.on_workers_report(member->listed.id, heartbeat->load.workers);
   leader_.on_join_report(*member, heartbeat->joins, heartbeat->load.workers);
   leader_.on_disk_report(member->listed.id, heartbeat->disk);
@@ -68,7 +68,6 @@ void Grants::on_heartbeat(ConnId conn, Peer& peer, const protocol::Frame& frame)
 
 void Grants::on_subscribe(ConnId conn, Peer& peer, const protocol::Frame& frame) {
   if (peer.who.role != PeerRole::router) return;
-  if (!group_.ready()) return peers_.send_not_leader(conn);
   const auto subscribe = frame.read<protocol::Subscribe>();
   if (!subscribe || !is_showable(subscribe->host))
     return env_.log.warning(concat("router ", peer.who.id, " sent a malformed frame"));
@@ -88,7 +87,7 @@ void Grants::on_subscribe(ConnId conn, Peer& peer, const protocol::Frame& frame)
     routers_.on_report(conn, {peer.host, peer.port, subscribe->sentinel_port}, subscribe->serves, env_.now.mono);
     routers_.on_assignments(subscribe->assignments, env_.now.mono);
   }
-  leader_.accuse({true, subscribe->incarnation}, subscribe->silent_members);
+  leader_.on_router_report(*subscribe);
   peer.shared_revision = known_revision(subscribe->shared_revision);
   user_feed_.send(conn);
   if (peer.shared_revision != state_.shared_revision()) shared_.send(conn);
@@ -151,9 +150,8 @@ void Grants::begin_round() {
   if (round.requests == 0 && env_.now.mono < next_round()) return;
   round.grants = std::exchange(pending_grants_, {});
   next_round_at_ = env_.now.mono + env_.micros(Setting::heartbeat_ms) / kRoundsPerHeartbeatMax;
-  const uint64_t context = ++last_round_;
-  if (group_.replica().read(context).ok()) {
-    rounds_.emplace(context, std::move(round));
+  if (const auto context = group_.begin_read()) {
+    rounds_.emplace(*context, std::move(round));
   } else {
     locks_.lost();
   }
@@ -259,16 +257,6 @@ void Grants::start_draining(const Member& member) {
 
 void Grants::table_changed() {
   std::erase_if(registering_, [&](const auto& entry) { return env_.now.mono >= entry.second.holds_until; });
-}
-
-void Grants::resign() {
-  rounds_.clear();  // the LockService returns the requests that waited for them
-  pending_grants_.clear();
-  routers_.clear();
-  readiness_.resign();
-  new_routers_.clear();
-  registering_.clear();
-  draining_requests_.clear();
 }
 
 }  // namespace chainring::coordinator

@@ -27,7 +27,7 @@ class Grants {
         locks_(locks),
         user_feed_(user_feed) {}
 
-  void begin() { map_check_.begin(ring_.version()); }  // of a leadership
+  // REQUIRES: RaftGroup::ready(), for these two.
   void on_heartbeat(ConnId conn, Peer& peer, const protocol::Frame& frame);
   void on_subscribe(ConnId conn, Peer& peer, const protocol::Frame& frame);
   void link_closed(ConnId conn) {
@@ -39,7 +39,6 @@ class Grants {
   [[nodiscard]] Micros next_tick() const { return std::min(next_round(), routers_.next_tick()); }
   void end_round(uint64_t context, bool confirmed);
   void table_changed();
-  void resign();
 
  private:
   struct PendingGrant {
@@ -83,12 +82,11 @@ class Grants {
   const LeaseBook& leases_ = leader_.leases();
   RouterBook routers_{env_.micros(Setting::lease_ms), env_.micros(Setting::heartbeat_ms)};
   ReadinessJudge readiness_{ring_, leases_};
-  MapCheck map_check_;
+  MapCheck map_check_{ring_.version()};
   std::vector<ConnId> new_routers_;           // links that have not been sent the list of routers yet
   std::vector<PendingGrant> pending_grants_;  // for the next round
   std::map<uint64_t, Round> rounds_;          // by the context of Raft's read
-  uint64_t last_round_ = 0;
-  Micros next_round_at_ = 0;  // heartbeats alone begin no round before that
+  Micros next_round_at_ = 0;                  // heartbeats alone begin no round before that
   std::map<Incarnation, Registration> registering_;
   std::map<Incarnation, raft::Index> draining_requests_;  // proposed for nodes that were asked to end
 };

@@ -155,9 +155,7 @@ void GroupChangeService::look_for_returners(const GroupView& view, Micros now) {
 
 // ---- steps
 
-void GroupChangeService::resign() {
-  roster_index_ = 0;
-  leads_since_ = kNever;
+void GroupChangeService::abort_requests() {
   stop_lookup();
   for (const Waiting& waiting : std::exchange(waiting_, {})) {
     replies_.answer(waiting.origin, ReplyStatus::unsettled, {});  // the next leader may go on with it

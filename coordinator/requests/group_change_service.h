@@ -28,7 +28,7 @@ class GroupChangeService {
 
   void run(const LeaderRequest& request);
   // Leadership is lost: waiting requests are sent to the next leader.
-  void resign();
+  void abort_requests();
 
   // Answers requests whose change is done, and takes the next step. Call it each turn. REQUIRES: RaftGroup::ready().
   void tick();

@@ -52,7 +52,7 @@ Micros Propagation::next_tick() const {
   return next;
 }
 
-void Propagation::resign() {
+void Propagation::abort_requests() {
   for (const HeldAnswer& one : std::exchange(answers_, {})) replies_.answer(one.origin, ReplyStatus::unsettled, {});
 }
 

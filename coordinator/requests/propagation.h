@@ -25,7 +25,7 @@ class Propagation {
   void answer_when_known(const Origin& origin, std::string reply, bool with_users);
   void tick();
   [[nodiscard]] Micros next_tick() const;
-  void resign();  // the outcome of all held answers is unknown
+  void abort_requests();  // the outcome of all held answers is unknown
 
  private:
   struct HeldAnswer {

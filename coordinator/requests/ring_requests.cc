@@ -6,7 +6,6 @@
 #include "coordinator/report/status_text.h"
 #include "coordinator/requests/lost_slots.h"
 #include "coordinator/status/reshard_plan.h"
-#include "protocol/command/command_docs.h"
 #include "protocol/error_kind.h"
 #include "protocol/rules_change.h"
 
@@ -106,9 +105,6 @@ void RingRequests::run(const LeaderRequest& request, Millis lock_time) {
   std::string body;
   ReplyWriter writer(body, request.resp);
   switch (request.spec->id) {
-    case CommandId::ring_help:
-      protocol::answer_help(protocol::command(CommandId::ring), writer);
-      break;
     case CommandId::ring_status:
       if (args.size() == 1) {
         writer.verbatim(to_text(reporter_.report_after_login(lock_time)));
@@ -132,8 +128,9 @@ void RingRequests::run(const LeaderRequest& request, Millis lock_time) {
     case CommandId::ring_plan: {
       std::optional<ReshardEntry> change = args.size() == 1 ? ReshardEntry() : parse_ring_request(args.subspan(1));
       if (!change) return replies_.error(request.origin, protocol::errors::kSyntax);
-      change = for_workers(*change, ring_.members(), reporter_.workers_of(change->name));
-      const Result<std::string> plan = plan_json(ring_, args.size() == 1 ? nullptr : &*change);
+      change = resolved(*change);
+      const Result<std::string> plan =
+          plan_json(ring_, args.size() == 1 ? nullptr : &*change, leader_.mover().targets());
       if (plan.ok()) writer.bulk(*plan);
       if (!plan.ok()) writer.error(concat("ERR ", plan.status().message()));
       break;
@@ -163,17 +160,27 @@ void RingRequests::run(const LeaderRequest& request, Millis lock_time) {
       if (!change) return replies_.error(request.origin, protocol::errors::kSyntax);
       env_.log.info(concat("received RING", joined(args)));
       change->tag = request.tag;
-      return reshard(request, for_workers(*change, ring_.members(), reporter_.workers_of(change->name)));
+      return reshard(request, resolved(*change));
     }
   }
   replies_.done(request.origin, body);
 }
 
-// The count is not replicated, so the leader checks it before it proposes. A retry still gets its first answer.
+// The entry for a request whose name may stand for workers, or for a node that is gone.
+ReshardEntry RingRequests::resolved(const ReshardEntry& change) const {
+  ReshardEntry entry = for_workers(change, ring_.members(), reporter_.workers_of(change.name));
+  if (env_.version().current() < kGroupsVersion) return entry;
+  return for_gone_node(std::move(entry), ring_.members());
+}
+
+// The count and the members' memory are not replicated, so the leader checks them before it proposes. A retry still
+// gets its first answer.
 void RingRequests::reshard(const LeaderRequest& request, ReshardEntry change) {
   if (change.verb == ReshardVerb::remove && leader_.scaler().is_former_worker(ring_, change.name))
     change.verb = ReshardVerb::remove_former;
-  const Status allowed = state_.answered_before(request.tag) ? Status() : leader_.scaler().check(ring_, change);
+  const bool is_retry = state_.answered_before(request.tag).has_value();
+  Status allowed = is_retry ? Status() : leader_.scaler().check(ring_, change);
+  if (!is_retry && allowed.ok()) allowed = check_fit(ring_, change, leader_.mover().targets());
   if (!allowed.ok()) return replies_.error(request.origin, concat("ERR ", allowed.message()));
   propose(request.origin, change);
 }
@@ -182,7 +189,7 @@ void RingRequests::shut_down(const Origin& origin, std::span<const std::string_v
   const bool restarts = args.size() == 1 && equals_ignoring_case(args[0], "restart");
   if (!args.empty() && !restarts) return replies_.error(origin, protocol::errors::kSyntax);
   const bool saves = leader_.seal_planner().saves(env_.now.mono);
-  if (restarts && has_ordered_restart_) return replies_.done(origin, "+OK\r\n");
+  if (restarts && restarts_.has_cluster) return replies_.done(origin, "+OK\r\n");
   if (const std::string_view why = restarts ? why_no_restart(ring_, saves) : ""; !why.empty())
     return replies_.error(origin, why);
   env_.log.info(concat(restarts ? "a restart" : "a graceful shutdown", " of the whole cluster was requested"));
@@ -207,7 +214,7 @@ void RingRequests::answer_stoppers(bool tells) {
     }
     if (saving == Saving::done && (!restarts || have_all_saved(ring_))) {
       replies_.done(origin, "+OK\r\n");
-      if (restarts && !std::exchange(has_ordered_restart_, true)) restart_due_ = true;
+      if (restarts && !std::exchange(restarts_.has_cluster, true)) restarts_.cluster_is_due = true;
     } else {
       // The other copies are saved, so the shutdown would not end by itself.
       if (saving == Saving::done) static_cast<void>(group_.propose(StopLapsedEntry{}));
@@ -318,11 +325,9 @@ void RingRequests::applied(raft::Index index, const std::optional<RequestOutcome
 // A change of the placement rules has ended.
 void RingRequests::on_rules_outcome(const RulesOutcomeEntry& outcome) {
   if (ring_.rules_change().since == outcome.change) return;  // the change goes on
-  if (group_.leading()) {
-    env_.log.info(outcome.refusal.empty()
-                      ? std::string("the change of placement rules or lock patterns is complete")
-                      : concat("the change of placement rules or lock patterns was refused: ", outcome.refusal));
-  }
+  env_.log.info(outcome.refusal.empty()
+                    ? std::string("the change of placement rules or lock patterns is complete")
+                    : concat("the change of placement rules or lock patterns was refused: ", outcome.refusal));
   std::erase_if(pending_rules_replies_, [&](const PendingRulesReply& pending) {
     if (pending.change != outcome.change) return false;
     replies_.done(pending.origin,
@@ -350,7 +355,7 @@ Micros RingRequests::next_tick() const {
   return next;
 }
 
-void RingRequests::resign() {
+void RingRequests::abort_requests() {
   for (const auto& [index, stopper] : std::exchange(stoppers_, {}))
     replies_.answer(stopper.origin, ReplyStatus::bounced, {});
   for (const auto& [index, origin] : std::exchange(proposed_, {})) replies_.outcome_unknown(origin);

@@ -10,19 +10,27 @@
 
 namespace chainring::coordinator {
 
+// Restarts that an operator has been promised. The term may end before they are carried out [state-of-a-term].
+struct PromisedRestarts {
+  bool own_is_due = false;      // RING RESTART has named this process
+  bool cluster_is_due = false;  // RING SHUTDOWN RESTART has been answered with OK [restart-in-order]
+  bool has_cluster = false;     // the same, but it stays set until this process exits
+};
+
 class RingRequests {
  public:
   RingRequests(const Environment& env, const State& state, RaftGroup& group, const Peers& peers, RingLeader& leader,
-               const Reporter& reporter, Replies& replies)
+               const Reporter& reporter, Replies& replies, PromisedRestarts& restarts)
       : env_(env),
         state_(state),
         group_(group),
         peers_(peers),
         leader_(leader),
         reporter_(reporter),
-        replies_(replies) {}
+        replies_(replies),
+        restarts_(restarts) {}
 
-  // REQUIRES: a subcommand of RING other than RECOVER, COORDINATOR, RESTART and UPGRADE.
+  // REQUIRES: a subcommand of RING other than HELP, RECOVER, COORDINATOR, RESTART and UPGRADE.
   void run(const LeaderRequest& request, Millis lock_time);
   // The operator is answered when the entry is applied, or at once when Raft does not take it.
   std::optional<raft::Index> propose(const Origin& origin, const auto& entry) {
@@ -35,9 +43,7 @@ class RingRequests {
   void on_rules_outcome(const RulesOutcomeEntry& outcome);
   void tick();
   [[nodiscard]] Micros next_tick() const;
-  void resign();
-  // Returns true once, when RING SHUTDOWN RESTART has been answered with OK [restart-in-order].
-  [[nodiscard]] bool take_restart_due() { return std::exchange(restart_due_, false); }
+  void abort_requests();  // at the end of the term
 
  private:
   // A request of an operator that is answered when the change of the placement rules has ended.
@@ -53,6 +59,7 @@ class RingRequests {
     bool restarts = false;
   };
 
+  [[nodiscard]] ReshardEntry resolved(const ReshardEntry& change) const;
   void reshard(const LeaderRequest& request, ReshardEntry change);
   void shut_down(const Origin& origin, std::span<const std::string_view> args);
   void answer_stoppers(bool tells);
@@ -69,12 +76,11 @@ class RingRequests {
   RingLeader& leader_;
   const Reporter& reporter_;
   Replies& replies_;
+  PromisedRestarts& restarts_;
   const RingState& ring_ = state_.ring();
   std::map<raft::Index, Origin> proposed_;
   std::map<raft::Index, Stopper> stoppers_;
   Micros tell_at_ = 0;  // when the routers of waiting requests are next told to wait on
-  bool restart_due_ = false;
-  bool has_ordered_restart_ = false;  // this process is about to exit
   std::vector<PendingRulesReply> pending_rules_replies_;
 };
 

@@ -161,11 +161,11 @@ void SharedRequests::replicate_crashes(const session::Quarantine& heard) {
 void SharedRequests::applied(raft::Index index, const RequestOutcome& outcome) {
   const uint64_t revision = state_.shared_revision();
   const protocol::ScriptsVersion before = std::exchange(sent_scripts_, state_.scripts().version());
-  if (before != sent_scripts_ && group_.leading()) {
+  if (before != sent_scripts_) {
     for (const Member& member : state_.ring().members()) send_kept_scripts(peers_.link_of(member.listed.incarnation));
   }
   const bool has_new_library = before.library_count != sent_scripts_.library_count;
-  if ((std::exchange(sent_revision_, revision) != revision || has_new_library) && group_.leading()) broadcast();
+  if (std::exchange(sent_revision_, revision) != revision || has_new_library) broadcast();
   const auto waiting = proposed_.extract(index);
   if (waiting.empty()) return;
   const LeaderRequest& request = waiting.mapped();
@@ -193,24 +193,24 @@ void SharedRequests::broadcast() {
   }
 }
 
-protocol::Shared SharedRequests::shared() const {
-  const SharedSettings& settings = state_.shared_settings();
+protocol::Shared shared_of(const State& state, Millis lock_time) {
+  const SharedSettings& settings = state.shared_settings();
   protocol::Shared said;
-  said.revision = state_.shared_revision();
-  said.scripts.revision = state_.scripts().revision();
-  said.scripts.flushes = state_.scripts().flushes();
-  said.scripts.library_count = state_.scripts().version().library_count;
+  said.revision = state.shared_revision();
+  said.scripts.revision = state.scripts().revision();
+  said.scripts.flushes = state.scripts().flushes();
+  said.scripts.library_count = state.scripts().version().library_count;
   said.settings = settings.settings();
   said.resets = settings.resets();
-  said.crashes = state_.crashes().reports(group_.leading() ? locks_.time() : state_.lock_time());
-  said.expiry_stops_at = state_.expiry_hold().stops_at();
-  said.token_generation = state_.locks().token_generation();
+  said.crashes = state.crashes().reports(lock_time);
+  said.expiry_stops_at = state.expiry_hold().stops_at();
+  said.token_generation = state.locks().token_generation();
   return said;
 }
 
 void SharedRequests::send(ConnId conn, Micros asked_at, const std::vector<std::string>& wanted_scripts) {
   user_feed_.send(conn);
-  protocol::Shared said = shared();
+  protocol::Shared said = shared_of(state_, locks_.time());
   said.scripts.asked_at = asked_at;
   for (const std::string& name : wanted_scripts) said.scripts.known.push_back(state_.scripts().find(name));
   said.pause_ms = state_.shared_settings().pause_left(locks_.time());
@@ -274,16 +274,11 @@ void SharedRequests::end_lapsed_hold() {
 
 Micros SharedRequests::next_tick() const { return has_user_change_due() ? env_.now.mono : propagation_.next_tick(); }
 
-void SharedRequests::resign() {
-  unpause_index_ = 0;
-  lapse_index_ = 0;
-  proposed_crash_ = 0;
-  users_index_ = 0;
-  lockout_index_ = 0;
+void SharedRequests::abort_requests() {
   for (const LeaderRequest& one : std::exchange(user_changes_, {}))
     replies_.answer(one.origin, ReplyStatus::not_leader, {});
   for (const auto& [index, one] : std::exchange(proposed_, {})) replies_.answer(one.origin, ReplyStatus::unsettled, {});
-  propagation_.resign();
+  propagation_.abort_requests();
 }
 
 }  // namespace chainring::coordinator

@@ -18,6 +18,9 @@
 
 namespace chainring::coordinator {
 
+// What all processes share at this lock time, without a pause.
+[[nodiscard]] protocol::Shared shared_of(const State& state, Millis lock_time);
+
 class SharedRequests {
  public:
   SharedRequests(const Environment& env, const State& state, RaftGroup& group, Peers& peers, Replies& replies,
@@ -35,17 +38,15 @@ class SharedRequests {
   // REQUIRES: takes() the command.
   void run(LeaderRequest request);
   // Proposes the next report that this coordinator has heard and the log lacks, or the removal of expired reports.
-  // REQUIRES: this coordinator leads.
   void replicate_crashes(const session::Quarantine& heard);
   void applied(raft::Index index, const RequestOutcome& outcome);
-  void end_pause_after_restart();       // in each turn of a leader
-  void end_lapsed_hold();               // in each turn of a leader
-  void change_users();                  // in each turn of a leader
+  void end_pause_after_restart();       // in each turn
+  void end_lapsed_hold();               // in each turn
+  void change_users();                  // in each turn
   void tick() { propagation_.tick(); }  // answers the commands whose change all processes know
   [[nodiscard]] Micros next_tick() const;
-  void resign();
+  void abort_requests();  // at the end of the term
 
-  [[nodiscard]] protocol::Shared shared() const;  // without a pause
   // With the scripts that a node has asked for at that time of its own.
   void send(ConnId conn, Micros asked_at = 0, const std::vector<std::string>& wanted_scripts = {});
   // Sends a node the functions and scripts if its copy is outdated, unless too many bytes were sent of late.
@@ -71,8 +72,8 @@ class SharedRequests {
   Propagation propagation_;
   std::deque<LeaderRequest> user_changes_;  // they wait, because each is worked out from the result of the one before
   std::map<raft::Index, LeaderRequest> proposed_;
-  uint64_t sent_revision_ = 1;
-  protocol::ScriptsVersion sent_scripts_;
+  uint64_t sent_revision_ = state_.shared_revision();
+  protocol::ScriptsVersion sent_scripts_ = state_.scripts().version();
   ScriptFeed script_feed_;
   raft::Index lockout_index_ = 0;   // of the entry that locks_out_for() has proposed
   raft::Index unpause_index_ = 0;   // of the entry that end_pause_after_restart() has proposed

@@ -15,11 +15,6 @@ constexpr Micros kRoutersLinkWithinLeases = 4;
 
 }  // namespace
 
-void UpgradeRequests::begin() {
-  leads_since_ = env_.now.mono;
-  proposed_ = 0;
-}
-
 // The state of an earlier release has no cluster version until the leader has logged an entry.
 void UpgradeRequests::tick() {
   const WireVersion current = env_.version().current();
@@ -53,7 +48,7 @@ void UpgradeRequests::restart(const LeaderRequest& request, const StatusSummary&
 
 bool UpgradeRequests::order_restart(std::string_view incarnation) {
   bool is_found = hex(group_.self().incarnation) == incarnation;
-  restarts_itself_ |= is_found;
+  restarts_.own_is_due |= is_found;
   if (is_found) peers_.ordered_restart().begin(group_.self(), env_.now.mono);
   const auto order = [&](const peer::PeerIdentity& who, ConnId link) {
     if (hex(who.incarnation) != incarnation) return;

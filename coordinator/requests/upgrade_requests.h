@@ -4,8 +4,6 @@
 // Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
 #pragma once
 
-#include <utility>
-
 #include "coordinator/requests/ring_requests.h"
 
 namespace chainring::coordinator {
@@ -13,16 +11,19 @@ namespace chainring::coordinator {
 class UpgradeRequests {
  public:
   UpgradeRequests(const Environment& env, const State& state, RaftGroup& group, Peers& peers, RingRequests& requests,
-                  Replies& replies)
-      : env_(env), state_(state), group_(group), peers_(peers), requests_(requests), replies_(replies) {}
+                  Replies& replies, PromisedRestarts& restarts)
+      : env_(env),
+        state_(state),
+        group_(group),
+        peers_(peers),
+        requests_(requests),
+        replies_(replies),
+        restarts_(restarts) {}
 
-  void begin();  // of a leadership
   // REQUIRES: group.ready(), for these three.
   void tick();
   void finish(const LeaderRequest& request);
   void restart(const LeaderRequest& request, const StatusSummary& status);
-  // Returns true once, when RING RESTART has named this process.
-  [[nodiscard]] bool take_own_restart() { return std::exchange(restarts_itself_, false); }
 
  private:
   [[nodiscard]] bool order_restart(std::string_view incarnation);
@@ -33,9 +34,9 @@ class UpgradeRequests {
   Peers& peers_;
   RingRequests& requests_;
   Replies& replies_;
-  Micros leads_since_ = 0;
+  PromisedRestarts& restarts_;
+  const Micros leads_since_ = env_.now.mono;
   raft::Index proposed_ = 0;  // by tick()
-  bool restarts_itself_ = false;
 };
 
 }  // namespace chainring::coordinator

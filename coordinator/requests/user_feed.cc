@@ -19,7 +19,7 @@ void UserFeed::follow() {
   }
   if (!group_.ready()) return ask_leader();
   users.note_leader();
-  users.rely_until(confirmed_at_ + leases_.lease_us());
+  users.rely_until(confirmed_at_ + lease_us_);
 }
 
 // Raft's heartbeats give a follower a turn often enough, so this needs no timer.
@@ -63,13 +63,13 @@ void UserFeed::on_query(ConnId conn, Peer& peer, const protocol::Frame& frame) {
   if (!query || !group_.ready()) return;
   peer.users_revision = query->revision;
   send(conn, peer);
-  const Micros valid = std::max<Micros>(confirmed_at_ + leases_.lease_us() - env_.now.mono, 0);
+  const Micros valid = std::max<Micros>(confirmed_at_ + lease_us_ - env_.now.mono, 0);
   env_.send(conn, FrameType::users_valid, protocol::UsersValid{query->sent_at, valid});
 }
 
 // Processes ignore a list that is not newer than theirs, so a change would be acknowledged without any effect.
 std::string UserFeed::refuse_change() const {
-  const bool is_confirmed = env_.now.mono < confirmed_at_ + leases_.lease_us();  // otherwise another may lead by now
+  const bool is_confirmed = env_.now.mono < confirmed_at_ + lease_us_;  // otherwise another may lead by now
   for (const auto& [conn, peer] : peers_.all()) {
     if (!is_confirmed || peer.users_revision <= state_.users_revision()) continue;
     return concat("ERR ", peer.who.id,

@@ -5,7 +5,6 @@
 #pragma once
 
 #include "coordinator/group/peers.h"
-#include "coordinator/ring/lease.h"
 #include "coordinator/state/state.h"
 #include "session/clients.h"
 
@@ -13,9 +12,8 @@ namespace chainring::coordinator {
 
 class UserFeed {
  public:
-  UserFeed(const Environment& env, const State& state, RaftGroup& group, Peers& peers, const LeaseBook& leases,
-           session::Clients& clients)
-      : env_(env), state_(state), group_(group), peers_(peers), leases_(leases), clients_(clients) {}
+  UserFeed(const Environment& env, const State& state, RaftGroup& group, Peers& peers, session::Clients& clients)
+      : env_(env), state_(state), group_(group), peers_(peers), clients_(clients) {}
 
   // ---- At every coordinator
   // Gives this process's own clients the users of its state. A follower also asks the leader. Call it in each turn,
@@ -43,8 +41,8 @@ class UserFeed {
   const State& state_;
   RaftGroup& group_;
   Peers& peers_;
-  const LeaseBook& leases_;
   session::Clients& clients_;
+  const Micros lease_us_ = env_.micros(Setting::lease_ms);
   Micros confirmed_at_ = INT64_MIN / 2;
   Micros ask_at_ = 0;
   uint64_t asked_with_ = 0;  // the revision in the last query

@@ -60,19 +60,11 @@ void Barrier::follow(const Ranges& table) {
   std::erase_if(settled_, is_over);
 }
 
-void Barrier::begin(const Ranges& table) {
-  clear();
-  follow(table);
+Barrier::Barrier(Micros repeat_us, const Ranges& inherited) : repeat_us_(repeat_us) {
+  follow(inherited);
   for (const OpenRange& open : ranges_) {
     asked_[open.range.next_epoch].donors.insert(open.participants.begin(), open.participants.end());
   }
-}
-
-void Barrier::clear() {
-  ranges_.clear();
-  asked_.clear();
-  settled_.clear();
-  repeat_at_ = kNever;
 }
 
 void Barrier::on_stopped(const protocol::Stopped& statement) {

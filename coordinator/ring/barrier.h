@@ -31,16 +31,14 @@ namespace chainring::coordinator {
 class Barrier {
  public:
   // `repeat_us`: a request to a donor that has had no effect for so long is sent again.
-  explicit Barrier(Micros repeat_us) : repeat_us_(repeat_us) {}
+  // Earlier leaders may have asked any member for records under the epochs that `inherited` intends.
+  Barrier(Micros repeat_us, const Ranges& inherited);
 
-  // Leadership began. Earlier leaders may have asked any member for records under the epochs that the table intends.
-  void begin(const Ranges& table);
   // Takes over the intentions of the table. Statements for epochs that are still intended are kept.
   void follow(const Ranges& table);
   // A member's statement. A statement that fits no open intention is ignored: it is late, or it is early and will be
   // repeated.
   void on_stopped(const protocol::Stopped& statement);
-  void clear();
 
   struct Advice {
     std::vector<std::pair<MemberId, protocol::Level>> levels;  // the donor, and what it has to send

@@ -15,7 +15,8 @@
 
 namespace chainring::coordinator {
 
-class ChangeMeter {
+// What the cluster maps alone tell of a change. Followers measure that too.
+class ChangeTimer {
  public:
   // The totals of a change that operators asked for.
   struct Totals {
@@ -25,10 +26,15 @@ class ChangeMeter {
     Micros took = 0;
   };
 
-  // Leadership began.
-  void begin();
-  // The table has changed. REQUIRES: called for every change, also while another coordinator leads.
-  void follow(const RingState& ring, const Mover::Copied& copied, Micros now);
+  // What one cluster map has brought. A change may end and the next one begin with the same map.
+  struct Step {
+    std::optional<Totals> ended;  // without its bytes
+    bool begins = false;
+  };
+
+  // REQUIRES: it is called for every new cluster map.
+  void follow(const RingState& ring, Micros now);
+  [[nodiscard]] const Step& last_step() const { return step_; }
 
   // How long the change that operators asked for has been under way, as far as this coordinator has seen it; 0: none
   // is.
@@ -37,22 +43,35 @@ class ChangeMeter {
   [[nodiscard]] Micros moving(Micros now) const {
     return change_.empty() && !moving_ ? 0 : paused_at_.value_or(now) - since_ - paused_;
   }
+
+ private:
+  std::string change_;   // the change under way; empty: none, though chains may be getting missing copies back
+  bool moving_ = false;  // some slots are not at their target
+  uint64_t target_ = 0;  // RingState::placement_revision() of the target that slots are moving to
+  uint32_t slots_left_ = 0;
+  uint32_t slots_done_ = 0;
+  Micros since_ = 0;
+  Micros paused_ = 0;                // since it began, in pauses that have ended
+  std::optional<Micros> paused_at_;  // set while it is paused
+  Step step_;
+};
+
+// Adds what only the leader knows, for one term.
+class ChangeMeter {
+ public:
+  using Totals = ChangeTimer::Totals;
+
+  // REQUIRES: it is called for every new cluster map of the term.
+  void follow(const ChangeTimer::Step& step, const Mover::Copied& all);
+
   // The part of `all` that was copied since the change began.
   [[nodiscard]] Mover::Copied copied(const Mover::Copied& all) const;
   // The last change that ended; nullopt when this leader has not seen one from its beginning to its end.
   [[nodiscard]] const std::optional<Totals>& last() const { return last_; }
 
  private:
-  std::string change_;       // the change under way; empty: none, though chains may be getting missing copies back
-  bool moving_ = false;      // some slots are not at their target
-  bool seen_whole_ = false;  // it began under this leadership
-  uint64_t target_ = 0;      // RingState::placement_revision() of the target that slots are moving to
-  uint32_t slots_left_ = 0;
-  uint32_t slots_done_ = 0;
-  Mover::Copied before_;  // what had been copied when it began
-  Micros since_ = 0;
-  Micros paused_ = 0;                // since it began, in pauses that have ended
-  std::optional<Micros> paused_at_;  // set while it is paused
+  bool seen_whole_ = false;  // the change began in this term
+  Mover::Copied before_;     // what had been copied when it began
   std::optional<Totals> last_;
 };
 

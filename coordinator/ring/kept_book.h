@@ -20,7 +20,6 @@ namespace chainring::coordinator {
 
 class KeptBook {
  public:
-  void begin() { reports_.clear(); }
   // `applied` is the version of the member's cluster map. Returns whether may_have_any() may have changed.
   bool on_report(const RingState& ring, MemberId member, TableVersion applied, std::vector<protocol::LearnedRun> kept);
 

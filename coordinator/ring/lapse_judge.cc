@@ -10,12 +10,6 @@ constexpr Micros kDoubtForMax = 3 * kDoubtFor;
 
 }  // namespace
 
-void LapseJudge::begin(Micros now) {
-  doubts_.clear();
-  missed_hosts_.clear();
-  began_at_ = tries_until_ = checked_at_ = next_check_ = now;
-}
-
 bool LapseJudge::judge(Micros now, const PresenceOf& presence_of) {
   std::set<MemberId> over;
   for (const Member& member : ring_.members()) {
@@ -25,6 +19,10 @@ bool LapseJudge::judge(Micros now, const PresenceOf& presence_of) {
     if (doubts_.try_emplace(id, Doubt{ends}).second) leases_.move_end(id, now + kDoubtFor);
   }
   const Stakes at_stake = doubts_.empty() ? Stakes() : stakes(now);
+  if (!at_stake.second_copy.empty() && is_starved(now, presence_of)) {  // [starved-keep-copies]
+    for (const MemberId id : at_stake.second_copy)
+      leases_.move_end(id, std::max(leases_.ends(id), doubts_.at(id).expired_at + kStarvedDoubtFor));
+  }
   for (const auto& [id, doubt] : doubts_) {
     const Member* const member = ring_.member(id);
     if (member == nullptr || !stays_in_doubt(*member, presence_of(*member), at_stake, now)) over.insert(id);
@@ -33,6 +31,23 @@ bool LapseJudge::judge(Micros now, const PresenceOf& presence_of) {
   checked_at_ = now;
   next_check_ = std::min(leases_.next_end(now), now + (doubts_.empty() ? leases_.length() : kDoubtsJudgedEvery));
   return !over.empty();
+}
+
+// A new leader has few reports, so it also goes by the leases. If no holder of slots is linked, they may all be dead.
+bool LapseJudge::is_starved(Micros now, const PresenceOf& presence_of) const {
+  std::set<std::string_view> hosts, late_hosts;
+  bool has_linked_holder = false;
+  for (const Member& member : ring_.members()) {
+    const MemberId id = member.listed.id;
+    if (!member.is_there()) continue;
+    hosts.insert(book_.host_of(id));
+    const auto missed = missed_hosts_.find(std::string(book_.host_of(id)));
+    if (doubts_.contains(id) || (missed != missed_hosts_.end() && now - missed->second < kStarvedDoubtFor))
+      late_hosts.insert(book_.host_of(id));
+    has_linked_holder = has_linked_holder || (presence_of(member) == Presence::linked && ring_.in_any_chain(id));
+  }
+  return (has_linked_holder && 4 * late_hosts.size() > 3 * hosts.size()) ||
+         book_.most_hosts_are_late(leases_.lease_us());
 }
 
 bool LapseJudge::stays_in_doubt(const Member& member, Presence presence, const Stakes& stakes, Micros now) {
@@ -65,7 +80,9 @@ LapseJudge::Opinions LapseJudge::opinions_on(MemberId member, Micros now) const 
 
 LapseJudge::Stakes LapseJudge::stakes(Micros now) const {
   Stakes stakes;
-  const auto stays = [&](MemberId id) { return !leases_.lapsed(id, now) && !doubts_.contains(id); };
+  const auto stays = [&](MemberId id) {
+    return !leases_.lapsed(id, now) && !doubts_.contains(id) && !leases_.is_excluded(id, now);
+  };
   for (const protocol::TableRange& range : ring_.ranges()) {
     for (const MemberId id : range.chain) {
       if (range.chain.size() < 2 || !doubts_.contains(id)) continue;
@@ -125,12 +142,12 @@ bool LapseJudge::grants_are_late(Micros now) const {
 }
 
 std::string_view LapseJudge::take_reason_to_hand_over(Micros now) {
-  if (now < may_hand_over_at_) return {};
+  if (now < handovers_.allowed_at) return {};
   const std::string_view reason = loses_several_hosts(now) ? "it has missed the heartbeats of several hosts"
                                   : grants_are_late(now)   ? "most nodes wait long for its answers"
                                                            : "";
   if (reason.empty()) return {};
-  may_hand_over_at_ = handovers_.begin({}, now);
+  handovers_.allowed_at = handovers_.waits.begin({}, now);
   tries_until_ = now + kDoubtFor;
   missed_hosts_.clear();
   return reason;

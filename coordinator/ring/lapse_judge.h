@@ -26,10 +26,15 @@ class LapseJudge {
   enum class Presence : uint8_t { linked, unlinked, exited };
   using PresenceOf = std::function<Presence(const Member&)>;
 
-  LapseJudge(const RingState& ring, LeaseBook& leases, const WitnessBook& book)
-      : ring_(ring), leases_(leases), book_(book) {}
+  // A handover ends the term, so the wait for the next one has to outlive this object.
+  struct Handovers {
+    GrowingWaits waits;
+    Micros allowed_at = 0;
+  };
 
-  void begin(Micros now);  // of a leadership
+  LapseJudge(const RingState& ring, LeaseBook& leases, const WitnessBook& book, Handovers& handovers, Micros now)
+      : ring_(ring), leases_(leases), book_(book), handovers_(handovers), began_at_(now) {}
+
   // Call it before anything is planned from the leases. Returns whether a doubt has ended against its member.
   bool judge(Micros now, const PresenceOf& presence_of);
   [[nodiscard]] Micros next_check() const { return next_check_; }
@@ -62,6 +67,7 @@ class LapseJudge {
 
   [[nodiscard]] Opinions opinions_on(MemberId member, Micros now) const;
   [[nodiscard]] Stakes stakes(Micros now) const;
+  [[nodiscard]] bool is_starved(Micros now, const PresenceOf& presence_of) const;
   [[nodiscard]] bool stays_in_doubt(const Member& member, Presence presence, const Stakes& stakes, Micros now);
   [[nodiscard]] bool loses_several_hosts(Micros now) const;
   [[nodiscard]] bool grants_are_late(Micros now) const;
@@ -69,14 +75,13 @@ class LapseJudge {
   const RingState& ring_;
   LeaseBook& leases_;
   const WitnessBook& book_;
+  Handovers& handovers_;
   std::map<MemberId, Doubt> doubts_;
   std::map<std::string, Micros> missed_hosts_;  // whose leases expired although they were well, and when
-  Micros began_at_ = 0;
-  Micros checked_at_ = 0;
-  Micros next_check_ = 0;
-  Micros tries_until_ = 0;
-  GrowingWaits handovers_;  // these two outlast a leadership
-  Micros may_hand_over_at_ = 0;
+  Micros began_at_;
+  Micros checked_at_ = began_at_;
+  Micros next_check_ = began_at_;
+  Micros tries_until_ = began_at_;
 };
 
 }  // namespace chainring::coordinator

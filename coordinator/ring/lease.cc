@@ -16,12 +16,9 @@ bool is_being_left(const RingState& ring, MemberId member) {
   });
 }
 
-void LeaseBook::begin(const RingState& ring, Micros now, Micros patience) {
+LeaseBook::LeaseBook(Micros lease_us, Micros margin_us, const RingState& ring, Micros now, Micros patience)
+    : LeaseBook(lease_us, margin_us) {
   inherited_until_ = now + std::max(length(), ring.longest_lease());
-  ends_.clear();
-  held_since_.clear();
-  granted_.clear();
-  excluded_until_.clear();
   for (const Member& member : ring.members()) {
     if (member.gone()) continue;
     ends_[member.listed.id] = inherited_until_ + patience;
@@ -56,7 +53,7 @@ Micros LeaseBook::ends(MemberId member) const {
 }
 
 Micros LeaseBook::renewed_at(MemberId member) const {
-  const auto at = granted_.find(member);  // ends() may be later, by the patience of begin()
+  const auto at = granted_.find(member);  // ends() may be later, by the patience of a new leader
   return at == granted_.end() ? 0 : at->second;
 }
 

@@ -26,6 +26,10 @@ class LeaseBook {
  public:
   // `margin_us` covers the drift between two clocks during one lease.
   LeaseBook(Micros lease_us, Micros margin_us) : lease_us_(lease_us), margin_us_(margin_us) {}
+  // For a new leader. The leases of earlier leaders are not known, so every member counts as granted now, for the
+  // ring's longest lease or for length(), whichever is longer [longest-lease]. `patience` is added, because nodes that
+  // still ask the old leader need time to find the new one; no chain is shortened meanwhile.
+  LeaseBook(Micros lease_us, Micros margin_us, const RingState& ring, Micros now, Micros patience);
 
   [[nodiscard]] Micros lease_us() const { return lease_us_; }
   [[nodiscard]] Micros margin_us() const { return margin_us_; }
@@ -33,10 +37,6 @@ class LeaseBook {
   // How long a lease of this leader counts as valid here.
   [[nodiscard]] Micros length() const { return lease_us_ + margin_us_; }
 
-  // Leadership began. The leases of earlier leaders are not known, so every member counts as granted now, for the
-  // ring's longest lease or for length(), whichever is longer [longest-lease]. `patience` is added, because nodes that
-  // still ask the old leader need time to find the new one; no chain is shortened meanwhile.
-  void begin(const RingState& ring, Micros now, Micros patience);
   // The time by which every lease of an earlier leader has expired.
   [[nodiscard]] Micros inherited_until() const { return inherited_until_; }
   // The time by which every lease that is valid at `now` has expired, unless it is renewed.

@@ -2,12 +2,6 @@
 
 namespace chainring::coordinator {
 
-void LogBook::begin(Micros now) {
-  reports_.clear();
-  changed_.clear();
-  lengths_at_ = now + kLengthsEvery;
-}
-
 // A heartbeat from an earlier link may come late.
 void LogBook::on_report(MemberId member, const protocol::LogReport& report) {
   if (report.change == 0) return;

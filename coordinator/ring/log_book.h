@@ -18,9 +18,8 @@ class LogBook {
   // Twice this time is what an outdated log may lack without an operator, so it has to fit [crash-kept].
   static constexpr Micros kLengthsEvery = 2 * kMicrosPerSecond;
 
-  explicit LogBook(const RingState& ring) : ring_(ring) {}
+  LogBook(const RingState& ring, Micros now) : ring_(ring), lengths_at_(now + kLengthsEvery) {}
 
-  void begin(Micros now);  // of a leadership
   void on_report(MemberId member, const protocol::LogReport& report);
   [[nodiscard]] const std::map<MemberId, protocol::LogReport>& reports() const { return reports_; }
 
@@ -40,7 +39,7 @@ class LogBook {
   const RingState& ring_;
   std::map<MemberId, protocol::LogReport> reports_;  // of the members that have had a log
   std::set<MemberId> changed_;
-  Micros lengths_at_ = 0;
+  Micros lengths_at_;
 };
 
 }  // namespace chainring::coordinator

@@ -42,11 +42,6 @@ class LossPlanner {
               Options options)
       : ring_(ring), leases_(leases), starts_(starts), kept_(kept), options_(options) {}
 
-  // Call it when a leadership begins.
-  void begin() {
-    absences_.clear();
-    next_check_ = kNever;
-  }
   // REQUIRES: the Planner and the StartPlanner have just planned, and have nothing to propose.
   [[nodiscard]] Plan plan(Micros now);
   [[nodiscard]] Micros next_check() const { return next_check_; }

@@ -1,6 +1,6 @@
 // The leader's work on the ring (docs/design/ring-changes.md). It gives members' statements to the pure deciders of
-// this folder, and proposes what they decide. What it knows begins anew with each leadership, except for the exits of
-// nodes.
+// this folder, and proposes what they decide. It lives for one term, and RingMemory has what lasts longer
+// [state-of-a-term].
 //
 // Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
 #pragma once
@@ -10,37 +10,34 @@
 #include "coordinator/group/peers.h"
 #include "coordinator/ring/barrier.h"
 #include "coordinator/ring/change_meter.h"
-#include "coordinator/ring/exit_list.h"
 #include "coordinator/ring/lapse_judge.h"
 #include "coordinator/ring/log_book.h"
 #include "coordinator/ring/loss_planner.h"
-#include "coordinator/ring/orderly_stop.h"
 #include "coordinator/ring/planner.h"
+#include "coordinator/ring/ring_memory.h"
 #include "coordinator/ring/rules_check.h"
 #include "coordinator/ring/scaler.h"
 #include "coordinator/ring/seal_planner.h"
 #include "coordinator/ring/sick_hosts.h"
 #include "coordinator/ring/start_planner.h"
-#include "coordinator/ring/suspect_tracker.h"
 
 namespace chainring::coordinator {
 
 class RingLeader {
  public:
-  RingLeader(const Environment& env, const RingState& ring, RaftGroup& group, const Peers& peers);
+  RingLeader(const Environment& env, const RingState& ring, RaftGroup& group, const Peers& peers, RingMemory& memory);
 
-  void begin();  // of a leadership
-  void resign();
   void on_founded();
-  void table_changed();  // also while another coordinator leads
+  void table_changed();
   // A member's statement about itself. Frames of other types are ignored: a later version may say more.
+  // REQUIRES: RaftGroup::ready().
   void on_statement(const Peer& peer, const protocol::Frame& frame);
   void on_room_report(MemberId member, protocol::CopyRoom room) { plan_due_ |= mover_.on_room_report(member, room); }
+  void on_load_report(MemberId member, const protocol::NodeLoad& load) { plan_due_ |= mover_.on_load(member, load); }
   void on_join_report(const Member& member, bool joins, uint32_t workers) {
     plan_due_ |= scaler_.on_report(member, joins, workers);
   }
-  // The count file has been read, beginning at this time. Call it also while another coordinator leads.
-  void on_count_file(const Result<std::string>& contents, Micros read_at);
+  void follow_count();  // RingMemory has a new reading of the count file
   void on_workers_report(MemberId member, uint32_t workers) {
     if (ring_.ranges().empty()) plan_due_ |= planner_.note_workers(member, workers);
   }
@@ -51,15 +48,15 @@ class RingLeader {
   // Proposes a note of the copies that a new process has found. Returns false if the process must not be
   // registered yet [log-noted-first].
   [[nodiscard]] bool note_logs(const protocol::Heartbeat& newcomer);
-  void accuse(SuspectTracker::Accuser by, const std::vector<MemberId>& silent);
+  void on_router_report(const protocol::Subscribe& report);
   // The parts of a heartbeat that tell of other members, and of kept copies.
   void on_health_report(MemberId member, const protocol::Heartbeat& heartbeat);
   void on_name_claimed(MemberId holder) { lapses_.on_name_claimed(holder); }
 
-  // Notes that this incarnation will never serve again, also while another coordinator leads [early-failover]. Returns
-  // whether that is news.
-  bool note_exit(Incarnation exited);
-  [[nodiscard]] bool has_exited(const Member& member) const { return exits_.contains(member.listed.incarnation); }
+  void on_exit() { exits_due_ = true; }  // RingMemory has a new exit [early-failover]
+  [[nodiscard]] bool has_exited(const Member& member) const {
+    return memory_.exits.contains(member.listed.incarnation);
+  }
   // Whether end_leases_of_exited() may have work.
   [[nodiscard]] bool exits_due() const { return exits_due_; }
   // Ends the leases of the members that have exited, and tells the routers of them. REQUIRES: RaftGroup::ready().
@@ -90,17 +87,10 @@ class RingLeader {
   [[nodiscard]] const Scaler& scaler() const { return scaler_; }
   [[nodiscard]] bool is_scaling_proposed() const { return group_.is_pending(proposed_.scale); }
   [[nodiscard]] const ChangeMeter& change_meter() const { return change_meter_; }
-  // When slots last restarted empty without an operator, by the monotonic clock; kNever: not known [loss-recorded].
-  struct BeganEmpty {
-    Micros at = kNever;
-    uint32_t slots = 0;
-  };
+  [[nodiscard]] const ChangeTimer& change_timer() const { return memory_.change_timer; }
   [[nodiscard]] BeganEmpty began_empty() const;
   // The age of a time in the LossRecord; nullopt for 0.
   [[nodiscard]] std::optional<Millis> age_of(Millis recorded) const;
-  // Since the start of the process.
-  [[nodiscard]] uint64_t leaderships() const { return leaderships_; }
-  [[nodiscard]] uint64_t lease_grants() const { return lease_grants_; }
 
  private:
   // The last entry of each kind. The next one waits until it is applied.
@@ -116,40 +106,45 @@ class RingLeader {
 
   template <class Statement>
   [[nodiscard]] std::optional<Statement> statement_of(const Peer& peer, const protocol::Frame& frame) const;
+  [[nodiscard]] LeaseBook inherited_leases(Micros patience) const;
   void schedule_checks();
-  [[nodiscard]] Micros lease_length_due_at() const;
-  void replicate_lease_length();
   void note_log_reports();
-  void check_lapses();
-  void check_sick_hosts();
-  void check_suspects();
+  void advance_barrier();
+  void renew(const std::vector<IntendedRun>& runs);
+  void check_rules_change();
+
+  // ---- in ring_leader_plans.cc
   [[nodiscard]] Micros next_plan() const;
   [[nodiscard]] std::optional<raft::Index> propose_stop();
   void propose_plan(Millis lock_time);
   [[nodiscard]] bool propose_loss();
   [[nodiscard]] bool propose_scaling();
-  void advance_barrier();
-  void renew(const std::vector<IntendedRun>& runs);
-  void check_rules_change();
-  [[nodiscard]] bool begin_time(MemberId for_whom);
   void log_plan(const Plan& plan);
   void log_loss(const LossPlanner::Plan& plan);
   void log_moves(const Mover::Plan& moves);
   void log_lost_slots();
 
+  // ---- in ring_leader_health.cc
+  [[nodiscard]] Micros lease_length_due_at() const;
+  void replicate_lease_length();
+  void check_lapses();
+  void check_sick_hosts();
+  [[nodiscard]] bool begin_time(MemberId for_whom);
+
   const Environment& env_;
   const RingState& ring_;
   RaftGroup& group_;
   const Peers& peers_;
-  LeaseBook leases_{env_.micros(Setting::lease_ms), env_.micros(Setting::drift_margin_ms)};
+  RingMemory& memory_;
+  // A node that still asks the old leader looks for another one after half a lease.
+  LeaseBook leases_ = inherited_leases(env_.micros(Setting::lease_ms) / 2);
   std::map<MemberId, raft::Index> leases_denied_;  // declared gone by an entry that is proposed: no lease meanwhile
-  ExitList exits_;
-  Barrier barrier_{env_.micros(Setting::heartbeat_ms)};
+  Barrier barrier_{env_.micros(Setting::heartbeat_ms), ring_.stop().for_barrier(ring_.ranges())};
   Planner planner_;
-  SealPlanner seal_planner_{ring_, leases_};
-  LogBook log_book_{ring_};
+  SealPlanner seal_planner_{ring_, leases_, memory_.node_endings};
+  LogBook log_book_{ring_, env_.now.mono};
   StartPlanner start_planner_{ring_, leases_, seal_planner_};
-  Mover mover_;
+  Mover mover_{ring_.members().last_id()};
   Scaler scaler_{{.has_count_file = !env_.settings.text(Setting::node_count_file).empty(),
                   .has_initial_nodes = env_.settings.number(Setting::initial_nodes) != 0}};
   ChangeMeter change_meter_;
@@ -161,24 +156,19 @@ class RingLeader {
                             {.empty_on_loss = env_.settings.text(Setting::on_loss) == "empty",
                              .patience = std::max(env_.micros(Setting::repair_after_ms), leases_.length())}};
   WitnessBook witnesses_;
-  LapseJudge lapses_{ring_, leases_, witnesses_};
-  SickHosts sick_hosts_{ring_, leases_, witnesses_, env_.micros(Setting::slow_host_ms)};
-  SuspectTracker suspects_{witnesses_, leases_.lease_us()};
-  OrderlyStop orderly_stop_;
-  RulesCheck rules_check_;
+  LapseJudge lapses_{ring_, leases_, witnesses_, memory_.handovers, env_.now.mono};
+  SickHosts sick_hosts_{ring_,        leases_, witnesses_, memory_.sickness, env_.micros(Setting::slow_host_ms),
+                        env_.now.mono};
+  RulesCheck rules_check_{memory_.rules_change, env_.now.mono};
   PatternVerdict pattern_verdict_;
   Proposed proposed_;
   bool majority_ends_ = false;  // as of the last turn
   bool exits_due_ = false;
   bool plan_due_ = false;
-  bool suspects_due_ = false;
   bool barrier_due_ = false;
   bool rules_due_ = false;
   uint32_t lost_slots_ = 0;  // as last logged, like the next one
   uint32_t standing_slots_ = 0;
-  BeganEmpty began_empty_;  // stands in for the LossRecord below the cluster version kGroupsVersion
-  uint64_t leaderships_ = 0;
-  uint64_t lease_grants_ = 0;
 };
 
 }  // namespace chainring::coordinator

@@ -18,16 +18,10 @@ std::string shown(std::string_view key) {
 
 }  // namespace
 
-void RulesCheck::begin(Micros now) {
-  statements_.clear();
-  next_check_ = kNever;
-  since_ = std::max(since_, now + kHearsAllWithin - kPatience);
-}
-
-void RulesCheck::follow(const RingState& ring, Micros now) {
-  if (ring.rules_change().since == change_) return;
-  change_ = ring.rules_change().since;
-  since_ = now;
+void SeenRulesChange::follow(const RingState& ring, Micros now) {
+  if (ring.rules_change().since == version) return;
+  version = ring.rules_change().since;
+  since = now;
 }
 
 void RulesCheck::on_statement(const protocol::RulesChecked& statement) { statements_[statement.member] = statement; }
@@ -47,13 +41,13 @@ bool RulesCheck::has_checked_keys(const protocol::TableRange& range, TableVersio
 std::optional<RulesOutcomeEntry> RulesCheck::decide(const RingState& ring, const LeaseBook& leases, Micros now,
                                                     const PatternVerdict& locks) {
   next_check_ = kNever;
-  follow(ring, now);
-  if (change_ == 0) {
+  seen_.follow(ring, now);
+  if (seen_.version == 0) {
     statements_.clear();
     return std::nullopt;
   }
   RulesOutcomeEntry outcome;
-  outcome.change = change_;
+  outcome.change = seen_.version;
   outcome.planned_on = ring.ranges_version();
   if (locks.in_the_way) {
     outcome.refusal = concat("a lock matches the pattern and is still held: '", shown(*locks.in_the_way),
@@ -63,7 +57,7 @@ std::optional<RulesOutcomeEntry> RulesCheck::decide(const RingState& ring, const
   const bool of_locks = std::ranges::count_if(ring.rules(), protocol::is_lock_rule) !=
                         std::ranges::count_if(ring.rules_change().next, protocol::is_lock_rule);
   for (const auto& [member, statement] : statements_) {
-    if (statement.change != change_ || !statement.found) continue;
+    if (statement.change != seen_.version || !statement.found) continue;
     if (of_locks) {
       outcome.refusal = concat(
           "a key matches the pattern and still exists: '", shown(statement.example),
@@ -80,16 +74,16 @@ std::optional<RulesOutcomeEntry> RulesCheck::decide(const RingState& ring, const
       outcome.refusal = "every copy of some slots is lost: restore them or run chainring serve-empty, then try again";
       return outcome;
     }
-    complete = complete && range.next_epoch == 0 && !range.chain.empty() && has_checked_keys(range, change_);
+    complete = complete && range.next_epoch == 0 && !range.chain.empty() && has_checked_keys(range, seen_.version);
     // Every member that answers reads must know of the change too, or be without a lease.
-    complete =
-        complete && std::all_of(range.chain.begin(), range.chain.end(), [&](MemberId id) {
-          const auto statement = statements_.find(id);
-          return leases.lapsed(id, now) || (statement != statements_.end() && statement->second.change == change_);
-        });
+    complete = complete && std::all_of(range.chain.begin(), range.chain.end(), [&](MemberId id) {
+                 const auto statement = statements_.find(id);
+                 return leases.lapsed(id, now) ||
+                        (statement != statements_.end() && statement->second.change == seen_.version);
+               });
   }
   if (complete) return outcome;
-  const Micros gives_up_at = since_ + kPatience;
+  const Micros gives_up_at = std::max(seen_.since + kPatience, hears_all_at_);
   if (now < gives_up_at) {
     next_check_ = gives_up_at;
     return std::nullopt;

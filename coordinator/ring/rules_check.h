@@ -17,6 +17,14 @@
 
 namespace chainring::coordinator {
 
+// The change of the rules that is under way, and when this coordinator first saw it.
+struct SeenRulesChange {
+  TableVersion version = 0;  // 0: there is none
+  Micros since = 0;
+
+  void follow(const RingState& ring, Micros now);
+};
+
 class RulesCheck {
  public:
   // A change that cannot be decided for so long, because slots are not served, is given up. When slots are lost, it is
@@ -25,10 +33,9 @@ class RulesCheck {
   // A new leader gives members at least so long to find it and to repeat their statements.
   static constexpr Micros kHearsAllWithin = 5 * kMicrosPerSecond;
 
-  // Leadership began.
-  void begin(Micros now);
-  // The ring has changed.
-  void follow(const RingState& ring, Micros now);
+  // `seen` is not owned and outlives it.
+  RulesCheck(SeenRulesChange& seen, Micros now) : seen_(seen), hears_all_at_(now + kHearsAllWithin) {}
+
   // A member's statement. REQUIRES: the member is its sender [new-incarnation].
   void on_statement(const protocol::RulesChecked& statement);
   // The outcome of the change; nullopt while it is open, or when there is no change.
@@ -41,8 +48,8 @@ class RulesCheck {
   [[nodiscard]] bool has_checked_keys(const protocol::TableRange& range, TableVersion change) const;
 
   std::map<MemberId, protocol::RulesChecked> statements_;  // about the change under way
-  TableVersion change_ = 0;
-  Micros since_ = 0;
+  SeenRulesChange& seen_;
+  Micros hears_all_at_;
   Micros next_check_ = kNever;
 };
 

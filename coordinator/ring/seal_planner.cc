@@ -31,17 +31,21 @@ Saving saving_of(const RingState& ring) {
 }
 
 // The coordinator that led when a node ended may have ended with it.
-void SealPlanner::table_changed(Micros now) {
-  Chain draining;
-  for (const Member& member : ring_.members()) {
-    if (member.draining && member.is_there()) draining.push_back(member.listed.id);
+void NodeEndings::follow(const RingState& ring, Micros now) {
+  std::vector<MemberId> found;
+  for (const Member& member : ring.members()) {
+    if (member.draining && member.is_there()) found.push_back(member.listed.id);
   }
-  if (std::exchange(draining_, draining) != draining) node_ended_at_ = now;
+  if (std::exchange(draining, found) != found) last_at = now;
+}
+
+void SealPlanner::table_changed(Micros now) {
+  endings_.follow(ring_, now);
   std::erase_if(reports_, [&](const auto& one) { return ring_.member(one.first) == nullptr; });
 }
 
 bool SealPlanner::on_report(MemberId member, const protocol::DiskReport& report, Micros now) {
-  if (report.ending != Ending::no) node_ended_at_ = now;
+  if (report.ending != Ending::no) endings_.last_at = now;
   const auto [known, is_first] = reports_.try_emplace(member);
   return std::exchange(known->second, report) != report || is_first;
 }
@@ -69,7 +73,7 @@ bool SealPlanner::saves(Micros now) const {
 }
 
 bool SealPlanner::stop_is_due(bool majority_ends, Micros now) const {
-  if (ring_.stopped() || node_ended_at_ == kNever || now > node_ended_at_ + kSameShutdown) return false;
+  if (ring_.stopped() || endings_.last_at == kNever || now > endings_.last_at + kSameShutdown) return false;
   bool some_save = false, all_end = true;
   for (const Member& member : ring_.members()) {
     const MemberId id = member.listed.id;

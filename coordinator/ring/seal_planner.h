@@ -15,14 +15,22 @@ namespace chainring::coordinator {
 enum class Saving { under_way, done, failed };
 [[nodiscard]] Saving saving_of(const RingState& ring);
 
+// When a node was last known to begin or to finish its shutdown. Followers note that too.
+struct NodeEndings {
+  std::vector<MemberId> draining;
+  Micros last_at = kNever;
+
+  void follow(const RingState& ring, Micros now);
+};
+
 class SealPlanner {
  public:
   using Chain = std::vector<MemberId>;
   using Reports = std::map<MemberId, protocol::DiskReport>;
 
-  SealPlanner(const RingState& ring, const LeaseBook& leases) : ring_(ring), leases_(leases) {}
+  SealPlanner(const RingState& ring, const LeaseBook& leases, NodeEndings seen = {})
+      : ring_(ring), leases_(leases), endings_(std::move(seen)) {}
 
-  void begin() { reports_.clear(); }  // of a leadership
   void table_changed(Micros now);
   // Returns whether it differs from the last one.
   bool on_report(MemberId member, const protocol::DiskReport& report, Micros now);
@@ -50,8 +58,7 @@ class SealPlanner {
   const RingState& ring_;
   const LeaseBook& leases_;
   Reports reports_;
-  std::vector<MemberId> draining_;
-  Micros node_ended_at_ = kNever;  // when a node was last known to end
+  NodeEndings endings_;
 };
 
 }  // namespace chainring::coordinator

@@ -64,11 +64,6 @@ class StartPlanner {
   StartPlanner(const RingState& ring, const LeaseBook& leases, const SealPlanner& seals)
       : ring_(ring), leases_(leases), seals_(seals) {}
 
-  // Call it when a leadership begins.
-  void begin() {
-    progress_ = {};
-    loaded_at_ = next_check_ = kNever;
-  }
   // REQUIRES: no fail-over is due, and what was proposed before has been applied or lost.
   [[nodiscard]] Plan plan(Micros now);
 

@@ -29,6 +29,8 @@ class UserBook {
   [[nodiscard]] bool is_in_use() const { return list_.is_in_use(); }
   [[nodiscard]] uint64_t revoked_at() const { return list_.revoked_at; }
   [[nodiscard]] size_t count() const { return list_.lines.size(); }
+  // The user `default` exists even if nobody has defined it.
+  [[nodiscard]] size_t count_with_default() const { return count() + (has(protocol::kDefaultUser) ? 0 : 1); }
   [[nodiscard]] bool has(std::string_view name) const { return line_of(name) != nullptr; }
   // Even without users, the revision is greater than all those of earlier generations.
   [[nodiscard]] uint64_t revision(uint64_t generation) const;

@@ -7,14 +7,8 @@
 
 namespace chainring::coordinator {
 
-void LogEvents::follow(uint64_t term, Micros now) {
-  if (term == term_ && ring_.version() == version_) return;
-  if (std::exchange(term_, term) != term) {  // another leader may have told the rest
-    behind_.clear();
-    refused_slots_ = 0;
-    pending_start_ = 0;
-  }
-  version_ = ring_.version();
+void LogEvents::follow(Micros now) {
+  if (std::exchange(version_, ring_.version()) == ring_.version()) return;
   follow_states();
   follow_start(now);
 }

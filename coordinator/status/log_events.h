@@ -15,9 +15,9 @@ class LogEvents {
  public:
   LogEvents(const RingState& ring, const LogBook& book, Log& log) : ring_(ring), book_(book), log_(log) {}
 
-  // Call it in each turn of the leader. It does nothing unless the cluster map or the term has changed.
-  void follow(uint64_t term, Micros now);
-  // When the last start from logs has ended; kNever if this coordinator did not lead then.
+  // Call it in each turn of the leader. It does nothing unless the cluster map has changed.
+  void follow(Micros now);
+  // When the last start from logs has ended; kNever if that was before this term.
   [[nodiscard]] Micros went_back_at() const {
     return told_start_ == ring_.stop().append_logs.start().id ? went_back_at_ : kNever;
   }
@@ -29,7 +29,6 @@ class LogEvents {
   const RingState& ring_;
   const LogBook& book_;
   Log& log_;
-  uint64_t term_ = 0;
   TableVersion version_ = 0;
   std::set<MemberId> behind_;  // as last logged, like the next one
   uint32_t refused_slots_ = 0;

@@ -6,23 +6,23 @@
 #include "raft/quorum.h"
 
 namespace chainring::coordinator {
+namespace {
 
 // "c3 at 10.0.0.3:7301 (connection refused)"
-std::string OutageLog::missing_text(const ListedCoordinator& listed) const {
-  const GroupLinks::Other* const other = group_.links().find(listed.disk_id);
+std::string missing_coordinator_text(RaftGroup& group, const ListedCoordinator& listed) {
+  const GroupLinks::Other* const other = group.links().find(listed.disk_id);
   const std::string_view trouble = other == nullptr ? std::string_view() : other->link->trouble();
   return concat(listed.name, " at ", listed.host, ":", listed.port, " (", trouble.empty() ? "silent" : trouble, ")");
 }
 
-void OutageLog::tick() {
-  if (group_.ended() || !group_.replica().founded() || group_.role() != GroupRole::voter) return;
-  log_missing_leader();
-  if (!group_.ready()) return;
-  log_missing_coordinators();
-  log_odd_clocks();
+bool logs_outages(const RaftGroup& group) {
+  return !group.ended() && group.replica().founded() && group.role() == GroupRole::voter;
 }
 
-void OutageLog::log_missing_leader() {
+}  // namespace
+
+void LeaderOutageLog::tick() {
+  if (!logs_outages(group_)) return;
   switch (leader_outage_.update(group_.leading() || group_.replica().leader() != raft::kNobody, env_.now.mono)) {
     case Outage::Change::none:
       return;
@@ -36,12 +36,18 @@ void OutageLog::log_missing_leader() {
   for (const ListedCoordinator& listed : group_.identity().roster.coordinators) {
     const bool is_other =
         listed.disk_id != group_.identity().disk_id && raft::is_voter(group_.replica().configuration(), listed.disk_id);
-    if (is_other && !group_.is_heard(listed)) append_listed(missing, missing_text(listed));
+    if (is_other && !group_.is_heard(listed)) append_listed(missing, missing_coordinator_text(group_, listed));
   }
   env_.log.error(concat("the coordinators have had no leader for ", leader_outage_.length(),
                         ": nodes lose their leases, and nothing is served until ", raft::majority_of(voters.size()),
                         " of ", voters.size(), " coordinators run and reach each other",
                         missing.empty() ? "" : concat(". No contact with: ", missing)));
+}
+
+void OutageLog::tick() {
+  if (!logs_outages(group_)) return;
+  log_missing_coordinators();
+  log_odd_clocks();
 }
 
 void OutageLog::log_missing_coordinators() {
@@ -55,9 +61,9 @@ void OutageLog::log_missing_coordinators() {
     if (change == Outage::Change::ended) {
       env_.log.info(concat("coordinator ", one.name, " is back, after ", outage.length()));
     } else if (change == Outage::Change::began) {
-      env_.log.warning(concat("coordinator ", missing_text(one), " has been missing for ", outage.length(),
-                              ": the cluster keeps working as long as a majority of the ", listed.size(),
-                              " coordinators is running"));
+      env_.log.warning(concat("coordinator ", missing_coordinator_text(group_, one), " has been missing for ",
+                              outage.length(), ": the cluster keeps working as long as a majority of the ",
+                              listed.size(), " coordinators is running"));
     }
   }
 }

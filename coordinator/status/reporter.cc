@@ -1,7 +1,6 @@
 #include "coordinator/status/reporter.h"
 
 #include <algorithm>
-#include <array>
 #include <tuple>
 
 #include "base/settings/worker_name.h"
@@ -12,7 +11,6 @@
 #include "coordinator/status/sickness_status.h"
 #include "coordinator/status/status_problems.h"
 #include "coordinator/status/upgrade_status.h"
-#include "peer/coordinator_list.h"
 #include "peer/peer_secrets.h"
 #include "raft/configuration.h"
 #include "raft/raft.h"
@@ -20,13 +18,6 @@
 
 namespace chainring::coordinator {
 namespace {
-
-void members_by_state(const RingState& ring, MetricsWriter& out) {
-  std::array<uint64_t, kMemberStateNames.size()> counts{};
-  for (const Member& member : ring.members()) ++counts.at(static_cast<size_t>(member.listed.state));
-  for (size_t i = 0; i < kMemberStateNames.size(); ++i)
-    out.value(Metric::coordinator_members, counts.at(i), {kMemberStateNames.at(i)});
-}
 
 void slots_by_state(const RingState& ring, const StatusFacts& facts, MetricsWriter& out) {
   const SlotCounts counts = count_slots(ring, facts.lease_ms);
@@ -62,11 +53,6 @@ void quarantine_metrics(const StatusFacts& facts, MetricsWriter& out) {
   }
 }
 
-// The number of grants so far: the part of the last fencing token below the cluster's generation [token-counter].
-uint64_t grants_of(uint64_t token) { return token & ((uint64_t{1} << kTokenGenerationShift) - 1); }
-
-size_t user_count(const UserBook& users) { return users.count() + (users.has(protocol::kDefaultUser) ? 0 : 1); }
-
 // The name of the node of which this peer is a worker, or an empty text.
 std::string_view node_of_worker(const Peer& peer) {
   const std::optional<WorkerName> name = parse_worker_name(peer.who.id);
@@ -95,62 +81,21 @@ uint32_t Reporter::workers_of(std::string_view node) const {
   return 0;
 }
 
-void Reporter::metrics(Now now, Millis lock_time, MetricsWriter& out) const {
-  out.value(Metric::table_version, ring_.version());
-  out.value(Metric::coordinator_leads, group_.leading() ? 1 : 0);
-  out.value(Metric::coordinator_term, group_.term());
-  if (group_.replica().founded()) {
-    out.value(Metric::coordinator_applied, group_.replica().applied());
-    out.value(Metric::coordinator_committed, group_.replica().committed());
-  }
-  out.value(Metric::coordinator_leaderships, leader_.leaderships());
-  members_by_state(ring_, out);
-  out.value(Metric::coordinator_copies, ring_.copies());
-  out.value(Metric::coordinator_stopped, ring_.stopped() ? 1 : 0);
-  const std::optional<StatusReport::WentBack> back = went_back(ring_);
-  out.value(Metric::coordinator_went_back_to, back ? std::max<Millis>(0, back->moment_ms) / kMillisPerSecond : 0);
-  if (group_.ready()) {  // only the leader knows the leases, the routers and what is copied
-    const StatusFacts facts = status_facts(lock_time);
-    slots_by_state(ring_, facts, out);
-    log_slots_by_state(ring_, facts, out);
-    out.value(Metric::coordinator_routers, facts.routers.size());
-    write_presence(ring_, facts, leader_.scaler().count().wanted(), out);
-    reshard(ring_, facts, out);
-    out.value(Metric::coordinator_lock_waiters, facts.locks.waiters);
-    out.value(Metric::coordinator_upgrade_unfinished, facts.upgrade && facts.upgrade->is_under_way() ? 1 : 0);
-    out.declare(Metric::coordinator_estimated_hit_ratio);
-    for (const HitCurveReport::Point& point : hit_curve(ring_, facts).points)
-      out.ratio(Metric::coordinator_estimated_hit_ratio, point.hit_ratio, {concat(point.memory_percent)});
-    quarantine_metrics(facts, out);
-    write_sickness(ring_, facts, out);
-    find_problems(ring_, facts).write(out);
-  }
-  out.value(Metric::coordinator_lease_grants, leader_.lease_grants());
-  out.value(Metric::coordinator_users, user_count(state_.users()));
-  out.value(Metric::coordinator_locks, state_.locks().count());
-  out.value(Metric::coordinator_lock_grants, grants_of(state_.locks().last_token()));
-  if (const auto ahead = group_.clock().own_ahead(now))
-    out.seconds(Metric::coordinator_clock_ahead, *ahead * kMicrosPerMilli);
-}
-
-void Reporter::info(std::string_view section, session::InfoWriter& out) const {
-  if (equals_ignoring_case(section, "memory")) {
-    out.bytes("used_memory", static_cast<int64_t>(state_.snapshot_bytes()));
-    out.bytes("used_memory_peak", static_cast<int64_t>(std::max(memory_peak_, state_.snapshot_bytes())));
-  }
-  if (!equals_ignoring_case(section, "chainring")) return;
-  out.field("chainring_coordinator", group_.self().id);
-  out.field("chainring_coordinator_state", group_.state_text());
-  out.field("chainring_awaited_coordinators", group_.awaited_founders());
-  out.field(peer::kCoordinatorsField,
-            peer::coordinator_list(addresses_to_ask(group_.identity().roster), env_.settings));
-  out.field("chainring_leader", host_and_port(group_.leading() ? group_.own_address() : group_.leader_address()));
-  out.field("chainring_term", static_cast<int64_t>(group_.term()));
-  out.field("chainring_applied", static_cast<int64_t>(group_.replica().founded() ? group_.replica().applied() : 0));
-  out.field("chainring_wire_version", int64_t{kWireVersion});
-  out.field("chainring_table_version", static_cast<int64_t>(ring_.version()));
-  out.field("chainring_locks", static_cast<int64_t>(state_.locks().count()));
-  out.field("chainring_peers", static_cast<int64_t>(peers_.all().size()));
+void Reporter::metrics(MetricsWriter& out) const {
+  const StatusFacts facts = status_facts(locks_.time());
+  slots_by_state(ring_, facts, out);
+  log_slots_by_state(ring_, facts, out);
+  out.value(Metric::coordinator_routers, facts.routers.size());
+  write_presence(ring_, facts, leader_.scaler().count().wanted(), out);
+  reshard(ring_, facts, out);
+  out.value(Metric::coordinator_lock_waiters, facts.locks.waiters);
+  out.value(Metric::coordinator_upgrade_unfinished, facts.upgrade && facts.upgrade->is_under_way() ? 1 : 0);
+  out.declare(Metric::coordinator_estimated_hit_ratio);
+  for (const HitCurveReport::Point& point : hit_curve(ring_, facts).points)
+    out.ratio(Metric::coordinator_estimated_hit_ratio, point.hit_ratio, {concat(point.memory_percent)});
+  quarantine_metrics(facts, out);
+  write_sickness(facts, out);
+  find_problems(ring_, facts).write(out);
 }
 
 CoordinatorStatus Reporter::status_of(const ListedCoordinator& listed) const {
@@ -206,7 +151,7 @@ void Reporter::tick(Millis lock_time) {
     redlock_.sample(std::move(repeated), env_.now.mono);
   }
   log_stop();
-  log_events_.follow(group_.term(), env_.now.mono);
+  log_events_.follow(env_.now.mono);
 }
 
 std::optional<LogWait> Reporter::waits_for_logs() const { return log_wait(ring_, leader_.start_planner()); }
@@ -226,7 +171,7 @@ void Reporter::log_stop() {
 }
 
 void Reporter::add_credentials(StatusFacts& facts) const {
-  facts.users = user_count(state_.users());
+  facts.users = state_.users().count_with_default();
   const auto add_certificate = [&](const std::string& name, const TlsState& tls) {
     if (tls.certificate_ends_ms > 0) facts.certificate_left_ms[name] = tls.certificate_ends_ms - env_.now.wall;
     if (tls.is_renewal_refused) facts.with_refused_renewal.insert(name);
@@ -256,8 +201,7 @@ StatusReport Reporter::report_after_login(Millis lock_time) const {
 
 void Reporter::add_health(StatusFacts& facts) const {
   const Micros now = env_.now.mono;
-  facts.sick_hosts = leader_.sick_hosts().hosts();
-  facts.slow_links = leader_.sick_hosts().slow_links(now);
+  facts.faults = leader_.sick_hosts().faults();
   // Nothing waits for the sync of a node, as long as it ends well before the next one.
   const auto add_disk = [&](const peer::PeerIdentity& who, Micros took) {
     const Micros slow_from = who.role == PeerRole::node ? kMicrosPerSecond / 2 : env_.micros(Setting::election_ms);
@@ -332,8 +276,8 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
       scaling_status(ring_, leader_.scaler(), leader_.leases(), env_.now.mono, leader_.is_scaling_proposed());
   facts.moves = leader_.mover().progress();
   facts.copied = leader_.change_meter().copied(leader_.mover().copied());
-  facts.change_ms = leader_.change_meter().running(env_.now.mono) / kMicrosPerMilli;
-  facts.moving_ms = leader_.change_meter().moving(env_.now.mono) / kMicrosPerMilli;
+  facts.change_ms = leader_.change_timer().running(env_.now.mono) / kMicrosPerMilli;
+  facts.moving_ms = leader_.change_timer().moving(env_.now.mono) / kMicrosPerMilli;
   facts.last_change = leader_.change_meter().last();
   facts.began_empty_slots = leader_.began_empty().slots;
   if (const Micros at = leader_.began_empty().at; at != kNever)

@@ -1,4 +1,4 @@
-// Gathers what a coordinator says of itself and the cluster: RING STATUS, INFO, and what HTTP shows.
+// Gathers what the leader says of the cluster: RING STATUS, and what HTTP shows. It lives for one term.
 //
 // Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
 #pragma once
@@ -19,7 +19,6 @@ class Reporter {
            const LockService& locks)
       : env_(env), state_(state), group_(group), peers_(peers), leader_(leader), locks_(locks) {}
 
-  void end_turn() { memory_peak_ = std::max(memory_peak_, state_.snapshot_bytes()); }
   [[nodiscard]] StatusFacts status_facts(Millis lock_time) const;  // REQUIRES: RaftGroup::ready()
   // For RING STATUS. It also has the warning that HTTP must not show. REQUIRES: RaftGroup::ready().
   [[nodiscard]] StatusReport report_after_login(Millis lock_time) const;
@@ -27,8 +26,7 @@ class Reporter {
   [[nodiscard]] uint32_t workers_of(std::string_view node) const;
   [[nodiscard]] std::optional<LogWait> waits_for_logs() const;  // REQUIRES: RaftGroup::ready()
   [[nodiscard]] protocol::CountList most_awaited_locks() const { return locks_.most_awaited(); }
-  void info(std::string_view section, session::InfoWriter& out) const;
-  void metrics(Now now, Millis lock_time, MetricsWriter& out) const;
+  void metrics(MetricsWriter& out) const;  // REQUIRES: RaftGroup::ready()
   // REQUIRES: RaftGroup::ready().
   [[nodiscard]] const std::string& status(StatusKind kind, Millis lock_time);
   void tick(Millis lock_time);  // in each turn of the leader
@@ -50,7 +48,6 @@ class Reporter {
   RedlockHint redlock_;
   LogEvents log_events_{ring_, leader_.log_book(), env_.log};
   std::array<protocol::CachedStatus, kStatusKinds> cached_;
-  uint64_t memory_peak_ = 0;  // the greatest size of the state so far, in bytes
   std::string stop_logged_;
   TableVersion stop_logged_for_ = 0;
   Micros stop_logged_at_ = 0;

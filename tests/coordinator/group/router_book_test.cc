@@ -116,7 +116,7 @@ TEST_CASE("RouterBook: routers that have all failed together need not wait", "[s
 TEST_CASE("RouterBook: a leader that is new or has stood still blames no router for a lease", "[sentinel-no-storm]") {
   BookScene scene({10, 20});
   REQUIRE(scene.book.list().complete);
-  SECTION("new") { scene.book.clear(); }
+  SECTION("new") { scene.book = RouterBook(BookScene::kLease, BookScene::kBeat); }
   SECTION("stood still") { scene.now += BookScene::kLease; }
   scene.book.on_closed(20);
   scene.speaking = {10};

@@ -41,8 +41,8 @@ std::string read_testdata(std::string_view name) {
 
 LockFixture::LockFixture() {
   apply(encode_entry(found_entry()));
-  service.set_names({state.ring().lock_prefixes(), {}});
-  service.begin(1000, now);
+  lock_names.prefixes = state.ring().lock_prefixes();
+  lead(1000);
 }
 
 // ---- requests
@@ -62,7 +62,7 @@ uint64_t LockFixture::take_in(LeaderRequest request, uint64_t number, uint64_t a
   request.resp = resp;
   request.user = user;
   request.users_revision = users_revision;
-  service.submit(std::move(request));
+  service->submit(std::move(request));
   return id;
 }
 
@@ -119,14 +119,14 @@ uint64_t LockFixture::wait(std::string_view line) {
 // ---- turns, the log and time
 
 void LockFixture::turn() {
-  service.tick(now);
-  service.end_turn();
+  service->tick(now);
+  service->end_turn();
 }
 
 void LockFixture::commit() {
   if (!std::exchange(in_flight, false)) return;
   const Applied applied = apply(log.back());
-  service.applied(index, *applied.locks);
+  service->applied(index, *applied.locks);
 }
 
 void LockFixture::settle() {
@@ -134,7 +134,7 @@ void LockFixture::settle() {
   for (int turns = 0; turns < kTurnsMax; ++turns) {
     commit();
     confirm();
-    if (service.next_tick() > now.mono) return;
+    if (service->next_tick() > now.mono) return;
     turn();
   }
   FAIL("the service asks for turns without end");
@@ -143,14 +143,14 @@ void LockFixture::settle() {
 void LockFixture::advance(Millis ms) {
   now.mono += ms * kMicrosPerMilli;
   now.wall += ms;
-  service.tick(now);
+  service->tick(now);
 }
 
 void LockFixture::change_leader(bool commits) {
   const Millis known = time();
-  service.resign();
+  service->abort_requests();
   if (std::exchange(in_flight, false)) commits ? static_cast<void>(apply(log.back())) : log.pop_back();
-  service.begin(known, now);
+  lead(known);
 }
 
 void LockFixture::restore(std::string_view snapshot) {

@@ -70,7 +70,7 @@ struct LockFixture : LockHost {
 
   void turn();
   void commit();  // the entry in flight, if there is one
-  void confirm() { service.confirmed(service.take_round()); }
+  void confirm() { service->confirmed(service->take_round()); }
   // Commits, confirms and ends turns for as long as the service asks for one without time passing.
   void settle();
   void advance(Millis ms);  // only the clocks move
@@ -80,12 +80,16 @@ struct LockFixture : LockHost {
   }
   // The entry in flight is lost with its leader, unless `commits`.
   void change_leader(bool commits = false);
+  void lead(Millis known_time) {
+    service.emplace(state.locks(), state.answers(), *this, random, lock_names, known_time, now);
+  }
+  void set_names(const LockNames& names) { service->set_names(lock_names = names); }
   void restore(std::string_view snapshot);  // and lead at `time()` or later
   // For entries that the service does not propose. REQUIRES: none is in flight.
   Applied apply(const std::string& entry);
   void limit_locks(uint64_t count) { apply(encode_entry(SettingsEntry{count})); }
 
-  [[nodiscard]] Millis time() const { return service.time(); }
+  [[nodiscard]] Millis time() const { return service->time(); }
   [[nodiscard]] const LockSpace& locks() const { return state.locks(); }
   [[nodiscard]] uint64_t token(std::string_view key) const;  // 0: the lock is free
 
@@ -126,7 +130,8 @@ struct LockFixture : LockHost {
 
   State state;
   SeededRandom random{1};
-  LockService service{state.locks(), state.answers(), *this, random};
+  LockNames lock_names;
+  std::optional<LockService> service;      // of the present term
   Now now{10'000'000, 1'700'000'001'000};  // the lock time begins at 1000
   uint64_t index = 0;                      // of the last applied entry
   std::vector<std::string> log;            // what the service has proposed

@@ -44,7 +44,7 @@ TEST_CASE_METHOD(ManyClients, "LockService: an entry waits a fraction of a commi
     CHECK(reply(returned) == kOk);
   }
   SECTION("they stay away") {
-    CHECK(service.next_tick() == now.mono + 10 * kMicrosPerMilli);
+    CHECK(service->next_tick() == now.mono + 10 * kMicrosPerMilli);
     pass(10);
   }
   CHECK(reply(queued) == kOk);

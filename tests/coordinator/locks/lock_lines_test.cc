@@ -26,7 +26,7 @@ TEST_CASE("LockLines: waiters get the lock in the order of arrival, each in the 
     f.pass(i % 2);
   }
   CHECK(f.log.size() == 1);  // waiting leaves no entry
-  CHECK(f.service.waiters() == 20);
+  CHECK(f.service->waiters() == 20);
   std::string holder = "holder";
   for (size_t i = 0; i < waiters.size(); ++i) {
     const uint64_t release = f.submit(concat("LOCK RELEASE lock:a ", holder));
@@ -63,7 +63,7 @@ TEST_CASE("LockLines: an expiry and the next grant are one entry, at the deadlin
   f.run("LOCK RENEW lock:a holder TTL 10");
   f.pass(9);
   CHECK(f.reply(waiter) == "none");
-  CHECK(f.service.next_tick() == f.now.mono + kMicrosPerMilli);
+  CHECK(f.service->next_tick() == f.now.mono + kMicrosPerMilli);
   const size_t entries = f.log.size();
   f.pass(1);
   CHECK(f.reply(waiter) == granted(2, 60000));
@@ -75,7 +75,7 @@ TEST_CASE("LockLines: a new leader restores the order from how long each has wai
   const uint64_t before = f.wait(waits_for("lock:a", "old"));
   f.change_leader();
   CHECK(f.reply(before) == "not_leader");
-  CHECK(f.service.waiters() == 0);
+  CHECK(f.service->waiters() == 0);
   const uint64_t young = f.submit_wait(waits_for("lock:a", "young"), 100);
   const uint64_t old = f.submit_wait(waits_for("lock:a", "old"), 900);
   const uint64_t late = f.submit_wait(waits_for("lock:a", "late"), 30000);
@@ -95,7 +95,7 @@ TEST_CASE("LockLines: a waiter whose grant was committed without a reply gets th
   CHECK(f.reply(first) == "not_leader");
   f.wait(waits_for("lock:a", "other"));
   const uint64_t again = f.submit_wait(waits_for("lock:a", "first"), GENERATE(0, 40000));
-  if (GENERATE(false, true)) f.service.leave({f.sender, again});
+  if (GENERATE(false, true)) f.service->leave({f.sender, again});
   CHECK(f.await(again) == granted(2, 60000));  // it holds the lock, so it is never told no
 }
 
@@ -106,7 +106,7 @@ TEST_CASE("LockLines: a wait that is repeated on another link stands in line onc
   f.link = 6;
   const uint64_t again = f.submit_wait(waits_for("lock:a", "me"), 0, first);
   f.settle();
-  CHECK(f.service.waiters() == 1);
+  CHECK(f.service->waiters() == 1);
   f.run("DEL lock:a");
   CHECK(f.reply(again) == granted(2, 60000));
   CHECK(f.reply(first) == "none");
@@ -141,10 +141,10 @@ TEST_CASE("LockLines: there is a limit to the number of waiters and to their byt
   const uint64_t first = f.requests + 1;
   for (size_t i = 0; i < fit; ++i) f.submit_wait(line);
   f.settle();
-  REQUIRE(f.service.waiters() == fit);
+  REQUIRE(f.service->waiters() == fit);
   CHECK(f.reply(f.wait(line)).starts_with("-TRYAGAIN too many clients wait"));
   CHECK(f.reply(f.wait(waits_for("lock:free", "me"))) == granted(2, 60000));
-  f.service.leave({f.sender, first});
+  f.service->leave({f.sender, first});
   f.settle();
   CHECK(f.reply(f.wait(line)) == "none");
 }
@@ -156,7 +156,7 @@ TEST_CASE("LockLines: a waiter that leaves is told no, and is not granted the lo
   const uint64_t leaves = f.submit_wait(waits_for("lock:a", "leaves"));
   const uint64_t stays = f.submit_wait(waits_for("lock:a", "stays"));
   if (GENERATE(false, true)) f.settle();
-  f.service.leave({f.sender, leaves});
+  f.service->leave({f.sender, leaves});
   f.run("DEL lock:a");
   CHECK(f.reply(leaves) == kNil);
   CHECK(f.reply(stays) == granted(2, 60000));
@@ -167,12 +167,12 @@ TEST_CASE("LockLines: the waiters of a closed link are forgotten", "[waiter-leav
   const uint64_t in_line = f.wait(waits_for("lock:a", "one")), queued = f.submit_wait(waits_for("lock:a", "two"));
   f.link = 6;
   const uint64_t stays = f.submit_wait(waits_for("lock:a", "stays"));
-  f.service.link_closed(5);
+  f.service->link_closed(5);
   f.run("DEL lock:a");
   CHECK(f.reply(stays) == granted(2, 60000));
   CHECK(f.reply(in_line) == "none");
   CHECK(f.reply(queued) == "none");
-  CHECK(f.service.waiters() == 0);
+  CHECK(f.service->waiters() == 0);
 }
 
 TEST_CASE("LockLines: a grant that is given back goes to the next waiter", "[waiter-leaves]") {
@@ -180,7 +180,7 @@ TEST_CASE("LockLines: a grant that is given back goes to the next waiter", "[wai
   const uint64_t gone = f.wait(waits_for("lock:a", "gone", GENERATE("", "WITH lock:b lock:c", "SHARED")));
   const uint64_t next = f.wait(waits_for("lock:a", "next"));
   f.run("DEL lock:a");
-  f.service.give_back(f.give_backs.at(gone));
+  f.service->give_back(f.give_backs.at(gone));
   CHECK(f.await(next) == granted(3, 60000));
   CHECK(f.locks().count() == 1);
 }
@@ -202,7 +202,7 @@ TEST_CASE("LockLines: a grant is not given back when its owner has asked again",
   f.run("DEL lock:a");
   const uint64_t again = f.submit_wait(line);
   if (GENERATE(false, true)) f.settle();
-  f.service.give_back(f.give_backs.at(first));
+  f.service->give_back(f.give_backs.at(first));
   CHECK(f.await(again) == granted(2, 60000));
   CHECK_FALSE(f.give_backs.contains(again));  // the client may have heard of the first grant
   CHECK(f.run("LOCK TOKEN lock:a me") == concat(":", kTokenBase + 2, "\r\n"));
@@ -231,7 +231,7 @@ TEST_CASE("LockLines: a time-out is answered after a round, and by no leader tha
   Contended f;
   const uint64_t waiter = f.wait("LOCK ACQUIRE lock:a me TTL 100 WAIT 300");
   f.pass(299);
-  CHECK(f.service.next_tick() == f.now.mono + kMicrosPerMilli);
+  CHECK(f.service->next_tick() == f.now.mono + kMicrosPerMilli);
   f.advance(1);
   f.turn();
   CHECK(f.reply(waiter) == "none");
@@ -356,7 +356,7 @@ TEST_CASE("LockLines: whatever waiters ask for, no lock has two holders and all 
       asker.has_released = true;
       ++released;
     }
-    if (f.service.next_tick() <= f.now.mono) f.turn();  // no time passes, so nobody passes another
+    if (f.service->next_tick() <= f.now.mono) f.turn();  // no time passes, so nobody passes another
     if (random.percent(50)) f.commit();
   }
   f.settle();
@@ -383,7 +383,7 @@ TEST_CASE("LockLines: sharers are admitted together, and new ones wait behind an
     CHECK(f.reply(three) == "none");
   }
   SECTION("the writer leaves") {
-    f.service.leave({f.sender, writer});
+    f.service->leave({f.sender, writer});
     CHECK(f.await(three) == granted(4, 60000));
   }
 }

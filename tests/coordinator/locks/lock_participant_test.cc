@@ -52,14 +52,15 @@ struct Spanning : LockFixture {
   template <class Message>
   void tell(FrameType type, const Message& message, bool leads = true) {
     const std::string payload = encode(message);
-    part.on_frame(kHome, {type, payload, 0}, leads);
+    if (!leads) return LockParticipant::refuse(*this, kHome, {type, payload, 0});
+    part().on_frame(kHome, {type, payload, 0});
   }
   // Returns the reply, if it comes at once.
   std::string step(uint64_t number, Step one) {
     one.slot = protocol::kLockPart;
     const std::string payload = encode(protocol::Steps{id(number), steps_sent[number]++, 0}) + encode(one);
     last.reply = "none";
-    part.on_frame(kHome, {FrameType::steps, payload, 0}, true);
+    part().on_frame(kHome, {FrameType::steps, payload, 0});
     return last.reply;
   }
   std::string step(uint64_t number, std::string_view line, Step how = {}) {
@@ -91,7 +92,7 @@ struct Spanning : LockFixture {
     return request;
   }
 
-  LockParticipant& part = service.participant();
+  LockParticipant& part() { return service->participant(); }
   std::map<uint64_t, Heard> votes;  // the first of each attempt
   std::map<uint64_t, uint64_t> steps_sent;
   std::map<uint64_t, std::string> replies;
@@ -147,7 +148,7 @@ TEST_CASE("Locks in a transaction: a leader that stops leading tells home that i
   f.prepare(1, {"SET lock:a me"});
   f.prepare(2, {"SET lock:a you"}, {}, true);
   CHECK(f.votes.empty());
-  f.part.resign();
+  f.change_leader();
   CHECK(f.votes[1].verdict == Voted::moved);
   CHECK(f.votes[2].verdict == Voted::moved);
 }
@@ -272,7 +273,7 @@ TEST_CASE("Steps on locks: a reservation lapses, and then the mark guards what w
   Spanning f;
   f.run("SET lock:a me PX 2000");
   f.step(1, "APPEND lock:a !");
-  CHECK(f.part.next_tick() == f.now.mono + LockParticipant::kSilenceMax);
+  CHECK(f.part().next_tick() == f.now.mono + LockParticipant::kSilenceMax);
   const int meanwhile = GENERATE(0, 1, 2);
   if (meanwhile == 0) {
     const uint64_t write = f.submit("DEL lock:a");
@@ -333,7 +334,7 @@ TEST_CASE("Steps on locks: what ends an attempt frees its locks, without an entr
   CHECK(f.step(1, {.kind = Kind::lock, .hashes = {protocol::key_hash("lock:a")}}).empty());
   const uint64_t read = f.submit("GET lock:a");
   CHECK(f.await(read) == "none");
-  SECTION("a closed link") { f.part.link_closed(kHome); }
+  SECTION("a closed link") { f.part().link_closed(kHome); }
   SECTION("an outcome for no slots") { f.tell(FrameType::outcome, protocol::Outcome{Spanning::id(1), {}, true}); }
   SECTION("a key that is no lock") {
     f.step(1, "other", {.kind = Kind::look});
@@ -351,7 +352,7 @@ TEST_CASE("Steps on locks: what ends an attempt frees its locks, without an entr
   }
   CHECK(f.await(read) == "$-1\r\n");
   CHECK(f.log.empty());
-  CHECK(f.part.next_tick() == kNever);
+  CHECK(f.part().next_tick() == kNever);
 }
 
 TEST_CASE("Steps on locks: a value that travels becomes a lock, with a token and its deadline") {
@@ -404,7 +405,7 @@ TEST_CASE("Steps on locks: attempts are bounded, and so is the work of a turn") 
   for (uint64_t number = 0; number <= kMost; ++number) f.step(number, concat("GET lock:", number));
   CHECK(f.votes[kMost].verdict == Voted::busy);
   CHECK(f.replies.size() < kMost);
-  while (f.part.next_tick() == f.now.mono) f.turn();
+  while (f.part().next_tick() == f.now.mono) f.turn();
   CHECK(f.replies.size() == kMost);
 }
 
@@ -553,7 +554,7 @@ TEST_CASE("Locks in a transaction: a lock that it releases goes to the first in 
 TEST_CASE("Locks in a transaction: one that began under other lock patterns gets no yes", "[lock-patterns]") {
   Spanning f;
   f.step(1, "SET lock:a me");
-  f.service.set_names(f.service.names());
+  f.set_names(f.lock_names);
   f.prepare(1);
   f.settle();
   CHECK(f.votes[1].verdict == Voted::moved);
@@ -599,7 +600,7 @@ TEST_CASE("Locks in a transaction: LIST and INFO answer when a pin lasts, and al
   CHECK(f.reply(exists) == "none");
   f.end(1, true);
   CHECK(f.await(exists) == ":0\r\n");
-  CHECK(f.service.lasting_pins().empty());
+  CHECK(f.service->lasting_pins().empty());
 }
 
 TEST_CASE("Locks in a transaction: INFO counts the holders of a pinned shared lock that was renamed", "[pins-shown]") {
@@ -622,13 +623,13 @@ TEST_CASE("Locks in a transaction: an outcome that the previous leader logged en
   f.settle();
   f.pass(100);
   f.pass(LockParticipant::kPinLasts / kMicrosPerMilli);
-  REQUIRE(f.service.lasting_pins().size() == 1);
+  REQUIRE(f.service->lasting_pins().size() == 1);
   LockBatch batch;
   batch.time = f.time();
   batch.outcomes.push_back({Spanning::id(1), true});
   const Applied applied = f.apply(encode_entry(LockBatchEntry{batch}));
-  f.service.applied(f.index, *applied.locks);
-  CHECK(f.service.lasting_pins().empty());
+  f.service->applied(f.index, *applied.locks);
+  CHECK(f.service->lasting_pins().empty());
   CHECK(f.run("LOCK INFO lock:a").ends_with("holders\r\n:1\r\n"));
 }
 

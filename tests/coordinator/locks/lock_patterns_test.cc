@@ -14,13 +14,13 @@ struct Patterned : LockFixture {
   }
   // Whether the pattern is in force, and whether it will be after the change that is under way.
   void follow(bool in_force, bool next) {
-    service.set_names(
+    set_names(
         {state.ring().lock_prefixes(),
          in_force == next ? protocol::Placement(rules(in_force)) : protocol::Placement(rules(in_force), rules(next)),
          in_force && !next});
     settle();
   }
-  [[nodiscard]] const PatternVerdict& verdict() const { return service.pattern_verdict(); }
+  [[nodiscard]] const PatternVerdict& verdict() const { return service->pattern_verdict(); }
 };
 
 TEST_CASE("Lock patterns: a name is a lock only while its pattern is in force", "[lock-patterns]") {
@@ -99,7 +99,7 @@ TEST_CASE("Lock patterns: a removal sees the grant that was in flight when it be
   f.follow(true, true);
   f.submit("SET job:lock me");
   f.turn();
-  f.service.set_names({{}, protocol::Placement(Patterned::rules(true), {}), true});
+  f.set_names({{}, protocol::Placement(Patterned::rules(true), {}), true});
   f.turn();
   CHECK(f.verdict().is_open);
   f.settle();

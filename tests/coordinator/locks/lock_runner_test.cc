@@ -175,14 +175,5 @@ TEST_CASE("LOCK BREAK: frees a lock of any kind, and is logged when that is comm
   CHECK(f.locks().count() == 0);
 }
 
-TEST_CASE("LOCK HELP: names every subcommand, without a round") {
-  LockFixture f;
-  const std::string help = f.reply(f.submit("LOCK HELP"));
-  CHECK(parsed(help).kind == protocol::ReplyValue::Kind::array);
-  for (const char* name : {"ACQUIRE", "RENEW", "RELEASE", "GUARD", "TOKEN", "INFO", "LIST", "BREAK", "FLUSH", "HELP"}) {
-    CHECK_THAT(help, Catch::Contains(concat("\r\n+", name)));
-  }
-}
-
 }  // namespace
 }  // namespace chainring::coordinator

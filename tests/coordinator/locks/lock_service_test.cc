@@ -37,7 +37,7 @@ TEST_CASE("LockService: requests that come while an entry is in flight form the 
   f.confirm();
   REQUIRE(f.log.size() == 1);
   REQUIRE(f.answers.empty());
-  CHECK(f.service.next_tick() == kNever);
+  CHECK(f.service->next_tick() == kNever);
   CHECK(f.await(refused) == kNil);
   CHECK(f.reply(other) == kOk);
   CHECK(f.log.size() == 2);
@@ -93,17 +93,17 @@ TEST_CASE("LockService.confirmed: a round answers only what came before it, and 
   LockFixture f;
   const uint64_t early = f.submit("GET lock:a");
   f.turn();
-  const uint64_t round = f.service.take_round();
+  const uint64_t round = f.service->take_round();
   const uint64_t late = f.submit("GET lock:a");
   f.turn();
-  f.service.confirmed(round);
+  f.service->confirmed(round);
   CHECK(f.reply(early) == kNil);
   CHECK(f.reply(late) == "none");
-  const uint64_t next = f.service.take_round();
-  CHECK(f.service.take_round() == 0);
-  f.service.lost();
-  CHECK(f.service.take_round() == next);
-  f.service.confirmed(next);
+  const uint64_t next = f.service->take_round();
+  CHECK(f.service->take_round() == 0);
+  f.service->lost();
+  CHECK(f.service->take_round() == next);
+  f.service->confirmed(next);
   CHECK(f.reply(late) == kNil);
 }
 
@@ -123,7 +123,7 @@ TEST_CASE("LockService: an answer that rests on an expiry first commits the time
   f.run("HPEXPIRE lock:h 100 FIELDS 1 gone");
   f.pass(95);
   f.advance(5);  // too early for another entry that only removes expired locks
-  REQUIRE(f.service.next_tick() > f.now.mono);
+  REQUIRE(f.service->next_tick() > f.now.mono);
   const std::string line = GENERATE("GET lock:a", "LOCK TOKEN lock:a me", "LOCK RENEW lock:a me TTL 5", "DBSIZE",
                                     "LOCK RELEASE lock:a me", "LOCK INFO lock:a", "HGET lock:h gone", "PTTL lock:a");
   CAPTURE(line);
@@ -148,7 +148,7 @@ TEST_CASE("LockService: an expiry that the log does not take is not answered", "
   f.pass(150);
   CHECK(f.run("GET lock:a") == "bounced");
   f.refusal.reset();
-  CHECK(f.service.next_tick() <= f.now.mono + 20 * kMicrosPerMilli);
+  CHECK(f.service->next_tick() <= f.now.mono + 20 * kMicrosPerMilli);
   CHECK(f.run("GET lock:a") == kNil);
 }
 
@@ -161,7 +161,7 @@ TEST_CASE("LockService.tick: locks that nobody asks for expire, too, in one entr
   f.pass(5);
   REQUIRE(f.log.size() == entries + 1);
   REQUIRE(f.locks().count() == 0);
-  REQUIRE(f.service.next_tick() == kNever);
+  REQUIRE(f.service->next_tick() == kNever);
 }
 
 TEST_CASE("LockService: when very many locks expire at once, no entry removes them all, and a walk waits for the last",
@@ -210,22 +210,20 @@ TEST_CASE("LockService: a retried acquire gets its first token and the time that
   CHECK(f.run(line, 1) == granted(1, 0));
 }
 
-TEST_CASE("LockService.begin: time begins at the greatest that is known, and steps of the wall clock do not matter") {
+TEST_CASE("LockService: time begins at the greatest that is known, and steps of the wall clock do not matter") {
   LockFixture f;
   f.run("SET lock:a me PX 1000");
   f.pass(400);
-  f.service.resign();
   const Millis noted = f.time();
   f.now.mono += 60 * kMicrosPerSecond;  // nobody led
   f.now.wall -= 3'600'000;
-  f.service.begin(noted, f.now);
+  f.lead(noted);
   REQUIRE(f.run("PTTL lock:a") == ":600\r\n");
-  f.service.resign();
-  f.service.begin(0, f.now);  // one that has heard nothing knows the state's time at least
+  f.lead(0);  // one that has heard nothing knows the state's time at least
   REQUIRE(f.time() == f.locks().time());
 }
 
-TEST_CASE("LockService.resign: everything is answered as what has become of it") {
+TEST_CASE("LockService.abort_requests: everything is answered as what has become of it") {
   LockFixture f;
   f.run("SET lock:a me PX 100");
   const uint64_t waiter = f.wait("LOCK ACQUIRE lock:a you TTL 100 WAIT 1000");
@@ -239,7 +237,7 @@ TEST_CASE("LockService.resign: everything is answered as what has become of it")
   CHECK(f.reply(numbered) == "unsettled");
   CHECK(f.reply(plain) == "unknown");
   for (const uint64_t id : {waiter, poll, read, granted_waiter, queued}) CHECK(f.reply(id) == "not_leader");
-  CHECK(f.service.take_round() == 0);
+  CHECK(f.service->take_round() == 0);
   CHECK(f.run("INCR lock:n", 2) == ":1\r\n");
 }
 
@@ -291,7 +289,7 @@ TEST_CASE("LockService: no more is read than can wait for a round") {
   const uint64_t behind = f.submit("DEL lock:a");
   for (size_t i = 0; i <= fit; ++i) f.turn();
   REQUIRE(f.log.size() == 1);
-  CHECK(f.service.next_tick() == kNever);
+  CHECK(f.service->next_tick() == kNever);
   f.confirm();
   CHECK(f.answers.size() == 1 + fit);
   CHECK(f.await(behind) == ":1\r\n");
@@ -318,8 +316,7 @@ TEST_CASE("LockService.submit: keys that are no locks, and commands that do not 
 }
 
 TEST_CASE("LockClock.when: the inverse of at(), without overflow") {
-  LockClock clock;
-  clock.begin(1000, 5'000'000);
+  const LockClock clock(1000, 5'000'000);
   REQUIRE(clock.at(5'000'999) == 1000);
   REQUIRE(clock.at(clock.when(1234)) == 1234);
   REQUIRE(clock.when(5) == 5'000'000);

@@ -58,7 +58,7 @@ TEST_CASE("LockService: a waiter in a line has begun, and a grant is given back 
   f.revoked_at = f.users_revision = 7;
   REQUIRE(f.run("DEL lock:a") == ":1\r\n");
   REQUIRE(f.reply(waiter).starts_with("*2\r\n"));
-  f.service.give_back(f.give_backs.at(waiter));
+  f.service->give_back(f.give_backs.at(waiter));
   f.settle();
   CHECK(f.token("lock:a") == 0);
 }

@@ -49,13 +49,13 @@ struct TurnFixture : LockFixture {
   size_t turns_for(const std::vector<uint64_t>& ids, size_t per_turn_max) {
     size_t turns = 0;
     for (size_t done = 0; done < ids.size(); ++turns) {
-      REQUIRE(service.next_tick() == now.mono);
+      REQUIRE(service->next_tick() == now.mono);
       REQUIRE(turns <= ids.size());
       run_batch();
       const size_t before = std::exchange(done, answered(ids));
       REQUIRE(done - before <= per_turn_max);
     }
-    REQUIRE(service.next_tick() == kNever);
+    REQUIRE(service->next_tick() == kNever);
     return turns;
   }
 };
@@ -149,7 +149,7 @@ TEST_CASE("LockService.submit: walks that owe too much are refused, not others")
   f.change_leader();
   REQUIRE(f.reply(later) == "not_leader");
   REQUIRE(f.reply(lists.back()) == "not_leader");
-  REQUIRE(f.service.next_tick() == kNever);
+  REQUIRE(f.service->next_tick() == kNever);
   REQUIRE(f.run("KEYS zzz*") == "*0\r\n");
 }
 

@@ -173,10 +173,8 @@ TEST_CASE("RingState.apply: who is not there after the recovery is left out when
   Lost lost;
   RingState ring = recovered(*weigh({lost.of(1), lost.of(2)}));
   Planner planner({0, 0, 0});
-  planner.begin();
-  LeaseBook leases(RingFixture::kLease, RingFixture::kMargin);
   Micros now = lost.now;
-  leases.begin(ring, now, 0);
+  LeaseBook leases(RingFixture::kLease, RingFixture::kMargin, ring, now, 0);
   REQUIRE_FALSE(planner.plan(ring, leases, now, 0).intention);
   now += 2 * RingFixture::kLease + RingFixture::kMargin;
   leases.grant(1, now);

@@ -29,7 +29,7 @@ struct BarrierFixture : RingFixture {
   }
   [[nodiscard]] std::vector<Epoch> activations() { return advance().activate; }
 
-  Barrier barrier{kRepeat};
+  Barrier barrier{kRepeat, {}};
   std::set<MemberId> lapsed;
 };
 
@@ -203,11 +203,11 @@ TEST_CASE("Barrier.advance: what a donor sent before it lapsed is shut out by an
   REQUIRE(f.activations() == std::vector<Epoch>{again});
 }
 
-TEST_CASE("Barrier.begin: what an earlier leader may have asked of somebody who is gone is shut out, too") {
+TEST_CASE("Barrier: what an earlier leader may have asked of somebody who is gone is shut out, too") {
   LossFixture f;
   f.lapsed.clear();
   const Epoch epoch = f.change({{0, 1, {2, 3}}});
-  f.barrier.begin(f.ring.ranges());
+  f.barrier = Barrier(kRepeat, f.ring.ranges());
   f.state(2, epoch, 0, {7, 4});
   f.state(3, epoch, 0, {7, 4});
   SECTION("when it is") {
@@ -339,11 +339,11 @@ TEST_CASE("Barrier.follow: the old chain as it was") {
   REQUIRE(f.activations() == std::vector<Epoch>{again});
 }
 
-TEST_CASE("Barrier.clear: a new leader knows nothing and asks again", "[intention-first]") {
+TEST_CASE("Barrier: a new leader knows nothing and asks again", "[intention-first]") {
   LossFixture f;
   const Epoch epoch = f.lose(1, {2, 3});
   f.state(3, epoch, 0, {7, 4});
-  f.barrier.clear();
+  f.barrier = Barrier(kRepeat, {});
   REQUIRE(f.activations().empty());
   f.barrier.follow(f.ring.ranges());
   REQUIRE(f.activations().empty());

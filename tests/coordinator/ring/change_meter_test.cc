@@ -15,9 +15,12 @@ struct MeterFixture : RingFixture {
   MeterFixture() : RingFixture(2) {
     place({1, 2});
     target({{0, kLast, {1, 2}}});
-    meter.begin();
+    meter = ChangeMeter();
   }
-  void follow() { meter.follow(ring, copied, now); }
+  void follow() {
+    timer.follow(ring, now);
+    meter.follow(timer.last_step(), copied);
+  }
   void wish(std::string name, uint32_t weight) {
     ring.apply(ReshardEntry{ReshardVerb::weight, std::move(name), weight});
     follow();
@@ -36,6 +39,7 @@ struct MeterFixture : RingFixture {
     follow();
   }
 
+  ChangeTimer timer;
   ChangeMeter meter;
   Mover::Copied copied{70, 7000, 1};
 };
@@ -50,14 +54,14 @@ TEST_CASE("ChangeMeter.last: slots, bytes and time of the whole change, and none
     f.now += kMicrosPerSecond;
     f.target({{0, all, {2, 1}}, {static_cast<Slot>(slots), kLast, {1, 2}}});
     f.copied.bytes += slots;
-    CHECK(f.meter.running(f.now) == kMicrosPerSecond);
+    CHECK(f.timer.running(f.now) == kMicrosPerSecond);
     f.move(done, all);
     REQUIRE(f.meter.last());
     CHECK(f.meter.last()->change == concat("weight n1 ", slots));
     CHECK(f.meter.last()->slots == slots - done);
     CHECK(f.meter.last()->bytes == slots);
     CHECK(f.meter.last()->took == kMicrosPerSecond);
-    CHECK(f.meter.running(f.now) == 0);
+    CHECK(f.timer.running(f.now) == 0);
   }
 }
 
@@ -83,11 +87,11 @@ TEST_CASE("ChangeMeter.moving: a pause is no time in which slots move") {
   f.now += 2 * kMicrosPerSecond;
   ask(ReshardVerb::pause);
   f.now += 60 * kMicrosPerSecond;
-  CHECK(f.meter.moving(f.now) == 2 * kMicrosPerSecond);
+  CHECK(f.timer.moving(f.now) == 2 * kMicrosPerSecond);
   ask(ReshardVerb::resume);
   f.now += kMicrosPerSecond;
-  CHECK(f.meter.moving(f.now) == 3 * kMicrosPerSecond);
-  CHECK(f.meter.running(f.now) == 63 * kMicrosPerSecond);
+  CHECK(f.timer.moving(f.now) == 3 * kMicrosPerSecond);
+  CHECK(f.timer.running(f.now) == 63 * kMicrosPerSecond);
 }
 
 TEST_CASE("ChangeMeter.moving: a repair has a pace, too, without the wait for the node") {
@@ -97,7 +101,7 @@ TEST_CASE("ChangeMeter.moving: a repair has a pace, too, without the wait for th
   f.add("n2");
   f.target({{0, kLast, {1, 3}}});
   f.now += kMicrosPerSecond;
-  CHECK(f.meter.moving(f.now) == kMicrosPerSecond);
+  CHECK(f.timer.moving(f.now) == kMicrosPerSecond);
 }
 
 TEST_CASE("ChangeMeter.last: a leader says nothing of what it cannot know") {
@@ -107,7 +111,7 @@ TEST_CASE("ChangeMeter.last: a leader says nothing of what it cannot know") {
   f.target(some);
   f.move(0, 49);
   f.copied = {};
-  f.meter.begin();
+  f.meter = ChangeMeter();
   f.move(50, 99);
   CHECK_FALSE(f.meter.last());
 

@@ -48,12 +48,11 @@ TEST_CASE("LeaseBook.lapsed: a member that was never granted a lease has none") 
   REQUIRE(f.leases.ends(1) == 0);
 }
 
-TEST_CASE(
-    "LeaseBook.begin: a new leader counts everybody's lease as granted when it began to lead, and then is patient",
-    "[lease-grant]") {
+TEST_CASE("LeaseBook: a new leader counts everybody's lease as granted when it began to lead, and then is patient",
+          "[lease-grant]") {
   RingFixture f(3);
   f.set_state(3, protocol::MemberState::gone);
-  f.leases.begin(f.ring, f.now, kPatience);
+  f.inherit_leases(kPatience);
   REQUIRE_FALSE(f.leases.lapsed(1, f.now + RingFixture::kLease));
   const Micros end = f.now + RingFixture::kLease + kPatience + RingFixture::kMargin;
   REQUIRE(f.leases.ends(1) == end);
@@ -64,17 +63,10 @@ TEST_CASE(
 
 TEST_CASE("LeaseBook.renewed_at: when the lease was granted, however patient the new leader is", "[new-incarnation]") {
   RingFixture f(2);
-  f.leases.begin(f.ring, f.now, kPatience);
+  f.inherit_leases(kPatience);
   CHECK(f.leases.renewed_at(1) == 0);
   f.leases.grant(1, f.now + 10);
   CHECK(f.leases.renewed_at(1) == f.now + 10);  // a later time would make a dead holder of a name look alive
-}
-
-TEST_CASE("LeaseBook.begin: what an earlier leadership knew is forgotten") {
-  RingFixture f(2);
-  f.leases.grant(2, f.now + 10 * RingFixture::kLease);
-  f.leases.begin(f.ring, f.now, kPatience);
-  REQUIRE(f.leases.ends(2) == f.now + RingFixture::kLease + kPatience + RingFixture::kMargin);
 }
 
 TEST_CASE("may_be_granted: not while a stopped is owed for a change that names the member", "[lease-grant]") {

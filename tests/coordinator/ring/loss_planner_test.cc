@@ -13,9 +13,11 @@ constexpr int kPatienceSeconds = 10;
 // The member 1 holds the slots 0 to 9, and the member 2 the others.
 struct LossRuleFixture : RingFixture {
   explicit LossRuleFixture(bool empty_on_loss)
-      : RingFixture(2, 1), losses(ring, leases, starts, kept, {empty_on_loss, kPatienceSeconds * kMicrosPerSecond}) {
+      : RingFixture(2, 1), options{empty_on_loss, kPatienceSeconds * kMicrosPerSecond} {
+    begin_term();
     activate(intend({{0, 9, {1}}, {10, kSlotCount - 1, {2}}}, true));
   }
+  void begin_term() { losses.emplace(ring, leases, starts, kept, options); }
   MemberId restart(MemberId id) {
     const MemberId heir = add(concat("n", id));
     set_state(id, protocol::MemberState::gone);
@@ -36,7 +38,7 @@ struct LossRuleFixture : RingFixture {
         activate(intend(start.intention->runs));
         continue;
       }
-      const LossPlanner::Plan plan = losses.plan(now);
+      const LossPlanner::Plan plan = losses->plan(now);
       if (plan.given_up) ring.apply(*plan.given_up);
       if (!plan.empty) continue;
       emptied += slot_count(plan.empty->runs);
@@ -48,7 +50,8 @@ struct LossRuleFixture : RingFixture {
   SealPlanner seals{ring, leases};
   StartPlanner starts{ring, leases, seals};
   KeptBook kept;
-  LossPlanner losses;
+  LossPlanner::Options options;
+  std::optional<LossPlanner> losses;
 };
 
 TEST_CASE("LossPlanner: a chain that is lost while others serve restarts empty only with on-loss empty",
@@ -97,7 +100,7 @@ TEST_CASE("LossPlanner: an absence counts only while the leader hears another no
   CHECK(f.pass(kPatienceSeconds - 1, {2}) == 0);
   SECTION("no node is heard") { CHECK(f.pass(2 * kPatienceSeconds, {}) == 0); }
   SECTION("the node returns") { CHECK(f.pass(1, {1, 2}) == 0); }
-  SECTION("the leader changes") { f.losses.begin(); }
+  SECTION("the leader changes") { f.begin_term(); }
   CHECK(f.pass(kPatienceSeconds - 1, {2}) == 0);
   CHECK_FALSE(f.ring.member(1)->gone());
   CHECK(f.pass(3, {2}) == 10);
@@ -116,7 +119,7 @@ TEST_CASE("LossPlanner: with on-loss empty, logs that do not count are given up,
   f.seals.on_report(2, {.has_surveyed = true}, f.now);
   CHECK(f.pass(1, {heir, 2}) == (was_recovered ? 0 : 10));
   if (!was_recovered) return;
-  f.ring.apply(f.losses.plan(f.now).recovered_logs.value());
+  f.ring.apply(f.losses->plan(f.now).recovered_logs.value());
   CHECK(f.starts.plan(f.now).start);
 }
 

@@ -89,8 +89,8 @@ TEST_CASE("OrderlyStop.lapsed: a new leader takes no lease of its predecessor's 
   StopFixture f;
   f.leases = LeaseBook(lease, RingFixture::kMargin);
   f.ring.apply(ShutdownEntry{});
-  f.leases.begin(f.ring, f.now, lease / 2);
-  f.planner.begin();
+  f.inherit_leases(lease / 2);
+  f.planner = Planner(PlannerOptions{});
   f.now += kMicrosPerSecond;
   f.grant({1});  // and that was the end of it
   REQUIRE(f.lapses_after({}, 4 * lease) == kNever);
@@ -103,8 +103,8 @@ TEST_CASE("OrderlyStop.lapsed: also when no leader leads for so long") {
   const Micros began = f.now;
   for (bool lapsed = false; !lapsed;) {
     REQUIRE(f.now < began + StopFixture::kSoonest + 10 * kMicrosPerSecond);
-    f.leases.begin(f.ring, f.now, RingFixture::kLease / 2);
-    f.planner.begin();
+    f.inherit_leases(RingFixture::kLease / 2);
+    f.planner = Planner(PlannerOptions{});
     lapsed = (one_has_ended ? f.lapses_after({1, 2}, 9 * kMicrosPerSecond)
                             : f.lapses_after({1, 2, 3}, 9 * kMicrosPerSecond)) != kNever;
   }

@@ -42,6 +42,7 @@ struct PlannerFixture : RingFixture {
   }
 
   Planner planner;
+  const Planner unused_planner = planner;  // what a new leader begins with
 };
 
 TEST_CASE("Planner.plan: the first table waits for as many nodes with leases as were named") {
@@ -406,8 +407,8 @@ TEST_CASE("Planner.plan: a new leader takes nobody for back who has not come to 
   REQUIRE(f.ring.member(3)->dropped_from_target);
 
   const uint64_t placement_revision = f.ring.placement_revision();
-  f.leases.begin(f.ring, f.now, RingFixture::kLease / 2);
-  f.planner.begin();
+  f.inherit_leases(RingFixture::kLease / 2);
+  f.planner = f.unused_planner;
   f.settle();
   REQUIRE_FALSE(f.leases.lapsed(3, f.now));
   REQUIRE(f.state(3) == MemberState::absent);
@@ -510,8 +511,8 @@ TEST_CASE("Planner.plan: leaders that follow each other go on with the time for 
   const Micros absent_from = f.now;
   const bool comes_back = GENERATE(false, true);
   while (f.state(2) == MemberState::absent && f.now < absent_from + 2 * kRepair) {
-    f.leases.begin(f.ring, f.now, RingFixture::kLease / 2);
-    f.planner.begin();
+    f.inherit_leases(RingFixture::kLease / 2);
+    f.planner = f.unused_planner;
     if (comes_back && f.now - absent_from > kRepair / 2) f.grant({2});
     f.settle();
     if (f.state(2) != MemberState::absent) break;
@@ -539,8 +540,8 @@ TEST_CASE("Planner.plan: no time for which somebody is absent makes a new leader
   f.let_leases_end();
   f.settle();
   f.now += 2 * kRepair;
-  f.leases.begin(f.ring, f.now, 0);
-  f.planner.begin();
+  f.inherit_leases(0);
+  f.planner = f.unused_planner;
   f.settle();
   REQUIRE(f.state(2) == MemberState::absent);
   REQUIRE(f.planner.next_check() == f.leases.ends(2));

@@ -67,6 +67,10 @@ struct RingFixture {
   void set_state(MemberId member, protocol::MemberState state) {
     ring.apply(MemberStatesEntry{{{member, state}}, {}, lock_time()});
   }
+  // Replaces the leases by those of a new leader.
+  void inherit_leases(Micros patience) {
+    leases = LeaseBook(leases.lease_us(), leases.margin_us(), ring, now, patience);
+  }
   void grant(std::initializer_list<MemberId> members) {
     for (const MemberId member : members) leases.grant(member, now);
   }

@@ -23,16 +23,17 @@ struct Fixture : RingFixture {
   }
   // The member says that these slots, which it heads, are free of unsettled keys.
   void clean(MemberId member, std::vector<protocol::LearnedRun> runs) {
-    check.on_statement({member, ring.rules_change().since, false, "", std::move(runs)});
+    check->on_statement({member, ring.rules_change().since, false, "", std::move(runs)});
   }
   void all_clean() {
     clean(1, {{0, kSlotCount - 1, ring.ranges()[0].epoch}});
     clean(2, {});
     clean(3, {});
   }
-  std::optional<RulesOutcomeEntry> judge() { return check.decide(ring, leases, now); }
+  std::optional<RulesOutcomeEntry> judge() { return check->decide(ring, leases, now); }
 
-  RulesCheck check;
+  SeenRulesChange seen;
+  std::optional<RulesCheck> check{std::in_place, seen, now};
 };
 
 TEST_CASE("RingState: rules are taken at once while there are no chains") {
@@ -129,7 +130,7 @@ TEST_CASE("RulesCheck.decide: a key that would be moved ends the change, and is 
   Fixture f;
   f.ring.apply(kAdd);
   f.all_clean();
-  f.check.on_statement({2, f.ring.rules_change().since, true, "bull:q\n:1", {}});
+  f.check->on_statement({2, f.ring.rules_change().since, true, "bull:q\n:1", {}});
   const auto outcome = f.judge();
   REQUIRE(outcome.has_value());
   CHECK(contains_text(outcome->refusal, "other slots, such as 'bull:q?:1'"));
@@ -142,8 +143,8 @@ TEST_CASE("RulesCheck.decide: a lock pattern is refused for a key that a node ha
   Fixture f;
   f.ring.apply(RulesEntry{RulesVerb::add, protocol::kLockRuleMark + std::string("**:lock")});
   CHECK_FALSE(f.judge().has_value());
-  CHECK(f.check.next_check() == f.now + RulesCheck::kPatience);
-  f.check.on_statement({2, f.ring.rules_change().since, true, "job:lock", {}});
+  CHECK(f.check->next_check() == f.now + RulesCheck::kPatience);
+  f.check->on_statement({2, f.ring.rules_change().since, true, "job:lock", {}});
   CHECK(contains_text(f.judge().value().refusal, "still exists: 'job:lock'"));
 }
 
@@ -154,8 +155,8 @@ TEST_CASE("RulesCheck.decide: a lock pattern is removed only when no lock matche
   f.place({1, 2, 3});
   f.ring.apply(RulesEntry{RulesVerb::remove, rule});
   f.all_clean();
-  CHECK_FALSE(f.check.decide(f.ring, f.leases, f.now, {true, std::nullopt}).has_value());
-  CHECK(contains_text(f.check.decide(f.ring, f.leases, f.now, {false, "job:lock"}).value().refusal, "'job:lock'"));
+  CHECK_FALSE(f.check->decide(f.ring, f.leases, f.now, {true, std::nullopt}).has_value());
+  CHECK(contains_text(f.check->decide(f.ring, f.leases, f.now, {false, "job:lock"}).value().refusal, "'job:lock'"));
   CHECK(f.judge().value().refusal.empty());
 }
 
@@ -163,7 +164,7 @@ TEST_CASE("RulesCheck.decide: a change that cannot be judged is given up") {
   Fixture f;
   f.ring.apply(kAdd);
   CHECK_FALSE(f.judge().has_value());
-  CHECK(f.check.next_check() == f.now + RulesCheck::kPatience);
+  CHECK(f.check->next_check() == f.now + RulesCheck::kPatience);
   f.now += RulesCheck::kPatience;
   const auto outcome = f.judge();
   REQUIRE(outcome.has_value());
@@ -173,15 +174,15 @@ TEST_CASE("RulesCheck.decide: a change that cannot be judged is given up") {
 TEST_CASE("RulesCheck.decide: a change that cannot be judged is given up also when no leader leads for so long") {
   Fixture f;
   f.ring.apply(kAdd);
-  f.check.follow(f.ring, f.now);
+  f.seen.follow(f.ring, f.now);
   const Micros began = f.now;
   while (!f.judge()) {
     REQUIRE(f.now < began + RulesCheck::kPatience + 2 * RulesCheck::kHearsAllWithin);
-    f.check.begin(f.now);
+    f.check.emplace(f.seen, f.now);
     f.now += 2 * RulesCheck::kHearsAllWithin;
   }
   REQUIRE(f.now >= began + RulesCheck::kPatience);
-  f.check.begin(f.now);
+  f.check.emplace(f.seen, f.now);
   CHECK_FALSE(f.judge().has_value());  // it has heard nobody yet
 }
 

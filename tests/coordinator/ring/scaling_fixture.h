@@ -50,7 +50,7 @@ struct ScalingFixture : RingFixture {
   // Another coordinator leads, which has read this count and has heard no node yet.
   void change_leader(const char* count) {
     scaler = Scaler({.has_count_file = true});
-    leases.begin(ring, now, 0);
+    inherit_leases(0);
     set_count(count);
   }
 

@@ -134,7 +134,7 @@ TEST_CASE("StartPlanner: goes on without a disk that hangs, unless no other log 
 
 TEST_CASE("LogBook: withholds the lease until it is committed that a log no longer counts", "[log-behind]") {
   RingFixture f(1);
-  LogBook book(f.ring);
+  LogBook book(f.ring, 0);
   const auto commit = [&] {
     for (const LogStateEntry& entry : book.news()) f.ring.apply(entry);
   };
@@ -153,7 +153,7 @@ TEST_CASE("LogBook: withholds the lease until it is committed that a log no long
 TEST_CASE("LogBook: lets no node remove the last outdated log of a chain", "[superseded-logs-go]") {
   RingFixture f(3);
   f.place({1, 2, 3});
-  LogBook book(f.ring);
+  LogBook book(f.ring, 0);
   for (const MemberId id : {1, 2, 3})
     book.on_report(id, {.change = 1, .state = LogState::behind, .has_outdated = id == 3});
   for (const LogStateEntry& entry : book.news()) f.ring.apply(entry);
@@ -165,8 +165,7 @@ TEST_CASE("LogBook: lets no node remove the last outdated log of a chain", "[sup
 
 TEST_CASE("LogBook: notes the lengths of the logs at regular times", "[log-lengths]") {
   RingFixture f(1);
-  LogBook book(f.ring);
-  book.begin(0);
+  LogBook book(f.ring, 0);
   f.ring.apply(LogStateEntry{{1, 1, LogState::counts}, 5});
   for (const uint64_t round : {1, 2}) {
     const Micros due = static_cast<Micros>(round) * LogBook::kLengthsEvery;

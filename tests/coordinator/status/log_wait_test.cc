@@ -39,8 +39,8 @@ struct LogsInStatus : LogsAsTold {
     for (const LogWaitReport::Log& log : logs.logs) found.push_back(concat(log.node, ' ', log.verdict));
     return found;
   }
-  Texts new_lines(uint64_t term = 1) {
-    events.follow(term, now);
+  Texts new_lines() {
+    events.follow(now);
     return std::exchange(told.lines, {});
   }
   void set_log(MemberId id, protocol::LogState state) { ring.apply(LogStateEntry{{id, ++changes, state}}); }
@@ -54,7 +54,7 @@ struct LogsInStatus : LogsAsTold {
 
   StatusFacts facts;
   uint32_t changes = 1;
-  LogBook book{ring};
+  LogBook book{ring, 0};
   ToldLines told;
   LogEvents events{ring, book, told};
 };
@@ -104,9 +104,8 @@ TEST_CASE("status_report: follows a start from logs, and then names its moment",
   CHECK(f.new_lines() == Texts{line});
   f.add("n5");
   CHECK(f.new_lines().empty());
-  CHECK(f.new_lines(2).empty());
   LogEvents next_leader(f.ring, f.book, f.told);
-  next_leader.follow(3, f.now);
+  next_leader.follow(f.now);
   CHECK(f.told.lines.empty());
 }
 

@@ -1,0 +1,50 @@
+// What a coordinator remembers of the ring beyond a term, outside the replicated state [state-of-a-term]. Everything
+// else that a leader knows of the ring belongs into RingLeader, and ends with it.
+//
+// Volatile. Thread-safety: none; one owner. Times are monotonic.
+#pragma once
+
+#include "coordinator/group/environment.h"
+#include "coordinator/ring/change_meter.h"
+#include "coordinator/ring/exit_list.h"
+#include "coordinator/ring/lapse_judge.h"
+#include "coordinator/ring/node_count.h"
+#include "coordinator/ring/orderly_stop.h"
+#include "coordinator/ring/rules_check.h"
+#include "coordinator/ring/seal_planner.h"
+#include "coordinator/ring/sick_hosts.h"
+
+namespace chainring::coordinator {
+
+// When slots last restarted empty without an operator; kNever: not known [loss-recorded].
+struct BeganEmpty {
+  Micros at = kNever;
+  uint32_t slots = 0;
+};
+
+struct RingMemory {
+  // Call it for every new cluster map, before RingLeader::table_changed().
+  void follow(const RingState& ring, Micros now);
+  // The count file has been read, beginning at this time. A changed count is logged.
+  void note_count_file(const Environment& env, const Result<std::string>& contents, Micros read_at);
+
+  // A follower learns these too, and nobody repeats them for a new leader.
+  ExitList exits;
+  NodeCount count;
+  Micros count_read_at = kNever;
+
+  // Elections must not restart these waits, or frequent elections would keep them from ending or from growing.
+  ChangeTimer change_timer;
+  OrderlyStop orderly_stop;
+  NodeEndings node_endings;
+  SeenRulesChange rules_change;
+  LapseJudge::Handovers handovers;
+  SickHosts::History sickness;
+
+  // These are shown to operators.
+  BeganEmpty began_empty;  // stands in for the LossRecord below the cluster version kGroupsVersion
+  uint64_t leaderships = 0;
+  uint64_t lease_grants = 0;
+};
+
+}  // namespace chainring::coordinator
