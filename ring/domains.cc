@@ -2,11 +2,9 @@
 
 #include <algorithm>
 #include <map>
-#include <set>
 #include <string>
 
 #include "base/check.h"
-#include "base/settings/worker_name.h"
 
 namespace chainring::ring {
 namespace {
@@ -36,22 +34,11 @@ uint64_t times(uint64_t factor, uint64_t weight, uint64_t most) {
   return product < most ? static_cast<uint64_t>(product) : most;
 }
 
-// The nodes whose workers have to be kept apart. There are none if distinct hosts do that already.
-WorkersByName workers_to_keep_apart(std::span<const Candidate> members, uint32_t copies) {
-  std::set<std::string_view> hosts;
-  WorkersByName workers;
-  for (const Candidate& member : members) {
-    hosts.insert(member.host);
-    workers.add(member.name, member.host);
-  }
-  return hosts.size() >= copies ? WorkersByName() : workers;
-}
-
 }  // namespace
 
 Domains::Domains(std::span<const Candidate> members, uint32_t copies) : copies_(copies) {
   ASSERT(copies >= 1, "a chain has at least one member");
-  ASSERT(copies <= members.size(), "a chain cannot be longer than there are members");
+  ASSERT(copies == chain_length(members, copies), "a chain cannot be longer than there are nodes");
   build_tree(members);
   share_out(0, copies * kAllSlots);
   require_saturated(0);
@@ -69,9 +56,7 @@ void Domains::build_tree(std::span<const Candidate> members) {
   nodes_.emplace_back();
   std::map<std::string, uint32_t> zones;
   // A host is one machine, so it has one zone, even if its members name several: the zone of its first member.
-  std::map<std::string, std::pair<uint32_t, uint32_t>> hosts;  // by name: the node of its zone, and its own node
-  const WorkersByName workers = workers_to_keep_apart(members, copies_);
-  const auto has_workers = [&](std::string_view node) { return workers.has_workers(node); };
+  std::map<std::string, std::pair<uint32_t, uint32_t>> hosts;         // by name: the node of its zone, and its own node
   std::map<std::pair<uint32_t, std::string_view>, uint32_t> parents;  // by the node of the host, and by name
   const auto add_child = [&](uint32_t parent) {
     const auto node = static_cast<uint32_t>(nodes_.size());
@@ -87,28 +72,25 @@ void Domains::build_tree(std::span<const Candidate> members) {
       host = hosts.emplace(member.host, std::pair(zone->second, add_child(zone->second))).first;
     }
     const auto [zone_node, host_node] = host->second;
-    const auto [parent, is_new] = parents.try_emplace({host_node, node_of(member.name, has_workers)});
+    const auto [parent, is_new] = parents.try_emplace({host_node, member.node_name()});
     if (is_new) parent->second = add_child(host_node);
     const uint32_t node = add_child(parent->second);
     nodes_[node].weight = member.weight;
     ancestors_.push_back({0, zone_node, host_node, parent->second, node});
   }
-  bound_domains(static_cast<uint32_t>(zones.size()), static_cast<uint32_t>(hosts.size()),
-                static_cast<uint32_t>(parents.size()));
+  bound_domains(static_cast<uint32_t>(zones.size()), static_cast<uint32_t>(hosts.size()));
 }
 
-void Domains::bound_domains(uint32_t zone_count, uint32_t host_count, uint32_t parent_count) {
+void Domains::bound_domains(uint32_t zone_count, uint32_t host_count) {
   distinct_zones_ = zone_count >= copies_;
   distinct_hosts_ = host_count >= copies_;
-  distinct_parents_ = parent_count >= copies_;
   nodes_[0].slot_least = nodes_[0].slot_most = copies_;
   for (const auto& [root, zone, host, parent, member] : ancestors_) {
     nodes_[zone].slot_least = distinct_zones_ ? 0 : 1;
     nodes_[zone].slot_most = distinct_zones_ ? 1 : copies_;
     nodes_[host].slot_least = distinct_hosts_ ? 0 : 1;
     nodes_[host].slot_most = distinct_hosts_ ? 1 : copies_;
-    nodes_[parent].slot_least = distinct_parents_ ? 0 : 1;
-    nodes_[parent].slot_most = distinct_parents_ ? 1 : copies_;
+    nodes_[parent].slot_most = 1;
     nodes_[member].slot_most = 1;
   }
 }
@@ -171,7 +153,7 @@ bool Domains::allows(std::span<const uint32_t> chain) const {
       const auto& b = ancestors_[chain[j]];
       if (distinct_zones_ && a[kZone] == b[kZone]) return false;
       if (distinct_hosts_ && a[kHost] == b[kHost]) return false;
-      if (distinct_parents_ && a[kParent] == b[kParent]) return false;
+      if (a[kParent] == b[kParent]) return false;
     }
   }
   return missing_in(0, kRoot, chain) + chain.size() <= copies_;

@@ -7,7 +7,7 @@
 // above it allow: the max-min fair point, found level by level by filling up ("water-filling").
 //
 // The workers of one node fail together. So they form one more level below their host, which is named after their
-// parent process. It matters only where there are fewer hosts than copies.
+// parent process. A chain never has two of them.
 //
 // Thread-safety: immutable after construction.
 #pragma once
@@ -36,7 +36,7 @@ struct Share {
 
 class Domains {
  public:
-  // Members are named by their index in `members`. REQUIRES: 1 <= copies <= members.size(); weights > 0.
+  // Members are named by their index in `members`. REQUIRES: 1 <= copies <= number of nodes; weights > 0.
   Domains(std::span<const Candidate> members, uint32_t copies);
 
   // How many places in chains each member should have, and how many slots it should head. The latter depends on weights
@@ -62,7 +62,7 @@ class Domains {
   };
 
   void build_tree(std::span<const Candidate> members);
-  void bound_domains(uint32_t zone_count, uint32_t host_count, uint32_t parent_count);
+  void bound_domains(uint32_t zone_count, uint32_t host_count);
   [[nodiscard]] uint64_t wanted(uint32_t node, uint64_t per_weight) const;
   void share_out(uint32_t node, uint64_t share);
   void require_saturated(uint32_t node);
@@ -73,7 +73,6 @@ class Domains {
   std::vector<std::array<uint32_t, kLevelCount>> ancestors_;  // by member: the nodes from the root down to itself
   bool distinct_zones_ = false;
   bool distinct_hosts_ = false;
-  bool distinct_parents_ = false;
   std::vector<Share> shares_;
   std::vector<Share> head_shares_;
 };

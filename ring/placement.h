@@ -26,6 +26,9 @@ struct Candidate {
   std::string host;  // failure domains [copies-apart]
   std::string zone;
   uint32_t weight = 100;
+  std::string node = {};  // the name of the node whose worker it is; empty: its own name
+
+  [[nodiscard]] std::string_view node_name() const { return node.empty() ? name : node; }
 };
 
 inline constexpr uint32_t kVirtualNodesPerWeight100 = 256;
@@ -41,11 +44,15 @@ inline constexpr uint32_t kGroupCount = kSlotCount / kSlotsPerGroup;
 // clockwise walk from the group's point. Where two points are equal the name decides.
 [[nodiscard]] std::vector<std::vector<uint32_t>> preference_lists(std::span<const Candidate> candidates);
 
+// The length of all chains: `copies`, or the number of nodes if that is less. The workers of a node count as one
+// [copies-apart].
+[[nodiscard]] uint32_t chain_length(std::span<const Candidate> candidates, uint32_t copies);
+
 // The target table: one chain for each slot, computed from the members and the table in force. Slots keep their members
 // while these are candidates, within their bounds and in distinct failure domains. Slots that must move go to members
 // below their bounds, then to the first member of the preference list that has room, by whole runs where possible.
 // Heads are balanced by the order within chains. Loads stay within one slot or 3 % of their fair share by weight.
-// Chains have min(copies, candidates) members: one process never holds two copies. It takes a few milliseconds with ten
+// Chains have chain_length() members, so that one node never holds two copies. It takes a few milliseconds with ten
 // members, and half a second with a thousand. `in_force` is empty (nothing is placed yet) or has kSlotCount chains. Ids
 // in it that are no candidates belong to members that are gone. REQUIRES: copies >= 1; candidate ids and names
 // distinct; weights > 0.

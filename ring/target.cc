@@ -1,6 +1,7 @@
 // Computes the target table in four steps. Slots keep their members as far as allowed. Open places are filled by
 // preference. Members out of their bounds give or take slots. At last the heads are balanced.
 #include <algorithm>
+#include <set>
 #include <span>
 #include <unordered_map>
 
@@ -189,6 +190,12 @@ std::vector<Places> remaining(std::span<const Candidate> members, std::span<cons
 
 }  // namespace
 
+uint32_t chain_length(std::span<const Candidate> candidates, uint32_t copies) {
+  std::set<std::pair<std::string_view, std::string_view>> nodes;
+  for (const Candidate& candidate : candidates) nodes.emplace(candidate.host, candidate.node_name());
+  return std::min(copies, static_cast<uint32_t>(nodes.size()));
+}
+
 std::vector<Chain> target_table(std::span<const Candidate> candidates, uint32_t copies,
                                 std::span<const Chain> in_force) {
   ASSERT(copies >= 1, "a chain has at least one member");
@@ -197,7 +204,7 @@ std::vector<Chain> target_table(std::span<const Candidate> candidates, uint32_t 
   if (candidates.empty()) return target;
 
   const std::vector<Candidate> members = sorted_by_name(candidates);
-  const auto length = std::min(copies, static_cast<uint32_t>(members.size()));
+  const uint32_t length = chain_length(members, copies);
   const std::vector<Places> chains = PlaceAssignment(members, length, remaining(members, in_force)).build();
   for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
     for (const uint32_t place : chains[slot]) target[slot].push_back(members[place].id);

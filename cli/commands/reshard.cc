@@ -13,14 +13,16 @@
 #include "console/interrupt.h"
 #include "console/print.h"
 #include "console/progress_display.h"
+#include "coordinator/report/findings.h"
 #include "io/real_clock.h"
 
 namespace chainring::cli {
 namespace {
 
 constexpr Micros kAskEvery = kMicrosPerSecond / 4;
-constexpr Micros kSendFor = 30 * kMicrosPerSecond;     // how long to retry while there is no leader
-constexpr Micros kSilenceMax = 60 * kMicrosPerSecond;  // while watching
+constexpr Micros kSendFor = 30 * kMicrosPerSecond;          // how long to retry while there is no leader
+constexpr Micros kSilenceMax = 60 * kMicrosPerSecond;       // while watching
+constexpr Micros kRollbackWaitMax = 15 * kMicrosPerSecond;  // while no slot can move [cancel-ends]
 constexpr Micros kRegisterTimeout = 30 * kMicrosPerSecond;
 constexpr Micros kNodeRemovalTimeout = 20 * kMicrosPerSecond;
 
@@ -125,7 +127,9 @@ class Reshard {
     const Result<client::StatusReport> report = ring_.status();
     const int64_t held = report ? copies_held(*report) : 0;
     console::print_now(concat(outcome_text(change, held), known ? concat(": ", totals_text(last_)) : "", '\n'));
-    if (held > 0 && held < report->copies) console::print_now(concat(few_copies_text(held, report->copies), '\n'));
+    const bool is_repairing = report && report->reshard.state == "moving";
+    if (held > 0 && held < report->copies && !is_repairing)
+      console::print_now(concat(few_copies_text(held, report->copies), '\n'));
     if (stops) return await_stop(change.name);
     if (change.kind == client::RingChange::Kind::remove) console::print_now("you can stop its process now\n");
     return console::kDone;
@@ -236,6 +240,7 @@ class Reshard {
     RateMeter meter;
     bool pause_reported = false;
     Micros last_answer_at = io::read_mono();
+    Micros moved_at = last_answer_at;
     do {
       const Result<client::ReshardReport> report = ring_.reshard();
       const Micros now = io::read_mono();
@@ -265,6 +270,11 @@ class Reshard {
         if (verdict == client::ChangeWatch::Verdict::unseen) return End::unseen;
         continue;
       }
+      if (report->state != "waiting") moved_at = now;
+      if (command_.verb == ReshardCommand::Verb::cancel && now - moved_at > kRollbackWaitMax) {
+        return end_with_note(display, concat("the change is cancelled, but some slots cannot move back yet (",
+                                             report->trouble, "); see `chainring status`"));
+      }
       if (report->state == "paused" && !std::exchange(pause_reported, true)) {
         display.end();
         print_note("resharding is paused; waiting for `chainring reshard resume` or `chainring reshard cancel`");
@@ -293,14 +303,28 @@ class Reshard {
     return console::kDone;
   }
 
+  // Returns an empty text if no slots wait for memory.
+  std::string lack_of_room() {
+    const Result<client::StatusReport> report = ring_.status();
+    if (!report) return {};
+    for (const auto& problem : report->problems) {
+      if (coordinator::is_kind(problem, protocol::Problem::copies_without_room))
+        return concat(problem.what, ". Next: ", problem.next);
+    }
+    return {};
+  }
+
   int cancel() {
     const Result<client::ReshardReport> before = ring_.reshard();
     if (!before) return fail_asking(before.status());
     if (before->idle()) return fail("no change is in progress");
     const Result<std::string> answer = ring_.ask({"CANCEL"});
     if (!answer) return fail_asking(answer.status());
-    if (!command_.no_wait && follow(concat("rolling back ", before->change), nullptr) != End::idle)
-      return console::kFailed;
+    if (!command_.no_wait) {
+      if (follow(concat("rolling back ", before->change), nullptr) != End::idle) return console::kFailed;
+      if (const std::string lack = lack_of_room(); !lack.empty())
+        return fail(concat(before->change, " was rolled back as far as memory allows: ", lack));
+    }
     console::print_now(concat(before->change, command_.no_wait ? " is being rolled back\n" : " was rolled back\n"));
     return console::kDone;
   }
@@ -399,7 +423,7 @@ console::CommandParser define_reshard(console::CommandBuilder app) {
   app.add_flag("--json", command->json, "With plan or status: print JSON (see docs/status.md).");
   add_changes(app, *command, Verb::change);
   console::CommandBuilder plan =
-      add_verb("plan", Verb::plan, "Show which slots a change would move, without moving them.");
+      add_verb("plan", Verb::plan, "Show what a change would move and evict, without making it.");
   plan.require_subcommand(0, 1);
   plan.footer("Without a subcommand, this shows the plan of the change that is in progress or would come next.");
   add_changes(plan, *command, Verb::plan);

@@ -1,5 +1,7 @@
 #include "cli/commands/reshard_text.h"
 
+#include <cmath>
+
 #include "base/text.h"
 #include "base/text_table.h"
 
@@ -11,6 +13,18 @@ std::string signed_text(int64_t number) { return number > 0 ? concat('+', number
 // "6144 (+6144)"
 std::string change_text(int64_t before, int64_t after) {
   return before == after ? concat(after) : concat(after, " (", signed_text(after - before), ')');
+}
+
+// REQUIRES: whole > 0.
+std::string part_text(int64_t part, int64_t whole) {
+  return concat(" (", std::llround(100 * static_cast<double>(part) / static_cast<double>(whole)), " %)");
+}
+
+// "24.0 MB of 33.6 MB (71 %)"
+std::string planned_memory_text(const client::PlanReport::Member& member) {
+  if (!member.memory_after) return "-";
+  const int64_t after = *member.memory_after, max = member.memory_max.value_or(0);
+  return max <= 0 ? bytes_text(after) : concat(bytes_text(after), " of ", bytes_text(max), part_text(after, max));
 }
 
 }  // namespace
@@ -28,10 +42,12 @@ std::string few_copies_text(int64_t held, int64_t wanted) {
 }
 
 std::string to_text(const client::PlanReport& plan) {
-  TextTable table({"NODE", "WEIGHT", "SLOTS", "HEAD OF", "RECEIVES", "GIVES"});
+  TextTable table({"NODE", "WEIGHT", "SLOTS", "HEAD OF", "RECEIVES", "GIVES", "MEMORY NOW", "MEMORY AFTER", "EVICTED"});
+  const auto bytes_or_dash = [](std::optional<int64_t> bytes) { return bytes ? bytes_text(*bytes) : "-"; };
   for (const auto& member : plan.members) {
     table.add({member.name, concat(member.weight), change_text(member.slots_before, member.slots_after),
-               change_text(member.heads_before, member.heads_after), concat(member.receives), concat(member.gives)});
+               change_text(member.heads_before, member.heads_after), concat(member.receives), concat(member.gives),
+               bytes_or_dash(member.memory_before), planned_memory_text(member), bytes_or_dash(member.evicted_bytes)});
   }
   std::string out = table.text();
   if (plan.slots == 0 && plan.moves == 0) {
@@ -47,6 +63,11 @@ std::string to_text(const client::PlanReport& plan) {
   if (plan.copies_held_after >= 0 && plan.copies_held_after < plan.copies_after) {
     append_text(out, "after that, ", few_copies_text(plan.copies_held_after, plan.copies_after), '\n');
   }
+  if (plan.evicted_bytes > 0 && plan.data_bytes > 0) {
+    append_text(out, "about ", bytes_text(plan.evicted_bytes), " of ", bytes_text(plan.data_bytes), " of keys",
+                part_text(plan.evicted_bytes, plan.data_bytes), " would be evicted\n");
+  }
+  if (plan.refusal) append_text(out, "this would be refused, because ", printable(*plan.refusal), '\n');
   return out;
 }
 

@@ -312,6 +312,8 @@ struct PlanReport {
   struct Member {
     std::string name;
     int64_t weight = 0, slots_before = 0, slots_after = 0, heads_before = 0, heads_after = 0, receives = 0, gives = 0;
+    // In bytes. They are absent if the leader has not heard the node.
+    std::optional<int64_t> memory_before = {}, memory_after = {}, memory_max = {}, evicted_bytes = {};
   };
   int64_t moves = 0;                                        // copies of slots to make
   int64_t slots = 0, heads = 0;                             // slots whose chain changes, and whose head changes
@@ -319,12 +321,15 @@ struct PlanReport {
   int64_t copies_before = 0, copies_after = 0;              // as configured
   int64_t copies_held_before = -1, copies_held_after = -1;  // that every slot has; -1: unknown
   std::vector<Member> members;
+  int64_t data_bytes = 0, evicted_bytes = 0;  // each key counts once
+  std::optional<std::string> refusal = {};    // why the change does not fit
 };
 BOOST_DESCRIBE_STRUCT(PlanReport::Member, (),
-                      (name, weight, slots_before, slots_after, heads_before, heads_after, receives, gives))
+                      (name, weight, slots_before, slots_after, heads_before, heads_after, receives, gives,
+                       memory_before, memory_after, memory_max, evicted_bytes))
 BOOST_DESCRIBE_STRUCT(PlanReport, (),
                       (moves, slots, heads, least, copies_before, copies_after, copies_held_before, copies_held_after,
-                       members))
+                       members, data_bytes, evicted_bytes, refusal))
 
 // The reply to RING LOST.
 struct LostReport {

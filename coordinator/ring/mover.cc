@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/text.h"
-#include "coordinator/ring/planner.h"
 #include "ring/table.h"
 
 namespace chainring::coordinator {
@@ -65,84 +64,28 @@ bool leaves_last_log(const RingState& ring, const Chain& chain, const Chain& wan
   return logs.all_behind(wanted) && std::ranges::any_of(chain, keeps_log);
 }
 
-// How many members of the chain are on a host that an earlier one is on, too.
-size_t shared_hosts(const RingState& ring, const Chain& chain) {
-  std::set<std::string_view> hosts;
-  return static_cast<size_t>(std::ranges::count_if(chain, [&](MemberId id) {
-    const Member* const member = ring.member(id);
-    return member != nullptr && !hosts.insert(member->listed.failure_host).second;
-  }));
-}
-
 // The chain that the range can get next, on its way to `target`. A member of the target that is away holds up only the
 // copies that it is to get [repair-first]: if other members can give the range more copies meanwhile, they do so, and
 // the present members stay in the places of those that are away.
 Chain reachable_target(const RingState& ring, const LeaseBook& leases, Micros now, const protocol::TableRange& range,
-                       const Chain& target) {
+                       const Chain& target, const WorkerCounts& workers) {
   const auto is_available = [&](MemberId id) { return is_staying(ring, leases, id, now); };
   Chain reachable;
   std::ranges::copy_if(target, std::back_inserter(reachable), is_available);
   for (const MemberId id : range.chain) {
     if (reachable.size() == target.size() || !is_available(id) || ring::contains(reachable, id)) continue;
     reachable.push_back(id);
-    if (shared_hosts(ring, reachable) > shared_hosts(ring, target)) reachable.pop_back();  // [copies-apart]
+    if (shared_hosts(ring, reachable) > shared_hosts(ring, target) || shares_node(ring, workers, reachable))
+      reachable.pop_back();  // [copies-apart]
   }
   const auto copies = static_cast<size_t>(std::ranges::count_if(range.chain, is_available));
   return reachable.size() > copies ? reachable : target;
 }
 
-// Nodes that were started again get the slots that their earlier incarnations had by the last target. These fit into as
-// much memory, while any others might not.
-void add_those_who_are_back(const RingState& ring, std::vector<ring::Chain>& chains) {
-  std::map<MemberId, MemberId> again;
-  for (const Member& member : ring.members()) {
-    const Member* const newest = ring.members().newest(member.listed.name);
-    if (newest != nullptr && newest != &member && newest->in_target()) again[member.listed.id] = newest->listed.id;
-  }
-  if (again.empty()) return;
-  for (const IntendedRun& run : ring.target()) {
-    for (const MemberId id : run.chain) {
-      const auto back = again.find(id);
-      if (back == again.end()) continue;
-      for (uint32_t slot = run.first; slot <= run.last; ++slot) {
-        const bool lacks_a_copy = chains[slot].size() < ring.copies() && !ring::contains(chains[slot], back->second);
-        if (lacks_a_copy) chains[slot].push_back(back->second);
-      }
-    }
-  }
-}
-
 }  // namespace
 
-std::vector<ring::Candidate> placed_candidates(const RingState& ring) {
-  std::vector<ring::Candidate> found;
-  for (const Member& member : ring.members()) {
-    if (member.in_target()) found.push_back(candidate_of(member.listed));
-  }
-  return found;
-}
-
-std::vector<ring::Chain> chains_in_force(const RingState& ring) {
-  std::vector<ring::Chain> chains(kSlotCount);
-  for (const protocol::TableRange& range : ring.ranges()) {
-    for (uint32_t slot = range.first; slot <= range.last; ++slot) chains[slot] = basis(range);
-  }
-  return chains;
-}
-
-void Mover::begin(MemberId newest) {
-  learners_.clear();
-  newest_at_begin_ = newest;
-  short_of_room_.clear();
-  min_statement_version_ = 0;
-  forgetting_since_ = 0;  // an earlier leader may have taken goals back
-  open_since_.clear();
-  patience_ = kPatience;
-  retry_at_ = 0;
-  ready_since_ = kNever;
-  next_check_ = kNever;
-  progress_ = {};
-}
+// An earlier leader may have withdrawn goals.
+Mover::Mover(MemberId newest) : newest_at_begin_(newest), forgetting_since_(0) {}
 
 void Mover::on_learned(const protocol::Learned& statement) {
   check_at(statements_wait_until_);
@@ -173,7 +116,10 @@ Mover::Copied Mover::copied() const {
 }
 
 bool Mover::on_room_report(MemberId member, protocol::CopyRoom room) {
-  if (room == protocol::CopyRoom::any) return short_of_room_.erase(member) != 0;
+  if (room == protocol::CopyRoom::any) {
+    targets_.thaw(member);
+    return short_of_room_.erase(member) != 0;
+  }
   const auto [known, is_new] = short_of_room_.try_emplace(member, room);
   return std::exchange(known->second, room) != room || is_new;
 }
@@ -189,28 +135,16 @@ void Mover::check_withdrawn_goals(const RingState& ring) {
   }
 }
 
-TargetEntry Mover::target_of(const RingState& ring) {
-  TargetEntry entry;
-  entry.placement_revision = ring.placement_revision();
-  const std::vector<ring::Candidate> members = placed_candidates(ring);
-  std::vector<ring::Chain> in_force = chains_in_force(ring);
-  add_those_who_are_back(ring, in_force);
-  const std::vector<ring::Chain> target =
-      members.empty() ? in_force : ring::target_table(members, ring.copies(), in_force);
-  for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
-    append_run(entry.runs, static_cast<Slot>(slot), static_cast<Slot>(slot), target[slot]);
-  }
-  return entry;
-}
-
 Mover::Plan Mover::plan(const RingState& ring, const LeaseBook& leases, Micros now) {
   next_check_ = kNever;
   statements_wait_until_ = now + static_cast<Micros>(ring.ranges().size()) * kStatementWaitPerRange;
   check_withdrawn_goals(ring);
   Plan plan;
   if (ring.ranges().empty() || ring.stopped()) return plan;
-  if (ring.target_revision() != ring.placement_revision()) {
-    plan.target = target_of(ring);
+  plan.target = targets_.plan(ring, leases, now);
+  check_at(targets_.next_check());
+  if (plan.target || ring.target_revision() != ring.placement_revision()) {
+    stalled_since_ = kNever;
     return plan;
   }
   plan.intention = withdrawal(ring, leases, now);
@@ -223,6 +157,11 @@ Mover::Plan Mover::plan(const RingState& ring, const LeaseBook& leases, Micros n
   if (!work.to_forget.empty()) {
     plan.goals = GoalsEntry{work.to_forget, ring.ranges_version()};
     forgetting_since_ = ring.ranges_version();
+    return plan;
+  }
+  if (!work.without_room.empty()) check_at(now + kForecastEvery);
+  if (is_rollback_stuck(ring, leases, work, now)) {
+    plan.target = targets_.freeze(ring, work.without_room);
     return plan;
   }
   if (work.ready_slots == 0) {
@@ -249,6 +188,19 @@ Mover::Plan Mover::plan(const RingState& ring, const LeaseBook& leases, Micros n
     plan.goals = GoalsEntry{first_slots(work.to_begin, kSlotsLearning - busy), ring.ranges_version()};
   }
   return plan;
+}
+
+// Whether a cancelled change has waited for memory, and for nothing else, for too long [cancel-ends].
+bool Mover::is_rollback_stuck(const RingState& ring, const LeaseBook& leases, const Work& work, Micros now) {
+  const RingChange& change = ring.reshard().change();
+  const auto is_awaited = [&](const Member& member) {
+    const MemberId id = member.listed.id;
+    return !is_staying(ring, leases, id, now) && (member.in_target() || ring.in_any_chain(id));
+  };
+  const bool is_stalled = !change.text.empty() && change.undo_copies == 0 && !progress_.trouble.empty() &&
+                          !work.without_room.empty() && std::ranges::none_of(ring.members(), is_awaited);
+  stalled_since_ = is_stalled ? std::min(stalled_since_, now) : kNever;
+  return is_stalled && now >= stalled_since_ + kRollbackPatience;
 }
 
 // While the barrier of a planned change is open, its slots are not served. When that takes too long, the change is
@@ -285,10 +237,18 @@ std::optional<IntentionEntry> Mover::withdrawal(const RingState& ring, const Lea
   return entry;
 }
 
-Mover::Work Mover::collect_work(const RingState& ring, const LeaseBook& leases, Micros now) const {
-  Work work;
-  work.rescues = std::any_of(ring.ranges().begin(), ring.ranges().end(),
-                             [&](const protocol::TableRange& range) { return needs_rescue(ring, range); });
+// How many more slots each member may get that reports CopyRoom::own. There is no limit if its whole target fits
+// [fits-then-moves]. Otherwise it gets as many as its node had before.
+SlotsByMember Mover::allowances(const RingState& ring) const {
+  SlotsByMember left;
+  if (short_of_room_.empty()) return left;
+  const MemoryForecast forecast = forecast_memory(ring.ranges(), ring.target(), targets_.memory());
+  const auto fits = [&](MemberId id) {
+    const auto found = forecast.members.find(id);
+    if (found == forecast.members.end()) return false;
+    // The replacement of a node that was full to the brim gets nearly all its slots.
+    return found->second.lacking == 0 || (found->second.fill() <= 1 && !ring.reshard().change().text.empty());
+  };
   for (const auto& [id, room] : short_of_room_) {
     if (room != protocol::CopyRoom::own) continue;
     const Member* const member = ring.member(id);
@@ -297,13 +257,21 @@ Mover::Work Mover::collect_work(const RingState& ring, const LeaseBook& leases, 
     for (const protocol::TableRange& range : ring.ranges()) {
       if (ring::contains(range.chain, id)) held += slot_count(range);
     }
-    work.own_left[id] = size - std::min(size, held);
+    left[id] = fits(id) ? kSlotCount : size - std::min(size, held);
   }
+  return left;
+}
+
+Mover::Work Mover::collect_work(const RingState& ring, const LeaseBook& leases, Micros now) const {
+  Work work;
+  work.rescues = std::any_of(ring.ranges().begin(), ring.ranges().end(),
+                             [&](const protocol::TableRange& range) { return needs_rescue(ring, range); });
+  work.own_left = allowances(ring);
   for_each_part(ring.ranges(), ring.target(),
                 [&](Slot first, Slot last, const protocol::TableRange& range, const IntendedRun& run) {
                   if (range.next_epoch != 0) return classify(ring, leases, now, first, last, range, run.chain, work);
                   if (range.chain == run.chain && range.goal.empty()) return;
-                  const Chain target = reachable_target(ring, leases, now, range, run.chain);
+                  const Chain target = reachable_target(ring, leases, now, range, run.chain, targets_.workers());
                   for (uint32_t at = first; at <= last;) {
                     Chain wanted;
                     const auto from = static_cast<Slot>(at);
@@ -462,6 +430,7 @@ void Mover::update_progress(const RingState& ring, const Work& work) {
   progress_ = {};
   progress_.learning = work.learning_slots + work.ready_slots;
   progress_.without_room = work.without_room;
+  progress_.without_room.insert(targets_.withheld().begin(), targets_.withheld().end());
   const bool moving = progress_.learning + work.changing_slots + slot_count(work.to_begin) > 0;
   if (ring.slots_left() == 0 || moving) return;
   for (const std::string& who : work.awaited) {

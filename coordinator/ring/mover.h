@@ -15,16 +15,11 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "coordinator/ring/lease.h"
+#include "coordinator/ring/target_planner.h"
 #include "coordinator/state/entries.h"
 #include "coordinator/state/ring_state.h"
-#include "ring/placement.h"
 
 namespace chainring::coordinator {
-
-// The members that get slots after all requests so far: the input of ring::target_table.
-[[nodiscard]] std::vector<ring::Candidate> placed_candidates(const RingState& ring);
-// By slot: the members that hold it, or that will begin it.
-[[nodiscard]] std::vector<ring::Chain> chains_in_force(const RingState& ring);
 
 class Mover {
  public:
@@ -38,6 +33,8 @@ class Mover {
   // A plan looks at every range, and learners report often. So their statements wait this long for each range after a
   // plan, and share the next one.
   static constexpr Micros kStatementWaitPerRange = 10;
+  static constexpr Micros kForecastEvery = kMicrosPerSecond;         // while slots wait for memory
+  static constexpr Micros kRollbackPatience = 5 * kMicrosPerSecond;  // how long a cancelled change waits for memory
 
   struct Plan {
     std::optional<TargetEntry> target;
@@ -59,13 +56,17 @@ class Mover {
     uint32_t earlier_learners = 0;  // learners that had copied something before that, for an unknown change
   };
 
-  // Leadership began; `newest` is the newest member at that time.
-  void begin(MemberId newest);
+  Mover() = default;  // no earlier leader has moved slots
+  // `newest` is the newest member at the beginning of the term.
+  explicit Mover(MemberId newest);
+
   // A learner's statement of what it has copied. Ignored when the learner did not know yet that goals were taken back:
   // it forgets what it copied for them, although the same goals may be set again. next_check() tells when to plan.
   void on_learned(const protocol::Learned& statement);
   // A member's heartbeat says for which copies of further slots it has room. Returns whether that has changed.
   bool on_room_report(MemberId member, protocol::CopyRoom room);
+  // The same heartbeat has its memory and its number of workers. Returns whether a plan is due.
+  bool on_load(MemberId member, const protocol::NodeLoad& load) { return targets_.on_load(member, load); }
   // The next proposal: at most one of the three. REQUIRES: everything proposed from earlier plans has been applied or
   // lost.
   [[nodiscard]] Plan plan(const RingState& ring, const LeaseBook& leases, Micros now);
@@ -73,6 +74,7 @@ class Mover {
   [[nodiscard]] Micros next_check() const { return next_check_; }
   [[nodiscard]] const Progress& progress() const { return progress_; }
   [[nodiscard]] Copied copied() const;
+  [[nodiscard]] const TargetPlanner& targets() const { return targets_; }
 
  private:
   // Slots by the next step that they need.
@@ -99,7 +101,8 @@ class Mover {
     uint64_t keys = 0, bytes = 0;
   };
 
-  [[nodiscard]] static TargetEntry target_of(const RingState& ring);
+  [[nodiscard]] bool is_rollback_stuck(const RingState& ring, const LeaseBook& leases, const Work& work, Micros now);
+  [[nodiscard]] SlotsByMember allowances(const RingState& ring) const;
   [[nodiscard]] std::optional<IntentionEntry> withdrawal(const RingState& ring, const LeaseBook& leases, Micros now);
   [[nodiscard]] Work collect_work(const RingState& ring, const LeaseBook& leases, Micros now) const;
   void classify(const RingState& ring, const LeaseBook& leases, Micros now, Slot first, Slot last,
@@ -117,6 +120,7 @@ class Mover {
   void update_progress(const RingState& ring, const Work& work);
   void check_at(Micros when) { next_check_ = std::min(next_check_, when); }
 
+  TargetPlanner targets_;
   std::map<MemberId, Learner> learners_;
   MemberId newest_at_begin_ = kNoMember;  // members up to this id may have copied slots under an earlier leader
   std::map<MemberId, protocol::CopyRoom> short_of_room_;  // members that have not room for every copy
@@ -127,6 +131,7 @@ class Mover {
   Micros patience_ = kPatience;
   Micros retry_at_ = 0;  // after a withdrawal
   Micros ready_since_ = kNever;
+  Micros stalled_since_ = kNever;  // of a rollback
   Micros statements_wait_until_ = 0;
   Micros next_check_ = kNever;
   Progress progress_;

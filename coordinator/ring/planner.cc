@@ -1,5 +1,6 @@
 #include "coordinator/ring/planner.h"
 
+#include "coordinator/ring/candidates.h"
 #include "ring/succession.h"
 
 namespace chainring::coordinator {
@@ -31,17 +32,13 @@ bool is_down_to_one_copy(const RingState& ring, const LeaseBook& leases, Micros 
 // Members that can begin slots now, by ascending id; only ids above `after`.
 enum class Eligible { all, placed };
 std::vector<ring::Candidate> candidates(const RingState& ring, const LeaseBook& leases, Micros now, MemberId after,
-                                        Eligible eligible) {
-  std::vector<ring::Candidate> found;
-  for (const Member& member : ring.members()) {
-    const protocol::TableMember& listed = member.listed;
-    if (eligible == Eligible::placed && !member.placed) continue;
-    if (listed.id <= after || member.draining || !is_live(ring, leases, listed.id, now) ||
-        ring.members().superseded(member)) {
-      continue;
-    }
-    found.push_back(candidate_of(listed));
-  }
+                                        Eligible eligible, const WorkerCounts& workers = {}) {
+  std::vector<ring::Candidate> found = all_candidates(ring, workers);
+  std::erase_if(found, [&](const ring::Candidate& one) {
+    const Member& member = *ring.member(one.id);
+    return (eligible == Eligible::placed && !member.placed) || one.id <= after || member.draining ||
+           !is_live(ring, leases, one.id, now) || ring.members().superseded(member);
+  });
   return found;
 }
 
@@ -65,10 +62,6 @@ void append_chains(const protocol::TableRange& range, const Chain& left, std::ve
 
 }  // namespace
 
-ring::Candidate candidate_of(const protocol::TableMember& listed) {
-  return {listed.id, listed.name, listed.failure_host, listed.failure_zone, listed.weight};
-}
-
 std::vector<IntendedRun> chains_from_empty(const RingState& ring, const LeaseBook& leases, Micros now,
                                            const Slots& slots) {
   const std::vector<ring::Candidate> members = candidates(ring, leases, now, kNoMember, Eligible::placed);
@@ -85,14 +78,6 @@ std::vector<IntendedRun> chains_from_empty(const RingState& ring, const LeaseBoo
     if (slots.test(slot)) append_run(runs, static_cast<Slot>(slot), static_cast<Slot>(slot), target[slot]);
   }
   return runs;
-}
-
-void Planner::begin() {
-  std::fill(settled_at_.begin(), settled_at_.end(), kSettled);
-  expected_since_.clear();
-  workers_.clear();
-  next_check_ = lease_check_ = kNever;
-  healthy_at_.reset();
 }
 
 void Planner::skip_renewed_leases(const LeaseBook& leases, Micros now) {
@@ -184,7 +169,7 @@ void Planner::plan_first_table(const RingState& ring, const LeaseBook& leases, M
     if (member.listed.id <= before && !leases.lapsed(member.listed.id, now)) return;
   }
   const std::vector<ring::Candidate> members =
-      candidates(ring, leases, now, before, by_place ? Eligible::placed : Eligible::all);
+      candidates(ring, leases, now, before, by_place ? Eligible::placed : Eligible::all, workers_);
   if ((by_place ? members.size() : count_nodes(members)) < needed) return;
   const std::vector<ring::Chain> target = ring::target_table(members, ring.copies(), {});
   IntentionEntry entry;

@@ -44,8 +44,6 @@ using Slots = std::bitset<kSlotCount>;
   return first > last || last >= kSlotCount ? Slots() : ~Slots() >> (kSlotCount - 1 - (last - first)) << first;
 }
 
-[[nodiscard]] ring::Candidate candidate_of(const protocol::TableMember& listed);
-
 // New, empty chains for these slots, made of members that are in the ring and have leases. Returns none when there is
 // no such member.
 [[nodiscard]] std::vector<IntendedRun> chains_from_empty(const RingState& ring, const LeaseBook& leases, Micros now,
@@ -55,8 +53,6 @@ class Planner {
  public:
   explicit Planner(PlannerOptions options) : options_(options) {}
 
-  // Leadership began.
-  void begin();
   // The member is one of so many workers, which together count as one of the initial nodes. Call it only before the
   // first table. Returns whether this is news.
   [[nodiscard]] bool note_workers(MemberId member, uint32_t workers) {

@@ -241,6 +241,8 @@ enum class ReshardVerb : uint8_t {
   weight_workers = 10,
   // Removes a former worker of a node that has fewer workers now. Unlike `remove`, it is not remembered.
   remove_former = 11,
+  // From kGroupsVersion on: a node that is gone loses its place. With a value of 1, the name covers its workers.
+  remove_gone = 12,
 };
 struct ReshardEntry {
   static constexpr EntryType kType = EntryType::reshard;

@@ -79,6 +79,12 @@ std::vector<ReshardEntry> parts_of(const ReshardEntry& entry, const Members& mem
   return parts;
 }
 
+bool is_removed_as_gone(const Member& member, const ReshardEntry& entry) {
+  const std::string& name = member.listed.name;
+  return member.gone() && member.placed &&
+         (name == entry.name || (entry.value != 0 && worker_number(name, entry.name) != 0));
+}
+
 }  // namespace
 
 // A member that is gone may be from before its node moved to another host. So its host counts only if all are gone.
@@ -112,6 +118,15 @@ ReshardEntry for_workers(ReshardEntry entry, const Members& members, uint32_t wo
   }
   if (entry.verb == ReshardVerb::remove) entry.verb = ReshardVerb::remove_workers;
   if (entry.verb == ReshardVerb::weight) entry.verb = ReshardVerb::weight_workers;
+  return entry;
+}
+
+ReshardEntry for_gone_node(ReshardEntry entry, const Members& members) {
+  if (entry.verb != ReshardVerb::remove && entry.verb != ReshardVerb::remove_workers) return entry;
+  const auto is_listed = [&](const ReshardEntry& part) { return members.newest(part.name) != nullptr; };
+  if (std::ranges::any_of(parts_of(entry, members), is_listed)) return entry;
+  entry.value = entry.verb == ReshardVerb::remove_workers ? 1 : 0;
+  entry.verb = ReshardVerb::remove_gone;
   return entry;
 }
 
@@ -168,6 +183,11 @@ Status Reshard::check(const ReshardEntry& entry, const Members& members) const {
     case ReshardVerb::remove_workers:
     case ReshardVerb::weight_workers:
       return check_workers(entry, members);
+    case ReshardVerb::remove_gone: {
+      const auto is_named = [&](const Member& one) { return is_removed_as_gone(one, entry); };
+      if (std::ranges::none_of(members, is_named)) return unknown_node(entry.name);
+      return members.placed_count() == 0 ? last_of_ring(entry.name) : Status();
+    }
   }
   return refused("unknown change of the ring");
 }
@@ -184,6 +204,13 @@ bool Reshard::apply(const ReshardEntry& entry, Members& members, uint32_t& copie
     case ReshardVerb::weight_workers:
       note_decision(entry, members);
       change_members(entry, members);
+      break;
+    case ReshardVerb::remove_gone:  // what follows is a repair, so there is no change to cancel
+      for (Member& member : members) {
+        if (!is_removed_as_gone(member, entry)) continue;
+        member.placed = false;
+        holdouts_.hold(member.listed.name, Holdouts::Reason::removed, members);
+      }
       break;
     case ReshardVerb::copies:
       copies = entry.value;

@@ -4,9 +4,12 @@
 #include <cmath>
 #include <map>
 
+#include "base/quantity.h"
+#include "base/settings/worker_name.h"
+#include "base/text.h"
 #include "coordinator/report/json.h"
 #include "coordinator/report/reports.h"
-#include "coordinator/ring/mover.h"
+#include "coordinator/state/refusal.h"
 #include "ring/placement.h"
 #include "ring/table.h"
 
@@ -84,19 +87,86 @@ int64_t fewest_copies(const std::vector<ring::Chain>& chains) {
   return static_cast<int64_t>(fewest);
 }
 
+std::vector<ring::Chain> chains_by_slot(const TargetPlanner::Runs& runs) {
+  std::vector<ring::Chain> chains;
+  for (const IntendedRun& run : runs) chains.resize(run.last + 1u, run.chain);
+  return chains;
+}
+
+TargetPlanner::Runs present_target(const RingState& ring, const TargetPlanner& targets) {
+  const bool is_under_way = ring.target_revision() == ring.placement_revision() && ring.slots_left() > 0;
+  return is_under_way ? ring.target() : targets.target_for(ring);
+}
+
+bool adds_node(const ReshardEntry& change) {
+  return change.verb == ReshardVerb::add || change.verb == ReshardVerb::add_workers;
+}
+
+// Some requests only record what has happened: a node has died, or has another number of workers [workers-take-over].
+bool must_fit(const RingState& ring, const ReshardEntry& change) {
+  bool has_place = false, runs = false;
+  for (const Member& member : ring.members()) {
+    if (member.listed.name != change.name && worker_number(member.listed.name, change.name) == 0) continue;
+    has_place = has_place || member.placed;
+    runs = runs || member.is_there();
+  }
+  using enum ReshardVerb;
+  if (adds_node(change)) return !has_place;
+  if (change.verb == remove || change.verb == remove_workers) return runs;
+  return change.verb == weight || change.verb == weight_workers || change.verb == copies;
+}
+
+// `forecast` is for the target after the change.
+Status judge_fit(const RingState& ring, const ReshardEntry& change, const TargetPlanner& targets,
+                 const MemoryForecast& forecast) {
+  if (forecast.lacking == 0 || !must_fit(ring, change)) return {};
+  // Nearly all missing copies are better than none, so a node that was full to the brim can be replaced.
+  if (adds_node(change) && forecast.fill <= 1 && fewest_copies(chains_in_force(ring)) < ring.copies()) return {};
+  if (forecast.lacking <= forecast_memory(ring.ranges(), present_target(ring, targets), targets.memory()).lacking)
+    return {};
+  const auto lacking = [](const auto& one) { return one.second.lacking; };
+  const auto& [id, worst] = *std::ranges::max_element(forecast.members, {}, lacking);
+  const auto others = std::ranges::count_if(forecast.members, [&](const auto& one) { return lacking(one) > 0; }) - 1;
+  const auto text = [](uint64_t bytes) { return bytes_text(static_cast<int64_t>(bytes)); };
+  return refused(concat("the change does not fit into memory: node ", ring.member(id)->listed.name, " would need ",
+                        text(worst.after()), ", but its maxmemory of ", text(worst.now.max), " has room for ",
+                        text(worst.now.usable),
+                        others == 0 ? "" : concat(", and ", quantity_text(others, "other node"), " would be too full"),
+                        "; raise maxmemory, delete keys, or ",
+                        adds_node(change) ? "lower the new node's weight first" : "add a node first"));
+}
+
+PlanReport::Member with_memory(PlanReport::Member share, MemberId id, const MemoryForecast& forecast) {
+  const auto found = forecast.members.find(id);
+  if (found == forecast.members.end()) return share;
+  share.memory_before = static_cast<int64_t>(found->second.now.stored);
+  share.memory_after = static_cast<int64_t>(found->second.after());
+  share.memory_max = static_cast<int64_t>(found->second.now.max);
+  share.evicted_bytes = static_cast<int64_t>(found->second.evicted);
+  return share;
+}
+
 }  // namespace
 
-Result<std::string> plan_json(const RingState& ring, const ReshardEntry* change) {
+Status check_fit(const RingState& ring, const ReshardEntry& change, const TargetPlanner& targets) {
+  if (ring.ranges().empty() || !targets.has_limits() || !must_fit(ring, change) || !ring.check(change).ok()) return {};
+  RingState after = ring;
+  after.apply(change);
+  return judge_fit(ring, change, targets, forecast_memory(ring.ranges(), targets.target_for(after), targets.memory()));
+}
+
+Result<std::string> plan_json(const RingState& ring, const ReshardEntry* change, const TargetPlanner& targets) {
   if (ring.ranges().empty())
     return Status(ErrorCode::unavailable, "there is no ring yet: nodes have to register first");
   RingState after = ring;
   if (change != nullptr) {
-    if (Status refused = after.check(*change); !refused.ok()) return refused;
+    if (Status allowed = after.check(*change); !allowed.ok()) return allowed;
     after.apply(*change);
   }
   const std::vector<ring::Chain> from = chains_in_force(ring);
-  const std::vector<ring::Candidate> candidates = placed_candidates(after);
-  const std::vector<ring::Chain> to = candidates.empty() ? from : ring::target_table(candidates, after.copies(), from);
+  const TargetPlanner::Runs target = present_target(after, targets);
+  const std::vector<ring::Chain> to = chains_by_slot(target);
+  const MemoryForecast forecast = forecast_memory(ring.ranges(), target, targets.memory());
   const Sums sums = sums_of(after, from, to);
 
   PlanReport plan{.moves = sums.moves,
@@ -107,8 +177,12 @@ Result<std::string> plan_json(const RingState& ring, const ReshardEntry* change)
                   .copies_after = after.copies(),
                   .copies_held_before = fewest_copies(from),
                   .copies_held_after = fewest_copies(to),
-                  .members = {}};
-  for (const auto& [id, share] : sums.members) plan.members.push_back(share);
+                  .members = {},
+                  .data_bytes = static_cast<int64_t>(forecast.data),
+                  .evicted_bytes = static_cast<int64_t>(forecast.evicted)};
+  for (const auto& [id, share] : sums.members) plan.members.push_back(with_memory(share, id, forecast));
+  if (const Status fits = change == nullptr ? Status() : judge_fit(ring, *change, targets, forecast); !fits.ok())
+    plan.refusal = fits.message();
   return json_of(plan);
 }
 

@@ -80,7 +80,9 @@ std::string awaited_members_text(const RingState& ring, const LeaseBook& leases,
   }
   if (!stopping.empty()) return concat("these nodes of the ring are stopping: ", listed_nodes(stopping));
   // A member that is gone keeps its place for a later process. It is awaited only while no other can take its copies.
-  if (!gone.empty() && ring.members().placed_count() < ring.copies()) {
+  const auto is_short = [&](const IntendedRun& run) { return run.chain.size() < ring.copies(); };
+  if (!gone.empty() &&
+      (ring.members().placed_count() < ring.copies() || std::ranges::any_of(ring.target(), is_short))) {
     return concat("too few nodes are left for ", ring.copies(),
                   " copies, because these are gone: ", listed_nodes(gone));
   }

@@ -9,6 +9,7 @@
 #include "base/settings/worker_name.h"
 #include "base/text.h"
 #include "coordinator/group/cluster_clock.h"
+#include "coordinator/report/status_text.h"
 #include "coordinator/ring/kept_book.h"
 #include "coordinator/ring/node_count.h"
 #include "coordinator/status/load.h"
@@ -236,6 +237,8 @@ void find_lock_problems(const RingState& ring, const StatusFacts& facts, Finding
 
 void find_missing_room(const RingState& ring, const StatusFacts& facts, Findings& found) {
   const bool has_count = facts.scaling && facts.scaling->report.wanted.has_value();
+  constexpr size_t kLostNodesShownMax = 8;
+  const std::string lost = some_names(lost_nodes(ring), kLostNodesShownMax);
   for (const auto& [id, slots] : facts.moves.without_room) {
     const Member* const member = ring.member(id);
     if (member == nullptr) continue;
@@ -246,7 +249,8 @@ void find_missing_room(const RingState& ring, const StatusFacts& facts, Findings
     found.add(Problem::copies_without_room,
               concat("node ", member->listed.name, " has no free memory for its copies of ",
                      quantity_text(slots, "slot"), used),
-              concat("raise maxmemory at ", member->listed.name, " (CONFIG SET maxmemory), delete keys, or ",
+              concat(lost.empty() ? "" : concat("start the lost nodes again (", lost, "), "), "raise maxmemory at ",
+                     member->listed.name, " (CONFIG SET maxmemory), delete keys, or ",
                      has_count ? "raise the count in node-count-file (again, after a scale-down)"
                                : "add a node (chainring reshard add)"));
   }

@@ -1,7 +1,7 @@
 // Decides for which copies of slots that it does not serve yet a member has memory [memory-backpressure, copy-stream].
 // For copies in general it has none when less than an eighth of `maxmemory` is free, which is well before heads refuse
-// writes because of it. The copies that protocol::CopyRoom::own names may use the room up to there, since the cluster
-// held them before in as much memory. The member has room again when a little more is free, after a wait. The wait
+// writes because of it. The copies that protocol::CopyRoom::own names may use the room up to there, because the
+// leader knows that they will fit. The member has room again when a little more is free, after a wait. The wait
 // grows when the memory was used up soon after the last one.
 //
 // A full cluster holds a little more than that, so a node that is back may lack some slots. When their only holder

@@ -84,6 +84,19 @@ uint64_t MemoryLimit::needed_bytes() const {
 
 uint64_t MemoryLimit::target() const { return max_ - max_ / kSlackParts; }
 
+// Keys with a TTL are taken to be of average size. Protected keys count as evictable, because they lose their
+// protection long before they fill a member [protected-keys].
+protocol::StoredBytes MemoryLimit::stored_bytes() const {
+  protocol::StoredBytes stored{.usable = evicts() ? target() : max_ - CopyRoom::kept_free(max_)};
+  if (!database_) return stored;
+  stored.all = database_->settled_bytes();
+  if (!evicts()) return stored;
+  const engine::KeyCounts counts = database_->counts();
+  const bool spares_some = engine::spares_keys_without_deadline(eviction_.policy) && counts.expires < counts.keys;
+  stored.evictable = spares_some ? stored.all / counts.keys * counts.expires : stored.all;
+  return stored;
+}
+
 // What is remembered for retries cannot be evicted. It is rounded up, so that the capacity seldom has to be restated.
 uint64_t MemoryLimit::capacity() const {
   if (max_ == 0 || !evicts()) return UINT64_MAX;

@@ -36,6 +36,7 @@ class MemoryLimit {
   [[nodiscard]] uint64_t level() const {
     return (database_ ? database_->settled_bytes() : 0) + chains_.remembered_bytes();
   }
+  [[nodiscard]] protocol::StoredBytes stored_bytes() const;
 
   // ---- requests
 

@@ -85,6 +85,14 @@ struct NodeProblem {
   void fields(auto& a) { a(kind, figure); }
 };
 
+// A member's input to the leader's forecast of memory [one-forecast].
+struct StoredBytes {
+  uint64_t all = 0;        // of its keys, without what is in flight or about to be freed
+  uint64_t evictable = 0;  // the part that its policy may evict
+  uint64_t usable = 0;     // above this part of maxmemory it evicts, or accepts no more copies; 0: no limit
+  void fields(auto& a) { a(all, evictable, usable); }
+};
+
 // At most a second old.
 struct NodeLoad {
   uint64_t keys = 0;        // in the slots that it heads
@@ -109,11 +117,13 @@ struct NodeLoad {
   CurveCounts curve = {};
   Overload overload = {};
   std::vector<NodeProblem> problems = {};  // at most one of each kind
+  uint64_t bytes = 0;                      // of requests and replies, in a second
+  StoredBytes stored = {};
   void fields(auto& a) {
     a(keys, memory, memory_max, refuses_writes, requests, busy_us, hot_slots, writes, hits, misses, evictions,
       fitting_max, protected_keys, protected_bytes, evicts, repeated_acquires, rule_candidates, workers);
     if (a.version() >= kUsageVersion) a(curve);
-    if (a.version() >= kGroupsVersion) a(overload, problems);
+    if (a.version() >= kGroupsVersion) a(overload, problems, bytes, stored);
   }
   void report(Problem problem, uint64_t figure);
   [[nodiscard]] std::optional<uint64_t> figure_of(Problem problem) const;  // nullopt: it is not reported

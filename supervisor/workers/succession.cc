@@ -107,7 +107,7 @@ bool can_spare_files(const client::StatusReport& report) {
   bool has_logs = false;
   for (const client::StatusReport::Member& member : report.members) {
     if (member.state == "gone") continue;
-    if (member.placed) placed.insert(member.name);
+    if (member.placed) placed.insert(member.worker_of.value_or(member.name));
     if (member.state == "up" && has_own_lease(&member)) heard.insert(member.name);
     if (member.log == "counts") logging.insert(member.name);
     has_logs = has_logs || (member.log && member.lease_ms > 0);

@@ -80,12 +80,13 @@ TEST_CASE("Domains: copies go to different nodes when workers share a machine", 
   for (uint32_t i = 0; i < 3 * nodes; ++i) {
     members.push_back(placed(i + 1, std::to_string(i / 3 % hosts), ""));
     members.back().name = "node-" + std::to_string(i / 3) + "-" + std::to_string(i % 3 + 1);
+    members.back().node = "node-" + std::to_string(i / 3);
     if (i % 3 == 2) table = target_table(members, 3, table);
   }
   CHECK(std::ranges::all_of(table, [&](const Chain& chain) {
     std::set<uint32_t> holders;
     for (const MemberId id : chain) holders.insert((id - 1) / 3);
-    return chain.size() == 3 && holders.size() == std::min(nodes, 3U);
+    return chain.size() == holders.size() && holders.size() == std::min(nodes, 3U);
   }));
 }
 

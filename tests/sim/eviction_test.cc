@@ -12,7 +12,12 @@ constexpr size_t kCachedValueBytes = 2000;
 class FullCluster : public Scene {
  public:
   explicit FullCluster(size_t nodes, size_t founders)
-      : Scene({.nodes = nodes, .founders = founders, .coordinators = 1, .routers = 1, .repair_after = 500}) {
+      : Scene({.nodes = nodes,
+               .founders = founders,
+               .nodes_per_host = 1,
+               .coordinators = 1,
+               .routers = 1,
+               .repair_after = 500}) {
     for (size_t node = founders; node < nodes; ++node) world().kill(hosts().nodes()[node]);
     wait([&] { return is_whole("a"); });
     call({"CONFIG", "SET", "maxmemory", concat(kCacheBytes), "maxmemory-policy", "allkeys-lru"});

@@ -149,11 +149,21 @@ TEST_CASE("World: no chain outgrows its smallest member, whose memory is there a
 }
 
 TEST_CASE("World: a node too small for its slots takes what fits, which costs no client an error",
-          "[memory-backpressure]") {
+          "[memory-backpressure][fits-then-moves]") {
   Memory memory(kFounders + 1);
   const auto reshard = [&] { return memory.call(kCoordinatorPort, {"RING", "RESHARD"}).text; };
   REQUIRE(memory.write_all() == kKeys);
-  REQUIRE(memory.call(kCoordinatorPort, {"RING", "ADD", "n4"}).kind != protocol::ReplyValue::Kind::error);
+  const auto ring = [&](std::vector<std::string> words) {
+    words.insert(words.begin(), "RING");
+    return std::string(memory.call(kCoordinatorPort, words).text);
+  };
+  CHECK(ring({"ADD", "n4"}).starts_with("ERR the change does not fit into memory: node n4 would need"));
+  memory.set_max(0);
+  memory.run_for(kMicrosPerSecond);
+  REQUIRE(ring({"PAUSE"}) == "OK");
+  REQUIRE(ring({"ADD", "n4"}) == "OK");
+  memory.set_max(kMemoryMax);
+  REQUIRE(ring({"RESUME"}) == "OK");
   for (int round = 0; round < 5; ++round) CHECK(memory.write_all() == kKeys);
   CHECK(memory.most_used() > kMemoryMax / 2);
   CHECK(memory.most_used() < kMemoryMax);

@@ -159,17 +159,19 @@ TEST_CASE("to_text: a plan is a table and a sentence") {
   const auto plan = client::parse_plan(
       R"({"moves":12288,"slots":16384,"heads":4096,"least":12200,"copies_before":3,"copies_after":2,"members":[)"
       R"({"name":"n1","weight":100,"slots_before":16384,"slots_after":12288,"heads_before":5462,"heads_after":4096,)"
-      R"("receives":0,"gives":4096},)"
+      R"("receives":0,"gives":4096,"memory_before":900,"memory_after":600,"memory_max":800,"evicted_bytes":75},)"
       R"({"name":"n2","weight":50,"slots_before":7,"slots_after":7,"heads_before":2,"heads_after":3,)"
-      R"("receives":12,"gives":12}]})");
+      R"("receives":12,"gives":12}],"data_bytes":900,"evicted_bytes":90,"refusal":"it is so"})");
   REQUIRE(plan.ok());
   CHECK(to_text(*plan) ==
-        "NODE  WEIGHT  SLOTS          HEAD OF       RECEIVES  GIVES\n"
-        "n1    100     12288 (-4096)  4096 (-1366)  0         4096\n"
-        "n2    50      7              3 (+1)        12        12\n"
+        "NODE  WEIGHT  SLOTS          HEAD OF       RECEIVES  GIVES  MEMORY NOW  MEMORY AFTER           EVICTED\n"
+        "n1    100     12288 (-4096)  4096 (-1366)  0         4096   900 B       600 B of 800 B (75 %)  75 B\n"
+        "n2    50      7              3 (+1)        12        12     -           -                      -\n"
         "\n"
         "12288 slot copies to make (the minimum is 12200); 16384 slots with a new chain, 4096 with a new head\n"
-        "copies: from 3 to 2\n");
+        "copies: from 3 to 2\n"
+        "about 90 B of 900 B of keys (10 %) would be evicted\n"
+        "this would be refused, because it is so\n");
   CHECK(contains(to_text(client::PlanReport{}), "nothing would change"));
   CHECK(client::parse_plan("7").status().code() == ErrorCode::corrupt);
 }

@@ -258,11 +258,11 @@ TEST_CASE("plan_json: how many copies there will really be") {
   ReshardEntry change;
   change.verb = ReshardVerb::copies;
   change.value = 5;
-  CHECK(mentions(*plan_json(f.ring, &change), R"("copies_after":5,"copies_held_before":3,"copies_held_after":3)"));
+  CHECK(mentions(*plan_json(f.ring, &change, {}), R"("copies_after":5,"copies_held_before":3,"copies_held_after":3)"));
   change = {};
   change.verb = ReshardVerb::remove;
   change.name = "n3";
-  CHECK(mentions(*plan_json(f.ring, &change), R"("copies_after":3,"copies_held_before":3,"copies_held_after":2)"));
+  CHECK(mentions(*plan_json(f.ring, &change, {}), R"("copies_after":3,"copies_held_before":3,"copies_held_after":2)"));
 }
 
 TEST_CASE("reshard_report: what the last change came to, as far as it is known") {

@@ -1,0 +1,52 @@
+// Predicts each member's memory under another assignment of slots [one-forecast]. The plan of a change, its refusal
+// and repairs all use this one function.
+//
+// It assumes that the slots of a member are equally large, and that compression gains no more than it has so far.
+//
+// Thread-safety: pure functions over the caller's values. Units: bytes.
+#pragma once
+
+#include <map>
+#include <vector>
+
+#include "coordinator/state/ranges.h"
+
+namespace chainring::coordinator {
+
+struct MemberMemory {
+  uint64_t stored = 0;     // the keys of all its slots
+  uint64_t evictable = 0;  // the part of `stored` that may be evicted
+  uint64_t max = 0;        // its maxmemory; 0: no limit
+  uint64_t usable = 0;     // above this part of `max` it evicts, or accepts no more copies
+  bool evicts = false;     // by its policy
+};
+// A member without an entry counts as having no limit, and says nothing about the size of its slots.
+using MemoryByMember = std::map<MemberId, MemberMemory>;
+
+[[nodiscard]] MemberMemory memory_of(const protocol::NodeLoad& load);
+
+struct MemoryForecast {
+  struct Member {
+    MemberMemory now;
+    uint64_t needed = 0;   // for all keys of its future slots
+    uint64_t evicted = 0;  // the part of `needed` that is evicted, also for other members of its chains
+    uint64_t lacking = 0;  // by how much the rest is too large; 0 for a member that does not grow
+
+    [[nodiscard]] uint64_t after() const { return needed - evicted; }
+    // `needed` as a fraction of maxmemory. It is 0 without a limit.
+    [[nodiscard]] double fill() const {
+      return now.max == 0 ? 0 : static_cast<double>(needed) / static_cast<double>(now.max);
+    }
+  };
+  std::map<MemberId, Member> members;  // those of the MemoryByMember
+  uint64_t data = 0;                   // all keys, each counted once
+  uint64_t evicted = 0;                // the part of `data` that is evicted
+  uint64_t lacking = 0;                // the sum over all members
+  double fill = 0;                     // of the fullest member
+};
+
+// Takes time in proportion to the number of ranges and runs. REQUIRES: the runs ascend, and do not overlap.
+[[nodiscard]] MemoryForecast forecast_memory(const Ranges& ranges, const std::vector<IntendedRun>& target,
+                                             const MemoryByMember& memory);
+
+}  // namespace chainring::coordinator

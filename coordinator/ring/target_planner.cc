@@ -1,0 +1,267 @@
+#include "coordinator/ring/target_planner.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "ring/table.h"
+
+namespace chainring::coordinator {
+namespace {
+
+constexpr size_t kCopiesWorthEviction = 2;
+
+// Spare copies may fill a member up to `fill`. Beyond that, they may make the fullest member fuller by the factor
+// `growth`, which allows for the imprecision of placement. The gap between the two rows keeps them from coming and
+// going.
+struct SpareBudget {
+  double fill = 0;
+  double growth = 0;
+};
+constexpr SpareBudget kToMakeSpares{3.0 / 4, 1 + 1.0 / 32};
+constexpr SpareBudget kToKeepSpares{7.0 / 8, 1 + 1.0 / 16};
+
+TargetPlanner::Runs runs_of_chains(const std::vector<ring::Chain>& chains) {
+  TargetPlanner::Runs runs;
+  for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
+    append_run(runs, static_cast<Slot>(slot), static_cast<Slot>(slot), chains[slot]);
+  }
+  return runs;
+}
+
+size_t count_copies(const TargetPlanner::Runs& runs) {
+  size_t copies = 0;
+  for (const IntendedRun& run : runs) copies += run.chain.size() * (run.last - run.first + 1u);
+  return copies;
+}
+
+SlotsByMember slots_by_member(const TargetPlanner::Runs& runs) {
+  SlotsByMember slots;
+  for (const IntendedRun& run : runs) {
+    for (const MemberId id : run.chain) slots[id] += run.last - run.first + 1u;
+  }
+  return slots;
+}
+
+bool target_has_member(const RingState& ring, const auto& matches) {
+  return std::ranges::any_of(ring.target(), [&](const IntendedRun& run) {
+    return std::ranges::any_of(run.chain, [&](MemberId id) { return ring.member(id) && matches(*ring.member(id)); });
+  });
+}
+
+// Nodes that were started again get the slots that their earlier incarnations had by the last target. These fit into as
+// much memory, while any others might not.
+void add_those_who_are_back(const RingState& ring, std::vector<ring::Chain>& chains) {
+  std::map<MemberId, MemberId> again;
+  for (const Member& member : ring.members()) {
+    const Member* const newest = ring.members().newest(member.listed.name);
+    if (newest != nullptr && newest != &member && newest->in_target()) again[member.listed.id] = newest->listed.id;
+  }
+  if (again.empty()) return;
+  for (const IntendedRun& run : ring.target()) {
+    for (const MemberId id : run.chain) {
+      const auto back = again.find(id);
+      if (back == again.end()) continue;
+      for (uint32_t slot = run.first; slot <= run.last; ++slot) {
+        const bool lacks_a_copy = chains[slot].size() < ring.copies() && !ring::contains(chains[slot], back->second);
+        if (lacks_a_copy) chains[slot].push_back(back->second);
+      }
+    }
+  }
+}
+
+// How many copies the hosts or zones that are left account for. That is all of them, unless chains can no longer be
+// spread as widely as before.
+size_t copies_of_remaining(const RingState& ring, std::string protocol::TableMember::* domain) {
+  std::set<std::string_view> usual, left;
+  for (const Member& member : ring.members()) {
+    if (member.placed) usual.insert(member.listed.*domain);
+    if (member.in_target()) left.insert(member.listed.*domain);
+  }
+  const size_t spread = std::min<size_t>(ring.copies(), usual.size());
+  return left.size() >= spread ? ring.copies() : std::max(kCopiesWorthEviction, ring.copies() * left.size() / spread);
+}
+
+size_t copies_without_stand_ins(const RingState& ring) {
+  return std::min(copies_of_remaining(ring, &protocol::TableMember::failure_host),
+                  copies_of_remaining(ring, &protocol::TableMember::failure_zone));
+}
+
+// Takes out the new members that would lengthen a chain without adding a host. The copies that the last target has
+// given to a node of the ring are not in question, so a restarted node gets its own back.
+void omit_copies_on_same_host(const RingState& ring, const std::vector<ring::Chain>& in_force,
+                              std::vector<ring::Chain>& target) {
+  const auto is_in_ring = [&](MemberId id) {
+    const Member* const newest = ring.member(id) ? ring.members().newest(ring.member(id)->listed.name) : nullptr;
+    return newest != nullptr && newest->in_target();
+  };
+  for (const IntendedRun& run : ring.target()) {
+    const auto granted = static_cast<size_t>(std::ranges::count_if(run.chain, is_in_ring));
+    for (uint32_t slot = run.first; slot <= run.last; ++slot) {
+      ring::Chain& chain = target[slot];
+      const size_t least = std::max({kCopiesWorthEviction, granted, in_force[slot].size()});
+      for (size_t i = chain.size(); i-- > 0 && chain.size() > least;) {
+        if (ring::contains(in_force[slot], chain[i])) continue;
+        ring::Chain shorter = chain;
+        std::erase(shorter, chain[i]);
+        if (shared_hosts(ring, shorter) < shared_hosts(ring, chain)) chain = std::move(shorter);
+      }
+    }
+  }
+}
+
+}  // namespace
+
+std::vector<std::string> lost_nodes(const RingState& ring) {
+  std::vector<std::string> names;
+  for (const Member& member : ring.members()) {
+    if (member.placed && !member.in_target()) names.push_back(member.listed.name);
+  }
+  return names;
+}
+
+bool TargetPlanner::on_load(MemberId member, const protocol::NodeLoad& load) {
+  const bool is_first = workers_.insert_or_assign(member, load.workers).second;
+  const bool has_new_limit = std::exchange(memory_[member], memory_of(load)).max != load.memory_max;
+  if (is_first || has_new_limit) is_checked_ = false;
+  return is_first || has_new_limit;
+}
+
+TargetPlanner::Choices TargetPlanner::choices_for(const RingState& ring) const {
+  const std::vector<ring::Candidate> members = placed_candidates(ring, workers_);
+  std::vector<ring::Chain> in_force = chains_in_force(ring);
+  add_those_who_are_back(ring, in_force);
+  if (members.empty()) return {runs_of_chains(in_force), {}};
+  std::vector<ring::Chain> target = ring::target_table(members, ring.copies(), in_force);
+  Choices choices{runs_of_chains(target), {}};
+  if (!has_limits() || lost_nodes(ring).empty()) return choices;
+  if (const size_t copies = copies_without_stand_ins(ring); copies < target.front().size()) {
+    target = ring::target_table(members, static_cast<uint32_t>(copies), in_force);
+  } else {
+    omit_copies_on_same_host(ring, in_force, target);
+  }
+  choices.lean = runs_of_chains(target);
+  if (count_copies(choices.lean) == count_copies(choices.full)) choices.lean.clear();
+  return choices;
+}
+
+// The spare copies of the members that they would make too full. If there are any, the lean target is to be used.
+SlotsByMember TargetPlanner::unaffordable(const RingState& ring, const Choices& choices, bool is_held_off) const {
+  if (choices.lean.empty()) return {};
+  const bool has_spares = count_copies(ring.target()) == count_copies(choices.full) &&
+                          !target_has_member(ring, [](const Member& member) { return !member.in_target(); });
+  const SpareBudget budget = has_spares ? kToKeepSpares : kToMakeSpares;
+  const double most =
+      std::max(budget.fill / trend_, forecast_memory(ring.ranges(), choices.lean, memory_).fill * budget.growth);
+  SlotsByMember full = slots_by_member(choices.full), lean = slots_by_member(choices.lean), found;
+  for (const auto& [id, member] : forecast_memory(ring.ranges(), choices.full, memory_).members) {
+    const bool waits = is_held_off && withheld_.contains(id);
+    if ((member.fill() > most || waits) && full[id] > lean[id]) found[id] = full[id] - lean[id];
+  }
+  return found;
+}
+
+TargetPlanner::Runs TargetPlanner::target_for(const RingState& ring) const {
+  Choices choices = choices_for(ring);
+  return std::move(unaffordable(ring, choices, false).empty() ? choices.full : choices.lean);
+}
+
+// Such a target was made without the members' heartbeats, by an earlier release, or by freeze().
+bool TargetPlanner::is_unsound(const RingState& ring) const {
+  return target_has_member(ring, [](const Member& member) { return !member.placed; }) ||
+         std::ranges::any_of(ring.target(), [&](const auto& run) { return shares_node(ring, workers_, run.chain); });
+}
+
+// A test that is far cheaper than computing the target.
+bool TargetPlanner::needs_review(const RingState& ring, Micros now) {
+  if (!std::exchange(is_checked_, true)) {
+    const size_t length = ring::chain_length(placed_candidates(ring, workers_), ring.copies());
+    if (length == 0) return false;
+    if (is_unsound(ring) || count_copies(ring.target()) != length * kSlotCount) return true;
+    if (copies_without_stand_ins(ring) < length) return true;
+  }
+  if (now < review_at_) return false;
+  measure_trend(ring, now);
+  schedule_review(ring, now);
+  return unaffordable(ring, choices_, now < held_off_until_).empty() != withheld_.empty();
+}
+
+// Moves change the members' memory too, so a sample counts only if they ended a second before it.
+void TargetPlanner::measure_trend(const RingState& ring, Micros now) {
+  rests_since_ = ring.slots_left() == 0 ? std::min(rests_since_, now) : kNever;
+  uint64_t bytes = 0;
+  for (const auto& [id, member] : memory_) bytes += ring.member(id)->in_target() ? member.stored : 0;
+  trend_ = 1;
+  if (sampled_at_ - kMicrosPerSecond >= rests_since_ && bytes > sampled_bytes_) {
+    const double added = static_cast<double>(bytes - sampled_bytes_) / static_cast<double>(bytes);
+    trend_ += added * kLookAhead / static_cast<double>(now - sampled_at_);
+  }
+  sampled_bytes_ = bytes;
+  sampled_at_ = now;
+}
+
+void TargetPlanner::schedule_review(const RingState& ring, Micros now) {
+  const Micros wait = kReviewEvery + static_cast<Micros>(ring.ranges().size()) * kReviewWaitPerRange;
+  next_check_ = review_at_ = choices_.lean.empty() ? kNever : now + wait;
+}
+
+bool TargetPlanner::has_limits() const {
+  return std::ranges::any_of(memory_, [](const auto& one) { return one.second.max != 0; });
+}
+
+bool TargetPlanner::has_heard_all(const RingState& ring, const LeaseBook& leases, Micros now) const {
+  return std::ranges::all_of(ring.members(), [&](const Member& member) {
+    const MemberId id = member.listed.id;
+    return !member.in_target() || memory_.contains(id) || leases.was_granted(id) || leases.lapsed(id, now);
+  });
+}
+
+std::optional<TargetEntry> TargetPlanner::plan(const RingState& ring, const LeaseBook& leases, Micros now) {
+  next_check_ = kNever;
+  const auto is_forgotten = [&](const auto& entry) { return ring.member(entry.first) == nullptr; };
+  std::erase_if(memory_, is_forgotten);
+  std::erase_if(workers_, is_forgotten);
+  const bool is_due = ring.target_revision() != ring.placement_revision() || frost_ == Frost::thawed;
+  const bool has_lost_nodes = !lost_nodes(ring).empty();
+  if (!has_lost_nodes) hold_off_ = kFirstHoldOff;
+  if ((has_lost_nodes || !is_due) && !has_heard_all(ring, leases, now)) return std::nullopt;
+  if (!is_due) {
+    // A member that is about to exit keeps its slots in the target for its next incarnation.
+    const auto exits = [](const Member& member) { return member.draining; };
+    if (frost_ == Frost::frozen || (has_lost_nodes && target_has_member(ring, exits))) return std::nullopt;
+    next_check_ = review_at_;
+    if (!needs_review(ring, now)) return std::nullopt;
+  }
+  frost_ = Frost::none;
+  choices_ = choices_for(ring);
+  withheld_ = unaffordable(ring, choices_, now < held_off_until_);
+  trend_ = 1;
+  rests_since_ = kNever;
+  schedule_review(ring, now);
+  TargetEntry entry;
+  entry.placement_revision = ring.placement_revision();
+  entry.runs = withheld_.empty() ? choices_.full : choices_.lean;
+  if (is_due) return entry;
+  if (count_copies(entry.runs) == count_copies(ring.target()) && !is_unsound(ring)) return std::nullopt;
+  if (!withheld_.empty() && now >= held_off_until_) {
+    held_off_until_ = now + hold_off_;
+    hold_off_ = std::min(2 * hold_off_, kHoldOffMax);
+  }
+  is_checked_ = false;  // the entry may be lost
+  return entry;
+}
+
+TargetEntry TargetPlanner::freeze(const RingState& ring, SlotsByMember without_room) {
+  frost_ = Frost::frozen;
+  withheld_ = std::move(without_room);
+  TargetEntry entry;
+  entry.placement_revision = ring.placement_revision();
+  entry.runs = runs_of_chains(chains_in_force(ring));
+  return entry;
+}
+
+void TargetPlanner::thaw(MemberId with_room) {
+  if (frost_ == Frost::frozen && withheld_.contains(with_room)) frost_ = Frost::thawed;
+}
+
+}  // namespace chainring::coordinator
