@@ -12,7 +12,7 @@ chainring_compile_together(cluster_world warm SOURCES
   clients/expiry_client.cc clients/router_client.cc clients/spanning_client.cc clients/waiting_client.cc
   cluster.cc hosts.cc invariants.cc lock_invariants.cc world.cc world_sockets.cc
   faults/fault_injector.cc faults/last_words.cc faults/parent.cc faults/recovery_duties.cc faults/restarts.cc
-  faults/rollouts.cc faults/sickness.cc faults/upgrades.cc
+  faults/outage.cc faults/rollouts.cc faults/sickness.cc faults/upgrades.cc
   greedy/crowd.cc greedy/heap_meter.cc greedy/loads.cc greedy/overload.cc
   power/ledger.cc power/ledger_client.cc power/load_checker.cc power/power_cuts.cc
   users/limited_client.cc users/pipelining_client.cc users/revocations.cc users/rights_history.cc
@@ -59,6 +59,12 @@ chainring_test_needs("cluster simulation: upgrade" TARGETS cluster_sim)
 add_test(NAME "cluster simulation: sick" COMMAND cluster_sim --seeds 24 --sick)
 set_tests_properties("cluster simulation: sick" PROPERTIES TIMEOUT 600 COST 30)
 chainring_test_needs("cluster simulation: sick" TARGETS cluster_sim EXTENDED)
+# A seed takes seconds, so these stand for all: large packets, a slow zone, a lost zone, and starved machines.
+foreach(SEED 1 5 8 9)
+  add_test(NAME "cluster simulation: zones, seed ${SEED}" COMMAND cluster_sim --seed ${SEED} --zones)
+  set_tests_properties("cluster simulation: zones, seed ${SEED}" PROPERTIES TIMEOUT 600 COST 5)
+  chainring_test_needs("cluster simulation: zones, seed ${SEED}" TARGETS cluster_sim EXTENDED)
+endforeach()
 add_test(NAME "cluster simulation: greedy" COMMAND cluster_sim --seeds 16 --greedy)
 set_tests_properties("cluster simulation: greedy" PROPERTIES TIMEOUT 600 COST 20)
 chainring_test_needs("cluster simulation: greedy" TARGETS cluster_sim EXTENDED)

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "tests/sim/clients/expiry_client.h"
 #include "tests/sim/clients/waiting_client.h"
+#include "tests/sim/faults/outage.h"
 #include "tests/sim/faults/rollouts.h"
 #include "tests/sim/faults/sickness.h"
 #include "tests/sim/faults/upgrades.h"
@@ -86,6 +87,7 @@ Shape draw_shape(Random& random, const ClusterPlan& plan) {
   if (plan.scenario == Scenario::rolling) Rollouts::adapt(shape);
   if (plan.scenario == Scenario::upgrade) Upgrades::adapt(shape, random);
   if (plan.scenario == Scenario::sick) Sickness::adapt(shape, random);
+  if (plan.scenario == Scenario::zones) Outage::adapt(shape, plan.seed);
   if (plan.scenario == Scenario::greedy) Overload::adapt(shape);
   if (has_greedy_client(plan)) Overload::adapt_to_faults(shape);
   return shape;
@@ -219,6 +221,8 @@ RunReport Cluster::run() {
     Rollouts(*this).run();
   } else if (plan_.scenario == Scenario::sick) {
     Sickness(*this).run();
+  } else if (plan_.scenario == Scenario::zones) {
+    Outage(*this).run();
   } else if (upgrades) {
     upgrades->run();
   } else {
@@ -249,7 +253,8 @@ RunReport Cluster::run() {
   duties_.update_losses();
   // Transactions and queues are not judged after a loss.
   const bool keeps_all = plan_.scenario == Scenario::calm || plan_.scenario == Scenario::restart ||
-                         plan_.scenario == Scenario::rolling || plan_.scenario == Scenario::sick || upgrades;
+                         plan_.scenario == Scenario::rolling || plan_.scenario == Scenario::sick ||
+                         plan_.scenario == Scenario::zones || upgrades;
   if (keeps_all && !notebook_.lost_slots.empty()) violate("nothing failed, and slots count as lost");
   if (violation_.empty() && !notebook_.complaints.empty()) violate(notebook_.complaints.front());
   if (violation_.empty()) judge_waits(report);

@@ -7,6 +7,7 @@
 // With --users operators take rights away from users, and give them back.
 // With --rolling the nodes are restarted one by one, and are killed when their grace period ends.
 // With --sick one machine is slow, lossy or stuttering for long, and then recovers or dies.
+// With --zones a link or a zone fails, or all machines are starved of CPU.
 // With --greedy nothing fails, and clients ask for more than the links and the memory can take.
 // With --upgrade the processes go back and forth between two releases, and then the upgrade is finished.
 // In the other courses, the nodes have logs in every hundredth seed, or in all seeds with --logs.
@@ -64,6 +65,7 @@ std::optional<sim::Scenario> scenario_named(std::string_view option) {
   if (option == "--upgrade") return sim::Scenario::upgrade;
   if (option == "--greedy") return sim::Scenario::greedy;
   if (option == "--sick") return sim::Scenario::sick;
+  if (option == "--zones") return sim::Scenario::zones;
   return std::nullopt;
 }
 
@@ -175,7 +177,7 @@ int main(int argc, char** argv) {
     std::fprintf(stderr,
                  "usage: cluster_sim --seeds N [--first S] | --seed S [--verbose] [--logs]\n"
                  "  [--calm | --failure | --greedy | --restart | --rolling | --sick | --upgrade | --users |\n"
-                 "   --power [--episode NAME] [--nodes N]]\n");
+                 "   --zones | --power [--episode NAME] [--nodes N]]\n");
     return 2;
   }
   Total total;

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <array>
+#include <numeric>
 
 #include "base/check.h"
+#include "base/settings/worker_name.h"
 #include "base/text.h"
 #include "peer/exit_notifier.h"
 #include "raft/configuration.h"
@@ -73,8 +75,11 @@ Hosts::Hosts(World& world, const Shape& shape, Notebook& notebook, const Micros&
   }
   world.limit_sockets(shape.socket_bytes);
   add_coordinators(shape);
-  nodes_ = add_processes<node::Node>(
-      kNodeRole, {.prefix = "n", .first_port = kNodePorts, .count = shape.nodes, .has_own_clock = true});
+  nodes_ = add_processes<node::Node>(kNodeRole, {.prefix = "n",
+                                                 .first_port = kNodePorts,
+                                                 .count = shape.nodes,
+                                                 .has_own_clock = true,
+                                                 .workers = shape.are_workers ? shape.nodes_per_host : 1});
   routers_ = add_processes<router::Router>(
       kRouterRole, {.prefix = "r", .first_port = router_port(0), .count = shape.routers, .has_own_clock = true});
   clients_ = add_clients<Client>({.prefix = "client", .first_port = kClientPorts, .count = shape.clients},
@@ -124,6 +129,38 @@ uint16_t Hosts::router_port(size_t router) const {
   return port_from(kRouterPorts + shape_.routers <= kNodePorts ? kRouterPorts : kManyRouterPorts, router);
 }
 
+size_t Hosts::machine_of(HostId host) const {
+  if (is_coordinator(host)) return host;
+  if (is_node(host)) return (host - nodes_.front()) / shape_.nodes_per_host;
+  return !routers_.empty() && host <= routers_.back() ? host - routers_.front() : kNoMachine;
+}
+
+std::vector<HostId> Hosts::on_machine(size_t machine) const {
+  std::vector<HostId> hosts = servers();
+  std::erase_if(hosts, [&](HostId host) { return machine_of(host) != machine; });
+  return hosts;
+}
+
+std::vector<HostId> Hosts::in_zone(size_t zone) const {
+  std::vector<HostId> hosts = servers();
+  std::erase_if(hosts, [&](HostId host) { return machine_of(host) % shape_.zones != zone; });
+  return hosts;
+}
+
+std::vector<HostId> Hosts::servers() const {
+  std::vector<HostId> hosts(coordinators_.size() + nodes_.size() + routers_.size());
+  std::iota(hosts.begin(), hosts.end(), HostId{0});
+  return hosts;
+}
+
+void Hosts::cut_power(size_t machine) {
+  for (const HostId host : on_machine(machine)) {
+    for (const HostId other : servers()) world_.cut(host, other, true);
+    world_.kill(host);
+    disk_of(host).crash(world_.random());
+  }
+}
+
 Settings Hosts::settings(Role role, const std::string& name, uint16_t port) const {
   Settings settings(role);
   must(settings.set(Setting::name, name));
@@ -153,9 +190,13 @@ Settings Hosts::settings(Role role, const std::string& name, uint16_t port) cons
     must(settings.set(Setting::auto_aof_rewrite_min_size, "65536"));
   }
   if (role == kNodeRole && shape_.evicts) must(settings.set(Setting::maxmemory_policy, "allkeys-random"));
-  if (role == kNodeRole && shape_.nodes_per_host > 0) {
-    must(settings.set(Setting::failure_host, concat("host", (port - kNodePorts) / shape_.nodes_per_host)));
-  }
+  if (role == kNodeRole && shape_.are_workers) must(settings.set(Setting::workers, concat(shape_.nodes_per_host)));
+  const auto place_on = [&](size_t machine) {
+    must(settings.set(Setting::failure_host, concat("host", machine)));
+    if (shape_.zones > 0) must(settings.set(Setting::failure_zone, concat("zone", machine % shape_.zones)));
+  };
+  if (role == kNodeRole && shape_.nodes_per_host > 0) place_on((port - kNodePorts) / shape_.nodes_per_host);
+  if (role == kRouterRole && (shape_.zones > 0 || shape_.are_workers)) place_on(port - router_port(0));
   return settings;
 }
 
@@ -163,7 +204,8 @@ template <class FactoryOf>
 std::vector<HostId> Hosts::add(const Row& row, FactoryOf&& factory_of) {
   std::vector<HostId> added;
   for (size_t i = 0; i < row.count; ++i) {
-    const std::string name = concat(row.prefix, row.first_number + i);
+    const std::string parent = concat(row.prefix, row.first_number + i / row.workers);
+    const std::string name = row.workers == 1 ? parent : worker_name(parent, static_cast<int>(i % row.workers) + 1);
     const uint16_t port = port_from(row.first_port, i);
     const int32_t drift = row.has_own_clock ? usual_drift(world_.random()) : 0;
     added.push_back(world_.add_host(name, port, factory_of(i, name, port), drift));

@@ -29,6 +29,8 @@ struct Shape {
   size_t nodes = 4;
   size_t founders = 3;        // number of nodes that the first table waits for
   size_t nodes_per_host = 0;  // as failure domains; 0: all are on one
+  bool are_workers = false;   // those of one machine are the workers of one node, which counts as one founder
+  size_t zones = 0;           // machine m is in zone m % zones; 0: there are none
   size_t coordinators = 3;
   size_t routers = 2;
   size_t clients = 4;
@@ -109,6 +111,16 @@ class Hosts {
   }
   [[nodiscard]] bool is_coordinator(HostId host) const { return host <= coordinators_.back(); }
 
+  // Machines and zones count from 0. Machine m has Shape::nodes_per_host nodes, and the coordinator and the router with
+  // the index m if these exist. Clients are on no machine. REQUIRES: Shape::nodes_per_host > 0.
+  static constexpr size_t kNoMachine = SIZE_MAX;
+  [[nodiscard]] size_t machine_of(HostId host) const;
+  [[nodiscard]] std::vector<HostId> on_machine(size_t machine) const;
+  [[nodiscard]] std::vector<HostId> in_zone(size_t zone) const;  // REQUIRES: Shape::zones > 0
+  [[nodiscard]] std::vector<HostId> servers() const;             // all coordinators, nodes and routers
+  // Kills the processes of a machine. Nobody gets a reset from it until the paths are healed.
+  void cut_power(size_t machine);
+
   [[nodiscard]] const std::string& name(HostId host) const { return world_.name(host); }
   [[nodiscard]] uint16_t router_port(size_t router) const;  // `router` counts from 0
 
@@ -140,6 +152,7 @@ class Hosts {
     uint16_t first_port = 0;
     size_t count = 0;
     bool has_own_clock = false;  // with drift; clients use the world's clock
+    size_t workers = 1;          // with more, the names are "n1-1", "n1-2", ...
   };
   // `factory_of(i, name, port)` makes the World::Factory of one.
   template <class FactoryOf>

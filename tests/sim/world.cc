@@ -39,8 +39,9 @@ ConnId SimTransport::connect(const Address& address) {
   made.ends[0].life = life_;
   made.ends[0].open = true;
   const uint16_t port = address.port;
-  const HostId to = world_.extra_delay ? world_.host_at(port) : 0;
-  const Micros extra = world_.extra_delay ? world_.extra_delay(host_, to, 0) + world_.extra_delay(to, host_, 0) : 0;
+  const bool may_be_late = world_.extra_delay || !world_.paths_.empty();
+  const HostId to = may_be_late ? world_.host_at(port) : 0;
+  const Micros extra = may_be_late ? world_.lateness(host_, to, 0) + world_.lateness(to, host_, 0) : 0;
   world_.at(world_.now_ + world_.delay() + extra,
             [&world = world_, stream, host = host_, life = life_, port] { world.dial(stream, host, life, port); });
   return World::conn_of(stream, 0);
@@ -229,17 +230,23 @@ void World::slow(HostId id, uint32_t factor) {
 }
 
 void World::cut(HostId from, HostId to, bool cut) {
-  cuts_[{from, to}] = cut;
+  paths_[{from, to}].is_cut = cut;
   if (verbose_) say(hosts_[from].name, concat(cut ? "is cut from " : "is joined again to ", hosts_[to].name));
-  if (cut) return;
+  if (!cut) resume_streams(from, to);
+}
+
+void World::drop_large_packets(HostId from, HostId to, bool drops) {
+  paths_[{from, to}].drops_large = drops;
+  if (!drops) resume_streams(from, to);
+}
+
+void World::resume_streams(HostId from, HostId to) {
   for (const uint64_t stream : stream_ids()) {
     for (int side = 0; side < 2; ++side) {
       const auto at_stream = streams_.find(stream);
       if (at_stream == streams_.end()) break;
       if (at_stream->second.ends[side].host != to || at_stream->second.ends[1 - side].host != from) continue;
-      End& end = at_stream->second.ends[side];
-      end.stalls_on = faults_.stalls_last && !end.stalled.empty();
-      if (end.stalls_on) continue;
+      if (faults_.stalls_last && !at_stream->second.ends[side].stalled.empty()) continue;
       for (std::string& bytes : std::exchange(at_stream->second.ends[side].stalled, {})) {
         deliver(stream, side, std::move(bytes));
       }
@@ -249,15 +256,23 @@ void World::cut(HostId from, HostId to, bool cut) {
 }
 
 void World::heal_all() {
-  const auto cuts = std::exchange(cuts_, {});
-  for (const auto& [way, is] : cuts) {
-    if (is) cut(way.first, way.second, false);
+  for (const auto& [way, faults] : std::exchange(paths_, {})) {
+    if (faults.is_cut || faults.drops_large) cut(way.first, way.second, false);
   }
 }
 
-bool World::is_cut(HostId from, HostId to) const {
-  const auto at = cuts_.find({from, to});
-  return at != cuts_.end() && at->second;
+World::Path World::path(HostId from, HostId to) const {
+  const auto at = paths_.find({from, to});
+  return at == paths_.end() ? Path() : at->second;
+}
+
+Micros World::lateness(HostId from, HostId to, size_t bytes) const {
+  return path(from, to).delay + (extra_delay ? extra_delay(from, to, bytes) : 0);
+}
+
+Micros World::between(Millis least, Millis most) {
+  const auto spread = static_cast<uint64_t>((most - least) * kMicrosPerMilli);
+  return least * kMicrosPerMilli + static_cast<Micros>(random_.below(spread));
 }
 
 Micros World::delay() {
@@ -320,7 +335,7 @@ void World::send_segment(uint64_t stream, int from_side, std::string bytes, Micr
   const int side = 1 - from_side;
   const Micros left = pass_link(stream, from_side, bytes.size(), leaves);
   End& to = streams_[stream].ends[side];
-  const Micros extra = extra_delay ? extra_delay(streams_[stream].ends[from_side].host, to.host, bytes.size()) : 0;
+  const Micros extra = lateness(streams_[stream].ends[from_side].host, to.host, bytes.size());
   to.last_arrival = std::max(to.last_arrival + 1, left + delay() + extra);
   at(to.last_arrival,
      [this, stream, side, bytes = std::move(bytes)]() mutable { deliver(stream, side, std::move(bytes)); });
@@ -389,7 +404,8 @@ void World::deliver(uint64_t stream, int side, std::string bytes) {
   if (at_stream == streams_.end()) return;
   End& end = at_stream->second.ends[side];
   if (!end.open || at_stream->second.broken || hosts_[end.host].life != end.life) return;
-  if (end.stalls_on || is_cut(at_stream->second.ends[1 - side].host, end.host)) {
+  const Path way = path(at_stream->second.ends[1 - side].host, end.host);
+  if (!end.stalled.empty() || way.is_cut || (way.drops_large && bytes.size() > kPacketBytesMax)) {
     end.stalled.push_back(std::move(bytes));
     return;
   }
@@ -403,7 +419,7 @@ void World::deliver_end(uint64_t stream, int side) {
   End& end = at_stream->second.ends[side];
   if (!end.open) return;
   const End& other = at_stream->second.ends[1 - side];
-  if (end.stalls_on || (other.life != 0 && is_cut(other.host, end.host))) {
+  if (!end.stalled.empty() || (other.life != 0 && is_cut(other.host, end.host))) {
     end.end_stalled = true;
     return;
   }

@@ -12,6 +12,7 @@
 // Thread-safety: none.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <list>
@@ -31,6 +32,19 @@
 namespace chainring::sim {
 
 using HostId = size_t;
+
+inline constexpr size_t kPacketBytesMax = 1400;  // on a path that drops large packets
+
+// Calls `visit(from, to)` for both directions between each of `some` and each of `others` that is not in `some`.
+void for_each_path(const std::vector<HostId>& some, const std::vector<HostId>& others, const auto& visit) {
+  for (const HostId other : others) {
+    if (std::ranges::count(some, other) != 0) continue;
+    for (const HostId one : some) {
+      visit(one, other);
+      visit(other, one);
+    }
+  }
+}
 
 struct NetworkFaults {
   Micros delay_least = 50;
@@ -98,7 +112,11 @@ class World {
   void set_drift(HostId host, int32_t clock_ppm);
   void set_wall(HostId host, Millis ahead);    // relative to true time
   void cut(HostId from, HostId to, bool cut);  // one direction; streams stall, and new ones are not established
-  void heal_all();
+  // Acts like a wrong MTU in one direction. A stream stalls at the first turn that writes more than kPacketBytesMax
+  // to it. Other streams continue, and new ones are established.
+  void drop_large_packets(HostId from, HostId to, bool drops);
+  void delay_path(HostId from, HostId to, Micros delay) { paths_[{from, to}].delay = delay; }  // one direction
+  void heal_all();  // ends these three faults on all paths
   // Each direction of a stream then holds about `bytes` that the receiver has not read, and the rest waits at the
   // sender. With 0, as at first, it holds any amount. REQUIRES: no stream exists yet.
   void limit_sockets(size_t bytes) { socket_bytes_ = bytes; }
@@ -126,6 +144,7 @@ class World {
 
   [[nodiscard]] Micros now() const { return now_; }
   [[nodiscard]] Random& random() { return random_; }
+  [[nodiscard]] Micros between(Millis least, Millis most);  // a random duration; REQUIRES: least < most
   NetworkFaults& faults() { return faults_; }
   FaultCounts& counts() { return counts_; }
   std::function<void(HostId)> after_turn;
@@ -162,8 +181,7 @@ class World {
     uint64_t late = 0;                 // bytes that did not fit into the system's buffer when they were written
     Micros late_until = 0;             // when the system has taken them
     Micros last_arrival = 0;           // of the last message to this end; later ones arrive later
-    std::vector<std::string> stalled;  // messages to this end that are delayed by a cut
-    bool stalls_on = false;            // still stalled although the cut is over
+    std::vector<std::string> stalled;  // messages to this end that a fault of the path holds back
     bool end_stalled = false;
     // With limited sockets, all input passes `unread`, and all output passes `backlog`.
     std::list<std::string> backlog;
@@ -199,6 +217,11 @@ class World {
     std::unique_ptr<QuietLog> log;
     std::unique_ptr<Process> process;
   };
+  struct Path {
+    bool is_cut = false;
+    bool drops_large = false;
+    Micros delay = 0;
+  };
   struct Action {
     Micros time;
     uint64_t order;
@@ -233,7 +256,10 @@ class World {
   [[nodiscard]] std::vector<uint64_t> stream_ids() const;  // ascending
   [[nodiscard]] Micros delay();
   [[nodiscard]] HostId host_at(uint16_t port) const;
-  [[nodiscard]] bool is_cut(HostId from, HostId to) const;
+  [[nodiscard]] Path path(HostId from, HostId to) const;
+  [[nodiscard]] bool is_cut(HostId from, HostId to) const { return path(from, to).is_cut; }
+  [[nodiscard]] Micros lateness(HostId from, HostId to, size_t bytes) const;  // in addition to delay()
+  void resume_streams(HostId from, HostId to);
 
   SeededRandom random_;
   bool verbose_;
@@ -246,7 +272,7 @@ class World {
   std::vector<Host> hosts_;
   std::unordered_map<uint64_t, Stream> streams_;  // walked by stream_ids(), so that a seed always plays the same
   size_t swept_size_ = 0;                         // of streams_, after the last sweep
-  std::map<std::pair<HostId, HostId>, bool> cuts_;
+  std::map<std::pair<HostId, HostId>, Path> paths_;
   std::priority_queue<Action, std::vector<Action>, std::greater<>> actions_;
 };
 

@@ -119,6 +119,34 @@ TEST_CASE("World.stall: what a stalled turn says leaves when it is over") {
   CHECK(scene.dialled.size() == 1);
 }
 
+TEST_CASE("World.drop_large_packets: a stream stalls at its first large write, until the path heals") {
+  SmallWorld scene;
+  scene.world.drop_large_packets(scene.talker, scene.listener, true);
+  scene.run_for(kMicrosPerSecond);
+  CHECK(scene.heard.size() > 500);
+  scene.word.assign(kPacketBytesMax + 1, 'x');
+  scene.run_for(50 * kMicrosPerMilli);
+  scene.word = kWord;
+  scene.heard.clear();
+  scene.run_for(kMicrosPerSecond);
+  CHECK(scene.heard.empty());
+  scene.world.heal_all();
+  scene.run_for(kMicrosPerMilli);
+  REQUIRE(!scene.heard.empty());
+  CHECK(scene.heard.front().bytes > kPacketBytesMax);
+}
+
+TEST_CASE("World.delay_path: only one direction is late") {
+  SmallWorld scene;
+  scene.run_for(kMicrosPerSecond);
+  scene.world.delay_path(scene.listener, scene.talker, 300 * kMicrosPerMilli);
+  scene.run_for(kMicrosPerSecond);
+  CHECK(scene.longest_silence() < 50 * kMicrosPerMilli);
+  scene.world.delay_path(scene.talker, scene.listener, 300 * kMicrosPerMilli);
+  scene.run_for(kMicrosPerSecond);
+  CHECK(scene.longest_silence() > 250 * kMicrosPerMilli);
+}
+
 TEST_CASE("World.slow: each turn takes so many times as long") {
   SmallWorld scene;
   scene.run_for(kMicrosPerSecond);

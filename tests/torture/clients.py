@@ -173,7 +173,8 @@ class Call:
 class Caller(threading.Thread):
     """A connection that is made again when it is lost."""
 
-    refusals = ("CLUSTERDOWN", "TRYAGAIN")  # errors that say that the command was not executed
+    # These errors say that the command was not executed.
+    refusals = ("CLUSTERDOWN", "TRYAGAIN", "EXECABORT Transaction discarded because of: TRYAGAIN")
 
     def __init__(self, plan, number, recorder, teller):
         super().__init__(daemon=True)

@@ -84,6 +84,7 @@ class Wire:
     delay_ms: int = 0
     jitter_ms: int = 0  # more delay, at most, drawn for each packet
     in_order: bool = False  # whether packets keep their order despite the jitter
+    packet_bytes_max: int = 0  # larger packets are dropped silently, as with a wrong MTU; 0: no limit
 
     def rules(self, sender):
         match = f"-A INPUT -s {sender.address}"
@@ -91,6 +92,8 @@ class Wire:
             yield f"{match} -j DROP"
         if self.reset:
             yield f"{match} -p tcp --tcp-flags SYN NONE -j REJECT --reject-with tcp-reset"
+        if self.packet_bytes_max:
+            yield f"{match} -m length ! --length 0:{self.packet_bytes_max} -j DROP"
         if self.loss:
             yield f"{match} -m statistic --mode random --probability {self.loss} -j DROP"
         if self.delay_ms:
@@ -127,6 +130,11 @@ class Network:
         others = [other for other in others or self.hosts if other is not host]
         self.set({(host, other): wire for other in others if inward} |
                  {(other, host): wire for other in others if outward})
+
+    def between(self, some, others, wire):
+        """Sets both directions between each of `some` and each of `others` that is not in `some`."""
+        self.set({way: wire for one in some for other in others if other not in some
+                  for way in ((one, other), (other, one))})
 
     def throttle(self, host, kilobits_per_second, burst_kb=16, queue_ms=200):
         host.shape("add", "tbf", "rate", f"{kilobits_per_second}kbit", "burst", f"{burst_kb}kb",

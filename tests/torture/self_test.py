@@ -21,6 +21,7 @@ from clients import (LOCK_CERTAIN_MS, Locker, NodeClient, Plan, Recorder, Teller
 from harness import RedisError, wait_for
 from long_command import TIMES_MOST, LongCommand, long_strings, times_for
 from network import cut_connections
+from outages import nodes_out, wrong_chains
 from places import KEPT_SECONDS, Places
 from processes import Server
 from waiters import DOCUMENTS, Filler, document, find_wrong_elements
@@ -604,6 +605,18 @@ class LongCommands(unittest.TestCase):
 
     def test_what_it_reads_and_writes_is_among_what_never_changes(self):
         self.assertLessEqual(long_strings().items(), base_keys(0).items())
+
+
+class Outages(unittest.TestCase):
+    def test_short_chains_and_two_workers_of_one_node_are_found(self):
+        for chain, count in ((["n1-1", "n2-1"], 0), (["n1-1"], 1), (["n1-1", "n2-1", "n1-2"], 1)):
+            self.assertEqual(len(list(wrong_chains({"ranges": [{"chain": chain}]}, 2))), count)
+
+    def test_a_node_is_out_if_a_worker_is_missing_or_has_no_slots(self):
+        members = [{"name": f"n{node}-{worker}", "slots": 1} for node in range(1, 7) for worker in (1, 2)]
+        self.assertEqual(nodes_out({"members": members}), set())
+        members[0]["slots"] = 0
+        self.assertEqual(nodes_out({"members": members[:-1]}), {"n1", "n6"})
 
 
 class Netlink(unittest.TestCase):

@@ -23,6 +23,7 @@ import actions
 import faults
 import greedy
 import operations
+import outages
 import power_cuts
 import sickness
 from audit import Auditor, fill, limit_memory, told_by_nodes
@@ -33,7 +34,6 @@ from network import HERE, Network
 from places import REPAIR_AFTER_MS, Places
 from processes import Cluster, LogPipe
 
-HOSTS = 4
 CLIENTS_EACH = 4  # on routers; one more goes to nodes itself
 WAITING_CLIENTS_MOST = 10  # of waiters.py
 MEMORY_LEFT = 16 << 20  # for what may be given up; and in each minute clients write so much that stays:
@@ -83,13 +83,15 @@ class ClientProcess:
 
 
 class Torture:
+    HOSTS = 4
     CLIENT_PROCESSES = 3
+    SPARES = {faults.SPARE}  # They start when the ring exists, and so stay out of it.
     KINDS, APART = faults.ALL, faults.APART
 
     def __init__(self, options, directory):
         self.options, self.directory = options, directory
         self.random = random.Random(options.seed)
-        self.network = Network(HOSTS)
+        self.network = Network(self.HOSTS)
         self.cluster = self.make_cluster(self.network.hosts)
         self.ballast = {}
         self.clients = []
@@ -143,16 +145,15 @@ class Torture:
             print(self.board.markdown(), file=self.options.markdown, flush=True)
 
     def start(self):
-        self.cluster.start(name for name in self.cluster.members if name != faults.SPARE)
+        self.cluster.start(name for name in self.cluster.members if name not in self.SPARES)
         self.tender.start()
         wait_for("a table", lambda: (self.cluster.status() or {"slots": {}})["slots"].get("served") == 16384,
                  WHOLE_SECONDS)
-        self.cluster.start(self.cluster.members.keys() & {faults.SPARE})
+        self.cluster.start(self.cluster.members.keys() & self.SPARES)
         self.places.remember(wait_for("a whole cluster", self.cluster.is_whole, WHOLE_SECONDS))
         fill(self.cluster, self.options.keys, self.ballast)
-        minutes = self.options.minutes if self.options.rounds is None else MINUTES_A_ROUND * self.options.rounds
         if self.options.full_cache:
-            limit_memory(self.cluster, MEMORY_LEFT + int(minutes * MEMORY_A_MINUTE))
+            self.limit_memory()
         histories = os.path.join(self.directory, "histories")
         os.makedirs(histories)
         routers = [[router.host.address, router.port] for router in self.cluster.role("router")]
@@ -171,6 +172,10 @@ class Torture:
         self.auditor.start()
         self.watcher.start()
         wait_for("clients at work", lambda: self.board.operations > 100, WHOLE_SECONDS)
+
+    def limit_memory(self):
+        minutes = self.options.minutes if self.options.rounds is None else MINUTES_A_ROUND * self.options.rounds
+        limit_memory(self.cluster, MEMORY_LEFT + int(minutes * MEMORY_A_MINUTE))
 
     def incident(self, kind):
         """False when there is no point in going on."""
@@ -283,6 +288,43 @@ class SickHosts(Torture):
             return False
 
 
+class Zones(Torture):
+    """The incidents of outages.py, on six nodes with workers and a full cache."""
+
+    HOSTS = outages.NODES + 1
+    CLIENT_PROCESSES = 1
+    SPARES = set()
+    KINDS = APART = outages.KINDS
+
+    def __init__(self, options, directory):
+        super().__init__(options, directory)
+        self.cache = outages.Cache(self.cluster)
+        self.places.always = [node.name for node in self.cluster.role("node")]
+
+    def make_cluster(self, hosts):
+        """The checks ask the first router, so it has a host of its own that never fails."""
+        cluster = Cluster(hosts, self.directory, routers=(hosts[-1], *hosts[:outages.ZONES]), small_disks=True,
+                          group=("--repair-after-ms", str(1000 * outages.REPAIR_AFTER_SECONDS)),
+                          initial_nodes=outages.NODES, workers_each=outages.WORKERS)
+        for member in cluster.role("node") + cluster.role("router")[1:]:
+            member.set_option("--failure-zone", f"z{hosts.index(member.host) % outages.ZONES + 1}")
+        for router in cluster.role("router"):
+            router.set_option("--http-port", outages.HTTP_PORT)
+        return cluster
+
+    def start(self):
+        super().start()
+        self.limit_memory()
+        self.cache.fill()
+
+    def begin(self, kind):
+        return outages.Outage(self.world, self.board, self.cache).run(kind)
+
+    def finish(self):
+        self.cache.count("DEL")
+        super().finish()
+
+
 def parse_options():
     parser = argparse.ArgumentParser(prog="./dev torture", description="Real processes under faults.")
     length = parser.add_mutually_exclusive_group()
@@ -294,6 +336,8 @@ def parse_options():
                       help="set appendonly yes, and kill all processes at once in every incident")
     mode.add_argument("--sick", action="store_true",
                       help=f"make hosts sick for a long time; the kinds are: {', '.join(sickness.KINDS)}")
+    mode.add_argument("--zones", action="store_true",
+                      help=f"let links and zones of six nodes fail; the kinds are: {', '.join(outages.KINDS)}")
     mode.add_argument("--operator", action="store_true",
                       help=f"take an operator's actions on small disks; the kinds are: {', '.join(actions.KINDS)}")
     mode.add_argument("--greedy", action="store_true",
@@ -314,7 +358,7 @@ def parse_options():
                 parser.error(f"{option.option_strings[0]} needs --{name}")
     if min(options.workers, options.ballast_mb, options.copy_seconds, options.data_mb, options.mbit) < 1:
         parser.error("--workers, --ballast-mb, --copy-seconds, --data-mb and --mbit must be at least 1")
-    options.full_cache = options.full_cache or not options.sick
+    options.full_cache = options.full_cache or not (options.sick or options.zones)
     if (options.power_cuts or options.operator or options.greedy) and (options.pause or options.markdown):
         parser.error("--power-cuts, --operator and --greedy cannot be combined with --pause or --markdown")
     if options.actions:
@@ -324,6 +368,7 @@ def parse_options():
     options.mode, known = ((power_cuts.PowerCuts, power_cuts.KINDS) if options.power_cuts else
                            (operations.Operator, actions.KINDS) if options.operator else
                            (greedy.Overload, greedy.KINDS) if options.greedy else
+                           (Zones, outages.KINDS) if options.zones else
                            (SickHosts, sickness.KINDS) if options.sick else (Torture, faults.ALL))
     options.kinds = list(known) if options.kinds is None else options.kinds.split(",")
     unknown = [kind for kind in options.kinds if kind not in known]

@@ -37,25 +37,6 @@ Sickness::Sickness(Cluster& cluster)
 
 Sickness::~Sickness() { world_.extra_delay = nullptr; }
 
-size_t Sickness::machine_of(HostId host) const {
-  if (hosts_.is_coordinator(host)) return host;
-  if (hosts_.is_node(host)) return (host - hosts_.nodes().front()) / hosts_.shape().nodes_per_host;
-  return host <= hosts_.routers().back() ? host - hosts_.routers().front() : kNoMachine;
-}
-
-std::vector<HostId> Sickness::hosts_on(size_t machine) const {
-  std::vector<HostId> hosts;
-  for (HostId host = 0; host < hosts_.end(); ++host) {
-    if (machine_of(host) == machine) hosts.push_back(host);
-  }
-  return hosts;
-}
-
-Micros Sickness::between(Millis least, Millis most) {
-  const auto spread = static_cast<uint64_t>((most - least) * kMicrosPerMilli);
-  return least * kMicrosPerMilli + static_cast<Micros>(world_.random().below(spread));
-}
-
 void Sickness::run() {
   hosts_.the_operator()->retire();
   cluster_.duties_.leave_lost_slots(true);
@@ -67,7 +48,7 @@ void Sickness::run() {
     if (hosts_.coordinator(host)->leads() && (kind_ == Kind::all_disks_slow || world_.random().percent(50)))
       sick_ = host;
   }
-  delay_ = kind_ == Kind::distance ? between(1, 4) : between(50, 90);
+  delay_ = kind_ == Kind::distance ? world_.between(1, 4) : world_.between(50, 90);
   world_.extra_delay = [this](HostId from, HostId to, size_t bytes) { return lateness(from, to, bytes); };
   world_.say("sickness", concat("kind ", static_cast<int>(kind_), " begins at machine ", sick_ + 1));
   suffer();
@@ -84,12 +65,12 @@ void Sickness::run() {
 }
 
 Micros Sickness::lateness(HostId from, HostId to, size_t bytes) {
-  const size_t one = machine_of(from), other = machine_of(to);
-  if (one == other || one == kNoMachine || other == kNoMachine) return 0;
-  if (kind_ == Kind::all_slow) return delay_ / 2 + between(0, 10);
+  const size_t one = hosts_.machine_of(from), other = hosts_.machine_of(to);
+  if (one == other || one == Hosts::kNoMachine || other == Hosts::kNoMachine) return 0;
+  if (kind_ == Kind::all_slow) return delay_ / 2 + world_.between(0, 10);
   if (one != sick_ && other != sick_) return 0;
   if (kind_ == Kind::delay || kind_ == Kind::distance) return delay_;
-  if (kind_ == Kind::jitter) return between(0, 120);
+  if (kind_ == Kind::jitter) return world_.between(0, 120);
   if (kind_ == Kind::bandwidth) {
     link_free_at_ = std::max(link_free_at_, world_.now()) + static_cast<Micros>(bytes) * kNarrowMicrosPerByte;
     return link_free_at_ - world_.now();
@@ -103,39 +84,38 @@ Micros Sickness::lateness(HostId from, HostId to, size_t bytes) {
 void Sickness::suffer() {
   if (kind_ == Kind::two_pauses) {
     for (const size_t step : {size_t{1}, size_t{2}}) {
-      pause((sick_ + step) % hosts_.coordinators().size(), between(1000, 2000));
+      pause((sick_ + step) % hosts_.coordinators().size(), world_.between(1000, 2000));
       watch_for(4 * kMicrosPerSecond);
     }
     return;
   }
   for (HostId host = 0; host <= hosts_.nodes().back(); ++host) {
-    if (kind_ == Kind::slow_disk && machine_of(host) == sick_) hosts_.set_disk_time(host, between(100, 500));
-    if (kind_ == Kind::all_disks_slow && hosts_.is_coordinator(host)) hosts_.set_disk_time(host, between(200, 400));
+    if (kind_ == Kind::slow_disk && hosts_.machine_of(host) == sick_)
+      hosts_.set_disk_time(host, world_.between(100, 500));
+    if (kind_ == Kind::all_disks_slow && hosts_.is_coordinator(host))
+      hosts_.set_disk_time(host, world_.between(200, 400));
   }
   const bool lasts = world_.random().percent(50);
-  const Micros until = world_.now() + (lasts ? kTakenOutWithin : between(500, 10'000));
+  const Micros until = world_.now() + (lasts ? kTakenOutWithin : world_.between(500, 10'000));
   while (cluster_.violation_.empty() && world_.now() < until) {
-    const Micros paused = kind_ == Kind::stutter ? between(100, 300) : kind_ == Kind::flapping ? between(500, 1500) : 0;
+    const Micros paused = kind_ == Kind::stutter    ? world_.between(100, 300)
+                          : kind_ == Kind::flapping ? world_.between(500, 1500)
+                                                    : 0;
     if (paused != 0) pause(sick_, paused);
-    watch_for(paused + between(100, kind_ == Kind::flapping ? 1500 : 300));
+    watch_for(paused + world_.between(100, kind_ == Kind::flapping ? 1500 : 300));
   }
   const bool is_slow = kind_ <= Kind::stutter && kind_ != Kind::bandwidth;
   if (lasts && is_slow && !was_taken_out_) cluster_.violate("a machine has been slow for long, and is still in chains");
 }
 
 void Sickness::pause(size_t machine, Micros length) {
-  for (const HostId host : hosts_on(machine)) world_.pause(host, length);
+  for (const HostId host : hosts_.on_machine(machine)) world_.pause(host, length);
 }
 
-// Nobody gets a reset from a machine without power.
 void Sickness::die() {
   if (!cluster_.violation_.empty()) return;
   is_dead_ = true;
-  for (const HostId host : hosts_on(sick_)) {
-    for (HostId other = 0; other <= hosts_.routers().back(); ++other) world_.cut(host, other, true);
-    world_.kill(host);
-    hosts_.disk_of(host).crash(world_.random());
-  }
+  hosts_.cut_power(sick_);
   watch_for(kMicrosPerSecond);
   cluster_.wait(kServedAfterDeathWithin, "one machine has died, and some slot is not served",
                 [this] { return cluster_.all_served(); });
@@ -172,7 +152,7 @@ void Sickness::check_chains() {
 void Sickness::check_data() {
   static const std::vector<Slot> kSlots = slots_in_use();
   for (const HostId host : hosts_.nodes()) {
-    if (machine_of(host) == sick_ || hosts_.node(host) == nullptr) continue;
+    if (hosts_.machine_of(host) == sick_ || hosts_.node(host) == nullptr) continue;
     const node::Chains& chains = hosts_.node(host)->store().chains();
     const auto slots =
         static_cast<size_t>(std::ranges::count_if(kSlots, [&](Slot slot) { return chains.applied(slot) > 0; }));

@@ -44,11 +44,7 @@ class Sickness {
     all_disks_slow,
     count_
   };
-  static constexpr size_t kNoMachine = SIZE_MAX;
 
-  [[nodiscard]] size_t machine_of(HostId host) const;
-  [[nodiscard]] std::vector<HostId> hosts_on(size_t machine) const;
-  [[nodiscard]] Micros between(Millis least, Millis most);
   [[nodiscard]] Micros lateness(HostId from, HostId to, size_t bytes);
   void suffer();
   void pause(size_t machine, Micros length);
