@@ -7,6 +7,7 @@
 
 #include "base/beat.h"
 #include "base/text.h"
+#include "peer/path_check.h"
 #include "peer/secret.h"
 #include "protocol/resp.h"
 #include "protocol/wire/messages.h"
@@ -159,6 +160,7 @@ void PeerLink::redial(Address address, Micros dial_at, Address via) {
   conn_ = kNoConn;
   backlog_sent_ = 0;
   pieces_.clear();
+  awaits_large_pong_ = false;
   up_ = false;
   address_ = std::move(address);
   via_ = std::move(via);
@@ -177,6 +179,7 @@ void PeerLink::tick(Micros now, const PeerIdentity& ours) {
     conn_ = transport_.connect(is_relayed() ? via_ : address_);
     give_up_at_ = now + handshake_within_;
   } else if (!up_ && now >= give_up_at_) {
+    if (awaits_large_pong_) return fail_path_check(now);
     fail(concat("no answer to the handshake within ", handshake_within_ / kMicrosPerMilli, " ms"), now, true);
     handshake_within_ = std::min(2 * handshake_within_, kHandshakeMax);
   }
@@ -189,19 +192,43 @@ void PeerLink::check_keepalive(Micros now) {
   if (since_tick > keepalive_timeout_ / 2) {  // this process itself stood still
     heard_at_ = std::min(now, heard_at_ + since_tick);
     pinged_at_ = -1;
+    outbound_.steady_since = now;
+    if (awaits_large_pong_) give_up_at_ += since_tick;
   }
   if (!up_) return;
+  if (outbound_.is_unheard) return fail("it receives nothing from this process", now, true);
   if (const uint64_t backlog_sent = transport_.backlog_sent(conn_); backlog_sent != backlog_sent_) {
     backlog_sent_ = backlog_sent;
     heard_at_ = now;
   }
   if (pinged_at_ <= heard_at_) {
-    if (now - heard_at_ < keepalive_timeout_ / 3) return;
-    send(protocol::FrameType::ping, protocol::Ping{});
-    pinged_at_ = now;
+    const bool is_quiet = now - heard_at_ >= keepalive_timeout_ / 3;
+    const bool is_expected = checks_path() && now - outbound_.pinged_at >= keepalive_timeout_ / 2;  // [one-way-silence]
+    if (is_quiet || is_expected) send_ping(now);
+    if (is_quiet) pinged_at_ = now;
   } else if (now >= silence_limit(heard_at_, pinged_at_, keepalive_timeout_)) {
     fail(concat("it has been silent for ", (now - heard_at_) / kMicrosPerMilli, " ms"), now, true);
   }
+}
+
+bool PeerLink::checks_path() const {
+  return keepalive_timeout_ > 0 && target_.role == PeerRole::node && transport_.version().current() >= kGroupsVersion;
+}
+
+void PeerLink::send_ping(Micros now) {
+  send(protocol::FrameType::ping, protocol::Ping{});
+  if (now - std::exchange(outbound_.pinged_at, now) > keepalive_timeout_) outbound_.steady_since = now;
+}
+
+void PeerLink::send_large_ping() {
+  if (up_ && checks_path()) send_padded(transport_, conn_, protocol::FrameType::large_ping);
+}
+
+// The other end may have a shorter lease-ms, so its figure is compared with the timeout of this one.
+void PeerLink::on_unheard(const protocol::Frame& frame, Micros now) {
+  const Micros quiet_for = frame.read<protocol::Unheard>().value_or(protocol::Unheard{}).quiet_us;
+  outbound_.is_unheard = now - outbound_.pinged_at <= keepalive_timeout_ &&
+                         std::min(quiet_for, now - outbound_.steady_since) >= kUnheardLeases * keepalive_timeout_;
 }
 
 Micros PeerLink::next_tick() const {
@@ -220,14 +247,15 @@ Micros PeerLink::next_keepalive_check() const {
 
 PeerLink::Change PeerLink::on_event(const NetEvent& event, Micros now, const PeerIdentity& ours) {
   ASSERT(event.conn == conn_ && conn_ != kNoConn, "a link is given the events of its own connection");
-  if (event.kind == NetEvent::Kind::input) heard_at_ = now;
   switch (event.kind) {
     case NetEvent::Kind::connected:
       begin_handshake(ours, is_relayed() ? &address_ : nullptr);
       return Change::none;
     case NetEvent::Kind::input:
+      if (up_ || (!path_.is_stalled && !asks_relay_)) heard_at_ = now;
       if (up_) return Change::none;
       continue_handshake(now, ours);
+      if (awaits_large_pong_) continue_path_check(now);
       return up_ ? Change::up : Change::none;
     case NetEvent::Kind::closed: {
       const bool was_up = up_;
@@ -252,7 +280,7 @@ void PeerLink::begin_handshake(const PeerIdentity& ours, const Address* relay_to
 
 // A relayed link has two handshakes: the relay's, and then the other end's through the relay.
 void PeerLink::continue_handshake(Micros now, const PeerIdentity& ours) {
-  while (!up_) {
+  while (!up_ && !awaits_large_pong_) {
     const std::string_view input = transport_.input(conn_);
     const size_t end = input.substr(0, kHandshakeReplyBytesMax).find("\r\n");
     if (end == std::string_view::npos) {
@@ -281,11 +309,44 @@ void PeerLink::continue_handshake(Micros now, const PeerIdentity& ours) {
 
 void PeerLink::finish_handshake(Micros now) {
   transport_.mark_peer_link(conn_);
-  up_ = true;
-  trouble_.clear();
-  back_off_.reset();
   dial_took_ = now - dial_at_;
   handshake_within_ = handshake_timeout(dial_took_);
+  if (!path_.needs_check || !checks_path()) return come_up(now);
+  send_padded(transport_, conn_, protocol::FrameType::large_ping);
+  awaits_large_pong_ = true;
+  // Requests wait during the check, so it is short when a relay is known to work.
+  const bool has_left_relay = !path_.fell_silent && !path_.is_stalled;
+  give_up_at_ = now + (has_left_relay ? handshake_within_ : std::max(handshake_within_, keepalive_timeout_));
+}
+
+// The frames that come before the answer stay in the input, and the owner gets them once the link is up.
+void PeerLink::continue_path_check(Micros now) {
+  switch (check_path(transport_.input(conn_))) {
+    case PathCheck::waits:
+      return;
+    case PathCheck::advances:
+      give_up_at_ = std::max(give_up_at_, now + keepalive_timeout_);
+      return;
+    case PathCheck::passed:
+      return come_up(now);
+    case PathCheck::failed:
+      return fail_path_check(now);
+  }
+}
+
+void PeerLink::fail_path_check(Micros now) {
+  if (!std::exchange(path_.is_stalled, true)) path_.has_new_stall = true;
+  fail("small packets get through, but large ones do not; check the MTU", now, true);
+}
+
+void PeerLink::come_up(Micros now) {
+  up_ = true;
+  awaits_large_pong_ = false;
+  heard_at_ = now;
+  path_ = {.needs_check = path_.needs_check && is_relayed()};
+  outbound_ = {now, now};
+  trouble_.clear();
+  back_off_.reset();
   give_up_at_ = kNever;
   update_relay_history(now);
 }
@@ -314,6 +375,7 @@ void PeerLink::drop(Micros now) { fail("dropped", now); }
 
 void PeerLink::fail(std::string trouble, Micros now, bool silent) {
   trouble_ = std::move(trouble);
+  if (up_ && silent) path_.fell_silent = path_.needs_check = true;
   timed_out_ = silent;
   was_refused_ = !silent;
   failed_relayed_ = is_relayed();

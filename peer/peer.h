@@ -42,6 +42,9 @@ class LoggedRefusals {
                                                       const PeerIdentity& ours, size_t peers, size_t peers_max,
                                                       std::string_view objection = {});
 
+// A node sends `unheard` when a link has brought it nothing for so many leases [one-way-silence].
+inline constexpr Micros kUnheardLeases = 2;
+
 // Answers a ping on `conn`, so that the dialler knows that this process is alive.
 void send_pong(Transport& transport, ConnId conn, protocol::FrameType type = protocol::FrameType::pong);
 
@@ -108,6 +111,23 @@ class PeerLink {
     return heard_at_ >= 0 && now - heard_at_ >= how_long && (!up_ || pinged_at_ > heard_at_);
   }
 
+  // The rest of this block concerns watched links to nodes. After such a link has ended in silence, a new connection is
+  // up only when a large ping has crossed it in both directions [large-packets].
+  //
+  // Whether the link was up, ended in silence, and is not up again.
+  [[nodiscard]] bool fell_silent() const { return !up_ && path_.fell_silent; }
+  // Whether a large ping has failed since the link was last up. Handshakes are no sign of life meanwhile.
+  [[nodiscard]] bool is_stalled() const { return path_.is_stalled; }
+  // Whether the link has stalled since the last call.
+  [[nodiscard]] bool take_stall() { return std::exchange(path_.has_new_stall, false); }
+  // Sends a large ping if the link is up. If the path drops it, the link falls silent.
+  void send_large_ping();
+  // The next handshake is enough to bring the link up.
+  void waive_path_check() { path_.needs_check = false; }
+  // The other end has sent `unheard`. The next tick() closes the link, unless this process has stood still
+  // [one-way-silence].
+  void on_unheard(const protocol::Frame& frame, Micros now);
+
   // The owner does not read the link at present, so the other end is not silent.
   void excuse_silence(Micros now) { heard_at_ = now; }
   // When the other end was last heard, or first dialled. -1 before the first tick() of a watched link.
@@ -148,6 +168,11 @@ class PeerLink {
   void begin_handshake(const PeerIdentity& ours, const Address* relay_to);
   void continue_handshake(Micros now, const PeerIdentity& ours);
   void finish_handshake(Micros now);
+  void continue_path_check(Micros now);
+  void fail_path_check(Micros now);
+  void come_up(Micros now);
+  [[nodiscard]] bool checks_path() const;
+  void send_ping(Micros now);
   void update_relay_history(Micros now);
   void fail(std::string trouble, Micros now, bool silent = false);
   void check_keepalive(Micros now);
@@ -173,6 +198,20 @@ class PeerLink {
     Address to;
     Micros lasts = 0;
   } relay_history_;
+  // What is known about the network path. It outlives the connections.
+  struct Path {
+    bool fell_silent = false;
+    bool needs_check = false;  // until a direct connection has passed it
+    bool is_stalled = false;
+    bool has_new_stall = false;
+  } path_;
+  bool awaits_large_pong_ = false;
+  // What tells whether the other end hears this one, on the present connection.
+  struct Outbound {
+    Micros pinged_at = 0;     // for any reason
+    Micros steady_since = 0;  // the pings have been regular since then
+    bool is_unheard = false;
+  } outbound_;
   BackOff back_off_;
   Micros dial_at_ = 0;       // of the next dial, or of the one that is under way
   Micros handshake_within_;  // the timeout of the next handshake

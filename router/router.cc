@@ -131,7 +131,7 @@ Status Router::health(Now now) const {
 }
 
 Status Router::readiness(Now now) const {
-  return stopping() ? health(now) : readiness_.status(table_, links_.reaches_a_node(), now.mono);
+  return stopping() ? health(now) : leader_.readiness(sentinel_.choice().has_others(), now.mono);
 }
 
 // ---- links
@@ -159,6 +159,8 @@ void Router::on_frame(Lane& lane, const protocol::Frame& frame) {
     case protocol::FrameType::listeners_known:
     case protocol::FrameType::published:
       return channels_.on_frame(lane, frame, now_.mono);
+    case protocol::FrameType::unheard:
+      return links_.on_unheard(lane, frame, now_.mono);
     case protocol::FrameType::ran_long:
       return culprits_.on_ran_long(lane, frame);
     case protocol::FrameType::overloaded:
@@ -318,8 +320,7 @@ void Router::on_leader_frame(const protocol::Frame& frame) {
   } else if (frame.type == protocol::FrameType::grant) {
     const auto grant = frame.read<protocol::Grant>();
     if (!grant) return;
-    links_.on_grant(grant->lease_us, now_.mono);
-    readiness_.on_grant(*grant, now_.mono);
+    leader_.on_grant(*grant, now_.mono);
     sentinel_.on_grant(grant->sent_at);
   } else if (frame.type == protocol::FrameType::users_valid) {
     if (const auto valid = frame.read<protocol::UsersValid>())

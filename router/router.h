@@ -15,7 +15,6 @@
 #include "router/free_pages.h"
 #include "router/requests.h"
 #include "router/route/leader_link.h"
-#include "router/route/router_readiness.h"
 #include "router/sentinel/hand_over.h"
 #include "router/sentinel/sentinel_port.h"
 
@@ -112,7 +111,6 @@ class Router final : public Process, private Links::Handler {
   Links links_;
   Dispatcher dispatcher_;
   LeaderLink leader_{links_, dispatcher_, quarantine_, table_, settings_, log_};
-  RouterReadiness readiness_;
   Backpressure backpressure_{clients_, dispatcher_, settings_};
   ReplyFlow reply_flow_{clients_, links_, dispatcher_};
   Patience patience_{links_, dispatcher_, operations_, table_, settings_};

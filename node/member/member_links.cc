@@ -31,6 +31,7 @@ void MemberLinks::update() {
   std::erase_if(asked_for_, [this](const auto& one) { return one.second <= view_.now.mono; });
   for (const auto& [member, until] : asked_for_) want(member);
   for (const auto& [member, trips] : watched_) want(member);
+  for (const MemberId member : accused_) want(member);
   std::erase_if(wanted, [this](MemberId member) { return is_gone(member); });
   std::erase_if(links_, [&](const auto& link) {
     const bool over = !std::binary_search(wanted.begin(), wanted.end(), link.first);
@@ -47,6 +48,9 @@ void MemberLinks::update() {
     link->set_keepalive(view_.lease_length());
     link->tick(view_.now.mono, view_.identity);
     note_open(member, link->up() ? link->conn() : kNoConn);
+    if (!link->take_stall()) continue;
+    // If this host is at fault, its other links stall too. That tells the leader which end to exclude.
+    for (const auto& [id, other] : links_) other->send_large_ping();
   }
 }
 
@@ -99,13 +103,15 @@ std::optional<ConnId> MemberLinks::link_to(MemberId member) {
   return std::nullopt;
 }
 
-std::vector<MemberId> MemberLinks::silent_members() const {
-  std::vector<MemberId> accused;
+std::vector<MemberId> MemberLinks::silent_members() {
+  const std::set<MemberId> before = std::exchange(accused_, {});
   for (const auto& [member, link] : links_) {
-    if (link->silent(view_.now.mono, view_.lease_length()) && store_.chains().membership().waits_for(member))
-      accused.push_back(member);
+    const bool stays_bad = !link->up() && (link->is_stalled() || before.contains(member));
+    if (stays_bad ||
+        (link->silent(view_.now.mono, view_.lease_length()) && store_.chains().membership().waits_for(member)))
+      accused_.insert(member);
   }
-  return accused;
+  return {accused_.begin(), accused_.end()};
 }
 
 void MemberLinks::follow_table() {
@@ -142,20 +148,39 @@ void MemberLinks::ping_watched() {
 }
 
 std::vector<protocol::WatchedMember> MemberLinks::watched() const {
-  const Micros patience = view_.lease_length() / 2;
+  using enum protocol::Contact;
   std::vector<protocol::WatchedMember> reports;
-  for (const auto& [member, trips] : watched_) {
-    const auto found = links_.find(member);
-    if (found == links_.end()) continue;
-    const peer::PeerLink& link = *found->second;
-    const bool is_refused = link.is_refused() && trips.is_waiting();
-    reports.push_back({member,
-                       is_refused                              ? protocol::Contact::refused
-                       : link.silent(view_.now.mono, patience) ? protocol::Contact::silent
-                                                               : protocol::Contact::heard,
-                       trips.lateness()});
+  for (const auto& [member, link] : links_) {
+    const auto trips = watched_.find(member);
+    if (trips == watched_.end()) {
+      if (accused_.contains(member)) reports.push_back({member, link->is_stalled() ? stalled : silent});
+      continue;
+    }
+    const bool is_silent = accused_.contains(member) || link->silent(view_.now.mono, view_.lease_length() / 2);
+    protocol::Contact contact = is_silent ? silent : heard;
+    if (link->is_stalled()) contact = stalled;
+    if (link->is_refused() && trips->second.is_waiting()) contact = refused;
+    reports.push_back({member, contact, trips->second.lateness()});
   }
   return reports;
+}
+
+[[gnu::always_inline]] inline void MemberLinks::on_frame(MemberId member, peer::PeerLink& link,
+                                                         const protocol::Frame& frame) {
+  switch (frame.type) {
+    case protocol::FrameType::pong:
+      if (copies_[member].answered(view_.now.mono)) link.send(protocol::FrameType::ping, protocol::Ping{});
+      return;
+    case protocol::FrameType::timed_pong:
+      if (const auto trips = watched_.find(member); trips != watched_.end()) trips->second.answered(view_.now.mono);
+      return;
+    case protocol::FrameType::unheard:
+      return link.on_unheard(frame, view_.now.mono);
+    case protocol::FrameType::busy:  // only a sign of life
+      return;
+    default:
+      return handler_.on_peer_frame(link.theirs(), member, link.conn(), frame);
+  }
 }
 
 bool MemberLinks::on_event(const NetEvent& event) {
@@ -179,17 +204,7 @@ bool MemberLinks::on_event(const NetEvent& event) {
     if (trips != watched_.end() && trips->second.is_waiting())
       link.send(protocol::FrameType::timed_ping, protocol::Ping{});
   }
-  link.frames(view_.now.mono, [&](const protocol::Frame& frame) {
-    if (frame.type == protocol::FrameType::pong) {
-      if (copies_[member].answered(view_.now.mono)) link.send(protocol::FrameType::ping, protocol::Ping{});
-      return;
-    }
-    if (frame.type == protocol::FrameType::timed_pong) {
-      if (const auto trips = watched_.find(member); trips != watched_.end()) trips->second.answered(view_.now.mono);
-      return;
-    }
-    handler_.on_peer_frame(link.theirs(), member, event.conn, frame);
-  });
+  link.frames(view_.now.mono, [this, at](const protocol::Frame& frame) { on_frame(at->first, *at->second, frame); });
   has_changed_ |= !link.up();
   return true;
 }

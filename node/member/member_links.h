@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -61,18 +62,20 @@ class MemberLinks {
   // How many bytes of copies the link to a learner can take. Records go first: they are small, and clients wait for
   // them.
   [[nodiscard]] size_t room(MemberId member) const;
-  // Members that do not answer while something waits for them [gray-failure].
-  [[nodiscard]] std::vector<MemberId> silent_members() const;
+  // Members that do not answer while something waits for them [gray-failure], or whose links drop large packets. Each
+  // stays accused, and is dialled, until its link works again [accusation-lasts].
+  [[nodiscard]] std::vector<MemberId> silent_members();
   [[nodiscard]] size_t count_up() const;
 
   void follow_table();
-  void ping_watched();  // call it in every heartbeat interval
-  [[nodiscard]] std::vector<protocol::WatchedMember> watched() const;
+  void ping_watched();                                                 // call it in every heartbeat interval
+  [[nodiscard]] std::vector<protocol::WatchedMember> watched() const;  // call silent_members() first
 
  private:
   [[nodiscard]] std::string* output_for(const ChainMessage& message);  // nullptr without a link
   [[nodiscard]] bool is_gone(MemberId member) const;
   void send_cut(ConnId link);
+  void on_frame(MemberId member, peer::PeerLink& link, const protocol::Frame& frame);
   void note_open(MemberId member, ConnId link);
 
   const NodeView& view_;
@@ -85,6 +88,7 @@ class MemberLinks {
   std::map<MemberId, CopyWindow> copies_;  // to learners, since their links are up
   std::map<MemberId, ConnId> open_;        // links that were up at the last update()
   std::map<MemberId, Micros> asked_for_;   // by link_to(), and until when
+  std::set<MemberId> accused_;
   std::vector<ConnId> closed_;
   bool has_changed_ = false;              // since update()
   std::vector<MemberId> in_other_zones_;  // ascending

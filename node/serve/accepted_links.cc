@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "base/text.h"
+#include "peer/path_check.h"
 
 namespace chainring::node {
 namespace {
@@ -175,6 +176,9 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
       scan_ahead(conn, peer, input, taken);
       note_queue(conn, peer, taken > 0 || peer.batch_taken != batch_taken || !peer.is_blocked);
     }
+  } else if (taken < input.size() && state == protocol::FrameState::need_more) {
+    // A large frame may take longer than a lease on a thin link [thin-link].
+    note_queue(conn, peer, view_.version.current() >= kGroupsVersion);
   }
   if (peer.is_blocked && (!was_blocked || peer.share.used_up() || taken > 0 || peer.allowed_bytes != 0))
     peer.clears_at = transport_.backlog_sent(conn) + reply_frames_.bytes_of(conn);
@@ -187,12 +191,14 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
   return state != protocol::FrameState::error;
 }
 
-// Applies the router's wishes in all whole frames from `from` on, each of them once.
+// Applies the router's wishes in all whole frames from `from` on, each of them once. A large ping is answered
+// here too, because the router cannot use the link before that.
 [[gnu::noinline]] void AcceptedLinks::scan_ahead(ConnId conn, Peer& peer, std::string_view input, size_t from) {
   peer.scanned = std::clamp(peer.scanned, from, input.size());
   for (protocol::Frame frame;
        protocol::parse_frame(input.substr(peer.scanned), frame) == protocol::FrameState::ready;) {
     peer.scanned += frame.size;
+    if (frame.type == FrameType::large_ping) peer::send_padded(transport_, conn, FrameType::large_pong);
     if (frame.type != FrameType::hold_requests || !peer.is_router()) continue;
     const auto wishes = frame.read<protocol::HoldRequests>();
     if (!wishes) continue;
@@ -201,7 +207,7 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
   }
 }
 
-// A part of the router's input is left, or has not arrived yet.
+// A part of the peer's input is left, or has not arrived yet.
 [[gnu::noinline]] void AcceptedLinks::note_queue(ConnId conn, Peer& peer, bool has_moved) {
   if (!has_moved) return;
   if (peer.is_blocked) requests_.give_turn_to_parked(conn);
@@ -331,6 +337,8 @@ void AcceptedLinks::on_frame(ConnId conn, Peer& peer, const protocol::Frame& fra
   switch (frame.type) {
     case FrameType::timed_ping:
       return peer::send_pong(transport_, conn, FrameType::timed_pong);
+    case FrameType::large_ping:
+      return peer::send_padded(transport_, conn, FrameType::large_pong);
     case FrameType::ping:
       return peer::send_pong(transport_, conn);
     case FrameType::piece:          // not the last one
@@ -395,11 +403,21 @@ void AcceptedLinks::send_users(ConnId conn) {
   if (users_ != nullptr) protocol::send_frame(transport_, conn, FrameType::users, users_->list());
 }
 
+void AcceptedLinks::check_silence(ConnId conn, Peer& peer) {
+  const Micros interval = view_.settings.number(Setting::heartbeat_ms) * kMicrosPerMilli;
+  const bool has_input = peer.waits_for_turn || peer.is_blocked;
+  peer.quiet_for = has_input ? 0 : std::min(peer.quiet_for + interval, view_.now.mono - peer.read_at);
+  if (peer.quiet_for < peer::kUnheardLeases * view_.lease_length()) return;
+  if (view_.version.current() >= kGroupsVersion && transport_.unsent(conn) <= kOutputLowWater)
+    protocol::send_frame(transport_, conn, FrameType::unheard, protocol::Unheard{peer.quiet_for});
+}
+
 void AcceptedLinks::confirm_alive() {
   const bool has_queue =
       store_.memory.backpressure() || store_.chains().uncommitted_bytes() > ReplyFrames::kBacklogBytesMax;
   const bool is_moving = std::exchange(has_acknowledgement_, false) && has_queue;
-  for (const auto& [conn, peer] : peers_) {
+  for (auto& [conn, peer] : peers_) {
+    check_silence(conn, peer);
     if (!peer.is_router()) continue;
     if (is_moving) {
       say_busy(conn);

@@ -66,6 +66,7 @@ class AcceptedLinks {
   // links, ahead of all further replies and messages [requests-state-revision].
   void tell_users(std::shared_ptr<const protocol::Users> users);
   // Tells routers that this node is alive while it does not read their pings, and whether its chains are moving.
+  // Also tells each peer whose link brings nothing [one-way-silence]. Call it in every heartbeat interval.
   void confirm_alive();
   void note_acknowledgement() { has_acknowledgement_ = true; }
   [[nodiscard]] size_t bytes_in_flight() const;  // of the requests and replies on the links of routers
@@ -100,6 +101,7 @@ class AcceptedLinks {
     // handled; 0 when there is no mark.
     size_t unread_to_mark = 0;
     Micros marked_at = 0;
+    Micros quiet_for = 0;  // counted in heartbeats, so that a pause of this node adds little
   };
 
   void on_peer_event(const NetEvent& event, Peer& peer);
@@ -112,6 +114,7 @@ class AcceptedLinks {
   void scan_ahead(ConnId conn, Peer& peer, std::string_view input, size_t from);
   void note_queue(ConnId conn, Peer& peer, bool has_moved);
   void say_busy(ConnId conn);
+  void check_silence(ConnId conn, Peer& peer);
   void on_frame(ConnId conn, Peer& peer, const protocol::Frame& frame);
   void pass_on(ConnId conn, const Peer& peer, const protocol::Frame& frame);  // what a router says to others
   void update_reading(ConnId conn, const Peer& peer);

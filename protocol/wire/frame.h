@@ -96,7 +96,7 @@ enum class FrameType : uint16_t {
   timed_pong = 71,  // the other way: Ping
   // Flow control: protocol/wire/flow_messages.h.
   hold_requests = 72,  // router -> node: HoldRequests
-  busy = 73,           // node -> router: Ping
+  busy = 73,           // node -> the side that connected: Ping
   // For a recovery.
   scripts_change = 78,    // coordinator -> node: ScriptsChange
   kept_scripts = 80,      // coordinator -> node: KeptScripts
@@ -106,6 +106,10 @@ enum class FrameType : uint16_t {
   ran_long = 83,    // node -> router: RanLong
   step_time = 84,   // part -> home: StepTime
   overloaded = 85,  // node -> router: Overloaded
+  // Checks of the network path, from wire version 34 on.
+  large_ping = 86,  // node, router -> node: Ping, then padding
+  large_pong = 87,  // the other way: Ping, then padding
+  unheard = 88,     // node -> the side that connected: Unheard
 };
 
 // Header: payload length u32, type u16, wire version u16; little-endian.

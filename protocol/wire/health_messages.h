@@ -23,6 +23,7 @@ enum class Contact : uint8_t {
   heard,
   silent,   // for half a lease
   refused,  // its host answers that the process is not there
+  stalled,  // it answers handshakes, but no large ping [large-packets]; from wire version 34 on
 };
 
 struct WatchedMember {
@@ -32,9 +33,15 @@ struct WatchedMember {
   void fields(auto& a) { a(member, contact, pings); }
 };
 
+// A link has brought the node no byte for so long [one-way-silence].
+struct Unheard {
+  Micros quiet_us = 0;
+  void fields(auto& a) { a(quiet_us); }
+};
+
 // A part of each heartbeat.
 struct WitnessReport {
-  std::vector<WatchedMember> watched = {};  // see ring/witnesses.h
+  std::vector<WatchedMember> watched = {};  // those of ring/witnesses.h, and all that are accused
   Lateness grants = {};
   void fields(auto& a) { a(watched, grants); }
 };

@@ -17,7 +17,7 @@ struct ListedRouter {
   enum class State : uint8_t {
     healthy = 0,     // clients are sent to it
     recovering = 1,  // it serves again after a failure, but not yet for long enough [sentinel-no-storm]
-    down = 2,        // it has exited, is silent, drains, or reaches no node
+    down = 2,        // it has exited, is silent, or does not serve [sentinel-health]
   };
   std::string host;
   uint16_t port = 0;

@@ -20,6 +20,23 @@ void LeaderLink::tick(Micros now) {
   links_.suspect_leader(now);
 }
 
+void LeaderLink::on_grant(const protocol::Grant& grant, Micros now) {
+  links_.on_grant(grant.lease_us, now);
+  readiness_.on_grant(grant, now);
+  if (grant.readiness.state == protocol::Readiness::State::ready) links_.on_no_better_router(grant.sent_at);
+}
+
+bool LeaderLink::serves(Micros now) const {
+  if (!links_.reaches_a_node()) return false;
+  return readiness_.lacks_leader(now) ? !links_.has_lost_half() : !readiness_.is_outdone();
+}
+
+Status LeaderLink::readiness(bool knows_other_routers, Micros now) const {
+  using enum RouterReadiness::Reach;
+  if (!links_.reaches_a_node()) return readiness_.status(table_, no_node, now);
+  return readiness_.status(table_, knows_other_routers && links_.has_lost_half() ? cut_off : enough, now);
+}
+
 // Without a leader, leases end, and then no node serves anything.
 void LeaderLink::log_outage(Micros now) {
   const Micros granted_at = links_.granted_at();
@@ -58,7 +75,7 @@ void LeaderLink::subscribe(Micros now) {
   message.host = settings_.announced_host();
   message.port = port_;
   message.sentinel_port = static_cast<uint16_t>(settings_.number(Setting::sentinel_port));
-  message.serves = !draining_ && links_.reaches_a_node();
+  message.serves = !draining_ && serves(now);
   if (proposals_) message.assignments = proposals_();
   message.sent_at = now;
   message.overload = overload_;

@@ -9,6 +9,7 @@
 #include "base/outage.h"
 #include "peer/secret_marks_cache.h"
 #include "router/route/links.h"
+#include "router/route/router_readiness.h"
 #include "session/sender/dispatcher.h"
 
 namespace chainring::router {
@@ -35,6 +36,11 @@ class LeaderLink {
     subscribe(now);
   }
   void set_overload(const protocol::Overload& overload) { overload_ = overload; }  // for the next heartbeats
+  void on_grant(const protocol::Grant& grant, Micros now);
+  // Whether clients should be sent to this router [sentinel-health]. It says nothing about a stop.
+  [[nodiscard]] bool serves(Micros now) const;
+  // The answer of /readyz, apart from a stop [ready-router].
+  [[nodiscard]] Status readiness(bool knows_other_routers, Micros now) const;
   void heard(Micros now) { heard_at_ = now; }
   // The router has this revision of what all processes share. The leader waits to hear that [shared-settings].
   void confirm_shared(const protocol::Shared& shared, Micros now) {
@@ -65,6 +71,7 @@ class LeaderLink {
   const Settings& settings_;
   Log& log_;
   Proposals proposals_;
+  RouterReadiness readiness_;
   Incarnation incarnation_ = 0;
   uint16_t port_ = 0;
   bool draining_ = false;

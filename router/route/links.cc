@@ -32,6 +32,7 @@ Lane::Distance distance_to(const protocol::TableMember& member, const Settings& 
 
 Links::NodeLink::NodeLink(Links& links, const protocol::TableMember& member)
     : incarnation(member.incarnation),
+      zone(member.failure_zone.empty() ? concat(member.failure_host, ' ', member.host) : member.failure_zone),
       link(links.transport_, links.random_, peer::PeerTarget{peer::PeerRole::node}, Address{member.host, member.port}),
       lane(links.transport_, member.id, &links.used_, distance_to(member, links.settings_)) {
   lane.crosses_zones = member.is_in_other_zone_than(links.settings_.text(Setting::failure_zone));
@@ -78,6 +79,23 @@ std::vector<Lane*> Links::open_node_lanes() const {
 
 bool Links::reaches_a_node() const {
   return std::ranges::any_of(nodes_, [](const auto& node) { return node.second->lane.open(); });
+}
+
+bool Links::has_lost_half() const {
+  std::map<std::string_view, int> surplus;  // of the silent nodes of each zone over its other nodes
+  for (const auto& [id, node] : nodes_) {
+    if (!node->gone) surplus[node->zone] += node->link.fell_silent() ? 1 : -1;
+  }
+  return 2 * std::ranges::count_if(surplus, [](const auto& zone) { return zone.second >= 0; }) >= std::ssize(surplus);
+}
+
+void Links::on_unheard(const Lane& lane, const protocol::Frame& frame, Micros now) {
+  if (const auto node = nodes_.find(lane.member()); node != nodes_.end()) node->second->link.on_unheard(frame, now);
+}
+
+void Links::on_no_better_router(Micros reported_at) {
+  if (reported_at <= reached_node_at_ || reaches_a_node()) return;
+  for (const auto& [id, node] : nodes_) node->link.waive_path_check();
 }
 
 bool Links::may_be_about_to_lapse(MemberId member, Micros now) const {
@@ -202,6 +220,11 @@ void Links::tick(Micros now, const peer::PeerIdentity& ours) {
     update_connection(*node, now);
     node->lane.send_pieces();
     if (node->lane.check_silence(now)) handler_.on_silent(node->lane);
+    if (node->lane.open()) reached_node_at_ = now;
+    if (!node->link.take_stall()) continue;
+    log_.info(concat("link to member ", id, " stays down: ", node->link.trouble()));
+    // If this host is at fault, the other links stall too, and the router does not blame a single node.
+    for (const auto& [other_id, other] : nodes_) other->link.send_large_ping();
   }
 }
 
@@ -299,6 +322,12 @@ void Links::choose_relay(NodeLink& node) {
     if (other.get() != &node && other->lane.open() && !other->link.is_relayed()) relays.push_back(other.get());
   }
   if (relays.empty()) return;
+  // A relay on the host of either end would use the path that has failed.
+  const auto shares_path = [&](const NodeLink* relay) {
+    const std::string& host = relay->link.address().host;
+    return host == settings_.announced_host() || host == node.link.address().host;
+  };
+  if (!std::ranges::all_of(relays, shares_path)) std::erase_if(relays, shares_path);
   if (node.relays_tried == 0) node.first_relay = random_.below(relays.size());
   const NodeLink* relay = relays[(node.first_relay + node.relays_tried++) % relays.size()];
   node.link.dial_via(relay->link.address());

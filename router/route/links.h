@@ -70,6 +70,15 @@ class Links final : public session::Lanes {
   [[nodiscard]] Lane* member_lane(MemberId member) const;  // nullptr for a member without a link
   [[nodiscard]] std::vector<Lane*> open_node_lanes() const;
   [[nodiscard]] bool reaches_a_node() const;
+  // Whether the links to at least half of the cluster's zones have fallen silent. A host without a zone counts as a
+  // zone. A link that the other end has closed does not count, because that node is lost to all routers
+  // [cut-off-router].
+  [[nodiscard]] bool has_lost_half() const;
+  // The node of this lane has sent `unheard` [one-way-silence].
+  void on_unheard(const Lane& lane, const protocol::Frame& frame, Micros now);
+  // The leader knows no router that does better than this one did at that time. If this one reached no node then, it
+  // uses even links that drop large packets, because they still serve small requests [large-packets].
+  void on_no_better_router(Micros reported_at);
   // The leader has sent a grant. From now on a node that sends nothing for the length of a lease, not even when asked,
   // is dialled anew.
   void on_grant(Micros lease, Micros now) {
@@ -111,6 +120,7 @@ class Links final : public session::Lanes {
   struct NodeLink {
     NodeLink(Links& links, const protocol::TableMember& member);
     const Incarnation incarnation;
+    const std::string zone;  // or its host, if it has none
     peer::PeerLink link;
     NodeLane lane;
     ConnId indexed = kNoConn;   // its key in by_conn_
@@ -150,6 +160,7 @@ class Links final : public session::Lanes {
   protocol::Cut cut_ = 0;               // the highest cut number that a node has sent [one-cut]
   Micros lease_ = 0;                    // 0: nothing is expected
   Micros granted_at_ = 0;
+  Micros reached_node_at_ = 0;  // the last tick with an open link to a node
   // Since when this router has heard them without a pause as long as lease_; kNever while it does not hear them.
   Micros reachable_since_ = 0;         // any peer
   Micros leader_reachable_since_ = 0;  // the leading coordinator

@@ -1,5 +1,6 @@
 #include "router/route/router_readiness.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -14,14 +15,20 @@ void RouterReadiness::on_grant(const protocol::Grant& grant, Micros now) {
   judged_at_ = now;
   missed_ = grant.readiness.member;
   if (grant.readiness.state == Verdict::ready) ready_at_ = now;
+  misses_since_ = grant.readiness.state == Verdict::ready ? kNever : std::min(misses_since_, now);
 }
 
-Status RouterReadiness::status(const ring::Table& table, bool reaches_a_node, Micros now) const {
+Status RouterReadiness::status(const ring::Table& table, Reach reach, Micros now) const {
   const auto unready = [](std::string why) { return Status(ErrorCode::unavailable, std::move(why)); };
   if (!table.has_ranges()) return unready(kNoClusterMapYet);
   if (judged_at_ == kNever) return unready("this router has not yet told the leading coordinator about its links");
-  if (now - judged_at_ > patience_)
-    return reaches_a_node ? Status() : unready("this router reaches neither a leading coordinator nor a node");
+  if (lacks_leader(now)) {
+    if (reach == Reach::enough) return {};
+    return unready(
+        reach == Reach::no_node
+            ? "this router reaches neither a leading coordinator nor a node"
+            : "this router is cut off: it hears no leading coordinator, and at least half of the cluster is silent");
+  }
   if (ready_at_ != kNever && judged_at_ - ready_at_ <= patience_) return {};
   const protocol::TableMember* const node = table.member(missed_);
   return unready(concat("this router cannot reach ",

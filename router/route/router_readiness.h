@@ -17,17 +17,25 @@ inline constexpr char kNoClusterMapYet[] =
 class RouterReadiness {
  public:
   void on_grant(const protocol::Grant& grant, Micros now);
+  // Whether the leader's last verdict is too old to go by.
+  [[nodiscard]] bool lacks_leader(Micros now) const { return judged_at_ != kNever && now - judged_at_ > patience_; }
+  // Whether the leader has kept saying that another router reaches more nodes.
+  [[nodiscard]] bool is_outdone() const { return misses_since_ != kNever && judged_at_ - misses_since_ > patience_; }
+
+  // What the router sees by itself. It counts only while there is no leader.
+  enum class Reach { no_node, cut_off, enough };
   // It says nothing about a stop.
-  [[nodiscard]] Status status(const ring::Table& table, bool reaches_a_node, Micros now) const;
+  [[nodiscard]] Status status(const ring::Table& table, Reach reach, Micros now) const;
 
  private:
   // A link to a new node may take a lease, and a relayed one another. A new leader takes less.
   static constexpr Micros kPatienceLeases = 2;
 
   Micros patience_ = 0;
-  Micros judged_at_ = kNever;    // kNever: no verdict has come
-  Micros ready_at_ = kNever;     // of the last verdict that said so
-  MemberId missed_ = kNoMember;  // as the last verdict says
+  Micros judged_at_ = kNever;     // kNever: no verdict has come
+  Micros ready_at_ = kNever;      // of the last verdict that said so
+  Micros misses_since_ = kNever;  // all verdicts since then have named a missed node
+  MemberId missed_ = kNoMember;   // as the last verdict says
 };
 
 }  // namespace chainring::router

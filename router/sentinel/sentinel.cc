@@ -78,7 +78,7 @@ void Sentinel::on_list(const protocol::Frame& frame) {
 }
 
 void Sentinel::tick(Micros now) {
-  const bool serves_itself = !is_withdrawn_ && links_.reaches_a_node();
+  const bool serves_itself = !is_withdrawn_ && leader_.serves(now);
   // Only the leader knows whether other workers serve at this address, so a worker goes by its list [sentinel-stays].
   const bool goes_by_list = clients_.facts().board != nullptr && view().hears_leader;
   if (const bool serving = serves_itself || goes_by_list; serving != choice_.serving()) {

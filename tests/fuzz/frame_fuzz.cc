@@ -45,6 +45,10 @@ void check_payload(protocol::FrameType type, std::string_view payload) {
       return check_message<protocol::Receipt>(payload);
     case statement:
       return check_message<protocol::TableStatement>(payload);
+    case unheard:
+      return check_message<protocol::Unheard>(payload);
+    case large_ping:
+    case large_pong:
     case statement_wanted:
     case ping:
     case pong:

@@ -182,13 +182,14 @@ class Scene {
   }
 
   std::vector<Frame> frames(ConnId conn) { return frames_in(net.take_output(conn)); }
-  // Leaves out the pings of a witness, which may come at any time.
+  // Leaves out the pings of a witness and the complaints about a silent link, which may come at any time.
   static std::vector<Frame> frames_in(std::string_view bytes) {
     std::vector<Frame> found;
     std::string_view rest = bytes;
     protocol::Frame frame;
     while (protocol::parse_frame(rest, frame) == protocol::FrameState::ready) {
-      if (frame.type != protocol::FrameType::timed_ping) found.push_back({frame.type, std::string(frame.payload)});
+      if (frame.type != protocol::FrameType::timed_ping && frame.type != protocol::FrameType::unheard)
+        found.push_back({frame.type, std::string(frame.payload)});
       rest.remove_prefix(frame.size);
     }
     REQUIRE(rest.empty());
@@ -268,6 +269,18 @@ class Scene {
   }
   // Establishes the link that the node dials to its successor.
   ConnId successor(MemberId id = kOther) {
+    const ConnId conn = shake_hands_as(id);
+    protocol::Frame first;
+    const std::string* const sent = net.output(conn);
+    if (sent != nullptr && protocol::parse_frame(*sent, first) == protocol::FrameState::ready &&
+        first.type == protocol::FrameType::large_ping) {
+      static_cast<void>(net.take_output(conn));
+      send(conn, protocol::FrameType::large_pong, protocol::Ping{});
+    }
+    return conn;
+  }
+  // The same, but a large ping stays unanswered.
+  ConnId shake_hands_as(MemberId id) {
     turn();
     while (net.state(last_dial_to(7400 + id)) != FakeTransport::State::dialling) advance(10'000);
     const ConnId conn = last_dial_to(7400 + id);

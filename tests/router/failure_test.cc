@@ -98,6 +98,19 @@ TEST_CASE("Router: each bounce begins an attempt of its own and a longer wait, u
   CHECK(waits == std::vector<Micros>{5, 10, 20, 40, 50, 50});
 }
 
+TEST_CASE("Router: a bounce that has crossed the new map is retried at once, but only once") {
+  Served served;
+  Rig& rig = served.rig;
+  rig.request(served.client, {"SET", kKey, "1"});
+  const uint64_t first = rig.requests(1).at(0).header.id;
+  rig.publish(rig.table({1}, 2));
+  rig.bounce(1, first, 1);
+  rig.bounce(1, rig.requests(1).at(0).header.id, 1);
+  CHECK(rig.requests(1).empty());
+  rig.advance(5);
+  CHECK(rig.requests(1).size() == 1);
+}
+
 TEST_CASE("Router: a waiting slot delays no other") {
   Served served;
   Rig& rig = served.rig;

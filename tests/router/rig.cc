@@ -256,13 +256,20 @@ void Rig::take_frames(Peer& peer) {
       peer.cuts.emplace_back(cut.number, peer.request_frames);
     } else if (frame.type == protocol::FrameType::crashed) {
       ++forwarded_crashes_;
+    } else if (frame.type == protocol::FrameType::large_ping) {
+      peer.reads = !drops_large_packets.contains(peer.dialled);
+      if (!peer.reads) return;
+      send_frame(peer.conn, protocol::FrameType::large_pong, protocol::Ping{});
     } else if (frame.type == protocol::FrameType::ping) {
       send_frame(peer.conn, protocol::FrameType::pong, protocol::Ping{});
     } else if (frame.type == protocol::FrameType::subscribe) {
       reader(peer.subscriptions.emplace_back());
       if (leader_answers) {
         send_frame(peer.conn, protocol::FrameType::grant,
-                   protocol::Grant{.sent_at = peer.subscriptions.back().sent_at, .lease_us = lease, .generation = 1});
+                   protocol::Grant{.sent_at = peer.subscriptions.back().sent_at,
+                                   .lease_us = lease,
+                                   .generation = 1,
+                                   .readiness = verdict});
       }
     }
     ASSERT(!reader.failed(), "frames are whole");

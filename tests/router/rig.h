@@ -96,8 +96,9 @@ class Rig {
   [[nodiscard]] uint16_t leader_port() const;
   [[nodiscard]] std::vector<protocol::Subscribe> subscriptions();
   void say_not_leader(uint16_t leader_port);
-  bool leader_answers = true;  // it answers each Subscribe by a Grant
-  Micros lease = 0;            // the lease in Grants; 0: links are not watched
+  bool leader_answers = true;   // it answers each Subscribe by a Grant
+  Micros lease = 0;             // the lease in Grants; 0: links are not watched
+  protocol::Readiness verdict;  // in Grants
 
   // ---- nodes; kNoMember is the coordinators' leader
   [[nodiscard]] ConnId link(MemberId member) const;  // kNoConn while down
@@ -146,6 +147,7 @@ class Rig {
   void go_on_reading(MemberId member);
   // Cuts the link between the member and the router, with everything in flight. Other processes still reach both.
   void cut(MemberId member);
+  std::set<uint16_t> drops_large_packets;                 // a link to one of these ports gets stuck at a large ping
   [[nodiscard]] uint16_t carrier(MemberId member) const;  // the port that the router dialled to reach the member
   void restart(MemberId member) { incarnations_[member] += 1'000'000; }  // answers as another incarnation from now on
 

@@ -97,6 +97,7 @@ void for_each_message(Visit visit, WireVersion version = kWireVersion) {
   visit("RanLong", FrameType::ran_long, RanLong{});
   visit("StepTime", FrameType::step_time, StepTime{});
   visit("Overloaded", FrameType::overloaded, Overloaded{});
+  visit("Unheard", FrameType::unheard, Unheard{});
   visit("JointRead", FrameType::slots_request, JointRead{});
 }
 
