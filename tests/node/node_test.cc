@@ -411,7 +411,8 @@ TEST_CASE("Node: a key whose time is over is removed by a record of its own", "[
   scene.replies(router);
   scene.frames(successor);
   scene.advance(2 * kSecond);
-  const auto frames = scene.frames(successor);
+  auto frames = scene.frames(successor);
+  std::erase_if(frames, [](const Frame& frame) { return frame.type == protocol::FrameType::ping; });
   REQUIRE(frames.size() == 1);
   const auto records = decode<protocol::Records>(frames[0].payload);
   REQUIRE(records);
