@@ -214,7 +214,7 @@ METRIC(coordinator_slots, "chainring_coordinator_slots", gauge, kCoordinator, .l
 METRIC(coordinator_problem, "chainring_coordinator_problem", gauge, kCoordinator, .labels = "kind severity",
     .doc = "1 while the status lists a problem or a warning of this kind, and 0 otherwise. Leader only.")
 METRIC(coordinator_sick, "chainring_coordinator_sick", gauge, kCoordinator, .labels = "kind name",
-    .doc = "1 for each slow host, flapping host, slow link and slow disk. Leader only.")
+    .doc = "1 for each slow host, flapping host, dead link, slow link and slow disk. Leader only.")
 METRIC(coordinator_copies, "chainring_coordinator_copies", gauge, kCoordinator,
     .doc = "The configured number of copies of each slot.")
 METRIC(coordinator_upgrade_unfinished, "chainring_coordinator_upgrade_unfinished", gauge, kCoordinator,

@@ -14,6 +14,8 @@ namespace chainring::coordinator {
 // How much longer the leader waits before it acts on a failure that may be its own, or that would leave one copy. TCP
 // has sent a lost packet three more times by then, and a request that waits for the outcome has not timed out yet.
 inline constexpr Micros kDoubtFor = 1500 * kMicrosPerMilli;
+// The same wait for a second copy while most hosts answer late [starved-keep-copies].
+inline constexpr Micros kStarvedDoubtFor = 10 * kMicrosPerSecond;
 // How long the troubles of a host count against it.
 inline constexpr Micros kTroubleCountsFor = 60 * kMicrosPerSecond;
 // Only what takes so many times as long as the rest is slow. So nothing is when all hosts are overloaded.
@@ -21,7 +23,6 @@ inline constexpr Micros kSlowFactor = 5;
 
 class WitnessBook {
  public:
-  void begin() { reports_.clear(); }
   void follow(const RingState& ring) {
     std::vector<const protocol::TableMember*> members;
     members.reserve(ring.members().size());
@@ -41,6 +42,10 @@ class WitnessBook {
     const auto found = std::ranges::find(report->second.watched, member, &protocol::WatchedMember::member);
     return found == report->second.watched.end() ? nullptr : &*found;
   }
+  // How many witnesses of the member have lately waited longer than this for an answer.
+  [[nodiscard]] size_t count_late(MemberId member, Micros late_from) const;
+  // Whether the cluster is starved [starved-keep-copies]. One sick host or zone does not make it so.
+  [[nodiscard]] bool most_hosts_are_late(Micros lease_us) const;
 
  private:
   ring::Witnesses witnesses_;

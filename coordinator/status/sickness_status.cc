@@ -6,7 +6,7 @@
 namespace chainring::coordinator {
 namespace {
 
-constexpr size_t kSlowLinksShownMax = 16;
+constexpr size_t kLinksShownMax = 16;  // of each kind
 
 // By the name of each node: how many slots have their only copy there.
 std::map<std::string_view, uint32_t> only_copies(const RingState& ring) {
@@ -20,8 +20,51 @@ std::map<std::string_view, uint32_t> only_copies(const RingState& ring) {
   return slots;
 }
 
-std::span<const SlowLink> shown_links(const StatusFacts& facts) {
-  return std::span(facts.slow_links).first(std::min(facts.slow_links.size(), kSlowLinksShownMax));
+struct ShownFault {
+  Problem problem;
+  std::string_view label;  // of the metric, like the name
+  std::string name, advice;
+  std::string text = {};
+};
+
+ShownFault describe_fault(const HostFault::Key& key, const JudgedFault& fault) {
+  const std::string ends = concat(fault.from_node, " to ", fault.to_node);
+  const std::string check_path =
+      fault.drops_large_packets ? "check the MTU of the network between their hosts"
+                                : concat("check the network between their hosts, and the address ", fault.to_address,
+                                         " that ", fault.to_node, " announces (announce-host, announce-port)");
+  const std::string check_host =
+      "check the network, the CPU and the swap of that host; if it is far away by design, raise slow-host-ms at the "
+      "coordinators";
+  switch (key.kind) {
+    case HostFault::Kind::dead_link:
+      return {Problem::link_dead, "dead link", ends, check_path};
+    case HostFault::Kind::dead_to_router:
+      return {Problem::link_dead, "dead link", concat("a router to ", fault.to_node), check_path};
+    case HostFault::Kind::slow_host:
+      return {Problem::host_slow, "slow host", key.one, check_host};
+    case HostFault::Kind::flapping_host:
+      return {Problem::host_flapping, "flapping host", key.one, check_host};
+    case HostFault::Kind::slow_link:
+      break;
+  }
+  return {
+      Problem::link_slow, "slow link", ends,
+      "check the network between their hosts; if they are far apart by design, raise slow-host-ms at the coordinators"};
+}
+
+std::vector<ShownFault> shown_faults(const StatusFacts& facts) {
+  std::vector<ShownFault> shown;
+  std::map<HostFault::Kind, size_t> links;
+  for (const auto& [key, fault] : facts.faults) {
+    if (!is_worth_naming(key, fault) || (fault.from != fault.to && ++links[key.kind] > kLinksShownMax)) continue;
+    ShownFault& one = shown.emplace_back(describe_fault(key, fault));
+    one.text = sickness_text(key, fault);
+    if (fault.remedy == Remedy::hot_slot)
+      one.advice = "find the slot with chainring status, and spread its keys or make its commands cheaper";
+    if (fault.remedy == Remedy::saturated) one.advice = "send less, add nodes, or give the hosts a faster network";
+  }
+  return shown;
 }
 
 }  // namespace
@@ -40,22 +83,7 @@ void add_sickness(const RingState& ring, const StatusFacts& facts, Findings& fou
               concat("only one copy is left of ", quantity_text(slots_with_one_copy(ring), "slot"), ", at ", holders),
               "bring the other nodes back, and stop no further node until they have their copies");
   }
-  for (const auto& [host, sick] : facts.sick_hosts) {
-    found.add(sick.symptom == SickHost::Symptom::slow ? Problem::host_slow : Problem::host_flapping,
-              sickness_text(host, sick),
-              sick.measure == SickHost::Measure::overloaded
-                  ? "find the slot with chainring status, and spread its keys or make its commands cheaper"
-                  : "check the network, the CPU and the swap of that host; if it is far away by design, "
-                    "raise slow-host-ms at the coordinators");
-  }
-  for (const SlowLink& link : shown_links(facts)) {
-    found.add(Problem::link_slow,
-              concat("the link between nodes ", ring.member(link.from)->listed.name, " and ",
-                     ring.member(link.to)->listed.name, " takes up to ", link.takes / kMicrosPerMilli,
-                     " ms, while others take ", link.others_take / kMicrosPerMilli + 1, " ms"),
-              "check the network between their hosts; if they are far apart by design, raise slow-host-ms at the "
-              "coordinators");
-  }
+  for (const ShownFault& fault : shown_faults(facts)) found.add(fault.problem, fault.text, fault.advice);
   for (const auto& [name, took] : facts.slow_disks) {
     found.add(Problem::disk_slow,
               concat("the disk of ", name, " has taken ", took / kMicrosPerMilli, " ms for its last sync"),
@@ -63,16 +91,9 @@ void add_sickness(const RingState& ring, const StatusFacts& facts, Findings& fou
   }
 }
 
-void write_sickness(const RingState& ring, const StatusFacts& facts, MetricsWriter& out) {
+void write_sickness(const StatusFacts& facts, MetricsWriter& out) {
   out.declare(Metric::coordinator_sick);
-  for (const auto& [host, sick] : facts.sick_hosts) {
-    out.value(Metric::coordinator_sick, 1,
-              {sick.symptom == SickHost::Symptom::slow ? "slow host" : "flapping host", host});
-  }
-  for (const SlowLink& link : shown_links(facts)) {
-    const std::string ends = concat(ring.member(link.from)->listed.name, " to ", ring.member(link.to)->listed.name);
-    out.value(Metric::coordinator_sick, 1, {"slow link", ends});
-  }
+  for (const ShownFault& fault : shown_faults(facts)) out.value(Metric::coordinator_sick, 1, {fault.label, fault.name});
   for (const auto& [name, took] : facts.slow_disks) out.value(Metric::coordinator_sick, 1, {"slow disk", name});
 }
 

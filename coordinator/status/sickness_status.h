@@ -1,4 +1,4 @@
-// What the status and the metrics say about sick hosts, slow links, slow disks, and slots with one copy
+// What the status and the metrics say about sick hosts, bad links, slow disks, and slots with one copy
 // (docs/design/sick-hosts.md).
 //
 // Thread-safety: pure functions over the caller's values.
@@ -13,6 +13,6 @@ namespace chainring::coordinator {
 [[nodiscard]] uint32_t slots_with_one_copy(const RingState& ring);
 
 void add_sickness(const RingState& ring, const StatusFacts& facts, Findings& found);
-void write_sickness(const RingState& ring, const StatusFacts& facts, MetricsWriter& out);
+void write_sickness(const StatusFacts& facts, MetricsWriter& out);
 
 }  // namespace chainring::coordinator

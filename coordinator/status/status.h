@@ -83,8 +83,7 @@ struct StatusFacts {
   std::optional<ScalingStatus> scaling;
   std::optional<UpgradeReport> upgrade;
   std::set<MemberId> ready;
-  SickHosts::Hosts sick_hosts;
-  std::vector<SlowLink> slow_links;
+  SickHosts::Faults faults;
   std::map<std::string, Micros> slow_disks;  // how long syncs take, by role and name, as in "node n1"
   uint32_t kept_slots = 0;                   // that stand still, and of which a running node has an older copy
   std::map<std::string, protocol::NodeLoad> overloaded_nodes;  // by name, like the next one

@@ -20,7 +20,7 @@ void SlotStatistics::begin_turn(Micros worked) {
     Use& use = uses_[noted.slot];
     if (!is_sampled_[noted.slot]) {
       is_sampled_[noted.slot] = true;
-      sampled_.push_back({noted.slot, 0, use.cpu_ns});
+      sampled_.push_back({noted.slot, 0, use.cpu_ns, use.bytes_in + use.bytes_out});
     }
     use.cpu_ns += nanos;
     use.bytes_in += noted.bytes_in;
@@ -53,11 +53,14 @@ protocol::NodeLoad SlotStatistics::sample(Micros now, const Keys& keys) {
   for (Sampled& before : sampled_) {
     const Slot slot = before.slot;
     const uint64_t used = uses_[slot].cpu_ns - std::exchange(before.cpu_ns, uses_[slot].cpu_ns);
+    const uint64_t bytes = uses_[slot].bytes_in + uses_[slot].bytes_out;
+    rates.bytes += bytes - std::exchange(before.bytes, bytes);
     // Half of it is from earlier, so that a moment's pause does not hide a slot.
     before.us_per_second = static_cast<uint32_t>((before.us_per_second + per_second(used) / 1000) / 2);
     if (before.us_per_second > 0) rates.hot_slots.push_back({slot, before.us_per_second});
     is_sampled_[slot] = before.us_per_second > 0;
   }
+  rates.bytes = per_second(rates.bytes);
   std::erase_if(sampled_, [](const Sampled& one) { return one.us_per_second == 0; });
   const size_t shown = std::min(kHottestMax, rates.hot_slots.size());
   std::partial_sort(rates.hot_slots.begin(), rates.hot_slots.begin() + static_cast<ptrdiff_t>(shown),

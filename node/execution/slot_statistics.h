@@ -4,7 +4,7 @@
 // what was executed in it: by requests, bytes, and the elements that commands say they look at. The shares are added in
 // the next turn, all at once, so that the waits for memory overlap.
 //
-// Thread-safety: none; one owner. Limits: 24 bytes for each slot, 16 more while it is in use, and 20 for each request
+// Thread-safety: none; one owner. Limits: 24 bytes for each slot, 24 more while it is in use, and 20 for each request
 // of a turn.
 #pragma once
 
@@ -101,6 +101,7 @@ class SlotStatistics {
     Slot slot = 0;
     uint32_t us_per_second = 0;
     uint64_t cpu_ns = 0;
+    uint64_t bytes = 0;
   };
   std::vector<Sampled> sampled_;        // the slots that were used since then, or whose rate is not yet 0
   std::bitset<kSlotCount> is_sampled_;  // by slot: whether sampled_ has it

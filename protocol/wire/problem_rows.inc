@@ -90,6 +90,9 @@ PROBLEM(certificate_ending, warning,
 PROBLEM(renewal_refused, warning,
     "The TLS files of the named processes have changed but cannot be used, so the previous certificates stay in "
     "use.")
+PROBLEM(link_dead, warning,
+    "A node [cannot be reached](operations/recovery.md#a-host-is-sick) by another node or by a router, or large "
+    "packets to it are dropped. The text says which host is out of its chains.")
 PROBLEM(host_slow, warning,
     "A [host is sick](operations/recovery.md#a-host-is-sick), and answers slowly. The text says whether it is out "
     "of its chains.")

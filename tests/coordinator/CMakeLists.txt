@@ -1,6 +1,8 @@
 file(GLOB whole_groups RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS cluster/*.cc)
 
-chainring_test(coordinator_tests LINK chainring_coordinator sim_disk EXCEPT ${whole_groups})
+find_library(RAPIDCHECK rapidcheck REQUIRED)
+
+chainring_test(coordinator_tests LINK chainring_coordinator sim_disk ${RAPIDCHECK} EXCEPT ${whole_groups})
 
 # Whole groups in the simulated world of tests/sim.
 chainring_test(coordinator_group_tests LINK chainring_coordinator sim_disk fake_transport

@@ -317,6 +317,14 @@ TEST_CASE("Advice: a slow network is repaired", "[advice-works]") {
   scene.follow(Problem::host_slow, "check the network", repair);
 }
 
+TEST_CASE("Advice: a dead link is repaired", "[advice-works]") {
+  ProblemScene scene;
+  const auto cut = [&](bool is_cut) { scene.world().cut(scene.node(0), scene.node(1), is_cut); };
+  cut(true);
+  scene.type("FLUSHALL");  // only a link that writes wait for is accused
+  scene.follow(Problem::link_dead, "check the network between their hosts", [&] { cut(false); });
+}
+
 TEST_CASE("Advice: a host stops freezing", "[advice-works]") {
   ProblemScene scene;
   bool freezes = true;

@@ -17,22 +17,24 @@ struct WitnessFixture : RingFixture {
     for (const Member& member : ring.members()) heard.push_back(member.listed.id);
     place(heard);
     book.follow(ring);
-    lapses.begin(now);
-    pass(kLease);
+    pass(5 * kLease);
   }
   void pass(Micros time) {
     for (const Micros end = now + time; now < end;) {
-      now += 10 * kMicrosPerMilli;
+      now += end - now > 5 * kMicrosPerSecond ? kLease / 3 : 10 * kMicrosPerMilli;
       for (const MemberId witness : heard) {
         protocol::WitnessReport report{.grants = {grants_take, grants_take}};
         for (const MemberId id : book.witnesses_of(witness)) {
-          const Micros takes = kMicrosPerMilli + late[id] + late[witness];
+          const Micros takes = kMicrosPerMilli + late[id] + late[witness] + link_late[{witness, id}];
           report.watched.push_back({id, contact[{witness, id}], {takes, takes}});
         }
         book.on_report(witness, report);
+        sick.links().on_report(witness, accused[witness], now);
+        sick.on_load(witness, load[witness], now);
         lapses.on_renewal(witness, now);
         leases.grant(witness, now);
       }
+      sick.links().on_router_report(77, accused_by_router, unlinked, now);
       lapses.judge(now, [this](const Member&) { return presence; });
       sick.judge(now);
     }
@@ -42,15 +44,39 @@ struct WitnessFixture : RingFixture {
     pass(kLease + kMargin);
   }
   [[nodiscard]] bool hands_over() { return !lapses.take_reason_to_hand_over(now).empty(); }
+  // The excluded members after this time.
+  Chain out_after(Micros time) {
+    pass(time);
+    Chain out;
+    for (const Member& member : ring.members()) {
+      if (leases.is_excluded(member.listed.id, now)) out.push_back(member.listed.id);
+    }
+    return out;
+  }
+  // Changes the chain of all slots, while all members remain in its target.
+  void shorten(const Chain& chain) {
+    ring.apply(TargetEntry{ring.placement_revision(), {{0, kSlotCount - 1, heard}}});
+    place(chain);
+  }
+  [[nodiscard]] std::string text() const {
+    REQUIRE(sick.faults().size() == 1);
+    return sickness_text(sick.faults().begin()->first, sick.faults().begin()->second);
+  }
 
-  Chain heard;
+  static constexpr Micros kTieTakes = kLease + 20 * kMicrosPerMilli;
+  Chain heard, accused_by_router, unlinked;
+  std::map<MemberId, Chain> accused;
+  std::map<MemberId, protocol::NodeLoad> load;
+  std::map<std::pair<MemberId, MemberId>, Micros> link_late;
   std::map<std::pair<MemberId, MemberId>, Contact> contact;
   std::map<MemberId, Micros> late;
   Micros grants_take = 0;
   LapseJudge::Presence presence = LapseJudge::Presence::linked;
   WitnessBook book;
-  LapseJudge lapses{ring, leases, book};
-  SickHosts sick{ring, leases, book, 25 * kMicrosPerMilli};
+  LapseJudge::Handovers handovers;
+  LapseJudge lapses{ring, leases, book, handovers, now};
+  SickHosts::History history;
+  SickHosts sick{ring, leases, book, history, 25 * kMicrosPerMilli, now};
 };
 
 TEST_CASE("LapseJudge: a member fails at once only if two witnesses miss it too", "[second-opinion]") {
@@ -100,8 +126,7 @@ TEST_CASE("LapseJudge: a leader that misses two hosts hands over, but not again 
   CHECK_FALSE(f.leases.lapsed(2, f.now));
   CHECK(f.lapses.tries_to_hand_over(f.now + kDoubtFor - 1));
   CHECK_FALSE(f.lapses.tries_to_hand_over(f.now + kDoubtFor));
-  f.lapses.begin(f.now);
-  CHECK_FALSE(f.lapses.tries_to_hand_over(f.now));
+  CHECK_FALSE(LapseJudge(f.ring, f.leases, f.book, f.handovers, f.now).tries_to_hand_over(f.now));
 }
 
 TEST_CASE("LapseJudge: a leader whose grants are late hands over, unless all is slow", "[leader-doubts-itself]") {
@@ -117,17 +142,14 @@ TEST_CASE("SickHosts: a slow host is named, is then taken out, and returns when 
   WitnessFixture f;
   f.late[2] = 100 * kMicrosPerMilli;
   f.pass(kMicrosPerSecond);
-  REQUIRE(f.sick.hosts().size() == 1);
-  CHECK(
-      sickness_text("host-n2", f.sick.hosts().at("host-n2")).starts_with("node n2 on host host-n2 takes up to 101 ms"));
-  CHECK(f.sick.slow_links(f.now).empty());
+  CHECK(f.text().starts_with("node n2 on host host-n2 takes up to 101 ms"));
   CHECK_FALSE(f.leases.is_excluded(2, f.now));
   f.pass(2 * GrowingWaits::kFirst);
   CHECK(f.leases.is_excluded(2, f.now));
   f.late[2] = 0;
   f.pass(2 * kMicrosPerSecond);
   CHECK_FALSE(f.leases.is_excluded(2, f.now));
-  CHECK(f.sick.hosts().empty());
+  CHECK(f.sick.faults().empty());
 }
 
 TEST_CASE("SickHosts: a host is out only while two other copies remain", "[sick-host]") {
@@ -135,18 +157,32 @@ TEST_CASE("SickHosts: a host is out only while two other copies remain", "[sick-
   f.late[2] = 100 * kMicrosPerMilli;
   f.pass(SickHosts::kNamedFor + kMicrosPerSecond);
   REQUIRE(f.leases.is_excluded(2, f.now));
-  f.place({1});
+  f.shorten({1});
   f.pass(1);
   CHECK_FALSE(f.leases.is_excluded(2, f.now));
-  CHECK(f.sick.hosts().at("host-n2").measure == SickHost::Measure::needed);
+  CHECK(f.text().ends_with("fewer than two copies"));
 }
 
-TEST_CASE("SickHosts: only one of two slow hosts is taken out", "[sick-host]") {
-  WitnessFixture f(9);
-  f.late[2] = f.late[7] = 100 * kMicrosPerMilli;
-  f.pass(SickHosts::kNamedFor + kMicrosPerSecond);
-  CHECK(f.sick.hosts().size() == 2);
-  CHECK(f.leases.is_excluded(2, f.now) != f.leases.is_excluded(7, f.now));
+TEST_CASE("SickHosts: both hosts of a slow zone are taken out, unless a slot needs one", "[fewest-hosts]") {
+  WitnessFixture f(6);
+  const bool share_a_chain = GENERATE(false, true);
+  f.activate(
+      f.intend({{0, 99, {1, 2, 3}}, {100, kSlotCount - 1, share_a_chain ? Chain{3, 5, 6} : Chain{4, 5, 6}}}, true));
+  f.late[3] = f.late[6] = 200 * kMicrosPerMilli;
+  CHECK(f.out_after(3 * kMicrosPerSecond) == (share_a_chain ? Chain{3} : Chain{3, 6}));
+}
+
+TEST_CASE("SickHosts: slowness that begins with a surge of traffic costs no copy", "[load-is-no-fault]") {
+  WitnessFixture f;
+  const bool surges = GENERATE(false, true);
+  f.load[2].bytes = surges ? 1000 : 5'000'000;
+  f.pass(10 * kMicrosPerSecond);
+  f.load[2].bytes = 5'000'000;
+  f.pass(5 * kMicrosPerSecond);
+  f.late[2] = 100 * kMicrosPerMilli;
+  CHECK(f.out_after(20 * kMicrosPerSecond).empty() == surges);
+  f.load[2].bytes = 1000;
+  CHECK(f.out_after(10 * kMicrosPerSecond) == Chain{2});
 }
 
 TEST_CASE("SickHosts: a distant zone, general slowness and a hot slot cost no copy", "[sick-host]") {
@@ -154,30 +190,200 @@ TEST_CASE("SickHosts: a distant zone, general slowness and a hot slot cost no co
   f.late[2] = 100 * kMicrosPerMilli;
   SECTION("a distant zone") { f.late[2] = 10 * kMicrosPerMilli; }
   SECTION("all are slow") { f.late[1] = f.late[3] = 50 * kMicrosPerMilli; }
-  SECTION("a hot slot") { f.sick.on_load(2, {.hot_slots = {{7, 900'000}}}); }
+  SECTION("a hot slot") { f.load[2].hot_slots = {{7, 900'000}}; }
   f.pass(SickHosts::kNamedFor + kMicrosPerSecond);
   CHECK_FALSE(f.leases.is_excluded(2, f.now));
 }
 
 TEST_CASE("SickHosts: a member that returns for the third time within a minute has to wait", "[sick-host]") {
   WitnessFixture f;
-  for (size_t returns = 1; returns <= SickHosts::kFlapsFrom; ++returns) {
-    f.sick.on_return(*f.ring.member(3), f.now);
+  f.shorten({1, 2});
+  for (size_t returns = 1; returns <= LinkBook::kFlapsFrom; ++returns) {
+    f.sick.links().on_return(3, f.now);
     f.pass(kMicrosPerSecond);
-    CHECK(f.leases.is_excluded(3, f.now) == (returns == SickHosts::kFlapsFrom));
+    CHECK(f.leases.is_excluded(3, f.now) == (returns == LinkBook::kFlapsFrom));
   }
   f.pass(GrowingWaits::kFirst);
   CHECK_FALSE(f.leases.is_excluded(3, f.now));
 }
 
-TEST_CASE("SickHosts.slow_links: one slow link is named, and makes neither end sick") {
+TEST_CASE("SickHosts: a link that both ends find slow costs one of them", "[sick-host]") {
   WitnessFixture f;
-  f.book.on_report(1, {{{2, Contact::heard, {90'000, 90'000}}, {3, Contact::heard, {500, 500}}}});
-  f.book.on_report(2, {{{1, Contact::heard, {90'000, 90'000}}, {3, Contact::heard, {500, 500}}}});
-  f.sick.judge(f.now);
-  CHECK(f.sick.hosts().empty());
-  REQUIRE(f.sick.slow_links(f.now).size() == 1);
-  CHECK(f.sick.slow_links(f.now).front().to == 2);
+  f.link_late[{1, 2}] = 90 * kMicrosPerMilli;
+  CHECK(f.out_after(2 * SickHosts::kLinkNamedFor).empty());
+  f.link_late[{2, 1}] = 90 * kMicrosPerMilli;
+  CHECK(f.out_after(SickHosts::kNamedFor).empty());
+  CHECK(f.out_after(SickHosts::kLinkNamedFor) == Chain{2});
+  CHECK(f.text().starts_with("the link between nodes n1 and n2 takes up to 91 ms"));
+}
+
+TEST_CASE("SickHosts: a single dead link gets a lease to recover, and then the accused goes", "[gray-failure]") {
+  WitnessFixture f;
+  f.accused[1] = {2};
+  CHECK(f.out_after(f.kLease).empty());
+  CHECK(f.out_after(f.kLease) == Chain{2});
+  CHECK(f.text() ==
+        "node n1 and node n2 cannot reach each other; the host of n2 is out of its chains while this lasts");
+}
+
+TEST_CASE("SickHosts: the end of more dead links goes at once, also when it is the accuser", "[gray-failure]") {
+  WitnessFixture f(4);
+  f.accused[1] = {2, 3};
+  CHECK(f.out_after(1) == Chain{1});
+}
+
+TEST_CASE("SickHosts: earlier trouble with another host counts against the accuser", "[gray-failure]") {
+  WitnessFixture f;
+  f.contact[{3, 2}] = Contact::silent;
+  f.pass(1);
+  f.contact.clear();
+  const bool is_recent = GENERATE(true, false);
+  f.pass(is_recent ? kTroubleCountsFor / 2 : kTroubleCountsFor);
+  f.accused[2] = {1};
+  CHECK(f.out_after(f.kTieTakes) == (is_recent ? Chain{2} : Chain{1}));
+}
+
+TEST_CASE("SickHosts: nobody goes when most hosts would have to", "[fewest-hosts]") {
+  WitnessFixture f;
+  f.accused = {{1, {2}}, {2, {3}}, {3, {1}}};
+  CHECK(f.out_after(2 * kDoubtFor).empty());
+  f.accused = {{1, {2}}};
+  CHECK(f.out_after(f.kTieTakes).size() == 1);
+}
+
+TEST_CASE("SickHosts: a link that no chain uses costs no copy") {
+  WitnessFixture f(4);
+  f.place({1, 2, 3});
+  f.accused[4] = {2};
+  CHECK(f.out_after(kDoubtFor).empty());
+}
+
+TEST_CASE("SickHosts: a member that has just come back gets time to be dialled again") {
+  WitnessFixture f;
+  f.heard = {1, 3};
+  f.accused[1] = {2};
+  f.pass(2 * kDoubtFor);
+  f.heard = {1, 2, 3};
+  CHECK(f.out_after(kDoubtFor).empty());
+  CHECK(f.out_after(kDoubtFor) == Chain{2});
+}
+
+TEST_CASE("SickHosts: a router's word counts, unless the router misses several hosts") {
+  WitnessFixture f;
+  f.accused_by_router = GENERATE(Chain{1, 2}, Chain{2});
+  f.unlinked = {1, 2};
+  CHECK(f.out_after(kDoubtFor).empty());
+  f.unlinked = {2};
+  f.accused_by_router = {2};
+  CHECK(f.out_after(kDoubtFor).empty());
+  CHECK(f.out_after(kTroubleCountsFor) == Chain{2});
+}
+
+TEST_CASE("SickHosts: a second copy goes late, and never for one router alone", "[second-copy]") {
+  WitnessFixture f(2);
+  f.accused_by_router = {2};
+  CHECK(f.out_after(3 * kDoubtFor).empty());
+  f.accused_by_router = {};
+  f.accused[1] = {2};
+  CHECK(f.out_after(kDoubtFor).empty());
+  CHECK(f.out_after(1) == Chain{2});
+}
+
+TEST_CASE("SickHosts: the time for which a member was paused does not count against its link", "[second-copy]") {
+  WitnessFixture f(2);
+  f.accused[1] = {2};
+  f.heard = {1};
+  f.pass(kDoubtFor);
+  f.heard = {1, 2};
+  CHECK(f.out_after(kDoubtFor / 2).empty());
+  CHECK(f.out_after(kDoubtFor) == Chain{2});
+}
+
+TEST_CASE("SickHosts: a host whose link fails again soon waits longer, and is forgiven after a while") {
+  WitnessFixture f;
+  for (const Micros seconds : {5, 10, 20, 40, 60, 60, 5}) {
+    if (seconds == 5) f.pass(10 * GrowingWaits::kMax);
+    f.accused[1] = {2};
+    f.pass(f.kTieTakes);
+    f.accused.clear();
+    CHECK(f.out_after((seconds - 1) * kMicrosPerSecond) == Chain{2});
+    CHECK(f.out_after(kMicrosPerSecond).empty());
+  }
+}
+
+// Member 2 has left the chain, because member 1 cannot reach it.
+struct CutLinkFixture : WitnessFixture {
+  CutLinkFixture() {
+    accused[1] = {2};
+    contact[{1, 2}] = Contact::silent;
+    REQUIRE(out_after(kTieTakes) == Chain{2});
+    shorten({1, 3});
+  }
+};
+
+TEST_CASE("SickHosts: a host stays out for as long as its link is reported dead", "[no-blind-retry]") {
+  CutLinkFixture f;
+  f.accused.clear();
+  CHECK(f.out_after(2 * GrowingWaits::kMax) == Chain{2});
+  f.contact.clear();
+  CHECK(f.out_after(1).empty());
+}
+
+TEST_CASE("SickHosts: a new leader keeps the same end out from the first heartbeats on", "[no-blind-retry]") {
+  CutLinkFixture f;
+  f.inherit_leases(0);
+  SickHosts next(f.ring, f.leases, f.book, f.history, 0, f.now);
+  f.grant({1, 2, 3});
+  next.links().on_report(2, {1}, f.now);
+  CHECK(next.judge(f.now));
+  CHECK(f.leases.is_excluded(2, f.now));
+}
+
+TEST_CASE("SickHosts: the excluded end returns when the other end dies", "[dead-end-no-evidence]") {
+  CutLinkFixture f;
+  f.accused[2] = {1};
+  f.hear_only({2, 3});
+  CHECK(f.out_after(kDoubtFor).empty());
+}
+
+TEST_CASE("SickHosts: the ends change places when the other one loses a second link", "[fewest-hosts]") {
+  CutLinkFixture f;
+  f.accused[1] = {2, 3};
+  CHECK(f.out_after(kDoubtFor) == Chain{2});
+  CHECK(f.out_after(1) == Chain{1});
+}
+
+TEST_CASE("SickHosts: a host whose link has healed does not wait while its copies are needed", "[sick-host]") {
+  CutLinkFixture f;
+  f.accused.clear();
+  f.contact.clear();
+  CHECK(f.out_after(1) == Chain{2});
+  f.shorten({1});
+  CHECK(f.out_after(1).empty());
+}
+
+TEST_CASE("LapseJudge: a leader that misses all hosts waits for longer, unless they may be dead",
+          "[starved-keep-copies]") {
+  WitnessFixture f;
+  f.presence = GENERATE(LapseJudge::Presence::linked, LapseJudge::Presence::unlinked);
+  f.hear_only({});
+  f.pass(2 * kDoubtFor);
+  CHECK(f.leases.lapsed(2, f.now) == (f.presence == LapseJudge::Presence::unlinked));
+  f.pass(kStarvedDoubtFor);
+  CHECK(f.leases.lapsed(2, f.now));
+}
+
+TEST_CASE("LapseJudge: starved hosts keep their second copies for longer", "[starved-keep-copies]") {
+  WitnessFixture f;
+  f.late[1] = f.late[2] = f.late[3] = 200 * kMicrosPerMilli;
+  f.shorten({1, 2});
+  f.pass(1);
+  SECTION("a lease expires") { f.heard = {1, 3}; }
+  SECTION("a link is silent") { f.accused[1] = {2}; }
+  CHECK(f.out_after(kStarvedDoubtFor - kMicrosPerSecond).empty());
+  CHECK_FALSE(f.leases.lapsed(2, f.now));
+  f.pass(2 * kMicrosPerSecond);
+  CHECK((f.leases.lapsed(2, f.now) || f.leases.is_excluded(2, f.now)));
 }
 
 }  // namespace
