@@ -5,6 +5,7 @@ run.sh.
 A run is made of rounds, each of which plays all systems, one after the other. With --json the rounds that are done are
 kept, and the same command goes on behind them: so a long run can be made in parts, which end up in the same tables.
 bench/README.md says what the figures mean. With --sick as the first option, sick hosts are measured instead.
+With --links, faults of links and zones are.
 """
 
 import argparse
@@ -41,7 +42,8 @@ POLL_SECONDS = 0.1
 ROUTER_ATTEMPT_MS, NODE_ATTEMPT_MS = 10000, 250
 FULL_LOAD_ATTEMPT_MS = 2000
 FULL_LOAD_OUTSTANDING = 256
-FULL_LOAD_STEADY_SECONDS = 3.0
+AROUND_MOVE_SECONDS = 2.0  # that are watched before a move, and after it
+TIDY_SECONDS = 2.0  # in which nodes defragment their memory after a move
 MOVE_SECONDS_MOST = 3600
 VALUE_BYTES = 64
 READ_PERCENT = 20  # around incidents; else there are writes alone
@@ -114,7 +116,7 @@ class Bench:
                 elif one.kind == CHANGES:
                     self.play_changes(cluster, one)
                 else:
-                    self.play_moves(cluster, system.way)
+                    self.play_moves(cluster, system.way, system.load_percent)
             except (AssertionError, OSError, RedisError, RuntimeError) as error:  # the others are still worth measuring
                 self.troubles.append(f"{one.name}, {cluster.name}, {self.playing}: {error}")
                 print(f"  {self.troubles[-1]}", file=sys.stderr, flush=True)
@@ -229,23 +231,34 @@ class Bench:
 
     # ---- slots that move under full load
 
-    def play_moves(self, system, way):
+    def play_moves(self, system, way, percent):
         with self.loaded(system, (way,), self.options.move_keys,
                          attempt_ms=ROUTER_ATTEMPT_MS if way == "router" else FULL_LOAD_ATTEMPT_MS) as (loader,):
             system.prepare_spare()
-            loader.run(outstanding=FULL_LOAD_OUTSTANDING)
-            pause(STEADY_SECONDS)
-            loader.watch()
-            pause(FULL_LOAD_STEADY_SECONDS)
-            steady = loader.report(ALL)
+            load = {"outstanding": FULL_LOAD_OUTSTANDING}
+            if percent < 100:
+                loader.run(**load)
+                load = {"rate": int(self.steady(loader, STEADY_SECONDS)[0] * percent / 100)}
             for name, begin in system.moves():
-                self.play_move(system, loader, steady, name, begin)
+                if not self.options.moves or name in self.options.moves:
+                    self.tell(system, f"{name}, clients at {way}, {percent} % load")
+                    loader.run(**load)
+                    self.found[MOVES].add((system.name, way, f"{percent} %", name),
+                                          self.play_move(system, loader, begin))
 
-    def play_move(self, system, loader, steady, name, begin):
-        self.tell(system, f"{name}, clients at {loader.way}")
+    @staticmethod
+    def steady(loader, after_seconds):
+        """The writes a second, and their p99."""
+        pause(after_seconds)
+        loader.watch()
+        pause(AROUND_MOVE_SECONDS)
+        report = loader.report(ALL)
+        of_all = report["groups"]["all"]
+        return of_all["writes"] / report["micros"] * 1e6, of_all["write_times"]["p99"]
+
+    def play_move(self, system, loader, begin):
         before = system.places()
-        loader.run(outstanding=FULL_LOAD_OUTSTANDING)
-        pause(STEADY_SECONDS)
+        steady, steady_p99 = self.steady(loader, STEADY_SECONDS)
         loader.watch()
         move = begin()
         seconds = self.wait_for_move(move)
@@ -255,17 +268,18 @@ class Bench:
         report = loader.report({**ALL, "moved": moved})
         if not report["complete"]:
             move.trouble.append(f"clients' figures are of the first {report['micros'] / 1e6:.0f} s only")
+        later, later_p99 = self.steady(loader, TIDY_SECONDS)
         checked = loader.check()
-        of_all, of_moved, of_steady = report["groups"]["all"], report["groups"]["moved"], steady["groups"]["all"]
-        self.found[MOVES].add((system.name, loader.way, name), {
+        of_all, of_moved = report["groups"]["all"], report["groups"]["moved"]
+        return {
             "seconds": seconds, "slots": len(moved), "copies": copies,
             "rate": copies * loader.keys / SLOTS * loader.value_bytes / seconds / 1e6,
-            "steady": of_steady["writes"] / steady["micros"] * 1e6, "writes": of_all["writes"] / report["micros"] * 1e6,
+            "steady": steady, "later": later, "writes": of_all["writes"] / report["micros"] * 1e6,
             "moved_writes": of_moved["writes"] / report["micros"] * 1e6,
-            "steady_p99": of_steady["write_times"]["p99"], "p99": of_moved["write_times"]["p99"],
+            "steady_p99": steady_p99, "later_p99": later_p99, "p99": of_all["write_times"]["p99"],
             "longest": of_moved["write_times"]["longest"], "gap": of_moved["gap"], "failed": of_all["failed"],
             "older": of_all["older"], "lost": checked["lost"], "late": checked["late"],
-            "strange": checked["strange"], "trouble": move.trouble, "kinds": report["failures"]})
+            "strange": checked["strange"], "trouble": move.trouble, "kinds": report["failures"]}
 
 
 def print_results(record, options):
@@ -287,7 +301,7 @@ One slot of {options.watched_apart} is watched, other ones in each round; each k
         results.print_pauses(record.results[CHANGES])
     if record.results[MOVES].rows:
         print(f"""
-Slots that move under full write load, {FULL_LOAD_OUTSTANDING} writes at a time:
+Slots that move under load. Full load is {FULL_LOAD_OUTSTANDING} writes at a time:
 {options.move_keys:,} keys of {VALUE_BYTES} bytes. Times in ms, median (worst) of the rounds.
 """)
         results.print_moves(record.results[MOVES])
@@ -342,6 +356,7 @@ def parse_options():
                         help="the server of the other cluster, or 'debian' for Debian's redis-server (default: the "
                              "current Valkey if it is installed or micromamba is, otherwise Debian's)")
     parser.add_argument("--incidents", help="only these failures, by commas; named as in the table")
+    parser.add_argument("--moves", help="only these moves under load, by commas; named as in the table")
     parser.add_argument("--quick", action="store_true", help="one round of each, and a tenth of the keys moves")
     parser.add_argument("--json", metavar="FILE",
                         help="keeps each round's figures; rounds that are in it are not played again")
@@ -355,6 +370,9 @@ def parse_options():
         parser.error("--systems are chainring and redis")
     options.peer = choose_peer(parser, options.peer)
     options.incidents = options.incidents.split(",") if options.incidents else []
+    options.moves = options.moves.split(",") if options.moves else []
+    if options.moves:
+        options.rounds = options.other_rounds = 0
     if options.quick:
         for name in ("rounds", "other_rounds", "slow_rounds", "move_rounds"):
             setattr(options, name, min(getattr(options, name), 1))
@@ -390,7 +408,7 @@ def main():
     options = parse_options()
     signal.signal(signal.SIGTERM, interrupt)  # the first process of a namespace would not notice it
     settings = {name: getattr(options, name)
-                for name in ("rate", "keys", "move_keys", "big_mb", "watched_apart", "systems", "incidents")}
+                for name in ("rate", "keys", "move_keys", "big_mb", "watched_apart", "systems", "incidents", "moves")}
     settings["peer"] = options.peer.name
     try:
         record = Record(options.json, settings, (FAILURES, CHANGES, MOVES))

@@ -85,14 +85,21 @@ def print_pauses(results):
     print_trouble(results)
 
 
+def ratio(row, figure, choose, *others):
+    """The median of the rounds' figures, each divided by one of the other figures of its round."""
+    usual = map(choose, *(row[other] for other in others))
+    return middle([value / max(base, 1) for value, base in zip(row[figure], usual)], 2)
+
+
 def print_moves(results):
-    print_table(("system", "clients at", "change", "rounds", "copies of slots", "seconds", "MB/s", "writes/s before",
-                 "meanwhile", "of these on changed slots", "p99 before", "p99", "longest wait", "longest gap", "errors",
-                 "lost"),
+    print_table(("system", "clients at", "load", "change", "rounds", "copies of slots", "seconds", "MB/s",
+                 "writes/s before", "meanwhile", "of these on changed slots", "after", "rate kept", "p99 before", "p99",
+                 "p99 over usual", "longest wait", "longest gap", "errors", "lost"),
                 [[*key, len(row["seconds"]), middle(row["copies"]),
                   f"{middle(row['seconds'], 1)} ({max(row['seconds']):,.1f})", middle(row["rate"], 1),
-                  middle(row["steady"]), middle(row["writes"]), middle(row["moved_writes"]),
-                  spread(row["steady_p99"]), spread(row["p99"]), spread(row["longest"]), spread(row["gap"]),
+                  middle(row["steady"]), middle(row["writes"]), middle(row["moved_writes"]), middle(row["later"]),
+                  ratio(row, "writes", min, "steady", "later"), spread(row["steady_p99"]), spread(row["p99"]),
+                  ratio(row, "p99", max, "steady_p99", "later_p99"), spread(row["longest"]), spread(row["gap"]),
                   total(row["failed"]), total(row["lost"])]
                  for key, row in results.rows.items()])
     print_trouble(results)

@@ -15,10 +15,12 @@ class System:
     seconds: dict  # {kind: (that a round takes, for each failure or with long changes more)}, on two cores
     node_timeout_ms: int = None  # Redis Cluster's
     way: str = "nodes"  # of the clients while slots move
+    load_percent: int = 100  # of the highest write rate, while slots move
 
 
-CHAINRING = System("chainring", {FAILURES: (10, 6.5), CHANGES: (35, 20), MOVES: (45, 0)}, way="router")
-CHAINRING_AT_NODES = System("chainring", {MOVES: (45, 0)})
+CHAINRING = System("chainring", {FAILURES: (10, 6.5), CHANGES: (35, 20), MOVES: (70, 0)}, way="router")
+CHAINRING_AT_NODES = System("chainring", {MOVES: (70, 0)})
+CHAINRING_PART_LOAD = dataclasses.replace(CHAINRING, load_percent=30)
 TUNED = System("redis", {FAILURES: (8, 8), MOVES: (130, 0)}, TUNED_TIMEOUT_MS)
 DEFAULT = System("redis", {FAILURES: (8, 43), CHANGES: (15, 75), MOVES: (130, 0)}, DEFAULT_TIMEOUT_MS)
 
@@ -60,7 +62,7 @@ def plan(options):
     for number in range(options.other_rounds):
         yield round_of(CHANGES, number, (CHAINRING, DEFAULT))
     for number in range(options.move_rounds):
-        yield round_of(MOVES, number, (CHAINRING, CHAINRING_AT_NODES, TUNED, DEFAULT))
+        yield round_of(MOVES, number, (CHAINRING, CHAINRING_PART_LOAD, CHAINRING_AT_NODES, TUNED, DEFAULT))
 
 
 def text_of(seconds):

@@ -25,6 +25,7 @@
 # ./dev bench failover [--rounds N] [--quick]: what clients see when something fails and while slots move; see --help.
 # ./dev bench failover --under-up [--rounds N]: the pause of writes when a node of `chainring up` is killed or frozen.
 # ./dev bench failover --sick [PART...]: paused, slow and lossy hosts and slow syncs, beside Valkey with two replicas.
+# ./dev bench failover --links [FAULT...]: the p99 at a healthy host, 15 s after a fault of a link or a zone.
 # ./dev bench sentinel [--rounds N]: what Sentinel clients see when their router is drained, killed or frozen.
 set -euo pipefail
 cd -- "$(dirname -- "${BASH_SOURCE[0]}")/.."
@@ -41,6 +42,7 @@ if [[ ${1:-} == failover ]]; then
   if [[ -z ${LOAD_BINARY:-} ]]; then cmake --build build/release --target cluster_load >&2; fi
   export LOAD_BINARY=${LOAD_BINARY:-$PWD/build/release/bench/load/cluster_load}
   export PYTHONPATH=$PWD/tests/cluster:$PWD/tests/torture
+  if [[ ${2:-} == --links ]]; then exec tests/torture/in_namespaces.sh python3 bench/failover_links.py "${@:3}"; fi
   # The namespaces have no network, so the peer is installed before.
   if [[ " $* " != *" --peer"* ]]; then PYTHONPATH=bench python3 -c 'import peers; peers.current("valkey")'; fi
   if [[ ${2:-} == --sick ]]; then exec tests/torture/in_namespaces.sh python3 bench/failover_sick.py "${@:3}"; fi

@@ -26,6 +26,17 @@ session::RoleFacts node_facts(session::RoleFacts facts, Random& random) {
   return facts;
 }
 
+// Whether some slots are copied because they lack a copy, or because their members are about to exit.
+bool has_urgent_copies(const ring::Table& table) {
+  const auto leaves = [&](MemberId id) {
+    const protocol::TableMember* const member = table.member(id);
+    return member == nullptr || member->state == protocol::MemberState::leaving;
+  };
+  return std::ranges::any_of(table.message().ranges, [&](const protocol::TableRange& range) {
+    return range.goal.size() > range.chain.size() || (!range.goal.empty() && std::ranges::all_of(range.chain, leaves));
+  });
+}
+
 }  // namespace
 
 Node::Node(Settings settings, Transport& transport, Random& random, Log& log, session::RoleFacts facts)
@@ -340,6 +351,8 @@ void Node::apply_table(const protocol::TableMessage& message) {
   const bool was_out = store_.chains().learner().returns();
   if (Status applied = store_.apply_table(view_.table, view_.self, view_.lease.number(view_.now.mono)); !applied.ok())
     return end(std::move(applied));
+  store_.defragmenter.follow_table(coordinator_.chains_change(), view_.now.mono);
+  copy_pace_.set_yields(!has_urgent_copies(view_.table));
   append_log_.follow_table();
   member_links_.follow_table();
   if (store_.chains().learner().returns() != was_out) {
@@ -413,7 +426,7 @@ void Node::evict() {
 // Copies for one turn. The next turn follows at once, unless the links are full or down: then an event tells when to go
 // on.
 void Node::copy_to_learners() {
-  if (!copy_pace_.may_copy(view_.now.mono)) return;
+  if (!copy_pace_.may_copy(view_.now.mono)) return copy_pace_.note_other_work(view_.now.worked);
   Chains& chains = store_.chains();
   const uint64_t before = chains.copies().bytes_sent();
   const uint64_t rated_before = chains.copies().rated_bytes_sent();

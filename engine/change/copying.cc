@@ -17,6 +17,7 @@ namespace {
 using Part = CopyCursor::Part;
 
 constexpr size_t kUsualEntryLines = 3;  // of the processor's cache
+constexpr size_t kEntriesLoadedAhead = 64;
 
 // Gives the key its value, whatever it was before. Of a long value it is only the beginning.
 // `payload` is scratch memory.
@@ -97,6 +98,7 @@ class Copy {
     add_more(entry, part, cursor_.piece_bytes, ops_on(db, entry.key()));
   }
   bool send_parts();
+  void load_next_entries(const HashTable<Entry>& table);
   uint32_t send_bucket();
   void send_later(const CopyCursor::Key& key);
 
@@ -112,6 +114,7 @@ class Copy {
   LongOps* long_ops_;
   std::string payload_;
   std::vector<Entry*> bucket_;
+  uint64_t loaded_below_ = 0;  // a position in the database of the cursor
 };
 
 void Copy::send_whole(uint8_t db, const Entry& entry) {
@@ -132,18 +135,27 @@ bool Copy::send_parts() {
   return true;
 }
 
+// The entries of a slot lie all over the memory. One bucket has too few of them for the waits to overlap.
+void Copy::load_next_entries(const HashTable<Entry>& table) {
+  bucket_.clear();
+  loaded_below_ = cursor_.position;
+  while (loaded_below_ != kEndPosition && bucket_.size() < kEntriesLoadedAhead)
+    loaded_below_ = table.scan(loaded_below_, bucket_);
+  for (const Entry* entry : bucket_) load_lines_ahead(entry, kUsualEntryLines);
+}
+
 uint32_t Copy::send_bucket() {
   const Keyspace* keyspace = store_.keyspace(slot_, cursor_.db);
   if (keyspace == nullptr || cursor_.position == kEndPosition || keyspace->table.size() == 0) {
     ++cursor_.db;
-    cursor_.position = 0;
+    cursor_.position = loaded_below_ = 0;
     std::erase_if(cursor_.sent_early, [&](const CopyCursor::Key& key) { return key.first < cursor_.db; });
     return 0;
   }
+  if (cursor_.position >= loaded_below_) load_next_entries(keyspace->table);
   std::vector<Entry*>& found = bucket_;
   found.clear();
   const uint64_t next = keyspace->table.scan(cursor_.position, found);
-  for (const Entry* entry : found) load_lines_ahead(entry, kUsualEntryLines);
   // When the table has shrunk since the last call, the bucket begins before the cursor, with keys that the copy has.
   std::erase_if(found, [&](const Entry* entry) { return has(cursor_.db, entry->key()) != Has::nothing; });
   // A long value is sent first and alone. The walk passes the bucket when all keys of it have been sent.
@@ -355,6 +367,7 @@ void copy_ops(const KeyStore& store, Slot slot, CopyCursor& cursor, std::string_
 }
 
 size_t whole_ops(std::string_view ops, size_t bytes_max) {
+  if (ops.size() <= bytes_max) return ops.size();
   size_t taken = 0;
   bool full = false;
   for_each_op(ops, [&](const Op&, std::string_view bytes) {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "base/load_ahead.h"
+
 namespace chainring::engine {
 namespace {
 
@@ -45,6 +47,7 @@ bool Garbage::free_some(size_t elements_max) {
 size_t Garbage::free_some_of_table(Item& item, size_t elements_max) {
   std::vector<Entry*> entries;
   item.table->take_some(elements_max, entries);
+  for (const Entry* entry : entries) load_ahead(entry);
   size_t freed = 0;
   for (Entry* entry : entries) {
     freed += std::min(entry->elements(), kElementsFreedAtOnceMax);

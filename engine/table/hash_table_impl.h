@@ -500,6 +500,9 @@ uint64_t HashTable<Item>::repack_segment(uint64_t position, Allocator& allocator
   // All blocks of a size class that is a multiple of 64 bytes are aligned as buckets need it.
   home.buckets = static_cast<Bucket*>(allocator.repack(home.buckets));
   for (uint32_t i = 0; i < home.count; ++i) {
+    for (int j = 0; j < home.buckets[i].count; ++j) load_ahead(static_cast<Item*>(home.buckets[i].places[j].item));
+  }
+  for (uint32_t i = 0; i < home.count; ++i) {
     for (Bucket* bucket = home.buckets + i; bucket != nullptr; bucket = bucket->next()) {
       for (int j = 0; j < bucket->count; ++j) bucket->places[j].item = move(static_cast<Item*>(bucket->places[j].item));
       if (bucket->continued)

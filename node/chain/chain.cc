@@ -8,8 +8,9 @@
 namespace chainring::node {
 namespace {
 
-// Copied in one turn. A write waits for a turn at each member of its chain, so turns have to be short.
-constexpr size_t kCopyBytesPerTurn = size_t{4} << 10;
+// Copied in one turn. A write waits for a turn at each member of its chain, so turns have to be short. But each
+// turn also costs a system call, a ping and a turn of the learner.
+constexpr size_t kCopyBytesPerTurn = size_t{64} << 10;
 
 // What the longest record holds beside its ops: hashes of its keys, its reply, earlier replies, numbers.
 constexpr size_t kAroundOpsBytesMax = protocol::kRequestArgsMax * sizeof(uint64_t) +

@@ -132,7 +132,7 @@ void CopySource::work(size_t bytes_max, const std::function<size_t(MemberId)>& r
   has_work_ = false;
   if (unfinished_ == 0) return unpaced_bytes_.clear();
   std::erase_if(unpaced_bytes_, [&](const auto& changes) { return room(changes.first) != 0; });
-  const uint64_t enough = bytes_sent_ + bytes_max;
+  uint64_t enough = bytes_sent_ + bytes_max;
   std::map<MemberId, uint64_t> full_at;  // by member: the value of bytes_sent_ at which its link is full
   const auto has_room = [&](MemberId member) {
     const auto [at, fresh] = full_at.try_emplace(member, 0);
@@ -157,6 +157,8 @@ void CopySource::work(size_t bytes_max, const std::function<size_t(MemberId)>& r
       const uint32_t keys = content_.copy_out(key.first, stream.cursor, kPartBytes, ops);
       send_parts(key, stream, ops, keys);
       if (stream.cursor.at_end()) send_end(key, stream, summary(key.first));
+      // The elements of a large value may cost the learner much more time than as many bytes of small keys.
+      if (!stream.cursor.parts.empty()) enough = bytes_sent_;
     }
     has_work_ = has_work_ || (stream.requested_since != 0 && !stream.follows);
     if (!stream.follows && bytes_sent_ >= enough) break;  // the next call goes on here

@@ -132,6 +132,7 @@ void Learner::reset(Slot slot) {
 void Learner::set_room(Room room) {
   if (room == room_ || (room == Room::for_complete && room_ == Room::none)) return;
   room_ = room;
+  learned_due_ |= unreported_slots_ > 0;  // the leader cancels the goals of all other slots
   ask();
   if (room == Room::enough) return;
   for_each_slot([this](Slot slot, const SlotState&) {
@@ -183,7 +184,7 @@ Status Learner::on_copy_end(MemberId from, std::string_view payload) {
   restore(end->slot, end->summary, end->written_in);
   complete(end->slot);
   ++slots_copied_;
-  learned_due_ = true;
+  ++unreported_slots_;
   return Status();
 }
 
@@ -212,7 +213,7 @@ Status Learner::on_catch_up(MemberId from, std::string_view payload) {
   if (!front.ends || state->last_position() != reached) return Status();
   complete(front.slot);
   ++slots_caught_up_;
-  learned_due_ = true;
+  ++unreported_slots_;
   return Status();
 }
 
@@ -245,6 +246,14 @@ void Learner::drop_loaded(Slot slot) {
   ASSERT(!slots_[slot].member, "the members of a sealed chain load nothing");
   reset(slot);
   stop(slot);
+}
+
+bool Learner::take_learned_due() {
+  if (!std::exchange(learned_due_, false) && unreported_slots_ < std::clamp<size_t>(awaited_slots_, 1, kSlotsPerReport))
+    return false;
+  unreported_slots_ = awaited_slots_ = 0;
+  for_each_slot([this](Slot, const SlotState& state) { awaited_slots_ += state.learning && !state.learning->copied; });
+  return true;
 }
 
 protocol::Learned Learner::learned() const {

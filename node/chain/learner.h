@@ -23,8 +23,10 @@ class Learner {
 
   // The slots of which this member has a complete copy as a learner, for the coordinators.
   [[nodiscard]] protocol::Learned learned() const;
-  // Whether learned() has changed since the last call. It should then be sent at once.
-  [[nodiscard]] bool take_learned_due() { return std::exchange(learned_due_, false); }
+  // Whether learned() should be sent at once. Each report makes the leader plan, so complete copies wait until there
+  // are kSlotsPerReport of them, or no others are left [reports-in-batches]. Send it with each heartbeat too.
+  [[nodiscard]] bool take_learned_due();
+  static constexpr size_t kSlotsPerReport = 128;
   [[nodiscard]] bool learns() const { return learning_slots_ > 0; }
   // Whether the newest table has slots that only leaving members hold, and this one is not among them.
   [[nodiscard]] bool rescues() const { return rescues_; }
@@ -101,6 +103,8 @@ class Learner {
   uint64_t slots_copied_ = 0;
   uint64_t learned_keys_ = 0;  // since the start
   uint64_t learned_bytes_ = 0;
+  size_t unreported_slots_ = 0;  // that have become complete since a report was last due
+  size_t awaited_slots_ = 0;     // that were incomplete then
   bool learned_due_ = false;
   bool asks_ = false;
   bool rescues_ = false;

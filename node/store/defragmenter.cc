@@ -19,6 +19,8 @@ constexpr Micros kAskInterval = 3 * kMicrosPerSecond;
 constexpr size_t kRepackedKeysPerStep = 1000;
 constexpr Micros kStepInterval = kMicrosPerMilli / 2;
 constexpr Micros kFirstPause = kMicrosPerSecond, kPauseMax = 600 * kMicrosPerSecond;
+// Between two batches of a move there may be a map without any change. An operator may also pause a move for long.
+constexpr Micros kBatchGapMax = kMicrosPerSecond / 2, kBatchTimeMax = 60 * kMicrosPerSecond;
 
 }  // namespace
 
@@ -26,6 +28,16 @@ void Defragmenter::set(bool moves, uint64_t free_bytes_max) {
   moves_ = moves;
   free_bytes_max_ = free_bytes_max;
   if (!moves) slot_ = kSlotCount;
+}
+
+void Defragmenter::follow_table(bool slots_move, Micros now) {
+  move_ends_at_ = slots_move ? now + kBatchTimeMax : std::min(move_ends_at_, now + kBatchGapMax);
+}
+
+uint64_t Defragmenter::tolerated_bytes(Micros now) {
+  const uint64_t data = database_->memory_bytes();
+  most_data_bytes_ = now < move_ends_at_ ? std::max(most_data_bytes_, data) : data;
+  return std::max(most_data_bytes_ / kSparseParts, kSparseBytesMin) + (most_data_bytes_ - data);
 }
 
 void Defragmenter::work(Allocator& allocator, Micros now) {
@@ -58,9 +70,9 @@ void Defragmenter::measure(Allocator& allocator, Micros now) {
     if (unused_.in_free_pages > free_bytes_max_) allocator.purge(false);
   }
   sparse_bytes_ = unused_.in_sparse_pages + engine::unused_block_bytes();
+  const uint64_t tolerated = tolerated_bytes(now);
   if (is_running()) return;
   least_sparse_bytes_ = std::min(least_sparse_bytes_, sparse_bytes_);
-  const uint64_t tolerated = std::max(database_->memory_bytes() / kSparseParts, kSparseBytesMin);
   const bool has_grown = sparse_bytes_ - least_sparse_bytes_ > tolerated;
   if (!moves_ || sparse_bytes_ <= tolerated || (!has_grown && now < work_at_)) return;
   pause_ = has_grown ? kFirstPause : std::clamp(2 * pause_, kFirstPause, kPauseMax);

@@ -4,6 +4,9 @@
 // pages, in short steps. A pass cannot free everything, such as the gaps between the elements of large values. If much
 // is left, the pass is repeated after a second, and then after pauses that double up to ten minutes.
 //
+// Slots that move away leave gaps in all pages, and the next slots would undo the work of a pass. So these gaps wait
+// for the end of the move [one-pass-per-move]. They were data before, so resident memory does not grow by that.
+//
 // Thread-safety: none; one owner. What the constructor takes is not owned and outlives it. Units: bytes.
 #pragma once
 
@@ -21,6 +24,8 @@ class Defragmenter {
 
   // `moves` is the setting activedefrag. Free pages beyond `free_bytes_max` go back to the system at once.
   void set(bool moves, uint64_t free_bytes_max);
+  // Call it with each new cluster map. A move counts as over when its map has not changed for a minute.
+  void follow_table(bool slots_move, Micros now);
   // Call it once in a turn, and again at next_work(). REQUIRES: no slot is being saved or loaded.
   void work(Allocator& allocator, Micros now);
   [[nodiscard]] Micros next_work() const { return is_running() ? work_at_ : kNever; }
@@ -30,6 +35,7 @@ class Defragmenter {
 
  private:
   void measure(Allocator& allocator, Micros now);
+  [[nodiscard]] uint64_t tolerated_bytes(Micros now);
   void step(Allocator& allocator);
 
   DatabaseRef database_;
@@ -45,6 +51,8 @@ class Defragmenter {
   uint64_t least_sparse_bytes_ = 0;  // since the last pass
   uint32_t slot_ = kSlotCount;       // at which the pass stands
   engine::CopyCursor cursor_;
+  Micros move_ends_at_ = 0;
+  uint64_t most_data_bytes_ = 0;  // since the move began
   Micros measure_at_ = 0;
   Micros glance_at_ = 0;
   Micros work_at_ = 0;  // the next step, or the earliest repetition of a pass

@@ -310,7 +310,9 @@ void Dispatcher::send_waiting(SlotQueue& queue, Lane& lane, Micros now) {
         if (is_slot(request.place)) queue.learn(reply.epoch);  // the table may come late
         const bool other_leader = !is_slot(request.place) && reply.epoch != 0 && reply.epoch != queue.epoch();
         if (other_leader) queue.restart_epochs(reply.epoch);  // it refuses writes that do not name its term
-        other_leader ? retry.retry_now(now) : retry.schedule(now);
+        // The bounce has crossed a new map, which the node probably has by now. So the first retry does not wait.
+        const bool is_outdated = reply.epoch != 0 && reply.epoch < queue.epoch();
+        other_leader ? retry.retry_now(now) : retry.schedule(is_outdated ? now - RetryTimer::kFirst : now);
       }
       return advance_parked(queue, now);
     case protocol::ReplyStatus::in_line:   // no answer; see wait_on()

@@ -67,6 +67,35 @@ TEST_CASE("Chains.learned: a learner gets what was there, follows, and goes on a
   CHECK(world.member(3).chains.view(5).active);
 }
 
+TEST_CASE("Learner.take_learned_due: copies are reported in batches, and the last ones at once",
+          "[reports-in-batches]") {
+  LearnWorld world;
+  world.set_goal();
+  Learner& learner = world.member(3).chains.learner();
+  const auto copy_until = [&](const auto& is_done) {
+    for (int left = 4 * kSlotCount; left > 0 && !is_done(); --left) {
+      const uint64_t slot = learner.slots_copied();
+      protocol::CopyEnd end;
+      end.slot = static_cast<Slot>(slot);
+      end.epoch = 1;
+      REQUIRE(learner.on_copy_end(2, encode(end)).ok());
+    }
+    return learner.slots_copied();
+  };
+  const auto is_due = [&] { return learner.take_learned_due(); };
+  const uint64_t first = copy_until(is_due);
+  CHECK(copy_until(is_due) - first == Learner::kSlotsPerReport);
+  copy_until([&] { return learner.slots_copied() == kSlotCount - 3; });
+  REQUIRE(is_due());
+  copy_until([&] { return learner.slots_copied() == kSlotCount - 1; });
+  CHECK_FALSE(is_due());
+  SECTION("all are complete") {
+    copy_until([&] { return world.learned(1); });
+  }
+  SECTION("the memory is full") { learner.set_room(Learner::Room::for_complete); }
+  CHECK(is_due());
+}
+
 TEST_CASE("Chains.learned: nothing is sent to who has not asked, and nothing is said before the end") {
   LearnWorld world;
   world.execute(1, 5, "a");
