@@ -248,6 +248,7 @@ const protocol::NodeLoad& CoordinatorClient::load() {
   load_.overload = view_.overload;
   load_.memory = store_.memory.used_bytes();
   load_.memory_max = store_.memory.max();
+  load_.stored = store_.memory.stored_bytes();
   load_.evicts = store_.memory.evicts();
   load_.refuses_writes = store_.memory.refuses_writes();
   load_.fitting_max = static_cast<uint64_t>(view_.settings.fitting_maxmemory());

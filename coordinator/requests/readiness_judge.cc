@@ -38,7 +38,7 @@ protocol::Readiness ReadinessJudge::judge_outsider(NodeFacts facts) {
 }
 
 void ReadinessJudge::count_slots() {
-  const std::pair versions(ring_.version(), ring_.target_revision());
+  const std::tuple versions(ring_.version(), ring_.target_revision(), ring_.slots_total());
   if (std::exchange(counted_for_, versions) == versions) return;
   shares_.clear();
   short_slots_ = 0;

@@ -6,6 +6,7 @@
 
 #include <map>
 #include <optional>
+#include <tuple>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -32,7 +33,6 @@ class ReadinessJudge {
   // Keeps the report for a lease, or until on_closed().
   [[nodiscard]] protocol::Readiness judge_router(ConnId link, const protocol::Subscribe& report, Micros now);
   void on_closed(ConnId link) { routers_.erase(link); }
-  void resign() { routers_.clear(); }
 
  private:
   struct Share {
@@ -57,7 +57,8 @@ class ReadinessJudge {
   std::map<ConnId, RouterReport> routers_;
   std::unordered_map<MemberId, Share> shares_;
   uint16_t short_slots_ = 0;  // that have fewer running copies than the target gives them
-  std::optional<std::pair<TableVersion, uint64_t>> counted_for_;  // the versions of the cluster map and of the target
+  // The versions of the cluster map and of the target. The number of slots to move tells targets of one version apart.
+  std::optional<std::tuple<TableVersion, uint64_t, uint32_t>> counted_for_;
 };
 
 }  // namespace chainring::coordinator

@@ -31,11 +31,6 @@ Scaler::Scaler(Options options) : options_(options) {
   if (options.has_count_file) count_.state = NodeCount::State::unread;
 }
 
-void Scaler::begin() {
-  gathered_.clear();
-  next_check_ = kNever;
-}
-
 bool Scaler::on_count(NodeCount count, Micros read_at) {
   count_read_at_ = read_at;
   if (count == count_) return false;

@@ -63,8 +63,6 @@ class Scaler {
 
   explicit Scaler(Options options);
 
-  // Leadership began.
-  void begin();
   // The count file has been read, beginning at this time. Returns whether the result differs from the last one.
   bool on_count(NodeCount count, Micros read_at);
   // A member's heartbeat has come. Returns whether that may change the plan.
@@ -91,7 +89,7 @@ class Scaler {
   [[nodiscard]] bool has_joiners() const;
 
  private:
-  // These settings do not change while a process runs, so a report stays true across leaderships.
+  // These settings do not change while a process runs.
   struct Report {
     std::string node;
     bool joins = false;

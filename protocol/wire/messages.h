@@ -148,7 +148,7 @@ struct SecretMarks {
 // The copies of further slots that a node has memory for [memory-backpressure].
 enum class CopyRoom : uint8_t {
   any,
-  own,   // of slots of its own place (RingState::place_size), and of those that have no other copy
+  own,   // of slots that are known to fit (Mover::allowances), and of those that have no other copy
   none,  // it keeps those that are complete
 };
 
