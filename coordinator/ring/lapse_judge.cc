@@ -109,6 +109,12 @@ void LapseJudge::on_name_claimed(MemberId member) {
   if (const auto doubt = doubts_.find(member); doubt != doubts_.end()) doubt->second.is_claimed = true;
 }
 
+void LapseJudge::on_own_host_excluded(Micros now) {
+  if (now < handovers_.allowed_at) return;
+  is_own_host_excluded_ = true;
+  next_check_ = now;
+}
+
 // Members that this leader has never heard do not count, or every next leader would hand over because of them too.
 bool LapseJudge::loses_several_hosts(Micros now) const {
   std::set<std::string_view> hosts;
@@ -143,13 +149,15 @@ bool LapseJudge::grants_are_late(Micros now) const {
 
 std::string_view LapseJudge::take_reason_to_hand_over(Micros now) {
   if (now < handovers_.allowed_at) return {};
-  const std::string_view reason = loses_several_hosts(now) ? "it has missed the heartbeats of several hosts"
-                                  : grants_are_late(now)   ? "most nodes wait long for its answers"
-                                                           : "";
+  const std::string_view reason = is_own_host_excluded_      ? "its host has a dead link"
+                                  : loses_several_hosts(now) ? "it has missed the heartbeats of several hosts"
+                                  : grants_are_late(now)     ? "most nodes wait long for its answers"
+                                                             : "";
   if (reason.empty()) return {};
   handovers_.allowed_at = handovers_.waits.begin({}, now);
   tries_until_ = now + kDoubtFor;
   missed_hosts_.clear();
+  is_own_host_excluded_ = false;
   return reason;
 }
 

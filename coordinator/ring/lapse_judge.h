@@ -40,6 +40,7 @@ class LapseJudge {
   [[nodiscard]] Micros next_check() const { return next_check_; }
   void on_renewal(MemberId member, Micros now);  // call it before LeaseBook::grant()
   void on_name_claimed(MemberId member);         // by a new process
+  void on_own_host_excluded(Micros now);         // repeat it while that lasts
 
   // Whether the member has renewed its lease in time.
   [[nodiscard]] bool is_current(MemberId member, Micros now) const {
@@ -78,6 +79,7 @@ class LapseJudge {
   Handovers& handovers_;
   std::map<MemberId, Doubt> doubts_;
   std::map<std::string, Micros> missed_hosts_;  // whose leases expired although they were well, and when
+  bool is_own_host_excluded_ = false;
   Micros began_at_;
   Micros checked_at_ = began_at_;
   Micros next_check_ = began_at_;

@@ -37,10 +37,28 @@ void LinkBook::on_router_report(Incarnation router, const std::vector<MemberId>&
                                 const std::vector<MemberId>& unlinked, Micros now) {
   const Accuser by{true, router};
   accuse(by, accused, now);
+  note_isolation(router, unlinked, now);
   if (std::ranges::none_of(accused, [&](MemberId id) { return counts(by, id, now); })) return;
   for (const MemberId id : unlinked) {
     if (counts(by, id, now)) note_trouble(by, id, false, now);
   }
+}
+
+void LinkBook::note_isolation(Incarnation router, const std::vector<MemberId>& unlinked, Micros now) {
+  std::set<std::string_view> hosts;
+  for (const MemberId id : unlinked) {
+    if (counts({true, router}, id, now) && !leases_.is_excluded(id, now)) hosts.insert(witnesses_.host_of(id));
+  }
+  if (hosts.size() < 2) {
+    isolated_routers_.erase(router);
+  } else if (isolated_routers_.size() < kAccusersMax) {
+    isolated_routers_.try_emplace(router, Isolation{now, now}).first->second.said_at = now;
+  }
+}
+
+bool LinkBook::is_router_cut_off(Incarnation router, Micros now) const {
+  const auto isolation = isolated_routers_.find(router);
+  return isolation != isolated_routers_.end() && now - isolation->second.since >= kDoubtFor;
 }
 
 void LinkBook::on_report(MemberId witness, const std::vector<MemberId>& accused, Micros now) {
@@ -123,8 +141,34 @@ int64_t LinkBook::suspicion_of(MemberId member, Micros now) const {
   return static_cast<int64_t>(suspicion);
 }
 
+// The routers and hosts that miss the member's host. An excluded host is itself to blame for its links.
+size_t LinkBook::count_accusers(MemberId member, Micros now) const {
+  std::set<std::string_view> excluded;
+  for (const Member& other : ring_.members()) {
+    const MemberId id = other.listed.id;
+    if (!leases_.is_excluded(id, now)) continue;
+    const auto trouble = troubles_.find({place_of({false, member}), place_of({false, id})});
+    if (trouble != troubles_.end() && now < trouble->second.silent_until) excluded.insert(witnesses_.host_of(id));
+  }
+  const Score score = score_of({false, member}, now);
+  return score.silent_routers + score.silent_hosts - excluded.size();
+}
+
+bool LinkBook::drops_large_packets(MemberId from, MemberId to) const {
+  const protocol::WatchedMember* const report = witnesses_.report_on(to, from);
+  return report != nullptr && report->contact == protocol::Contact::stalled;
+}
+
+bool LinkBook::leaves_all_chains(MemberId member) const {
+  const auto keeps_it = [&](const protocol::TableRange& range) {
+    return std::ranges::count(range.next_epoch != 0 ? range.next_chain : range.chain, member) > 0;
+  };
+  return !ring_.in_any_chain(member) ||
+         (is_being_left(ring_, member) && std::ranges::none_of(ring_.ranges(), keeps_it));
+}
+
 // Whether the last leader has probably excluded one end of this link. A new leader must not wait for writes to block
-// on the link again [no-blind-retry].
+// on the link again [no-blind-retry]. If large packets are dropped, that leader may have failed to commit its plan.
 bool LinkBook::is_inherited(Accuser by, MemberId whom, Micros now) const {
   const Micros led_for = now - began_at_;
   if (by.is_router || led_for >= kDialledAfterLeases * leases_.lease_us()) return false;
@@ -132,7 +176,8 @@ bool LinkBook::is_inherited(Accuser by, MemberId whom, Micros now) const {
   const auto was_there = [&](MemberId id) {
     return is_alive(id, now) && ring_.member(id)->is_there() && leases_.held_for(id, now) >= led_for;
   };
-  return was_there(accuser) && was_there(whom) && ring_.in_any_chain(accuser) != ring_.in_any_chain(whom);
+  return was_there(accuser) && was_there(whom) &&
+         (leaves_all_chains(accuser) != leaves_all_chains(whom) || drops_large_packets(accuser, whom));
 }
 
 // A member that has stopped renewing its lease is a case for the LapseJudge.
@@ -150,14 +195,14 @@ void LinkBook::add_dead_link(Accuser by, MemberId whom, Micros since, Micros now
   const Score of_accuser = score_of(by, now), of_accused = score_of({false, whom}, now);
   HostFault fault{whom, whom, since};
   if (by.is_router) {
-    const size_t accusers = of_accused.silent_hosts + of_accused.silent_routers;
+    const size_t accusers = count_accusers(whom, now);
     if (of_accuser.troubled_hosts > accusers) return;  // the router itself is cut off
     fault.is_clear = of_accuser.troubled_hosts < accusers;
   } else {
     fault.from = static_cast<MemberId>(by.id);
-    fault.is_clear = of_accuser != of_accused || is_inherited(by, whom, now);
-    const protocol::WatchedMember* const report = witnesses_.report_on(whom, fault.from);
-    fault.drops_large_packets = report != nullptr && report->contact == protocol::Contact::stalled;
+    fault.is_clear = of_accuser != of_accused ||
+                     (is_inherited(by, whom, now) && leaves_all_chains(fault.from) != leaves_all_chains(whom));
+    fault.drops_large_packets = drops_large_packets(fault.from, whom);
   }
   const auto kind = by.is_router ? HostFault::Kind::dead_to_router : HostFault::Kind::dead_link;
   HostFault& known = faults.try_emplace(key_of(kind, fault), fault).first->second;
@@ -234,6 +279,7 @@ LinkBook::Faults LinkBook::faults(Micros now) {
   has_news_ = false;
   std::erase_if(accusations_, [&](const auto& one) { return now - one.second.said_at >= leases_.lease_us(); });
   std::erase_if(troubles_, [&](const auto& one) { return now - one.second.at >= kTroubleCountsFor; });
+  std::erase_if(isolated_routers_, [&](const auto& one) { return now - one.second.said_at >= kTroubleCountsFor; });
   std::erase_if(heard_at_, [&](const auto& one) { return now - one.second >= leases_.length() + kDoubtFor; });
   std::vector<std::tuple<Micros, Accuser, MemberId>> accused;
   for (const auto& [by, accusation] : accusations_) {

@@ -67,6 +67,10 @@ class LinkBook {
   [[nodiscard]] bool has_renewed_lately(MemberId member, Micros now) const;
   // Whether the member has at least two living witnesses, and none of them hears it.
   [[nodiscard]] bool is_cut_off(MemberId member, Micros now) const;
+  // Whether the router has had no link to nodes on several healthy hosts for kDoubtFor [cut-off-router-named].
+  [[nodiscard]] bool is_router_cut_off(Incarnation router, Micros now) const;
+  // Whether the member is in no chain, or will be in none after the changes that are under way.
+  [[nodiscard]] bool leaves_all_chains(MemberId member) const;
   // Grows with the number of bad links of the member's host. It is below 2^40.
   [[nodiscard]] int64_t suspicion_of(MemberId member, Micros now) const;
 
@@ -85,6 +89,9 @@ class LinkBook {
     size_t silent_hosts = 0, troubled_hosts = 0, silent_routers = 0;
     friend bool operator==(const Score&, const Score&) = default;
   };
+  struct Isolation {
+    Micros since = 0, said_at = 0;
+  };
   using Figure = Micros protocol::Lateness::*;
 
   void accuse(Accuser by, const std::vector<MemberId>& whom, Micros now);
@@ -92,6 +99,9 @@ class LinkBook {
   [[nodiscard]] Place place_of(Accuser end) const;
   void note_trouble(Accuser one, MemberId other, bool is_silent, Micros now);
   [[nodiscard]] Score score_of(Accuser end, Micros now) const;
+  void note_isolation(Incarnation router, const std::vector<MemberId>& unlinked, Micros now);
+  [[nodiscard]] size_t count_accusers(MemberId member, Micros now) const;
+  [[nodiscard]] bool drops_large_packets(MemberId from, MemberId to) const;
   [[nodiscard]] bool is_inherited(Accuser by, MemberId whom, Micros now) const;
   [[nodiscard]] bool counts(Accuser by, MemberId whom, Micros now) const;
   void add_dead_link(Accuser by, MemberId whom, Micros since, Micros now, Faults& faults) const;
@@ -109,6 +119,7 @@ class LinkBook {
   std::map<Accuser, Accusation> accusations_;
   std::map<std::pair<Place, Place>, Trouble> troubles_;  // each link in both directions
   std::map<MemberId, Micros> heard_at_;
+  std::map<Incarnation, Isolation> isolated_routers_;  // at most kAccusersMax
   bool has_news_ = false;
 };
 

@@ -70,6 +70,7 @@ void RingLeader::check_sick_hosts() {
   SickHosts::Faults before = sick_hosts_.faults();
   std::erase_if(before, [](const auto& one) { return !is_worth_naming(one.first, one.second); });
   if (sick_hosts_.judge(env_.now.mono)) schedule_checks();
+  if (sick_hosts_.is_out_for_dead_link(group_.own_address().host)) lapses_.on_own_host_excluded(env_.now.mono);
   for (const auto& [key, fault] : sick_hosts_.faults()) {
     if (!is_worth_naming(key, fault)) continue;
     const auto known = before.extract(key);

@@ -74,6 +74,13 @@ bool SickHosts::is_forgotten(FaultKind kind, const JudgedFault& fault, Micros no
     const std::string host(witnesses_.host_of(end));
     if (kind == FaultKind::slow_link && faults_.contains({FaultKind::slow_host, host, host})) return true;
   }
+  // Pings wait behind the large packets that are dropped, so such a host also seems slow.
+  const auto explains_slowness = [&](const auto& one) {
+    const JudgedFault& link = one.second;
+    return link.drops_large_packets && !link.is_over &&
+           witnesses_.host_of(link.excluded) == witnesses_.host_of(fault.to);
+  };
+  if (kind == FaultKind::slow_host && std::ranges::any_of(faults_, explains_slowness)) return true;
   return fault.is_over && (fault.excluded == kNoMember || now >= fault.held_until);
 }
 
@@ -204,8 +211,8 @@ std::set<MemberId> SickHosts::members_to_exclude(Micros now) {
     // If their links do not tell the ends apart, one without copies goes, or else the accused.
     for (const MemberId end : {one, other}) {
       int64_t& suspicion = evidence.hosts[hosts.at(end)].suspicion;
-      suspicion = std::max(
-          suspicion, 4 * links_.suspicion_of(end, now) + (ring_.in_any_chain(end) ? 0 : 2) + (end == other ? 1 : 0));
+      suspicion = std::max(suspicion, 4 * links_.suspicion_of(end, now) + (links_.leaves_all_chains(end) ? 2 : 0) +
+                                          (end == other ? 1 : 0));
     }
   }
   if (judged.empty()) return {};
@@ -244,6 +251,19 @@ bool SickHosts::judge(Micros now) {
   for (const MemberId id : excluded_) leases_.exclude(id, now);
   for (const MemberId id : excluded) leases_.exclude(id, kNever);
   return std::exchange(excluded_, excluded) != excluded;
+}
+
+bool SickHosts::is_out_for_dead_link(std::string_view address) const {
+  const auto is_out = [&](const auto& one) {
+    const Member* const member = ring_.member(one.second.excluded);
+    return one.first.kind == FaultKind::dead_link && !one.second.is_over && member != nullptr &&
+           member->listed.host == address && links_.leaves_all_chains(member->listed.id);
+  };
+  // In a cluster on one machine, the healthy nodes have the same address.
+  const auto stays = [&](const Member& member) {
+    return member.listed.host == address && member.is_there() && !excluded_.contains(member.listed.id);
+  };
+  return std::ranges::any_of(faults_, is_out) && std::ranges::none_of(ring_.members(), stays);
 }
 
 std::string sickness_text(const HostFault::Key& key, const JudgedFault& fault) {

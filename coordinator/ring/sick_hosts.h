@@ -48,6 +48,7 @@ class SickHosts {
         links_(ring, leases, witnesses, history.returns, slow_from, now) {}
 
   [[nodiscard]] LinkBook& links() { return links_; }
+  [[nodiscard]] const LinkBook& links() const { return links_; }
   void on_load(MemberId member, const protocol::NodeLoad& load, Micros now) { excuses_.on_load(member, load, now); }
   // Call it when is_due(). Returns whether the exclusions have changed.
   bool judge(Micros now);
@@ -55,6 +56,8 @@ class SickHosts {
   [[nodiscard]] bool is_due(Micros now, bool plans) const;
 
   [[nodiscard]] const Faults& faults() const { return faults_; }
+  // Whether the nodes that announce this address leave their chains for a dead link [excluded-leader-hands-over].
+  [[nodiscard]] bool is_out_for_dead_link(std::string_view address) const;
 
  private:
   using HostIndexes = std::map<MemberId, size_t>;

@@ -202,6 +202,10 @@ StatusReport Reporter::report_after_login(Millis lock_time) const {
 void Reporter::add_health(StatusFacts& facts) const {
   const Micros now = env_.now.mono;
   facts.faults = leader_.sick_hosts().faults();
+  for (const auto& [conn, peer] : peers_.all()) {
+    if (peer.who.role == PeerRole::router && leader_.sick_hosts().links().is_router_cut_off(peer.who.incarnation, now))
+      facts.cut_off_routers.insert(peer.who.id);
+  }
   // Nothing waits for the sync of a node, as long as it ends well before the next one.
   const auto add_disk = [&](const peer::PeerIdentity& who, Micros took) {
     const Micros slow_from = who.role == PeerRole::node ? kMicrosPerSecond / 2 : env_.micros(Setting::election_ms);

@@ -64,6 +64,13 @@ std::vector<ShownFault> shown_faults(const StatusFacts& facts) {
       one.advice = "find the slot with chainring status, and spread its keys or make its commands cheaper";
     if (fault.remedy == Remedy::saturated) one.advice = "send less, add nodes, or give the hosts a faster network";
   }
+  size_t routers = 0;
+  for (const std::string& name : facts.cut_off_routers) {
+    if (++routers > kLinksShownMax) break;
+    shown.push_back({Problem::link_dead, "dead link", concat(name, " to several hosts"),
+                     "check the network and the MTU of that router's host, and send its clients to another router",
+                     concat("router ", name, " cannot reach the nodes of several hosts")});
+  }
   return shown;
 }
 

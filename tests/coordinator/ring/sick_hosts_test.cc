@@ -339,6 +339,50 @@ TEST_CASE("SickHosts: a new leader keeps the same end out from the first heartbe
   CHECK(f.leases.is_excluded(2, f.now));
 }
 
+TEST_CASE("SickHosts: a new leader continues an exclusion whose barrier is still open", "[no-blind-retry]") {
+  WitnessFixture f;
+  f.intend({{0, kSlotCount - 1, {1, 3}}});
+  f.inherit_leases(0);
+  SickHosts next(f.ring, f.leases, f.book, f.history, 0, f.now);
+  f.grant({1, 2, 3});
+  next.links().on_report(2, {1}, f.now);
+  CHECK(next.judge(f.now));
+  CHECK(f.leases.is_excluded(2, f.now));
+}
+
+TEST_CASE("SickHosts: a leader on the excluded host hands over, but not again at once",
+          "[excluded-leader-hands-over]") {
+  CutLinkFixture f;
+  CHECK_FALSE(f.sick.is_out_for_dead_link(f.ring.member(1)->listed.host));
+  CHECK(f.sick.is_out_for_dead_link(f.ring.member(2)->listed.host));
+  f.lapses.on_own_host_excluded(f.now);
+  CHECK(f.lapses.next_check() == f.now);
+  CHECK(f.hands_over());
+  f.lapses.on_own_host_excluded(f.now);
+  CHECK_FALSE(f.hands_over());
+}
+
+TEST_CASE("SickHosts: a router that misses several hosts is named, and they are not", "[cut-off-router-named]") {
+  CutLinkFixture f;
+  f.accused_by_router = f.unlinked = {1, 3};
+  f.pass(1);
+  CHECK_FALSE(f.sick.links().is_router_cut_off(77, f.now));
+  f.pass(kDoubtFor);
+  CHECK(f.sick.links().is_router_cut_off(77, f.now));
+  CHECK(f.text().starts_with("node n1 and node n2"));
+  f.unlinked = {1, 2};
+  f.pass(1);
+  CHECK_FALSE(f.sick.links().is_router_cut_off(77, f.now));
+}
+
+TEST_CASE("SickHosts: a host that drops large packets is not called slow too") {
+  CutLinkFixture f;
+  f.contact[{1, 2}] = Contact::stalled;
+  f.late[2] = 100 * kMicrosPerMilli;
+  CHECK(f.out_after(kDoubtFor) == Chain{2});
+  CHECK(f.text().starts_with("the link between nodes n1 and n2 drops large packets"));
+}
+
 TEST_CASE("SickHosts: the excluded end returns when the other end dies", "[dead-end-no-evidence]") {
   CutLinkFixture f;
   f.accused[2] = {1};
