@@ -11,6 +11,7 @@ constexpr Micros kDoubtForMax = 3 * kDoubtFor;
 }  // namespace
 
 bool LapseJudge::judge(Micros now, const PresenceOf& presence_of) {
+  std::erase_if(renewed_late_, [now](const auto& one) { return now - one.second >= kStarvedDoubtFor; });
   std::set<MemberId> over;
   for (const Member& member : ring_.members()) {
     const MemberId id = member.listed.id;
@@ -19,7 +20,7 @@ bool LapseJudge::judge(Micros now, const PresenceOf& presence_of) {
     if (doubts_.try_emplace(id, Doubt{ends}).second) leases_.move_end(id, now + kDoubtFor);
   }
   const Stakes at_stake = doubts_.empty() ? Stakes() : stakes(now);
-  if (!at_stake.second_copy.empty() && is_starved(now, presence_of)) {  // [starved-keep-copies]
+  if (!at_stake.second_copy.empty() && is_starved(presence_of)) {  // [starved-keep-copies]
     for (const MemberId id : at_stake.second_copy)
       leases_.move_end(id, std::max(leases_.ends(id), doubts_.at(id).expired_at + kStarvedDoubtFor));
   }
@@ -34,19 +35,19 @@ bool LapseJudge::judge(Micros now, const PresenceOf& presence_of) {
 }
 
 // A new leader has few reports, so it also goes by the leases. If no holder of slots is linked, they may all be dead.
-bool LapseJudge::is_starved(Micros now, const PresenceOf& presence_of) const {
-  std::set<std::string_view> hosts, late_hosts;
+bool LapseJudge::is_starved(const PresenceOf& presence_of) const {
+  std::set<std::string_view> hosts, late_hosts, returned_hosts;
   bool has_linked_holder = false;
   for (const Member& member : ring_.members()) {
     const MemberId id = member.listed.id;
     if (!member.is_there()) continue;
     hosts.insert(book_.host_of(id));
-    const auto missed = missed_hosts_.find(std::string(book_.host_of(id)));
-    if (doubts_.contains(id) || (missed != missed_hosts_.end() && now - missed->second < kStarvedDoubtFor))
-      late_hosts.insert(book_.host_of(id));
+    if (renewed_late_.contains(id)) returned_hosts.insert(book_.host_of(id));
+    if (renewed_late_.contains(id) || doubts_.contains(id)) late_hosts.insert(book_.host_of(id));
     has_linked_holder = has_linked_holder || (presence_of(member) == Presence::linked && ring_.in_any_chain(id));
   }
   return (has_linked_holder && 4 * late_hosts.size() > 3 * hosts.size()) ||
+         (has_linked_holder && returned_hosts.size() >= 2 && 2 * late_hosts.size() >= hosts.size()) ||
          book_.most_hosts_are_late(leases_.lease_us());
 }
 
@@ -97,6 +98,7 @@ LapseJudge::Stakes LapseJudge::stakes(Micros now) const {
 // The leader was wrong about this member, so it may be wrong about the others too.
 void LapseJudge::on_renewal(MemberId member, Micros now) {
   const auto doubt = doubts_.extract(member);
+  if (doubt || (leases_.was_granted(member) && leases_.lapsed(member, now))) renewed_late_[member] = now;
   if (!doubt) return;
   leases_.move_end(member, now + 1);
   if (!doubt.mapped().is_confirmed) missed_hosts_[std::string(book_.host_of(member))] = now;

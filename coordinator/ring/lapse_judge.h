@@ -68,7 +68,7 @@ class LapseJudge {
 
   [[nodiscard]] Opinions opinions_on(MemberId member, Micros now) const;
   [[nodiscard]] Stakes stakes(Micros now) const;
-  [[nodiscard]] bool is_starved(Micros now, const PresenceOf& presence_of) const;
+  [[nodiscard]] bool is_starved(const PresenceOf& presence_of) const;
   [[nodiscard]] bool stays_in_doubt(const Member& member, Presence presence, const Stakes& stakes, Micros now);
   [[nodiscard]] bool loses_several_hosts(Micros now) const;
   [[nodiscard]] bool grants_are_late(Micros now) const;
@@ -79,6 +79,7 @@ class LapseJudge {
   Handovers& handovers_;
   std::map<MemberId, Doubt> doubts_;
   std::map<std::string, Micros> missed_hosts_;  // whose leases expired although they were well, and when
+  std::map<MemberId, Micros> renewed_late_;     // when each member last renewed a lease that had expired
   bool is_own_host_excluded_ = false;
   Micros began_at_;
   Micros checked_at_ = began_at_;

@@ -417,6 +417,17 @@ TEST_CASE("LapseJudge: a leader that misses all hosts waits for longer, unless t
   CHECK(f.leases.lapsed(2, f.now));
 }
 
+TEST_CASE("LapseJudge: hosts that return from a lapse show that the cluster is starved", "[starved-keep-copies]") {
+  WitnessFixture f(4, 4);
+  f.shorten({1, 2});
+  f.hear_only({1, 2});
+  REQUIRE(f.leases.lapsed(3, f.now));
+  const bool they_return = GENERATE(false, true);
+  f.hear_only(they_return ? Chain{1, 3, 4} : Chain{1});
+  f.pass(2 * kDoubtFor);
+  CHECK(f.leases.lapsed(2, f.now) != they_return);
+}
+
 TEST_CASE("LapseJudge: starved hosts keep their second copies for longer", "[starved-keep-copies]") {
   WitnessFixture f;
   f.late[1] = f.late[2] = f.late[3] = 200 * kMicrosPerMilli;
