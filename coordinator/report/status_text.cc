@@ -81,13 +81,15 @@ std::string members_text(const StatusReport& report) {
 }
 
 // Explains the state of a member that is not "up".
-std::string explain_state(const StatusReport::Member& member) {
+std::string explain_state(const StatusReport::Member& member, bool lacks_room) {
   if (member.state == "joining") {
     if (member.outside) return printable(*member.outside);
     if (member.slots == 0 && member.placed) return "has a place in the ring, and waits for its slots";
     return member.slots == 0 ? "has registered and is not in the ring; `chainring reshard add` gives it slots"
                              : "is receiving slots";
   }
+  if (member.state == "leaving" && member.slots > 0 && lacks_room)
+    return "keeps its slots until other nodes have free memory for them; do not stop it yet";
   if (member.state == "leaving") return "is handing over its slots, and then leaves the ring";
   if (member.state == "gone")
     return "will not come back as this process; the chains that contain it are waiting to be changed";
@@ -100,8 +102,11 @@ std::string explain_state(const StatusReport::Member& member) {
 
 std::string explanations_text(const StatusReport& report) {
   std::string out;
+  const bool lacks_room = report.reshard.idle() && std::ranges::any_of(report.problems, [](const auto& problem) {
+                            return is_kind(problem, protocol::Problem::copies_without_room);
+                          });
   for (const auto& member : report.members) {
-    const std::string explanation = explain_state(member);
+    const std::string explanation = explain_state(member, lacks_room && !member.placed);
     if (!explanation.empty()) append_text(out, "  ", member.name, ' ', explanation, '\n');
   }
   return out;

@@ -66,6 +66,14 @@ std::vector<StatusReport::HotSlot> hot_slots(const RingState& ring, const Status
   return slots;
 }
 
+bool is_on_excluded_host(const RingState& ring, const StatusFacts& facts, const Member& member) {
+  return std::ranges::any_of(facts.faults, [&](const auto& fault) {
+    const Member* const excluded = ring.member(fault.second.excluded);
+    return fault.second.remedy == Remedy::excluded && excluded != nullptr &&
+           excluded->listed.failure_host == member.listed.failure_host;
+  });
+}
+
 std::vector<StatusReport::Member> member_reports(const RingState& ring, const StatusFacts& facts) {
   std::vector<StatusReport::Member> members;
   auto shares = shares_of(ring);
@@ -108,6 +116,8 @@ std::vector<StatusReport::Member> member_reports(const RingState& ring, const St
     if (const auto known = facts.log_troubles.find(listed.id); known != facts.log_troubles.end())
       out.log_trouble = known->second;
     if (facts.scaling && facts.scaling->outside.contains(listed.id)) out.outside = facts.scaling->outside.at(listed.id);
+    if (out.placed && out.slots == 0 && member.is_there() && is_on_excluded_host(ring, facts, member))
+      out.outside = "is excluded from its chains because of a fault of its host or a link; it returns after the fault";
   }
   return members;
 }

@@ -235,13 +235,56 @@ void find_lock_problems(const RingState& ring, const StatusFacts& facts, Finding
             "give that client one address, or another key prefix at each address");
 }
 
-void find_missing_room(const RingState& ring, const StatusFacts& facts, Findings& found) {
+std::string few_names(const std::set<std::string_view>& names) {
+  constexpr size_t kNamesShownMax = 8;
+  return some_names(std::vector<std::string>(names.begin(), names.end()), kNamesShownMax);
+}
+
+// Such as "node n1 is" or "nodes n1, n2 are".
+std::string names_with_verb(std::string_view noun, const std::set<std::string_view>& names, std::string_view singular,
+                            std::string_view plural) {
+  return concat(noun, names.size() == 1 ? " " : "s ", few_names(names), ' ', names.size() == 1 ? singular : plural);
+}
+
+// Such as "zone z3 is lost (n3, n6)". The text is empty if no node of the ring has been absent for too long.
+std::string lost_nodes_text(const RingState& ring) {
+  const std::vector<std::string> parents = absent_parents(ring.members());
+  const auto is_parent = [&](std::string_view node) { return std::ranges::count(parents, node) != 0; };
+  const auto is_lost = [](const Member& member) { return !member.in_target() && !member.is_there(); };
+  std::set<std::string_view> zones_left = {""}, zones, in_zones, others;
+  for (const Member& member : ring.members()) {
+    if (member.placed && !is_lost(member)) zones_left.insert(member.listed.failure_zone);
+  }
+  for (const Member& member : ring.members()) {
+    if (!member.placed || !is_lost(member)) continue;
+    const bool is_zone_lost = !zones_left.contains(member.listed.failure_zone);
+    if (is_zone_lost) zones.insert(member.listed.failure_zone);
+    (is_zone_lost ? in_zones : others).insert(node_of(member.listed.name, is_parent));
+  }
+  std::string text;
+  if (!zones.empty()) text = concat(names_with_verb("zone", zones, "is", "are"), " lost (", few_names(in_zones), ")");
+  if (!others.empty()) append_listed(text, names_with_verb("node", others, "is lost", "are lost"));
+  return text;
+}
+
+// Lost nodes are one cause, so they get one entry, however many members lack memory [spare-copies].
+void find_copies_without_room(const RingState& ring, const StatusFacts& facts, Findings& found) {
+  if (facts.moves.without_room.empty()) return;
   const bool has_count = facts.scaling && facts.scaling->report.wanted.has_value();
-  constexpr size_t kLostNodesShownMax = 8;
-  const std::string lost = some_names(lost_nodes(ring), kLostNodesShownMax);
+  const auto make_room = [&](std::string_view names) {
+    return concat("raise maxmemory at ", names, " (CONFIG SET maxmemory), delete keys, or ",
+                  has_count ? "raise the count in node-count-file (again, after a scale-down)"
+                            : "add a node (chainring reshard add)");
+  };
+  const std::string lost = lost_nodes_text(ring);
+  std::set<std::string_view> full;
   for (const auto& [id, slots] : facts.moves.without_room) {
     const Member* const member = ring.member(id);
     if (member == nullptr) continue;
+    if (!lost.empty()) {
+      full.insert(node_of(member->listed.name, [&](std::string_view node) { return facts.workers.contains(node); }));
+      continue;
+    }
     const auto load = facts.loads.find(id);
     const std::string used = load == facts.loads.end() ? std::string()
                                                        : concat(": it uses ", load->second.memory, " of ",
@@ -249,11 +292,20 @@ void find_missing_room(const RingState& ring, const StatusFacts& facts, Findings
     found.add(Problem::copies_without_room,
               concat("node ", member->listed.name, " has no free memory for its copies of ",
                      quantity_text(slots, "slot"), used),
-              concat(lost.empty() ? "" : concat("start the lost nodes again (", lost, "), "), "raise maxmemory at ",
-                     member->listed.name, " (CONFIG SET maxmemory), delete keys, or ",
-                     has_count ? "raise the count in node-count-file (again, after a scale-down)"
-                               : "add a node (chainring reshard add)"));
+              make_room(member->listed.name));
   }
+  if (full.empty()) return;
+  found.add(
+      Problem::copies_without_room,
+      concat(lost, ", and ", names_with_verb("node", full, "has", "have"), " no free memory for the missing copies"),
+      concat("start the lost nodes again, ", make_room(few_names(full)),
+             has_count ? ""
+                       : "; if the lost nodes will not return, run chainring reshard remove for each, "
+                         "after which a cache evicts keys for the copies"));
+}
+
+void find_missing_room(const RingState& ring, const StatusFacts& facts, Findings& found) {
+  find_copies_without_room(ring, facts, found);
   if (!facts.stop.without_room_for_log.empty()) {
     found.add(Problem::disk_without_room,
               concat("the disk may be too full for the append-only log at ", facts.stop.without_room_for_log,

@@ -6,7 +6,7 @@
 //
 // A full cluster holds a little more than that, so a node that is back may lack some slots. When their only holder
 // leaves, too, they may use all of `maxmemory`: refused writes are better than lost slots. So may the slots that a
-// member has kept, because they are in its memory already.
+// member has kept, because they are in its memory already, and those that it has handed over when it was full.
 //
 // Pure: time is an argument. Thread-safety: none; one owner.
 #pragma once

@@ -4,6 +4,7 @@
 
 #include "base/long_memory.h"
 #include "engine/allocated_bytes.h"
+#include "ring/table.h"
 
 namespace chainring::node {
 namespace {
@@ -54,6 +55,7 @@ void MemoryLimit::decide_backpressure() {
 void MemoryLimit::set(uint64_t max, const engine::EvictionSettings& settings) {
   if (max != max_ || settings.policy != eviction_.policy) ceiling_.reset();
   if (settings.policy != eviction_.policy) copy_room_ = {};
+  if (max != max_) slots_when_full_ = 0;
   max_ = max;
   eviction_ = settings;
   eviction_.protected_bytes_max = max == 0 ? UINT64_MAX : max / engine::kProtectedParts;
@@ -176,6 +178,20 @@ void MemoryLimit::limit_kept_copies() {
   }
 }
 
+// Writes may fill more memory than copies may. So the slots that a full member has handed over would not all fit
+// again, unless they may use all of maxmemory [cancel-ends].
+bool MemoryLimit::lacks_former_slots(uint64_t bytes) {
+  const Membership& membership = chains_.membership();
+  if (std::exchange(counted_at_, membership.table_version()) != membership.table_version()) {
+    slots_held_ = 0;
+    for (const protocol::TableRange& range : membership.ranges()) {
+      if (ring::contains(range.chain, membership.self())) slots_held_ += range.last - range.first + 1u;
+    }
+  }
+  if (is_near_limit(bytes, max_, true)) slots_when_full_ = std::max(slots_when_full_, slots_held_);
+  return slots_held_ < slots_when_full_;
+}
+
 void MemoryLimit::check(Micros now) {
   if (chains_.backlog().is_needed()) limit_backlog();
   if (!chains_.learner().returns()) {
@@ -188,7 +204,8 @@ void MemoryLimit::check(Micros now) {
   const uint64_t bytes = needed_bytes();
   Acknowledgements& told = chains_.acknowledgements();
   told.set_near_limit(is_near_limit(bytes, max_, told.near_limit()));
-  const bool rescues = chains_.learner().rescues() || chains_.learner().returns();
+  const bool rescues =
+      (max_ != 0 && lacks_former_slots(bytes)) || chains_.learner().rescues() || chains_.learner().returns();
   const bool can_make_room = chains_.learner().has_outdated();
   room_ = copy_room_.update(can_make_room ? std::min(bytes, target()) : bytes, max_, now, rescues);
   if (room_ != protocol::CopyRoom::none) return chains_.learner().set_room(Learner::Room::enough);

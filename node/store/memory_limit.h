@@ -136,6 +136,7 @@ class MemoryLimit {
   [[nodiscard]] bool may_compress() const;
   [[nodiscard]] uint64_t capacity() const;
   [[nodiscard]] protocol::MemoryNeed need() const;
+  [[nodiscard]] bool lacks_former_slots(uint64_t bytes);
   void check_evicting(Micros now);
   void limit_backlog();
   void limit_kept_copies();
@@ -147,6 +148,9 @@ class MemoryLimit {
   engine::EvictionSettings eviction_;
   Refused refused_;
   uint64_t level_when_left_ = 0;  // while this member is to return to chains
+  TableVersion counted_at_ = 0;
+  uint32_t slots_held_ = 0;       // as of counted_at_
+  uint32_t slots_when_full_ = 0;  // the most with which this member was nearly full under the present maxmemory
   CopyRoom copy_room_;
   protocol::CopyRoom room_ = protocol::CopyRoom::any;
   MemberLevels member_levels_;

@@ -31,6 +31,7 @@ function stateOf(member) {
   if (!isAlive(member)) return ['bad', member.state === 'gone' ? 'gone' : 'absent', 'does not answer'];
   if (member.refuses_writes) return ['bad', 'full', 'refuses writes'];
   if (member.state === 'leaving') return ['warn', 'leaving', 'handing over its slots'];
+  if (member.placed && member.outside) return ['warn', 'excluded', 'its host or a link has a fault'];
   if (member.state === 'joining') return ['warn', 'joining', 'receiving its slots'];
   return ['good', 'up'];
 }

@@ -208,3 +208,17 @@ TEST_CASE("World: nodes that are full to the brim lose nothing when they are res
   CHECK(std::stoul(status.substr(found + 8)) < kSlotCount / 16);  // the last few per cent may not fit again
   for (const size_t i : written) REQUIRE(memory.ask_head({"GET", key_of(i)}).text.size() == kValueBytes);
 }
+
+TEST_CASE("World: a cancelled change returns all slots to nodes that were full", "[cancel-ends]") {
+  Memory memory(kFounders + 1, kMemoryMax);
+  for (size_t key = 0; memory.write(key);) ++key;
+  REQUIRE(memory.call(kCoordinatorPort, {"RING", "ADD", "n4"}).text == "OK");
+  for (int waits = 0; waits < 10'000 && memory.used(memory.smallest()) < kMemoryMax / 3; ++waits)
+    memory.run_for(kMicrosPerMilli);
+  REQUIRE(memory.used(memory.smallest()) >= kMemoryMax / 3);
+  REQUIRE(memory.call(kCoordinatorPort, {"RING", "CANCEL"}).text == "OK");
+  memory.run_for(10 * kMicrosPerSecond);
+  const std::string status = memory.call(kCoordinatorPort, {"RING", "STATUS", "JSON"}).text;
+  CHECK(status.find("copies_without_room") == std::string::npos);
+  CHECK(status.find(R"("state":"leaving")") == std::string::npos);
+}

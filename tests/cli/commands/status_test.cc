@@ -141,6 +141,20 @@ TEST_CASE("to_text: every state of a member but up is explained") {
   CHECK(contains(text, "\n  the-gone will not come back"));
 }
 
+TEST_CASE("to_text: a node hands nothing over after a rollback has ended for lack of memory", "[cancel-ends]") {
+  client::StatusReport report;
+  client::StatusReport::Member& member = report.members.emplace_back();
+  member.name = "n4";
+  member.state = "leaving";
+  member.placed = false;
+  member.slots = 7;
+  report.problems.push_back({"copies_without_room", "n1 is full", "raise maxmemory"});
+  report.reshard.state = "idle";
+  CHECK(contains(to_text(report), "n4 keeps its slots until other nodes have free memory"));
+  report.reshard.state = "moving";
+  CHECK(contains(to_text(report), "n4 is handing over"));
+}
+
 TEST_CASE("to_text: members are sorted by name, and workers by number") {
   client::StatusReport report;
   for (const char* name : {"n2-1", "n1-10", "n1-2", "n1"}) report.members.emplace_back().name = name;

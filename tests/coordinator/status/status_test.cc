@@ -77,6 +77,47 @@ TEST_CASE("status_report: the documented object, word for word") {
                  R"(other sizes.","points":[]},"runs":[100,3,1,2,3,2,1,2,16284,3,1,2,3,0]})"));
 }
 
+// The nodes n1 to n3 have two workers each, and are in the zones z1 to z3. No chain has a worker of n3 any more.
+struct ZonesFixture : RingFixture {
+  ZonesFixture() : RingFixture(0) {
+    for (const int node : {1, 1, 2, 2, 3, 3}) {
+      ++added;
+      RegisterEntry entry = register_entry(concat("n", node, "-", 2 - added % 2), 100 + added);
+      entry.host = entry.failure_host = concat("host", node);
+      entry.failure_zone = concat("z", node);
+      ring.apply(entry);
+    }
+    activate(intend({{0, 99, {1, 3, 5}}, {100, kSlotCount - 1, {2, 4, 6}}}, true));
+    activate(intend({{0, 99, {1, 3}}, {100, kSlotCount - 1, {2, 4}}}));
+    facts.lease_ms.assign(6, 1);
+    facts.renewed.assign(6, true);
+    facts.workers = {{"n1", 2}, {"n2", 2}};
+  }
+  StatusFacts facts;
+};
+
+TEST_CASE("status_report: a lost zone is one problem, which names nodes and not workers", "[spare-copies]") {
+  ZonesFixture f;
+  for (const MemberId id : {5, 6}) f.set_state(id, protocol::MemberState::absent);
+  f.ring.apply(MemberStatesEntry{{}, {5, 6}, f.lock_time()});
+  f.facts.moves.without_room = {{1, 9}, {2, 9}, {3, 9}, {4, 9}};
+  const auto problems = status_report(f.ring, f.facts).problems;
+  REQUIRE(problems.size() == 1);
+  CHECK(problems[0].kind == "copies_without_room");
+  CHECK(problems[0].what == "zone z3 is lost (n3), and nodes n1, n2 have no free memory for the missing copies");
+  CHECK(mentions(problems[0].next, "chainring reshard remove"));
+}
+
+TEST_CASE("status_report: all members of an excluded host say so", "[sick-host]") {
+  ZonesFixture f;
+  CHECK_FALSE(status_report(f.ring, f.facts).members[4].outside);
+  JudgedFault& fault = f.facts.faults[{HostFault::Kind::slow_host, "host3", "host3"}];
+  fault.remedy = Remedy::excluded;
+  fault.from = fault.to = fault.excluded = 5;
+  for (const auto& member : status_report(f.ring, f.facts).members)
+    CHECK(mentions(member.outside.value_or(""), "is excluded") == (member.zone == "z3"));
+}
+
 TEST_CASE("find_problems: refused writes, and a coordinator with an empty directory, with the next step") {
   StatusFixture f;
   f.facts.lease_ms = {1, 1, 1};
