@@ -256,8 +256,9 @@ bool SickHosts::judge(Micros now) {
 bool SickHosts::is_out_for_dead_link(std::string_view address) const {
   const auto is_out = [&](const auto& one) {
     const Member* const member = ring_.member(one.second.excluded);
-    return one.first.kind == FaultKind::dead_link && !one.second.is_over && member != nullptr &&
-           member->listed.host == address && links_.leaves_all_chains(member->listed.id);
+    const bool is_silent = one.first.kind == FaultKind::dead_link || one.first.kind == FaultKind::dead_to_router;
+    return is_silent && !one.second.is_over && member != nullptr && member->listed.host == address &&
+           links_.leaves_all_chains(member->listed.id);
   };
   // In a cluster on one machine, the healthy nodes have the same address.
   const auto stays = [&](const Member& member) {

@@ -362,6 +362,15 @@ TEST_CASE("SickHosts: a leader on the excluded host hands over, but not again at
   CHECK_FALSE(f.hands_over());
 }
 
+TEST_CASE("SickHosts: a leader also hands over if a router was the first to miss its host",
+          "[excluded-leader-hands-over]") {
+  WitnessFixture f;
+  f.accused_by_router = {2};
+  REQUIRE(f.out_after(kDoubtFor) == Chain{2});
+  f.shorten({1, 3});
+  CHECK(f.sick.is_out_for_dead_link(f.ring.member(2)->listed.host));
+}
+
 TEST_CASE("SickHosts: a router that misses several hosts is named, and they are not", "[cut-off-router-named]") {
   CutLinkFixture f;
   f.accused_by_router = f.unlinked = {1, 3};
