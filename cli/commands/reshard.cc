@@ -127,7 +127,7 @@ class Reshard {
     const Result<client::StatusReport> report = ring_.status();
     const int64_t held = report ? copies_held(*report) : 0;
     console::print_now(concat(outcome_text(change, held), known ? concat(": ", totals_text(last_)) : "", '\n'));
-    const bool is_repairing = report && report->reshard.state == "moving";
+    const bool is_repairing = report && (report->reshard.state == "moving" || !lack_of_room().empty());
     if (held > 0 && held < report->copies && !is_repairing)
       console::print_now(concat(few_copies_text(held, report->copies), '\n'));
     if (stops) return await_stop(change.name);
