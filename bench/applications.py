@@ -1,7 +1,8 @@
 """Real libraries with their defaults, on hosts that are apart: jobs a second, and the servers' CPU time for a job.
 
 Chainring has three copies, and the peer has two replicas. The workers have a host of their own, which is equally far
-from all servers. bench/README.md says what a job is.
+from all servers. bench/README.md says what a job is. With --move as the first argument, it measures how a new placement
+rule moves the keys of a busy queue.
 """
 
 import argparse
@@ -20,7 +21,7 @@ from collections.abc import Iterator, Sequence
 
 import machine
 import servers
-from crew import APPLICATIONS, Application, Crew
+from crew import APPLICATIONS, WAIT_SECONDS_MAX, Application, Crew
 from distance import apart
 from failover_sick import Replicas
 from harness import BINARY, wait_for
@@ -52,10 +53,10 @@ class Side:
 class Bench(contextlib.ExitStack):
     """The hosts and the servers of all sides. Each side has its own hosts, so that their ports cannot collide."""
 
-    def __init__(self, options: argparse.Namespace, peers: Sequence[servers.Peer]) -> None:
+    def __init__(self, options: argparse.Namespace, programs: dict[str, str], peers: Sequence[servers.Peer]) -> None:
         super().__init__()
         self.options = options
-        self.programs = {OURS: BINARY} | ({BEFORE: options.before} if options.before else {})
+        self.programs = programs
         self.peers = peers
         self.network = Network(1 + len(self.programs) * options.nodes + 3 * len(peers))
         self.unused_hosts = iter(self.network.hosts)
@@ -66,16 +67,16 @@ class Bench(contextlib.ExitStack):
     def directory(self) -> str:
         return self.enter_context(tempfile.TemporaryDirectory(prefix="chainring-bench-"))
 
-    def start(self) -> None:
+    def start(self, maxmemory: str | None = None) -> None:
         for name, program in self.programs.items():
-            self.start_chainring(name, program)
+            self.start_chainring(name, program, maxmemory)
         for peer in self.peers:
             replicas = Replicas(list(itertools.islice(self.unused_hosts, 3)), self.directory(), peer)
             self.callback(replicas.end)
             replicas.start()
             self.sides.append(Side(peer.name, [replicas.entrance()], replicas.servers))
 
-    def start_chainring(self, name: str, program: str) -> None:
+    def start_chainring(self, name: str, program: str, maxmemory: str | None) -> None:
         options = self.options
         hosts = list(itertools.islice(self.unused_hosts, options.nodes))
         # The long lease keeps a busy machine from causing a failover.
@@ -85,6 +86,8 @@ class Bench(contextlib.ExitStack):
         for member in cluster.members.values():
             member.command[member.command.index(BINARY)] = program
             member.set_option("--local-sockets", "yes")
+            if maxmemory and member.role == "node":
+                member.set_option("--maxmemory", maxmemory)
         for router in cluster.role("router"):
             router.port += len(self.sides)  # With --local-router, the routers of two sides share a host.
             router.set_option("--port", router.port)
@@ -129,6 +132,8 @@ class Bench(contextlib.ExitStack):
             crews = [stack.enter_context(Crew(f"{application.name} on {side.name}", application, workers,
                                               side.entrances)) for side in self.sides]
             for side, crew in zip(self.sides, crews):
+                with side.entrances[0].client(WAIT_SECONDS_MAX) as client:
+                    client.call("FLUSHALL")
                 crew.start(self.workers_host)
                 self.run_slice(side, crew, FIRST_WARM_SECONDS)
             rounds = alternate({side.name: functools.partial(self.run_slice, side, crew)
@@ -208,8 +213,9 @@ def main() -> None:
         parser.error("the peers must differ in their name or version")
     enter_namespaces()
     conditions = servers.describe(peers)
+    programs = {OURS: BINARY} | ({BEFORE: options.before} if options.before else {})
     try:
-        with Bench(options, peers) as bench:
+        with Bench(options, programs, peers) as bench:
             bench.start()
             report(bench, conditions)
     except Failure as failure:

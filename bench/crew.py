@@ -61,23 +61,24 @@ def url(server: Server) -> str:
 class Crew(contextlib.ExitStack):
     """The workers of one application on one side. They are killed when the context ends. All waits raise Failure."""
 
-    def __init__(self, name: str, application: Application, workers: int, entrances: Sequence[Server]) -> None:
+    def __init__(self, name: str, application: Application, workers: int, entrances: Sequence[Server],
+                 waiting: int = 0) -> None:
+        """If jobs are `waiting` at the server, each begins a series, and the workers begin none."""
         super().__init__()
+        self.series = 0 if waiting else application.series
         self.name, self.application, self.workers, self.entrances = name, application, workers, entrances
         self.directory = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory(prefix="chainring-bench-")))
         self.output = self.enter_context(open(self.directory / "output", "ab"))
         self.journal = Journal(self.enter_context(open(self.directory / "journal", "w+b")),
-                               workers * application.series)
+                               waiting or workers * self.series)
         self.processes: list[subprocess.Popen] = []
         self.callback(self.kill)
 
     def start(self, host: Host) -> None:
-        """Empties the server, and returns when each worker has run a job. The workers are then paused."""
-        with self.entrances[0].client(WAIT_SECONDS_MAX) as client:
-            client.call("FLUSHALL")
+        """Returns when each worker has run a job. The workers are then paused."""
         urls = [url(self.entrances[worker % len(self.entrances)]) for worker in range(self.workers)]
         for worker, own_urls in enumerate([" ".join(urls)] if self.application.program == NODE else urls):
-            environment = dict(os.environ, WORKER=str(worker), URLS=own_urls, SERIES=str(self.application.series),
+            environment = dict(os.environ, WORKER=str(worker), URLS=own_urls, SERIES=str(self.series),
                                JOURNAL=str(self.directory / "journal"), END_FILE=str(self.directory / "end"))
             self.processes.append(subprocess.Popen(
                 host.inside(*self.application.program, self.application.name), env=environment, process_group=0,

@@ -24,12 +24,16 @@ class Journal:
         *lines, self.unfinished_line = (self.unfinished_line + self.file.read()).split(b"\n")
         for line in lines:
             worker, series, step, is_last = map(int, line.split())
-            if self.next_steps.pop(series, None) != step:
-                raise Failure(f"job {step} of series {series} ran twice or out of order")
+            self.take(series, step)
             if not is_last:
                 self.next_steps[series] = step + 1
             self.workers.add(worker)
             self.jobs += 1
+
+    def take(self, series: int, step: int) -> None:
+        """Notes that a job has left the queue. Raises Failure unless it was the next of its series."""
+        if self.next_steps.pop(series, None) != step:
+            raise Failure(f"job {step} of series {series} ran twice or out of order")
 
     def is_complete(self) -> bool:
         """Whether all series have ended. A series that has lost a job never does."""

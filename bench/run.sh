@@ -3,6 +3,7 @@
 # ./dev bench count [--only instructions]: instructions, system calls and wake-ups for each request and role.
 # ./dev bench zones: the latency of reads in three zones, and the bytes that cross zones, beside Redis.
 # ./dev bench applications [APPLICATION...]: job queues and caches on hosts that are apart, beside Redis; see --help.
+# ./dev bench applications --move [QUEUE...]: the suggested placement rule moves the keys of a long, busy queue.
 # ./dev bench hops: allocations and copies on each hop of a write.
 # ./dev bench transactions [--rounds N]: EXEC and scripts over several slots, beside those in one.
 # ./dev bench several [CASE...]: what touches several slots or takes long, and what others wait, beside redis-server.
@@ -81,7 +82,9 @@ fi
 if [[ ${1:-} == applications ]]; then
   tests/clients/install_libraries.sh >&2
   export NODE_PATH=$PWD/build/clients/node_modules
-  PYTHONPATH=tests/cluster:tests/torture exec /usr/bin/python3 bench/applications.py "${@:2}"
+  export PYTHONPATH=tests/cluster:tests/torture
+  if [[ ${2:-} == --move ]]; then exec /usr/bin/python3 bench/applications_move.py "${@:3}"; fi
+  exec /usr/bin/python3 bench/applications.py "${@:2}"
 fi
 case ${1:-} in
   transactions | several | messages | locks | memory | hits | usage | cache | large)

@@ -28,6 +28,7 @@ function runBullmq(settings) {
     const options = { connection: { url }, ...settings };
     const queue = new Queue('jobs', options).on('error', fail);
     for (let index = 0; index < SERIES; ++index) await queue.add('job', { series: worker * SERIES + index, step: 0 });
+    if (process.env.ONLY_ENQUEUE) process.exit(0);
     const run = async ({ data: { series, step } }) => {
       if (record(worker, series, step)) await queue.add('job', { series, step: step + 1 });
     };

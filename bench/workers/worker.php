@@ -57,6 +57,9 @@ function runQueue(Container $app): void
     for ($index = 0; $index < SERIES; ++$index) {
         $queues->push(Job::class, [WORKER * SERIES + $index, 0]);
     }
+    if (getenv('ONLY_ENQUEUE')) {
+        return;
+    }
     $worker = new Queue\Worker($queues->getQueueManager(), new Events\Dispatcher(), new FailingHandler(), fn() => false);
     fail('the worker stopped with status ' . $worker->daemon('default', 'default', new Queue\WorkerOptions()));
 }

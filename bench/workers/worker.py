@@ -8,10 +8,12 @@ import logging
 import os
 import sys
 import warnings
+from collections.abc import Callable
 
 WORKER, SERIES, URL = int(os.environ["WORKER"]), int(os.environ["SERIES"]), os.environ["URLS"]
 OWN_SERIES = range(WORKER * SERIES, (WORKER + 1) * SERIES)
 JOURNAL = os.open(os.environ["JOURNAL"], os.O_WRONLY | os.O_APPEND)
+ONLY_ENQUEUE = "ONLY_ENQUEUE" in os.environ
 ENTRIES = 10
 
 
@@ -22,9 +24,9 @@ def record(series: int, step: int) -> bool:
     return not is_last
 
 
-def run_celery() -> None:
+def run_celery(**transport_options: str) -> None:
     from celery import Celery
-    app = Celery("bench", broker=URL)
+    app = Celery("bench", broker=URL, broker_transport_options=transport_options)
 
     @app.task
     def job(series: int, step: int) -> None:
@@ -33,6 +35,8 @@ def run_celery() -> None:
 
     for series in OWN_SERIES:
         job.delay(series, 0)
+    if ONLY_ENQUEUE:
+        return
     warnings.simplefilter("ignore")  # Celery warns about running as root.
     logging.getLogger("celery.events.state").disabled = True  # It takes a paused worker for one with a wrong clock.
     app.worker_main(["--quiet", "worker", "--concurrency", "1", "--hostname", f"worker{WORKER}@bench"])
@@ -50,6 +54,8 @@ def run_rq() -> None:
     queue = rq.Queue(connection=redis.Redis.from_url(URL))
     for series in OWN_SERIES:
         queue.enqueue("__main__.rq_job", series, 0)
+    if ONLY_ENQUEUE:
+        return
     rq.Worker([queue], connection=queue.connection).work(logging_level="WARNING")
 
 
@@ -67,4 +73,7 @@ def run_django() -> None:
 
 
 if __name__ == "__main__":
-    {"celery": run_celery, "rq": run_rq, "django": run_django}[sys.argv[1]]()
+    PROGRAMS: dict[str, Callable[[], None]] = {
+        "celery": run_celery, "celery-prefix": lambda: run_celery(global_keyprefix="myapp_"), "rq": run_rq,
+        "django": run_django}
+    PROGRAMS[sys.argv[1]]()

@@ -1,13 +1,25 @@
 #include "cli/commands/rules.h"
 
-#include <ctime>
+#include <unistd.h>
 
+#include <ctime>
+#include <utility>
+
+#include "base/quantity.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "cli/commands/rules_plan.h"
 #include "client/options.h"
 #include "client/ring_connection.h"
 #include "console/command_error.h"
+#include "console/confirm.h"
+#include "console/interrupt.h"
 #include "console/print.h"
+#include "console/progress_display.h"
+#include "console/secret_input.h"
+#include "io/real_clock.h"
+#include "protocol/command/version_gate.h"
+#include "protocol/reply.h"
 
 namespace chainring::cli {
 namespace {
@@ -15,6 +27,9 @@ namespace {
 constexpr Millis kRulesReplyTimeout = 15'000;  // the leader's reply waits for the append-only logs
 constexpr int kAttemptsMax = 400;              // while the nodes are still checking their keys against a change
 constexpr timespec kPause{0, 250'000'000};
+constexpr Micros kRulesPollEvery = 100 * kMicrosPerMilli;
+constexpr Micros kRulesSilenceMax = 60 * kMicrosPerSecond;
+constexpr std::string_view kHowToWatchMove = "run the command again with --move to see its progress";
 
 std::vector<std::string> request_of(const RulesCommand& command) {
   const char* const kind = command.of_locks ? "LOCKS" : "RULES";
@@ -23,12 +38,18 @@ std::vector<std::string> request_of(const RulesCommand& command) {
 }
 
 // Repeats the request while the answer is "unavailable". That is safe: a rule is added or removed only once.
-Result<client::RedisReply> ask(const RulesCommand& command, const client::RedisEndpoint& endpoint) {
+// `option` is the last word of the request, and `activity` is shown if the nodes take long. Both may be empty.
+Result<client::RedisReply> ask(const RulesCommand& command, const client::RedisEndpoint& endpoint,
+                               std::string_view option = {}, std::string_view activity = {}) {
+  std::vector<std::string> request = request_of(command);
+  if (!option.empty()) request.emplace_back(option);
+  console::ProgressDisplay display(console::ProgressDisplay::Start::delayed);
   Result<client::RedisReply> answer = Status(ErrorCode::unavailable, "no answer");
   for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
     client::RingConnection ring(endpoint);
     const bool has_begun = answer.status().is(ErrorKind::still_checking);
-    answer = ring.command(request_of(command), kRulesReplyTimeout);
+    if (has_begun && !activity.empty()) display.show(activity, io::read_mono());
+    answer = ring.command(request, kRulesReplyTimeout);
     if (answer && has_begun) answer->integer = 1;  // the change may have ended between two attempts
     if (answer || answer.status().code() != ErrorCode::unavailable || !ring.has_connected()) break;
     // A refusal during a pause would be missed, and the next attempt would begin the change again.
@@ -50,34 +71,133 @@ std::string outcome_text(const RulesCommand& command, const client::RedisReply& 
   return text;
 }
 
+// A script that captures the output may still have the terminal as its input, and nobody would see the question.
+MoveConsent consent_of(const RulesCommand& command) {
+  if (command.moves) return MoveConsent::given;
+  return console::is_at_terminal() && ::isatty(STDOUT_FILENO) == 1 ? MoveConsent::can_be_asked : MoveConsent::absent;
+}
+
+// Whether PLAN was refused by a leader of the previous release, or during an upgrade.
+bool is_too_old_to_move(const Status& error) {
+  return error.message() == protocol::errors::kSyntax ||
+         error.message() == protocol::needs_finished_upgrade("ring|rules plan");
+}
+
+// Each step returns the exit status.
+class RulesRun {
+ public:
+  RulesRun(const RulesCommand& command, const client::FoundCluster& found)
+      : command_(command), endpoint_(found.endpoint), ring_(found.endpoint, found.origin) {}
+
+  static const char* name_of(const RulesCommand& command) { return command.of_locks ? "lock pattern" : "rules"; }
+
+  int run() {
+    if (command_.of_locks || command_.verb == RulesCommand::Verb::list) return send_without_moving();
+    const Result<client::RedisReply> answer = ask(command_, endpoint_, "PLAN", "counting the keys");
+    if (is_too_old_to_move(answer.status()))
+      return send_without_moving("\nkeys can move only after an upgrade to this release has been finished");
+    if (!answer) return failed(ring_.explain(answer.status()));
+    const RulesPlan plan = read_rules_plan(*answer);
+    console::print_now(rules_plan_text(plan));
+    const RulesStep step = next_rules_step(plan, consent_of(command_));
+    if (step == RulesStep::change_only) return send_without_moving();
+    if (step == RulesStep::refuse) return failed(plan.misfit);
+    if (step == RulesStep::ask && !console::confirm("Move the keys?")) return failed("nothing was changed");
+    return move_keys();
+  }
+
+ private:
+  int failed(std::string_view why) const { return console::fail_command(name_of(command_), why); }
+
+  int send_without_moving(std::string_view after_error = {}) const {
+    const Result<client::RedisReply> answer = ask(command_, endpoint_);
+    if (!answer) return failed(concat(ring_.explain(answer.status()), after_error));
+    console::print_now(outcome_text(command_, *answer));
+    return console::kDone;
+  }
+
+  int move_keys() {
+    const Result<client::RedisReply> answer =
+        ask(command_, endpoint_, "MOVE", "preparing the move, which waits for running exports");
+    if (!answer) {
+      const bool is_refused = answer.status().code() == ErrorCode::invalid_argument;
+      return failed(concat(ring_.explain(answer.status()),
+                           is_refused ? "" : concat("\nthe move may have begun; ", kHowToWatchMove)));
+    }
+    const Result<bool> was_moving = watch_move();
+    if (!was_moving) return failed(concat(was_moving.status().message(), "\nthe move continues; ", kHowToWatchMove));
+    console::print_now(*was_moving && answer->integer == 0 ? "the keys have moved\n" : outcome_text(command_, *answer));
+    return console::kDone;
+  }
+
+  // Shows the progress until no keys move. Returns whether it has seen a move.
+  Result<bool> watch_move() {
+    console::Interrupts interrupts;
+    console::ProgressDisplay display;
+    RulesProgress last;
+    Micros answered_at = io::read_mono();
+    do {
+      const Result<client::RedisReply> answer = ring_.command({"RING", "RULES", "STATUS"});
+      const Micros now = io::read_mono();
+      if (!answer) {
+        if (answer.status().code() == ErrorCode::invalid_argument || now - answered_at > kRulesSilenceMax)
+          return ring_.explained(answer.status());
+        display.show(concat("no answer for ", duration_text(now - answered_at), "; retrying"), now);
+        continue;
+      }
+      answered_at = now;
+      RulesProgress progress = read_rules_progress(*answer);
+      if (!progress.is_moving) {
+        if (last.is_moving) display.show(progress_bar(1, 1), now);
+        return last.is_moving;
+      }
+      if (!progress.obstacle.empty() && progress.obstacle != last.obstacle) {
+        display.end();
+        console::print_error("rules", concat("the move waits: ", progress.obstacle));
+      }
+      display.show(rules_progress_line(progress), now);
+      last = std::move(progress);
+    } while (interrupts.wait(kRulesPollEvery));
+    return Status(ErrorCode::unavailable, "interrupted");
+  }
+
+  const RulesCommand& command_;
+  const client::RedisEndpoint endpoint_;
+  client::RingConnection ring_;
+};
+
+Result<console::Invocation> rules_invocation(RulesCommand& command) {
+  if (command.moves && command.verb == RulesCommand::Verb::list)
+    return console::wrong_usage("rules", "--move can be used only with add and remove");
+  return console::Invocation(command, run_rules);
+}
+
 }  // namespace
 
 int run_rules(const RulesCommand& command) {
-  const char* const name = command.of_locks ? "lock pattern" : "rules";
   const Result<client::FoundCluster> found = client::find_cluster(command);
-  if (!found) return console::fail_command(name, found.status().message());
-  const Result<client::RedisReply> answer = ask(command, found->endpoint);
-  if (!answer)
-    return console::fail_command(name, client::RingConnection(found->endpoint, found->origin).explain(answer.status()));
-  console::print_now(outcome_text(command, *answer));
-  return console::kDone;
+  if (!found) return console::fail_command(RulesRun::name_of(command), found.status().message());
+  return RulesRun(command, *found).run();
 }
 
 console::CommandParser define_rules(console::CommandBuilder app) {
   app.description("List, add and remove the rules that keep related keys in one slot.");
   const auto command = std::make_shared<RulesCommand>();
   client::add_cluster_options(app, *command);
+  app.add_flag("--move", command->moves, "With add or remove: move existing keys without asking.");
   app.footer(
       "For a key without a {hash tag}, the part that a rule matches in parentheses chooses the slot.\n"
       "For example, bull:(*):** keeps all keys of one BullMQ queue in one slot.\n"
       "* matches any text without a colon, and ** matches any text. The first rule that matches is used.\n"
-      "A change is refused if it would put existing keys into other slots.");
+      "If a change gives existing keys other slots, the command shows their number and size. It moves them if you\n"
+      "confirm at a terminal or give --move, and otherwise refuses the change. Applications can keep running.\n"
+      "Ctrl-C only stops the display, and the move continues. See docs/clients.md.");
   add_rules_verbs(app, *command,
                   {.list = "Show the current rules, in order.",
                    .add = "Add a rule after the existing ones.",
                    .remove = "Remove a rule.",
                    .pattern = "A pattern such as bull:(*):**, quoted for the shell."});
-  return console::parser_for(command, run_rules);
+  return console::parser_for(command, rules_invocation);
 }
 
 void add_rules_verbs(console::CommandBuilder to, RulesCommand& command, const RulesHelp& help) {

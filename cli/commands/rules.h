@@ -13,6 +13,7 @@ struct RulesCommand : client::ClusterOptions {
   Verb verb = Verb::list;
   std::string pattern;    // for add and remove
   bool of_locks = false;  // `chainring lock pattern`
+  bool moves = false;     // --move
 };
 
 // Returns the exit status.

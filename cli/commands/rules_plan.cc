@@ -1,0 +1,68 @@
+#include "cli/commands/rules_plan.h"
+
+#include <algorithm>
+
+#include "base/quantity.h"
+#include "base/text.h"
+#include "base/utf8.h"
+
+namespace chainring::cli {
+namespace {
+
+// The reply is a list of names and values. Returns nil for a missing name.
+client::RedisReply rules_field(const client::RedisReply& reply, std::string_view name) {
+  for (size_t at = 0; at + 1 < reply.elements.size(); at += 2) {
+    if (reply.elements[at].text == name) return reply.elements[at + 1];
+  }
+  return {};
+}
+
+}  // namespace
+
+RulesPlan read_rules_plan(const client::RedisReply& reply) {
+  return {.keys = rules_field(reply, "keys").integer,
+          .bytes = rules_field(reply, "bytes").integer,
+          .largest_slot = rules_field(reply, "largest_slot").integer,
+          .largest_slot_bytes = rules_field(reply, "largest_slot_bytes").integer,
+          .largest_key_bytes = rules_field(reply, "largest_key_bytes").integer,
+          .direct_clients = rules_field(reply, "direct_clients").integer,
+          .misfit = printable(rules_field(reply, "misfit").text)};
+}
+
+RulesProgress read_rules_progress(const client::RedisReply& reply) {
+  return {.is_moving = rules_field(reply, "state").text == "moving",
+          .keys = rules_field(reply, "keys").integer,
+          .keys_moved = rules_field(reply, "keys_moved").integer,
+          .slots_left = rules_field(reply, "slots_left").integer,
+          .obstacle = printable(rules_field(reply, "obstacle").text)};
+}
+
+std::string rules_plan_text(const RulesPlan& plan) {
+  if (plan.keys == 0) return {};
+  std::string text = concat(quantity_text(plan.keys, "key"), " with ", bytes_text(plan.bytes), " would move.\n");
+  append_text(text, "The largest slot would then hold ", bytes_text(plan.largest_slot_bytes), " (slot ",
+              plan.largest_slot, ").\n");
+  append_text(text, "Requests for a key wait while it moves. The largest key has ", bytes_text(plan.largest_key_bytes),
+              ".\n");
+  if (plan.direct_clients > 0) {
+    append_text(text, "Warning: ", quantity_text(plan.direct_clients, "client is", "clients are"),
+                " connected directly to nodes.\n"
+                "Cluster clients do not know the rules, and may fail on keys that match one.\n");
+  }
+  return text;
+}
+
+std::string rules_progress_line(const RulesProgress& progress) {
+  const int64_t moved = std::max<int64_t>(0, std::min(progress.keys_moved, progress.keys));
+  return concat(progress_bar(moved, progress.keys), "  ", moved, " of ", quantity_text(progress.keys, "key"), ", ",
+                quantity_text(progress.slots_left, "slot"), " to confirm");
+}
+
+RulesStep next_rules_step(const RulesPlan& plan, MoveConsent consent) {
+  if (consent == MoveConsent::absent) return RulesStep::change_only;
+  if (!plan.misfit.empty()) return RulesStep::refuse;
+  if (consent == MoveConsent::given) return RulesStep::move;  // even without keys, because one may be created now
+  return plan.keys == 0 ? RulesStep::change_only : RulesStep::ask;
+}
+
+}  // namespace chainring::cli
