@@ -24,7 +24,7 @@ chainring_unit(hot session/commands session/pubsub session/users)
 chainring_unit(hot node node/member node/serve node/channels node/disk/append_log.cc node/disk/log_format.cc
   node/disk/log_writer.cc)
 chainring_unit(hottest node/store node/chain node/deduplication node/execution node/limits)
-chainring_unit(hot node/transaction node/keys)
+chainring_unit(hot node/transaction node/keys node/moving)
 chainring_unit(hot node/disk)
 chainring_unit(hot node/usage)
 

@@ -62,6 +62,15 @@ struct TravellingKey {
     return view ? KeyLook{true, view->type, view->bytes} : KeyLook{};
   }
 
+  [[nodiscard]] std::vector<FoundKey> find() const {
+    std::vector<FoundKey> found;
+    TextScratch scratch;
+    for (uint8_t in = 0; in < kDatabaseCount; ++in) {
+      if (const auto view = database.view(slot, name, in, scratch)) found.push_back({in, travelling_bytes(*view)});
+    }
+    return found;
+  }
+
   // Any command removes a key that has expired, and tells of that.
   void expire(Ops& ops) const {
     if (database.deadline_of(slot, name, db) > context.expiry_time()) return;
@@ -153,6 +162,7 @@ std::optional<ParsedStep> parse_step(const protocol::Step& step) {
     case StepKind::arguments:
     case StepKind::guard:
       break;
+    case StepKind::find:
     case StepKind::look:
     case StepKind::read:
     case StepKind::write:
@@ -169,8 +179,8 @@ Status run_step(Database& database, const protocol::Step& step, const ParsedStep
     const TravellingKey key{database, context, context.slot ? *context.slot : protocol::slot_of(name), step.db, name};
     if (step.kind == StepKind::read) return key.read(step.args[1], reply);
     if (step.kind == StepKind::write) return key.write(step.args[1], ops);
-    key.expire(ops);
-    reply = encode(key.look());
+    if (step.kind == StepKind::look) key.expire(ops);
+    reply = step.kind == StepKind::look ? encode(key.look()) : encode(key.find());
   } else if (parsed.command->id == protocol::CommandId::info) {
     reply = keyspace_figures(database, context);
   } else {

@@ -25,6 +25,19 @@ struct KeyLook {
   void fields(auto& a) { a(exists, type, bytes); }
 };
 
+// The reply to `find` is a vector of these, one for each database that has the key. It may have expired.
+struct FoundKey {
+  uint8_t db = 0;
+  uint64_t bytes = 0;  // see travelling_bytes()
+
+  void fields(auto& a) { a(db, bytes); }
+};
+
+// About how large a value is on its way to another slot. Strings travel uncompressed.
+[[nodiscard]] inline uint64_t travelling_bytes(const KeyView& view) {
+  return std::max<uint64_t>(view.bytes, view.text.size());
+}
+
 // The reply to `read`.
 struct ValuePiece {
   std::string_view next;  // the position of the next piece; empty behind the last one

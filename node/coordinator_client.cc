@@ -153,8 +153,9 @@ void CoordinatorClient::tick(bool stopping) {
   }
   if (moved_keys_check_.take_due() || (regular && moved_keys_check_.under_way())) {
     const MovedKeysCheck::Marks marks{append_log_.marks(), append_log_.synced_marks()};
-    link_.link().send(protocol::FrameType::rules_checked,
-                      moved_keys_check_.statement(chains, view_.table, view_.self, marks));
+    protocol::RulesChecked statement = moved_keys_check_.statement(chains, view_.table, view_.self, marks);
+    statement.move = move_walk_.report();
+    link_.link().send(protocol::FrameType::rules_checked, statement);
   }
 }
 
@@ -239,7 +240,8 @@ const protocol::NodeLoad& CoordinatorClient::load() {
     const auto& counted = store_.database()->statistics();
     load_ = store_.statistics.sample(view_.now.mono, {counted.hits, counted.misses, counted.evicted});
     load_.repeated_acquires = counted.repeated_acquires;
-    load_.rule_candidates = transactions_.rule_candidates();
+    store_.usage->describe_placement(load_, view_.settings.data_capacity(), view_.now.mono);
+    long_wait_ = store_.usage->lost_time().long_wait(view_.now.mono);
     load_.protected_keys = store_.database()->protected_keys().keys;
     load_.protected_bytes = store_.database()->protected_keys().bytes;
     load_.curve = store_.usage->curve().report(view_.key_time());
@@ -254,6 +256,7 @@ const protocol::NodeLoad& CoordinatorClient::load() {
   load_.fitting_max = static_cast<uint64_t>(view_.settings.fitting_maxmemory());
   load_.workers = static_cast<uint32_t>(view_.settings.number(Setting::workers));
   load_.problems.clear();
+  if (long_wait_) load_.report(protocol::Problem::transactions_wait, *long_wait_);
   if (disk_budget_.lacks_directory()) load_.report(protocol::Problem::dir_unwritable, load_.memory);
   if (const size_t files = disk_copies_.kept_files(); files > 0) load_.report(protocol::Problem::began_empty, files);
   return load_;

@@ -11,9 +11,11 @@
 #include "node/disk/disk_copies.h"
 #include "node/disk/drain.h"
 #include "node/disk/map_file.h"
-#include "node/keys/moved_keys_check.h"
+#include "node/member/member_links.h"
+#include "node/moving/move_walk.h"
 #include "node/serve/accepted_links.h"
-#include "node/transaction/leader.h"
+#include "node/store/store.h"
+#include "peer/coordinator_link.h"
 #include "peer/secret_marks_cache.h"
 
 namespace chainring::node {
@@ -23,8 +25,7 @@ class CoordinatorClient {
   CoordinatorClient(NodeView& view, Store& store, peer::CoordinatorLink& link, MemberLinks& member_links,
                     AcceptedLinks& accepted_links, SlotSaver& saver, AppendLog& append_log, DiskCopies& disk_copies,
                     DiskBudget& disk_budget, const MapFile& map_file, const Drain& drain,
-                    MovedKeysCheck& moved_keys_check, const TransactionLeader& transactions, const Transport& transport,
-                    Log& log)
+                    MovedKeysCheck& moved_keys_check, const MoveWalk& move_walk, const Transport& transport, Log& log)
       : view_(view),
         store_(store),
         link_(link),
@@ -37,7 +38,7 @@ class CoordinatorClient {
         map_file_(map_file),
         drain_(drain),
         moved_keys_check_(moved_keys_check),
-        transactions_(transactions),
+        move_walk_(move_walk),
         transport_(transport),
         log_(log) {}
 
@@ -88,7 +89,7 @@ class CoordinatorClient {
   const MapFile& map_file_;
   const Drain& drain_;
   MovedKeysCheck& moved_keys_check_;
-  const TransactionLeader& transactions_;
+  const MoveWalk& move_walk_;
   const Transport& transport_;
   Log& log_;
   Micros heartbeat_at_ = 0;  // of the next regular one
@@ -101,6 +102,7 @@ class CoordinatorClient {
   RoundTrips grants_;
   protocol::NodeLoad load_;  // cached until load_until_
   Micros load_until_ = 0;
+  std::optional<uint64_t> long_wait_;  // see LostTime::long_wait()
   KeyCount key_count_;
   peer::SecretMarksCache secret_marks_;
   Outage lease_outage_{kMicrosPerSecond, 5 * kMicrosPerSecond};

@@ -363,6 +363,7 @@ void Node::apply_table(const protocol::TableMessage& message) {
   direct_clients_.forget_keys_elsewhere();
   sessions_.overrides().adopt_lock_prefixes(message.lock_prefixes, view_.settings, log_);
   moved_keys_check_.follow(view_.table, store_.rules().gate);
+  move_walk_.follow_table();
   coordinator_.confirm_table();
 }
 
@@ -458,6 +459,10 @@ void Node::check_memory() {
 void Node::check_rules() {
   if (!moved_keys_check_.under_way()) return;
   const KeyRules& rules = store_.rules();
+  if (!rules.placement.holds_keys_back()) {
+    key_mover_.work();
+    return move_walk_.work(kCheckedKeysPerTurnMax);
+  }
   if (moved_keys_check_.note_time(rules.gate, view_.now.mono)) {
     requests_.note_change();
     agenda_.wake_all();

@@ -149,23 +149,14 @@ class Node final : public Process, private PeerFrameHandler {
   RouterRequests router_requests_{view_, store_, requests_, member_links_, reply_frames_, sessions_, info_, transport_};
   AcceptedLinks accepted_links_{view_, store_, member_links_, router_requests_, reply_frames_, *this, transport_, log_};
   MovedKeysCheck moved_keys_check_;
+  KeyMover key_mover_{view_, store_, transactions_.leader()};
+  MoveWalk move_walk_{view_, store_, moved_keys_check_, key_mover_, requests_, sessions_};
   Receipts receipts_{store_.chains().senders()};
   Drain drain_{view_, store_, log_, coordinator_link_, saver_};
-  CoordinatorClient coordinator_{view_,
-                                 store_,
-                                 coordinator_link_,
-                                 member_links_,
-                                 accepted_links_,
-                                 saver_,
-                                 append_log_,
-                                 disk_copies_,
-                                 disk_budget_,
-                                 map_file_,
-                                 drain_,
-                                 moved_keys_check_,
-                                 transactions_.leader(),
-                                 transport_,
-                                 log_};
+  CoordinatorClient coordinator_{
+      view_,        store_,       coordinator_link_, member_links_, accepted_links_,   saver_,     append_log_,
+      disk_copies_, disk_budget_, map_file_,         drain_,        moved_keys_check_, move_walk_, transport_,
+      log_};
   NodeMetrics metrics_{view_,         store_,        requests_,       direct_clients_, router_requests_,
                        transactions_, member_links_, accepted_links_, append_log_,     disk_budget_};
 

@@ -65,7 +65,8 @@ void Node::add_background_parts() {
     const Micros now = view_.now.mono;
     const Micros copy_at = copying_goes_on_ ? std::max(copy_rate_.next(now), copy_pace_.next(now)) : kNever;
     return moved_keys_check_.has_work() ? now
-                                        : std::min({member_links_.next_tick(), accepted_links_.next_tick(), copy_at});
+                                        : std::min({member_links_.next_tick(), accepted_links_.next_tick(), copy_at,
+                                                    key_mover_.next_tick(), move_walk_.next_tick()});
   };
   agenda_.add(kLinks, {"links", all, tend_links, links_due});
 

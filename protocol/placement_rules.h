@@ -28,6 +28,7 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "protocol/slot.h"
+#include "protocol/wire/move_messages.h"
 
 namespace chainring::protocol {
 
@@ -108,35 +109,48 @@ class PlacementRules {
 // The rules of the setting placement-rules, which separates them by commas. The error is for the operator.
 [[nodiscard]] Result<std::vector<std::string>> parse_placement_rules(std::string_view setting);
 
-// The rules in force, and the next rules while a change is under way.
+// The rules in force, and the other rules of a change that is under way. Those are the previous ones while keys move,
+// and otherwise the next ones.
 class Placement {
  public:
   Placement() = default;
   explicit Placement(PlacementRules in_force) : in_force_(std::move(in_force)) {}
-  Placement(PlacementRules in_force, PlacementRules next)
-      : in_force_(std::move(in_force)), next_(std::move(next)), changing_(true) {}
+  Placement(PlacementRules in_force, PlacementRules other, RulesPhase phase = RulesPhase::check)
+      : in_force_(std::move(in_force)), other_(std::move(other)), phase_(phase), changing_(phase != RulesPhase::plan) {}
 
   // The one way from a key to its slot.
   [[nodiscard]] Slot slot_of(std::string_view key) const { return in_force_.slot_of(key); }
   [[nodiscard]] Slot slot_of(std::string_view key, std::string_view tag) const { return in_force_.slot_of(key, tag); }
   [[nodiscard]] bool changing() const { return changing_; }
+  [[nodiscard]] bool holds_keys_back() const { return changing_ && phase_ == RulesPhase::check; }
+  [[nodiscard]] bool is_moving() const { return phase_ == RulesPhase::move; }
+  // REQUIRES for these two: there are other rules.
+  [[nodiscard]] Slot other_slot_of(std::string_view key) const { return other_.slot_of(key); }
+  [[nodiscard]] bool has_two_slots(std::string_view key) const { return other_slot_of(key) != slot_of(key); }
+  // Whether the key may still be in its previous slot [key-moves-once].
+  [[nodiscard]] bool moves(std::string_view key) const { return is_moving() && has_two_slots(key); }
+  // Whether the slot may store the key.
+  [[nodiscard]] bool may_be_in(Slot slot, std::string_view key) const {
+    return slot_of(key) == slot || (is_moving() && other_slot_of(key) == slot);
+  }
   [[nodiscard]] bool makes_lock(std::string_view key) const { return in_force_.makes_lock(key); }
   [[nodiscard]] bool is_too_long_for_pattern(std::string_view key) const {
     return in_force_.is_too_long_for_pattern(key);
   }
   // Whether the change that is under way would make the key a lock, or data again.
   [[nodiscard]] bool would_change_kind(std::string_view key) const {
-    return changing_ && next_.makes_lock(key) != in_force_.makes_lock(key);
+    return changing_ && other_.makes_lock(key) != in_force_.makes_lock(key);
   }
-  // Whether it would do that, or give the key another slot. No node serves such a key until the change ends
-  // [agreed-slot].
+  // Whether it would do that, or give the key another slot without moving it there. No node serves such a key until
+  // the change ends [agreed-slot].
   [[nodiscard]] bool would_move(std::string_view key) const {
-    return changing_ && (next_.slot_of(key) != in_force_.slot_of(key) || would_change_kind(key));
+    return holds_keys_back() && (has_two_slots(key) || would_change_kind(key));
   }
 
  private:
   PlacementRules in_force_;
-  PlacementRules next_;
+  PlacementRules other_;
+  RulesPhase phase_ = RulesPhase::check;
   bool changing_ = false;
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "base/bytes.h"
 #include "base/check.h"
 #include "base/text.h"
 #include "protocol/wire/runs.h"
@@ -61,9 +62,11 @@ Result<protocol::Placement> placement_of(const protocol::TableMessage& message) 
   Result<protocol::PlacementRules> in_force = protocol::PlacementRules::compile(message.rules);
   if (!in_force) return in_force.status();
   if (message.rules_change == 0) return protocol::Placement(*std::move(in_force));
-  Result<protocol::PlacementRules> next = protocol::PlacementRules::compile(message.next_rules);
-  if (!next) return next.status();
-  return protocol::Placement(*std::move(in_force), *std::move(next));
+  const bool is_moving = message.move.phase == protocol::RulesPhase::move;
+  Result<protocol::PlacementRules> other =
+      protocol::PlacementRules::compile(is_moving ? message.move.previous_rules : message.next_rules);
+  if (!other) return other.status();
+  return protocol::Placement(*std::move(in_force), *std::move(other), message.move.phase);
 }
 
 std::vector<bool> find_ranges_without_log(const protocol::TableMessage& message) {
@@ -127,6 +130,14 @@ const protocol::TableRange& Table::range(Slot slot) const {
   ASSERT(has_ranges(), "a table without ranges serves no slot");
   ASSERT(slot < kSlotCount, "slots end at 16383");
   return message_.ranges[range_of_slot_[slot]];
+}
+
+std::string Table::stored_rules() const {
+  if (!placement_.is_moving()) return encode(message_.rules);
+  std::vector<std::string> both = message_.rules;
+  both.emplace_back();
+  both.insert(both.end(), message_.move.previous_rules.begin(), message_.move.previous_rules.end());
+  return encode(both);
 }
 
 MemberId Table::head(Slot slot) const {

@@ -38,6 +38,10 @@ class Table {
 
   // Maps keys to slots by the table's placement rules.
   [[nodiscard]] const protocol::Placement& placement() const { return placement_; }
+  [[nodiscard]] uint64_t era() const { return message_.move.era; }  // see protocol::KeyMove
+  // Encodes all rules by which keys may be stored now. During a move, an empty text and the previous rules follow those
+  // in force.
+  [[nodiscard]] std::string stored_rules() const;
   [[nodiscard]] bool is_lock(std::string_view key) const {
     return protocol::is_lock_key(key, message_.lock_prefixes, placement_);
   }

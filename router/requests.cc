@@ -94,6 +94,12 @@ void Requests::settings_changed() {
 void Requests::start_operations() {
   std::erase_if(scripts_again_,
                 [this](const auto& script) { return !clients_.is_held(script.first, session::HoldReason::execution); });
+  if (!detours_.empty()) {
+    detours_.send([this](Dispatcher::Submission request) {
+      request.deadline = deadline();
+      send_again(request);
+    });
+  }
   operations_.start_waiting();
   if (!rounds_.empty()) rounds_.send(now_.mono, deadline());
 }
@@ -387,17 +393,19 @@ bool Requests::send_ordinary(const Dispatcher::Submission& request, bool must_sp
       return true;
     }
   } else if ((request.flags & protocol::kRequestTransaction) != 0) {
-    dispatcher_.submit(request, now_.mono);
-    return true;
+    const bool is_in_place = !is_misplaced(request.place, request.flags, request.bytes);
+    is_in_place ? dispatcher_.submit(request, now_.mono) : detours_.add(request);
+    return is_in_place;
   }
-  reroute(request);
+  const protocol::CommandSpec& command = route_again(request.bytes);
+  start(request_again(request, command), request.deadline);
   return plan_.kind != Plan::Kind::spans;  // the placement rules may have changed
 }
 
 bool Requests::takes_visitors(Place home) const {
   const Lane* const head = links_.lane(home);
   return has_groups() && head != nullptr && head->open() && !table_.lacks_log(home) && !is_out_of_memory(home) &&
-         !table_.placement().changing();
+         !table_.placement().holds_keys_back();
 }
 
 // The lock keyspace leads no transaction. A slot of the request that was routed last does, if it has one.
@@ -432,9 +440,13 @@ void Requests::span(const Dispatcher::Submission& request) {
   submit_alone(again);
 }
 
-void Requests::postpone(const Dispatcher::Submission& request) { submit_alone(request); }
+void Requests::postpone(const Dispatcher::Submission& request) {
+  request.to.operation != nullptr || detours_.has_earlier(request.to.ticket) ? detours_.add(request)
+                                                                             : submit_alone(request);
+}
 
 bool Requests::is_behind_script(const Recipient& to) const {
+  if (!detours_.empty() && !runs_alone(to) && detours_.has_earlier(to.ticket)) return true;
   const auto script = scripts_again_.find(to.ticket.client);
   return to.operation == nullptr && script != scripts_again_.end() && script->second < to.ticket.position;
 }
@@ -455,24 +467,6 @@ const protocol::CommandSpec& Requests::route_again(std::string_view bytes) {
   return command;
 }
 
-// A transaction stays where it is: its place was settled command by command, as they were queued.
-bool Requests::is_misplaced(const Outstanding& request) {
-  if (request.place == kRingPlace || (request.flags & protocol::kRequestTransaction) != 0) return false;
-  plan_.keys.clear();
-  route_again(request.bytes);
-  if (plan_.kind == Plan::Kind::one_place) return !plan_.keys.empty() && plan_.place != request.place;
-  return plan_.kind == Plan::Kind::split || plan_.kind == Plan::Kind::refused;  // its keys are in different places now
-}
-
-void Requests::find_misplaced() {
-  spanning_scripts_.forget();
-  dispatcher_.find_misplaced([this](const Outstanding& request) {
-    const bool misplaced = is_misplaced(request);
-    if (misplaced) backpressure_.hold(request.to.ticket.client, session::HoldReason::placement);
-    return misplaced;
-  });
-}
-
 // REQUIRES: route_again() has returned `command` for the request.
 session::ClientRequest Requests::request_again(const Dispatcher::Submission& request,
                                                const protocol::CommandSpec& command) const {
@@ -482,17 +476,6 @@ session::ClientRequest Requests::request_again(const Dispatcher::Submission& req
   again.tracks = (request.flags & protocol::kRequestTracks) != 0;
   again.guard = clients_.guard_of(again.ticket.client);  // its lock may have become data
   return again;
-}
-
-void Requests::reroute(const Dispatcher::Submission& request) {
-  const protocol::CommandSpec& command = route_again(request.bytes);
-  if (request.to.operation == nullptr) return start(request_again(request, command), request.deadline);
-  if (plan_.kind != Plan::Kind::one_place) {  // a leg gets one reply, so it cannot be split
-    return answered(request.to, Ending::not_run, protocol::error_reply(protocol::errors::kClusterDown));
-  }
-  Dispatcher::Submission again = request;
-  again.place = plan_.place;
-  dispatcher_.submit(again, now_.mono);
 }
 
 // ---- what the session asks

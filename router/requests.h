@@ -21,6 +21,7 @@
 #include "router/script/spanning_scripts.h"
 #include "router/sentinel/sentinel.h"
 #include "router/transaction/contended_keys.h"
+#include "router/transaction/detours.h"
 #include "router/transaction/rounds.h"
 #include "router/waiting/blocking.h"
 #include "router/waiting/channels.h"
@@ -39,7 +40,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   // Starts the operations that have waited. Call it in every turn while has_operations().
   void start_operations();
   [[nodiscard]] bool has_operations() const {
-    return operations_.need_ticks() || !rounds_.empty() || !scripts_again_.empty();
+    return operations_.need_ticks() || !rounds_.empty() || has_scripts_again();
   }
   [[nodiscard]] RequestFlow& flow() { return flow_; }
   [[nodiscard]] Exports& exports() { return exports_; }
@@ -86,8 +87,11 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   // ---- Dispatcher::Receiver
   void answered(const Recipient& to, Ending ending, std::string_view reply) override;
   void reroute(const Dispatcher::Submission& request) override;
+  [[nodiscard]] bool is_misplaced(const Outstanding& request) override {
+    return is_misplaced(request.place, request.flags, request.bytes);
+  }
   void span(const Dispatcher::Submission& request) override;
-  [[nodiscard]] bool has_scripts_again() const override { return !scripts_again_.empty(); }
+  [[nodiscard]] bool has_scripts_again() const override { return !scripts_again_.empty() || !detours_.empty(); }
   [[nodiscard]] bool is_behind_script(const Recipient& to) const override;
   void postpone(const Dispatcher::Submission& request) override;
   void run_as_transaction(const Dispatcher::Submission& request) override;
@@ -124,7 +128,10 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   const protocol::CommandSpec& route_again(std::string_view bytes);
   [[nodiscard]] session::ClientRequest request_again(const Dispatcher::Submission& request,
                                                      const protocol::CommandSpec& command) const;
-  [[nodiscard]] bool is_misplaced(const Outstanding& request);
+  // ---- in requests_again.cc
+  [[nodiscard]] bool is_misplaced(Place place, uint16_t flags, std::string_view bytes);
+  [[nodiscard]] bool runs_alone(const Recipient& to) const;
+  void send_again(Dispatcher::Submission request);
 
   session::Clients& clients_;
   Links& links_;
@@ -151,6 +158,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   SpanningScripts spanning_scripts_;
   ContendedKeys contended_keys_;
   Rounds rounds_{*this, clients_, dispatcher_, backpressure_};
+  Detours detours_{clients_};
   // By client: the position of the first script that has to begin again. Until its client is not held any more.
   std::unordered_map<session::ClientId, uint64_t> scripts_again_;
 };

@@ -8,6 +8,7 @@
 #include "ring/table_change.h"
 #include "router/receipt.h"
 #include "session/client/latency_events.h"
+#include "session/pubsub/tracking.h"
 #include "session/sender/joint_reads.h"
 #include "session/settings/setting_overrides.h"
 
@@ -361,7 +362,9 @@ void Router::apply_table(const protocol::Frame& frame) {
   }
   Result<ring::Table> table = ring::Table::from_message(*message);
   if (!table.ok()) return log_.error(concat("ignored a cluster map from the leader: ", table.status().message()));
-  const bool other_rules = message->rules != present.rules || message->lock_prefixes != present.lock_prefixes;
+  // The end of a move changes no rule, but a router that was cut off may have missed a move and the one back.
+  const bool other_rules = message->rules != present.rules || message->move.era != present.move.era ||
+                           message->lock_prefixes != present.lock_prefixes;
   if (other_rules || is_new_generation) dispatcher_.joint_reads().return_legs(now_.mono);
   table_ = *std::move(table);
   identity_.cluster_id = message->cluster_id;
@@ -369,6 +372,8 @@ void Router::apply_table(const protocol::Frame& frame) {
   clients_.overrides().adopt_lock_prefixes(message->lock_prefixes, settings_, log_);
   links_.apply_table(table_, now_.mono);
   if (other_rules) requests_.find_misplaced();
+  // The heads of the new slots do not know who has read their keys [invalidate-once].
+  if (other_rules) clients_.tracking().forget_keys([](std::string_view) { return true; });
   dispatcher_.on_table(table_.message(), is_new_generation, now_.mono);
   retry_operations();
   log_.debug(concat("applied cluster map ", table_.version()));

@@ -5,9 +5,12 @@
 #include "coordinator/report/json.h"
 #include "coordinator/report/status_text.h"
 #include "coordinator/requests/lost_slots.h"
+#include "coordinator/requests/rules_command.h"
 #include "coordinator/status/reshard_plan.h"
+#include "protocol/command/version_gate.h"
 #include "protocol/error_kind.h"
 #include "protocol/rules_change.h"
+#include "protocol/usage/usage_replies.h"
 
 namespace chainring::coordinator {
 namespace {
@@ -56,13 +59,6 @@ std::optional<ReshardEntry> parse_ring_request(std::span<const std::string_view>
     entry.value = static_cast<uint32_t>(*number);
   }
   return entry;
-}
-
-std::optional<RulesEntry> parse_rules_request(std::span<const std::string_view> args) {
-  if (args.size() != 2) return std::nullopt;
-  if (equals_ignoring_case(args[0], "add")) return RulesEntry{RulesVerb::add, std::string(args[1])};
-  if (equals_ignoring_case(args[0], "remove")) return RulesEntry{RulesVerb::remove, std::string(args[1])};
-  return std::nullopt;
 }
 
 // The error reply to RING SHUTDOWN RESTART; empty when the nodes can be asked to save.
@@ -119,7 +115,7 @@ void RingRequests::run(const LeaderRequest& request, Millis lock_time) {
         return replies_.error(request.origin, "ERR RING TOP takes LOCKS, or at a router KEYS");
       protocol::TopReport report;
       report.locks = reporter_.most_awaited_locks();
-      writer.bulk(encode(report));
+      writer.bulk(protocol::encode_top(std::move(report)));
       break;
     }
     case CommandId::ring_reshard:
@@ -286,8 +282,12 @@ void RingRequests::run_rules(const LeaderRequest& request, std::span<const std::
     for (const std::string_view rule : rules) writer.bulk(rule.substr(of_locks ? 1 : 0));
     return replies_.done(request.origin, body);
   }
-  std::optional<RulesEntry> entry = parse_rules_request(args);
+  if (!of_locks && args.size() == 1 && equals_ignoring_case(args[0], "status"))
+    return replies_.done(request.origin, rules_status_reply(ring_, leader_.rules_progress()));
+  std::optional<RulesEntry> entry = parse_rules_request(args, of_locks);
   if (!entry) return replies_.error(request.origin, protocol::errors::kSyntax);
+  if (entry->phase != protocol::RulesPhase::check && env_.version().current() < kGroupsVersion)
+    return replies_.error(request.origin, protocol::needs_finished_upgrade(concat("ring|rules ", to_lower(args[2]))));
   if (!of_locks && protocol::is_lock_rule(entry->pattern)) {
     return replies_.error(request.origin,
                           concat("ERR the rule '", printable(entry->pattern), "' has a ')' that closes nothing"));
@@ -301,6 +301,8 @@ void RingRequests::run_rules(const LeaderRequest& request, std::span<const std::
   if (Status refused = ring_.check(*entry); !refused.ok()) {
     return replies_.error(request.origin, concat("ERR ", refused.message()));
   }
+  const bool moves_nothing = ring_.ranges().empty() || ring_.rules_after(*entry) == ring_.rules();
+  if (entry->phase == protocol::RulesPhase::plan && moves_nothing) return replies_.done(request.origin, plan_reply({}));
   propose(request.origin, *entry);
 }
 
@@ -325,13 +327,20 @@ void RingRequests::applied(raft::Index index, const std::optional<RequestOutcome
 // A change of the placement rules has ended.
 void RingRequests::on_rules_outcome(const RulesOutcomeEntry& outcome) {
   if (ring_.rules_change().since == outcome.change) return;  // the change goes on
-  env_.log.info(outcome.refusal.empty()
-                    ? std::string("the change of placement rules or lock patterns is complete")
-                    : concat("the change of placement rules or lock patterns was refused: ", outcome.refusal));
+  std::string reply = ":1\r\n";
+  if (!outcome.refusal.empty()) {
+    env_.log.info(concat("the change of placement rules or lock patterns was refused: ", outcome.refusal));
+    reply = protocol::error_reply(concat("ERR ", outcome.refusal));
+  } else if (outcome.is_plan) {
+    reply = plan_reply(outcome.estimate);
+  } else if (ring_.is_moving_keys()) {
+    env_.log.info(concat("new placement rules are in force; keys to move: ", ring_.key_move().keys));
+  } else {
+    env_.log.info("the change of placement rules or lock patterns is complete");
+  }
   std::erase_if(pending_rules_replies_, [&](const PendingRulesReply& pending) {
     if (pending.change != outcome.change) return false;
-    replies_.done(pending.origin,
-                  outcome.refusal.empty() ? ":1\r\n" : protocol::error_reply(concat("ERR ", outcome.refusal)));
+    replies_.done(pending.origin, reply);
     return true;
   });
 }

@@ -152,7 +152,7 @@ Mover::Plan Mover::plan(const RingState& ring, const LeaseBook& leases, Micros n
   const Work work = collect_work(ring, leases, now);
   update_progress(ring, work);
   // The keys of slots that move could not be looked through for new placement rules.
-  if (plan.intention || ring.reshard().paused() || ring.rules_change().since != 0) return plan;
+  if (plan.intention || ring.reshard().paused() || ring.holds_keys_back()) return plan;
 
   if (!work.to_forget.empty()) {
     plan.goals = GoalsEntry{work.to_forget, ring.ranges_version()};

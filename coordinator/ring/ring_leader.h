@@ -91,6 +91,7 @@ class RingLeader {
   [[nodiscard]] BeganEmpty began_empty() const;
   // The age of a time in the LossRecord; nullopt for 0.
   [[nodiscard]] std::optional<Millis> age_of(Millis recorded) const;
+  [[nodiscard]] RulesCheck::Progress rules_progress() const { return rules_check_.progress(ring_); }
 
  private:
   // The last entry of each kind. The next one waits until it is applied.

@@ -3,9 +3,12 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "coordinator/ring/move_estimate.h"
 
 namespace chainring::coordinator {
 namespace {
+
+constexpr std::string_view kExportIsRunning = "an export or a FLUSHALL is running, and keys cannot move meanwhile";
 
 // Makes a key printable as a part of a line.
 std::string shown(std::string_view key) {
@@ -38,6 +41,38 @@ bool RulesCheck::has_checked_keys(const protocol::TableRange& range, TableVersio
   return next > range.last;
 }
 
+// [move-waits-for-visits]
+bool RulesCheck::waits_for_visit(const RingState& ring) const {
+  return ring.key_move().phase == protocol::RulesPhase::prepare &&
+         std::ranges::any_of(statements_, [&](const auto& one) {
+           const Member* const member = ring.member(one.first);
+           return member != nullptr && member->is_there() && one.second.move.is_visited;
+         });
+}
+
+RulesCheck::Progress RulesCheck::progress(const RingState& ring) const {
+  if (ring.rules_change().since == 0) return {};
+  Progress progress;
+  for (const auto& [member, statement] : statements_) {
+    if (statement.change != ring.rules_change().since) continue;
+    progress.keys_moved = std::min(progress.keys_moved + statement.move.keys_moved, ring.key_move().keys);
+  }
+  progress.slots_left = kSlotCount;
+  for (const protocol::TableRange& range : ring.ranges()) {
+    const auto head = range.chain.empty() ? statements_.end() : statements_.find(range.chain.front());
+    if (head == statements_.end() || head->second.change != ring.rules_change().since) continue;
+    if (progress.obstacle.empty()) progress.obstacle = head->second.move.obstacle;
+    for (const protocol::LearnedRun& run : head->second.runs) {
+      const int shared = std::min(run.last, range.last) - std::max(run.first, range.first) + 1;
+      if (run.epoch == range.epoch && shared > 0) progress.slots_left -= static_cast<uint32_t>(shared);
+    }
+  }
+  if (waits_for_visit(ring)) progress.obstacle = kExportIsRunning;
+  if (std::ranges::any_of(ring.ranges(), [&](const auto& range) { return ring.lost(range); }))
+    progress.obstacle = "every copy of some slots is lost: restore them or run chainring serve-empty";
+  return progress;
+}
+
 std::optional<RulesOutcomeEntry> RulesCheck::decide(const RingState& ring, const LeaseBook& leases, Micros now,
                                                     const PatternVerdict& locks) {
   next_check_ = kNever;
@@ -64,12 +99,15 @@ std::optional<RulesOutcomeEntry> RulesCheck::decide(const RingState& ring, const
           "'. Try again when all such keys are released or deleted in every database, or choose a narrower pattern");
       return outcome;
     }
-    outcome.refusal = concat("the rules would move existing keys to other slots, such as '", shown(statement.example),
-                             "': delete them, or give them a {tag}, and try again");
+    outcome.refusal =
+        concat("the rules would move existing keys to other slots, such as '", shown(statement.example),
+               "': delete them, or give them a {tag}, and try again; chainring rules with --move moves them");
     return outcome;
   }
   bool complete = !locks.is_open;
+  if (waits_for_visit(ring)) complete = false;
   for (const protocol::TableRange& range : ring.ranges()) {
+    if (ring.lost(range) && ring.is_moving_keys()) return std::nullopt;
     if (ring.lost(range)) {  // moves of slots must not wait for an operator's decision that may never come
       outcome.refusal = "every copy of some slots is lost: restore them or run chainring serve-empty, then try again";
       return outcome;
@@ -82,13 +120,20 @@ std::optional<RulesOutcomeEntry> RulesCheck::decide(const RingState& ring, const
                         (statement != statements_.end() && statement->second.change == seen_.version);
                });
   }
+  if (complete && !ring.holds_keys_back() && !ring.is_moving_keys()) {
+    outcome.is_plan = ring.key_move().phase == protocol::RulesPhase::plan;
+    outcome.estimate = estimate_move(ring, statements_);
+    if (!outcome.is_plan) outcome.refusal = outcome.estimate.misfit;
+  }
   if (complete) return outcome;
+  if (ring.is_moving_keys()) return std::nullopt;  // [move-ends]
   const Micros gives_up_at = std::max(seen_.since + kPatience, hears_all_at_);
   if (now < gives_up_at) {
     next_check_ = gives_up_at;
     return std::nullopt;
   }
   outcome.refusal = "some slots are not served, so their keys could not be checked: RING STATUS shows which";
+  if (waits_for_visit(ring)) outcome.refusal = concat(kExportIsRunning, "; try again later");
   return outcome;
 }
 

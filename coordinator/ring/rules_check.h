@@ -28,7 +28,7 @@ struct SeenRulesChange {
 class RulesCheck {
  public:
   // A change that cannot be decided for so long, because slots are not served, is given up. When slots are lost, it is
-  // given up at once.
+  // given up at once. Neither holds once keys are moving [move-ends].
   static constexpr Micros kPatience = 60 * kMicrosPerSecond;
   // A new leader gives members at least so long to find it and to repeat their statements.
   static constexpr Micros kHearsAllWithin = 5 * kMicrosPerSecond;
@@ -44,8 +44,16 @@ class RulesCheck {
   // When decide() may return something else although no input has changed; kNever: not by time alone.
   [[nodiscard]] Micros next_check() const { return next_check_; }
 
+  struct Progress {
+    uint64_t keys_moved = 0;  // without those of members that have died
+    uint32_t slots_left = 0;  // that their heads have not reported yet
+    std::string obstacle;     // for the operator; empty if none is known
+  };
+  [[nodiscard]] Progress progress(const RingState& ring) const;
+
  private:
   [[nodiscard]] bool has_checked_keys(const protocol::TableRange& range, TableVersion change) const;
+  [[nodiscard]] bool waits_for_visit(const RingState& ring) const;
 
   std::map<MemberId, protocol::RulesChecked> statements_;  // about the change under way
   SeenRulesChange& seen_;

@@ -307,16 +307,25 @@ struct RulesEntry {
   static constexpr EntryType kType = EntryType::rules;
   RulesVerb verb = RulesVerb::add;
   std::string pattern;
-  void fields(auto& a) { a(verb, pattern); }
+  protocol::RulesPhase phase = protocol::RulesPhase::check;  // with which the change begins; never `move`
+  void fields(auto& a) {
+    a(verb, pattern);
+    if (a.version() >= kGroupsVersion) a(phase);
+  }
 };
 
-// The end of a change of the placement rules: the new rules come into force, or the change is refused.
+// The end of a phase of a change of the placement rules (protocol::RulesPhase), or the refusal of the change.
 struct RulesOutcomeEntry {
   static constexpr EntryType kType = EntryType::rules_outcome;
-  TableVersion change = 0;      // the table version at which the change began
-  TableVersion planned_on = 0;  // as in IntentionEntry; only for rules that come into force
-  std::string refusal;          // why the change is refused; empty: the rules come into force
-  void fields(auto& a) { a(change, planned_on, refusal); }
+  TableVersion change = 0;               // the table version at which the change began
+  TableVersion planned_on = 0;           // as in IntentionEntry; only for rules that come into force
+  std::string refusal;                   // why the change is refused; empty: the rules come into force
+  bool is_plan = false;                  // the operator has only asked for the estimate
+  protocol::MoveEstimate estimate = {};  // if the keys were counted
+  void fields(auto& a) {
+    a(change, planned_on, refusal);
+    if (a.version() >= kGroupsVersion) a(is_plan, estimate);
+  }
 };
 
 // An operator stops the whole cluster in order [orderly-stop].

@@ -99,6 +99,7 @@ void RingState::apply(const RecoverEntry& entry) {
   rules_ = entry.table.rules;
   // Above all versions and epochs of the last generation, including those that no stated node has seen.
   version_ = epochs_ = generation_ << kGenerationShift;
+  recover_key_move(entry.table);
   members_.recover(entry.table);
   reshard_.holdouts().begin_with_outsiders(members_);  // the table does not tell who was removed [removal-stands]
   next_member_ = std::max(next_member_, members_.last_id() + 1);
@@ -485,7 +486,8 @@ Status RingState::check(const RulesEntry& entry) const {
   const std::vector<std::string> after = rules_after(entry);
   if (auto rules = protocol::PlacementRules::compile(after); !rules) return rules.status();
   if (stopped_) return refused("the cluster has been stopped, and has not begun again");
-  if (rules_change_.since != 0 && rules_change_.next != after) {
+  const bool is_same = rules_change_.next == after && (is_moving_keys() || entry.phase == key_move_.phase);
+  if (rules_change_.since != 0 && !is_same) {
     return refused("another change of the rules is under way; try again");
   }
   return {};
@@ -494,7 +496,7 @@ Status RingState::check(const RulesEntry& entry) const {
 void RingState::apply(const RulesEntry& entry) {
   if (!check(entry).ok() || rules_change_.since != 0) return;
   std::vector<std::string> after = rules_after(entry);
-  if (after == rules_) return;
+  if (after == rules_ || (ranges_.empty() && entry.phase == protocol::RulesPhase::plan)) return;
   ++version_;
   const bool frees_locks =
       std::ranges::count_if(after, protocol::is_lock_rule) < std::ranges::count_if(rules_, protocol::is_lock_rule);
@@ -503,6 +505,7 @@ void RingState::apply(const RulesEntry& entry) {
     return;
   }
   rules_change_ = {version_, std::move(after)};
+  key_move_.phase = entry.phase;
   for (Member& member : members_) {
     if (in_any_chain(member.listed.id)) member.must_apply = version_;
   }
@@ -510,12 +513,31 @@ void RingState::apply(const RulesEntry& entry) {
 
 void RingState::apply(const RulesOutcomeEntry& entry) {
   if (entry.change == 0 || entry.change != rules_change_.since) return;
-  if (entry.refusal.empty()) {
+  if (is_moving_keys() && !entry.refusal.empty()) return;  // [move-ends]
+  if (entry.refusal.empty() && !entry.is_plan) {
     if (entry.planned_on != ranges_version_) return;  // the leader decides again
+    if (key_move_.phase == protocol::RulesPhase::prepare)
+      return begin_key_move(rules_change_.next, entry.estimate.keys);
     rules_ = std::move(rules_change_.next);
   }
+  key_move_ = {.era = key_move_.era + (is_moving_keys() ? 1 : 0)};
   rules_change_ = {};
   ++version_;
+}
+
+// The move is a change of its own, so no statement about the count is taken for one about the move.
+void RingState::begin_key_move(std::vector<std::string> rules, uint64_t keys) {
+  key_move_ = {protocol::RulesPhase::move, key_move_.era + 1, std::exchange(rules_, rules), keys};
+  rules_change_ = {++version_, std::move(rules)};
+}
+
+// [move-ends]. A move that the map shows as prepared may have begun at nodes that have not been asked.
+void RingState::recover_key_move(const protocol::TableMessage& table) {
+  key_move_.era = table.move.era;
+  if (table.move.phase == protocol::RulesPhase::prepare) return begin_key_move(table.next_rules, 0);
+  if (table.move.phase != protocol::RulesPhase::move) return;
+  key_move_ = table.move;
+  rules_change_ = {version_, rules_};
 }
 
 protocol::TableMessage RingState::table() const {
@@ -534,6 +556,7 @@ protocol::TableMessage RingState::table() const {
   message.rules = rules_;
   message.rules_change = rules_change_.since;
   message.next_rules = rules_change_.next;
+  message.move = key_move_;
   message.ranges = ranges_;
   for (const Member& member : members_) {
     if (member.gone() && !is_named(ranges_, member.listed.id)) continue;

@@ -148,6 +148,11 @@ class RingState {
   // The placement rules in force, in the order in which they were added [agreed-slot].
   [[nodiscard]] const std::vector<std::string>& rules() const { return rules_; }
   [[nodiscard]] const RulesChange& rules_change() const { return rules_change_; }
+  [[nodiscard]] const protocol::KeyMove& key_move() const { return key_move_; }
+  [[nodiscard]] bool is_moving_keys() const { return key_move_.phase == protocol::RulesPhase::move; }
+  [[nodiscard]] bool holds_keys_back() const {
+    return rules_change_.since != 0 && key_move_.phase == protocol::RulesPhase::check;
+  }
 
   // The number of slots whose chain differs from the target, now and when the target was computed.
   [[nodiscard]] uint32_t slots_left() const;
@@ -160,6 +165,7 @@ class RingState {
     a(cluster_id_, generation_, hash_seed_, copies_, lock_prefixes_, settings_, coordinators_, version_,
       ranges_version_, epochs_, next_member_, stopped_, stopped_before_, members_, ranges_, placement_revision_,
       target_revision_, target_, slots_total_, reshard_, rules_, rules_change_);
+    if (a.version() >= kGroupsVersion) a(key_move_);
   }
   // Beside fields(), for snapshots of earlier formats do not have them.
   void read_later_fields(ByteReader& reader, bool with_stop) {
@@ -187,6 +193,8 @@ class RingState {
   void restart_after_stop();
   void refresh_states();
   void end_change_when_done();
+  void begin_key_move(std::vector<std::string> rules, uint64_t keys);
+  void recover_key_move(const protocol::TableMessage& table);
 
   uint64_t cluster_id_ = 0;
   uint64_t generation_ = 0;
@@ -214,6 +222,7 @@ class RingState {
 
   std::vector<std::string> rules_;
   RulesChange rules_change_;
+  protocol::KeyMove key_move_;
   PlaceSizes place_sizes_;
   StopNote stop_;
   LastLoss last_loss_;

@@ -201,7 +201,7 @@ bool State::run(uint64_t, const RulesEntry& entry, Applied& applied) {
   ring_.apply(entry);
   if (!refused.ok()) {
     protocol::ReplyWriter(outcome.reply.resp, protocol::RespVersion::resp2).error(concat("ERR ", refused.message()));
-  } else if (ring_.rules_change().since == 0) {
+  } else if (ring_.rules_change().since == 0 || ring_.is_moving_keys()) {
     outcome.reply.resp = is_so ? ":0\r\n" : ":1\r\n";
   }
   return true;

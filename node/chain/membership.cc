@@ -65,7 +65,9 @@ void Membership::follow_keeping(const ring::Table& table) {
   const protocol::TableMember* const listed = table.member(self_);
   const bool was_leaving =
       std::exchange(is_leaving_, listed != nullptr && listed->state == protocol::MemberState::leaving);
-  const bool has_other_rules = std::exchange(rules_, table.message().rules) != rules_;
+  const protocol::TableMessage& map = table.message();
+  const auto& oldest_rules = table.placement().is_moving() ? map.move.previous_rules : map.rules;
+  const bool has_other_rules = std::exchange(rules_, oldest_rules) != rules_;
   const bool keeps = listed != nullptr && !was_leaving && !is_leaving_ && !has_other_rules;
   const uint32_t before = std::exchange(keeps_below_, keeps ? table.message().copies : 0);
   if (keeps_below_ < before && learner_.returns()) ranges_.clear();  // so that all slots are looked at

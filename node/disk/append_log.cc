@@ -102,7 +102,7 @@ void AppendLog::follow_table() {
   if (!is_writing()) return;
   follow_slots();
   if (is_joining_ && !copier_->lacks_slots()) await_sync();
-  if (encode(view_.table.message().rules) != rules_) write_rules();
+  if (view_.table.stored_rules() != rules_) write_rules();
 }
 
 // A slot that begins empty arrives with a cluster map alone.
@@ -292,7 +292,7 @@ void AppendLog::begin_file() {
 }
 
 void AppendLog::write_rules() {
-  rules_ = encode(view_.table.message().rules);
+  rules_ = view_.table.stored_rules();
   append_item(writer_->items(), LogItemType::rules, 0, rules_);
 }
 

@@ -15,7 +15,7 @@
 //   4 copy_ops    ops that belong to the copy of the slot that began last
 //   5 copy_end    a protocol::SlotSummary, as a string
 //   6 left        nothing; the node no longer has the slot
-//   7 rules       the placement rules, a vector of strings, as a string
+//   7 rules       the placement rules, a vector of strings, as a string (ring::Table::stored_rules())
 //   8 closed      nothing; the process applies no more records
 //   9 outdated    the time of keys (i64) at which the slot's chain went on without the node; 0: it has caught up
 //  10 sealed      the id of a seal (u64); the log has all records of the node's slots under that seal

@@ -32,7 +32,7 @@ void LogLoading::run(const std::function<void(Slot)>& loaded) {
   std::vector<Slot> slots(wanted_.size());
   std::ranges::transform(wanted_, slots.begin(), &Wanted::slot);
   replay(std::move(slots));
-  const bool has_same_rules = survey_.has_rules_from(cut_, encode(view_.table.message().rules));
+  const bool has_same_rules = survey_.has_rules_from(cut_, view_.table.stored_rules());
   for (const Wanted& one : wanted_) {
     if (!has(one.slot)) continue;
     if (!has_same_rules) drop_misplaced_keys(one.slot);
@@ -65,13 +65,13 @@ std::string LogLoading::dropped_keys_text() const {
                 "', because the append-only log is older than a change of the placement rules or lock patterns");
 }
 
-// The rules could change only because these keys had been deleted, later than the log knows.
+// The rules could change only because these keys had been deleted or moved, later than the log knows.
 // Only a log that does not count can be so old [rules-after-logs].
 void LogLoading::drop_misplaced_keys(Slot slot) {
   engine::Database& database = *store_.database();
   const auto is_misplaced = [&](std::string_view key) {
     const protocol::Placement& placement = view_.table.placement();
-    return placement.slot_of(key) != slot || placement.makes_lock(key);
+    return !placement.may_be_in(slot, key) || placement.makes_lock(key);
   };
   // An open transaction would bring such a key back, or would find that its ops do not fit.
   bool changes_misplaced = false;

@@ -122,6 +122,15 @@ void KeyWaiters::forget_slot(Slot slot) {
   }
 }
 
+void KeyWaiters::dismiss_if(const std::function<bool(const Wish&)>& is_misplaced) {
+  for (auto next = entries_.begin(); next != entries_.end();) {
+    const auto at = next++;
+    if (!is_misplaced(at->second.wish)) continue;
+    if (at->second.state != State::early) forgotten_.push_back({at->first.first, at->first.second});
+    erase(at);
+  }
+}
+
 std::vector<Slot> KeyWaiters::slots() const {
   std::vector<Slot> slots;
   for (const auto& [slot, queues] : slots_) slots.push_back(slot);

@@ -77,6 +77,8 @@ class KeyWaiters {
   void remove(const Waiter& waiter, Slot slot);
   void forget_link(ConnId link);
   void forget_slot(Slot slot);
+  // Forgets the waiters with such a wish, and gives each a turn, so that its client asks again elsewhere.
+  void dismiss_if(const std::function<bool(const Wish&)>& is_misplaced);
 
   [[nodiscard]] size_t size() const { return entries_.size(); }
   [[nodiscard]] bool any(Slot slot) const { return !slots_.empty() && slots_.contains(slot); }

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "engine/keyspace/entry.h"
+#include "node/keys/arriving_keys.h"
 #include "node/keys/slot_notes.h"
 #include "protocol/wire/runs.h"
 
@@ -15,14 +15,6 @@ constexpr size_t kHeldSlotsMax = 1024;
 
 bool may_create_moved_key(const MovedKeysCheck::Keys& keys, Slot slot) {
   return keys.locks.any(slot) && keys.gate.passed.contains(slot);
-}
-
-bool is_in_any_database(const engine::Database& database, Slot slot, std::string_view key) {
-  engine::TextScratch scratch;
-  for (uint8_t db = 0; db < engine::kDatabaseCount; ++db) {
-    if (database.view(slot, key, db, scratch)) return true;
-  }
-  return false;
 }
 
 // Whether a crash may bring the slot back from a log without an operator. The node of such a log raises the cut number.
@@ -44,7 +36,7 @@ void MovedKeysCheck::follow(const ring::Table& table, MovedKeysGate& gate) {
     due_ = change != 0;
     if (change != 0) checked_.resize(kSlotCount);
   }
-  if (change_ == 0 || found_.any()) return;
+  if (!table.placement().holds_keys_back() || found_.any()) return;
   slot_ = 0;
   has_work_ = true;
 }
@@ -58,8 +50,7 @@ void MovedKeysCheck::work(const Keys& keys, size_t keys_max, Micros now) {
   check_held(keys, now);
   for (size_t left = keys_max; has_work_ && slot_ < kSlotCount; ++slot_) {
     const auto slot = static_cast<Slot>(slot_);
-    if (!keys.chains.heads(slot, 0) || checked_[slot].epoch == keys.chains.epoch(slot) || held_.contains(slot))
-      continue;
+    if (!keys.chains.heads(slot, 0) || is_checked(slot, keys.chains.epoch(slot)) || held_.contains(slot)) continue;
     if (left == 0 || !walk(keys, slot, left, now)) return;
   }
   due_ |= std::exchange(has_work_, false);
@@ -80,7 +71,7 @@ bool MovedKeysCheck::walk(const Keys& keys, Slot slot, size_t& keys_left, Micros
   if (!held_.contains(slot) && !cursor_.at_end()) return false;
   cursor_of_ = {};
   if (!held_.contains(slot)) {
-    checked_[slot] = {view.epoch, view.applied};
+    note_checked(slot, view);
     return true;
   }
   keys.gate.closed[slot] = false;
@@ -129,6 +120,7 @@ protocol::RulesChecked MovedKeysCheck::statement(const Chains& chains, const rin
   // Keys that stop being locks were never in a node's log.
   const bool frees_locks = std::ranges::count_if(table.message().next_rules, protocol::is_lock_rule) <
                            std::ranges::count_if(table.message().rules, protocol::is_lock_rule);
+  const bool waits_for_logs = table.placement().is_moving() || (table.placement().holds_keys_back() && !frees_locks);
   for (uint32_t at = 0; at < kSlotCount; ++at) {
     const auto slot = static_cast<Slot>(at);
     Checked& checked = checked_[slot];
@@ -136,7 +128,7 @@ protocol::RulesChecked MovedKeysCheck::statement(const Chains& chains, const rin
     const Chains::View view = chains.view(slot);
     if (view.epoch != checked.epoch || view.committed < checked.through) continue;
     if (checked.marks == 0) checked.marks = marks.written;
-    if (marks.synced <= checked.marks + protocol::kCutWindow && may_start_from_log(table, slot) && !frees_locks)
+    if (marks.synced <= checked.marks + protocol::kCutWindow && may_start_from_log(table, slot) && waits_for_logs)
       continue;
     protocol::append_run(statement.runs, protocol::LearnedRun{slot, slot, checked.epoch});
   }

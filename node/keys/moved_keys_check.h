@@ -5,6 +5,8 @@
 // will be none under this epoch. A slot with a key that would become a lock is opened again, so that the holder can
 // renew and release it. The slot is walked again when that key is gone [lock-patterns].
 //
+// When keys are counted or moved instead, MoveWalk visits the slots, and this class only reports them.
+//
 // Pure. Thread-safety: none; one owner.
 #pragma once
 
@@ -47,6 +49,10 @@ class MovedKeysCheck {
   // REQUIRES: no execution is suspended.
   void work(const Keys& keys, size_t keys_max, Micros now);
   [[nodiscard]] bool has_work() const { return has_work_; }
+
+  [[nodiscard]] bool is_checked(Slot slot, Epoch epoch) const { return checked_[slot].epoch == epoch; }
+  void note_checked(Slot slot, const Chains::View& view) { checked_[slot] = {view.epoch, view.applied}; }
+  void report_soon() { due_ = true; }
 
   [[nodiscard]] bool under_way() const { return change_ != 0; }
   // Whether statement() has changed since the last call.

@@ -74,6 +74,7 @@ bool Watches::unchanged(Slot slot, const std::vector<std::string>& marks, Millis
   for (const std::string& bytes : marks) {
     const auto mark = decode<WatchMark>(bytes);
     if (!mark || mark->kind != kMarkOfKeys) return false;
+    if (mark->slot != slot) unchanged = false;  // the WATCH was routed again under new rules
     if (mark->valid_until <= now) unchanged = false;
     // Under another epoch another member may have been head meanwhile, and keys_ does not know its changes.
     if (mark->epoch != chains_.epoch(slot)) unchanged = false;

@@ -306,6 +306,7 @@ RequestSource::Admission DirectClients::admit_to_all_slots(Request& request) {
   if (walk == nullptr) return Admission::head;
   const Chains& chains = store_.chains();
   if (!request.to.reads) {
+    if (view_.table.placement().is_moving()) return Admission::later;  // keys could escape to a flushed node
     if (!view_.table.has_ranges() || incomplete_as_of_ == view_.table.version()) return Admission::later;
     if (!heads_all(chains, view_.table.headed_by(view_.self))) {
       incomplete_as_of_ = view_.table.version();  // thousands of requests may ask

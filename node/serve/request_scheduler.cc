@@ -123,7 +123,7 @@ bool RequestScheduler::has_run(const Request& request) {
   if (verdict == SlotDeduplication::Verdict::fresh) return false;
   if (verdict == SlotDeduplication::Verdict::expired) request.source->send_back(request, ReplyStatus::expired);
   // The answer to a blocking command may have been null. But its client began to wait at another head, or link, then.
-  if (request.waiter != 0 && request.command != nullptr) store_.blocking.wait_again(request);
+  if (request.waiter != 0 && request.command != nullptr) store_.wait_again(request);
   return true;
 }
 
@@ -193,6 +193,11 @@ std::optional<Wait> RequestScheduler::wait_for_script(const Request& request, st
                             purged ? "+OK\r\n" : "-TRYAGAIN expired keys are still being removed\r\n");
     return request.source->after_try(request, true);
   }
+  if (is_export(request) || protocol::covers_keyspace(command)) {
+    // [move-waits-for-visits]. An export pauses while its receiver is slow, and a flush does not.
+    if (view_.table.placement().is_moving()) return request.source->after_try(request, false);
+    visited_until_ = std::max(visited_until_, view_.now.mono + view_.request_timeout() / (is_export(request) ? 1 : 8));
+  }
   if (command.routing == protocol::Routing::channel) {
     run_on_channels(request);
     return request.source->after_try(request, true);
@@ -210,7 +215,19 @@ std::optional<Wait> RequestScheduler::wait_for_script(const Request& request, st
   if (!in_turn && store_.locks().any(request.slot)) {
     if (const auto ticket = store_.line_up(request)) return in_line_at(request.slot, *ticket);
   }
-  return request.source->after_try(request, store_.execute(request));
+  if (store_.execute(request)) return request.source->after_try(request, true);
+  if (want_keys(request)) return Wait{HoldReason::keys};
+  return request.source->after_try(request, false);
+}
+
+// [fetch-before-use]. Returns whether the request has to wait until keys have come from their previous slots.
+[[gnu::noinline]] bool RequestScheduler::want_keys(const Request& request) {
+  if (!view_.table.placement().is_moving() || request.slot == protocol::kNoSlot) return false;
+  if (request.command != nullptr) return store_.arrivals.want_keys(request.slot, *request.command, request.args);
+  if (request.has(protocol::kRequestSpans)) return false;
+  const Result<protocol::Transaction> parsed = protocol::parse_transaction(request.payload, request.db);
+  const auto waits = [&](const auto& one) { return store_.arrivals.want_keys(request.slot, *one.spec, one.args); };
+  return parsed.ok() && std::ranges::count_if(parsed->commands, waits) > 0;
 }
 
 // A transaction over several slots may be long. Its leader parses it, so that is done here only when it has to be.
@@ -244,6 +261,7 @@ std::optional<Wait> RequestScheduler::run_transaction(Request& request, bool in_
   if (!in_turn) {
     if (const auto ticket = store_.line_up(*parsed, request)) return in_line_at(request.slot, *ticket);
   }
+  if (want_keys(request)) return Wait{HoldReason::keys};
   return request.source->after_try(request, store_.execute(*parsed, request));
 }
 
@@ -328,6 +346,7 @@ void RequestScheduler::park(Request& request, Wait wait) {
     if (wait.ticket != 0) store_.locks().leave(wait.slot, wait.ticket);
     return request.source->send_back(request, ReplyStatus::bounced);
   }
+  if (wait.reason == HoldReason::order) want_keys(request);  // so that one fetch serves a whole pipeline
   const bool unordered = (request.slot == protocol::kNoSlot || is_export(request)) && !request.is_direct();
   const uint64_t sender = unordered ? request.to.request + 1 : request.to.ticket.client;
   const auto queue = queues_.try_emplace({request.slot, request.to.link, sender}).first;

@@ -37,7 +37,7 @@ struct Request : Execution {
   RequestSource* source = nullptr;
   std::string_view payload;                    // one RESP request, or a transaction as in protocol/wire/transaction.h
   std::span<const protocol::SlotRange> slots;  // where the command runs when `slot` is kNoSlot
-  Epoch epoch = 0;                             // of the slot, as a router knows it
+  Epoch epoch = 0;                             // of the slot, as a router knows it; with `slots`, its era
   uint64_t users_revision = 0;                 // by which a router has judged it
   uint16_t flags = 0;                          // of protocol::RequestFlag
   bool slot_is_fixed = false;                  // a direct client's: the slot does not follow from its arguments
@@ -155,6 +155,8 @@ class RequestScheduler {
   [[nodiscard]] size_t bytes() const { return parked_bytes_ + large_bytes_; }
   // When a request last ran after it had waited for its turn [queue-is-no-failure].
   [[nodiscard]] Micros advanced_at() const { return advanced_at_; }
+  // Whether an export or a flush is probably still going from slot to slot [move-waits-for-visits].
+  [[nodiscard]] bool is_visited() const { return view_.now.mono < visited_until_; }
 
  private:
   struct Parked;
@@ -190,6 +192,8 @@ class RequestScheduler {
   [[nodiscard]] std::optional<Wait> read_slots(const Request& request, const Wait* over);
   [[nodiscard]] std::optional<Wait> write_slots(const Request& request, const Wait* over);
 
+  bool want_keys(const Request& request);
+
   void park(Request& request, Wait wait);
   void end_wait(const Parked& parked);
   void remove(Iterator parked);
@@ -216,6 +220,7 @@ class RequestScheduler {
   Micros check_at_ = kNever;
   std::set<Slot> advanced_;  // the slots in which the present run_parked() has run a request
   Micros advanced_at_ = 0;
+  Micros visited_until_ = 0;
 };
 
 }  // namespace chainring::node

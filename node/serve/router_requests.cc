@@ -122,7 +122,7 @@ void RouterRequests::submit(const Sender& sender, const Parsed& parsed, bool is_
     return Admission::answered;
   }
   if (request.slot == protocol::kNoSlot) {
-    if (view_.serving()) return Admission::head;
+    if (view_.serving() && request.epoch == view_.table.era()) return Admission::head;  // [walks-repeat]
   } else if (!request.to.any_member) {
     if (!must_bounce(request)) return Admission::head;
   } else if (may_read(request)) {
@@ -261,6 +261,7 @@ void RouterRequests::on_slots_request(ConnId link, std::string_view payload, boo
   request.resp = protocol::resp_of(head.flags);
   request.to = {this, link, head.id, {}, view_.now.mono};
   request.users_revision = head.users_revision;
+  request.epoch = head.era;
   const bool whole = parse(request);
   const bool is_info = whole && request.command->id == CommandId::info;  // its router does not ask again
   if (!is_info && has_other_users(request)) return send_back(request, ReplyStatus::bounced);
@@ -323,7 +324,7 @@ std::optional<std::string> RouterRequests::about_node(const Request& request,
   } else if (id == CommandId::cluster_slot_stats) {
     writer.bulk(encode(protocol::SlotFiguresList{store_.slot_figures(Store::Shown::served)}));
   } else if (id == CommandId::ring_top && store_.usage) {
-    writer.bulk(encode(store_.usage->top(view_.now.mono)));
+    writer.bulk(protocol::encode_top(store_.usage->top(view_.settings.data_capacity(), view_.now.mono)));
   } else if (protocol::tracks_hot_keys(id) && store_.usage) {
     writer.bulk(encode(store_.usage->hot_keys(id, request.args, {view_.now.mono, view_.key_time()})));
   } else if (id == CommandId::memory_purge) {

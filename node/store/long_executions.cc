@@ -312,7 +312,7 @@ void LongExecutions::abort_changed(const ring::Table& table, MemberId self) {
   abort_if([&](const ResumableExecution& run) {
     const Slot slot = run.requested.slot;
     return !is_settled(table, slot, chains_.epoch(slot)) || !ring::contains(table.range(slot).chain, self) ||
-           around_.rules.placement.changing() || run.rules_number != around_.rules.number;
+           around_.rules.placement.holds_keys_back() || run.rules_number != around_.rules.number;
   });
 }
 

@@ -44,9 +44,15 @@ void PreparedWrites::apply_own(Slot slot, std::string_view ops) {
   refresh_notes(slot);
 }
 
+std::vector<uint64_t> PreparedWrites::changed_keys(std::string_view ops) {
+  std::vector<uint64_t> keys = committer_.keys_of(ops);
+  if (keys.empty()) ++whole_slot_changes_;
+  return keys;
+}
+
 Sequence PreparedWrites::change(Slot slot, Millis now, std::string_view ops) {
   apply_own(slot, ops);
-  const Sequence sequence = committer_.append(slot, now, ops, committer_.keys_of(ops));
+  const Sequence sequence = committer_.append(slot, now, ops, changed_keys(ops));
   committer_.send_messages(slot, sequence, ops);
   return sequence;
 }
@@ -64,7 +70,7 @@ void PreparedWrites::decide(const Decision& decision, Millis now, std::string_vi
   engine::for_each_op(ops, [&](const engine::Op& op, std::string_view) {
     if (engine::is_message(op.code)) record.note(engine::Ops::kMessage);
   });
-  committer_.settle_together(answers, chains_.execution_time(home, now), record, committer_.keys_of(all));
+  committer_.settle_together(answers, chains_.execution_time(home, now), record, changed_keys(all));
 }
 
 PartRecorder PreparedWrites::recorder(PacedFiber& fiber, const protocol::TransactionId& id, Millis now) {

@@ -47,9 +47,12 @@ class PreparedWrites {
   // The slots in which that has happened since the last call.
   [[nodiscard]] std::vector<Slot> take_decided() { return std::exchange(decided_, {}); }
   [[nodiscard]] bool any_decided() const { return !decided_.empty(); }
+  // Grows whenever a transaction changes a whole slot that this member heads, as SWAPDB does.
+  [[nodiscard]] uint64_t whole_slot_changes() const { return whole_slot_changes_; }
 
  private:
   void apply_own(Slot slot, std::string_view ops);
+  [[nodiscard]] std::vector<uint64_t> changed_keys(std::string_view ops);
 
   DatabaseRef database_;
   Chains& chains_;
@@ -58,6 +61,7 @@ class PreparedWrites {
   std::map<Slot, std::vector<Decision>> decisions_;
   uint64_t note_changes_ = 0;  // Database::note_changes(), as of locks_ and decisions_
   std::vector<Slot> decided_;
+  uint64_t whole_slot_changes_ = 0;
   size_t piece_bytes_ = engine::kPieceBytes;
   bool leased_ = true;
   bool waits_for_disk_ = false;

@@ -38,6 +38,12 @@ Status ScriptKeys::admit(std::string_view key, uint8_t db) {
   if (!is_lock && around_->rules.holds_back(key)) {
     if (around_->rules.refuses(key)) return {ErrorCode::unavailable, std::string(protocol::kPatternIsBeingAdded)};
     unsettled_ = true;
+  } else if (!is_lock && slot == slot_ && around_->arrivals.lacks(slot, key)) {
+    // [fetch-before-use]. A transaction fetches each key as it comes to it, without running the script again.
+    if (!leaves_for_all_slots()) {
+      around_->arrivals.want(slot, key);
+      unsettled_ = true;
+    }
   } else if (!is_lock && slot == slot_) {
     const uint64_t hash = around_->database->hash_of(key);
     if (!around_->locks.any(slot) || has(hash) || around_->locks.admits_found(slot, hash)) {

@@ -13,6 +13,7 @@
 #include "engine/script/catalogue.h"
 #include "node/execution/execution.h"
 #include "node/execution/script_calls.h"
+#include "node/keys/arriving_keys.h"
 #include "node/keys/transaction_locks.h"
 
 namespace chainring::node {
@@ -25,6 +26,7 @@ class ScriptKeys final : public ScriptCalls {
     const KeyRules& rules;
     TransactionLocks& locks;
     const size_t& replicas;  // the members of the shortest chain, without its head
+    ArrivingKeys& arrivals;
   };
 
   // `declared`: the keys' hashes. `anywhere`: none was declared, so the script may run in the slot of the first key
@@ -36,8 +38,7 @@ class ScriptKeys final : public ScriptCalls {
   [[nodiscard]] std::vector<uint64_t>& hashes() { return hashes_; }
   // The other slot to run in, or kNoSlot for a transaction over several; nothing was changed here.
   [[nodiscard]] std::optional<Slot> wanted() const { return wanted_; }
-  // A key that the script wanted to use is locked, or a change of the placement rules would move it. Nothing was
-  // changed.
+  // A key that the script wanted to use is locked, or waits for a change of the placement rules. Nothing was changed.
   [[nodiscard]] bool unsettled() const { return unsettled_; }
 
   [[nodiscard]] const engine::Catalogue& catalogue() const override { return around_->loaded; }

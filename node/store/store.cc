@@ -91,19 +91,39 @@ Status Store::apply_table(const ring::Table& table, MemberId self, uint64_t leas
     });
   }
   usage->set_headed(table.headed_by(self));
+  size_t held_slots = 0;
+  for (const protocol::TableRange& range : table.message().ranges) {
+    if (ring::contains(range.chain, self)) held_slots += range.last - range.first + 1U;
+  }
+  usage->lost_time().set_placement(table.message().rules, held_slots);
   replicas_ = table.replicas_of_all();
   rules_.placement = table.placement();
   rules_.lock_prefixes = table.message().lock_prefixes;
   if (table.message().rules != rules_.texts) {
     rules_.texts = table.message().rules;
     ++rules_.number;
+    dismiss_misplaced_waiters();
   }
+  arrivals.follow(table.era());
   executions.abort_changed(table, self);
   Status applied = chains_.membership().apply_table(table, self, lease_number);
   for (const Slot slot : blocking.waiters().slots()) {
     if (!chains_.heads(slot, 0)) blocking.waiters().forget_slot(slot);
   }
   return applied;
+}
+
+// [waiters-follow]
+void Store::dismiss_misplaced_waiters() {
+  blocking.waiters().dismiss_if([this](const KeyWaiters::Wish& wish) {
+    return std::ranges::any_of(wish.keys, [&](const auto& key) { return rules_.placement.slot_of(key) != wish.slot; });
+  });
+}
+
+void Store::wait_again(const Execution& execution) {
+  blocking.wait_again(execution);
+  key_hashes_.clear();
+  if (find_keys(*execution.command, execution.args, execution.slot) != KeysAt::here) dismiss_misplaced_waiters();
 }
 
 void Store::apply_settings(const Settings& settings, Log& log) {
@@ -199,7 +219,8 @@ Store::KeysAt Store::find_keys(const protocol::CommandSpec& command, std::span<c
 [[gnu::always_inline]] inline bool Store::find_keys(const Execution& execution) {
   if (!execution.key_hash) {
     key_hashes_.clear();
-    return find_keys(*execution.command, execution.args, execution.slot) == KeysAt::here;
+    return find_keys(*execution.command, execution.args, execution.slot) == KeysAt::here &&
+           !(rules_.placement.is_moving() && arrivals.want_keys(execution.slot, *execution.command, execution.args));
   }
   if (key_hashes_.size() != 1) key_hashes_.resize(1);
   if (key_positions_.size() != 1) key_positions_.resize(1);
@@ -236,7 +257,7 @@ Store::KeysAt Store::find_keys(const protocol::Transaction& transaction, Slot sl
 }
 
 bool Store::unsettled(const protocol::Transaction& transaction) {
-  if (!rules_.placement.changing()) return false;
+  if (!rules_.placement.holds_keys_back()) return false;
   for (const protocol::QueuedCommand& command : transaction.commands) {
     key_positions_.clear();
     protocol::key_positions(*command.spec, command.args, key_positions_);
@@ -394,10 +415,19 @@ bool Store::has_turn(const Execution& execution) {
   return leaves;
 }
 
+// Only a head knows whether a key with two slots is served, and in which of them [heads-read-moving-keys].
+[[gnu::noinline]] bool Store::needs_head_in_change(const Execution& execution) {
+  if (rules_.placement.holds_keys_back()) return true;
+  key_positions_.clear();
+  protocol::key_positions(*execution.command, execution.args, key_positions_);
+  return std::ranges::any_of(key_positions_,
+                             [&](size_t at) { return rules_.placement.has_two_slots(execution.args[at]); });
+}
+
 bool Store::read(const Execution& execution, Millis margin) {
   ASSERT(chains_.view(execution.slot).active, "a member of the chain reads");
   ASSERT(execution.command->has(protocol::kReadonly), "only the head writes");
-  if (rules_.placement.changing()) return false;  // only the head knows whether moved keys are still served
+  if (rules_.placement.changing() && needs_head_in_change(execution)) return false;
   if (!find_keys(execution)) return false;
   if (locks_.any(execution.slot) && locks_.hides(execution.slot, key_hashes_)) return false;
   engine::ExecContext context = context_for(execution);
@@ -462,6 +492,8 @@ bool Store::execute(const protocol::Transaction& transaction, const RequestConte
                                [&](const auto& one) { return refuse_overdue(requested, *one.spec, one.args); });
   }
   if (const std::string why = refusal(transaction, requested); !why.empty()) {
+    const bool is_misplaced = why == kOtherRules || why == protocol::errors::kCrossSlot;
+    if (is_misplaced && requested.may_span && version_.current() >= kGroupsVersion) return false;
     committer.refuse(requested, why);
     return true;
   }

@@ -48,16 +48,20 @@ class Store final : private ChainObserver {
 
   // Runs the command. Its reply is sent now, or when the records that it depends on are committed. Returns
   // false, and does nothing, when the placement rules put one of its keys into another slot, or when a change of the
-  // rules that is under way holds one back (MovedKeysGate). What takes long may be
+  // rules that is under way holds one back (MovedKeysGate, ArrivingKeys). What takes long may be
   // suspended: then the slot is busy. REQUIRES: chains().heads(slot, 0), it is not busy, the arity fits,
   // executes(command).
   [[nodiscard]] bool execute(const Execution& execution);
 
   // Runs all commands of a transaction, with no other command in between and as one record [one-record]. When a watched
   // key may have changed, it runs none of them and the reply is null. Returns false while a change of the placement
-  // rules would move a key. A key in another slot is answered by an error. It may be suspended as well. REQUIRES:
-  // chains().heads(slot, 0), it is not busy.
+  // rules would move a key. It does so too for a key in another slot, if the sender can route the transaction again.
+  // Other senders get an error. It may be suspended as well. REQUIRES: chains().heads(slot, 0), it is not busy, and
+  // the named keys have arrived (ArrivingKeys).
   [[nodiscard]] bool execute(const protocol::Transaction& transaction, const RequestContext& requested);
+
+  // See BlockingCommands::wait_again(). The client is woken if its keys are in another slot by now.
+  void wait_again(const Execution& execution);
 
   // Answers a read at a member that is not the head, under its lease (CRAQ; Terrace and Freedman, 2009). When it reads
   // an uncommitted value, the reply waits until the value is committed. Returns false, and does nothing, when a key has
@@ -122,6 +126,9 @@ class Store final : private ChainObserver {
   void copy_ops(Slot slot, engine::CopyCursor& cursor, std::string_view record_ops, std::string& out) override;
 
   void look_ahead_at_elements(std::span<const session::ParsedRequest> requests) const;
+
+  void dismiss_misplaced_waiters();
+  [[nodiscard]] bool needs_head_in_change(const Execution& execution);
 
   // The place of a command's keys by the placement rules [agreed-slot].
   enum class KeysAt : uint8_t {
@@ -188,6 +195,7 @@ class Store final : private ChainObserver {
   ExpiryStop expiry_stop;
   Watches watches{database_, chains_, rules_};
   BlockingCommands blocking{database_};
+  ArrivingKeys arrivals{database_, chains_, locks_, busy, rules_};
   std::optional<ProvisionalChanges> provisional;  // once there is a database()
   std::unique_ptr<Usage> usage;                   // the same
   Committer committer{database_, chains_, watches, blocking};
@@ -195,7 +203,7 @@ class Store final : private ChainObserver {
   MemoryLimit memory{database_, chains_, committer};
   Eviction eviction{database_, chains_, locks_, busy, committer, memory, usage, random_};
   Defragmenter defragmenter{database_, locks_, busy};
-  LongExecutions executions{{database_, scripts.catalogue(), rules_, locks_, replicas_},
+  LongExecutions executions{{database_, scripts.catalogue(), rules_, locks_, replicas_, arrivals},
                             chains_,
                             busy,
                             statistics,

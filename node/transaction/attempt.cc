@@ -54,12 +54,21 @@ Slot Attempt::locate(std::string_view key) {
   if (!is_lock && store_.rules().holds_back(key)) give_up({protocol::Vote::Verdict::moved, {}, true});
   const Slot slot = is_lock ? protocol::kLockPart : placement.slot_of(key);
   const uint64_t hash = is_lock ? protocol::key_hash(key) : store_.database()->hash_of(key);
+  if (!is_lock && placement.moves(key)) locate_moving(key, slot, hash);
   if (!known_->hashes[slot].insert(hash).second) return slot;
   ++known_->count;
   ++known_count_;
   count_bytes();
-  known_->prefix.add(key, hash, slot);
+  known_->names.add(key, hash, slot);
   return slot;
+}
+
+// What this node knows of arrivals holds under one epoch. Only the epoch of home is fixed before the first step.
+void Attempt::locate_moving(std::string_view key, Slot slot, uint64_t hash) {
+  if (!moves_.located.insert(hash).second || (slot == id_.home && !store_.arrivals.lacks(slot, key))) return;
+  const Slot from = view_.table.placement().other_slot_of(key);
+  known_->hashes[from].insert(hash);
+  moves_.due.push_back({std::string(key), from, slot, hash});
 }
 
 void Attempt::count_bytes() {

@@ -19,8 +19,8 @@
 #include "node/member/node_view.h"
 #include "node/store/store.h"
 #include "node/transaction/messenger.h"
-#include "node/transaction/shared_prefix.h"
 #include "node/transaction/tasks.h"
+#include "node/usage/transaction_keys.h"
 #include "protocol/wire/transaction_messages.h"
 
 namespace chainring::node {
@@ -30,7 +30,7 @@ struct KnownKeys {
   std::map<Slot, boost::unordered_flat_set<uint64_t>> hashes;  // as in protocol::Step
   size_t count = 0;
   bool all_slots = false;  // as a whole
-  SharedPrefix prefix;
+  TransactionKeys names;
   // What IgnoredCalls passes from one attempt to the next [run-ahead].
   struct {
     uint64_t calls_max = UINT64_MAX;  // after so many ignored calls, scripts wait for every call
@@ -49,6 +49,19 @@ class Attempt {
     bool unserved = false;   // some slot has no head within reach, or a key no sure slot
     bool expired = false;    // a key expired before the attempt had claimed all its keys [transaction-time]
     bool lacks_log = false;  // it would write, and the logs of one of its slots are all behind [log-brakes]
+  };
+
+  // The keys that may still be in their previous slots [key-moves-once].
+  struct Moves {
+    struct Key {
+      std::string name;
+      Slot from, to;
+      uint64_t hash;
+    };
+    boost::unordered_flat_set<uint64_t> located;
+    std::vector<Key> due;           // fetch_keys() takes them
+    std::vector<uint64_t> at_home;  // the fetched keys whose new slot is home, also those that were absent
+    uint64_t carried = 0;           // the number of values that have left their previous slots
   };
 
   // `all_bytes` is the memory of all attempts. This one adds its own for as long as it exists.
@@ -79,8 +92,9 @@ class Attempt {
     charged_ = {&times, static_cast<uint32_t>(command)};
     return {times, charged_.command, *fiber_};
   }
-  // The key's slot, or protocol::kLockPart. The key is known from now on.
+  // The key's slot, or protocol::kLockPart. The key is known from now on. Call fetch_keys() before a step on it.
   Slot locate(std::string_view key);
+  [[nodiscard]] Moves& moves() { return moves_; }
   void note_all_slots() { known_->all_slots = true; }
   [[nodiscard]] KnownKeys& known() { return *known_; }  // of the member for which it acts
   // Locks the keys of the marks before any step.
@@ -153,6 +167,7 @@ class Attempt {
 
   [[nodiscard]] LockOrder lock_order(Slot slot) const;
   [[nodiscard]] Part reach(Slot slot);
+  void locate_moving(std::string_view key, Slot slot, uint64_t hash);
   void claim(Locking locking, std::span<const KnownKeys* const> keys, std::span<const std::string_view> marks);
   void begin_frame(Peer& peer);
   void enqueue(Step& step, Ticket ticket);
@@ -194,6 +209,7 @@ class Attempt {
   std::vector<Slot> recorded_;
   Micros waits_since_ = kNever;
   std::optional<Failure> failure_;
+  Moves moves_;
 };
 
 }  // namespace chainring::node

@@ -234,7 +234,7 @@ protocol::StepResult Branch::run(const Step& step) {
 // No keys: the whole slot, of whose keys a change of the placement rules may move any.
 bool Branch::lock(const Step& step, std::span<const uint64_t> keys) {
   TransactionLocks& locks = store_.locks();
-  if (keys.empty() && view_.table.placement().changing()) give_up(Verdict::moved);
+  if (keys.empty() && view_.table.placement().holds_keys_back()) give_up(Verdict::moved);
   if (step.in_script && !step.may_wait && locks.hides(step.slot, keys)) wait_for_voted(step, keys);
   if (!locks.may_claim(step.slot, id_, keys)) {
     if (!step.may_wait) give_up(Verdict::busy);
@@ -298,9 +298,15 @@ void Branch::lock_named(const Step& step, const engine::ParsedStep& parsed, Part
   const protocol::Placement& placement = view_.table.placement();
   std::vector<uint64_t> hashes;
   std::vector<std::string_view> own;
+  const bool travels = step.kind == Kind::read || step.kind == Kind::write;
   for (const std::string_view key : parsed.keys) {
     hashes.push_back(store_.database()->hash_of(key));
     if (step.db == engine::kGuestDatabase || store_.provisional->is_guest(step.slot, id_, key)) continue;
+    if (step.kind == Kind::find || (travels && placement.moves(key))) {
+      // The value travels as it is stored. Its TTL is judged when a command or `look` meets it in the new slot.
+      if (!placement.moves(key) || !placement.may_be_in(step.slot, key)) give_up(Verdict::moved);
+      continue;
+    }
     if (store_.rules().refuses(key)) give_up(Verdict::refused, protocol::kPatternIsBeingAdded);
     if (store_.rules().holds_back(key) || placement.makes_lock(key) || placement.slot_of(key) != step.slot) {
       give_up(Verdict::moved);
@@ -312,7 +318,7 @@ void Branch::lock_named(const Step& step, const engine::ParsedStep& parsed, Part
   // The slot may have been closed while this step waited.
   if (std::ranges::any_of(own, [&](std::string_view key) { return store_.rules().holds_back(key); }))
     give_up(Verdict::moved);
-  if (claimed_more && (whole_slot || !own.empty())) {
+  if (claimed_more && (whole_slot || !own.empty() || step.kind == Kind::find)) {
     // [transaction-time]: any earlier record of the slot may have removed one of these keys because it had expired.
     const Millis last_record = std::min(store_.chains().last_execution(step.slot), clock_of(step.slot));
     results_.valid_from = std::max(results_.valid_from, last_record);
@@ -439,6 +445,7 @@ protocol::StepResult Branch::walk(const Step& step, const engine::ParsedStep& pa
     });
   });
   check_head(step.slot, step.epoch);
+  if ((step.hashes.empty() ? 0 : step.hashes[0]) != view_.table.era()) give_up(Verdict::moved);  // [walks-repeat]
   const auto is_open = [&](Slot slot) {
     return slot < kSlotCount && store_.chains().heads(slot, 0) && !store_.busy.contains(slot) &&
            locks.recorded(slot).empty();

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "node/usage/usage.h"
 #include "protocol/command/lock_call.h"
 #include "protocol/reply.h"
 #include "protocol/wire/runs.h"
@@ -47,25 +48,33 @@ void count_computing(LedTransaction& led, SlotStatistics& statistics) {
   statistics.note_elements(led.requested.slot, led.script->id, led.attempt->fiber().used());
 }
 
+// In one slot, it would have run on arrival [rules-by-lost-time]. While keys move, that says nothing about the rules.
+void count_lost_time(const LedTransaction& led, const NodeView& view, LostTime& lost) {
+  if (led.known.hashes.size() < 2 || view.table.placement().is_moving()) return;
+  lost.count(led.known.names, led.requested.db, view.now.mono - led.requested.to.came_at, view.now.mono);
+}
+
 void report_times(LedTransaction& led) {
   if (led.transaction) led.times.report(led.requested, led.transaction->commands, !led.single);
 }
 
 }  // namespace
 
-void TransactionLeader::begin(const RequestContext& requested, std::string_view payload, uint16_t flags) {
+void TransactionLeader::begin(const RequestContext& requested, std::string_view payload, uint16_t flags,
+                              bool only_moves) {
   Running& running = running_[++last_number_];
   running.number = last_number_;
   running.requested = requested;
   running.payload.assign(payload);
   request_bytes_ += payload.size();
   running.single = (flags & protocol::kRequestSingle) != 0;
+  running.only_moves = only_moves;
   running.obstacle = kStillWaits;
   running.users_revision = inputs_.sessions.users().list().revision;
   running.seed = inputs_.random.next();
   running.waits_from = running.told_at = requested.to.came_at;
   // A request that was sent before may have crashed its last leader. Alone, it can be blamed for that [crash-once].
-  running.may_join = protocol::sent_of(flags) == protocol::Sent::once && prepare_to_join(running);
+  running.may_join = !only_moves && protocol::sent_of(flags) == protocol::Sent::once && prepare_to_join(running);
   check_at_ = std::min(check_at_, view_.now.mono + kCheckInterval);
   if (requested.number != 0) {
     const bool is_new = writes_.emplace(write_of(requested), &running).second;
@@ -257,7 +266,7 @@ void TransactionLeader::conclude(Running& first) {
     report_times(*member);
     if (member->scripts != nullptr)
       store_.committer.tell_calls(member->requested, *member->scripts, view_.table.placement());
-    if (member->known.hashes.size() > 1) candidates_.count(member->known.prefix, view_.now.mono);
+    count_lost_time(*member, view_, store_.usage->lost_time());
     if (commits) {
       answers.push_back({&member->requested, &member->reply});
     } else {
@@ -270,9 +279,18 @@ void TransactionLeader::conclude(Running& first) {
     participant_.end(id);
     counts_.committed += members.size();
   }
+  note_moves(*first.attempt);
   concluded_at_ = view_.now.mono;
   end_attempt(first, commits);
   for (Running* const member : members) forget(*member);
+}
+
+void TransactionLeader::note_moves(Attempt& attempt) {
+  const Attempt::Moves& moves = attempt.moves();
+  counts_.keys_moved += moves.carried;
+  if (moves.at_home.empty() || !view_.table.placement().is_moving()) return;
+  for (const uint64_t hash : moves.at_home) store_.arrivals.note_arrival(attempt.id().home, hash);
+  store_.locks().note_change();
 }
 
 // The decision of its client's previous transaction may still be lost. That one would then run later [client-order].

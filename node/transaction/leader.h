@@ -29,9 +29,14 @@
 
 #include "node/transaction/group_queues.h"
 #include "node/transaction/participant.h"
-#include "node/transaction/rule_candidates.h"
 
 namespace chainring::node {
+
+// The memory that all transactions and scripts of a node may take together.
+[[nodiscard]] inline uint64_t transaction_bytes_max(const Settings& settings) {
+  return static_cast<uint64_t>(
+      std::min(settings.number(Setting::maxmemory_transactions), settings.memory_budget().transactions));
+}
 
 class TransactionLeader {
  public:
@@ -43,7 +48,8 @@ class TransactionLeader {
   struct Counts {
     uint64_t committed = 0;  // those without a change are not counted
     uint64_t attempts = 0;
-    uint64_t met_locks = 0;  // attempts that ended at a locked key
+    uint64_t met_locks = 0;   // attempts that ended at a locked key
+    uint64_t keys_moved = 0;  // out of their previous slots
   };
 
   TransactionLeader(const NodeView& view, Store& store, const PlanInputs& inputs, Participant& participant,
@@ -51,8 +57,8 @@ class TransactionLeader {
       : view_(view), store_(store), inputs_(inputs), participant_(participant), messenger_(messenger), tasks_(tasks) {}
 
   // Leads the transaction, and answers the request. `payload`: as protocol/wire/transaction.h has it. `flags`: of
-  // protocol::RequestFlag. REQUIRES: chains().heads(requested.slot, 0).
-  void begin(const RequestContext& requested, std::string_view payload, uint16_t flags);
+  // protocol::RequestFlag. For `only_moves`, see LedTransaction. REQUIRES: chains().heads(requested.slot, 0).
+  void begin(const RequestContext& requested, std::string_view payload, uint16_t flags, bool only_moves = false);
   // The request came again, maybe by another link, while its transaction is in flight: it will be answered there
   // [transaction-once]. Returns false when there is none. Call it for each write of a router: it also tells what its
   // sender has given up.
@@ -83,10 +89,6 @@ class TransactionLeader {
   // Whether an undecided transaction of this home may write.
   [[nodiscard]] bool leads_write(Slot home) const;
   [[nodiscard]] const Counts& counts() const { return counts_; }
-  // The placement rules that would have kept recent transactions in one slot.
-  [[nodiscard]] std::vector<protocol::RuleCandidate> rule_candidates() const {
-    return candidates_.frequent(view_.now.mono);
-  }
 
  private:
   using Running = LedTransaction;
@@ -120,6 +122,7 @@ class TransactionLeader {
   [[nodiscard]] DeferredReply start(Attempt& attempt, Running& member, const protocol::QueuedCommand& command);
 
   void conclude(Running& first);
+  void note_moves(Attempt& attempt);
   void answer(Running& running, std::string reply);  // of a transaction that has changed nothing
   void fail(Running& running, const Attempt::Failure& failure);
   void break_up(Running& first, bool only_watchers = false);
@@ -156,7 +159,6 @@ class TransactionLeader {
   Micros concluded_at_ = 0;                       // when the last attempt succeeded
   uint64_t last_number_ = 0;
   Micros check_at_ = kNever;
-  RuleCandidates candidates_;
   Counts counts_;
 };
 

@@ -113,6 +113,10 @@ void TransactionLeader::lock_keys(Running& first) {
 
 DeferredReply TransactionLeader::start(Attempt& attempt, Running& member, const protocol::QueuedCommand& command) {
   const RequestContext& requested = member.requested;
+  if (member.only_moves) {
+    fetch_keys({inputs_, attempt, *command.spec, command.args, command.db, requested.resp, false});
+    return known_reply(attempt, "+OK\r\n");
+  }
   if (!protocol::runs_script(*command.spec)) {
     const bool needs_memory = command.spec->has(protocol::kDenyOom);
     return start_command({inputs_, attempt, *command.spec, command.args, command.db, requested.resp, needs_memory});

@@ -267,6 +267,7 @@ DeferredReply start_command(PlannedCommand command) {
     command.keys.push_back({command.args[position], position, command.attempt.locate(command.args[position])});
     together = together && command.keys.back().slot == command.keys.front().slot;
   }
+  fetch_keys(command);
   if (protocol::uses_key_patterns(spec, command.args)) return known_reply(command.attempt, run_with_guests(command));
   // Messages leave with home's record [channel-order].
   if (together) return run_in_slot(command, command.keys.empty() ? command.attempt.id().home : command.keys[0].slot);

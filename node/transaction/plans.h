@@ -66,6 +66,8 @@ using DeferredReply = std::function<std::string()>;
 // Values that travel (travelling_values.cc): RENAME and COPY; commands that need the values of several slots.
 [[nodiscard]] std::string move_value(const PlannedCommand& command);
 [[nodiscard]] std::string run_with_guests(const PlannedCommand& command);
+// Moves the keys that the attempt has located out of their previous slots [key-moves-once].
+void fetch_keys(const PlannedCommand& command);
 // KEYS, SCAN, DBSIZE, RANDOMKEY, INFO, FLUSHDB, FLUSHALL and SWAPDB (whole_keyspace.cc).
 [[nodiscard]] std::string run_on_keyspace(const PlannedCommand& command);
 

@@ -75,7 +75,8 @@ void TransactionManager::use_leader_link(ConnId link) {
 
 void TransactionManager::follow_table() {
   const protocol::TableMessage& table = view_.table.message();
-  const bool placed_anew = std::exchange(rules_, table.rules) != table.rules || view_.table.placement().changing();
+  const bool placed_anew =
+      std::exchange(rules_, table.rules) != table.rules || view_.table.placement().holds_keys_back();
   const bool all = placed_anew || view_.self == kNoMember;
   leader_.follow_table(all);
   participant_.follow_table(all);
@@ -98,8 +99,7 @@ void TransactionManager::work() {
 
 // Beyond the bound nobody comes, so the oldest here is soon alone. Nobody gives up while memory is on its way.
 void TransactionManager::limit_memory() {
-  const auto most = static_cast<uint64_t>(
-      std::min(view_.settings.number(Setting::maxmemory_transactions), view_.settings.memory_budget().transactions));
+  const uint64_t most = transaction_bytes_max(view_.settings);
   const uint64_t used = memory_bytes();
   store_.executions.set_crowded(used > most / 4 * 3);
   participant_.set_full(used > most);

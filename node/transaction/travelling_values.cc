@@ -1,4 +1,5 @@
 // Plans for commands that need a value in another slot than its own. Values go in pieces, by way of home.
+#include <algorithm>
 #include <deque>
 #include <map>
 #include <optional>
@@ -31,7 +32,7 @@ struct Transfer {
 
 protocol::Step step_on(const PlannedCommand& command, Kind kind, const Location& at, std::string_view argument = {}) {
   protocol::Step step = command.step(kind, at.slot, {at.key});
-  if (kind != Kind::look) step.args.push_back(argument);
+  if (kind != Kind::look && kind != Kind::find) step.args.push_back(argument);
   step.db = at.db;
   return step;
 }
@@ -116,6 +117,7 @@ class Guests {
   void invite(const std::map<std::string_view, bool>& keys) {
     std::vector<Location> homes;
     for (const auto& [name, is_read] : keys) homes.push_back({command_.attempt.locate(name), command_.db, name});
+    fetch_keys(command_);
     const std::vector<engine::KeyLook> looks = look_at(command_, homes);
     if (!host_) choose_host(keys, homes, looks);
     std::vector<Transfer> transfers;
@@ -179,6 +181,40 @@ std::string move_value(const PlannedCommand& command) {
   }
   tell_event(command, copies ? "copy_to" : "rename_to", to);
   return command.spec.id == CommandId::rename ? "+OK\r\n" : ":1\r\n";
+}
+
+// A key is in both slots only if its previous slot has gone back in time. The new slot then has the later value.
+// No memory limit refuses these steps, because a move that has begun must end [move-fits].
+void fetch_keys(const PlannedCommand& command) {
+  Attempt& attempt = command.attempt;
+  Attempt::Moves& moves = attempt.moves();
+  if (moves.due.empty()) return;
+  const std::vector<Attempt::Moves::Key> keys = std::exchange(moves.due, {});
+  const PlannedCommand fetch{command.inputs, attempt, command.spec, {}, 0, command.resp, false, command.in_script};
+  std::vector<Attempt::Ticket> tickets;
+  for (const Attempt::Moves::Key& key : keys) {
+    for (const Slot slot : {key.from, key.to})
+      tickets.push_back(attempt.send(step_on(fetch, Kind::find, {slot, 0, key.name})));
+  }
+  auto ticket = tickets.begin();
+  const auto next_found = [&] {
+    return decode_reply<std::vector<engine::FoundKey>>(attempt, attempt.take(*ticket++).reply);
+  };
+  std::vector<Transfer> transfers;
+  std::vector<Location> sources;
+  for (const Attempt::Moves::Key& key : keys) {
+    const std::vector<engine::FoundKey> left_behind = next_found();
+    const std::vector<engine::FoundKey> arrived = next_found();
+    for (const auto& [db, bytes] : left_behind) {
+      sources.push_back({key.from, db, key.name});
+      if (std::ranges::count(arrived, db, &engine::FoundKey::db) == 0)
+        transfers.push_back({sources.back(), {key.to, db, key.name}, bytes});
+    }
+    if (key.to == attempt.id().home) moves.at_home.push_back(key.hash);
+  }
+  transfer(fetch, transfers);
+  for (const Location& source : sources) attempt.post(step_on(fetch, Kind::write, source));
+  moves.carried += sources.size();
 }
 
 std::string run_with_guests(const PlannedCommand& command) {

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/text.h"
-#include "engine/generic/cursor.h"
+#include "engine/generic/scan_pass.h"
 #include "engine/step.h"
 #include "node/transaction/plans.h"
 #include "protocol/lock_keys.h"
@@ -71,6 +71,7 @@ class KeyspaceWalk {
     }
     step.last = at >= kSlotCount ? slot : last_of_head(slot);
     step.resp = protocol::RespVersion::resp2;
+    if (const uint64_t era = command_.inputs.table.era(); era != 0 && at < kSlotCount) step.hashes = {era};
     return step;
   }
 
@@ -120,6 +121,7 @@ class FoundKeys {
   // The keys of many replies are claimed together. So all are known before one of them turns out to be locked.
   void claim() {
     Attempt& attempt = command_.attempt;
+    fetch_keys(command_);
     for (Found& key : unclaimed_) {
       if (key.slot) key.ticket = attempt.send(command_.step(Kind::look, *key.slot, {key.name}));
     }
@@ -153,6 +155,8 @@ class FoundKeys {
 std::string walk_keys(const PlannedCommand& command) {
   FoundKeys found(command);
   KeyspaceWalk walk(command, {command.args[0], command.args[1]}, KeyspaceWalk::Extent::whole);
+  engine::ScanPass pass(command.inputs.table.era());
+  bool has_repeated = false;
   for (uint32_t at = 0; at < kWalkEnd;) {
     std::string reply = walk.next(at);
     if (reply.starts_with('-')) {
@@ -160,9 +164,13 @@ std::string walk_keys(const PlannedCommand& command) {
       return reply;
     }
     found.add(reply);
+    if (at != kSlotCount || !pass.repeats(command.inputs.table.era())) continue;
+    walk.stop();
+    at = 0;
+    has_repeated = true;
   }
   found.claim();
-  return found.array();
+  return has_repeated ? engine::without_repeated_keys(found.array()) : found.array();
 }
 
 std::string walk_dbsize(const PlannedCommand& command) {
@@ -215,7 +223,8 @@ std::string walk_scan(const PlannedCommand& command) {
   const std::optional<uint64_t> given = cursor_of(command.args[1]);
   if (!given) return "-ERR invalid cursor\r\n";
   FoundKeys found(command);
-  uint64_t cursor = std::min(*given, kEnd - 1);
+  engine::ScanPass pass(command.inputs.table.era());
+  uint64_t cursor = pass.resume(std::min(*given, kEnd - 1));
   KeyspaceWalk walk(command, {command.args.begin(), command.args.end()}, KeyspaceWalk::Extent::may_stop);
   for (bool goes_on = true; goes_on && cursor < kEnd;) {
     const uint64_t offset = cursor < engine::kLockCursorsBegin ? 0 : engine::kLockCursorsBegin;
@@ -230,12 +239,13 @@ std::string walk_scan(const PlannedCommand& command) {
     }
     cursor = offset + cursor_of(*next).value_or(kEnd);
     found.add(rest);
+    if (offset == 0) cursor = pass.advance(cursor, command.inputs.table.era());
     goes_on = cursor >> engine::kPositionBits >= at;
   }
   walk.stop();
   found.claim();
   std::string reply = "*2\r\n";
-  protocol::ReplyWriter(reply, command.resp).cursor(cursor < kEnd ? cursor : 0);
+  protocol::ReplyWriter(reply, command.resp).cursor(cursor < kEnd ? pass.for_client(cursor) : 0);
   return reply + found.array();
 }
 

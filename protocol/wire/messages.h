@@ -22,6 +22,7 @@
 #include "protocol/wire/eviction_messages.h"
 #include "protocol/wire/health_messages.h"
 #include "protocol/wire/load_messages.h"
+#include "protocol/wire/move_messages.h"
 #include "protocol/wire/readiness_messages.h"
 #include "protocol/wire/recovery_messages.h"
 #include "protocol/wire/router_messages.h"
@@ -104,6 +105,7 @@ struct TableMessage {
   TableVersion last_loss = 0;        // the version at which slots last lost their keys; 0: never [backup-kept]
   std::vector<LogStatus> logs = {};  // of the members that have had an append-only log
   LogStart log_start = {};           // only while slots are sealed
+  KeyMove move = {};
   void fields(auto& a) {
     logged_fields(a);
     a(saves, seals, last_loss, logs, log_start);
@@ -112,6 +114,7 @@ struct TableMessage {
   void logged_fields(auto& a) {
     a(cluster_id, generation, version, hash_seed, copies, stopped, lock_prefixes, rules, rules_change, next_rules,
       coordinators, members, ranges);
+    if (a.version() >= kGroupsVersion) a(move);
   }
 };
 
@@ -355,7 +358,11 @@ struct RulesChecked {
   bool found = false;
   std::string example;           // a key that the change would move, when one was found
   std::vector<LearnedRun> runs;  // slots without such keys, with the epochs in which the member heads them
-  void fields(auto& a) { a(member, change, found, example, runs); }
+  MoveReport move = {};          // while keys are only counted, `runs` has the slots that are counted
+  void fields(auto& a) {
+    a(member, change, found, example, runs);
+    if (a.version() >= kGroupsVersion) a(move);
+  }
 };
 
 // To the member that has applied the most: send `to` the records after `after` up to `through`, under the promised
@@ -516,12 +523,17 @@ struct SlotRange {
 };
 inline constexpr std::array kAllSlots = {SlotRange{0, kSlotCount - 1}};
 struct SlotsRequest {
+  static constexpr uint16_t kHasEra = kRequestAddressed;  // a flag that has no other use in this message
   uint64_t id = 0;
   uint8_t db = 0;
   uint16_t flags = 0;
   std::vector<SlotRange> slots;
   uint64_t users_revision = 0;  // see Judgement
-  void fields(auto& a) { a(id, db, flags, slots, users_revision); }
+  uint64_t era = 0;             // KeyMove::era at the sender; a node in another one answers for no slot [walks-repeat]
+  void fields(auto& a) {
+    a(id, db, flags, slots, users_revision);
+    if ((flags & kHasEra) != 0) a(era);
+  }
 };
 // The RESP reply for the slots in `answered` follows. The sender of the request asks again for the others.
 struct SlotsReply {

@@ -47,6 +47,7 @@ struct Step {
     // args[0] is a piece of the next step's long arguments, which then has none: their bytes u64, then the vector.
     arguments = 9,
     guard = 10,  // LOCK GUARD, in `args`; only for kLockPart [lock-guard]
+    find = 11,   // which databases have the key args[0], in its previous or its new slot [key-moves-once]
   };
   // What lack of memory does to the step.
   enum class OnFull : uint8_t {
@@ -61,7 +62,8 @@ struct Step {
   std::vector<std::string_view> args = {};
   RespVersion resp = RespVersion::resp2;
   OnFull on_full = OnFull::goes_on;
-  std::vector<uint64_t> hashes = {};  // by the cluster's seed; of locks, by key_hash()
+  std::vector<uint64_t> hashes =
+      {};  // by the cluster's seed; of locks, by key_hash(); of a walk, KeyMove::era unless 0
   Slot last = 0;
   Epoch epoch = 0;        // of the slot; another one is answered `moved`
   bool may_wait = false;  // in line for its keys [no-deadlock]; else a locked key is answered `busy`

@@ -15,6 +15,8 @@ constexpr size_t kRoundBytes = size_t{16} << 10;
 constexpr size_t kStillRoundBytes = size_t{512} << 10;
 constexpr size_t kRestFromBytes = 2048;
 constexpr Micros kRestMax = 2 * kMicrosPerMilli;
+constexpr Micros kWaitForMoveMax = 600 * kMicrosPerSecond;
+constexpr Micros kLookAtMoveEvery = 50 * kMicrosPerMilli;
 constexpr Micros kRepeatAfter = 5 * kMicrosPerMilli;
 
 std::string subject_of(const ExportRead& read) {
@@ -88,11 +90,12 @@ void Export::try_again(Micros /*now*/) {
   if (state_.stopping && command_ == protocol::CommandId::bgsave && stage_ != Stage::finished) {
     return fail("this router is stopping");
   }
-  if (!services_.table.has_ranges() || stage_ != Stage::reading) return;
+  if (!services_.table.has_ranges() || stage_ != Stage::reading || waits_for_move()) return;
   const protocol::TableMessage& table = services_.table.message();
   if (!rules_) {
     rules_ = table.rules;
     generation_ = table.generation;
+    era_ = table.move.era;
     version_ = table.version;
     walk_.set_origin({table.cluster_id, table.version, table.last_loss});
     engine::BackupConfig config{.is_point_in_time = still_, .lock_prefixes = table.lock_prefixes};
@@ -100,7 +103,8 @@ void Export::try_again(Micros /*now*/) {
     walk_.add_config(config);
   }
   // A key that was read, deleted, and made again under other rules could be read again in another slot.
-  if (table.rules != *rules_) return fail("the placement rules changed during the export; export again");
+  if (table.rules != *rules_ || table.move.era != era_)
+    return fail("the placement rules changed during the export; export again");
   if (table.generation != generation_) return fail("the cluster was recovered during the export; export again");
   // The file would claim to be from before the loss, and would replace a backup that has the keys [backup-kept].
   if (table.last_loss > version_) fail("slots lost their keys during the export; export again");
@@ -112,9 +116,25 @@ void Export::note_progress(Micros now) {
   sink_deadline_ = still_ && stage_ == Stage::reading ? now + timeout : deadline_;
 }
 
-Micros Export::next_attempt() const { return pause_ ? std::min(step_at_, pause_->next_tick()) : step_at_; }
+// [move-waits-for-visits]. A key that moves could be missed, or be in the file twice.
+bool Export::waits_for_move() const {
+  const protocol::Placement& placement = services_.table.placement();
+  return !rules_ && placement.changing() && !placement.holds_keys_back();
+}
+
+void Export::check_wait(Micros now) {
+  if (const Result<bool> ready = sink_->ready(); !ready.ok()) return end(ready.status());
+  if (now >= started_at_ + kWaitForMoveMax) return fail("keys are still moving to other slots; see RING RULES STATUS");
+  note_progress(now);
+  step_at_ = now + kLookAtMoveEvery;
+}
+
+Micros Export::next_attempt() const {
+  return pause_ && !waits_for_move() ? std::min(step_at_, pause_->next_tick()) : step_at_;
+}
 
 void Export::time_passed(Micros now) {
+  if (waits_for_move()) return check_wait(now);
   if (pause_) {
     if (const Status lasts = pause_->check(now); !lasts.ok()) return end(lasts);
     if (now >= pause_->next_request()) submit_leg(kPauseLeg, kRingPlace, Leg::write, pause_->request(now), now);

@@ -44,6 +44,8 @@ class Export final : public Operation {
   [[nodiscard]] const session::Client* receiver() const;  // of a SYNC; nullptr if it is gone, and for a file
   [[nodiscard]] std::optional<protocol::Denial> missing_right(const session::Client& client) const;  // for the SYNC
   [[nodiscard]] std::string refusal() const;
+  [[nodiscard]] bool waits_for_move() const;
+  void check_wait(Micros now);
   void step(Micros now);
   void begin_round(Micros now);
   void end_round(Micros now);
@@ -64,6 +66,7 @@ class Export final : public Operation {
   // Of the first table.
   std::optional<std::vector<std::string>> rules_;
   uint64_t generation_ = 0;
+  uint64_t era_ = 0;
   TableVersion version_ = 0;
 
   struct Round {

@@ -43,6 +43,7 @@ Fanout::Fanout(Services& services, const session::ClientRequest& request, Micros
       bytes_(request.bytes),
       merge_(merge_of(request.command->id), request.resp, gathered_bytes_max(services)) {
   open_.set();
+  if (request.command->id == CommandId::keys) pass_.emplace(services.table.era());
 }
 
 void Fanout::start(Micros now) {
@@ -83,6 +84,10 @@ void Fanout::call_answered(SlotsCall& call, const protocol::SlotsReply& reply, s
   put_back(call);
   const uint32_t settled = settle(call, reply);
   if (settled > 0) {
+    if (open_.none() && pass_ && pass_->repeats(services_.table.era())) {
+      open_.set();
+      has_repeated_ = true;
+    }
     take(body, settled);
     // A node answers for as many slots as it can in one turn [short-turns], so the rest is asked for at once.
     if (!answered() && asked_ != open_) return retry_.retry_now(now);
@@ -103,7 +108,8 @@ void Fanout::leg_ended(uint32_t, Ending ending, std::string_view reply, Micros) 
 
 void Fanout::take(std::string_view reply, uint32_t weight) {
   const bool fits = merge_.add(reply, weight, services_.random);
-  if (!fits || (open_.none() && !locks_open_)) answer(merge_.take());
+  if (!fits || (open_.none() && !locks_open_))
+    answer(has_repeated_ ? engine::without_repeated_keys(merge_.take()) : merge_.take());
 }
 
 void Fanout::abandon_moved_calls() {

@@ -8,6 +8,7 @@
 
 #include <bitset>
 
+#include "engine/generic/scan_pass.h"
 #include "router/operation/merge.h"
 #include "router/operation/operation.h"
 
@@ -41,6 +42,8 @@ class Fanout final : public Operation {
   SlotSet asked_;           // the open slots for which a call is in flight
   bool locks_open_ = true;  // the lock keyspace has not answered
   RetryTimer retry_;
+  std::optional<engine::ScanPass> pass_;  // of KEYS [walks-repeat]
+  bool has_repeated_ = false;
 };
 
 }  // namespace chainring::router

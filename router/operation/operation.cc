@@ -72,6 +72,8 @@ void Operation::send_call(Lane& lane, uint32_t tag, std::vector<protocol::SlotRa
   header.db = db_;
   header.flags = flags(false);
   header.slots = call->slots;
+  header.era = services_.table.era();
+  if (header.era != 0) header.flags |= protocol::SlotsRequest::kHasEra;
   header.users_revision = services_.clients.users().list().revision;
   lane.send(*call, protocol::FrameType::slots_request, header, bytes);
 }

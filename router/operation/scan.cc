@@ -62,12 +62,13 @@ Scan::Scan(Services& services, const session::ClientRequest& request, Micros dea
 
 void Scan::start(Micros now) {
   if (!scan_) return answer_error("ERR invalid cursor");
-  cursor_ = scan_->cursor;
+  cursor_ = pass_.resume(scan_->cursor);
   continue_walk(now);
 }
 
 void Scan::continue_walk(Micros now) {
   if (cursor_ >= engine::kLockCursorsBegin) return submit_leg(0, kLockPlace, Leg::read, command(), now);
+  cursor_ = pass_.advance(cursor_, services_.table.era());
   ask_heads(now);
 }
 
@@ -183,7 +184,7 @@ void Scan::end_round(Micros now) {
   if (limit_ <= cursor_) return wait_for_head(now);
   if (!keep_reached(round_)) return answer_error(kMalformedScanReply);
   const bool gap = wide_ && !count_reached_ && limit_ < engine::kLockCursorsBegin;
-  cursor_ = limit_;
+  cursor_ = pass_.advance(limit_, services_.table.era());
   moved_ = true;
   wide_ = true;
   if (count_reached_ || gap || count_ >= scan_->count) return answer_with_found();
@@ -199,7 +200,10 @@ bool Scan::keep_reached(std::string_view elements) {
     if (!element || element->front() != '$') return false;
     const size_t text = element->find("\r\n") + 2;
     if (element->size() < text + 2) return false;  // null
-    const Slot slot = services_.table.placement().slot_of(element->substr(text, element->size() - text - 2));
+    const std::string_view key = element->substr(text, element->size() - text - 2);
+    const protocol::Placement& placement = services_.table.placement();
+    Slot slot = placement.slot_of(key);
+    if (placement.is_moving()) slot = std::min(slot, placement.other_slot_of(key));  // it was found in either
     if (slot < limit.slot || (slot == limit.slot && limit.position > 0)) {
       elements_ += *element;
       ++count_;
@@ -216,6 +220,7 @@ void Scan::leg_ended(uint32_t, Ending ending, std::string_view reply, Micros) {
   elements_.append(found->elements);
   count_ += found->count;
   cursor_ = found->cursor;
+  has_ended_ = cursor_ == 0;
   answer_with_found();
 }
 
@@ -252,7 +257,7 @@ void Scan::answer_with_found() {
   std::string reply;
   protocol::ReplyWriter writer(reply, resp_);
   writer.array(2);
-  writer.cursor(cursor_);
+  writer.cursor(has_ended_ ? 0 : pass_.for_client(cursor_));
   writer.array(count_);
   writer.raw(elements_);
   answer(reply);

@@ -11,6 +11,7 @@
 
 #include <optional>
 
+#include "engine/generic/scan_pass.h"
 #include "router/operation/operation.h"
 
 namespace chainring::router {
@@ -61,7 +62,9 @@ class Scan final : public Operation {
 
   std::vector<std::string> args_;
   std::optional<ScanRequest> scan_;
+  engine::ScanPass pass_{services_.table.era()};
   uint64_t cursor_ = 0;
+  bool has_ended_ = false;
   uint64_t count_ = 0;  // number of elements found
   std::string elements_;
   bool moved_ = false;  // the walk has passed the client's cursor

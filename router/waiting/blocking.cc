@@ -68,6 +68,16 @@ void WaitingKeys::remove(session::ClientId client, uint64_t served) {
   waiters_.erase(at);
 }
 
+void WaitingKeys::remove_if_replanned(session::ClientId client, size_t parts,
+                                      const std::function<Place(size_t)>& place_of_part) {
+  const auto at = waiters_.find(client);
+  const auto is_elsewhere = [&](const Waiter& waiter) {
+    const size_t part = waiter.id % kPartsMax;
+    return waiter.id != kNone && (part >= parts || place_of_part(part) != waiter.place);
+  };
+  if (at != waiters_.end() && std::ranges::any_of(at->second, is_elsewhere)) remove(client);
+}
+
 void WaitingKeys::retry_outdated() {
   for (const auto& [client, waiters] : waiters_) {
     const bool old = std::any_of(waiters.begin(), waiters.end(), [this](const Waiter& one) {
@@ -135,6 +145,7 @@ void Blocking::start(Micros now) {
   if (parts_.size() > WaitingKeys::kPartsMax) {
     return answer_error("ERR the keys are in too many slots for one blocking command");
   }
+  waiting_.remove_if_replanned(client_, parts_.size(), [this](size_t part) { return parts_[part].place; });
   if (call_.takes == Takes::all) {
     read_streams(now);
     return probe(1, parts_.size() - 1, now);

@@ -32,6 +32,8 @@ class WaitingKeys {
   // something from its head.
   static constexpr uint64_t kNone = 0;
   void remove(session::ClientId client, uint64_t served = kNone);
+  // The same if the client waits at other places than its parts have now, under new placement rules [waiters-follow].
+  void remove_if_replanned(session::ClientId client, size_t parts, const std::function<Place(size_t)>& place_of_part);
   // The head has made this waiter wait for a command that was answered meanwhile.
   void cancel(uint64_t waiter, Place place);
   // The number of the first part for which a head has woken the client; 0 if there is none.

@@ -36,6 +36,8 @@ class Transaction {
   [[nodiscard]] std::optional<Place> first_place() const { return place_; }
   // Whether its keys are at several places.
   [[nodiscard]] bool spans() const { return spans_; }
+  // The placement rules have changed, so the keys that it has so far may be in any slots.
+  void distrust_place() { spans_ = spans_ || (place_ && *place_ < kSlotCount); }
   // Whether there is room for one more command of so many bytes.
   [[nodiscard]] bool has_room(size_t bytes) const {
     return commands_.size() < protocol::kTransactionCommandsMax &&

@@ -297,6 +297,10 @@ void Dispatcher::send_waiting(SlotQueue& queue, Lane& lane, Micros now) {
         };
         return hand_over(queue, request, move, now);
       }
+      if (!request.misplaced && receiver_.is_misplaced(request)) {
+        request.misplaced = true;
+        ++misplaced_;
+      }
       [[fallthrough]];
     case protocol::ReplyStatus::bounced:
     case protocol::ReplyStatus::not_leader:

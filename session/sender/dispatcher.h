@@ -65,10 +65,13 @@ class Dispatcher {
     // Called instead of answered() for a request that has not run and that find_misplaced() has found to belong
     // elsewhere. `request` says where it was.
     virtual void reroute(const Submission& /*request*/) {}
-    // The same for a script that uses keys of several places.
+    // Whether the placement rules in force send the request elsewhere. It may have been planned under earlier ones.
+    [[nodiscard]] virtual bool is_misplaced(const Outstanding& /*request*/) { return false; }
+    // Like reroute(), for a script that uses keys of several places.
     virtual void span(const Submission& request) = 0;
     // Whether span() has been called for scripts that are not answered; whether one of them is of the same client and
-    // came before this request. Then the request begins again, too.
+    // came before this request. Then the request begins again, too. A request that reroute() has to send alone
+    // counts like such a script.
     [[nodiscard]] virtual bool has_scripts_again() const { return false; }
     [[nodiscard]] virtual bool is_behind_script(const Recipient&) const { return false; }
     virtual void postpone(const Submission&) {}

@@ -51,7 +51,7 @@ void change_somewhere(protocol::TableMessage& table, Random& random) {
 
 std::string decoded(std::string_view payload, const protocol::TableMessage& present) {
   const auto table = decode_table(payload, kWireVersion, present);
-  return table ? encode(*table) : "malformed";
+  return table ? encode(*table, kWireVersion) : "malformed";
 }
 
 }  // namespace
@@ -63,7 +63,7 @@ TEST_CASE("decode_table: a change is short, and gives exactly the next map") {
     protocol::TableMessage next = base;
     ++next.version;
     for (uint64_t changes = random.below(6); changes > 0; --changes) change_somewhere(next, random);
-    const std::string whole = encode(next);
+    const std::string whole = encode(next, kWireVersion);
     const std::string payload = encode_table_change(base, next, whole, kWireVersion);
     REQUIRE(payload.size() < whole.size() / 10);
     REQUIRE(decoded(payload, base) == whole);
@@ -77,14 +77,14 @@ TEST_CASE("decode_table: a change from another map leaves the present one", "[in
   ++next.version;
   ++next.ranges[3].epoch;
   ++other.ranges[9].epoch;
-  const std::string payload = encode_table_change(base, next, encode(next), kWireVersion);
-  CHECK(decoded(payload, other) == encode(other));
-  CHECK(decoded(payload, {}) == encode(protocol::TableMessage()));
+  const std::string payload = encode_table_change(base, next, encode(next, kWireVersion), kWireVersion);
+  CHECK(decoded(payload, other) == encode(other, kWireVersion));
+  CHECK(decoded(payload, {}) == encode(protocol::TableMessage(), kWireVersion));
 }
 
 TEST_CASE("decode_table: a whole map needs no earlier one, and a truncated change is malformed") {
   const protocol::TableMessage table = long_table();
-  const std::string whole = encode(table);
+  const std::string whole = encode(table, kWireVersion);
   CHECK(encode_table_change({}, table, whole, kWireVersion) == whole);
   CHECK(decoded(whole, {}) == whole);
   std::string change = encode_table_change(table, table, whole, kWireVersion);

@@ -12,6 +12,7 @@
 #include "tests/sim/faults/upgrades.h"
 #include "tests/sim/greedy/loads.h"
 #include "tests/sim/greedy/overload.h"
+#include "tests/sim/misplaced_key.h"
 #include "tests/sim/power/power_cuts.h"
 #include "tests/sim/users/revocations.h"
 
@@ -44,6 +45,11 @@ constexpr int64_t kGreedyLinkBytesPerUs = 25;
 
 bool has_greedy_client(const ClusterPlan& plan) {
   return plan.scenario == Scenario::all_faults && plan.seed % 16 == 13;
+}
+
+bool moves_keys(const ClusterPlan& plan) {
+  constexpr Scenario kWithMoves[] = {Scenario::all_faults, Scenario::calm, Scenario::failure, Scenario::restart};
+  return plan.seed % 4 == 2 && std::ranges::count(kWithMoves, plan.scenario) != 0;
 }
 
 bool is_pair(const std::string& key) {
@@ -213,6 +219,8 @@ RunReport Cluster::run() {
   world_.start(hosts_.operator_host());
   hosts_.the_operator()->follow(duties_);
   if (plan_.scenario != Scenario::all_faults) hosts_.the_operator()->leave_the_rules();
+  notebook_.keys_move = moves_keys(plan_);
+  if (notebook_.keys_move) hosts_.the_operator()->move_keys();
   everybody_knows_at_ = world_.now() + kKnownWithin;
   RunReport report;
   if (plan_.scenario == Scenario::users) {
@@ -248,6 +256,7 @@ RunReport Cluster::run() {
   wait(kInPlaceWithin, "all is quiet, and copies differ", [this] { return all_in_place() && difference().empty(); });
   if (!violation_.empty() && !all_in_place()) append_text(violation_, "; ", misplaced());
   if (!violation_.empty()) append_text(violation_, "; ", difference());
+  if (violation_.empty()) violate(misplaced_key(hosts_));
   if (violation_.empty()) invariants_.check_all_slots();
   if (violation_.empty()) violation_ = invariants_.violation();
   duties_.update_losses();
@@ -399,7 +408,9 @@ void Cluster::judge_waits(RunReport& report) {
   for (const Operation& operation : notebook_.operations) {
     const bool at_a_router = operation.client <= hosts_.clients().size();
     if (!at_a_router || operation.called < everybody_knows_at_) continue;
-    const bool is_judged = operation.called >= notebook_.no_errors_from;
+    // A request for a moving key may wait for several slots in turn.
+    const bool is_judged =
+        operation.called >= (notebook_.keys_move ? notebook_.at_rest_from : notebook_.no_errors_from);
     if (operation.returned == kNever && !is_judged) continue;
     const auto forgotten = notebook_.forgotten_at.find(operation.place);
     const Micros ended =

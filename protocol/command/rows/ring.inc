@@ -51,8 +51,8 @@ COMMAND(ring_restart, "ring|restart", "incarnation", 3, kAdmin | kNoScript | kRi
   .summary = "Has one process drain and exit, so that its service manager starts it again.")
 COMMAND(ring_resume, "ring|resume", "", 2, kAdmin | kNoScript | kWrite | kRingCommand, Routing::coordinator,
   .group = Group::ring, .since = "0.1.0", .complexity = "O(1)", .summary = "Resumes resharding after RING PAUSE.")
-COMMAND(ring_rules, "ring|rules", "<LIST | ADD pattern | REMOVE pattern>", -3, kAdmin | kNoScript | kRingCommand,
-  Routing::coordinator, .group = Group::ring, .since = "0.1.0",
+COMMAND(ring_rules, "ring|rules", "<LIST | STATUS | ADD pattern [PLAN | MOVE] | REMOVE pattern [PLAN | MOVE]>", -3,
+  kAdmin | kNoScript | kRingCommand, Routing::coordinator, .group = Group::ring, .since = "0.1.0",
   .complexity = "O(N) where N is the number of keys for changes, of rules for LIST",
   .summary = "Lists, adds or removes placement rules, which say which part of a key decides its slot.")
 COMMAND(ring_serve_empty, "ring|serve-empty", "slots [slots ...] [GONE node [node ...]]", -3,

@@ -72,6 +72,46 @@ TEST_CASE("RingState: a change of the rules waits for its outcome, and members o
   CHECK(f.ring.rules().size() == 1);
 }
 
+TEST_CASE("RulesCheck.decide: a move begins only if every member has room for its gain", "[move-fits]") {
+  const uint64_t free_bytes = GENERATE(999, 1000);
+  Fixture f;
+  f.ring.apply(RulesEntry{kAdd.verb, kAdd.pattern, protocol::RulesPhase::prepare});
+  f.all_clean();
+  const TableVersion change = f.ring.rules_change().since;
+  f.check->on_statement({2, change, false, "", {}, {.keys = 3, .gains = {{3, 1200}}}});
+  f.check->on_statement({3, change, false, "", {}, {.keys = 4, .gains = {{3, -200}}, .free_bytes = free_bytes}});
+  const RulesOutcomeEntry outcome = f.judge().value();
+  CHECK(outcome.estimate.keys == 7);
+  f.ring.apply(outcome);
+  CHECK(f.ring.is_moving_keys() == (free_bytes == 1000));
+  CHECK(f.ring.rules().size() == (free_bytes == 1000 ? 1 : 0));
+}
+
+TEST_CASE("RulesCheck.decide: a move has no time limit, and outlasts a recovery", "[move-ends]") {
+  Fixture f;
+  f.ring.apply(RulesEntry{kAdd.verb, kAdd.pattern, protocol::RulesPhase::prepare});
+  f.all_clean();
+  f.ring.apply(f.judge().value());
+  CHECK_FALSE(f.ring.holds_keys_back());  // so slots are repaired
+  CHECK_FALSE(f.ring.check(kRemove).ok());
+  CHECK_FALSE(f.judge().has_value());
+  f.now += 2 * RulesCheck::kPatience;
+  CHECK_FALSE(f.judge().has_value());
+
+  RecoverEntry recovery{{}, f.ring.table()};
+  recovery.found.cluster_id = recovery.table.cluster_id;
+  recovery.found.generation = recovery.table.generation + 1;
+  recovery.found.copies = recovery.table.copies;
+  RingState recovered;
+  recovered.apply(decode<RecoverEntry>(encode(recovery, kWireVersion), kWireVersion).value());
+  CHECK(recovered.is_moving_keys());
+
+  f.all_clean();
+  f.ring.apply(f.judge().value());
+  CHECK(f.ring.rules_change().since == 0);
+  CHECK(f.ring.key_move().era == 2);
+}
+
 TEST_CASE("RingState.check: what is wrong with a rule is said") {
   Fixture f;
   CHECK(contains_text(f.ring.check({RulesVerb::add, "bull:*"}).message(), "needs one part in parentheses"));

@@ -235,10 +235,10 @@ TEST_CASE("RingState: what it writes is what it reads") {
   f.place({1, 2, 3});
   f.intend({{10, 20, {3, 4}}, {30, 40, {5}}});
   f.set_state(2, MemberState::absent);
-  const std::string bytes = encode(f.ring);
-  const auto read = decode<RingState>(bytes);
+  const std::string bytes = encode(f.ring, kWireVersion);
+  const auto read = decode<RingState>(bytes, kWireVersion);
   REQUIRE(read.has_value());
-  REQUIRE(encode(*read) == bytes);
+  REQUIRE(encode(*read, kWireVersion) == bytes);
   REQUIRE(read->ranges() == f.ring.ranges());
 }
 

@@ -133,7 +133,7 @@ TEST_CASE("State: restored from a snapshot at any place, it goes on as if it had
   }
   REQUIRE(restored.replies == whole.replies);
   REQUIRE(restored.state.snapshot() == whole.state.snapshot());
-  REQUIRE(encode(restored.state.ring().table()) == encode(whole.state.ring().table()));
+  REQUIRE(encode(restored.state.ring().table(), kWireVersion) == encode(whole.state.ring().table(), kWireVersion));
 }
 
 TEST_CASE("State: locks that expire at one moment go in the same order, whether it was restored or not",

@@ -255,12 +255,12 @@ TEST_CASE("map_format: a released file stays readable", "[map-on-disk]") {
         "000000000000060000000000000007000000000000000800000000000000090000000001056c6f636b3a0105613a282a29000000000000"
         "0000000102633101680a000101000000026e310b0000000000000001680c000166017a6400000001010000ff3f0d000000000000000101"
         "0000000e00000000000000010100000000");
-  CHECK(encode(*parse_map_file(map_file_bytes(map))) == encode(map));
+  CHECK(encode(*parse_map_file(map_file_bytes(map)), 0) == encode(map, 0));
 
-  const std::string without_users = encode(map).substr(sizeof map.format);
+  const std::string without_users = encode(map, 0).substr(sizeof map.format);
   map.format = 2;
   map.users = {15, true};
-  CHECK(hex_of_bytes(encode(map)) == "02000000" + hex_of_bytes(without_users) + "0f0000000000000001");
+  CHECK(hex_of_bytes(encode(map, 0)) == "02000000" + hex_of_bytes(without_users) + "0f0000000000000001");
   CHECK(parse_map_file(map_file_bytes(map))->users == map.users);
 
   map.format = kMapFormat + 1;

@@ -16,7 +16,7 @@ std::optional<protocol::RulesChecked> last_statement(Scene& scene) {
   std::optional<protocol::RulesChecked> last;
   for (const Frame& frame : scene.frames(scene.coordinator)) {
     if (frame.type != protocol::FrameType::rules_checked) continue;
-    const auto statement = decode<protocol::RulesChecked>(frame.payload);
+    const auto statement = decode<protocol::RulesChecked>(frame.payload, kWireVersion);
     REQUIRE(statement.has_value());
     last = *statement;
   }

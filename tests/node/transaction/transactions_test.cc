@@ -225,7 +225,7 @@ TEST_CASE("Participant: keys that a transaction is about to write count for a ch
   bool found = false;
   for (const Frame& frame : part.scene.frames(part.scene.coordinator)) {
     if (frame.type != FrameType::rules_checked) continue;
-    found = found || decode<protocol::RulesChecked>(frame.payload)->found;
+    found = found || decode<protocol::RulesChecked>(frame.payload, kWireVersion)->found;
   }
   CHECK(found);
 }
@@ -493,7 +493,7 @@ TEST_CASE("Participant: a slot is not reported free of matching keys while an op
   size_t runs = 0;
   for (const Frame& frame : part.scene.frames(part.scene.coordinator)) {
     if (frame.type == FrameType::rules_checked)
-      runs = decode<protocol::RulesChecked>(frame.payload).value().runs.size();
+      runs = decode<protocol::RulesChecked>(frame.payload, kWireVersion).value().runs.size();
   }
   CHECK(runs == 2);  // the slots before it, and those after it
 }

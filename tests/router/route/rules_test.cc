@@ -109,14 +109,31 @@ TEST_CASE("Router: a write that may have run is settled by its number before it 
   CHECK(rig.read(served.client) == "+OK\r\n+OK\r\n");
 }
 
-TEST_CASE("Router: a command whose keys new rules take apart is split, and legs find their keys again") {
+TEST_CASE("Router: a request whose keys new rules take apart becomes a transaction, and none overtakes it",
+          "[rerouted-in-order]") {
   ServedByRules served(kBull);
   Rig& rig = served.rig;
-  rig.request(served.client, {"MGET", kRuledKey, kSecond});
-  const auto whole = rig.requests(1);
-  REQUIRE(whole.size() == 1);
+  const bool is_multi = GENERATE(false, true);
+  if (is_multi) rig.request(served.client, {"MULTI"});
+  rig.request(served.client, {"RENAME", kRuledKey, kSecond});
+  if (is_multi) rig.request(served.client, {"EXEC"});
+  rig.request(served.client, {"SET", kRuledKey, "later"});
+  const auto before = rig.requests(1);
+  REQUIRE(before.size() == 2);
   served.change({});
-  served.misplace(whole[0]);
+  for (const Arrived& one : before) served.misplace(one);
+  rig.advance(5);
+  const auto alone = rig.requests(1);
+  REQUIRE(alone.size() == 1);
+  CHECK((alone[0].header.flags & protocol::kRequestSpans) != 0);
+  rig.reply(1, alone[0].header.id, is_multi ? "*1\r\n+OK\r\n" : "+OK\r\n");
+  CHECK(told(rig.requests(1)) == std::vector{concat(kApart, " 1 later")});
+}
+
+TEST_CASE("Router: the legs of a split command find their keys under new rules") {
+  ServedByRules served;
+  Rig& rig = served.rig;
+  rig.request(served.client, {"MGET", kRuledKey, kSecond});
   const auto legs = rig.requests(1);
   REQUIRE(legs.size() == 2);
   served.change(kBull);

@@ -102,8 +102,12 @@ std::vector<Loss> losses_of(const std::string& key, const Notebook& notebook) {
   std::vector<Loss> losses;
   for (const SlotLoss& lost : notebook.lost_slots) {
     // The placement rules in force decided where such a key was, so it may have been lost with either slot.
-    const bool ruled = is_one_of(kRuled, key);
-    const bool with_rule = ruled && lost.slots.test(protocol::slot_of_tag(kPlacementTag));
+    std::vector<std::string_view> tags;
+    if (is_one_of(kRuled, key)) tags.push_back(kPlacementTag);
+    if (notebook.keys_move) tags.insert(tags.end(), std::begin(kMovingTags), std::end(kMovingTags));
+    const bool ruled = !tags.empty();
+    const bool with_rule =
+        std::ranges::any_of(tags, [&](auto tag) { return lost.slots.test(protocol::slot_of_tag(tag)); });
     if (!lost.slots.test(protocol::slot_of(key)) && !with_rule) continue;
     Loss loss = lost.when;
     if (ruled) loss.certain = false;

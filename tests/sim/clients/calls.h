@@ -29,6 +29,9 @@ namespace chainring::sim {
 // A placement rule that operators add and remove, and the tag that it gives to matching keys.
 inline constexpr std::string_view kPlacementRule = "bull:(*):**";
 inline constexpr std::string_view kPlacementTag = "queue";
+// Rules whose keys operators move in some runs, and their tags. Nearly every key without a {tag} matches one.
+inline constexpr std::string_view kMovingRules[] = {"**(t)**", "**(e)**"};
+inline constexpr std::string_view kMovingTags[] = {"t", "e"};
 
 // By how much a key's expiry may differ from true time: wall clocks are stepped by 250 ms to either side, and a node
 // learns the leader's clock only now and then.
@@ -87,6 +90,7 @@ struct Notebook {
   // Some node has less memory than it uses, now and then. Where that is so at all, keys may go at any time.
   bool memory_is_short = false;
   bool keys_may_go = false;
+  bool keys_move = false;  // by kMovingRules
   // For calls from this time on, every error of a router is a complaint.
   Micros no_errors_from = kNever;
   // For calls from this time on, errors of nodes are complaints too, except MOVED: nothing fails any more, and the ring

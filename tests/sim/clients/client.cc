@@ -553,7 +553,7 @@ void Client::failed(const Open& open, const protocol::ReplyValue& reply) {
 void Client::note_given_up(const Open& open) {
   if (world_time_ - open.called < kGivenUpAfter || open.called <= mset_answered_at_) return;
   for (size_t i = open.index; i < open.index + open.count; ++i) {
-    if (!is_ruled(notebook_.operations[i].key)) given_up_.push_back({i, world_time_});
+    if (!notebook_.keys_move && !is_ruled(notebook_.operations[i].key)) given_up_.push_back({i, world_time_});
   }
 }
 

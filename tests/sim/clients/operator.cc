@@ -52,7 +52,8 @@ void Operator::turn(Now now, std::span<const NetEvent> events) {
     transport_.consume(conn_, extent.size);
     take(reply);
     waits_ = false;
-    const Micros think_most = on_duty_ ? kDutyAgain : plan_.think_most / (pattern_changes_left_ > 0 ? 4 : 1);
+    const Micros think_most =
+        on_duty_ ? kDutyAgain : plan_.think_most / (pattern_changes_left_ > 0 || moves_keys_ ? 4 : 1);
     ask_at_ = now.mono + static_cast<Micros>(random_.below(static_cast<uint64_t>(think_most)));
   }
   if (up_ && !waits_ && now.mono >= ask_at_) ask();
@@ -66,6 +67,11 @@ void Operator::take(const protocol::ReplyValue& reply) {
 // Some of the requests are refused, with "in the ring already" or "no change is under way". That is intended.
 std::vector<std::string> Operator::draw_request() {
   if (retired_) return {"RING", "RESUME"};
+  if (moves_keys_ && random_.percent(50)) {
+    const size_t rule = random_.below(std::size(kMovingRules));
+    has_asked_for_rule_.at(rule) = !has_asked_for_rule_.at(rule);
+    return {"RING", "RULES", has_asked_for_rule_.at(rule) ? "ADD" : "REMOVE", std::string(kMovingRules[rule]), "MOVE"};
+  }
   const std::string& node = plan_.nodes[random_.below(plan_.nodes.size())];
   const uint64_t choice = random_.below(leaves_the_rules_ ? 100 : 150);
   // Holders make most changes of the pattern fail. So they come in series, or a removal would seldom meet a lock.

@@ -3,6 +3,7 @@
 // Thread-safety: none.
 #pragma once
 
+#include <array>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -54,6 +55,8 @@ class Operator final : public Process {
   // It changes no placement rules from now on. While rules change, requests for the affected keys wait until all
   // routers and nodes know the new rules.
   void leave_the_rules() { leaves_the_rules_ = true; }
+  // Half of its requests add or remove one of kMovingRules, also after leave_the_rules().
+  void move_keys() { moves_keys_ = true; }
 
  private:
   void dial(Now now);
@@ -69,6 +72,8 @@ class Operator final : public Process {
   bool waits_ = false;
   bool retired_ = false;
   bool leaves_the_rules_ = false;
+  bool moves_keys_ = false;
+  std::array<bool, 2> has_asked_for_rule_ = {};  // of kMovingRules
   int pattern_changes_left_ = 0;
   bool changes_pattern_ = false;  // the open request does
   bool has_pattern_ = false;      // as far as the replies have told

@@ -65,7 +65,7 @@ LargeReport LargeCluster::run() {
   wait("the cluster to stay settled", [this] { return has_settled(); });
   if (violation_.empty()) {
     compare_copies();
-    report.table_bytes = encode(hosts_.leader()->state().ring().table()).size();
+    report.table_bytes = encode(hosts_.leader()->state().ring().table(), kWireVersion).size();
   }
   for (const HostId host : counting_clients_) report.writes += client(host).writes();
   report.violation = violation_;

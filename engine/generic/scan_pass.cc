@@ -1,0 +1,51 @@
+#include "engine/generic/scan_pass.h"
+
+#include <set>
+#include <utility>
+
+#include "base/text.h"
+#include "protocol/resp.h"
+#include "protocol/split_replies.h"
+
+namespace chainring::engine {
+namespace {
+
+constexpr uint64_t kEraBits = 0x7f;
+constexpr uint64_t kLastPassBit = 0x80;
+
+}  // namespace
+
+uint64_t ScanPass::resume(uint64_t cursor) {
+  if (era_ == 0 || cursor >= kLockCursorsBegin) return cursor;
+  if ((cursor & kEraBits) != (era_ & kEraBits)) return 0;
+  is_second_ = (cursor & kLastPassBit) != 0;
+  return cursor & ~(kEraBits | kLastPassBit);
+}
+
+uint64_t ScanPass::advance(uint64_t cursor, uint64_t era) {
+  if (std::exchange(era_, era) != era) {
+    is_second_ = false;
+    return 0;
+  }
+  const bool needs_second = cursor >= kLockCursorsBegin && era % 2 == 1;
+  return needs_second && !std::exchange(is_second_, true) ? 0 : cursor;
+}
+
+uint64_t ScanPass::for_client(uint64_t cursor) const {
+  if (era_ == 0 || cursor >= kLockCursorsBegin) return cursor;
+  const bool is_last = is_second_ || era_ % 2 == 0;
+  return (cursor & ~(kEraBits | kLastPassBit)) | (era_ & kEraBits) | (is_last ? kLastPassBit : 0);
+}
+
+std::string without_repeated_keys(std::string_view reply) {
+  std::string_view rest = reply;
+  if (!protocol::take_number('*', rest)) return std::string(reply);
+  std::set<std::string_view> seen;
+  std::string bulks;
+  while (const std::optional<std::string_view> key = protocol::take_bulk(rest)) {
+    if (seen.insert(*key).second) protocol::ReplyWriter(bulks, protocol::RespVersion::resp2).bulk(*key);
+  }
+  return concat('*', seen.size(), "\r\n", bulks);
+}
+
+}  // namespace chainring::engine

@@ -1,0 +1,60 @@
+#include "node/keys/arriving_keys.h"
+
+#include <algorithm>
+
+#include "engine/keyspace/entry.h"
+
+namespace chainring::node {
+
+bool is_in_any_database(const engine::Database& database, Slot slot, std::string_view key) {
+  engine::TextScratch scratch;
+  for (uint8_t db = 0; db < engine::kDatabaseCount; ++db) {
+    if (database.view(slot, key, db, scratch)) return true;
+  }
+  return false;
+}
+
+void ArrivingKeys::follow(uint64_t era) {
+  if (std::exchange(era_, era) == era) return;
+  recent_ = decltype(recent_)();
+  older_ = decltype(older_)();
+  wanted_.clear();
+  has_news_ = false;
+}
+
+// The record that brought a key may be lost with its epoch, and the key is then in its previous slot again.
+uint64_t ArrivingKeys::under_epoch(Slot slot, uint64_t hash) const { return hash + chains_.epoch(slot); }
+
+void ArrivingKeys::note_arrival(Slot slot, uint64_t hash) const {
+  if (recent_.size() >= kKnownKeysMax) older_ = std::exchange(recent_, {});
+  recent_.insert(under_epoch(slot, hash));
+}
+
+bool ArrivingKeys::has_arrived(Slot slot, std::string_view key) const {
+  const uint64_t hash = database_->hash_of(key);
+  if (recent_.contains(under_epoch(slot, hash))) return true;
+  if (!older_.contains(under_epoch(slot, hash))) {
+    const bool may_be_provisional =
+        busy_.contains(slot) || !locks_.is_free(slot, {&hash, 1}, TransactionLocks::Use::read);
+    if (may_be_provisional || !is_in_any_database(*database_, slot, key)) return false;
+  }
+  note_arrival(slot, hash);
+  return true;
+}
+
+void ArrivingKeys::want(Slot slot, std::string_view key) {
+  if (wanted_.size() < kWantedKeysMax) has_news_ |= wanted_.emplace(slot, key).second;
+}
+
+bool ArrivingKeys::want_keys(Slot slot, const protocol::CommandSpec& command, std::span<const std::string_view> args) {
+  if (!rules_.placement.is_moving() || !protocol::takes_keys(command)) return false;
+  std::vector<size_t> positions;
+  protocol::key_positions(command, args, positions);
+  if (std::ranges::any_of(positions, [&](size_t at) { return rules_.placement.slot_of(args[at]) != slot; }))
+    return false;
+  std::erase_if(positions, [&](size_t at) { return !lacks(slot, args[at]); });
+  for (const size_t at : positions) want(slot, args[at]);
+  return !positions.empty();
+}
+
+}  // namespace chainring::node

@@ -1,0 +1,61 @@
+// Starts the transactions that do nothing but move keys to their new slots [key-moves-once]. A *fetch* gets the keys
+// that requests are waiting for, and their new slot leads it. A *sweep* carries keys that MoveWalk has found, and one
+// of their previous slots leads it. Neither is retried here: the requests and the walk come back to a key that stays.
+//
+// Pure. Thread-safety: none; one owner. The arguments of the constructor outlive it. Limits: the constants below.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "node/transaction/leader.h"
+
+namespace chainring::node {
+
+class KeyMover final : private ReplyReceiver {
+ public:
+  static constexpr size_t kBatchKeysMax = 256;
+  static constexpr size_t kSweepsMax = 2;     // in flight
+  static constexpr size_t kFetchesMax = 256;  // the same
+
+  KeyMover(const NodeView& view, Store& store, TransactionLeader& leader)
+      : view_(view), store_(store), leader_(leader) {}
+
+  // Starts the fetches that are due. Call it in each turn of a move.
+  void work();
+  [[nodiscard]] Micros next_tick() const;
+
+  // REQUIRES: sweeps() < kSweepsMax, and there are keys.
+  void sweep(Slot home, const std::vector<std::string>& keys) { start(home, keys, std::nullopt); }
+  [[nodiscard]] size_t sweeps() const { return in_flight_.size() - fetching_.size(); }
+
+  [[nodiscard]] uint64_t keys_moved() const { return leader_.counts().keys_moved; }  // since the node started
+  [[nodiscard]] const std::string& obstacle() const { return obstacle_; }            // see protocol::MoveReport
+
+ private:
+  // The new slot, and the head of the previous ones. One fetch is in flight on each route, so the keys that are wanted
+  // meanwhile share the next one. A head that is down holds up only its own keys.
+  using Route = std::pair<Slot, MemberId>;
+
+  void start(Slot home, const std::vector<std::string>& keys, std::optional<Route> route);
+  void end(uint64_t number, bool has_moved);
+
+  void release(Slot slot, const Destination& to, std::string_view reply) override;
+  void unsettled(Slot /*slot*/, const Destination& to) override { end(to.request, false); }
+  void undone(Slot /*slot*/, const Destination& to, std::optional<Slot> /*wanted*/) override { end(to.request, false); }
+
+  const NodeView& view_;
+  Store& store_;
+  TransactionLeader& leader_;
+  std::map<uint64_t, std::optional<Route>> in_flight_;  // by number; a sweep has no route
+  std::set<Route> fetching_;
+  uint64_t last_number_ = 0;
+  size_t fetched_keys_max_ = kBatchKeysMax;
+  bool has_free_route_ = false;  // since the last work()
+  Micros rests_until_ = 0;
+  std::string obstacle_;
+};
+
+}  // namespace chainring::node

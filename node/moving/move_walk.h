@@ -1,0 +1,70 @@
+// Visits the slots that this node heads, to count the keys that new placement rules would move, or to have them moved
+// (docs/design/moving-keys.md). It makes one pass after the other, and leaves out the slots that MovedKeysCheck has
+// under their present epoch. During a move, a slot gets there after a whole walk that has met no such key [move-ends].
+//
+// Pure. Thread-safety: none; one owner. The arguments of the constructor outlive it.
+#pragma once
+
+#include <map>
+#include <optional>
+
+#include "node/keys/moved_keys_check.h"
+#include "node/moving/key_mover.h"
+#include "node/moving/move_count.h"
+#include "node/serve/request_scheduler.h"
+
+namespace chainring::node {
+
+class MoveWalk {
+ public:
+  MoveWalk(const NodeView& view, Store& store, MovedKeysCheck& check, KeyMover& mover, const RequestScheduler& requests,
+           const session::Clients& sessions)
+      : view_(view), store_(store), check_(check), mover_(mover), requests_(requests), sessions_(sessions) {}
+
+  // Call it for each new cluster map.
+  void follow_table();
+  // Looks at about `keys_max` keys. Call it in each turn of a change of the rules.
+  void work(size_t keys_max);
+  [[nodiscard]] Micros next_tick() const;
+  [[nodiscard]] protocol::MoveReport report() const;
+
+ private:
+  // The walk over one slot. It outlasts a pass that finds the slot busy.
+  struct SlotProgress {
+    Epoch epoch = 0;
+    uint64_t whole_slot_changes = 0;  // see PreparedWrites
+    engine::CopyCursor cursor = {};
+    bool is_clean = true;
+  };
+  // Of one phase.
+  struct State {
+    TableVersion change = 0;
+    uint64_t moved_before = 0;
+    std::optional<MoveCount> count = {};  // unless keys are moving
+    std::map<Slot, SlotProgress> begun = {};
+    Slot next = 0;
+    Micros rests_until = 0;
+    bool has_news = false;  // this pass has finished a slot
+    // The next sweep.
+    std::vector<std::string> keys = {};
+    uint64_t bytes = 0;
+    Slot home = 0;
+  };
+
+  [[nodiscard]] bool is_open(Slot slot) const;
+  [[nodiscard]] SlotProgress& progress_of(Slot slot);
+  [[nodiscard]] size_t walk_some(Slot slot);
+  void take_key(Slot slot, uint8_t db, std::string_view key);
+  void send_sweep();
+  void end_pass();
+
+  const NodeView& view_;
+  Store& store_;
+  MovedKeysCheck& check_;
+  KeyMover& mover_;
+  const RequestScheduler& requests_;
+  const session::Clients& sessions_;
+  std::optional<State> state_;
+};
+
+}  // namespace chainring::node

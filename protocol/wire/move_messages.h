@@ -1,0 +1,78 @@
+// What nodes and coordinators exchange when a change of the placement rules moves keys (docs/design/moving-keys.md).
+// All of it exists from kGroupsVersion on. Bytes are those of one copy in memory.
+//
+// Thread-safety: plain values.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/ids.h"
+
+namespace chainring::protocol {
+
+// What the nodes do for the change of the rules that is under way.
+enum class RulesPhase : uint8_t {
+  check = 0,    // they hold back the keys that would move, and the change is refused if one exists
+  plan = 1,     // they count these keys, and the rules stay as they are
+  prepare = 2,  // they count them, and only heads read them; the move follows if it fits
+  move = 3,     // the new rules are in force, and keys leave their previous slots
+};
+
+// A part of the cluster map.
+struct KeyMove {
+  RulesPhase phase = RulesPhase::check;          // also when no change is under way
+  uint64_t era = 0;                              // grows by one when a move begins or ends, so it is odd during a move
+  std::vector<std::string> previous_rules = {};  // only during a move
+  uint64_t keys = 0;                             // how many the move has to carry, as they were counted before it
+  void fields(auto& a) { a(phase, era, previous_rules, keys); }
+};
+
+// A member's share of a count, or of the progress of a move.
+struct MoveReport {
+  static constexpr size_t kSlotsMax = 256;
+  struct SlotBytes {
+    Slot slot = 0;
+    uint64_t bytes = 0;
+    void fields(auto& a) { a(slot, bytes); }
+  };
+  struct Gain {
+    MemberId member = kNoMember;
+    int64_t bytes = 0;
+    void fields(auto& a) { a(member, bytes); }
+  };
+
+  // Of the keys that would leave the slots which it has counted.
+  uint64_t keys = 0;
+  uint64_t bytes = 0;
+  uint64_t largest_key_bytes = 0;
+  std::vector<Gain> gains = {};
+  std::vector<SlotBytes> largest_slots = {};  // where most bytes of those slots would be afterwards
+  // Of the member itself.
+  uint64_t free_bytes = UINT64_MAX;
+  uint64_t key_bytes_max = UINT64_MAX;  // that its transactions can carry
+  uint64_t direct_clients = 0;
+  bool is_visited = false;    // an export or a flush is going from slot to slot [move-waits-for-visits]
+  uint64_t keys_moved = 0;    // by the transactions that it has led
+  std::string obstacle = {};  // the error of its last batch of keys, if that has failed
+
+  void fields(auto& a) {
+    a(keys, bytes, largest_key_bytes, gains, largest_slots, free_bytes, key_bytes_max, direct_clients, is_visited,
+      keys_moved, obstacle);
+  }
+};
+
+// The sum of all counts.
+struct MoveEstimate {
+  uint64_t keys = 0;
+  uint64_t bytes = 0;
+  Slot largest_slot = 0;  // afterwards
+  uint64_t largest_slot_bytes = 0;
+  uint64_t largest_key_bytes = 0;
+  uint64_t direct_clients = 0;
+  std::string misfit = {};  // why the move would be refused; empty if it fits
+  void fields(auto& a) { a(keys, bytes, largest_slot, largest_slot_bytes, largest_key_bytes, direct_clients, misfit); }
+};
+
+}  // namespace chainring::protocol

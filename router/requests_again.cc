@@ -1,0 +1,87 @@
+// The part of Requests that routes requests again when the placement rules have changed [rerouted-in-order].
+#include "protocol/command/peek.h"
+#include "router/requests.h"
+#include "session/client/blocked_clients.h"
+#include "session/client/connections.h"
+
+namespace chainring::router {
+
+// The leader of a transaction over several slots finds the keys by its own rules, wherever it is.
+bool Requests::is_misplaced(Place place, uint16_t flags, std::string_view bytes) {
+  if (place == kRingPlace || flags == spanning_flags(flags)) return false;
+  if ((flags & protocol::kRequestTransaction) != 0) {
+    const Result<protocol::Transaction> parsed = protocol::parse_transaction(bytes, 0);
+    ASSERT(parsed.ok(), "the session queues whole commands");
+    return is_slot(place) && std::ranges::any_of(parsed->commands, [&](const protocol::QueuedCommand& queued) {
+             const session::CommandPlacement where = placement(*queued.spec, queued.args);
+             return where.spans || (!where.anywhere && where.place != place);
+           });
+  }
+  plan_.keys.clear();
+  route_again(bytes);
+  if (plan_.kind == Plan::Kind::one_place) return !plan_.keys.empty() && plan_.place != place;
+  if (plan_.kind == Plan::Kind::all_slots) return is_slot(place) && table_.placement().is_moving();  // see Flush
+  return plan_.kind == Plan::Kind::split || plan_.kind == Plan::Kind::spans || plan_.kind == Plan::Kind::refused;
+}
+
+void Requests::find_misplaced() {
+  spanning_scripts_.forget();
+  for (const auto& [id, client] : clients_.connections().by_id()) client->transaction.distrust_place();
+  dispatcher_.find_misplaced([this](const Outstanding& request) {
+    const bool misplaced = is_misplaced(request);
+    if (misplaced) backpressure_.hold(request.to.ticket.client, session::HoldReason::placement);
+    return misplaced;
+  });
+}
+
+bool Requests::runs_alone(const Recipient& to) const {
+  return to.operation == &rounds_ || (to.operation != nullptr && static_cast<const Operation*>(to.operation)->wide);
+}
+
+void Requests::reroute(const Dispatcher::Submission& request) {
+  if (runs_alone(request.to)) return send_again(request);
+  if ((request.flags & protocol::kRequestTransaction) != 0 || is_behind_script(request.to))
+    return detours_.add(request);
+  const protocol::CommandSpec& command = route_again(request.bytes);
+  const bool is_simple = plan_.kind == Plan::Kind::one_place && !protocol::runs_script(command);
+  is_simple ? send_again(request) : detours_.add(request);
+}
+
+// A request gets one reply of the form that its sender expects. So one whose keys are apart now becomes a transaction.
+// REQUIRES: it may then run alone.
+void Requests::send_again(Dispatcher::Submission request) {
+  if (!is_misplaced(request.place, request.flags, request.bytes)) return dispatcher_.submit(request, now_.mono);
+  if ((request.flags & protocol::kRequestTransaction) != 0) return span(request);
+  const protocol::CommandSpec& command = route_again(request.bytes);
+  if (plan_.kind == Plan::Kind::all_slots)
+    return answered(request.to, Ending::not_run, protocol::error_reply(protocol::errors::kClusterDown));
+  // A write to a lock that has become data needs the guard of its connection.
+  if (request.to.operation == nullptr && !is_slot(request.place))
+    return start(request_again(request, command), request.deadline);
+
+  if ((request.flags & protocol::kRequestWaits) != 0) {
+    // [waiters-follow]. This try joins no wait queue. If it finds nothing, the next one is planned by the new rules.
+    if (protocol::is_peek(command, parser_.args())) return answered(request.to, Ending::replied, ":1\r\n");
+    clients_.blocked().try_again(request.to.ticket.client);
+    request.flags &= static_cast<uint16_t>(~protocol::kRequestWaits);
+    request.client = 0;
+  }
+  std::string first_key_only;
+  if (plan_.kind == Plan::Kind::one_place) {
+    request.place = plan_.place;
+    request.bytes = eval_texts_.with_text(request_again(request, command), request.place);
+  } else if (command.id == protocol::CommandId::watch) {
+    // One mark cannot cover these keys. Its EXEC returns null, as after any WATCH under the older rules.
+    if (session::Client* const client = clients_.connections().find(request.to.ticket.client))
+      client->transaction.lose_watch();
+    request.place = placing().place_of(parser_.args()[1]);
+    first_key_only = request_bytes(parser_.args().first(2));
+    request.bytes = first_key_only;
+  } else {
+    request.flags &= static_cast<uint16_t>(~protocol::kRequestAnyMember);
+    return span(request);
+  }
+  dispatcher_.submit(request, now_.mono);
+}
+
+}  // namespace chainring::router

@@ -1,0 +1,205 @@
+// New placement rules move their keys in a whole cluster (docs/design/moving-keys.md).
+#include <set>
+
+#include "tests/sim/misplaced_key.h"
+#include "tests/sim/stop_scene.h"
+
+#include <catch2/catch.hpp>
+
+namespace chainring::sim {
+namespace {
+
+class MoveScene : public StopScene {
+ public:
+  static constexpr int kJobs = 2000;
+
+  explicit MoveScene(bool logs = false) : StopScene(3, {.nodes = 3, .routers = 1, .saves = logs, .logs = logs}) {
+    std::vector<Command> jobs;
+    for (int i = 0; i < kJobs; ++i) jobs.push_back({"SET", concat("app:", i), concat(i)});
+    REQUIRE(ask(0, jobs).value().text == "OK");
+  }
+
+  protocol::ReplyValue rules(const char* verb, const char* how) {
+    for (;;) {
+      protocol::ReplyValue reply = ask(0, {{"RING", "RULES", verb, "(app):**", how}}).value();
+      if (!reply.text.starts_with("TRYAGAIN")) return reply;
+    }
+  }
+  void begin_move(const char* verb = "ADD") { REQUIRE(rules(verb, "MOVE").integer == 1); }
+  // A pause stops the sweeps, so only the keys that are read move.
+  void begin_held_move() {
+    REQUIRE(say({"CLIENT", "PAUSE", "50000", "WRITE"}) == "OK");
+    begin_move();
+    pass_ms(50);
+  }
+  void end_move() {
+    wait([&] { return hosts().leader() != nullptr && !ring().is_moving_keys(); });
+    pass_ms(50);
+    CHECK(misplaced_key(hosts()).empty());
+  }
+  void pass_ms(int length) { world().run_until(world().now() + length * kMicrosPerMilli); }
+
+  // Of all keys with their databases, values and TTLs, wherever they are.
+  [[nodiscard]] uint64_t digest() const {
+    uint64_t sum = 0;
+    for (Slot slot = 0; slot < kSlotCount; ++slot)
+      sum += hosts().node_of(table().head(slot))->store().database()->digest(slot);
+    return sum;
+  }
+  [[nodiscard]] uint64_t arrived() const {
+    const protocol::SlotRange slot{protocol::slot_of("app"), protocol::slot_of("app")};
+    return hosts().node(member("app", 0))->store().count_keys({&slot, 1});
+  }
+};
+
+TEST_CASE("Move: keys of every type and database come and go unchanged", "[key-moves-once]") {
+  MoveScene scene;
+  scene.ask(0, {{"RPUSH", "app:list", "a", "b"},
+                {"HSETEX", "app:hash", "EX", "900", "FIELDS", "1", "f", "v"},
+                {"XADD", "app:stream", "1-1", "f", "v"},
+                {"XGROUP", "CREATE", "app:stream", "g", "0"},
+                {"XREADGROUP", "GROUP", "g", "c", "STREAMS", "app:stream", ">"},
+                {"SET", "app:held", "me", "NX", "EX", "900"},
+                {"SETRANGE", "app:long", "700000", "x"},
+                {"SELECT", "7"},
+                {"ZADD", "app:list", "1", "a"}});
+  const uint64_t before = scene.digest();
+  CHECK(scene.say({"RING", "RULES", "ADD", "(app):**"}).starts_with("ERR the rules would move existing keys"));
+  const protocol::ReplyValue plan = scene.rules("ADD", "PLAN");
+  CHECK(plan.items.at(1).integer == MoveScene::kJobs + 6);
+  CHECK(plan.items.at(5).integer == protocol::slot_of("app"));
+  CHECK(scene.arrived() == 0);
+  for (const char* const verb : {"ADD", "REMOVE"}) {
+    scene.begin_move(verb);
+    scene.end_move();
+    CHECK(scene.arrived() == (verb[0] == 'A' ? MoveScene::kJobs + 6 : 0));
+    CHECK(scene.digest() == before);
+  }
+}
+
+TEST_CASE("Move: a request finds a key that no sweep has reached", "[fetch-before-use]") {
+  MoveScene scene;
+  scene.begin_held_move();
+  const auto port_of = [&](size_t place) { return scene.hosts().node(scene.member("app", place))->port(); };
+  CHECK(scene.ask_at(port_of(2), {{"GET", "app:1"}}).value().text.starts_with("MOVED"));
+  CHECK(scene.say({"GET", "app:1"}) == "1");
+  CHECK(scene.ask(0, {{"EXISTS", "app:2", "app:absent"}}).value().integer == 1);
+  CHECK(scene.ask(0, {{"MULTI"}, {"GET", "app:3"}, {"EXEC"}}).value().items.at(0).text == "3");
+  const std::string script = "return redis.call('get', ARGV[1])";
+  CHECK(scene.say({"EVAL_RO", script, "1", "app:1", "app:4"}) == "4");
+  CHECK(scene.ask_at(port_of(0), {{"EVAL_RO", script, "1", "app:1", "app:5"}}).value().text == "5");
+  CHECK(scene.arrived() == 5);
+  CHECK(scene.ask(0, {{"RING", "RULES", "STATUS"}}).value().items.at(1).text == "moving");
+}
+
+TEST_CASE("Move: only the head reads a key that is about to move", "[heads-read-moving-keys]") {
+  MoveScene scene;
+  scene.ask(0, {{"RING", "EXPORT", "5", "0"}});  // so that the move stays prepared
+  scene.begin(0, {{"RING", "RULES", "ADD", "(app):**", "MOVE"}});
+  scene.pass_ms(100);
+  REQUIRE(scene.ring().key_move().phase == protocol::RulesPhase::prepare);
+  const auto read_at = [&](const std::string& key, size_t place) {
+    return scene.ask_at(scene.hosts().node(scene.member(key, place))->port(), {{"GET", key}}).value().text;
+  };
+  CHECK(read_at("app:1", 0) == "1");
+  CHECK(read_at("app:1", 2).starts_with("MOVED"));
+  CHECK(read_at("k1", 2) == "v");
+}
+
+TEST_CASE("Move: SCAN misses no key that moves behind its cursor", "[walks-repeat]") {
+  const bool in_script = GENERATE(false, true), is_within_move = GENERATE(false, true);
+  MoveScene scene;
+  if (is_within_move) scene.begin_held_move();
+  std::set<std::string> found;
+  std::string cursor = "0";
+  const auto scan = [&] {
+    const Command command = in_script
+                                ? Command{"EVAL_RO", "return redis.call('scan', ARGV[1], 'COUNT', 200)", "0", cursor}
+                                : Command{"SCAN", cursor, "COUNT", "200"};
+    const protocol::ReplyValue reply = scene.ask(0, {command}).value();
+    cursor = reply.items.at(0).text;
+    for (const protocol::ReplyValue& key : reply.items.at(1).items) found.insert(key.text);
+  };
+  while (found.size() < MoveScene::kJobs * 3 / 4) scan();
+  REQUIRE(protocol::slot_of("app") < kSlotCount * 2 / 3);
+  if (is_within_move) {
+    Command all = {"EXISTS"};
+    for (int i = 0; i < MoveScene::kJobs; ++i) all.push_back(concat("app:", i));
+    REQUIRE(scene.ask(0, {all}).value().integer == MoveScene::kJobs);
+  } else {
+    scene.begin_move();
+    scene.end_move();
+  }
+  while (cursor != "0") scan();
+  CHECK(found.size() == MoveScene::kJobs + MoveScene::kKeys);
+  const Command keys = in_script ? Command{"EVAL_RO", "return redis.call('keys', '*')", "0"} : Command{"KEYS", "*"};
+  CHECK(scene.ask(0, {keys}).value().items.size() == found.size());
+}
+
+TEST_CASE("Move: a blocked client waits on in the new slot", "[waiters-follow]") {
+  MoveScene scene;
+  const PipelineCaller& worker = scene.begin(0, {{"BLPOP", "app:high", "app:low", "other", "0"}});
+  scene.pass_ms(50);
+  scene.begin_move();
+  scene.end_move();
+  REQUIRE_FALSE(worker.reply().has_value());
+  scene.say({"RPUSH", "app:low", "job"});
+  scene.wait([&] { return worker.reply().has_value(); });
+  CHECK(worker.reply()->items.at(1).text == "job");
+}
+
+TEST_CASE("Move: it waits for an export, and no key escapes a FLUSHALL", "[move-waits-for-visits]") {
+  MoveScene scene;
+  scene.ask(0, {{"RING", "EXPORT", "5", "0"}});
+  const Micros read_at = scene.world().now();
+  scene.begin_move();
+  CHECK(scene.world().now() > read_at + kMicrosPerSecond / 2);
+  CHECK(scene.say({"FLUSHALL"}) == "OK");
+  scene.end_move();
+  CHECK(scene.keys() == 0);
+}
+
+TEST_CASE("Move: a key that no transaction could carry is refused in time", "[move-fits]") {
+  MoveScene scene;
+  scene.say({"SETRANGE", "app:long", "700000", "x"});
+  REQUIRE(scene.say({"CONFIG", "SET", "maxmemory-transactions", "1mb"}) == "OK");
+  CHECK(scene.rules("ADD", "PLAN").items.back().text.starts_with("a key of"));
+  CHECK(scene.rules("ADD", "MOVE").text.starts_with("ERR a key of"));
+  REQUIRE(scene.say({"CONFIG", "SET", "maxmemory-transactions", "4mb"}) == "OK");
+  scene.begin_move();
+  scene.end_move();
+}
+
+TEST_CASE("Move: it ends whichever process dies", "[move-ends]") {
+  const size_t victim = GENERATE(0, 2, 3);  // a place in the new slot's chain, or all coordinators
+  MoveScene scene;
+  const uint64_t before = scene.digest();
+  scene.begin_move();
+  scene.wait([&] { return scene.arrived() > 0; });
+  REQUIRE(scene.arrived() < MoveScene::kJobs);
+  for (const HostId host : victim < 3 ? std::vector{scene.member("app", victim)} : scene.hosts().coordinators())
+    scene.world().kill(host);
+  scene.start_all();
+  scene.pass_ms(2000);
+  scene.end_move();
+  scene.settle();
+  CHECK(scene.digest() == before);
+}
+
+TEST_CASE("Move: it ends after a power cut", "[move-ends][rules-after-logs]") {
+  const int after_ms = GENERATE(10, 500, 2500);
+  MoveScene scene(true);
+  scene.pass_ms(8000);
+  const uint64_t before = scene.digest();
+  scene.begin_move();
+  scene.pass_ms(after_ms);
+  scene.cut_power();
+  scene.start_all();
+  scene.pass_ms(3000);
+  scene.end_move();
+  scene.settle();
+  CHECK(scene.digest() == before);
+}
+
+}  // namespace
+}  // namespace chainring::sim
