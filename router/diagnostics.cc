@@ -41,9 +41,8 @@ void append_logs_info(const ring::Table& table, session::InfoWriter& out) {
 }
 
 // A node of a later release may append fields to its report.
-template <class Report>
-std::vector<Report> decoded_answers(const NodeFigures& figures) {
-  std::vector<Report> reports;
+std::vector<protocol::HotKeysReport> hot_keys_reports(const NodeFigures& figures) {
+  std::vector<protocol::HotKeysReport> reports;
   for (const std::string& answer : figures.answers()) {
     ByteReader reader(answer);
     reader(reports.emplace_back());
@@ -127,12 +126,16 @@ std::unique_ptr<Operation> Diagnostics::usage(const session::ClientRequest& requ
     std::string text;
     protocol::ReplyWriter reply(text, resp);
     if (id == protocol::CommandId::ring_top) {
-      protocol::TopReport sum = protocol::sum_of_reports(decoded_answers<protocol::TopReport>(figures));
+      std::vector<protocol::TopReport> reports;
+      for (const std::string& answer : figures.answers()) {
+        if (auto report = protocol::decode_top(answer)) reports.push_back(*std::move(report));
+      }
+      protocol::TopReport sum = protocol::sum_of_reports(reports);
       sum.nodes = static_cast<uint32_t>(links_.node_count());
-      reply.bulk(encode(sum));
+      reply.bulk(protocol::encode_top(std::move(sum)));
     } else {
       const std::vector<std::string_view> views(args.begin(), args.end());
-      protocol::answer_hot_keys(id, views, decoded_answers<protocol::HotKeysReport>(figures), reply);
+      protocol::answer_hot_keys(id, views, hot_keys_reports(figures), reply);
     }
     return text;
   };

@@ -363,6 +363,11 @@ void Settings::update_budget() {
   }
 }
 
+uint64_t Settings::data_capacity() const {
+  const bool is_automatic = budget_.data == 0 && memory_limit() > 0;
+  return static_cast<uint64_t>(is_automatic ? automatic_maxmemory(memory_limit()) : budget_.data);
+}
+
 int64_t Settings::fitting_maxmemory() const {
   const int64_t fitting = automatic_maxmemory(memory_limit());
   return system_memory_.is_cgroup_limit && (budget_.data == 0 || budget_.data > fitting) ? fitting * memory_parts() : 0;

@@ -123,6 +123,8 @@ class Settings {
   void set_system_memory(const SystemMemory& memory);
   // This process' part of maxmemory in bytes, and the limits that follow from it. Workers have equal parts.
   [[nodiscard]] const MemoryBudget& memory_budget() const { return budget_; }
+  // The bytes that a node has for data: its part of maxmemory, or else what `auto` would give it. 0: unknown.
+  [[nodiscard]] uint64_t data_capacity() const;
   // The greatest maxmemory that fits a node's cgroup, if the present one does not; otherwise 0.
   [[nodiscard]] int64_t fitting_maxmemory() const;
   // The value as CONFIG GET returns it: booleans are yes or no, sizes are plain bytes.

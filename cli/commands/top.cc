@@ -2,9 +2,7 @@
 
 #include <sys/ioctl.h>
 #include <unistd.h>
-#include <algorithm>
 
-#include "base/bytes.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "cli/commands/top_view.h"
@@ -12,7 +10,9 @@
 #include "client/ring_connection.h"
 #include "console/command_error.h"
 #include "console/interrupt.h"
+#include "console/phrases.h"
 #include "console/print.h"
+#include "protocol/usage/usage_replies.h"
 #include "transfer/router_client.h"
 
 namespace chainring::cli {
@@ -38,22 +38,30 @@ Result<protocol::TopReport> ask_top(const TopCommand& command, Result<client::Re
                                                                 "; the user needs the rules +info, +ring|top and %R~*")
                                                        : client::explain_error(reply.status()));
     }
-    ByteReader reader(reply->text);
-    reader(*report);
-    if (reader.failed()) return Status(ErrorCode::corrupt, "the reply to RING TOP is malformed");
+    std::optional<protocol::TopReport> decoded = protocol::decode_top(reply->text);
+    if (!decoded) return Status(ErrorCode::corrupt, "the reply to RING TOP is malformed");
+    *report = *std::move(decoded);
   }
   keys.locks = std::move(locks.locks);
   return keys;
 }
 
-// Shortens the lists until they fit the terminal, which cuts long lines while wrapping is off.
-void draw_top(const Result<protocol::TopReport>& report, size_t count) {
-  winsize window{};
-  const int rows = ::ioctl(STDOUT_FILENO, TIOCGWINSZ, &window) == 0 && window.ws_row > 0 ? window.ws_row : INT32_MAX;
-  std::string text = report ? top_text(*report, count, count) : concat(report.status().message(), '\n');
-  for (size_t room = 2 * count; report && room > 0 && std::ranges::count(text, '\n') >= rows; --room)
-    text = top_text(*report, std::max<size_t>(room / 2, 1), std::min(room, count));
-  console::print_now(concat(console::kHomeAndClear, report ? "\x1b[?7l" : "", text, "\x1b[?7h"));
+// A suggested command has to reach the cluster that `top` shows. At a terminal it asks before it moves keys.
+TopFormat top_format(const TopCommand& command, bool is_live) {
+  std::string options = is_live ? "" : " --move";
+  if (command.host) append_text(options, " --host ", console::shell_quoted(*command.host));
+  if (command.port) append_text(options, " --port ", *command.port);
+  if (command.directory_given) append_text(options, " --dir ", console::shell_quoted(command.directory));
+  return {static_cast<size_t>(command.count), options};
+}
+
+void draw_top(const Result<protocol::TopReport>& report, TopFormat format) {
+  if (winsize window{}; ::ioctl(STDOUT_FILENO, TIOCGWINSZ, &window) == 0 && window.ws_row > 0 && window.ws_col > 0) {
+    format.width = window.ws_col;
+    format.height = window.ws_row;
+  }
+  console::print_now(
+      concat(console::kHomeAndClear, report ? top_text(*report, format) : concat(report.status().message(), '\n')));
 }
 
 int run_top(const TopCommand& command) {
@@ -61,10 +69,11 @@ int run_top(const TopCommand& command) {
   Result<client::RedisClient> router = Status(ErrorCode::unavailable, "not connected");
   Result<protocol::TopReport> report = ask_top(command, router);
   if (!report) return fail(report.status());
-  const auto count = static_cast<size_t>(command.count);
+  const bool is_live = !command.json && ::isatty(STDOUT_FILENO) == 1;
+  const TopFormat format = top_format(command, is_live);
   console::Interrupts interrupts;
-  if (!command.json && ::isatty(STDOUT_FILENO) == 1) {
-    for (draw_top(report, count); interrupts.wait(kMicrosPerSecond);) draw_top(ask_top(command, router), count);
+  if (is_live) {
+    for (draw_top(report, format); interrupts.wait(kMicrosPerSecond);) draw_top(ask_top(command, router), format);
     return console::kDone;
   }
   for (int left = command.seconds; left > 0; --left) {
@@ -72,7 +81,7 @@ int run_top(const TopCommand& command) {
     report = ask_top(command, router);
   }
   if (!report) return fail(report.status());
-  console::print_now(command.json ? top_json(*report, count) : top_text(*report, count, count));
+  console::print_now(command.json ? top_json(*report, format) : top_text(*report, format));
   return console::kDone;
 }
 

@@ -2,14 +2,16 @@
 
 #include <algorithm>
 #include <cmath>
-#include <map>
 #include <optional>
 
 #include "base/quantity.h"
-#include "base/text_table.h"
+#include "base/utf8.h"
+#include "cli/commands/top_kinds.h"
+#include "cli/commands/top_table.h"
+#include "console/phrases.h"
 #include "coordinator/report/json.h"
 #include "protocol/usage/heavy_names.h"
-#include "protocol/usage/prefixes.h"
+#include "protocol/usage/rule_choice.h"
 
 namespace chainring::cli {
 namespace {
@@ -21,7 +23,7 @@ struct TopView {
     int64_t db = 0;
     std::optional<int64_t> key_bytes = {};  // only if the name is cut
     std::optional<double> requests_per_s = {}, bytes_per_s = {};
-    std::optional<uint64_t> memory_bytes = {}, waiters = {};
+    std::optional<uint64_t> memory_bytes = {}, waiters = {}, lost_ms = {}, transactions = {};
   };
   struct Prefix {
     std::string prefix;
@@ -29,30 +31,36 @@ struct TopView {
     double memory_share = 0, reads_per_s = 0, evictions_per_s = 0;
     std::optional<double> without_ttl_share = {}, hit_ratio = {};
     std::vector<Prefix> parts = {};
-    double weight = 0;  // its greatest share of the memory, the reads or the evictions; not in the JSON
   };
   struct Command {
     std::string command;
     double requests_per_s = 0, share = 0;
   };
+  struct Suggestion {
+    std::string rule, command;
+    uint64_t lost_ms = 0, transactions = 0;
+  };
   bool estimated = true;
   uint64_t measured_ms = 0, nodes = 0, nodes_heard = 0, keys = 0, keys_sampled = 0, memory_bytes = 0;
-  std::vector<Key> hottest_by_requests = {}, hottest_by_bytes = {}, largest_keys = {}, locks = {};
+  std::vector<Key> hottest_by_requests = {}, hottest_by_bytes = {}, largest_keys = {}, locks = {}, awaited_keys = {};
   std::vector<Prefix> prefixes = {};
   std::vector<Command> commands = {};
+  std::vector<Suggestion> suggestions = {};
 };
-BOOST_DESCRIBE_STRUCT(TopView::Key, (), (key, db, key_bytes, requests_per_s, bytes_per_s, memory_bytes, waiters))
+BOOST_DESCRIBE_STRUCT(TopView::Key, (),
+                      (key, db, key_bytes, requests_per_s, bytes_per_s, memory_bytes, waiters, lost_ms, transactions))
+BOOST_DESCRIBE_STRUCT(TopView::Suggestion, (), (rule, command, lost_ms, transactions))
 BOOST_DESCRIBE_STRUCT(TopView::Prefix, (),
                       (prefix, keys, memory_bytes, memory_share, without_ttl_share, reads_per_s, hit_ratio,
                        evictions_per_s, parts))
 BOOST_DESCRIBE_STRUCT(TopView::Command, (), (command, requests_per_s, share))
 BOOST_DESCRIBE_STRUCT(TopView, (),
                       (estimated, measured_ms, nodes, nodes_heard, keys, keys_sampled, memory_bytes,
-                       hottest_by_requests, hottest_by_bytes, largest_keys, prefixes, commands, locks))
+                       hottest_by_requests, hottest_by_bytes, largest_keys, prefixes, commands, locks, awaited_keys,
+                       suggestions))
 
-// A longer prefix is shown within its shorter one from this weight on.
-constexpr double kPartWeightMin = 0.02;
-constexpr size_t kShownNameBytesMax = 120;
+// On a low screen, the kinds get so many more rows than each list of keys.
+constexpr size_t kMoreKindRows = 4;
 
 double share_of(uint64_t part, uint64_t whole) {
   return whole == 0 ? 0 : static_cast<double>(part) / static_cast<double>(whole);
@@ -83,70 +91,38 @@ std::vector<TopView::Key> hottest_rows(const protocol::TopReport& report, protoc
   return rows;
 }
 
-// Returns the next shorter prefix, or an empty text.
-std::string_view enclosing_prefix(std::string_view prefix) {
-  std::string_view enclosing;
-  protocol::for_each_prefix(prefix, [&](std::string_view one) {
-    if (one.size() < prefix.size()) enclosing = one;
-  });
-  return enclosing;
+std::vector<TopView::Key> awaited_rows(const protocol::TopReport& report, size_t count) {
+  std::vector<TopView::Key> rows;
+  for (const protocol::NamedCounts& one : protocol::highest(report.awaited_keys, protocol::kLostMicros, count)) {
+    if (one.counts[protocol::kLostMicros] < protocol::kSuggestedLostMicrosMin) break;
+    TopView::Key& row = rows.emplace_back(key_row(one));
+    row.lost_ms = one.counts[protocol::kLostMicros] / kMicrosPerMilli;
+    row.transactions = one.counts[protocol::kWaitingTransactions];
+  }
+  return rows;
 }
 
-std::map<std::string_view, TopView::Prefix> flat_prefixes(const protocol::TopReport& report) {
-  std::map<std::string_view, TopView::Prefix> rows;
-  for (const protocol::NamedCounts& one : report.prefix_contents) {
-    TopView::Prefix& row = rows[one.name];
-    row.keys = one.counts[protocol::kKeys];
-    row.memory_bytes = one.counts[protocol::kMemoryBytes];
-    row.weight = row.memory_share = share_of(row.memory_bytes, report.memory_bytes);
-    row.without_ttl_share = share_of(one.counts[protocol::kWithoutTtl], row.keys);
-  }
-  uint64_t all_reads = 0, all_evictions = 0;
-  for (const protocol::NamedCounts& one : report.prefix_reads) {
-    if (!enclosing_prefix(one.name).empty()) continue;
-    all_reads += one.counts[protocol::kHits] + one.counts[protocol::kMisses];
-    all_evictions += one.counts[protocol::kEvictions];
-  }
-  for (const protocol::NamedCounts& one : report.prefix_reads) {
-    const auto [hits, misses, evictions] = one.counts;
-    TopView::Prefix& row = rows[one.name];
+std::vector<TopView::Prefix> kind_figures(const std::vector<KindRow>& kinds, const protocol::TopReport& report) {
+  std::vector<TopView::Prefix> rows;
+  for (const KindRow& one : kinds) {
+    const auto [hits, misses, evictions] = one.reads;
+    TopView::Prefix& row = rows.emplace_back();
+    row.prefix = one.kind.empty() ? "(rest)" : escaped_name(one.kind);
+    row.keys = one.contents[protocol::kKeys];
+    row.memory_bytes = one.contents[protocol::kMemoryBytes];
+    row.memory_share = share_of(row.memory_bytes, report.memory_bytes);
+    if (row.keys > 0) row.without_ttl_share = share_of(one.contents[protocol::kWithoutTtl], row.keys);
     row.reads_per_s = per_second(hits + misses, report);
     row.evictions_per_s = per_second(evictions, report);
     if (hits + misses > 0) row.hit_ratio = share_of(hits, hits + misses);
-    // The reads of a single hot key do not make its name a prefix worth showing.
-    if (row.keys > 1 || enclosing_prefix(one.name).empty())
-      row.weight = std::max({row.weight, share_of(hits + misses, all_reads), share_of(evictions, all_evictions)});
+    row.parts = kind_figures(one.parts, report);
   }
   return rows;
 }
 
-void keep_weightiest(std::vector<TopView::Prefix>& rows, size_t count) {
-  std::ranges::stable_sort(rows, std::greater(), &TopView::Prefix::weight);
-  rows.resize(std::min(rows.size(), count));
-  std::ranges::stable_sort(rows, std::greater(), &TopView::Prefix::memory_bytes);
-}
-
-// In reverse order, a prefix comes after all its parts.
-std::vector<TopView::Prefix> prefix_rows(const protocol::TopReport& report, size_t count) {
-  std::map<std::string_view, TopView::Prefix> flat = flat_prefixes(report);
-  std::vector<TopView::Prefix> rows;
-  while (!flat.empty()) {
-    auto last = flat.extract(std::prev(flat.end()));
-    TopView::Prefix& row = last.mapped();
-    row.prefix = last.key().empty() ? "(no prefix)" : escaped_name(last.key()) + '*';
-    keep_weightiest(row.parts, count);
-    const std::string_view enclosing = enclosing_prefix(last.key());
-    if (enclosing.empty()) {
-      rows.push_back(std::move(row));
-    } else if (row.weight >= kPartWeightMin && flat.contains(enclosing)) {
-      flat[enclosing].parts.push_back(std::move(row));
-    }
-  }
-  keep_weightiest(rows, count);
-  return rows;
-}
-
-TopView top_view(const protocol::TopReport& report, size_t count, size_t prefixes) {
+// It has all but the kinds, which the text and the JSON group differently.
+TopView top_view(const protocol::TopReport& report, const TopFormat& format) {
+  const size_t count = format.count;
   TopView view{true,
                report.measured_us / kMicrosPerMilli,
                report.nodes,
@@ -160,7 +136,13 @@ TopView top_view(const protocol::TopReport& report, size_t count, size_t prefixe
     view.largest_keys.emplace_back(key_row(one)).memory_bytes = one.counts[protocol::kMemoryBytes];
   for (const protocol::NamedCounts& one : protocol::highest(report.locks, 0, count))
     view.locks.emplace_back(key_row(one)).waiters = one.counts[0];
-  view.prefixes = prefix_rows(report, prefixes);
+  view.awaited_keys = awaited_rows(report, count);
+  for (const protocol::RuleCandidate& one : report.rules) {
+    if (one.is_too_large) continue;
+    const std::string rule = printable(protocol::pattern_to_add(one));
+    view.suggestions.push_back({rule, concat("chainring rules add ", console::shell_quoted(rule), format.rule_options),
+                                one.lost_us / kMicrosPerMilli, one.transactions});
+  }
   uint64_t all = 0;
   for (const protocol::NamedCounts& one : report.commands) all += one.counts[protocol::kRequests];
   for (const protocol::NamedCounts& one : protocol::highest(report.commands, protocol::kRequests, count)) {
@@ -172,59 +154,114 @@ TopView top_view(const protocol::TopReport& report, size_t count, size_t prefixe
 
 std::string per_second_text(double rate) { return rate > 0 && rate < 1 ? "<1" : concat(std::llround(rate)); }
 
-// The name is the last column, so that a long or wide one cannot shift the figures.
-std::string key_table(std::vector<std::string> heading, const std::vector<TopView::Key>& keys) {
+std::string lost_text(uint64_t lost_ms) { return duration_text(static_cast<Micros>(lost_ms) * kMicrosPerMilli); }
+
+std::string key_table(std::vector<std::string> heading, const std::vector<TopView::Key>& keys,
+                      const TopFormat& format) {
   if (keys.empty()) return {};
-  TextTable table(std::move(heading));
+  std::vector<std::vector<std::string>> rows = {std::move(heading)};
   for (const TopView::Key& key : keys) {
-    std::vector<std::string> row;
+    if (rows.size() > format.count) break;
+    std::vector<std::string>& row = rows.emplace_back();
     if (key.requests_per_s) row.push_back(per_second_text(*key.requests_per_s));
     if (key.bytes_per_s) row.push_back(bytes_text(std::llround(*key.bytes_per_s)));
     if (key.memory_bytes) row.push_back(bytes_text(static_cast<int64_t>(*key.memory_bytes)));
     if (key.waiters) row.push_back(concat(*key.waiters));
+    if (key.lost_ms) row.push_back(lost_text(*key.lost_ms));
+    if (key.transactions) row.push_back(concat(*key.transactions));
     row.push_back(concat(key.db));
-    row.push_back(key.key.size() > kShownNameBytesMax ? key.key.substr(0, kShownNameBytesMax) + "..." : key.key);
-    table.add(std::move(row));
+    row.push_back(key.key_bytes ? key.key + "..." : key.key);
   }
-  return '\n' + table.text();
+  return fitted_table(std::move(rows), format.width);
 }
 
-void add_prefix_rows(const std::vector<TopView::Prefix>& prefixes, const std::string& indent, TextTable& table) {
+std::string kind_table(const protocol::TopReport& report, size_t count, size_t width) {
   const auto percent = [](std::optional<double> share) { return share ? percent_text(*share) : "-"; };
-  for (const TopView::Prefix& one : prefixes) {
-    table.add({concat(one.keys), bytes_text(static_cast<int64_t>(one.memory_bytes)), percent(one.memory_share),
-               percent(one.without_ttl_share), per_second_text(one.reads_per_s), percent(one.hit_ratio),
-               per_second_text(one.evictions_per_s), indent + one.prefix});
-    add_prefix_rows(one.parts, indent + "  ", table);
+  std::vector<std::vector<std::string>> rows = {
+      {"KEYS", "MEMORY", "SHARE", "NO TTL", "READS/S", "HITS", "EVICTED/S", "KIND OF KEY"}};
+  for (const TopView::Prefix& one : kind_figures(kind_rows(report, count), report)) {
+    rows.push_back({concat(one.keys), bytes_text(static_cast<int64_t>(one.memory_bytes)), percent(one.memory_share),
+                    percent(one.without_ttl_share), per_second_text(one.reads_per_s), percent(one.hit_ratio),
+                    per_second_text(one.evictions_per_s), one.prefix});
   }
+  if (rows.size() == 1) return {};
+  // Columns without figures go first.
+  const auto [hits, misses, evictions] = protocol::total_counts(report.kind_reads);
+  std::vector<std::string_view> dispensable = {"NO TTL", "KEYS", "READS/S", "EVICTED/S", "HITS"};
+  if (hits + misses == 0) dispensable.insert(dispensable.begin(), {"HITS", "READS/S"});
+  if (evictions == 0) dispensable.insert(dispensable.begin(), "EVICTED/S");
+  return fitted_table(std::move(rows), width, dispensable);
+}
+
+std::string top_summary(const TopView& view, size_t width) {
+  std::string text = concat("Estimates from ", duration_text(static_cast<Micros>(view.measured_ms) * kMicrosPerMilli),
+                            " and ", view.keys_sampled, " of ", quantity_text(view.keys, "key"), " (",
+                            bytes_text(static_cast<int64_t>(view.memory_bytes)), " a copy)\n");
+  if (view.nodes_heard < view.nodes)
+    append_text(text, "Only ", view.nodes_heard, " of ", view.nodes, " nodes have answered.\n");
+  std::string line = view.commands.empty() ? "Commands: none" : "Commands:";
+  for (const TopView::Command& one : view.commands) {
+    const std::string more = concat(line.ends_with(':') ? " " : ", ", one.command, ' ', percent_text(one.share), " (",
+                                    per_second_text(one.requests_per_s), "/s)");
+    if (line.size() + more.size() > width) break;
+    line += more;
+  }
+  return concat(text, line, '\n');
+}
+
+std::string top_advice(const protocol::TopReport& report, const TopView& view, size_t count) {
+  std::string text;
+  for (size_t i = 0; i < std::min(count, view.suggestions.size()); ++i) {
+    append_text(text, "Transactions have lost ", lost_text(view.suggestions[i].lost_ms),
+                ". To keep their keys in one slot, run:\n  ", view.suggestions[i].command, '\n');
+  }
+  if (!text.empty() || view.awaited_keys.empty()) return text;
+  return report.rules.empty() ? "No placement rule is suggested. Keys with the same {tag} share a slot.\n"
+                              : "A placement rule would put too much into one slot. Give related keys a {tag}.\n";
+}
+
+// The length of the whole lines that fit above the cursor's row.
+size_t bytes_on_screen(std::string_view text, const TopFormat& format) {
+  size_t bytes = 0;
+  for (size_t rows = 0; bytes < text.size();) {
+    const size_t length = text.find('\n', bytes) - bytes;
+    rows += length == 0 ? 1 : (length - 1) / format.width + 1;
+    if (rows >= format.height) break;
+    bytes += length + 1;
+  }
+  return bytes;
 }
 
 }  // namespace
 
-std::string top_json(const protocol::TopReport& report, size_t count) {
-  return coordinator::json_of(top_view(report, count, count)) + '\n';
+std::string top_json(const protocol::TopReport& report, const TopFormat& format) {
+  TopView view = top_view(report, format);
+  view.prefixes = kind_figures(prefix_rows(report, format.count), report);
+  return coordinator::json_of(view) + '\n';
 }
 
-std::string top_text(const protocol::TopReport& report, size_t count, size_t prefixes) {
-  const TopView view = top_view(report, count, prefixes);
-  std::string text = concat("Estimates from ", duration_text(static_cast<Micros>(report.measured_us)),
-                            " of requests and ", view.keys_sampled, " of ", quantity_text(view.keys, "key"), " (",
-                            bytes_text(static_cast<int64_t>(view.memory_bytes)), " a copy)\n");
-  if (view.nodes_heard < view.nodes)
-    append_text(text, "Only ", view.nodes_heard, " of ", view.nodes, " nodes have answered.\n");
-  std::vector<std::string> commands;
-  commands.reserve(view.commands.size());
-  for (const TopView::Command& one : view.commands)
-    commands.push_back(
-        concat(one.command, ' ', percent_text(one.share), " (", per_second_text(one.requests_per_s), "/s)"));
-  append_text(text, "Commands: ", commands.empty() ? "none" : join_with(", ", commands), '\n');
-  TextTable table({"KEYS", "MEMORY", "SHARE", "NO TTL", "READS/S", "HITS", "EVICTED/S", "PREFIX"});
-  add_prefix_rows(view.prefixes, "", table);
-  if (!view.prefixes.empty()) append_text(text, '\n', table.text());
-  return concat(text, key_table({"REQUESTS/S", "BYTES/S", "DB", "HOTTEST KEYS BY REQUESTS"}, view.hottest_by_requests),
-                key_table({"REQUESTS/S", "BYTES/S", "DB", "HOTTEST KEYS BY BYTES"}, view.hottest_by_bytes),
-                key_table({"MEMORY", "DB", "LARGEST KEYS"}, view.largest_keys),
-                key_table({"WAITERS", "DB", "LOCKS"}, view.locks));
+std::string top_text(const protocol::TopReport& report, const TopFormat& format) {
+  constexpr size_t kSpacedRowsMin = 3;  // the empty lines may go between lists that are shorter than this
+  const TopView view = top_view(report, format);
+  std::string text;
+  TopFormat lists = format;
+  for (size_t rows = std::min(format.count + kMoreKindRows, format.height); rows > 0; --rows) {
+    lists.count = std::max(rows, kMoreKindRows + 1) - kMoreKindRows;
+    std::vector<std::string> sections = {
+        top_summary(view, format.width),
+        kind_table(report, std::min(rows, format.count), format.width),
+        key_table({"LOST", "TRANSACTIONS", "DB", "KEYS THAT TRANSACTIONS WAIT FOR"}, view.awaited_keys, lists) +
+            top_advice(report, view, lists.count),
+        key_table({"REQUESTS/S", "BYTES/S", "DB", "HOTTEST KEYS BY REQUESTS"}, view.hottest_by_requests, lists),
+        key_table({"REQUESTS/S", "BYTES/S", "DB", "HOTTEST KEYS BY BYTES"}, view.hottest_by_bytes, lists),
+        key_table({"MEMORY", "DB", "LARGEST KEYS"}, view.largest_keys, lists),
+        key_table({"WAITERS", "DB", "LOCKS"}, view.locks, lists)};
+    std::erase(sections, "");
+    text = join_with("\n", sections);
+    if (bytes_on_screen(text, format) < text.size() && lists.count < kSpacedRowsMin) text = join_with("", sections);
+    if (bytes_on_screen(text, format) == text.size()) break;
+  }
+  return text.substr(0, bytes_on_screen(text, format));
 }
 
 }  // namespace chainring::cli

@@ -1,5 +1,5 @@
 // Formats what `chainring top` has measured, as tables and as JSON (docs/status.md). In both, names are printable text
-// from which their bytes can be restored.
+// from which their bytes can be restored, unless they are marked as cut.
 //
 // Thread-safety: pure functions.
 #pragma once
@@ -10,8 +10,14 @@
 
 namespace chainring::cli {
 
-// Each list has at most `count` rows, except that the text has up to `prefixes` prefixes.
-[[nodiscard]] std::string top_text(const protocol::TopReport& report, size_t count, size_t prefixes);
-[[nodiscard]] std::string top_json(const protocol::TopReport& report, size_t count);
+struct TopFormat {
+  size_t count = 10;                           // the most rows of each list; at least 1
+  std::string rule_options = {};               // what follows the rule in a suggested command
+  size_t width = SIZE_MAX, height = SIZE_MAX;  // of the terminal; at least 1
+};
+
+// The lists get shorter until the text and the cursor fit the terminal. A command wraps, so that it can be copied.
+[[nodiscard]] std::string top_text(const protocol::TopReport& report, const TopFormat& format);
+[[nodiscard]] std::string top_json(const protocol::TopReport& report, const TopFormat& format);
 
 }  // namespace chainring::cli

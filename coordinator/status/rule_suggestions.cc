@@ -1,59 +1,72 @@
 #include "coordinator/status/rule_suggestions.h"
 
 #include <algorithm>
-#include <functional>
 #include <map>
-#include <string_view>
 
+#include "base/quantity.h"
 #include "base/text.h"
+#include "protocol/usage/rule_choice.h"
 
 namespace chainring::coordinator {
 namespace {
 
-constexpr std::string_view kAnyRest = ":**";
-
-std::vector<protocol::RuleCandidate> candidates_of_cluster(const StatusFacts& facts) {
-  std::map<std::string_view, protocol::RuleCandidate> sums;
-  for (const auto& [member, load] : facts.loads) {
-    for (const protocol::RuleCandidate& told : load.rule_candidates) {
-      if (!told.rule.ends_with(kAnyRest)) continue;
-      protocol::RuleCandidate& sum = sums[told.rule];
-      sum = {told.rule, sum.has_bare_key || told.has_bare_key, sum.transactions + told.transactions};
-    }
+void for_each_present_load(const RingState& ring, const StatusFacts& facts, const auto& visit) {
+  for (const auto& [id, load] : facts.loads) {
+    const Member* const member = ring.member(id);
+    if (member != nullptr && member->is_there()) visit(member->listed.name, load);
   }
-  std::vector<protocol::RuleCandidate> candidates;
-  for (const auto& [rule, sum] : sums) {
-    if (sum.transactions >= kSuggestedTransactionsMin) candidates.push_back(sum);
-  }
-  std::ranges::stable_sort(candidates, std::greater(), &protocol::RuleCandidate::transactions);
-  return candidates;
 }
 
 StatusReport::Suggestion suggestion_for(const protocol::RuleCandidate& candidate) {
-  StatusReport::Suggestion suggestion{"placement_rule",
-                                      concat("many transactions span slots although their keys share a prefix. They "
-                                             "would be faster with the placement rule ",
-                                             candidate.rule),
-                                      "while no such keys exist, run ",
-                                      {candidate.rule}};
-  if (candidate.has_bare_key)
-    suggestion.rules.push_back(candidate.rule.substr(0, candidate.rule.size() - kAnyRest.size()));
-  for (const std::string& rule : suggestion.rules) {
-    append_text(suggestion.next, rule == candidate.rule ? "" : " and ", "chainring rules add '", rule, '\'');
-  }
-  if (candidate.rule.starts_with('(')) suggestion.next += ", if all of them fit on one node";
+  StatusReport::Suggestion suggestion{
+      "placement_rule",
+      concat("transactions that span slots have lost ", duration_text(static_cast<Micros>(candidate.lost_us)),
+             " in the last two minutes. A placement rule would keep their keys together"),
+      "run chainring top, which shows the keys and the command",
+      {}};
+  if (candidate.rule.empty()) return suggestion;
+  suggestion.rules = {protocol::pattern_to_add(candidate)};
+  suggestion.next = concat("see the keys with chainring top, and run chainring rules add '", suggestion.rules[0], '\'');
   return suggestion;
 }
 
 }  // namespace
 
-std::vector<StatusReport::Suggestion> suggest_rules(const std::vector<std::string>& rules, const StatusFacts& facts) {
+std::vector<StatusReport::Suggestion> suggest_rules(const RingState& ring, const StatusFacts& facts) {
+  std::vector<protocol::RuleCandidate> reports;
+  for_each_present_load(ring, facts, [&](const std::string&, const protocol::NodeLoad& load) {
+    reports.insert(reports.end(), load.rule_candidates.begin(), load.rule_candidates.end());
+  });
   std::vector<StatusReport::Suggestion> suggestions;
-  for (const protocol::RuleCandidate& candidate : candidates_of_cluster(facts)) {
-    const bool is_in_force = std::ranges::find(rules, candidate.rule) != rules.end();
-    if (!is_in_force && suggestions.size() < kSuggestionsMax) suggestions.push_back(suggestion_for(candidate));
+  for (const protocol::RuleCandidate& candidate : protocol::choose_rules(reports)) {
+    if (!candidate.is_too_large) suggestions.push_back(suggestion_for(candidate));
   }
   return suggestions;
+}
+
+void warn_of_placement(const RingState& ring, const StatusFacts& facts, Findings& found) {
+  uint64_t lost_us = 0;
+  std::map<Slot, std::pair<std::string, protocol::LargeSlot>> large;  // with the smallest node that reports it
+  for_each_present_load(ring, facts, [&](const std::string& name, const protocol::NodeLoad& load) {
+    lost_us = std::max(lost_us, load.figure_of(Problem::transactions_wait).value_or(0));
+    if (!load.large_slot) return;
+    auto& known = large[load.large_slot->slot];
+    if (known.first.empty() || load.large_slot->capacity < known.second.capacity) known = {name, *load.large_slot};
+  });
+  for (const auto& [slot, report] : large) {
+    found.add(Problem::slot_large,
+              concat("slot ", slot, " takes ", bytes_text(static_cast<int64_t>(report.second.bytes)), " of the ",
+                     bytes_text(static_cast<int64_t>(report.second.capacity)), " that node ", report.first,
+                     " has for data, and a slot cannot be split over nodes"),
+              concat("see its keys with CLUSTER GETKEYSINSLOT ", slot,
+                     " 10 at its head; then shrink them, spread them with chainring rules remove or with other hash "
+                     "tags, or give the nodes more memory"));
+  }
+  if (lost_us == 0) return;
+  found.add(Problem::transactions_wait,
+            concat("transactions that span slots have waited ", duration_text(static_cast<Micros>(lost_us)),
+                   " for one key in the last two minutes"),
+            "run chainring top to see the keys; add the placement rule that it suggests, or give them one hash tag");
 }
 
 }  // namespace chainring::coordinator

@@ -1,23 +1,19 @@
-// Suggests placement rules in RING STATUS, when many transactions span slots although their keys share a prefix. The
-// nodes report the rules, and never a key [no-key-shown].
+// What RING STATUS says about the placement of keys: transactions that lose time, the rules that would help them, and
+// slots that have grown large. The nodes report no key [no-key-shown].
 //
 // Thread-safety: pure functions over the caller's values.
 #pragma once
 
-#include <cstdint>
-#include <string>
 #include <vector>
 
+#include "coordinator/report/findings.h"
 #include "coordinator/status/status.h"
 
 namespace chainring::coordinator {
 
-// A rule is suggested when it would have kept so many transactions of the last one to two minutes in one slot.
-inline constexpr uint64_t kSuggestedTransactionsMin = 1000;
-inline constexpr size_t kSuggestionsMax = 4;
+// The suggestion that saves most time comes first.
+[[nodiscard]] std::vector<StatusReport::Suggestion> suggest_rules(const RingState& ring, const StatusFacts& facts);
 
-// `rules` are those in force. The suggestion for the most transactions comes first.
-[[nodiscard]] std::vector<StatusReport::Suggestion> suggest_rules(const std::vector<std::string>& rules,
-                                                                  const StatusFacts& facts);
+void warn_of_placement(const RingState& ring, const StatusFacts& facts, Findings& found);
 
 }  // namespace chainring::coordinator

@@ -178,7 +178,7 @@ StatusSummary status_summary(const RingState& ring, const StatusFacts& facts) {
   const Findings found = find_problems(ring, facts);
   status.problems = found.problems();
   status.warnings = found.warnings();
-  status.suggestions = suggest_rules(ring.rules(), facts);
+  status.suggestions = suggest_rules(ring, facts);
   status.shut_down = ring.stopped();
   return status;
 }

@@ -13,6 +13,7 @@
 #include "coordinator/ring/kept_book.h"
 #include "coordinator/ring/node_count.h"
 #include "coordinator/status/load.h"
+#include "coordinator/status/rule_suggestions.h"
 #include "coordinator/status/security_status.h"
 #include "coordinator/status/shared_machines.h"
 #include "coordinator/status/sickness_status.h"
@@ -462,6 +463,7 @@ Findings find_problems(const RingState& ring, const StatusFacts& facts) {
   find_security_problems(facts, found);
   add_sickness(ring, facts, found);
   warn_of_shared_machines(ring, facts, found);
+  warn_of_placement(ring, facts, found);
   warn_of_overload(facts, found);
   if (facts.upgrade && facts.upgrade->is_under_way())
     found.add(Problem::upgrade_unfinished, facts.upgrade->text, facts.upgrade->next);

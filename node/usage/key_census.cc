@@ -5,7 +5,7 @@
 
 #include "engine/keyspace/key_store.h"
 #include "engine/table/hash_table_impl.h"
-#include "protocol/usage/prefixes.h"
+#include "protocol/usage/heavy_names.h"
 #include "protocol/usage/usage_replies.h"
 
 namespace chainring::node {
@@ -47,7 +47,7 @@ void KeyCensus::count(const engine::Entry& entry, uint8_t db) {
   const protocol::NamedCounts::Counts counts = {1, bytes, entry.has_deadline() ? 0U : 1U};
   ++keys_;
   bytes_ += bytes;
-  protocol::for_each_prefix(entry.key(), [&](std::string_view prefix) { prefixes_.add(prefix, 0, counts); });
+  kinds_.add_key(entry.key(), counts);
   const auto is_smaller = [bytes](const protocol::NamedCounts& one) {
     return one.counts[protocol::kMemoryBytes] < bytes;
   };
@@ -63,7 +63,7 @@ void KeyCensus::describe(protocol::TopReport& report) const {
   const double factor = static_cast<double>(report.keys) / static_cast<double>(keys_);
   report.keys_sampled = std::min(keys_, report.keys);
   report.memory_bytes = static_cast<uint64_t>(static_cast<double>(bytes_) * factor);
-  report.prefix_contents = protocol::scaled(prefixes_.heaviest(protocol::kReportedNames), factor);
+  report.kind_contents = protocol::scaled(kinds_.list(), factor);
   report.largest_keys = largest_;
 }
 

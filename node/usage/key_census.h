@@ -1,14 +1,14 @@
-// One walk over the keys of some slots, which adds up their prefixes and finds the largest keys.
+// One walk over the keys of some slots, which adds up their kinds and finds the largest keys.
 //
 // It takes a stripe of hashes from every slot, and then the next stripe. So the keys that it has seen are a fair sample
 // long before it ends, even if hash tags crowd some slots. The keys may change between two steps.
 //
-// Thread-safety: none; one owner. Limits: those of protocol::HeavyNames [usage-bounded].
+// Thread-safety: none; one owner. Limits: those of protocol::KindTable [usage-bounded].
 #pragma once
 
 #include "engine/database.h"
 #include "engine/usage_observer.h"
-#include "protocol/usage/heavy_names.h"
+#include "protocol/usage/kind_table.h"
 
 namespace chainring::node {
 
@@ -33,7 +33,7 @@ class KeyCensus {
   uint64_t position_ = 0;  // in that table
   uint64_t keys_ = 0;
   uint64_t bytes_ = 0;
-  protocol::HeavyNames prefixes_;
+  protocol::KindTable kinds_;
   protocol::CountList largest_;  // the largest first
 };
 

@@ -2,7 +2,6 @@
 
 #include "engine/call.h"
 #include "node/execution/slot_statistics.h"
-#include "protocol/usage/prefixes.h"
 
 namespace chainring::node {
 namespace {
@@ -42,10 +41,10 @@ void RequestCounts::add_command(const engine::Call& call, size_t reply_bytes) {
              {weight * stride, bytes * stride / count, cost * stride / count});
 }
 
-void RequestCounts::add_to_prefixes(std::string_view key, protocol::ReadCount which, uint64_t count) {
+void RequestCounts::add_to_kind(std::string_view key, protocol::ReadCount which, uint64_t count) {
   protocol::NamedCounts::Counts counts = {};
   counts[which] = count;
-  protocol::for_each_prefix(key, [&](std::string_view prefix) { prefix_reads.add(prefix, 0, counts); });
+  kind_reads.add_key(key, counts);
 }
 
 }  // namespace chainring::node

@@ -15,6 +15,7 @@ constexpr uint64_t kSamplesPerWeighing = 2000;
 constexpr Micros kCensusStepEvery = kMicrosPerMilli;
 // A census is followed by a pause of a second, and of so many times its own duration.
 constexpr Micros kCensusPauseFactor = 4;
+constexpr Micros kWeighSlotsEvery = 3 * kMicrosPerSecond;
 
 }  // namespace
 
@@ -48,14 +49,23 @@ void Usage::on_sampled_command(const engine::Call& call, size_t reply_bytes) {
 void Usage::on_read(const engine::Call& call, const engine::Key& key, const engine::Entry* entry) {
   if (store_.observation().follows(key.hash)) curve_.on_read(key, entry);
   if (top_ && call.sample_weight != 0)
-    top_->present.add_to_prefixes(key.text, entry == nullptr ? protocol::kMisses : protocol::kHits, call.sample_weight);
+    top_->present.add_to_kind(key.text, entry == nullptr ? protocol::kMisses : protocol::kHits, call.sample_weight);
 }
 
 void Usage::on_eviction(std::string_view key) {
-  if (top_ && random_.below(weight_) == 0) top_->present.add_to_prefixes(key, protocol::kEvictions, weight_);
+  if (top_ && random_.below(weight_) == 0) top_->present.add_to_kind(key, protocol::kEvictions, weight_);
 }
 
-protocol::TopReport Usage::top(Micros now) {
+void Usage::describe_placement(protocol::NodeLoad& load, uint64_t capacity, Micros now) {
+  if (now >= large_slot_until_) {
+    large_slot_until_ = now + kWeighSlotsEvery;
+    large_slot_ = find_large_slot(store_, capacity);
+  }
+  load.large_slot = large_slot_;
+  load.rule_candidates = lost_time_.candidates(store_, capacity, LostTime::Names::public_only, now);
+}
+
+protocol::TopReport Usage::top(uint64_t capacity, Micros now) {
   if (!top_) top_ = Top{now, {now}, {now}};
   Top& top = *top_;
   top.asked_at = now;
@@ -69,7 +79,13 @@ protocol::TopReport Usage::top(Micros now) {
   report.measured_us = static_cast<uint64_t>(now - top.earlier.since);
   report.hot_keys = both_periods(&RequestCounts::keys);
   report.commands = both_periods(&RequestCounts::commands);
-  report.prefix_reads = both_periods(&RequestCounts::prefix_reads);
+  protocol::KindTable reads = top.earlier.kind_reads;
+  reads.add(top.present.kind_reads.list());
+  report.kind_reads = reads.list();
+  report.awaited_keys = lost_time_.awaited_keys(protocol::kReportedNames, now);
+  // Keys cannot move before an upgrade is finished.
+  if (store_.version().current() >= kGroupsVersion)
+    report.rules = lost_time_.candidates(store_, capacity, LostTime::Names::all, now);
   report.keys = headed_keys();
   if (const std::optional<KeyCensus>& census = top.last_census ? top.last_census : top.census) census->describe(report);
   schedule(now);

@@ -1,6 +1,7 @@
 // Observes how the keys of a node are used, and answers RING TOP and HOTKEYS for it (docs/design/usage.md).
 //
-// Commands are sampled and keys are counted only while somebody asks. The prediction of hit ratios runs all the time.
+// Commands are sampled and keys are counted only while somebody asks. The prediction of hit ratios and the count of
+// the time that transactions lose run all the time.
 //
 // Deterministic. Thread-safety: none; one owner. What the constructor takes is not owned and outlives it. The wall time
 // of a Now is the time of keys.
@@ -11,6 +12,7 @@
 #include "node/execution/slot_statistics.h"
 #include "node/usage/curve_feed.h"
 #include "node/usage/key_census.h"
+#include "node/usage/lost_time.h"
 #include "node/usage/request_counts.h"
 
 namespace chainring::node {
@@ -27,9 +29,12 @@ class Usage final : private engine::UsageObserver {
 
   void set_headed(std::vector<protocol::SlotRange> slots);
   [[nodiscard]] CurveFeed& curve() { return curve_; }
+  [[nodiscard]] LostTime& lost_time() { return lost_time_; }
 
-  // The first call starts the counting, so it reports nothing yet.
-  [[nodiscard]] protocol::TopReport top(Micros now);
+  // Fills in the candidates for rules, and the large slot. `capacity` is Settings::data_capacity(), here and below.
+  void describe_placement(protocol::NodeLoad& load, uint64_t capacity, Micros now);
+  // The first call starts the counting of requests and keys, so it reports none yet.
+  [[nodiscard]] protocol::TopReport top(uint64_t capacity, Micros now);
   // Executes a subcommand of HOTKEYS. REQUIRES: protocol::tracks_hot_keys(id).
   [[nodiscard]] protocol::HotKeysReport hot_keys(protocol::CommandId id, std::span<const std::string_view> args,
                                                  Now now);
@@ -67,6 +72,9 @@ class Usage final : private engine::UsageObserver {
   engine::KeyStore& store_;
   const SlotStatistics& statistics_;
   CurveFeed curve_;
+  LostTime lost_time_;
+  std::optional<protocol::LargeSlot> large_slot_;
+  Micros large_slot_until_ = 0;
   std::vector<protocol::SlotRange> headed_;
   std::optional<Top> top_;
   Tracking tracking_;

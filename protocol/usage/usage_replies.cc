@@ -3,10 +3,14 @@
 #include <algorithm>
 #include <set>
 
+#include "base/bytes.h"
 #include "base/ids.h"
 #include "base/text.h"
 #include "protocol/reply_errors.h"
 #include "protocol/usage/heavy_names.h"
+#include "protocol/usage/key_kinds.h"
+#include "protocol/usage/kind_table.h"
+#include "protocol/usage/rule_choice.h"
 
 namespace chainring::protocol {
 namespace {
@@ -93,6 +97,25 @@ void write_tracking(const HotKeysReport& tracking, ReplyWriter& reply) {
   if (options.by_network) keys("by-net-bytes", kNetworkBytes, ratio);
 }
 
+CountList prefixes_of_kinds(CountList kinds) {
+  for (NamedCounts& one : kinds) {
+    const size_t prefix = first_prefix(one.name).size();
+    one.name.resize(std::min(prefix > 0 ? prefix : one.name.size(), one.name.find('*')));
+  }
+  return merge_kinds(std::move(kinds));
+}
+
+// The keys of a longer prefix also count for the first one.
+CountList kinds_of_prefixes(const CountList& prefixes) {
+  CountList kinds;
+  for (const NamedCounts& one : prefixes) {
+    const std::string_view first = first_prefix(one.name);
+    if (first.empty() || first == one.name)
+      kinds.push_back(NamedCounts::of(one.name.empty() ? "" : one.name + '*', 0, one.counts));
+  }
+  return kinds;
+}
+
 }  // namespace
 
 Result<HotKeysOptions> parse_hot_keys_start(std::span<const std::string_view> args) {
@@ -135,22 +158,29 @@ TopReport sum_of_reports(std::span<const TopReport> reports) {
   TopReport sum;
   sum.nodes = sum.nodes_heard = static_cast<uint32_t>(reports.size());
   for (const TopReport& one : reports) sum.measured_us = std::max(sum.measured_us, one.measured_us);
-  for (const auto list : {&TopReport::hot_keys, &TopReport::commands, &TopReport::prefix_reads}) {
-    HeavyNames names;
-    for (const TopReport& one : reports) {
-      if (one.measured_us > 0)
-        names.add(scaled(one.*list, static_cast<double>(sum.measured_us) / static_cast<double>(one.measured_us)));
-    }
-    sum.*list = names.heaviest(kReportedNames);
+  HeavyNames hot_keys, commands, awaited;
+  KindTable reads, contents;
+  for (const TopReport& one : reports) {
+    awaited.add(one.awaited_keys);
+    sum.rules.insert(sum.rules.end(), one.rules.begin(), one.rules.end());
+    if (one.measured_us == 0) continue;
+    const double longer = static_cast<double>(sum.measured_us) / static_cast<double>(one.measured_us);
+    hot_keys.add(scaled(one.hot_keys, longer));
+    commands.add(scaled(one.commands, longer));
+    reads.add(scaled(one.kind_reads, longer));
   }
-  HeavyNames contents;
+  sum.hot_keys = hot_keys.heaviest(kReportedNames);
+  sum.commands = commands.heaviest(kReportedNames);
+  sum.kind_reads = reads.list();
+  sum.awaited_keys = awaited.heaviest(HotKeysOptions::kCountMax);
+  sum.rules = choose_rules(sum.rules);
   uint64_t described_keys = 0;
   std::set<std::pair<uint8_t, std::string_view>> listed;  // a former head may still list a key
   for (const TopReport& one : reports) {
     sum.keys += one.keys;
     sum.keys_sampled += one.keys_sampled;
     sum.memory_bytes += one.memory_bytes;
-    contents.add(one.prefix_contents);
+    contents.add(one.kind_contents);
     if (one.keys_sampled > 0) described_keys += one.keys;
     for (const NamedCounts& key : one.largest_keys) {
       if (listed.emplace(key.db, key.name).second) sum.largest_keys.push_back(key);
@@ -159,9 +189,28 @@ TopReport sum_of_reports(std::span<const TopReport> reports) {
   // A node that has no sample yet is taken to be like the others.
   const double factor = static_cast<double>(sum.keys) / static_cast<double>(std::max<uint64_t>(described_keys, 1));
   sum.memory_bytes = static_cast<uint64_t>(static_cast<double>(sum.memory_bytes) * factor);
-  sum.prefix_contents = scaled(contents.heaviest(kReportedNames), factor);
+  sum.kind_contents = scaled(contents.list(), factor);
   sum.largest_keys = highest(std::move(sum.largest_keys), kMemoryBytes, HotKeysOptions::kCountMax);
   return sum;
+}
+
+std::string encode_top(TopReport report) {
+  report.prefix_reads = prefixes_of_kinds(report.kind_reads);
+  report.prefix_contents = prefixes_of_kinds(report.kind_contents);
+  return encode(report, kWireVersion);
+}
+
+std::optional<TopReport> decode_top(std::string_view bytes) {
+  std::optional<TopReport> report = decode<TopReport>(bytes, kUsageVersion);
+  if (report) {
+    report->kind_reads = kinds_of_prefixes(report->prefix_reads);
+    report->kind_contents = kinds_of_prefixes(report->prefix_contents);
+    return report;
+  }
+  VersionedReader reader(bytes, kGroupsVersion);
+  reader(report.emplace());
+  if (reader.failed()) report.reset();
+  return report;
 }
 
 }  // namespace chainring::protocol

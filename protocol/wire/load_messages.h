@@ -55,12 +55,28 @@ struct RanLong {
   void fields(auto& a) { a(request, command, slot, duration, args); }
 };
 
-// A placement rule that would have kept recent transactions of a node in one slot [no-key-shown].
+// A placement rule that would have kept recent transactions of a node in one slot [rules-by-lost-time].
 struct RuleCandidate {
-  std::string rule;           // it ends with ":**"
-  bool has_bare_key = false;  // some keys end before that, and need the rule without it
+  std::string rule;           // empty in a heartbeat if it may show a key [no-key-shown]
+  bool has_bare_key = false;  // some key ends where the tag ends; see pattern_to_add()
   uint64_t transactions = 0;  // in the last one to two minutes
-  void fields(auto& a) { a(rule, has_bare_key, transactions); }
+  uint64_t lost_us = 0;       // by these transactions
+  uint64_t id = 0;            // a hash of the rule
+  uint64_t family = 0;        // a hash of its first word; the rules of a family may match the same keys
+  uint32_t rank = 0;          // within the family; a lower one is preferred
+  bool is_too_large = false;  // [no-crowded-slot]
+  void fields(auto& a) {
+    a(rule, has_bare_key, transactions);
+    if (a.version() >= kGroupsVersion) a(lost_us, id, family, rank, is_too_large);
+  }
+};
+
+// A slot that takes much of a node's memory [no-crowded-slot].
+struct LargeSlot {
+  Slot slot = 0;
+  uint64_t bytes = 0;
+  uint64_t capacity = 0;  // the node's bytes for data
+  void fields(auto& a) { a(slot, bytes, capacity); }
 };
 
 // The sizes of memory for which the hit ratio is predicted, in percent of maxmemory.
@@ -119,11 +135,12 @@ struct NodeLoad {
   std::vector<NodeProblem> problems = {};  // at most one of each kind
   uint64_t bytes = 0;                      // of requests and replies, in a second
   StoredBytes stored = {};
+  std::optional<LargeSlot> large_slot = {};
   void fields(auto& a) {
     a(keys, memory, memory_max, refuses_writes, requests, busy_us, hot_slots, writes, hits, misses, evictions,
       fitting_max, protected_keys, protected_bytes, evicts, repeated_acquires, rule_candidates, workers);
     if (a.version() >= kUsageVersion) a(curve);
-    if (a.version() >= kGroupsVersion) a(overload, problems, bytes, stored);
+    if (a.version() >= kGroupsVersion) a(overload, problems, bytes, stored, large_slot);
   }
   void report(Problem problem, uint64_t figure);
   [[nodiscard]] std::optional<uint64_t> figure_of(Problem problem) const;  // nullopt: it is not reported

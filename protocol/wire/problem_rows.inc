@@ -109,6 +109,11 @@ PROBLEM(disk_slow, info,
 PROBLEM(overloaded, info,
     "The named node or router [has more work than it can "
     "do](operations/monitoring.md#finding-the-cause-of-an-overload), so its clients wait.")
+PROBLEM(slot_large, info,
+    "The named slot takes more than a third of a node's memory for data. More nodes would not help, "
+    "because a slot cannot be split.")
+PROBLEM(transactions_wait, info,
+    "Transactions over several slots have [lost a second or more](#suggestions) on one key in the last two minutes.")
 PROBLEM(tls_settings_differ, info,
     "The routers differ in the named TLS settings. Each may have its own certificate, paths and port numbers.")
 PROBLEM(peer_secret_weak, info,

@@ -9,15 +9,17 @@
 #include <vector>
 
 #include "base/time.h"
+#include "protocol/wire/load_messages.h"
 
 namespace chainring::protocol {
 
-// Each list below says which of these three sets of counts it has.
+// Each list below says which of these sets of counts it has.
 enum KeyCount : uint8_t { kRequests, kNetworkBytes, kCpuNanos };
 enum ReadCount : uint8_t { kHits, kMisses, kEvictions };
 enum ContentCount : uint8_t { kKeys, kMemoryBytes, kWithoutTtl };
+enum WaitCount : uint8_t { kWaitingTransactions, kLostMicros };
 
-// A key, a prefix, a command or a lock, with its counts.
+// A key, a kind of keys, a command or a lock, with its counts.
 struct NamedCounts {
   using Counts = std::array<uint64_t, 3>;
   static constexpr size_t kNameBytesMax = 1024;
@@ -34,6 +36,15 @@ struct NamedCounts {
 };
 using CountList = std::vector<NamedCounts>;
 
+inline void add_counts(NamedCounts::Counts& sum, const NamedCounts::Counts& more) {
+  for (size_t which = 0; which < sum.size(); ++which) sum[which] += more[which];
+}
+[[nodiscard]] inline NamedCounts::Counts total_counts(const CountList& list) {
+  NamedCounts::Counts total = {};
+  for (const NamedCounts& one : list) add_counts(total, one.counts);
+  return total;
+}
+
 // The reply to RING TOP, for one node or for all. A reader ignores what follows the fields that it knows.
 struct TopReport {
   uint32_t nodes = 1;         // that hold slots
@@ -41,16 +52,21 @@ struct TopReport {
   uint64_t measured_us = 0;   // the period of the next three lists
   CountList hot_keys;         // KeyCount
   CountList commands;         // KeyCount
-  CountList prefix_reads;     // ReadCount
+  CountList kind_reads;       // ReadCount
   uint64_t keys = 0;          // at their heads, so each counts once
   uint64_t keys_sampled = 0;  // those on which the rest is based
   uint64_t memory_bytes = 0;
-  CountList prefix_contents;  // ContentCount
-  CountList largest_keys;     // ContentCount
-  CountList locks;            // the first count is that of the waiters
+  CountList kind_contents;           // ContentCount
+  CountList largest_keys;            // ContentCount
+  CountList locks;                   // the first count is that of the waiters
+  CountList awaited_keys;            // WaitCount, of the last one to two minutes
+  std::vector<RuleCandidate> rules;  // all candidates of one node, or those that are chosen for the cluster
+  // Release 0.4.0 has these instead of the kinds. Only encode_top() and decode_top() use them.
+  CountList prefix_reads, prefix_contents;
   void fields(auto& a) {
     a(nodes, nodes_heard, measured_us, hot_keys, commands, prefix_reads, keys, keys_sampled, memory_bytes,
       prefix_contents, largest_keys, locks);
+    if (a.version() >= kGroupsVersion) a(kind_reads, kind_contents, awaited_keys, rules);
   }
 };
 

@@ -1,15 +1,17 @@
 """`chainring top`, HOTKEYS and the hit ratio at other sizes, with three copies.
 
-[names-need-rights] [key-counts-once] [hit-curve]"""
+[names-need-rights] [key-counts-once] [hit-curve] [rules-by-lost-time]"""
 
 import contextlib
 import http.client
 import json
 import os
 import random
+import shlex
 import subprocess
 import unittest
 
+from advice import following
 from caches import MB, cache, names, send_all, write
 from harness import BINARY, Client, RedisError, wait_for
 
@@ -89,6 +91,22 @@ class Top(unittest.TestCase):
             client.pipeline([("RING", "TOP", "KEYS"), ("FLUSHALL",)])
             report = json.loads(top(cluster, "--json"))
             self.assertLess(sum(one["requests_per_s"] for one in report["commands"] if one["command"] != "get"), 9)
+
+    def test_its_command_ends_the_waits_of_which_the_status_warns(self):
+        with cache(0, "noeviction") as cluster, cluster.client() as client:
+            keys = ["secret_unacked", "secret_unacked_index"]
+
+            def status_under_load():
+                client.pipeline([("MULTI",), *[("INCR", key) for key in keys], ("EXEC",)] * 200)
+                return cluster.status()
+            with following("transactions_wait", status_under_load, "run chainring top"):
+                self.assertEqual([one["rules"] for one in cluster.status()["suggestions"]], [[]])
+                self.assertNotIn("unacked", page(cluster, "/status.json") + page(cluster, "/metrics"))
+                report = json.loads(top(cluster, "--json"))
+                self.assertEqual([one["key"] for one in report["awaited_keys"]], keys)
+                (suggestion,) = report["suggestions"]
+                subprocess.run([BINARY, *shlex.split(suggestion["command"])[1:]], check=True, capture_output=True)
+            wait_for("the suggestion to end", lambda: not status_under_load()["suggestions"])
 
     def test_hotkeys_can_be_continued_at_another_router(self):
         with cache(0, "noeviction", "--routers", 2) as cluster, cluster.client() as one, cluster.client("r2") as other:

@@ -259,6 +259,14 @@ TEST_CASE("Advice: protected keys get more memory", "[advice-works]") {
   scene.follow(Problem::protection_exceeded, "raise maxmemory", [&] { scene.type("CONFIG SET maxmemory 64mb"); });
 }
 
+TEST_CASE("Advice: a large slot is named before its nodes are full", "[advice-works][no-crowded-slot]") {
+  ProblemScene scene;
+  scene.type("CONFIG SET maxmemory 8mb maxmemory-policy noeviction");
+  for (int i = 0; i < 100; ++i) REQUIRE(scene.say({"SET", concat("{a}", i), std::string(32'000, 'v')}) == "OK");
+  scene.await(Problem::slot_large, "GETKEYSINSLOT 15495");
+  scene.follow(Problem::slot_large, "more memory", [&] { scene.type("CONFIG SET maxmemory 64mb"); });
+}
+
 TEST_CASE("Advice: a pin ends when its slot is served again", "[advice-works]") {
   Shape shape = with_disks();
   shape.lease = 5000;

@@ -4,7 +4,6 @@
 #include "coordinator/report/status_text.h"
 #include "coordinator/status/load.h"
 #include "coordinator/status/reshard_plan.h"
-#include "coordinator/status/rule_suggestions.h"
 #include "coordinator/status/status_problems.h"
 #include "protocol/wire/frame.h"
 #include "tests/coordinator/ring/ring_fixture.h"
@@ -278,19 +277,19 @@ TEST_CASE("find_problems: a pin that lasts is named by its token", "[pins-shown]
   CHECK(mentions(problems[0].what, "2 locks for up to 7 s, such as the one with the token 4711"));
 }
 
-TEST_CASE("status_report: it suggests a rule for many transactions of all nodes together, until that is in force") {
+TEST_CASE("status_report: it suggests rules by the time that is lost at all nodes together", "[rules-by-lost-time]") {
   StatusFixture f;
-  f.facts.loads[1].rule_candidates = {{"shop:(*):**", false, 600}, {"rare:(*):**", false, 999}};
+  f.facts.loads[1].rule_candidates = {{"", false, 60, 60'000, 1, 1}, {"(all):**", false, 999, 900'000, 2, 2, 0, true}};
   CHECK(status_report(f.ring, f.facts).suggestions.empty());
-  f.facts.loads[2].rule_candidates = {{"(job):**", false, 2000}, {"shop:(*):**", true, 400}};
+  f.facts.loads[2].rule_candidates = {{"", false, 100, 2'000'000, 3, 3}, {"shop:(*):**", true, 40, 40'000, 1, 1}};
   const StatusReport report = status_report(f.ring, f.facts);
   REQUIRE(report.suggestions.size() == 2);
-  CHECK(mentions(report.suggestions[0].next, "'(job):**', if all of them fit on one node"));
-  CHECK(mentions(json_of(report), R"json("rules":["shop:(*):**","shop:(*)"]})json"));
-  CHECK(mentions(to_text(report), "\nSUGGESTION: many transactions span slots"));
-  CHECK(mentions(to_text(report), "run chainring rules add 'shop:(*):**' and chainring rules add 'shop:(*)'.\n"));
+  CHECK(mentions(report.suggestions[0].next, "run chainring top"));
+  CHECK(report.suggestions[0].rules.empty());
+  CHECK(mentions(json_of(report), R"json("rules":["(shop:*):**"]})json"));
+  CHECK(mentions(to_text(report), "\nSUGGESTION: transactions that span slots have lost 2.0 s"));
+  CHECK(mentions(to_text(report), "run chainring rules add '(shop:*):**'.\n"));
   CHECK(report.problems.size() == 1);  // the missing coordinator
-  CHECK(suggest_rules({"(job):**"}, f.facts).size() == 1);
 }
 
 TEST_CASE("plan_json: how many copies there will really be") {

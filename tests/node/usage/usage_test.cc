@@ -3,7 +3,6 @@
 
 #include "base/text.h"
 #include "engine/value.h"
-#include "protocol/usage/prefixes.h"
 #include "protocol/usage/usage_replies.h"
 
 #include <catch2/catch.hpp>
@@ -58,7 +57,7 @@ struct ObservedCache {
 
   protocol::TopReport top_after(Micros time) {
     for (const Micros end = mono + time; usage.next_work() <= end;) usage.work(mono = usage.next_work());
-    return usage.top(mono);
+    return usage.top(0, mono);
   }
 
   uint64_t target;
@@ -126,10 +125,10 @@ TEST_CASE("MiniatureCache: refuses keys when the policy may evict none") {
 TEST_CASE("sum_of_reports: fills in for a node without a sample, and lists a key once", "[key-counts-once]") {
   std::array<protocol::TopReport, 3> reports;
   reports[0].keys = reports[0].keys_sampled = reports[2].keys = 10;
-  reports[0].prefix_contents = reports[0].largest_keys = {protocol::NamedCounts::of("a:", 0, {10, 500})};
+  reports[0].kind_contents = reports[0].largest_keys = {protocol::NamedCounts::of("a:", 0, {10, 500})};
   reports[1] = reports[0];
   const protocol::TopReport sum = protocol::sum_of_reports(reports);
-  CHECK(counts_of(sum.prefix_contents, "a:") == protocol::NamedCounts::Counts{30, 1500});
+  CHECK(counts_of(sum.kind_contents, "a:") == protocol::NamedCounts::Counts{30, 1500});
   CHECK(sum.largest_keys.size() == 1);
 }
 
@@ -145,30 +144,14 @@ TEST_CASE("HeavyNames: finds a late heavy name among ten million others", "[usag
   CHECK(counts_of(names.heaviest(1), "frequent")[0] > 49'900);
 }
 
-TEST_CASE("for_each_prefix: knows the usual styles of names") {
-  const auto prefixes = [](std::string_view name) {
-    std::string text;
-    protocol::for_each_prefix(name, [&](std::string_view prefix) { append_text(text, '[', prefix, ']'); });
-    return text;
-  };
-  CHECK(prefixes("a:b/c|d:e") == "[a:][a:b/][a:b/c|]");
-  CHECK(prefixes(":1:page") == "[:1:]");
-  CHECK(prefixes("books::17") == "[books::]");
-  CHECK(prefixes("user_17") == "[user_]");
-  CHECK(prefixes("user17") == "[user]");
-  CHECK(prefixes("counter") == "[]");
-  CHECK(prefixes("") == "[]");
-  CHECK(prefixes(std::string(200, 'x') + ":1") == "[]");
-}
-
 TEST_CASE("Usage: a census in stripes is a fair sample at first, and exact at its end", "[key-counts-once]") {
   ObservedCache cache;
   for (int i = 0; i < 600'000; ++i) cache.run({"SET", concat(i % 10 == 0 ? "rare:" : "usual:", i), "v"});
   CHECK(cache.top_after(0).keys_sampled == 0);
   const protocol::TopReport early = cache.top_after(150 * kMicrosPerMilli);
   CHECK(early.keys_sampled < 100'000);
-  CHECK(counts_of(early.prefix_contents, "rare:")[protocol::kKeys] == Approx(60'000).epsilon(0.05));
-  CHECK(counts_of(cache.top_after(kMicrosPerSecond).prefix_contents, "rare:")[protocol::kKeys] == 60'000);
+  CHECK(counts_of(early.kind_contents, "rare:*")[protocol::kKeys] == Approx(60'000).epsilon(0.05));
+  CHECK(counts_of(cache.top_after(kMicrosPerSecond).kind_contents, "rare:*")[protocol::kKeys] == 60'000);
 
   cache.usage.set_headed({{1, kSlotCount - 1}});
   CHECK(cache.top_after(kMicrosPerSecond).largest_keys.empty());
@@ -184,7 +167,7 @@ TEST_CASE("Usage: counts the commands of scripts, and stops when nobody asks") {
   cache.run({"MGET", "a:1", "a:2"});
   const protocol::TopReport report = cache.top_after(kMicrosPerSecond);
   CHECK(counts_of(report.hot_keys, "a:1")[protocol::kRequests] == 3);
-  CHECK(counts_of(report.prefix_reads, "a:") == protocol::NamedCounts::Counts{1, 2, 0});
+  CHECK(counts_of(report.kind_reads, "a:*") == protocol::NamedCounts::Counts{1, 2, 0});
   CHECK(report.commands.size() == 4);
   cache.usage.work(cache.mono + Usage::kTopPeriod);
   CHECK(cache.usage.next_work() == kNever);

@@ -1,7 +1,7 @@
 // Cluster-wide reads: DBSIZE KEYS RANDOMKEY INFO.
 #include "base/text.h"
 #include "protocol/reply.h"
-#include "protocol/wire/usage_messages.h"
+#include "protocol/usage/usage_replies.h"
 #include "tests/router/rig.h"
 
 #include <catch2/catch.hpp>
@@ -263,10 +263,10 @@ TEST_CASE("Router.RING TOP: a report with further fields counts, and a truncated
   pair.rig.request(pair.client, {"RING", "TOP", "KEYS"});
   protocol::TopReport report;
   report.keys = 7;
-  pair.rig.answer(1, pair.rig.calls(1).at(0), bulk(encode(report) + "a later field"));
-  pair.rig.answer(2, pair.rig.calls(2).at(0), bulk(encode(report).substr(0, 20)));
+  pair.rig.answer(1, pair.rig.calls(1).at(0), bulk(protocol::encode_top(report) + "a later field"));
+  pair.rig.answer(2, pair.rig.calls(2).at(0), bulk(protocol::encode_top(report).substr(0, 20)));
   report.nodes = 2;
-  CHECK(pair.rig.read(pair.client) == bulk(encode(report)));
+  CHECK(pair.rig.read(pair.client) == bulk(protocol::encode_top(report)));
 }
 
 TEST_CASE("Router.INFO: keyspace, memory and stats are sums over the nodes, the rest is its own") {

@@ -1,0 +1,60 @@
+// Finds slots that are too large for their node, and rules that would make one [no-crowded-slot].
+//
+// Deterministic. Thread-safety: none. Units: bytes of one copy. Cost: a look at each slot that has keys.
+#pragma once
+
+#include <boost/container/flat_set.hpp>
+#include <span>
+
+#include "engine/database.h"
+#include "engine/usage_observer.h"
+#include "protocol/placement_rules.h"
+#include "protocol/wire/load_messages.h"
+
+namespace chainring::node {
+
+// The largest slot, if it takes more than a third of `capacity`. A capacity of 0 means no limit.
+[[nodiscard]] std::optional<protocol::LargeSlot> find_large_slot(const engine::KeyStore& store, uint64_t capacity);
+
+// The kinds of keys that a queue consists of. A transaction counts as one of a queue if some key has no id after the
+// stem, like the list of waiting jobs. All such transactions depend on that key's node anyway.
+class QueueKinds {
+ public:
+  static constexpr size_t kKindsMax = 128;
+
+  QueueKinds() = default;
+  // Of one transaction. REQUIRES: each key has at least `stem_bytes`.
+  QueueKinds(std::span<const std::string_view> keys, size_t stem_bytes);
+
+  void add(const QueueKinds& more);
+  [[nodiscard]] bool empty() const { return hashes_.empty(); }
+  [[nodiscard]] bool has(std::string_view kind) const { return hashes_.contains(protocol::key_hash(kind)); }
+
+ private:
+  boost::container::flat_set<uint64_t> hashes_;
+};
+
+// About 2,000 keys, from slots that are chosen by their bytes. Lifetime: until the store changes.
+class MemorySample {
+ public:
+  // `held_slots`: how many slots the node has copies of. The others are taken to be like these.
+  MemorySample(const engine::KeyStore& store, size_t held_slots);
+
+  [[nodiscard]] bool is_too_large(const protocol::PlacementRule& rule, const QueueKinds& queue,
+                                  uint64_t capacity) const;
+
+ private:
+  struct Key {
+    std::string_view name;
+    bool is_string;
+    double bytes;  // of this node, for which it stands
+  };
+
+  void add_slot(const engine::KeyStore& store, Slot slot, double times);
+
+  std::vector<Key> keys_;  // only those that a new rule can move
+  double bytes_ = 0;       // of this node
+  double cluster_factor_;
+};
+
+}  // namespace chainring::node

@@ -1,0 +1,55 @@
+#include "cli/commands/top_view.h"
+
+#include <sstream>
+
+#include "base/text.h"
+#include "cli/commands/top_kinds.h"
+
+#include <catch2/catch.hpp>
+
+namespace chainring::cli {
+
+TEST_CASE("top_text: all lists fit into 80 by 24, and only names are cut") {
+  protocol::TopReport report;
+  report.measured_us = kMicrosPerSecond;
+  report.keys = report.keys_sampled = 123'456'789;
+  for (char letter = 'a'; letter <= 'z'; ++letter) {
+    const auto one = protocol::NamedCounts::of(concat(letter, ":üüüüüüüüüüüü", std::string(80, 'x'), ":*:end"), 0,
+                                               {1'234'567, 123'456'789, 12'345});
+    for (protocol::CountList* list : {&report.kind_contents, &report.kind_reads, &report.hot_keys, &report.largest_keys,
+                                      &report.locks, &report.awaited_keys})
+      list->push_back(one);
+    report.commands.push_back(protocol::NamedCounts::of("zrangebyscore", 0, one.counts));
+    report.memory_bytes += one.counts[protocol::kMemoryBytes];
+  }
+  report.rules = {{"ann's:(*):**", true, 500, 2'000'000}};
+  const std::string text = top_text(report, {10, " --port 7", 80, 24});
+  INFO(text);
+  CHECK(std::ranges::count(text, '\n') < 24);
+  CHECK(text.find("\\x") == std::string::npos);
+  std::istringstream lines(text);
+  for (std::string line; std::getline(lines, line);) CHECK(line.size() <= 80);
+  for (const char* part : {"(rest)\n", "...x", ":*:end\n", "WAIT FOR", "BY REQUESTS", "BY BYTES", "LARGEST", "LOCKS",
+                           "chainring rules add '(ann'\\''s:*):**' --port 7\n"})
+    CHECK_THAT(text, Catch::Contains(part));
+  CHECK(std::ranges::count(top_text(report, {10, "", 30, 8}), '\n') < 8);
+
+  report.rules[0].is_too_large = true;
+  CHECK_THAT(top_text(report, {}) + top_json(report, {}), !Catch::Contains("rules add"));
+}
+
+TEST_CASE("kind_rows: folds what does not fit, and the last row has the rest", "[kinds-of-keys]") {
+  protocol::TopReport report;
+  report.kind_contents = {protocol::NamedCounts::of("page:*", 0, {1, 500}), protocol::NamedCounts::of("x", 0, {1, 7})};
+  for (char letter = 'a'; letter <= 'z'; ++letter)
+    report.kind_contents.push_back(protocol::NamedCounts::of(concat("user:", letter, ":feed"), 0, {1, 100}));
+  report.kind_reads = {protocol::NamedCounts::of("user:ann:feed", 0, {9})};
+  const std::vector<KindRow> rows = kind_rows(report, 2);
+  REQUIRE(rows.size() == 3);
+  CHECK(rows[0].kind == "user:*:feed");
+  CHECK(rows[0].reads[protocol::kHits] == 9);
+  CHECK(rows[2].kind.empty());
+  CHECK(rows[2].contents[protocol::kMemoryBytes] == 7);
+}
+
+}  // namespace chainring::cli
