@@ -8,7 +8,8 @@
 namespace chainring::coordinator {
 namespace {
 
-constexpr std::string_view kExportIsRunning = "an export or a FLUSHALL is running, and keys cannot move meanwhile";
+constexpr std::string_view kExportIsRunning =
+    "an export or a FLUSHALL is running or has just ended, and keys cannot move meanwhile";
 
 // Makes a key printable as a part of a line.
 std::string shown(std::string_view key) {
@@ -99,9 +100,8 @@ std::optional<RulesOutcomeEntry> RulesCheck::decide(const RingState& ring, const
           "'. Try again when all such keys are released or deleted in every database, or choose a narrower pattern");
       return outcome;
     }
-    outcome.refusal =
-        concat("the rules would move existing keys to other slots, such as '", shown(statement.example),
-               "': delete them, or give them a {tag}, and try again; chainring rules with --move moves them");
+    outcome.refusal = concat("the rules would move existing keys to other slots, such as '", shown(statement.example),
+                             "': run chainring rules with --move to move them, or delete them and try again");
     return outcome;
   }
   bool complete = !locks.is_open;

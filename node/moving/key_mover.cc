@@ -35,6 +35,7 @@ void KeyMover::work() {
 
 // The command only names the keys. As a request it has a digest, by which a crash is blamed on it [crash-once].
 void KeyMover::start(Slot home, const std::vector<std::string>& keys, std::optional<Route> route) {
+  ASSERT(route || sweeps() < kSweepsMax, "the walk waits for its sweeps");
   if (!store_.chains().heads(home, 0)) return;
   std::vector<std::string_view> args = {"EXISTS"};
   args.insert(args.end(), keys.begin(), keys.end());

@@ -5,22 +5,36 @@
 #include "engine/keyspace/entry.h"
 #include "engine/step.h"
 #include "node/keys/slot_notes.h"
+#include "session/client/connections.h"
 
 namespace chainring::node {
 namespace {
 
-// A sweep locks its keys until it ends, so it is kept short. Only its last key exceeds this.
+// A request takes dozens of turns during a move, and waits behind the walk and the sweeps in each. So a head runs one
+// short sweep at a time. Only its last key exceeds kSweepBytes, and a key of that size goes alone.
+constexpr size_t kSweepKeys = 64;
 constexpr uint64_t kSweepBytes = uint64_t{256} << 10;
+constexpr size_t kCostOfWalkedKey = 16;  // it is matched against two lists of rules, and measured
 constexpr Micros kRestBetweenPasses = 20 * kMicrosPerMilli;
 // A travelling value takes a transaction's memory several times: as a reply, as ops, and in two undo logs.
 constexpr uint64_t kCopiesOfTravellingValue = 4;
 
-// A full cache evicts other keys for those that come, but it should keep most of them.
+// A full cache evicts other keys for those that come, but it should keep most of them. Under a volatile
+// policy there may be nothing to evict.
 uint64_t room_for_moved_keys(const MemoryLimit& memory) {
   if (memory.max() == 0) return UINT64_MAX;
   const uint64_t usable = memory.max() - 2 * (memory.max() / kNearLimitParts);
   const uint64_t unused = usable - std::min(usable, memory.level());
-  return memory.evicts() ? std::max(unused, memory.max() / 4) : unused;
+  const bool evicts_any = memory.evicts() && !engine::spares_keys_without_deadline(memory.eviction().policy);
+  return evicts_any ? std::max(unused, memory.max() / 4) : unused;
+}
+
+// Probes and monitors are connected to nodes too.
+uint64_t count_clients_of_keys(const session::Clients& sessions) {
+  return static_cast<uint64_t>(std::ranges::count_if(sessions.connections().by_id(), [](const auto& entry) {
+    const protocol::CommandSpec* const last = entry.second->last_command;
+    return last != nullptr && (protocol::takes_keys(*last) || last->id == protocol::CommandId::exec);
+  }));
 }
 
 }  // namespace
@@ -33,22 +47,19 @@ void MoveWalk::follow_table() {
   if (!view_.table.placement().is_moving()) state_->count.emplace();
 }
 
-// A pass waits for the sweeps of the last one, because it would find their keys again.
 Micros MoveWalk::next_tick() const {
-  if (!state_ || !view_.serving()) return kNever;
-  if (mover_.sweeps() >= (state_->rests_until != 0 ? 1 : KeyMover::kSweepsMax)) return kNever;
+  if (!state_ || !view_.serving() || mover_.sweeps() > 0) return kNever;
   return std::max({view_.now.mono, state_->rests_until, state_->count ? 0 : view_.paused_until});
 }
 
 void MoveWalk::work(size_t keys_max) {
   if (view_.now.mono < next_tick()) return;
   State& state = *state_;
-  state.rests_until = 0;
-  for (size_t looked_at = 0; looked_at < keys_max && mover_.sweeps() < KeyMover::kSweepsMax;) {
+  for (size_t looked_at = 0; looked_at < keys_max && mover_.sweeps() == 0;) {
     while (state.next < kSlotCount && !is_open(state.next)) ++state.next;
     if (state.next == kSlotCount) return end_pass();
-    looked_at += 1 + walk_some(state.next);
-    if (state.keys.size() >= KeyMover::kBatchKeysMax || state.bytes >= kSweepBytes) send_sweep();
+    looked_at += 1 + kCostOfWalkedKey * walk_some(state.next);
+    if (state.keys.size() >= kSweepKeys || state.bytes >= kSweepBytes) send_sweep();
   }
 }
 
@@ -103,7 +114,7 @@ void MoveWalk::take_key(Slot slot, uint8_t db, std::string_view key) {
   engine::TextScratch scratch;
   const engine::KeyView value = *store_.database()->view(slot, key, db, scratch);
   if (state.count) return state.count->add_key(slot, view_.table.placement().other_slot_of(key), value);
-  if (state.bytes >= kSweepBytes) return;
+  if (!state.keys.empty() && std::max(state.bytes, engine::travelling_bytes(value)) >= kSweepBytes) return;
   state.home = slot;
   state.keys.emplace_back(key);
   state.bytes += engine::travelling_bytes(value);
@@ -127,7 +138,7 @@ protocol::MoveReport MoveWalk::report() const {
   protocol::MoveReport report = state_->count->report(view_.table);
   report.free_bytes = room_for_moved_keys(store_.memory);
   report.key_bytes_max = transaction_bytes_max(view_.settings) / kCopiesOfTravellingValue;
-  report.direct_clients = sessions_.count();
+  report.direct_clients = count_clients_of_keys(sessions_);
   report.is_visited = requests_.is_visited();
   return report;
 }

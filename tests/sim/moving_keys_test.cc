@@ -165,7 +165,7 @@ TEST_CASE("Move: a key that no transaction could carry is refused in time", "[mo
   REQUIRE(scene.say({"CONFIG", "SET", "maxmemory-transactions", "1mb"}) == "OK");
   CHECK(scene.rules("ADD", "PLAN").items.back().text.starts_with("a key of"));
   CHECK(scene.rules("ADD", "MOVE").text.starts_with("ERR a key of"));
-  REQUIRE(scene.say({"CONFIG", "SET", "maxmemory-transactions", "4mb"}) == "OK");
+  REQUIRE(scene.say({"CONFIG", "SET", "maxmemory-transactions", "16mb"}) == "OK");
   scene.begin_move();
   scene.end_move();
 }

@@ -161,11 +161,15 @@ void SpanningClient::use_lists(bool reads_all) {
 // All clients begin with the same list, so their pipelines meet at one leader.
 void SpanningClient::pipeline_lists() {
   const size_t count = 2 + random_.below(4);
+  std::vector<std::string> before;
   for (size_t index = 0; index < count; ++index) {
     std::vector<std::string> lists = {index == 0 ? kLists.front() : any(kLists)};
     if (index % 2 == 0 || random_.percent(50)) lists.push_back(any_but(lists.front(), kLists));
     ListTransaction transaction{plan_.id, {}, world_time_};
-    if (index > 0) transaction.follows = transaction_;
+    // Under a rule, two lists may share a slot. Such a transaction keeps its order only within that slot.
+    const bool shares_list = std::ranges::find_first_of(lists, before) != lists.end();
+    if (index > 0 && (shares_list || !notebook_.keys_move)) transaction.follows = transaction_;
+    before = lists;
     std::vector<Command> commands;
     for (const std::string& list : lists) {
       const std::string value = random_.percent(40) ? std::string() : concat(plan_.id, ".", notebook_.calls++);
