@@ -56,16 +56,17 @@ std::vector<KindRow> all_kind_rows(const protocol::TopReport& report, size_t cou
   return rows;
 }
 
-// Its greatest share of the memory, the reads or the evictions. Single hot keys have their own list.
+// Its greatest share of the reads, the evictions, or the memory, which counts four times. Single hot keys have their
+// own list.
 double weight_of_row(const KindRow& row, const KindRow& all) {
   const auto share = [](uint64_t part, uint64_t whole) {
     return static_cast<double>(part) / (static_cast<double>(whole) + 1);
   };
   const auto reads = [](const KindRow& one) { return one.reads[protocol::kHits] + one.reads[protocol::kMisses]; };
   const double memory = share(row.contents[protocol::kMemoryBytes], all.contents[protocol::kMemoryBytes]);
-  if (row.kind.find('*') == std::string::npos) return memory;
-  return std::max(
-      {memory, share(reads(row), reads(all)), share(row.reads[protocol::kEvictions], all.reads[protocol::kEvictions])});
+  if (row.kind.find('*') == std::string::npos) return 4 * memory;
+  return std::max({4 * memory, share(reads(row), reads(all)),
+                   share(row.reads[protocol::kEvictions], all.reads[protocol::kEvictions])});
 }
 
 std::vector<KindRow> weightiest_and_rest(std::vector<KindRow> rows, size_t count) {

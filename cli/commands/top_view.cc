@@ -59,7 +59,7 @@ BOOST_DESCRIBE_STRUCT(TopView, (),
                        hottest_by_requests, hottest_by_bytes, largest_keys, prefixes, commands, locks, awaited_keys,
                        suggestions))
 
-// On a low screen, the kinds get so many more rows than each list of keys.
+// On a low screen, the kinds get at least so many more rows than each list of keys.
 constexpr size_t kMoreKindRows = 4;
 
 double share_of(uint64_t part, uint64_t whole) {
@@ -95,6 +95,8 @@ std::vector<TopView::Key> awaited_rows(const protocol::TopReport& report, size_t
   std::vector<TopView::Key> rows;
   for (const protocol::NamedCounts& one : protocol::highest(report.awaited_keys, protocol::kLostMicros, count)) {
     if (one.counts[protocol::kLostMicros] < protocol::kSuggestedLostMicrosMin) break;
+    // One sampled transaction stands for many, so a low count says little.
+    if (one.counts[protocol::kWaitingTransactions] < protocol::kSuggestedTransactionsMin) continue;
     TopView::Key& row = rows.emplace_back(key_row(one));
     row.lost_ms = one.counts[protocol::kLostMicros] / kMicrosPerMilli;
     row.transactions = one.counts[protocol::kWaitingTransactions];
@@ -156,12 +158,12 @@ std::string per_second_text(double rate) { return rate > 0 && rate < 1 ? "<1" : 
 
 std::string lost_text(uint64_t lost_ms) { return duration_text(static_cast<Micros>(lost_ms) * kMicrosPerMilli); }
 
-std::string key_table(std::vector<std::string> heading, const std::vector<TopView::Key>& keys,
-                      const TopFormat& format) {
+std::string key_table(std::vector<std::string> heading, const std::vector<TopView::Key>& keys, size_t count,
+                      size_t width) {
   if (keys.empty()) return {};
   std::vector<std::vector<std::string>> rows = {std::move(heading)};
   for (const TopView::Key& key : keys) {
-    if (rows.size() > format.count) break;
+    if (rows.size() > count) break;
     std::vector<std::string>& row = rows.emplace_back();
     if (key.requests_per_s) row.push_back(per_second_text(*key.requests_per_s));
     if (key.bytes_per_s) row.push_back(bytes_text(std::llround(*key.bytes_per_s)));
@@ -170,9 +172,9 @@ std::string key_table(std::vector<std::string> heading, const std::vector<TopVie
     if (key.lost_ms) row.push_back(lost_text(*key.lost_ms));
     if (key.transactions) row.push_back(concat(*key.transactions));
     row.push_back(concat(key.db));
-    row.push_back(key.key_bytes ? key.key + "..." : key.key);
+    row.push_back(key.key_bytes ? key.key + "..." : key.key.empty() ? "(empty)" : key.key);
   }
-  return fitted_table(std::move(rows), format.width);
+  return fitted_table(std::move(rows), width);
 }
 
 std::string kind_table(const protocol::TopReport& report, size_t count, size_t width) {
@@ -209,12 +211,10 @@ std::string top_summary(const TopView& view, size_t width) {
   return concat(text, line, '\n');
 }
 
-std::string top_advice(const protocol::TopReport& report, const TopView& view, size_t count) {
+std::string top_advice(const protocol::TopReport& report, const TopView& view) {
   std::string text;
-  for (size_t i = 0; i < std::min(count, view.suggestions.size()); ++i) {
-    append_text(text, "Transactions have lost ", lost_text(view.suggestions[i].lost_ms),
-                ". To keep their keys in one slot, run:\n  ", view.suggestions[i].command, '\n');
-  }
+  if (!view.suggestions.empty()) text = "Transactions would be faster with their keys in one slot. Run:\n";
+  for (const TopView::Suggestion& one : view.suggestions) append_text(text, "  ", one.command, '\n');
   if (!text.empty() || view.awaited_keys.empty()) return text;
   return report.rules.empty() ? "No placement rule is suggested. Keys with the same {tag} share a slot.\n"
                               : "A placement rule would put too much into one slot. Give related keys a {tag}.\n";
@@ -241,26 +241,29 @@ std::string top_json(const protocol::TopReport& report, const TopFormat& format)
 }
 
 std::string top_text(const protocol::TopReport& report, const TopFormat& format) {
-  constexpr size_t kSpacedRowsMin = 3;  // the empty lines may go between lists that are shorter than this
+  constexpr size_t kSpacedRowsMin = 3;  // shorter lists may do without the empty lines between them
   const TopView view = top_view(report, format);
-  std::string text;
-  TopFormat lists = format;
-  for (size_t rows = std::min(format.count + kMoreKindRows, format.height); rows > 0; --rows) {
-    lists.count = std::max(rows, kMoreKindRows + 1) - kMoreKindRows;
+  const auto fits = [&](const std::string& text) { return bytes_on_screen(text, format) == text.size(); };
+  const auto text_with = [&](size_t kinds, size_t keys) {
     std::vector<std::string> sections = {
         top_summary(view, format.width),
-        kind_table(report, std::min(rows, format.count), format.width),
-        key_table({"LOST", "TRANSACTIONS", "DB", "KEYS THAT TRANSACTIONS WAIT FOR"}, view.awaited_keys, lists) +
-            top_advice(report, view, lists.count),
-        key_table({"REQUESTS/S", "BYTES/S", "DB", "HOTTEST KEYS BY REQUESTS"}, view.hottest_by_requests, lists),
-        key_table({"REQUESTS/S", "BYTES/S", "DB", "HOTTEST KEYS BY BYTES"}, view.hottest_by_bytes, lists),
-        key_table({"MEMORY", "DB", "LARGEST KEYS"}, view.largest_keys, lists),
-        key_table({"WAITERS", "DB", "LOCKS"}, view.locks, lists)};
+        kind_table(report, std::min(kinds, format.count), format.width),
+        key_table({"LOST", "TRANSACTIONS", "DB", "KEYS THAT TRANSACTIONS WAIT FOR"}, view.awaited_keys, keys + 1,
+                  format.width) +
+            top_advice(report, view),
+        key_table({"REQUESTS/S", "BYTES/S", "DB", "HOTTEST KEYS BY REQUESTS"}, view.hottest_by_requests, keys,
+                  format.width),
+        key_table({"REQUESTS/S", "BYTES/S", "DB", "HOTTEST KEYS BY BYTES"}, view.hottest_by_bytes, keys, format.width),
+        key_table({"MEMORY", "DB", "LARGEST KEYS"}, view.largest_keys, keys, format.width),
+        key_table({"WAITERS", "DB", "LOCKS"}, view.locks, keys, format.width)};
     std::erase(sections, "");
-    text = join_with("\n", sections);
-    if (bytes_on_screen(text, format) < text.size() && lists.count < kSpacedRowsMin) text = join_with("", sections);
-    if (bytes_on_screen(text, format) == text.size()) break;
-  }
+    const std::string spaced = join_with("\n", sections);
+    return keys >= kSpacedRowsMin || fits(spaced) ? spaced : join_with("", sections);
+  };
+  size_t keys = std::min(format.count, format.height), kinds = keys;
+  while (keys > 1 && !fits(text_with(keys + kMoreKindRows, keys))) --keys;
+  while (kinds > 1 && !fits(text_with(kinds, keys))) --kinds;
+  const std::string text = text_with(kinds, keys);
   return text.substr(0, bytes_on_screen(text, format));
 }
 

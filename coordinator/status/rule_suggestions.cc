@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <utility>
 
 #include "base/quantity.h"
 #include "base/text.h"
@@ -38,8 +39,10 @@ std::vector<StatusReport::Suggestion> suggest_rules(const RingState& ring, const
     reports.insert(reports.end(), load.rule_candidates.begin(), load.rule_candidates.end());
   });
   std::vector<StatusReport::Suggestion> suggestions;
+  bool has_unnamed = false;  // further ones would repeat its advice
   for (const protocol::RuleCandidate& candidate : protocol::choose_rules(reports)) {
-    if (!candidate.is_too_large) suggestions.push_back(suggestion_for(candidate));
+    if (candidate.is_too_large || (candidate.rule.empty() && std::exchange(has_unnamed, true))) continue;
+    suggestions.push_back(suggestion_for(candidate));
   }
   return suggestions;
 }

@@ -16,6 +16,7 @@ constexpr size_t kSampledKeysOfSlot = 32, kSampledBucketsMax = 1024;
 // No suggestion leads straight to the warning, because it stays below a smaller share.
 constexpr uint64_t kLargeSlotParts = 3;
 constexpr double kSuggestedShareMax = 0.25;
+constexpr double kShareOfDataMax = 0.1;
 // Beside an empty queue, a few idle keys are most of the data.
 constexpr double kNegligibleBytes = 256 << 10;
 
@@ -47,6 +48,13 @@ std::string kind_after_stem(std::string_view key, size_t stem_bytes) {
   return kind;
 }
 
+// Jobs with their list look just like records with their index, which stay and grow. Only the names tell them apart.
+// These are the words of Bull, BullMQ, Bee-Queue and RQ.
+bool names_job_list(std::string_view key) {
+  return key.ends_with(":wait") || key.ends_with(":waiting") || key.ends_with(":queue") ||
+         key.find(":queue:") != std::string_view::npos || key.find(":wip:") != std::string_view::npos;
+}
+
 }  // namespace
 
 std::optional<protocol::LargeSlot> find_large_slot(const engine::KeyStore& store, uint64_t capacity) {
@@ -60,13 +68,11 @@ std::optional<protocol::LargeSlot> find_large_slot(const engine::KeyStore& store
 }
 
 QueueKinds::QueueKinds(std::span<const std::string_view> keys, size_t stem_bytes) {
-  bool has_fixed_key = false;
+  const bool has_jobs = std::ranges::any_of(keys, names_job_list);
   for (const std::string_view key : keys) {
     const std::string kind = kind_after_stem(key, stem_bytes);
-    has_fixed_key = has_fixed_key || !kind.ends_with('*');
-    if (hashes_.size() < kKindsMax) hashes_.insert(protocol::key_hash(kind));
+    if ((has_jobs || !kind.ends_with('*')) && hashes_.size() < kKindsMax) hashes_.insert(protocol::key_hash(kind));
   }
-  if (!has_fixed_key) hashes_.clear();
 }
 
 void QueueKinds::add(const QueueKinds& more) {
@@ -133,7 +139,7 @@ bool MemorySample::is_too_large(const protocol::PlacementRule& rule, const Queue
   }
   if (capacity != 0 && most.all > static_cast<double>(capacity) * kSuggestedShareMax) return true;
   return most.beside_queue >=
-         std::max(bytes_ * cluster_factor_ * kSuggestedShareMax, queue.empty() ? 0 : kNegligibleBytes);
+         std::max(bytes_ * cluster_factor_ * kShareOfDataMax, queue.empty() ? 0 : kNegligibleBytes);
 }
 
 }  // namespace chainring::node

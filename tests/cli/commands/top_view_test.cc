@@ -22,6 +22,7 @@ TEST_CASE("top_text: all lists fit into 80 by 24, and only names are cut") {
     report.commands.push_back(protocol::NamedCounts::of("zrangebyscore", 0, one.counts));
     report.memory_bytes += one.counts[protocol::kMemoryBytes];
   }
+  report.kind_contents.push_back(protocol::NamedCounts::of("", 0, {1, 1}));
   report.rules = {{"ann's:(*):**", true, 500, 2'000'000}};
   const std::string text = top_text(report, {10, " --port 7", 80, 24});
   INFO(text);

@@ -130,6 +130,8 @@ TEST_CASE("LostTime: judges by the time of the last two periods", "[rules-by-los
 TEST_CASE("LostTime: only a queue may put much of the data into one slot", "[no-crowded-slot]") {
   CHECK(SpanningLoad().fill("HSET app:page:# f").run("app:count app:log").suggested() == "too large");
   CHECK(SpanningLoad().fill("HSET user:# f").run("user:1 user:2").suggested() == "too large");
+  CHECK(SpanningLoad().fill("HSET user:# f").run("user:# user:all user:count").suggested() == "too large");
+  CHECK(SpanningLoad().fill("HSET app:mail:# f").run("app:mail:wait app:mail:#").suggested() == "app:(*):**");
   CHECK(SpanningLoad().fill("SET cache:#").run("cache:# cache:index").suggested() == "too large");
   CHECK(SpanningLoad().fill("SET page:#").run("user:1 user:12").suggested() == "(user):**");
   CHECK(SpanningLoad().fill("SET shop:#:a").run("shop:#:a shop:#:b").suggested() == "shop:(*):**");
