@@ -194,8 +194,8 @@ console::CommandParser define_rules(console::CommandBuilder app) {
       "Ctrl-C only stops the display, and the move continues. See docs/clients.md.");
   add_rules_verbs(app, *command,
                   {.list = "Show the current rules, in order.",
-                   .add = "Add a rule after the existing ones.",
-                   .remove = "Remove a rule.",
+                   .add = "Add a rule after the existing ones. --move moves keys without asking.",
+                   .remove = "Remove a rule. --move moves keys without asking.",
                    .pattern = "A pattern such as bull:(*):**, quoted for the shell."});
   return console::parser_for(command, rules_invocation);
 }

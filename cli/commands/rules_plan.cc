@@ -54,6 +54,9 @@ std::string rules_plan_text(const RulesPlan& plan) {
 
 std::string rules_progress_line(const RulesProgress& progress) {
   const int64_t moved = std::max<int64_t>(0, std::min(progress.keys_moved, progress.keys));
+  if (moved == progress.keys) {  // [rules-after-logs]
+    return concat(quantity_text(progress.slots_left, "slot"), " to confirm; with appendonly, this waits for the logs");
+  }
   return concat(progress_bar(moved, progress.keys), "  ", moved, " of ", quantity_text(progress.keys, "key"), ", ",
                 quantity_text(progress.slots_left, "slot"), " to confirm");
 }

@@ -29,10 +29,10 @@ TEST_CASE("rules_plan_text: shows the sizes, and warns of cluster clients") {
   CHECK_THAT(rules_plan_text(plan), Catch::Contains("2 clients are connected directly to nodes"));
 }
 
-TEST_CASE("rules_progress_line: never shows more keys than were counted") {
+TEST_CASE("rules_progress_line: counts the keys, and then says what is left") {
   CHECK(rules_progress_line({true, 400, 100, 9, ""}) ==
         "[#####...............] 25 %  100 of 400 keys, 9 slots to confirm");
-  CHECK_THAT(rules_progress_line({true, 0, 3, 1, ""}), Catch::EndsWith("0 of 0 keys, 1 slot to confirm"));
+  CHECK_THAT(rules_progress_line({true, 0, 3, 1, ""}), Catch::StartsWith("1 slot to confirm; with appendonly"));
 }
 
 }  // namespace chainring::cli
