@@ -77,6 +77,8 @@ class Randomizing {
     } else if constexpr (IsVector<T>::value) {
       value.resize(random_.below(4));
       for (auto& item : value) fill(item);
+    } else if constexpr (requires { value.has_value(); }) {
+      if (random_.percent(50)) fill(value.emplace());
     } else {
       value.fields(*this);
     }
