@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/ids.h"
 #include "base/text.h"
 #include "cli/commands/reshard_text.h"
 #include "client/control_socket.h"

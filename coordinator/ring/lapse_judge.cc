@@ -61,6 +61,9 @@ bool LapseJudge::stays_in_doubt(const Member& member, Presence presence, const S
   const bool has_ended = presence == Presence::unlinked && (doubt.is_claimed || refuses);
   if (has_ended || presence == Presence::exited || ring_.members().superseded(member)) return false;
   doubt.is_confirmed = opinions.silent >= std::min<size_t>(2, opinions.possible);
+  // Members that were late together do not return in the same instant.
+  const auto has_just_returned = [&](const auto& other) { return now - other.second < leases_.lease_us() / 2; };
+  if (std::ranges::any_of(renewed_late_, has_just_returned)) return true;
   return !doubt.is_confirmed || stakes.second_copy.contains(id);
 }
 

@@ -536,8 +536,9 @@ TEST_CASE("Group: lost slots are served empty by an operator's word, and who com
           "[last-copy]") {
   Serving group;
   const Epoch before = group.leader()->state().ring().last_epoch();
-  for (const char* name : {"n1", "n2", "n3"}) group.world.pause(group.node_host(name), 10 * kMicrosPerSecond);
-  group.pass(2 * kMicrosPerSecond);
+  for (const char* name : {"n1", "n2", "n3"})
+    group.world.pause(group.node_host(name), kStarvedDoubtFor + 9 * kMicrosPerSecond);
+  group.pass(kStarvedDoubtFor + kMicrosPerSecond);
   group.node("n4");
   REQUIRE(group.within(kMicrosPerSecond, [&] { return group.ask("RING ADD n4") == "+OK\r\n"; }));
   group.pass(kMicrosPerSecond);
@@ -562,9 +563,10 @@ TEST_CASE("Group: nobody is granted a lease while the entry that gives it up is 
   const uint64_t seed = GENERATE(range<uint64_t>(1, 25));
   CAPTURE(seed);
   Serving group({.seed = seed});
-  for (const char* name : {"n1", "n2", "n3"}) group.world.pause(group.node_host(name), 3 * kMicrosPerSecond);
-  const Micros awake = group.world.now() + 3 * kMicrosPerSecond;
-  group.pass(2 * kMicrosPerSecond);
+  for (const char* name : {"n1", "n2", "n3"})
+    group.world.pause(group.node_host(name), kStarvedDoubtFor + 2 * kMicrosPerSecond);
+  const Micros awake = group.world.now() + kStarvedDoubtFor + 2 * kMicrosPerSecond;
+  group.pass(kStarvedDoubtFor + kMicrosPerSecond);
   group.node("n4");
   REQUIRE(group.within(kMicrosPerSecond / 2, [&] { return group.ask("RING ADD n4") == "+OK\r\n"; }));
   // They wake up and ask for their leases in the same moments.
