@@ -84,8 +84,10 @@ LapseJudge::Opinions LapseJudge::opinions_on(MemberId member, Micros now) const 
 
 LapseJudge::Stakes LapseJudge::stakes(Micros now) const {
   Stakes stakes;
+  // The leases of members that fell silent together do not expire in the same instant.
   const auto stays = [&](MemberId id) {
-    return !leases_.lapsed(id, now) && !doubts_.contains(id) && !leases_.is_excluded(id, now);
+    const bool is_silent = leases_.was_granted(id) && now - leases_.renewed_at(id) > leases_.lease_us() * 3 / 4;
+    return !is_silent && !leases_.lapsed(id, now) && !doubts_.contains(id) && !leases_.is_excluded(id, now);
   };
   for (const protocol::TableRange& range : ring_.ranges()) {
     for (const MemberId id : range.chain) {

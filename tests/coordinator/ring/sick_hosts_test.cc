@@ -437,6 +437,18 @@ TEST_CASE("LapseJudge: hosts that return from a lapse show that the cluster is s
   CHECK(f.leases.lapsed(2, f.now) != they_return);
 }
 
+TEST_CASE("LapseJudge: the last member gets a moment to return from a common pause", "[starved-keep-copies]") {
+  WitnessFixture f;
+  f.hear_only({});
+  f.pass(2 * kDoubtFor);
+  f.contact[{1, 3}] = f.contact[{2, 3}] = Contact::silent;
+  f.heard = {1, 2};
+  f.pass(kLease / 4);
+  CHECK_FALSE(f.leases.lapsed(3, f.now));
+  f.pass(kLease / 2);
+  CHECK(f.leases.lapsed(3, f.now));
+}
+
 TEST_CASE("LapseJudge: starved hosts keep their second copies for longer", "[starved-keep-copies]") {
   WitnessFixture f;
   f.late[1] = f.late[2] = f.late[3] = 200 * kMicrosPerMilli;
