@@ -21,8 +21,11 @@ bool LapseJudge::judge(Micros now, const PresenceOf& presence_of) {
   }
   const Stakes at_stake = doubts_.empty() ? Stakes() : stakes(now);
   if (!at_stake.second_copy.empty() && is_starved(presence_of)) {  // [starved-keep-copies]
-    for (const MemberId id : at_stake.second_copy)
-      leases_.move_end(id, std::max(leases_.ends(id), doubts_.at(id).expired_at + kStarvedDoubtFor));
+    for (const MemberId id : at_stake.second_copy) {
+      // The doubt grows in steps, because the other members may turn out to have exited.
+      const Micros until = std::min(now + kDoubtFor, doubts_.at(id).expired_at + kStarvedDoubtFor);
+      leases_.move_end(id, std::max(leases_.ends(id), until));
+    }
   }
   for (const auto& [id, doubt] : doubts_) {
     const Member* const member = ring_.member(id);
@@ -43,7 +46,9 @@ bool LapseJudge::is_starved(const PresenceOf& presence_of) const {
     if (!member.is_there()) continue;
     hosts.insert(book_.host_of(id));
     if (renewed_late_.contains(id)) returned_hosts.insert(book_.host_of(id));
-    if (renewed_late_.contains(id) || doubts_.contains(id)) late_hosts.insert(book_.host_of(id));
+    const bool is_frozen = presence_of(member) == Presence::linked && leases_.lapsed(id, checked_at_) &&
+                           checked_at_ - leases_.ends(id) < kDoubtForMax;
+    if (renewed_late_.contains(id) || doubts_.contains(id) || is_frozen) late_hosts.insert(book_.host_of(id));
     has_linked_holder = has_linked_holder || (presence_of(member) == Presence::linked && ring_.in_any_chain(id));
   }
   return (has_linked_holder && 4 * late_hosts.size() > 3 * hosts.size()) ||

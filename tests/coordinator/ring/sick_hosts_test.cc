@@ -443,9 +443,9 @@ TEST_CASE("LapseJudge: the last member gets a moment to return from a common pau
   f.pass(2 * kDoubtFor);
   f.contact[{1, 3}] = f.contact[{2, 3}] = Contact::silent;
   f.heard = {1, 2};
-  f.pass(kLease / 4);
+  f.pass(f.leases.lease_us() / 4);
   CHECK_FALSE(f.leases.lapsed(3, f.now));
-  f.pass(kLease / 2);
+  f.pass(f.leases.lease_us() / 2);
   CHECK(f.leases.lapsed(3, f.now));
 }
 
