@@ -187,6 +187,8 @@ class Search {
     for (size_t i = 0; i < ops_.size(); ++i) {
       if (done_[i] || turn_of(ops_[i]) != turn || ops_[i].called > bound) continue;
       if (is_too_late(i, now) || !is_first_of_client(i) || is_against_loss(i)) continue;
+      // An operation that need not happen explains nothing if a SET overwrites its result at once.
+      if (last_is_optional_ && ops_[i].kind == Operation::Kind::set) continue;
       // The key may have expired before this operation: that is a delete at an unknown moment.
       const bool may_end = state_.ends_least != kNever && state_.ends_least <= ops_[i].returned;
       if (may_end && go_on_with(i, State())) return true;
@@ -216,7 +218,10 @@ class Search {
   bool go_on_from(size_t i, State state) {
     std::swap(state, state_);
     done_[i] = true;
+    const bool was_optional =
+        std::exchange(last_is_optional_, turn_of(ops_[i]) == Turn::unknown && ops_[i].kind != Operation::Kind::loss);
     if (go()) return true;
+    last_is_optional_ = was_optional;
     done_[i] = false;
     state_ = std::move(state);
     return false;
@@ -287,6 +292,7 @@ class Search {
   size_t states_ = 0;
   size_t visits_ = 0;
   bool gave_up_ = false;
+  bool last_is_optional_ = false;  // the operation that led to state_ has an unknown outcome
 };
 
 // The commands of a run, without the ends of long arguments.
