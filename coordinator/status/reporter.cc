@@ -230,7 +230,10 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
   for (const Member& member : ring_.members()) {
     facts.lease_ms.push_back(std::max<Micros>(0, leader_.leases().ends(member.listed.id) - env_.now.mono) /
                              kMicrosPerMilli);
-    facts.renewed.push_back(leader_.leases().was_granted(member.listed.id));
+    const LeaseBook& leases = leader_.leases();
+    const bool is_in_doubt =
+        facts.lease_ms.back() > 0 && env_.now.mono - leases.renewed_at(member.listed.id) > leases.length();
+    facts.renewed.push_back(leases.was_granted(member.listed.id) && !is_in_doubt);
   }
   for (const auto& [conn, peer] : peers_.all()) {
     const Member* const member = peer.who.role == PeerRole::node ? ring_.members().find(peer.who.incarnation) : nullptr;

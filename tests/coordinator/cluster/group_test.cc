@@ -200,6 +200,7 @@ TEST_CASE("Group: all nodes are cut off together and come back together, no chai
   for (const char* name : {"n1", "n2", "n3"}) group.world.pause(group.node_host(name), 2 * kMicrosPerSecond);
   group.pass(kMicrosPerSecond);
   REQUIRE_FALSE(group.all_served());
+  REQUIRE(group.ask("RING STATUS JSON").find("\"renewed\":true") == std::string::npos);
   REQUIRE(group.within(3 * kMicrosPerSecond, [&] { return group.all_served(); }));
   group.pass(kMicrosPerSecond);
   REQUIRE(group.chain_of(0).size() == 3);
