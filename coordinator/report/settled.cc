@@ -40,7 +40,7 @@ std::string why_none_can_stop(const StatusSummary& status) {
   if (status.upgrade && status.upgrade->restarting)
     return printable(concat(*status.upgrade->restarting, " was ordered to restart, and is not back yet"));
   for (const StatusSummary::Member& one : status.members) {
-    if (one.renewed && one.lease_ms > 0 && !one.ready) return not_ready_text("node", one);
+    if ((one.renewed || one.slots > 0) && one.lease_ms > 0 && !one.ready) return not_ready_text("node", one);
   }
   for (const StatusSummary::Router& one : status.routers) {
     if (!one.ready) return not_ready_text("router", one);
