@@ -21,8 +21,11 @@ bool LapseJudge::judge(Micros now, const PresenceOf& presence_of) {
   }
   const Stakes at_stake = doubts_.empty() ? Stakes() : stakes(now);
   if (!at_stake.second_copy.empty() && is_starved(presence_of)) {  // [starved-keep-copies]
-    for (const MemberId id : at_stake.second_copy)
-      leases_.move_end(id, std::max(leases_.ends(id), doubts_.at(id).expired_at + kStarvedDoubtFor));
+    for (const MemberId id : at_stake.second_copy) {
+      // The doubt grows in steps, because the other members may turn out to have exited.
+      const Micros until = std::min(now + kDoubtFor, doubts_.at(id).expired_at + kStarvedDoubtFor);
+      leases_.move_end(id, std::max(leases_.ends(id), until));
+    }
   }
   for (const auto& [id, doubt] : doubts_) {
     const Member* const member = ring_.member(id);
@@ -43,7 +46,9 @@ bool LapseJudge::is_starved(const PresenceOf& presence_of) const {
     if (!member.is_there()) continue;
     hosts.insert(book_.host_of(id));
     if (renewed_late_.contains(id)) returned_hosts.insert(book_.host_of(id));
-    if (renewed_late_.contains(id) || doubts_.contains(id)) late_hosts.insert(book_.host_of(id));
+    const bool is_frozen = presence_of(member) == Presence::linked && leases_.lapsed(id, checked_at_) &&
+                           checked_at_ - leases_.ends(id) < kDoubtForMax;
+    if (renewed_late_.contains(id) || doubts_.contains(id) || is_frozen) late_hosts.insert(book_.host_of(id));
     has_linked_holder = has_linked_holder || (presence_of(member) == Presence::linked && ring_.in_any_chain(id));
   }
   return (has_linked_holder && 4 * late_hosts.size() > 3 * hosts.size()) ||
@@ -61,6 +66,9 @@ bool LapseJudge::stays_in_doubt(const Member& member, Presence presence, const S
   const bool has_ended = presence == Presence::unlinked && (doubt.is_claimed || refuses);
   if (has_ended || presence == Presence::exited || ring_.members().superseded(member)) return false;
   doubt.is_confirmed = opinions.silent >= std::min<size_t>(2, opinions.possible);
+  // Members that were late together do not return in the same instant.
+  const auto has_just_returned = [&](const auto& other) { return now - other.second < leases_.lease_us() / 2; };
+  if (std::ranges::any_of(renewed_late_, has_just_returned)) return true;
   return !doubt.is_confirmed || stakes.second_copy.contains(id);
 }
 
@@ -81,8 +89,10 @@ LapseJudge::Opinions LapseJudge::opinions_on(MemberId member, Micros now) const 
 
 LapseJudge::Stakes LapseJudge::stakes(Micros now) const {
   Stakes stakes;
+  // The leases of members that fell silent together do not expire in the same instant.
   const auto stays = [&](MemberId id) {
-    return !leases_.lapsed(id, now) && !doubts_.contains(id) && !leases_.is_excluded(id, now);
+    const bool is_silent = leases_.was_granted(id) && now - leases_.renewed_at(id) > leases_.lease_us() * 3 / 4;
+    return !is_silent && !leases_.lapsed(id, now) && !doubts_.contains(id) && !leases_.is_excluded(id, now);
   };
   for (const protocol::TableRange& range : ring_.ranges()) {
     for (const MemberId id : range.chain) {
