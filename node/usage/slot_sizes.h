@@ -16,8 +16,8 @@ namespace chainring::node {
 // The largest slot, if it takes more than a third of `capacity`. A capacity of 0 means no limit.
 [[nodiscard]] std::optional<protocol::LargeSlot> find_large_slot(const engine::KeyStore& store, uint64_t capacity);
 
-// The kinds of keys that a queue consists of. A transaction counts as one of a queue if some key has no id after the
-// stem, like the list of waiting jobs. All such transactions depend on that key's node anyway.
+// The kinds of keys that a queue consists of: those without an id after the stem, and those that a transaction uses
+// together with a list of jobs. All transactions of a queue depend on one node anyway.
 class QueueKinds {
  public:
   static constexpr size_t kKindsMax = 128;
