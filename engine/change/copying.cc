@@ -10,6 +10,7 @@
 #include "engine/change/staging.h"
 #include "engine/compression/compressed_value.h"
 #include "engine/ops.h"
+#include "engine/zset/walk_order.h"
 
 namespace chainring::engine {
 namespace {
@@ -352,6 +353,7 @@ void copy_piece(const Entry& entry, const Key& key, Part& part, size_t bytes, st
   for (uint64_t nanos = 0; !part.place.end && out.size() - begin < bytes && nanos < kPieceNanos;) {
     const size_t before = ops.size();
     std::string payload;
+    if (entry.type() == ValueType::zset && part.place.at == 0) part.place.minor = kZsetWalkByRank;
     part.begun ? add_more(entry, part, bytes, out) : add_beginning(entry, part, bytes, out, payload);
     nanos += nanos_to_apply(std::string_view(ops).substr(before), kPieceNanos);
   }

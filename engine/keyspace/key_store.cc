@@ -302,6 +302,17 @@ Entry* KeyStore::extract(const Key& key) {
 void KeyStore::remove(const Key& key) {
   Entry* const old = extract(key);
   undo_ != nullptr ? keep(key, old) : garbage_.add(old);
+  if (key.db < kDatabaseCount) return;
+  // Notes and guests visit many slots briefly. Their empty tables would take megabytes from a cache.
+  std::unique_ptr<OtherKeyspaces>& others = slots_[key.slot]->others;
+  std::unique_ptr<Keyspace>& keys = (*others)[key.db - 1];
+  if (keys->table.size() > 0) return;
+  in_flight_bytes_ -= keys->memory_bytes();
+  memory_bytes_ -= sizeof(Keyspace) + keys->memory_bytes();
+  keys.reset();
+  if (std::ranges::any_of(*others, [](const auto& other) { return other != nullptr; })) return;
+  memory_bytes_ -= sizeof(OtherKeyspaces);
+  others.reset();
 }
 
 std::string_view KeyStore::unstage(const Key& note) {

@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "base/text.h"
+#include "engine/zset/walk_order.h"
 #include "engine/zset/zset.h"
 
 namespace chainring::engine {
@@ -231,6 +232,19 @@ void describe(const Value& value, std::string& contents, Place& rest) {
   }
 }
 
+// Takes about as many members as a bucket has.
+void take_by_rank(const ScoreTree& tree, Place& place, std::vector<ZsetItem*>& found) {
+  constexpr size_t kTakenAtOnce = 8;
+  if (place.at < tree.size()) {
+    for (ScoreTree::Place at = tree.at(place.at);; at.next()) {
+      found.push_back(at.entry().item);
+      load_ahead(found.back());
+      if (++place.at == tree.size() || found.size() == kTakenAtOnce) break;
+    }
+  }
+  place.end = place.at >= tree.size();
+}
+
 void walk(const Value& value, Place& place, size_t bytes, KeyOps& out) {
   ASSERT(value.encoding != Encoding::listpack, "a small set is described whole");
   const HashTable<ZsetItem>& table = large_of(value)->table();
@@ -243,8 +257,12 @@ void walk(const Value& value, Place& place, size_t bytes, KeyOps& out) {
   };
   while (!place.end && out.size() - before + payload.size() < bytes) {
     found.clear();
-    place.at = table.scan(place.at, found);
-    place.end = place.at == kEndPosition;
+    if (place.minor == kZsetWalkByRank) {
+      take_by_rank(large_of(value)->in_order(), place, found);
+    } else {
+      place.at = table.scan(place.at, found);
+      place.end = place.at == kEndPosition;
+    }
     for (const ZsetItem* item : found) {
       write_scored(payload, item->score(), item->key());
       if (payload.size() >= kOpBytesMax) send();

@@ -83,13 +83,22 @@ MoveWalk::SlotProgress& MoveWalk::progress_of(Slot slot) {
   return progress;
 }
 
+// The transactions that the slot has committed as their leader, and that some participant has not carried out yet.
+std::vector<protocol::TransactionId> MoveWalk::decisions_of(Slot slot) const {
+  std::vector<protocol::TransactionId> ids;
+  const auto found = store_.prepared.decisions().find(slot);
+  if (found == store_.prepared.decisions().end()) return ids;
+  for (const Decision& decision : found->second) ids.push_back(decision.id);
+  return ids;
+}
+
 // Looks at a few keys, and returns their number.
 size_t MoveWalk::walk_some(Slot slot) {
   State& state = *state_;
   const protocol::Placement& placement = view_.table.placement();
   SlotProgress& progress = progress_of(slot);
   size_t keys = 0;
-  if (!state.count || !state.count->has(slot)) {
+  if (state.count ? !state.count->has(slot) : !progress.cursor.at_end()) {
     if (!state.count) store_.provisional->hide({slot, slot});  // a key that a step has taken may come back
     keys = store_.database()->walk(slot, progress.cursor, 1, [&](std::string_view key) {
       if (!placement.has_two_slots(key) || (!state.count && placement.other_slot_of(key) != slot)) return;
@@ -97,6 +106,12 @@ size_t MoveWalk::walk_some(Slot slot) {
       take_key(slot, progress.cursor.db, key);
     });
     if (!progress.cursor.at_end()) return keys;
+    if (!state.count && progress.is_clean) progress.awaited = decisions_of(slot);
+  }
+  // The new slot of a swept key may still be building its value [move-ends-usable].
+  if (std::ranges::find_first_of(progress.awaited, decisions_of(slot)) != progress.awaited.end()) {
+    ++state.next;
+    return keys;
   }
   if (state.count) state.count->end_slot(slot, *store_.database());
   if (state.count || progress.is_clean) {

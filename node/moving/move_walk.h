@@ -35,6 +35,7 @@ class MoveWalk {
     uint64_t whole_slot_changes = 0;  // see PreparedWrites
     engine::CopyCursor cursor = {};
     bool is_clean = true;
+    std::vector<protocol::TransactionId> awaited = {};  // its decisions at the end of the walk
   };
   // Of one phase.
   struct State {
@@ -52,6 +53,7 @@ class MoveWalk {
   };
 
   [[nodiscard]] bool is_open(Slot slot) const;
+  [[nodiscard]] std::vector<protocol::TransactionId> decisions_of(Slot slot) const;
   [[nodiscard]] SlotProgress& progress_of(Slot slot);
   [[nodiscard]] size_t walk_some(Slot slot);
   void take_key(Slot slot, uint8_t db, std::string_view key);

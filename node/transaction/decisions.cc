@@ -12,6 +12,12 @@ namespace {
 // How long a slot has to say that it has carried out a decision, before it is told once more.
 constexpr Micros kTellAgain = 50 * kMicrosPerMilli;  // on slow links this only causes duplicates
 
+// [move-ends-usable]: home may be building a large value that it has fetched. The previous slot hears of the outcome
+// afterwards, so that it is not reported before.
+bool home_goes_first(const NodeView& view, const Store& store, const protocol::TransactionId& id) {
+  return view.table.placement().is_moving() && !piece_note_names(*store.database(), id.home, id).empty();
+}
+
 }  // namespace
 
 bool Decisions::is_committed(const TransactionId& id) const {
@@ -38,6 +44,7 @@ void Decisions::on_finished(const protocol::Finished& finished) {
 void Decisions::on_ask(ConnId via, const protocol::AskOutcome& ask) {
   const Slot home = ask.id.home;
   if (home >= kSlotCount || !view_.serving() || !store_.chains().heads(home, ask.id.epoch)) return;
+  if (is_committed(ask.id) && home_goes_first(view_, store_, ask.id)) return;  // tell() follows
   if (!store_.executions.is_noting(ask.id)) send(via, {ask.id, ask.slots, is_committed(ask.id)});
 }
 
@@ -51,7 +58,9 @@ void Decisions::send(ConnId link, const protocol::Outcome& outcome) {
 void Decisions::tell(const TransactionId& id, Told& told) {
   told.again_at = view_.now.mono + kTellAgain;
   std::map<ConnId, std::vector<Slot>> by_link;
+  const bool only_home = told.slots.contains(id.home) && home_goes_first(view_, store_, id);
   for (const Slot slot : told.slots) {
+    if (only_home && slot != id.home) continue;
     if (const std::optional<ConnId> link = messenger_.link_to(slot)) by_link[*link].push_back(slot);
   }
   for (auto& [link, slots] : by_link) send(link, {id, std::move(slots), true});

@@ -77,6 +77,35 @@ TEST_CASE("Move: keys of every type and database come and go unchanged", "[key-m
   }
 }
 
+TEST_CASE("Move: it ends only when a large value is complete, and leaves no memory behind", "[move-ends-usable]") {
+  constexpr int kMembers = 100'000;
+  MoveScene scene;
+  for (int i = 0; i < kMembers;) {
+    Command add = {"ZADD", "app:large"};
+    for (const int end = i + 10'000; i < end; ++i) add.insert(add.end(), {concat(i), concat("job-", i)});
+    scene.ask(0, {add});
+  }
+  const engine::Database& database = *scene.hosts().node(scene.member("app", 0))->store().database();
+  const Slot slot = protocol::slot_of("app");
+  const auto overhead = [&] {
+    uint64_t bytes = database.settled_bytes();
+    for (Slot one = 0; one < kSlotCount; ++one) bytes -= database.slot_bytes(one, 0);
+    return bytes;
+  };
+  scene.pass_ms(200);  // the digest would include the intent records of the last ZADD
+  const uint64_t overhead_before = overhead();
+  const uint64_t digest_before = scene.digest();
+  scene.begin_move();
+  if (GENERATE(false, true)) {  // a fetch is faster than the sweep, and its key leaves the previous slot last
+    scene.begin(0, {{"ZCARD", "app:large"}});
+  }
+  scene.wait([&] { return !scene.ring().is_moving_keys(); });
+  CHECK(database.elements_of(slot, "app:large", 0, engine::ValueType::zset) == kMembers);
+  scene.end_move();
+  CHECK(scene.digest() == digest_before);
+  CHECK(overhead() < overhead_before + 50 * MoveScene::kJobs);
+}
+
 TEST_CASE("Move: a request finds a key that no sweep has reached", "[fetch-before-use]") {
   MoveScene scene;
   scene.begin_held_move();
