@@ -43,6 +43,8 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
     return operations_.need_ticks() || !rounds_.empty() || has_scripts_again();
   }
   [[nodiscard]] RequestFlow& flow() { return flow_; }
+  // When a request was last sent again because of new placement rules.
+  [[nodiscard]] Micros rerouted_at() const { return rerouted_at_; }
   [[nodiscard]] Exports& exports() { return exports_; }
   [[nodiscard]] Placing placing() const { return {lock_prefixes_, table_.placement()}; }
   void set_lock_prefixes(const std::vector<std::string>& prefixes) { lock_prefixes_ = prefixes; }
@@ -142,6 +144,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   Operations& operations_;
   Backpressure& backpressure_;
   RequestFlow flow_{clients_, links_};
+  Micros rerouted_at_ = 0;
   EvalTexts& eval_texts_;
   WaitingKeys& waiting_keys_;
   session::LockWaits& lock_waits_;

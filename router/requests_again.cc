@@ -1,5 +1,6 @@
 // The part of Requests that routes requests again when the placement rules have changed [rerouted-in-order].
 #include "protocol/command/peek.h"
+#include "router/flow/reply_flow.h"
 #include "router/requests.h"
 #include "session/client/blocked_clients.h"
 #include "session/client/connections.h"
@@ -44,12 +45,17 @@ void Requests::reroute(const Dispatcher::Submission& request) {
     return detours_.add(request);
   const protocol::CommandSpec& command = route_again(request.bytes);
   const bool is_simple = plan_.kind == Plan::Kind::one_place && !protocol::runs_script(command);
-  is_simple ? send_again(request) : detours_.add(request);
+  // Requests come back slot by slot. In that order, their large replies would all have to wait here for earlier ones.
+  const session::Client* const client = clients_.connections().find_alive(request.to.ticket.client);
+  const bool is_heavy = client != nullptr && (client->window.reply_bytes() > ReplyFlow::kLightReplyBytesMax ||
+                                              clients_.is_held(client->id, session::HoldReason::link));
+  is_simple && !is_heavy ? send_again(request) : detours_.add(request);
 }
 
 // A request gets one reply of the form that its sender expects. So one whose keys are apart now becomes a transaction.
 // REQUIRES: it may then run alone.
 void Requests::send_again(Dispatcher::Submission request) {
+  rerouted_at_ = now_.mono;
   if (!is_misplaced(request.place, request.flags, request.bytes)) return dispatcher_.submit(request, now_.mono);
   if ((request.flags & protocol::kRequestTransaction) != 0) return span(request);
   const protocol::CommandSpec& command = route_again(request.bytes);

@@ -193,7 +193,7 @@ void Router::on_frame(Lane& lane, const protocol::Frame& frame) {
   if (lane.is_worth_loading(reply.id)) dispatcher_.look_ahead(lane, reply.id);
   const bool waits_on = reply.status == protocol::ReplyStatus::in_line;
   InFlight* const item = waits_on ? lane.find(reply.id) : lane.take(reply.id);
-  if (item == nullptr) return;  // the request was given up
+  if (item == nullptr) return reply_flow_.note_unwanted_reply(body.size());
   if (item->kind != InFlight::Kind::request) {
     if (!waits_on) on_item_lost(*item, lane);
     return;

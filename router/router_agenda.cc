@@ -17,8 +17,8 @@ void Router::fill_agenda() {
   agenda_.add(kLinks, {"links", all, tend_links, [this] { return std::min(leader_.next_tick(), links_.next_tick()); }});
   agenda_.add(kDispatcher, {"dispatcher", itself, [this] { dispatcher_.tick(now_.mono); },
                             [this] { return dispatcher_.next_tick(); }});
-  agenda_.add(kReplyFlow,
-              {"reply flow", all, [this] { reply_flow_.tick(now_.mono); }, [this] { return reply_flow_.next_tick(); }});
+  agenda_.add(kReplyFlow, {"reply flow", all, [this] { reply_flow_.tick(now_.mono, requests_.rerouted_at()); },
+                           [this] { return reply_flow_.next_tick(); }});
 
   const auto continue_operations = [this] {
     operations_.for_each_wide([&](Operation& operation) { operation.tick(now_.mono); });

@@ -100,6 +100,7 @@ bool MapFile::saves_slots() const {
 bool MapFile::is_urgent(const StoredMap& stored) const {
   if (stored.wire_version < kGroupsVersion) return false;
   if (stored.table.version == 0) return saves_slots();
+  if (stored.table.rules != view_.table.message().rules) return true;
   return (has_keys_ && !stored.has_keys) || stored.user_list.revision < view_.kept_users.revoked_at ||
          (stored.table.version != view_.table.version() && saves_slots());
 }

@@ -26,8 +26,9 @@ std::vector<uint64_t> without(const std::vector<uint64_t>& ids, const std::vecto
 
 }  // namespace
 
-void ReplyFlow::tick(Micros now) {
+void ReplyFlow::tick(Micros now, Micros rerouted_at) {
   if (!has_work() && !room_.is_tight()) return;
+  rerouted_at_ = rerouted_at;
   is_flooded_ = room_.is_flooded();
   // Replies that wait for earlier ones cannot leave unless the links are read [oldest-passes].
   for (Lane* const lane : links_.open_node_lanes()) lane->set_reading(!is_flooded_ || !room_.is_half_full());
@@ -122,10 +123,11 @@ bool ReplyFlow::must_hold(LinkReview& link, session::Client& client, const InFli
 bool ReplyFlow::takes_many_along(const LinkReview& link, const Outstanding& request, bool weighs) const {
   const auto held = link.held_in_order.find(request.place);
   if (!room_.is_limited() || request.replica_read || held == link.held_in_order.end()) return false;
-  // A request that was sent late may be older than the held ones, which may in turn wait for it. So its wait is
-  // limited.
+  // A request that was sent late or routed again may be older than the held ones, which may in turn wait for it. So its
+  // wait is limited.
   const bool is_younger =
-      request.is_write() ? request.came_at >= held->second.came_at : request.sent_at == request.came_at;
+      request.came_at > rerouted_at_ &&
+      (request.is_write() ? request.came_at >= held->second.came_at : request.sent_at == request.came_at);
   const bool may_wait = is_younger || (weighs && clients_.env().now.mono - request.sent_at < 2 * kCrowdLasts);
   return may_wait && held->second.count >= (weighs && room_.is_out_of_order() ? 1 : kCrowdedRequestsMin);
 }

@@ -20,6 +20,8 @@ namespace chainring::router {
 
 class ReplyFlow {
  public:
+  static constexpr size_t kLightReplyBytesMax = size_t{8} << 10;
+
   ReplyFlow(session::Clients& clients, Links& links, Dispatcher& dispatcher)
       : clients_(clients),
         connections_(clients.connections()),
@@ -29,7 +31,7 @@ class ReplyFlow {
 
   // Call tick() in every turn in which this or Room::is_tight() holds, behind Dispatcher::tick().
   [[nodiscard]] bool has_work() const { return due_at_ != kNever || connections_.has_surprise(); }
-  void tick(Micros now);
+  void tick(Micros now, Micros rerouted_at);  // see Requests::rerouted_at()
   [[nodiscard]] Micros next_tick() const {
     if (is_flooded_ != room_.has_flood()) return 0;
     return connections_.has_surprise() ? review_at_ : due_at_;
@@ -38,6 +40,10 @@ class ReplyFlow {
   void note_reply(const Lane& lane, Place place, size_t bytes, Micros sent_at, Micros now) {
     if (bytes > kLightReplyBytesMax) note_long_reply(lane, place, bytes, sent_at, now);
   }
+  // Call it for a reply that nobody waits for. More of them may follow, unless the node is told [abandoned-reads].
+  void note_unwanted_reply(size_t bytes) {
+    if (bytes > kLightReplyBytesMax) due_at_ = review_at_;
+  }
   // Whether this reply to a read has to be dropped, and the read sent again.
   [[nodiscard]] bool lacks_room_for(const Outstanding& request, size_t bytes) {
     return bytes > kLightReplyBytesMax && is_slot(request.place) && !request.is_write() && room_.is_jammed() &&
@@ -45,8 +51,6 @@ class ReplyFlow {
   }
 
  private:
-  static constexpr size_t kLightReplyBytesMax = size_t{8} << 10;
-
   // Ids ascend, and no lane uses one twice.
   struct Wishes {
     std::vector<uint64_t> held;
@@ -89,6 +93,7 @@ class ReplyFlow {
   bool is_flooded_ = false;
   Micros review_at_ = 0;  // at the earliest
   Micros due_at_ = kNever;
+  Micros rerouted_at_ = 0;
 };
 
 }  // namespace chainring::router

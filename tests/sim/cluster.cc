@@ -36,6 +36,8 @@ constexpr Micros kCalmWaitMost = 80 * kMicrosPerMilli;
 // FLUSHALL writes to all slots. A node takes so many writes from one link in several turns, and others between them.
 // KEYS, SCAN and DBSIZE follow moving slots from node to node, and hold the requests that are pipelined behind them.
 constexpr Micros kAllSlotsMost = 60 * kMicrosPerMilli;
+// A request for a key that moves is routed again, and waits for a transaction over two slots.
+constexpr Micros kFetchWaitMost = 120 * kMicrosPerMilli;
 constexpr Micros kFailureWaitMost = 600 * kMicrosPerMilli;
 constexpr Micros kLookEvery = 10 * kMicrosPerMilli;
 constexpr Millis kRepairLate = 10'000;  // longer than any node is away
@@ -47,9 +49,9 @@ bool has_greedy_client(const ClusterPlan& plan) {
   return plan.scenario == Scenario::all_faults && plan.seed % 16 == 13;
 }
 
+// Some scenarios choose their kind of fault by a remainder of the seed. Every seventh seed meets all of these kinds.
 bool moves_keys(const ClusterPlan& plan) {
-  constexpr Scenario kWithMoves[] = {Scenario::all_faults, Scenario::calm, Scenario::failure, Scenario::restart};
-  return plan.seed % 4 == 2 && std::ranges::count(kWithMoves, plan.scenario) != 0;
+  return plan.moves_keys || plan.seed % (plan.scenario == Scenario::all_faults ? 4 : 7) == 2;
 }
 
 bool is_pair(const std::string& key) {
@@ -206,6 +208,7 @@ RunReport Cluster::run() {
   std::optional<Upgrades> upgrades;
   if (plan_.scenario == Scenario::upgrade) upgrades.emplace(*this);
   found();
+  notebook_.keys_move = moves_keys(plan_);
   if (plan_.scenario == Scenario::power) return PowerCuts(*this).run();
   if (plan_.scenario == Scenario::greedy) return Overload(*this).run();
   for (const HostId host : hosts_.clients()) world_.start(host);
@@ -219,8 +222,7 @@ RunReport Cluster::run() {
   world_.start(hosts_.operator_host());
   hosts_.the_operator()->follow(duties_);
   if (plan_.scenario != Scenario::all_faults) hosts_.the_operator()->leave_the_rules();
-  notebook_.keys_move = moves_keys(plan_);
-  if (notebook_.keys_move) hosts_.the_operator()->move_keys();
+  hosts_.the_operator()->move_keys(notebook_.keys_move);
   everybody_knows_at_ = world_.now() + kKnownWithin;
   RunReport report;
   if (plan_.scenario == Scenario::users) {
@@ -250,6 +252,7 @@ RunReport Cluster::run() {
   wait(kGroupWholeWithin, "faults stopped, and a coordinator still has no vote",
        [this] { return hosts_.group_is_whole(); });
   hosts_.the_operator()->retire();
+  hosts_.the_operator()->move_keys(false);
   wait(kInPlaceWithin, "faults stopped, and the slots do not come to where they belong",
        [this] { return hosts_.the_operator()->has_retired() && all_in_place(); });
   finish_with_clients();
@@ -408,9 +411,7 @@ void Cluster::judge_waits(RunReport& report) {
   for (const Operation& operation : notebook_.operations) {
     const bool at_a_router = operation.client <= hosts_.clients().size();
     if (!at_a_router || operation.called < everybody_knows_at_) continue;
-    // A request for a moving key may wait for several slots in turn.
-    const bool is_judged =
-        operation.called >= (notebook_.keys_move ? notebook_.at_rest_from : notebook_.no_errors_from);
+    const bool is_judged = operation.called >= notebook_.no_errors_from;
     if (operation.returned == kNever && !is_judged) continue;
     const auto forgotten = notebook_.forgotten_at.find(operation.place);
     const Micros ended =
@@ -428,7 +429,8 @@ void Cluster::judge_waits(RunReport& report) {
     };
     const bool needs_all_slots =
         is_flush || (waited > most && std::ranges::any_of(notebook_.all_slots_calls, is_ahead));
-    const Micros allowed = most + (needs_all_slots ? kAllSlotsMost : 0);
+    const bool may_meet_a_move = notebook_.keys_move && operation.called < notebook_.at_rest_from;
+    const Micros allowed = most + (needs_all_slots ? kAllSlotsMost : 0) + (may_meet_a_move ? kFetchWaitMost : 0);
     if (!is_judged || waited <= allowed) continue;
     violate(concat("a client of a router waited for ", waited, " microseconds; ", allowed,
                    " are allowed: ", is_flush ? "FLUSHALL" : operation.key, " from ", operation.called));

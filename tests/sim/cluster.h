@@ -42,7 +42,8 @@ struct ClusterPlan {
   Scenario scenario = Scenario::all_faults;
   Micros faults_for = 6 * kMicrosPerSecond;
   bool verbose = false;
-  bool logs = false;  // nodes have append-only logs in any scenario, and the run ends with a power cut
+  bool moves_keys = false;  // placement rules move keys, whatever the seed is
+  bool logs = false;        // nodes have append-only logs in any scenario, and the run ends with a power cut
   // For Scenario::power. The seed decides what is not given.
   std::optional<Episode> episode = std::nullopt;
   size_t nodes = 0;

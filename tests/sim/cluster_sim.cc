@@ -11,6 +11,7 @@
 // With --greedy nothing fails, and clients ask for more than the links and the memory can take.
 // With --upgrade the processes go back and forth between two releases, and then the upgrade is finished.
 // In the other courses, the nodes have logs in every hundredth seed, or in all seeds with --logs.
+// Placement rules move keys in some seeds of every course, or in all seeds with --moves.
 // Exit status: 0 all held, 1 a violation (its seed is printed), 2 used wrongly.
 //
 // It finds by itself when these are broken:
@@ -77,9 +78,10 @@ std::optional<Options> parse(int argc, char** argv) {
       options.plan.verbose = true;
       continue;
     }
-    if (const auto scenario = scenario_named(name); scenario || name == "--logs") {
+    if (const auto scenario = scenario_named(name); scenario || name == "--logs" || name == "--moves") {
       options.plan.scenario = scenario.value_or(options.plan.scenario);
-      options.plan.logs = options.plan.logs || !scenario;
+      options.plan.logs = options.plan.logs || name == "--logs";
+      options.plan.moves_keys = options.plan.moves_keys || name == "--moves";
       append_text(options.course, " ", name);
       continue;
     }
@@ -175,7 +177,7 @@ int main(int argc, char** argv) {
   const auto options = parse(argc, argv);
   if (!options) {
     std::fprintf(stderr,
-                 "usage: cluster_sim --seeds N [--first S] | --seed S [--verbose] [--logs]\n"
+                 "usage: cluster_sim --seeds N [--first S] | --seed S [--verbose] [--logs] [--moves]\n"
                  "  [--calm | --failure | --greedy | --restart | --rolling | --sick | --upgrade | --users |\n"
                  "   --zones | --power [--episode NAME] [--nodes N]]\n");
     return 2;

@@ -63,6 +63,16 @@ TEST_CASE("MapFile: the next process finds the newest cluster map after a power 
   CHECK(found.lease_us == f.first.rig.view.lease.length());
 }
 
+TEST_CASE("MapFile: new placement rules are written at once", "[map-on-disk]") {
+  WrittenMap f;
+  for (const char* const rule : {"(a):**", "(b):**"}) {
+    f.first.rig.map.rules.emplace_back(rule);
+    f.first.rig.apply_map();
+    f.first.pass(kSecond / 5);
+    CHECK(parse_map_file(f.disk.contents(f.name))->table.rules == f.first.rig.map.rules);
+  }
+}
+
 TEST_CASE("MapFile: the file says which list of users was the newest, and never forgets it", "[users-recovered]") {
   WrittenMap f;
   const protocol::UsersNote note{7, true};

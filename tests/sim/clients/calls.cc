@@ -97,14 +97,22 @@ std::vector<Slot> slots_in_use() {
   return slots;
 }
 
+std::vector<std::string_view> tags_by_rules(const std::string& key, const Notebook& notebook) {
+  std::vector<std::string_view> tags;
+  if (is_one_of(kRuled, key)) tags.push_back(kPlacementTag);
+  if (!notebook.keys_move || key.starts_with('{')) return tags;
+  for (const std::string_view tag : kMovingTags) {
+    if (key.find(tag) != std::string::npos) tags.push_back(tag);
+  }
+  return tags;
+}
+
 std::vector<Loss> losses_of(const std::string& key, const Notebook& notebook) {
   if (key.starts_with(kLockPrefix)) return notebook.lost_locks;
   std::vector<Loss> losses;
+  // The placement rules in force decided where such a key was, so it may have been lost with either slot.
+  const std::vector<std::string_view> tags = tags_by_rules(key, notebook);
   for (const SlotLoss& lost : notebook.lost_slots) {
-    // The placement rules in force decided where such a key was, so it may have been lost with either slot.
-    std::vector<std::string_view> tags;
-    if (is_one_of(kRuled, key)) tags.push_back(kPlacementTag);
-    if (notebook.keys_move) tags.insert(tags.end(), std::begin(kMovingTags), std::end(kMovingTags));
     const bool ruled = !tags.empty();
     const bool with_rule =
         std::ranges::any_of(tags, [&](auto tag) { return lost.slots.test(protocol::slot_of_tag(tag)); });

@@ -118,6 +118,8 @@ struct Notebook {
 [[nodiscard]] std::vector<Slot> slots_in_use();
 // The losses in the notebook that affected this key.
 [[nodiscard]] std::vector<Loss> losses_of(const std::string& key, const Notebook& notebook);
+// The tags that the placement rules of this run may give to the key.
+[[nodiscard]] std::vector<std::string_view> tags_by_rules(const std::string& key, const Notebook& notebook);
 
 // Whether the reply, or one within it, refuses a command for lack of memory.
 [[nodiscard]] bool says_out_of_memory(const protocol::ReplyValue& reply);

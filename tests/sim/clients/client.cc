@@ -32,8 +32,6 @@ int64_t number(const protocol::ReplyValue& reply, size_t item) {
   return item < reply.items.size() ? parse_int(reply.items[item].text).value_or(0) : 0;
 }
 
-bool is_ruled(const std::string& key) { return key.starts_with("bull:"); }
-
 // Members do not keep the answer to a write with a value this long. So the outcome is unknown when the write is sent
 // again [run-once].
 bool may_be_forgotten(const Operation& operation) {
@@ -553,7 +551,7 @@ void Client::failed(const Open& open, const protocol::ReplyValue& reply) {
 void Client::note_given_up(const Open& open) {
   if (world_time_ - open.called < kGivenUpAfter || open.called <= mset_answered_at_) return;
   for (size_t i = open.index; i < open.index + open.count; ++i) {
-    if (!notebook_.keys_move && !is_ruled(notebook_.operations[i].key)) given_up_.push_back({i, world_time_});
+    if (tags_by_rules(notebook_.operations[i].key, notebook_).empty()) given_up_.push_back({i, world_time_});
   }
 }
 

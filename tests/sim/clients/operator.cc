@@ -60,18 +60,19 @@ void Operator::turn(Now now, std::span<const NetEvent> events) {
 }
 
 void Operator::take(const protocol::ReplyValue& reply) {
-  if (reply.kind != protocol::ReplyValue::Kind::error && (on_duty_ || !retired_)) ++(granted_.*asked_);
+  const bool is_idle = retired_ && asked_ == &Granted::of_the_ring;
+  if (reply.kind != protocol::ReplyValue::Kind::error && !is_idle) ++(granted_.*asked_);
   if (reply.kind != protocol::ReplyValue::Kind::error && changes_pattern_) has_pattern_ = !has_pattern_;
 }
 
 // Some of the requests are refused, with "in the ring already" or "no change is under way". That is intended.
 std::vector<std::string> Operator::draw_request() {
-  if (retired_) return {"RING", "RESUME"};
   if (moves_keys_ && random_.percent(50)) {
     const size_t rule = random_.below(std::size(kMovingRules));
     has_asked_for_rule_.at(rule) = !has_asked_for_rule_.at(rule);
     return {"RING", "RULES", has_asked_for_rule_.at(rule) ? "ADD" : "REMOVE", std::string(kMovingRules[rule]), "MOVE"};
   }
+  if (retired_) return {"RING", "RESUME"};
   const std::string& node = plan_.nodes[random_.below(plan_.nodes.size())];
   const uint64_t choice = random_.below(leaves_the_rules_ ? 100 : 150);
   // Holders make most changes of the pattern fail. So they come in series, or a removal would seldom meet a lock.

@@ -55,8 +55,8 @@ class Operator final : public Process {
   // It changes no placement rules from now on. While rules change, requests for the affected keys wait until all
   // routers and nodes know the new rules.
   void leave_the_rules() { leaves_the_rules_ = true; }
-  // Half of its requests add or remove one of kMovingRules, also after leave_the_rules().
-  void move_keys() { moves_keys_ = true; }
+  // Half of its requests add or remove one of kMovingRules, also after leave_the_rules() and retire().
+  void move_keys(bool moves) { moves_keys_ = moves; }
 
  private:
   void dial(Now now);

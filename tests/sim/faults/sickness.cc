@@ -158,8 +158,10 @@ void Sickness::check_data() {
         static_cast<size_t>(std::ranges::count_if(kSlots, [&](Slot slot) { return chains.applied(slot) > 0; }));
     size_t& most = slots_with_data_[host];
     most = std::max(most, slots);
-    // Nodes that are short of memory give their kept copies up.
-    if (2 * slots < most && !hosts_.shape().evicts)
+    // Nodes that are short of memory drop their kept copies. So do those that have missed the end of a move of keys.
+    const bool may_miss_rules =
+        cluster_.notebook_.keys_move && (kind_ == Kind::two_pauses || kind_ == Kind::heavy_loss);
+    if (2 * slots < most && !hosts_.shape().evicts && !may_miss_rules)
       cluster_.violate(concat(world_.name(host), " is healthy, and has deleted its data"));
   }
 }

@@ -85,7 +85,21 @@ RunReport Overload::run() {
 
   RunReport report;
   const Micros began = world_.now();
-  if (cluster_.violation_.empty()) watch_until_done(start_greedy_clients());
+  const std::vector<HostId> greedy = start_greedy_clients();
+  // The clients of a node follow no redirection.
+  const bool moves_keys = cluster_.notebook_.keys_move && description_.find("direct") == std::string::npos;
+  if (moves_keys) {
+    world_.start(hosts_.operator_host());
+    hosts_.the_operator()->retire();
+    hosts_.the_operator()->move_keys(true);
+  }
+  watch_until_done(greedy);
+  if (moves_keys) {
+    hosts_.the_operator()->move_keys(false);
+    cluster_.wait(kOverloadEndsWithin, "the load has ended, and keys still move",
+                  [this] { return hosts_.the_operator()->has_retired() && cluster_.all_in_place(); });
+    report.ring_changes = hosts_.the_operator()->granted();
+  }
   world_.say("the load", concat("took ", (world_.now() - began) / kMicrosPerMilli, " ms: ", description_));
   watch_for(kMicrosPerSecond);
   report.longest_wait = check_wait(neighbour, kOverloadedWaitMost, "during");

@@ -23,7 +23,10 @@ std::optional<Micros> earliest_of(const std::vector<std::optional<Micros>>& mome
 
 }  // namespace
 
-std::string Ledger::key(size_t index) const { return concat("{ledger:", client_, ":", index, "}"); }
+std::string Ledger::key(size_t index) const {
+  const std::string name = concat("ledger:", client_, ":", index);
+  return has_tags_ ? concat('{', name, '}') : name;
+}
 
 size_t Ledger::note_call(Keys keys, Micros now) {
   writes_.push_back({keys, now});

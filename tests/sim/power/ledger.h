@@ -34,7 +34,8 @@ class Ledger {
   static constexpr size_t kKeys = 6;  // of each client
   using Keys = std::bitset<kKeys>;
 
-  explicit Ledger(size_t client) : client_(client) {}
+  // Keys without a {tag} have the same slots, until a placement rule moves them.
+  explicit Ledger(size_t client, bool has_tags = true) : client_(client), has_tags_(has_tags) {}
 
   [[nodiscard]] std::string key(size_t index) const;
 
@@ -69,6 +70,7 @@ class Ledger {
                                               std::optional<Micros> moment, const Rollback& rollback);
 
   size_t client_;
+  bool has_tags_;
   std::vector<Write> writes_;
   Micros last_error_at_ = 0;
   uint64_t undone_ = 0;

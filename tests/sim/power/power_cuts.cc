@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "protocol/slot.h"
+#include "tests/sim/misplaced_key.h"
 
 namespace chainring::sim {
 namespace {
@@ -31,6 +32,13 @@ constexpr uint64_t kLogBytesMost = uint64_t{16} << 20;
 // Ends the run. The cluster has the text of the violation.
 struct Violated {};
 
+// Slots go back to different moments here, so a key that has just moved may be lost with all its writes.
+bool may_halve_transactions(Episode episode) {
+  constexpr Episode kUneven[] = {Episode::frozen_member, Episode::chain_lost, Episode::left_behind,
+                                 Episode::logs_behind, Episode::old_disks};
+  return std::ranges::count(kUneven, episode) != 0;
+}
+
 std::vector<node::LogFileName> log_files_on(const testing::SimDisk& disk) {
   std::vector<node::LogFileName> files;
   const std::vector<std::string> names = *disk.list();
@@ -53,9 +61,9 @@ void PowerCuts::adapt(Shape& shape, size_t nodes, Random& random) {
 PowerCuts::PowerCuts(Cluster& cluster)
     : cluster_(cluster), world_(cluster.world_), hosts_(cluster.hosts_), random_(world_.random()) {}
 
-void PowerCuts::add_clients() {
+void PowerCuts::add_clients(bool may_move_ledgers) {
   for (size_t i = 0; i < Ledger::kClients; ++i) {
-    ledgers_.emplace_back(i);
+    ledgers_.emplace_back(i, !may_move_ledgers);
     const RouterClient::Plan plan = {.id = i,
                                      .routers = {{"127.0.0.1", hosts_.router_port(i % hosts_.routers().size())}},
                                      .think_most = kLedgerThinksMost};
@@ -66,7 +74,7 @@ void PowerCuts::add_clients() {
     ledger_clients_.push_back(
         world_.add_host(concat("ledger", i), static_cast<uint16_t>(kLedgerPorts + i), factory, 0));
   }
-  if (random_.percent(30)) {
+  if (random_.percent(30) || (cluster_.notebook_.keys_move && !may_move_ledgers)) {
     for (const auto* kind :
          {&hosts_.clients(), &hosts_.spanning_clients(), &hosts_.expiry_clients(), &hosts_.queue_clients()})
       other_clients_.insert(other_clients_.end(), kind->begin(), kind->end());
@@ -74,15 +82,21 @@ void PowerCuts::add_clients() {
   world_.start(hosts_.operator_host());
   hosts_.the_operator()->follow(*this);
   hosts_.the_operator()->retire();
+  hosts_.the_operator()->move_keys(cluster_.notebook_.keys_move);
 }
 
 RunReport PowerCuts::run() {
-  add_clients();
+  const std::optional<Episode> chosen = cluster_.plan_.episode;
+  std::vector<Episode> episodes(chosen ? 1 : kEpisodesPerRun);
+  for (Episode& episode : episodes)
+    episode = chosen ? *chosen : static_cast<Episode>(random_.below(kEpisodeNames.size()));
+  add_clients(cluster_.notebook_.keys_move && std::ranges::none_of(episodes, may_halve_transactions));
   try {
-    const std::optional<Episode> chosen = cluster_.plan_.episode;
-    for (size_t i = 0; i < (chosen ? 1 : kEpisodesPerRun); ++i)
-      play(chosen ? *chosen : static_cast<Episode>(random_.below(kEpisodeNames.size())));
+    for (const Episode episode : episodes) play(episode);
+    hosts_.the_operator()->move_keys(false);
+    wait(kWholeWithin, "the operator gets no reply", [this] { return hosts_.the_operator()->has_retired(); });
     make_whole();
+    if (std::string misplaced = misplaced_key(hosts_); !misplaced.empty()) fail(std::move(misplaced));
     wait(kSecond, "the copies of a slot differ after the repair", [this] { return cluster_.difference().empty(); });
     check_files();
   } catch (const Violated&) {
@@ -96,6 +110,7 @@ RunReport PowerCuts::report() const {
   report.violation = cluster_.violation_;
   report.loads_compared = cluster_.loads_.compared();
   report.faults = world_.counts();
+  report.ring_changes = hosts_.the_operator()->granted();
   for (const Ledger& ledger : ledgers_) {
     report.operations += ledger.writes();
     report.writes_undone += ledger.undone();

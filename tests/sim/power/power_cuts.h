@@ -28,7 +28,7 @@ class PowerCuts final : private Duties {
   using Condition = std::function<bool()>;
   using Disks = std::map<HostId, testing::SimDisk::Files>;
 
-  void add_clients();
+  void add_clients(bool may_move_ledgers);
   [[nodiscard]] RunReport report() const;
 
   // ---- the episodes
