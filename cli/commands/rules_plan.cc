@@ -26,6 +26,7 @@ RulesPlan read_rules_plan(const client::RedisReply& reply) {
           .largest_slot_bytes = rules_field(reply, "largest_slot_bytes").integer,
           .largest_key_bytes = rules_field(reply, "largest_key_bytes").integer,
           .direct_clients = rules_field(reply, "direct_clients").integer,
+          .evicted_bytes = rules_field(reply, "evicted_bytes").integer,
           .misfit = printable(rules_field(reply, "misfit").text)};
 }
 
@@ -44,6 +45,8 @@ std::string rules_plan_text(const RulesPlan& plan) {
               plan.largest_slot, ").\n");
   append_text(text, "Requests for a key wait while it moves. The largest key has ", bytes_text(plan.largest_key_bytes),
               ".\n");
+  if (plan.evicted_bytes > 0)
+    append_text(text, "Warning: a node would evict about ", bytes_text(plan.evicted_bytes), " to make room.\n");
   if (plan.direct_clients > 0) {
     append_text(text, "Warning: ", quantity_text(plan.direct_clients, "client is", "clients are"),
                 " connected directly to nodes.\n"

@@ -17,6 +17,7 @@ struct RulesPlan {
   int64_t largest_slot_bytes = 0;
   int64_t largest_key_bytes = 0;  // of those that move
   int64_t direct_clients = 0;     // connections to nodes
+  int64_t evicted_bytes = 0;      // at the node that has to evict most
   std::string misfit;             // why the move would be refused, or empty
 };
 

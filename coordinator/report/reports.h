@@ -256,7 +256,8 @@ struct StatusSummary {
   std::vector<Problem> problems;
   std::vector<Problem> warnings;  // risks that the operator may have accepted
   std::vector<Suggestion> suggestions;
-  bool shut_down = false;  // not in the JSON, so only the text of RING STATUS shows it
+  bool keys_moving = false;  // to the slots that new placement rules give them
+  bool shut_down = false;    // not in the JSON, so only the text of RING STATUS shows it
 };
 BOOST_DESCRIBE_STRUCT(StatusSummary::Coordinator, (),
                       (name, host, port, state, applied, last_heard_ms, voter, clock_ahead_ms, incarnation, ready))
@@ -284,8 +285,8 @@ BOOST_DESCRIBE_STRUCT(StatusSummary::Suggestion, (), (kind, what, next, rules))
 BOOST_DESCRIBE_STRUCT(StatusSummary, (),
                       (cluster_id, generation, version, leader, term, copies, wire_version, coordinators, members,
                        routers, slots, load, hot_slots, reshard, scaling, locks, users, settings, stop, last_loss,
-                       log_wait, went_back, pause_ms, expiry_held, quarantine, problems, warnings, suggestions, upgrade,
-                       hit_curve))
+                       log_wait, went_back, pause_ms, expiry_held, quarantine, problems, warnings, suggestions,
+                       keys_moving, upgrade, hit_curve))
 
 // The reply to RING STATUS.
 struct StatusReport : StatusSummary {

@@ -270,9 +270,11 @@ std::string to_text(const StatusReport& report) {
   append_text(out, coordinators_text(report), '\n', members_text(report), workers_text(report),
               explanations_text(report), '\n');
   if (!report.routers.empty()) append_text(out, routers_text(report), '\n');
-  append_text(out, slots_text(report), problems_text(report), logs_text(report), wanted_nodes_text(report),
-              "reshard: ", reshard_text(report.reshard), '\n', moves_text(report), locks_text(report),
-              report.users > 1 ? concat("users: ", report.users, '\n') : "", settings_text(report));
+  append_text(
+      out, slots_text(report), problems_text(report), logs_text(report), wanted_nodes_text(report),
+      "reshard: ", reshard_text(report.reshard), '\n', moves_text(report),
+      report.keys_moving ? "rules: keys are moving to their new slots; RING RULES STATUS shows the progress\n" : "",
+      locks_text(report), report.users > 1 ? concat("users: ", report.users, '\n') : "", settings_text(report));
   if (report.upgrade) out += releases_text(*report.upgrade, report.upgrade->releases.size() > 1);
   if (report.wire_version >= 0) append_text(out, "wire version: ", report.wire_version, '\n');
   return out;

@@ -49,6 +49,7 @@ std::string plan_reply(const protocol::MoveEstimate& estimate) {
                         {"largest_slot_bytes", estimate.largest_slot_bytes},
                         {"largest_key_bytes", estimate.largest_key_bytes},
                         {"direct_clients", estimate.direct_clients},
+                        {"evicted_bytes", estimate.evicted_bytes},
                         {"misfit", estimate.misfit}});
 }
 

@@ -47,7 +47,10 @@ protocol::MoveEstimate estimate_move(const RingState& ring,
     const Member* const member = ring.member(id);
     if (member == nullptr || statement.change != ring.rules_change().since || !estimate.misfit.empty()) continue;
     estimate.misfit = why_move_exceeds(member->listed.name, statement.move, gains[id], estimate.largest_key_bytes);
+    const auto gain = static_cast<uint64_t>(std::max<int64_t>(gains[id], 0));
+    estimate.evicted_bytes = std::max(estimate.evicted_bytes, gain - std::min(gain, statement.move.unused_bytes));
   }
+  if (!estimate.misfit.empty()) estimate.evicted_bytes = 0;
   return estimate;
 }
 

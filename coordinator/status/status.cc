@@ -179,6 +179,7 @@ StatusSummary status_summary(const RingState& ring, const StatusFacts& facts) {
   status.problems = found.problems();
   status.warnings = found.warnings();
   status.suggestions = suggest_rules(ring, facts);
+  status.keys_moving = ring.is_moving_keys();
   status.shut_down = ring.stopped();
   return status;
 }

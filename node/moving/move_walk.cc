@@ -19,14 +19,11 @@ constexpr Micros kRestBetweenPasses = 20 * kMicrosPerMilli;
 // A travelling value takes a transaction's memory several times: as a reply, as ops, and in two undo logs.
 constexpr uint64_t kCopiesOfTravellingValue = 4;
 
-// A full cache evicts other keys for those that come, but it should keep most of them. Under a volatile
-// policy there may be nothing to evict.
-uint64_t room_for_moved_keys(const MemoryLimit& memory) {
-  if (memory.max() == 0) return UINT64_MAX;
-  const uint64_t usable = memory.max() - 2 * (memory.max() / kNearLimitParts);
-  const uint64_t unused = usable - std::min(usable, memory.level());
-  const bool evicts_any = memory.evicts() && !engine::spares_keys_without_deadline(memory.eviction().policy);
-  return evicts_any ? std::max(unused, memory.max() / 4) : unused;
+// A full cache evicts other keys for those that come, but it should keep most of them. The keys that it may not evict
+// make no room.
+void add_room_for_moved_keys(const protocol::StoredBytes& stored, protocol::MoveReport& report) {
+  report.unused_bytes = stored.usable - std::min(stored.usable, stored.all);
+  report.free_bytes = report.unused_bytes + stored.evictable / 4;
 }
 
 // Probes and monitors are connected to nodes too.
@@ -151,7 +148,7 @@ protocol::MoveReport MoveWalk::report() const {
   if (!state_) return {};
   if (!state_->count) return {.keys_moved = mover_.keys_moved() - state_->moved_before, .obstacle = mover_.obstacle()};
   protocol::MoveReport report = state_->count->report(view_.table);
-  report.free_bytes = room_for_moved_keys(store_.memory);
+  if (store_.memory.max() != 0) add_room_for_moved_keys(store_.memory.stored_bytes(), report);
   report.key_bytes_max = transaction_bytes_max(view_.settings) / kCopiesOfTravellingValue;
   report.direct_clients = count_clients_of_keys(sessions_);
   report.is_visited = requests_.is_visited();

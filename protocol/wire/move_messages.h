@@ -51,6 +51,7 @@ struct MoveReport {
   std::vector<SlotBytes> largest_slots = {};  // where most bytes of those slots would be afterwards
   // Of the member itself.
   uint64_t free_bytes = UINT64_MAX;
+  uint64_t unused_bytes = UINT64_MAX;   // the part of free_bytes for which it evicts nothing
   uint64_t key_bytes_max = UINT64_MAX;  // that its transactions can carry
   uint64_t direct_clients = 0;
   bool is_visited = false;    // an export or a flush is going from slot to slot [move-waits-for-visits]
@@ -58,8 +59,8 @@ struct MoveReport {
   std::string obstacle = {};  // the error of its last batch of keys, if that has failed
 
   void fields(auto& a) {
-    a(keys, bytes, largest_key_bytes, gains, largest_slots, free_bytes, key_bytes_max, direct_clients, is_visited,
-      keys_moved, obstacle);
+    a(keys, bytes, largest_key_bytes, gains, largest_slots, free_bytes, unused_bytes, key_bytes_max, direct_clients,
+      is_visited, keys_moved, obstacle);
   }
 };
 
@@ -71,8 +72,11 @@ struct MoveEstimate {
   uint64_t largest_slot_bytes = 0;
   uint64_t largest_key_bytes = 0;
   uint64_t direct_clients = 0;
-  std::string misfit = {};  // why the move would be refused; empty if it fits
-  void fields(auto& a) { a(keys, bytes, largest_slot, largest_slot_bytes, largest_key_bytes, direct_clients, misfit); }
+  uint64_t evicted_bytes = 0;  // by the member that has to evict most
+  std::string misfit = {};     // why the move would be refused; empty if it fits
+  void fields(auto& a) {
+    a(keys, bytes, largest_slot, largest_slot_bytes, largest_key_bytes, direct_clients, evicted_bytes, misfit);
+  }
 };
 
 }  // namespace chainring::protocol

@@ -36,8 +36,8 @@ constexpr Micros kCalmWaitMost = 80 * kMicrosPerMilli;
 // FLUSHALL writes to all slots. A node takes so many writes from one link in several turns, and others between them.
 // KEYS, SCAN and DBSIZE follow moving slots from node to node, and hold the requests that are pipelined behind them.
 constexpr Micros kAllSlotsMost = 60 * kMicrosPerMilli;
-// A request for a key that moves is routed again, and waits for a transaction over two slots.
-constexpr Micros kFetchWaitMost = 120 * kMicrosPerMilli;
+// A request for a key that moves is routed again, and waits for a transaction over two slots, which may both move.
+constexpr Micros kFetchWaitMost = 2 * kCalmWaitMost;
 constexpr Micros kFailureWaitMost = 600 * kMicrosPerMilli;
 constexpr Micros kLookEvery = 10 * kMicrosPerMilli;
 constexpr Millis kRepairLate = 10'000;  // longer than any node is away

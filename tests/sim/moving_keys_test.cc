@@ -199,6 +199,29 @@ TEST_CASE("Move: a key that no transaction could carry is refused in time", "[mo
   scene.end_move();
 }
 
+TEST_CASE("Move: only evictable keys make room, and the plan says so", "[move-fits]") {
+  MoveScene scene;
+  REQUIRE(scene.say({"RING", "COPIES", "1"}) == "OK");
+  scene.pass_ms(5000);
+  scene.say({"SETRANGE", "{app}filler", "8000000", "x"});
+  for (int i = 0; i < 30; ++i) scene.say({"SETRANGE", concat("app:", i), "90000", "x"});
+  const uint64_t used = scene.hosts().node(scene.member("app", 0))->store().memory.level();
+  for (const std::string policy : {"volatile-lru", "allkeys-lru"}) {
+    REQUIRE(scene.say({"CONFIG", "SET", "maxmemory", concat(used + 1'000'000), "maxmemory-policy", policy}) == "OK");
+    const protocol::ReplyValue plan = scene.rules("ADD", "PLAN");
+    REQUIRE(plan.items.at(12).text == "evicted_bytes");
+    CHECK((plan.items.at(13).integer > 0) == (policy == "allkeys-lru"));
+    CHECK(plan.items.back().text.starts_with("the keys do not fit") == (policy == "volatile-lru"));
+  }
+}
+
+TEST_CASE("Move: the status shows it") {
+  MoveScene scene;
+  CHECK_THAT(scene.say({"RING", "STATUS"}), !Catch::Contains("keys are moving"));
+  scene.begin_held_move();
+  CHECK_THAT(scene.say({"RING", "STATUS"}), Catch::Contains("keys are moving"));
+}
+
 TEST_CASE("Move: it ends whichever process dies", "[move-ends]") {
   const size_t victim = GENERATE(0, 2, 3);  // a place in the new slot's chain, or all coordinators
   MoveScene scene;

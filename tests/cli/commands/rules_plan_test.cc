@@ -25,6 +25,8 @@ TEST_CASE("rules_plan_text: shows the sizes, and warns of cluster clients") {
         "1000 keys with 41.2 MB would move.\n"
         "The largest slot would then hold 43.5 MB (slot 77).\n"
         "Requests for a key wait while it moves. The largest key has 512 B.\n");
+  plan.evicted_bytes = 2000;
+  CHECK_THAT(rules_plan_text(plan), Catch::Contains("a node would evict about 2"));
   plan.direct_clients = 2;
   CHECK_THAT(rules_plan_text(plan), Catch::Contains("2 clients are connected directly to nodes"));
 }

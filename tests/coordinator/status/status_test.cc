@@ -64,7 +64,7 @@ TEST_CASE("status_report: the documented object, word for word") {
       R"("pause_ms":0,"expiry_held":false,"quarantine":[],"problems":[{"kind":"coordinator_missing",)"
       R"("what":"coordinator c2 at 127.0.0.1:7302 does not answer: 1 of 2 are available, and 2 are needed",)"
       R"("next":"restart it; if its disk is lost, start it with an empty directory","severity":"warning"}],)"
-      R"("warnings":[],"suggestions":[],)"
+      R"("warnings":[],"suggestions":[],"keys_moving":false,)"
       R"("hit_curve":{"state":"too_few_reads",)"
       R"("text":"There were too few reads to estimate the hit ratio at other sizes.","points":[]},)"
       R"("ranges":[{"first":0,"last":99,"epoch":1,"chain":["n1","n2","n3"],"next_epoch":2,"next_chain":["n1","n2"],)"
