@@ -5,6 +5,9 @@ The tables:
             memory over maxmemory. Chainring runs three nodes with three copies, and its largest node counts.
   bytes     The table shows the resident bytes for each key of 16 bytes with a value of 32 bytes, without and with a
             TTL. Chainring runs a lone node.
+  copies    The resident memory of three full nodes with real values, over that of one peer with the same values.
+  cpu       The CPU time of a SET into a full lone node, for values that do not compress.
+  kept      The hit ratio beside keys that evict-only keeps, and that of a cache that has the remaining memory alone.
 """
 
 import argparse
@@ -15,6 +18,7 @@ import time
 from collections.abc import Callable, Sequence
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "cluster"))
+import cache_costs  # noqa: E402
 import machine  # noqa: E402
 import replay  # noqa: E402
 import servers  # noqa: E402
@@ -172,7 +176,8 @@ def bytes_table(peers: Sequence[Peer], options: argparse.Namespace) -> None:
                   + (f"{figures[0][0] / best:>16.2f}" if best > 0 else ""), flush=True)
 
 
-TABLES = {"resident": resident_table, "bytes": bytes_table}
+TABLES = {"resident": resident_table, "bytes": bytes_table, "copies": cache_costs.copies_table,
+          "cpu": cache_costs.cpu_table, "kept": cache_costs.kept_table}
 
 
 def main() -> None:
@@ -187,6 +192,12 @@ def main() -> None:
     parser.add_argument("--stable-seconds", type=positive, default=10,
                         help="resident: stop waiting once memory has been stable so long; default: %(default)s")
     parser.add_argument("--keys", type=positive, action="append", help="bytes: repeatable; default: 1000000")
+    parser.add_argument("--cache-mb", type=positive, default=256,
+                        help="copies, cpu, kept: the maxmemory of each node; default: %(default)s")
+    parser.add_argument("--before", metavar="PROGRAM", type=lambda path: os.path.abspath(path),
+                        help="copies, cpu, kept: an earlier build of Chainring to compare with")
+    parser.add_argument("--values", choices=cache_costs.VALUE_KINDS, action="append",
+                        help="copies: repeatable; default: mixed and random")
     options = parser.parse_args()
     if not set(options.tables) <= TABLES.keys():
         parser.error(f"the tables are {', '.join(TABLES)}")

@@ -15,7 +15,7 @@
 # ./dev bench hits [HISTORY...]: hit ratios of a full cache, beside each --peer PATH.
 # ./dev bench hits --trace FILE...: the same for real traces on three copies, also beside LRU, S3-FIFO and the optimum.
 # ./dev bench usage [--trace FILE...]: how accurate `chainring top` and the predicted hit ratios are.
-# ./dev bench cache [resident|bytes]: resident memory and bytes for each key, beside each --peer PATH.
+# ./dev bench cache [TABLE...] [--before PROGRAM]: memory, compression and kept keys of a full cache; see --help.
 # ./dev bench large [KIND...]: what others wait for a value of ten million elements, or for one element of 100 MB.
 # ./dev bench disk [--keys N]: import, backup under load, orderly stop and start, beside redis-server.
 # ./dev bench persistence [PART...]: writes, rewrites and the start after a crash with appendonly yes, beside Valkey.

@@ -129,7 +129,7 @@ Entry* Call::find_as_stored(const Key& key) {
     if (context.found_absent != nullptr) context.found_absent->add(key.db, key.hash);
   } else if (use == Use::touch) {
     if (entry->has_compressed_elements()) store.reshaper().expand_elements(key, *entry);
-    store.note_access(entry);
+    store.note_access(entry, key.db);
   }
   return entry;
 }

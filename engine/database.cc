@@ -56,6 +56,7 @@ uint64_t digest_of(uint8_t db, const Entry& entry) {
 struct Database::State {
   explicit State(uint64_t hash_seed) : store(hash_seed) {}
   KeyStore store;
+  Protection protection{store};
   uint32_t eviction_samples = EvictionSettings().samples;
   Statistics statistics;
   // Where the next expire() begins: after the last slot that it handled, so that every slot has its turn.
@@ -153,6 +154,8 @@ void Database::note_time(Millis now) { state_->store.uses().set_clock(now); }
 
 Status Database::apply(Slot slot, std::string_view ops) {
   state_->store.uses().set_at_head(false);
+  if (state_->store.reshaper().loads()) [[unlikely]]
+    return apply_ops_compressing(state_->store, slot, ops);
   return apply_ops(state_->store, slot, ops);
 }
 
@@ -191,23 +194,30 @@ void Database::set_eviction(const EvictionSettings& settings) {
 bool Database::has_evictable_keys() const {
   const KeyStore& store = state_->store;
   if (store.uses().policy() == EvictionPolicy::noeviction) return false;
+  if (store.is_counting_kept()) return true;
   const ProtectedKeys spared = store.spares_protected() ? store.protected_keys() : ProtectedKeys();
-  if (spares_keys_without_deadline(store.uses().policy())) return store.expiring_keys() > spared.expiring;
-  return store.keys() > spared.keys;
+  if (spares_keys_without_deadline(store.uses().policy()))
+    return store.expiring_keys() - store.kept().expiring > spared.expiring;
+  return store.keys() - store.kept().keys > spared.keys;
 }
 
-const ProtectedKeys& Database::protected_keys() const { return state_->store.protected_keys(); }
+ProtectedKeys Database::protected_keys() const { return state_->store.protected_keys(); }
+
+bool Database::spares_small_protected_keys() const {
+  state_->protection.update();
+  return state_->protection.spares_all_small_keys();
+}
 
 KeyCounts Database::counts() const { return {state_->store.keys(), state_->store.expiring_keys()}; }
 
 Victims Database::find_victims(std::span<const protocol::SlotRange> slots, uint64_t bytes, Random& random) const {
   if (!has_evictable_keys()) return {};
-  return engine::find_victims(state_->store, slots, bytes, state_->eviction_samples, random);
+  return engine::find_victims(state_->store, state_->protection, slots, bytes, state_->eviction_samples, random);
 }
 
 uint64_t Database::evict(const Victim& victim, Ops& ops) {
   KeyStore& store = state_->store;
-  const Entry* const entry = entry_of(store, victim);
+  const Entry* const entry = entry_of(store, state_->protection, victim);
   if (entry == nullptr) return 0;
   const uint64_t bytes = entry->memory_bytes();
   ops.add(victim.slot, {OpCode::drop, victim.db, entry->key(), {}});
@@ -220,11 +230,12 @@ uint64_t Database::evict(const Victim& victim, Ops& ops) {
 
 void Database::fit_history(std::span<const protocol::SlotRange> headed) {
   KeyStore& store = state_->store;
-  store.uses().fit_history(count_keys(store, headed, Sampled::all_keys), {store.keys(), store.memory_bytes()});
+  store.uses().fit_history(count_keys(store, headed, Sampled::evictable_keys),
+                           {store.keys() - store.kept().keys, store.memory_bytes() - store.kept().bytes});
 }
 
-void Database::set_compression(bool compresses_new, bool expands) {
-  state_->store.reshaper().set_compression(compresses_new, expands);
+void Database::set_compression(bool compresses_new, bool expands, bool loads) {
+  state_->store.reshaper().set_compression(compresses_new, expands, loads);
 }
 
 // A value that is used often does not stay compressed (KeyStore::after_reading, Call::find).
@@ -239,9 +250,11 @@ Database::Compressed Database::compress(std::span<const protocol::SlotRange> slo
     const SampledKey& key = sample[(first + done.keys) % sample.size()];
     const uint64_t bytes = key.entry->memory_bytes();
     done.bytes += bytes;
+    tried_bytes += store.reshaper().learn_from(*key.entry);
     if (!Reshaper::is_compressible(*key.entry)) continue;
     tried_bytes += bytes;
-    done.saved_bytes += store.reshaper().compress(store.key_in(key.slot, key.entry->key(), key.db));
+    done.saved_bytes +=
+        store.reshaper().compress(store.key_in(key.slot, key.entry->key(), key.db), Compressor::Source::stored);
   }
   return done;
 }
@@ -262,7 +275,7 @@ void Database::note_uses(std::span<const KeyPlace> keys) {
       if (keyspace == nullptr) continue;
       unsearched -= keyspace->table.size();
       keyspace->table.for_each_like(key.hash, [&](Entry* entry) {
-        if (store.hash_of(entry->key()) == key.hash) store.note_access(entry);
+        if (store.hash_of(entry->key()) == key.hash) store.note_access(entry, db);
       });
     }
   }
@@ -271,7 +284,7 @@ void Database::note_uses(std::span<const KeyPlace> keys) {
 void Database::note_use(Slot slot, std::string_view key, uint8_t db) {
   Entry* entry = state_->store.find(state_->store.key_in(slot, key, db));
   ASSERT(entry != nullptr, "what is used is there");
-  state_->store.note_access(entry);
+  state_->store.note_access(entry, db);
 }
 
 uint64_t Database::garbage_bytes() const { return state_->store.garbage_bytes(); }

@@ -181,11 +181,13 @@ class Database {
 
   // How keys are evicted when memory is short (engine/eviction/eviction.h).
   void set_eviction(const EvictionSettings& settings);
-  // Whether the policy could evict any key of any slot.
+  // Whether the policy could evict any key of any slot. It may be true in vain while kept keys are being counted.
   [[nodiscard]] bool has_evictable_keys() const;
-  [[nodiscard]] const ProtectedKeys& protected_keys() const;
+  [[nodiscard]] ProtectedKeys protected_keys() const;
+  // Whether eviction spares all protected keys that are as small as locks [locks-outlast-values]. It may draw a sample.
+  [[nodiscard]] bool spares_small_protected_keys() const;
   // Finds some of the coldest keys of these slots, enough for about `bytes` if a short search can. There are none only
-  // if the policy spares all keys there, or if nearly all are protected. It changes nothing, and also works in slots
+  // if the policy spares all keys there, or if nearly all are protected. It changes no key, and also works in slots
   // with a suspended command.
   [[nodiscard]] Victims find_victims(std::span<const protocol::SlotRange> slots, uint64_t bytes, Random& random) const;
   // Removes the key, adds a drop to `ops`, and returns the key's bytes. Returns 0 and does nothing if the key is gone
@@ -197,7 +199,8 @@ class Database {
   // A full cache compresses values that are seldom used. Nothing changes for clients and other members, so that each
   // member does it for itself. This sets whether the strings of new keys are compressed at once, and whether those that
   // are read often are expanded: without compress() that makes the memory grow.
-  void set_compression(bool compresses_new, bool expands);
+  // With `loads`, apply() compresses all values that it creates [loads-compressed].
+  void set_compression(bool compresses_new, bool expands, bool loads = false);
   // Compresses what it can of about `keys_max` random keys of the slots, whatever the policy says of them. It ends
   // early after some tenths of a millisecond. Views of their texts end.
   struct Compressed {

@@ -244,6 +244,8 @@ const protocol::NodeLoad& CoordinatorClient::load() {
     long_wait_ = store_.usage->lost_time().long_wait(view_.now.mono);
     load_.protected_keys = store_.database()->protected_keys().keys;
     load_.protected_bytes = store_.database()->protected_keys().bytes;
+    load_.spares_locks =
+        !store_.memory.evicts() || store_.memory.keeps() || store_.database()->spares_small_protected_keys();
     load_.curve = store_.usage->curve().report(view_.key_time());
     load_.keys = count_headed_keys();
   }
@@ -252,6 +254,7 @@ const protocol::NodeLoad& CoordinatorClient::load() {
   load_.memory_max = store_.memory.max();
   load_.stored = store_.memory.stored_bytes();
   load_.evicts = store_.memory.evicts();
+  load_.evict_only = store_.own_evict_only();
   load_.refuses_writes = store_.memory.refuses_writes();
   load_.fitting_max = static_cast<uint64_t>(view_.settings.fitting_maxmemory());
   load_.workers = static_cast<uint32_t>(view_.settings.number(Setting::workers));

@@ -52,7 +52,7 @@ Node::Node(Settings settings, Transport& transport, Random& random, Log& log, se
       direct_clients_(view_, view_.settings, store_, requests_, channels_, info_, transport, random, log,
                       node_facts(std::move(facts), random)) {
   view_.machine = sessions_.facts().machine;
-  store_.apply_settings(view_.settings, log);
+  store_.apply_settings(view_.settings, sessions_.overrides(), log);
   store_.committer.use_listeners(channels_, channels_);
   fill_agenda();
 }

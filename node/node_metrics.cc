@@ -66,6 +66,7 @@ void NodeMetrics::info(std::string_view section, session::InfoWriter& out) const
     out.bytes("used_memory", static_cast<int64_t>(store_.memory.used_bytes()));
     out.bytes("used_memory_peak", static_cast<int64_t>(std::max(memory_peak_, store_.memory.used_bytes())));
     if (database != nullptr) {
+      out.field("compression_saved_bytes", static_cast<int64_t>(store_.memory.saved_bytes()));
       out.field("protected_keys", static_cast<int64_t>(database->protected_keys().keys));
       out.field("protected_bytes", static_cast<int64_t>(database->protected_keys().bytes));
     }
@@ -77,6 +78,7 @@ void NodeMetrics::info(std::string_view section, session::InfoWriter& out) const
     size_t functions = 0;
     for (const auto& [name, library] : loaded.libraries()) functions += library->functions.size();
     out.bytes("used_memory_dataset", database == nullptr ? 0 : static_cast<int64_t>(database->memory_bytes()));
+    if (store_.memory.keeps()) out.bytes("used_memory_kept", static_cast<int64_t>(store_.memory.kept_bytes()));
     out.field("allocator_frag_bytes", static_cast<int64_t>(store_.defragmenter.sparse_bytes()));
     out.field("active_defrag_running", store_.defragmenter.is_running() ? 1 : 0);
     out.bytes("used_memory_lua", static_cast<int64_t>(run.bytes));
@@ -138,6 +140,8 @@ void NodeMetrics::write(Now now, MetricsWriter& out) const {
   slots_and_keys(store_, out);
   out.value(Metric::node_data_max, store_.memory.max());
   out.value(Metric::node_evicts, view_.settings.text(Setting::maxmemory_policy) == "noeviction" ? 0 : 1);
+  out.value(Metric::node_kept, store_.memory.stored_bytes().kept);
+  out.value(Metric::node_compression_saved, store_.memory.stored_bytes().saved());
   out.value(Metric::node_writes_refused, store_.memory.refused().memory, {"memory"});
   out.value(Metric::node_writes_refused, store_.memory.refused().chain_memory, {"chain_memory"});
   out.value(Metric::node_writes_refused, store_.memory.refused().size, {"size"});

@@ -289,13 +289,23 @@ groups:
           summary: Node {{ $labels.instance }} has used more than 85 % of its maxmemory
           description: Writes to all slots that it holds will soon be refused with OOM. Add a node.
 
+      - alert: ChainringKeptKeysCrowdCache
+        expr: chainring_node_kept_bytes >= 0.8 * chainring_node_data_max_bytes and chainring_node_data_max_bytes > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Keys that are never evicted take 80 % or more of the maxmemory of node {{ $labels.instance }}
+          description: "`chainring top` lists their kinds. Add any cache among them to evict-only, or add memory."
+
       - alert: ChainringWritesRefused
         expr: increase(chainring_node_writes_refused_total{reason=~".*memory"}[5m]) > 0
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: Node {{ $labels.instance }} refuses writes for lack of memory
-          description: Raise maxmemory, add a node, or choose a maxmemory-policy that evicts keys.
+          description: >-
+            Raise maxmemory or add a node. If some keys are a cache, name them in evict-only, and then choose a
+            maxmemory-policy that evicts keys.
 
       - alert: ChainringRequestQuarantined
         expr: max without (instance) (chainring_coordinator_quarantine_left_seconds) > 0

@@ -90,6 +90,10 @@ METRIC(node_data_max, "chainring_node_data_max_bytes", gauge, kNode,
     .doc = "The node's maxmemory. 0 means no limit.")
 METRIC(node_evicts, "chainring_node_evicts", gauge, kNode,
     .doc = "1 if maxmemory-policy evicts keys, so that a full cache is normal. 0 with noeviction.")
+METRIC(node_kept, "chainring_node_kept_bytes", gauge, kNode,
+    .doc = "Memory of the keys that evict-only does not name, before compression. It is 0 with noeviction.")
+METRIC(node_compression_saved, "chainring_node_compression_saved_bytes", gauge, kNode,
+    .doc = "How much more memory the keys of this node would take without compression.")
 METRIC(node_writes_refused, "chainring_node_writes_refused_total", counter, kNode, .labels = "reason",
     .doc = "Refused writes, by reason: memory (this node is at maxmemory), chain_memory (another replica of the slot "
            "is near its maxmemory), size (the command would change too much at once).")

@@ -207,6 +207,9 @@ SETTING(maxmemory_policy, "maxmemory-policy", choice, memory, .initial = "noevic
                "allkeys-random|volatile-random|volatile-ttl",
     .live = true, .shared = true, .everyday = true,
     .doc = "Which keys are evicted at maxmemory. With noeviction, writes that need memory are refused instead.")
+SETTING(evict_only, "evict-only", text, memory, .live = true, .shared = true,
+    .doc = "The databases and key prefixes that maxmemory-policy may evict, such as `db=1,prefix=cache:`. A key that "
+           "matches no item is never evicted. Empty means all keys.")
 SETTING(maxmemory_samples, "maxmemory-samples", integer, memory, .roles = kDataPath, .initial = "5", .least = 1,
     .greatest = 64, .live = true, .shared = true,
     .doc = "The precision of eviction. A node samples twice this number of keys for each key that it evicts.")

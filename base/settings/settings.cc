@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/ids.h"
+#include "base/settings/eviction_scope.h"
 #include "base/settings/keyspace_events.h"
 #include "base/settings/loopback.h"
 #include "base/settings/output_limits.h"
@@ -264,6 +265,15 @@ Status Settings::set(Setting id, std::string_view value) {
           return refuse(spec, value,
                         "expected some of del, exists, mget, mset, touch and unlink, with commas between them");
         }
+      }
+      if (id == S::evict_only) {
+        const std::optional<EvictionScope> scope = EvictionScope::parse(value);
+        if (!scope) {
+          return refuse(spec, value, "expected db=0 to db=15, and at most ", EvictionScope::kPrefixesMax,
+                        " of prefix=TEXT, with commas between them; write a comma in a prefix as \\x2c");
+        }
+        if (printable(value) != value) canonical = scope->text();  // logs and the status show it
+        if (canonical.size() > kTextBytesMax) return refuse(spec, "...", "at most ", kTextBytesMax, " bytes");
       }
       if (id == S::notify_keyspace_events) {
         const auto events = parse_keyspace_events(value);

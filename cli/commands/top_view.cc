@@ -32,6 +32,10 @@ struct TopView {
     std::optional<double> without_ttl_share = {}, hit_ratio = {};
     std::vector<Prefix> parts = {};
   };
+  struct Kept {
+    std::string prefix;
+    uint64_t keys = 0, memory_bytes = 0;
+  };
   struct Command {
     std::string command;
     double requests_per_s = 0, share = 0;
@@ -46,6 +50,8 @@ struct TopView {
   std::vector<Prefix> prefixes = {};
   std::vector<Command> commands = {};
   std::vector<Suggestion> suggestions = {};
+  uint64_t kept_bytes = 0, compression_saved_bytes = 0;
+  std::vector<Kept> kept_prefixes = {};
 };
 BOOST_DESCRIBE_STRUCT(TopView::Key, (),
                       (key, db, key_bytes, requests_per_s, bytes_per_s, memory_bytes, waiters, lost_ms, transactions))
@@ -53,11 +59,12 @@ BOOST_DESCRIBE_STRUCT(TopView::Suggestion, (), (rule, command, lost_ms, transact
 BOOST_DESCRIBE_STRUCT(TopView::Prefix, (),
                       (prefix, keys, memory_bytes, memory_share, without_ttl_share, reads_per_s, hit_ratio,
                        evictions_per_s, parts))
+BOOST_DESCRIBE_STRUCT(TopView::Kept, (), (prefix, keys, memory_bytes))
 BOOST_DESCRIBE_STRUCT(TopView::Command, (), (command, requests_per_s, share))
 BOOST_DESCRIBE_STRUCT(TopView, (),
                       (estimated, measured_ms, nodes, nodes_heard, keys, keys_sampled, memory_bytes,
                        hottest_by_requests, hottest_by_bytes, largest_keys, prefixes, commands, locks, awaited_keys,
-                       suggestions))
+                       suggestions, kept_bytes, compression_saved_bytes, kept_prefixes))
 
 // On a low screen, the kinds get at least so many more rows than each list of keys.
 constexpr size_t kMoreKindRows = 4;
@@ -122,6 +129,15 @@ std::vector<TopView::Prefix> kind_figures(const std::vector<KindRow>& kinds, con
   return rows;
 }
 
+std::vector<TopView::Kept> kept_rows(const protocol::TopReport& report, size_t count) {
+  protocol::TopReport kept;
+  kept.kind_contents = report.kept_contents;
+  std::vector<TopView::Kept> rows;
+  for (const TopView::Prefix& one : kind_figures(kind_rows(kept, count), kept))
+    rows.push_back({one.prefix, one.keys, one.memory_bytes});
+  return rows;
+}
+
 // It has all but the kinds, which the text and the JSON group differently.
 TopView top_view(const protocol::TopReport& report, const TopFormat& format) {
   const size_t count = format.count;
@@ -132,6 +148,9 @@ TopView top_view(const protocol::TopReport& report, const TopFormat& format) {
                report.keys,
                report.keys_sampled,
                report.memory_bytes};
+  view.kept_bytes = protocol::total_counts(report.kept_contents)[protocol::kMemoryBytes];
+  view.kept_prefixes = kept_rows(report, count);
+  view.compression_saved_bytes = report.saved_bytes;
   view.hottest_by_requests = hottest_rows(report, protocol::kRequests, count);
   view.hottest_by_bytes = hottest_rows(report, protocol::kNetworkBytes, count);
   for (const protocol::NamedCounts& one : protocol::highest(report.largest_keys, protocol::kMemoryBytes, count))
@@ -195,12 +214,31 @@ std::string kind_table(const protocol::TopReport& report, size_t count, size_t w
   return fitted_table(std::move(rows), width, dispensable);
 }
 
+// It lists as many kinds as fit [kept-shown].
+std::string kept_line(const TopView& view, size_t width) {
+  std::string line = concat("Kept: ", bytes_text(static_cast<int64_t>(view.kept_bytes)), " (",
+                            percent_text(share_of(view.kept_bytes, view.memory_bytes)), ')');
+  std::string_view separator = " in ";
+  for (const TopView::Kept& one : view.kept_prefixes) {
+    const std::string more = concat(separator, one.prefix, ' ', bytes_text(static_cast<int64_t>(one.memory_bytes)));
+    if (line.size() + more.size() > width) break;
+    line += more;
+    separator = ", ";
+  }
+  return line + '\n';
+}
+
 std::string top_summary(const TopView& view, size_t width) {
   std::string text = concat("Estimates from ", duration_text(static_cast<Micros>(view.measured_ms) * kMicrosPerMilli),
                             " and ", view.keys_sampled, " of ", quantity_text(view.keys, "key"), " (",
                             bytes_text(static_cast<int64_t>(view.memory_bytes)), " a copy)\n");
   if (view.nodes_heard < view.nodes)
     append_text(text, "Only ", view.nodes_heard, " of ", view.nodes, " nodes have answered.\n");
+  if (view.kept_bytes > 0) text += kept_line(view, width);
+  if (view.compression_saved_bytes > 0) {
+    append_text(text, "Compression saves ", bytes_text(static_cast<int64_t>(view.compression_saved_bytes)),
+                " a copy\n");
+  }
   std::string line = view.commands.empty() ? "Commands: none" : "Commands:";
   for (const TopView::Command& one : view.commands) {
     const std::string more = concat(line.ends_with(':') ? " " : ", ", one.command, ' ', percent_text(one.share), " (",

@@ -44,11 +44,12 @@ struct Figures {
   uint64_t memory_bytes = 0, memory_max = 0;
   uint64_t requests_per_s = 0, writes_per_s = 0, hits_per_s = 0, misses_per_s = 0, evictions_per_s = 0;
   int64_t p50_us = 0, p99_us = 0;
+  uint64_t kept_bytes = 0, compression_saved_bytes = 0;
   friend bool operator==(const Figures&, const Figures&) = default;
 };
 BOOST_DESCRIBE_STRUCT(Figures, (),
                       (memory_bytes, memory_max, requests_per_s, writes_per_s, hits_per_s, misses_per_s,
-                       evictions_per_s, p50_us, p99_us))
+                       evictions_per_s, p50_us, p99_us, kept_bytes, compression_saved_bytes))
 
 // Slots that no running node holds, and that are to be loaded from append-only logs. A part of the status and of the
 // reply to RING LOST.

@@ -43,6 +43,25 @@ std::string memory_text(const Figures& load) {
   return load.memory_max == 0 ? used : concat(used, " of ", bytes_text(static_cast<int64_t>(load.memory_max)));
 }
 
+// "41.2 MB (4 %)", where the share is that of maxmemory.
+std::string kept_bytes_text(const Figures& load) {
+  const double share = static_cast<double>(load.kept_bytes) / std::max(1.0, static_cast<double>(load.memory_max));
+  return concat(bytes_text(static_cast<int64_t>(load.kept_bytes)),
+                load.memory_max == 0 ? "" : concat(" (", percent_text(share), ')'));
+}
+
+std::string cache_text(const Figures& load) {
+  std::string out;
+  if (load.kept_bytes > 0)
+    append_text(out, "kept: ", kept_bytes_text(load), " in all copies of the keys that evict-only does not name\n");
+  if (load.compression_saved_bytes > 0) {
+    append_text(out, "compression: saves ", bytes_text(static_cast<int64_t>(load.compression_saved_bytes)),
+                "; without it, the nodes would need ",
+                bytes_text(static_cast<int64_t>(load.memory_bytes + load.compression_saved_bytes)), '\n');
+  }
+  return out;
+}
+
 // The workers of a node are adjacent, and n1-2 comes before n1-10.
 std::vector<const StatusReport::Member*> members_by_name(const StatusReport& report) {
   std::vector<const StatusReport::Member*> members;
@@ -59,6 +78,7 @@ std::string members_text(const StatusReport& report) {
   const bool has_logs = std::ranges::any_of(report.members, [](const auto& one) { return one.log.has_value(); });
   std::vector<std::string> heads = {"NODE",  "ADDRESS", "STATE",  "INCARNATION", "LEASE", "HEAD OF",
                                     "SLOTS", "WEIGHT",  "DOMAIN", "KEYS",        "MEMORY"};
+  if (report.load.kept_bytes > 0) heads.emplace_back("KEPT");
   if (has_logs) heads.emplace_back("LOG");
   TextTable table(std::move(heads));
   for (const StatusReport::Member* const member : members_by_name(report)) {
@@ -74,6 +94,7 @@ std::string members_text(const StatusReport& report) {
                                     one.zone.empty() ? one.failure_host : concat(one.zone, '/', one.failure_host),
                                     one.load ? concat(one.load->keys) : "-",
                                     one.load ? memory_text(*one.load) : "-"};
+    if (report.load.kept_bytes > 0) row.push_back(one.load ? kept_bytes_text(*one.load) : "-");
     if (has_logs) row.push_back(one.state == "gone" ? "-" : one.log.value_or("off"));
     table.add(std::move(row));
   }
@@ -274,7 +295,8 @@ std::string to_text(const StatusReport& report) {
       out, slots_text(report), problems_text(report), logs_text(report), wanted_nodes_text(report),
       "reshard: ", reshard_text(report.reshard), '\n', moves_text(report),
       report.keys_moving ? "rules: keys are moving to their new slots; RING RULES STATUS shows the progress\n" : "",
-      locks_text(report), report.users > 1 ? concat("users: ", report.users, '\n') : "", settings_text(report));
+      cache_text(report.load), locks_text(report), report.users > 1 ? concat("users: ", report.users, '\n') : "",
+      settings_text(report));
   if (report.upgrade) out += releases_text(*report.upgrade, report.upgrade->releases.size() > 1);
   if (report.wire_version >= 0) append_text(out, "wire version: ", report.wire_version, '\n');
   return out;

@@ -56,6 +56,7 @@ void Grants::on_heartbeat(ConnId conn, Peer& peer, const protocol::Frame& frame)
   leader_.on_disk_report(member->listed.id, heartbeat->disk);
   leader_.on_log_report(member->listed.id, heartbeat->log);
   peer.load = heartbeat->load;
+  if (peer.load.evict_only) shared_.agree_on_eviction(*peer.load.evict_only);
   peer.machine = heartbeat->machine;
   peer.sync_time = heartbeat->sync_time;
   peer.secrets = heartbeat->secrets;

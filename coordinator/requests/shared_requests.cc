@@ -1,8 +1,10 @@
 #include "coordinator/requests/shared_requests.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
+#include "base/settings/eviction_scope.h"
 #include "base/text.h"
 #include "session/users/user_changes.h"
 
@@ -248,6 +250,35 @@ bool SharedRequests::locks_out_for(const protocol::Heartbeat& newcomer) {
                         ", whose users this new cluster lacks. All users are switched off, so no client can log in: "
                         "see docs/operations/recovery.md"));
   return true;
+}
+
+// [kept-agreed]. A node of the ring that has not reported may be the reason for the present value.
+void SharedRequests::agree_on_eviction(std::string_view reported) {
+  const std::vector<protocol::SharedSetting>& settings = state_.shared_settings().settings();
+  const auto found = std::ranges::find(settings, kEvictOnlyOfNodes, &protocol::SharedSetting::name);
+  const std::string_view agreed = found == settings.end() ? std::string_view() : found->value;
+  if (reported == agreed || group_.is_pending(scope_index_) || env_.version().current() < kGroupsVersion) return;
+  std::set<std::string_view> values;
+  for (const Member& member : state_.ring().members()) {
+    const Peer* const peer = peers_.find(peers_.link_of(member.listed.incarnation));
+    if (peer != nullptr && peer->load.evict_only) {
+      values.insert(*peer->load.evict_only);
+    } else if (member.placed) {
+      values.insert(agreed);
+    }
+  }
+  values.erase("");
+  EvictionScope common;
+  for (const std::string_view value : values) common = common.intersection(EvictionScope::of(value));
+  const std::string text = common.text();
+  if (text == agreed) return;
+  SharedEntry entry;
+  entry.time = locks_.time();
+  entry.settings = {{std::string(kEvictOnlyOfNodes), text.empty() ? std::string(kOwnValue) : text}};
+  scope_index_ = group_.propose(entry).value_or(0);
+  if (scope_index_ == 0) return;
+  if (values.size() <= 1) return env_.log.info(concat("the options of the nodes set evict-only to '", text, "'"));
+  env_.log.warning(concat("the nodes have different values of evict-only; what they have in common is '", text, "'"));
 }
 
 // A restart of Redis ends its pause, too [pause-ends-at-restart].

@@ -53,6 +53,8 @@ class SharedRequests {
   void send_kept_scripts(ConnId conn);
   // Whether the registration of this node has to wait until all users are switched off [users-missed].
   [[nodiscard]] bool locks_out_for(const protocol::Heartbeat& newcomer);
+  // Call it with the value of evict-only that a node has reported. It replicates what all values have in common.
+  void agree_on_eviction(std::string_view reported);
 
  private:
   template <class Entry>
@@ -77,6 +79,7 @@ class SharedRequests {
   ScriptFeed script_feed_;
   raft::Index lockout_index_ = 0;   // of the entry that locks_out_for() has proposed
   raft::Index unpause_index_ = 0;   // of the entry that end_pause_after_restart() has proposed
+  raft::Index scope_index_ = 0;     // of the entry that agree_on_eviction() has proposed
   raft::Index users_index_ = 0;     // of the last change of users
   raft::Index lapse_index_ = 0;     // of the entry that end_lapsed_hold() has proposed
   raft::Index proposed_crash_ = 0;  // the last entry of replicate_crashes()

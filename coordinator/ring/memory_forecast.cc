@@ -14,6 +14,7 @@ constexpr uint64_t kForecastBytesMax = uint64_t{1} << 50;
 struct KeyBytes {
   double all = 0;
   double evictable = 0;
+  double kept = 0;
 };
 
 struct MemoryAccount {
@@ -26,6 +27,10 @@ struct MemoryAccount {
   // A member that is too full already is not blamed on the change.
   [[nodiscard]] double excess() const {
     return now.max == 0 ? 0 : std::max(0.0, needed.all - static_cast<double>(std::max(now.usable, now.stored)));
+  }
+  // Neither eviction nor compression makes room for kept keys [kept-forecast].
+  [[nodiscard]] double kept_excess() const {
+    return now.max == 0 ? 0 : needed.kept - static_cast<double>(std::max(now.kept_max, now.kept));
   }
   [[nodiscard]] double fraction_to_evict() const {
     return now.evicts && needed.evictable > 0 ? std::min(1.0, excess() / needed.evictable) : 0;
@@ -61,9 +66,10 @@ KeyBytes size_at(const MemoryAccounts& accounts, const std::vector<MemberId>& ho
       if (found == accounts.end() || found->second.is_learner != of_learners) continue;
       sum.all += static_cast<double>(found->second.now.stored);
       sum.evictable += static_cast<double>(found->second.now.evictable);
+      sum.kept += static_cast<double>(found->second.now.kept);
       held += found->second.slots;
     }
-    if (held > 0) return {sum.all * slots / held, sum.evictable * slots / held};
+    if (held > 0) return {sum.all * slots / held, sum.evictable * slots / held, sum.kept * slots / held};
   }
   return {};
 }
@@ -89,6 +95,7 @@ std::vector<ForecastPart> charge_copies(const Ranges& ranges, const std::vector<
       const KeyBytes size = knows_best ? size_at(accounts, {id}, slots) : part.size;
       account.needed.all += size.all;
       account.needed.evictable += size.evictable;
+      account.needed.kept += size.kept;
       part.copies.emplace_back(&account, size);
     }
   });
@@ -103,7 +110,9 @@ MemberMemory memory_of(const protocol::NodeLoad& load) {
     stored = {load.memory, load.evicts ? load.memory : 0, load.memory_max};
   }
   const uint64_t all = std::min(stored.all, kForecastBytesMax);
-  return {all, std::min(stored.evictable, all), load.memory_max, std::min(stored.usable, load.memory_max), load.evicts};
+  return {
+      all,         std::min(stored.evictable, all),          load.memory_max, std::min(stored.usable, load.memory_max),
+      load.evicts, std::min(stored.kept, kForecastBytesMax), stored.kept_max};
 }
 
 MemoryForecast forecast_memory(const Ranges& ranges, const std::vector<IntendedRun>& target,
@@ -122,8 +131,10 @@ MemoryForecast forecast_memory(const Ranges& ranges, const std::vector<IntendedR
   forecast.data = whole_bytes(data);
   forecast.evicted = whole_bytes(evicted);
   for (const auto& [id, account] : accounts) {
-    const MemoryForecast::Member member{account.now, whole_bytes(account.needed.all), whole_bytes(account.evicted),
-                                        whole_bytes(account.excess() - account.evicted)};
+    const MemoryForecast::Member member{
+        account.now, whole_bytes(account.needed.all), whole_bytes(account.evicted),
+        whole_bytes(std::max(account.excess() - account.evicted, account.kept_excess())),
+        whole_bytes(account.needed.kept)};
     forecast.lacking += member.lacking;
     forecast.fill = std::max(forecast.fill, member.fill());
     forecast.members.emplace(id, member);

@@ -6,6 +6,7 @@
 // Thread-safety: pure functions over the caller's values. Units: bytes.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <vector>
 
@@ -19,6 +20,8 @@ struct MemberMemory {
   uint64_t max = 0;        // its maxmemory; 0: no limit
   uint64_t usable = 0;     // above this part of `max` it evicts, or accepts no more copies
   bool evicts = false;     // by its policy
+  uint64_t kept = 0;       // the keys that evict-only does not name, before compression
+  uint64_t kept_max = 0;   // with more of them, it accepts no more copies
 };
 // A member without an entry counts as having no limit, and says nothing about the size of its slots.
 using MemoryByMember = std::map<MemberId, MemberMemory>;
@@ -31,11 +34,14 @@ struct MemoryForecast {
     uint64_t needed = 0;   // for all keys of its future slots
     uint64_t evicted = 0;  // the part of `needed` that is evicted, also for other members of its chains
     uint64_t lacking = 0;  // by how much the rest is too large; 0 for a member that does not grow
+    uint64_t kept = 0;     // the kept keys of its future slots, before compression [kept-forecast]
 
     [[nodiscard]] uint64_t after() const { return needed - evicted; }
-    // `needed` as a fraction of maxmemory. It is 0 without a limit.
+    // Whether the keys that cannot be evicted would not even fit into all of maxmemory.
+    [[nodiscard]] bool overflows() const { return lacking > 0 && std::max(after(), kept) > now.max; }
+    // The greater of `needed` and `kept`, as a fraction of maxmemory. It is 0 without a limit.
     [[nodiscard]] double fill() const {
-      return now.max == 0 ? 0 : static_cast<double>(needed) / static_cast<double>(now.max);
+      return now.max == 0 ? 0 : static_cast<double>(std::max(needed, kept)) / static_cast<double>(now.max);
     }
   };
   std::map<MemberId, Member> members;  // those of the MemoryByMember

@@ -247,7 +247,7 @@ SlotsByMember Mover::allowances(const RingState& ring) const {
     const auto found = forecast.members.find(id);
     if (found == forecast.members.end()) return false;
     // The replacement of a node that was full to the brim gets nearly all its slots.
-    return found->second.lacking == 0 || (found->second.fill() <= 1 && !ring.reshard().change().text.empty());
+    return found->second.lacking == 0 || (!found->second.overflows() && !ring.reshard().change().text.empty());
   };
   for (const auto& [id, room] : short_of_room_) {
     if (room != protocol::CopyRoom::own) continue;

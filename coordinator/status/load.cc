@@ -21,6 +21,8 @@ Figures sum_of(std::span<const MemberId> members, const StatusFacts& facts) {
     const protocol::NodeLoad& load = facts.loads.at(id);
     sum.memory_bytes += load.memory;
     sum.memory_max += load.memory_max;
+    sum.kept_bytes += load.stored.kept;
+    sum.compression_saved_bytes += load.stored.saved();
     is_limited = is_limited && load.memory_max != 0;
     sum.requests_per_s += load.requests;
     sum.writes_per_s += load.writes;

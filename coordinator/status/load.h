@@ -1,6 +1,6 @@
 // The load of each node and of the whole cluster, now and over the last ten minutes (docs/status.md).
 //
-// Volatile: a new leader has no history. It takes 10 KB for each node. Pure. Thread-safety: none; one owner.
+// Volatile: a new leader has no history. It takes 12 KB for each node. Pure. Thread-safety: none; one owner.
 #pragma once
 
 #include <deque>

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "base/settings/eviction_scope.h"
 #include "base/settings/worker_name.h"
 #include "base/text.h"
 #include "base/utf8.h"
@@ -269,6 +270,7 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
   }
   facts.sees_redlock = redlock_.applies();
   facts.settings = state_.shared_settings().settings();
+  std::erase_if(facts.settings, [](const protocol::SharedSetting& one) { return one.name == kEvictOnlyOfNodes; });
   facts.pause_ms = state_.shared_settings().pause_left(lock_time);
   facts.expiry_held = state_.expiry_hold().held();
   facts.quarantined = state_.crashes().refused(lock_time);

@@ -120,20 +120,24 @@ bool must_fit(const RingState& ring, const ReshardEntry& change) {
 Status judge_fit(const RingState& ring, const ReshardEntry& change, const TargetPlanner& targets,
                  const MemoryForecast& forecast) {
   if (forecast.lacking == 0 || !must_fit(ring, change)) return {};
+  const bool overflows = std::ranges::any_of(forecast.members, [](const auto& one) { return one.second.overflows(); });
   // Nearly all missing copies are better than none, so a node that was full to the brim can be replaced.
-  if (adds_node(change) && forecast.fill <= 1 && fewest_copies(chains_in_force(ring)) < ring.copies()) return {};
+  if (adds_node(change) && !overflows && fewest_copies(chains_in_force(ring)) < ring.copies()) return {};
   if (forecast.lacking <= forecast_memory(ring.ranges(), present_target(ring, targets), targets.memory()).lacking)
     return {};
   const auto lacking = [](const auto& one) { return one.second.lacking; };
   const auto& [id, worst] = *std::ranges::max_element(forecast.members, {}, lacking);
   const auto others = std::ranges::count_if(forecast.members, [&](const auto& one) { return lacking(one) > 0; }) - 1;
   const auto text = [](uint64_t bytes) { return bytes_text(static_cast<int64_t>(bytes)); };
-  return refused(concat("the change does not fit into memory: node ", ring.member(id)->listed.name, " would need ",
-                        text(worst.after()), ", but its maxmemory of ", text(worst.now.max), " has room for ",
-                        text(worst.now.usable),
-                        others == 0 ? "" : concat(", and ", quantity_text(others, "other node"), " would be too full"),
-                        "; raise maxmemory, delete keys, or ",
-                        adds_node(change) ? "lower the new node's weight first" : "add a node first"));
+  const bool is_kept = worst.kept > worst.now.kept_max;
+  return refused(
+      concat("the change does not fit into memory: node ", ring.member(id)->listed.name, " would need ",
+             is_kept ? concat(text(worst.kept), " for the keys that evict-only does not name") : text(worst.after()),
+             ", but its maxmemory of ", text(worst.now.max), " has room for ",
+             text(is_kept ? worst.now.kept_max : worst.now.usable),
+             others == 0 ? "" : concat(", and ", quantity_text(others, "other node"), " would be too full"),
+             "; raise maxmemory, delete keys, or ",
+             adds_node(change) ? "lower the new node's weight first" : "add a node first"));
 }
 
 PlanReport::Member with_memory(PlanReport::Member share, MemberId id, const MemoryForecast& forecast) {

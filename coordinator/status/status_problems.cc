@@ -13,6 +13,7 @@
 #include "coordinator/ring/kept_book.h"
 #include "coordinator/ring/node_count.h"
 #include "coordinator/status/load.h"
+#include "coordinator/status/memory_status.h"
 #include "coordinator/status/rule_suggestions.h"
 #include "coordinator/status/security_status.h"
 #include "coordinator/status/shared_machines.h"
@@ -168,43 +169,6 @@ void find_unwritable_dirs(const RingState& ring, const StatusFacts& facts, Findi
                        : "run chainring restart --rolling"));
 }
 
-// A head refuses writes when any member of the slot's chain is near its limit [memory-backpressure].
-void find_refused_writes(const RingState& ring, const StatusFacts& facts, Findings& found) {
-  const auto refuses = [&](MemberId id) {
-    const auto load = facts.loads.find(id);
-    return load != facts.loads.end() && load->second.refuses_writes;
-  };
-  uint32_t slots = 0;
-  for (const protocol::TableRange& range : ring.ranges()) {
-    if (std::any_of(range.chain.begin(), range.chain.end(), refuses)) slots += slot_count(range);
-  }
-  if (slots == 0) return;
-  std::string names;
-  for (const Member& member : ring.members()) {
-    if (refuses(member.listed.id)) append_listed(names, member.listed.name);
-  }
-  found.add(Problem::writes_refused,
-            concat("maxmemory is reached at ", names, ": writes that need memory are refused in ", slots, " of ",
-                   kSlotCount, " slots"),
-            "raise maxmemory there (CONFIG SET maxmemory), delete keys, or add a node (chainring reshard add)");
-}
-
-void find_unfitting_limits(const RingState& ring, const StatusFacts& facts, Findings& found) {
-  std::string names;
-  uint64_t fitting = UINT64_MAX;
-  for (const Member& member : ring.members()) {
-    const auto load = facts.loads.find(member.listed.id);
-    if (load == facts.loads.end() || load->second.fitting_max == 0) continue;
-    append_listed(names, member.listed.name);
-    fitting = std::min(fitting, load->second.fitting_max);
-  }
-  if (names.empty()) return;
-  found.add(Problem::maxmemory_beyond_cgroup,
-            concat("maxmemory does not fit the memory limit of the cgroup at ", names,
-                   ", so the system may kill all copies of a key at once"),
-            concat("set maxmemory to auto (CONFIG SET maxmemory auto), or to at most ", fitting, " bytes"));
-}
-
 // [protected-keys]
 void find_lock_problems(const RingState& ring, const StatusFacts& facts, Findings& found) {
   std::string names;
@@ -212,14 +176,15 @@ void find_lock_problems(const RingState& ring, const StatusFacts& facts, Finding
     const auto load = facts.loads.find(member.listed.id);
     if (load == facts.loads.end() || load->second.memory_max == 0 || !load->second.evicts) continue;
     if (load->second.protected_bytes <= load->second.memory_max / engine::kProtectedParts) continue;
+    if (load->second.spares_locks) continue;
     append_listed(names, member.listed.name);
   }
   if (!names.empty()) {
     found.add(Problem::protection_exceeded,
               concat("protected keys (made by SET NX, or by a script that found them absent) take more than ",
                      "a sixteenth of maxmemory at ", names, ", so locks among them can be evicted"),
-              "raise maxmemory, or let the coordinators keep your locks (chainring lock pattern add, while none of "
-              "them is held)");
+              "if they are cached values, name the cache but not the locks in evict-only; otherwise raise maxmemory, "
+              "or let the coordinators keep your locks (chainring lock pattern add, while none of them is held)");
   }
   if (const auto& pins = facts.pins; pins.count > 0) {  // the status shows no names of locks [page-is-public]
     found.add(Problem::locks_pinned,
@@ -448,7 +413,7 @@ Findings find_problems(const RingState& ring, const StatusFacts& facts) {
   find_empty_start(ring, facts, found);
   find_unwritable_dirs(ring, facts, found);
   find_quarantined_requests(facts, found);
-  find_refused_writes(ring, facts, found);
+  find_memory_problems(ring, facts, found);
   find_logs_behind(ring, facts, found);
   find_mixed_logs(ring, found);
   find_bad_start(ring, facts, found);
@@ -456,7 +421,6 @@ Findings find_problems(const RingState& ring, const StatusFacts& facts) {
   // The nodes that seem to be missing must not be restarted while they have the data of another cluster.
   const auto is_in_memory = [](const auto& one) { return !one.second.in_memory.empty(); };
   if (facts.scaling && std::ranges::none_of(facts.other_clusters, is_in_memory)) found.add(facts.scaling->found);
-  find_unfitting_limits(ring, facts, found);
   find_lock_problems(ring, facts, found);
   find_missing_coordinators(facts, found);
   find_odd_clocks(facts, found);

@@ -152,6 +152,16 @@ struct Application {
   }
 };
 
+void compress_created_values(KeyStore& store, Slot slot, std::string_view ops) {
+  for_each_op(ops, [&](const Op& op, std::string_view) {
+    if (op.code != OpCode::put || op.db >= kDatabaseCount) return;
+    const Key key = store.key_in(slot, op.key, op.db);
+    const Entry* const entry = store.find(key);
+    if (entry != nullptr && entry->type() != ValueType::string && Reshaper::is_compressible(*entry))
+      store.reshaper().compress(key);
+  });
+}
+
 [[gnu::noinline]] Status malformed_ops(Slot slot) {
   if (slot >= kSlotCount) return {ErrorCode::corrupt, concat("ops for slot ", slot, ", which is none")};
   return {ErrorCode::corrupt, concat("ops in slot ", slot, " are cut short or malformed")};
@@ -171,6 +181,12 @@ struct Application {
     if (Status status = Application{store, slot, op}.run(); !status) return status;
   }
   return {};
+}
+
+[[gnu::noinline]] Status apply_ops_compressing(KeyStore& store, Slot slot, std::string_view ops) {
+  Status applied = apply_ops(store, slot, ops);
+  if (applied.ok() && store.recording() == nullptr) compress_created_values(store, slot, ops);
+  return applied;
 }
 
 }  // namespace chainring::engine

@@ -13,5 +13,7 @@ namespace chainring::engine {
 
 // On an error the ops before the faulty one have been carried out.
 [[nodiscard]] Status apply_ops(KeyStore& store, Slot slot, std::string_view ops);
+// The same, and the hashes and lists that the ops create are compressed afterwards [loads-compressed].
+[[nodiscard]] Status apply_ops_compressing(KeyStore& store, Slot slot, std::string_view ops);
 
 }  // namespace chainring::engine

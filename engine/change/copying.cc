@@ -29,9 +29,9 @@ void add_beginning(const Entry& entry, Part& part, size_t piece_bytes, KeyOps op
   writer(entry.deadline(), entry.type());
   if (entry.type() == ValueType::string) {
     TextScratch scratch;
-    const std::string_view text = entry.text(scratch);
-    writer.raw(text.substr(0, piece_bytes));
-    part.place = {std::min(text.size(), piece_bytes), 0, text.size() <= piece_bytes};
+    const std::string_view piece = entry.text_part(0, piece_bytes, scratch);
+    writer.raw(piece);
+    part.place = {piece.size(), 0, piece.size() == entry.text_size()};
   } else {
     type_ops(entry.type()).describe(PlainValue(entry.value()).get(), payload, part.place);
   }
@@ -45,8 +45,7 @@ void add_more(const Entry& entry, Part& part, size_t piece_bytes, KeyOps ops) {
     return type_ops(entry.type()).walk(PlainValue(entry.value()).get(), part.place, bytes, ops);
   }
   TextScratch scratch;
-  const std::string_view text = entry.text(scratch);
-  const std::string_view piece = text.substr(std::min<size_t>(part.place.at, text.size()), piece_bytes);
+  const std::string_view piece = entry.text_part(part.place.at, piece_bytes, scratch);
   if (!piece.empty()) {
     std::string payload;
     ByteWriter writer(payload);
@@ -55,7 +54,7 @@ void add_more(const Entry& entry, Part& part, size_t piece_bytes, KeyOps ops) {
     ops.add(kStringWrite, payload);
   }
   part.place.at += piece.size();
-  part.place.end = part.place.at >= text.size();
+  part.place.end = part.place.at >= entry.text_size();
 }
 
 // One copy: what it has, and how it gets the rest.
@@ -161,7 +160,7 @@ uint32_t Copy::send_bucket() {
   std::erase_if(found, [&](const Entry* entry) { return has(cursor_.db, entry->key()) != Has::nothing; });
   // A long value is sent first and alone. The walk passes the bucket when all keys of it have been sent.
   const auto long_one = std::find_if(found.begin(), found.end(),
-                                     [&](const Entry* entry) { return entry->memory_bytes() > cursor_.piece_bytes; });
+                                     [&](const Entry* entry) { return entry->plain_bytes() > cursor_.piece_bytes; });
   if (long_one != found.end()) {
     const CopyCursor::Key key{cursor_.db, std::string((*long_one)->key())};
     Part& part = cursor_.parts[key];

@@ -20,9 +20,9 @@ void* allocate_rounded(size_t bytes) {
 
 CompressedValue* CompressedValue::make(Dictionary& dictionary, std::string_view compressed, size_t plain_bytes,
                                        uint64_t elements) {
-  ASSERT(compressed.size() < plain_bytes && plain_bytes <= kCompressedTextMax, "the sizes fit into 16 bits");
+  ASSERT(compressed.size() < plain_bytes && plain_bytes <= kCompressedPieceBytes, "the sizes fit into 16 bits");
   auto* const value = new (allocate_rounded(sizeof(CompressedValue) + compressed.size())) CompressedValue;
-  dictionary.retain();
+  dictionary.retain(plain_bytes - compressed.size());
   value->dictionary_ = &dictionary;
   value->plain_bytes_ = static_cast<uint16_t>(plain_bytes);
   value->compressed_bytes_ = static_cast<uint16_t>(compressed.size());
@@ -32,7 +32,7 @@ CompressedValue* CompressedValue::make(Dictionary& dictionary, std::string_view 
 }
 
 void CompressedValue::destroy(CompressedValue* value) {
-  value->dictionary_->release();
+  value->dictionary_->release(size_t{value->plain_bytes_} - value->compressed_bytes_);
   std::free(value);
 }
 

@@ -27,6 +27,7 @@ class CompressedValue {
   [[nodiscard]] Value expanded() const;
   [[nodiscard]] uint64_t elements() const { return elements_; }
   [[nodiscard]] uint64_t memory_bytes() const;
+  [[nodiscard]] size_t listpack_bytes() const { return plain_bytes_; }
 
  private:
   [[nodiscard]] std::string_view bytes() const { return {reinterpret_cast<const char*>(this + 1), compressed_bytes_}; }

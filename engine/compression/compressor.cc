@@ -1,77 +1,80 @@
 #include "engine/compression/compressor.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "engine/allocated_bytes.h"
 
 namespace chainring::engine {
 namespace {
 
-constexpr size_t kLearnedBytes = 48 << 10;
-constexpr size_t kLearnedTextMax = 2 << 10;  // the beginning of a longer one is enough
-constexpr size_t kLearnedTextsMax = 300;     // more of them take more than half a millisecond
-constexpr uint32_t kLearnsAfter = 1 << 17;   // texts
-constexpr uint32_t kLeftOutMax = 127;
-constexpr uint32_t kInVainMax = 63;  // after so much the texts have changed, or have nothing in common
+// A text of this size repeats enough of itself to be compressed before anything is learned.
+constexpr size_t kSelfSimilarBytesMin = 4 << 10;
+// These two count texts, and a long text counts once more for each kSelfSimilarBytesMin.
+constexpr int64_t kLearnsAfter = 1 << 17;
+constexpr int64_t kGrowsAfter = 32;
+// No dictionary is added while the present and the retired ones take this many times the size of the largest.
+constexpr size_t kDictionarySizesMax = 8, kDictionariesBytesHarmless = 512 << 10;
+
+// A failed try adds kDebtOfTry to the debt, and a skipped text takes 1 from it.
+constexpr uint64_t kDebtOfTry = 256;
+constexpr uint64_t kDebtMax = 64 * kDebtOfTry;
+constexpr uint64_t kTriedBytesPerSavedByte = 32;
 
 }  // namespace
 
-Compressor::~Compressor() {
-  if (dictionary_ != nullptr) dictionary_->retire();
+void Compressor::set_dictionary_bytes(size_t bytes) {
+  bytes = std::clamp(bytes, kDictionaryBytesMin, kDictionaryBytesMax);
+  if (std::exchange(dictionary_bytes_max_, bytes) < bytes) until_learning_ = std::min(until_learning_, kGrowsAfter);
 }
 
-std::string_view Compressor::compress(std::string_view text, size_t bytes_around, uint64_t bytes_now) {
-  if (left_out_ > 0) {
-    --left_out_;
+std::string_view Compressor::compress(std::string_view text, size_t bytes_around, uint64_t bytes_now, Source source) {
+  until_learning_ -= static_cast<int64_t>(1 + text.size() / kSelfSimilarBytesMin);
+  if (until_learning_ < 0 && !is_learning()) begin_learning();
+  if (is_learning()) learn(text);
+  uint64_t& debt = debts_[static_cast<size_t>(source)][std::bit_width(text.size())];
+  if (debt > kDebtMax) {
+    --debt;
     return {};
   }
-  if (until_learning_ == 0) {
-    learn(text);
-  } else {
-    --until_learning_;
-  }
-  if (dictionary_ == nullptr) return {};
+  if (dictionary_bytes_ == 0 && text.size() < kSelfSimilarBytesMin) return {};
+  ++tries_;
   dictionary_->compress(text, compressed_);
-  if (allocated_bytes(bytes_around + compressed_.size()) <= bytes_now - bytes_now / 8) {
-    in_vain_ = 0;
-    ++count_;
-    return compressed_;
+  const uint64_t bytes = allocated_bytes(bytes_around + compressed_.size());
+  if (bytes > bytes_now - bytes_now / 8 || compressed_.size() >= text.size()) {
+    debt += kDebtOfTry;
+    return {};
   }
-  in_vain_ = std::min(2 * in_vain_ + 1, kLeftOutMax);
-  left_out_ = in_vain_;
-  if (in_vain_ >= kInVainMax && learned_.empty()) until_learning_ = 0;
-  return {};
+  debt -= std::min(debt, kDebtOfTry * kTriedBytesPerSavedByte * (bytes_now - bytes) / bytes_now);
+  ++count_;
+  return compressed_;
 }
 
-void Compressor::learn(std::string_view text) {
-  text = text.substr(0, kLearnedTextMax);
-  learned_.append(text);
-  learned_sizes_.push_back(text.size());
-  if (learned_.size() < kLearnedBytes && learned_sizes_.size() < kLearnedTextsMax) return;
-  use_better();
-  learned_ = {};
-  learned_sizes_ = {};
+// While nothing can be compressed, only small dictionaries are tried, which take little time.
+[[gnu::noinline]] void Compressor::begin_learning() {
   until_learning_ = kLearnsAfter;
+  if (dictionary_ == nullptr) adopt(Dictionary::make_empty(), 0);
+  if (memory_bytes() > std::max(kDictionarySizesMax * dictionary_bytes_max_, kDictionariesBytesHarmless)) return;
+  const size_t bytes = count_ > count_when_learned_ ? dictionary_bytes_max_ : kDictionaryBytesMin;
+  trainer_ = std::make_unique<DictionaryTrainer>(bytes, dictionary_bytes_);
 }
 
-void Compressor::use_better() {
-  Dictionary* const made = Dictionary::make(learned_, learned_sizes_);
-  if (made == nullptr) return;
-  if (dictionary_ != nullptr && compressed_bytes(*dictionary_) <= compressed_bytes(*made)) return made->release();
-  if (dictionary_ != nullptr) dictionary_->retire();
-  dictionary_ = made;
+[[gnu::noinline]] void Compressor::learn(std::string_view text) {
+  if (!trainer_->learn(text, *dictionary_)) return;
+  const std::unique_ptr<DictionaryTrainer> finished = std::move(trainer_);
+  Dictionary::Owner better = finished->take_result();
+  const bool may_grow =
+      finished->bytes() < dictionary_bytes_max_ && (better != nullptr || count_ > count_when_learned_);
+  if (!may_grow) count_when_learned_ = count_;
+  until_learning_ = may_grow ? kGrowsAfter : kLearnsAfter;
+  if (better != nullptr) adopt(std::move(better), finished->bytes());
 }
 
-size_t Compressor::compressed_bytes(const Dictionary& dictionary) {
-  size_t bytes = 0, at = 0;
-  for (size_t i = 0; i < learned_sizes_.size(); ++i) {
-    const std::string_view text = std::string_view(learned_).substr(at, learned_sizes_[i]);
-    at += text.size();
-    if (i < learned_sizes_.size() / 2) continue;
-    dictionary.compress(text, compressed_);
-    bytes += compressed_.size();
-  }
-  return bytes;
+void Compressor::adopt(Dictionary::Owner dictionary, size_t bytes) {
+  dictionary_ = std::move(dictionary);
+  dictionary_->count_in(totals_);
+  dictionary_bytes_ = bytes;
+  debts_ = {};
 }
 
 }  // namespace chainring::engine

@@ -1,51 +1,66 @@
-// Compresses strings of a full cache, so that it holds more of them: a dictionary learns what they have in common.
+// Compresses values of a full cache, so that it holds more of them: a dictionary learns what they have in common.
 //
-// It learns by itself: first from some of the strings that it is asked to compress, and again each time when it has
-// compressed very many, since what is stored changes. Where strings cannot be made smaller it soon hardly tries.
+// It learns by itself: first a small dictionary, then a large one, and again after very many texts, since what is
+// stored changes [dictionary-pays]. It seldom tries texts of a size at which compression does not pay
+// [back-off-by-size].
 //
 // Deterministic. Thread-safety: none.
 #pragma once
 
+#include <array>
+#include <bit>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "engine/compression/dictionary.h"
+#include "engine/compression/dictionary_trainer.h"
 
 namespace chainring::engine {
 
 class Compressor {
  public:
-  Compressor() = default;
-  ~Compressor();
-  Compressor(const Compressor&) = delete;
-  Compressor& operator=(const Compressor&) = delete;
+  // Most stored texts that are still plain have failed before, so their failures say nothing about new ones.
+  enum class Source : uint8_t { arriving, stored };
 
-  // What dictionary() makes of the text. Empty: the text stays as it is, since that would save hardly any memory, or
-  // there is no dictionary yet. `bytes_now` is what the text takes with all around it, and `bytes_around` what is
-  // around a compressed one. Lifetime: until the next call.
-  [[nodiscard]] std::string_view compress(std::string_view text, size_t bytes_around, uint64_t bytes_now);
+  // The size of the largest dictionary. It is brought between kDictionaryBytesMin and kDictionaryBytesMax.
+  void set_dictionary_bytes(size_t bytes);
+
+  // What dictionary() makes of the text, which is shorter. Empty: the text stays as it is, since that would save hardly
+  // any memory, or was not tried. `bytes_now` is what the text takes with all around it, and `bytes_around` what is
+  // around a compressed one. Lifetime: until the next call. REQUIRES: text.size() <= kCompressedTextMax.
+  [[nodiscard]] std::string_view compress(std::string_view text, size_t bytes_around, uint64_t bytes_now,
+                                          Source source = Source::arriving);
   // REQUIRES: compress() has just returned something.
   [[nodiscard]] Dictionary& dictionary() { return *dictionary_; }
+
+  [[nodiscard]] bool is_learning() const { return trainer_ != nullptr; }
+  // Shows it a text that needs no compression. REQUIRES: is_learning().
+  void learn(std::string_view text);
+
   [[nodiscard]] uint64_t count() const { return count_; }  // of compressed texts
-  [[nodiscard]] size_t memory_bytes() const { return dictionary_ == nullptr ? 0 : dictionary_->memory_bytes(); }
+  [[nodiscard]] uint64_t tries() const { return tries_; }
+  [[nodiscard]] size_t memory_bytes() const { return totals_->dictionary_bytes; }
+  [[nodiscard]] uint64_t saved_bytes() const { return totals_->saved_bytes; }
 
  private:
-  void learn(std::string_view text);
-  void use_better();  // of the present dictionary, and one that is made from what was learned
-  // Of the second half of what was learned: a dictionary may consist of the first half.
-  [[nodiscard]] size_t compressed_bytes(const Dictionary& dictionary);
+  void begin_learning();
+  void adopt(Dictionary::Owner dictionary, size_t bytes);
 
-  Dictionary* dictionary_ = nullptr;
+  std::shared_ptr<CompressionTotals> totals_ = std::make_shared<CompressionTotals>();
+  Dictionary::Owner dictionary_;
+  size_t dictionary_bytes_ = 0;
+  size_t dictionary_bytes_max_ = kDictionaryBytesMin;
+  std::unique_ptr<DictionaryTrainer> trainer_;
+  int64_t until_learning_ = 0;
+  uint64_t count_when_learned_ = 0;
+  // The work that savings have not paid for, by source and by the power of two of the size.
+  std::array<std::array<uint64_t, std::bit_width(kCompressedTextMax) + 1>, 2> debts_{};
   std::string compressed_;
-  std::string learned_;  // texts, one after the other
-  std::vector<size_t> learned_sizes_;
   uint64_t count_ = 0;
-  uint32_t until_learning_ = 0;
-  uint32_t in_vain_ = 0;   // how many texts were left out after the last one that did not become smaller
-  uint32_t left_out_ = 0;  // so many will still be
+  uint64_t tries_ = 0;
 };
 
 }  // namespace chainring::engine

@@ -6,6 +6,9 @@
 #include <zdict.h>
 #include <zstd.h>
 
+#include <algorithm>
+#include <bit>
+#include <cstring>
 #include <memory>
 #include <utility>
 
@@ -14,8 +17,11 @@
 namespace chainring::engine {
 namespace {
 
-constexpr int kLevel = 1;  // higher ones gain one byte in a hundred, and take some hundred KiB
-constexpr size_t kContentBytesMax = 16 << 10;
+// Level 1 finds little in a large dictionary, and is hardly faster. Level 5 takes more than twice as long.
+constexpr int kLevel = 3;
+constexpr unsigned kHashBitsMin = 13, kHashBitsMax = 17;
+constexpr size_t kEntropyTablesBytesMax = 4 << 10;
+using PieceLength = uint32_t;  // stands before each piece, if there are several
 
 struct FreeContext {
   void operator()(ZSTD_CCtx* context) const { ZSTD_freeCCtx(context); }
@@ -34,6 +40,7 @@ ZSTD_CCtx* compressing() {
     set(made.get(), ZSTD_c_format, ZSTD_f_zstd1_magicless);
     set(made.get(), ZSTD_c_contentSizeFlag, 0);
     set(made.get(), ZSTD_c_dictIDFlag, 0);
+    set(made.get(), ZSTD_c_forceAttachDict, ZSTD_dictForceAttach);  // or its tables are copied for each long text
     return made;
   }();
   return context.get();
@@ -52,55 +59,106 @@ ZSTD_DCtx* decompressing() {
 }  // namespace
 
 Dictionary::Dictionary(std::string_view content)
-    : for_compressing_(ZSTD_createCDict(content.data(), content.size(), kLevel)),
-      for_decompressing_(ZSTD_createDDict(content.data(), content.size())),
-      memory_bytes_(sizeof *this + ZSTD_sizeof_CDict(for_compressing_) + ZSTD_sizeof_DDict(for_decompressing_)) {
-  ASSERT(for_compressing_ != nullptr && for_decompressing_ != nullptr, "the library has made the content itself");
+    : content_(content), for_decompressing_(ZSTD_createDDict_byReference(content_.data(), content_.size())) {
+  ASSERT(for_decompressing_ != nullptr, "the library has made the content itself");
 }
 
 Dictionary::~Dictionary() {
-  ZSTD_freeCDict(for_compressing_);
+  if (totals_ != nullptr) totals_->dictionary_bytes -= counted_bytes_;
   ZSTD_freeDDict(for_decompressing_);
 }
 
-// Up to half of the texts become the content, and the others tell how often which byte occurs.
-Dictionary* Dictionary::make(std::string_view texts, std::span<const size_t> sizes) {
-  size_t of_content = 0, content_bytes = 0;
-  while (of_content < sizes.size() / 2 && content_bytes + sizes[of_content] <= kContentBytesMax) {
-    content_bytes += sizes[of_content++];
-  }
-  const std::string_view counted = texts.substr(content_bytes);
-  const std::span<const size_t> counted_sizes = sizes.subspan(of_content);
-  std::string made(kContentBytesMax + (4 << 10), '\0');
+Dictionary::Owner Dictionary::make(std::string_view content, std::string_view samples, std::span<const size_t> sizes) {
+  std::string made(content.size() + kEntropyTablesBytesMax, '\0');
   ZDICT_params_t parameters{};
   parameters.compressionLevel = kLevel;
-  const size_t size =
-      ZDICT_finalizeDictionary(made.data(), made.size(), texts.data(), content_bytes, counted.data(),
-                               counted_sizes.data(), static_cast<unsigned>(counted_sizes.size()), parameters);
+  const size_t size = ZDICT_finalizeDictionary(made.data(), made.size(), content.data(), content.size(), samples.data(),
+                                               sizes.data(), static_cast<unsigned>(sizes.size()), parameters);
   if (ZDICT_isError(size) != 0) return nullptr;
-  return new Dictionary(std::string_view(made).substr(0, size));
+  return Owner(new Dictionary(std::string_view(made).substr(0, size)));
 }
 
-void Dictionary::compress(std::string_view text, std::string& to) const {
+// The tables grow with the content, so that a small cache does not pay for large ones.
+void Dictionary::build_tables() {
+  ZSTD_compressionParameters parameters = ZSTD_getCParams(kLevel, kCompressedPieceBytes, content_.size());
+  parameters.hashLog =
+      std::clamp(static_cast<unsigned>(std::bit_width(content_.size() / 8)), kHashBitsMin, kHashBitsMax);
+  parameters.chainLog = parameters.hashLog - 1;
+  for_compressing_ = ZSTD_createCDict_advanced(content_.data(), content_.size(), ZSTD_dlm_byRef, ZSTD_dct_auto,
+                                               parameters, ZSTD_defaultCMem);
+  ASSERT(for_compressing_ != nullptr, "the library has made the content itself");
+  recount();
+}
+
+void Dictionary::count_in(std::shared_ptr<CompressionTotals> totals) {
+  totals_ = std::move(totals);
+  recount();
+}
+
+void Dictionary::recount() {
+  if (totals_ == nullptr) return;
+  const size_t bytes =
+      sizeof *this + content_.size() + ZSTD_sizeof_CDict(for_compressing_) + ZSTD_sizeof_DDict(for_decompressing_);
+  totals_->dictionary_bytes += bytes - std::exchange(counted_bytes_, bytes);
+}
+
+void Dictionary::retain(size_t saved_bytes) {
+  ++holders_;
+  totals_->saved_bytes += saved_bytes;
+}
+
+[[gnu::noinline]] void Dictionary::release(size_t saved_bytes) {
+  totals_->saved_bytes -= saved_bytes;
+  if (--holders_ == 0) delete this;
+}
+
+void Dictionary::Retire::operator()(Dictionary* dictionary) const {
+  ZSTD_freeCDict(std::exchange(dictionary->for_compressing_, nullptr));
+  dictionary->recount();
+  if (--dictionary->holders_ == 0) delete dictionary;
+}
+
+void Dictionary::compress(std::string_view text, std::string& to) {
   ASSERT(text.size() <= kCompressedTextMax, "the caller leaves longer texts as they are");
-  to.resize(ZSTD_compressBound(text.size()));
+  if (for_compressing_ == nullptr) build_tables();
+  to.clear();
+  if (text.size() <= kCompressedPieceBytes) return append_piece(text, to);
+  for (size_t at = 0; at < text.size(); at += kCompressedPieceBytes) {
+    const size_t head = to.size();
+    to.append(sizeof(PieceLength), '\0');
+    append_piece(text.substr(at, kCompressedPieceBytes), to);
+    const auto length = static_cast<PieceLength>(to.size() - head - sizeof(PieceLength));
+    std::memcpy(to.data() + head, &length, sizeof length);
+  }
+  to.resize(std::max(to.size(), text.size() / kCompressionRatioMax));
+}
+
+void Dictionary::append_piece(std::string_view piece, std::string& to) const {
+  const size_t at = to.size();
+  to.resize(at + ZSTD_compressBound(piece.size()));
   ZSTD_CCtx* const context = compressing();
   ZSTD_CCtx_refCDict(context, for_compressing_);
-  const size_t size = ZSTD_compress2(context, to.data(), to.size(), text.data(), text.size());
+  const size_t size = ZSTD_compress2(context, to.data() + at, to.size() - at, piece.data(), piece.size());
   ASSERT(ZSTD_isError(size) == 0, "there is room for any text");
-  to.resize(size);
+  to.resize(at + size);
 }
 
-void Dictionary::decompress(std::string_view compressed, char* to, size_t size) const {
+void Dictionary::decompress(std::string_view compressed, char* to, size_t size, size_t begin, size_t end) const {
+  if (size <= kCompressedPieceBytes) return decompress_piece(compressed, to, size);
+  for (size_t at = 0; at < std::min(size, end); at += kCompressedPieceBytes) {
+    PieceLength length = 0;
+    std::memcpy(&length, compressed.data(), sizeof length);
+    const size_t bytes = std::min(kCompressedPieceBytes, size - at);
+    if (at + bytes > begin) decompress_piece(compressed.substr(sizeof length, length), to + at, bytes);
+    compressed.remove_prefix(sizeof length + length);
+  }
+}
+
+void Dictionary::decompress_piece(std::string_view compressed, char* to, size_t size) const {
   ZSTD_DCtx* const context = decompressing();
   ZSTD_DCtx_refDDict(context, for_decompressing_);
   const size_t made = ZSTD_decompressDCtx(context, to, size, compressed.data(), compressed.size());
   ASSERT(made == size, "the text comes back as it was");
-}
-
-void Dictionary::retire() {
-  ZSTD_freeCDict(std::exchange(for_compressing_, nullptr));
-  release();
 }
 
 }  // namespace chainring::engine

@@ -1,12 +1,13 @@
 // What many strings have in common, such as the names in JSON documents. Short strings can be compressed only by it: a
 // document of 200 bytes repeats little of itself.
 //
-// Ownership: counted. Whoever made it holds it until release(), and so does each compressed string. Thread-safety: none
-// for one dictionary; different ones may be used by different threads.
+// Ownership: counted. Its Owner holds it, and so does each compressed value. Thread-safety: none for dictionaries with
+// the same totals; others may be used by different threads.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
@@ -16,38 +17,61 @@ struct ZSTD_DDict_s;
 
 namespace chainring::engine {
 
-inline constexpr size_t kCompressedTextMax = UINT16_MAX;  // it takes some tenths of a millisecond
+// A longer text is compressed in independent pieces of this size, so that a part of it can be read alone.
+inline constexpr size_t kCompressedPieceBytes = UINT16_MAX;
+inline constexpr size_t kCompressedTextMax = size_t{1} << 20;  // it takes some milliseconds
+// A text of several pieces shrinks at most by this factor, on which the estimates of replies rely [reply-fits].
+inline constexpr uint64_t kCompressionRatioMax = 256;
+
+// Sums over the dictionaries of one store. Deleted values count until they are freed.
+struct CompressionTotals {
+  uint64_t dictionary_bytes = 0;  // retired ones included
+  uint64_t saved_bytes = 0;       // the lengths of the values, minus their compressed lengths
+};
 
 class Dictionary {
  public:
-  // Learns from these texts, which stand one after the other. It may consist of the first half of them. nullptr: they
-  // are too few, or have nothing in common.
-  // That takes half a millisecond for 48 KiB.
-  [[nodiscard]] static Dictionary* make(std::string_view texts, std::span<const size_t> sizes);
+  // Without its owner, a dictionary is retired: it only decompresses the values that still hold it.
+  struct Retire {
+    void operator()(Dictionary* dictionary) const;
+  };
+  using Owner = std::unique_ptr<Dictionary, Retire>;
+
+  // Compressed texts can refer to `content`. The `samples`, which stand one after the other, tell how often each byte
+  // occurs. Returns nullptr if they are too few. It takes 5 ms for each MiB of content, and so does the first
+  // compress().
+  [[nodiscard]] static Owner make(std::string_view content, std::string_view samples, std::span<const size_t> sizes);
+  [[nodiscard]] static Owner make_empty() { return Owner(new Dictionary({})); }
   Dictionary(const Dictionary&) = delete;
   Dictionary& operator=(const Dictionary&) = delete;
 
-  void retain() { ++holders_; }
-  void release() {
-    if (--holders_ == 0) delete this;
-  }
-  // Like release(), when nothing will be compressed with it any more.
-  void retire();
+  // Call it once, before any value holds the dictionary.
+  void count_in(std::shared_ptr<CompressionTotals> totals);
+  // A value that has become shorter by `saved_bytes` holds the dictionary between these two calls.
+  void retain(size_t saved_bytes);
+  void release(size_t saved_bytes);
 
   // Writes what the text becomes to `to`; its size may be greater than the text's. REQUIRES: text.size() <=
-  // kCompressedTextMax.
-  void compress(std::string_view text, std::string& to) const;
+  // kCompressedTextMax, and the dictionary is not retired.
+  void compress(std::string_view text, std::string& to);
+  // Restores at least the bytes from `begin` to before `end`, at their places in `to`, which has `size` bytes.
   // REQUIRES: `compressed` was made by compress() of this dictionary from a text of `size` bytes.
-  void decompress(std::string_view compressed, char* to, size_t size) const;
-  [[nodiscard]] size_t memory_bytes() const { return memory_bytes_; }  // until retire()
+  void decompress(std::string_view compressed, char* to, size_t size, size_t begin = 0, size_t end = SIZE_MAX) const;
 
  private:
   explicit Dictionary(std::string_view content);
   ~Dictionary();
 
-  ZSTD_CDict_s* for_compressing_;
+  void build_tables();
+  void append_piece(std::string_view piece, std::string& to) const;
+  void decompress_piece(std::string_view compressed, char* to, size_t size) const;
+  void recount();
+
+  const std::string content_;  // the next two refer to it
+  ZSTD_CDict_s* for_compressing_ = nullptr;
   ZSTD_DDict_s* for_decompressing_;
-  size_t memory_bytes_;
+  std::shared_ptr<CompressionTotals> totals_;
+  size_t counted_bytes_ = 0;
   uint64_t holders_ = 1;
 };
 

@@ -27,7 +27,7 @@ struct EvictionSettings {
   uint32_t lfu_log_factor = 10;
   uint32_t lfu_decay_minutes = 1;
   bool compresses = true;  // `compress-strings`
-  // Protected keys are spared while they take at most so many bytes together [protected-keys].
+  // All protected keys are spared while they take at most so many bytes together [protected-keys].
   uint64_t protected_bytes_max = UINT64_MAX;
 };
 

@@ -128,14 +128,17 @@ Entry* Entry::make_string(std::string_view key, std::string_view text, Millis de
 Entry* Entry::make_compressed(std::string_view key, size_t size, Dictionary& dictionary, std::string_view compressed,
                               Millis deadline) {
   ASSERT(size > kEmbeddedBytesMax && size <= kCompressedTextMax, "a string that Redis calls raw");
-  const CompressedSizes sizes{static_cast<uint16_t>(size), static_cast<uint16_t>(compressed.size())};
+  const CompressedSizes sizes{static_cast<uint32_t>(size), static_cast<uint32_t>(compressed.size())};
   const Shape shape{key.size(), deadline != kNoDeadline, ValueType::string, Encoding::compressed,
-                    sizeof sizes + compressed.size()};
+                    sizes.stored_bytes() + compressed.size()};
   Entry* entry = allocate(key, shape, deadline);
-  dictionary.retain();
+  dictionary.retain(sizes.saved_bytes());
   entry->set_pointer(&dictionary);
-  std::memcpy(entry->beside_key(), &sizes, sizeof sizes);
-  put_bytes(entry->beside_key() + sizeof sizes, compressed);
+  const CompressedSizes first = sizes.is_long() ? CompressedSizes{} : sizes;
+  const uint16_t short_sizes[] = {static_cast<uint16_t>(first.text), static_cast<uint16_t>(first.compressed)};
+  std::memcpy(entry->beside_key(), short_sizes, sizeof short_sizes);
+  if (sizes.is_long()) std::memcpy(entry->beside_key() + sizeof short_sizes, &sizes, sizeof sizes);
+  put_bytes(entry->beside_key() + sizes.stored_bytes(), compressed);
   return entry;
 }
 
@@ -159,7 +162,7 @@ Entry* Entry::make_copy(const ValueContext& context, std::string_view key, const
   shape.key_size = key.size();
   Entry* entry = allocate(key, shape, source.deadline());
   if (shape.encoding == Encoding::compressed) {
-    source.dictionary()->retain();
+    source.dictionary()->retain(source.compressed_sizes().saved_bytes());
     entry->take_value(source, shape);
     return entry;
   }
@@ -172,7 +175,7 @@ void Entry::release_value() {
   if (encoding() == Encoding::raw) {
     free_long(long_string(), long_string()->allocation_bytes());
   } else if (encoding() == Encoding::compressed) {
-    dictionary()->release();
+    dictionary()->release(compressed_sizes().saved_bytes());
   } else if (has_compressed_elements()) {
     CompressedValue::destroy(compressed_value(*this));
   } else if (type() != ValueType::string) {
@@ -243,12 +246,8 @@ std::string_view Entry::text(TextScratch& scratch) const {
       const auto end = std::to_chars(number.bytes, number.bytes + sizeof number.bytes, integer()).ptr;
       return {number.bytes, static_cast<size_t>(end - number.bytes)};
     }
-    case Encoding::compressed: {
-      const CompressedSizes sizes = compressed_sizes();
-      char* const text = scratch.room(sizes.text);
-      dictionary()->decompress({beside_key() + sizeof sizes, sizes.compressed}, text, sizes.text);
-      return {text, sizes.text};
-    }
+    case Encoding::compressed:
+      return decompressed(0, kCompressedTextMax, scratch);
     case Encoding::embedded:
     case Encoding::packed:
       return {beside_key(), static_cast<size_t>(value_size_)};
@@ -257,6 +256,20 @@ std::string_view Entry::text(TextScratch& scratch) const {
   }
   ASSERT(encoding() == Encoding::raw, "only strings have a text");
   return {long_string()->bytes, long_string()->size};
+}
+
+std::string_view Entry::text_part(size_t offset, size_t size, TextScratch& scratch) const {
+  if (offset >= text_size()) return {};
+  return encoding() == Encoding::compressed ? decompressed(offset, size, scratch) : text(scratch).substr(offset, size);
+}
+
+std::string_view Entry::decompressed(size_t offset, size_t size, TextScratch& scratch) const {
+  const CompressedSizes sizes = compressed_sizes();
+  size = std::min(size, sizes.text - offset);
+  char* const text = scratch.room(sizes.text);
+  dictionary()->decompress({beside_key() + sizes.stored_bytes(), sizes.compressed}, text, sizes.text, offset,
+                           offset + size);
+  return {text + offset, size};
 }
 
 size_t Entry::text_size() const {
@@ -278,7 +291,8 @@ uint64_t Entry::elements() const {
 
 inline Entry::Shape Entry::shape() const {
   const bool compressed = encoding() == Encoding::compressed;
-  const size_t beside_key = compressed ? sizeof(CompressedSizes) + compressed_sizes().compressed : value_size_;
+  const size_t beside_key =
+      compressed ? compressed_sizes().stored_bytes() + compressed_sizes().compressed : value_size_;
   return {key().size(), timed(), type(), encoding(), beside_key};
 }
 
@@ -297,14 +311,25 @@ void Entry::take_value(const Entry& from, const Shape& shape) {
   return bytes;
 }
 
+uint64_t Entry::plain_bytes() const {
+  uint64_t plain = 0;
+  if (encoding() == Encoding::compressed) {
+    plain = string_memory_bytes(key().size(), compressed_sizes().text, timed());
+  } else if (has_compressed_elements()) {
+    plain = block_bytes(allocation_bytes(shape())) + allocated_bytes(compressed_value(*this)->listpack_bytes());
+  }
+  return std::max(plain, memory_bytes());
+}
+
 uint64_t Entry::string_memory_bytes(size_t key_size, size_t text_size, bool timed) {
   const Shape shape = shape_of_characters(key_size, text_size, timed);
   const size_t apart = shape.encoding == Encoding::raw ? long_string_bytes(sizeof(LongString) + text_size) : 0;
   return block_bytes(allocation_bytes(shape)) + apart;
 }
 
-size_t Entry::bytes_around_compressed(size_t key_size, bool timed) {
-  return allocation_bytes({key_size, timed, ValueType::string, Encoding::compressed, sizeof(CompressedSizes)});
+size_t Entry::bytes_around_compressed(size_t key_size, size_t text_size, bool timed) {
+  const CompressedSizes sizes{static_cast<uint32_t>(text_size), 0};
+  return allocation_bytes({key_size, timed, ValueType::string, Encoding::compressed, sizes.stored_bytes()});
 }
 
 Entry* Entry::rebuilt(Entry* entry, std::string_view key, Millis deadline, bool timed) {

@@ -122,6 +122,8 @@ class Entry {
 
   // Of strings. Lifetime of the text: until the entry changes, and that of `scratch`.
   [[nodiscard]] std::string_view text(TextScratch& scratch) const;
+  // Up to `size` bytes of the text, and none beyond its end. Only the pieces that have them are decompressed.
+  [[nodiscard]] std::string_view text_part(size_t offset, size_t size, TextScratch& scratch) const;
   [[nodiscard]] size_t text_size() const;
   // REQUIRES: encoding() == Encoding::integer.
   [[nodiscard]] int64_t integer() const;
@@ -135,6 +137,7 @@ class Entry {
 
   // Its memory with its value, rounded up as allocators do.
   [[nodiscard]] uint64_t memory_bytes() const;
+  [[nodiscard]] uint64_t plain_bytes() const;  // the same without compression; never less
   // Starts to load the beginning of the value, which memory_bytes() reads too. Returns whether it is a long string.
   // A while later, load_long_string() starts to load more of such a string.
   bool load_value() const {
@@ -150,7 +153,7 @@ class Entry {
   // The memory of an entry with a string that is no number. `timed`: it has a deadline.
   [[nodiscard]] static uint64_t string_memory_bytes(size_t key_size, size_t text_size, bool timed);
   // What an entry with a compressed string has beside that string.
-  [[nodiscard]] static size_t bytes_around_compressed(size_t key_size, bool timed);
+  [[nodiscard]] static size_t bytes_around_compressed(size_t key_size, size_t text_size, bool timed);
 
   // Replaces a short string without a TTL by one of the same length. Returns false, and does nothing,
   // otherwise.
@@ -203,17 +206,22 @@ class Entry {
   [[nodiscard]] static Shape shape_of_characters(size_t key_size, size_t text_size, bool timed);
   [[nodiscard]] static Shape shape_of_text(std::string_view key, std::string_view text, bool timed, int64_t& integer);
 
-  // Stands before the compressed bytes.
+  // These stand before the compressed bytes, in 16 bits each. For a long text both are 0, and follow in 32 bits each.
   struct CompressedSizes {
-    uint16_t text;
-    uint16_t compressed;
+    uint32_t text;
+    uint32_t compressed;
+    [[nodiscard]] bool is_long() const { return text > UINT16_MAX; }
+    [[nodiscard]] size_t stored_bytes() const { return 2 * sizeof(uint16_t) + (is_long() ? sizeof *this : 0); }
+    [[nodiscard]] size_t saved_bytes() const { return text - compressed; }
   };
-  static_assert(kCompressedTextMax <= UINT16_MAX);
   [[nodiscard]] CompressedSizes compressed_sizes() const {
-    CompressedSizes sizes;
-    std::memcpy(&sizes, beside_key(), sizeof sizes);
+    uint16_t short_sizes[2];
+    std::memcpy(short_sizes, beside_key(), sizeof short_sizes);
+    CompressedSizes sizes{short_sizes[0], short_sizes[1]};
+    if (sizes.text == 0) std::memcpy(&sizes, beside_key() + sizeof short_sizes, sizeof sizes);
     return sizes;
   }
+  [[nodiscard, gnu::noinline]] std::string_view decompressed(size_t offset, size_t size, TextScratch& scratch) const;
   [[nodiscard]] Dictionary* dictionary() const { return static_cast<Dictionary*>(pointer()); }
 
   [[nodiscard]] Shape shape() const;

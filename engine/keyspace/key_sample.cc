@@ -10,10 +10,29 @@ namespace {
 
 // Keys that are neighbours in a table have nothing in common, and reading them together takes fewer cache misses.
 constexpr uint64_t kSampledRunKeys = 16;
+// One sample passes at most about so many keys that it cannot take.
+constexpr uint64_t kPassedKeysMax = 32'768;
 
-uint64_t count_of(const KeyStore::Counts& counts, Sampled which) {
-  return which == Sampled::all_keys ? counts.keys : counts.expiring;
-}
+// The keys that a sample is drawn from.
+struct Population {
+  Population(const KeyStore& keys, Sampled which)
+      : store(keys),
+        kept(which == Sampled::all_keys ? nullptr : keys.kept_keys()),
+        only_expiring(which == Sampled::expiring_keys) {}
+
+  [[nodiscard]] uint64_t count(Slot slot) const {
+    const uint64_t all = only_expiring ? store.counts(slot).expiring : store.counts(slot).keys;
+    return kept == nullptr ? all : all - (only_expiring ? kept->expiring_of(slot) : kept->keys_of(slot));
+  }
+  [[nodiscard]] uint64_t count(Slot slot, uint8_t db, const Keyspace& keys) const {
+    const KeptSums& left_out = kept == nullptr ? kNothingKept : kept->of(slot, db);
+    return only_expiring ? keys.expiring - left_out.expiring : keys.table.size() - left_out.keys;
+  }
+
+  const KeyStore& store;
+  const KeptKeys* const kept;  // nullptr: none are left out
+  const bool only_expiring;
+};
 
 // Imagines the keys of all slots in one row, and takes a short run of them at regular distances.
 class RunPicker {
@@ -52,6 +71,14 @@ struct SampledPart {
   uint64_t from;  // a random hash
 };
 
+// A bucket has its oldest keys first, so the keys beyond `end` are chosen at random, among those from `begin` on.
+void drop_surplus(std::vector<SampledKey>& sample, size_t begin, size_t end, Random& random) {
+  while (sample.size() > end) {
+    sample[begin + random.below(sample.size() - begin)] = sample.back();
+    sample.pop_back();
+  }
+}
+
 // Adds neighbouring keys from a random place on. REQUIRES: the keyspace has part.count such keys.
 void add_sampled(const SampledPart& part, Sampled which, Random& random, std::vector<SampledKey>& sample) {
   const Table& table = part.keys->table;
@@ -66,18 +93,43 @@ void add_sampled(const SampledPart& part, Sampled which, Random& random, std::ve
   }
   uint64_t position = table.bucket_start(part.from);
   while (sample.size() < end) position = table.visit_bucket(position, kEndPosition, add) % kEndPosition;
-  while (sample.size() > end) {  // a bucket has its oldest keys first, so the surplus is chosen at random
-    sample[begin + random.below(sample.size() - begin)] = sample.back();
-    sample.pop_back();
-  }
+  drop_surplus(sample, begin, end, random);
+}
+
+// The same for a table that may have kept keys. `passed` counts the keys that were looked at in vain.
+void add_sampled_among_kept(const SampledPart& part, const Population& population, uint64_t& passed, Random& random,
+                            std::vector<SampledKey>& sample) {
+  const Table& table = part.keys->table;
+  const KeptKeys& kept = *population.kept;
+  const size_t begin = sample.size();
+  const size_t end = begin + part.count;
+  const auto wants_more = [&] { return sample.size() < end && passed < kPassedKeysMax; };
+  const auto add = [&](const Entry& entry) {
+    if (kept.is_kept(part.db, entry.key()) || (population.only_expiring && !entry.has_deadline())) {
+      ++passed;
+    } else {
+      sample.push_back({&entry, part.slot, part.db});
+    }
+    return wants_more();
+  };
+  if (kept.lists(part.slot, part.db)) return kept.for_each_listed(part.slot, part.db, part.from, add);
+  if (population.only_expiring) return part.keys->deadlines.for_each_expiring(table, part.from, add);
+  const uint64_t first = table.bucket_start(part.from);
+  uint64_t position = first;
+  do {
+    table.visit_bucket(position, kEndPosition, [](const Entry* entry) { __builtin_prefetch(entry); });
+    position = table.visit_bucket(position, kEndPosition, [&](const Entry* entry) { add(*entry); }) % kEndPosition;
+  } while (wants_more() && position != first);
+  drop_surplus(sample, begin, end, random);
 }
 
 }  // namespace
 
 uint64_t count_keys(const KeyStore& store, std::span<const protocol::SlotRange> slots, Sampled which) {
+  const Population population(store, which);
   uint64_t total = 0;
   for (const auto& [first, last] : slots) {
-    for (uint32_t slot = first; slot <= last; ++slot) total += count_of(store.counts(static_cast<Slot>(slot)), which);
+    for (uint32_t slot = first; slot <= last; ++slot) total += population.count(static_cast<Slot>(slot));
   }
   return total;
 }
@@ -85,12 +137,13 @@ uint64_t count_keys(const KeyStore& store, std::span<const protocol::SlotRange> 
 // Each loop reads what the one before it has loaded, so that the waits for memory overlap.
 std::vector<SampledKey> sample_keys(const KeyStore& store, std::span<const protocol::SlotRange> slots, Sampled which,
                                     uint64_t total, uint64_t wanted, Random& random) {
+  const Population population(store, which);
   RunPicker picker(total, std::max(wanted, 2 * kSampledRunKeys), random);
   std::vector<std::pair<Slot, RunPicker>> reached;  // with the picker as it stands before the slot
   for (const auto& [first, last] : slots) {
     for (uint32_t number = first; number <= last; ++number) {
       const auto slot = static_cast<Slot>(number);
-      const uint64_t keys = count_of(store.counts(slot), which);
+      const uint64_t keys = population.count(slot);
       if (picker.skip(keys)) continue;
       reached.emplace_back(slot, picker);
       static_cast<void>(picker.take(keys));
@@ -99,11 +152,11 @@ std::vector<SampledKey> sample_keys(const KeyStore& store, std::span<const proto
   for (const auto& [slot, before] : reached) load_ahead(store.keyspace(slot, 0));
   std::vector<SampledPart> parts;
   for (auto& [slot, before] : reached) {
-    uint64_t left = count_of(store.counts(slot), which);
+    uint64_t left = population.count(slot);
     for (uint8_t db = 0; left > 0; ++db) {
       const Keyspace* const keys = store.keyspace(slot, db);
       if (keys == nullptr) continue;
-      const uint64_t here = which == Sampled::all_keys ? keys->table.size() : keys->expiring;
+      const uint64_t here = population.count(slot, db, *keys);
       left -= here;
       if (const uint64_t count = before.take(here); count > 0) parts.push_back({keys, count, slot, db, random.next()});
     }
@@ -111,7 +164,17 @@ std::vector<SampledKey> sample_keys(const KeyStore& store, std::span<const proto
   for (const SampledPart& part : parts) part.keys->table.load_bucket(part.from);
   std::vector<SampledKey> sample;
   sample.reserve(std::min(total, wanted) + 4 * kSampledRunKeys);
-  for (const SampledPart& part : parts) add_sampled(part, which, random, sample);
+  // An early end must not always spare the last slots.
+  if (population.kept != nullptr && !parts.empty())
+    std::ranges::rotate(parts, parts.begin() + static_cast<ptrdiff_t>(random.below(parts.size())));
+  uint64_t passed = 0;
+  for (const SampledPart& part : parts) {
+    if (population.kept == nullptr || population.kept->scope().has_all_of(part.db)) {
+      add_sampled(part, which, random, sample);
+    } else if (population.kept->scope().has_any_of(part.db) && passed < kPassedKeysMax) {
+      add_sampled_among_kept(part, population, passed, random, sample);
+    }
+  }
   for (const SampledKey& key : sample) load_ahead(key.entry);
   for (const SampledKey& key : sample) key.entry->load_value();
   return sample;

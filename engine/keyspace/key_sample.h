@@ -19,12 +19,14 @@ struct SampledKey {
   uint8_t db;
 };
 
-enum class Sampled : uint8_t { all_keys, expiring_keys };
+// The last two leave out kept keys [kept-keys].
+enum class Sampled : uint8_t { all_keys, evictable_keys, expiring_keys };
 
 // Counts the keys of the clients' databases. It takes about a nanosecond for each slot.
 [[nodiscard]] uint64_t count_keys(const KeyStore& store, std::span<const protocol::SlotRange> slots, Sampled which);
 
 // Returns about `wanted` different keys, at least one if there is any, and all keys if there are no more than that.
+// It returns fewer if it would have to pass very many kept keys, or while these are being counted.
 // REQUIRES: `total` is count_keys() of the same slots, and wanted > 0.
 [[nodiscard]] std::vector<SampledKey> sample_keys(const KeyStore& store, std::span<const protocol::SlotRange> slots,
                                                   Sampled which, uint64_t total, uint64_t wanted, Random& random);

@@ -145,6 +145,22 @@ void KeyStore::look_ahead(const KeyPlace& key, std::span<const std::string_view>
   if (load_elements != nullptr) load_elements(context_, entry->value(), elements);
 }
 
+void KeyStore::set_eviction_scope(const EvictionScope& scope) {
+  if (kept_ != nullptr && kept_->scope() == scope) return;
+  kept_ = scope.has_all_keys() ? nullptr : std::make_unique<KeptKeys>(*this, scope);
+}
+
+// The ranking sees only the cache, as if it had the remaining memory for itself.
+[[gnu::always_inline]] inline void KeyStore::note_first_access(const Key& key, Entry& entry) {
+  if (!uses_.ranks() || kept_ == nullptr) return uses_.note_first(entry, key.hash, {all_.keys, memory_bytes_});
+  if (is_kept(key.db, entry.key())) return uses_.note_kept(entry);
+  uses_.note_first(entry, key.hash, {all_.keys - kept().keys, memory_bytes_ - kept().bytes});
+}
+
+[[gnu::noinline]] void KeyStore::note_access_beside_kept(Entry& entry, uint8_t db) {
+  is_kept(db, entry.key()) ? uses_.note_kept(entry) : uses_.note(entry, all_.keys - kept().keys);
+}
+
 void KeyStore::insert(const Key& key, Entry* entry) {
   Keyspace& keys = keyspace_for_writing(key.slot, key.db);
   Change change(*this, key, keys);
@@ -157,7 +173,7 @@ void KeyStore::install(const Key& key, Entry* entry) {
   HashedPointer<Entry>* const place = keys.table.place(key.hash, key.text);
   if (place == nullptr) {
     if (undo_ != nullptr) keep(key, nullptr);
-    if (key.db < kDatabaseCount) uses_.note_first(*entry, key.hash, {all_.keys, memory_bytes_});
+    if (key.db < kDatabaseCount) note_first_access(key, *entry);
     return insert(key, entry);
   }
   entry->succeed(**place);
@@ -165,7 +181,7 @@ void KeyStore::install(const Key& key, Entry* entry) {
   Entry* old = std::exchange(*place, entry);
   change.forget(old);
   undo_ != nullptr ? keep(key, old) : garbage_.add(old);
-  note_access(entry);
+  note_access(entry, key.db);
   change.learn(entry);
 }
 
@@ -174,18 +190,15 @@ void KeyStore::install(const Key& key, Entry* entry) {
   Keyspace& keys = keyspace_for_writing(key.slot, key.db);
   HashedPointer<Entry>* const place = keys.table.place(key.hash, key.text);
   if (place != nullptr && undo_ == nullptr && deadline == kNoDeadline && (*place)->replace_short_text(text))
-    return note_access(*place);
+    return note_access(*place, key.db);
   set_at(keys, place, key, text, deadline);
 }
 
 [[gnu::noinline]] void KeyStore::set_at(Keyspace& keys, HashedPointer<Entry>* place, const Key& key,
                                         std::string_view text, Millis deadline) {
-  // What replaces a compressed string is mostly no more in use than that was.
-  const bool seldom_used =
-      place == nullptr || ((*place)->encoding() == Encoding::compressed && !reshaper_.expands_one());
-  Entry* const compressed =
-      reshaper_.compresses_new() && seldom_used ? reshaper_.make_compressed(key, text, deadline) : nullptr;
-  if (compressed != nullptr) return install(key, compressed);
+  if (reshaper_.compresses_new() && (place == nullptr || reshaper_.compresses_successor(**place))) {
+    if (Entry* const compressed = reshaper_.make_compressed(key, text, deadline)) return install(key, compressed);
+  }
   // For an undo log, a short string is copied and a long one is kept. Freeing a new copy later touches no cold page.
   const bool in_place = place != nullptr && (*place)->type() == ValueType::string &&
                         (undo_ == nullptr || ((*place)->encoding() < Encoding::raw && keep_copy(key, **place)));
@@ -193,7 +206,7 @@ void KeyStore::install(const Key& key, Entry* entry) {
   Change change(*this, key, keys);
   change.forget(*place);
   *place = Entry::with_text(*place, text, deadline);
-  note_access(*place);
+  note_access(*place, key.db);
   change.learn(*place);
 }
 
@@ -238,7 +251,7 @@ void KeyStore::overwrite(const Key& key, size_t offset, std::string_view text) {
   Change change(*this, key, keys);
   change.forget(*place);
   *place = Entry::with_overwritten(*place, offset, text);
-  note_access(*place);
+  note_access(*place, key.db);
   change.learn(*place);
 }
 
@@ -269,7 +282,7 @@ Status KeyStore::change_value(const Key& key, OpCode code, std::string_view payl
       returning != nullptr ? Status() : type.run(context_, value, code, payload, inverts ? &inverse_ops : nullptr);
   entry->set_value(value);
   change.resize(entry, type.bytes(value) - bytes_before);
-  note_access(entry);
+  note_access(entry, key.db);
   if (inverts) {
     const auto shrunk = static_cast<int64_t>(bytes_before - type.bytes(value));
     add_inverse(key, std::move(inverse), long_inverse, shrunk);
@@ -339,7 +352,7 @@ void KeyStore::rename(const Key& from, const Key& to) {
     keys.table.extract(from.hash, entry);
   }
   entry = Entry::with_key(entry, to.text);
-  note_access(entry);
+  note_access(entry, to.db);
   insert(to, entry);
 }
 
@@ -365,7 +378,7 @@ void KeyStore::clear(Slot slot, uint8_t db) {
     step.keyspace = std::make_unique<Keyspace>(context_.hash_seed);
     keys->move_to(*step.keyspace);
     garbage_.count_kept(bytes);
-    return;
+    return recount_kept(slot, db);
   }
   keys->deadlines.clear();
   keys->expiring = 0;
@@ -377,6 +390,7 @@ void KeyStore::clear(Slot slot, uint8_t db) {
     keys->table.clear();
   }
   keys->entry_bytes = 0;
+  recount_kept(slot, db);
 }
 
 void KeyStore::clear(Slot slot) {
@@ -404,6 +418,8 @@ void KeyStore::swap_databases(Slot slot, uint8_t first, uint8_t second) {
   other.move_to(one);
   between.move_to(other);
   memory_bytes_ += one.memory_bytes() + other.memory_bytes() - before;
+  recount_kept(slot, first);
+  recount_kept(slot, second);
   if (undo_ != nullptr) add_step(Undo::Step::Kind::swap, {{}, 0, slot, first}).number = second;
 }
 

@@ -22,6 +22,7 @@
 #include "engine/keyspace/deadline_index.h"
 #include "engine/keyspace/entry.h"
 #include "engine/keyspace/garbage.h"
+#include "engine/keyspace/kept_keys.h"
 #include "engine/keyspace/key_uses.h"
 #include "engine/keyspace/reshaper.h"
 #include "engine/keyspace/slot_minimum.h"
@@ -136,10 +137,23 @@ class KeyStore {
   void forget_guests(Undo& undo);
 
   [[nodiscard]] Reshaper& reshaper() { return reshaper_; }
+  [[nodiscard]] const Reshaper& reshaper() const { return reshaper_; }
   [[nodiscard]] Observation& observation() { return observation_; }
   [[nodiscard]] KeyUses& uses() { return uses_; }
   [[nodiscard]] const KeyUses& uses() const { return uses_; }
-  void note_access(Entry* entry) { uses_.note(*entry, all_.keys); }
+  void note_access(Entry* entry, uint8_t db) {
+    uses_.ranks() && kept_ != nullptr ? note_access_beside_kept(*entry, db) : uses_.note(*entry, all_.keys);
+  }
+
+  // The keys outside the scope are kept from now on [kept-keys]. KeptKeys::work() counts those that exist already.
+  void set_eviction_scope(const EvictionScope& scope);
+  // nullptr while the scope has all keys. Lifetime: until the scope changes.
+  [[nodiscard]] KeptKeys* kept_keys() const { return kept_.get(); }
+  [[nodiscard]] const KeptSums& kept() const { return kept_ == nullptr ? kNothingKept : kept_->all(); }
+  [[nodiscard]] bool is_kept(uint8_t db, std::string_view key) const {
+    return kept_ != nullptr && kept_->is_kept(db, key);
+  }
+  [[nodiscard]] bool is_counting_kept() const { return kept_ != nullptr && kept_->is_counting(); }
 
   // nullptr when the slot and database have never had a key.
   [[nodiscard]] Keyspace* keyspace(Slot slot, uint8_t db) const {
@@ -166,9 +180,16 @@ class KeyStore {
   [[nodiscard]] const Counts& counts(Slot slot) const { return counts_[slot]; }
   [[nodiscard]] uint64_t keys() const { return all_.keys; }
   [[nodiscard]] uint64_t expiring_keys() const { return all_.expiring; }
-  [[nodiscard]] const ProtectedKeys& protected_keys() const { return protected_; }
-  // Whether eviction passes over protected keys now [protected-keys].
-  [[nodiscard]] bool spares_protected() const { return protected_.bytes <= uses_.protected_bytes_max(); }
+  // Kept keys need no protection, so they are left out.
+  [[nodiscard]] ProtectedKeys protected_keys() const {
+    ProtectedKeys sum = protected_;
+    sum -= kept().protected_keys;
+    return sum;
+  }
+  // Whether eviction passes over all protected keys now [protected-keys]. Otherwise Protection decides.
+  [[nodiscard]] bool spares_protected() const {
+    return protected_keys().bytes <= uses_.protected_bytes_max() || is_counting_kept();
+  }
   // Grows with each change of a note, in whatever slot.
   [[nodiscard]] uint64_t note_changes() const { return note_changes_; }
   // What memory_bytes() counts of keys and elements that are gone.
@@ -190,6 +211,11 @@ class KeyStore {
   void install(const Key& key, Entry* entry);  // whatever the key held
   void insert(const Key& key, Entry* entry);
   void update_earliest(Slot slot);
+  void note_first_access(const Key& key, Entry& entry);
+  void note_access_beside_kept(Entry& entry, uint8_t db);
+  void recount_kept(Slot slot, uint8_t db) {
+    if (kept_ != nullptr) kept_->recount(slot, db);
+  }
   // Adds a step that makes `kept` the key's entry again, and counts its memory.
   void keep(const Key& key, Entry* kept);
   // Whether a copy of the entry is kept, so that the change that follows needs no other step.
@@ -217,6 +243,7 @@ class KeyStore {
     uint64_t expiring = 0;
   } all_;
   ProtectedKeys protected_;
+  std::unique_ptr<KeptKeys> kept_;
   uint64_t in_flight_bytes_ = 0;
   uint64_t note_changes_ = 0;
   Observation observation_;

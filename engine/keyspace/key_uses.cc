@@ -47,13 +47,17 @@ void KeyUses::mark(Entry& entry, uint8_t reuses, uint32_t count) const {
   entry.set_usage(rest | uint64_t{reuses} << kReusesShift);
 }
 
+[[gnu::always_inline]] inline uint32_t KeyUses::count_after_use(const Entry& entry) {
+  if (!counts_frequency(policy_)) return 0;
+  chance_ = chance_ * 1664525 + 1013904223;
+  const bool was_counted = (entry.usage() & kHasCounter) != 0;
+  return was_counted ? counter_.after_use(frequency(entry), chance_) : UseCounter::kCountOfNew;
+}
+
+void KeyUses::note_kept(Entry& entry) { mark(entry, 0, count_after_use(entry)); }
+
 void KeyUses::note_ranked(Entry& entry, uint64_t stored_keys) {
-  uint32_t count = 0;
-  if (counts_frequency(policy_)) {
-    chance_ = chance_ * 1664525 + 1013904223;
-    const bool was_counted = (entry.usage() & kHasCounter) != 0;
-    count = was_counted ? counter_.after_use(frequency(entry), chance_) : UseCounter::kCountOfNew;
-  }
+  const uint32_t count = count_after_use(entry);
   mark(entry, ranking_.after_use(uses_of(entry), now_, stored_keys, at_head_), count);
 }
 

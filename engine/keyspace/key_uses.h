@@ -26,6 +26,7 @@ class KeyUses {
   void set(const EvictionSettings& settings);
   [[nodiscard]] EvictionPolicy policy() const { return policy_; }
   [[nodiscard]] uint64_t protected_bytes_max() const { return protected_bytes_max_; }
+  [[nodiscard]] bool ranks() const { return ranks_; }
   // The time that uses are marked with.
   void set_clock(Millis now) { now_ = now; }
   [[nodiscard]] Millis clock() const { return now_; }
@@ -36,6 +37,7 @@ class KeyUses {
     ranks_ ? note_ranked(entry, stored_keys) : entry.set_usage(static_cast<uint64_t>(now_) << kTimeShift);
   }
   void note_first(Entry& entry, uint64_t hash, Ranking::Stored stored);
+  void note_kept(Entry& entry);  // a use that the ranking does not hear of [kept-keys]
   void note_eviction(const Entry& entry, uint64_t hash) { ranking_.note_eviction(hash, uses_of(entry)); }
   void fit_history(uint64_t headed_keys, Ranking::Stored stored) {
     if (ranks_) ranking_.fit_history(headed_keys, stored);
@@ -56,6 +58,7 @@ class KeyUses {
   static constexpr int kTimeShift = 3;
 
   void note_ranked(Entry& entry, uint64_t stored_keys);
+  [[nodiscard]] uint32_t count_after_use(const Entry& entry);
   [[nodiscard]] Ranking::Uses uses_of(const Entry& entry) const;
   void mark(Entry& entry, uint8_t reuses, uint32_t count) const;
 

@@ -32,12 +32,16 @@ class KeyStore::Change {
       count(keys_.table.size() - count_, keys_.expiring - expiring_);
     }
     if (keys_.deadlines.earliest() != earliest_) store_.update_earliest(key_.slot);
+    if (store_.kept_ != nullptr) [[unlikely]]
+      store_.kept_->finish(key_, keys_);
   }
   Change(const Change&) = delete;
   Change& operator=(const Change&) = delete;
 
   // Call these for the key's entry before and after it changes. The table may be changed in any order around them.
   void forget(const Entry* entry) {
+    if (store_.kept_ != nullptr) [[unlikely]]
+      store_.kept_->forget(key_, *entry);
     keys_.entry_bytes -= entry->memory_bytes();
     if (entry->is_protected()) [[unlikely]] {
       keys_.protected_keys -= as_protected(entry);
@@ -49,6 +53,8 @@ class KeyStore::Change {
     before_ = entry->next_deadline();
   }
   void learn(const Entry* entry) {
+    if (store_.kept_ != nullptr) [[unlikely]]
+      store_.kept_->learn(key_, *entry);
     keys_.entry_bytes += entry->memory_bytes();
     if (entry->is_protected()) [[unlikely]]
       add_protected(as_protected(entry));
@@ -59,6 +65,8 @@ class KeyStore::Change {
   }
   // These three are for a change of elements. A decrease of the bytes is a difference that has wrapped around.
   void resize(const Entry* entry, uint64_t more_bytes) {
+    if (store_.kept_ != nullptr) [[unlikely]]
+      store_.kept_->resize(key_, *entry, more_bytes);
     keys_.entry_bytes += more_bytes;
     if (entry->is_protected()) [[unlikely]]
       add_protected({0, 0, more_bytes});

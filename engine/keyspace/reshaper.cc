@@ -12,22 +12,58 @@
 #include "engine/table/hash_table_impl.h"
 
 namespace chainring::engine {
+namespace {
+
+constexpr uint64_t kMemoryPartsPerDictionary = 128;
+
+// The previous release holds less, so a rollback would have to evict what these gains have let in
+// [new-behaviour-waits].
+bool may_hold_more(const KeyStore& store) { return store.version().current() >= kGroupsVersion; }
+
+std::string_view bytes_of_listpack(const Value& listpack) {
+  uint32_t size = 0;  // a listpack begins with its size
+  std::memcpy(&size, listpack.data, sizeof size);
+  return {static_cast<const char*>(listpack.data), size};
+}
+
+}  // namespace
+
+void Reshaper::fit_dictionary(uint64_t maxmemory) {
+  compressor_.set_dictionary_bytes(may_hold_more(store_) ? maxmemory / kMemoryPartsPerDictionary : 0);
+}
+
+size_t Reshaper::learn_from(const Entry& entry) {
+  if (!compressor_.is_learning()) return 0;
+  const auto learn = [this](std::string_view text) {
+    compressor_.learn(text);
+    return text.size();
+  };
+  if (entry.has_compressed_elements()) return learn(bytes_of_listpack(PlainValue(entry.value()).get()));
+  TextScratch scratch;
+  return entry.encoding() == Encoding::compressed ? learn(entry.text_part(0, kCompressedPieceBytes, scratch)) : 0;
+}
+
+// What replaces a compressed string is mostly no more in use than that was. A short string may have been a lease.
+bool Reshaper::compresses_successor(const Entry& old) {
+  return loads_ || old.encoding() == Encoding::embedded || (old.encoding() == Encoding::compressed && !expands_one());
+}
 
 // A listpack within the limit shares no long text, so its bytes are all that it has.
 bool Reshaper::is_compressible(const Entry& entry) {
   if (entry.type() == ValueType::hash || entry.type() == ValueType::list) {
-    return entry.encoding() == Encoding::listpack && entry.memory_bytes() <= kCompressedTextMax;
+    return entry.encoding() == Encoding::listpack && entry.memory_bytes() <= kCompressedPieceBytes;
   }
   return (entry.encoding() == Encoding::packed || entry.encoding() == Encoding::raw) &&
          entry.text_size() <= kCompressedTextMax;
 }
 
-Entry* Reshaper::make_compressed(const Key& key, std::string_view text, Millis deadline) {
-  if (text.size() <= kEmbeddedBytesMax || text.size() > kCompressedTextMax || key.db == kGuestDatabase) return nullptr;
+Entry* Reshaper::make_compressed(const Key& key, std::string_view text, Millis deadline, Compressor::Source source) {
+  if (text.size() <= kEmbeddedBytesMax || text.size() > kCompressedTextMax || key.db >= kDatabaseCount) return nullptr;
+  if (text.size() > kCompressedPieceBytes && !may_hold_more(store_)) return nullptr;
   const bool timed = deadline != kNoDeadline;
   const std::string_view compressed =
-      compressor_.compress(text, Entry::bytes_around_compressed(key.text.size(), timed),
-                           Entry::string_memory_bytes(key.text.size(), text.size(), timed));
+      compressor_.compress(text, Entry::bytes_around_compressed(key.text.size(), text.size(), timed),
+                           Entry::string_memory_bytes(key.text.size(), text.size(), timed), source);
   if (compressed.empty()) return nullptr;
   return Entry::make_compressed(key.text, text.size(), compressor_.dictionary(), compressed, deadline);
 }
@@ -44,29 +80,28 @@ void Reshaper::reshape(const Key& key, Entry* fresh) {
   Entry::destroy(old);
 }
 
-uint64_t Reshaper::compress(const Key& key) {
+uint64_t Reshaper::compress(const Key& key, Compressor::Source source) {
   ASSERT(store_.recording() == nullptr, "an undone change would bring back the entry that was there");
   Entry* const entry = store_.find(key);
   ASSERT(entry != nullptr && is_compressible(*entry), "the key has a value that can be compressed");
-  if (entry->type() != ValueType::string) return compress_elements(key, *entry);
+  if (entry->type() != ValueType::string) return compress_elements(key, *entry, source);
   TextScratch scratch;
-  Entry* const compressed = make_compressed(key, entry->text(scratch), entry->deadline());
+  Entry* const compressed = make_compressed(key, entry->text(scratch), entry->deadline(), source);
   if (compressed == nullptr) return 0;
   const uint64_t saved = entry->memory_bytes() - std::min(entry->memory_bytes(), compressed->memory_bytes());
   reshape(key, compressed);
   return saved;
 }
 
-uint64_t Reshaper::compress_elements(const Key& key, Entry& entry) {
+uint64_t Reshaper::compress_elements(const Key& key, Entry& entry, Compressor::Source source) {
   Value plain = entry.value();
-  uint32_t size = 0;  // a listpack begins with its size
-  std::memcpy(&size, plain.data, sizeof size);
+  const std::string_view listpack = bytes_of_listpack(plain);
   const TypeOps& type = type_ops(entry.type());
   const uint64_t before = type.bytes(plain);
-  const std::string_view compressed =
-      compressor_.compress({static_cast<const char*>(plain.data), size}, sizeof(CompressedValue), before);
+  const std::string_view compressed = compressor_.compress(listpack, sizeof(CompressedValue), before, source);
   if (compressed.empty()) return 0;
-  CompressedValue* const value = CompressedValue::make(compressor_.dictionary(), compressed, size, entry.elements());
+  CompressedValue* const value =
+      CompressedValue::make(compressor_.dictionary(), compressed, listpack.size(), entry.elements());
   KeyStore::Change change(store_, key, store_.keyspace_for_writing(key.slot, key.db));
   change.forget(&entry);
   entry.set_value({Encoding::compressed_listpack, value});

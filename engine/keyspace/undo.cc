@@ -145,6 +145,7 @@ void KeyStore::undo_step(Undo::Step& step) {
       const Change change(*this, key, keys);
       garbage_.uncount_kept(step.keyspace->entry_bytes + step.keyspace->table.memory_bytes());
       step.keyspace->move_to(keys);
+      recount_kept(step.slot, step.db);
       protected_ += keys.protected_keys;
       return;
     }

@@ -27,7 +27,9 @@ Coldness coldness_by_policy(const KeyUses& uses, const Entry& entry, uint64_t by
                                      : unranked_coldness(uses.policy(), entry.deadline() - uses.clock(), random);
 }
 
-uint64_t mean_bytes(const KeyStore& store) { return store.memory_bytes() / store.keys() + 1; }
+uint64_t mean_bytes(const KeyStore& store) {
+  return (store.memory_bytes() - store.kept().bytes) / (store.keys() - store.kept().keys) + 1;
+}
 
 // Whether the sampled keys are far smaller than the average, which shows that a few other keys hold most of the memory.
 bool lacks_large_values(const KeyStore& store, const std::vector<SampledKey>& sample) {
@@ -38,14 +40,17 @@ bool lacks_large_values(const KeyStore& store, const std::vector<SampledKey>& sa
 
 // A sample that lacks the large values, or has only protected keys, is drawn again, larger. Lowers `total` to about the
 // number of evictable keys.
-std::vector<SampledKey> sample_evictable(const KeyStore& store, std::span<const protocol::SlotRange> slots,
-                                         Sampled which, uint64_t& total, uint64_t wanted, Random& random) {
+std::vector<SampledKey> sample_evictable(const KeyStore& store, Protection& protection,
+                                         std::span<const protocol::SlotRange> slots, Sampled which, uint64_t& total,
+                                         uint64_t wanted, Random& random) {
   for (;; wanted *= 4) {
     std::vector<SampledKey> sample = sample_keys(store, slots, which, total, wanted, random);
     if (wanted < std::min(total, kSampledKeysForLargeValues) && lacks_large_values(store, sample)) continue;
-    if (store.protected_keys().keys == 0 || !store.spares_protected()) return sample;
+    if (store.protected_keys().keys == 0) return sample;
     const size_t drawn = sample.size();
-    std::erase_if(sample, [](const SampledKey& key) { return key.entry->is_protected(); });
+    protection.note_sampled(drawn);
+    protection.update();
+    std::erase_if(sample, [&](const SampledKey& key) { return protection.spares(key.db, *key.entry); });
     if (sample.empty() && wanted < std::min(total, kSampledKeysMax)) continue;
     total = total * sample.size() / std::max<size_t>(drawn, 1);
     return sample;
@@ -55,17 +60,16 @@ std::vector<SampledKey> sample_evictable(const KeyStore& store, std::span<const 
 }  // namespace
 
 // The sample grows with the bytes that are needed. So it includes large values even when they are few among many keys.
-Victims find_victims(const KeyStore& store, std::span<const protocol::SlotRange> slots, uint64_t bytes,
-                     uint32_t samples, Random& random) {
-  const Sampled which =
-      spares_keys_without_deadline(store.uses().policy()) ? Sampled::expiring_keys : Sampled::all_keys;
+Victims find_victims(const KeyStore& store, Protection& protection, std::span<const protocol::SlotRange> slots,
+                     uint64_t bytes, uint32_t samples, Random& random) {
+  const Sampled which = sampled_by_policy(store);
   uint64_t total = count_keys(store, slots, which);
   if (total == 0) return {};
   const uint64_t parts = 2 * uint64_t{samples};
   const uint64_t count =
       std::max(std::clamp(total / kKeysPerVictim, kVictimsMin, kVictimsMax), bytes / mean_bytes(store));
-  const std::vector<SampledKey> sample =
-      sample_evictable(store, slots, which, total, std::min(std::min(count, total) * parts, kSampledKeysMax), random);
+  const std::vector<SampledKey> sample = sample_evictable(
+      store, protection, slots, which, total, std::min(std::min(count, total) * parts, kSampledKeysMax), random);
   if (sample.empty()) return {};
 
   std::vector<RankedKey> ranked;
@@ -97,10 +101,11 @@ Victims find_victims(const KeyStore& store, std::span<const protocol::SlotRange>
   return victims;
 }
 
-const Entry* entry_of(const KeyStore& store, const Victim& victim) {
+const Entry* entry_of(const KeyStore& store, const Protection& protection, const Victim& victim) {
   const Entry* const found = store.find_by_hash({victim.hash, victim.slot, victim.db});
   if (found == nullptr || found->usage() != victim.usage) return nullptr;
-  if (found->is_protected() && store.spares_protected()) return nullptr;
+  if (store.is_kept(victim.db, found->key())) return nullptr;
+  if (protection.spares(victim.db, *found)) return nullptr;
   return spares_keys_without_deadline(store.uses().policy()) && !found->has_deadline() ? nullptr : found;
 }
 

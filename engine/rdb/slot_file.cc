@@ -79,6 +79,7 @@ class SlotLoader {
       if (!record.last) store_.overwrite(key, record.value.size, {});  // allocates it once
     } else {
       store_.overwrite(key, text_bytes_, text);
+      if (record.last) compress(key);
     }
     text_bytes_ += text.size();
     constexpr size_t kCompressingCost = 8;  // beside copying
@@ -95,14 +96,18 @@ class SlotLoader {
     const Key key = store_.key_in(*slot_, key_, db_);
     store_.put(key, builder_.type(), builder_.take(), deadline_);
     protect_if_announced(key);
-    // A full cache may have saved several times its memory.
+    compress(key);
+    return true;
+  }
+
+  // A full cache may have saved several times its memory [loads-compressed].
+  void compress(const Key& key) {
     if (const Entry& entry = *store_.find(key);
         store_.reshaper().compresses_new() && Reshaper::is_compressible(entry)) {
       const uint64_t bytes = entry.memory_bytes();
       store_.reshaper().compress(key);
       steps_.step(RdbSteps::kElement + bytes);
     }
-    return true;
   }
 
   KeyStore& store_;

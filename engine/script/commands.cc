@@ -14,7 +14,6 @@ namespace {
 constexpr size_t kKeyCountArg = 2;
 constexpr std::string_view kNoScript = "NOSCRIPT No matching script. Please use EVAL.";
 constexpr std::string_view kWritesInReadOnly = "ERR Can not execute a script with write flag using *_ro command.";
-constexpr std::string_view kScriptOutOfMemory = "OOM command not allowed when used memory > 'maxmemory'.";
 
 ScriptRuntime& runtime_of(Call& call) {
   if (call.scripts == nullptr) call.scripts = std::make_shared<ScriptRuntime>();
@@ -49,7 +48,7 @@ bool may_begin(Call& call, uint8_t flags, bool read_only) {
   }
   const bool needs_memory = (flags & (kNoWrites | kAllowOom)) == 0;
   if (needs_memory && call.context.scripts != nullptr && call.context.scripts->out_of_memory()) {
-    call.reply.error(kScriptOutOfMemory);
+    call.reply.error(call.context.scripts->memory_error());
     return false;
   }
   return true;

@@ -12,6 +12,7 @@
 #include "engine/script/catalogue.h"
 #include "engine/script/failed_calls.h"
 #include "protocol/command/command.h"
+#include "protocol/reply.h"
 #include "protocol/resp.h"
 #include "protocol/users/users.h"
 
@@ -65,6 +66,7 @@ class ScriptHost {
                      uint8_t /*db*/) {}
   // Whether commands that need memory are refused, in scripts that do not allow for it.
   [[nodiscard]] virtual bool out_of_memory() const = 0;
+  [[nodiscard]] virtual std::string_view memory_error() const { return protocol::errors::kOutOfMemory; }
   // The answer to WAIT: how many other processes have the script's writes when its client gets the reply.
   [[nodiscard]] virtual size_t replicas() const { return 0; }
   // redis.log(): `level` from 0 (debug) to 3 (warning). Clients can write as much as they like.

@@ -325,7 +325,7 @@ std::string_view Run::refusal(const protocol::CommandSpec* command) const {
   }
   if (!Database::runs(command->id) && !runs_in_session(command->id) && !covers_all_slots(*command)) return kNotAllowed;
   const bool is_full = executor_ == nullptr && host_ != nullptr && host_->out_of_memory();
-  return is_full && needs_memory(*command) ? protocol::errors::kOutOfMemory : std::string_view();
+  return is_full && needs_memory(*command) ? host_->memory_error() : std::string_view();
 }
 
 // Judges the call whose arguments are in the room [scripts-judged].

@@ -160,14 +160,17 @@ void run_operations(Call& call, const std::vector<FieldOperation>& operations, b
   const Key key = call.key(1);
   const Entry* entry = writes ? call.find(key) : call.find_to_read(key);
   if (!call.is_string_or_absent(entry)) return;
+  const bool was_compressed = entry != nullptr && entry->encoding() == Encoding::compressed;
   if (writes && !make_room(call, key, entry, operations)) return;
   call.reply.array(operations.size());
   for (const FieldOperation& operation : operations) {
     call.step();
+    if (was_compressed) call.store.reshaper().after_reading(key);
     entry = call.store.find(key);
     TextScratch scratch;
-    const std::string_view text = entry == nullptr ? std::string_view() : entry->text(scratch);
-    const uint64_t old = read_field(text, operation.offset, operation.bits);
+    const std::string_view text =
+        entry == nullptr ? std::string_view() : entry->text_part(operation.offset / 8, sizeof(uint64_t) + 1, scratch);
+    const uint64_t old = read_field(text, operation.offset % 8, operation.bits);
     if (operation.kind == FieldOperation::Kind::get) {
       call.reply.integer(as_number(old, operation));
       continue;

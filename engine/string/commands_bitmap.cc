@@ -18,6 +18,13 @@ std::string_view text_of(const Entry* entry, TextScratch& scratch) {
   return entry == nullptr ? std::string_view() : entry->text(scratch);
 }
 
+// A compressed bitmap that is used often is expanded. Takes and returns the entry of the first key, which may be null.
+const Entry* count_use_of_bits(Call& call, const Entry* entry) {
+  if (entry == nullptr || entry->encoding() != Encoding::compressed) return entry;
+  call.store.reshaper().after_reading(call.key(1));
+  return call.store.find(call.key(1));
+}
+
 // START and END of BITCOUNT and BITPOS, and their unit.
 struct BitRange {
   int64_t first = 0;
@@ -68,7 +75,7 @@ void bitcount(Call& call) {
   if (call.args.size() > 2 && !call.integer(2, range.first)) return;
   if (call.args.size() > 3 && !call.integer(3, range.last)) return;
   if (call.args.size() == 5 && !parse_unit(call, 4, range)) return;
-  const Entry* entry = call.find_to_read(call.key(1));
+  const Entry* entry = count_use_of_bits(call, call.find_to_read(call.key(1)));
   if (!call.is_string_or_absent(entry)) return;
   TextScratch scratch;
   const std::string_view text = text_of(entry, scratch);
@@ -114,7 +121,7 @@ void bitpos(Call& call) {
   if (call.args.size() > 6) return call.reply.error(protocol::errors::kSyntax);
   if (call.args.size() == 6 && !parse_unit(call, 5, range)) return;
   if (call.args.size() > 4 && !call.integer(4, range.last)) return;
-  const Entry* entry = call.find_to_read(call.key(1));
+  const Entry* entry = count_use_of_bits(call, call.find_to_read(call.key(1)));
   if (!call.is_string_or_absent(entry)) return;
   if (entry == nullptr) return call.reply.integer(bit == 1 ? -1 : 0);  // an endless row of zeros
   TextScratch scratch;
@@ -129,10 +136,10 @@ void bitpos(Call& call) {
 void getbit(Call& call) {
   uint64_t offset = 0;
   if (!parse_bit_offset(call, call.args[2], 1, offset)) return;
-  const Entry* entry = call.find_to_read(call.key(1));
+  const Entry* entry = count_use_of_bits(call, call.find_to_read(call.key(1)));
   if (!call.is_string_or_absent(entry)) return;
   TextScratch scratch;
-  call.reply.integer(read_bit(text_of(entry, scratch), offset));
+  call.reply.integer(entry != nullptr && read_bit(entry->text_part(offset / 8, 1, scratch), offset % 8));
 }
 
 void setbit(Call& call) {
@@ -141,7 +148,7 @@ void setbit(Call& call) {
   const auto bit = parse_int(call.args[3]);
   if (!bit || (*bit != 0 && *bit != 1)) return call.reply.error("ERR bit is not an integer or out of range");
   const Key key = call.key(1);
-  const Entry* entry = call.find(key);
+  const Entry* entry = count_use_of_bits(call, call.find(key));
   if (!call.is_string_or_absent(entry)) return;
   TextScratch scratch;
   const std::string_view text = text_of(entry, scratch);

@@ -293,15 +293,16 @@ void getrange(Call& call) {
   if (!call.integer(2, start) || !call.integer(3, end)) return;
   const Entry* entry = call.find_to_read(call.key(1));
   if (!call.is_string_or_absent(entry)) return;
-  TextScratch scratch;
-  const std::string_view text = entry == nullptr ? std::string_view() : entry->text(scratch);
-  const auto size = static_cast<int64_t>(text.size());
+  if (entry == nullptr) return call.reply.bulk({});
+  const auto size = static_cast<int64_t>(entry->text_size());
   if (size == 0 || (start < 0 && end < 0 && start > end)) return call.reply.bulk({});
   if (start < 0) start = std::max<int64_t>(start + size, 0);
   if (end < 0) end = std::max<int64_t>(end + size, 0);
   end = std::min(end, size - 1);
   if (start > end) return call.reply.bulk({});
-  call.bulk(text.substr(static_cast<size_t>(start), static_cast<size_t>(end - start + 1)));
+  TextScratch scratch;
+  call.bulk(entry->text_part(static_cast<size_t>(start), static_cast<size_t>(end - start + 1), scratch));
+  if (entry->encoding() == Encoding::compressed) call.store.reshaper().after_reading(call.key(1));
 }
 
 struct LcsOptions {

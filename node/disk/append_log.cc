@@ -245,7 +245,7 @@ void AppendLog::open() {
   if (!writer_)
     writer_.emplace(*disk_, LogFileName{view_.identity.id, view_.identity.cluster_id, view_.identity.incarnation});
   writer_->set_reserve(budget_.reserve());
-  writer_->open(store_.memory.used_bytes(), view_.now.mono);
+  writer_->open(store_.memory.plain_bytes(), view_.now.mono);
   set_writing(true);
   copier_.emplace(store_.chains(), *writer_);
   pass_ = Pass{writer_->file_number(), true, std::nullopt};
@@ -270,8 +270,8 @@ void AppendLog::give_up(std::string why) {
   const bool was_retry = pass_ && pass_->follows_gap && noted_.state != LogState::counts && !holds_seal_;
   const uint64_t first_file = was_retry ? pass_->first_file : 0;
   stop_writing();
-  const bool has_filled_disk =
-      budget_.needs_room_of_old_logs() && writer_->bytes_in_files() > 2 * store_.memory.used_bytes() + kIdleLogBytesMax;
+  const bool has_filled_disk = budget_.needs_room_of_old_logs() &&
+                               writer_->bytes_in_files() > 2 * store_.memory.plain_bytes() + kIdleLogBytesMax;
   if (was_retry && (all_chains_have_logs(view_.table) || has_filled_disk)) {
     report_.has_outdated = false;
     writer_->remove_files(0, UINT64_MAX);

@@ -26,11 +26,7 @@ void DiskBudget::measure() {
   });
 }
 
-uint64_t DiskBudget::data() const {
-  constexpr uint64_t kUsualCompression = 4;  // files have the strings as they are
-  const bool compresses = store_.database() != nullptr && store_.database()->strings_compressed() > 0;
-  return store_.memory.used_bytes() * (compresses ? kUsualCompression : 1);
-}
+uint64_t DiskBudget::data() const { return store_.memory.plain_bytes(); }
 
 // The least is two segments of a Raft log. Larger clusters tend to have more locks.
 uint64_t DiskBudget::reserve() const { return std::clamp(data() / 8, uint64_t{16} << 20, uint64_t{256} << 20); }
@@ -42,7 +38,7 @@ uint64_t DiskBudget::room() const {
 
 // A pass that frees little, or that cannot end, would only fill the disk sooner.
 bool DiskBudget::calls_for_pass() const {
-  const uint64_t copy = std::max(log_.in_copies, store_.memory.used_bytes());
+  const uint64_t copy = std::max(log_.in_copies, store_.memory.plain_bytes());
   return log_.in_files > copy + copy / 4 && room() > copy && room() < 2 * (copy + while_settling_);
 }
 

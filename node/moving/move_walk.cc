@@ -24,6 +24,8 @@ constexpr uint64_t kCopiesOfTravellingValue = 4;
 void add_room_for_moved_keys(const protocol::StoredBytes& stored, protocol::MoveReport& report) {
   report.unused_bytes = stored.usable - std::min(stored.usable, stored.all);
   report.free_bytes = report.unused_bytes + stored.evictable / 4;
+  if (stored.kept > 0)  // [kept-forecast]
+    report.free_bytes = std::min(report.free_bytes, stored.kept_max - std::min(stored.kept_max, stored.kept));
 }
 
 // Probes and monitors are connected to nodes too.

@@ -76,7 +76,7 @@ class DirectClients final : private session::Backend, private RequestSource {
   [[nodiscard]] bool is_out_of_memory(session::Place place) const override {
     return place < kSlotCount && store_.memory.refuses_growth(static_cast<Slot>(place));
   }
-  void settings_changed() override { store_.apply_settings(view_.settings, log_); }
+  void settings_changed() override { store_.apply_settings(view_.settings, clients_.overrides(), log_); }
   void reset_stats() override {
     if (engine::Database* database = store_.database()) database->reset_statistics();
   }

@@ -16,6 +16,7 @@ using protocol::FrameType;
 
 // Each of these takes less than a millisecond.
 constexpr size_t kEvictedKeysPerTurnMax = 1000;
+constexpr size_t kWalkedKeptKeysPerTurnMax = 5000;
 constexpr size_t kCompressedKeysPerTurnMax = 256;
 // An offer rests on a sample that is at most so old.
 constexpr Micros kSampleLifetime = 10 * kMicrosPerMilli;
@@ -62,7 +63,12 @@ void Eviction::send(MemberId to, FrameType type, const auto& message) {
 
 bool Eviction::has_reads() const { return !reads_.empty() || (usage_ && usage_->curve().has_member_reads()); }
 
+bool Eviction::has_kept_keys_to_walk() const {
+  return memory_.keeps() && database_ && database_->store().kept_keys()->has_work();
+}
+
 void Eviction::work(const ring::Table& table, bool may_change, Now now) {
+  if (has_kept_keys_to_walk()) database_->store().kept_keys()->work(kWalkedKeptKeysPerTurnMax);
   if (may_change) memory_.choose_compression(1, 1);
   compression_goes_on_ = false;
   if (may_change && memory_.wants_compression()) compress(now.mono);
@@ -82,6 +88,7 @@ void Eviction::work(const ring::Table& table, bool may_change, Now now) {
 Micros Eviction::next_work(Micros now) const {
   if (compression_goes_on_ || memory_.member_levels().has_work()) return now;
   if (!memory_.evicts()) return kNever;
+  if (has_kept_keys_to_walk()) return now;
   const Micros report_at = has_reads() ? reads_reported_at_ + kReadReportInterval : kNever;
   return std::max(now, std::min(rounds_.due(statement()), report_at));
 }

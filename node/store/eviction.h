@@ -68,6 +68,7 @@ class Eviction {
 
   void follow(const ring::Table& table);
   void compress(Micros now);
+  [[nodiscard]] bool has_kept_keys_to_walk() const;
   [[nodiscard]] protocol::MemoryLevel statement() const;
   void state_level(Micros now);
   void pay_debts(const ring::Table& table, Now now);

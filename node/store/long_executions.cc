@@ -118,7 +118,7 @@ void LongExecutions::start(const protocol::Transaction& transaction, const Reque
 void LongExecutions::begin_script(ResumableExecution& run, const RequestContext& requested, uint64_t stored_bytes) {
   const bool anywhere = run.script != nullptr && requested.anywhere && run.key_hashes.empty();
   run.script_keys.begin(around_, requested.slot, std::move(run.key_hashes), anywhere, requested.may_span,
-                        !memory_.has_room(requested.slot, stored_bytes));
+                        memory_.has_room(requested.slot, stored_bytes) ? std::string_view() : memory_.error());
   run.script_keys.begin_calls(requested.user, requested.tracks, requested.monitored);
 }
 

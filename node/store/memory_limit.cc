@@ -3,7 +3,9 @@
 #include <algorithm>
 
 #include "base/long_memory.h"
+#include "base/text.h"
 #include "engine/allocated_bytes.h"
+#include "engine/keyspace/key_store.h"
 #include "ring/table.h"
 
 namespace chainring::node {
@@ -38,6 +40,16 @@ bool is_near_limit(uint64_t bytes, uint64_t max, bool was_near) {
   return max != 0 && bytes > max - left;
 }
 
+// It begins with Redis' text, which clients recognize.
+std::string out_of_memory_error(engine::EvictionPolicy policy, const EvictionScope& scope) {
+  constexpr std::string_view kUsual = protocol::errors::kOutOfMemory;
+  if (scope.has_all_keys()) return std::string(kUsual);
+  if (policy == engine::EvictionPolicy::noeviction)
+    return concat(kUsual, " evict-only has no effect, because maxmemory-policy is noeviction.");
+  return concat(kUsual, " maxmemory-policy ", engine::policy_name(policy),
+                " evicts only the keys that evict-only names. Delete other keys, name more, or raise maxmemory.");
+}
+
 }  // namespace
 
 void MemoryLimit::decide_backpressure() {
@@ -52,7 +64,13 @@ void MemoryLimit::decide_backpressure() {
   if (std::exchange(backpressure_, wanted) != wanted && notify_) notify_();
 }
 
-void MemoryLimit::set(uint64_t max, const engine::EvictionSettings& settings) {
+void MemoryLimit::set(uint64_t max, const engine::EvictionSettings& settings, const EvictionScope& scope) {
+  error_ = out_of_memory_error(settings.policy, scope);
+  const EvictionScope in_force = settings.policy == engine::EvictionPolicy::noeviction ? EvictionScope() : scope;
+  if (std::exchange(scope_, in_force) != in_force) {
+    ceiling_.reset();
+    copy_room_ = {};
+  }
   if (max != max_ || settings.policy != eviction_.policy) ceiling_.reset();
   if (settings.policy != eviction_.policy) copy_room_ = {};
   if (max != max_) slots_when_full_ = 0;
@@ -60,7 +78,24 @@ void MemoryLimit::set(uint64_t max, const engine::EvictionSettings& settings) {
   eviction_ = settings;
   eviction_.protected_bytes_max = max == 0 ? UINT64_MAX : max / engine::kProtectedParts;
   if (!evicts()) may_evict_ = false;
-  if (database_) database_->set_eviction(eviction_);
+  if (database_) configure_database();
+}
+
+void MemoryLimit::configure_database() {
+  database_->set_eviction(eviction_);
+  database_->store().set_eviction_scope(scope_);
+}
+
+uint64_t MemoryLimit::kept_bytes() const { return database_ ? database_->store().kept().plain_bytes() : 0; }
+
+// A script may write keys that it has not declared, and COPY may write into another database.
+bool MemoryLimit::is_for_cache(const protocol::CommandSpec& command, std::span<const std::string_view> args,
+                               uint8_t db) const {
+  if (protocol::runs_script(command) || command.id == protocol::CommandId::copy) return false;
+  if (!command.has(protocol::kDenyOom)) return true;
+  std::vector<size_t> positions;
+  protocol::key_positions(command, args, positions);
+  return std::ranges::all_of(positions, [&](size_t at) { return scope_.has(db, args[at]); });
 }
 
 void MemoryLimit::set_may_evict(bool may_evict) {
@@ -84,26 +119,36 @@ uint64_t MemoryLimit::needed_bytes() const {
   return stored - left_out + chains_.remembered_bytes() - chains_.backlog().bytes();
 }
 
+uint64_t MemoryLimit::saved_bytes() const { return database_ ? database_->store().reshaper().saved_bytes() : 0; }
+
 uint64_t MemoryLimit::target() const { return max_ - max_ / kSlackParts; }
 
 // Keys with a TTL are taken to be of average size. Protected keys count as evictable, because they lose their
 // protection long before they fill a member [protected-keys].
 protocol::StoredBytes MemoryLimit::stored_bytes() const {
   protocol::StoredBytes stored{.usable = evicts() ? target() : max_ - CopyRoom::kept_free(max_)};
+  stored.kept_max = max_ - CopyRoom::kept_free(max_);
   if (!database_) return stored;
   stored.all = database_->settled_bytes();
+  stored.plain = stored.all + saved_bytes();
   if (!evicts()) return stored;
-  const engine::KeyCounts counts = database_->counts();
+  const engine::KeptSums& kept = database_->store().kept();
+  stored.kept = kept.plain_bytes();
+  const engine::KeyCounts counts{database_->counts().keys - kept.keys, database_->counts().expires - kept.expiring};
+  const uint64_t cache = keeps() && counts.keys == 0 ? 0 : stored.all - kept.bytes;
   const bool spares_some = engine::spares_keys_without_deadline(eviction_.policy) && counts.expires < counts.keys;
-  stored.evictable = spares_some ? stored.all / counts.keys * counts.expires : stored.all;
+  stored.evictable = spares_some ? cache / counts.keys * counts.expires : cache;
   return stored;
 }
 
 // What is remembered for retries cannot be evicted. It is rounded up, so that the capacity seldom has to be restated.
+// Kept keys are rounded down, and leave one step, because they have a limit of their own.
 uint64_t MemoryLimit::capacity() const {
   if (max_ == 0 || !evicts()) return UINT64_MAX;
   const uint64_t step = max_ / kRoundParts + 1;
-  return target() - std::min(target(), (chains_.senders().bytes() / step + 1) * step);
+  const uint64_t room = target() - std::min(target(), (chains_.senders().bytes() / step + 1) * step);
+  if (!keeps() || !database_ || room <= step) return room;
+  return room - std::min(room - step, database_->store().kept().bytes / step * step);
 }
 
 MemoryNeed MemoryLimit::need() const {
@@ -154,8 +199,10 @@ void MemoryLimit::choose_compression(uint32_t slots_here, uint32_t slots_total) 
   const bool nearly_full = max_ != 0 && used_bytes() > share;
   // It was compressed under another policy, or maxmemory was lowered.
   const bool overflows = slots_here < slots_total && max_ >= kCompressedCacheMin && used_bytes() > share + max_ / 4;
-  database_->set_compression((compresses && nearly_full) || (eviction_.compresses && overflows),
-                             compresses || !nearly_full);
+  const bool gets_slots = slots_here < slots_total || chains_.learner().learns();
+  const bool loads = (compresses && gets_slots) || (eviction_.compresses && overflows);
+  database_->store().reshaper().fit_dictionary(max_);
+  database_->set_compression(loads || (compresses && nearly_full), compresses || !nearly_full, loads);
 }
 
 // Keys are evicted for the backlog, but no write is refused for it [missed-records].
@@ -201,7 +248,11 @@ void MemoryLimit::check(Micros now) {
   }
   if (evicts()) return check_evicting(now);
   need_ = MemoryNeed::none;
-  const uint64_t bytes = needed_bytes();
+  check_stages(needed_bytes(), database_ ? database_->garbage_bytes() : 0, now);
+}
+
+// Stops first copies and then writes, as the bytes that cannot be evicted come near the limit.
+void MemoryLimit::check_stages(uint64_t bytes, uint64_t garbage, Micros now) {
   Acknowledgements& told = chains_.acknowledgements();
   told.set_near_limit(is_near_limit(bytes, max_, told.near_limit()));
   const bool rescues =
@@ -210,17 +261,21 @@ void MemoryLimit::check(Micros now) {
   room_ = copy_room_.update(can_make_room ? std::min(bytes, target()) : bytes, max_, now, rescues);
   if (room_ != protocol::CopyRoom::none) return chains_.learner().set_room(Learner::Room::enough);
   // What is deleted now is free a little later.
-  const uint64_t kept = bytes - (database_ ? database_->garbage_bytes() : 0);
+  const uint64_t kept = bytes - garbage;
   const bool complete_fit = rescues || chains_.learner().has_room() || !is_near_limit(kept, max_, false);
   chains_.learner().set_room(complete_fit ? Learner::Room::for_complete : Learner::Room::none);
 }
 
 // A copy makes room for itself as a write does. So there is room until nothing can be evicted [room-for-copies].
 void MemoryLimit::check_evicting(Micros now) {
-  chains_.acknowledgements().set_near_limit(false);
   if (may_evict_ && max_ != 0) ceiling_.update(level(), max_, max_ / kSlackParts, now);
   need_ = need();
   const bool is_exhausted = need_ == MemoryNeed::refuse && !chains_.learner().has_outdated();
+  if (keeps()) {  // [kept-fits]
+    const uint64_t of_senders = chains_.senders().bytes() - chains_.senders().answer_bytes();
+    return check_stages(!is_exhausted ? kept_bytes() + of_senders : max_, 0, now);
+  }
+  chains_.acknowledgements().set_near_limit(false);
   const bool fits = copy_room_.update(is_exhausted ? max_ : 0, max_, now) == protocol::CopyRoom::any;
   room_ = fits ? protocol::CopyRoom::any : protocol::CopyRoom::none;
   chains_.learner().set_room(fits ? Learner::Room::enough : Learner::Room::none);

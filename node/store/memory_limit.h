@@ -2,12 +2,14 @@
 //
 // Under `noeviction` writes are refused near the limit. Under an evicting policy the member has a level, which
 // compression and evictions keep at its target (node/store/eviction.h), and requests wait while it is too high.
+// The keys that evict-only keeps have the limits of `noeviction` as well [kept-fits].
 //
 // Pure. Thread-safety: none; one owner. What the constructor takes is not owned and outlives it. Units: bytes.
 #pragma once
 
 #include <functional>
 
+#include "base/settings/eviction_scope.h"
 #include "base/settings/memory_budget.h"
 #include "node/limits/copy_room.h"
 #include "node/limits/member_levels.h"
@@ -21,11 +23,16 @@ class MemoryLimit {
   MemoryLimit(DatabaseRef database, Chains& chains, Committer& committer)
       : database_(database), chains_(chains), committer_(committer) {}
   // `max` is maxmemory; 0: no limit. See also engine::Database::set_eviction().
-  void set(uint64_t max, const engine::EvictionSettings& settings);
+  void set(uint64_t max, const engine::EvictionSettings& settings, const EvictionScope& scope = {});
+  void configure_database();  // when it has been created
   [[nodiscard]] uint64_t max() const { return max_; }
   [[nodiscard]] uint64_t target() const;  // the level that eviction aims for
   [[nodiscard]] const engine::EvictionSettings& eviction() const { return eviction_; }
   [[nodiscard]] bool evicts() const { return eviction_.policy != engine::EvictionPolicy::noeviction; }
+  // Whether the policy evicts, but not all keys [kept-keys].
+  [[nodiscard]] bool keeps() const { return !scope_.has_all_keys(); }
+  [[nodiscard]] const EvictionScope& scope() const { return scope_; }
+  [[nodiscard]] uint64_t kept_bytes() const;  // without compression
 
   // The database, deduplication tables, records that are kept, and held replies.
   [[nodiscard]] uint64_t used_bytes() const {
@@ -37,6 +44,9 @@ class MemoryLimit {
     return (database_ ? database_->settled_bytes() : 0) + chains_.remembered_bytes();
   }
   [[nodiscard]] protocol::StoredBytes stored_bytes() const;
+  [[nodiscard]] uint64_t saved_bytes() const;  // by compression
+  // What used_bytes() would be without compression. Files and copies of slots take about so much.
+  [[nodiscard]] uint64_t plain_bytes() const { return used_bytes() + saved_bytes(); }
 
   // ---- requests
 
@@ -50,14 +60,22 @@ class MemoryLimit {
   }
   // Whether a command may run that stores up to `bytes` in the slot.
   [[nodiscard]] bool has_room(Slot slot, uint64_t bytes) const {
-    return evicts() ? fits(slot, bytes) : !is_short(slot);
+    return evicts() ? fits(slot, bytes) && !(keeps() && chains_.acknowledgements().reports_pressure(slot))
+                    : !is_short(slot);
   }
-  // The same, and a refusal is counted.
-  [[nodiscard]] bool admits(Slot slot, uint64_t bytes) {
-    if (has_room(slot, bytes)) return true;
-    ++(is_full() || bytes >= capacity() ? refused_.memory : refused_.chain_memory);
+  // The same, and a refusal is counted. When kept keys are at their limit, a command still runs if
+  // `is_for_cache()` says that it writes none of them.
+  [[nodiscard]] bool admits(Slot slot, uint64_t bytes, const auto& is_for_cache) {
+    if (has_room(slot, bytes) || (keeps() && is_for_cache() && fits(slot, bytes))) return true;
+    const bool is_here = is_full() || bytes >= capacity() || (keeps() && refuses_writes());
+    ++(is_here ? refused_.memory : refused_.chain_memory);
     return false;
   }
+  // Whether the command is certain to add nothing to kept keys.
+  [[nodiscard]] bool is_for_cache(const protocol::CommandSpec& command, std::span<const std::string_view> args,
+                                  uint8_t db) const;
+  // The error for a command without room. Lifetime: until the next set().
+  [[nodiscard]] std::string_view error() const { return error_; }
   // How many bytes of transactions a leader may have in flight. Until its outcome, a change needs memory beside the
   // values that it replaces [in-flight-is-no-data].
   [[nodiscard]] uint64_t room_for_transactions() const {
@@ -104,8 +122,8 @@ class MemoryLimit {
   [[nodiscard]] const MemberLevels& member_levels() const { return member_levels_; }
   // Whether this member is above its target, and may compress values to get below it.
   [[nodiscard]] bool wants_compression() const;
-  // A nearly full cache compresses new strings. While it is loaded, the slots that are here have only their share of
-  // the memory. REQUIRES: slots_total > 0.
+  // A nearly full cache compresses new strings. A cache that loads or copies slots compresses all values, because it
+  // cannot know how much will come [loads-compressed]. REQUIRES: slots_total > 0.
   void choose_compression(uint32_t slots_here, uint32_t slots_total);
 
   // ---- once in a turn
@@ -138,6 +156,7 @@ class MemoryLimit {
   [[nodiscard]] protocol::MemoryNeed need() const;
   [[nodiscard]] bool lacks_former_slots(uint64_t bytes);
   void check_evicting(Micros now);
+  void check_stages(uint64_t bytes, uint64_t garbage, Micros now);
   void limit_backlog();
   void limit_kept_copies();
 
@@ -146,6 +165,8 @@ class MemoryLimit {
   Committer& committer_;
   uint64_t max_ = 0;
   engine::EvictionSettings eviction_;
+  EvictionScope scope_;  // all keys under `noeviction`
+  std::string error_{protocol::errors::kOutOfMemory};
   Refused refused_;
   uint64_t level_when_left_ = 0;  // while this member is to return to chains
   TableVersion counted_at_ = 0;

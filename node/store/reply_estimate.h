@@ -6,6 +6,7 @@
 #pragma once
 
 #include "base/settings/memory_budget.h"
+#include "engine/compression/dictionary.h"
 #include "engine/database.h"
 #include "node/execution/execution.h"
 #include "protocol/wire/transaction.h"
@@ -18,8 +19,7 @@ namespace chainring::node {
 }
 
 [[nodiscard]] inline uint64_t value_bytes_max(const engine::Database& database, Slot slot, uint8_t db) {
-  constexpr uint64_t kCompressionRatioMax = 256;
-  return database.slot_bytes(slot, db) * (database.strings_compressed() > 0 ? kCompressionRatioMax : 1);
+  return database.slot_bytes(slot, db) * (database.strings_compressed() > 0 ? engine::kCompressionRatioMax : 1);
 }
 
 [[nodiscard]] inline bool may_reply_much(const engine::Database& database, const MemoryBudget& budget,

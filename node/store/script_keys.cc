@@ -19,7 +19,7 @@ constexpr std::string_view kLockAmongOthers =
 }  // namespace
 
 void ScriptKeys::begin(const Surroundings& surroundings, Slot slot, std::vector<uint64_t> declared, bool anywhere,
-                       bool may_span, bool out_of_memory) {
+                       bool may_span, std::string_view memory_error) {
   around_ = &surroundings;
   slot_ = slot;
   hashes_ = std::move(declared);
@@ -29,7 +29,7 @@ void ScriptKeys::begin(const Surroundings& surroundings, Slot slot, std::vector<
   anywhere_ = anywhere;
   whole_slot_ = hashes_.empty() && !anywhere;
   unsettled_ = false;
-  out_of_memory_ = out_of_memory;
+  memory_error_ = memory_error;
 }
 
 Status ScriptKeys::admit(std::string_view key, uint8_t db) {

@@ -30,9 +30,10 @@ class ScriptKeys final : public ScriptCalls {
   };
 
   // `declared`: the keys' hashes. `anywhere`: none was declared, so the script may run in the slot of the first key
-  // that it uses. `may_span`: see RequestContext. Call begin_calls() as well.
+  // that it uses. `may_span`: see RequestContext. `memory_error` is empty if there is memory for writes.
+  // Call begin_calls() as well.
   void begin(const Surroundings& surroundings, Slot slot, std::vector<uint64_t> declared, bool anywhere, bool may_span,
-             bool out_of_memory);
+             std::string_view memory_error);
 
   // The keys that were declared or used. None: the whole slot, since there are too many.
   [[nodiscard]] std::vector<uint64_t>& hashes() { return hashes_; }
@@ -43,7 +44,8 @@ class ScriptKeys final : public ScriptCalls {
 
   [[nodiscard]] const engine::Catalogue& catalogue() const override { return around_->loaded; }
   [[nodiscard]] Status admit(std::string_view key, uint8_t db) override;
-  [[nodiscard]] bool out_of_memory() const override { return out_of_memory_; }
+  [[nodiscard]] bool out_of_memory() const override { return !memory_error_.empty(); }
+  [[nodiscard]] std::string_view memory_error() const override { return memory_error_; }
   [[nodiscard]] size_t replicas() const override { return around_->replicas; }
   [[nodiscard]] bool leaves_for_all_slots() override;
 
@@ -60,7 +62,7 @@ class ScriptKeys final : public ScriptCalls {
   bool anywhere_ = false;
   bool whole_slot_ = false;
   bool unsettled_ = false;
-  bool out_of_memory_ = false;
+  std::string memory_error_;
 };
 
 }  // namespace chainring::node

@@ -81,7 +81,7 @@ Status Store::apply_table(const ring::Table& table, MemberId self, uint64_t leas
     database_ = std::make_unique<engine::Database>(engine::DatabaseOptions{.hash_seed = table.message().hash_seed});
     database_->set_encoding_limits(encoding_limits_);
     database_->follow(version_);
-    database_->set_eviction(memory.eviction());
+    memory.configure_database();
     provisional.emplace(*database_, blocking.waiters());
     usage = std::make_unique<Usage>(*database_, statistics, [this] {
       // Members of an earlier version would not report their reads [new-behaviour-waits].
@@ -126,7 +126,8 @@ void Store::wait_again(const Execution& execution) {
   if (find_keys(*execution.command, execution.args, execution.slot) != KeysAt::here) dismiss_misplaced_waiters();
 }
 
-void Store::apply_settings(const Settings& settings, Log& log) {
+void Store::apply_settings(const Settings& settings, const session::SettingOverrides& overrides, Log& log) {
+  own_evict_only_ = EvictionScope::of(overrides.own_text(Setting::evict_only, settings)).text();
   encoding_limits_ = encoding_limits(settings);
   if (database_) database_->set_encoding_limits(encoding_limits_);
   const auto policy = engine::parse_policy(settings.text(Setting::maxmemory_policy));
@@ -135,7 +136,8 @@ void Store::apply_settings(const Settings& settings, Log& log) {
   const MemoryBudget& budget = settings.memory_budget();
   memory.set(static_cast<uint64_t>(budget.data),
              {*policy, number(Setting::maxmemory_samples), number(Setting::lfu_log_factor),
-              number(Setting::lfu_decay_time), settings.number(Setting::compress_strings) != 0});
+              number(Setting::lfu_decay_time), settings.number(Setting::compress_strings) != 0},
+             overrides.eviction_scope(settings));
   chains_.senders().set_maxmemory(memory.max());
   if (usage) usage->curve().fit();
   memory.set_budget(budget);
@@ -360,8 +362,9 @@ bool Store::execute(const Execution& execution) {
              has_refused_name(*execution.command, execution.args, execution.slot, execution.db)) {
     committer.refuse(execution, protocol::kTooLongForPattern);  // look_ahead_at() leaves a long key without its hash
   } else if (execution.command->has(protocol::kDenyOom) &&
-             !memory.admits(execution.slot, stored_bytes(execution, bytes_of(execution.args)))) {
-    committer.refuse(execution, protocol::errors::kOutOfMemory);
+             !memory.admits(execution.slot, stored_bytes(execution, bytes_of(execution.args)),
+                            [&] { return memory.is_for_cache(*execution.command, execution.args, execution.db); })) {
+    committer.refuse(execution, memory.error());
   } else if (!fits_record(execution)) {
     memory.count_too_large();
     committer.refuse(execution, kCommandTooLong);
@@ -480,8 +483,13 @@ std::string Store::refusal(const protocol::Transaction& transaction, const Reque
     }
     bytes += bytes_of(command.args);
   }
-  if ((transaction.flags() & protocol::kDenyOom) == 0 || memory.admits(requested.slot, bytes)) return {};
-  return concat(protocol::errors::kExecAbort, protocol::errors::kOutOfMemory);
+  const auto is_for_cache = [&] {
+    return std::ranges::all_of(transaction.commands, [this](const protocol::QueuedCommand& command) {
+      return memory.is_for_cache(*command.spec, command.args, command.db);
+    });
+  };
+  if ((transaction.flags() & protocol::kDenyOom) == 0 || memory.admits(requested.slot, bytes, is_for_cache)) return {};
+  return concat(protocol::errors::kExecAbort, memory.error());
 }
 
 bool Store::execute(const protocol::Transaction& transaction, const RequestContext& requested) {

@@ -18,6 +18,7 @@
 #include "node/store/long_executions.h"
 #include "protocol/slot_figures.h"
 #include "session/client/request_batch.h"
+#include "session/settings/setting_overrides.h"
 
 namespace chainring::node {
 
@@ -32,7 +33,9 @@ class Store final : private ChainObserver {
   // See Membership::apply_table(). The first table has the seed of the database's hashes [slot-coverage].
   [[nodiscard]] Status apply_table(const ring::Table& table, MemberId self, uint64_t lease_number);
   // Call it at the start and whenever the settings have changed. It warns if maxmemory exceeds the cgroup's limit.
-  void apply_settings(const Settings& settings, Log& log);
+  void apply_settings(const Settings& settings, const session::SettingOverrides& overrides, Log& log);
+  // This node's own value of evict-only, whatever the cluster has [kept-agreed].
+  [[nodiscard]] const std::string& own_evict_only() const { return own_evict_only_; }
 
   // Loads what the requests of one batch are going to touch, and sets their slots and hashes.
   void look_ahead_at(std::span<session::ParsedRequest> requests) const;
@@ -180,6 +183,7 @@ class Store final : private ChainObserver {
   size_t replicas_ = 0;  // see ScriptKeys::Surroundings
   uint64_t member_reads_ = 0;
   uint64_t keys_by_others_ = 0;
+  std::string own_evict_only_;
   int64_t warned_maxmemory_ = -1;  // the value of the last warning
   // Scratch memory.
   std::string reply_;

@@ -225,9 +225,9 @@ protocol::StepResult Branch::run(const Step& step) {
   part.used = true;
   lock_named(step, *parsed, part);
   if (has_room(step, *parsed, part)) return execute(step, *parsed, part);
-  if (step.on_full == Step::OnFull::refuses) give_up(Verdict::refused, protocol::errors::kOutOfMemory);
+  if (step.on_full == Step::OnFull::refuses) give_up(Verdict::refused, store_.memory.error());
   protocol::StepResult failed;
-  failed.reply = protocol::error_reply(protocol::errors::kOutOfMemory);
+  failed.reply = protocol::error_reply(store_.memory.error());
   return failed;
 }
 
@@ -350,8 +350,15 @@ RequestContext Branch::request_in(Slot slot) const {
 bool Branch::has_room(const Step& step, const engine::ParsedStep& parsed, Part& part) {
   const bool grows = parsed.command == nullptr ? step.kind == Kind::write : parsed.command->has(protocol::kDenyOom);
   if (!grows || part.has_room_for == request_.hash || step.on_full == Step::OnFull::goes_on) return true;
-  if (!store_.memory.admits(step.slot, bytes_of(step.args))) return false;
-  part.has_room_for = request_.hash;
+  MemoryLimit& memory = store_.memory;
+  const auto is_for_cache = [&] {
+    if (parsed.command != nullptr) return memory.is_for_cache(*parsed.command, step.args, step.db);
+    return std::ranges::all_of(parsed.keys, [&](std::string_view key) { return memory.scope().has(step.db, key); });
+  };
+  // A script goes on after its first write, whatever it writes then. Other requests are judged again by the next step.
+  const bool is_judged_again = memory.keeps() && step.on_full == Step::OnFull::refuses && is_for_cache();
+  if (!memory.admits(step.slot, bytes_of(step.args), [&] { return is_judged_again; })) return false;
+  if (!is_judged_again) part.has_room_for = request_.hash;
   return true;
 }
 

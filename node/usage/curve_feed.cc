@@ -46,30 +46,36 @@ void CurveFeed::fit() {
     store.observation().followed_below = 0;
     return curve_.reset();
   }
-  if (room.target != before.target || room.eviction.policy != before.eviction.policy) {
+  const EvictionScope scope = store.kept_keys() == nullptr ? EvictionScope() : store.kept_keys()->scope();
+  if (room.target != before.target || room.eviction.policy != before.eviction.policy || scope != fitted_scope_) {
+    fitted_scope_ = scope;
     curve_ = std::make_unique<HitCurve>();
     seen_ = database_.statistics();
     usable_share_ = 1;
     fits_all_sizes_ = true;
   }
-  const uint64_t for_keys = room.target - std::min(room.remembered, room.target - 1);
-  const double filled = ratio_of(database_.settled_bytes(), for_keys);
+  // Kept keys take the same memory at every size, and the models leave them out [kept-keys].
+  const uint64_t kept_bytes = store.kept().bytes;
+  const uint64_t keys = store.keys() - store.kept().keys;
+  const uint64_t for_keys = room.target - std::min(room.remembered + kept_bytes, room.target - 1);
+  const double filled = ratio_of(database_.settled_bytes() - kept_bytes, for_keys);
   // The keys may have been deleted since the eviction, which a sudden fall shows.
   const bool has_evicted = seen_.evicted < database_.statistics().evicted;
   seen_.evicted = database_.statistics().evicted;
   if (has_evicted && filled > 0.9 * last_filled_) usable_share_ = filled;
   usable_share_ = std::min(1.0, std::max(usable_share_, filled));
   last_filled_ = filled;
-  fits_all_sizes_ &= !has_evicted && 100 * filled < protocol::kCurveSizes.front();
+  fits_all_sizes_ &=
+      !has_evicted && 100 * ratio_of(database_.settled_bytes(), for_keys + kept_bytes) < protocol::kCurveSizes.front();
 
-  const double share =
-      store.keys() == 0 ? 1 : kFollowedKeys * filled / usable_share_ / static_cast<double>(store.keys());
+  const double share = keys == 0 ? 1 : kFollowedKeys * filled / usable_share_ / static_cast<double>(keys);
   uint32_t threshold = threshold_for(share);
   for (const auto& [member, theirs] : member_thresholds_) threshold = std::min(threshold, theirs);
-  const double headed = ratio_of(count_keys(store, headed_, engine::Sampled::all_keys), store.keys());
-  curve_->fit(threshold,
-              {static_cast<double>(for_keys) * usable_share_ * headed, static_cast<double>(room.fixed) * headed},
-              room.eviction);
+  const double headed = ratio_of(count_keys(store, headed_, engine::Sampled::evictable_keys), keys);
+  curve_->fit(
+      threshold,
+      {static_cast<double>(for_keys) * usable_share_ * headed, static_cast<double>(room.fixed + kept_bytes) * headed},
+      room.eviction);
   // The heads of other slots may follow somewhat more keys.
   store.observation().followed_below = threshold_for(1.5 * share);
 }
@@ -88,9 +94,13 @@ void CurveFeed::count_use() {
   if (++uses_since_fit_ >= kUsesPerFit) fit();
 }
 
+bool CurveFeed::is_of_cache(const engine::Key& key) const {
+  return key.db < engine::kDatabaseCount && !database_.store().is_kept(key.db, key.text);
+}
+
 void CurveFeed::on_read(const engine::Key& key, const engine::Entry* entry) {
   using enum protocol::FollowedUse::Kind;
-  if (key.db >= engine::kDatabaseCount) return;
+  if (!is_of_cache(key)) return;
   const protocol::FollowedUse use = use_of({key.hash, key.slot, key.db}, entry, entry == nullptr ? miss : hit);
   if (is_headed_[key.slot]) {
     curve_->add(use);
@@ -102,7 +112,7 @@ void CurveFeed::on_read(const engine::Key& key, const engine::Entry* entry) {
 
 void CurveFeed::before_write(const engine::Key& key) {
   const auto is_same = [&](const engine::KeyPlace& one) { return one.hash == key.hash && one.db == key.db; };
-  if (key.db >= engine::kDatabaseCount || std::ranges::any_of(written_, is_same)) return;
+  if (!is_of_cache(key) || std::ranges::any_of(written_, is_same)) return;
   if (written_.size() == kOpenWritesMax) after_writes();
   written_.push_back({key.hash, key.slot, key.db});
 }

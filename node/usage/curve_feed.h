@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 
+#include "base/settings/eviction_scope.h"
 #include "engine/database.h"
 #include "engine/usage_observer.h"
 #include "node/usage/hit_curve.h"
@@ -49,6 +50,7 @@ class CurveFeed {
   [[nodiscard]] protocol::FollowedUse use_of(const engine::KeyPlace& key, const engine::Entry* entry,
                                              protocol::FollowedUse::Kind kind) const;
   void count_use();
+  [[nodiscard]] bool is_of_cache(const engine::Key& key) const;
 
   engine::Database& database_;
   const std::function<Room()> room_;
@@ -61,6 +63,7 @@ class CurveFeed {
   std::vector<engine::KeyPlace> written_;  // by commands that have not ended
   size_t uses_since_fit_ = 0;
   Room fitted_to_;
+  EvictionScope fitted_scope_;
   double usable_share_ = 1;     // of the target; it is less if this head evicts for a smaller member
   double last_filled_ = 0;      // the share of the target that was in use
   bool fits_all_sizes_ = true;  // the keys have never filled the smallest size

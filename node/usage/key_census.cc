@@ -31,7 +31,8 @@ void KeyCensus::step(const engine::KeyStore& store) {
     const uint64_t end = (stripe_ + 1) * width;
     const auto db = static_cast<uint8_t>(table_ % engine::kDatabaseCount);
     if (const engine::Keyspace* const keys = store.keyspace(slots_[table_ / engine::kDatabaseCount], db)) {
-      position_ = keys->table.visit_bucket(position_, end, [&](const engine::Entry* entry) { count(*entry, db); });
+      position_ = keys->table.visit_bucket(
+          position_, end, [&](const engine::Entry* entry) { count(*entry, db, store.is_kept(db, entry->key())); });
       if (position_ < end) continue;
     }
     if (++table_ == slots_.size() * engine::kDatabaseCount) {
@@ -42,12 +43,14 @@ void KeyCensus::step(const engine::KeyStore& store) {
   }
 }
 
-void KeyCensus::count(const engine::Entry& entry, uint8_t db) {
+void KeyCensus::count(const engine::Entry& entry, uint8_t db, bool is_kept) {
   const uint64_t bytes = memory_usage_of(entry);
   const protocol::NamedCounts::Counts counts = {1, bytes, entry.has_deadline() ? 0U : 1U};
   ++keys_;
   bytes_ += bytes;
+  saved_bytes_ += std::max<uint64_t>(entry.plain_bytes(), entry.memory_bytes()) - entry.memory_bytes();
   kinds_.add_key(entry.key(), counts);
+  if (is_kept) kept_kinds_.add_key(entry.key(), counts);
   const auto is_smaller = [bytes](const protocol::NamedCounts& one) {
     return one.counts[protocol::kMemoryBytes] < bytes;
   };
@@ -64,6 +67,8 @@ void KeyCensus::describe(protocol::TopReport& report) const {
   report.keys_sampled = std::min(keys_, report.keys);
   report.memory_bytes = static_cast<uint64_t>(static_cast<double>(bytes_) * factor);
   report.kind_contents = protocol::scaled(kinds_.list(), factor);
+  report.kept_contents = protocol::scaled(kept_kinds_.list(), factor);
+  report.saved_bytes = static_cast<uint64_t>(static_cast<double>(saved_bytes_) * factor);
   report.largest_keys = largest_;
 }
 

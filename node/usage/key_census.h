@@ -24,7 +24,7 @@ class KeyCensus {
   void describe(protocol::TopReport& report) const;
 
  private:
-  void count(const engine::Entry& entry, uint8_t db);
+  void count(const engine::Entry& entry, uint8_t db, bool is_kept);
 
   std::vector<Slot> slots_;
   uint64_t stripes_;
@@ -33,7 +33,9 @@ class KeyCensus {
   uint64_t position_ = 0;  // in that table
   uint64_t keys_ = 0;
   uint64_t bytes_ = 0;
+  uint64_t saved_bytes_ = 0;  // by compression
   protocol::KindTable kinds_;
+  protocol::KindTable kept_kinds_;
   protocol::CountList largest_;  // the largest first
 };
 

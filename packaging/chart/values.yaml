@@ -73,7 +73,7 @@ nodes:
   cpuLimit: ""
   storage:
     # A node needs room for its uncompressed data, and four times as much with appendonly. A full cache compresses
-    # values, so that its data may be four times as large on disk as in memory.
+    # values, so that its data may be several times as large on disk as in memory.
     size: 10Gi
     className: ""
   # A node that is stopped hands its slots over, or saves them, within this time. It must be enough to write all data

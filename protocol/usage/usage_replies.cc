@@ -159,7 +159,7 @@ TopReport sum_of_reports(std::span<const TopReport> reports) {
   sum.nodes = sum.nodes_heard = static_cast<uint32_t>(reports.size());
   for (const TopReport& one : reports) sum.measured_us = std::max(sum.measured_us, one.measured_us);
   HeavyNames hot_keys, commands, awaited;
-  KindTable reads, contents;
+  KindTable reads, contents, kept;
   for (const TopReport& one : reports) {
     awaited.add(one.awaited_keys);
     sum.rules.insert(sum.rules.end(), one.rules.begin(), one.rules.end());
@@ -180,7 +180,9 @@ TopReport sum_of_reports(std::span<const TopReport> reports) {
     sum.keys += one.keys;
     sum.keys_sampled += one.keys_sampled;
     sum.memory_bytes += one.memory_bytes;
+    sum.saved_bytes += one.saved_bytes;
     contents.add(one.kind_contents);
+    kept.add(one.kept_contents);
     if (one.keys_sampled > 0) described_keys += one.keys;
     for (const NamedCounts& key : one.largest_keys) {
       if (listed.emplace(key.db, key.name).second) sum.largest_keys.push_back(key);
@@ -189,7 +191,9 @@ TopReport sum_of_reports(std::span<const TopReport> reports) {
   // A node that has no sample yet is taken to be like the others.
   const double factor = static_cast<double>(sum.keys) / static_cast<double>(std::max<uint64_t>(described_keys, 1));
   sum.memory_bytes = static_cast<uint64_t>(static_cast<double>(sum.memory_bytes) * factor);
+  sum.saved_bytes = static_cast<uint64_t>(static_cast<double>(sum.saved_bytes) * factor);
   sum.kind_contents = scaled(contents.list(), factor);
+  sum.kept_contents = scaled(kept.list(), factor);
   sum.largest_keys = highest(std::move(sum.largest_keys), kMemoryBytes, HotKeysOptions::kCountMax);
   return sum;
 }

@@ -106,7 +106,12 @@ struct StoredBytes {
   uint64_t all = 0;        // of its keys, without what is in flight or about to be freed
   uint64_t evictable = 0;  // the part that its policy may evict
   uint64_t usable = 0;     // above this part of maxmemory it evicts, or accepts no more copies; 0: no limit
-  void fields(auto& a) { a(all, evictable, usable); }
+  uint64_t kept = 0;       // what the keys outside evict-only would take without compression [kept-fits]
+  uint64_t plain = 0;      // what `all` would be without compression
+  uint64_t kept_max = 0;   // with more kept bytes it accepts no more copies
+
+  [[nodiscard]] uint64_t saved() const { return plain > all ? plain - all : 0; }  // by compression
+  void fields(auto& a) { a(all, evictable, usable, kept, plain, kept_max); }
 };
 
 // At most a second old.
@@ -136,11 +141,14 @@ struct NodeLoad {
   uint64_t bytes = 0;                      // of requests and replies, in a second
   StoredBytes stored = {};
   std::optional<LargeSlot> large_slot = {};
+  std::optional<std::string> evict_only = {};  // the node's own value [kept-agreed]; nullopt: it is not reported
+  // Only large protected keys, or those that evict-only names, can be evicted [locks-outlast-values].
+  bool spares_locks = false;
   void fields(auto& a) {
     a(keys, memory, memory_max, refuses_writes, requests, busy_us, hot_slots, writes, hits, misses, evictions,
       fitting_max, protected_keys, protected_bytes, evicts, repeated_acquires, rule_candidates, workers);
     if (a.version() >= kUsageVersion) a(curve);
-    if (a.version() >= kGroupsVersion) a(overload, problems, bytes, stored, large_slot);
+    if (a.version() >= kGroupsVersion) a(overload, problems, bytes, stored, large_slot, evict_only, spares_locks);
   }
   void report(Problem problem, uint64_t figure);
   [[nodiscard]] std::optional<uint64_t> figure_of(Problem problem) const;  // nullopt: it is not reported

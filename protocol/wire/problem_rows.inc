@@ -54,6 +54,8 @@ PROBLEM(started_doubtful, warning,
     "Slots were loaded from a log that was shorter than its node had reported as synced. The entry stays for a day.")
 PROBLEM(copies_without_room, warning,
     "A node has too little free memory for the copies that it should receive.")
+PROBLEM(kept_keys_crowd_cache, warning,
+    "The keys that `evict-only` does not name take 80 % or more of `maxmemory` at the named nodes.")
 PROBLEM(disk_without_room, warning,
     "A node's disk may be too full to save its data in a graceful shutdown. An append-only log needs room for four "
     "times the data.")
@@ -66,8 +68,8 @@ PROBLEM(nodes_missing, warning,
 PROBLEM(maxmemory_beyond_cgroup, warning,
     "A node's `maxmemory` does not fit into the memory limit of its cgroup.")
 PROBLEM(protection_exceeded, warning,
-    "The [protected keys](locks.md#protected-keys) of the named nodes take more than a sixteenth of `maxmemory`, so"
-    " they can be evicted.")
+    "The small [protected keys](locks.md#protected-keys) of the named nodes take more than a sixteenth of"
+    " `maxmemory`, so some of them can be evicted.")
 PROBLEM(locks_pinned, warning,
     "A guarded write or transaction has [pinned a lock](lock-reference.md#finding-and-breaking-a-stuck-lock) for "
     "more than a second.")

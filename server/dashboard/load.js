@@ -12,6 +12,8 @@ const FIGURES = {
   p99: {of: load => load.p99_us || NaN, text: micros},
   memory: {of: load => load.memory_bytes, text: bytes},
   limit: {of: load => load.memory_max || NaN, text: bytes},
+  kept: {of: load => load.kept_bytes, text: bytes},
+  saved: {of: load => load.compression_saved_bytes, text: bytes},
   hits: {of: load => load.hits_per_s / (load.hits_per_s + load.misses_per_s), text: percent},
   evictions: {of: load => load.evictions_per_s, text: count},
 };
@@ -21,8 +23,8 @@ function figure(kind, load) {
   const value = FIGURES[kind].of(load);
   return Number.isFinite(value) ? FIGURES[kind].text(value) : '–';
 }
-const limitText = load =>
-  load.memory_max ? `${percent(load.memory_bytes / load.memory_max)} of ${bytes(load.memory_max)}` : 'no limit';
+const limitText = (load, used = load.memory_bytes) =>
+  load.memory_max ? `${percent(used / load.memory_max)} of ${bytes(load.memory_max)}` : 'no limit';
 
 class Lines {
   #points = new Map();  // by name: arrays of the time and the KINDS
@@ -96,7 +98,9 @@ function drawCharts(lines, name, load) {
     ['Memory', ['memory', 'limit'], limitText(load)],
     ['Hit ratio', ['hits']],
     ['Evictions per second', ['evictions']],
-  ].map(([title, kinds, note]) => {
+    load.kept_bytes > 0 && ['Kept, never evicted', ['kept', 'limit'], limitText(load, load.kept_bytes)],
+    load.compression_saved_bytes > 0 && ['Saved by compression', ['saved']],
+  ].filter(Boolean).map(([title, kinds, note]) => {
     const {top, picture} = lines.chart(name, kinds, 120);
     return el('div', {}, el('h3', {}, title),
       el('p', {}, el('b', {}, figure(kinds[0], load)), ' ', el('span', {class: 'faint'}, note)),

@@ -217,7 +217,8 @@ const COLUMNS = Object.entries({
   'Requests/s': (member, load) => [figure('requests', load), lines.chart(member.name, ['requests'], 30).picture],
   'Writes/s': (_, load) => figure('writes', load),
   'p99': (_, load) => [figure('p99', load), load.p99_us > 0 && small('p50 ', figure('p50', load))],
-  'Memory': (_, load) => [figure('memory', load), load.memory_bytes >= 0 && small(limitText(load))],
+  'Memory': (_, load) => [figure('memory', load), load.memory_bytes >= 0 && small(limitText(load)),
+    load.kept_bytes > 0 && small(figure('kept', load), ' kept')],
   'Hits': (_, load) => figure('hits', load),
   'Evictions/s': (_, load) => figure('evictions', load),
 });

@@ -51,7 +51,7 @@ void client_tracking(Clients& clients, Client& client, std::span<const std::stri
 // The line of CLIENT LIST, without its line feed.
 [[nodiscard]] std::string describe_client(Clients& clients, const Client& client);
 // The text of INFO. An empty list of sections gives Redis' default sections.
-[[nodiscard]] std::string info_text(Clients& clients, std::span<const std::string_view> sections);
+[[nodiscard]] std::string info_text(Clients& clients, uint8_t db, std::span<const std::string_view> sections);
 // The reply to MEMORY STATS: the fields of Redis for which there are figures here.
 void write_memory_stats(Clients& clients, protocol::ReplyWriter& reply);
 // The text of MEMORY DOCTOR.

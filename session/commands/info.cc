@@ -6,6 +6,7 @@
 #include "base/settings/percentiles.h"
 #include "protocol/redis_version.h"
 #include "session/commands/commands.h"
+#include "session/settings/setting_overrides.h"
 
 namespace chainring::session {
 namespace {
@@ -90,10 +91,16 @@ void client_stats(Clients& clients, InfoWriter& out) {
   out.field("total_watched_keys", static_cast<int64_t>(clients.connections().watch_counts().keys()));
 }
 
-void memory(Clients& clients, InfoWriter& out) {
+// BullMQ and Sidekiq warn unless the policy is noeviction, which it is for a database whose keys are all kept.
+void memory_limits(Clients& clients, uint8_t db, InfoWriter& out) {
+  const Settings& settings = clients.env().settings;
+  const bool may_evict = clients.overrides().eviction_scope(settings).has_any_of(db);
   const int64_t limit = clients.env().backend.memory_limit();  // a router's is that of all nodes, as is used_memory
-  out.bytes("maxmemory", limit != 0 ? limit : clients.env().settings.memory_budget().data);
-  out.field("maxmemory_policy", clients.env().settings.text(Setting::maxmemory_policy));
+  out.bytes("maxmemory", limit != 0 ? limit : settings.memory_budget().data);
+  out.field("maxmemory_policy", may_evict ? settings.text(Setting::maxmemory_policy) : "noeviction");
+}
+
+void memory(Clients& clients, InfoWriter& out) {
   out.field("mem_clients_normal", static_cast<int64_t>(clients.connections().client_memory()));
   zeros(out, {"mem_clients_slaves", "mem_cluster_links", "mem_aof_buffer", "mem_replication_backlog",
               "mem_total_replication_buffers", "mem_not_counted_for_evict", "active_defrag_running",
@@ -395,7 +402,8 @@ std::string memory_advice(Clients& clients) {
   if (most > 0 && used > most / 10 * 9 && clients.env().settings.text(Setting::maxmemory_policy) == "noeviction") {
     advise(concat("Nearly full: ", human_bytes(used), " of ", human_bytes(most),
                   " are used, and with maxmemory-policy noeviction writes will soon be refused. Raise maxmemory, add "
-                  "nodes, or choose a policy that evicts keys."));
+                  "nodes, or choose a policy that evicts keys. To keep some keys, first name the others in "
+                  "evict-only."));
   }
   if (used > kLittle && peak > used / 2 * 3) {
     advise(concat("High peak: ", human_bytes(peak), " were used at the peak, and ", human_bytes(used),
@@ -410,12 +418,13 @@ std::string memory_advice(Clients& clients) {
   return concat("Nothing is wrong with the memory: ", human_bytes(used), " are used.\n");
 }
 
-std::string info_text(Clients& clients, std::span<const std::string_view> sections) {
+std::string info_text(Clients& clients, uint8_t db, std::span<const std::string_view> sections) {
   clients.statistics().add_up();
   InfoWriter out;
   for (const Section& section : kSections) {
     if (!is_wanted(section, sections)) continue;
     append_text(out.out(), out.out().empty() ? "" : "\r\n", "# ", section.title, "\r\n");
+    if (section.write == memory) memory_limits(clients, db, out);
     section.write(clients, out);
     clients.env().backend.info(section.name, out);
     if (section.write == memory) derived_memory(clients, out);

@@ -167,7 +167,9 @@ void help(CommandContext& call) {
   protocol::answer_help(*container, call.reply);
 }
 
-void info(CommandContext& call) { call.reply.verbatim(info_text(call.clients, call.args.subspan(1))); }
+void info(CommandContext& call) {
+  call.reply.verbatim(info_text(call.clients, call.client.options.db, call.args.subspan(1)));
+}
 
 void time(CommandContext& call) {
   const Millis now = call.clients.env().now.wall;

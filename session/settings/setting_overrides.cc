@@ -1,14 +1,27 @@
 #include "session/settings/setting_overrides.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/text.h"
 #include "protocol/lock_keys.h"
 
 namespace chainring::session {
+namespace {
+
+EvictionScope cluster_scope_in(const std::vector<protocol::SharedSetting>& told) {
+  for (const std::string_view name : {std::string_view("evict-only"), kEvictOnlyOfNodes}) {
+    const auto found = std::ranges::find(told, name, &protocol::SharedSetting::name);
+    if (found != told.end()) return EvictionScope::of(found->value);
+  }
+  return {};
+}
+
+}  // namespace
 
 bool SettingOverrides::apply(const std::vector<protocol::SharedSetting>& told, Settings& settings, Log& log) {
-  bool changed = false;
+  const EvictionScope scope = cluster_scope_in(told);
+  bool changed = std::exchange(cluster_scope_, scope) != scope;
   for (const protocol::SharedSetting& one : told) {
     const SettingSpec* const spec = find_setting(one.name);
     if (spec == nullptr || (spec->roles & settings.role()) == 0) continue;
@@ -77,6 +90,16 @@ Settings SettingOverrides::own(Settings settings) const {
     ASSERT(restored, "this process had the value before");
   }
   return settings;
+}
+
+std::string_view SettingOverrides::own_text(Setting id, const Settings& settings) const {
+  const auto known = overrides_.find(id);
+  return known == overrides_.end() ? settings.text(id) : std::string_view(known->second.own);
+}
+
+EvictionScope SettingOverrides::eviction_scope(const Settings& settings) const {
+  if (settings.role() != kNodeRole) return cluster_scope_;
+  return cluster_scope_.intersection(EvictionScope::of(settings.text(Setting::evict_only)));
 }
 
 std::map<std::string, std::string> SettingOverrides::cluster_wide() const {

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/log.h"
+#include "base/settings/eviction_scope.h"
 #include "base/settings/settings.h"
 #include "protocol/wire/messages.h"
 
@@ -19,8 +20,8 @@ namespace chainring::session {
 
 class SettingOverrides {
  public:
-  // `told`: all that are set for all processes. Returns whether `settings` has changed. The log says what overrides the
-  // value of this process.
+  // `told`: all that are set for all processes. Returns whether `settings` or eviction_scope() has changed. The log
+  // says what overrides the value of this process.
   bool apply(const std::vector<protocol::SharedSetting>& told, Settings& settings, Log& log);
   // Makes `value` count here, because the cluster's replicated state has it whatever this process was started with.
   // Returns whether that has changed the setting. REQUIRES: the setting cannot be changed by CONFIG SET.
@@ -33,6 +34,10 @@ class SettingOverrides {
   void note_own(std::span<const std::string_view> pairs, const Settings& settings);
   // `settings` with the values of this process in the place of what is set for all.
   [[nodiscard]] Settings own(Settings settings) const;
+  // The same for one setting. Lifetime: until the settings change.
+  [[nodiscard]] std::string_view own_text(Setting id, const Settings& settings) const;
+  // The keys that may be evicted. A node can narrow the cluster's value, but cannot widen it [kept-agreed].
+  [[nodiscard]] EvictionScope eviction_scope(const Settings& settings) const;
   // The values that the coordinators have for all processes, by name.
   [[nodiscard]] std::map<std::string, std::string> cluster_wide() const;
 
@@ -42,6 +47,7 @@ class SettingOverrides {
     std::optional<std::string> told;  // by the coordinators; nullopt: they have not agreed
   };
   std::map<Setting, Override> overrides_;
+  EvictionScope cluster_scope_;
 };
 
 }  // namespace chainring::session

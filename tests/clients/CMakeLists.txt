@@ -11,10 +11,10 @@ add_test(NAME "clients: libraries" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install_l
 set_tests_properties("clients: libraries" PROPERTIES TIMEOUT 300 FIXTURES_SETUP client_libraries)
 chainring_test_needs("clients: libraries" EXTENDED PACKAGES nodejs npm)
 
-foreach(name router nodes tutorial locks sentinel logins)
+foreach(name router nodes tutorial caching locks sentinel logins)
   set(python ${Python3_EXECUTABLE})
-  if(name STREQUAL logins)
-    set(python /usr/bin/python3)  # it is the one that sees Debian's python3-cryptography
+  if(name MATCHES "^(caching|logins)$")
+    set(python /usr/bin/python3)  # it is the one that sees Debian's python3-redis and python3-cryptography
   endif()
   add_test(NAME "clients: ${name}" COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
   set_tests_properties("clients: ${name}" PROPERTIES TIMEOUT 600 COST 30 FIXTURES_REQUIRED client_libraries

@@ -2,7 +2,7 @@
 # run the modules that they name.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 foreach(name up shared coordinators failure secrets reshard moves recover routers upgrade long_elements cache memory
-             locks protected script_users workers expiry_hold restart moving_keys
+             locks protected kept_keys compressed script_users workers expiry_hold restart moving_keys
              other_cluster recover_from_logs recover_users user_commands presence probes scaling info top advice)
   add_test(NAME "cluster: ${name}" COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
   set_tests_properties("cluster: ${name}" PROPERTIES TIMEOUT 900 COST 15
@@ -57,7 +57,7 @@ chainring_test_needs("cluster: crash")
 
 foreach(name coordinators secrets moves recover upgrade long_elements memory protected script_users expiry_hold
              recover_from_logs recover_users user_commands presence probes scaling connecting transfer_rights
-             other_cluster environment container crash advice moving_keys)
+             kept_keys other_cluster environment container crash advice moving_keys)
   chainring_test_needs("cluster: ${name}" EXTENDED)
 endforeach()
 foreach(name locks workers reshard advice moving_keys

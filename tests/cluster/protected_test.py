@@ -1,6 +1,6 @@
 """A full cache spares the ordinary keys that are used as locks, whatever happens to their copies.
 
-[protected-keys]"""
+[protected-keys][locks-outlast-values]"""
 
 import os
 import random
@@ -95,7 +95,12 @@ class ProtectedKeys(unittest.TestCase):
         self.check_locks_survive_a_flood(cluster, "after a move")
 
     def check_keys_beyond_the_share_are_evicted(self, cluster, client):
+        locks = names("mutex:", EACH)
+        send_all(client, [("SET", key, "owner", "NX", "PX", LONG_MS) for key in locks])
         self.fill(client, 2 * MAXMEMORY, "NX")
+        self.assertEqual(warnings(cluster, "protected keys"), [])
+        send_all(client, [("SET", key, random.randbytes(500), "NX", "EX", 3600) for key in names("row:", 10_000)])
+        self.assertEqual(present(client, locks), EACH)
         wait_for("the warning", lambda: warnings(cluster, "protected keys"))
         client.call("FLUSHALL")
         wait_for("the end of the warning", lambda: not warnings(cluster, "protected keys"))

@@ -4,8 +4,10 @@
 
 #include "base/text.h"
 #include "engine/compression/compressor.h"
+#include "engine/keyspace/key_store.h"
 #include "engine/keyspace/undo.h"
 #include "protocol/slot.h"
+#include "tests/engine/rdb/slot_files.h"
 #include "tests/engine/session.h"
 
 #include <catch2/catch.hpp>
@@ -22,6 +24,12 @@ std::string random_text(Random& random, size_t size) {
 std::string document(uint64_t number) {
   return concat(R"({"id":)", number, R"(,"user":"user-)", number * 7919 % 100'003,
                 R"(","email":"someone@example.com","plan":"business","language":"en","items":)", number % 17, "}");
+}
+
+std::string documents(size_t size, uint64_t first = 0) {
+  std::string text;
+  while (text.size() < size) text += document(first++);
+  return text.substr(0, size);
 }
 
 // With as much around it as a short key needs.
@@ -121,6 +129,101 @@ TEST_CASE("Compressor: makes strings smaller that have much in common, and leave
 
   SeededRandom random(1);
   for (int i = 0; i < 100; ++i) CHECK(compress(compressor, random_text(random, 200)).empty());
+}
+
+TEST_CASE("Compressor: texts that do not shrink are seldom tried, and do not stop others", "[back-off-by-size]") {
+  using Source = Compressor::Source;
+  const auto [bytes, each, source] = GENERATE(table<size_t, int, Source>({{64, 50, Source::arriving},
+                                                                          {20'000, 50, Source::arriving},
+                                                                          {1000, 50, Source::stored},
+                                                                          {1000, 10, Source::arriving}}));
+  Compressor compressor;
+  for (int i = 0; i < 100; ++i) static_cast<void>(compress(compressor, documents(1000, i)));
+  SeededRandom random(1);
+  const std::string noise = random_text(random, bytes);
+  for (int i = 0; i < 100; ++i) {
+    for (int k = 0; k < each; ++k) static_cast<void>(compressor.compress(noise, 32, bytes + 32, source));
+    REQUIRE_FALSE(compress(compressor, documents(1000, i)).empty());
+  }
+  if (each == 50) CHECK(compressor.tries() - compressor.count() < 100);
+}
+
+TEST_CASE("Compressor: a large dictionary is used only where it pays", "[dictionary-pays]") {
+  constexpr size_t kBytes = 256 << 10;
+  const bool has_templates = GENERATE(false, true);
+  Compressor compressor;
+  compressor.set_dictionary_bytes(kBytes);
+  size_t last = 0;
+  for (int i = 0; i < 400; ++i) {
+    SeededRandom random(has_templates ? i % 30 : i);
+    last = compress(compressor, random_text(random, 2000) + std::string(2000, ' ')).size();
+  }
+  CHECK((last < 100) == has_templates);
+  CHECK((compressor.memory_bytes() > kBytes) == has_templates);
+}
+
+TEST_CASE("Database: a retired dictionary counts until its last value is freed", "[dictionary-pays]") {
+  Session session;
+  session.database.set_compression(true, true);
+  session.Run({"set", "first", documents(9000)});
+  for (int i = 0; i < 400; ++i) session.Run({"set", concat(i), document(i)});
+  const size_t both = session.database.store().reshaper().memory_bytes();
+  session.Line("del first");
+  CHECK(session.database.store().reshaper().memory_bytes() < both);
+}
+
+TEST_CASE("Database: long strings are compressed in pieces, and their saving is counted", "[compress-first]") {
+  const size_t size =
+      GENERATE(kCompressedPieceBytes + 0, kCompressedPieceBytes + 1, 2 * kCompressedPieceBytes, kCompressedTextMax + 0);
+  const std::string text = GENERATE(false, true) ? documents(size) : std::string(size, 'x');
+  Session packed, plain;
+  packed.database.set_compression(true, true);
+  KeyStore& store = packed.database.store();
+  for (Session* const session : {&packed, &plain}) session->Run({"set", "{t}k", text});
+  CHECK(store.reshaper().saved_bytes() > size / 2);
+  const Key key = store.key("{t}k", 0);
+  CHECK(store.find(key)->plain_bytes() ==
+        plain.database.store().find(plain.database.store().key("{t}k", 0))->memory_bytes());
+  for (const std::string_view line :
+       {"get {t}k", "strlen {t}k", "getrange {t}k 65530 65540", "getrange {t}k 65535 -1", "getrange {t}k -1 -1",
+        "getbit {t}k 524281", "getbit {t}k 99999999", "bitfield_ro {t}k get i64 524275", "bitcount {t}k 9 70000",
+        "expire {t}k 9", "copy {t}k {t}copy", "rename {t}copy {t}other", "dump {t}other", "append {t}k more",
+        "get {t}k"}) {
+    INFO(line);
+    CHECK((packed.Line(line) == plain.Line(line)));
+  }
+  for (int i = 0; i < 100; ++i) packed.Line("getbit {t}other 1");  // a bitmap in use is expanded
+  CHECK(store.reshaper().saved_bytes() == 0);
+}
+
+TEST_CASE("Database: long strings stay plain until the upgrade is finished", "[new-behaviour-waits]") {
+  const ClusterVersion version({}, kGroupsVersion - 1);
+  FullCache cache;
+  cache.session.database.follow(version);
+  const uint64_t before = cache.session.database.strings_compressed();
+  cache.session.Run({"set", "page", documents(70'000)});
+  CHECK(cache.session.database.strings_compressed() == before);
+}
+
+TEST_CASE_METHOD(Collections, "Database: a node that loads or copies a slot compresses it at once",
+                 "[loads-compressed]") {
+  plain.Run({"set", "{t}page", documents(kCompressedTextMax)});
+  Database other{DatabaseOptions{.hash_seed = 7}};
+  other.set_compression(true, true, true);
+  SECTION("from a file") {
+    const std::string file = saved_slots(plain.database, {&slot, 1});
+    REQUIRE(load_slots(other, source_of(file)).ok());
+  }
+  SECTION("from another node, or from a log") {
+    for (CopyCursor cursor; !cursor.at_end();) {
+      std::string ops;
+      static_cast<void>(plain.database.copy_out(slot, cursor, 1000, ops));
+      REQUIRE(other.apply(slot, ops).ok());
+    }
+  }
+  CHECK(other.strings_compressed() > 600);
+  CHECK(other.slot_bytes(slot, 0) < plain.database.slot_bytes(slot, 0) / 3);
+  CHECK(other.digest(slot) == plain.database.digest(slot));
 }
 
 TEST_CASE("Compressor: learns anew what strings have in common") {

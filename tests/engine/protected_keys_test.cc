@@ -1,4 +1,5 @@
 // Which keys are protected from eviction, and what the protection outlasts [protected-keys].
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -38,6 +39,44 @@ struct ProtectingChain {
 constexpr std::string_view kTakesHashLock =
     "if redis.call('exists', KEYS[1]) == 0 then redis.call('hincrby', KEYS[1], 'me', 1) "
     "redis.call('pexpire', KEYS[1], 30000) end";
+
+// A cache with the locks of several libraries, which are its oldest keys.
+struct CacheWithLocks : Session {
+  static constexpr uint64_t kBytesMax = 256 << 10;
+
+  explicit CacheWithLocks(EvictionPolicy policy) {
+    database.set_eviction({.policy = policy, .protected_bytes_max = kBytesMax / kProtectedParts});
+    for (int i = 0; i < 5; ++i) {
+      Run({"set", locks.emplace_back(concat("shop:1:mutex:", i)), "1", "nx", "ex", "30"});
+      Run({"set", locks.emplace_back(concat("shop:1:user:", i, ":busy")), std::string(32, 't'), "nx", "ex", "9000"});
+      Run({"setnx", locks.emplace_back(concat("leader", i)), "me"});
+      Run({"eval", kTakesHashLock, "1", locks.emplace_back(concat("order:", i))});
+    }
+    now += 1000;
+  }
+  // Adds values until the cache has turned over twice.
+  void fill(const std::function<void(int)>& add) {
+    Evictor evictor(*this);
+    uint64_t evicted = 0;
+    for (int i = 0; evicted < 2 * kBytesMax; ++i) {
+      now += i % 16 == 0 ? 1 : 0;
+      add(i);
+      while (database.protected_keys().bytes > kBytesMax) {
+        const uint64_t bytes = evictor.evict(1);
+        if (bytes == 0) FAIL("nothing can be evicted");
+        evicted += bytes;
+      }
+    }
+  }
+  void add(const std::string& key, size_t bytes) { Run({"set", key, std::string(bytes, 'v'), "nx", "ex", "60"}); }
+  std::string random_word() {
+    std::string word(8, ' ');
+    for (char& letter : word) letter = static_cast<char>('a' + random.below(26));
+    return word;
+  }
+
+  std::vector<std::string> locks;
+};
 
 }  // namespace
 
@@ -198,6 +237,43 @@ TEST_CASE("protected keys: no policy evicts them while they fit their share", "[
   Evictor(session).evict(SIZE_MAX);
   CHECK(session.database.protected_keys().bytes <= settings.protected_bytes_max);
   CHECK(session.database.protected_keys().keys > 80);
+}
+
+TEST_CASE("protected keys: locks outlast the values of a cache that is filled with SET NX", "[locks-outlast-values]") {
+  CacheWithLocks cache(GENERATE(EvictionPolicy::allkeys_lru, EvictionPolicy::volatile_ttl));
+  SECTION("large values that replace leases, with names like those of locks") {
+    cache.fill([&](int i) {
+      const std::string key = concat("shop:1:mutex:", 100 + i);
+      cache.add(key, 1);
+      cache.Run({"set", key, std::string(1500, 'v'), "ifeq", "v", "ex", "60"});
+    });
+    CHECK(cache.database.spares_small_protected_keys());
+  }
+  SECTION("values that are no larger than locks") {
+    cache.fill([&](int i) { cache.add(concat("shop:1:user:", i), cache.random.below(40)); });
+    CHECK_FALSE(cache.database.spares_small_protected_keys());
+  }
+  SECTION("small values with words for ids") {
+    cache.fill([&](int) { cache.add("shop:1:seen:" + cache.random_word(), 1); });
+  }
+  SECTION("somewhat larger values with random names") {
+    cache.fill([&](int) { cache.add(cache.random_word(), 300); });
+  }
+  SECTION("values of all sizes") {
+    cache.fill([&](int i) { cache.add(concat("page", i), size_t{1} << cache.random.below(12)); });
+  }
+  for (const std::string& lock : cache.locks) CHECK(cache.Run({"exists", lock}) == ":1\r\n");
+}
+
+TEST_CASE("protected keys: beyond their share, they never stop eviction", "[locks-outlast-values]") {
+  CacheWithLocks cache(EvictionPolicy::volatile_lru);
+  SECTION("no two names are alike") {
+    cache.fill([&](int) { cache.add(cache.random_word(), 30); });
+  }
+  SECTION("the policy spares all but the locks") {
+    cache.Run({"setnx", "page", std::string(CacheWithLocks::kBytesMax, 'v')});
+    CHECK(Evictor(cache).evict(1) > 0);
+  }
 }
 
 TEST_CASE("protected keys: a victim is spared when a lock has taken its name", "[protected-keys]") {

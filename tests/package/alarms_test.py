@@ -71,6 +71,7 @@ def healthy():
         tell(instance, "chainring_node_data_max_bytes", "1000")
         tell(instance, "chainring_node_door_closed", "0")
         tell(instance, "chainring_node_evicts", "0")
+        tell(instance, "chainring_node_kept_bytes", "400")
         for reason in ("memory", "chain_memory", "size"):
             tell(instance, "chainring_node_writes_refused_total", "3", reason=reason)
         tell(instance, "chainring_node_slots", "5461", place="head")
@@ -159,6 +160,7 @@ CASES = [
     ("requests are given up", changed(f"0+1{ALWAYS}", "timeouts_total", '"r2"'), ["ChainringRequestsGivenUp"]),
     ("a node has no lease", changed("0", "lease_left", '"n2"'), ["ChainringNodeNotServing"]),
     ("all nodes are dead", dead(*NODES), ["ChainringNodeNotServing"]),
+    ("kept keys crowd a cache out", changed("800", "kept_bytes", '"n1"'), ["ChainringKeptKeysCrowdCache"]),
     ("a node is nearly full", changed("851", "data_bytes", '"n1"'), ["ChainringNodeMemoryNearlyFull"]),
     ("a node without a limit", changed("0", "data_max_bytes"), []),
     ("nodes are full and give up keys, as a cache does", changed("1", "node_evicts", of=FULL), []),

@@ -182,7 +182,8 @@ class Page(unittest.TestCase):
             page.open(large.url)
             self.told("#problems", NAMES[DEAD])
             self.assertIn(NAMES[DEAD], page.text("#nodes tbody tr"))
-            self.assertIn("10 min", page.text("#charts"))
+            for words in ("10 min", "Kept, never evicted", "Saved by compression"):
+                self.assertIn(words, page.text("#charts"))
             self.assertEqual((page.count("img"), page.count("script")), (0, 1))
             self.assertLess(page.count("*"), 800)  # `./dev bench page` has the time
             page.find("#filter").send_keys("199</", *[Keys.TAB] * 4)

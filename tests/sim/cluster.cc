@@ -98,7 +98,16 @@ Shape draw_shape(Random& random, const ClusterPlan& plan) {
   if (plan.scenario == Scenario::zones) Outage::adapt(shape, plan.seed);
   if (plan.scenario == Scenario::greedy) Overload::adapt(shape);
   if (has_greedy_client(plan)) Overload::adapt_to_faults(shape);
+  if (shape.evicts && plan.seed % 2 == 1)
+    shape.evictable_prefixes = {"key1", "key2", "count0", "brief0", "bull:queue:a", "{key1}long0"};
   return shape;
+}
+
+// The history of any other key is judged without that excuse [kept-keys].
+bool may_be_evicted(const std::string& key, const Shape& shape) {
+  const auto matches = [&](const std::string& prefix) { return key.starts_with(prefix); };
+  return shape.evicts && !key.starts_with("lock:") &&
+         (shape.evictable_prefixes.empty() || std::ranges::any_of(shape.evictable_prefixes, matches));
 }
 
 }  // namespace
@@ -557,7 +566,7 @@ void Cluster::judge_histories(RunReport& report) {
   for (const Operation& operation : notebook_.operations) by_key[operation.key].push_back(operation);
   const auto began_anew = [&](const std::string& key) {
     const std::vector<Operation>& of_key = by_key[key];
-    return notebook_.keys_may_go || !losses_of(key, notebook_).empty() ||
+    return may_be_evicted(key, hosts_.shape()) || !losses_of(key, notebook_).empty() ||
            std::any_of(of_key.begin(), of_key.end(),
                        [](const Operation& one) { return one.kind == Operation::Kind::flush; });
   };
@@ -574,8 +583,7 @@ void Cluster::judge_histories(RunReport& report) {
   }
   for (auto& [key, operations] : by_key) {
     for (const Loss& loss : losses_of(key, notebook_)) add_loss(key, loss, operations);
-    const Verdict verdict =
-        judge(std::move(operations), kJudgeStatesMax, notebook_.keys_may_go && !key.starts_with("lock:"));
+    const Verdict verdict = judge(std::move(operations), kJudgeStatesMax, may_be_evicted(key, hosts_.shape()));
     if (verdict.gave_up) ++report.unjudged_keys;
     if (!verdict.linearizable) return violate(verdict.explanation);
   }

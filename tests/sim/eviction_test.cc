@@ -102,6 +102,32 @@ TEST_CASE("Full cache: heads with hot keys evict nothing while a flood passes un
   cluster.check_is_full();
 }
 
+TEST_CASE("Full cache: a repair evicts no kept key, and stops before they make it refuse writes", "[kept-forecast]") {
+  const uint64_t percent = GENERATE(67u, 90u);  // three of four nodes need a third more
+  CAPTURE(percent);
+  constexpr uint64_t kMax = 4 * kCacheBytes;
+  FullCluster cluster(4, 4);
+  cluster.call({"CONFIG", "SET", "evict-only", "prefix=page:", "maxmemory", concat(kMax), "compress-strings", "no"});
+  cluster.rest();
+  const auto has_enough = [&](HostId host) {
+    return cluster.hosts().node(host)->store().memory.stored_bytes().kept >= kMax * percent / 100;
+  };
+  while (std::ranges::none_of(cluster.hosts().nodes(), has_enough)) cluster.write("job:", 20);
+  const std::vector<std::string> jobs = cluster.written;
+  cluster.write("page:", 2000);
+  cluster.rest(2 * kMicrosPerSecond);
+  cluster.world().kill(cluster.hosts().nodes().back());
+  for (int round = 0; round < 100; ++round) {
+    cluster.write("page:", 20);
+    cluster.write("session:", 1, 10);
+    cluster.rest();
+  }
+  const std::string status(cluster.call({"RING", "STATUS", "JSON"}).text);
+  CHECK_THAT(status, Catch::Contains(percent < 90 ? R"("short":0})" : "copies_without_room"));
+  CHECK(cluster.count("EXISTS", jobs) == jobs.size());
+  cluster.check_is_full();
+}
+
 TEST_CASE("Full cache: a large value displaces its own size", "[heads-evict]") {
   FullCluster cluster(3, 3);
   cluster.write("key", 1200);

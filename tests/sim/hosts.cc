@@ -190,6 +190,8 @@ Settings Hosts::settings(Role role, const std::string& name, uint16_t port) cons
     must(settings.set(Setting::auto_aof_rewrite_min_size, "65536"));
   }
   if (role == kNodeRole && shape_.evicts) must(settings.set(Setting::maxmemory_policy, "allkeys-random"));
+  if (role == kNodeRole && !shape_.evictable_prefixes.empty())
+    must(settings.set(Setting::evict_only, concat("prefix=", join_with(",prefix=", shape_.evictable_prefixes))));
   if (role == kNodeRole && shape_.are_workers) must(settings.set(Setting::workers, concat(shape_.nodes_per_host)));
   const auto place_on = [&](size_t machine) {
     must(settings.set(Setting::failure_host, concat("host", machine)));

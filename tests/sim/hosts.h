@@ -44,8 +44,9 @@ struct Shape {
   uint64_t long_per_mille = 0;  // of a thousand calls, how many have long values
   size_t piece_bytes = 0;       // of changes, so that short ones go in pieces, too; 0: as in production
   bool evicts = false;          // nodes give up keys, since they lack memory now and then
-  bool flushes = false;         // clients flush the whole cache now and then
-  bool slow_commands = false;   // some commands keep their nodes busy for seconds
+  std::vector<std::string> evictable_prefixes = {};  // for evict-only; empty: all keys
+  bool flushes = false;                              // clients flush the whole cache now and then
+  bool slow_commands = false;                        // some commands keep their nodes busy for seconds
   // The default; with so few requests at once hardly any read then goes to another member.
   bool reads_keep_to_heads = false;
   Millis repair_after = 60'000;  // the default

@@ -250,13 +250,31 @@ TEST_CASE("Advice: nodes on one machine are spread", "[advice-works]") {
   CHECK(scene.keys() == StopScene::kKeys);
 }
 
-TEST_CASE("Advice: protected keys get more memory", "[advice-works]") {
+TEST_CASE("Advice: protected keys get more memory, or are named as the cache", "[advice-works]") {
   ProblemScene scene;
   scene.type("CONFIG SET maxmemory 4mb maxmemory-policy allkeys-lru");
   std::vector<Command> locks;
   for (int i = 0; i < 4000; ++i) locks.push_back({"SET", concat(std::string(80, 'l'), i), "owner", "NX", "EX", "300"});
   REQUIRE(scene.ask(0, locks).value().text == "OK");
   scene.follow(Problem::protection_exceeded, "raise maxmemory", [&] { scene.type("CONFIG SET maxmemory 64mb"); });
+  scene.type("CONFIG SET maxmemory 4mb");
+  scene.follow(Problem::protection_exceeded, "evict-only", [&] { scene.type("CONFIG SET evict-only prefix=l"); });
+}
+
+TEST_CASE("Advice: a cache that evict-only has left out is added to it", "[advice-works][kept-shown]") {
+  ProblemScene scene;
+  scene.type("CONFIG SET maxmemory 2mb");
+  int written = 0;
+  const auto write = [&] { return scene.say({"SET", concat("page:", ++written), std::string(16'000, 'v')}) == "OK"; };
+  while (write()) REQUIRE(written < 200);
+  scene.await(Problem::writes_refused, "name them in evict-only and then set the policy");
+  scene.type("CONFIG SET evict-only prefix=cache:");
+  scene.type("CONFIG SET maxmemory-policy allkeys-lru");
+  scene.await(Problem::writes_refused, "add it to evict-only");
+  scene.follow(Problem::kept_keys_crowd_cache, "add it to evict-only",
+               [&] { scene.type("CONFIG SET evict-only prefix=cache:,prefix=page:"); });
+  while (written < 400) REQUIRE(write());
+  for (int i = 0; i < StopScene::kKeys; ++i) CHECK(scene.say({"GET", concat("k", i)}) == "v");
 }
 
 TEST_CASE("Advice: a large slot is named before its nodes are full", "[advice-works][no-crowded-slot]") {

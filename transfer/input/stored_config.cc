@@ -1,5 +1,6 @@
 #include "transfer/input/stored_config.h"
 
+#include "base/settings/eviction_scope.h"
 #include "engine/rdb/rdb_file.h"
 #include "node/disk/map_format.h"
 #include "server/host/system.h"
@@ -38,6 +39,7 @@ std::optional<engine::BackupConfig> config_of_map_files(const std::vector<std::s
   engine::BackupConfig config{.lock_prefixes = newest.table.lock_prefixes, .scripts = newest.scripts.scripts};
   config.add_map_rules(newest.table.rules);
   for (const auto& [name, value] : newest.settings.values) config.settings[name] = value;
+  config.settings.erase(std::string(kEvictOnlyOfNodes));  // options are no part of a backup
   return config;
 }
 

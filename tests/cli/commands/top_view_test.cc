@@ -39,6 +39,19 @@ TEST_CASE("top_text: all lists fit into 80 by 24, and only names are cut") {
   CHECK_THAT(top_text(report, {}) + top_json(report, {}), !Catch::Contains("rules add"));
 }
 
+TEST_CASE("top_text: names the kept kinds that fit, and the saving of compression", "[kept-shown]") {
+  protocol::TopReport report;
+  report.memory_bytes = 1000;
+  CHECK_THAT(top_text(report, {}), !Catch::Contains("Kept") && !Catch::Contains("Compression"));
+  report.kept_contents = {protocol::NamedCounts::of("job:*", 0, {1, 100}),
+                          protocol::NamedCounts::of("session:*", 0, {2, 300})};
+  report.saved_bytes = 700;
+  CHECK_THAT(top_text(report, {}),
+             Catch::Contains("Kept: 400 B (40 %) in session:* 300 B, job:* 100 B\nCompression saves 700 B"));
+  CHECK_THAT(top_text(report, {10, "", 40}), Catch::Contains("session:* 300 B\n"));
+  CHECK_THAT(top_json(report, {}), Catch::Contains(R"("kept_bytes":400,"compression_saved_bytes":700,)"));
+}
+
 TEST_CASE("kind_rows: folds what does not fit, and the last row has the rest", "[kinds-of-keys]") {
   protocol::TopReport report;
   report.kind_contents = {protocol::NamedCounts::of("page:*", 0, {1, 500}), protocol::NamedCounts::of("x", 0, {1, 7})};

@@ -72,6 +72,7 @@ void FakeNode::heartbeat() {
   heartbeat.time_ms = time(now_.mono);
   heartbeat.shared_revision = unaware ? 0 : shared_.revision;
   heartbeat.log = log_report;
+  heartbeat.load.evict_only = evict_only;
   heartbeat.joins = joins;
   link_.link().send(protocol::FrameType::heartbeat, heartbeat);
   state_stops();

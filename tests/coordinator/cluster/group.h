@@ -77,6 +77,7 @@ class FakeNode final : public Process {
   void say_exited(Incarnation who) { link_.link().send(protocol::FrameType::exited, protocol::ExitNotice{who}); }
   void say_cut(protocol::Cut number) { link_.link().send(protocol::FrameType::cut, protocol::CutNumber{number}); }
   std::vector<protocol::Cut> cuts;  // that coordinators have sent
+  std::string evict_only;           // its own value
   protocol::LogReport log_report;   // for its heartbeats
   TableVersion applied_before = 0;  // the version that it reports until it applies a table
   std::function<void(const protocol::LevelItem&)> on_level;

@@ -2,6 +2,7 @@
 // shared-settings].
 #include <algorithm>
 
+#include "base/settings/eviction_scope.h"
 #include "tests/coordinator/cluster/group.h"
 
 #include <catch2/catch.hpp>
@@ -34,6 +35,28 @@ TEST_CASE("Group: a cut number that has risen is passed on to all nodes, and to 
   const FakeNode& later = group.node("n3");
   group.pass(kMicrosPerSecond);
   CHECK(later.cuts == Cuts{8});
+}
+
+TEST_CASE("Group: nodes get what their values of evict-only have in common, also while one is down", "[kept-agreed]") {
+  Sharing group;
+  const auto agreed = [&] {
+    group.pass(kMicrosPerSecond);
+    const std::vector<protocol::SharedSetting> told = group.told("n1");
+    return told.empty() || told[0].name != kEvictOnlyOfNodes ? "" : told[0].value;
+  };
+  group.running("n2").evict_only = "db=1,db=2";
+  CHECK(agreed() == "db=1,db=2");
+  group.running("n1").evict_only = "db=2,db=3";
+  CHECK(agreed() == "db=2");
+  group.kill_node("n2");
+  group.kill(group.leader_index());
+  REQUIRE(group.has_leader());
+  CHECK(agreed() == "db=2");
+  group.node("n2");
+  group.pass(kMicrosPerSecond);
+  CHECK(agreed() == "db=2,db=3");
+  group.running("n1").evict_only = "";
+  CHECK(agreed().empty());
 }
 
 TEST_CASE("Group: appendfsync always is refused together with append-only logs, whichever comes first") {

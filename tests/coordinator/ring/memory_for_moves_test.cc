@@ -48,10 +48,18 @@ struct FillFixture : MoverFixture {
       protocol::NodeLoad load{.memory_max = kMax, .evicts = evicts, .workers = workers};
       const uint64_t bytes = slots_of(member.listed.id) * percent;
       load.stored = {bytes, evicts ? bytes : 0, kMax * 96 / 100};
+      if (keeps) {  // a cache fills the rest
+        const uint64_t all = std::max(bytes, kMax * 98 / 100);
+        load.stored = {.all = all,
+                       .evictable = all - bytes,
+                       .usable = kMax * 98 / 100,
+                       .kept = bytes,
+                       .kept_max = kMax * 96 / 100};
+      }
       most = std::max(most, bytes);
       mover.on_load(member.listed.id, load);
-      mover.on_room_report(member.listed.id,
-                           evicts || bytes < kMax * 7 / 8 ? protocol::CopyRoom::any : protocol::CopyRoom::own);
+      mover.on_room_report(member.listed.id, (evicts && !keeps) || bytes < kMax * 7 / 8 ? protocol::CopyRoom::any
+                                                                                        : protocol::CopyRoom::own);
       grant({member.listed.id});
     }
   }
@@ -76,6 +84,7 @@ struct FillFixture : MoverFixture {
 
   uint32_t workers;
   bool evicts = false;
+  bool keeps = false;    // `percent` counts only the kept keys
   uint64_t percent = 0;  // the size of one copy of all slots, in relation to maxmemory
   uint64_t most = 0;     // that any member has stored
 };
@@ -94,6 +103,29 @@ TEST_CASE("forecast_memory: only evictable bytes make room, and they leave every
   CHECK(forecast.fill == Approx(1.6));
   CHECK(forecast.members.at(1).after() == 1000 - evicted);
   CHECK_FALSE(forecast.members.contains(3));
+}
+
+TEST_CASE("forecast_memory: kept keys must fit uncompressed", "[kept-forecast]") {
+  RingFixture f(2);
+  f.place({1});
+  const uint64_t kept = GENERATE(960u, 970u, 1200u);
+  const MemoryByMember memory{{1, {2000, 1700, 0, 0, true, kept}}, {2, {0, 0, 1000, 984, true, 0, 960}}};
+  const MemoryForecast forecast = forecast_memory(f.ring.ranges(), {{0, kSlotCount - 1, {1, 2}}}, memory);
+  CHECK(forecast.lacking == kept - 960);
+  CHECK(forecast.members.at(2).overflows() == (kept > 1000));
+}
+
+TEST_CASE("check_fit: a full cache may shrink as long as its kept keys fit", "[kept-forecast]") {
+  FillFixture f("abcd");
+  f.evicts = f.keeps = true;
+  f.fill(97);
+  CHECK_THAT(std::string(check_fit(f.ring, {ReshardVerb::remove, "n4"}, f.mover.targets()).message()),
+             Catch::Contains("evict-only"));
+  f.fill(95);
+  CHECK(f.fits({ReshardVerb::remove, "n4"}));
+  REQUIRE(f.wish(ReshardVerb::remove, "n4"));
+  f.settle();
+  CHECK(f.slots_of(1) == kSlotCount);
 }
 
 TEST_CASE("forecast_memory: what a learner has copied or kept counts once", "[one-forecast]") {
@@ -185,6 +217,7 @@ TEST_CASE("TargetPlanner: a full cache evicts for a second copy or another host,
 TEST_CASE("Mover.plan: a nearly full node is replaced by one with a new name", "[fits-then-moves]") {
   const std::string hosts = GENERATE("abc", "aaa");
   FillFixture f(hosts);
+  f.evicts = f.keeps = GENERATE(false, true);
   f.fill(hosts == "abc" ? 97 : 95);
   f.lose({3});
   f.start("n4", hosts[2]);

@@ -54,7 +54,8 @@ TEST_CASE("status_report: the documented object, word for word") {
       R"("routers":[{"name":"r1","host":"127.0.0.1","port":7379,"version":7,"last_heard_ms":40}],)"
       R"("slots":{"assigned":16384,"served":0,"changing":100,"lost":0,"standing":0,"short":0},)"
       R"("load":{"memory_bytes":0,"memory_max":0,"requests_per_s":0,"writes_per_s":0,"hits_per_s":0,)"
-      R"("misses_per_s":0,"evictions_per_s":0,"p50_us":0,"p99_us":0},"hot_slots":[],)"
+      R"("misses_per_s":0,"evictions_per_s":0,"p50_us":0,"p99_us":0,"kept_bytes":0,"compression_saved_bytes":0},)"
+      R"("hot_slots":[],)"
       R"("reshard":{"state":"moving","change":"","slots_total":0,"slots_left":0,"copying":0,)"
       R"("keys_copied":0,)"
       R"("bytes_copied":0,"running_ms":0,"left_ms":0,"trouble":""},)"
@@ -133,6 +134,29 @@ TEST_CASE("find_problems: refused writes, and a coordinator with an empty direct
   CHECK(mentions(json, R"("zone":"","memory_bytes":990,"memory_max":1000,)"));
   CHECK(mentions(json, R"("keys":6,)"));
   CHECK(mentions(json, R"("refuses_writes":true)"));
+}
+
+TEST_CASE("status_report: kept bytes and the saving are shown, with a problem from 80 % on", "[kept-shown]") {
+  StatusFixture f;
+  CHECK_FALSE(mentions(to_text(status_report(f.ring, f.facts)), "KEPT"));
+  for (const MemberId member : {1u, 2u}) {
+    f.facts.loads[member] = {.memory = 99, .memory_max = 100, .evicts = true};
+    f.facts.loads[member].stored = {.all = 95, .kept = 78 + member, .plain = member == 1 ? 0u : 135u};
+  }
+  const StatusReport report = status_report(f.ring, f.facts);
+  CHECK(mentions(json_of(report), R"("kept_bytes":159,"compression_saved_bytes":40})"));
+  for (const char* part : {"KEPT", "79 B (79 %)", "kept: 159 B", "saves 40 B", "up to 80 % of maxmemory at n2:"})
+    CHECK_THAT(to_text(report), Catch::Contains(part));
+}
+
+TEST_CASE("find_problems: the advice for refused writes names evict-only and the policy", "[kept-shown]") {
+  const auto [evicts, kept, words] = GENERATE(table<bool, uint64_t, std::string>(
+      {{false, 0, "is noeviction"}, {true, 0, "only keys with a TTL"}, {true, 99, "among the kept keys"}}));
+  StatusFixture f;
+  f.facts.lease_ms = {1, 1, 1};
+  f.facts.loads[1] = {.memory_max = 100, .refuses_writes = true, .evicts = evicts, .stored = {.kept = kept}};
+  CHECK_THAT(find_problems(f.ring, f.facts).problems().at(0).next,
+             Catch::Contains(words) && Catch::Contains("evict-only") && Catch::Contains("maxmemory-policy"));
 }
 
 TEST_CASE("status_report: load and latency of nodes, and the hottest slots") {
@@ -264,6 +288,8 @@ TEST_CASE("find_problems: protected keys beyond their share where keys are evict
   CHECK(mentions(problems[0].next, "chainring lock pattern add"));
   CHECK(problems[1].kind == "redlock_on_one_cluster");
   CHECK(mentions(problems[1].next, "one address"));
+  f.facts.loads[2].spares_locks = true;
+  CHECK(find_problems(f.ring, f.facts).problems().size() == 1);
 }
 
 TEST_CASE("find_problems: a pin that lasts is named by its token", "[pins-shown]") {

@@ -113,6 +113,45 @@ TEST_CASE("Node: where the policy spares all keys, writes that need memory are r
   CHECK(scene.say(scene.user, "DEL {t}1") == ":1\r\n");
 }
 
+TEST_CASE("Node: kept keys stop copies and then their own writes, by their plain size", "[kept-fits]") {
+  FullScene scene("allkeys-lru");
+  const MemoryLimit& memory = scene.node.store().memory;
+  CHECK(scene.write("CONFIG SET evict-only prefix=cache:") == "+OK\r\n");
+  scene.limit_memory(GENERATE(500'000U, 5'000'000U));  // only the second one is compressed
+  const std::string value(1000, 'x');
+  std::set<protocol::CopyRoom> rooms;
+  std::string reply = "+OK\r\n";
+  for (int i = 0; i < 6000 && reply == "+OK\r\n"; ++i) {
+    rooms.insert(memory.copy_room());
+    reply = scene.write(concat("SET job:{t}", i, " ", value));
+    REQUIRE(scene.write(concat("SET cache:{t}", i, " ", value)) == "+OK\r\n");
+  }
+  CHECK(rooms.size() == 3);
+  CHECK(memory.refuses_writes());
+  CHECK(memory.kept_bytes() > scene.max / 100 * 96);
+  CHECK_THAT(reply, Catch::Contains("maxmemory-policy allkeys-lru") && Catch::Contains("evict-only"));
+  CHECK_THAT(scene.write("MSET cache:{t} v job:{t} v"), Catch::StartsWith("-OOM"));
+  CHECK_THAT(scene.write("EVAL \"redis.call('set','job:{t}','v')\" 1 cache:{t}"), Catch::Contains("evict-only"));
+  CHECK(scene.say(scene.user, "STRLEN job:{t}0") == ":1000\r\n");
+  CHECK(scene.write("CONFIG SET evict-only prefix=cache:,prefix=job:") == "+OK\r\n");
+  CHECK(scene.write("SET job:{t} v") == "+OK\r\n");
+}
+
+TEST_CASE("Node: kept keys stay when a member asks for evictions, whatever the node's own value", "[kept-agreed]") {
+  FullScene scene("allkeys-lru", {kSelf, kOther});
+  const ConnId successor = scene.successor();
+  scene.fill(successor, 10);
+  const std::string name(GENERATE(std::string_view("evict-only"), kEvictOnlyOfNodes));
+  scene.send(scene.coordinator, protocol::FrameType::shared,
+             protocol::Shared{.revision = 2, .settings = {{name, "db=1"}}});
+  CHECK(scene.write("CONFIG SET evict-only db=0,db=1") == "+OK\r\n");
+  scene.state_level(successor, {.excess = 50'000, .share = protocol::MemoryLevel::kWhole});
+  CHECK(scene.evicted() == 0);
+  CHECK(scene.node.store().memory.stored_bytes().evictable == 0);
+  CHECK_THAT(scene.write("INFO memory"), Catch::Contains("maxmemory_policy:noeviction"));
+  CHECK_THAT(scene.write("SELECT 1\r\nINFO memory"), Catch::Contains("maxmemory_policy:allkeys-lru"));
+}
+
 TEST_CASE("Node: a head evicts its share of a member's excess, once", "[heads-evict]") {
   FullScene scene("allkeys-lru", {kSelf, kOther});
   const ConnId successor = scene.successor();

@@ -1,5 +1,6 @@
 // The prediction of hit ratios and the counts of `chainring top`, with a real database and without a node.
 #include "node/usage/usage.h"
+#include "engine/keyspace/key_store.h"
 
 #include "base/text.h"
 #include "engine/value.h"
@@ -91,6 +92,19 @@ TEST_CASE("Usage: predicts the hit ratios of real caches of half and twice the s
         Approx(hit_ratio(ObservedCache(1'200'000).replay(ttl, deleted))).margin(0.02));
   CHECK(hit_ratio(counts, counts.more_hits.at(kTwice)) ==
         Approx(hit_ratio(ObservedCache(4'800'000).replay(ttl, deleted))).margin(0.02));
+}
+
+TEST_CASE("Usage: the prediction gives all further memory to the cache, and none to kept keys", "[kept-keys]") {
+  const auto replay = [](uint64_t target) {
+    ObservedCache cache(target);
+    engine::KeyStore& store = cache.database.store();
+    store.set_eviction_scope(EvictionScope::of("db=0"));
+    for (int i = 0; store.kept().bytes < 2'000'000; ++i)
+      store.set(store.key_in(0, concat("job:", i), 1), "waits", engine::kNoDeadline);
+    return cache.replay("9999999", 0);
+  };
+  const protocol::CurveCounts counts = replay(3'000'000);
+  CHECK(hit_ratio(counts, counts.more_hits.at(kTwice)) == Approx(hit_ratio(replay(6'000'000))).margin(0.02));
 }
 
 TEST_CASE("HitCurve: a miss at another member counts before the write that followed it", "[hit-curve]") {

@@ -1,0 +1,44 @@
+#include "base/settings/eviction_scope.h"
+
+#include "base/settings/settings.h"
+#include "base/text.h"
+
+#include <catch2/catch.hpp>
+
+namespace chainring {
+
+TEST_CASE("EvictionScope: has the keys that match any item, and prefixes are literal bytes", "[kept-keys]") {
+  const EvictionScope scope = EvictionScope::of(R"(db=1,prefix=c*,prefix=a\x2cb\x00\xFF,prefix=App\xyz)");
+  CHECK(scope.has(1, "job"));
+  CHECK(scope.has(0, "c*1"));
+  CHECK(scope.has(15, std::string_view("a,b\0\xff!", 6)));
+  CHECK(scope.has(0, R"(App\xyz)"));
+  for (const char* key : {"", "job", "cache", "C*", "a,b"}) CHECK_FALSE(scope.has(0, key));
+  CHECK(EvictionScope::parse(scope.text()) == scope);
+  CHECK(EvictionScope::of("").has(3, "job"));
+}
+
+TEST_CASE("EvictionScope: the setting refuses malformed values, and escapes control characters") {
+  Settings settings(kNodeRole);
+  for (const char* text : {"db=16", "db=-1", "db=", "db=1,", ",", "prefix=", "cache:", "prefix=a,b", "none", "default"})
+    CHECK_FALSE(settings.set(Setting::evict_only, text).ok());
+  std::string most = "db=1";
+  for (size_t i = 0; i < EvictionScope::kPrefixesMax; ++i) append_text(most, ",prefix=", i);
+  CHECK(settings.set(Setting::evict_only, most).ok());
+  CHECK_FALSE(settings.set(Setting::evict_only, most + ",prefix=x").ok());
+  CHECK(settings.text(Setting::evict_only) == most);
+  CHECK(settings.set(Setting::evict_only, "prefix=\n\xff").ok());
+  CHECK(settings.text(Setting::evict_only) == R"(prefix=\x0a\xff)");
+}
+
+TEST_CASE("EvictionScope.intersection: has no key that one side lacks", "[kept-agreed]") {
+  const auto common = [](std::string_view one, std::string_view other) {
+    return EvictionScope::of(one).intersection(EvictionScope::of(other)).text();
+  };
+  CHECK(common("", "prefix=a") == "prefix=a");
+  CHECK(common("db=1,db=2,prefix=a,prefix=bc,prefix=d", "prefix=b,prefix=ab,db=2") == "db=2,prefix=ab,prefix=bc");
+  CHECK(common("db=1", "prefix=a") == "none");
+  CHECK(common("none", "") == "none");
+}
+
+}  // namespace chainring
