@@ -252,9 +252,10 @@ Database::Compressed Database::compress(std::span<const protocol::SlotRange> slo
     done.bytes += bytes;
     tried_bytes += store.reshaper().learn_from(*key.entry);
     if (!Reshaper::is_compressible(*key.entry)) continue;
-    tried_bytes += bytes;
-    done.saved_bytes +=
+    const uint64_t saved =
         store.reshaper().compress(store.key_in(key.slot, key.entry->key(), key.db), Compressor::Source::stored);
+    done.saved_bytes += saved;
+    tried_bytes += saved > 0 ? bytes : bytes / 4;  // most values that stay plain were skipped
   }
   return done;
 }

@@ -422,6 +422,8 @@ void Node::evict() {
   store_.memory.set_may_evict(may_change);
   if (!view_.table.has_ranges()) return;
   store_.eviction.work(view_.table, may_change, {view_.now.mono, view_.key_time()});
+  // Eviction goes on while a log is replayed, and has chosen as if all slots were here [loads-compressed].
+  if (store_.memory.evicts() && disk_copies_.is_loading()) store_.memory.choose_compression(0, 1);
 }
 
 // Copies for one turn. The next turn follows at once, unless the links are full or down: then an event tells when to go

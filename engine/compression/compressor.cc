@@ -21,6 +21,11 @@ constexpr uint64_t kDebtOfTry = 256;
 constexpr uint64_t kDebtMax = 64 * kDebtOfTry;
 constexpr uint64_t kTriedBytesPerSavedByte = 32;
 
+// Values that the dictionary was made from always shrink, so a small saving proves nothing.
+bool is_compression_useful(uint64_t recently_compressed, uint64_t saved_bytes) {
+  return recently_compressed > 0 && saved_bytes > 2 * kDictionaryBytesMin;
+}
+
 }  // namespace
 
 void Compressor::set_dictionary_bytes(size_t bytes) {
@@ -55,7 +60,8 @@ std::string_view Compressor::compress(std::string_view text, size_t bytes_around
   until_learning_ = kLearnsAfter;
   if (dictionary_ == nullptr) adopt(Dictionary::make_empty(), 0);
   if (memory_bytes() > std::max(kDictionarySizesMax * dictionary_bytes_max_, kDictionariesBytesHarmless)) return;
-  const size_t bytes = count_ > count_when_learned_ ? dictionary_bytes_max_ : kDictionaryBytesMin;
+  const size_t bytes =
+      is_compression_useful(count_ - count_when_learned_, saved_bytes()) ? dictionary_bytes_max_ : kDictionaryBytesMin;
   trainer_ = std::make_unique<DictionaryTrainer>(bytes, dictionary_bytes_);
 }
 
@@ -63,8 +69,8 @@ std::string_view Compressor::compress(std::string_view text, size_t bytes_around
   if (!trainer_->learn(text, *dictionary_)) return;
   const std::unique_ptr<DictionaryTrainer> finished = std::move(trainer_);
   Dictionary::Owner better = finished->take_result();
-  const bool may_grow =
-      finished->bytes() < dictionary_bytes_max_ && (better != nullptr || count_ > count_when_learned_);
+  const bool may_grow = finished->bytes() < dictionary_bytes_max_ &&
+                        (better != nullptr || is_compression_useful(count_ - count_when_learned_, saved_bytes()));
   if (!may_grow) count_when_learned_ = count_;
   until_learning_ = may_grow ? kGrowsAfter : kLearnsAfter;
   if (better != nullptr) adopt(std::move(better), finished->bytes());

@@ -154,10 +154,13 @@ TEST_CASE("Compressor: a large dictionary is used only where it pays", "[diction
   Compressor compressor;
   compressor.set_dictionary_bytes(kBytes);
   size_t last = 0;
+  std::vector<std::pair<Dictionary*, size_t>> held;
   for (int i = 0; i < 400; ++i) {
     SeededRandom random(has_templates ? i % 30 : i);
     last = compress(compressor, random_text(random, 2000) + std::string(2000, ' ')).size();
+    if (last > 0) held.emplace_back(&compressor.dictionary(), 4000 - last).first->retain(4000 - last);
   }
+  for (const auto& [dictionary, saved] : held) dictionary->release(saved);
   CHECK((last < 100) == has_templates);
   CHECK((compressor.memory_bytes() > kBytes) == has_templates);
 }
