@@ -148,7 +148,8 @@ std::unique_ptr<Operation> Diagnostics::node_info(const session::ClientRequest& 
   std::vector<std::string> sections = {"memory", "keyspace"};
   if (of_slots) sections = {std::string(kSlotStats)};
   if (request.command->id == protocol::CommandId::info) sections.assign(args.begin() + 1, args.end());
-  auto render = [this, of_slots, resp = request.resp, args = std::move(args)](const NodeFigures& figures) {
+  auto render = [this, of_slots, client = request.ticket.client, resp = request.resp,
+                 args = std::move(args)](const NodeFigures& figures) {
     const std::vector<std::string_view> views(args.begin(), args.end());
     std::string text;
     if (of_slots) {
@@ -156,7 +157,7 @@ std::unique_ptr<Operation> Diagnostics::node_info(const session::ClientRequest& 
       protocol::answer_slot_stats(views, figures.slots(), reply);
     } else {
       figures_ = figures;
-      text = clients_.run(0, views, resp);
+      text = clients_.run(client, views, resp);
       figures_ = {};
     }
     return text;

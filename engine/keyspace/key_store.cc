@@ -26,6 +26,19 @@ class OfferedEntry final : public OfferedMemory {
   Entry* entry_;
 };
 
+// Notes, guests and the keys of a small cache pass through all slots. The empty tables that they leave behind would
+// take megabytes, which no eviction frees. Returns the freed bytes. REQUIRES: the keyspace exists.
+uint64_t free_if_empty(auto& other_keyspaces, uint8_t db) {
+  if (db == 0) return 0;
+  std::unique_ptr<Keyspace>& keys = (*other_keyspaces)[db - 1];
+  if (keys->table.size() > 0) return 0;
+  const uint64_t bytes = sizeof(Keyspace) + keys->memory_bytes();
+  keys.reset();
+  if (std::ranges::any_of(*other_keyspaces, [](const auto& other) { return other != nullptr; })) return bytes;
+  other_keyspaces.reset();
+  return bytes + sizeof(*other_keyspaces);
+}
+
 }  // namespace
 
 template class HashTable<Entry>;
@@ -315,17 +328,12 @@ Entry* KeyStore::extract(const Key& key) {
 void KeyStore::remove(const Key& key) {
   Entry* const old = extract(key);
   undo_ != nullptr ? keep(key, old) : garbage_.add(old);
-  if (key.db < kDatabaseCount) return;
-  // Notes and guests visit many slots briefly. Their empty tables would take megabytes from a cache.
-  std::unique_ptr<OtherKeyspaces>& others = slots_[key.slot]->others;
-  std::unique_ptr<Keyspace>& keys = (*others)[key.db - 1];
-  if (keys->table.size() > 0) return;
-  in_flight_bytes_ -= keys->memory_bytes();
-  memory_bytes_ -= sizeof(Keyspace) + keys->memory_bytes();
-  keys.reset();
-  if (std::ranges::any_of(*others, [](const auto& other) { return other != nullptr; })) return;
-  memory_bytes_ -= sizeof(OtherKeyspaces);
-  others.reset();
+  if (key.db == 0) return;
+  const Keyspace& keys = *keyspace(key.slot, key.db);
+  if (keys.table.size() > 0) return;
+  if (key.db >= kDatabaseCount) in_flight_bytes_ -= keys.memory_bytes();
+  recount_kept(key.slot, key.db);
+  memory_bytes_ -= free_if_empty(slots_[key.slot]->others, key.db);
 }
 
 std::string_view KeyStore::unstage(const Key& note) {
@@ -418,8 +426,10 @@ void KeyStore::swap_databases(Slot slot, uint8_t first, uint8_t second) {
   other.move_to(one);
   between.move_to(other);
   memory_bytes_ += one.memory_bytes() + other.memory_bytes() - before;
-  recount_kept(slot, first);
-  recount_kept(slot, second);
+  for (const uint8_t db : {first, second}) {
+    recount_kept(slot, db);
+    memory_bytes_ -= free_if_empty(slots_[slot]->others, db);
+  }
   if (undo_ != nullptr) add_step(Undo::Step::Kind::swap, {{}, 0, slot, first}).number = second;
 }
 

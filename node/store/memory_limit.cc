@@ -18,6 +18,8 @@ using protocol::MemoryNeed;
 constexpr size_t kUncommittedBytesMax = size_t{256} << 20;
 // The target is one part in so many below maxmemory. That part takes the writes that arrive during a round.
 constexpr uint64_t kSlackParts = 64;
+// Beside kept keys, at least one part in so many of that slack remains.
+constexpr uint64_t kLeastSlackParts = 8;
 // A round evicts at most one part in so many, so that the next one can compare the heads again.
 constexpr uint64_t kRoundParts = 32;
 // A round evicts a little more than the excess, so that a trickle of small writes does not need a round each.
@@ -121,7 +123,11 @@ uint64_t MemoryLimit::needed_bytes() const {
 
 uint64_t MemoryLimit::saved_bytes() const { return database_ ? database_->store().reshaper().saved_bytes() : 0; }
 
-uint64_t MemoryLimit::target() const { return max_ - max_ / kSlackParts; }
+// Kept keys need no slack, which would otherwise take much of a small cache beside them.
+uint64_t MemoryLimit::target() const {
+  const uint64_t kept = keeps() && database_ ? database_->store().kept().bytes : 0;
+  return max_ - (max_ - std::min(kept, max_ - max_ / kLeastSlackParts)) / kSlackParts;
+}
 
 // Keys with a TTL are taken to be of average size. Protected keys count as evictable, because they lose their
 // protection long before they fill a member [protected-keys].
@@ -146,7 +152,8 @@ protocol::StoredBytes MemoryLimit::stored_bytes() const {
 uint64_t MemoryLimit::capacity() const {
   if (max_ == 0 || !evicts()) return UINT64_MAX;
   const uint64_t step = max_ / kRoundParts + 1;
-  const uint64_t room = target() - std::min(target(), (chains_.senders().bytes() / step + 1) * step);
+  const uint64_t most = max_ - max_ / kSlackParts;  // unlike target(), it does not change with each kept key
+  const uint64_t room = most - std::min(most, (chains_.senders().bytes() / step + 1) * step);
   if (!keeps() || !database_ || room <= step) return room;
   return room - std::min(room - step, database_->store().kept().bytes / step * step);
 }

@@ -11,6 +11,7 @@ namespace {
 // So many of the keys of a full node are followed.
 constexpr double kFollowedKeys = 2048;
 constexpr size_t kUsesPerFit = 1024;
+constexpr uint64_t kTargetDriftParts = 64;
 constexpr size_t kMemberReadsMax = 4096, kOpenWritesMax = 64;
 // FLUSHALL reaches the slots one after the other, and the models are emptied only once in this time.
 constexpr Millis kFlushLasts = 100;
@@ -47,7 +48,10 @@ void CurveFeed::fit() {
     return curve_.reset();
   }
   const EvictionScope scope = store.kept_keys() == nullptr ? EvictionScope() : store.kept_keys()->scope();
-  if (room.target != before.target || room.eviction.policy != before.eviction.policy || scope != fitted_scope_) {
+  // The target also moves a little with the kept keys.
+  const uint64_t drift = scope.has_all_keys() ? 0 : room.target / kTargetDriftParts;
+  const bool is_resized = room.target > before.target + drift || before.target > room.target + drift;
+  if (is_resized || room.eviction.policy != before.eviction.policy || scope != fitted_scope_) {
     fitted_scope_ = scope;
     curve_ = std::make_unique<HitCurve>();
     seen_ = database_.statistics();

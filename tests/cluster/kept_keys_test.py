@@ -25,7 +25,8 @@ class KeptKeys(unittest.TestCase):
     def start(self, cache_db, *options):
         self.cluster = self.enterContext(cache(MAXMEMORY, "allkeys-lru", *options))
         self.cache_db = cache_db
-        self.pages = (f"cache:{number}" for number in itertools.count())
+        # A node remembers its router in each slot that is written. In all slots, that would be a fifth of MAXMEMORY.
+        self.pages = (f"cache:{{{number % 256}}}{number}" for number in itertools.count())
         self.sessions = {}
 
     def kept_share(self):
@@ -36,10 +37,10 @@ class KeptKeys(unittest.TestCase):
         with self.cluster.client() as client:
             send_all(client, [("HSET", job, "name", job) for job in JOBS] + [("RPUSH", "queue", *JOBS)])
             while self.kept_share() < 0.9:
-                more = {key: random.randbytes(4000) for key in names("session:", 10, len(self.sessions))}
+                more = {key: random.randbytes(PAGE_BYTES) for key in names("session:", 5, len(self.sessions))}
                 send_all(client, [("SET", key, value, "EX", 86400) for key, value in more.items()])
                 self.sessions |= more
-                self.assertLess(4000 * len(self.sessions), MAXMEMORY)
+                self.assertLess(PAGE_BYTES * len(self.sessions), MAXMEMORY)
 
     def write_pages(self, size):
         """It writes one kept key too. Returns the share of the pages that are still there."""
@@ -138,6 +139,9 @@ class KeptKeys(unittest.TestCase):
         self.start(1)
         with self.cluster.client() as client:
             client.call("CONFIG", "SET", "evict-only", "db=1")
+            for db, policy in enumerate(("noeviction", "allkeys-lru")):
+                client.call("SELECT", db)
+                self.assertEqual(info(client, "memory")["maxmemory_policy"], policy)
         self.check_kept_keys_survive()
 
     def test_a_prefix_that_an_option_names(self):

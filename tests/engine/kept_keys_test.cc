@@ -41,6 +41,15 @@ TEST_CASE_METHOD(KeepingSession, "KeptKeys: every policy evicts all named keys a
   CHECK(store.kept().bytes == 0);
 }
 
+TEST_CASE_METHOD(KeepingSession, "KeptKeys: an evicted cache leaves no empty tables beside them", "[kept-fits]") {
+  evict_only("prefix=cache:");
+  db = static_cast<uint8_t>(GENERATE(0, 1));
+  fill("cache:", 2000, GENERATE("", " ex 100"));
+  for (Slot one = 0; one < kSlotCount; ++one) store.swap_databases(one, 2, 3);
+  Evictor(*this).evict(2000);
+  CHECK(database.settled_bytes() < 1000);
+}
+
 TEST_CASE_METHOD(KeepingSession, "KeptKeys: a victim that has become kept stays", "[kept-keys]") {
   fill("job:", 10);
   const Victims victims = database.find_victims(kAllSlots, 0, random);

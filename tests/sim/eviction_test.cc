@@ -105,20 +105,21 @@ TEST_CASE("Full cache: heads with hot keys evict nothing while a flood passes un
 TEST_CASE("Full cache: a repair evicts no kept key, and stops before they make it refuse writes", "[kept-forecast]") {
   const uint64_t percent = GENERATE(67u, 90u);  // three of four nodes need a third more
   CAPTURE(percent);
-  constexpr uint64_t kMax = 4 * kCacheBytes;
+  // The deduplication tables cannot be evicted either. With these sizes, they take about a fiftieth of the memory.
+  constexpr uint64_t kMax = 24'000'000, kValueBytes = 16'000;
   FullCluster cluster(4, 4);
   cluster.call({"CONFIG", "SET", "evict-only", "prefix=page:", "maxmemory", concat(kMax), "compress-strings", "no"});
   cluster.rest();
   const auto has_enough = [&](HostId host) {
     return cluster.hosts().node(host)->store().memory.stored_bytes().kept >= kMax * percent / 100;
   };
-  while (std::ranges::none_of(cluster.hosts().nodes(), has_enough)) cluster.write("job:", 20);
+  while (std::ranges::none_of(cluster.hosts().nodes(), has_enough)) cluster.write("job:", 20, kValueBytes);
   const std::vector<std::string> jobs = cluster.written;
-  cluster.write("page:", 2000);
+  cluster.write("page:", 1000, kValueBytes);
   cluster.rest(2 * kMicrosPerSecond);
   cluster.world().kill(cluster.hosts().nodes().back());
   for (int round = 0; round < 100; ++round) {
-    cluster.write("page:", 20);
+    cluster.write("page:", 10, kValueBytes);
     cluster.write("session:", 1, 10);
     cluster.rest();
   }

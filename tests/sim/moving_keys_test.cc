@@ -204,11 +204,12 @@ TEST_CASE("Move: only evictable keys make room, and the plan says so", "[move-fi
   REQUIRE(scene.say({"RING", "COPIES", "1"}) == "OK");
   scene.pass_ms(5000);
   scene.say({"SETRANGE", "{app}filler", "8000000", "x"});
-  for (int i = 0; i < 30; ++i) scene.say({"SETRANGE", concat("app:", i), "90000", "x"});
+  for (int i = 0; i < 30; ++i) scene.say({"SETRANGE", concat("app:", i), "60000", "x"});
   const uint64_t used = scene.hosts().node(scene.member("app", 0))->store().memory.level();
   for (const std::string policy : {"volatile-lru", "allkeys-lru"}) {
     REQUIRE(scene.say({"CONFIG", "SET", "maxmemory", concat(used + 1'000'000), "maxmemory-policy", policy}) == "OK");
     const protocol::ReplyValue plan = scene.rules("ADD", "PLAN");
+    INFO(plan.items.back().text);
     REQUIRE(plan.items.at(12).text == "evicted_bytes");
     CHECK((plan.items.at(13).integer > 0) == (policy == "allkeys-lru"));
     CHECK(plan.items.back().text.starts_with("the keys do not fit") == (policy == "volatile-lru"));
