@@ -20,7 +20,7 @@ TEST_CASE("next_rules_step: keys move only with consent, and only if they fit", 
 
 TEST_CASE("rules_plan_text: shows the sizes, and warns of cluster clients") {
   CHECK(rules_plan_text(read_rules_plan({})).empty());
-  RulesPlan plan{1000, 41'200'000, 77, 43'500'000, 512, 0, ""};
+  RulesPlan plan{1000, 41'200'000, 77, 43'500'000, 512, 0, 0, ""};
   CHECK(rules_plan_text(plan) ==
         "1000 keys with 41.2 MB would move.\n"
         "The largest slot would then hold 43.5 MB (slot 77).\n"
