@@ -89,6 +89,13 @@ struct TravellingKey {
     return {ErrorCode::invalid_argument, "ERR a hash with fields that expire cannot move between locks and other keys"};
   }
 
+  // A compressed string travels whole, because its new slot compresses only what arrives in one op [loads-compressed].
+  [[nodiscard]] size_t piece_bytes() const {
+    const KeyStore& store = database.store();
+    const bool is_compressed = store.find(store.key_in(slot, name, db))->encoding() == Encoding::compressed;
+    return is_compressed ? kCompressedTextMax : kTravellingPieceBytes;
+  }
+
   [[nodiscard]] Status read(std::string_view position, std::string& reply) const {
     std::string ops, next;
     if (look().exists) {
@@ -96,7 +103,7 @@ struct TravellingKey {
       if (part.begun) ByteReader{position}(part.place.at, part.place.minor);
       std::string piece;
       LongOps long_ops;
-      database.copy_piece(slot, name, db, part, kTravellingPieceBytes, piece, long_ops);
+      database.copy_piece(slot, name, db, part, piece_bytes(), piece, long_ops);
       long_ops.interleave(
           piece, 0, [&](std::string_view encoded) { append_in_parts(ops, encoded, giving_way()); },
           [&](const LongOp& op) { append_op_in_parts(ops, op, giving_way()); });
