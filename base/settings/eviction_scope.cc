@@ -10,6 +10,9 @@ namespace {
 
 constexpr std::string_view kDatabaseItem = "db=", kPrefixItem = "prefix=";
 
+// A prefix with one of these is most likely meant as a pattern, or as two items.
+constexpr std::string_view kMistakenBytes = "* ";
+
 // Any other backslash stands for itself, as in the names of PHP classes.
 std::string unescaped_prefix(std::string_view text) {
   std::string prefix;
@@ -28,7 +31,7 @@ std::string escaped_prefix(std::string_view prefix) {
   std::string text;
   for (const char one : prefix) {
     const auto byte = static_cast<uint8_t>(one);
-    if (byte >= ' ' && byte <= '~' && one != ',' && one != '\\') {
+    if (byte >= ' ' && byte <= '~' && one != ',' && one != '\\' && kMistakenBytes.find(one) == std::string_view::npos) {
       text += one;
     } else {
       append_text(text, "\\x", kHexadecimal[byte / 16], kHexadecimal[byte % 16]);
@@ -42,6 +45,7 @@ std::string escaped_prefix(std::string_view prefix) {
 std::optional<EvictionScope> EvictionScope::parse(std::string_view text) {
   EvictionScope scope;
   if (text.empty()) return scope;
+  if (text.find_first_of(kMistakenBytes) != std::string_view::npos) return std::nullopt;
   scope.databases_ = 0;
   std::vector<std::string> prefixes;
   for (size_t at = 0; at <= text.size();) {

@@ -270,7 +270,8 @@ Status Settings::set(Setting id, std::string_view value) {
         const std::optional<EvictionScope> scope = EvictionScope::parse(value);
         if (!scope) {
           return refuse(spec, value, "expected db=0 to db=15, and at most ", EvictionScope::kPrefixesMax,
-                        " of prefix=TEXT, with commas between them; write a comma in a prefix as \\x2c");
+                        " of prefix=TEXT, with commas between them; a prefix is no pattern, so write a comma, "
+                        "a space or a star in it as \\x2c, \\x20 or \\x2a");
         }
         if (printable(value) != value) canonical = scope->text();  // logs and the status show it
         if (canonical.size() > kTextBytesMax) return refuse(spec, "...", "at most ", kTextBytesMax, " bytes");

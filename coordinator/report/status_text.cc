@@ -53,7 +53,8 @@ std::string kept_bytes_text(const Figures& load) {
 std::string cache_text(const Figures& load) {
   std::string out;
   if (load.kept_bytes > 0)
-    append_text(out, "kept: ", kept_bytes_text(load), " in all copies of the keys that evict-only does not name\n");
+    append_text(out, "kept: ", kept_bytes_text(load),
+                " in all copies of the keys that evict-only does not name, before compression\n");
   if (load.compression_saved_bytes > 0) {
     append_text(out, "compression: saves ", bytes_text(static_cast<int64_t>(load.compression_saved_bytes)),
                 "; without it, the nodes would need ",

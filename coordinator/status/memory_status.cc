@@ -42,14 +42,18 @@ void find_refused_writes(const RingState& ring, const StatusFacts& facts, Findin
   }
   if (slots == 0) return;
   std::string names, advice;
+  uint64_t kept = 0;
   for (const Member& member : ring.members()) {
     if (!refuses(member.listed.id)) continue;
     append_listed(names, member.listed.name);
     advice = advice_for_full(facts.loads.at(member.listed.id));
+    kept = std::max(kept, facts.loads.at(member.listed.id).stored.kept);
   }
+  const std::string of_kept = concat("; the kept keys count with their size before compression, which is up to ",
+                                     bytes_text(static_cast<int64_t>(kept)), ", and writes to the cache may go on");
   found.add(Problem::writes_refused,
             concat("maxmemory is reached at ", names, ": writes that need memory are refused in ", slots, " of ",
-                   kSlotCount, " slots"),
+                   kSlotCount, " slots", kept > 0 ? of_kept : ""),
             advice);
 }
 

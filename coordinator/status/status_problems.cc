@@ -237,10 +237,15 @@ std::string lost_nodes_text(const RingState& ring) {
 void find_copies_without_room(const RingState& ring, const StatusFacts& facts, Findings& found) {
   if (facts.moves.without_room.empty()) return;
   const bool has_count = facts.scaling && facts.scaling->report.wanted.has_value();
+  const bool was_cache = std::ranges::any_of(
+      facts.loads, [](const auto& load) { return !load.second.evicts && load.second.stored.saved() > 0; });
   const auto make_room = [&](std::string_view names) {
     return concat("raise maxmemory at ", names, " (CONFIG SET maxmemory), delete keys, or ",
                   has_count ? "raise the count in node-count-file (again, after a scale-down)"
-                            : "add a node (chainring reshard add)");
+                            : "add a node (chainring reshard add)",
+                  was_cache ? "; the values were compressed under an earlier maxmemory-policy, and noeviction does "
+                              "not compress new copies, so that policy would make room too"
+                            : "");
   };
   const std::string lost = lost_nodes_text(ring);
   std::set<std::string_view> full;

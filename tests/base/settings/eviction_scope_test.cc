@@ -8,9 +8,9 @@
 namespace chainring {
 
 TEST_CASE("EvictionScope: has the keys that match any item, and prefixes are literal bytes", "[kept-keys]") {
-  const EvictionScope scope = EvictionScope::of(R"(db=1,prefix=c*,prefix=a\x2cb\x00\xFF,prefix=App\xyz)");
+  const EvictionScope scope = EvictionScope::of(R"(db=1,prefix=c\x2a\x20,prefix=a\x2cb\x00\xFF,prefix=App\xyz)");
   CHECK(scope.has(1, "job"));
-  CHECK(scope.has(0, "c*1"));
+  CHECK(scope.has(0, "c* 1"));
   CHECK(scope.has(15, std::string_view("a,b\0\xff!", 6)));
   CHECK(scope.has(0, R"(App\xyz)"));
   for (const char* key : {"", "job", "cache", "C*", "a,b"}) CHECK_FALSE(scope.has(0, key));
@@ -21,6 +21,8 @@ TEST_CASE("EvictionScope: has the keys that match any item, and prefixes are lit
 TEST_CASE("EvictionScope: the setting refuses malformed values, and escapes control characters") {
   Settings settings(kNodeRole);
   for (const char* text : {"db=16", "db=-1", "db=", "db=1,", ",", "prefix=", "cache:", "prefix=a,b", "none", "default"})
+    CHECK_FALSE(settings.set(Setting::evict_only, text).ok());
+  for (const char* text : {"prefix=cache:*", "prefix=a db=1"})
     CHECK_FALSE(settings.set(Setting::evict_only, text).ok());
   std::string most = "db=1";
   for (size_t i = 0; i < EvictionScope::kPrefixesMax; ++i) append_text(most, ",prefix=", i);
