@@ -104,6 +104,16 @@ bool holds_token(const Entry& entry, std::string_view text) {
          has_text(entry, text);
 }
 
+// A plain SET needs the old value only to count and announce its expiry, which cannot be due unless its table says so.
+const Entry* find_replaced(Call& call, const Key& key, const SetOptions& options) {
+  if (options.get) return call.find_to_read(key);
+  if (options.condition == Condition::none && !options.comparison && options.lifetime != Lifetime::keep) {
+    const Keyspace* const keys = call.store.keyspace(key.slot, key.db);
+    if (keys == nullptr || keys->deadlines.earliest() > call.context.expiry_time()) return nullptr;
+  }
+  return call.find(key);
+}
+
 void set(Call& call) {
   const auto options = parse_set_options(call, 3);
   if (!options) return;
@@ -111,7 +121,7 @@ void set(Call& call) {
   if (options->lifetime == Lifetime::until) deadline = to_deadline(call, options->expire);
   if (!deadline) return;
   const Key key = call.key(1);
-  const Entry* entry = options->get ? call.find_to_read(key) : call.find(key);
+  const Entry* entry = find_replaced(call, key, *options);
   if ((options->get || options->comparison) && !call.is_string_or_absent(entry)) return;
   bool holds = condition_holds(options->condition, entry);
   if (holds && options->comparison) {
