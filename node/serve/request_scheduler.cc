@@ -49,7 +49,7 @@ OwnedRequest::OwnedRequest(const Request& request)
 // A direct client is held while a request of it is parked. Reads for any member and over many slots have no order.
 // Nor have those of an export: a write before them may wait for the pause that the export holds [still-export].
 void RequestScheduler::submit(Request& request) {
-  is_unusual_ |= request.command == nullptr || !request.command->has(protocol::kPlain) || request.waiter != 0;
+  is_unusual_ |= (request.command != nullptr && !request.command->has(protocol::kPlain)) || request.waiter != 0;
   const bool behind = !queues_.empty() && !request.to.any_member && request.slot != protocol::kNoSlot &&
                       !is_export(request) && queues_.contains({request.slot, request.to.link, 0});
   if (behind && request.source->admit(request) == RequestSource::Admission::answered) return;
@@ -245,7 +245,9 @@ std::optional<Wait> RequestScheduler::run_transaction(Request& request, bool in_
                             concat("ERR a peer forwarded an invalid transaction: ", parsed.status().message()));
     return std::nullopt;
   }
+  is_unusual_ |= spans || !parsed->marks.empty();
   for (const protocol::QueuedCommand& queued : parsed->commands) {
+    is_unusual_ |= !queued.spec->has(protocol::kPlain);
     if (paused && sessions_.pauses().counts_as_write(*queued.spec, queued.args)) {
       return Wait{HoldReason::pause, view_.shared_revision};
     }
