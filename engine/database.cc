@@ -478,13 +478,11 @@ std::vector<std::string_view> Database::keys_in(Slot slot, uint8_t db, size_t ke
   std::vector<std::string_view> keys;
   const Keyspace* keyspace = state_->store.keyspace(slot, db);
   if (keyspace == nullptr) return keys;
-  std::vector<Entry*> found;
+  keys.reserve(std::min<uint64_t>(keys_max, keyspace->table.size()));
   for (uint64_t position = 0; position != kEndPosition && keys.size() < keys_max;) {
-    found.clear();
-    position = keyspace->table.scan(position, found);
-    for (const Entry* entry : found) {
+    position = keyspace->table.visit_bucket(position, kEndPosition, [&](const Entry* entry) {
       if (keys.size() < keys_max) keys.push_back(entry->key());
-    }
+    });
   }
   return keys;
 }

@@ -82,7 +82,7 @@ State read_bulk(std::string_view input, size_t at, const Line& line, std::string
 
 }  // namespace
 
-ReplyExtent ReplyScanner::scan(std::string_view input) {
+[[gnu::flatten]] ReplyExtent ReplyScanner::scan(std::string_view input) {
   while (missing_ > 0) {
     const State state = scan_item(input);
     if (state != State::ready) return {state, 0};
@@ -130,8 +130,10 @@ std::optional<std::string_view> take_reply(std::string_view& replies) {
 }
 
 std::optional<int64_t> take_number(char type, std::string_view& reply) {
-  const size_t end = reply.find("\r\n");
-  if (end == std::string_view::npos || reply.front() != type) return std::nullopt;
+  if (!reply.starts_with(type)) return std::nullopt;
+  size_t end = 1;
+  while (end < reply.size() && reply[end] != '\r') ++end;
+  if (end + 1 >= reply.size() || reply[end + 1] != '\n') return std::nullopt;
   const std::optional<int64_t> number = parse_int(reply.substr(1, end - 1));
   if (number) reply.remove_prefix(end + 2);
   return number;

@@ -1,6 +1,8 @@
 #include "protocol/resp.h"
 
 #include <algorithm>
+#include <array>
+#include <charconv>
 #include <cstring>
 #include <utility>
 
@@ -119,7 +121,7 @@ void RequestParser::reset() {
   args_.clear();
 }
 
-RequestParser::State RequestParser::parse_multibulk(std::string_view input) {
+[[gnu::flatten]] RequestParser::State RequestParser::parse_multibulk(std::string_view input) {
   if (!in_multibulk_) {
     position_ = 1;  // behind '*'
     int64_t count = 0;
@@ -200,7 +202,7 @@ RequestParser::Line RequestParser::read_number(std::string_view input, int64_t& 
 }
 
 // The slow path of read_number(), for lines that are incomplete, malformed or negative.
-RequestParser::Line RequestParser::find_number(std::string_view input, int64_t& number) {
+[[gnu::noinline]] RequestParser::Line RequestParser::find_number(std::string_view input, int64_t& number) {
   const size_t from = std::max(scanned_, position_);
   const size_t end = from < input.size() ? input.find('\r', from) : std::string_view::npos;
   scanned_ = std::min(end, input.size());
@@ -256,14 +258,39 @@ RequestParser::State RequestParser::need(size_t bytes) {
   return State::need_more;
 }
 
-RequestParser::State RequestParser::fail(std::string text) {
+[[gnu::noinline]] RequestParser::State RequestParser::fail(std::string text) {
   error_ = std::move(text);
   return State::error;
 }
 
+// An append costs more than a short copy, so lines and short arguments are gathered first.
 void append_request(std::string& out, std::span<const std::string_view> args) {
-  append_text(out, '*', args.size(), "\r\n");
-  for (const std::string_view arg : args) append_text(out, '$', arg.size(), "\r\n", arg, "\r\n");
+  constexpr size_t kGatheredBytes = 512, kDigitsMax = 20, kLineBytesMax = 1 + kDigitsMax + kLineEndBytes;
+  std::array<char, kGatheredBytes + kLineBytesMax + 2 * kLineEndBytes> gathered;
+  char* at = gathered.data();
+  const auto size = [&] { return static_cast<size_t>(at - gathered.data()); };
+  const auto end_line = [&] {
+    *at++ = '\r';
+    *at++ = '\n';
+  };
+  const auto add_line = [&](char type, size_t number) {
+    *at++ = type;
+    at = std::to_chars(at, at + kDigitsMax, number).ptr;
+    end_line();
+  };
+  add_line('*', args.size());
+  for (const std::string_view arg : args) {
+    add_line('$', arg.size());
+    if (size() + arg.size() <= kGatheredBytes) {
+      at += arg.copy(at, arg.size());
+    } else {
+      if (arg.size() > kGatheredBytes) out.reserve(out.size() + arg.size() + 2 * gathered.size());
+      out.append(gathered.data(), size()).append(arg);
+      at = gathered.data();
+    }
+    end_line();
+  }
+  out.append(gathered.data(), size());
 }
 
 }  // namespace chainring::protocol

@@ -22,8 +22,10 @@ template <class Replies, class Keys>
   size_t key_count = 0;
   for (const Keys& keys : keys_of_part) key_count += keys.size();
   std::vector<std::string_view> values(key_count);
+  size_t bytes = 0;  // the headers of the parts leave room for that of the result
   for (size_t part = 0; part < keys_of_part.size(); ++part) {
     std::string_view reply = replies[part];
+    bytes += reply.size();
     const std::optional<int64_t> count = take_number('*', reply);
     if (!count || *count != static_cast<int64_t>(keys_of_part[part].size())) return std::nullopt;
     for (const uint32_t key : keys_of_part[part]) {
@@ -33,6 +35,7 @@ template <class Replies, class Keys>
     }
   }
   std::string merged;
+  merged.reserve(bytes);
   ReplyWriter writer(merged, RespVersion::resp2);  // arrays are the same in both versions
   writer.array(key_count);
   for (const std::string_view value : values) writer.raw(value);

@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/short_bytes.h"
 #include "engine/change/staging.h"
 #include "engine/keyspace/entry.h"
 #include "engine/ops.h"
@@ -17,37 +18,53 @@ constexpr char kLock = 'l';
 constexpr char kDecision = 'd';
 constexpr char kPiece = 'p';
 
-std::string name_of(char kind, const protocol::TransactionId& id) { return kind + encode(id); }
+using NoteName = ShortBytes<1 + sizeof(protocol::TransactionId) + sizeof(uint64_t)>;
+
+// The kind, followed by the encoded id.
+NoteName name_of(char kind, const protocol::TransactionId& id) {
+  NoteName name;
+  name.fixed(kind);
+  name.fixed(id.home);
+  name.fixed(id.epoch);
+  name.fixed(id.number);
+  return name;
+}
 
 }  // namespace
 
-std::string lock_note_name(const protocol::TransactionId& id) { return name_of(kLock, id); }
-std::string decision_note_name(const protocol::TransactionId& id) { return name_of(kDecision, id); }
-std::string staged_note_name(const protocol::TransactionId& id) { return name_of(engine::kStagedNotePrefix, id); }
+std::string lock_note_name(const protocol::TransactionId& id) { return std::string(name_of(kLock, id).bytes()); }
+std::string decision_note_name(const protocol::TransactionId& id) {
+  return std::string(name_of(kDecision, id).bytes());
+}
+std::string staged_note_name(const protocol::TransactionId& id) {
+  return std::string(name_of(engine::kStagedNotePrefix, id).bytes());
+}
 
 // The highest byte of the index comes first, so that names sort as pieces do.
 std::string piece_note_name(const protocol::TransactionId& id, uint64_t index) {
-  const std::string number = encode(index);
-  return name_of(kPiece, id).append(number.rbegin(), number.rend());
+  NoteName name = name_of(kPiece, id);
+  name.fixed(__builtin_bswap64(index));
+  return std::string(name.bytes());
 }
 
 std::vector<std::string> piece_note_names(const engine::Database& database, Slot slot,
                                           const protocol::TransactionId& id) {
-  const std::string prefix = name_of(kPiece, id);
+  const NoteName prefix = name_of(kPiece, id);
   std::vector<std::string> names;
   for (const std::string_view name : database.keys_in(slot, engine::kNotesDatabase, SIZE_MAX)) {
-    if (name.starts_with(prefix)) names.emplace_back(name);
+    if (name.starts_with(prefix.bytes())) names.emplace_back(name);
   }
   std::sort(names.begin(), names.end());
   return names;
 }
 
 void add_note(std::string& ops, std::string_view name, std::string_view text) {
-  engine::append_op(ops, {engine::OpCode::set, engine::kNotesDatabase, name, text});
+  engine::append_op_header(ops, engine::OpCode::set, engine::kNotesDatabase, name, text.size());
+  ops.append(text);
 }
 
 void remove_note(std::string& ops, std::string_view name) {
-  engine::append_op(ops, {engine::OpCode::drop, engine::kNotesDatabase, name, {}});
+  engine::append_op_header(ops, engine::OpCode::drop, engine::kNotesDatabase, name, 0);
 }
 
 void add_rollbacks(std::string& ops, const engine::Database& database, Slot slot) {

@@ -1,6 +1,7 @@
 #include "node/keys/transaction_locks.h"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 #include "base/check.h"
@@ -11,6 +12,8 @@ namespace {
 constexpr uint64_t kBehindAll = UINT64_MAX;
 
 constexpr size_t kMetKeysMax = 16;
+constexpr size_t kSpareStatesMax = 1024;
+constexpr size_t kLocksOfSpareStateMax = 4;
 
 template <class Locks>
 auto* find_lock(Locks&& locks, const protocol::TransactionId& id) {
@@ -26,9 +29,17 @@ bool overlap(std::span<const uint64_t> ascending, std::span<const uint64_t> othe
 
 }  // namespace
 
-const TransactionLocks::State* TransactionLocks::find(Slot slot) const {
-  if (!known_[slot]) return nullptr;
-  return &slots_.at(slot);
+TransactionLocks::State* TransactionLocks::find(Slot slot) const {
+  return any(slot) ? slots_.find(slot)->second.get() : nullptr;
+}
+
+TransactionLocks::State& TransactionLocks::find_or_add(Slot slot) {
+  if (State* const state = find(slot)) return *state;
+  if (spare_.empty()) spare_.push_back(std::make_unique<State>());
+  State& state = *slots_.emplace(slot, std::move(spare_.back())).first->second;
+  spare_.pop_back();
+  flip_known(slot);
+  return state;
 }
 
 bool TransactionLocks::is_locked(const State& state, std::span<const uint64_t> keys, Use use, const Claim* own) {
@@ -61,8 +72,7 @@ bool TransactionLocks::is_free(Slot slot, std::span<const uint64_t> keys, Use us
 }
 
 uint64_t TransactionLocks::join(Slot slot, std::span<const uint64_t> keys, Use use, std::function<void()> wake) {
-  known_[slot] = true;
-  State& state = slots_[slot];
+  State& state = find_or_add(slot);
   state.waiters[++last_ticket_] = {Hashes(keys.begin(), keys.end()), use, std::move(wake)};
   state.line_for(use).add(last_ticket_, keys);
   return last_ticket_;
@@ -77,30 +87,31 @@ bool TransactionLocks::may_go(Slot slot, uint64_t ticket) const {
 }
 
 bool TransactionLocks::is_locked(Slot slot, uint64_t ticket) const {
-  const State& state = slots_.at(slot);
+  const State& state = *slots_.at(slot);
   const Waiter& waiter = state.waiters.at(ticket);
   return is_locked(state, waiter.keys, waiter.use);
 }
 
 void TransactionLocks::leave(Slot slot, uint64_t ticket) {
-  if (!known_[slot]) return;
-  State& state = slots_[slot];
+  if (!any(slot)) return;
+  State& state = *find(slot);
   if (const auto left = state.waiters.extract(ticket)) {
     state.line_for(left.mapped().use).remove(ticket, left.mapped().keys);
     wake_next(state, left.mapped().keys);
   }
-  changed(slot);
+  changed(slot, state);
 }
 
 size_t TransactionLocks::waiting() const {
   size_t count = 0;
-  for (const auto& [slot, state] : slots_) count += state.waiters.size();
+  for (const auto& [slot, state] : slots_) count += state->waiters.size();
   return count;
 }
 
 bool TransactionLocks::admits_found(Slot slot, uint64_t key) {
-  if (!known_[slot] || !is_locked(slots_[slot], {&key, 1}, Use::write)) return true;
-  Hashes& met = slots_[slot].met;
+  State* const state = find(slot);
+  if (state == nullptr || !is_locked(*state, {&key, 1}, Use::write)) return true;
+  Hashes& met = state->met;
   if (met.size() == kMetKeysMax) met.erase(met.begin());
   met.push_back(key);
   return false;
@@ -121,8 +132,7 @@ bool TransactionLocks::may_claim(Slot slot, const TransactionId& id, std::span<c
 }
 
 bool TransactionLocks::claim(Slot slot, const TransactionId& id, std::span<const uint64_t> keys, Millis now) {
-  known_[slot] = true;
-  std::vector<Claim>& claims = slots_[slot].claims;
+  std::vector<Claim>& claims = find_or_add(slot).claims;
   Claim* own = find_lock(claims, id);
   if (own == nullptr) own = &claims.emplace_back(Claim{id});
   if (own->whole_slot) return false;
@@ -133,14 +143,14 @@ bool TransactionLocks::claim(Slot slot, const TransactionId& id, std::span<const
 }
 
 void TransactionLocks::hide_from(Slot slot, const TransactionId& id, Millis expiry) {
-  Claim* const own = known_[slot] ? find_lock(slots_[slot].claims, id) : nullptr;
+  Claim* const own = any(slot) ? find_lock(find(slot)->claims, id) : nullptr;
   ASSERT(own != nullptr, "the keys were claimed");
   own->first_expiry = std::min(own->first_expiry, expiry);
 }
 
 void TransactionLocks::hide_expired(Slot slot, Millis now) {
-  if (!known_[slot]) return;
-  for (Claim& claim : slots_[slot].claims) claim.hides = claim.hides || claim.first_expiry <= now;
+  if (!any(slot)) return;
+  for (Claim& claim : find(slot)->claims) claim.hides = claim.hides || claim.first_expiry <= now;
 }
 
 Millis TransactionLocks::frozen_at(Slot slot, uint64_t key, const TransactionId* asker) const {
@@ -159,7 +169,7 @@ Millis TransactionLocks::frozen_at(Slot slot, uint64_t key, const TransactionId*
 }
 
 void TransactionLocks::hide(Slot slot, const TransactionId& id) {
-  Claim* const own = known_[slot] ? find_lock(slots_[slot].claims, id) : nullptr;
+  Claim* const own = any(slot) ? find_lock(find(slot)->claims, id) : nullptr;
   ASSERT(own != nullptr, "a step changes only what it has locked");
   own->hides = true;
 }
@@ -175,23 +185,22 @@ TransactionLocks::Hashes TransactionLocks::claimed(Slot slot, const TransactionI
 }
 
 void TransactionLocks::release(Slot slot, const TransactionId& id) {
-  if (!known_[slot]) return;
-  State& state = slots_[slot];
+  if (!any(slot)) return;
+  State& state = *find(slot);
   Claim* const own = find_lock(state.claims, id);
   if (own != nullptr && !state.waiters.empty()) wake_next(state, claimed(slot, id));
   if (own != nullptr && is_recorded(slot, id)) state.voted.push_back(std::move(*own));
   std::erase_if(state.claims, [&](const Claim& lock) { return lock.id == id; });
-  changed(slot);
+  changed(slot, state);
 }
 
 void TransactionLocks::set_recorded(Slot slot, std::vector<Recorded> locks) {
-  if (locks.empty() && !known_[slot]) return;
-  known_[slot] = true;
-  State& state = slots_[slot];
+  if (locks.empty() && !any(slot)) return;
+  State& state = find_or_add(slot);
   for (const Recorded& before : state.recorded) wake_next(state, before.keys);
   state.recorded = std::move(locks);
   std::erase_if(state.voted, [&](const Claim& claim) { return find_lock(state.recorded, claim.id) == nullptr; });
-  changed(slot);
+  changed(slot, state);
 }
 
 std::span<const TransactionLocks::Recorded> TransactionLocks::recorded(Slot slot) const {
@@ -213,21 +222,32 @@ bool TransactionLocks::hides(Slot slot, std::span<const uint64_t> keys) const {
 }
 
 void TransactionLocks::forget(Slot slot) {
-  if (!known_[slot]) return;
-  for (const auto& [ticket, waiter] : slots_[slot].waiters) {
+  if (!any(slot)) return;
+  for (const auto& [ticket, waiter] : find(slot)->waiters) {
     if (waiter.wake) waiter.wake();
   }
   slots_.erase(slot);
-  known_[slot] = false;
+  flip_known(slot);
   ++changes_;
 }
 
-void TransactionLocks::changed(Slot slot) {
+void TransactionLocks::changed(Slot slot, State& state) {
   ++changes_;
-  const State& state = slots_[slot];
   if (!state.claims.empty() || !state.recorded.empty() || !state.waiters.empty()) return;
-  slots_.erase(slot);
-  known_[slot] = false;
+  const auto at = slots_.find(slot);
+  state.met.clear();
+  const bool is_small = std::max(state.claims.capacity(), state.voted.capacity()) <= kLocksOfSpareStateMax;
+  if (is_small && spare_.size() < kSpareStatesMax) spare_.push_back(std::move(at->second));
+  slots_.erase(at);
+  flip_known(slot);
+}
+
+uint32_t TransactionLocks::next_known(uint32_t from, uint32_t last) const {
+  for (; from <= last; from = (from / 64 + 1) * 64) {
+    const uint64_t bits = known_[from / 64] >> (from % 64);
+    if (bits != 0) return from + static_cast<uint32_t>(std::countr_zero(bits));
+  }
+  return from;
 }
 
 std::vector<protocol::SlotRange> TransactionLocks::without_locks(std::vector<protocol::SlotRange> slots) const {
@@ -235,10 +255,9 @@ std::vector<protocol::SlotRange> TransactionLocks::without_locks(std::vector<pro
   std::vector<protocol::SlotRange> free;
   for (const auto& [first, last] : slots) {
     uint32_t from = first;
-    for (auto at = slots_.lower_bound(first); at != slots_.end() && at->first <= last; ++at) {
-      const Slot locked = at->first;
+    for (uint32_t locked = next_known(from, last); locked <= last; locked = next_known(from, last)) {
       if (locked > from) free.push_back({static_cast<Slot>(from), static_cast<Slot>(locked - 1)});
-      from = uint32_t{locked} + 1;
+      from = locked + 1;
     }
     if (from <= last) free.push_back({static_cast<Slot>(from), last});
   }

@@ -12,10 +12,11 @@
 // Pure. Thread-safety: none; one owner.
 #pragma once
 
-#include <bitset>
+#include <array>
 #include <boost/unordered/unordered_flat_map.hpp>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <span>
 #include <vector>
@@ -39,7 +40,7 @@ class TransactionLocks {
   };
 
   // Whether a key of the slot is locked, or somebody waits for one.
-  [[nodiscard]] bool any(Slot slot) const { return known_[slot]; }
+  [[nodiscard]] bool any(Slot slot) const { return (known_[slot / 64] >> (slot % 64) & 1) != 0; }
   [[nodiscard]] bool empty() const { return slots_.empty(); }
   // The slots among `slots` for which any() is false.
   [[nodiscard]] std::vector<protocol::SlotRange> without_locks(std::vector<protocol::SlotRange> slots) const;
@@ -99,11 +100,11 @@ class TransactionLocks {
   // The slot has left this member.
   void forget(Slot slot);
 
-  // Calls visit(slot, lock) for each recorded lock.
+  // Calls visit(slot, lock) for each recorded lock, in no particular order of the slots.
   template <class Visit>
   void for_each_recorded(Visit&& visit) const {
     for (const auto& [slot, state] : slots_) {
-      for (const Recorded& lock : state.recorded) visit(slot, lock);
+      for (const Recorded& lock : state->recorded) visit(slot, lock);
     }
   }
 
@@ -141,11 +142,16 @@ class TransactionLocks {
                                       const Claim* own = nullptr);
   [[nodiscard]] static bool is_free(const State& state, std::span<const uint64_t> keys, Use use, uint64_t ticket);
   static void wake_next(const State& state, std::span<const uint64_t> keys);
-  [[nodiscard]] const State* find(Slot slot) const;
-  void changed(Slot slot);
+  [[nodiscard]] State* find(Slot slot) const;
+  [[nodiscard]] State& find_or_add(Slot slot);
+  void changed(Slot slot, State& state);
+  void flip_known(Slot slot) { known_[slot / 64] ^= uint64_t{1} << (slot % 64); }
+  [[nodiscard]] uint32_t next_known(uint32_t from, uint32_t last) const;  // above `last` if there is none
 
-  std::map<Slot, State> slots_;
-  std::bitset<kSlotCount> known_;  // of slots_
+  boost::unordered_flat_map<Slot, std::unique_ptr<State>> slots_;
+  std::array<uint64_t, kSlotCount / 64> known_{};  // a bit for each of slots_
+  // Every member needs a state for a moment in each slot of a transaction, so empty ones are used again.
+  std::vector<std::unique_ptr<State>> spare_;
   uint64_t last_ticket_ = 0;
   uint64_t changes_ = 0;
   mutable uint64_t looks_ = 0;
