@@ -2,66 +2,45 @@
 
 [loads-compressed]"""
 
-import json
-import os
-import pathlib
-import random
-import re
-import signal
 import unittest
 
-from caches import MB, NODES, cache, figures, send_all, settle
+from caches import NODES, figures
+from compressed_cache import BUDGET, MAXMEMORY, CompressedCache
 from harness import wait_for
 
-MAXMEMORY = 8 * MB
-BUDGET = 48 * MB + MAXMEMORY * 5 // 3  # the memory in which `maxmemory auto` would choose MAXMEMORY
 
+class FullCache(unittest.TestCase):
+    def fill(self, *node_options):
+        self.cluster = self.enterContext(CompressedCache(*node_options))
+        self.documents = self.cluster.fill()
+        self.assertGreater(min(figures(self.cluster, "compression_saved_bytes")), 3 * MAXMEMORY)
 
-class CompressedCache(unittest.TestCase):
-    def fill(self, cluster):
-        generator = random.Random(1)
-        rows = [json.dumps({"id": generator.randrange(10**6), "state": generator.choice(["open", "paid"]),
-                            "url": f"https://shop.example/orders/{number}"}) for number in range(20_000)]
+    def check(self, event):
+        left = self.cluster.documents()
+        self.assertGreater(left, 0.98 * self.documents, event)
+        self.assertLess(self.cluster.peak_bytes(), BUDGET, event)
+        self.documents = left
 
-        def command(number):
-            if number % 2 == 0:
-                return "SET", number, generator.randbytes(64)
-            if number % 10 == 1:
-                return "RPUSH", number, *generator.choices(rows, k=40)
-            return "SET", number, ",".join(generator.choices(rows, k=2000 if number % 100 == 3 else 80))
+    def test_restarts_and_a_repair_evict_almost_nothing(self):
+        self.fill()
+        cluster = self.cluster
+        cluster.restart()
+        self.check("a restart")
+        cluster.kill("n1")
+        cluster.start("n1")
+        wait_for("the new copy", lambda: cluster.settle() and min(figures(cluster, "used_memory")) > MAXMEMORY // 2, 60)
+        self.check("a repair")
+        cluster.restart("--rolling")
+        self.check("a rolling restart")
 
-        with cluster.client() as client:
-            send_all(client, [command(number) for number in range(13_000)], 50)
-            settle(cluster)
-            self.assertGreater(sum(figures(cluster, "evicted_keys", "stats")), 0)
-            self.assertGreater(min(figures(cluster, "compression_saved_bytes")), 3 * MAXMEMORY)
-            return client.call("DBSIZE")
-
-    def check(self, cluster, keys):
-        def is_whole():
-            status = cluster.status()
-            return status and status["reshard"]["state"] == "idle" and (
-                status["slots"]["served"], status["slots"]["short"]) == (16384, 0)
-        wait_for("three copies", lambda: is_whole() and min(figures(cluster, "used_memory")) > MAXMEMORY // 2, 60)
-        settle(cluster)
-        for node in NODES:
-            status = pathlib.Path(f"/proc/{cluster.pid(node)}/status").read_text()
-            self.assertLess(int(re.search(r"VmHWM:\s*(\d+)", status)[1]) << 10, BUDGET)
-        with cluster.client() as client:
-            left = client.call("DBSIZE")
-        self.assertGreater(left, 0.98 * keys)
-        return left
-
-    def test_a_restart_and_a_repair_evict_almost_nothing(self):
-        with cache(MAXMEMORY) as cluster:
-            keys = self.fill(cluster)
-            self.assertEqual(cluster.stop(), 0)
-            cluster.start()
-            keys = self.check(cluster, keys)
-            pid = cluster.pid(NODES[0])
-            os.kill(pid, signal.SIGKILL)
-            cluster.new_pid(NODES[0], pid)
-            self.check(cluster, keys)
+    def test_a_replay_of_the_logs_evicts_almost_nothing(self):
+        self.fill("--appendonly", "yes")
+        cluster = self.cluster
+        wait_for("the logs", lambda: all(one.get("log") == "counts" for one in cluster.settle()["members"]), 60, 0.1)
+        cluster.kill(*NODES)
+        cluster.start(*NODES)
+        wait_for("the replay", lambda: "slots were loaded from append-only logs" in cluster.run("status").stdout, 60)
+        self.check("a replay")
 
 
 if __name__ == "__main__":

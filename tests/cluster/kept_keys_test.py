@@ -7,12 +7,14 @@ import contextlib
 import itertools
 import json
 import os
+import pathlib
 import random
+import shutil
 import signal
 import threading
 import unittest
 
-from caches import MB, NODES, PATIENT, cache, info, names, present, send_all, write
+from caches import MB, NODES, PATIENT, cache, figures, info, names, present, send_all, write
 from harness import alive, wait_for
 from recover_test import COORDINATORS, OPTIONS, Coordinators, address, operator
 
@@ -105,10 +107,34 @@ class KeptKeys(unittest.TestCase):
         new = self.enterContext(Coordinators(cluster, "--founding", "recover", *map(str, PATIENT)))
         for name in COORDINATORS:
             new.start(name, os.path.join(cluster.directory, f"new-{name}"))
+        self.run_recover(self.recover_command())
 
+    def recover_from_disk(self):
+        """The nodes get less memory, so they evict as soon as they may. Only their files still have the settings."""
+        cluster, command = self.cluster, self.recover_command()
+        cluster.stop()
+        for name in COORDINATORS:
+            shutil.rmtree(os.path.join(cluster.directory, name))
+
+        def maps_found():
+            logs = pathlib.Path(cluster.directory).glob("n[123]/log")
+            return sum(path.read_bytes().count(b"found cluster map") for path in logs)
+        wanted = maps_found() + len(NODES)
+        cluster.options[cluster.options.index("--maxmemory") + 1] = str(MAXMEMORY * 98 // 100)
+        cluster.options += ["--founding", "recover"]
+        cluster.launch()
+        wait_for("the nodes to read their cluster maps", lambda: maps_found() >= wanted, 60)
+        self.run_recover(command)
+        wait_for("ready", lambda: "ready" in cluster.lines, 60)
+        wait_for("evictions", lambda: sum(figures(cluster, "evicted_keys", "stats")) > 0)
+
+    def recover_command(self):
+        return ["recover", "--yes", "--nodes", ",".join(address(self.cluster, name) for name in NODES),
+                "--coordinators", ",".join(f"{name}={address(self.cluster, name)}" for name in COORDINATORS)]
+
+    def run_recover(self, command):
         def attempt():
-            done = operator("recover", "--yes", "--nodes", ",".join(address(cluster, name) for name in NODES),
-                            "--coordinators", ",".join(f"{name}={address(cluster, name)}" for name in COORDINATORS))
+            done = operator(*command, "--dir", self.cluster.directory)
             return "holds a lease" not in done.stderr and done
         done = wait_for("the leases to expire", attempt, every=0.1)
         self.assertEqual(done.returncode, 0, done.stderr)
@@ -129,6 +155,8 @@ class KeptKeys(unittest.TestCase):
         self.cluster.options += OPTIONS
         self.cluster.start()
         self.check_turnovers(1, "a restart")
+        self.recover_from_disk()
+        self.check_turnovers(1, "a recovery from disk")
         self.recover()
         self.check_turnovers(1, "a recovery")
         with self.cluster.client() as client:
