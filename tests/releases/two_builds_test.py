@@ -10,6 +10,7 @@ import subprocess
 import time
 import unittest
 
+from compressed_cache import BUDGET, CompressedCache
 from harness import BINARY as OLD, Client, RedisError, wait_for
 from supervisor import NODES
 from upgrade_load import Load, logged_cluster
@@ -217,6 +218,21 @@ class TwoBuilds(unittest.TestCase):
         self.assertEqual(cluster.ask([("GET", key) for key in unruled]), [b"kept", b"kept"])
         self.assertEqual([name for name in cluster.ports if "malformed" in cluster.log(name)], [])
         self.assert_none_has_failed()
+
+    def test_a_full_compressed_cache_rolls_from_the_previous_release_and_back(self):
+        """[loads-compressed] [new-behaviour-waits]. Tokens are 1 % of the bytes, or 1 % of the keys.
+        Release 0.4.0 evicts about 2 % even when it copies from itself, so the rollback has a wider limit."""
+        for documents_per_token in (1, 100):
+            with self.subTest(documents_per_token), CompressedCache(program=PREVIOUS) as cluster:
+                for program, share in ((OLD, 0.98), (PREVIOUS, 0.95)):
+                    before = cluster.fill(documents_per_token)
+                    cluster.install(program)
+                    cluster.restart("--rolling")
+                    after, peak = cluster.documents(), cluster.peak_bytes()
+                    print(f"{program} has kept {after} of {before} documents, in at most {peak >> 20} MiB", flush=True)
+                    self.assertGreater(after, share * before)
+                    if program == OLD:
+                        self.assertLess(peak, BUDGET)
 
     def test_release_0_2_0_needs_one_last_full_restart(self):
         cluster = self.begin(RELEASED)

@@ -204,6 +204,7 @@ TEST_CASE("Move: only evictable keys make room, and the plan says so", "[move-fi
   REQUIRE(scene.say({"RING", "COPIES", "1"}) == "OK");
   scene.pass_ms(5000);
   scene.say({"SETRANGE", "{app}filler", "8000000", "x"});
+  // SETRANGE reserves twice the size. A move may use the free memory, and a quarter of the evictable bytes.
   for (int i = 0; i < 30; ++i) scene.say({"SETRANGE", concat("app:", i), "60000", "x"});
   const uint64_t used = scene.hosts().node(scene.member("app", 0))->store().memory.level();
   for (const std::string policy : {"volatile-lru", "allkeys-lru"}) {
@@ -214,6 +215,36 @@ TEST_CASE("Move: only evictable keys make room, and the plan says so", "[move-fi
     CHECK((plan.items.at(13).integer > 0) == (policy == "allkeys-lru"));
     CHECK(plan.items.back().text.starts_with("the keys do not fit") == (policy == "volatile-lru"));
   }
+}
+
+TEST_CASE("Move: beside kept keys it is refused before it would make a node refuse writes", "[kept-forecast]") {
+  MoveScene scene;
+  REQUIRE(scene.say({"RING", "COPIES", "1"}) == "OK");
+  REQUIRE(scene.say({"CONFIG", "SET", "evict-only", "db=1", "maxmemory-policy", "allkeys-lru"}) == "OK");
+  scene.pass_ms(5000);
+  scene.say({"SETRANGE", "{app}filler", "30000000", "x"});
+  for (int i = 0; i < 30; ++i) scene.say({"SETRANGE", concat("app:", i), "60000", "x"});
+  const node::Store& store = scene.hosts().node(scene.member("app", 0))->store();
+  uint64_t gain = 0;
+  for (Slot slot = 0; slot < kSlotCount; ++slot) {
+    const node::Store& head = scene.hosts().node_of(scene.table().head(slot))->store();
+    if (&head != &store) gain += head.database()->slot_bytes(slot, 0);
+  }
+  const auto plan_filling = [&](uint64_t percent) {
+    const uint64_t maxmemory = (store.memory.kept_bytes() + gain) * 100 / percent;
+    REQUIRE(scene.say({"CONFIG", "SET", "maxmemory", concat(maxmemory)}) == "OK");
+    scene.pass_ms(50);
+    REQUIRE(store.memory.stored_bytes().all + gain < store.memory.stored_bytes().usable);
+    return std::string(scene.rules("ADD", "PLAN").items.back().text);
+  };
+  CHECK_THAT(plan_filling(97), Catch::StartsWith("the keys do not fit"));
+  CHECK_THAT(scene.rules("ADD", "MOVE").text, Catch::StartsWith("ERR the keys do not fit"));
+  CHECK(plan_filling(93).empty());
+  const uint64_t before = scene.digest();
+  scene.begin_move();
+  scene.end_move();
+  CHECK(scene.digest() == before);
+  CHECK(scene.say({"SET", "app:new", "v"}) == "OK");
 }
 
 TEST_CASE("Move: the status shows it") {
