@@ -7,18 +7,38 @@
 namespace chainring::cli {
 namespace {
 
-constexpr size_t kShownNameBytesMin = 12, kShownNameBytesMax = 128;
+constexpr size_t kNameWidthMin = 12, kNameWidthMax = 128;
+
+// The first byte of a character stands for its whole width. All wide characters have three or four bytes in UTF-8.
+size_t width_of_byte(char byte) {
+  const auto code = static_cast<uint8_t>(byte);
+  if ((code & 0xc0) == 0x80) return 0;
+  return code >= 0xe0 ? 2 : 1;
+}
+
+size_t width_of_text(std::string_view text) {
+  size_t width = 0;
+  for (const char byte : text) width += width_of_byte(byte);
+  return width;
+}
+
+// The number of bytes of the longest beginning that fits.
+size_t fitting_bytes(std::string_view text, size_t width) {
+  size_t bytes = 0;
+  for (; bytes < text.size() && width_of_byte(text[bytes]) <= width; ++bytes) width -= width_of_byte(text[bytes]);
+  return bytes;
+}
 
 // Names often differ only at their ends, so both ends stay.
 std::string cut_in_middle(std::string_view name, size_t width) {
   constexpr std::string_view kMark = "...";
-  if (name.size() <= width) return std::string(name);
-  const auto is_within_character = [&](size_t at) { return (static_cast<uint8_t>(name[at]) & 0xc0) == 0x80; };
-  size_t head = (width - kMark.size()) / 3;
-  size_t tail = name.size() - (width - kMark.size() - head);
-  while (head > 0 && is_within_character(head)) --head;
-  while (tail < name.size() && is_within_character(tail)) ++tail;
-  return concat(name.substr(0, head), kMark, name.substr(tail));
+  const size_t whole = width_of_text(name);
+  if (whole <= width) return std::string(name);
+  const std::string_view head = name.substr(0, fitting_bytes(name, (width - kMark.size()) / 3));
+  const size_t room = width - kMark.size() - width_of_text(head);
+  std::string_view tail = name.substr(fitting_bytes(name, whole - room));
+  if (width_of_text(tail) > room) tail.remove_prefix(fitting_bytes(tail, 2));  // a wide character lay on the edge
+  return concat(head, kMark, tail);
 }
 
 }  // namespace
@@ -28,7 +48,7 @@ std::string fitted_table(std::vector<std::vector<std::string>> rows, size_t widt
   const std::vector<std::string>& headings = rows.front();
   const auto width_of = [&](size_t column) {
     size_t widest = 0;
-    for (const auto& row : rows) widest = std::max(widest, row[column].size());
+    for (const auto& row : rows) widest = std::max(widest, width_of_text(row[column]));
     return widest;
   };
   const auto room_for_names = [&] {
@@ -42,7 +62,7 @@ std::string fitted_table(std::vector<std::vector<std::string>> rows, size_t widt
     if (column == std::ssize(headings)) continue;
     for (auto& row : rows) row.erase(row.begin() + column);
   }
-  const size_t room = std::clamp(room_for_names(), kShownNameBytesMin, kShownNameBytesMax);
+  const size_t room = std::clamp(room_for_names(), kNameWidthMin, kNameWidthMax);
   for (auto& row : rows) row.back() = cut_in_middle(row.back(), room);
   TextTable table(headings);
   for (size_t i = 1; i < rows.size(); ++i) table.add(std::move(rows[i]));

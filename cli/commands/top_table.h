@@ -1,5 +1,6 @@
 // Fits a table of figures and names into the width of a terminal. The name is the last column, so that a long or wide
-// one cannot shift the figures. A byte counts as one column, which no character exceeds.
+// one cannot shift the figures. A character of three or four bytes counts as two columns, as those of Chinese, Japanese
+// and Korean take. Any other character counts as one.
 //
 // Thread-safety: pure functions.
 #pragma once

@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "cli/commands/top_kinds.h"
+#include "cli/commands/top_table.h"
 
 #include <catch2/catch.hpp>
 
@@ -29,7 +30,8 @@ TEST_CASE("top_text: all lists fit into 80 by 24, and only names are cut") {
   CHECK(std::ranges::count(text, '\n') < 24);
   CHECK(text.find("\\x") == std::string::npos);
   std::istringstream lines(text);
-  for (std::string line; std::getline(lines, line);) CHECK(line.size() <= 80);
+  const auto begins_character = [](char byte) { return (static_cast<uint8_t>(byte) & 0xc0) != 0x80; };
+  for (std::string line; std::getline(lines, line);) CHECK(std::ranges::count_if(line, begins_character) <= 80);
   for (const char* part : {"(rest)\n", "...x", ":*:end\n", "WAIT FOR", "BY REQUESTS", "BY BYTES", "LARGEST", "LOCKS",
                            "chainring rules add '(ann'\\''s:*):**' --port 7\n"})
     CHECK_THAT(text, Catch::Contains(part));
@@ -37,6 +39,15 @@ TEST_CASE("top_text: all lists fit into 80 by 24, and only names are cut") {
 
   report.rules[0].is_too_large = true;
   CHECK_THAT(top_text(report, {}) + top_json(report, {}), !Catch::Contains("rules add"));
+}
+
+TEST_CASE("fitted_table: a name is cut by its width on the screen") {
+  const auto shown = [](const char* name, size_t width) { return fitted_table({{"N"}, {name}}, width).substr(2); };
+  CHECK(shown("一二三四五六七八", 16) == "一二三四五六七八\n");
+  CHECK(shown("一二三四五六七八", 15) == "一二...五六七八\n");
+  CHECK(shown("一二三四五六七八", 14) == "一...五六七八\n");
+  CHECK(shown("üüüüüüüüüüüü", 12) == "üüüüüüüüüüüü\n");
+  CHECK(shown("abcdefghijklm", 12) == "abc...hijklm\n");
 }
 
 TEST_CASE("top_text: names the kept kinds that fit, and the saving of compression", "[kept-shown]") {
