@@ -19,8 +19,10 @@ void LoadExcuses::on_load(MemberId member, const protocol::NodeLoad& load, Micro
   loads_[member] = {now, load.bytes, std::ranges::any_of(load.hot_slots, overloads)};
 }
 
-// A fault of the network never raises the traffic.
-void LoadExcuses::advance(bool is_slow, Micros now) {
+// A fault of the network never raises the traffic. The nodes' figures leave out the values that a move carries, so a
+// large move is a surge of its own.
+void LoadExcuses::advance(bool is_slow, bool keys_move, Micros now) {
+  if (keys_move && moving_bytes_ >= kSurgeBytesMin) move_counts_until_ = now + kTrafficComparedOver;
   std::erase_if(loads_, [&](const auto& one) { return now - one.second.at > kTrafficComparedOver; });
   std::erase_if(totals_, [&](const Sample& total) { return now - total.at > kTrafficComparedOver; });
   uint64_t bytes = 0;
@@ -31,7 +33,8 @@ void LoadExcuses::advance(bool is_slow, Micros now) {
     surge_began_at_ = now;
     surge_from_ = std::max(kSurgeBytesMin, 2 * totals_.front().bytes);
   }
-  const bool surges = std::ranges::any_of(totals_, [this](const Sample& total) { return total.bytes >= surge_from_; });
+  const bool surges = now < move_counts_until_ ||
+                      std::ranges::any_of(totals_, [this](const Sample& total) { return total.bytes >= surge_from_; });
   if (!surges || now - surge_began_at_ > kTroubleCountsFor) surge_from_ = 0;
 }
 

@@ -1,5 +1,5 @@
-// Tells whether the load of clients explains why a host is slow [load-is-no-fault]. Excluding such a host would only
-// move the load to the next one.
+// Tells whether the load of clients or a move of keys explains why a host is slow [load-is-no-fault]. Excluding such a
+// host would only move the load to the next one.
 //
 // Volatile. Pure: time is an argument. Thread-safety: none; one owner.
 #pragma once
@@ -14,8 +14,10 @@ namespace chainring::coordinator {
 class LoadExcuses {
  public:
   void on_load(MemberId member, const protocol::NodeLoad& load, Micros now);
+  // A move of keys is about to begin, and will carry so many bytes.
+  void on_key_move(uint64_t bytes) { moving_bytes_ = bytes; }
   // Call it regularly. `is_slow` says whether some host or link is slow.
-  void advance(bool is_slow, Micros now);
+  void advance(bool is_slow, bool keys_move, Micros now);
 
   [[nodiscard]] bool has_hot_slot(std::string_view host, const WitnessBook& book) const;
   // Whether the slowness began with a surge of traffic that still lasts. That excuses it for a minute at most.
@@ -31,6 +33,8 @@ class LoadExcuses {
   std::deque<Sample> totals_;  // of the cluster, for as long as pings take to show slowness
   uint64_t surge_from_ = 0;    // the traffic below which the surge is over
   Micros surge_began_at_ = 0;
+  uint64_t moving_bytes_ = 0;  // of the last move that this leader has begun
+  Micros move_counts_until_ = 0;
   bool was_slow_ = false;
 };
 

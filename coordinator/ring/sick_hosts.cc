@@ -244,7 +244,8 @@ void SickHosts::begin_waits(Micros now) {
 bool SickHosts::judge(Micros now) {
   judged_at_ = now;
   update_faults(now);
-  excuses_.advance(std::ranges::any_of(faults_, [](const auto& one) { return is_slowness(one.first.kind); }), now);
+  const bool is_slow = std::ranges::any_of(faults_, [](const auto& one) { return is_slowness(one.first.kind); });
+  excuses_.advance(is_slow, ring_.is_moving_keys(), now);
   const std::set<MemberId> excluded = faults_.empty() ? std::set<MemberId>() : members_to_exclude(now);
   std::erase_if(faults_, [](const auto& one) { return one.second.is_over && one.second.excluded == kNoMember; });
   begin_waits(now);
