@@ -436,9 +436,15 @@ void Cluster::judge_waits(RunReport& report) {
     const auto is_ahead = [&](const Notebook::AllSlotsCall& call) {
       return call.client == operation.client && call.called <= operation.called && operation.called < call.answered;
     };
-    const bool needs_all_slots =
-        is_flush || (waited > most && std::ranges::any_of(notebook_.all_slots_calls, is_ahead));
     const bool may_meet_a_move = notebook_.keys_move && operation.called < notebook_.at_rest_from;
+    // During a move, a FLUSHALL is one transaction, so every client waits for it [move-waits-for-visits].
+    const auto holds_all_slots = [&](const Operation& other) {
+      return other.kind == Operation::Kind::flush && other.called < ended && began < other.returned;
+    };
+    const bool needs_all_slots =
+        is_flush ||
+        (waited > most && (std::ranges::any_of(notebook_.all_slots_calls, is_ahead) ||
+                           (may_meet_a_move && std::ranges::any_of(notebook_.operations, holds_all_slots))));
     const Micros allowed = most + (needs_all_slots ? kAllSlotsMost : 0) + (may_meet_a_move ? kFetchWaitMost : 0);
     if (!is_judged || waited <= allowed) continue;
     violate(concat("a client of a router waited for ", waited, " microseconds; ", allowed,
