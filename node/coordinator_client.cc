@@ -155,6 +155,8 @@ void CoordinatorClient::tick(bool stopping) {
     const MovedKeysCheck::Marks marks{append_log_.marks(), append_log_.synced_marks()};
     protocol::RulesChecked statement = moved_keys_check_.statement(chains, view_.table, view_.self, marks);
     statement.move = move_walk_.report();
+    if (map_file_.lacks_move())
+      statement.move.obstacle = concat("node ", view_.identity.id, " has not written the cluster map to its disk yet");
     link_.link().send(protocol::FrameType::rules_checked, statement);
   }
 }

@@ -27,6 +27,13 @@ constexpr std::string_view kStillLooking =
     "TRYAGAIN the keys are still being checked; send the command again to get the result";
 static_assert(kStillLooking.starts_with(protocol::phrases::kStillChecking));
 
+// [names-need-rights]. `user` is null if it is not limited.
+bool reads_all_keys(const protocol::UserRef& user) {
+  return user == nullptr || std::ranges::any_of(user->rights().selectors(), [](const protocol::Selector& selector) {
+           return selector.allows_all_keys(protocol::KeyAccess::read);
+         });
+}
+
 // The change request in `args`, the verb first. It is validated when it is applied.
 std::optional<ReshardEntry> parse_ring_request(std::span<const std::string_view> args) {
   ReshardEntry entry;
@@ -303,7 +310,8 @@ void RingRequests::run_rules(const LeaderRequest& request, std::span<const std::
   }
   const bool moves_nothing = ring_.ranges().empty() || ring_.rules_after(*entry) == ring_.rules();
   if (entry->phase == protocol::RulesPhase::plan && moves_nothing) return replies_.done(request.origin, plan_reply({}));
-  propose(request.origin, *entry);
+  if (const auto index = propose(request.origin, *entry))
+    proposed_.at(*index).reads_all_keys = reads_all_keys(request.user);
 }
 
 // An operator's change request was applied. It is answered now, or when the change of rules that it began has ended.
@@ -320,7 +328,7 @@ void RingRequests::applied(raft::Index index, const std::optional<RequestOutcome
     return;
   }
   const bool expired = outcome && outcome->expired;
-  replies_.answer(waiting.mapped(), expired ? ReplyStatus::expired : ReplyStatus::done,
+  replies_.answer(waiting.mapped().origin, expired ? ReplyStatus::expired : ReplyStatus::done,
                   outcome ? std::string_view(outcome->reply.resp) : "+OK\r\n");
 }
 
@@ -330,7 +338,6 @@ void RingRequests::on_rules_outcome(const RulesOutcomeEntry& outcome) {
   std::string reply = ":1\r\n";
   if (!outcome.refusal.empty()) {
     env_.log.info(concat("the change of placement rules or lock patterns was refused: ", outcome.refusal));
-    reply = protocol::error_reply(concat("ERR ", outcome.refusal));
   } else if (outcome.is_plan) {
     reply = plan_reply(outcome.estimate);
   } else if (ring_.is_moving_keys()) {
@@ -340,7 +347,12 @@ void RingRequests::on_rules_outcome(const RulesOutcomeEntry& outcome) {
   }
   std::erase_if(pending_rules_replies_, [&](const PendingRulesReply& pending) {
     if (pending.change != outcome.change) return false;
-    replies_.done(pending.origin, reply);
+    if (outcome.refusal.empty()) {
+      replies_.done(pending.origin, reply);
+    } else {
+      const std::string why = pending.reads_all_keys ? outcome.refusal : without_names_of_keys(outcome.refusal);
+      replies_.done(pending.origin, protocol::error_reply(concat("ERR ", why)));
+    }
     return true;
   });
 }
@@ -367,7 +379,7 @@ Micros RingRequests::next_tick() const {
 void RingRequests::abort_requests() {
   for (const auto& [index, stopper] : std::exchange(stoppers_, {}))
     replies_.answer(stopper.origin, ReplyStatus::bounced, {});
-  for (const auto& [index, origin] : std::exchange(proposed_, {})) replies_.outcome_unknown(origin);
+  for (const auto& [index, asker] : std::exchange(proposed_, {})) replies_.outcome_unknown(asker.origin);
   for (const PendingRulesReply& pending : std::exchange(pending_rules_replies_, {})) {
     replies_.answer(pending.origin, ReplyStatus::bounced, {});  // the client's router sends it again
   }

@@ -35,7 +35,7 @@ class RingRequests {
   // The operator is answered when the entry is applied, or at once when Raft does not take it.
   std::optional<raft::Index> propose(const Origin& origin, const auto& entry) {
     const auto index = group_.propose(entry);
-    if (index) proposed_.emplace(*index, origin);
+    if (index) proposed_.emplace(*index, Asker{origin});
     if (!index) replies_.answer(origin, ReplyStatus::bounced, {});
     return index;
   }
@@ -46,9 +46,13 @@ class RingRequests {
   void abort_requests();  // at the end of the term
 
  private:
-  // A request of an operator that is answered when the change of the placement rules has ended.
-  struct PendingRulesReply {
+  struct Asker {
     Origin origin;
+    bool reads_all_keys = false;  // set only for a change of the rules, whose refusal may name keys
+  };
+
+  // A request of an operator that is answered when the change of the placement rules has ended.
+  struct PendingRulesReply : Asker {
     TableVersion change = 0;
     Micros until = 0;
   };
@@ -78,7 +82,7 @@ class RingRequests {
   Replies& replies_;
   PromisedRestarts& restarts_;
   const RingState& ring_ = state_.ring();
-  std::map<raft::Index, Origin> proposed_;
+  std::map<raft::Index, Asker> proposed_;
   std::map<raft::Index, Stopper> stoppers_;
   Micros tell_at_ = 0;  // when the routers of waiting requests are next told to wait on
   std::vector<PendingRulesReply> pending_rules_replies_;

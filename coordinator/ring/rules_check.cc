@@ -10,6 +10,10 @@ namespace {
 
 constexpr std::string_view kExportIsRunning =
     "an export or a FLUSHALL is running or has just ended, and keys cannot move meanwhile";
+// The beginnings of the refusals that go on with names of keys. The last single quote of a refusal ends these names.
+constexpr std::string_view kLockIsInTheWay = "a lock matches the pattern and is still held";
+constexpr std::string_view kKeyIsInTheWay = "a key matches the pattern and still exists";
+constexpr std::string_view kKeysWouldMove = "the rules would move existing keys to other slots";
 
 // Makes a key printable as a part of a line.
 std::string shown(std::string_view key) {
@@ -21,6 +25,13 @@ std::string shown(std::string_view key) {
 }
 
 }  // namespace
+
+std::string without_names_of_keys(std::string_view refusal) {
+  for (const std::string_view beginning : {kLockIsInTheWay, kKeyIsInTheWay, kKeysWouldMove}) {
+    if (refusal.starts_with(beginning)) return concat(beginning, refusal.substr(refusal.rfind('\'') + 1));
+  }
+  return std::string(refusal);
+}
 
 void SeenRulesChange::follow(const RingState& ring, Micros now) {
   if (ring.rules_change().since == version) return;
@@ -42,13 +53,17 @@ bool RulesCheck::has_checked_keys(const protocol::TableRange& range, TableVersio
   return next > range.last;
 }
 
-// [move-waits-for-visits]
-bool RulesCheck::waits_for_visit(const RingState& ring) const {
-  return ring.key_move().phase == protocol::RulesPhase::prepare &&
-         std::ranges::any_of(statements_, [&](const auto& one) {
-           const Member* const member = ring.member(one.first);
-           return member != nullptr && member->is_there() && one.second.move.is_visited;
-         });
+// Why a move that is being prepared may not begin yet [move-waits-for-visits, move-on-disk]; empty if it may.
+std::string_view RulesCheck::why_move_waits(const RingState& ring) const {
+  if (ring.key_move().phase != protocol::RulesPhase::prepare) return {};
+  for (const auto& [id, statement] : statements_) {
+    const Member* const member = ring.member(id);
+    if (member == nullptr || !member->is_there()) continue;
+    if (statement.move.is_visited) return kExportIsRunning;
+    if (statement.change == ring.rules_change().since && !statement.move.obstacle.empty())
+      return statement.move.obstacle;
+  }
+  return {};
 }
 
 RulesCheck::Progress RulesCheck::progress(const RingState& ring) const {
@@ -68,7 +83,7 @@ RulesCheck::Progress RulesCheck::progress(const RingState& ring) const {
       if (run.epoch == range.epoch && shared > 0) progress.slots_left -= static_cast<uint32_t>(shared);
     }
   }
-  if (waits_for_visit(ring)) progress.obstacle = kExportIsRunning;
+  if (const std::string_view why = why_move_waits(ring); !why.empty()) progress.obstacle = why;
   if (std::ranges::any_of(ring.ranges(), [&](const auto& range) { return ring.lost(range); }))
     progress.obstacle = "every copy of some slots is lost: restore them or run chainring serve-empty";
   return progress;
@@ -86,8 +101,8 @@ std::optional<RulesOutcomeEntry> RulesCheck::decide(const RingState& ring, const
   outcome.change = seen_.version;
   outcome.planned_on = ring.ranges_version();
   if (locks.in_the_way) {
-    outcome.refusal = concat("a lock matches the pattern and is still held: '", shown(*locks.in_the_way),
-                             "'. Try again when all such keys are released");
+    outcome.refusal =
+        concat(kLockIsInTheWay, ": '", shown(*locks.in_the_way), "'. Try again when all such keys are released");
     return outcome;
   }
   const bool of_locks = std::ranges::count_if(ring.rules(), protocol::is_lock_rule) !=
@@ -96,16 +111,16 @@ std::optional<RulesOutcomeEntry> RulesCheck::decide(const RingState& ring, const
     if (statement.change != seen_.version || !statement.found) continue;
     if (of_locks) {
       outcome.refusal = concat(
-          "a key matches the pattern and still exists: '", shown(statement.example),
+          kKeyIsInTheWay, ": '", shown(statement.example),
           "'. Try again when all such keys are released or deleted in every database, or choose a narrower pattern");
       return outcome;
     }
-    outcome.refusal = concat("the rules would move existing keys to other slots, such as '", shown(statement.example),
+    outcome.refusal = concat(kKeysWouldMove, ", such as '", shown(statement.example),
                              "': run chainring rules with --move to move them, or delete them and try again");
     return outcome;
   }
-  bool complete = !locks.is_open;
-  if (waits_for_visit(ring)) complete = false;
+  const std::string_view obstacle = why_move_waits(ring);
+  bool complete = !locks.is_open && obstacle.empty();
   for (const protocol::TableRange& range : ring.ranges()) {
     if (ring.lost(range) && ring.is_moving_keys()) return std::nullopt;
     if (ring.lost(range)) {  // moves of slots must not wait for an operator's decision that may never come
@@ -133,7 +148,7 @@ std::optional<RulesOutcomeEntry> RulesCheck::decide(const RingState& ring, const
     return std::nullopt;
   }
   outcome.refusal = "some slots are not served, so their keys could not be checked: RING STATUS shows which";
-  if (waits_for_visit(ring)) outcome.refusal = concat(kExportIsRunning, "; try again later");
+  if (!obstacle.empty()) outcome.refusal = concat(obstacle, "; try again later");
   return outcome;
 }
 

@@ -25,6 +25,9 @@ struct SeenRulesChange {
   void follow(const RingState& ring, Micros now);
 };
 
+// The refusal of a change, for a user who may not read all keys [names-need-rights].
+[[nodiscard]] std::string without_names_of_keys(std::string_view refusal);
+
 class RulesCheck {
  public:
   // A change that cannot be decided for so long, because slots are not served, is given up. When slots are lost, it is
@@ -53,7 +56,7 @@ class RulesCheck {
 
  private:
   [[nodiscard]] bool has_checked_keys(const protocol::TableRange& range, TableVersion change) const;
-  [[nodiscard]] bool waits_for_visit(const RingState& ring) const;
+  [[nodiscard]] std::string_view why_move_waits(const RingState& ring) const;
 
   std::map<MemberId, protocol::RulesChecked> statements_;  // about the change under way
   SeenRulesChange& seen_;

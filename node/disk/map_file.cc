@@ -26,6 +26,11 @@ bool is_loaded_by(const protocol::TableMessage& table, const CopyName& copy) {
   return std::ranges::count(table.members, copy.id, &protocol::TableMember::incarnation) != 0;
 }
 
+// The move of keys that a recovery from this map would begin; 0: none.
+TableVersion prepared_move(const protocol::TableMessage& table) {
+  return table.move.phase == protocol::RulesPhase::prepare ? table.rules_change : 0;
+}
+
 protocol::TableStatement statement_of_file(const NodeView& view, const StoredMap& map) {
   return {.wire_version = std::max(map.wire_version, oldest_spoken(view.version.release().newest)),
           .name = view.identity.id,
@@ -101,8 +106,17 @@ bool MapFile::is_urgent(const StoredMap& stored) const {
   if (stored.wire_version < kGroupsVersion) return false;
   if (stored.table.version == 0) return saves_slots();
   if (stored.table.rules != view_.table.message().rules) return true;
+  if (prepared_move(stored.table) != prepared_move(view_.table.message())) return true;
   return (has_keys_ && !stored.has_keys) || stored.user_list.revision < view_.kept_users.revoked_at ||
          (stored.table.version != view_.table.version() && saves_slots());
+}
+
+// A disk that refuses writes holds no move up, like a log that is behind [rules-after-logs].
+bool MapFile::lacks_move() const {
+  const TableVersion move = prepared_move(view_.table.message());
+  if (move == 0 || disk_ == nullptr || has_failed_ || !view_.settings.flag(Setting::appendonly)) return false;
+  const auto stored = stored_.find(view_.identity.cluster_id);
+  return stored == stored_.end() || prepared_move(stored->second.table) != move;
 }
 
 bool MapFile::is_outdated(const StoredMap& stored) const {

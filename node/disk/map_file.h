@@ -42,6 +42,8 @@ class MapFile {
 
   // An error if the directory is from a later cluster version. The node then has to exit [misfit-refuses].
   [[nodiscard]] const Status& misfit() const { return misfit_; }
+  // Whether a move of keys is being prepared, and the file does not show that yet [move-on-disk].
+  [[nodiscard]] bool lacks_move() const;
   // Whether add_to() reports the files of the directory.
   [[nodiscard]] bool has_read() const { return has_read_; }
   void add_to(protocol::DiskReport& report) const;

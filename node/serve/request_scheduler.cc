@@ -182,7 +182,12 @@ std::optional<Wait> RequestScheduler::wait_for_script(const Request& request, st
 
 [[gnu::noinline]] std::optional<Wait> RequestScheduler::run_special(Request& request, bool in_turn) {
   const protocol::CommandSpec& command = *request.command;
+  // [move-waits-for-visits]. An export asks several times within request-timeout-ms, and a flush does not pause.
+  const auto note_visit = [&] {
+    visited_until_ = std::max(visited_until_, view_.now.mono + view_.request_timeout() / (is_export(request) ? 1 : 8));
+  };
   if (is_export(request) && equals_ignoring_case(request.args[3], "settled")) {
+    note_visit();
     const bool waits = has_writes_under_way(request.slot);
     store_.committer.answer(request, 0, waits ? "-TRYAGAIN writes are still in flight\r\n" : "+OK\r\n");
     return request.source->after_try(request, true);
@@ -194,9 +199,8 @@ std::optional<Wait> RequestScheduler::wait_for_script(const Request& request, st
     return request.source->after_try(request, true);
   }
   if (is_export(request) || protocol::covers_keyspace(command)) {
-    // [move-waits-for-visits]. An export pauses while its receiver is slow, and a flush does not.
     if (view_.table.placement().is_moving()) return request.source->after_try(request, false);
-    visited_until_ = std::max(visited_until_, view_.now.mono + view_.request_timeout() / (is_export(request) ? 1 : 8));
+    note_visit();
   }
   if (command.routing == protocol::Routing::channel) {
     run_on_channels(request);

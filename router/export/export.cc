@@ -9,7 +9,7 @@
 namespace chainring::router {
 namespace {
 
-constexpr uint32_t kPauseLeg = UINT32_MAX;
+constexpr uint32_t kPauseLeg = UINT32_MAX, kVisitLeg = UINT32_MAX - 1;
 // What a round aims at. While writes wait for the export, it hurries.
 constexpr size_t kRoundBytes = size_t{16} << 10;
 constexpr size_t kStillRoundBytes = size_t{512} << 10;
@@ -85,7 +85,7 @@ void Export::start(Micros now) {
   try_again(now);
 }
 
-void Export::try_again(Micros /*now*/) {
+void Export::try_again(Micros now) {
   // A router that stops waits for clients only, and for what its disk has been given.
   if (state_.stopping && command_ == protocol::CommandId::bgsave && stage_ != Stage::finished) {
     return fail("this router is stopping");
@@ -101,6 +101,7 @@ void Export::try_again(Micros /*now*/) {
     engine::BackupConfig config{.is_point_in_time = still_, .lock_prefixes = table.lock_prefixes};
     config.add_map_rules(table.rules);
     walk_.add_config(config);
+    delay_visit(now);
   }
   // A key that was read, deleted, and made again under other rules could be read again in another slot.
   if (table.rules != *rules_ || table.move.era != era_)
@@ -129,8 +130,14 @@ void Export::check_wait(Micros now) {
   step_at_ = now + kLookAtMoveEvery;
 }
 
+// [move-waits-for-visits]. A head holds moves back for request-timeout-ms after each read. So an export that reads no
+// slot, because its sink is slow or because it has come to the locks, asks a head whose answer it does not need.
+void Export::delay_visit(Micros now) {
+  visit_at_ = now + services_.clients.env().settings.number(Setting::request_timeout_ms) * kMicrosPerMilli / 4;
+}
+
 Micros Export::next_attempt() const {
-  return pause_ && !waits_for_move() ? std::min(step_at_, pause_->next_tick()) : step_at_;
+  return std::min({step_at_, visit_at_, pause_ && !waits_for_move() ? pause_->next_tick() : kNever});
 }
 
 void Export::time_passed(Micros now) {
@@ -138,6 +145,10 @@ void Export::time_passed(Micros now) {
   if (pause_) {
     if (const Status lasts = pause_->check(now); !lasts.ok()) return end(lasts);
     if (now >= pause_->next_request()) submit_leg(kPauseLeg, kRingPlace, Leg::write, pause_->request(now), now);
+  }
+  if (now >= visit_at_) {
+    delay_visit(now);
+    submit_leg(kVisitLeg, 0, Leg::read, ExportRead{ExportRead::Kind::settle, 0}.request(), now);
   }
   if (now >= step_at_) step(now);
 }
@@ -178,10 +189,12 @@ void Export::begin_round(Micros now) {
   round_ = {.reads = walk_.next_round(round_reads_), .began_at = now};
   if (round_.reads.empty()) {
     stage_ = Stage::read;
+    visit_at_ = kNever;
     if (pause_) pause_->release();
     return;
   }
   step_at_ = deadline_;  // legs that wait in line at a node have none
+  if (is_slot(round_.reads.front().place)) delay_visit(now);
   for (const ExportRead& read : round_.reads) {
     db_ = read.db;
     submit_leg(static_cast<uint32_t>(round_.missing++), read.place, Leg::read, read.request(), now);
@@ -189,6 +202,7 @@ void Export::begin_round(Micros now) {
 }
 
 void Export::leg_ended(uint32_t leg, Ending /*ending*/, std::string_view reply, Micros now) {
+  if (leg == kVisitLeg) return;
   if (pause_ && leg == kPauseLeg) {
     if (const Status lasts = pause_->check(now); !lasts.ok()) return end(lasts);
     if (!reply.starts_with('+')) return fail(concat("writes could not be paused: ", error_text(reply)));

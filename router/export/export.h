@@ -46,6 +46,7 @@ class Export final : public Operation {
   [[nodiscard]] std::string refusal() const;
   [[nodiscard]] bool waits_for_move() const;
   void check_wait(Micros now);
+  void delay_visit(Micros now);
   void step(Micros now);
   void begin_round(Micros now);
   void end_round(Micros now);
@@ -63,6 +64,7 @@ class Export final : public Operation {
   Micros started_at_ = 0;
   Micros step_at_ = 0;
   Micros sink_deadline_ = 0;
+  Micros visit_at_ = kNever;  // unless a slot is read before
   // Of the first table.
   std::optional<std::vector<std::string>> rules_;
   uint64_t generation_ = 0;

@@ -175,7 +175,9 @@ protocol::UserRef Judge::user_of_scripts(Ticket ticket) const {
   if (!client->login.is_limited) return nullptr;
   const CommandSpec* const sent = sent_at(*client, ticket.position);
   const bool may_run_scripts = sent == nullptr || sent->id == CommandId::exec || protocol::runs_script(*sent);
-  return may_run_scripts ? client->login.user : nullptr;
+  if (may_run_scripts) return client->login.user;
+  // The refusal of these commands names keys only to some users [names-need-rights].
+  return sent->id == CommandId::ring_rules || sent->id == CommandId::ring_locks ? client->login.user : nullptr;
 }
 
 bool Judge::is_orphan(Ticket ticket) const {

@@ -1,6 +1,7 @@
 // New placement rules move their keys in a whole cluster (docs/design/moving-keys.md).
 #include <set>
 
+#include "node/disk/map_format.h"
 #include "tests/sim/misplaced_key.h"
 #include "tests/sim/stop_scene.h"
 
@@ -13,7 +14,8 @@ class MoveScene : public StopScene {
  public:
   static constexpr int kJobs = 2000;
 
-  explicit MoveScene(bool logs = false) : StopScene(3, {.nodes = 3, .routers = 1, .saves = logs, .logs = logs}) {
+  explicit MoveScene(bool logs = false) : MoveScene(Shape{.nodes = 3, .routers = 1, .saves = logs, .logs = logs}) {}
+  explicit MoveScene(const Shape& shape) : StopScene(3, shape) {
     std::vector<Command> jobs;
     for (int i = 0; i < kJobs; ++i) jobs.push_back({"SET", concat("app:", i), concat(i)});
     REQUIRE(ask(0, jobs).value().text == "OK");
@@ -36,6 +38,12 @@ class MoveScene : public StopScene {
     wait([&] { return hosts().leader() != nullptr && !ring().is_moving_keys(); });
     pass_ms(50);
     CHECK(misplaced_key(hosts()).empty());
+  }
+  // The values do not compress.
+  void add_long_values(std::string_view prefix, int count, size_t bytes) {
+    std::string value(bytes, ' ');
+    for (char& byte : value) byte = static_cast<char>(world().random().next());
+    for (int i = 0; i < count; ++i) REQUIRE(say({"SET", concat(prefix, i), value}) == "OK");
   }
   void pass_ms(int length) { world().run_until(world().now() + length * kMicrosPerMilli); }
 
@@ -186,6 +194,63 @@ TEST_CASE("Move: it waits for an export, and no key escapes a FLUSHALL", "[move-
   CHECK(scene.say({"FLUSHALL"}) == "OK");
   scene.end_move();
   CHECK(scene.keys() == 0);
+}
+
+TEST_CASE("Move: it waits for an export that stalls", "[move-waits-for-visits]") {
+  MoveScene scene(Shape{.nodes = 3, .routers = 1, .saves = true});
+  scene.add_long_values("long:", 40, 250'000);
+  constexpr Micros kStall = 10 * kMicrosPerSecond;
+  scene.stall_disk(scene.hosts().routers().front(), kStall);
+  const Micros began = scene.world().now();
+  const PipelineCaller& saver = scene.begin(0, {{"SAVE"}});
+  scene.pass_ms(6000);
+  scene.begin_move();
+  CHECK(scene.world().now() > began + kStall);
+  scene.wait([&] { return saver.reply().has_value(); });
+  CHECK(saver.reply()->text == "OK");
+}
+
+TEST_CASE("Move: it begins only when the nodes' disks show it", "[move-on-disk]") {
+  MoveScene scene(true);
+  scene.pass_ms(8000);
+  for (const HostId host : scene.hosts().nodes()) scene.stall_disk(host, 500 * kMicrosPerMilli);
+  scene.begin_move();
+  const uint64_t cluster_id = scene.table().message().cluster_id;
+  scene.cut_power();
+  for (size_t i = 0; i < scene.hosts().nodes().size(); ++i) {
+    const std::string name = node::map_file_name(scene.world().name(scene.node(i)), cluster_id);
+    const protocol::TableMessage map = node::parse_map_file(scene.disk(i).contents(name))->table;
+    CHECK(map.next_rules == std::vector<std::string>{"(app):**"});
+    CHECK(map.move.phase >= protocol::RulesPhase::prepare);
+  }
+}
+
+TEST_CASE("Move: a link that it saturates costs no copy", "[load-is-no-fault]") {
+  MoveScene scene;
+  scene.add_long_values("app:long", 100, 250'000);
+  scene.pass_ms(10'000);
+  scene.world().faults().bytes_per_us = 2;
+  scene.begin_move();
+  bool was_slow = false;
+  while (scene.ring().is_moving_keys()) {
+    scene.pass_ms(500);
+    was_slow |= scene.say({"RING", "STATUS"}).find("takes up to") != std::string::npos;
+    REQUIRE(scene.is_whole("app"));
+  }
+  CHECK(was_slow);
+}
+
+TEST_CASE("Move: a refusal names a key only to a user who may read all keys", "[names-need-rights]") {
+  MoveScene scene(Shape{.nodes = 3, .routers = 1, .has_peer_secret = true});
+  const bool reads_all = GENERATE(false, true), of_locks = GENERATE(false, true);
+  REQUIRE(scene.say({"ACL", "SETUSER", "ann", "on", "nopass", "+@all", reads_all ? "%R~*" : "~ann:*"}) == "OK");
+  const Command change = {"RING", of_locks ? "LOCKS" : "RULES", "ADD", of_locks ? "app:**" : "(app):**"};
+  const std::string refusal(scene.ask(0, {{"AUTH", "ann", "any"}, change}).value().text);
+  CAPTURE(refusal);
+  CHECK(refusal.starts_with(of_locks ? "ERR a key matches the pattern and still exists"
+                                     : "ERR the rules would move existing keys to other slots"));
+  CHECK((refusal.find("app:") != std::string::npos) == reads_all);
+  CHECK(refusal.ends_with(of_locks ? "narrower pattern" : "try again"));
 }
 
 TEST_CASE("Move: a key that no transaction could carry is refused in time", "[move-fits]") {

@@ -87,6 +87,25 @@ TEST_CASE("RulesCheck.decide: a move begins only if every member has room for it
   CHECK(f.ring.rules().size() == (free_bytes == 1000 ? 1 : 0));
 }
 
+TEST_CASE("RulesCheck.decide: a move waits for the nodes' disks, from which a recovery begins it", "[move-on-disk]") {
+  Fixture f;
+  f.ring.apply(RulesEntry{kAdd.verb, kAdd.pattern, protocol::RulesPhase::prepare});
+  f.all_clean();
+  f.check->on_statement({2, f.ring.rules_change().since, false, "", {}, {.obstacle = "a slow disk"}});
+  CHECK_FALSE(f.judge().has_value());
+  f.now += RulesCheck::kPatience;
+  CHECK(f.judge().value().refusal == "a slow disk; try again later");
+
+  RecoverEntry recovery{{}, f.ring.table()};
+  recovery.found.cluster_id = recovery.table.cluster_id;
+  recovery.found.generation = recovery.table.generation + 1;
+  recovery.found.copies = recovery.table.copies;
+  RingState recovered;
+  recovered.apply(recovery);
+  CHECK(recovered.is_moving_keys());
+  CHECK(recovered.rules() == std::vector<std::string>{kAdd.pattern});
+}
+
 TEST_CASE("RulesCheck.decide: a move has no time limit, and outlasts a recovery", "[move-ends]") {
   Fixture f;
   f.ring.apply(RulesEntry{kAdd.verb, kAdd.pattern, protocol::RulesPhase::prepare});

@@ -120,7 +120,8 @@ TEST_CASE_METHOD(Exporting, "Export: a slot goes on from its cursor at the next 
   CHECK(is_whole(sent));
   CHECK_THAT(sent, Contains("\r\nREDIS0010") && Contains("firstsecond") && Contains("chainring-keys\0014") &&
                        Contains("chainring-hashes-with-deadlines\0012"));
-  CHECK(seen.size() == kSlotCount + 5);
+  CHECK(seen.contains("RING EXPORT 0 SETTLED"));  // so that no move begins while it waits
+  CHECK(seen.size() == kSlotCount + 6);
   CHECK(rig.transport.state(client) == test::FakeTransport::State::closed);
 }
 
