@@ -1,11 +1,15 @@
-"""Counts the instructions, system calls and wake-ups that a request costs in a router and three nodes, and in a peer.
+"""Counts what a request costs in a router and its nodes, and in a peer without replicas.
 
-One connection sends GETs or SETs of 64 bytes, alone or in batches of 200. What idle processes do is subtracted.
+The figures are instructions, copied bytes, system calls, wake-ups and packets. What idle processes do is subtracted.
+In the `plain` loads, one connection sends GETs or SETs of 64 bytes, alone or in batches. The `everyday` loads are those
+of `./dev bench`, on fewer keys.
 """
 
 import argparse
 import contextlib
+import dataclasses
 import functools
+import os
 import pathlib
 import re
 import shutil
@@ -14,19 +18,25 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 
 import servers
-from generator import Generator, Load, fill
+from everyday import EVERYDAY, with_few_keys
+from generator import Generator, Load, prepare
 from servers import Peer, Server
 from tables import markdown, number
 
 from harness import BINARY, Client, RedisError, free_base_port, wait_for  # servers.py has put it on the path
 
-LOADS = {f"{name}, {shape}": (Load(percent, batch, connections=1, keys=5000, in_order=True), requests)
-         for shape, batch, requests in (("alone", 1, 10_000), ("batches of 200", 200, 20_000))
-         for name, percent in (("GET", 0), ("SET", 100))}
+PLAIN = {f"{name}-{shape}": Load(percent, batch, connections=1, in_order=True)
+         for shape, batch in (("alone", 1), ("batch-50", 50), ("batch-200", 200))
+         for name, percent in (("get", 0), ("set", 100))}
+LOADS = PLAIN | {name: load for name, (_, load) in EVERYDAY.items()}
+GROUPS = {"plain": list(PLAIN), "everyday": list(EVERYDAY)}
 IDLE_SECONDS = 2
+NODES_MAX = 24  # Their ports must fit into the block that the harness reserves.
+# Under a tool, the usual heartbeats of a large cluster would cost more than the load, and drown its counts.
+RARE_HEARTBEATS = ("--heartbeat-ms", 2000, "--lease-ms", 20_000, "--request-timeout-ms", 25_000)
 NO_SLOW_LOG = ("--slowlog-log-slower-than", 10 ** 9)  # Under callgrind, every request would count as slow.
 
 Work = Callable[[], object]
@@ -60,12 +70,49 @@ def system_calls(pids: Sequence[int], work: Work, folder: pathlib.Path) -> list[
     return [total(r"(\d+) total$", folder / f"strace.{pid}") for pid in pids]
 
 
-def wake_ups(pids: Sequence[int], work: Work, _: pathlib.Path) -> list[int]:
-    def so_far(pid: int) -> int:
-        return total(r"^voluntary_ctxt_switches:\s(\d+)", *pathlib.Path(f"/proc/{pid}/task").glob("*/status"))
-    before = list(map(so_far, pids))
+def growth(so_far: Callable[[int, pathlib.Path], int]) -> Counter:
+    def counter(pids: Sequence[int], work: Work, folder: pathlib.Path) -> list[int]:
+        before = [so_far(pid, folder) for pid in pids]
+        work()
+        return [so_far(pid, folder) - earlier for pid, earlier in zip(pids, before)]
+    return counter
+
+
+@growth
+def wake_ups(pid: int, _: pathlib.Path) -> int:
+    return total(r"^voluntary_ctxt_switches:\s(\d+)", *pathlib.Path(f"/proc/{pid}/task").glob("*/status"))
+
+
+@growth
+def copied_bytes(pid: int, folder: pathlib.Path) -> int:
+    return int.from_bytes((folder / f"copied.{pid}").read_bytes(), sys.byteorder)
+
+
+def packets(pids: Sequence[int], work: Work, _: pathlib.Path) -> list[int]:
+    """Counts the TCP segments with data that the processes send."""
+    def by_socket() -> dict[tuple[int, str], int]:
+        listed = subprocess.run(["ss", "-tinpeOH"], capture_output=True, text=True, check=True).stdout
+        return {(int(pid), inode): int(sent)
+                for pid, inode, sent in re.findall(r"pid=(\d+).* ino:(\d+).* data_segs_out:(\d+)", listed)}
+    before = by_socket()
     work()
-    return [so_far(pid) - earlier for pid, earlier in zip(pids, before)]
+    after = by_socket()
+    return [sum(sent - before.get(socket, 0) for socket, sent in after.items() if socket[0] == pid) for pid in pids]
+
+
+PASSES: dict[str, dict[str, Counter]] = {
+    "instructions": {"instructions": instructions},
+    "copies": {"copied bytes": copied_bytes},
+    "kernel": {"system calls": system_calls, "wake-ups": wake_ups},
+    "packets": {"packets": packets},
+}
+
+
+def tool_of(name: str) -> Sequence[str]:
+    """The command under which the processes of a pass run."""
+    if name == "copies":
+        return "env", f"LD_PRELOAD={os.environ['COPIED_BYTES_LIBRARY']}"
+    return ("valgrind", "--tool=callgrind", "--vgdb-prefix=./vgdb") if name == "instructions" else ()
 
 
 class Processes(contextlib.ExitStack):
@@ -86,15 +133,16 @@ class Processes(contextlib.ExitStack):
         if role:
             self.roles[process] = role
 
-    def start_chainring(self, io_uring: str) -> None:
+    def start_chainring(self, nodes: int, *settings: str) -> None:
         def command(kind: str, name: str, offset: int) -> list[object]:
             return [pathlib.Path(BINARY).resolve(), kind, "--name", name, "--port", self.port + offset, "--dir", name,
-                    "--http-port", "none", "--coordinators", f"c1=127.0.0.1:{self.port - 1}", "--io-uring", io_uring,
-                    "--lease-ms", 20_000, "--request-timeout-ms", 25_000]
-        self.start(None, *command("coordinator", "c1", -1), "--initial-nodes", 3)
-        self.start("router", *command("router", "r1", 0), *NO_SLOW_LOG)
-        for index in (1, 2, 3):
-            self.start("three nodes", *command("node", f"n{index}", -1 - index), *NO_SLOW_LOG, "--activedefrag", "no")
+                    "--http-port", "none", "--coordinators", f"c1=127.0.0.1:{self.port - 1}", *settings,
+                    *RARE_HEARTBEATS]
+        self.start(None, *command("coordinator", "c1", -1), "--initial-nodes", nodes)
+        self.start(f"router of {nodes} nodes", *command("router", "r1", 0), *NO_SLOW_LOG)
+        for index in range(1, nodes + 1):
+            self.start(f"{nodes} nodes", *command("node", f"n{index}", 21 + index), *NO_SLOW_LOG,
+                       "--activedefrag", "no")
 
     def start_peer(self, peer: Peer) -> None:
         program = self.folder / "redis-server"  # Debian's program acts as a server only under this name.
@@ -108,59 +156,76 @@ class Processes(contextlib.ExitStack):
             return all(client.call("SET", f"key:{key}", 1) for key in range(50))
         return False
 
-    def count(self, counter: Counter) -> Iterator[tuple[tuple[str, str], float]]:
+    def count(self, counter: Counter, loads: Mapping[str, Load],
+              requests: int | None) -> Iterator[tuple[tuple[str, str], float]]:
         """Yields the count for one request, by load and role."""
-        wait_for("the first writes", self.serves, 120, every=0.2)
+        wait_for("the first writes", self.serves, 300, every=0.2)
         server, pids = Server(self.port, []), [process.pid for process in self.roles]
-        fill(server, LOADS["SET, alone"][0])
+        prepare(server, with_few_keys(Load()))
         idle = counter(pids, functools.partial(time.sleep, IDLE_SECONDS), self.folder)
-        for name, (load, requests) in LOADS.items():
+        for name, load in loads.items():
+            prepare(server, load)
             figures: dict[str, float] = {}
+            wanted = requests or load.keys * (1 if load.batch == 1 else 4)
             with Generator(server, load) as generator:
-                generator.run(requests=requests // 20)
-                busy = counter(pids, lambda: figures.update(generator.run(requests=requests)), self.folder)
+                generator.run(requests=wanted // 10)
+                busy = counter(pids, lambda: figures.update(generator.run(requests=wanted)), self.folder)
             sums = dict.fromkeys(self.roles.values(), 0.0)
             for role, with_load, without in zip(self.roles.values(), busy, idle):
-                sums[role] += (with_load - without * figures["seconds"] / IDLE_SECONDS) / requests
+                sums[role] += (with_load - without * figures["seconds"] / IDLE_SECONDS) / figures["requests"]
             yield from (((name, role), value) for role, value in sums.items())
 
-    def keep_profiles(self, target: pathlib.Path) -> None:
+    def keep_profiles(self, target: pathlib.Path, loads: Sequence[str]) -> None:
         target.mkdir(parents=True, exist_ok=True)
         for index, (process, role) in enumerate(self.roles.items()):
-            for dump, load in enumerate(("idle", *LOADS), start=1):
+            for dump, load in enumerate(("idle", *loads), start=1):
                 name = re.sub(r"\W+", "-", f"{load} {role} {index}")
                 shutil.copy(self.folder / f"callgrind.out.{process.pid}.{dump}", target / name)
 
 
+def chosen_loads(parser: argparse.ArgumentParser, options: argparse.Namespace) -> dict[str, Load]:
+    names = [name for word in options.loads or GROUPS for name in GROUPS.get(word, [word])]
+    if unknown := [name for name in names if name not in LOADS]:
+        parser.error(f"there is no load '{unknown[0]}'; the loads are {', '.join([*GROUPS, *LOADS])}")
+    return {name: dataclasses.replace(with_few_keys(LOADS[name]),
+                                      connections=options.connections or LOADS[name].connections) for name in names}
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(prog="./dev bench count", description=__doc__)
-    parser.add_argument("--only", choices=("instructions", "kernel"), help="kernel means system calls and wake-ups")
+    parser.add_argument("loads", nargs="*", metavar="LOAD", help=f"{', '.join([*GROUPS, *LOADS])} (default: all)")
+    parser.add_argument("--only", choices=PASSES, action="append",
+                        help="kernel means system calls and wake-ups; repeatable")
+    parser.add_argument("--nodes", type=int, choices=range(1, NODES_MAX + 1), metavar="N", action="append",
+                        help="the size of the cluster, which has up to three copies; repeatable (default: 3)")
+    parser.add_argument("--requests", type=servers.positive,
+                        help="for each load (default: up to 5,000, or 20,000 in batches)")
+    parser.add_argument("--connections", type=servers.positive, help="instead of the number that the load has")
     parser.add_argument("--io-uring", choices=("yes", "no"), default="yes",
-                        help="for system calls and wake-ups (default: yes); instructions are counted without it")
+                        help="default: yes; instructions are always counted without it")
     parser.add_argument("--keep", metavar="DIR", type=pathlib.Path, help="keep the profiles for callgrind_annotate")
     servers.add_peer_option(parser, "redis")
     options = parser.parse_args()
-    peers = servers.chosen_peers(parser, options)
+    loads, peers = chosen_loads(parser, options), servers.chosen_peers(parser, options)
     print(f"Counted on {servers.describe(peers)}.\nThe figures are for one request. Instructions are counted with "
           f"`io-uring no`, and the rest with `io-uring {options.io_uring}`.\n", flush=True)
-    passes: dict[str, dict[str, Counter]] = {"instructions": {"instructions": instructions},
-                                             "kernel": {"system calls": system_calls, "wake-ups": wake_ups}}
     header, rows = ["load", "role"], dict[tuple[str, str], list[str]]()
-    for name in [options.only] if options.only else passes:
-        header += passes[name]
-        tool = ("valgrind", "--tool=callgrind", "--vgdb-prefix=./vgdb") if name == "instructions" else ()
-        for peer in (None, *peers):
-            with Processes(*tool) as side:
-                if peer:
-                    side.start_peer(peer)
+    for name in options.only or PASSES:
+        header += PASSES[name]
+        for kind in (*dict.fromkeys(options.nodes or [3]), *peers):
+            with Processes(*tool_of(name)) as side:
+                if isinstance(kind, Peer):
+                    side.start_peer(kind)
                 else:
-                    side.start_chainring("no" if tool else options.io_uring)
-                for counter in passes[name].values():
-                    for row, value in side.count(counter):
+                    side.start_chainring(kind, "--io-uring", "no" if name == "instructions" else options.io_uring,
+                                         "--local-sockets", "no" if name == "packets" else "yes")
+                for counter in PASSES[name].values():
+                    for row, value in side.count(counter, loads, options.requests):
                         rows.setdefault(row, []).append(number(value) if value >= 1 else f"{value:.3f}")
-                if tool and options.keep:
-                    side.keep_profiles(options.keep)
-    print(markdown(header, [[*row, *rows[row]] for row in sorted(rows, key=lambda row: row[0])]))
+                if name == "instructions" and options.keep:
+                    side.keep_profiles(options.keep, list(loads))
+    order = list(loads)
+    print(markdown(header, [[*row, *rows[row]] for row in sorted(rows, key=lambda row: order.index(row[0]))]))
 
 
 if __name__ == "__main__":

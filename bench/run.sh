@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # ./dev bench [PART...] [--seconds S] [--before PROGRAM] [--write]: speed beside Redis; --help lists the parts.
-# ./dev bench count [--only instructions]: instructions, system calls and wake-ups for each request and role.
+# ./dev bench count [LOAD...] [--nodes N]: instructions, copied bytes and the kernel's work for each request and role.
+# ./dev bench nodes [LOAD...] [--before PROGRAM]: the CPU time of a request with 3, 6 and 12 nodes.
 # ./dev bench zones: the latency of reads in three zones, and the bytes that cross zones, beside Redis.
 # ./dev bench applications [APPLICATION...]: job queues and caches on hosts that are apart, beside Redis; see --help.
 # ./dev bench applications --move [QUEUE...]: the suggested placement rule moves the keys of a long, busy queue.
@@ -93,7 +94,11 @@ case ${1:-} in
 esac
 if [[ -z ${BATCHES_BINARY:-} ]]; then cmake --build build/release --target batches >&2; fi
 export BATCHES_BINARY=${BATCHES_BINARY:-$PWD/build/release/bench/load/batches}
+if [[ ${1:-} == count && -z ${COPIED_BYTES_LIBRARY:-} ]]; then
+  cmake --build build/release --target copied_bytes >&2
+  export COPIED_BYTES_LIBRARY=$PWD/build/release/bench/load/libcopied_bytes.so
+fi
 case ${1:-} in
-  count | reads | disk | persistence) exec python3 "bench/$1.py" "${@:2}" ;;
+  count | nodes | reads | disk | persistence) exec python3 "bench/$1.py" "${@:2}" ;;
 esac
 exec python3 bench/speed.py "$@"

@@ -70,7 +70,7 @@ class Side:
 
 
 class Chainring(Side):
-    """Every node holds a copy of every key. Clients connect to the router, or directly to a lone node."""
+    """Each key has three copies, or one on each node. Clients connect to the router, or directly to a lone node."""
 
     def __init__(self, nodes: int, *settings: str, name: str = OURS, program: str = BINARY) -> None:
         self.name = name
@@ -81,8 +81,8 @@ class Chainring(Side):
     @contextlib.contextmanager
     def start(self, *settings: str) -> Iterator[Server]:
         # The long lease keeps a busy machine from causing a failover.
-        cluster = Cluster("--nodes", self.nodes, "--copies", self.nodes, "--coordinators", 1, "--lease-ms", 2000,
-                          "--save-on-stop", "no", *self.settings, *settings, port=self.port)
+        cluster = Cluster("--nodes", self.nodes, "--copies", min(self.nodes, 3), "--coordinators", 1,
+                          "--lease-ms", 2000, "--save-on-stop", "no", *self.settings, *settings, port=self.port)
         cluster.program = self.program
         with cluster:
             nodes = [Process(port, cluster.pid(name))

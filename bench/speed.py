@@ -1,5 +1,6 @@
 """Chainring's speed beside Redis, as one Markdown table. These parts run by default:
 
+  everyday   Three copies on each side, with what applications send: values of up to 100 kB, MGET, MULTI and scripts.
   mixed      Three copies on each side, with 10 % writes in batches of 16.
   unbatched  The same without batches.
   writes     Three copies on each side, with only writes in batches of 16.
@@ -12,6 +13,10 @@ These parts run only if you name them:
   kilobyte   The loads of `mixed` and `full`, with values of 1 KiB.
   router     Three copies behind a router, beside a peer without replicas.
   commands   A lone node, with commands on each type of value.
+
+Each everyday load is also a part of its own:
+
+{everyday}
 
 The top of bench/run.sh lists the other benchmarks.
 """
@@ -29,7 +34,8 @@ from collections.abc import Iterator, Sequence
 
 import servers
 from commands import RATE_LIMITER
-from generator import Generator, Load, fill
+from everyday import EVERYDAY
+from generator import Generator, Load, prepare
 from servers import Chainring, Peer, Replicated, Server, Side
 from slices import TOLERANCE, Rounds, alternate
 from tables import OURS, markdown, number, replace_parts
@@ -38,6 +44,7 @@ from harness import BINARY, Client  # servers.py has put it on the path
 
 README = pathlib.Path(__file__).resolve().parent.parent / "README.md"
 TWIN, BEFORE, NO_URING = "the same program", "the earlier program", " without io_uring"
+SECONDS_MIN, SECONDS_PER_ROW = 210, 13
 
 
 @dataclasses.dataclass(frozen=True)
@@ -65,14 +72,16 @@ WRITES = [*map(str.split, ("SET key:__rand_int__ __value__", "SETEX expiring:__r
                            "INCR counter:__rand_int__", "SADD set element:__rand_int__", "LPUSH list xxx",
                            "ZADD zset __rand_int__ element:__rand_int__", "XADD stream * field xxx")),
           HSET, ["EVAL", RATE_LIMITER, "1", "limit:__rand_int__", "60000"]]
+EVERYDAY_PARTS = {name: [Row(COPIES, title, load)] for name, (title, load) in EVERYDAY.items()}
 DEFAULT_PARTS = {
+    "everyday": [row for rows in EVERYDAY_PARTS.values() for row in rows],
     "mixed": [Row(COPIES, "10 % writes, batches of 16", Load(10))],
     "unbatched": [Row(COPIES, "10 % writes, no batches", Load(10, batch=1))],
     "writes": [Row(COPIES, "only writes, batches of 16", Load())],
     "node": [Row(NODE, "10 % writes, batches of 16", Load(10))],
     "full": [Row(FULL, "SET into a full cache, batches of 16", Load(keys=3_000_000))],
 }
-PARTS = DEFAULT_PARTS | {
+PARTS = DEFAULT_PARTS | EVERYDAY_PARTS | {
     "serial": [Row(COPIES, f"one {name} at a time", Load(percent, batch=1, connections=1))
                for name, percent in (("GET", 0), ("SET", 100))],
     "kilobyte": [Row(COPIES, "10 % writes of 1 KiB, batches of 16", Load(10, keys=100_000, value_bytes=1024)),
@@ -102,7 +111,7 @@ def require_io_uring(server: Server) -> None:
 
 def measure(rows: Sequence[Row], peers: Sequence[Peer], options: argparse.Namespace) -> Iterator[Rounds]:
     """Each row may use an equal share of the time that is left. Neighboring rows share their servers if they can."""
-    seconds_left, rows_left = options.seconds, len(rows)
+    seconds_left, rows_left = options.seconds or max(SECONDS_MIN, SECONDS_PER_ROW * len(rows)), len(rows)
     for layout, group in itertools.groupby(rows, lambda row: row.layout):
         settings = servers.cache_settings(layout.maxmemory_mb) if layout.maxmemory_mb else ()
         with servers.running(sides_of(layout, peers, options), *settings) as started:
@@ -110,7 +119,7 @@ def measure(rows: Sequence[Row], peers: Sequence[Peer], options: argparse.Namesp
                 require_io_uring(started[OURS])
             filled = None
             for row in group:
-                data = (row.load.keys, row.load.write, row.load.value_bytes)
+                data = (row.load.keys, row.load.write, row.load.first, row.load.scripts, row.load.value_bytes)
                 with contextlib.ExitStack() as stack:
                     sides = {}
                     for name, server in started.items():
@@ -120,7 +129,7 @@ def measure(rows: Sequence[Row], peers: Sequence[Peer], options: argparse.Namesp
                             while 2 * server.processes[0].info("evicted_keys") <= server.keys():
                                 generator.slice()
                         elif data != filled:
-                            fill(server, row.load)
+                            prepare(server, row.load)
                     begun = time.monotonic()
                     rounds = alternate(sides, seconds_left / rows_left, (OURS, TWIN))
                     seconds_left -= time.monotonic() - begun
@@ -153,11 +162,13 @@ def legend(results: Sequence[tuple[Row, Rounds]], conditions: str) -> str:
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(prog="./dev bench", description=__doc__,
+    everyday = "\n".join(f"  {name:<13} {title}" for name, (title, _) in EVERYDAY.items())
+    parser = argparse.ArgumentParser(prog="./dev bench", description=__doc__.format(everyday=everyday),
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("parts", nargs="*", metavar="PART")
-    parser.add_argument("--seconds", type=servers.positive, default=210,
-                        help="the time limit for all parts, without starting and filling (default: %(default)s)")
+    parser.add_argument("--seconds", type=servers.positive,
+                        help="the time limit for all parts, without starting and filling "
+                             f"(default: {SECONDS_PER_ROW} for each load, and at least {SECONDS_MIN})")
     parser.add_argument("--io-uring", choices=("yes", "no"), help="measure only with or without it (default: both)")
     parser.add_argument("--before", metavar="PROGRAM", help="also compare with this chainring program")
     parser.add_argument("--write", action="store_true", help="also put the table into README.md")

@@ -8,6 +8,7 @@ target_link_libraries(cluster_load PRIVATE load chainring_io)
 # The load generator of bench/generator.py.
 add_executable(batches EXCLUDE_FROM_ALL batches.cc)
 target_include_directories(batches PRIVATE ${PROJECT_SOURCE_DIR})
+add_library(copied_bytes MODULE EXCLUDE_FROM_ALL copied_bytes.cc)
 
 # The clients of bench/transactions.py, bench/messages.py and bench/locks.py.
 pkg_check_modules(HIREDIS REQUIRED IMPORTED_TARGET hiredis)

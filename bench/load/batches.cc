@@ -1,10 +1,12 @@
 // The load generator of bench/generator.py, whose class Load explains the arguments:
 //
-//   batches PORT CONNECTIONS BATCH KEYS IN_ORDER WRITE_PERCENT REPLICAS RATE VALUE_BYTES READ_WORD... -- WRITE_WORD...
+//   batches PORT CONNECTIONS BATCH KEYS IN_ORDER WRITE_PERCENT REPLICAS RATE VALUE_BYTES MAY_MISS
+//           READ_WORD... -- WRITE_WORD...
 //
 // It connects, and prints "ready". Each line "SECONDS REQUESTS" on its standard input then runs one slice of the load,
 // which ends at either limit or at SIGINT. When all replies have arrived, it prints the requests, the seconds, and the
-// p50, p99 and p99.9 of a batch in microseconds. An error reply ends the program.
+// p50, p99 and p99.9 of a batch in microseconds. An error reply ends the program, also inside an array. So does a null
+// or an empty array, unless MAY_MISS is 1.
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -34,26 +36,42 @@ namespace {
 using Clock = std::chrono::steady_clock;
 using Seconds = std::chrono::duration<double>;
 using Words = std::vector<std::string>;
+using Request = std::vector<Words>;  // its commands
 
 constexpr std::string_view kKeyNumber = "__rand_int__";
+constexpr std::string_view kSameKeyNumber = "__same_int__";
 constexpr std::string_view kRandomValue = "__value__";
 constexpr size_t kDistinctValues = 1 << 20;
 constexpr int kSilenceMsMax = 120'000;
 
 volatile std::sig_atomic_t interrupted = 0;
 
+Request split_commands(Words::const_iterator word, Words::const_iterator end) {
+  Request request(1);
+  for (; word != end; ++word) {
+    if (*word == ";") {
+      request.emplace_back();
+    } else {
+      request.back().push_back(*word);
+    }
+  }
+  // A server does not answer an empty command.
+  if (std::ranges::any_of(request, &Words::empty)) throw std::runtime_error("a command is empty");
+  return request;
+}
+
 struct Options {
   explicit Options(const Words& words) {
     auto next = words.begin();
     const auto separator = std::find(next, words.end(), "--");
     for (uint64_t* number :
-         {&port, &connections, &batch, &keys, &in_order, &write_percent, &replicas, &rate, &value_bytes}) {
+         {&port, &connections, &batch, &keys, &in_order, &write_percent, &replicas, &rate, &value_bytes, &may_miss}) {
       if (next == separator || separator == words.end()) throw std::runtime_error("arguments are missing");
       *number = std::stoull(*next++);
     }
     if (connections == 0 || batch == 0 || keys == 0) throw std::runtime_error("the load is empty");
-    read.assign(next, separator);
-    write.assign(separator + 1, words.end());
+    read = split_commands(next, separator);
+    write = split_commands(separator + 1, words.end());
   }
 
   uint64_t port = 0;
@@ -65,8 +83,9 @@ struct Options {
   uint64_t replicas = 0;
   uint64_t rate = 0;
   uint64_t value_bytes = 0;
-  Words read;
-  Words write;
+  uint64_t may_miss = 0;
+  Request read;
+  Request write;
 };
 
 struct Connection {
@@ -81,13 +100,15 @@ void check(bool good, const char* call) {
 }
 
 // Removes the complete replies from the input. It allocates nothing, because the servers share the cores with it.
-void skip_replies(Connection& from) {
+void skip_replies(Connection& from, bool may_miss) {
   const std::string& input = from.input;
   size_t at = 0;
   for (size_t end = input.find('\n'); end != std::string::npos; end = input.find('\n', at)) {
     const char type = input[at];
     if (type == '-') throw std::runtime_error(input.substr(at, end - at));
     const int64_t length = type == '$' || type == '*' ? std::strtoll(&input[at + 1], nullptr, 10) : -1;
+    const bool is_miss = (type == '$' && length < 0) || (type == '*' && length <= 0);
+    if (is_miss && !may_miss) throw std::runtime_error("a key is missing, or a transaction was aborted");
     if (type == '$' && length >= 0) end += static_cast<size_t>(length) + 2;
     if (end >= input.size()) break;
     if (type == '*' && length > 0) from.missing += length;
@@ -136,15 +157,19 @@ class Generator {
   }
 
  private:
-  void append_request(const Words& words) {
+  void append_command(const Words& words, std::string_view value) {
     output_.append("*").append(std::to_string(words.size())).append("\r\n");
     for (std::string_view word : words) {
       std::string number;
       if (word == kRandomValue) {
-        word = std::string_view(values_).substr(random_() % kDistinctValues, options_.value_bytes);
+        word = value;
       } else if (word.ends_with(kKeyNumber)) {
         word.remove_suffix(kKeyNumber.size());
-        number = std::to_string((options_.in_order != 0 ? next_key_++ : random_()) % options_.keys);
+        last_key_ = (options_.in_order != 0 ? next_key_++ : random_()) % options_.keys;
+        number = std::to_string(last_key_);
+      } else if (word.ends_with(kSameKeyNumber)) {
+        word.remove_suffix(kSameKeyNumber.size());
+        number = std::to_string(last_key_);
       }
       output_.append("$").append(std::to_string(word.size() + number.size())).append("\r\n");
       output_.append(word).append(number).append("\r\n");
@@ -156,11 +181,17 @@ class Generator {
     bool must_wait = false;
     for (uint64_t i = 0; i < options_.batch; ++i) {
       const bool writes = random_() % 100 < options_.write_percent;
-      append_request(writes ? options_.write : options_.read);
+      const auto value = std::string_view(values_).substr(random_() % kDistinctValues, options_.value_bytes);
+      for (const Words& command : writes ? options_.write : options_.read) {
+        append_command(command, value);
+        ++to.missing;
+      }
       must_wait = must_wait || (writes && options_.replicas > 0);
     }
-    if (must_wait) append_request(wait_);
-    to.missing = static_cast<int64_t>(options_.batch) + (must_wait ? 1 : 0);
+    if (must_wait) {
+      append_command(wait_, {});
+      ++to.missing;
+    }
     to.due = due;
     sent_ += options_.batch;
     for (std::string_view rest = output_; !rest.empty();) {
@@ -182,7 +213,7 @@ class Generator {
         const ssize_t received = read(from.socket, buffer_.data(), buffer_.size());
         if (received <= 0) throw std::runtime_error("the server has closed a connection");
         from.input.append(buffer_.data(), static_cast<size_t>(received));
-        skip_replies(from);
+        skip_replies(from, options_.may_miss != 0);
         if (from.missing > 0) continue;
         const auto now = Clock::now();
         latencies_.push_back(std::chrono::duration<double, std::micro>(now - from.due).count());
@@ -205,6 +236,7 @@ class Generator {
   std::array<char, 1 << 16> buffer_{};
   std::vector<double> latencies_;
   uint64_t next_key_ = 0;
+  uint64_t last_key_ = 0;
   uint64_t sent_ = 0;
 };
 

@@ -7,3 +7,8 @@ foreach(name rounds hits journal slices tables)
   set_tests_properties("bench: ${name}" PROPERTIES ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/bench")
   chainring_test_needs("bench: ${name}")
 endforeach()
+
+add_test(NAME "bench: generator" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/generator_test.py)
+set_tests_properties("bench: generator" PROPERTIES
+  ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/bench;BATCHES_BINARY=$<TARGET_FILE:batches>")
+chainring_test_needs("bench: generator" PACKAGES redis-tools)
