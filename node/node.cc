@@ -196,7 +196,8 @@ void Node::on_event(const NetEvent& event) {
     coordinator_link_.frames(view_.now.mono, [this](const protocol::Frame& frame) { on_coordinator_frame(frame); });
     return;
   }
-  if (member_links_.on_event(event) || accepted_links_.on_event(event)) return;
+  // Requests and records come on accepted links. The search among the dialled links grows with the cluster.
+  if (accepted_links_.on_event(event) || member_links_.on_event(event)) return;
   if (sessions_.owns(event.conn) && sessions_.on_event(event, view_.now) == session::Clients::Outcome::became_peer) {
     accepted_links_.on_handshake(event.conn, sessions_.peer_args());
   }
