@@ -32,21 +32,40 @@ OfferedMemory::~OfferedMemory() { offers().erase(memory_.data() + memory_.size()
 
 std::shared_ptr<const OfferedMemory> OfferedMemory::owner_of(std::string_view bytes) {
   const auto found = offers().lower_bound(bytes.data() + bytes.size());
-  if (found == offers().end() || std::less<>()(bytes.data(), found->second->memory_.data())) return nullptr;
+  if (found == offers().end() || !found->second->contains(bytes)) return nullptr;
   return found->second->shared_from_this();
 }
 
+bool OfferedMemory::contains(std::string_view bytes) const {
+  const std::less_equal<> is_in_order;
+  return is_in_order(memory_.data(), bytes.data()) &&
+         is_in_order(bytes.data() + bytes.size(), memory_.data() + memory_.size());
+}
+
 std::shared_ptr<const std::string> offer(std::string bytes) {
-  if (bytes.size() <= kCopiedBytesMax) return std::make_shared<const std::string>(std::move(bytes));
+  if (bytes.size() <= kUnsharedBytesMax) return std::make_shared<const std::string>(std::move(bytes));
   const auto owner = std::make_shared<OfferedString>(std::move(bytes));
   return {owner, &owner->bytes};
 }
 
+SharedBytes SharedBytes::borrow(std::string_view bytes) {
+  if (bytes.size() <= kUnsharedBytesMax) return SharedBytes(bytes);
+  SharedBytes borrowed;
+  borrowed.share_ = std::make_unique<Share>(Share{OfferedMemory::owner_of(bytes), bytes});
+  if (borrowed.share_->owner == nullptr) borrowed.shrink_to_fit();
+  return borrowed;
+}
+
 void SharedBytes::share(std::string_view bytes) {
-  share_ = std::make_unique<Share>(Share{OfferedMemory::owner_of(bytes), bytes});
-  if (share_->owner != nullptr) return;
-  const std::shared_ptr<const std::string> copy = offer(std::string(bytes));  // so that it is the last one
-  *share_ = {copy, *copy};
+  share_ = borrow(bytes).share_;
+  if (bytes.size() <= kCopiedBytesMax) shrink_to_fit();
+}
+
+void SharedBytes::shrink_to_fit() {
+  if (share_ == nullptr) return;
+  if (share_->owner != nullptr && share_->bytes.size() >= share_->owner->offered_bytes() / 4 * 3) return;
+  const auto copy = std::make_shared<OfferedString>(std::string(share_->bytes));  // offered, so that it is the last one
+  *share_ = {copy, copy->bytes};
 }
 
 void SharedBytes::free_storage() {

@@ -13,7 +13,9 @@
 
 namespace chainring {
 
-// Up to this size bytes are copied.
+// Up to this size, a copy is cheaper than a share.
+inline constexpr size_t kUnsharedBytesMax = size_t{16} << 10;
+// Up to this size, a copy does not hold up the event loop. So it is preferred to a share that would waste memory.
 inline constexpr size_t kCopiedBytesMax = size_t{1} << 20;
 
 // The base of an owner of offered memory. REQUIRES: a shared_ptr owns it, and while there is another one, bytes of
@@ -25,6 +27,8 @@ class OfferedMemory : public std::enable_shared_from_this<OfferedMemory> {
 
   // nullptr when the bytes are not within offered memory.
   [[nodiscard]] static std::shared_ptr<const OfferedMemory> owner_of(std::string_view bytes);
+  [[nodiscard]] size_t offered_bytes() const { return memory_.size(); }
+  [[nodiscard]] bool contains(std::string_view bytes) const;
 
  protected:
   explicit OfferedMemory(std::string_view memory);
@@ -42,12 +46,17 @@ class SharedBytes {
  public:
   SharedBytes() = default;
   explicit SharedBytes(std::string_view bytes) { assign(bytes); }
+  // Shares offered memory however small a part of it the bytes are. Whoever keeps them for long calls shrink_to_fit().
+  [[nodiscard]] static SharedBytes borrow(std::string_view bytes);
 
   // REQUIRES: it is empty.
   void assign(std::string_view bytes) {
-    if (bytes.size() > kCopiedBytesMax) return share(bytes);
+    if (bytes.size() > kUnsharedBytesMax) return share(bytes);
     copy_.append(bytes);
   }
+  // Replaces a share by a copy if the bytes are less than three quarters of the memory that they keep alive.
+  // Invalidates view().
+  void shrink_to_fit();
   // A little storage is kept for the next assign().
   void clear() {
     copy_.clear();
@@ -61,7 +70,7 @@ class SharedBytes {
  private:
   static constexpr size_t kReusedBytesMax = 4096;
   struct Share {
-    std::shared_ptr<const void> owner;
+    std::shared_ptr<const OfferedMemory> owner;
     std::string_view bytes;
   };
   void share(std::string_view bytes);

@@ -31,12 +31,11 @@ bool PieceSender::is_due(const Transport& transport, ConnId conn) const {
 }
 
 void PieceSender::send(Transport& transport, ConnId conn) {
-  std::string* const out = is_due(transport, conn) ? transport.output(conn) : nullptr;
-  if (out == nullptr) return;
-  const size_t before = out->size();
+  if (!is_due(transport, conn) || transport.output(conn) == nullptr) return;
+  const size_t before = transport.unsent(conn);
   orders_.clear();
   for (auto frame = frames_.begin(); frame != frames_.end();) {
-    if (!must_wait(frame->order) && send_next(*frame, transport.version().current(), *out)) {
+    if (!must_wait(frame->order) && send_next(*frame, transport, conn)) {
       bytes_ -= frame->cost();
       frame = frames_.erase(frame);
     } else {
@@ -44,26 +43,24 @@ void PieceSender::send(Transport& transport, ConnId conn) {
       ++frame;
     }
   }
-  const size_t added = out->size() - before;
+  const size_t added = transport.unsent(conn) - before;
   due_at_ = transport.backlog_sent(conn) + 2 * added;
 }
 
 // Returns whether all of the frame has left.
-bool PieceSender::send_next(Frame& frame, WireVersion version, std::string& out) {
+bool PieceSender::send_next(Frame& frame, Transport& transport, ConnId conn) {
   const std::string_view tail = frame.tail;
   if (!frame.stream && tail.size() <= kCopiedBytesMax) {
-    protocol::append_frame(out, {frame.type, version},
-                           [&](std::string& body) { body.append(frame.message).append(tail); });
+    protocol::write_frame(transport, conn, protocol::label(frame.type, transport), frame.message, tail);
     return true;
   }
   find_stream(frame);
   if (!frame.stream) return false;
   const protocol::Piece piece{*frame.stream, frame.type, static_cast<uint32_t>(frame.message.size() + tail.size())};
-  protocol::append_frame(out, {protocol::FrameType::piece, version}, [&](std::string& body) {
-    body.append(encode(piece));
-    if (frame.sent == 0) body.append(frame.message);
-    body.append(tail.substr(frame.sent, kPieceBytes));
-  });
+  std::string front = encode(piece);
+  if (frame.sent == 0) front.append(frame.message);
+  protocol::write_frame(transport, conn, protocol::label(protocol::FrameType::piece, transport), front,
+                        tail.substr(frame.sent, kPieceBytes));
   frame.sent += kPieceBytes;
   if (frame.sent < tail.size()) return false;
   streams_.reset(piece.stream);

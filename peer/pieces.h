@@ -62,7 +62,7 @@ class PieceSender {
 
   [[nodiscard]] bool must_wait(Order order) const;
   void find_stream(Frame& frame);
-  [[nodiscard]] bool send_next(Frame& frame, WireVersion version, std::string& out);
+  [[nodiscard]] bool send_next(Frame& frame, Transport& transport, ConnId conn);
 
   std::list<Frame> frames_;
   std::set<Order> orders_;            // of frames_

@@ -5,6 +5,7 @@
 #include <cmath>
 
 #include "base/check.h"
+#include "base/shared_bytes.h"
 #include "base/text.h"
 
 namespace chainring::protocol {
@@ -123,6 +124,8 @@ void ReplyWriter::integer(int64_t value) { header(':', value); }
   char whole[kHeaderBytesMax + kShortBytesMax + kLineEndBytes];
   char* end = write_header(whole, '$', static_cast<int64_t>(bytes.size()));
   if (bytes.size() > kShortBytesMax) {
+    // Otherwise the line end would make the string grow, and copy the value again.
+    if (bytes.size() > kUnsharedBytesMax) out_.reserve(out_.size() + kHeaderBytesMax + bytes.size() + kLineEndBytes);
     out_.append(whole, static_cast<size_t>(end - whole)).append(bytes).append("\r\n");
     return;
   }

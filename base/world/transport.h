@@ -83,6 +83,9 @@ class Transport {
   virtual void write(ConnId conn, std::string_view bytes) {
     if (std::string* const out = output(conn)) out->append(bytes);
   }
+  // Says that the output ends with something long. What follows then goes into a new buffer, so that the present one is
+  // not copied to grow.
+  virtual void seal_output(ConnId /*conn*/) {}
   // Says that more output will follow the `bytes` that were just appended, so that all of it may leave in one packet.
   // The output then waits for end_delay(), but for kOutputDelayMax at most. It never delays output that was appended
   // before the first of these calls, or more than kOutputLowWater bytes.

@@ -2,9 +2,11 @@
 
 #include <sys/socket.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstring>
 
@@ -13,6 +15,8 @@ namespace {
 
 constexpr size_t kReadBytesMin = kBlockBytesMin;
 constexpr size_t kEncryptedBytesMax = size_t{512} << 10;  // per connection and turn; each byte takes time
+// In one send. At least every second part is long, so they are more than a socket usually takes.
+constexpr size_t kSentPartsMax = 128;
 
 // recv() with its outcome as an enum; `count` is valid for Received::bytes. The C library's recv() and send() would
 // spend two atomic operations on the cancellation of threads, which we never use.
@@ -41,7 +45,7 @@ Connection::Received Connection::receive(BlockPool& pool) {
   input.received(count);
   if (count == asked) {
     read_bytes_ = std::max(std::min(2 * read_bytes_, read_bytes_max), kReadBytesMin);
-  } else if (count < read_bytes_ / 4) {
+  } else if (input.size() < read_bytes_ / 4) {
     read_bytes_ = std::max(read_bytes_ / 2, kReadBytesMin);
   }
   return received;
@@ -72,39 +76,80 @@ std::string_view Connection::next_text() const {
 [[gnu::noinline]] void Connection::seal_output() {
   if (output.empty()) return;
   sealed_bytes_ += output.size();
-  sealed_.push_back(SharedBytes(*offer(std::exchange(output, {}))));
+  const bool is_full = output.size() > kUnsharedBytesMax && output.size() >= output.capacity() / 2;
+  if (is_full || output.size() > kCopiedBytesMax) {
+    return sealed_.push_back(SharedBytes(*offer(std::exchange(output, {}))));
+  }
+  sealed_.push_back(SharedBytes(output));
+  output.clear();
 }
 
-void Connection::append_shared(std::string_view bytes) {
+void Connection::append_shared(SharedBytes bytes) {
   seal_output();
   sealed_bytes_ += bytes.size();
-  sealed_.push_back(SharedBytes(bytes));
+  sealed_.push_back(std::move(bytes));
 }
 
-// REQUIRES: bytes <= next_text().size().
+void Connection::copy_borrowed() {
+  for (SharedBytes& part : sealed_) {
+    if (part.size() <= kCopiedBytesMax) part.shrink_to_fit();
+  }
+}
+
+bool Connection::sends_all_at_once() const {
+  if (tls != nullptr) return next_output().size() == unsent();
+  return unsent() <= send_bytes_max && sealed_.size() < kSentPartsMax;
+}
+
+// REQUIRES: so many bytes are waiting.
 void Connection::drop_text(size_t bytes) {
   sent += bytes;
   if (sealed_.empty() && sent == output.size()) {
     sent = 0;
     return output.clear();
   }
-  if (!sealed_.empty() && sent == sealed_.front().size()) {
-    sealed_bytes_ -= std::exchange(sent, 0);
-    sealed_.pop_front();
-  }
+  drop_sealed();
   if (sealed_.empty() && sent >= output.size() / 2) {  // so this moves at most as many bytes as were sent
     output.erase(0, sent);
     sent = 0;
   }
 }
 
+[[gnu::noinline]] void Connection::drop_sealed() {
+  for (; !sealed_.empty() && sent >= sealed_.front().size(); sealed_.pop_front()) {
+    sent -= sealed_.front().size();
+    sealed_bytes_ -= sealed_.front().size();
+  }
+}
+
+// Gathers the sealed parts and `output` in one system call. Returns the argument for note_sent().
+[[gnu::noinline]] ssize_t Connection::send_parts(int flags) const {
+  std::array<iovec, kSentPartsMax> parts;
+  size_t count = 0;
+  for (size_t room = send_bytes_max; count < parts.size() && count <= sealed_.size() && room > 0; ++count) {
+    const std::string_view whole = count < sealed_.size() ? sealed_[count].view() : std::string_view(output);
+    const std::string_view part = whole.substr(count == 0 ? sent : 0, room);
+    parts[count] = {const_cast<char*>(part.data()), part.size()};  // the system only reads it
+    room -= part.size();
+  }
+  msghdr message{};
+  message.msg_iov = parts.data();
+  message.msg_iovlen = count;
+  ssize_t taken = 0;
+  do {
+    taken = ::syscall(SYS_sendmsg, fd.number(), &message, flags);
+  } while (taken < 0 && errno == EINTR);
+  return taken < 0 ? -errno : taken;
+}
+
 // Returns the argument for note_sent().
 ssize_t Connection::send_next(bool more) const {
+  const int flags = MSG_NOSIGNAL | (more ? MSG_MORE : 0);
+  if (!sealed_.empty() && tls == nullptr) return send_parts(flags);
   const std::string_view bytes = next_output();
   ssize_t taken = 0;
   do {
-    taken = ::syscall(SYS_sendto, fd.number(), bytes.data(), bytes.size(), MSG_NOSIGNAL | (more ? MSG_MORE : 0),
-                      nullptr, 0);
+    taken = ::syscall(SYS_sendto, fd.number(), bytes.data(), bytes.size(), flags, nullptr, 0);
   } while (taken < 0 && errno == EINTR);
   return taken < 0 ? -errno : taken;
 }

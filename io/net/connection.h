@@ -56,8 +56,14 @@ class Connection {
   [[nodiscard]] bool encrypt_output();
   // The waiting bytes that the next send takes. REQUIRES: with TLS, encrypt_output() was called.
   [[nodiscard]] std::string_view next_output() const { return tls == nullptr ? next_text() : tls->unsent_records(); }
-  // Puts the bytes behind all waiting output, without a copy where they can be shared.
-  void append_shared(std::string_view bytes);
+  // Whether the next send takes all waiting output, if the system has room.
+  [[nodiscard]] bool sends_all_at_once() const;
+  // Puts the bytes behind all waiting output.
+  void append_shared(SharedBytes bytes);
+  // Copies the waiting output that keeps much other memory alive, unless it is too large to be copied.
+  void copy_borrowed();
+  // How much the next receive() is likely to find.
+  [[nodiscard]] size_t expected_bytes() const { return read_bytes_; }
   // How much memory the next receive() may add to the input buffer.
   [[nodiscard]] size_t growth() const { return input.capacity_for(wanted_space()) - input.capacity(); }
   // The same for take().
@@ -75,7 +81,7 @@ class Connection {
   Received discard();
   // Begins a new `output`, so that the present one need not be copied to grow.
   void seal_output();
-  // One send() of next_output(). With `more`, the system holds back a packet that is not full (MSG_MORE).
+  // One send() of the waiting output. With `more`, the system holds back a packet that is not full (MSG_MORE).
   // With TLS, it encrypts and sends until the system has no room, or the connection has had its share of the turn.
   Sent send(bool more);
   // The system took so many bytes of the waiting output, or there was an error: an errno, negative.
@@ -126,7 +132,9 @@ class Connection {
   [[nodiscard]] size_t wanted_space() const { return input.size() == 0 ? read_bytes_ : read_bytes_ / 4; }
   [[nodiscard]] std::string_view next_text() const;
   void drop_text(size_t bytes);
+  void drop_sealed();
   [[nodiscard]] ssize_t send_next(bool more) const;
+  [[nodiscard]] ssize_t send_parts(int flags) const;
   [[nodiscard]] bool has_own_records() const;
   Sent send_records();
   Sent note_records_sent(size_t bytes);

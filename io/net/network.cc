@@ -96,6 +96,7 @@ std::span<const NetEvent> Network::begin_turn(Micros now) {
     }
   }
   to_flush_.resize(delayed);
+  if (!borrowers_.empty()) end_borrowing();
   for (Connection* connection : emptied_) {
     connection->in_emptied_list = false;
     if (connection->state != Connection::State::closed) release_input(*connection);

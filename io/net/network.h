@@ -112,6 +112,7 @@ class Network final : public Transport {
   void consume(ConnId conn, size_t bytes) override;
   [[nodiscard]] std::string* output(ConnId conn) override;
   void write(ConnId conn, std::string_view bytes) override;
+  void seal_output(ConnId conn) override;
   void delay_output(ConnId conn, size_t bytes) override;
   void end_delay(ConnId conn) override;
   [[nodiscard]] size_t unsent(ConnId conn) const override;
@@ -209,6 +210,8 @@ class Network final : public Transport {
   void dial(Connection& connection, const SocketAddress& address);
   void finish_connect(Connection& connection);
   std::string* begin_output(Connection& connection);
+  void write_long(Connection& connection, std::string_view bytes);
+  void end_borrowing();
   void flush(Connection& connection);
   void on_sent(Connection& connection, size_t unsent_before, Connection::Sent sent);
   void on_send_failed(Connection& connection);
@@ -255,6 +258,7 @@ class Network final : public Transport {
   Micros first_delay_ends_ = kNever;
   size_t ends_in_turn_ = 0;
   Fifo<ConnId> put_off_ends_;
+  std::vector<ConnId> borrowers_;  // their output may keep a larger buffer alive, until the end of the turn
   std::vector<Connection*> emptied_;
   std::vector<std::unique_ptr<Connection>> closed_;
   std::priority_queue<Deadline, std::vector<Deadline>, std::greater<>> deadlines_;

@@ -28,11 +28,33 @@ const size_t kInlineCapacity = std::string().capacity();
   return &connection.output;
 }
 
-void Network::write(ConnId conn, std::string_view bytes) {
+[[gnu::flatten]] void Network::write(ConnId conn, std::string_view bytes) {
   std::string* const out = output(conn);
   if (out == nullptr) return;
-  if (bytes.size() > kCopiedBytesMax) return find(conn)->append_shared(bytes);
+  if (bytes.size() > kUnsharedBytesMax) return write_long(*find(conn), bytes);
   out->append(bytes);
+}
+
+// Output of up to kOutputLowWater bytes stays in one buffer, because the ring sends only one.
+[[gnu::noinline]] void Network::write_long(Connection& connection, std::string_view bytes) {
+  if (connection.unsent() + bytes.size() <= kOutputLowWater) return static_cast<void>(connection.output.append(bytes));
+  if (connection.waits_for_writable) return connection.append_shared(SharedBytes(bytes));
+  // The bytes are likely to leave in this turn, so they can be sent from the buffer in which they have arrived.
+  connection.append_shared(SharedBytes::borrow(bytes));
+  if (borrowers_.empty() || borrowers_.back() != connection.id) borrowers_.push_back(connection.id);
+}
+
+// A slow reader must not keep more memory alive than unsent() says.
+[[gnu::noinline]] void Network::end_borrowing() {
+  for (const ConnId conn : borrowers_) {
+    if (Connection* const connection = find_any(conn)) connection->copy_borrowed();
+  }
+  borrowers_.clear();
+}
+
+void Network::seal_output(ConnId conn) {
+  Connection* const connection = find(conn);
+  if (connection != nullptr && connection->unsent() > kOutputLowWater) connection->seal_output();
 }
 
 void Network::delay_output(ConnId conn, size_t bytes) {
@@ -78,7 +100,7 @@ void Network::flush(Connection& connection) {
   // The end of the stream leaves in one packet with the last reply. A client then cannot see the reply, take the
   // connection for open, and send another request on it. begin_lingering_close() pushes that packet out.
   const bool shutdown_follows = connection.state == Connection::State::flushing && !connection.peer_ended &&
-                                !is_surplus(connection) && connection.next_output().size() == unsent;
+                                !is_surplus(connection) && connection.sends_all_at_once();
   on_sent(connection, unsent, connection.send(shutdown_follows));
 }
 

@@ -76,10 +76,12 @@ void Network::ask_ring() {
   for (const ConnId conn : to_receive_) {
     Connection* const connection = find_any(conn);
     if (connection == nullptr) continue;
-    if (connection->wants_input || connection->is_in_handshake()) {
-      ring_->receive(conn, connection->fd.number());
-    } else {
+    if (!connection->wants_input && !connection->is_in_handshake()) {
       connection->receiving = false;  // the process has stopped reading in this turn, so the input stays in the kernel
+    } else if (connection->expected_bytes() > SocketRing::kReceivedBytesMax && connection->tls == nullptr) {
+      ring_->await_input(conn, connection->fd.number());  // long input would be copied out of the ring's block
+    } else {
+      ring_->receive(conn, connection->fd.number());
     }
   }
   to_receive_.clear();
@@ -118,7 +120,7 @@ void Network::on_ring_received(SocketRing::Received& received) {
   Connection* const connection = find_any(received.conn);
   if (connection == nullptr) return pool_.give(std::move(received.block));
   connection->receiving = false;
-  if (received.result == -ENOBUFS) {  // many connections had something at once
+  if (received.result == -ENOBUFS) {  // the input is long, or many connections had something at once
     if (connection->wants_input || connection->is_in_handshake()) receive(*connection);
   } else if (connection->state != Connection::State::open) {
     pool_.give(std::move(received.block));

@@ -12,6 +12,8 @@ namespace {
 
 constexpr size_t kShrinkFactor =
     8;  // a big block that is filled to less than this fraction is replaced by a smaller one
+// Small requests arrive in smaller blocks, and do not pay for an offer.
+constexpr size_t kOfferedBlockBytesMin = 4 * kBlockBytesMin;
 
 }  // namespace
 
@@ -71,7 +73,8 @@ void ReadBuffer::release_if_empty(BlockPool& pool) {
 
 void ReadBuffer::shrink_to_fit(BlockPool& pool) {
   if (size() == 0 || size() > block_.size / 4) return;
-  if (block_.size > kBlockBytesMax) return move_to(size(), pool);
+  if (block_.size > kBlockBytesMax || offer_.use_count() > 1) return move_to(size(), pool);
+  offer_.reset();
   block_ = pool.cut(std::move(block_), begin_, size());
   begin_ = 0;
   end_ = block_.size;
@@ -85,13 +88,15 @@ void ReadBuffer::grow(size_t capacity, BlockPool& pool) {
 }
 
 void ReadBuffer::offer_if_large() {
-  if (block_.size > kCopiedBytesMax) offer_ = std::make_shared<Offer>(block_);
+  if (block_.size >= kOfferedBlockBytesMin) offer_ = std::make_shared<Offer>(block_);
 }
 
 void ReadBuffer::give_up_block(BlockPool& pool) {
-  if (offer_ == nullptr) return pool.give(std::exchange(block_, {}));
-  offer_->inherited = std::exchange(block_, {});
-  offer_.reset();
+  if (offer_ != nullptr) {
+    if (offer_.use_count() > 1) offer_->inherited = std::exchange(block_, {});
+    offer_.reset();
+  }
+  pool.give(std::exchange(block_, {}));
 }
 
 void ReadBuffer::move_to(size_t capacity, BlockPool& pool) {

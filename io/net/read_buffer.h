@@ -3,8 +3,8 @@
 // consume() only moves an index. make_space() moves the remaining bytes to the front of the block when at least as many
 // were consumed, and otherwise into a block of twice the size. So each byte is copied a constant number of times on
 // average, even when a long argument arrives in small pieces. An empty buffer owns no memory after release_if_empty().
-// A large block grows without a copy, and is offered (base/shared_bytes.h): it is left to those who keep its bytes.
-// Thread-safety: none.
+// A large block grows without a copy. A block that may hold a long value is offered (base/shared_bytes.h): it is left
+// to those who keep its bytes. Thread-safety: none.
 #pragma once
 
 #include <cstddef>

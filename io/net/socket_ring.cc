@@ -22,9 +22,6 @@ namespace {
 constexpr unsigned kEntries = 256;       // asked for at once; more take another system call
 constexpr unsigned kCompletions = 1024;  // more wait in the system, and are fetched behind these
 constexpr size_t kBlocks = 64;           // received into in one turn; others find out that there is none left
-// What one receive takes. A full block costs another system call and a copy, so it holds as much as a client may have
-// executed in one turn.
-constexpr size_t kReceivedBytesMax = 2 * kBlockBytesMin;
 constexpr int kBlockGroup = 0;
 constexpr std::ptrdiff_t kManyEnds = 4;  // in one call; fewer are the usual coming and going of clients
 
@@ -56,7 +53,8 @@ std::string_view hint_for(int error) {
 }
 
 std::ptrdiff_t count_ends(std::span<const SocketRing::Received> received) {
-  return std::ranges::count_if(received, [](const auto& one) { return one.result <= 0 && one.result != -ENOBUFS; });
+  return std::ranges::count_if(
+      received, [](const auto& one) { return one.result == -ENOBUFS ? one.has_ended : one.result <= 0; });
 }
 
 }  // namespace
@@ -140,6 +138,12 @@ void SocketRing::receive(ConnId conn, int fd) {
   entry.user_data = name(Kind::receive, conn);
 }
 
+void SocketRing::await_input(ConnId conn, int fd) {
+  io_uring_sqe& entry = next_entry();
+  io_uring_prep_poll_add(&entry, fd, POLLIN | POLLRDHUP);
+  entry.user_data = name(Kind::receive, conn);
+}
+
 void SocketRing::cancel_receive(ConnId conn) {
   io_uring_sqe& entry = next_entry();
   io_uring_prep_cancel64(&entry, name(Kind::receive, conn), 0);
@@ -195,7 +199,12 @@ void SocketRing::take_completions() {
     switch (static_cast<Kind>(completion->user_data >> kKindShift)) {
       case Kind::receive: {
         Received& received = received_.emplace_back(Received{number, completion->res, {}});
-        if ((completion->flags & IORING_CQE_F_BUFFER) == 0) break;
+        if ((completion->flags & IORING_CQE_F_BUFFER) == 0) {
+          if (received.result <= 0) break;
+          received.has_ended = (received.result & (POLLRDHUP | POLLHUP | POLLERR)) != 0;  // the events of await_input()
+          received.result = -ENOBUFS;
+          break;
+        }
         const size_t index = completion->flags >> IORING_CQE_BUFFER_SHIFT;
         received.block = std::move(blocks_[index]);
         offer(index);

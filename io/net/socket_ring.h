@@ -22,10 +22,15 @@ namespace chainring::io {
 
 class SocketRing {
  public:
+  // What one receive takes. A full block costs another system call and a copy, so it holds as much as a client may have
+  // executed in one turn.
+  static constexpr size_t kReceivedBytesMax = 2 * kBlockBytesMin;
+
   struct Received {
     ConnId conn;
-    int result;   // how many bytes; 0: the other end sends no more; else an errno, negative
-    Block block;  // has the bytes, if there are any
+    int result;              // how many bytes; 0: the other end sends no more; else an errno, negative
+    Block block;             // has the bytes, if there are any
+    bool has_ended = false;  // await_input() has found that the other end sends no more
   };
   struct Unsent {
     uint64_t send;  // as it was called
@@ -44,6 +49,8 @@ class SocketRing {
   void send(uint64_t called, int fd, std::string_view bytes);
   // One receive. REQUIRES: no other one is under way on this connection.
   void receive(ConnId conn, int fd);
+  // The same, but the input stays in the socket. The result is -ENOBUFS, as if no block had been left.
+  void await_input(ConnId conn, int fd);
   // Ends a receive. Without this the socket would stay open after its descriptor is closed.
   void cancel_receive(ConnId conn);
 

@@ -18,6 +18,14 @@ constexpr size_t kAroundOpsBytesMax = protocol::kRequestArgsMax * sizeof(uint64_
                                       1024;
 static_assert(Outgoing::kBatchBytes + kOpsBytesMax + kAroundOpsBytesMax <= protocol::kFramePayloadMax);
 
+// Like write_body(), but into offered memory, which the slot's queue and the link then share.
+[[gnu::noinline]] std::shared_ptr<const std::string> offer_body(std::span<const uint64_t> key_hashes,
+                                                                RecordBody& body) {
+  std::string bytes;
+  write_body(bytes, key_hashes, body);  // the ops come last, so the string grows only before they are in it
+  return offer(std::move(bytes));       // the bytes of a long string stay where they are
+}
+
 }  // namespace
 
 // ---- at the head ----------------------------------------------------------------------------------------------------
@@ -64,10 +72,19 @@ std::vector<protocol::SlotRange> Chains::headed(std::span<const protocol::SlotRa
     if (record.joined != nullptr) senders_.record_joined(head, *record.joined);
   };
   if (state.successor != kNoMember) {
-    write_body(out_.begin_record(state.successor, state.position, head), record.key_hashes, body);
-    applier_.keep(state, head, body).came_at = record.came_at;
-    if (backlog_.records(record.slot)) backlog_.add(head, body.bytes);
-    out_.end_record();
+    const auto keep = [&] {
+      applier_.keep(state, head, body).came_at = record.came_at;
+      if (backlog_.records(record.slot)) backlog_.add(head, body.bytes);
+    };
+    if (body.ops.size() > kCopiedBodyBytesMax) [[unlikely]] {
+      const auto owner = offer_body(record.key_hashes, body);
+      keep();
+      out_.add_record(state.successor, state.position, head, body.bytes);
+    } else {
+      write_body(out_.begin_record(state.successor, state.position, head), record.key_hashes, body);
+      keep();
+      out_.end_record();
+    }
     remember_answer();
     return head.sequence;
   }
@@ -215,8 +232,9 @@ void Chains::on_record(MemberId from, const protocol::RecordHead& head, const Re
   state.gap_requested = false;
   const BatchId batch = acknowledgements_.add_to_batch(head.slot);
   if (state.successor == kNoMember) return commit_as_tail(state, head, body, batch);
-  applier_.keep(state, head, body).batch = batch;
-  out_.add_record(state.successor, state.position, head, body.bytes);
+  RecordQueue::Record& kept = applier_.keep(state, head, body);
+  kept.batch = batch;
+  out_.add_record(state.successor, state.position, head, kept.body());
 }
 
 // Records that bring this member to where others are, before the epoch that it has promised is active [stop-promise].

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <algorithm>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -15,7 +16,9 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/shared_bytes.h"
 #include "node/chain/batches.h"
+#include "node/chain/record.h"
 #include "protocol/wire/chain_messages.h"
 #include "protocol/wire/frame.h"
 
@@ -30,6 +33,7 @@ struct ChainMessage {
   Way way = Way::dialled;
   protocol::FrameType type = protocol::FrameType::records;
   std::string payload;
+  std::shared_ptr<const SharedBytes> tail = nullptr;  // the rest of the payload: the long body of the last record
 };
 
 class Outgoing {
@@ -53,7 +57,9 @@ class Outgoing {
     if (batches_[open_].payload.size() >= kBatchBytes) flush(batches_[open_]);
   }
   void add_record(MemberId to, uint8_t position, const protocol::RecordHead& head, std::string_view body) {
-    begin_record(to, position, head).append(body);
+    std::string& payload = begin_record(to, position, head);
+    if (body.size() > kCopiedBodyBytesMax) return end_with_long_body(body);
+    payload.append(body);
     end_record();
   }
   template <class Message>
@@ -110,6 +116,12 @@ class Outgoing {
     batch->payload.assign(sizeof(uint64_t) + kCountBytes, '\0');
     has_records_ = true;
     return batch;
+  }
+  [[gnu::noinline]] void end_with_long_body(std::string_view body) {
+    flush(batches_[open_]);
+    auto tail = std::make_shared<SharedBytes>(body);
+    tail->shrink_to_fit();
+    messages_.back().tail = std::move(tail);
   }
   [[gnu::noinline]] void flush(Batch& batch) {
     batch.last_records = batch.records.size();

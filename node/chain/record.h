@@ -16,6 +16,10 @@
 
 namespace chainring::node {
 
+// A longer body is shared between the queue of its slot and the link, and ends its batch. It is as much as the
+// successor takes in one turn.
+inline constexpr size_t kCopiedBodyBytesMax = size_t{32} << 10;
+
 // What follows the RecordHead. Lifetime of the views: that of the bytes.
 struct RecordBody {
   std::string_view bytes;       // all of it

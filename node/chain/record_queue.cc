@@ -14,6 +14,27 @@ std::string_view hashes_of(const RecordQueue::Record& record) {
   return reader.raw(count * sizeof(uint64_t));
 }
 
+RecordQueue::Record* make_copied(std::string_view body) {
+  auto* const record = new (::operator new(sizeof(RecordQueue::Record) + body.size())) RecordQueue::Record;
+  std::memcpy(record + 1, body.data(), body.size());
+  return record;
+}
+
+[[gnu::noinline]] RecordQueue::Record* make_shared_record(std::string_view body) {
+  static_assert(sizeof(RecordQueue::Record) % alignof(SharedBytes) == 0);
+  ASSERT(body.size() <= UINT32_MAX, "a record fits a frame");
+  SharedBytes shared(body);
+  shared.shrink_to_fit();  // only its own bytes count [memory-backpressure]
+  auto* const record = new (::operator new(sizeof(RecordQueue::Record) + sizeof shared)) RecordQueue::Record;
+  new (record + 1) SharedBytes(std::move(shared));
+  return record;
+}
+
+[[gnu::noinline]] void free_shared_record(RecordQueue::Record* record) {
+  std::destroy_at(reinterpret_cast<SharedBytes*>(record + 1));
+  ::operator delete(record, sizeof(RecordQueue::Record) + sizeof(SharedBytes));
+}
+
 }  // namespace
 
 RecordQueue& RecordQueue::operator=(RecordQueue&& other) noexcept {
@@ -25,12 +46,10 @@ RecordQueue& RecordQueue::operator=(RecordQueue&& other) noexcept {
 }
 
 RecordQueue::Record& RecordQueue::push_back(const protocol::RecordHead& head, const RecordBody& body) {
-  ASSERT(body.bytes.size() <= UINT32_MAX, "a record fits a frame");
-  void* const memory = ::operator new(sizeof(Record) + body.bytes.size());
-  auto* const record = new (memory) Record;
+  Record* const record =
+      body.bytes.size() > kCopiedBodyBytesMax ? make_shared_record(body.bytes) : make_copied(body.bytes);
   record->head = head;
   record->body_bytes = static_cast<uint32_t>(body.bytes.size());
-  std::memcpy(record + 1, body.bytes.data(), body.bytes.size());
   (first_ == nullptr ? first_ : last_->next) = record;
   last_ = record;
   keys_ += body.key_hashes.size() / sizeof(uint64_t);
@@ -59,7 +78,7 @@ void RecordQueue::pop_front() {
   }
   keys_ -= hashes.size() / sizeof(uint64_t);
   first_ = record->next;
-  ::operator delete(record, record->bytes());
+  record->shares_body() ? free_shared_record(record) : ::operator delete(record, record->bytes());
   if (first_ == nullptr) index_.reset();
 }
 

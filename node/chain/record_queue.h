@@ -2,7 +2,7 @@
 //
 // A queue is short as a rule: records come and go within a millisecond. So the keys that they touch are found by
 // looking at all of them, in memory that was written a moment ago. A long queue has an index. Each record takes one
-// allocation.
+// allocation, unless its body is long and shared.
 //
 // Thread-safety: none; one owner. Ownership: of its records. References are valid until the record is removed.
 #pragma once
@@ -14,6 +14,7 @@
 #include <boost/unordered/unordered_flat_map.hpp>
 
 #include "base/ids.h"
+#include "base/shared_bytes.h"
 #include "base/time.h"
 #include "node/chain/record.h"
 
@@ -33,7 +34,13 @@ class RecordQueue {
     uint32_t body_bytes = 0;
     Record* next = nullptr;
 
-    [[nodiscard]] std::string_view body() const { return {reinterpret_cast<const char*>(this + 1), body_bytes}; }
+    // The record is followed by its body, or by SharedBytes if the body is long.
+    [[nodiscard]] bool shares_body() const { return body_bytes > kCopiedBodyBytesMax; }
+    [[nodiscard]] std::string_view body() const {
+      if (shares_body()) [[unlikely]]
+        return reinterpret_cast<const SharedBytes*>(this + 1)->view();
+      return {reinterpret_cast<const char*>(this + 1), body_bytes};
+    }
     [[nodiscard]] size_t bytes() const { return sizeof(Record) + body_bytes; }
   };
 
@@ -52,7 +59,7 @@ class RecordQueue {
   // REQUIRES: !empty().
   [[nodiscard]] const Record& last() const { return *last_; }
 
-  // Copies the record.
+  // Copies the record, or shares its body.
   Record& push_back(const protocol::RecordHead& head, const RecordBody& body);
   void pop_front();  // REQUIRES: !empty()
   void clear();

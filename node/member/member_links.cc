@@ -218,27 +218,38 @@ size_t MemberLinks::room(MemberId member) const {
   return std::min(window, kCopyBacklogMax - std::min(unsent, kCopyBacklogMax));
 }
 
-std::string* MemberLinks::output_for(const ChainMessage& message) {
+ConnId MemberLinks::link_for(const ChainMessage& message) const {
   if (message.way == ChainMessage::Way::dialled) {
     const auto at = links_.find(message.to);
-    return at != links_.end() && at->second->up() ? transport_.output(at->second->conn()) : nullptr;
+    return at != links_.end() && at->second->up() ? at->second->conn() : kNoConn;
   }
   const protocol::TableMember* listed = view_.table.member(message.to);
-  const ConnId conn = listed == nullptr ? kNoConn : link_from(listed->incarnation);
-  return conn == kNoConn ? nullptr : transport_.output(conn);
+  return listed == nullptr ? kNoConn : link_from(listed->incarnation);
+}
+
+// The link's output takes the payload over.
+[[gnu::noinline]] void MemberLinks::send_long(ConnId link, ChainMessage& message) {
+  protocol::write_frame(transport_, link, protocol::label(message.type, transport_), *offer(std::move(message.payload)),
+                        message.tail == nullptr ? std::string_view() : message.tail->view());
 }
 
 void MemberLinks::send_messages() {
-  for (const ChainMessage& message : store_.chains().take_messages()) {
-    std::string* const out = output_for(message);
+  for (ChainMessage& message : store_.chains().take_messages()) {
+    const ConnId link = link_for(message);
+    std::string* const out = link == kNoConn ? nullptr : transport_.output(link);
     // Without a link the message is dropped. Its content is sent again when the link comes up.
     if (out == nullptr) continue;
-    protocol::append_frame(*out, protocol::label(message.type, transport_),
-                           [&](std::string& body) { body.append(message.payload); });
-    if (std::ranges::binary_search(in_other_zones_, message.to)) cross_zone_bytes_ += message.payload.size();
+    const size_t bytes = message.payload.size() + (message.tail == nullptr ? 0 : message.tail->size());
+    if (bytes > kUnsharedBytesMax) {
+      send_long(link, message);
+    } else {
+      protocol::append_frame(*out, protocol::label(message.type, transport_),
+                             [&](std::string& body) { body.append(message.payload); });
+    }
+    if (std::ranges::binary_search(in_other_zones_, message.to)) cross_zone_bytes_ += bytes;
     const bool copies = message.type == protocol::FrameType::copy_part || message.type == protocol::FrameType::catch_up;
-    if (copies && copies_[message.to].sent(message.payload.size(), view_.now.mono)) {
-      protocol::append_frame(*out, protocol::label(protocol::FrameType::ping, transport_), protocol::Ping{}, {});
+    if (copies && copies_[message.to].sent(bytes, view_.now.mono)) {
+      protocol::send_frame(transport_, link, protocol::FrameType::ping, protocol::Ping{});
     }
   }
   // These come last, so that an offer follows the evictions of its turn.

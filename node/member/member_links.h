@@ -72,7 +72,8 @@ class MemberLinks {
   [[nodiscard]] std::vector<protocol::WatchedMember> watched() const;  // call silent_members() first
 
  private:
-  [[nodiscard]] std::string* output_for(const ChainMessage& message);  // nullptr without a link
+  [[nodiscard]] ConnId link_for(const ChainMessage& message) const;  // kNoConn without a link
+  void send_long(ConnId link, ChainMessage& message);
   [[nodiscard]] bool is_gone(MemberId member) const;
   void send_cut(ConnId link);
   void on_frame(MemberId member, peer::PeerLink& link, const protocol::Frame& frame);

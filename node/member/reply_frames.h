@@ -25,10 +25,8 @@ class ReplyFrames {
   // Links that are closed are ignored.
   template <class Message>
   void send(ConnId link, protocol::FrameType type, const Message& message, std::string_view body = {}) {
-    std::string* const out = transport_.output(link);
-    if (out == nullptr) return;
-    if (body.size() <= kCopiedBytesMax)
-      return protocol::append_frame(*out, protocol::label(type, transport_), message, body);
+    if (body.size() <= kCopiedBytesMax) return protocol::send_frame(transport_, link, type, message, body);
+    if (transport_.output(link) == nullptr) return;
     links_[link].add(peer::PieceSender::kUnordered, type, encode(message), body);
   }
   // For a reply to a request in `slot`.

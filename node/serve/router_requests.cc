@@ -365,6 +365,7 @@ void RouterRequests::request_took(Micros took) {
                                                 bool leaves) {
   if (!leaves) return out.resize(frame_begin_);
   protocol::end_frame(out, frame_begin_);
+  if (out.size() - frame_begin_ > kUnsharedBytesMax) transport_.seal_output(requested.to.link);
   request_took(view_.now.mono - requested.to.came_at);
 }
 

@@ -168,7 +168,7 @@ void Committer::send_when(Slot slot, Sequence needs, const Destination& to, std:
 }
 
 void Committer::reply_when(Slot slot, Sequence needs, const Destination& to, std::string& reply) {
-  if (reply.size() <= kCopiedBytesMax) return send_when(slot, needs, to, reply);
+  if (reply.size() <= kUnsharedBytesMax) return send_when(slot, needs, to, reply);
   send_when(slot, needs, to, *offer(std::exchange(reply, {})));
 }
 

@@ -222,7 +222,7 @@ void LongExecutions::count_buffers() {
   uint64_t all = 0;
   uint64_t largest = 0;
   for (const auto& run : suspended_) {
-    const uint64_t bytes = run->script != nullptr ? 0 : kSuspendedRunBytes + run->requested.bytes + run->reply.size();
+    const uint64_t bytes = run->script != nullptr ? 0 : kSuspendedRunBytes + run->argument_bytes() + run->reply.size();
     all += bytes;
     largest = std::max(largest, bytes);
   }

@@ -1,5 +1,6 @@
 #include "node/store/resumable_execution.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/check.h"
@@ -59,6 +60,18 @@ bool ResumableExecution::start(const protocol::Transaction& transaction, const R
   return begin(request, context, budget);
 }
 
+// The buffer may have other requests, too. A script could keep it for long, and the memory of scripts is not counted.
+void ResumableExecution::share_arguments(size_t request_bytes) {
+  const bool is_large = request_bytes > kCopiedBytesMax;
+  if (commands_.empty() || (!is_large && script != nullptr)) return;
+  shared_ = OfferedMemory::owner_of(commands_[0].args[0]);
+  if (shared_ == nullptr || is_large) return;
+  const auto is_within = [this](const protocol::QueuedCommand& command) {
+    return std::ranges::all_of(command.args, [this](std::string_view arg) { return shared_->contains(arg); });
+  };
+  if (shared_->offered_bytes() > kCopiedBytesMax || !std::ranges::all_of(commands_, is_within)) shared_.reset();
+}
+
 void ResumableExecution::copy_arguments() {
   size_t bytes = 0;
   for (const protocol::QueuedCommand& command : commands_) {
@@ -76,7 +89,7 @@ void ResumableExecution::copy_arguments() {
 
 bool ResumableExecution::begin(const RequestContext& request, const engine::ExecContext& context, size_t budget) {
   ASSERT(undo_.empty(), "the last run has ended");
-  if (request.bytes > kCopiedBytesMax && !commands_.empty()) shared_ = OfferedMemory::owner_of(commands_[0].args[0]);
+  if (request.bytes > kUnsharedBytesMax) share_arguments(request.bytes);
   if (shared_ == nullptr) copy_arguments();
   requested = request;
   context_ = context;

@@ -53,6 +53,10 @@ class ResumableExecution final : private engine::Pacer {
   [[nodiscard]] bool is_reusable() const;
   [[nodiscard]] bool winds_up() const { return winds_up_; }
   [[nodiscard]] uint64_t bytes() const;  // of its ops and undo log
+  // The memory that its arguments keep alive. The part of a large buffer that a request leaves empty takes no pages.
+  [[nodiscard]] uint64_t argument_bytes() const {
+    return shared_ == nullptr || requested.bytes > kCopiedBytesMax ? requested.bytes : shared_->offered_bytes();
+  }
   [[nodiscard]] const engine::ExecContext& context() const { return context_; }
   [[nodiscard]] std::span<const protocol::QueuedCommand> commands() const { return commands_; }
   [[nodiscard]] RequestDigest digest() const { return session::digest_of(commands()); }
@@ -81,6 +85,7 @@ class ResumableExecution final : private engine::Pacer {
   } ending;
 
  private:
+  void share_arguments(size_t request_bytes);
   void copy_arguments();
   void execute();
   void execute_commands();

@@ -11,6 +11,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/shared_bytes.h"
 #include "base/world/transport.h"
 #include "protocol/resp.h"
 
@@ -184,9 +185,9 @@ template <class Message>
   return !reader.failed();
 }
 
-// The frame that begins at `start` goes up to the end of `out`.
-inline void end_frame(std::string& out, size_t start) {
-  const size_t payload = out.size() - start - kFrameHeaderBytes;
+// The frame that begins at `start` goes up to the end of `out`, and `following` bytes further.
+inline void end_frame(std::string& out, size_t start, size_t following = 0) {
+  const size_t payload = out.size() + following - start - kFrameHeaderBytes;
   ASSERT(payload <= kFramePayloadMax, "frames are built within their limit");
   const auto length = static_cast<uint32_t>(payload);
   std::memcpy(&out[start], &length, sizeof length);
@@ -208,8 +209,15 @@ void append_frame(std::string& out, FrameLabel label, const Message& message, st
   });
 }
 
+// Sends a frame whose payload is `front` and then `tail`. Both are shared where they can be, see Transport::write().
+// On a dead connection it is lost.
+void write_frame(Transport& transport, ConnId conn, FrameLabel label, std::string_view front, std::string_view tail);
+
 // Sends a message in the cluster version. On a dead connection it is lost.
 void send_frame(Transport& transport, ConnId conn, FrameType type, const auto& message, std::string_view tail = {}) {
+  if (tail.size() > kUnsharedBytesMax) [[unlikely]] {
+    return write_frame(transport, conn, label(type, transport), encode(message, transport.version().current()), tail);
+  }
   if (std::string* const out = transport.output(conn)) append_frame(*out, label(type, transport), message, tail);
 }
 

@@ -36,7 +36,7 @@ struct ReplyOutput {
   void append(std::string_view bytes) {
     added += bytes.size();
     if (has_reply) return;
-    if (bytes.size() <= kCopiedBytesMax) return static_cast<void>(out->append(bytes));
+    if (bytes.size() <= kUnsharedBytesMax) return static_cast<void>(out->append(bytes));
     transport.write(conn, bytes);
     out = transport.output(conn);
   }

@@ -201,8 +201,8 @@ TEST_CASE("LoadHistory: ten minutes of each name") {
   history.sample(f.ring, f.facts, 0);
   f.facts.loads.clear();
   history.sample(f.ring, f.facts, LoadHistory::kKeptFor);
-  CHECK(mentions(history.json(LoadHistory::kKeptFor),
-                 R"({"name":"n2","points":[[600000,900,1000,0,0,0,0,0,0,0,0,0]]})"));
+  CHECK(
+      mentions(history.json(LoadHistory::kKeptFor), R"({"name":"n2","points":[[600000,900,1000,0,0,0,0,0,0,0,0,0]]})"));
   history.sample(f.ring, f.facts, LoadHistory::kKeptFor + 1);
   CHECK(mentions(history.json(LoadHistory::kKeptFor + 1), R"("lines":[])"));
 }

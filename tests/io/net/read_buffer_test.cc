@@ -141,4 +141,34 @@ TEST_CASE("ReadBuffer: large bytes are kept without a copy, whatever becomes of 
   CHECK(OfferedMemory::owner_of(view) == nullptr);
 }
 
+TEST_CASE("ReadBuffer: a long value is shared if it fills most of its block, and is otherwise only borrowed") {
+  const std::string text = pattern(kBlockBytesMax / 2);
+  BlockPool pool;
+  ReadBuffer buffer;
+  receive(buffer, pool, text);
+  const std::string_view most = buffer.bytes().substr(0, 100'000), little = buffer.bytes().substr(100'000);
+  const SharedBytes shared(most), copied(little);
+  SharedBytes borrowed = SharedBytes::borrow(little);
+  CHECK((shared.view().data() == most.data()));
+  CHECK((copied.view().data() != little.data()));
+  CHECK((borrowed.view().data() == little.data()));
+  CHECK((SharedBytes(copied.view()).view().data() == copied.view().data()));  // the first copy is the last one
+
+  SECTION("the rest moves to the front") { buffer.consume(text.size() - 10); }
+  SECTION("the block is cut") {
+    buffer.consume(text.size() - 10);
+    buffer.shrink_to_fit(pool);
+  }
+  SECTION("the block is released") {
+    buffer.consume(text.size());
+    buffer.release_if_empty(pool);
+  }
+  receive(buffer, pool, std::string(text.size() - 10, 'x'));
+  CHECK((shared.view() == text.substr(0, 100'000)));
+  CHECK((borrowed.view() == text.substr(100'000)));
+  borrowed.shrink_to_fit();
+  CHECK((borrowed.view().data() != little.data()));
+  CHECK((borrowed.view() == text.substr(100'000)));
+}
+
 }  // namespace chainring::io

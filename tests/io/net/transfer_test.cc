@@ -208,4 +208,52 @@ TEST_CASE("Network.write: large bytes are shared until they have left, in their 
   CHECK(world.net().unsent(conn) == 0);
 }
 
+TEST_CASE("Network.write: long bytes are borrowed for one turn, so a slow reader keeps no larger buffer alive") {
+  World world;
+  auto [client, conn] = world.accept(world.listen());
+  const auto buffer = offer(pattern(kCopiedBytesMax));
+  std::string all;
+  for (size_t i = 0; i < 400; ++i) {  // more parts and bytes than one send takes
+    const std::string_view part = std::string_view(*buffer).substr(i, kUnsharedBytesMax - 100 + 200 * i);
+    world.net().output(conn)->append(std::to_string(i));
+    world.net().write(conn, part);
+    if (i % 7 == 0) world.net().seal_output(conn);
+    all.append(std::to_string(i)).append(part);
+  }
+  CHECK(buffer.use_count() > 390);
+  CHECK(world.net().unsent(conn) == all.size());
+  world.loop.turn(world.process, 0);
+  REQUIRE(world.net().unsent(conn) > 0);
+  CHECK(buffer.use_count() == 1);
+  REQUIRE(world.until([&, &c = client] { return c.receive(), c.received.size() == all.size(); }));
+  CHECK((client.received == all));
+}
+
+TEST_CASE("Network: after some long requests, the next one is received without being moved") {
+  World world;
+  auto [client, conn] = world.accept(world.listen());
+  const std::string text = pattern(100'000);
+  // Returns whether the first bytes have stayed where they came.
+  const auto stays = [&, &c = client, id = conn] {
+    const char* first = nullptr;
+    for (size_t sent = 0; sent < text.size();) {
+      sent += c.send(std::string_view(text).substr(sent, 50'000));
+      REQUIRE(world.until([&] { return world.net().input(id).size() == sent; }));
+      if (first == nullptr) first = world.net().input(id).data();
+    }
+    const std::string_view input = world.net().input(id);
+    REQUIRE((input == text));
+    const bool is_in_place = input.data() == first && SharedBytes(input).view().data() == first;
+    world.net().consume(id, text.size());
+    world.loop.turn(world.process, 0);
+    return is_in_place;
+  };
+  for (int i = 0; i < 4; ++i) stays();
+  CHECK(stays());
+  CHECK(stays());
+  CHECK(world.net().input_capacity() == 0);
+  client.shut_down_sending();
+  CHECK(world.until([&] { return world.process.counts[NetEvent::Kind::closed] == 1; }));
+}
+
 }  // namespace chainring::io

@@ -44,6 +44,29 @@ struct TwoChains : ChainWorld {
 
 }  // namespace
 
+TEST_CASE("Batches: a long record ends its batch, and each member keeps and sends one copy of it", "[batch-acks]") {
+  TwoChains world({1, 2, 3}, {1, 2, 3});
+  const std::string ops(100'000, 'v');
+  const uint64_t key = 7;
+  world.append(1, {1});
+  world.member(1).chains.append({.slot = 1, .time = 1, .key_hashes = {&key, 1}, .reply = {}, .ops = ops});
+  world.append(1, {1});
+  for (const MemberId from : {MemberId{1}, MemberId{2}}) {
+    const std::vector<ChainMessage> messages = world.member(from).chains.take_messages();
+    REQUIRE(messages.size() == 2);
+    REQUIRE(messages[0].tail != nullptr);
+    CHECK(messages[0].payload.size() < 1000);
+    CHECK(OfferedMemory::owner_of(*messages[0].tail).use_count() == 3);  // the queue, the message, and this test
+    Chains& next = world.member(static_cast<MemberId>(from + 1)).chains;
+    REQUIRE(next.on_frame(from, messages[0].type, messages[0].payload + std::string(*messages[0].tail)).ok());
+    REQUIRE(next.on_frame(from, messages[1].type, messages[1].payload).ok());
+  }
+  CHECK((world.member(3).log.applied[1] == std::vector<std::string>{"op", ops, "op"}));
+  world.deliver_all();
+  CHECK(world.committed(1, 1) == 3);
+  CHECK(world.member(1).chains.uncommitted_bytes() == 0);
+}
+
 TEST_CASE("Batches: one number acknowledges the records of many slots", "[batch-acks]") {
   TwoChains world({1, 2}, {1, 2});
   world.append(1, {1, 2, 3, TwoChains::kUpper});

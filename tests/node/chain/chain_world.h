@@ -160,6 +160,7 @@ class ChainWorld {
   void pump(MemberId id) {
     member(id).chains.copy([](MemberId) { return size_t{1} << 20; });
     for (ChainMessage& message : member(id).chains.take_messages()) {
+      if (message.tail != nullptr) message.payload.append(message.tail->view());
       links_[{id, message.to}].push_back(std::move(message));
     }
   }

@@ -76,6 +76,7 @@ class Head final : public ReplyReceiver, private AnswerSink {
     std::vector<protocol::Record> records;
     for (ChainMessage& message : store.chains().take_messages()) {
       if (message.type != protocol::FrameType::records) continue;
+      if (message.tail != nullptr) message.payload.append(message.tail->view());
       payloads_.push_back(std::move(message.payload));
       const auto decoded = decode<protocol::Records>(payloads_.back());
       REQUIRE(decoded);
