@@ -43,7 +43,7 @@ Connection::Received Connection::receive(BlockPool& pool) {
   const Received received = receive_from(fd.number(), space.at, asked, count);
   if (received != Received::bytes) return received;
   input.received(count);
-  if (count == asked) {
+  if (count == asked || input.size() > read_bytes_) {  // a long request may come in many short reads
     read_bytes_ = std::max(std::min(2 * read_bytes_, read_bytes_max), kReadBytesMin);
   } else if (input.size() < read_bytes_ / 4) {
     read_bytes_ = std::max(read_bytes_ / 2, kReadBytesMin);
