@@ -155,7 +155,7 @@ class KeyStore {
   }
   [[nodiscard]] bool is_counting_kept() const { return kept_ != nullptr && kept_->is_counting(); }
 
-  // nullptr when the slot and database have never had a key.
+  // It may be nullptr when the slot has no key in this database. Lifetime: until its last key is removed.
   [[nodiscard]] Keyspace* keyspace(Slot slot, uint8_t db) const {
     SlotKeys* keys = slots_[slot].get();
     if (keys == nullptr) return nullptr;
