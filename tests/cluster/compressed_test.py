@@ -1,10 +1,13 @@
-"""A full, compressed cache keeps its keys and its memory limit when its nodes load or copy their slots.
+"""A full, compressed cache keeps its keys and its memory limit when its nodes load or copy their slots, and
+when its keys move.
 
 [loads-compressed]"""
 
+import itertools
+import json
 import unittest
 
-from caches import NODES, figures
+from caches import MB, NODES, cache, figures, send_all, settle
 from compressed_cache import BUDGET, MAXMEMORY, CompressedCache
 from harness import wait_for
 
@@ -41,6 +44,22 @@ class FullCache(unittest.TestCase):
         cluster.start(*NODES)
         wait_for("the replay", lambda: "slots were loaded from append-only logs" in cluster.run("status").stdout, 60)
         self.check("a replay")
+
+
+class MovingKeys(unittest.TestCase):
+    def test_long_values_stay_compressed_in_their_new_slot(self):
+        page = json.dumps([{"id": number, "name": f"product {number}", "price": number * 37 % 100,
+                            "description": "A fine product for all of your needs"} for number in range(3000)])
+        with cache(16 * MB) as cluster, cluster.client() as client:
+            numbers = itertools.count()
+            while sum(figures(cluster, "evicted_keys", "stats")) == 0:
+                send_all(client, [("SET", f"page:{next(numbers)}", page) for _ in range(20)], 1)
+            settle(cluster)
+            before = client.call("DBSIZE")
+            self.assertGreater(before * len(page), 4 * 16 * MB)
+            moved = cluster.command("rules", "add", "(page):**", "--move")
+            self.assertEqual(moved.returncode, 0, moved.stderr)
+            self.assertGreater(client.call("DBSIZE"), 0.75 * before)  # The values in flight need room too.
 
 
 if __name__ == "__main__":
