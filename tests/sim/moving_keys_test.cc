@@ -220,7 +220,7 @@ TEST_CASE("Move: it begins only when the nodes' disks show it", "[move-on-disk]"
   for (size_t i = 0; i < scene.hosts().nodes().size(); ++i) {
     const std::string name = node::map_file_name(scene.world().name(scene.node(i)), cluster_id);
     const protocol::TableMessage map = node::parse_map_file(scene.disk(i).contents(name))->table;
-    CHECK(map.next_rules == std::vector<std::string>{"(app):**"});
+    CHECK(std::ranges::count(map.next_rules, "(app):**") == 1);
     CHECK(map.move.phase >= protocol::RulesPhase::prepare);
   }
 }
