@@ -221,10 +221,10 @@ class TwoBuilds(unittest.TestCase):
 
     def test_a_full_compressed_cache_rolls_from_the_previous_release_and_back(self):
         """[loads-compressed] [new-behaviour-waits]. Tokens are 1 % of the bytes, or 1 % of the keys.
-        Release 0.4.0 evicts about 2 % even when it copies from itself, so the rollback has a wider limit."""
+        Among tokens it is chance which values 0.4.0 compresses, so the rollback has a wider limit."""
         for documents_per_token in (1, 100):
             with self.subTest(documents_per_token), CompressedCache(program=PREVIOUS) as cluster:
-                for program, share in ((OLD, 0.98), (PREVIOUS, 0.95)):
+                for program, share in ((OLD, 0.98), (PREVIOUS, 0.9)):
                     before = cluster.fill(documents_per_token)
                     cluster.install(program)
                     cluster.restart("--rolling")

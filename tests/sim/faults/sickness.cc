@@ -156,12 +156,11 @@ void Sickness::check_data() {
     const node::Chains& chains = hosts_.node(host)->store().chains();
     const auto slots =
         static_cast<size_t>(std::ranges::count_if(kSlots, [&](Slot slot) { return chains.applied(slot) > 0; }));
-    size_t& most = slots_with_data_[host];
-    most = std::max(most, slots);
+    const uint64_t era = hosts_.node(host)->table().era();
+    Fullest& fullest = fullest_[host];
+    if (slots >= fullest.slots) fullest = {slots, era};
     // Nodes that are short of memory drop their kept copies. So do those that have missed the end of a move of keys.
-    const bool may_miss_rules =
-        cluster_.notebook_.keys_move && (kind_ == Kind::two_pauses || kind_ == Kind::heavy_loss);
-    if (2 * slots < most && !hosts_.shape().evicts && !may_miss_rules)
+    if (2 * slots < fullest.slots && !hosts_.shape().evicts && era == fullest.era)
       cluster_.violate(concat(world_.name(host), " is healthy, and has deleted its data"));
   }
 }

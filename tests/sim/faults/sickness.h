@@ -62,7 +62,12 @@ class Sickness {
   Micros delay_ = 0;
   Micros link_free_at_ = 0;
   bool was_taken_out_ = false;
-  std::map<HostId, size_t> slots_with_data_;  // the most that each node has had
+  // The most slots with data that a node has had, and the era of its cluster map when it last had them.
+  struct Fullest {
+    size_t slots = 0;
+    uint64_t era = 0;
+  };
+  std::map<HostId, Fullest> fullest_;
 };
 
 }  // namespace chainring::sim
