@@ -11,4 +11,4 @@ endforeach()
 add_test(NAME "bench: generator" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/generator_test.py)
 set_property(TEST "bench: generator" PROPERTY ENVIRONMENT PYTHONPATH=${PROJECT_SOURCE_DIR}/bench
   BATCHES_BINARY=$<TARGET_FILE:batches> CHAINRING_BINARY=$<TARGET_FILE:chainring>)
-chainring_test_needs("bench: generator" PACKAGES redis-tools)
+chainring_test_needs("bench: generator")
