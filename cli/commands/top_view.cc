@@ -1,6 +1,7 @@
 #include "cli/commands/top_view.h"
 
 #include <algorithm>
+#include <boost/describe/class.hpp>
 #include <cmath>
 #include <optional>
 
