@@ -487,6 +487,17 @@ std::vector<std::string_view> Database::keys_in(Slot slot, uint8_t db, size_t ke
   return keys;
 }
 
+void Database::for_each_note(Slot slot, const NoteVisitor& visit) const {
+  ASSERT(slot < kSlotCount, "a slot of the ring");
+  const Keyspace* const notes = state_->store.keyspace(slot, kNotesDatabase);
+  if (notes == nullptr) return;
+  TextScratch scratch;
+  for (uint64_t position = 0; position != kEndPosition;) {
+    position = notes->table.visit_bucket(position, kEndPosition,
+                                         [&](const Entry* note) { visit(note->key(), note->text(scratch)); });
+  }
+}
+
 size_t Database::walk(Slot slot, CopyCursor& cursor, size_t keys_max,
                       const std::function<void(std::string_view)>& visit) const {
   ASSERT(slot < kSlotCount && !cursor.at_end(), "a slot of the ring, and a walk that goes on");

@@ -274,6 +274,9 @@ class Database {
   // Up to `keys_max` keys of a slot, in the order of their hashes. Lifetime: until the slot is next changed.
   // REQUIRES: slot < kSlotCount, db < kKeyspaceCount.
   [[nodiscard]] std::vector<std::string_view> keys_in(Slot slot, uint8_t db, size_t keys_max) const;
+  // Calls visit(name, text) for each note of the slot, in no particular order. REQUIRES: `visit` changes no note.
+  using NoteVisitor = std::function<void(std::string_view, std::string_view)>;
+  void for_each_note(Slot slot, const NoteVisitor& visit) const;
 
   // Calls `visit` for keys of the slot, in all databases, from the cursor on, until about `keys_max` were visited or
   // the cursor is at the end. Every key that exists during the whole walk is visited. Returns the number of visited

@@ -15,6 +15,9 @@ namespace {
 
 constexpr size_t kFreedAtOnceMax = 4;            // keys of one table; more are freed later
 constexpr uint64_t kBytesFreedAtOnceMax = 4096;  // of one table
+// Every member has a note for a moment in each slot of a transaction, so small keyspaces are used again.
+constexpr size_t kSpareKeyspacesMax = 512;
+constexpr uint64_t kSpareKeyspaceBytesMax = 512;
 
 // Offers the text of a raw string that belongs to no key any more.
 class OfferedEntry final : public OfferedMemory {
@@ -25,19 +28,6 @@ class OfferedEntry final : public OfferedMemory {
  private:
   Entry* entry_;
 };
-
-// Notes, guests and the keys of a small cache pass through all slots. The empty tables that they leave behind would
-// take megabytes, which no eviction frees. Returns the freed bytes. REQUIRES: the keyspace exists.
-uint64_t free_if_empty(auto& other_keyspaces, uint8_t db) {
-  if (db == 0) return 0;
-  std::unique_ptr<Keyspace>& keys = (*other_keyspaces)[db - 1];
-  if (keys->table.size() > 0) return 0;
-  const uint64_t bytes = sizeof(Keyspace) + keys->memory_bytes();
-  keys.reset();
-  if (std::ranges::any_of(*other_keyspaces, [](const auto& other) { return other != nullptr; })) return bytes;
-  other_keyspaces.reset();
-  return bytes + sizeof(*other_keyspaces);
-}
 
 }  // namespace
 
@@ -72,13 +62,36 @@ Keyspace& KeyStore::keyspace_for_writing(Slot slot, uint8_t db) {
   if (keys == nullptr) keys = std::make_unique<SlotKeys>(context_.hash_seed);
   if (db == 0) return keys->first;
   if (keys->others == nullptr) {
-    keys->others = std::make_unique<OtherKeyspaces>();
+    const bool takes_spare = db == kNotesDatabase && !spare_for_notes_.empty();
+    keys->others = takes_spare ? std::move(spare_for_notes_.back()) : std::make_unique<OtherKeyspaces>();
+    if (takes_spare) spare_for_notes_.pop_back();
     memory_bytes_ += sizeof(OtherKeyspaces);
   }
   auto& other = (*keys->others)[db - 1];
-  other = std::make_unique<Keyspace>(context_.hash_seed);
-  memory_bytes_ += sizeof(Keyspace);
+  if (other == nullptr) other = std::make_unique<Keyspace>(context_.hash_seed);
+  memory_bytes_ += sizeof(Keyspace) + other->memory_bytes();
+  if (db >= kDatabaseCount) in_flight_bytes_ += other->memory_bytes();
   return *other;
+}
+
+// Notes, guests and the keys of a small cache pass through all slots. The empty tables that they leave behind would
+// take megabytes, which no eviction frees.
+void KeyStore::release_if_empty(Slot slot, uint8_t db) {
+  if (db == 0) return;
+  std::unique_ptr<OtherKeyspaces>& others = slots_[slot]->others;
+  std::unique_ptr<Keyspace>& place = (*others)[db - 1];
+  if (place->table.size() > 0) return;
+  std::unique_ptr<Keyspace> empty = std::move(place);
+  const uint64_t bytes = empty->memory_bytes();
+  memory_bytes_ -= sizeof(Keyspace) + bytes;
+  if (db >= kDatabaseCount) in_flight_bytes_ -= bytes;
+  if (std::ranges::any_of(*others, [](const auto& other) { return other != nullptr; })) return;
+  memory_bytes_ -= sizeof(OtherKeyspaces);
+  if (db == kNotesDatabase && bytes <= kSpareKeyspaceBytesMax && spare_for_notes_.size() < kSpareKeyspacesMax) {
+    place = std::move(empty);
+    spare_for_notes_.push_back(std::move(others));
+  }
+  others = nullptr;
 }
 
 void KeyStore::update_earliest(Slot slot) {
@@ -329,11 +342,9 @@ void KeyStore::remove(const Key& key) {
   Entry* const old = extract(key);
   undo_ != nullptr ? keep(key, old) : garbage_.add(old);
   if (key.db == 0) return;
-  const Keyspace& keys = *keyspace(key.slot, key.db);
-  if (keys.table.size() > 0) return;
-  if (key.db >= kDatabaseCount) in_flight_bytes_ -= keys.memory_bytes();
+  if (keyspace(key.slot, key.db)->table.size() > 0) return;
   recount_kept(key.slot, key.db);
-  memory_bytes_ -= free_if_empty(slots_[key.slot]->others, key.db);
+  release_if_empty(key.slot, key.db);
 }
 
 std::string_view KeyStore::unstage(const Key& note) {
@@ -428,7 +439,7 @@ void KeyStore::swap_databases(Slot slot, uint8_t first, uint8_t second) {
   memory_bytes_ += one.memory_bytes() + other.memory_bytes() - before;
   for (const uint8_t db : {first, second}) {
     recount_kept(slot, db);
-    memory_bytes_ -= free_if_empty(slots_[slot]->others, db);
+    release_if_empty(slot, db);
   }
   if (undo_ != nullptr) add_step(Undo::Step::Kind::swap, {{}, 0, slot, first}).number = second;
 }

@@ -208,7 +208,8 @@ class KeyStore {
   [[nodiscard]] Keyspace& keyspace_for_writing(Slot slot, uint8_t db);
   void set_at(Keyspace& keys, HashedPointer<Entry>* place, const Key& key, std::string_view text, Millis deadline);
   [[nodiscard, gnu::noinline]] Keyspace& make_keyspace(Slot slot, uint8_t db);
-  void install(const Key& key, Entry* entry);  // whatever the key held
+  void release_if_empty(Slot slot, uint8_t db);  // REQUIRES: the keyspace exists
+  void install(const Key& key, Entry* entry);    // whatever the key held
   void insert(const Key& key, Entry* entry);
   void update_earliest(Slot slot);
   void note_first_access(const Key& key, Entry& entry);
@@ -232,6 +233,8 @@ class KeyStore {
   ValueContext context_;
   const ClusterVersion* version_ = &kOwnVersion;
   std::vector<std::unique_ptr<SlotKeys>> slots_;
+  // Each has only an empty keyspace of notes. Their memory counts again when a slot takes them.
+  std::vector<std::unique_ptr<OtherKeyspaces>> spare_for_notes_;
   std::vector<Counts> counts_;  // by slot, in one array, so that sampling reads little memory
   SlotMinimum earliest_;
   uint64_t memory_bytes_ = 0;  // without garbage_

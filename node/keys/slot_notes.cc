@@ -24,9 +24,8 @@ using NoteName = ShortBytes<1 + sizeof(protocol::TransactionId) + sizeof(uint64_
 NoteName name_of(char kind, const protocol::TransactionId& id) {
   NoteName name;
   name.fixed(kind);
-  name.fixed(id.home);
-  name.fixed(id.epoch);
-  name.fixed(id.number);
+  auto add_fields = [&name](auto... fields) { (name.fixed(fields), ...); };
+  protocol::TransactionId(id).fields(add_fields);
   return name;
 }
 
@@ -51,9 +50,9 @@ std::vector<std::string> piece_note_names(const engine::Database& database, Slot
                                           const protocol::TransactionId& id) {
   const NoteName prefix = name_of(kPiece, id);
   std::vector<std::string> names;
-  for (const std::string_view name : database.keys_in(slot, engine::kNotesDatabase, SIZE_MAX)) {
+  database.for_each_note(slot, [&](std::string_view name, std::string_view) {
     if (name.starts_with(prefix.bytes())) names.emplace_back(name);
-  }
+  });
   std::sort(names.begin(), names.end());
   return names;
 }
@@ -71,9 +70,9 @@ void add_rollbacks(std::string& ops, const engine::Database& database, Slot slot
   for (const TransactionLocks::Recorded& lock : read_notes(database, slot).locks) {
     add_note(ops, piece_note_name(lock.id, kIncompletePiece), {});
   }
-  for (const std::string_view name : database.keys_in(slot, engine::kNotesDatabase, SIZE_MAX)) {
+  database.for_each_note(slot, [&](std::string_view name, std::string_view) {
     if (name.front() == engine::kStagedNotePrefix) remove_note(ops, name);
-  }
+  });
 }
 
 std::string read_note(const engine::Database& database, Slot slot, std::string_view name) {
@@ -84,9 +83,8 @@ std::string read_note(const engine::Database& database, Slot slot, std::string_v
 
 void for_each_locked_key(const engine::Database& database, Slot slot,
                          const std::function<void(std::string_view)>& visit) {
-  for (const std::string_view name : database.keys_in(slot, engine::kNotesDatabase, SIZE_MAX)) {
-    if (name.front() == kDecision || name.front() == engine::kStagedNotePrefix) continue;
-    const std::string text = read_note(database, slot, name);
+  database.for_each_note(slot, [&](std::string_view name, std::string_view text) {
+    if (name.front() == kDecision || name.front() == engine::kStagedNotePrefix) return;
     const auto lock = name.front() == kPiece ? LockNote{{}, text} : decode<LockNote>(text);
     ASSERT(lock.has_value(), "a lock's note has its ops");
     engine::for_each_op(lock->ops, [&](const engine::Op& op, std::string_view) {
@@ -94,18 +92,16 @@ void for_each_locked_key(const engine::Database& database, Slot slot,
       if (op.db == engine::kNotesDatabase) return;
       engine::for_each_changed_key(op, [&](uint8_t, std::string_view key) { visit(key); });
     });
-  }
+  });
 }
 
 // Members of a chain run the same program, so a note that cannot be read is our own fault.
 SlotNotes read_notes(const engine::Database& database, Slot slot) {
   SlotNotes notes;
-  for (const std::string_view name : database.keys_in(slot, engine::kNotesDatabase, SIZE_MAX)) {
-    if (name.front() == kPiece || name.front() == engine::kStagedNotePrefix) continue;
+  database.for_each_note(slot, [&notes](std::string_view name, std::string_view text) {
+    if (name.front() == kPiece || name.front() == engine::kStagedNotePrefix) return;
     const auto id = decode<protocol::TransactionId>(name.substr(1));
     ASSERT(id.has_value(), "a note's name is a transaction's");
-    engine::TextScratch scratch;
-    const std::string_view text = database.view(slot, name, engine::kNotesDatabase, scratch)->text;
     if (name.front() == kLock) {
       auto lock = decode<LockNote>(text);
       ASSERT(lock.has_value(), "a lock's note has its keys");
@@ -115,7 +111,7 @@ SlotNotes read_notes(const engine::Database& database, Slot slot) {
       ASSERT(slots.has_value(), "a decision's note has its slots");
       notes.decisions.push_back({*id, *std::move(slots)});
     }
-  }
+  });
   return notes;
 }
 

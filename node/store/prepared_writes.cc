@@ -16,6 +16,7 @@ constexpr size_t kUncommittedElementsMax = 8192;
 constexpr size_t kElementsPerRecord = 32;
 // With more keys a lock covers its whole slot: every member reads them again with each note.
 constexpr size_t kNotedKeysMax = 1024;
+constexpr size_t kUsualRecordBytes = 256;
 
 }  // namespace
 
@@ -47,6 +48,7 @@ void PreparedWrites::apply_own(Slot slot, std::string_view ops) {
 std::vector<uint64_t> PreparedWrites::changed_keys(std::string_view ops) {
   std::vector<uint64_t> keys = committer_.keys_of(ops);
   if (keys.empty()) ++whole_slot_changes_;
+  std::ranges::reverse(keys);  // members load the first key ahead, and the ops begin with those on notes
   return keys;
 }
 
@@ -84,6 +86,7 @@ void PartRecorder::note(Slot slot, std::vector<uint64_t> keys, std::span<const s
   std::sort(keys.begin(), keys.end());
   const bool in_pieces = prepared_.needs_pieces(ops);
   std::string notes;  // of the next record
+  notes.reserve(kUsualRecordBytes);
   add_note(notes, lock_note_name(id_),
            encode(LockNote{std::move(keys), in_pieces || ops.empty() ? std::string_view() : ops[0]}));
   if (!in_pieces) return record(slot, epoch, notes, cost_of(notes.size()));
@@ -119,6 +122,7 @@ void PartRecorder::end(Slot slot, bool committed) {
   const bool carries_out = !is_incomplete && (committed || has_begun);
 
   std::string ops;  // of the next record
+  ops.reserve(kUsualRecordBytes);
   const auto replace = [&](std::string_view name, std::string_view noted) {
     remove_note(ops, name);
     if (carries_out) ops.append(noted);

@@ -4,8 +4,8 @@
 // Pure. Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
 #pragma once
 
+#include <boost/unordered/unordered_flat_map.hpp>
 #include <deque>
-#include <map>
 
 #include "node/execution/paced_fiber.h"
 #include "node/keys/slot_notes.h"
@@ -20,8 +20,10 @@ class PreparedWrites {
   PreparedWrites(DatabaseRef database, Chains& chains, TransactionLocks& locks, Committer& committer)
       : database_(database), chains_(chains), locks_(locks), committer_(committer) {}
 
-  // What the slots of this member have decided, and not all slots concerned have carried out yet.
-  [[nodiscard]] const std::map<Slot, std::vector<Decision>>& decisions() const { return decisions_; }
+  // What the slots of this member have decided, and not all slots concerned have carried out yet. Lifetime of
+  // iterators: until a note changes.
+  using DecisionsBySlot = boost::unordered_flat_map<Slot, std::vector<Decision>>;
+  [[nodiscard]] const DecisionsBySlot& decisions() const { return decisions_; }
   // Reads decisions and recorded locks anew, if ops have changed a note.
   void refresh_notes(Slot slot);
   void read_notes_of(Slot slot);  // also when those of other slots have changed with them
@@ -58,7 +60,7 @@ class PreparedWrites {
   Chains& chains_;
   TransactionLocks& locks_;
   Committer& committer_;
-  std::map<Slot, std::vector<Decision>> decisions_;
+  DecisionsBySlot decisions_;
   uint64_t note_changes_ = 0;  // Database::note_changes(), as of locks_ and decisions_
   std::vector<Slot> decided_;
   uint64_t whole_slot_changes_ = 0;

@@ -222,7 +222,9 @@ Attempt::Ticket Attempt::keep(std::string reply) {
 
 protocol::StepResult Attempt::take(Ticket ticket) {
   wait_until([&] { return results_.contains(ticket); });
-  protocol::StepResult result = std::move(results_.extract(ticket).mapped());
+  const auto found = results_.find(ticket);
+  protocol::StepResult result = std::move(found->second);
+  results_.erase(found);
   result_bytes_ -= result.reply.size();
   count_bytes();
   fiber_->pace(cost_of(result.reply.size()) / 4);

@@ -6,6 +6,7 @@
 // unanswered at each process; results count against maxmemory-transactions.
 #pragma once
 
+#include <boost/unordered/unordered_flat_map.hpp>
 #include <boost/unordered/unordered_flat_set.hpp>
 #include <deque>
 #include <map>
@@ -196,9 +197,9 @@ class Attempt {
   Charged charged_;
   PacedFiber* fiber_ = nullptr;
   std::map<ConnId, Peer> peers_;
-  std::map<Slot, Part> parts_;
+  boost::unordered_flat_map<Slot, Part> parts_;
   std::optional<LockOrder> highest_;  // of all that it holds
-  std::map<Ticket, protocol::StepResult> results_;
+  boost::unordered_flat_map<Ticket, protocol::StepResult> results_;
   uint64_t result_bytes_ = 0;
   Ticket last_ticket_ = 0;
   Millis now_ = 0;

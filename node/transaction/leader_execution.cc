@@ -47,7 +47,9 @@ void collect_reply(Attempt& attempt, LedTransaction& member, const std::vector<D
 void TransactionLeader::identify(Attempt& attempt, Running& member) const {
   if (member.request.command.empty()) {
     const auto pace = [&] { attempt.fiber().pace(cost_of(session::RawRequest::kPaceBytes)); };
-    member.request = session::RawRequest{member.payload, true}.digest(pace);
+    const bool is_short = member.transaction && member.payload.size() <= session::RawRequest::kPaceBytes;
+    member.request = is_short ? session::digest_of(member.transaction->commands)
+                              : session::RawRequest{member.payload, true}.digest(pace);
   }
   if (view_.quarantine.find(member.request) != nullptr) attempt.give_up({Verdict::moved});
 }

@@ -14,13 +14,13 @@ constexpr size_t kIdleFibersMax = 128;
 }  // namespace
 
 Tasks::Id Tasks::start(std::function<void(PacedFiber&)> work, std::function<void()> ended) {
-  tasks_.emplace(++last_, Task{std::move(work), std::move(ended), nullptr});
-  awake_.insert(last_);
+  const auto task = tasks_.emplace_hint(tasks_.end(), ++last_, Task{std::move(work), std::move(ended), nullptr});
+  awake_.emplace_hint(awake_.end(), last_, &task->second);
   return last_;
 }
 
 void Tasks::wake(Id id) {
-  if (tasks_.contains(id)) awake_.insert(id);
+  if (const auto task = tasks_.find(id); task != tasks_.end()) awake_.try_emplace(id, &task->second);
 }
 
 void Tasks::cancel(Id id) {
@@ -53,8 +53,8 @@ bool Tasks::go_on(Task& task, size_t budget) {
 bool Tasks::run(size_t& budget) {
   bool any = interrupted_ != 0;
   for (auto at = awake_.upper_bound(std::exchange(interrupted_, 0)); at != awake_.end() && budget > 0;) {
-    const Id id = *at;
-    Task& task = tasks_.at(id);
+    const Id id = at->first;
+    Task& task = *at->second;
     if (!task.is_ready()) {
       at = task.sleeps ? awake_.erase(at) : std::next(at);
       continue;
@@ -76,7 +76,7 @@ bool Tasks::run(size_t& budget) {
 }
 
 bool Tasks::any_ready() const {
-  return std::ranges::any_of(awake_, [this](Id id) { return tasks_.at(id).is_ready(); });
+  return std::ranges::any_of(awake_, [](const auto& task) { return task.second->is_ready(); });
 }
 
 }  // namespace chainring::node

@@ -9,7 +9,6 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <set>
 #include <vector>
 
 #include "node/execution/paced_fiber.h"
@@ -59,7 +58,7 @@ class Tasks {
   void remove(Id id);
 
   std::map<Id, Task> tasks_;
-  std::set<Id> awake_;  // all tasks but those that sleep and were not woken since they last looked
+  std::map<Id, Task*> awake_;  // all tasks but those that sleep and were not woken since they last looked
   Id current_ = 0;
   std::vector<std::unique_ptr<PacedFiber>> idle_;
   Id last_ = 0;

@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "engine/keyspace/entry.h"
+#include "engine/keyspace/key_store.h"
 #include "engine/string/lcs.h"
 #include "protocol/slot.h"
 #include "tests/engine/session.h"
@@ -15,6 +16,31 @@ namespace {
 
 using protocol::CommandSpec;
 using protocol::Routing;
+
+TEST_CASE("Database: a note takes the same memory in a keyspace that is used again, and leaves none behind") {
+  Session session;
+  Database& database = session.database;
+  const auto apply = [&](Slot slot, OpCode code, uint8_t db) {
+    std::string ops;
+    append_op(ops, {code, db, "name", code == OpCode::set ? "text" : ""});
+    REQUIRE(database.apply(slot, ops).ok());
+  };
+  const uint64_t empty = database.memory_bytes();
+  apply(1, OpCode::set, kNotesDatabase);
+  const uint64_t with_note = database.memory_bytes();
+  for (Slot slot = 1; slot < 4; ++slot) {
+    std::string listed;
+    database.for_each_note(slot, [&](auto name, auto text) { append_text(listed, name, '=', text); });
+    CHECK(listed == "name=text");
+    CHECK(database.memory_bytes() == with_note);
+    if (slot == 2) apply(slot, OpCode::set, kGuestDatabase);
+    apply(slot, OpCode::drop, kNotesDatabase);
+    if (slot == 2) apply(slot, OpCode::drop, kGuestDatabase);
+    CHECK(database.memory_bytes() == empty);
+    CHECK(database.store().in_flight_bytes() == 0);
+    apply(slot + 1, OpCode::set, kNotesDatabase);
+  }
+}
 
 TEST_CASE("Database.runs: exactly what is routed to data") {
   using protocol::CommandId;
