@@ -5,6 +5,8 @@
 namespace chainring::node {
 namespace {
 
+constexpr size_t kUsualItemsMax = 64;  // of one acknowledgement
+
 // Returns the message that is being collected for the member, and begins one if there is none.
 template <typename Message>
 Message& message_for(MemberId member, std::vector<std::pair<MemberId, Message>>& messages) {
@@ -15,8 +17,9 @@ Message& message_for(MemberId member, std::vector<std::pair<MemberId, Message>>&
 }  // namespace
 
 // The batch counts as one more uncommitted record while it is read, so that it cannot end before that.
-void Acknowledgements::begin_batch(MemberId from, uint64_t number, size_t records) {
+void Acknowledgements::begin_batch(MemberId from, uint64_t number, size_t records, size_t bytes) {
   ASSERT(from != kNoMember, "batches come from members");
+  received_bytes_ += bytes;
   reading_ = &received_.begin(from, number);
   reading_->slots.reserve(records);
   reading_->uncommitted = 1;
@@ -43,6 +46,8 @@ void Acknowledgements::count_down(BatchId id, ReceivedBatches::Batch& batch) {
 [[gnu::noinline]] void Acknowledgements::make_due(BatchId id, const ReceivedBatches::Batch& batch) {
   if (!any_due()) first_at_ = batch.committed_at;
   due_batches_.push_back({batch.from, batch.number, batch.committed_at});
+  if (owed_.size() < kPredecessorsMax && std::ranges::find(owed_, batch.from) == owed_.end())
+    owed_.push_back(batch.from);
   received_.end(id);
 }
 
@@ -85,11 +90,12 @@ void Acknowledgements::want(Slot slot, Sequence record) {
 
 void Acknowledgements::send_wanted(Outgoing& out) {
   std::vector<std::pair<MemberId, protocol::AckWanted>> asking;
-  for (const Slot slot : std::exchange(wanted_, {})) {
+  for (const Slot slot : wanted_) {
     const SlotState& state = slots_[slot];
     if (state.ack_wanted <= state.acknowledged() || state.successor == kNoMember) continue;
     message_for(state.successor, asking).items.push_back({slot, state.epoch, state.ack_wanted});
   }
+  wanted_.clear();
   for (const auto& [to, wanted] : asking) {
     out.add(to, ChainMessage::Way::dialled, protocol::FrameType::ack_wanted, wanted);
   }
@@ -97,7 +103,7 @@ void Acknowledgements::send_wanted(Outgoing& out) {
 
 void Acknowledgements::send(Outgoing& out) {
   send_wanted(out);
-  if (!any_due() || (!at_once_ && now_ < first_at_ + kWait)) return;
+  if (!any_due() || (!at_once_ && now_ < waits_until())) return;
   std::vector<std::pair<MemberId, protocol::Ack>> acks;
   const auto waited_since = [this](Micros at) {
     return static_cast<uint32_t>(std::clamp<Micros>(now_ - at, 0, UINT32_MAX));
@@ -113,7 +119,9 @@ void Acknowledgements::send(Outgoing& out) {
     state.ack_place = 0;
     if (!state.acknowledges()) continue;
     if (state.acknowledged() >= state.ack_wanted) state.ack_wanted = 0;
-    protocol::AckItem& item = message_for(state.predecessor, acks).items.emplace_back();
+    std::vector<protocol::AckItem>& items = message_for(state.predecessor, acks).items;
+    if (items.empty()) items.reserve(std::min(due_.size() - i, kUsualItemsMax));
+    protocol::AckItem& item = items.emplace_back();
     item.slot = due.slot;
     item.epoch = state.epoch;
     item.committed = state.acknowledged();
@@ -125,6 +133,8 @@ void Acknowledgements::send(Outgoing& out) {
   unanswered_.clear();
   due_.clear();
   due_batches_.clear();
+  owed_.clear();
+  received_bytes_ = 0;
   at_once_ = false;
   for (auto& [to, ack] : acks) {
     ack.shared_revision = revision_;

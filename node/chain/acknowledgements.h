@@ -4,13 +4,18 @@
 // A batch of records is acknowledged as a whole, by its number [batch-acks]. A single slot is acknowledged when
 // somebody waits for it, when there is more to say about it, or when its batch was split.
 //
-// An acknowledgement waits for kWait and then for the next turn, up to kWaitMax, so that one message serves many
+// An acknowledgement waits for kWait and then for the next turn, up to kWait more, so that one message serves many
 // records. Were kWait the end, each turn would wait for it: under load a short wait costs more processor time than the
 // message. An acknowledgement does not wait when somebody needs it [lazy-acks].
+//
+// In a large cluster a member has many predecessors. It then waits kWait for each one that is owed an acknowledgement,
+// up to kPredecessorsMax, so that it sends no more of them than in a small cluster. That holds only until the records
+// take kSmallBytesMax, because the predecessors keep them meanwhile.
 //
 // Pure: times are of the turn. Thread-safety: none; one owner. The slots are not owned and outlive it.
 #pragma once
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -22,7 +27,9 @@ namespace chainring::node {
 class Acknowledgements {
  public:
   static constexpr Micros kWait = 5 * kMicrosPerMilli;
-  static constexpr Micros kWaitMax = 2 * kWait;
+  static constexpr size_t kPredecessorsMax = 8;
+  static constexpr size_t kSmallBytesMax = size_t{256} << 10;
+  static constexpr Micros kWaitMax = (kPredecessorsMax + 1) * kWait;
 
   explicit Acknowledgements(std::vector<SlotState>& slots) : slots_(slots) {}
 
@@ -34,7 +41,7 @@ class Acknowledgements {
   // The records of a batch are handled between begin_batch() and end_batch(). add_to_batch() is called for each that
   // this member has applied as the next record of an active chain. If that was not so for all `records`, the batch is
   // split, because its acknowledgement would also cover the others.
-  void begin_batch(MemberId from, uint64_t number, size_t records);
+  void begin_batch(MemberId from, uint64_t number, size_t records, size_t bytes);
   [[nodiscard]] BatchId add_to_batch(Slot slot) {
     reading_->slots.push_back(slot);
     ++reading_->uncommitted;
@@ -60,10 +67,10 @@ class Acknowledgements {
   void want(Slot slot, Sequence record);
 
   [[nodiscard]] bool has_messages() const {
-    return !wanted_.empty() || (any_due() && (at_once_ || now_ >= first_at_ + kWait));
+    return !wanted_.empty() || (any_due() && (at_once_ || now_ >= waits_until()));
   }
   // When send() has to be called because of an acknowledgement; kNever for none.
-  [[nodiscard]] Micros due() const { return !any_due() ? kNever : at_once_ ? -kNever : first_at_ + kWaitMax; }
+  [[nodiscard]] Micros due() const { return !any_due() ? kNever : at_once_ ? -kNever : waits_until() + kWait; }
   // Call it behind the turn's records, which it may ask about.
   void send(Outgoing& out);
 
@@ -104,6 +111,10 @@ class Acknowledgements {
   };
 
   [[nodiscard]] bool any_due() const { return !due_.empty() || !due_batches_.empty(); }
+  [[nodiscard]] Micros waits_until() const {
+    const size_t waits = received_bytes_ > kSmallBytesMax ? 1 : std::max<size_t>(owed_.size(), 1);
+    return first_at_ + static_cast<Micros>(waits) * kWait;
+  }
   void count_down(BatchId id, ReceivedBatches::Batch& batch);
   void make_due(BatchId id, const ReceivedBatches::Batch& batch);
   void split(BatchId id);
@@ -116,7 +127,9 @@ class Acknowledgements {
   ReceivedBatches::Batch* reading_ = nullptr;  // between begin_batch() and end_batch()
   std::vector<Due> due_;
   std::vector<DueBatch> due_batches_;
-  Micros first_at_ = 0;  // when the first of them was added
+  Micros first_at_ = 0;         // when the first of them was added
+  std::vector<MemberId> owed_;  // the receivers of due_batches_, up to kPredecessorsMax
+  size_t received_bytes_ = 0;   // of records, since the last acknowledgements left
   bool at_once_ = false;
   std::vector<std::pair<MemberId, protocol::AckItem>> unanswered_;  // with their receivers
   MemoryPressure pressure_;

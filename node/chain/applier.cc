@@ -21,7 +21,7 @@ bool Applier::apply(SlotState& state, const protocol::RecordHead& head, const Re
   }
   if (head.sender != 0) senders_.record_all(head, body.earlier, body.reply);
   if (ChainLog* const log = writing_log()) log->applied(head, body);
-  if (backlog_.records(head.slot)) backlog_.add(head, body.bytes);
+  if (backlog_.records(head.slot)) backlog_.add(head, {body.bytes});
   ++applied_;
   state.applied = head.sequence;
   state.last_time = head.time;
@@ -41,24 +41,39 @@ void Applier::drop(Slot slot, bool outlived) {
   observer_.dropped(slot, outlived);
 }
 
-RecordQueue::Record& Applier::keep(SlotState& state, const protocol::RecordHead& head, const RecordBody& body) {
+RecordQueue::Record& Applier::keep(SlotState& state, const protocol::RecordHead& head, BodyParts body) {
   ASSERT(head.sequence == state.applied, "what was applied last is kept");
-  if (body.key_hashes.empty()) state.whole_slot = head.sequence;
+  const bool names_no_key = ByteReader(body.front).varint() == 0;
+  if (names_no_key) state.whole_slot = head.sequence;
   RecordQueue::Record& record = state.pending.push_back(head, body);
   record.head.kind = protocol::RecordKind::ops;
   pending_bytes_ += record.bytes();
+  if (record.has_long_ops) add_share(*record.long_ops()->owner);
   return record;
 }
 
 void Applier::forget_first(SlotState& state) {
-  pending_bytes_ -= state.pending.first()->bytes();
+  const RecordQueue::Record& record = *state.pending.first();
+  pending_bytes_ -= record.bytes();
+  if (record.has_long_ops) remove_share(*record.long_ops()->owner);
   state.pending.pop_front();
+}
+
+// Several records may have arrived in one block of memory. It counts once, and as a whole [memory-backpressure].
+[[gnu::noinline]] void Applier::add_share(const OfferedMemory& memory) {
+  if (++shares_[&memory] == 1) pending_bytes_ += memory.offered_bytes();
+}
+
+[[gnu::noinline]] void Applier::remove_share(const OfferedMemory& memory) {
+  if (--shares_.at(&memory) > 0) return;
+  shares_.erase(&memory);
+  pending_bytes_ -= memory.offered_bytes();
 }
 
 [[gnu::noinline]] void Applier::answer_as_head(const RecordQueue::Record& record, bool committed) {
   RecordBody body;
-  ByteReader reader(record.body());
-  const bool whole = read_body(reader, body);
+  ByteReader reader(record.body().front);
+  const bool whole = read_front(reader, body);
   ASSERT(whole, "what is kept was read when it came");
   const protocol::RecordHead& head = record.head;
   answers_->answer_as_head({head.slot, head.sender, head.number, head.request, body.reply}, committed);

@@ -3,6 +3,7 @@
 // Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
 #pragma once
 
+#include <boost/unordered/unordered_flat_map.hpp>
 #include <string_view>
 
 #include "node/chain/backlog.h"
@@ -26,7 +27,7 @@ class Applier {
   [[nodiscard]] bool apply_copy(Slot slot, std::string_view ops);
 
   // Keeps the record that was applied last until it is committed.
-  RecordQueue::Record& keep(SlotState& state, const protocol::RecordHead& head, const RecordBody& body);
+  RecordQueue::Record& keep(SlotState& state, const protocol::RecordHead& head, BodyParts body);
   void forget_first(SlotState& state);  // REQUIRES: !state.pending.empty()
   void forget_pending(SlotState& state) {
     while (!state.pending.empty()) forget_first(state);
@@ -47,10 +48,14 @@ class Applier {
 
   // Ok while every record could be applied.
   [[nodiscard]] const Status& broken() const { return broken_; }
-  [[nodiscard]] size_t pending_bytes() const { return pending_bytes_; }  // of all records that are kept
-  [[nodiscard]] uint64_t records_applied() const { return applied_; }    // since the start
+  // The memory of all records that are kept, with all offered memory that their long ops keep alive.
+  [[nodiscard]] size_t pending_bytes() const { return pending_bytes_; }
+  [[nodiscard]] uint64_t records_applied() const { return applied_; }  // since the start
 
  private:
+  void add_share(const OfferedMemory& memory);
+  void remove_share(const OfferedMemory& memory);
+
   ChainObserver& observer_;
   DeduplicationTables& senders_;
   Backlog& backlog_;
@@ -58,6 +63,7 @@ class Applier {
   ChainLog* log_ = nullptr;
   Status broken_;
   size_t pending_bytes_ = 0;
+  boost::unordered_flat_map<const OfferedMemory*, size_t> shares_;  // how many kept records have their ops there
   uint64_t applied_ = 0;
 };
 

@@ -53,14 +53,14 @@ void Backlog::begin(Slot slot) {
   }
 }
 
-[[gnu::noinline]] void Backlog::add(const protocol::RecordHead& head, std::string_view body) {
+[[gnu::noinline]] void Backlog::add(const protocol::RecordHead& head, BodyParts body) {
   const size_t bytes = body.size() + 2 * sizeof(StoredRecord);  // a vector may be half empty
   if (bytes_ + bytes > bytes_max_) return give_up(head.slot);
   const SlotState& state = slots_[head.slot];
   Missed& missed = missed_[head.slot];
   if (missed.records.empty()) missed.base = state.position_at(head.sequence - 1);
   ASSERT(head.sequence == missed.base.sequence + missed.records.size() + 1, "a backlog has no gap");
-  StoredRecord& record = missed.records.emplace_back(StoredRecord{head, std::string(body)});
+  StoredRecord& record = missed.records.emplace_back(StoredRecord{head, std::string(body.front).append(body.long_ops)});
   if (head.kind == protocol::RecordKind::levelling) record.head.epoch = state.epoch;
   record.head.kind = protocol::RecordKind::ops;
   missed.bytes += bytes;

@@ -32,7 +32,7 @@ class Backlog {
 
   [[nodiscard]] bool records(Slot slot) const { return is_needed() && is_recording_[slot]; }
   // Adds the slot's next record. REQUIRES: records(head.slot).
-  void add(const protocol::RecordHead& head, std::string_view body);
+  void add(const protocol::RecordHead& head, BodyParts body);
   void forget(Slot slot);  // its keys are deleted
 
   [[nodiscard]] protocol::SlotPosition position(Slot slot) const { return slots_[slot].last_position(); }

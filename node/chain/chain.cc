@@ -18,14 +18,6 @@ constexpr size_t kAroundOpsBytesMax = protocol::kRequestArgsMax * sizeof(uint64_
                                       1024;
 static_assert(Outgoing::kBatchBytes + kOpsBytesMax + kAroundOpsBytesMax <= protocol::kFramePayloadMax);
 
-// Like write_body(), but into offered memory, which the slot's queue and the link then share.
-[[gnu::noinline]] std::shared_ptr<const std::string> offer_body(std::span<const uint64_t> key_hashes,
-                                                                RecordBody& body) {
-  std::string bytes;
-  write_body(bytes, key_hashes, body);  // the ops come last, so the string grows only before they are in it
-  return offer(std::move(bytes));       // the bytes of a long string stay where they are
-}
-
 }  // namespace
 
 // ---- at the head ----------------------------------------------------------------------------------------------------
@@ -72,26 +64,19 @@ std::vector<protocol::SlotRange> Chains::headed(std::span<const protocol::SlotRa
     if (record.joined != nullptr) senders_.record_joined(head, *record.joined);
   };
   if (state.successor != kNoMember) {
-    const auto keep = [&] {
-      applier_.keep(state, head, body).came_at = record.came_at;
-      if (backlog_.records(record.slot)) backlog_.add(head, body.bytes);
-    };
-    if (body.ops.size() > kCopiedBodyBytesMax) [[unlikely]] {
-      const auto owner = offer_body(record.key_hashes, body);
-      keep();
-      out_.add_record(state.successor, state.position, head, body.bytes);
-    } else {
-      write_body(out_.begin_record(state.successor, state.position, head), record.key_hashes, body);
-      keep();
-      out_.end_record();
-    }
+    const BodyParts parts =
+        write_front(out_.begin_record(state.successor, state.position, head), record.key_hashes, body);
+    RecordQueue::Record& kept = applier_.keep(state, head, parts);
+    kept.came_at = record.came_at;
+    if (backlog_.records(record.slot)) backlog_.add(head, parts);
+    out_.end_record(kept.body().long_ops);
     remember_answer();
     return head.sequence;
   }
   if (copies_.copies(record.slot) || backlog_.records(record.slot)) {
     scratch_.clear();
     write_body(scratch_, record.key_hashes, body);
-    if (backlog_.records(record.slot)) backlog_.add(head, body.bytes);
+    if (backlog_.records(record.slot)) backlog_.add(head, {body.bytes});
   }
   remember_answer();
   commit_as_tail(state, head, body, kNoBatch);
@@ -171,7 +156,7 @@ Status Chains::on_records(MemberId from, std::string_view payload) {
   reader(number);
   const uint64_t records = reader.varint();
   if (reader.failed() || records > reader.rest().size()) return Status(ErrorCode::corrupt, "malformed records frame");
-  if (from != kNoMember) acknowledgements_.begin_batch(from, number, records);
+  if (from != kNoMember) acknowledgements_.begin_batch(from, number, records, payload.size());
   const bool whole = take_records(from, reader, records);
   if (from != kNoMember) acknowledgements_.end_batch(records);
   applier_.answers().end_answers();
@@ -232,7 +217,7 @@ void Chains::on_record(MemberId from, const protocol::RecordHead& head, const Re
   state.gap_requested = false;
   const BatchId batch = acknowledgements_.add_to_batch(head.slot);
   if (state.successor == kNoMember) return commit_as_tail(state, head, body, batch);
-  RecordQueue::Record& kept = applier_.keep(state, head, body);
+  RecordQueue::Record& kept = applier_.keep(state, head, BodyParts::of(body));
   kept.batch = batch;
   out_.add_record(state.successor, state.position, head, kept.body());
 }
@@ -244,7 +229,7 @@ void Chains::on_record(MemberId from, const protocol::RecordHead& head, const Re
   const bool promised = head.epoch == state.promised && state.promised > state.epoch;
   const bool whole = !state.learning || state.learning->copied;
   if (!promised || !whole || head.sequence != state.applied + 1 || !applier_.apply(state, head, body)) return;
-  applier_.keep(state, head, body);
+  applier_.keep(state, head, BodyParts::of(body));
   membership_.repeat_statements();
 }
 
@@ -268,7 +253,8 @@ void Chains::on_record(MemberId from, const protocol::RecordHead& head, const Re
 // slot's learners.
 void Chains::commit_as_tail(SlotState& state, const protocol::RecordHead& head, const RecordBody& body, BatchId batch) {
   if (copies_.copies(head.slot)) {
-    copies_.applied(head, body, [&](MemberId learner) { out_.add_record(learner, state.position, head, body.bytes); });
+    copies_.applied(head, body,
+                    [&](MemberId learner) { out_.add_record(learner, state.position, head, BodyParts::of(body)); });
   }
   state.committed = state.applied;
   if (state.predecessor != kNoMember) {

@@ -28,7 +28,7 @@ bool Levelling::on_level(const protocol::Level& level, Outgoing& out) {
 }
 
 void Levelling::send(const Task& task, Slot slot, Sequence after, Sequence through, Outgoing& out) const {
-  const auto send_one = [&](const protocol::RecordHead& kept, std::string_view body) {
+  const auto send_one = [&](const protocol::RecordHead& kept, BodyParts body) {
     if (kept.sequence <= after || kept.sequence > through) return;
     protocol::RecordHead head = kept;
     head.kind = protocol::RecordKind::levelling;
@@ -37,7 +37,7 @@ void Levelling::send(const Task& task, Slot slot, Sequence after, Sequence throu
   };
   // The records that a learner has not acknowledged are older than the pending ones.
   if (const Fifo<StoredRecord>* kept = copies_.kept(slot, task.to)) {
-    for (const StoredRecord& record : *kept) send_one(record.head, record.body);
+    for (const StoredRecord& record : *kept) send_one(record.head, {record.body});
   }
   for (const auto* record = slots_[slot].pending.first(); record != nullptr; record = record->next) {
     send_one(record->head, record->body());

@@ -33,14 +33,15 @@ struct ChainMessage {
   Way way = Way::dialled;
   protocol::FrameType type = protocol::FrameType::records;
   std::string payload;
-  std::shared_ptr<const SharedBytes> tail = nullptr;  // the rest of the payload: the long body of the last record
+  std::shared_ptr<const SharedBytes> tail = nullptr;  // the rest of the payload: the long ops of the last record
 };
 
 class Outgoing {
  public:
   static constexpr size_t kBatchBytes = 1 << 20;  // a single larger record makes a larger frame
 
-  // Writes the head of a record, and returns the bytes to which its body is to be appended. end_record() follows.
+  // Writes the head of a record, and returns the bytes to which BodyParts::front is to be appended.
+  // end_record() follows.
   // `position`: SlotState::position.
   [[nodiscard]] std::string& begin_record(MemberId to, uint8_t position, const protocol::RecordHead& head) {
     ASSERT(to != kNoMember, "records go to somebody");
@@ -53,14 +54,13 @@ class Outgoing {
     open_ = static_cast<size_t>(batch - batches_.begin());
     return batch->payload;
   }
-  void end_record() {
+  void end_record(std::string_view long_ops) {
+    if (!long_ops.empty()) return end_with_long_ops(long_ops);
     if (batches_[open_].payload.size() >= kBatchBytes) flush(batches_[open_]);
   }
-  void add_record(MemberId to, uint8_t position, const protocol::RecordHead& head, std::string_view body) {
-    std::string& payload = begin_record(to, position, head);
-    if (body.size() > kCopiedBodyBytesMax) return end_with_long_body(body);
-    payload.append(body);
-    end_record();
+  void add_record(MemberId to, uint8_t position, const protocol::RecordHead& head, BodyParts body) {
+    begin_record(to, position, head).append(body.front);
+    end_record(body.long_ops);
   }
   template <class Message>
   void add(MemberId to, ChainMessage::Way way, protocol::FrameType type, const Message& message) {
@@ -117,11 +117,9 @@ class Outgoing {
     has_records_ = true;
     return batch;
   }
-  [[gnu::noinline]] void end_with_long_body(std::string_view body) {
+  [[gnu::noinline]] void end_with_long_ops(std::string_view ops) {
     flush(batches_[open_]);
-    auto tail = std::make_shared<SharedBytes>(body);
-    tail->shrink_to_fit();
-    messages_.back().tail = std::move(tail);
+    messages_.back().tail = std::make_shared<SharedBytes>(SharedBytes::borrow(ops));  // it leaves in this turn
   }
   [[gnu::noinline]] void flush(Batch& batch) {
     batch.last_records = batch.records.size();

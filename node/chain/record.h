@@ -16,9 +16,9 @@
 
 namespace chainring::node {
 
-// A longer body is shared between the queue of its slot and the link, and ends its batch. It is as much as the
-// successor takes in one turn.
-inline constexpr size_t kCopiedBodyBytesMax = size_t{32} << 10;
+// Longer ops are not copied. The queue of their slot and the link share the memory in which they were made or have
+// arrived, and they end their batch. This is as much as the successor takes in one turn.
+inline constexpr size_t kCopiedOpsBytesMax = size_t{32} << 10;
 
 // What follows the RecordHead. Lifetime of the views: that of the bytes.
 struct RecordBody {
@@ -29,13 +29,34 @@ struct RecordBody {
   std::string_view ops;
 };
 
-// Reads the body at the front of `reader`. Returns false when it is malformed.
+// The bytes of a body, in two parts that may lie apart. Lifetime: that of the bytes.
+struct BodyParts {
+  std::string_view front;
+  std::string_view long_ops = {};  // empty unless they are longer than kCopiedOpsBytesMax
+
+  // REQUIRES: `body.bytes` are all of it.
+  [[nodiscard]] static BodyParts of(const RecordBody& body) {
+    if (body.ops.size() <= kCopiedOpsBytesMax) return {body.bytes};
+    const size_t front_bytes = body.bytes.size() - body.ops.size();
+    return {body.bytes.substr(0, front_bytes), body.bytes.substr(front_bytes)};
+  }
+  [[nodiscard]] size_t size() const { return front.size() + long_ops.size(); }
+};
+
+// Reads what stands before the ops of the body at the front of `reader`. Returns false when that is malformed.
+[[nodiscard]] inline bool read_front(ByteReader& reader, RecordBody& body) {
+  const uint64_t hashes = reader.varint();
+  if (hashes > reader.rest().size()) return false;
+  body.key_hashes = reader.raw(hashes * sizeof(uint64_t));
+  reader(body.earlier, body.reply);
+  return !reader.failed();
+}
+
+// The same for the whole body.
 [[nodiscard]] inline bool read_body(ByteReader& reader, RecordBody& body) {
   const std::string_view from = reader.rest();
-  const uint64_t hashes = reader.varint();
-  if (hashes > from.size()) return false;
-  body.key_hashes = reader.raw(hashes * sizeof(uint64_t));
-  reader(body.earlier, body.reply, body.ops);
+  if (!read_front(reader, body)) return false;
+  reader(body.ops);
   body.bytes = from.substr(0, from.size() - reader.rest().size());
   return !reader.failed();
 }
@@ -47,8 +68,10 @@ struct RecordBody {
   return (head.sender == 0) == (head.number == 0);
 }
 
-// Appends a body of these keys, and of the answers and ops in `body`; then `body` has its bytes.
-[[gnu::flatten]] inline void write_body(std::string& out, std::span<const uint64_t> key_hashes, RecordBody& body) {
+// Appends a body of these keys, and of the answers and ops in `body`, but leaves out the bytes of long ops. Then
+// `body.key_hashes` and the result's front are views of `out`.
+[[gnu::flatten]] inline BodyParts write_front(std::string& out, std::span<const uint64_t> key_hashes,
+                                              RecordBody& body) {
   const size_t from = out.size();
   ByteWriter writer(out);
   size_t hashes_at = 1;
@@ -60,13 +83,27 @@ struct RecordBody {
     front.varint(0);
     front.text(body.reply);
     front.varint(body.ops.size());
-    out.append(front.bytes()).append(body.ops);
+    out.append(front.bytes());
   } else {
     writer.varint(key_hashes.size());
     hashes_at = out.size() - from;
     for (const uint64_t hash : key_hashes) writer(hash);
-    writer(body.earlier, body.reply, body.ops);
+    writer(body.earlier, body.reply);
+    writer.varint(body.ops.size());
   }
+  const bool is_long = body.ops.size() > kCopiedOpsBytesMax;
+  if (!is_long) out.append(body.ops);
+  const std::string_view written = std::string_view(out).substr(from);
+  body.key_hashes = written.substr(hashes_at, key_hashes.size_bytes());
+  return {written, is_long ? body.ops : std::string_view()};
+}
+
+// Appends the whole body; then `body` has its bytes.
+inline void write_body(std::string& out, std::span<const uint64_t> key_hashes, RecordBody& body) {
+  const size_t from = out.size();
+  const BodyParts parts = write_front(out, key_hashes, body);
+  const auto hashes_at = static_cast<size_t>(body.key_hashes.data() - parts.front.data());
+  out.append(parts.long_ops);
   body.bytes = std::string_view(out).substr(from);
   body.key_hashes = body.bytes.substr(hashes_at, key_hashes.size_bytes());
 }

@@ -9,30 +9,33 @@ namespace chainring::node {
 namespace {
 
 std::string_view hashes_of(const RecordQueue::Record& record) {
-  ByteReader reader(record.body());
+  ByteReader reader(record.body().front);
   const uint64_t count = reader.varint();
   return reader.raw(count * sizeof(uint64_t));
 }
 
-RecordQueue::Record* make_copied(std::string_view body) {
-  auto* const record = new (::operator new(sizeof(RecordQueue::Record) + body.size())) RecordQueue::Record;
-  std::memcpy(record + 1, body.data(), body.size());
-  return record;
+// All of the shared memory counts as uncommitted, so ops that are only a small part of it are copied.
+[[gnu::noinline]] RecordQueue::LongOps share_ops(std::string_view ops) {
+  constexpr size_t kWasteFactorMax = 4;
+  std::shared_ptr<const OfferedMemory> owner = OfferedMemory::owner_of(ops);
+  if (owner != nullptr && owner->offered_bytes() <= kWasteFactorMax * ops.size()) return {std::move(owner), ops};
+  const std::shared_ptr<const std::string> copy = offer(std::string(ops));
+  return {OfferedMemory::owner_of(*copy), *copy};
 }
 
-[[gnu::noinline]] RecordQueue::Record* make_shared_record(std::string_view body) {
-  static_assert(sizeof(RecordQueue::Record) % alignof(SharedBytes) == 0);
-  ASSERT(body.size() <= UINT32_MAX, "a record fits a frame");
-  SharedBytes shared(body);
-  shared.shrink_to_fit();  // only its own bytes count [memory-backpressure]
-  auto* const record = new (::operator new(sizeof(RecordQueue::Record) + sizeof shared)) RecordQueue::Record;
-  new (record + 1) SharedBytes(std::move(shared));
+RecordQueue::Record* make_record(BodyParts body) {
+  static_assert(sizeof(RecordQueue::Record) % alignof(RecordQueue::LongOps) == 0);
+  static_assert(kCopiedOpsBytesMax >= kUnsharedBytesMax, "offer() offers a copy of long ops");
+  ASSERT(body.front.size() <= UINT32_MAX, "a record fits a frame");
+  const bool has_long_ops = !body.long_ops.empty();
+  const size_t front_at = sizeof(RecordQueue::Record) + (has_long_ops ? sizeof(RecordQueue::LongOps) : 0);
+  void* const memory = ::operator new(front_at + body.front.size());
+  auto* const record = new (memory) RecordQueue::Record;
+  record->has_long_ops = has_long_ops;
+  record->front_bytes = static_cast<uint32_t>(body.front.size());
+  if (has_long_ops) new (record + 1) RecordQueue::LongOps(share_ops(body.long_ops));
+  std::memcpy(static_cast<char*>(memory) + front_at, body.front.data(), body.front.size());
   return record;
-}
-
-[[gnu::noinline]] void free_shared_record(RecordQueue::Record* record) {
-  std::destroy_at(reinterpret_cast<SharedBytes*>(record + 1));
-  ::operator delete(record, sizeof(RecordQueue::Record) + sizeof(SharedBytes));
 }
 
 }  // namespace
@@ -45,14 +48,12 @@ RecordQueue& RecordQueue::operator=(RecordQueue&& other) noexcept {
   return *this;
 }
 
-RecordQueue::Record& RecordQueue::push_back(const protocol::RecordHead& head, const RecordBody& body) {
-  Record* const record =
-      body.bytes.size() > kCopiedBodyBytesMax ? make_shared_record(body.bytes) : make_copied(body.bytes);
+RecordQueue::Record& RecordQueue::push_back(const protocol::RecordHead& head, BodyParts body) {
+  Record* const record = make_record(body);
   record->head = head;
-  record->body_bytes = static_cast<uint32_t>(body.bytes.size());
   (first_ == nullptr ? first_ : last_->next) = record;
   last_ = record;
-  keys_ += body.key_hashes.size() / sizeof(uint64_t);
+  keys_ += ByteReader(body.front).varint();
   if (index_) {
     add_to_index(*record);
   } else if (keys_ > kIndexedFrom) {
@@ -78,7 +79,9 @@ void RecordQueue::pop_front() {
   }
   keys_ -= hashes.size() / sizeof(uint64_t);
   first_ = record->next;
-  record->shares_body() ? free_shared_record(record) : ::operator delete(record, record->bytes());
+  if (record->has_long_ops) [[unlikely]]
+    std::destroy_at(record->long_ops());
+  ::operator delete(record, record->bytes());
   if (first_ == nullptr) index_.reset();
 }
 

@@ -2,7 +2,7 @@
 //
 // A queue is short as a rule: records come and go within a millisecond. So the keys that they touch are found by
 // looking at all of them, in memory that was written a moment ago. A long queue has an index. Each record takes one
-// allocation, unless its body is long and shared.
+// allocation. Long ops stay in the offered memory in which they are (base/shared_bytes.h), or are copied into some.
 //
 // Thread-safety: none; one owner. Ownership: of its records. References are valid until the record is removed.
 #pragma once
@@ -26,22 +26,29 @@ inline constexpr BatchId kNoBatch = 0;
 
 class RecordQueue {
  public:
+  struct LongOps {
+    std::shared_ptr<const OfferedMemory> owner;  // it may hold more than these bytes
+    std::string_view bytes;
+  };
   struct Record {
     protocol::RecordHead head;
     Micros came_at = 0;        // at the head: when the request came
     BatchId batch = kNoBatch;  // at other members: in which batch the record came
     bool owed = false;  // nobody can tell whether the tail has answered the write, so the head has to [head-owes]
-    uint32_t body_bytes = 0;
+    bool has_long_ops = false;
+    uint32_t front_bytes = 0;
     Record* next = nullptr;
 
-    // The record is followed by its body, or by SharedBytes if the body is long.
-    [[nodiscard]] bool shares_body() const { return body_bytes > kCopiedBodyBytesMax; }
-    [[nodiscard]] std::string_view body() const {
-      if (shares_body()) [[unlikely]]
-        return reinterpret_cast<const SharedBytes*>(this + 1)->view();
-      return {reinterpret_cast<const char*>(this + 1), body_bytes};
+    // The record is followed by its LongOps, if it has any, and then by the front of its body.
+    [[nodiscard]] const LongOps* long_ops() const {
+      return has_long_ops ? reinterpret_cast<const LongOps*>(this + 1) : nullptr;
     }
-    [[nodiscard]] size_t bytes() const { return sizeof(Record) + body_bytes; }
+    [[nodiscard]] BodyParts body() const {
+      const std::string_view front(reinterpret_cast<const char*>(this) + bytes() - front_bytes, front_bytes);
+      return {front, has_long_ops ? long_ops()->bytes : std::string_view()};
+    }
+    // The size of its allocation, which leaves out the memory of long ops.
+    [[nodiscard]] size_t bytes() const { return sizeof(Record) + (has_long_ops ? sizeof(LongOps) : 0) + front_bytes; }
   };
 
   // Beyond so many keys in all records there is an index.
@@ -59,8 +66,7 @@ class RecordQueue {
   // REQUIRES: !empty().
   [[nodiscard]] const Record& last() const { return *last_; }
 
-  // Copies the record, or shares its body.
-  Record& push_back(const protocol::RecordHead& head, const RecordBody& body);
+  Record& push_back(const protocol::RecordHead& head, BodyParts body);
   void pop_front();  // REQUIRES: !empty()
   void clear();
 

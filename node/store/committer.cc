@@ -7,7 +7,7 @@ namespace chainring::node {
 
 // The tail answers a router's write with the record [tail-answers]. The record carries no reply that is too long to be
 // kept.
-void Committer::settle(const RequestContext& requested, Millis time, const engine::Ops& ops,
+void Committer::settle(const RequestContext& requested, Millis time, engine::Ops& ops,
                        std::span<const uint64_t> key_hashes, std::string& reply, const std::string* joined) {
   if (requested.waiter != 0) blocking_.note_tried(requested, reply);
   Sequence needs = 0;
@@ -28,6 +28,11 @@ void Committer::settle(const RequestContext& requested, Millis time, const engin
     record.key_hashes = key_hashes;
     record.reply = requested.number != 0 ? std::string_view(reply) : std::string_view();
     record.ops = ops.slots()[0].bytes;
+    std::shared_ptr<const std::string> long_ops;
+    if (record.ops.size() > kCopiedOpsBytesMax) [[unlikely]] {
+      long_ops = offer(std::exchange(ops.bytes_of(requested.slot), {}));
+      record.ops = *long_ops;
+    }
     record.joined = joined;
     needs = append(record, {requested.to.link, requested.client});
     if (publishes || ops.noted(engine::Ops::kEvent)) send_messages(requested.slot, needs, record.ops);
@@ -62,7 +67,7 @@ std::string Committer::encode_joined(std::span<const Answered> answers) {
 }
 
 // The record is that of the first write. The head answers the other requests.
-void Committer::settle_together(std::span<const Answered> answers, Millis time, const engine::Ops& ops,
+void Committer::settle_together(std::span<const Answered> answers, Millis time, engine::Ops& ops,
                                 std::span<const uint64_t> key_hashes) {
   if (answers.size() == 1) return settle(*answers[0].requested, time, ops, key_hashes, *answers[0].reply);
   size_t first = 0;

@@ -26,16 +26,17 @@ class Committer {
 
   // ---- records. REQUIRES: this member heads the slots, and the database has applied the ops.
 
-  // Makes a record of a request's ops, if it has any, and answers it as reply_when() does.
-  void settle(const RequestContext& requested, Millis time, const engine::Ops& ops,
-              std::span<const uint64_t> key_hashes, std::string& reply, const std::string* joined = nullptr);
+  // Makes a record of a request's ops, if it has any, and answers it as reply_when() does. The record takes long ops
+  // out of `ops`.
+  void settle(const RequestContext& requested, Millis time, engine::Ops& ops, std::span<const uint64_t> key_hashes,
+              std::string& reply, const std::string* joined = nullptr);
   // The same for the ops of several requests to one slot. The record settles the retries of all [group-decision].
   // REQUIRES: there are ops, and a request.
   struct Answered {
     const RequestContext* requested;
     std::string* reply;
   };
-  void settle_together(std::span<const Answered> answers, Millis time, const engine::Ops& ops,
+  void settle_together(std::span<const Answered> answers, Millis time, engine::Ops& ops,
                        std::span<const uint64_t> key_hashes);
   // Makes a record that answers no request. No keys: the whole slot.
   Sequence append(Slot slot, Millis now, std::string_view ops, std::span<const uint64_t> key_hashes);

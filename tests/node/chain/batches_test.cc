@@ -67,6 +67,54 @@ TEST_CASE("Batches: a long record ends its batch, and each member keeps and send
   CHECK(world.member(1).chains.uncommitted_bytes() == 0);
 }
 
+TEST_CASE("Batches: long ops stay in the memory in which they arrive, and that counts once", "[memory-backpressure]") {
+  TwoChains world({1, 2, 3}, {1, 2, 3});
+  const uint64_t key = 7;
+  const auto ops = offer(std::string(100'000, 'v'));
+  for (const Slot slot : {Slot{1}, Slot{2}})
+    world.member(1).chains.append({.slot = slot, .time = 1, .key_hashes = {&key, 1}, .reply = {}, .ops = *ops});
+  std::string arrived;
+  std::vector<size_t> sizes;
+  for (const ChainMessage& message : world.member(1).chains.take_messages()) {
+    CHECK(message.tail->view().data() == ops->data());
+    arrived.append(message.payload).append(message.tail->view());
+    sizes.push_back(message.payload.size() + message.tail->size());
+  }
+  REQUIRE(sizes.size() == 2);
+  const bool is_mostly_unused = GENERATE(false, true);
+  arrived.resize(is_mostly_unused ? 1'000'000 : 300'000);
+  const auto block = offer(std::move(arrived));
+  Chains& middle = world.member(2).chains;
+  REQUIRE(middle.on_frame(1, protocol::FrameType::records, std::string_view(*block).substr(0, sizes[0])).ok());
+  REQUIRE(middle.on_frame(1, protocol::FrameType::records, std::string_view(*block).substr(sizes[0], sizes[1])).ok());
+  CHECK((block.use_count() == 1) == is_mostly_unused);
+  CHECK(middle.uncommitted_bytes() / 1000 == (is_mostly_unused ? 200 : 300));
+
+  world.pump(2);
+  world.deliver_all();
+  CHECK(world.member(3).log.applied[2] == std::vector<std::string>{*ops});
+  CHECK(middle.uncommitted_bytes() == 0);
+  CHECK(block.use_count() == 1);
+}
+
+TEST_CASE("Batches: acknowledgements for several members wait longer, while their records are small", "[lazy-acks]") {
+  TwoChains world({1, 3}, {2, 3});
+  const bool is_large = GENERATE(false, true);
+  const std::string ops(is_large ? Acknowledgements::kSmallBytesMax : 1, 'v');
+  world.member(1).chains.append({.slot = TwoChains::kLower, .time = 1, .key_hashes = {}, .reply = {}, .ops = ops});
+  world.append(2, {TwoChains::kUpper});
+  world.pump(1);
+  world.pump(2);
+  world.deliver_sent();
+  Chains& tail = world.member(3).chains;
+  if (!is_large) {
+    world.pass(Acknowledgements::kWait);
+    CHECK(tail.take_messages().empty());
+  }
+  world.pass(Acknowledgements::kWait);
+  CHECK(tail.take_messages().size() == 2);
+}
+
 TEST_CASE("Batches: one number acknowledges the records of many slots", "[batch-acks]") {
   TwoChains world({1, 2}, {1, 2});
   world.append(1, {1, 2, 3, TwoChains::kUpper});

@@ -173,7 +173,7 @@ TEST_CASE("RecordQueue.last_touching: the newest record of the key, with and wit
     RecordBody body;
     reader(head);
     REQUIRE(read_body(reader, body));
-    queue.push_back(head, body);
+    queue.push_back(head, BodyParts::of(body));
   };
   constexpr Sequence kMany = 3 * RecordQueue::kIndexedFrom;
   for (Sequence sequence = 1; sequence <= kMany; ++sequence) {
