@@ -119,9 +119,36 @@ ReplyExtent::State ReplyScanner::scan_item(std::string_view input) {
   return State::ready;
 }
 
+namespace {
+
+// Takes a line that has the type and a positive number of a few digits. It leaves any other line alone.
+std::optional<size_t> take_short_count(char type, std::string_view& reply) {
+  constexpr size_t kDigitsMax = 6;
+  if (reply.size() < 4 || reply[0] != type || reply[1] < '1' || reply[1] > '9') return std::nullopt;
+  const size_t digits_end = std::min(1 + kDigitsMax, reply.size() - 2);
+  size_t count = 0;
+  size_t at = 1;
+  for (; at < digits_end && reply[at] >= '0' && reply[at] <= '9'; ++at)
+    count = count * 10 + static_cast<size_t>(reply[at] - '0');
+  if (reply[at] != '\r' || reply[at + 1] != '\n') return std::nullopt;
+  reply.remove_prefix(at + 2);
+  return count;
+}
+
+}  // namespace
+
 ReplyExtent measure_reply(std::string_view input) { return ReplyScanner().scan(input); }
 
 std::optional<std::string_view> take_reply(std::string_view& replies) {
+  // Most replies are one short string, which needs no scanner.
+  std::string_view text = replies;
+  if (const std::optional<size_t> size = take_short_count('$', text); size && text.size() >= *size + 2) {
+    if (text[*size] == '\r' && text[*size + 1] == '\n') {
+      const std::string_view reply = replies.substr(0, replies.size() - text.size() + *size + 2);
+      replies.remove_prefix(reply.size());
+      return reply;
+    }
+  }
   const ReplyExtent extent = measure_reply(replies);
   if (extent.state != ReplyExtent::State::ready) return std::nullopt;
   const std::string_view reply = replies.substr(0, extent.size);
@@ -130,6 +157,7 @@ std::optional<std::string_view> take_reply(std::string_view& replies) {
 }
 
 std::optional<int64_t> take_number(char type, std::string_view& reply) {
+  if (const std::optional<size_t> count = take_short_count(type, reply)) return static_cast<int64_t>(*count);
   if (!reply.starts_with(type)) return std::nullopt;
   size_t end = 1;
   while (end < reply.size() && reply[end] != '\r') ++end;

@@ -482,6 +482,7 @@ session::ClientRequest Requests::request_again(const Dispatcher::Submission& req
 
 session::CommandPlacement Requests::placement(const protocol::CommandSpec& command,
                                               std::span<const std::string_view> args) const {
+  if (command.has(protocol::kOneKey) && args.size() > 1) return {placing().place_of(args[1]), {}};
   Plan plan;
   route(command, args, placing(), plan);
   // LOCK and RING are more than commands on keys.

@@ -142,8 +142,8 @@ class KeyObserver : public ReplyReceiver {
     const size_t count_at = command.search.from;
     return args.size() > count_at + 1 && args[count_at] == "1" ? count_at + 1 : 0;
   }
-  const bool is_first =
-      command.first_key == 1 && command.last_key == 1 && command.search.kind == protocol::KeySearch::Kind::none;
+  const bool has_one = command.last_key == 1 || (args.size() == 2 && command.has(protocol::kPlain));  // as in MGET k
+  const bool is_first = command.first_key == 1 && has_one && command.search.kind == protocol::KeySearch::Kind::none;
   return is_first && args.size() > 1 ? 1 : 0;
 }
 

@@ -1,6 +1,7 @@
 #include "node/serve/joint_reader.h"
 
 #include <algorithm>
+#include <array>
 
 #include "base/activity.h"
 #include "base/bytes.h"
@@ -94,9 +95,17 @@ void JointReader::read_snapshot(std::string_view payload, uint8_t db) {
   keys_.clear();
   std::vector<size_t> ends;  // of each command's keys
   ends.reserve(parsed->commands.size());
-  for (const protocol::QueuedCommand& command : parsed->commands) {
-    if (!find_keys({{}, command.args, command.spec, command.db}, joint_.slots)) return;
-    ends.push_back(keys_.size());
+  std::array<session::ParsedRequest, session::RequestBatch::kRequestsMax> batch;
+  for (std::span<const protocol::QueuedCommand> rest = parsed->commands; !rest.empty();) {
+    const std::span requests = std::span(batch).first(std::min(rest.size(), batch.size()));
+    for (size_t i = 0; i < requests.size(); ++i) requests[i] = {{}, rest[i].args, rest[i].spec, rest[i].db};
+    if (std::ranges::any_of(requests, [](const auto& one) { return one.db >= engine::kDatabaseCount; })) return;
+    store_.look_ahead_at(requests);
+    for (const session::ParsedRequest& request : requests) {
+      if (!find_keys(request, joint_.slots)) return;
+      ends.push_back(keys_.size());
+    }
+    rest = rest.subspan(requests.size());
   }
   reply_.clear();
   const bool is_single = (flags_ & protocol::kRequestSingle) != 0;
@@ -119,18 +128,24 @@ bool JointReader::find_keys(const session::ParsedRequest& request, std::span<con
       !protocol::arity_fits(*command, request.args.size()) || request.db >= engine::kDatabaseCount) {
     return false;
   }
+  if (request.key_hash) return add_key({request.args[1], *request.key_hash, request.slot}, slots, request.db);
   positions_.clear();
   protocol::key_positions(*command, request.args, positions_);
   const protocol::Placement& placement = store_.rules().placement;
   for (const size_t position : positions_) {
     const std::string_view name = request.args[position];
     const Key key{name, store_.database()->hash_of(name), placement.slot_of(name)};
-    const auto of = std::ranges::lower_bound(slots, key.slot, {}, &OfSlot::slot);
-    if (of == slots.end() || of->slot != key.slot || placement.makes_lock(name)) return false;  // [agreed-slot]
-    if (!serves(*of) || !is_settled(key, *of, request.db)) return false;
-    keys_.push_back(key);
+    if (placement.makes_lock(name) || !add_key(key, slots, request.db)) return false;
   }
   return !positions_.empty();
+}
+
+bool JointReader::add_key(const Key& key, std::span<const OfSlot> slots, uint8_t db) {
+  const auto of = std::ranges::lower_bound(slots, key.slot, {}, &OfSlot::slot);
+  if (of == slots.end() || of->slot != key.slot) return false;  // [agreed-slot]
+  if (!serves(*of) || !is_settled(key, *of, db)) return false;
+  keys_.push_back(key);
+  return true;
 }
 
 bool JointReader::serves(const OfSlot& of) const {

@@ -47,6 +47,7 @@ class JointReader final : private engine::Pacer {
 
   // Adds the command's keys to keys_. Returns whether all of them are in `slots`, and can be read now.
   [[nodiscard]] bool find_keys(const session::ParsedRequest& request, std::span<const OfSlot> slots);
+  [[nodiscard]] bool add_key(const Key& key, std::span<const OfSlot> slots, uint8_t db);
   [[nodiscard]] bool serves(const OfSlot& of) const;
   [[nodiscard]] bool is_settled(const Key& key, const OfSlot& of, uint8_t db);
   // These append the reply to reply_. They return false if the command takes too long, or cannot run here.

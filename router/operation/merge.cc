@@ -12,6 +12,8 @@
 namespace chainring::router {
 namespace {
 
+constexpr size_t kUsualRepliesBytes = 2048;  // of all legs together
+
 constexpr std::string_view kSenseless = "-ERR unexpected reply from a node\r\n";
 
 constexpr std::string_view kExceedsBudget =
@@ -33,6 +35,7 @@ SplitMerge::SplitMerge(Kind kind, bool write, std::vector<Keys> keys_of_leg, siz
       write_(write),
       keys_of_leg_(std::move(keys_of_leg)),
       reply_bytes_max_(reply_bytes_max),
+      kept_(kUsualRepliesBytes),
       replies_(kind == Kind::values || kind == Kind::marks ? keys_of_leg_.size() : 0),
       missing_(keys_of_leg_.size()) {}
 
@@ -44,10 +47,12 @@ void SplitMerge::keep(uint32_t leg, std::string_view values) {
   if (!error_.empty()) return;
   reply_bytes_ += values.size();
   if (reply_bytes_ <= reply_bytes_max_) {
-    replies_[leg] = values;
+    auto* const copy = static_cast<char*>(kept_.allocate(values.size(), 1));
+    replies_[leg] = {copy, values.copy(copy, values.size())};
     return;
   }
   replies_.clear();
+  kept_.release();
   fail(too_long(reply_bytes_max_));
 }
 
@@ -85,7 +90,9 @@ std::string SplitMerge::take() {
   if (kind_ == Kind::sum) writer.integer(sum_);
   if (kind_ == Kind::marks) writer.bulk(encode(replies_));
   if (kind_ != Kind::values) return out;
-  return protocol::merge_values(std::exchange(replies_, {}), keys_of_leg_).value_or(std::string(kSenseless));
+  std::optional<std::string> merged = protocol::merge_values(std::exchange(replies_, {}), keys_of_leg_);
+  kept_.release();
+  return merged ? *std::move(merged) : std::string(kSenseless);
 }
 
 bool WideMerge::fail(std::string_view error) {

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory_resource>
 #include <optional>
 #include <set>
 #include <string>
@@ -48,7 +49,8 @@ class SplitMerge {
   const bool write_;
   const std::vector<Keys> keys_of_leg_;
   const size_t reply_bytes_max_;
-  std::vector<std::string> replies_;
+  std::pmr::monotonic_buffer_resource kept_;  // the memory of replies_
+  std::vector<std::string_view> replies_;
   size_t reply_bytes_ = 0;
   size_t missing_;
   bool executed_ = false;  // some leg was

@@ -21,7 +21,7 @@ class Split final : public Operation {
   void start(Micros now) override;
 
  private:
-  static constexpr size_t kUsualLegs = 16;
+  static constexpr size_t kUsualLegs = 32;
 
   void leg_ended(uint32_t leg, Ending ending, std::string_view reply, Micros now) override;
 

@@ -167,6 +167,24 @@ TEST_CASE("measure_reply and parse_reply: what is not RESP is an error") {
   CHECK(measure_reply("+" + std::string(kReplyLineBytesMax + 1, 'x')).state == State::error);
 }
 
+TEST_CASE("take_reply: takes a string exactly when the scanner would") {
+  const std::string inputs[] = {
+      "$1\r\nx\r\n+next\r\n", "$0\r\n\r\n",     "$-1\r\n",
+      "$01\r\nx\r\n",         "$1\r\nxyz",      "$1\rxx\r\n",
+      "$1x\r\nx\r\n",         "$2\r\n\r\n\r\n", "$1000000\r\n" + std::string(1'000'000, 'x') + "\r\n"};
+  for (const std::string_view input : inputs) {
+    for (const size_t missing : {0U, 1U, 2U, 3U, 4U}) {
+      const std::string_view bytes = input.substr(0, input.size() - missing);
+      INFO(bytes.substr(0, 20));
+      const ReplyExtent extent = measure_reply(bytes);
+      const size_t size = extent.state == State::ready ? extent.size : 0;
+      std::string_view rest = bytes;
+      CHECK(take_reply(rest).value_or("").size() == size);
+      CHECK(rest.size() == bytes.size() - size);
+    }
+  }
+}
+
 TEST_CASE("parse_reply: builds the tree") {
   const ReplyValue map = parsed("%2\r\n+a\r\n*2\r\n:1\r\n$-1\r\n$1\r\nb\r\n,2.5\r\n");
   REQUIRE(map.kind == Kind::map);
