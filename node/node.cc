@@ -209,6 +209,11 @@ void Node::on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId v
     agenda_.wake(kEviction);
     return store_.eviction.on_frame(from, frame, view_.now.mono);
   }
+  if (TransactionManager::handles(frame.type)) {
+    agenda_.wake(kTransactions);
+    if (from != kNoMember) transactions_.on_frame(via, frame.type, frame.payload);
+    return;
+  }
   if (frame.type != FrameType::records && frame.type != FrameType::ack && frame.type != FrameType::ack_wanted)
     agenda_.wake_all();
   if (frame.type == protocol::FrameType::cut) return on_cut(frame);
@@ -218,10 +223,6 @@ void Node::on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId v
     return;
   }
   if (ChannelBroker::handles(frame.type)) return channels_.on_frame(peer.incarnation, via, frame);
-  if (TransactionManager::handles(frame.type)) {
-    if (from != kNoMember) transactions_.on_frame(via, frame.type, frame.payload);
-    return;
-  }
   if (frame.type == protocol::FrameType::crashed) return coordinator_.on_crash_report(frame.payload);
   if (!Chains::handles(frame.type)) return;  // frames of later versions are ignored
   if (frame.type == FrameType::ack) accepted_links_.note_acknowledgement();
@@ -307,6 +308,9 @@ void Node::on_coordinator_frame(const protocol::Frame& frame) {
       if (const auto refusal = frame.read<protocol::MapRefusal>()) map_file_.on_refusal(*refusal);
       break;
     case protocol::FrameType::restart:
+      // The coordinators have given this node up before it saw a map that listed it [new-incarnation].
+      if (view_.self == kNoMember && view_.table.version() != 0 && !drain_.has_begun())
+        return end(Status(ErrorCode::unavailable, why_gone()));
       log_.info("exiting for a restart that an operator has ordered");
       sessions_.facts().on_restart();
       return request_stop(view_.now);
@@ -424,7 +428,7 @@ void Node::evict() {
   if (!view_.table.has_ranges()) return;
   store_.eviction.work(view_.table, may_change, {view_.now.mono, view_.key_time()});
   // Eviction goes on while a log is replayed, and has chosen as if all slots were here [loads-compressed].
-  if (store_.memory.evicts() && disk_copies_.is_loading()) store_.memory.choose_compression(0, 1);
+  if (store_.memory.evicts() && disk_copies_.is_loading()) store_.memory.choose_compression_for_arrivals();
 }
 
 // Copies for one turn. The next turn follows at once, unless the links are full or down: then an event tells when to go

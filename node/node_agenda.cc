@@ -19,7 +19,11 @@ void Node::add_request_parts() {
   // A slot can be copied between two long executions.
   agenda_.add(kLogCopy, {"log copy", itself, [this] { append_log_.copy(); }, [] { return kNever; }});
   const auto transactions_due = [this] { return std::min(transactions_.next_tick(), requests_.next_tick()); };
-  agenda_.add(kTransactions, {"transactions", all, [this] { continue_transactions(); }, transactions_due});
+  const auto run_transactions = [this] {
+    continue_transactions();
+    wake_parts_with_work();
+  };
+  agenda_.add(kTransactions, {"transactions", all, run_transactions, transactions_due});
 
   const auto read_links = [this] {
     if (unread_links_.empty()) return;
@@ -106,16 +110,17 @@ void Node::add_background_parts() {
 
 // While one of these goes on, any record or acknowledgement may give work to any part.
 bool Node::has_unusual_work() const {
-  return store_.busy.any() || store_.executions.is_full() || !requests_.empty() || transactions_.is_active() ||
-         coordinator_.chains_change() || moved_keys_check_.under_way() || member_links_.has_news() ||
-         accepted_links_.needs_ticks() || drain_.has_begun() || agenda_.has_deadline(kFiles);
+  return store_.busy.any() || store_.executions.is_full() || !requests_.empty() ||
+         (view_.table.placement().changing() && transactions_.is_active()) || coordinator_.chains_change() ||
+         moved_keys_check_.under_way() || member_links_.has_news() || accepted_links_.needs_ticks() ||
+         drain_.has_begun() || agenda_.has_deadline(kFiles);
 }
 
-// This is all that plain requests, records and acknowledgements can cause [always-woken]. Any other event has woken all
-// parts.
+// This is all that routine traffic can cause [always-woken]. Any other event has woken all parts.
 void Node::wake_parts_with_work() {
   const bool has_unusual_client = sessions_.take_unusual();
   if (requests_.take_unusual() || has_unusual_client || has_unusual_work()) agenda_.wake_all();
+  if (transactions_.is_active()) agenda_.wake(kTransactions);
   if (accepted_links_.any_waiting()) agenda_.wake(kUnreadLinks);
   if (sessions_.has_work()) agenda_.wake(kClients);
   if (channels_.has_invalidations()) agenda_.wake(kChannels);

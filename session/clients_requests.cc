@@ -92,13 +92,10 @@ HandlerTable make_table() {
   return table;
 }
 
-// A transaction of plain commands in one slot causes no other work than these commands would [always-woken].
-bool belongs_to_plain_transaction(const Transaction& transaction, const CommandSpec& command) {
-  if (command.id == CommandId::multi) return true;
-  if (!transaction.open()) return false;
-  if (command.id != CommandId::exec) return command.has(protocol::kPlain);
-  const auto is_plain = [](CommandId id) { return protocol::command(id).has(protocol::kPlain); };
-  return !transaction.spans() && transaction.watched() == 0 && std::ranges::all_of(transaction.command_ids(), is_plain);
+// [always-woken]
+bool is_routine_for(const Transaction& transaction, const CommandSpec& command) {
+  if (command.id != CommandId::exec) return command.id == CommandId::multi || protocol::is_routine(command);
+  return transaction.open() && transaction.is_routine();
 }
 
 }  // namespace
@@ -278,7 +275,7 @@ std::optional<Clients::Verdict> Clients::screen(Client& client, const ParsedRequ
 [[gnu::noinline]] void Clients::dispatch(Client& client, const ParsedRequest& request) {
   const CommandSpec& command = *request.command;
   const auto args = request.args;
-  is_unusual_ |= monitors_->active() || !belongs_to_plain_transaction(client.transaction, command);
+  is_unusual_ |= monitors_->active() || !is_routine_for(client.transaction, command);
   if (monitors_->active()) monitors_->show(command, args, client.options.db, env_.transport.peer_name(client.conn));
   if (command.id == CommandId::exec) return transactions_->exec(client);
   if (protocol::changes_users(command)) return change_users(client, request);

@@ -49,7 +49,7 @@ OwnedRequest::OwnedRequest(const Request& request)
 // A direct client is held while a request of it is parked. Reads for any member and over many slots have no order.
 // Nor have those of an export: a write before them may wait for the pause that the export holds [still-export].
 void RequestScheduler::submit(Request& request) {
-  is_unusual_ |= (request.command != nullptr && !request.command->has(protocol::kPlain)) || request.waiter != 0;
+  is_unusual_ |= (request.command != nullptr && !protocol::is_routine(*request.command)) || request.waiter != 0;
   const bool behind = !queues_.empty() && !request.to.any_member && request.slot != protocol::kNoSlot &&
                       !is_export(request) && queues_.contains({request.slot, request.to.link, 0});
   if (behind && request.source->admit(request) == RequestSource::Admission::answered) return;
@@ -167,6 +167,7 @@ bool RequestScheduler::has_writes_under_way(Slot slot) const {
 
 // The coordinators' leader is asked with the next heartbeat, which leaves at once.
 std::optional<Wait> RequestScheduler::wait_for_script(const Request& request, std::string name) {
+  is_unusual_ = true;  // the next heartbeat asks for it
   if (store_.scripts.want(name)) return Wait{.reason = HoldReason::script, .script = std::move(name)};
   request.source->send_back(request, ReplyStatus::bounced);
   return std::nullopt;
@@ -249,9 +250,9 @@ std::optional<Wait> RequestScheduler::run_transaction(Request& request, bool in_
                             concat("ERR a peer forwarded an invalid transaction: ", parsed.status().message()));
     return std::nullopt;
   }
-  is_unusual_ |= spans || !parsed->marks.empty();
+  is_unusual_ |= !parsed->marks.empty();
   for (const protocol::QueuedCommand& queued : parsed->commands) {
-    is_unusual_ |= !queued.spec->has(protocol::kPlain);
+    is_unusual_ |= !protocol::is_routine(*queued.spec);
     if (paused && sessions_.pauses().counts_as_write(*queued.spec, queued.args)) {
       return Wait{HoldReason::pause, view_.shared_revision};
     }

@@ -125,6 +125,9 @@ class MemoryLimit {
   // A nearly full cache compresses new strings. A cache that loads or copies slots compresses all values, because it
   // cannot know how much will come [loads-compressed]. REQUIRES: slots_total > 0.
   void choose_compression(uint32_t slots_here, uint32_t slots_total);
+  // The same for a node that has all its slots, and for one to which values come in an unknown amount.
+  void choose_compression_at_rest() { choose_compression(1, 1); }
+  void choose_compression_for_arrivals() { choose_compression(0, 1); }
 
   // ---- once in a turn
 

@@ -183,6 +183,8 @@ struct CommandSpec {
 }
 // EVAL, FCALL and their like.
 [[nodiscard]] inline bool runs_script(const CommandSpec& command) { return command.has(kNoMandatoryKeys); }
+// Whether the command gives work only to the parts of a process that its roles check in every turn [always-woken].
+[[nodiscard]] inline bool is_routine(const CommandSpec& command) { return command.has(kPlain) || runs_script(command); }
 // KEYS, FLUSHALL and their like: commands on the keys of all slots.
 [[nodiscard]] inline bool covers_keyspace(const CommandSpec& command) {
   return (command.routing == Routing::all_slots || command.routing == Routing::scan) && !command.has(kManagesScripts);

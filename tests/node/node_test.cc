@@ -593,11 +593,14 @@ TEST_CASE("Node: ends when it has lost its place, so that another incarnation ca
   CHECK(scene.node.outcome().code() == ErrorCode::unavailable);
 }
 
-TEST_CASE("Node: waits to be registered") {
+TEST_CASE("Node: waits to be registered, until it is told that it is gone", "[new-incarnation]") {
   Scene scene;
   scene.self_state = protocol::MemberState::gone;  // as good as not listed
   scene.table(1, {kOther});
   CHECK_FALSE(scene.node.finished());
+  scene.send(scene.coordinator, protocol::FrameType::restart, protocol::RestartOrder{});
+  REQUIRE(scene.node.finished());
+  CHECK(scene.node.outcome().code() == ErrorCode::unavailable);
 }
 
 TEST_CASE("Node: ends in order when it has lost its place while it was asked to end") {
