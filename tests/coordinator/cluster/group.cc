@@ -109,6 +109,8 @@ void FakeNode::on_frame(const protocol::Frame& frame) {
     if (!said) return;
     if (said->revision != shared_.revision) heartbeat_at_ = now_.mono;
     shared_ = *said;
+  } else if (frame.type == protocol::FrameType::restart) {
+    is_told_to_restart_ = true;
   } else if (frame.type == protocol::FrameType::name_taken) {
     const auto taken = frame.read<protocol::NameTaken>();
     if (taken) name_holder_ = {taken->host, taken->port};

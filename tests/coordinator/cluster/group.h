@@ -55,6 +55,7 @@ class FakeNode final : public Process {
   [[nodiscard]] const ring::Table& table() const { return table_; }
   [[nodiscard]] bool has_lease(Micros now) const { return now < lease_until_; }
   [[nodiscard]] uint64_t grants() const { return grants_; }
+  [[nodiscard]] bool is_told_to_restart() const { return is_told_to_restart_; }
   // The time of keys that it was told, carried on by its clock; 0: it was told none.
   [[nodiscard]] Millis time(Micros now) const { return time_base_ == 0 ? 0 : time_base_ + now / kMicrosPerMilli; }
   // Whether it serves the slot as head.
@@ -97,6 +98,7 @@ class FakeNode final : public Process {
   Micros lease_until_ = 0;
   Micros heartbeat_at_ = 0;
   Micros heard_at_ = 0;
+  bool is_told_to_restart_ = false;
   uint64_t grants_ = 0;
   Millis time_base_ = 0;
   std::vector<Sequence> applied_ = std::vector<Sequence>(kSlotCount);

@@ -141,6 +141,17 @@ TEST_CASE("Group: one that is unknown and has an old table is no new member befo
   REQUIRE(group.within(kMicrosPerSecond, [&] { return forgotten.has_lease(group.world.now()); }));
 }
 
+TEST_CASE("Group: a node that is gone and still sends heartbeats is told to restart", "[new-incarnation]") {
+  Serving group;
+  FakeNode& frozen = group.node("n4");
+  REQUIRE(group.within(kMicrosPerSecond, [&] { return frozen.has_lease(group.world.now()); }));
+  const MemberId member = frozen.self();
+  group.world.pause(group.node_host("n4"), 3 * kMicrosPerSecond);
+  REQUIRE(group.within(2 * kMicrosPerSecond, [&] { return group.leader()->state().ring().member(member)->gone(); }));
+  CHECK(group.within(4 * kMicrosPerSecond, [&] { return frozen.is_told_to_restart(); }));
+  CHECK_FALSE(group.running("n1").is_told_to_restart());
+}
+
 TEST_CASE("Group: a node that restarts within its lease is not waited for longer, and not mistaken for itself") {
   Serving group;
   group.kill_node("n1");
