@@ -14,6 +14,15 @@ using Chain = std::vector<MemberId>;
 
 bool is_planned(const protocol::TableRange& range) { return range.next_epoch != 0 && range.goal == range.next_chain; }
 
+// Whether a chain is going on without one of its members, and nothing keeps that change from ending.
+bool is_failing_over(const RingState& ring, const LeaseBook& leases, Micros now) {
+  const auto has_lapsed = [&](MemberId id) { return leases.lapsed(id, now); };
+  return std::ranges::any_of(ring.ranges(), [&](const protocol::TableRange& range) {
+    return range.next_epoch != 0 && !is_planned(range) && std::ranges::any_of(range.chain, has_lapsed) &&
+           std::ranges::none_of(range.next_chain, has_lapsed);
+  });
+}
+
 std::string describe_member(const RingState& ring, MemberId id) {
   const Member* member = ring.member(id);
   return member == nullptr ? concat("member ", id) : concat("node ", member->listed.name);
@@ -141,6 +150,8 @@ Mover::Plan Mover::plan(const RingState& ring, const LeaseBook& leases, Micros n
   check_withdrawn_goals(ring);
   Plan plan;
   if (ring.ranges().empty() || ring.stopped()) return plan;
+  // The requests that have waited for a failover run before a planned barrier pauses their slots again [only-a-pause].
+  if (is_failing_over(ring, leases, now)) retry_at_ = std::max(retry_at_, now + kPatience);
   plan.target = targets_.plan(ring, leases, now);
   check_at(targets_.next_check());
   if (plan.target || ring.target_revision() != ring.placement_revision()) {

@@ -250,6 +250,28 @@ TEST_CASE("Mover.plan: a planned change that stays open is taken back, and tried
   REQUIRE(f.ring.slots_left() == 0);
 }
 
+TEST_CASE("Mover.plan: no planned barrier follows a failover at once", "[only-a-pause]") {
+  RepairFixture f;
+  f.add("n4");
+  f.grant_all();
+  f.set_goals();
+  f.now += 2 * RepairFixture::kLease;
+  f.grant({1, 2, 4});
+  for (int round = 0; round < 2; ++round) {
+    const Plan plan = f.planner.plan(f.ring, f.leases, f.now, f.lock_time());
+    if (plan.states) f.ring.apply(*plan.states);
+    if (plan.intention) f.ring.apply(*plan.intention);
+  }
+  f.step();
+  f.pass_barriers();
+  for (int round = 0; round < 5; ++round) {
+    CHECK_FALSE(f.step().intention.has_value());
+    f.learn();
+  }
+  f.now += Mover::kPatience;
+  CHECK(f.step().intention.has_value());
+}
+
 TEST_CASE("Mover.plan: slots that stand still in the midst of a change hold up the moves of no others") {
   MoverFixture f(4, 2);
   f.activate(f.intend({{0, 99, {1, 2}}, {100, kSlotCount - 1, {3}}}));
