@@ -310,7 +310,9 @@ void PeerLink::continue_handshake(Micros now, const PeerIdentity& ours) {
 void PeerLink::finish_handshake(Micros now) {
   transport_.mark_peer_link(conn_);
   dial_took_ = now - dial_at_;
-  handshake_within_ = handshake_timeout(dial_took_);
+  // The next dial may go to another coordinator. A near follower must not undo the patience that a far leader needs.
+  const Micros kept = target_.role == PeerRole::coordinator ? handshake_within_ / 2 : 0;
+  handshake_within_ = std::max(handshake_timeout(dial_took_), kept);
   if (!path_.needs_check || !checks_path()) return come_up(now);
   send_padded(transport_, conn_, protocol::FrameType::large_ping);
   awaits_large_pong_ = true;

@@ -59,6 +59,8 @@ struct Group {
     const Address dialled = transport.dials().back().address;  // who carries the bytes, if somebody does
     const bool is_up = std::find(down.begin(), down.end(), dialled) == down.end();
     if (std::find(silent.begin(), silent.end(), dialled) != silent.end()) return;
+    if (std::exchange(newest, conn) != conn) dialled_at = now;
+    if (dialled == far && now < dialled_at + 250 * kMicrosPerMilli) return;
     if (transport.state(conn) == test::FakeTransport::State::dialling) {
       if (!is_up) return transport.refuse(conn);
       transport.establish(conn);
@@ -102,6 +104,9 @@ struct Group {
   bool heard = false;           // they hear whom they name
   std::vector<Address> down;    // refuse connections
   std::vector<Address> silent;  // do not even refuse
+  Address far;                  // its handshake takes longer than a first one may
+  ConnId newest = kNoConn;
+  Micros dialled_at = 0;  // of that connection
   std::vector<FrameType> frames;
 };
 
@@ -268,6 +273,14 @@ TEST_CASE("CoordinatorLink: a coordinator that does not even refuse is given up 
   group.silent = {kFirst, kSecond};
   group.leader = group.named = kThird;
   group.run(2500 * kMicrosPerMilli);
+  CHECK(group.leads());
+}
+
+TEST_CASE("CoordinatorLink: a far leader is reached, although one follower answers at once and the other is silent") {
+  Group group(GENERATE(1U, 2U, 3U));
+  group.silent = {kThird};
+  group.leader = group.named = group.far = kSecond;
+  group.run(3 * kMicrosPerSecond);
   CHECK(group.leads());
 }
 
