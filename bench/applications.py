@@ -15,7 +15,6 @@ import signal
 import statistics
 import sys
 import tempfile
-import textwrap
 import time
 from collections.abc import Iterator, Sequence
 
@@ -29,7 +28,7 @@ from journal import Failure
 from network import Network
 from processes import Cluster, Server
 from slices import Figures, Rounds, alternate
-from tables import OURS, markdown, number
+from tables import OURS, markdown, number, with_legend, write_part
 from zones import connect, enter_namespaces
 
 BEFORE = "before"
@@ -41,6 +40,7 @@ SLICE_SECONDS = 0.4
 PINGS = 200
 HEADER = ["application", "workers", "peer", "jobs a second", "peer's jobs a second", "throughput ratio",
           "CPU time a job, us", "peer's CPU time, us", "CPU ratio", "machine busy", "busy with peer"]
+QUEUES = "celery", "rq", "bullmq", "laravel-queue"  # The README shows these, and the page of benchmarks the others.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -157,21 +157,28 @@ def cells(rounds: Rounds, other: str) -> Iterator[str]:
 def report(bench: Bench, conditions: str) -> None:
     """Prints each row as soon as it is measured, so that a failure does not lose the earlier ones."""
     options, round_trip_ms, delay_shares = bench.options, bench.round_trip_ms(), []
+    queues, others = list[list[str]](), list[list[str]]()
     print(markdown(HEADER, []), end="", flush=True)
     for name, workers in itertools.product(options.applications or APPLICATIONS, options.workers or WORKERS):
         rounds = bench.measure(APPLICATIONS[name], workers)
         delay_shares += [rounds.median("delay", side.name) for side in bench.sides]
         for other in bench.sides[1:]:
             row = [APPLICATIONS[name].describe(), str(workers), other.name, *cells(rounds, other.name)]
+            (queues if name in QUEUES else others).append(row)
             print(f"| {' | '.join(row)} |", flush=True)
     routers = "a router on the workers' host" if options.local_router else "three routers"
     if options.router_workers > 1:
         routers += f" with `workers {options.router_workers}`"
-    print("\n" + textwrap.fill(
+    legend = (
         f"A ratio is Chainring's figure divided by the peer's, with its 95 % interval. Chainring has {options.nodes} "
         f"nodes, {routers}, and {'no' if options.no_rules else 'the default'} placement rules. Hosts are "
         f"{options.delay_ms:g} ms apart, and a PING without load took {round_trip_ms:.2f} ms. Delaying and delivering "
-        f"the packets took up to {percent(max(delay_shares))} of the machine. Measured on {conditions}.", 120))
+        f"the packets took up to {percent(max(delay_shares))} of the machine. Measured on {conditions}. "
+        + servers.describe_build())
+    print(with_legend("", legend), end="")
+    if options.write:
+        write_part("README.md", "queues", with_legend(markdown(HEADER, queues), legend))
+        write_part("docs/benchmarks.md", "applications", with_legend(markdown(HEADER, others), legend))
 
 
 def command_line() -> argparse.ArgumentParser:
@@ -192,6 +199,8 @@ def command_line() -> argparse.ArgumentParser:
                         help="run one router on the workers' host, instead of three on the hosts of nodes")
     parser.add_argument("--no-rules", action="store_true", help="bootstrap the cluster without placement rules")
     parser.add_argument("--before", metavar="PROGRAM", help="also compare with this chainring program")
+    parser.add_argument("--write", action="store_true",
+                        help="also put the tables into README.md and docs/benchmarks.md")
     servers.add_peer_option(parser, "redis")
     return parser
 
@@ -209,6 +218,8 @@ def main() -> None:
     peers = servers.chosen_peers(parser, options)
     if not peers and not options.before:
         parser.error("--peer none needs --before")
+    if options.write and (options.before or options.applications):
+        parser.error("--write needs all applications, and does not take --before")
     if len({peer.name for peer in peers}) < len(peers):
         parser.error("the peers must differ in their name or version")
     enter_namespaces()

@@ -8,6 +8,7 @@ The tables:
   copies    The resident memory of three full nodes with real values, over that of one peer with the same values.
   cpu       The CPU time of a SET into a full lone node, for values that do not compress.
   kept      The hit ratio beside keys that evict-only keeps, and that of a cache that has the remaining memory alone.
+  summary   The main figures of `bytes` and `copies`, as the README shows them.
 """
 
 import argparse
@@ -20,10 +21,12 @@ from collections.abc import Callable, Sequence
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "cluster"))
 import cache_costs  # noqa: E402
 import machine  # noqa: E402
+import real_values  # noqa: E402
 import replay  # noqa: E402
 import servers  # noqa: E402
 from harness import Client, RedisError  # noqa: E402
 from servers import Chainring, Peer, Server, Side, positive  # noqa: E402
+from tables import markdown, number, with_legend, write_part  # noqa: E402
 
 MB = 1 << 20
 
@@ -39,6 +42,7 @@ KEY_BYTES = 16
 VALUE_BYTES = 32
 TTL_SECONDS = 86_400
 REHASH_SECONDS = 2
+SUMMARY_KEYS = 1_000_000
 
 
 class Growth:
@@ -176,13 +180,43 @@ def bytes_table(peers: Sequence[Peer], options: argparse.Namespace) -> None:
                   + (f"{figures[0][0] / best:>16.2f}" if best > 0 else ""), flush=True)
 
 
+def summary_table(peers: Sequence[Peer], options: argparse.Namespace) -> None:
+    rows = []
+
+    def add(data: str, peer: Peer, ours: float, theirs: float) -> None:
+        rows.append([data, number(ours), peer.name, number(theirs), f"{ours / theirs:.2f}"])
+
+    for ttl in (False, True):
+        ours = bytes_per_key(Chainring(1), SUMMARY_KEYS, ttl)[0]
+        for peer in peers:
+            add(f"one copy of a small key{' with a TTL' if ttl else ''}, bytes", peer, ours,
+                bytes_per_key(peer, SUMMARY_KEYS, ttl)[0])
+    real = real_values.by_kind()
+    for kind, title in (("mixed", "real values"), ("random", "values that do not compress")):
+        values = cache_costs.Values(kind, real)
+        cache = cache_costs.full_cache(Chainring(3), values, options.cache_mb)
+        for peer in peers:
+            add(f"three copies of a full cache of {title}, MB", peer, cache.whole / MB,
+                cache_costs.resident_with(peer, cache.keys, values) / MB)
+    text = with_legend(
+        markdown(["resident memory of", "Chainring", "peer", "one process of the peer", "ratio"], rows),
+        f"A small key has {KEY_BYTES} bytes and a value of {VALUE_BYTES} bytes, and there are {SUMMARY_KEYS:,} of "
+        f"them. A full cache has three nodes with a `maxmemory` of {options.cache_mb} MB each, a router and a "
+        f"coordinator. The peer holds the same keys once. Measured on {servers.describe(peers)}. "
+        + servers.describe_build())
+    print(f"\n{text}", end="")
+    if options.write:
+        write_part("README.md", "memory", text)
+
+
 TABLES = {"resident": resident_table, "bytes": bytes_table, "copies": cache_costs.copies_table,
-          "cpu": cache_costs.cpu_table, "kept": cache_costs.kept_table}
+          "cpu": cache_costs.cpu_table, "kept": cache_costs.kept_table, "summary": summary_table}
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("tables", nargs="*", metavar="TABLE", help=f"of {', '.join(TABLES)}; all by default")
+    parser.add_argument("tables", nargs="*", metavar="TABLE",
+                        help=f"of {', '.join(TABLES)}; all but summary by default")
     servers.add_peer_option(parser)
     parser.add_argument("--maxmemory-mb", type=positive, default=64, help="resident; default: %(default)s")
     parser.add_argument("--step-seconds", type=positive, default=4,
@@ -193,18 +227,23 @@ def main() -> None:
                         help="resident: stop waiting once memory has been stable so long; default: %(default)s")
     parser.add_argument("--keys", type=positive, action="append", help="bytes: repeatable; default: 1000000")
     parser.add_argument("--cache-mb", type=positive, default=256,
-                        help="copies, cpu, kept: the maxmemory of each node; default: %(default)s")
+                        help="copies, cpu, kept, summary: the maxmemory of each node; default: %(default)s")
     parser.add_argument("--before", metavar="PROGRAM", type=lambda path: os.path.abspath(path),
                         help="copies, cpu, kept: an earlier build of Chainring to compare with")
     parser.add_argument("--values", choices=cache_costs.VALUE_KINDS, action="append",
                         help="copies: repeatable; default: mixed and random")
+    parser.add_argument("--write", action="store_true", help="summary: also put the table into README.md")
     options = parser.parse_args()
     if not set(options.tables) <= TABLES.keys():
         parser.error(f"the tables are {', '.join(TABLES)}")
     peers = servers.chosen_peers(parser, options)
+    if "summary" in options.tables and not peers:
+        parser.error("the summary needs a peer")
+    if options.write and "summary" not in options.tables:
+        parser.error("--write needs the table 'summary'")
     print(servers.describe(peers))
     try:
-        for name in options.tables or TABLES:
+        for name in options.tables or [name for name in TABLES if name != "summary"]:
             TABLES[name](peers, options)
     except replay.UnexpectedReply as error:
         sys.exit(f"bench: {error}")

@@ -94,6 +94,30 @@ def stored_keys(client: Client) -> list[int]:
     return sorted(keys)
 
 
+@dataclasses.dataclass(frozen=True)
+class FullCache:
+    keys: list[int]
+    cpu_ms_per_mb: float  # of written values
+    nodes: int  # resident bytes
+    whole: int  # the same with the router and the coordinator
+
+
+def full_cache(side: Side, values: Values, cache_mb: int) -> FullCache:
+    with side.start(*servers.cache_settings(cache_mb)) as server, Client(server.port) as client:
+        written = fill(client, values, cache_mb * MB)
+        cpu_ms = sum(server.cpu_microseconds().values()) / 1000
+        time.sleep(SETTLE_SECONDS)
+        nodes = sum(machine.resident_bytes(process.pid) for process in server.processes)
+        whole = nodes + sum(map(machine.resident_bytes, server.others))
+        return FullCache(stored_keys(client), cpu_ms * MB / written, nodes, whole)
+
+
+def resident_with(peer: Peer, keys: Iterable[int], values: Values) -> int:
+    with peer.start() as server, Client(server.port) as client:
+        store(client, keys, values)
+        return machine.resident_bytes(server.processes[0].pid)
+
+
 def copies_table(peers: Sequence[Peer], options: argparse.Namespace) -> None:
     real = real_values.by_kind()
     print(f"\ncopies: resident MB of three full nodes with a maxmemory of {options.cache_mb} MB each, and of one peer "
@@ -103,20 +127,12 @@ def copies_table(peers: Sequence[Peer], options: argparse.Namespace) -> None:
           + "".join(f"{peer.name:>14}{'ratio':>13}" for peer in peers))
     for kind, side in itertools.product(options.values or VALUE_KINDS[:2], programs(3, options)):
         values = Values(kind, real)
-        with side.start(*servers.cache_settings(options.cache_mb)) as server, Client(server.port) as client:
-            written = fill(client, values, options.cache_mb * MB)
-            cpu_ms = sum(server.cpu_microseconds().values()) / 1000
-            time.sleep(SETTLE_SECONDS)
-            nodes = sum(machine.resident_bytes(process.pid) for process in server.processes)
-            whole = nodes + sum(map(machine.resident_bytes, server.others))
-            keys = stored_keys(client)
-        row = (f"{kind:<9}{side.name:<11}{len(keys):>10,}{sum(map(values.size, keys)) / MB:>14,.0f}"
-               f"{cpu_ms * MB / written:>11.1f}{nodes / MB:>13,.0f}")
+        cache = full_cache(side, values, options.cache_mb)
+        row = (f"{kind:<9}{side.name:<11}{len(cache.keys):>10,}{sum(map(values.size, cache.keys)) / MB:>14,.0f}"
+               f"{cache.cpu_ms_per_mb:>11.1f}{cache.nodes / MB:>13,.0f}")
         for peer in peers:
-            with peer.start() as server, Client(server.port) as client:
-                store(client, keys, values)
-                theirs = machine.resident_bytes(server.processes[0].pid)
-            row += f"{theirs / MB:>14,.0f}{f'{nodes / theirs:.2f} ({whole / theirs:.2f})':>13}"
+            theirs = resident_with(peer, cache.keys, values)
+            row += f"{theirs / MB:>14,.0f}{f'{cache.nodes / theirs:.2f} ({cache.whole / theirs:.2f})':>13}"
         print(row, flush=True)
 
 

@@ -7,7 +7,6 @@ import argparse
 import contextlib
 import os
 import sys
-import textwrap
 import time
 from collections.abc import Sequence
 
@@ -15,7 +14,7 @@ import servers
 from everyday import EVERYDAY
 from generator import Generator, prepare
 from slices import alternate
-from tables import markdown, number
+from tables import markdown, number, with_legend, write_part
 
 from harness import BINARY  # servers.py has put it on the path
 
@@ -38,7 +37,10 @@ def main() -> None:
                         help=f"one of {', '.join(EVERYDAY)} (default: get and set)")
     parser.add_argument("--seconds", type=servers.positive, default=60, help="for all loads (default: %(default)s)")
     parser.add_argument("--before", metavar="PROGRAM", help="also compare with this chainring program")
+    parser.add_argument("--write", action="store_true", help="also put the table into docs/benchmarks.md")
     options = parser.parse_args()
+    if options.write and options.before:
+        parser.error("--write does not take --before")
     if unknown := [name for name in options.loads if name not in EVERYDAY]:
         parser.error(f"there is no load '{unknown[0]}'; the loads are {', '.join(EVERYDAY)}")
     if options.before and not os.access(options.before, os.X_OK):
@@ -59,11 +61,15 @@ def main() -> None:
                 others = [str(SIZES[0]), *([f"{side} before"] if options.before else [])]
                 rows.append([title, side, number(rounds.median("rate", side)), number(rounds.median("cpu", side)),
                              *("" if other == side else str(rounds.ratio("cpu", side, other)) for other in others)])
-    print(markdown(["load", "nodes", "requests a second", "CPU time a request, us", f"CPU ratio to {SIZES[0]} nodes",
-                    *(["CPU ratio to the earlier program"] if options.before else [])], rows))
+    header = ["load", "nodes", "requests a second", "CPU time a request, us", f"CPU ratio to {SIZES[0]} nodes",
+              *(["CPU ratio to the earlier program"] if options.before else [])]
     shares = ", ".join(f"{percent:.1f} % with {nodes} nodes" for nodes, percent in zip(SIZES, idle))
-    print(textwrap.fill("CPU time is that of all processes. A ratio has its 95 % interval. An idle cluster takes this "
-                        f"share of one core: {shares}. Measured on {conditions}.", 120))
+    text = with_legend(markdown(header, rows),
+                       "CPU time is that of all processes. A ratio has its 95 % interval. An idle cluster takes this "
+                       f"share of one core: {shares}. Measured on {conditions}. {servers.describe_build()}")
+    print(text, end="")
+    if options.write:
+        write_part("docs/benchmarks.md", "nodes", text)
 
 
 if __name__ == "__main__":

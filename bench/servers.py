@@ -9,6 +9,7 @@ import contextlib
 import dataclasses
 import functools
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -177,6 +178,12 @@ def positive(text: str) -> int:
 
 def cache_settings(maxmemory_mb: int, policy: str = "allkeys-lru") -> tuple[str, ...]:
     return "--maxmemory", str(maxmemory_mb << 20), "--maxmemory-policy", policy
+
+
+def describe_build() -> str:
+    is_profiled = "profiled" in pathlib.Path(BINARY).parts
+    build = "the profile-optimized build of the package" if is_profiled else "built as by `./dev up`"
+    return f"Chainring is {build}."
 
 
 def describe(peers: Sequence[Peer]) -> str:

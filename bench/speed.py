@@ -26,9 +26,7 @@ import contextlib
 import dataclasses
 import itertools
 import os
-import pathlib
 import sys
-import textwrap
 import time
 from collections.abc import Iterator, Sequence
 
@@ -38,11 +36,10 @@ from everyday import EVERYDAY
 from generator import Generator, Load, prepare
 from servers import Chainring, Peer, Replicated, Server, Side
 from slices import TOLERANCE, Rounds, alternate
-from tables import OURS, markdown, number, replace_parts
+from tables import OURS, markdown, number, with_legend, write_part
 
 from harness import BINARY, Client  # servers.py has put it on the path
 
-README = pathlib.Path(__file__).resolve().parent.parent / "README.md"
 TWIN, BEFORE, NO_URING = "the same program", "the earlier program", " without io_uring"
 SECONDS_MIN, SECONDS_PER_ROW = 210, 13
 
@@ -155,10 +152,10 @@ def legend(results: Sequence[tuple[Row, Rounds]], conditions: str) -> str:
     limit = f"{100 * TOLERANCE:.0f} %"
     verdict = (f"**The time ran out before the noise was within {limit} for {noisy} of {len(results)} loads.**"
                if noisy else f"It is within {limit} for all loads.")
-    return textwrap.fill(
+    return (
         "A ratio is Chainring's figure divided by the peer's, with its 95 % interval. CPU time is that of all server "
         f"processes. *Noise* is how far from 1 the intervals reach when Chainring is compared with itself. {verdict} "
-        f"{conditions}", 120)
+        f"{conditions}")
 
 
 def main() -> None:
@@ -187,17 +184,15 @@ def main() -> None:
     if options.write and (options.before or not peers or not set(parts) >= set(DEFAULT_PARTS)):
         parser.error("--write needs a peer and all default parts, and does not take --before")
 
-    is_profiled = "profiled" in pathlib.Path(BINARY).parts
-    conditions = (f"Measured{NO_URING if options.io_uring == 'no' else ''} on {servers.describe(peers)}. Chainring is "
-                  + ("the profile-optimized build of the package." if is_profiled else "built as by `./dev up`."))
+    conditions = (f"Measured{NO_URING if options.io_uring == 'no' else ''} on {servers.describe(peers)}. "
+                  + servers.describe_build())
     rows = [row for part in parts for row in PARTS[part]]
     results = list(zip(rows, measure(rows, peers, options), strict=True))
     text = table(results, others or [TWIN], [""] if options.io_uring else ["", NO_URING])
-    text += f"\n{legend(results, conditions)}\n"
+    text = with_legend(text, legend(results, conditions))
     print(text, end="")
     if options.write:
-        README.write_text(replace_parts(README.read_text(encoding="utf-8"), {"headlines": text}), encoding="utf-8")
-        print("bench: the table of README.md is rewritten; check the prose around it", file=sys.stderr)
+        write_part("README.md", "headlines", text)
 
 
 if __name__ == "__main__":

@@ -4,11 +4,15 @@ A generated part of a page stands between two comments, `<!-- bench: NAME -->` a
 """
 
 import dataclasses
+import pathlib
 import re
 import statistics
+import sys
+import textwrap
 from collections.abc import Mapping, Sequence
 
 OURS = "Chainring"
+ROOT = pathlib.Path(__file__).resolve().parent.parent
 
 Samples = dict[str, list[float]]  # of each side, one for each round
 
@@ -20,6 +24,10 @@ def number(value: float) -> str:
 
 def markdown(header: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
     return "".join(f"| {' | '.join(row)} |\n" for row in [header, ["---"] * len(header), *rows])
+
+
+def with_legend(table: str, legend: str) -> str:
+    return f"{table}\n{textwrap.fill(legend, 120, break_on_hyphens=False)}\n"
 
 
 @dataclasses.dataclass
@@ -66,3 +74,10 @@ def replace_parts(page: str, parts: Mapping[str, str]) -> str:
             raise ValueError(f"the page has {len(places)} places for '{name}'")
         page = f"{page[:places[0].start(1)]}\n{text}\n{page[places[0].end(1):]}"
     return page
+
+
+def write_part(page: str, name: str, text: str) -> None:
+    """`page` is a path from the top of the repository."""
+    path = ROOT / page
+    path.write_text(replace_parts(path.read_text(encoding="utf-8"), {name: text}), encoding="utf-8")
+    print(f"bench: the part '{name}' of {page} is rewritten; check the prose around it", file=sys.stderr)

@@ -35,7 +35,8 @@ class Tables(unittest.TestCase):
 
     def test_the_readme_has_a_place_for_the_headlines(self):
         readme = (pathlib.Path(__file__).parents[2] / "README.md").read_text(encoding="utf-8")
-        self.assertIn("the new table", replace_parts(readme, {"headlines": "the new table\n"}))
+        parts = dict.fromkeys(("headlines", "queues", "memory"), "the new table\n")
+        self.assertEqual(replace_parts(readme, parts).count("the new table"), 3)
 
 
 if __name__ == "__main__":
