@@ -146,9 +146,9 @@ TEST_CASE("Group: a node that is gone and still sends heartbeats is told to rest
   FakeNode& frozen = group.node("n4");
   REQUIRE(group.within(kMicrosPerSecond, [&] { return frozen.has_lease(group.world.now()); }));
   const MemberId member = frozen.self();
-  group.world.pause(group.node_host("n4"), 3 * kMicrosPerSecond);
-  REQUIRE(group.within(2 * kMicrosPerSecond, [&] { return group.leader()->state().ring().member(member)->gone(); }));
-  CHECK(group.within(4 * kMicrosPerSecond, [&] { return frozen.is_told_to_restart(); }));
+  group.world.pause(group.node_host("n4"), 65 * kMicrosPerSecond);  // longer than repair-after-ms
+  REQUIRE(group.within(64 * kMicrosPerSecond, [&] { return group.leader()->state().ring().member(member)->gone(); }));
+  CHECK(group.within(8 * kMicrosPerSecond, [&] { return frozen.is_told_to_restart(); }));
   CHECK_FALSE(group.running("n1").is_told_to_restart());
 }
 
