@@ -149,13 +149,17 @@ void Call::set(const Key& key, std::string_view text, Millis deadline) {
   const bool in_parts = context.pacer != nullptr && text.size() > kSmallBytesMax;
   const std::string_view first = in_parts ? text.substr(0, kBytesPerPace) : text;
   store.set(key, first, deadline);
+  const bool borrows = text.data() == context.lent && !text.empty() && !in_parts && ops.borrowed().empty();
+  if (borrows) ops.borrow(key.slot, text);
+  const std::string_view copied = borrows ? std::string_view() : first;
   if (deadline == kNoDeadline) {
-    add_op(key, OpCode::set, first);
+    add_op(key, OpCode::set, copied);
   } else {
     std::string head;
     ByteWriter{head}(deadline, ValueType::string);
-    add_op(key, OpCode::put, head, first);
+    add_op(key, OpCode::put, head, copied);
   }
+  if (borrows) step(text.size());
   if (context.found_absent != nullptr) protect_if_found_absent(key);
   if (!in_parts) return;
   overwrite(key, text.size(), {});  // allocates it once

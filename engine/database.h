@@ -76,6 +76,9 @@ struct ExecContext {
   Pacer* pacer = nullptr;        // not owned; nullptr: the command runs to its end at once
   // Not owned; scratch memory of this execution alone. REQUIRES: set when there is a pacer.
   std::string* scratch = nullptr;
+  // An argument that outlives the ops. An op that stores it as a string borrows it (Ops::borrow()). REQUIRES: `slot` is
+  // set.
+  const char* lent = nullptr;
   // Not owned; of EVAL, FCALL and the like. nullptr: nothing is loaded, and every key may be used.
   ScriptHost* scripts = nullptr;
   bool at_head = true;  // false: another member answers a read

@@ -60,6 +60,36 @@ void Ops::cut_back(const Sizes& sizes) {
   for (size_t i = 0; i < sizes.size(); ++i) slots_[i].bytes.resize(sizes[i]);
   // Only commands of one slot mark their ops.
   std::erase_if(marked_, [&](size_t place) { return sizes.empty() || place >= sizes.front(); });
+  if (sizes.empty() || borrowed_.at >= sizes.front()) borrowed_ = {};
+}
+
+std::string_view Ops::split_at_borrowed(std::string& before) const {
+  ASSERT(slots_.size() == 1 && !borrowed_.text.empty(), "an op of the only slot borrows a text");
+  const std::string_view all = slots_.front().bytes;
+  ByteReader reader(all.substr(borrowed_.at));
+  Op op;
+  reader(op);
+  ASSERT(!reader.failed(), "ops are made whole");
+  before.append(all.substr(0, borrowed_.at));
+  append_op_header(before, op.code, op.db, op.key, op.payload.size() + borrowed_.text.size());
+  before.append(op.payload);
+  return reader.rest();
+}
+
+std::optional<std::string> Ops::before_borrowed() const {
+  std::string before;
+  if (!split_at_borrowed(before).empty()) return std::nullopt;
+  return before;
+}
+
+void Ops::copy_borrowed() {
+  if (borrowed_.text.empty()) return;
+  std::string complete;
+  complete.reserve(slots_.front().bytes.size() + kVarintBytesMax + borrowed_.text.size());
+  const std::string_view after = split_at_borrowed(complete);
+  complete.append(borrowed_.text).append(after);
+  slots_.front().bytes = std::move(complete);
+  borrowed_ = {};
 }
 
 bool may_end_waiting(OpCode code) {

@@ -14,6 +14,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -218,6 +219,7 @@ class Ops {
     index_.clear();
     marked_.clear();
     notes_ = 0;
+    borrowed_ = {};
   }
   // The next op of the slot does what cannot be seen from it: it drops a key that has expired, or makes a consumer that
   // was not there. For keyspace events; an op is known by its place in the bytes.
@@ -226,15 +228,35 @@ class Ops {
     return std::find(marked_.begin(), marked_.end(), place) != marked_.end();
   }
 
+  // One op may borrow the end of its payload from the request, so that a long string is not copied (see
+  // ExecContext::lent). slots() has that op without the text. This is enough to see which keys have changed, but the
+  // ops must be completed by one of the two functions below before they are applied or stored.
+  //
+  // The next op borrows the text. REQUIRES: none does yet, and all ops are of this slot.
+  void borrow(Slot slot, std::string_view text) { borrowed_ = {bytes_of(slot).size(), text}; }
+  [[nodiscard]] std::string_view borrowed() const { return borrowed_.text; }
+  // The bytes that are the complete ops when borrowed() follows them. There are none if other ops follow that text.
+  // REQUIRES: an op borrows.
+  [[nodiscard]] std::optional<std::string> before_borrowed() const;
+  // Copies the text into its op, if one borrows. Marks are not valid afterwards.
+  void copy_borrowed();
+
  private:
+  struct Borrowed {
+    size_t at = 0;  // the offset of the op
+    std::string_view text;
+  };
   static constexpr size_t kKeptBytesMax = size_t{64} << 10;
 
   [[nodiscard]] std::string& find_or_add(Slot slot);
+  // Appends what stands before the borrowed text, and returns what follows it.
+  std::string_view split_at_borrowed(std::string& before) const;
 
   std::vector<OfSlot> slots_;
   std::string spare_;  // only its memory counts
   std::vector<size_t> marked_;
   uint8_t notes_ = 0;
+  Borrowed borrowed_;
   std::vector<uint16_t> index_;  // by slot, the index in slots_; used only when there are many slots
 };
 

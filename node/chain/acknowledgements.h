@@ -29,7 +29,6 @@ class Acknowledgements {
   static constexpr Micros kWait = 5 * kMicrosPerMilli;
   static constexpr size_t kPredecessorsMax = 8;
   static constexpr size_t kSmallBytesMax = size_t{256} << 10;
-  static constexpr Micros kWaitMax = (kPredecessorsMax + 1) * kWait;
 
   explicit Acknowledgements(std::vector<SlotState>& slots) : slots_(slots) {}
 

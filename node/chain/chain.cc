@@ -37,6 +37,7 @@ std::vector<protocol::SlotRange> Chains::headed(std::span<const protocol::SlotRa
   ASSERT(heads(record.slot, 0), "only the active head makes records");
   SlotState& state = slots_[record.slot];
   ASSERT(record.time == no_earlier(state.last_time, record.time), "time within a slot never goes back [head-expires]");
+  ASSERT(record.value.empty() || takes_value_apart(record.slot), "the caller has asked");
   protocol::RecordHead head;
   head.slot = record.slot;
   head.cut = cut_;
@@ -65,7 +66,7 @@ std::vector<protocol::SlotRange> Chains::headed(std::span<const protocol::SlotRa
   };
   if (state.successor != kNoMember) {
     const BodyParts parts =
-        write_front(out_.begin_record(state.successor, state.position, head), record.key_hashes, body);
+        write_front(out_.begin_record(state.successor, state.position, head), record.key_hashes, body, record.value);
     RecordQueue::Record& kept = applier_.keep(state, head, parts);
     kept.came_at = record.came_at;
     if (backlog_.records(record.slot)) backlog_.add(head, parts);

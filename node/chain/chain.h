@@ -49,6 +49,7 @@ struct LocalRecord {
   std::string_view reply;                // never empty for a numbered write
   std::string_view ops;                  // kOpsBytesMax at most
   const std::string* joined = nullptr;   // see protocol::kJoinedAnswers; only with a sender
+  std::string_view value = {};           // the long end of the ops, if it lies apart; see Chains::takes_value_apart()
 };
 
 class Chains {
@@ -98,6 +99,10 @@ class Chains {
   bool learn_answered(Slot slot, Incarnation sender, uint64_t answered_below);
   // Somebody waits until this record is committed [lazy-acks].
   void want_commit(Slot slot, Sequence sequence) { acknowledgements_.want(slot, sequence); }
+  // Whether the slot's next record may have a LocalRecord::value. The log and the learners need the ops in one piece.
+  [[nodiscard]] bool takes_value_apart(Slot slot) const {
+    return applier_.writing_log() == nullptr && !copies_.copies(slot) && !backlog_.records(slot);
+  }
   [[nodiscard]] Sequence committed(Slot slot) const { return slots_[slot].committed; }
   [[nodiscard]] Sequence applied(Slot slot) const { return slots_[slot].applied; }
   // Whether this member is in the slot's chain, or has a complete copy of the slot.

@@ -32,7 +32,7 @@ struct RecordBody {
 // The bytes of a body, in two parts that may lie apart. Lifetime: that of the bytes.
 struct BodyParts {
   std::string_view front;
-  std::string_view long_ops = {};  // empty unless they are longer than kCopiedOpsBytesMax
+  std::string_view long_ops = {};  // the ops or their end; empty unless that is longer than kCopiedOpsBytesMax
 
   // REQUIRES: `body.bytes` are all of it.
   [[nodiscard]] static BodyParts of(const RecordBody& body) {
@@ -69,9 +69,10 @@ struct BodyParts {
 }
 
 // Appends a body of these keys, and of the answers and ops in `body`, but leaves out the bytes of long ops. Then
-// `body.key_hashes` and the result's front are views of `out`.
+// `body.key_hashes` and the result's front are views of `out`. If there is a `value`, it is the end of the ops, and
+// only it is left out.
 [[gnu::flatten]] inline BodyParts write_front(std::string& out, std::span<const uint64_t> key_hashes,
-                                              RecordBody& body) {
+                                              RecordBody& body, std::string_view value = {}) {
   const size_t from = out.size();
   ByteWriter writer(out);
   size_t hashes_at = 1;
@@ -82,20 +83,20 @@ struct BodyParts {
     front.fixed(key_hashes[0]);
     front.varint(0);
     front.text(body.reply);
-    front.varint(body.ops.size());
+    front.varint(body.ops.size() + value.size());
     out.append(front.bytes());
   } else {
     writer.varint(key_hashes.size());
     hashes_at = out.size() - from;
     for (const uint64_t hash : key_hashes) writer(hash);
     writer(body.earlier, body.reply);
-    writer.varint(body.ops.size());
+    writer.varint(body.ops.size() + value.size());
   }
-  const bool is_long = body.ops.size() > kCopiedOpsBytesMax;
+  const bool is_long = value.empty() && body.ops.size() > kCopiedOpsBytesMax;
   if (!is_long) out.append(body.ops);
   const std::string_view written = std::string_view(out).substr(from);
   body.key_hashes = written.substr(hashes_at, key_hashes.size_bytes());
-  return {written, is_long ? body.ops : std::string_view()};
+  return {written, is_long ? body.ops : value};
 }
 
 // Appends the whole body; then `body` has its bytes.

@@ -29,13 +29,12 @@ void Committer::settle(const RequestContext& requested, Millis time, engine::Ops
     record.reply = requested.number != 0 ? std::string_view(reply) : std::string_view();
     record.ops = ops.slots()[0].bytes;
     std::shared_ptr<const std::string> long_ops;
-    if (record.ops.size() > kCopiedOpsBytesMax) [[unlikely]] {
-      long_ops = offer(std::exchange(ops.bytes_of(requested.slot), {}));
-      record.ops = *long_ops;
-    }
+    if (record.ops.size() + ops.borrowed().size() > kCopiedOpsBytesMax) [[unlikely]]
+      long_ops = take_long_ops(ops, record);
     record.joined = joined;
-    needs = append(record, {requested.to.link, requested.client});
-    if (publishes || ops.noted(engine::Ops::kEvent)) send_messages(requested.slot, needs, record.ops);
+    const std::string_view changes = record.value.empty() ? record.ops : ops.slots()[0].bytes;
+    needs = append(record, changes, {requested.to.link, requested.client});
+    if (publishes || ops.noted(engine::Ops::kEvent)) send_messages(requested.slot, needs, changes);
     note_read(requested, key_hashes);
     if (record.request != 0 && needs > chains_.committed(requested.slot)) return;
   } else if (requested.may_lose_number && !chains_.senders().has_room_for_read(requested.slot, reply.size())) {
@@ -46,6 +45,22 @@ void Committer::settle(const RequestContext& requested, Millis time, engine::Ops
     note_answer(requested, needs, reply);
   }
   reply_when(requested.slot, needs, requested.to, reply);
+}
+
+// Spare capacity would stay alive with the record, without counting as uncommitted [memory-backpressure].
+[[gnu::noinline]] std::shared_ptr<const std::string> Committer::take_long_ops(engine::Ops& ops, LocalRecord& record) {
+  std::optional<std::string> bytes;
+  if (!ops.borrowed().empty() && chains_.takes_value_apart(record.slot)) bytes = ops.before_borrowed();
+  if (bytes) {
+    record.value = ops.borrowed();
+  } else {
+    ops.copy_borrowed();
+    bytes = std::exchange(ops.bytes_of(record.slot), {});
+    if (bytes->size() <= kCopiedBytesMax && bytes->size() < bytes->capacity() / 4 * 3) bytes->shrink_to_fit();
+  }
+  std::shared_ptr<const std::string> owner = offer(*std::move(bytes));
+  record.ops = *owner;
+  return owner;
 }
 
 // Each sender's earlier answers without a record go along, as they do with a record of its own.
@@ -88,17 +103,17 @@ void Committer::note_read(const RequestContext& requested, std::span<const uint6
   observer_->keys_read(requested.slot, key_hashes, {requested.to.link, requested.client});
 }
 
-Sequence Committer::append(const LocalRecord& record, Origin by) {
+Sequence Committer::append(const LocalRecord& record, std::string_view changes, Origin by) {
   const Sequence sequence = chains_.append(record);
-  if (watches_.any()) watches_.note_changes(record.slot, record.ops, sequence);
-  if (blocking_.waiters().any(record.slot)) blocking_.waiters().changed(record.slot, record.ops);
-  if (observer_ != nullptr && observer_->observes()) observer_->keys_changed(record.slot, record.ops, by);
+  if (watches_.any()) watches_.note_changes(record.slot, changes, sequence);
+  if (blocking_.waiters().any(record.slot)) blocking_.waiters().changed(record.slot, changes);
+  if (observer_ != nullptr && observer_->observes()) observer_->keys_changed(record.slot, changes, by);
   return sequence;
 }
 
 Sequence Committer::append(Slot slot, Millis now, std::string_view ops, std::span<const uint64_t> key_hashes) {
   const Millis time = chains_.execution_time(slot, now);
-  return append({.slot = slot, .time = time, .key_hashes = key_hashes, .reply = {}, .ops = ops}, {});
+  return append({.slot = slot, .time = time, .key_hashes = key_hashes, .reply = {}, .ops = ops}, ops, {});
 }
 
 void Committer::append_removals(const engine::Ops& ops, Millis now, KeyspaceEvent event) {

@@ -72,7 +72,10 @@ class Committer {
 
  private:
   [[nodiscard]] std::string encode_joined(std::span<const Answered> answers);
-  Sequence append(const LocalRecord& record, Origin by);
+  // Sets the record's ops so that the chain can keep them without a copy, and returns their owner.
+  [[nodiscard]] std::shared_ptr<const std::string> take_long_ops(engine::Ops& ops, LocalRecord& record);
+  // `changes` are the record's ops, which may lack a borrowed text.
+  Sequence append(const LocalRecord& record, std::string_view changes, Origin by);
   void note_answer(const RequestContext& requested, Sequence needs, std::string_view reply);  // it changed nothing
   void note_read(const RequestContext& requested, std::span<const uint64_t> key_hashes);
   void send_message(Slot slot, Sequence record, protocol::Published message);

@@ -154,7 +154,8 @@ bool LongExecutions::wind_up(ResumableExecution& run) {
   if (ending.undone) return run.wind_up({}, budget_for_one());
   if (!run.undoable() || run.ops.empty()) return true;
   const std::span<const std::string> ops(&run.ops.slots().front().bytes, 1);
-  if (!prepared_.needs_pieces(ops)) return true;
+  if (!prepared_.needs_pieces(ops, run.ops.borrowed().size())) return true;
+  run.ops.copy_borrowed();
   const Slot slot = run.requested.slot;
   constexpr uint64_t kBeyondAttempts = uint64_t{1} << 63;
   ending.noted = {slot, chains_.epoch(slot), kBeyondAttempts + chains_.applied(slot)};

@@ -34,9 +34,9 @@ void PreparedWrites::refresh_notes(Slot slot) {
   }
 }
 
-bool PreparedWrites::needs_pieces(std::span<const std::string> ops) const {
-  return ops.size() > 1 ||
-         (!ops.empty() && (ops[0].size() > engine::kPiecesInOneRecord * piece_bytes_ || engine::is_long(ops[0])));
+bool PreparedWrites::needs_pieces(std::span<const std::string> ops, size_t borrowed_bytes) const {
+  if (ops.size() != 1) return !ops.empty();
+  return ops[0].size() + borrowed_bytes > engine::kPiecesInOneRecord * piece_bytes_ || engine::is_long(ops[0]);
 }
 
 void PreparedWrites::apply_own(Slot slot, std::string_view ops) {
@@ -114,9 +114,9 @@ void PartRecorder::note(Slot slot, std::vector<uint64_t> keys, std::span<const s
 void PartRecorder::end(Slot slot, bool committed) {
   if (!locks_.is_recorded(slot, id_)) return rest_on(slot, {});
   const Epoch epoch = chains_.epoch(slot);
-  const std::string incomplete = piece_note_name(id_, kIncompletePiece);
-  const std::string begun = piece_note_name(id_, kBegunPiece);
   std::vector<std::string> pieces = piece_note_names(*database_, slot, id_);
+  const std::string incomplete = pieces.empty() ? std::string() : piece_note_name(id_, kIncompletePiece);
+  const std::string begun = pieces.empty() ? std::string() : piece_note_name(id_, kBegunPiece);
   bool is_incomplete = std::erase(pieces, incomplete) > 0;
   bool has_begun = std::erase(pieces, begun) > 0;
   const bool carries_out = !is_incomplete && (committed || has_begun);

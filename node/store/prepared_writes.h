@@ -30,7 +30,7 @@ class PreparedWrites {
   void forget(Slot slot) { decisions_.erase(slot); }
 
   // Whether these ops are too much for one record, and the bytes of a piece then [short-records].
-  [[nodiscard]] bool needs_pieces(std::span<const std::string> ops) const;
+  [[nodiscard]] bool needs_pieces(std::span<const std::string> ops, size_t borrowed_bytes = 0) const;
   [[nodiscard]] size_t piece_bytes() const { return piece_bytes_; }
   void set_piece_bytes(size_t bytes) { piece_bytes_ = bytes; }
   // Whether the node has its lease: work that goes on over many turns makes no record without it.

@@ -87,6 +87,15 @@ void ResumableExecution::copy_arguments() {
   }
 }
 
+// Only the end of a record can stay where it is. So the long argument has to be the only one, as in a SET.
+const char* ResumableExecution::argument_to_lend() const {
+  if (shared_ == nullptr || commands_.size() != 1) return nullptr;
+  for (const std::string_view arg : commands_.front().args) {
+    if (arg.size() > kCopiedOpsBytesMax && requested.bytes - arg.size() <= kCopiedOpsBytesMax) return arg.data();
+  }
+  return nullptr;
+}
+
 bool ResumableExecution::begin(const RequestContext& request, const engine::ExecContext& context, size_t budget) {
   ASSERT(undo_.empty(), "the last run has ended");
   if (request.bytes > kUnsharedBytesMax) share_arguments(request.bytes);
@@ -95,6 +104,7 @@ bool ResumableExecution::begin(const RequestContext& request, const engine::Exec
   context_ = context;
   context_.pacer = this;
   context_.scratch = &scratch_;
+  context_.lent = argument_to_lend();
   context_.scripts = finds_keys ? &script_keys : nullptr;
   winds_up_ = false;
   timed_command_ = protocol::kWholeRequest;

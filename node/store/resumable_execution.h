@@ -87,6 +87,7 @@ class ResumableExecution final : private engine::Pacer {
  private:
   void share_arguments(size_t request_bytes);
   void copy_arguments();
+  [[nodiscard]] const char* argument_to_lend() const;  // see ExecContext::lent
   void execute();
   void execute_commands();
   void begin_timing(uint32_t command);

@@ -118,8 +118,8 @@ void Participant::tick() {
   std::map<TransactionId, std::vector<Slot>> present;
   store_.locks().for_each_recorded([&](Slot slot, const TransactionLocks::Recorded& lock) {
     interval += kIntervalPerLock;
-    const bool in_hand = open_.contains(lock.id) || carried_out_.contains(lock.id);
-    if (!in_hand && store_.chains().heads(slot, 0)) present[lock.id].push_back(slot);
+    if (!store_.chains().heads(slot, 0)) return;
+    if (!open_.contains(lock.id) && !carried_out_.contains(lock.id)) present[lock.id].push_back(slot);
   });
   ask_at_ = view_.now.mono + std::max(interval, kAskInterval);
   for (const auto& [id, slots] : present) {

@@ -55,6 +55,17 @@ class LongElements(unittest.TestCase):
                 listener.call("UNSUBSCRIBE")
             wait_for("the listener to be gone", lambda: client.call("PUBLISH", "news", "") == 0)
 
+    def test_strings_that_a_record_shares_with_their_request_reach_every_copy(self):
+        values = {f"{{a}}{index}": LONG[index:index + 60_000 + 7_000 * index] for index in range(30)}
+        options = 10 * [(), ("EX", 600), ("NX", "EX", 600)]
+        for log in ("no", "yes"):
+            with Cluster(*OPTIONS, "--appendonly", log) as cluster, cluster.client(timeout=60) as client:
+                client.pipeline([("SET", *pair, *more) for pair, more in zip(values.items(), options)])
+                for member in chain_of(client, "{a}"):
+                    with cluster.client(member, timeout=60) as direct:
+                        direct.call("READONLY")
+                        self.assertTrue(direct.call("MGET", *values) == list(values.values()), f"{member} differs")
+
     def test_they_arrive_whole(self):
         with tempfile.TemporaryDirectory(prefix="chainring-test-") as directory:
             with Cluster(*OPTIONS, directory=directory) as cluster, cluster.client(timeout=60) as client:

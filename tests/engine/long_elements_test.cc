@@ -302,4 +302,31 @@ TEST_CASE("Listpack: a shared text is written in Redis' format, and a pointer fr
 }
 
 }  // namespace
+TEST_CASE("Ops.borrow: ops that borrow a string are completed to the ops that copy it") {
+  const auto [line, ends_with_text] = GENERATE(table<std::string_view, bool>({{"set k V", true},
+                                                                              {"setex k 100 V", true},
+                                                                              {"mset {k}a 1 k V", true},
+                                                                              {"mset k V {k}a 1", false},
+                                                                              {"set k V nx px 100", false}}));
+  CAPTURE(line);
+  const std::string_view text = std::string_view(long_element('A')).substr(0, 100'000);
+  std::vector<std::string_view> args = words(line);
+  std::ranges::replace(args, std::string_view("V"), text);
+  Session copying, borrowing;
+  copying.slot = borrowing.slot = kElementSlot;
+  borrowing.lent = text.data();
+  REQUIRE(borrowing.run(args) == copying.run(args));
+  const std::string& expected = copying.ops.slots().front().bytes;
+
+  Ops& ops = borrowing.ops;
+  CHECK((ops.borrowed().data() == text.data()));
+  CHECK(ops.slots().front().bytes.size() < kAroundPieceBytes);
+  const std::optional<std::string> before = ops.before_borrowed();
+  REQUIRE(before.has_value() == ends_with_text);
+  if (before) CHECK((concat(*before, text) == expected));
+  ops.copy_borrowed();
+  CHECK(ops.borrowed().empty());
+  CHECK((ops.slots().front().bytes == expected));
+}
+
 }  // namespace chainring::engine

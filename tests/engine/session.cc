@@ -31,6 +31,7 @@ std::string Session::run(std::span<const std::string_view> args) {
                             .may_keep_results = true,
                             .pacer = pacer,
                             .scratch = &scratch,
+                            .lent = lent,
                             .script_bytes_max = script_bytes_max,
                             .guests = guests};
   database.execute(*command, args, context, reply, ops);

@@ -43,6 +43,7 @@ class Session {
   size_t reply_bytes_max = protocol::kReplyBytesMax;
   size_t script_bytes_max = ExecContext().script_bytes_max;
   Pacer* pacer = nullptr;
+  const char* lent = nullptr;
   std::optional<Slot> slot;
   const std::set<std::string, std::less<>>* guests = nullptr;
   Ops ops;  // of the last command

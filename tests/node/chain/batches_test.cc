@@ -120,7 +120,7 @@ TEST_CASE("Batches: one number acknowledges the records of many slots", "[batch-
   world.append(1, {1, 2, 3, TwoChains::kUpper});
   world.pump(1);
   world.deliver_sent();
-  world.pass(Acknowledgements::kWaitMax);
+  world.pass(2 * Acknowledgements::kWait);
   const std::vector<ChainMessage> messages = world.member(2).chains.take_messages();
   REQUIRE(messages.size() == 1);
   const auto ack = decode<protocol::Ack>(messages[0].payload);

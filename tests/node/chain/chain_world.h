@@ -187,7 +187,7 @@ class ChainWorld {
   void deliver_all() {
     do {
       while (pending()) deliver_one(busy_links().front());
-      pass(Acknowledgements::kWaitMax);
+      pass((Acknowledgements::kPredecessorsMax + 1) * Acknowledgements::kWait);
       for (const auto& known : members_) {
         if (known->alive) pump(known->id);
       }

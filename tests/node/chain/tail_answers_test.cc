@@ -128,7 +128,7 @@ TEST_CASE("Acknowledgements: wait for others, but not when somebody waits for th
   world.write();
   deliver();
   CHECK(world.member(1).chains.committed(kWritten) == 2);
-  world.pass(Acknowledgements::kWaitMax);
+  world.pass(2 * Acknowledgements::kWait);
   world.pump(3);
   deliver();
   CHECK(world.member(2).chains.committed(kWritten) == 3);

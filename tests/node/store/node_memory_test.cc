@@ -33,7 +33,7 @@ TEST_CASE("Node: says to its predecessors when it is near maxmemory, and when it
   const Slot slot = protocol::slot_of(key);
   middle.replicate(1, key, std::string(100'000, 'x'));
   scene.acknowledge(middle.successor, slot, 1);
-  scene.advance(Acknowledgements::kWaitMax);
+  scene.advance(2 * Acknowledgements::kWait);
   CHECK(said_of(slot, scene.frames(middle.head)) == std::vector<bool>{false});
   const uint64_t used = scene.node.store().memory.used_bytes();
 
