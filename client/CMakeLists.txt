@@ -4,5 +4,5 @@ pkg_check_modules(HIREDIS REQUIRED IMPORTED_TARGET hiredis)
 set_property(TARGET PkgConfig::HIREDIS PROPERTY INTERFACE_COMPILE_OPTIONS "")
 
 chainring_library(client
-  LINK chainring_server chainring_console
+  LINK chainring_config chainring_report chainring_console chainring_peer
   PRIVATE Boost::json PkgConfig::HIREDIS)

@@ -10,13 +10,13 @@
 #include "base/utf8.h"
 #include "client/control_socket.h"
 #include "client/coordinator_survey.h"
+#include "io/whole_file.h"
 #include "peer/peer_secrets.h"
 #include "protocol/command/words.h"
 #include "protocol/users/user.h"
 #include "server/config/config_file.h"
 #include "server/config/environment.h"
 #include "server/config/toml_text.h"
-#include "server/host/system.h"
 
 namespace chainring::client {
 namespace {
@@ -292,7 +292,7 @@ RedisEndpoint parent_login(const Settings& settings) {
 }
 
 std::string services_folder() {
-  const std::filesystem::path prefix = std::filesystem::path(server::own_executable()).parent_path().parent_path();
+  const std::filesystem::path prefix = std::filesystem::path(io::own_executable()).parent_path().parent_path();
   const std::filesystem::path own = prefix / "etc" / "chainring";
   std::error_code ignored;
   return std::filesystem::is_directory(own, ignored) ? own.string() : "/etc/chainring";
@@ -309,7 +309,7 @@ std::vector<FoundCluster> clusters_in(const std::string& folder) {
       files.emplace_back(kNodeRole, name);
   }
   std::sort(files.begin() + 2, files.end());
-  const Result<std::string> secrets = server::read_file(concat(folder, "/secrets.env"));
+  const Result<std::string> secrets = io::read_file(concat(folder, "/secrets.env"));
   const auto secret = [&](const Settings& settings, Setting id) {
     const std::string name = environment_name(setting_table()[static_cast<size_t>(id)]);
     return first_of(secrets ? environment_file_value(decode_file(*secrets), name) : "", settings.text(id));

@@ -1,4 +1,4 @@
-# chainring_library(<folder> LINK <libraries> [EXCEPT <files>]): the library chainring_<folder>, of all its sources.
+# chainring_library(<folder> LINK <libraries> [EXCEPT <paths>]): the library chainring_<folder>, of all its sources.
 # Its headers are included as "<folder>/<file>.h". Link only folders below it (docs/architecture.md).
 #
 # Most of the compiler's time goes into headers and into templates of the standard library, which neighbouring files
@@ -96,13 +96,15 @@ function(chainring_add_sources target usual_level)
   endforeach()
 endfunction()
 
-# chainring_compile_together(<target> <level> [SOURCES <files> | EXCEPT <files>]). It acts once the folder's
+# chainring_compile_together(<target> <level> [SOURCES <files> | EXCEPT <paths>]). It acts once the folder's
 # CMakeLists.txt has been read, and with it what that sets for single files.
 function(chainring_compile_together target level)
   cmake_parse_arguments(arg "" "" "LINK;PRIVATE;SOURCES;EXCEPT" ${ARGN})
   if(NOT arg_SOURCES)
     file(GLOB_RECURSE arg_SOURCES RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *.cc)
-    list(REMOVE_ITEM arg_SOURCES ${arg_EXCEPT})
+    foreach(path ${arg_EXCEPT})
+      list(FILTER arg_SOURCES EXCLUDE REGEX "^${path}(/|$)")
+    endforeach()
   endif()
   set_property(TARGET ${target} PROPERTY CHAINRING_SOURCES ${arg_SOURCES})
   cmake_language(EVAL CODE "cmake_language(DEFER CALL chainring_add_sources ${target} ${level} ${arg_SOURCES})")

@@ -30,7 +30,8 @@ chainring_unit(hot node/usage)
 
 chainring_unit(hot coordinator coordinator/locks coordinator/group/cluster_clock.cc coordinator/group/group_links.cc
   coordinator/group/peers.cc coordinator/group/raft_group.cc coordinator/requests/replies.cc coordinator/state/state.cc)
-chainring_unit(warm coordinator/ring coordinator/group coordinator/state coordinator/requests/grants.cc)
+chainring_unit(warm coordinator/ring coordinator/health coordinator/group coordinator/state
+  coordinator/requests/grants.cc)
 chainring_unit(cold coordinator/status coordinator/requests)
 chainring_unit(cold coordinator/report)
 
@@ -38,7 +39,8 @@ chainring_unit(hot router router/export router/operation router/peer router/rout
   router/transaction router/waiting)
 
 chainring_unit(cold console)
-chainring_unit(cold server server/config server/dashboard server/host server/parent)
+chainring_unit(cold server server/dashboard server/host server/parent)
+chainring_unit(cold server/config)
 chainring_unit(cold client)
 chainring_unit(cold supervisor supervisor/up supervisor/workers)
 chainring_unit(warm transfer transfer/follow transfer/input transfer/replay transfer/scan transfer/source)
@@ -51,13 +53,14 @@ chainring_unit(test tests/engine/hash tests/engine/list tests/engine/set tests/e
 chainring_unit(test tests/engine/rdb tests/engine/script)
 chainring_unit(test tests/io tests/io/net tests/io/tls)
 chainring_unit(test tests/session tests/session/client tests/session/commands tests/session/pubsub)
-chainring_unit(test tests/session/peer tests/session/quarantine tests/session/sender tests/session/users)
+chainring_unit(test tests/session/quarantine tests/session/sender tests/session/users)
 chainring_unit(test tests/node tests/node/chain tests/node/channels tests/node/deduplication tests/node/member)
 chainring_unit(test tests/node/store tests/node/disk tests/node/execution tests/node/limits)
 chainring_unit(test tests/node/serve tests/node/keys tests/node/transaction)
 chainring_unit(test tests/coordinator/state tests/coordinator/group tests/coordinator/requests tests/coordinator/status)
 chainring_unit(test tests/router/operation tests/router/export tests/router/peer tests/router/route
   tests/router/sentinel tests/router/transaction tests/router/waiting)
-chainring_unit(test tests/cli tests/cli/console tests/cli/server/config tests/cli/server/dashboard tests/cli/server/host
-  tests/cli/server/parent tests/cli/supervisor tests/cli/supervisor/up tests/cli/supervisor/workers)
-chainring_unit(test tests/cli/commands tests/cli/client tests/cli/lock tests/cli/transfer tests/cli/users)
+chainring_unit(test tests/coordinator/ring tests/coordinator/health)
+chainring_unit(test tests/server/config tests/server/dashboard tests/server/host tests/server/parent)
+chainring_unit(test tests/supervisor tests/supervisor/up tests/supervisor/workers)
+chainring_unit(test tests/cli tests/cli/commands tests/cli/lock tests/cli/users)

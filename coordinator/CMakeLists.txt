@@ -1,2 +1,5 @@
+add_subdirectory(report)
+
 chainring_library(coordinator
-  LINK chainring_base chainring_protocol chainring_engine chainring_raft chainring_ring chainring_session)
+  LINK chainring_report chainring_engine chainring_raft chainring_ring chainring_session
+  EXCEPT report)

@@ -1,9 +1,9 @@
-find_path(TOMLPLUSPLUS toml++/toml.h REQUIRED)
+add_subdirectory(config)
 
 # roles.cc is left out, so that tests can link stand-ins for the roles.
 chainring_library(server
-  LINK chainring_console chainring_node chainring_coordinator chainring_session chainring_io
-  EXCEPT allocator/allocator.cc allocator/large_pages.cc allocator/no_allocator.cc roles.cc)
+  LINK chainring_config chainring_node chainring_coordinator chainring_session chainring_io
+  EXCEPT allocator config roles.cc)
 chainring_embed(server kPageHtml dashboard/page.html dashboard/page.css dashboard/elements.js dashboard/ring.js
   dashboard/load.js dashboard/page.js)
 

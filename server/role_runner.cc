@@ -21,19 +21,19 @@
 #include "io/loop.h"
 #include "io/real_clock.h"
 #include "io/stop_signal.h"
+#include "io/whole_file.h"
 #include "protocol/wire/frame.h"
 #include "server/config/config_rewrite.h"
 #include "server/config/environment.h"
+#include "server/config/machine.h"
 #include "server/config/mistyped_variables.h"
 #include "server/dashboard/pages.h"
 #include "server/host/client_socket.h"
-#include "server/host/machine.h"
 #include "server/host/node_files.h"
 #include "server/host/own_address.h"
 #include "server/host/process_log.h"
 #include "server/host/redis_leftovers.h"
 #include "server/host/service_manager.h"
-#include "server/host/system.h"
 #include "server/host/tls_settings.h"
 #include "server/parent/exit_notices.h"
 #include "server/parent/parent_link.h"
@@ -172,7 +172,7 @@ session::RoleFacts facts_of_this_process(const std::string& config_file, const s
   facts.pid = ::getpid();
   utsname system{};
   if (::uname(&system) == 0) facts.os = concat(system.sysname, ' ', system.release, ' ', system.machine);
-  facts.executable = own_executable();
+  facts.executable = io::own_executable();
   facts.config_file = config_file;
   facts.machine = own_machine_id();
   facts.read_entropy = io::read_entropy;

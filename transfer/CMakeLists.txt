@@ -1,5 +1,5 @@
 find_package(ZLIB REQUIRED)
 
 chainring_library(transfer
-  LINK chainring_client chainring_node chainring_engine
+  LINK chainring_client chainring_node chainring_coordinator chainring_engine
   PRIVATE ZLIB::ZLIB)

@@ -66,7 +66,7 @@ class ImportPlanner {
   }
 
   Status add_input(const InputFile& input, FileRole role) {
-    const Result<server::FilePieces> pieces = read_input(input);
+    const Result<io::FilePieces> pieces = read_input(input);
     if (!pieces) return pieces.status();
     uint64_t fingerprint = plan_.fingerprint;
     const auto source = [&] {
@@ -149,7 +149,7 @@ class ImportPlanner {
 
   Status check_earlier_files() {
     for (const ImportFile& file : plan_.files) {
-      const Result<server::FilePieces> pieces = read_input(file.input);
+      const Result<io::FilePieces> pieces = read_input(file.input);
       if (!pieces) return pieces.status();
       FileSurvey survey(checks_, FileRole::last_part, false);
       survey.file.input = file.input;
@@ -224,7 +224,7 @@ class ImportPlanner {
   }
 
   Status read_head(const std::string& path) {
-    const Result<server::FilePieces> pieces = server::read_pieces(path);
+    const Result<io::FilePieces> pieces = io::read_pieces(path);
     if (!pieces) return pieces.status();
     engine::RdbFileReader reader(*pieces);
     if (Status read = reader.next(); !read.ok()) return in_file(path, read);
@@ -325,7 +325,7 @@ Result<ImportPlan> plan_snapshots(const std::vector<InputFile>& snapshots, const
 }
 
 Status read_planned(const ImportFile& file, const TakeRecord& take, const TakeCommand& take_command) {
-  const Result<server::FilePieces> pieces = read_input(file.input);
+  const Result<io::FilePieces> pieces = read_input(file.input);
   if (!pieces) return pieces.status();
   Result<RdbEnd> end = file.has_rdb ? read_records(file, *pieces, true, take) : RdbEnd();
   if (!end || file.commands_end == 0) return end.status();

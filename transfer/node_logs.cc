@@ -15,8 +15,8 @@ std::optional<Millis> NodeLog::end_of(Slot slot) const {
 }
 
 node::LogInput NodeLogs::input_in(const std::string& directory) {
-  const auto read = [this, directory](const std::string& file) -> server::FilePieces {
-    return [this, next = server::read_pieces(concat(directory, '/', file))]() -> Result<std::string> {
+  const auto read = [this, directory](const std::string& file) -> io::FilePieces {
+    return [this, next = io::read_pieces(concat(directory, '/', file))]() -> Result<std::string> {
       if (!next) return next.status();
       Result<std::string> piece = (*next)();
       if (!piece) return piece;

@@ -12,8 +12,8 @@
 #include "client/up_report.h"
 #include "console/print.h"
 #include "io/real_clock.h"
+#include "io/whole_file.h"
 #include "server/config/environment.h"
-#include "server/host/system.h"
 #include "supervisor/up/cluster_plan.h"
 
 namespace chainring::cli {
@@ -101,7 +101,7 @@ std::optional<uint16_t> http_port_of_up() {
   const Result<std::string> directory = server::setting_in_environment(Setting::dir);
   if (!directory || directory->empty()) return std::nullopt;
   const std::string file = client::shape_path(*directory);
-  const Result<std::string> text = server::read_file(file);
+  const Result<std::string> text = io::read_file(file);
   if (!text) return std::nullopt;
   const Result<supervisor::ClusterShape> shape = supervisor::shape_from_toml(*text, file);
   return shape ? std::optional(static_cast<uint16_t>(shape->port + kHttpPortOffset)) : std::nullopt;

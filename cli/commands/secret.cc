@@ -18,10 +18,10 @@
 #include "console/confirm.h"
 #include "console/print.h"
 #include "console/secret_input.h"
+#include "io/whole_file.h"
 #include "protocol/users/user.h"
 #include "protocol/users/users.h"
 #include "server/config/environment.h"
-#include "server/host/system.h"
 #include "supervisor/up/cluster_plan.h"
 #include "supervisor/up/node_manager.h"
 
@@ -126,7 +126,7 @@ class SecretChange {
     }
     console::print_now(concat(quantity_text(processes_.size(), "process accepts", "processes accept"), " the new ",
                               title_, "\n", places_text()));
-    const bool is_kept = command_.of_peers && server::read_file(supervisor::peer_secret_path(command_.directory)).ok();
+    const bool is_kept = command_.of_peers && io::read_file(supervisor::peer_secret_path(command_.directory)).ok();
     if (found_.up && !is_kept) {
       console::print_now(concat("Pass the new ", title_, " to `chainring up` the next time you start it.\n"));
     }

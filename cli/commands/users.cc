@@ -15,8 +15,8 @@
 #include "console/command_error.h"
 #include "console/confirm.h"
 #include "console/print.h"
+#include "io/whole_file.h"
 #include "protocol/users/users.h"
-#include "server/host/system.h"
 
 namespace chainring::cli {
 namespace {
@@ -33,12 +33,12 @@ int users_failed(std::string_view why) { return console::fail_command("users", w
 // A symbolic link stays, and a device is never replaced.
 Status write_users_file(const std::string& path, std::string_view text) {
   std::error_code error;
-  if (!std::filesystem::exists(path, error)) return server::write_file(path, text);
+  if (!std::filesystem::exists(path, error)) return io::write_file(path, text);
   const std::filesystem::path real = std::filesystem::canonical(path, error);
   if (error || !std::filesystem::is_regular_file(real, error)) {
     return {ErrorCode::invalid_argument, concat(path, " is not a regular file")};
   }
-  return server::write_file(real.string(), text);
+  return io::write_file(real.string(), text);
 }
 
 // Returns the lines of ACL LIST. The line of `default` is left out while requirepass is its password
@@ -74,7 +74,7 @@ int save_users(const UsersCommand& command, const std::vector<std::string>& line
 }
 
 Result<UsersFile> wanted_users(const UsersCommand& command, client::RingConnection& ring) {
-  Result<std::string> bytes = server::read_file(command.file, kUsersFileBytesMax);
+  Result<std::string> bytes = io::read_file(command.file, kUsersFileBytesMax);
   if (!bytes) return bytes.status();
   if (bytes->size() > kUsersFileBytesMax)
     return {ErrorCode::invalid_argument, concat(command.file, " is longer than ", kUsersFileBytesMax >> 20, " MiB")};

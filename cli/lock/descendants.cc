@@ -8,15 +8,15 @@
 #include <filesystem>
 
 #include "base/text.h"
+#include "io/whole_file.h"
 #include "protocol/command/words.h"
-#include "server/host/system.h"
 
 namespace chainring::cli {
 
 Status adopt_orphans() {
   // This path is also missing if /proc belongs to another PID namespace, whose ids would name the wrong processes.
   const std::string list = concat("/proc/self/task/", ::getpid(), "/children");
-  if (server::read_file(list).ok() && ::prctl(PR_SET_CHILD_SUBREAPER, 1) == 0) return {};
+  if (io::read_file(list).ok() && ::prctl(PR_SET_CHILD_SUBREAPER, 1) == 0) return {};
   return {ErrorCode::io_error,
           "cannot track the command's processes; this needs /proc and a kernel with CONFIG_PROC_CHILDREN"};
 }
@@ -26,7 +26,7 @@ std::vector<pid_t> children_of(pid_t parent) {
   std::error_code gone;
   for (std::filesystem::directory_iterator thread(concat("/proc/", parent, "/task"), gone), end; !gone && thread != end;
        thread.increment(gone)) {
-    const Result<std::string> list = server::read_file(thread->path() / "children");
+    const Result<std::string> list = io::read_file(thread->path() / "children");
     if (!list) continue;
     for (const std::string_view word : protocol::split_words(*list, ' ')) {
       if (const int64_t child = parse_int(word).value_or(0); child > 0) children.push_back(static_cast<pid_t>(child));

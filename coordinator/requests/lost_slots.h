@@ -15,9 +15,9 @@
 
 #include "base/result.h"
 #include "base/time.h"
+#include "coordinator/health/lease.h"
 #include "coordinator/report/reports.h"
 #include "coordinator/ring/kept_book.h"
-#include "coordinator/ring/lease.h"
 #include "coordinator/state/entries.h"
 #include "coordinator/state/ring_state.h"
 

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "coordinator/group/peers.h"
+#include "coordinator/health/lease.h"
 #include "coordinator/requests/replies.h"
 #include "coordinator/requests/user_feed.h"
-#include "coordinator/ring/lease.h"
 
 namespace chainring::coordinator {
 

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/world/transport.h"
-#include "coordinator/ring/lease.h"
+#include "coordinator/health/lease.h"
 #include "coordinator/state/ring_state.h"
 
 namespace chainring::coordinator {

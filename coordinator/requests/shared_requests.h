@@ -9,11 +9,11 @@
 #include <deque>
 #include <map>
 
+#include "coordinator/health/lease.h"
 #include "coordinator/requests/propagation.h"
 #include "coordinator/requests/replies.h"
 #include "coordinator/requests/script_feed.h"
 #include "coordinator/requests/user_feed.h"
-#include "coordinator/ring/lease.h"
 #include "session/quarantine/quarantine.h"
 
 namespace chainring::coordinator {

@@ -6,7 +6,7 @@
 #include <map>
 #include <vector>
 
-#include "coordinator/ring/lease.h"
+#include "coordinator/health/lease.h"
 
 namespace chainring::coordinator {
 

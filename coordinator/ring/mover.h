@@ -14,7 +14,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "coordinator/ring/lease.h"
+#include "coordinator/health/lease.h"
 #include "coordinator/ring/target_planner.h"
 #include "coordinator/state/entries.h"
 #include "coordinator/state/ring_state.h"

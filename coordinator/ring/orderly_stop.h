@@ -16,7 +16,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "coordinator/ring/lease.h"
+#include "coordinator/health/lease.h"
 #include "coordinator/state/ring_state.h"
 
 namespace chainring::coordinator {

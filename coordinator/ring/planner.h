@@ -14,8 +14,8 @@
 
 #include "base/ids.h"
 #include "base/time.h"
+#include "coordinator/health/lease.h"
 #include "coordinator/ring/kept_book.h"
-#include "coordinator/ring/lease.h"
 #include "coordinator/state/entries.h"
 #include "coordinator/state/ring_state.h"
 #include "ring/placement.h"

@@ -8,9 +8,10 @@
 #include <map>
 
 #include "coordinator/group/peers.h"
+#include "coordinator/health/lapse_judge.h"
+#include "coordinator/health/sick_hosts.h"
 #include "coordinator/ring/barrier.h"
 #include "coordinator/ring/change_meter.h"
-#include "coordinator/ring/lapse_judge.h"
 #include "coordinator/ring/log_book.h"
 #include "coordinator/ring/loss_planner.h"
 #include "coordinator/ring/planner.h"
@@ -18,7 +19,6 @@
 #include "coordinator/ring/rules_check.h"
 #include "coordinator/ring/scaler.h"
 #include "coordinator/ring/seal_planner.h"
-#include "coordinator/ring/sick_hosts.h"
 #include "coordinator/ring/start_planner.h"
 
 namespace chainring::coordinator {

@@ -5,14 +5,14 @@
 #pragma once
 
 #include "coordinator/group/environment.h"
+#include "coordinator/health/exit_list.h"
+#include "coordinator/health/lapse_judge.h"
+#include "coordinator/health/sick_hosts.h"
 #include "coordinator/ring/change_meter.h"
-#include "coordinator/ring/exit_list.h"
-#include "coordinator/ring/lapse_judge.h"
 #include "coordinator/ring/node_count.h"
 #include "coordinator/ring/orderly_stop.h"
 #include "coordinator/ring/rules_check.h"
 #include "coordinator/ring/seal_planner.h"
-#include "coordinator/ring/sick_hosts.h"
 
 namespace chainring::coordinator {
 

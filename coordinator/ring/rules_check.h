@@ -10,8 +10,8 @@
 
 #include "base/ids.h"
 #include "base/time.h"
+#include "coordinator/health/lease.h"
 #include "coordinator/locks/lock_walks.h"
-#include "coordinator/ring/lease.h"
 #include "coordinator/state/entries.h"
 #include "coordinator/state/ring_state.h"
 

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "coordinator/ring/lease.h"
+#include "coordinator/health/lease.h"
 #include "coordinator/ring/node_count.h"
 #include "coordinator/state/ring_state.h"
 

@@ -7,7 +7,7 @@
 #include <map>
 #include <optional>
 
-#include "coordinator/ring/lease.h"
+#include "coordinator/health/lease.h"
 
 namespace chainring::coordinator {
 

@@ -8,8 +8,8 @@
 
 #include <optional>
 
+#include "coordinator/health/lease.h"
 #include "coordinator/ring/candidates.h"
-#include "coordinator/ring/lease.h"
 #include "coordinator/ring/memory_forecast.h"
 
 namespace chainring::coordinator {

@@ -9,9 +9,9 @@
 #include "base/settings/settings.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "io/whole_file.h"
 #include "server/config/config_lines.h"
 #include "server/config/toml_text.h"
-#include "server/host/system.h"
 
 namespace chainring::server {
 namespace {
@@ -149,7 +149,7 @@ Status apply_config_file(const std::string& file, Settings& settings, std::set<S
 }
 
 Status read_config_file(const std::string& file, SettingReader& reader) {
-  const Result<std::string> text = read_file(file, kFileBytesMax);
+  const Result<std::string> text = io::read_file(file, kFileBytesMax);
   if (!text) {
     return Status(ErrorCode::invalid_argument, concat(text.status().message(), "; check the name given with --config"));
   }

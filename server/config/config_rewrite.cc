@@ -15,11 +15,11 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "io/fd.h"
+#include "io/whole_file.h"
 #include "protocol/error_kind.h"
 #include "server/config/config_file.h"
 #include "server/config/config_lines.h"
 #include "server/config/toml_text.h"
-#include "server/host/system.h"
 
 namespace chainring::server {
 namespace {
@@ -59,13 +59,14 @@ io::Fd lock_folder_of(const std::string& file) {
 
 Status write_changes(const std::string& file, const Settings& before, const Settings& now) {
   const io::Fd lock = lock_folder_of(file);
-  const Result<std::string> text = read_file(file);
+  const Result<std::string> text = io::read_file(file);
   if (!text) return text.status();
   const Result<std::string> rewritten = rewritten_config(config_text(*text), file, before, now);
   if (!rewritten) return rewritten.status();
   const bool is_private = has_secret(*rewritten, file);
-  const bool is_right = *rewritten == *text && !(is_private && all_can_read(file));
-  return is_right ? Status() : replace_file(file, *rewritten, is_private ? ReadableBy::group : ReadableBy::as_before);
+  const bool is_right = *rewritten == *text && !(is_private && io::all_can_read(file));
+  return is_right ? Status()
+                  : io::replace_file(file, *rewritten, is_private ? io::ReadableBy::group : io::ReadableBy::as_before);
 }
 
 }  // namespace

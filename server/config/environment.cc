@@ -6,7 +6,7 @@
 #include "base/settings/redis_settings.h"
 #include "base/text.h"
 #include "io/showable_path.h"
-#include "server/host/system.h"
+#include "io/whole_file.h"
 
 namespace chainring::server {
 namespace {
@@ -19,7 +19,7 @@ bool is_service_link(std::string_view name, std::string_view value) {
 }
 
 Result<std::string> read_secret_file(const std::string& path) {
-  Result<std::string> secret = read_file(path, kSecretFileBytesMax);
+  Result<std::string> secret = io::read_file(path, kSecretFileBytesMax);
   if (!secret) return secret;
   if (secret->size() > kSecretFileBytesMax) return {ErrorCode::invalid_argument, path + " is too long for a secret"};
   if (secret->ends_with('\n')) secret->resize(secret->size() - (secret->ends_with("\r\n") ? 2 : 1));

@@ -6,8 +6,8 @@
 #include "base/text.h"
 #include "server/config/config_file.h"
 #include "server/config/environment.h"
+#include "server/config/machine.h"
 #include "server/config/setting_arguments.h"
-#include "server/host/machine.h"
 
 namespace chainring::server {
 namespace {

@@ -3,12 +3,12 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "io/whole_file.h"
 #include "protocol/placement_rules.h"
 #include "server/config/config_file.h"
 #include "server/config/environment.h"
+#include "server/config/machine.h"
 #include "server/config/setting_reader.h"
-#include "server/host/machine.h"
-#include "server/host/system.h"
 
 namespace chainring::server {
 namespace {
@@ -87,7 +87,7 @@ void warn_of_readable_secrets(RoleCommand& command) {
   for (const Setting id : command.given) {
     if (spec_of(id).type == SettingType::secret) secrets.push_back(spec_of(id).name);
   }
-  if (secrets.empty() || !all_can_read(command.config_file)) return;
+  if (secrets.empty() || !io::all_can_read(command.config_file)) return;
   command.warnings.push_back(concat("every user of this machine can read ", join_with(" and ", secrets), " in ",
                                     command.config_file, ": chmod o-r ", command.config_file));
 }

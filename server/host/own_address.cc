@@ -11,7 +11,7 @@
 #include "io/net/own_addresses.h"
 #include "io/real_clock.h"
 #include "io/stop_signal.h"
-#include "server/host/machine.h"
+#include "server/config/machine.h"
 
 namespace chainring::server {
 namespace {

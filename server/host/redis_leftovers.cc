@@ -7,7 +7,7 @@
 #include "base/utf8.h"
 #include "console/phrases.h"
 #include "engine/rdb/backup_file.h"
-#include "server/host/system.h"
+#include "io/whole_file.h"
 
 namespace chainring::server {
 namespace {
@@ -23,7 +23,7 @@ bool is_log_of_redis(const std::filesystem::path& path) {
 }
 
 bool is_backup_of_router(const std::string& path) {
-  const Result<FilePieces> next = read_pieces(path);
+  const Result<io::FilePieces> next = io::read_pieces(path);
   if (!next) return false;
   Result<std::string> head = (*next)();
   return head && engine::has_backup_origin(*std::move(head));

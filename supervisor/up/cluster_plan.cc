@@ -8,8 +8,8 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "server/config/config_file.h"
+#include "server/config/machine.h"
 #include "server/config/toml_text.h"
-#include "server/host/machine.h"
 
 namespace chainring::supervisor {
 namespace {

@@ -10,11 +10,11 @@
 #include "base/text.h"
 #include "io/directory.h"
 #include "io/net/socket.h"
+#include "io/whole_file.h"
 #include "node/disk/log_format.h"
 #include "server/config/environment.h"
 #include "server/config/mistyped_variables.h"
 #include "server/host/client_socket.h"
-#include "server/host/system.h"
 
 namespace chainring::supervisor {
 namespace {
@@ -32,7 +32,7 @@ std::string pid_path(const PlannedProcess& process) { return process.directory +
 
 // The end of the child's output.
 std::string output_tail(const PlannedProcess& process) {
-  const Result<std::string> output = server::read_file(output_path(process));
+  const Result<std::string> output = io::read_file(output_path(process));
   if (!output || output->empty()) return concat("see ", process.directory, "/log");
   const size_t begin = output->size() > kOutputTailBytesMax ? output->size() - kOutputTailBytesMax : 0;
   std::string words = output->substr(begin);
@@ -58,7 +58,7 @@ LocalCluster::LocalCluster(ClusterPlan plan, const Settings& settings, bool rest
     : plan_(std::move(plan)),
       settings_(settings),
       output_(output),
-      executable_(server::own_executable()),
+      executable_(io::own_executable()),
       restart_(restart) {
   for (const PlannedProcess& process : plan_.processes) members_.add({process});
 }
@@ -97,7 +97,7 @@ Status LocalCluster::prepare(Member& member, const UpCommand& up) const {
   const PlannedProcess& process = member.process;
   if (Status made = io::make_directory(process.directory); !made.ok()) return made;
   ChildSettings settings = child_settings(plan_, process, up);
-  if (Status written = server::write_file(config_path(process), settings.config); !written.ok()) return written;
+  if (Status written = io::write_file(config_path(process), settings.config); !written.ok()) return written;
   member.options = std::move(settings.options);
   member.environment = environment_without_settings();
   for (std::string& variable : settings.environment) member.environment.push_back(std::move(variable));
@@ -107,7 +107,7 @@ Status LocalCluster::prepare(Member& member, const UpCommand& up) const {
     member.crashes = *std::move(ends);
     member.environment.push_back(concat(server::kCrashVariable, '=', member.crashes.second.fd()));
   }
-  if (!settings_.flag(Setting::container)) return server::write_file(output_path(process), "");
+  if (!settings_.flag(Setting::container)) return io::write_file(output_path(process), "");
   Result<OutputPipe> pipe = OutputPipe::open();
   if (!pipe) return pipe.status();
   member.pipe = *std::move(pipe);
@@ -126,8 +126,7 @@ Status LocalCluster::add_node(const PlannedProcess& node, const UpCommand& up, M
   note_pid(member);
   for (const Member& other : members_) {
     if (other.process.role != kNodeRole) continue;
-    const Status written =
-        server::write_file(config_path(other.process), child_settings(plan_, other.process, up).config);
+    const Status written = io::write_file(config_path(other.process), child_settings(plan_, other.process, up).config);
     if (!written.ok())
       output_.trouble(concat(other.process.name, " would restart with too large a memory-share: ", written.message()));
   }
@@ -195,7 +194,7 @@ void LocalCluster::start_later(Member& member, std::string_view why, Micros now)
 
 // The file is for the operator. While it cannot be written, check_child() tries again.
 void LocalCluster::note_pid(Member& member) {
-  const Status noted = server::write_file(pid_path(member.process), concat(member.child.pid(), '\n'));
+  const Status noted = io::write_file(pid_path(member.process), concat(member.child.pid(), '\n'));
   const bool was_told = std::exchange(member.lacks_pid_file, !noted.ok());
   if (!noted.ok() && !was_told) output_.trouble(concat(noted.message(), "; retrying"));
 }

@@ -5,7 +5,7 @@
 #include "base/text.h"
 #include "client/ring_change.h"
 #include "client/up_report.h"
-#include "server/host/system.h"
+#include "io/whole_file.h"
 #include "supervisor/up/probe.h"
 #include "supervisor/up/stop_outcome.h"
 
@@ -119,8 +119,8 @@ Status NodeManager::set_secrets(std::span<const std::string_view> pairs) {
   }
   const std::string file = peer_secret_path(directory_);
   const std::string_view secret = changed.settings.text(Setting::peer_secret);
-  if (server::read_file(file).ok() && !secret.empty()) {
-    if (Status written = server::write_file(file, concat(secret, '\n')); !written.ok()) return written;
+  if (io::read_file(file).ok() && !secret.empty()) {
+    if (Status written = io::write_file(file, concat(secret, '\n')); !written.ok()) return written;
   }
   up_ = std::move(changed);
   return {};
@@ -138,8 +138,7 @@ std::string NodeManager::describe() const {
 }
 
 Status NodeManager::save_shape(ClusterShape shape) {
-  if (Status written = server::write_file(client::shape_path(directory_), to_toml(shape)); !written.ok())
-    return written;
+  if (Status written = io::write_file(client::shape_path(directory_), to_toml(shape)); !written.ok()) return written;
   shape_ = std::move(shape);
   return {};
 }

@@ -16,13 +16,13 @@
 #include "io/real_clock.h"
 #include "io/showable_path.h"
 #include "io/stop_signal.h"
+#include "io/whole_file.h"
 #include "server/config/environment.h"
 #include "server/config/mistyped_variables.h"
 #include "server/host/node_files.h"
 #include "server/host/own_address.h"
 #include "server/host/redis_leftovers.h"
 #include "server/host/service_manager.h"
-#include "server/host/system.h"
 #include "supervisor/signals.h"
 #include "supervisor/up/local_cluster.h"
 #include "supervisor/up/loss_notice.h"
@@ -62,7 +62,7 @@ Status open_routers_of_container(UpCommand& up) {
 }
 
 Result<std::optional<ClusterShape>> load_shape(const std::string& path) {
-  const Result<std::string> text = server::read_file(path);
+  const Result<std::string> text = io::read_file(path);
   if (!text && text.status().code() == ErrorCode::not_found) return std::optional<ClusterShape>();
   if (!text) return text.status();
   const Result<ClusterShape> shape = shape_from_toml(*text, path);
@@ -77,14 +77,14 @@ Result<std::optional<ClusterShape>> load_shape(const std::string& path) {
 Status choose_peer_secret(UpCommand& up, const std::string& directory) {
   if (!up.settings.text(Setting::peer_secret).empty()) return {};
   const std::string path = peer_secret_path(directory);
-  const Result<std::string> stored = server::read_file(path);
+  const Result<std::string> stored = io::read_file(path);
   if (!stored && stored.status().code() != ErrorCode::not_found) return stored.status();
   const bool has_password = !up.settings.text(Setting::requirepass).empty();
   if (!stored && has_password && !up.settings.flag(Setting::container)) return {};
   std::string secret = stored ? stored->substr(0, stored->find('\n')) : std::string();
   if (secret.empty()) {
     secret = console::draw_secret();
-    if (Status written = server::write_file(path, concat(secret, '\n')); !written.ok()) return written;
+    if (Status written = io::write_file(path, concat(secret, '\n')); !written.ok()) return written;
   }
   up.given.insert(Setting::peer_secret);
   return up.settings.set(Setting::peer_secret, secret);
@@ -429,7 +429,7 @@ int run_up(UpCommand command) {
   keep_logs_on(command, cluster.plan(), output);
   if (Status prepared = cluster.prepare(command); !prepared.ok()) return fail(prepared);
   if (!*remembered) {  // written only now, so that a failed start leaves no cluster.toml that the next one contradicts
-    if (Status written = server::write_file(shape_file, to_toml(*shape)); !written.ok()) return fail(written);
+    if (Status written = io::write_file(shape_file, to_toml(*shape)); !written.ok()) return fail(written);
   }
   return run.go();
 }

@@ -11,7 +11,7 @@
 #include "base/text.h"
 #include "client/find_cluster.h"
 #include "io/real_disk.h"
-#include "server/host/system.h"
+#include "io/whole_file.h"
 
 namespace chainring::supervisor {
 namespace {
@@ -73,7 +73,7 @@ bool has_files_of_workers(const Settings& node) {
 
 // A damaged or unreadable file stands for any number.
 int remembered_workers(const Settings& node) {
-  const Result<std::string> text = server::read_file(workers_file(node));
+  const Result<std::string> text = io::read_file(workers_file(node));
   if (!text) return ::access(workers_file(node).c_str(), F_OK) == 0 ? kWorkersMax : 0;
   const uint64_t number = parse_uint(text->substr(0, text->find('\n'))).value_or(kWorkersMax);
   return static_cast<int>(std::min<uint64_t>(number, kWorkersMax));
@@ -93,7 +93,7 @@ void Takeover::remember(int workers) {
   if (workers == 1) {
     ::unlink(file.c_str());
   } else if (workers != remembered_) {
-    const Status written = server::write_file(file, concat(workers, '\n'));
+    const Status written = io::write_file(file, concat(workers, '\n'));
     if (!written.ok()) log_.warning(concat(written.message(), "; a start with fewer workers will miss the others"));
   }
   remembered_ = workers;

@@ -18,7 +18,7 @@
 #include "protocol/wire/frame.h"
 #include "server/role_command.h"
 #include "supervisor/up/up.h"
-#include "tests/cli/program.h"
+#include "tests/support/fixtures.h"
 #include "transfer/export.h"
 #include "transfer/import.h"
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/text.h"
-#include "server/host/system.h"
+#include "io/whole_file.h"
 
 namespace chainring::cli {
 namespace {
@@ -102,7 +102,7 @@ std::string FakeRing::status() {
     append_text(members, members.empty() ? "" : ",", R"({"name":")", name, R"(","state":")", is_in ? "up" : "joining",
                 R"(","lease_ms":400,"slots":)", is_in ? 16384 : 0, R"(,"weight":)", is_in ? in_ring->second : 100, "}");
   }
-  const Result<std::string> more = server::read_file(cluster_ + "/more-status");
+  const Result<std::string> more = io::read_file(cluster_ + "/more-status");
   return concat(R"({"leader":"c1","copies":)", copies_, R"(,"members":[)", members,
                 R"(],"slots":{"served":16384},"reshard":)", reshard(), more ? concat(',', *more) : "", "}");
 }

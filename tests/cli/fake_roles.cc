@@ -14,8 +14,8 @@
 #include "base/text.h"
 #include "io/directory.h"
 #include "io/real_clock.h"
+#include "io/whole_file.h"
 #include "protocol/resp.h"
-#include "server/host/system.h"
 #include "server/roles.h"
 #include "tests/cli/fake_ring.h"
 

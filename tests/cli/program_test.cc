@@ -1,5 +1,5 @@
 // The program as its users see it: exit statuses, and which text goes to which stream.
-#include "tests/cli/program.h"
+#include "tests/support/program.h"
 
 #include <netinet/in.h>
 #include <sys/socket.h>
@@ -13,7 +13,7 @@
 #include "base/release.h"
 #include "base/settings/settings.h"
 #include "io/net/socket.h"
-#include "server/host/system.h"
+#include "io/whole_file.h"
 
 namespace chainring::cli {
 namespace {
@@ -142,7 +142,7 @@ TEST_CASE("chainring node: its log begins with what runs, says that it serves, a
   const TempDirectory directory;
   const std::string log = directory.path() + "/log";
   const auto text = [](const std::string& path) {
-    const auto read = server::read_file(path);
+    const auto read = io::read_file(path);
     return read ? *read : std::string();
   };
   std::vector<std::string> arguments = role_arguments("node", "n1");

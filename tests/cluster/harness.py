@@ -40,7 +40,7 @@ _reserved = []  # held until the process ends
 def free_base_port():
     """A port P such that the ports of a cluster around it are free now: P - 78 (coordinators), P, P + 22 (nodes), and
     those of their HTTP, 1000 above. Tests run side by side: the block is reserved by the name of a socket, as
-    tests/cli/supervisor/up/local_up.cc does it.
+    tests/support/local_up.cc does it.
     The reservation comes first, because probing a port occupies it for a moment,
     and the block's owner may be about to start a process there."""
     for number in range(os.getpid(), os.getpid() + 80):

@@ -14,6 +14,7 @@
 #include "io/loop.h"
 #include "io/real_clock.h"
 #include "io/real_disk.h"
+#include "tests/support/fixtures.h"
 
 // clang-format off
 #include <catch2/catch.hpp>
@@ -96,17 +97,6 @@ struct World {
   MemoryLog log;
   Loop loop;
   ScriptedProcess process;
-};
-
-// A directory that is removed after the test.
-class TempDirectory {
- public:
-  TempDirectory();
-  ~TempDirectory();
-  [[nodiscard]] const std::string& path() const { return path_; }
-
- private:
-  std::string path_;
 };
 
 // Bytes that differ by their position.

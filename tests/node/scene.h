@@ -14,7 +14,7 @@
 #include "engine/table/hash_table.h"
 #include "node/node.h"
 #include "protocol/slot.h"
-#include "tests/session/fake_handshake.h"
+#include "tests/peer/fake_handshake.h"
 #include "tests/support/fake_transport.h"
 
 #include <catch2/catch.hpp>
@@ -73,10 +73,10 @@ class Scene {
   // Finishes the handshake on a connection that the node has dialled, or that dials the node. dial() returns what the
   // node says behind it, or its refusal.
   peer::PeerIdentity accept(ConnId conn, const peer::PeerIdentity& as) {
-    return session::accept_dialler(net, conn, as, [this] { turn(); });
+    return peer::accept_dialler(net, conn, as, [this] { turn(); });
   }
   std::string dial(ConnId conn, const peer::PeerIdentity& as, const Address* relay_to = nullptr) {
-    return session::dial_process(net, conn, as, {peer::PeerRole::node}, [this] { turn(); }, relay_to);
+    return peer::dial_process(net, conn, as, {peer::PeerRole::node}, [this] { turn(); }, relay_to);
   }
   void advance(Micros by) {
     now.mono += by;

@@ -22,7 +22,7 @@
 #include "protocol/wire/lock_messages.h"
 #include "protocol/wire/messages.h"
 #include "router/router.h"
-#include "tests/session/fake_handshake.h"
+#include "tests/peer/fake_handshake.h"
 #include "tests/session/own_flags.h"
 #include "tests/support/fake_transport.h"
 
@@ -161,7 +161,7 @@ class Rig {
     ConnId conn = kNoConn;
     uint16_t dialled = 0;
     uint16_t port = 0;  // the port of the member itself, when the dialled one relays the link
-    session::FakeAcceptor handshake;
+    peer::FakeAcceptor handshake;
     bool shaken = false;
     bool reads = true;
     std::string received;

@@ -14,16 +14,9 @@
 #include "protocol/wire/transaction.h"
 #include "session/clients.h"
 #include "tests/support/fake_transport.h"
+#include "tests/support/listed_log.h"
 
 namespace chainring::session {
-
-class ListedLog final : public Log {
- public:
-  void write(LogLevel level, std::string_view text) override {
-    if (level >= LogLevel::warning) warnings.emplace_back(text);
-  }
-  std::vector<std::string> warnings;
-};
 
 // A role that answers each request at once with its last argument, or leaves it for the test to answer. It answers a
 // transaction by the array of those. It notes the transaction's databases and marks in `transactions`.

@@ -33,6 +33,8 @@ LAYERS = [
     {"cli"},
 ]
 LAYER_OF = {folder: level for level, folders in enumerate(LAYERS) for folder in folders}
+# Of the server and the roles, the client links only the two libraries that these folders are.
+NOT_FOR_CLIENT = re.compile(r"^(server/(?!config/)|coordinator/(?!report/)|node/|router/|session/|engine/)")
 
 # What decides: pure, whatever else its folder does.
 DECIDES = re.compile(r"^(raft/|ring/|node/chain|node/deduplication|coordinator/state|coordinator/locks|router/route)")
@@ -81,6 +83,8 @@ def layering(tree):
             if folder in LAYER_OF and target != folder:
                 if target not in LAYER_OF or LAYER_OF[target] >= LAYER_OF[folder]:
                     yield path, line, f"{folder} includes {included}, which is not below it"
+            if path.startswith(("client/", "server/config/", "coordinator/report/")) and NOT_FOR_CLIENT.match(included):
+                yield path, line, f"is linked by the client, but includes {included}"
             if DECIDES.match(path) and target == "io":
                 yield path, line, f"decides, but includes {included}"
 

@@ -16,7 +16,7 @@ constexpr uInt kInflatedPieceBytesMax = 64 << 10;
 
 class Gunzip {
  public:
-  explicit Gunzip(server::FilePieces source) : source_(std::move(source)) {}
+  explicit Gunzip(io::FilePieces source) : source_(std::move(source)) {}
   ~Gunzip() {
     if (state_ != State::unknown && state_ != State::plain) inflateEnd(&stream_);
   }
@@ -74,7 +74,7 @@ class Gunzip {
     return piece;
   }
 
-  const server::FilePieces source_;
+  const io::FilePieces source_;
   State state_ = State::unknown;
   std::string input_;
   z_stream stream_{};
@@ -82,7 +82,7 @@ class Gunzip {
 
 }  // namespace
 
-server::FilePieces gunzip_if_compressed(server::FilePieces source) {
+io::FilePieces gunzip_if_compressed(io::FilePieces source) {
   return [gunzip = std::make_shared<Gunzip>(std::move(source))] { return gunzip->next(); };
 }
 

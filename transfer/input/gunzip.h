@@ -3,13 +3,13 @@
 // Thread-safety: none.
 #pragma once
 
-#include "server/host/system.h"
+#include "io/whole_file.h"
 
 namespace chainring::transfer {
 
 // Returns the decompressed bytes of `source` if it begins as gzip does, and otherwise its bytes as they are. Several
 // gzip members in a row are joined. Input that is damaged or cut short is an error.
 // REQUIRES: the first piece of `source` has at least two bytes, unless it is the only one.
-[[nodiscard]] server::FilePieces gunzip_if_compressed(server::FilePieces source);
+[[nodiscard]] io::FilePieces gunzip_if_compressed(io::FilePieces source);
 
 }  // namespace chainring::transfer

@@ -22,7 +22,7 @@ Result<std::string> read_standard_input() {
   }
 }
 
-Result<InputFile> copy_input(const std::string& name, const server::FilePieces& next,
+Result<InputFile> copy_input(const std::string& name, const io::FilePieces& next,
                              const std::function<void(size_t)>& on_copied) {
   const Result<std::shared_ptr<TemporaryFile>> copy = TemporaryFile::create();
   if (!copy) return copy.status();
@@ -57,12 +57,12 @@ Result<InputFile> open_input(const std::string& path, const std::function<void(s
   }
   std::error_code ignored;
   if (!std::filesystem::is_fifo(path, ignored)) return describe_file(path);
-  const Result<server::FilePieces> pieces = server::read_pieces(path);
+  const Result<io::FilePieces> pieces = io::read_pieces(path);
   if (!pieces) return pieces.status();
   return copy_input(path, *pieces, on_copied);
 }
 
-Result<server::FilePieces> read_input(const InputFile& file) {
+Result<io::FilePieces> read_input(const InputFile& file) {
   if (file.copy) {
     return gunzip_if_compressed([copy = file.copy, offset = uint64_t{0}]() mutable {
       Result<std::string> piece = copy->read(offset, copy->size());
@@ -70,7 +70,7 @@ Result<server::FilePieces> read_input(const InputFile& file) {
       return piece;
     });
   }
-  Result<server::FilePieces> pieces = server::read_pieces(file.path);
+  Result<io::FilePieces> pieces = io::read_pieces(file.path);
   if (!pieces) return pieces;
   const Result<InputFile> now = describe_file(file.path);
   if (!now) return now.status();

@@ -9,7 +9,7 @@
 #include <memory>
 #include <string>
 
-#include "server/host/system.h"
+#include "io/whole_file.h"
 #include "transfer/input/temporary_file.h"
 
 namespace chainring::transfer {
@@ -25,7 +25,7 @@ struct InputFile {
 [[nodiscard]] Result<InputFile> open_input(const std::string& path, const std::function<void(size_t)>& on_copied);
 
 // The contents from the beginning, decompressed if they are gzip. Refuses a file that has changed since open_input().
-[[nodiscard]] Result<server::FilePieces> read_input(const InputFile& file);
+[[nodiscard]] Result<io::FilePieces> read_input(const InputFile& file);
 
 // Puts the name of the file before the message.
 [[nodiscard]] Status in_file(const std::string& path, const Status& fault);

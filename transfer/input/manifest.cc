@@ -62,7 +62,7 @@ Result<std::vector<std::string>> read_manifest(const std::filesystem::path& path
   if (const uint64_t bytes = std::filesystem::file_size(path, error); error || bytes > kManifestBytesMax) {
     return in_file(path, {ErrorCode::io_error, error ? error.message() : "it is too large for a manifest"});
   }
-  const Result<std::string> text = server::read_file(path);
+  const Result<std::string> text = io::read_file(path);
   if (!text) return text.status();
   Result<std::vector<std::string>> files = parse_manifest(*text);
   if (!files) return in_file(path, files.status());

@@ -2,14 +2,14 @@
 
 #include "base/settings/eviction_scope.h"
 #include "engine/rdb/rdb_file.h"
+#include "io/whole_file.h"
 #include "node/disk/map_format.h"
-#include "server/host/system.h"
 
 namespace chainring::transfer {
 
 Result<std::optional<engine::BackupConfig>> config_of_backup(const InputFile& input) {
   using Kind = engine::RdbRecord::Kind;
-  const Result<server::FilePieces> pieces = read_input(input);
+  const Result<io::FilePieces> pieces = read_input(input);
   if (!pieces) return pieces.status();
   engine::RdbFileReader reader(*pieces);
   const engine::RdbRecord& record = reader.record();
@@ -28,7 +28,7 @@ Result<std::optional<engine::BackupConfig>> config_of_backup(const InputFile& in
 std::optional<engine::BackupConfig> config_of_map_files(const std::vector<std::string>& paths, uint64_t cluster_id) {
   node::StoredMap newest;
   for (const std::string& path : paths) {
-    const Result<std::string> bytes = server::read_file(path, kStoredConfigBytesMax);
+    const Result<std::string> bytes = io::read_file(path, kStoredConfigBytesMax);
     const Result<node::StoredMap> map = bytes ? node::parse_map_file(*bytes) : bytes.status();
     if (!map || map->table.cluster_id != cluster_id) continue;
     if (map->table.version > newest.table.version) newest.table = map->table;

@@ -1,6 +1,6 @@
 #include "cli/commands/ask.h"
 
-#include "tests/cli/program.h"
+#include "tests/support/fixtures.h"
 
 namespace chainring::cli {
 

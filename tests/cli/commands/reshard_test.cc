@@ -1,6 +1,6 @@
 // `chainring reshard` as a real process, with an `up` that runs fake roles.
-#include "server/host/system.h"
-#include "tests/cli/supervisor/up/local_up.h"
+#include "io/whole_file.h"
+#include "tests/support/local_up.h"
 
 #include <csignal>
 #include <fstream>
@@ -20,7 +20,7 @@ class Cluster {
 
   [[nodiscard]] std::string data() const { return directory_.path() + "/data"; }
   [[nodiscard]] const std::string& port() const { return port_; }
-  [[nodiscard]] std::string remembered() const { return *server::read_file(data() + "/cluster.toml"); }
+  [[nodiscard]] std::string remembered() const { return *io::read_file(data() + "/cluster.toml"); }
   [[nodiscard]] pid_t pid(const std::string& name) const { return pid_of(directory_, name); }
   Program& up() { return up_; }
 

@@ -4,7 +4,7 @@
 
 #include "client/status_report.h"
 #include "coordinator/report/json.h"
-#include "tests/cli/program.h"
+#include "tests/support/fixtures.h"
 #include "tests/support/source_path.h"
 
 namespace chainring::cli {

@@ -13,9 +13,9 @@
 #include "base/text.h"
 #include "io/fd.h"
 #include "io/real_clock.h"
-#include "server/host/system.h"
+#include "io/whole_file.h"
 #include "supervisor/child.h"
-#include "tests/cli/program.h"
+#include "tests/support/fixtures.h"
 
 namespace chainring::cli {
 namespace {
@@ -60,11 +60,11 @@ class Jobs {
   void start_script(std::string_view script) {
     start({"sh", "-c", concat("echo $PPID >watchdog; ", script)});
     REQUIRE(eventually([&] { return has("ready"); }));
-    watchdog = std::stoi(*server::read_file(path("watchdog")));
+    watchdog = std::stoi(*io::read_file(path("watchdog")));
   }
 
-  [[nodiscard]] bool has(std::string_view file) const { return server::read_file(path(file)).ok(); }
-  [[nodiscard]] std::string output() const { return *server::read_file(path("output")); }
+  [[nodiscard]] bool has(std::string_view file) const { return io::read_file(path(file)).ok(); }
+  [[nodiscard]] std::string output() const { return *io::read_file(path("output")); }
   void create(std::string_view file) const { const io::Fd created(::creat(path(file).c_str(), 0600)); }
 
   // Every process inherits a pipe, which hangs up when the last one has exited.
@@ -75,7 +75,7 @@ class Jobs {
 
   // Returns the status of the job.
   int await(JobEnd::Cause cause) {
-    REQUIRE(eventually([&] { return contains(*server::read_file(concat("/proc/", wrapper, "/stat")), ") Z "); }));
+    REQUIRE(eventually([&] { return contains(*io::read_file(concat("/proc/", wrapper, "/stat")), ") Z "); }));
     CHECK(all_are_dead());
     CHECK(has(concat("cause", static_cast<int>(cause))));
     return supervisor::await_child(std::exchange(wrapper, 0)).number;

@@ -1,6 +1,6 @@
 #include "cli/lock/lease.h"
 
-#include "tests/cli/program.h"
+#include "tests/support/fixtures.h"
 
 namespace chainring::cli {
 namespace {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/text.h"
-#include "coordinator/ring/lease.h"
+#include "coordinator/health/lease.h"
 #include "coordinator/ring/planner.h"
 #include "coordinator/state/ring_state.h"
 

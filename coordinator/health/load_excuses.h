@@ -1,0 +1,41 @@
+// Tells whether the load of clients or a move of keys explains why a host is slow [load-is-no-fault]. Excluding such a
+// host would only move the load to the next one.
+//
+// Volatile. Pure: time is an argument. Thread-safety: none; one owner.
+#pragma once
+
+#include <deque>
+#include <map>
+
+#include "coordinator/health/witness_book.h"
+
+namespace chainring::coordinator {
+
+class LoadExcuses {
+ public:
+  void on_load(MemberId member, const protocol::NodeLoad& load, Micros now);
+  // A move of keys is about to begin, and will carry so many bytes.
+  void on_key_move(uint64_t bytes) { moving_bytes_ = bytes; }
+  // Call it regularly. `is_slow` says whether some host or link is slow.
+  void advance(bool is_slow, bool keys_move, Micros now);
+
+  [[nodiscard]] bool has_hot_slot(std::string_view host, const WitnessBook& book) const;
+  // Whether the slowness began with a surge of traffic that still lasts. That excuses it for a minute at most.
+  [[nodiscard]] bool is_saturated() const { return surge_from_ != 0; }
+
+ private:
+  struct Sample {
+    Micros at = 0;
+    uint64_t bytes = 0;  // in a second
+    bool has_hot_slot = false;
+  };
+  std::map<MemberId, Sample> loads_;
+  std::deque<Sample> totals_;  // of the cluster, for as long as pings take to show slowness
+  uint64_t surge_from_ = 0;    // the traffic below which the surge is over
+  Micros surge_began_at_ = 0;
+  uint64_t moving_bytes_ = 0;  // of the last move that this leader has begun
+  Micros move_counts_until_ = 0;
+  bool was_slow_ = false;
+};
+
+}  // namespace chainring::coordinator

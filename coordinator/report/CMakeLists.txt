@@ -1,0 +1,1 @@
+chainring_library(report LINK chainring_protocol chainring_base)

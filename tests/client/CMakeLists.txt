@@ -1,0 +1,1 @@
+chainring_test(client_test LINK chainring_client fixtures)

@@ -1,0 +1,36 @@
+// Makes the reports of a ring that changes.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "client/ring_change.h"
+
+namespace chainring::client::sample {
+
+inline StatusReport::Member member(const std::string& name, const std::string& state, int64_t slots,
+                                   int64_t weight = 100) {
+  StatusReport::Member made;
+  made.name = name;
+  made.state = state;
+  made.slots = slots;
+  made.weight = weight;
+  made.lease_ms = state == "absent" ? 0 : 400;
+  return made;
+}
+
+inline StatusReport ring_of(const std::vector<StatusReport::Member>& members) {
+  StatusReport report;
+  report.copies = 3;
+  report.members = members;
+  return report;
+}
+
+inline ReshardReport moving(const std::string& change) {
+  ReshardReport report;
+  report.state = "moving";
+  report.change = change;
+  return report;
+}
+
+}  // namespace chainring::client::sample

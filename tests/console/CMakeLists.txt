@@ -1,0 +1,1 @@
+chainring_test(console_test LINK chainring_console fixtures)

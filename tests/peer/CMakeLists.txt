@@ -1,0 +1,1 @@
+chainring_test(peer_test LINK chainring_peer fake_transport)

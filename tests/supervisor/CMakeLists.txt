@@ -1,0 +1,1 @@
+chainring_test(supervisor_test LINK chainring_cli program)

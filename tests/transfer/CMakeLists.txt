@@ -1,0 +1,1 @@
+chainring_test(transfer_test LINK chainring_transfer fixtures)
