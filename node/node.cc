@@ -246,7 +246,7 @@ void Node::work_on_files() {
   disk_copies_.work();
   saver_.work();
   if (view_.cut.hear(disk_copies_.last_mark(), view_.now.mono)) spread_cut();
-  if (store_.database() != nullptr && store_.database()->counts().keys > 0) map_file_.note_keys();
+  if (store_.has_keys()) map_file_.note_keys();
   map_file_.work();
   if (!map_file_.misfit().ok()) return end(map_file_.misfit());
   if (!drain_.has_begun()) drain_.warn_of_long_save();
@@ -265,7 +265,7 @@ void Node::on_coordinator_frame(const protocol::Frame& frame) {
   if (frame.type == protocol::FrameType::cut) return on_cut(frame);
   if (saver_.is_final()) return;
   if (frame.type == protocol::FrameType::statement_wanted) {
-    const bool has_keys = store_.database() != nullptr && store_.database()->counts().keys > 0;
+    const bool has_keys = store_.has_keys();
     coordinator_link_.link().send(protocol::FrameType::statement,
                                   table_statement(view_, sessions_.users().list(), {}, has_keys));
     return;
@@ -402,7 +402,7 @@ void Node::expire() {
   if (store_.database()->earliest_deadline() > store_.expiry_stop.limit(view_.key_time())) return;
   const std::vector<protocol::SlotRange> headed = store_.chains().headed(view_.table.headed_by(view_.self));
   if (headed.empty()) return;
-  if (store_.expire(store_.busy.idle_slots(headed), view_.key_time(), kExpiredKeysPerTurnMax) ==
+  if (store_.expire(store_.busy.others_among(headed), view_.key_time(), kExpiredKeysPerTurnMax) ==
       kExpiredKeysPerTurnMax) {
     expire_at_ = view_.now.mono;  // more keys have expired: go on in the next turn
   }

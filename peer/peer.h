@@ -137,9 +137,9 @@ class PeerLink {
   // Dials directly and at once, with the first timeout and without a wait: earlier failures do not count any more.
   void dial_anew(Micros now);
 
-  // Dials when it is time to. Gives up a handshake after 200 ms or twice dial_took(), and later ones after up to 1 s.
+  // Dials when it is time to. A handshake times out after 200 ms or twice dial_took(), and later ones after up to 1 s.
   // When the first packet of a connection is lost, the system sends it again only after a second, and a lease would be
-  // over by then.
+  // over by then. A link to a coordinator keeps half of its last timeout, because the next one may be farther away.
   void tick(Micros now, const PeerIdentity& ours);
   [[nodiscard]] Micros next_tick() const;
 

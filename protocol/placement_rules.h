@@ -109,7 +109,7 @@ class PlacementRules {
 // The rules of the setting placement-rules, which separates them by commas. The error is for the operator.
 [[nodiscard]] Result<std::vector<std::string>> parse_placement_rules(std::string_view setting);
 
-// The rules in force, and the other rules of a change that is under way. Those are the previous ones while keys move,
+// The rules in force, and the other rules of a change in progress. Those are the previous ones while keys move,
 // and otherwise the next ones.
 class Placement {
  public:
@@ -137,7 +137,7 @@ class Placement {
   [[nodiscard]] bool is_too_long_for_pattern(std::string_view key) const {
     return in_force_.is_too_long_for_pattern(key);
   }
-  // Whether the change that is under way would make the key a lock, or data again.
+  // Whether the change in progress would make the key a lock, or data again.
   [[nodiscard]] bool would_change_kind(std::string_view key) const {
     return changing_ && other_.makes_lock(key) != in_force_.makes_lock(key);
   }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "protocol/count_line.h"
 #include "protocol/resp.h"
 
 namespace chainring::protocol {
@@ -121,17 +122,12 @@ ReplyExtent::State ReplyScanner::scan_item(std::string_view input) {
 
 namespace {
 
-// Takes a line that has the type and a positive number of a few digits. It leaves any other line alone.
+// It leaves the reply alone if take_count() fails.
 std::optional<size_t> take_short_count(char type, std::string_view& reply) {
-  constexpr size_t kDigitsMax = 6;
-  if (reply.size() < 4 || reply[0] != type || reply[1] < '1' || reply[1] > '9') return std::nullopt;
-  const size_t digits_end = std::min(1 + kDigitsMax, reply.size() - 2);
+  const char* at = reply.data();
   size_t count = 0;
-  size_t at = 1;
-  for (; at < digits_end && reply[at] >= '0' && reply[at] <= '9'; ++at)
-    count = count * 10 + static_cast<size_t>(reply[at] - '0');
-  if (reply[at] != '\r' || reply[at + 1] != '\n') return std::nullopt;
-  reply.remove_prefix(at + 2);
+  if (!take_count(at, at + reply.size(), type, count)) return std::nullopt;
+  reply.remove_prefix(static_cast<size_t>(at - reply.data()));
   return count;
 }
 

@@ -179,4 +179,12 @@ size_t Table::replicas_of_all(MemberId head) const {
   return replicas_of(slots);
 }
 
+uint32_t count_slots_of(MemberId member, std::span<const protocol::TableRange> ranges) {
+  uint32_t count = 0;
+  for (const protocol::TableRange& range : ranges) {
+    if (contains(range.chain, member)) count += range.last - range.first + 1U;
+  }
+  return count;
+}
+
 }  // namespace chainring::ring

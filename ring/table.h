@@ -74,4 +74,7 @@ class Table {
   bool any_lacks_log_ = false;
 };
 
+// The number of slots whose chains contain the member.
+[[nodiscard]] uint32_t count_slots_of(MemberId member, std::span<const protocol::TableRange> ranges);
+
 }  // namespace chainring::ring

@@ -7,7 +7,7 @@
 namespace chainring::router {
 namespace {
 
-// The client is 0 if the request was given up, or if this router has made it by itself.
+// The client is 0 if the request was abandoned, or if this router has made it by itself.
 session::Ticket ticket_in_flight(const Lane& lane, uint64_t id) {
   const InFlight* const item = lane.find(id);
   return item == nullptr ? session::Ticket() : ticket_of(*item);

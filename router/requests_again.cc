@@ -47,7 +47,7 @@ void Requests::reroute(const Dispatcher::Submission& request) {
   const bool is_simple = plan_.kind == Plan::Kind::one_place && !protocol::runs_script(command);
   // Requests come back slot by slot. In that order, their large replies would all have to wait here for earlier ones.
   const session::Client* const client = clients_.connections().find_alive(request.to.ticket.client);
-  const bool is_heavy = client != nullptr && (client->window.reply_bytes() > ReplyFlow::kLightReplyBytesMax ||
+  const bool is_heavy = client != nullptr && (client->window.reply_bytes() > session::Window::kLightBytesMax ||
                                               clients_.is_held(client->id, session::HoldReason::link));
   is_simple && !is_heavy ? send_again(request) : detours_.add(request);
 }

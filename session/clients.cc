@@ -18,7 +18,7 @@ constexpr size_t kClosesPerTurnMax = 128;
 // A client that only closes its sending side does so right behind its last request [abandoned-reads].
 constexpr Micros kHalfCloseWithin = 20 * kMicrosPerMilli;
 
-// Whether the client waits for something that it must not get once it is gone. A client that has given up during a
+// Whether the client waits for something that it must not get once it is gone. A client that has timed out during a
 // pause may have repeated its request elsewhere.
 bool must_stay_connected(const Client& client) {
   const bool gets_export = client.last_command != nullptr && client.last_command->id == protocol::CommandId::sync;

@@ -71,9 +71,9 @@ bool asks_to_wait_for_lock(const CommandSpec& command, std::span<const std::stri
 
 // [link-line]. Window::kRequestsMax bounds short requests well enough.
 bool is_heavy(const Client& client, const ParsedRequest& request) {
-  constexpr size_t kShortBytesMax = 512, kLightBytesMax = size_t{8} << 10;
+  constexpr size_t kShortBytesMax = 512;
   const size_t bytes = request.bytes.size();
-  return bytes > kShortBytesMax && bytes * (client.replies.pending() + 1) > kLightBytesMax;
+  return bytes > kShortBytesMax && bytes * (client.replies.pending() + 1) > Window::kLightBytesMax;
 }
 
 // [abandoned-reads]. The output of this client is discarded.

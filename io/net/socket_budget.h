@@ -1,6 +1,6 @@
 // Divides a number of bytes among the socket buffers of all connections [socket-budget].
 //
-// A TCP window cannot be taken back without dropping packets. So every buffer starts small, and grows when its
+// A TCP window cannot shrink without dropping packets. So every buffer starts small, and grows when its
 // connection fills it. A buffer shrinks only if it is idle while others lack memory. Each buffer counts with what the
 // kernel may hold, and with one read or send of the process.
 //

@@ -16,7 +16,7 @@ class RunTimes {
  public:
   static constexpr size_t kCommandsMax = 128;
 
-  // Adds the time for which a fiber works during the life of this object, also if the work is given up.
+  // Adds the time for which a fiber works during the life of this object, also if the work is aborted.
   class Scope {
    public:
     Scope(RunTimes& times, uint32_t command, const PacedFiber& fiber)

@@ -15,8 +15,8 @@
 #include <utility>
 
 #include "node/chain/chain.h"
-#include "node/execution/busy_slots.h"
 #include "node/execution/execution.h"
+#include "node/execution/slot_set.h"
 #include "node/keys/transaction_locks.h"
 
 namespace chainring::node {

@@ -1,7 +1,6 @@
 #include "node/keys/transaction_locks.h"
 
 #include <algorithm>
-#include <bit>
 #include <utility>
 
 #include "base/check.h"
@@ -38,7 +37,7 @@ TransactionLocks::State& TransactionLocks::find_or_add(Slot slot) {
   if (spare_.empty()) spare_.push_back(std::make_unique<State>());
   State& state = *slots_.emplace(slot, std::move(spare_.back())).first->second;
   spare_.pop_back();
-  flip_known(slot);
+  known_.set(slot, true);
   return state;
 }
 
@@ -227,7 +226,7 @@ void TransactionLocks::forget(Slot slot) {
     if (waiter.wake) waiter.wake();
   }
   slots_.erase(slot);
-  flip_known(slot);
+  known_.set(slot, false);
   ++changes_;
 }
 
@@ -239,29 +238,7 @@ void TransactionLocks::changed(Slot slot, State& state) {
   const bool is_small = std::max(state.claims.capacity(), state.voted.capacity()) <= kLocksOfSpareStateMax;
   if (is_small && spare_.size() < kSpareStatesMax) spare_.push_back(std::move(at->second));
   slots_.erase(at);
-  flip_known(slot);
-}
-
-uint32_t TransactionLocks::next_known(uint32_t from, uint32_t last) const {
-  for (; from <= last; from = (from / 64 + 1) * 64) {
-    const uint64_t bits = known_[from / 64] >> (from % 64);
-    if (bits != 0) return from + static_cast<uint32_t>(std::countr_zero(bits));
-  }
-  return from;
-}
-
-std::vector<protocol::SlotRange> TransactionLocks::without_locks(std::vector<protocol::SlotRange> slots) const {
-  if (empty()) return slots;
-  std::vector<protocol::SlotRange> free;
-  for (const auto& [first, last] : slots) {
-    uint32_t from = first;
-    for (uint32_t locked = next_known(from, last); locked <= last; locked = next_known(from, last)) {
-      if (locked > from) free.push_back({static_cast<Slot>(from), static_cast<Slot>(locked - 1)});
-      from = locked + 1;
-    }
-    if (from <= last) free.push_back({static_cast<Slot>(from), last});
-  }
-  return free;
+  known_.set(slot, false);
 }
 
 }  // namespace chainring::node

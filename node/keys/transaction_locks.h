@@ -12,7 +12,6 @@
 // Pure. Thread-safety: none; one owner.
 #pragma once
 
-#include <array>
 #include <boost/unordered/unordered_flat_map.hpp>
 #include <functional>
 #include <map>
@@ -23,6 +22,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
+#include "node/execution/slot_set.h"
 #include "node/keys/ticket_line.h"
 #include "protocol/wire/messages.h"
 #include "protocol/wire/transaction_messages.h"
@@ -40,10 +40,12 @@ class TransactionLocks {
   };
 
   // Whether a key of the slot is locked, or somebody waits for one.
-  [[nodiscard]] bool any(Slot slot) const { return (known_[slot / 64] >> (slot % 64) & 1) != 0; }
+  [[nodiscard]] bool any(Slot slot) const { return known_.contains(slot); }
   [[nodiscard]] bool empty() const { return slots_.empty(); }
   // The slots among `slots` for which any() is false.
-  [[nodiscard]] std::vector<protocol::SlotRange> without_locks(std::vector<protocol::SlotRange> slots) const;
+  [[nodiscard]] std::vector<protocol::SlotRange> without_locks(std::vector<protocol::SlotRange> slots) const {
+    return known_.others_among(std::move(slots));
+  }
   // Hides the slot's claims that hold a key whose TTL is over at `now`. Before asking is_free() or may_go() about a
   // read, call this with the time at which the read would be executed.
   void hide_expired(Slot slot, Millis now);
@@ -145,11 +147,9 @@ class TransactionLocks {
   [[nodiscard]] State* find(Slot slot) const;
   [[nodiscard]] State& find_or_add(Slot slot);
   void changed(Slot slot, State& state);
-  void flip_known(Slot slot) { known_[slot / 64] ^= uint64_t{1} << (slot % 64); }
-  [[nodiscard]] uint32_t next_known(uint32_t from, uint32_t last) const;  // above `last` if there is none
 
   boost::unordered_flat_map<Slot, std::unique_ptr<State>> slots_;
-  std::array<uint64_t, kSlotCount / 64> known_{};  // a bit for each of slots_
+  SlotSet known_;  // those of slots_
   // Every member needs a state for a moment in each slot of a transaction, so empty ones are used again.
   std::vector<std::unique_ptr<State>> spare_;
   uint64_t last_ticket_ = 0;

@@ -87,7 +87,7 @@ void ClusterCommands::answer_ring_table(const session::ClientRequest& request) {
     return clients_.complete(request.ticket, protocol::error_reply(protocol::errors::kSyntax));
   protocol::TableStatement statement =
       table_statement(view_, clients_.users().list(), request.args.size() == 3 ? request.args[2] : std::string_view(),
-                      store_.database() != nullptr && store_.database()->counts().keys > 0);
+                      store_.has_keys());
   const bool has_users = statement.newest_users.is_in_use || clients_.users().is_in_use();
   if (has_users && !clients_.logins().is_built_in(request.ticket.client)) {
     return clients_.complete(request.ticket, protocol::error_reply(peer::kOnlyBuiltInRecovers));

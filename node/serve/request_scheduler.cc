@@ -313,7 +313,8 @@ std::optional<Wait> RequestScheduler::read_slots(const Request& request, const W
     }
     if (!wait.locks.empty()) return wait;
   }
-  store_.execute_over(store_.slice(store_.busy.idle_slots(std::move(slots)), request.command->id, request.db), request);
+  store_.execute_over(store_.slice(store_.busy.others_among(std::move(slots)), request.command->id, request.db),
+                      request);
   return std::nullopt;
 }
 

@@ -11,7 +11,7 @@
 #pragma once
 
 #include "base/world/allocator.h"
-#include "node/execution/busy_slots.h"
+#include "node/execution/slot_set.h"
 #include "node/keys/transaction_locks.h"
 #include "node/store/committer.h"
 

@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "node/execution/busy_slots.h"
+#include "node/execution/slot_set.h"
 #include "node/keys/transaction_locks.h"
 #include "node/limits/compression_trial.h"
 #include "node/limits/eviction_rounds.h"
@@ -81,7 +81,7 @@ class Eviction {
   [[nodiscard]] Shared& shared_with(const ring::Table& table, MemberId member);
   void sample(Shared& shared, uint64_t bytes, Micros now);
   [[nodiscard]] Slots undisturbed(Slots slots) const {
-    return locks_.without_locks(busy_.idle_slots(std::move(slots)));
+    return locks_.without_locks(busy_.others_among(std::move(slots)));
   }
   [[nodiscard]] MemberId self() const { return chains_.membership().self(); }
 

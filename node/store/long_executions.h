@@ -8,7 +8,7 @@
 #include <functional>
 #include <memory>
 
-#include "node/execution/busy_slots.h"
+#include "node/execution/slot_set.h"
 #include "node/execution/slot_statistics.h"
 #include "node/store/memory_limit.h"
 #include "node/store/prepared_writes.h"

@@ -237,10 +237,7 @@ void MemoryLimit::limit_kept_copies() {
 bool MemoryLimit::lacks_former_slots(uint64_t bytes) {
   const Membership& membership = chains_.membership();
   if (std::exchange(counted_at_, membership.table_version()) != membership.table_version()) {
-    slots_held_ = 0;
-    for (const protocol::TableRange& range : membership.ranges()) {
-      if (ring::contains(range.chain, membership.self())) slots_held_ += range.last - range.first + 1u;
-    }
+    slots_held_ = ring::count_slots_of(membership.self(), membership.ranges());
   }
   if (is_near_limit(bytes, max_, true)) slots_when_full_ = std::max(slots_when_full_, slots_held_);
   return slots_held_ < slots_when_full_;

@@ -51,7 +51,7 @@ class Store final : private ChainObserver {
 
   // Runs the command. Its reply is sent now, or when the records that it depends on are committed. Returns
   // false, and does nothing, when the placement rules put one of its keys into another slot, or when a change of the
-  // rules that is under way holds one back (MovedKeysGate, ArrivingKeys). What takes long may be
+  // rules that is in progress holds one back (MovedKeysGate, ArrivingKeys). What takes long may be
   // suspended: then the slot is busy. REQUIRES: chains().heads(slot, 0), it is not busy, the arity fits,
   // executes(command).
   [[nodiscard]] bool execute(const Execution& execution);
@@ -101,6 +101,7 @@ class Store final : private ChainObserver {
   enum class Shown : uint8_t { headed, served };
   [[nodiscard]] std::vector<protocol::SlotFigures> slot_figures(Shown shown) const;
   [[nodiscard]] uint64_t count_keys(std::span<const protocol::SlotRange> slots) const;  // of all databases
+  [[nodiscard]] bool has_keys() const { return database_ != nullptr && database_->counts().keys > 0; }
   // All keys, less those that have come or gone by the records and copies of other members. So it changes only as the
   // number of keys in the headed slots does, unless files are loaded. It may wrap around. REQUIRES: database().
   [[nodiscard]] uint64_t keys_by_own_writes() const { return database_->counts().keys - keys_by_others_; }
@@ -138,7 +139,7 @@ class Store final : private ChainObserver {
     here,       // in the slot of the request
     elsewhere,  // all in another slot: the sender knows other rules
     apart,      // in several slots
-    unsettled,  // a change of the rules under way would move one of them
+    unsettled,  // a change of the rules in progress would move one of them
   };
   // Finds the keys of the command, and adds their hashes to key_hashes_ as long as they are `here`.
   [[nodiscard]] KeysAt find_keys(const protocol::CommandSpec& command, std::span<const std::string_view> args,
@@ -147,7 +148,7 @@ class Store final : private ChainObserver {
   [[nodiscard]] bool find_keys(const Execution& execution);
   // The same for all keys of a transaction. With an `error` it cannot be executed anywhere.
   [[nodiscard]] KeysAt find_keys(const protocol::Transaction& transaction, Slot slot, std::string& error);
-  // Whether a change of the placement rules under way would move one of the transaction's keys.
+  // Whether a change of the placement rules in progress would move one of the transaction's keys.
   [[nodiscard]] bool unsettled(const protocol::Transaction& transaction);
   // Answers the request and returns true, if the command has a key that may wait no longer for a new lock pattern.
   [[nodiscard]] bool refuse_overdue(const RequestContext& requested, const protocol::CommandSpec& command,

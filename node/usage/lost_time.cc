@@ -8,7 +8,7 @@
 namespace chainring::node {
 namespace {
 
-// The clock stands still during an iteration of the event loop, so a transaction within one node may seem to be free.
+// The clock is frozen during an iteration of the event loop, so a transaction within one node may seem to be free.
 constexpr Micros kLostMicrosMin = 100;
 constexpr uint64_t kLongWaitMicros = kMicrosPerSecond;
 // So many transactions of each second are all counted. Then every second one is, then every third one, and so on.

@@ -12,7 +12,7 @@
 
 namespace chainring::protocol {
 
-// What the nodes do for the change of the rules that is under way.
+// What the nodes do for the change of the rules that is in progress.
 enum class RulesPhase : uint8_t {
   check = 0,    // they hold back the keys that would move, and the change is refused if one exists
   plan = 1,     // they count these keys, and the rules stay as they are
@@ -22,7 +22,7 @@ enum class RulesPhase : uint8_t {
 
 // A part of the cluster map.
 struct KeyMove {
-  RulesPhase phase = RulesPhase::check;          // also when no change is under way
+  RulesPhase phase = RulesPhase::check;          // also when no change is in progress
   uint64_t era = 0;                              // grows by one when a move begins or ends, so it is odd during a move
   std::vector<std::string> previous_rules = {};  // only during a move
   uint64_t keys = 0;                             // how many the move has to carry, as they were counted before it

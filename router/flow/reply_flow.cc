@@ -135,7 +135,7 @@ bool ReplyFlow::takes_many_along(const LinkReview& link, const Outstanding& requ
 // Nothing is known about a new client, so its pipelines and joint reads are judged by those of the crowd.
 bool ReplyFlow::is_heavy(const session::Client& client, const Outstanding* request) const {
   constexpr uint64_t kNewcomerRepliesMax = 16;
-  if (client.window.reply_bytes() > kLightReplyBytesMax) return true;
+  if (client.window.reply_bytes() > session::Window::kLightBytesMax) return true;
   if (request != nullptr && heavy_places_.contains(request->place)) return true;
   if (heavy_places_.empty() || client.replies.head() >= kNewcomerRepliesMax) return false;
   return client.replies.pending() > kCrowdedRequestsMin ||

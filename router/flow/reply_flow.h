@@ -2,8 +2,8 @@
 // hold back what exceeds the window of a client or link [late-window, link-window], and to skip what nobody waits for
 // [abandoned-reads]. While replies fill the router's budget, it stops reading the links of nodes [work-needs-room].
 //
-// Each review works out anew what should be held, and tells the nodes the difference. It visits all requests in flight,
-// so reviews are spaced by the number of those.
+// Each review works out again what should be held, and tells the nodes the difference. It visits all requests in
+// flight, so reviews are spaced by the number of those.
 //
 // Thread-safety: none. What the constructor gets is not owned and outlives it.
 #pragma once
@@ -20,8 +20,6 @@ namespace chainring::router {
 
 class ReplyFlow {
  public:
-  static constexpr size_t kLightReplyBytesMax = size_t{8} << 10;
-
   ReplyFlow(session::Clients& clients, Links& links, Dispatcher& dispatcher)
       : clients_(clients),
         connections_(clients.connections()),
@@ -38,16 +36,16 @@ class ReplyFlow {
   }
   // Call it for each reply. `lane` is where the request was sent, and `place` is protocol::kNoSlot for a joint read.
   void note_reply(const Lane& lane, Place place, size_t bytes, Micros sent_at, Micros now) {
-    if (bytes > kLightReplyBytesMax) note_long_reply(lane, place, bytes, sent_at, now);
+    if (bytes > session::Window::kLightBytesMax) note_long_reply(lane, place, bytes, sent_at, now);
   }
   // Call it for a reply that nobody waits for. More of them may follow, unless the node is told [abandoned-reads].
   void note_unwanted_reply(size_t bytes) {
-    if (bytes > kLightReplyBytesMax) due_at_ = review_at_;
+    if (bytes > session::Window::kLightBytesMax) due_at_ = review_at_;
   }
   // Whether this reply to a read has to be dropped, and the read sent again.
   [[nodiscard]] bool lacks_room_for(const Outstanding& request, size_t bytes) {
-    return bytes > kLightReplyBytesMax && is_slot(request.place) && !request.is_write() && room_.is_jammed() &&
-           !clients_.is_next(request.to.ticket);
+    return bytes > session::Window::kLightBytesMax && is_slot(request.place) && !request.is_write() &&
+           room_.is_jammed() && !clients_.is_next(request.to.ticket);
   }
 
  private:

@@ -16,10 +16,7 @@ class GuardedWrite final : public LoneRequest {
 
   // The transaction with the guard before its commands. REQUIRES: `payload` was made by this router.
   [[nodiscard]] static std::string with_guard(const protocol::ConnectionGuard& guard, std::string_view payload) {
-    protocol::TransactionHead head;
-    std::string_view commands;
-    const bool is_whole = protocol::split_payload(payload, head, commands);
-    ASSERT(is_whole, "a transaction begins with its head");
+    auto [head, commands] = split_transaction(payload);
     ++head.commands;
     for (protocol::DatabaseChange& change : head.databases) ++change.from;
     const std::string_view args[] = {"LOCK", "GUARD", guard.name, guard.owner};

@@ -47,12 +47,17 @@ class LoneRequest : public Operation {
   head.commands = 1;
   return encode(head).append(command);
 }
-// The reverse; empty for a transaction of several commands. REQUIRES: this router has made `payload`.
-[[nodiscard]] inline std::string_view only_command_of(std::string_view payload) {
-  protocol::TransactionHead head;
-  std::string_view commands;
-  const bool is_whole = protocol::split_payload(payload, head, commands);
+// Returns the head of a transaction and its commands. REQUIRES: this router has made `payload`.
+[[nodiscard]] inline std::pair<protocol::TransactionHead, std::string_view> split_transaction(
+    std::string_view payload) {
+  std::pair<protocol::TransactionHead, std::string_view> parts;
+  const bool is_whole = protocol::split_payload(payload, parts.first, parts.second);
   ASSERT(is_whole, "a transaction begins with its head");
+  return parts;
+}
+// The reverse of single_transaction(). It is empty for a transaction of several commands.
+[[nodiscard]] inline std::string_view only_command_of(std::string_view payload) {
+  const auto [head, commands] = split_transaction(payload);
   return head.commands == 1 ? commands : std::string_view();
 }
 

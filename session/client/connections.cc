@@ -137,8 +137,7 @@ void Connections::end_delay(Client& client) {
 bool Connections::overflows_with_message(const Client& client, size_t bytes) const {
   constexpr size_t kShortOutputMax = 4096;
   if (client.memory.output_bytes + bytes <= kShortOutputMax || client.options.no_evict) return false;
-  const size_t used = client_bytes_ - std::min(client_bytes_, by_id_.size() * kClientBytes);
-  return used / 3 * 2 > static_cast<size_t>(env_.settings.memory_budget().clients) &&
+  return beyond_idle(client_bytes_) / 3 * 2 > static_cast<size_t>(env_.settings.memory_budget().clients) &&
          env_.transport.unsent(client.conn) + bytes > kShortOutputMax;
 }
 

@@ -136,6 +136,8 @@ class Connections {
   [[nodiscard]] static size_t awaited_bytes(const Client& client);
   void promise(Client& client, size_t input_bytes);  // updates Client::memory.promised_bytes
   [[nodiscard]] size_t bytes_in_flight() const { return client_bytes_ + promised_bytes_; }
+  // The part of `bytes` that exceeds what all clients take when they are idle.
+  [[nodiscard]] size_t beyond_idle(size_t bytes) const { return bytes - std::min(bytes, by_id_.size() * kClientBytes); }
   [[nodiscard]] uint64_t replied_bytes() const { return replied_bytes_; }  // ever; an early reply counts twice
   [[nodiscard]] Counters& counters() { return counters_; }
   [[nodiscard]] RecentLoad& recent() { return recent_; }

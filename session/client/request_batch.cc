@@ -1,43 +1,14 @@
 #include "session/client/request_batch.h"
 
 #include <algorithm>
-#include <bit>
 #include <cstring>
 
+#include "protocol/count_line.h"
+
 namespace chainring::session {
-namespace {
 
-constexpr size_t kLineEndBytes = 2;
-
-// Reads "<type><count>\r\n", and moves `at` behind it. The count has no leading zero.
-inline bool take_count(const char*& at, const char* end, char type, size_t& count) {
-  uint32_t line = 0;
-  if (end - at < static_cast<ptrdiff_t>(sizeof line)) return false;
-  // Most counts have one digit. It is all that is left when the line for 0 is subtracted.
-  std::memcpy(&line, at, sizeof line);
-  count = std::rotr(line - (static_cast<uint32_t>(type) | '0' << 8 | '\r' << 16 | '\n' << 24), 8);
-  if (count <= 9) [[likely]] {
-    at += sizeof line;
-    return true;
-  }
-  count = static_cast<unsigned char>(at[1] - '0');
-  if (at[0] != type || count > 9) return false;
-  if (const auto second = static_cast<unsigned char>(at[2] - '0');
-      second <= 9 && count != 0 && end - at > 4 && std::memcmp(at + 3, "\r\n", kLineEndBytes) == 0) {
-    count = count * 10 + second;
-    at += 3 + kLineEndBytes;
-    return true;
-  }
-  for (at += 2; *at != '\r'; ++at) {  // two bytes are left at the start of each round
-    const auto digit = static_cast<unsigned char>(*at - '0');
-    if (digit > 9 || count == 0 || count > RequestBatch::kRequestBytesMax || end - at < 3) return false;
-    count = count * 10 + digit;
-  }
-  at += kLineEndBytes;
-  return at[-1] == '\n';
-}
-
-}  // namespace
+using protocol::kLineEndBytes;
+using protocol::take_count;
 
 // Clients use few commands, and most names fit a number. Two lines stand before a name, so that number can be read.
 const protocol::CommandSpec* RequestBatch::command_of(std::span<const std::string_view> args) {

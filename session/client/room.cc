@@ -32,10 +32,7 @@ void Room::follow_settings() {
 
 size_t Room::share() const { return std::max(half_ / 2 / (connections_.by_id().size() + 1), kShareBytesMin); }
 
-size_t Room::used() const {
-  const size_t bytes = connections_.bytes_in_flight();
-  return bytes - std::min(bytes, connections_.by_id().size() * Connections::kClientBytes);
-}
+size_t Room::used() const { return connections_.beyond_idle(connections_.bytes_in_flight()); }
 
 bool Room::must_read_first(const Client& client) const {
   return used() > half_ && env_.transport.unsent(client.conn) > share();

@@ -18,7 +18,8 @@ class Window {
  public:
   static constexpr size_t kRequestsMin = 2, kRequestsMax = 1024;
   static constexpr size_t kBytesMin = size_t{128} << 10, kFirstBytes = size_t{1} << 20, kBytesMax = size_t{16} << 20;
-  static constexpr size_t kSmallReplyBytesMax = 1024;  // kRequestsMax bounds such replies well enough
+  static constexpr size_t kSmallReplyBytesMax = 1024;        // kRequestsMax bounds such replies well enough
+  static constexpr size_t kLightBytesMax = size_t{8} << 10;  // more in a reply, or in pending requests, is heavy
 
   // The requests before position `end` have so many bytes more.
   void add_requests(size_t bytes, uint64_t end) {

@@ -44,7 +44,7 @@ void Dispatcher::on_silent(Lane& lane, Micros now) {
   }
 }
 
-// The requests keep their order, so a held answer is still given up after what it waits for.
+// The requests keep their order, so a held answer still times out after what it waits for.
 void Dispatcher::extend(const std::function<bool(Ticket)>& waits, Micros deadline) {
   std::vector<Outstanding*> waiting;
   for (Outstanding& request : pool_) {
