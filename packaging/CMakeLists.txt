@@ -25,13 +25,12 @@ install(FILES ${CMAKE_CURRENT_BINARY_DIR}/chainring.1.gz DESTINATION ${CMAKE_INS
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/completion.bash RENAME chainring
   DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions)
 install(FILES alarms.yml dashboard.json DESTINATION ${CMAKE_INSTALL_DATADIR}/chainring)
-install(FILES ${PROJECT_SOURCE_DIR}/README.md DESTINATION ${CMAKE_INSTALL_DOCDIR})
-install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(FILES sysusers.conf RENAME chainring.conf DESTINATION lib/sysusers.d)
 foreach(variable BINDIR DOCDIR SYSCONFDIR)
   install(CODE "set(CMAKE_INSTALL_${variable} \"${CMAKE_INSTALL_${variable}}\")")
 endforeach()
 install(CODE "set(source \"${CMAKE_CURRENT_SOURCE_DIR}\")\nset(made \"${CMAKE_CURRENT_BINARY_DIR}\")")
+install(SCRIPT manual.cmake)
 install(SCRIPT service_files.cmake)
 
 include(package.cmake)

@@ -54,7 +54,6 @@ make_archive() {
   # Unpacking a newer archive must not overwrite the configuration and its secrets.
   mv "$top/etc" "$top/share/chainring/"
   rm "$top/share/doc/chainring/copyright" # it describes the package's program, which contains fewer libraries
-  cp "$HERE/../LICENSE" "$top/share/doc/chainring/"
   copy_licences "$top/share/doc/chainring/licenses"
   pack "$name" "$name.tar.gz"
 }

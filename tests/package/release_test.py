@@ -37,6 +37,13 @@ def files_of_libraries():
     return list(filter(os.path.isfile, files))
 
 
+def broken_links(manual):
+    """The links of the pages in the folder `manual` that lead to no file, as (page, target)."""
+    return [(str(page.relative_to(manual)), target) for page in manual.rglob("*.md")
+            for target in re.findall(r"\]\((?!\w+:)([^)#\s]+)[)#]", page.read_text(encoding="utf-8"))
+            if not (page.parent / target).exists()]
+
+
 class Release(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -72,6 +79,14 @@ class Release(unittest.TestCase):
         named = set(re.findall(r"/usr/share/(common-licenses/[\w.-]*\w)", notices))
         self.assertIn("common-licenses/Apache-2.0", named)
         self.assertEqual({name for name in named if not (self.licences / name).is_file()}, set())
+
+    def test_the_manuals_of_the_archive_and_the_package_have_every_file_that_they_link_to(self):
+        unpacked = self.top.with_name("package")
+        output_of("dpkg-deb", "--extract", *self.files.glob("*.deb"), unpacked)
+        for prefix in (self.top, unpacked / "usr"):
+            manual = prefix / "share/doc/chainring"
+            self.assertTrue((manual / "README.md").is_file(), manual)
+            self.assertEqual(broken_links(manual), [], manual)
 
     def test_unpacking_the_archive_overwrites_no_configuration(self):
         self.assertCountEqual(os.listdir(self.top), ["bin", "lib", "share"])
