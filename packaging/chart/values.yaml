@@ -77,7 +77,7 @@ nodes:
     size: 10Gi
     className: ""
   # A node that is stopped hands its slots over, or saves them, within this time. It must be enough to write all data
-  # of a node to its volume: allow 100 s for each GB.
+  # of a node to its volume: allow 30 s for each GB of uncompressed data.
   # Coordinators get the same time, because they stay while the nodes save.
   terminationGracePeriodSeconds: 120
   # Whether the copies of a slot go to different zones, and routers read from their own zone.
