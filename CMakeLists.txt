@@ -21,7 +21,8 @@ endif()
 # debugger and a profile need the true ones.
 find_program(CCACHE ccache)
 if(CCACHE)
-  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_DEPEND=1)
+  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_DEPEND=1
+    GLIBC_TUNABLES=glibc.malloc.hugetlb=1)  # the compiler is faster with large pages
   if(NOT CMAKE_BUILD_TYPE STREQUAL Debug AND NOT CHAINRING_PROFILE)
     list(APPEND CMAKE_CXX_COMPILER_LAUNCHER CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1)
   endif()
@@ -56,6 +57,11 @@ endif()
 option(CHAINRING_TUNE "use the flags that make the code of g++ faster" ON)
 if(CHAINRING_TUNE AND CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
   add_compile_options("$<$<NOT:$<CONFIG:Debug>>:-mstringop-strategy=libcall;-fno-plt>")
+endif()
+
+# g++ finds little garbage in the first half of a large unit, so it need not look for it there.
+if(CHAINRING_TUNE AND CMAKE_CXX_COMPILER_ID STREQUAL GNU AND NOT CHAINRING_PROFILE)
+  add_compile_options(--param=ggc-min-heapsize=393216)
 endif()
 
 # A compiler that we have not tried may have new warnings, and these must not keep anybody from building.

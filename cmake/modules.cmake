@@ -35,7 +35,8 @@ function(chainring_precompile level)
   target_compile_options(${target} PRIVATE ${CHAINRING_OPTIONS_${level}})
   target_precompile_headers(${target} PRIVATE <algorithm> <array> <atomic> <bit> <bitset> <charconv> <cmath> <cstring>
     <deque> <functional> <iterator> <list> <map> <memory> <optional> <set> <span> <string> <string_view>
-    <unordered_map> <unordered_set> <utility> <vector> ${ARGN})
+    <unordered_map> <unordered_set> <utility> <vector> <numeric> <ranges> <variant>
+    <boost/unordered/unordered_flat_map.hpp> <boost/unordered/unordered_flat_set.hpp> ${ARGN})
   set(CHAINRING_HEADER_${level} ${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${target}.dir/cmake_pch.hxx PARENT_SCOPE)
 endfunction()
 foreach(level hottest hot warm cold)

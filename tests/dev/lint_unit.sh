@@ -19,6 +19,7 @@ mapfile -t inputs < <(sources && git ls-files '.clang-tidy' '*/.clang-tidy')
 key=$({ echo "$UNIT" && clang-tidy-19 --version && sha256sum "$UNIT" "${inputs[@]}"; } | sha256sum | cut -d' ' -f1)
 if [[ -e $PASSED/$key ]]; then exit; fi
 
+export GLIBC_TUNABLES=glibc.malloc.hugetlb=1  # the linter is faster with large pages
 clang-tidy-19 -p build/lint --quiet --warnings-as-errors='*' "$UNIT"
 mkdir -p "$PASSED"
 touch "$PASSED/$key"
