@@ -4,10 +4,11 @@
 # Debian 12 or 13.
 ARG BASE=debian:bookworm-slim
 
-# This stage depends only on ./dev, so a change of the sources does not install the compiler again.
+# This stage depends only on two scripts, so a change of the sources does not install the compiler again.
 FROM ${BASE} AS tools
 WORKDIR /src
 COPY dev ./
+COPY cmake/packages.sh cmake/
 RUN ./dev prepare
 
 # Another processor may bring new compiler warnings, which must not stop the build.

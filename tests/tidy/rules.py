@@ -3,16 +3,13 @@
 A rule is found by its name; tests/tidy/CMakeLists.txt makes a test of each, self_test.py tests each on bad samples.
 """
 
-import collections
 import posixpath
 import re
 
 import prose
-from classes import classes
 from source import (
     code_only,
     condition_at,
-    is_data,
     line_of,
     quoted_includes,
     system_includes,
@@ -44,9 +41,6 @@ DECISION_WORDS = {"epoch", "epochs", "lease", "leases", "term", "terms", "chain"
 FILE_LINES_MAX = 600
 TEST_LINES_MAX = 900
 LINE_COLUMNS_MAX = 120
-CLASS_METHODS_MAX = 60
-CLASS_MEMBERS_MAX = 30
-FOLDER_FILES_MAX = 25
 
 GLOBAL = r"|(?<![\w>])::"  # of the system: ::open(), not Log::open()
 WORLD_CALLS = {
@@ -188,7 +182,7 @@ def width(tree):
 
 
 def length(tree):
-    """A long file may have more than one job."""
+    """A file has one job, so it is not very long."""
     for path in code_files(tree):
         lines = len(tree.files[path].splitlines())
         limit = TEST_LINES_MAX if top_folder(path) == "tests" else FILE_LINES_MAX
@@ -196,22 +190,16 @@ def length(tree):
             yield path, 0, f"has {lines} lines, more than {limit}"
 
 
-def class_size(tree):
-    """A class has one subject, over however many files its methods are spread."""
-    for path in tree.cpp():
-        for name, line, methods, members in classes(tree.files[path]):
-            if methods > CLASS_METHODS_MAX:
-                yield path, line, f"{name} has {methods} methods, more than {CLASS_METHODS_MAX}"
-            if members > CLASS_MEMBERS_MAX:
-                yield path, line, f"{name} has {members} members, more than {CLASS_MEMBERS_MAX}"
-
-
-def folder_size(tree):
-    """A folder's listing fits a screen; test data aside."""
-    counts = collections.Counter(posixpath.dirname(path) or "." for path in tree.paths if not is_data(path))
-    for folder, count in counts.items():
-        if count > FOLDER_FILES_MAX:
-            yield folder, 0, f"has {count} files, more than {FOLDER_FILES_MAX}"
+def test_folder(tree):
+    """The test of a header stands in the test folder of that header, unless it also uses code of its own folder."""
+    for path in tree.select("_test.cc"):
+        own, header = path.split("/")[1], posixpath.basename(path).removesuffix("_test.cc") + ".h"
+        includes = [included for included, _ in quoted_includes(tree.files[path])]
+        if any(included.startswith((f"{own}/", f"tests/{own}/")) for included in includes):
+            continue
+        for included in includes:
+            if posixpath.basename(included) == header and top_folder(included) in LAYER_OF:
+                yield path, 0, f"tests {included}, so it belongs in tests/{top_folder(included)}"
 
 
 def readme(tree):
@@ -359,13 +347,9 @@ RULES = {
     "skipped": skipped,
     "complaints": complaints,
     "subfolder-cycles": subfolder_cycles,
-    "class-size": class_size,
-    "folder-size": folder_size,
+    "test-folder": test_folder,
     "links": prose.links,
     "named-files": prose.named_files,
     "readme-names": prose.readme_names,
     "named-rules": prose.named_rules,
 }
-
-# These rules only warn. A size suggests that something has a second job, and a reader has to decide whether it does.
-WARNINGS = {"length", "class-size", "folder-size"}

@@ -45,6 +45,16 @@ class Layering(unittest.TestCase):
             files = {path: '#include "io/loop.h"\n', "io/loop.h": ""}
             self.assertEqual(found("layering", files), [path])
 
+    def test_finds_the_server_in_what_the_client_links(self):
+        for path in ("client/a.cc", "server/config/a.h", "coordinator/report/a.cc"):
+            for header in ("server/host/b.h", "coordinator/state/b.h", "node/b.h", "router/b.h", "session/b.h",
+                           "engine/b.h"):
+                self.assertEqual(found("layering", {path: f'#include "{header}"\n', header: ""}), [path], header)
+
+    def test_lets_the_client_use_the_configuration_and_the_reports(self):
+        for header in ("server/config/b.h", "coordinator/report/b.h"):
+            self.assertEqual(found("layering", {"client/a.cc": f'#include "{header}"\n', header: ""}), [], header)
+
     def test_finds_a_header_that_is_not_there(self):
         self.assertEqual(found("layering", {"ring/a.h": '#include "b.h"\n', "ring/b.h": ""}), ["ring/a.h"])
 
@@ -271,29 +281,23 @@ class Headers(unittest.TestCase):
         self.assertEqual(headers.headers_to_check(tree), ["ring/b.h"])
 
 
-class Sizes(unittest.TestCase):
-    def test_finds_a_class_with_one_method_or_member_too_many(self):
-        def header(methods, members):
-            body = "  int f() const { return g(1); }\n" * methods + "  std::function<void(int)> a_;\n" * members
-            return "class A {\n public:\n  A();\n  static constexpr int kB = 1;\n" + body + "};\n"
-
-        files = {"a.h": header(61, 0), "b.h": header(0, 31), "c.h": header(60, 30)}
-        self.assertEqual(found("class-size", files), ["a.h", "b.h"])
-
-    def test_finds_a_full_folder_but_lets_test_data_be(self):
-        counts = {"a": 26, "b": 25, "b/c": 25, "b/testdata": 26, "b/corpus/d": 26}
-        files = {f"{folder}/{number}": "" for folder, count in counts.items() for number in range(count)}
-        self.assertEqual(found("folder-size", files), ["a"])
-
-    def test_sizes_warn_and_other_rules_fail(self):
+class ExitStatus(unittest.TestCase):
+    def test_is_1_for_a_broken_rule(self):
         with tempfile.TemporaryDirectory() as root:
-            for number in range(26):
-                with open(os.path.join(root, f"{number}.h"), "w", encoding="utf-8") as file:
-                    file.write("class A {\n" + "  int a_;\n" * 601 + "};\n")
-            for rule, status in (("length", 0), ("class-size", 0), ("folder-size", 0), ("pragma", 1)):
+            with open(os.path.join(root, "long.h"), "w", encoding="utf-8") as file:
+                file.write("\n" * 601)
+            for rule, status in (("length", 1), ("pragma", 1), ("width", 0)):
                 run = subprocess.run([sys.executable, "-B", tidy.__file__, "--root", root, rule], capture_output=True,
-                                     text=True, check=False)
-                self.assertEqual((run.returncode, ": warning: " in run.stdout), (status, status == 0), rule)
+                                     check=False)
+                self.assertEqual(run.returncode, status, rule)
+
+
+class TestFolder(unittest.TestCase):
+    def test_finds_only_the_test_of_a_header_of_another_folder(self):
+        paths = ("tests/session/link_test.cc", "tests/peer/deep/link_test.cc", "tests/session/other_test.cc")
+        files = dict.fromkeys(paths, '#include "peer/link.h"\n')
+        files["tests/node/link_test.cc"] = '#include "peer/link.h"\n#include "tests/node/scene.h"\n'
+        self.assertEqual(found("test-folder", files), ["tests/session/link_test.cc"])
 
 
 class SubfolderCycles(unittest.TestCase):

@@ -1,7 +1,5 @@
 """Lints the tree: tidy.py --root FOLDER RULE... (all rules when none is named). Exits 1 when a rule is broken.
 
-The rules on sizes print warnings, which do not change the exit status.
-
 exceptions.txt lists files that break a rule knowingly, one "rule path why" a line. An entry that is no longer needed
 fails, and so does one more than EXCEPTIONS_MAX: the list can only shrink.
 """
@@ -10,7 +8,7 @@ import argparse
 import os
 import sys
 
-from rules import RULES, WARNINGS
+from rules import RULES
 from source import Tree
 
 EXCEPTIONS_MAX = 0
@@ -39,11 +37,10 @@ def check(tree, rule, exceptions):
     """What the rule finds, as lines for people; exceptions that it does not need are found too."""
     findings = sorted(RULES[rule](tree))
     excused = {path for (name, path) in exceptions if name == rule}
-    severity = "warning: " if rule in WARNINGS else ""
     lines = []
     for path, line, what in findings:
         if path not in excused:
-            lines.append(f"{path}:{line}: {severity}{what}" if line else f"{path}: {severity}{what}")
+            lines.append(f"{path}:{line}: {what}" if line else f"{path}: {what}")
     for path in sorted(excused - {path for path, _, _ in findings}):
         lines.append(f"{path}: needs no exception from {rule} any more; take it off the list")
     return lines
@@ -77,7 +74,7 @@ def main():
         lines = check(tree, rule, exceptions)
         for line in lines:
             print(f"{line} [{rule}]")
-        failed = failed or (bool(lines) and rule not in WARNINGS)
+        failed = failed or bool(lines)
     return 1 if failed else 0
 
 
