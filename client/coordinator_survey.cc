@@ -17,13 +17,14 @@ constexpr Millis kFirstSurveyTimeout = 3000;  // a router may wait for a node th
 void fill_in(SurveyedCoordinator& one, Millis timeout) {
   const Result<RedisReply> answer = ask_once(one.endpoint, {"INFO", "chainring"}, timeout);
   const auto field = [&](std::string_view name) { return answer ? info_field(answer->text, name) : std::string(); };
-  one.state = field("chainring_coordinator_state");
+  const std::string state = field("chainring_coordinator_state");
+  one.state = state.empty() ? std::nullopt : std::optional(coordinator::parse_state<ReplicaState>(state));
   one.awaits = field("chainring_awaited_coordinators");
   one.leader = field("chainring_leader");
   one.group = field("chainring_coordinators");
   one.has_cluster = parse_uint(field("chainring_table_version")).value_or(0) != 0;
   if (!answer) one.trouble = std::string(console::without_error_code(answer.status().message()));
-  if (answer && one.state.empty()) one.trouble = "something else answers there";
+  if (answer && !one.state) one.trouble = "something else answers there";
 }
 
 // A recovery destroys all locks. So it is named only when the answers show that no leader can have the cluster.
@@ -31,14 +32,15 @@ std::string next_step_text(const std::vector<SurveyedCoordinator>& coordinators,
   size_t empty = 0, voting = 0;
   std::string missing, leader;
   for (const SurveyedCoordinator& one : coordinators) {
-    if (one.state == "leader" && !one.has_cluster) {
+    if (one.state == ReplicaState::leader && !one.has_cluster) {
       return "They have a leader, but no cluster. If they were started with `founding = \"recover\"`, they are waiting "
              "for `chainring recover`. Otherwise try again.\n";
     }
-    if (one.state == "leader" || (one.state == "follower" && leader.empty())) leader = one.leader;
-    if (one.state == "waiting") ++empty;
-    if (one.state == "follower") ++voting;
-    if (one.state.empty()) append_listed(missing, one.name);
+    if (one.state == ReplicaState::leader || (one.state == ReplicaState::follower && leader.empty()))
+      leader = one.leader;
+    if (one.state == ReplicaState::waiting) ++empty;
+    if (one.state == ReplicaState::follower) ++voting;
+    if (!one.state) append_listed(missing, one.name);
   }
   if (!leader.empty()) {
     return concat("They have a leader at ", leader,
@@ -104,9 +106,9 @@ std::string survey_text(const std::vector<SurveyedCoordinator>& coordinators) {
   TextTable table({"COORDINATOR", "ADDRESS", "STATE"});
   size_t running = 0;
   for (const SurveyedCoordinator& one : coordinators) {
-    const bool runs = !one.state.empty();
-    if (runs) ++running;
-    table.add({one.name, concat(one.endpoint.host, ':', one.endpoint.port), runs ? one.state : one.trouble});
+    if (one.state) ++running;
+    table.add({one.name, concat(one.endpoint.host, ':', one.endpoint.port),
+               one.state ? std::string(state_name(*one.state)) : one.trouble});
   }
   const size_t majority = coordinators.size() / 2 + 1;
   return concat(running, " of ", coordinators.size(), " coordinators are running, and a majority is ", majority, ":\n",
@@ -125,7 +127,7 @@ std::optional<RedisEndpoint> find_leader(const RedisEndpoint& asked, Millis time
   const auto leads = [&](SurveyedCoordinator& one) {
     const Millis left = (end - io::read_mono()) / kMicrosPerMilli;
     if (left > 0) fill_in(one, std::min(left, kSurveyTimeout));
-    return one.state == "leader";
+    return one.state == ReplicaState::leader;
   };
   SurveyedCoordinator first{{}, asked, {}, {}};
   if (leads(first)) return asked;

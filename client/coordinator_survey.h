@@ -9,18 +9,21 @@
 #include <vector>
 
 #include "client/redis_client.h"
+#include "coordinator/report/states.h"
 
 namespace chainring::client {
+
+using coordinator::ReplicaState;
 
 struct SurveyedCoordinator {
   std::string name;
   RedisEndpoint endpoint;
-  std::string state;         // as INFO says: "follower", "leader" ...; empty when it does not answer
-  std::string trouble;       // why it does not answer
-  std::string awaits = {};   // whom it waits for before the group can be founded: "c3 at 10.0.0.3:7301"
-  std::string leader = {};   // "host:port" of the leader that it knows
-  std::string group = {};    // the coordinators that it knows, for parse_coordinators()
-  bool has_cluster = false;  // it has a cluster map
+  std::optional<ReplicaState> state;  // empty when it does not answer
+  std::string trouble;                // why it does not answer
+  std::string awaits = {};            // whom it waits for before the group can be founded: "c3 at 10.0.0.3:7301"
+  std::string leader = {};            // "host:port" of the leader that it knows
+  std::string group = {};             // the coordinators that it knows, for parse_coordinators()
+  bool has_cluster = false;           // it has a cluster map
 };
 
 // The value of a field of INFO; empty when it is missing.

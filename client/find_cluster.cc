@@ -263,13 +263,13 @@ Result<FoundCluster> find_cluster(const ClusterOptions& options) {
 
 Result<FoundCluster> find_cluster_for_users(const ClusterOptions& options) {
   Result<FoundCluster> found = find_cluster(options);
-  if (!found || ask_coordinator(found->endpoint).state.empty()) return found;
+  if (!found || !ask_coordinator(found->endpoint).state) return found;
   if (std::optional<RedisEndpoint> leader = find_leader(found->endpoint, kFindLeaderTimeout)) {
     found->endpoint = *std::move(leader);
     found->origin = "the leading coordinator";
   }
   // If the login fails there, the command itself explains why.
-  if (const SurveyedCoordinator asked = ask_coordinator(found->endpoint); asked.state.empty() || asked.has_cluster)
+  if (const SurveyedCoordinator asked = ask_coordinator(found->endpoint); !asked.state || asked.has_cluster)
     return found;
   return Status(ErrorCode::unavailable, concat("the coordinator at ", found->endpoint.host, ':', found->endpoint.port,
                                                " does not know the users of the cluster; see `chainring status`"));

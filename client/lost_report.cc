@@ -13,7 +13,7 @@ namespace chainring::client {
 namespace {
 
 std::string explain_state(const LostReport::Member& member) {
-  if (member.state == "gone") return "gone for good: a newer process has its name";
+  if (member.state == coordinator::NodeState::gone) return "gone for good: a newer process has its name";
   return concat("absent for ", member.lapsed_ms / 1000,
                 " s; if its process is alive, its slots are served again when it reconnects");
 }
@@ -58,7 +58,8 @@ std::string to_text(const LostReport& report) {
 SlotsToEmpty slots_to_empty(const LostReport& report, const std::vector<std::string>& gone) {
   const auto is_given_up = [&](int64_t id) {
     const auto member = std::ranges::find(report.members, id, &LostReport::Member::id);
-    return member == report.members.end() || member->state == "gone" || is_declared_gone(report, gone, member->name);
+    return member == report.members.end() || member->state == coordinator::NodeState::gone ||
+           is_declared_gone(report, gone, member->name);
   };
   SlotsToEmpty given;
   int64_t first = 0, next = -1;  // the current run of neighbouring slots is [first, next)
@@ -96,7 +97,7 @@ std::vector<std::string> awaited_nodes(const LostReport& report, const std::vect
   std::set<std::string> names;
   if (report.log_wait) names.insert(report.log_wait->awaited.begin(), report.log_wait->awaited.end());
   for (const LostReport::Member& member : report.members) {
-    if (member.state != "gone" && holders.contains(member.id)) names.insert(member.name);
+    if (member.state != coordinator::NodeState::gone && holders.contains(member.id)) names.insert(member.name);
   }
   std::erase_if(names, [&](const std::string& name) { return is_declared_gone(report, gone, name); });
   return {names.begin(), names.end()};

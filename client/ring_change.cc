@@ -28,8 +28,8 @@ std::string_view verb(RingChange::Kind kind) {
 bool has_number(RingChange::Kind kind) { return kind == RingChange::Kind::weight || kind == RingChange::Kind::copies; }
 
 bool is_out(const StatusReport::Member& member) {
-  const bool is_dead = member.state == "absent" && !member.placed;
-  return member.state == "gone" || ((member.state == "joining" || is_dead) && member.slots == 0);
+  const bool is_dead = member.state == NodeState::absent && !member.placed;
+  return member.state == NodeState::gone || ((member.state == NodeState::joining || is_dead) && member.slots == 0);
 }
 
 // The incarnations of a node and of its workers. The leader does not know that members are workers when none of them
@@ -38,7 +38,7 @@ std::vector<const StatusReport::Member*> members_named(const StatusReport& repor
   std::vector<const StatusReport::Member*> named, alike;
   for (const auto& member : report.members) {
     if (member.name == name || member.worker_of == name) named.push_back(&member);
-    if (member.state == "absent" && worker_number(member.name, name) != 0) alike.push_back(&member);
+    if (member.state == NodeState::absent && worker_number(member.name, name) != 0) alike.push_back(&member);
   }
   return named.empty() ? alike : named;
 }
@@ -66,8 +66,8 @@ bool is_in_effect(const RingChange& change, const StatusReport& report) {
     return std::all_of(named.begin(), named.end(), [](const auto* member) { return is_out(*member); });
   }
   return std::any_of(named.begin(), named.end(), [&](const auto* member) {
-    return change.kind == RingChange::Kind::add ? member->state == "up"
-                                                : member->state != "gone" && member->weight == change.number;
+    return change.kind == RingChange::Kind::add ? member->state == NodeState::up
+                                                : member->state != NodeState::gone && member->weight == change.number;
   });
 }
 
@@ -86,7 +86,7 @@ std::string idle_node(const StatusReport& report, const std::vector<std::string>
     // Another incarnation is still in the ring; the node takes its old places by itself.
     bool has_older_incarnation = false;
     for (const StatusReport::Member* const member : members_named(report, name)) {
-      if (member->state == "gone") continue;
+      if (member->state == NodeState::gone) continue;
       workers = std::max(workers, member->workers.value_or(1));
       if (is_out(*member) && member->lease_ms > 0) {
         ++idle;

@@ -33,6 +33,9 @@ bool read_value(const json::value& from, T& to) {
   } else if constexpr (std::is_same_v<T, std::string>) {
     if (!from.is_string()) return false;
     to = std::string_view(from.get_string());
+  } else if constexpr (std::is_enum_v<T>) {
+    if (!from.is_string()) return false;
+    to = coordinator::parse_state<T>(std::string_view(from.get_string()));
   } else if constexpr (requires { to.has_value(); }) {
     typename T::value_type value{};
     if (!read_value(from, value)) return false;

@@ -11,12 +11,18 @@
 
 namespace chainring::client {
 
+using coordinator::LogWaitState;
+using coordinator::NodeLogState;
+using coordinator::NodeState;
 using coordinator::PlanReport;
 using coordinator::ReshardReport;
+using coordinator::ReshardState;
 using coordinator::StatusReport;
+using coordinator::StopState;
+using coordinator::UpgradeState;
 
-// A field that is missing or has another type keeps its default, and unknown fields are ignored. So different versions
-// understand each other.
+// A field that is missing or has another type keeps its default, and unknown fields are ignored. A state of a later
+// release is read as `unknown`. So different versions understand each other.
 [[nodiscard]] Result<StatusReport> parse_status(std::string_view json);
 [[nodiscard]] Result<ReshardReport> parse_reshard(std::string_view json);
 [[nodiscard]] Result<PlanReport> parse_plan(std::string_view json);

@@ -219,6 +219,13 @@ void limit_socket_buffers(io::Network& network, const Settings& settings) {
   network.set_buffer_budget(bytes == MemoryBudget::kUnlimited ? 0 : static_cast<size_t>(bytes));
 }
 
+// Large pages that are partly used take about so much memory, which a small budget cannot spare [auto-fits].
+// Only the budget at the start counts: CONFIG SET does not change the size of pages.
+void fit_page_size(const MemoryBudget& budget) {
+  constexpr int64_t kLargePagesWasteBytes = 16 << 20;
+  if (budget.free_pages < kLargePagesWasteBytes) static_cast<void>(::prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0));
+}
+
 // Serves HTTP about `process`, unless the settings switch it off.
 Status serve_http(io::Loop& loop, const Settings& settings, const Process& process, Pages& pages, Log& log) {
   const std::optional<uint16_t> wanted = settings.http_port();
@@ -310,12 +317,6 @@ void explain_port_variable(const RoleCommand& command, Log& log) {
 int fail(const Settings& settings, const Status& status, Log* log) {
   log_fatal_error(settings, status, log);
   return console::kFailed;
-}
-
-// Large pages that are partly used take about so much memory, which a small budget cannot spare [auto-fits].
-void fit_page_size(const MemoryBudget& budget) {
-  constexpr int64_t kLargePagesWasteBytes = 16 << 20;
-  if (budget.free_pages < kLargePagesWasteBytes) static_cast<void>(::prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0));
 }
 
 }  // namespace

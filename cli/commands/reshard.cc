@@ -128,7 +128,8 @@ class Reshard {
     const Result<client::StatusReport> report = ring_.status();
     const int64_t held = report ? copies_held(*report) : 0;
     console::print_now(concat(outcome_text(change, held), known ? concat(": ", totals_text(last_)) : "", '\n'));
-    const bool is_repairing = report && (report->reshard.state == "moving" || !lack_of_room().empty());
+    const bool is_repairing =
+        report && (report->reshard.state == client::ReshardState::moving || !lack_of_room(report).empty());
     if (held > 0 && held < report->copies && !is_repairing)
       console::print_now(concat(few_copies_text(held, report->copies), '\n'));
     if (stops) return await_stop(change.name);
@@ -271,12 +272,12 @@ class Reshard {
         if (verdict == client::ChangeWatch::Verdict::unseen) return End::unseen;
         continue;
       }
-      if (report->state != "waiting") moved_at = now;
+      if (report->state != client::ReshardState::waiting) moved_at = now;
       if (command_.verb == ReshardCommand::Verb::cancel && now - moved_at > kRollbackWaitMax) {
         return end_with_note(display, concat("the change is cancelled, but some slots cannot move back yet (",
                                              report->trouble, "); see `chainring status`"));
       }
-      if (report->state == "paused" && !std::exchange(pause_reported, true)) {
+      if (report->state == client::ReshardState::paused && !std::exchange(pause_reported, true)) {
         display.end();
         print_note("resharding is paused; waiting for `chainring reshard resume` or `chainring reshard cancel`");
       }
@@ -305,8 +306,7 @@ class Reshard {
   }
 
   // Returns an empty text if no slots wait for memory.
-  std::string lack_of_room() {
-    const Result<client::StatusReport> report = ring_.status();
+  static std::string lack_of_room(const Result<client::StatusReport>& report) {
     if (!report) return {};
     for (const auto& problem : report->problems) {
       if (coordinator::is_kind(problem, protocol::Problem::copies_without_room))
@@ -323,7 +323,7 @@ class Reshard {
     if (!answer) return fail_asking(answer.status());
     if (!command_.no_wait) {
       if (follow(concat("rolling back ", before->change), nullptr) != End::idle) return console::kFailed;
-      if (const std::string lack = lack_of_room(); !lack.empty())
+      if (const std::string lack = lack_of_room(ring_.status()); !lack.empty())
         return fail(concat(before->change, " was rolled back as far as memory allows: ", lack));
     }
     console::print_now(concat(before->change, command_.no_wait ? " is being rolled back\n" : " was rolled back\n"));

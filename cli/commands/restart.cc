@@ -118,12 +118,13 @@ class Restart {
     const Micros patience = command_.timeout_seconds * kMicrosPerSecond;
     std::optional<client::StatusReport> report;
     std::vector<RunningService> missing;
-    std::string state;
+    client::StopState state = client::StopState::none;
     for (Micros end = io::read_mono() + patience; io::read_mono() < end;) {
       report = ask_status();
       missing = report ? not_restarted(services_, running_services(*report)) : services_;
       if (report && missing.empty() && report->slots.served == kSlotCount) return succeed(*report, began_at);
-      if (report && (report->stop.state == "loading" || report->stop.state == "saving")) {
+      if (report &&
+          (report->stop.state == client::StopState::loading || report->stop.state == client::StopState::saving)) {
         if (std::exchange(state, report->stop.state) != report->stop.state)
           console::print_now(concat(printable(report->stop.text), '\n'));
         end = io::read_mono() + patience;

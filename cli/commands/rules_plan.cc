@@ -5,6 +5,7 @@
 #include "base/quantity.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "coordinator/report/states.h"
 
 namespace chainring::cli {
 namespace {
@@ -31,7 +32,8 @@ RulesPlan read_rules_plan(const client::RedisReply& reply) {
 }
 
 RulesProgress read_rules_progress(const client::RedisReply& reply) {
-  return {.is_moving = rules_field(reply, "state").text == "moving",
+  const auto state = coordinator::parse_state<coordinator::RulesState>(rules_field(reply, "state").text);
+  return {.is_moving = state == coordinator::RulesState::moving,
           .keys = rules_field(reply, "keys").integer,
           .keys_moved = rules_field(reply, "keys_moved").integer,
           .slots_left = rules_field(reply, "slots_left").integer,

@@ -52,7 +52,7 @@ void use_addresses_of_up(const client::UpReport& up, client::StatusReport& repor
 // Returns the processes always in the same order. After an interrupted change, the first ones are therefore the
 // furthest ahead, and a value that they refuse is refused before any process has changed.
 std::vector<Process> processes_of(client::StatusReport report) {
-  std::erase_if(report.members, [](const auto& member) { return member.state == "gone"; });
+  std::erase_if(report.members, [](const auto& member) { return member.state == client::NodeState::gone; });
   std::vector<Process> all;
   const auto add_by_name = [&all](auto& group) {
     std::ranges::sort(group, {}, [](const auto& one) { return std::string_view(one.name); });

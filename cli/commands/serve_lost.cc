@@ -83,7 +83,7 @@ Result<LossProposal> propose_kept(const client::LostReport& report, const std::v
   }
   std::vector<std::string> awaited = report.may_have_kept.value_or(std::vector<std::string>());
   for (const client::LostReport::Member& member : report.members) {
-    if (holders.contains(member.id) && member.state != "gone") awaited.push_back(member.name);
+    if (holders.contains(member.id) && member.state != client::NodeState::gone) awaited.push_back(member.name);
   }
   std::erase_if(awaited, [&](const std::string& name) { return client::is_declared_gone(report, gone, name); });
   if (!awaited.empty()) {

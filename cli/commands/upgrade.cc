@@ -74,7 +74,8 @@ int run_upgrade(const UpgradeCommand& command) {
     console::print_now(upgrade_text(upgrade));
     return console::kDone;
   }
-  if (upgrade.state != "ready") return fail(printable(upgrade.text) + "\nNext: " + printable(upgrade.next));
+  if (upgrade.state != client::UpgradeState::ready)
+    return fail(printable(upgrade.text) + "\nNext: " + printable(upgrade.next));
   // The word `finish` is consent enough in a script.
   if (!command.yes && ::isatty(STDIN_FILENO) == 1 &&
       !console::confirm("The previous release cannot be put back afterwards. Finish the upgrade?"))

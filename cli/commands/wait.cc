@@ -67,7 +67,7 @@ class Wait {
     if (!moves) return on_error(*ring_, moves.status());
     const Micros asked_at = io::read_mono();
     meter_.add(*moves, asked_at);
-    if (moves->state == "moving") {
+    if (moves->state == client::ReshardState::moving) {
       reason_ = progress_line(moves->change.empty() ? "repair" : printable(moves->change), *moves, meter_);
       return std::nullopt;
     }

@@ -339,19 +339,19 @@ GroupRole RaftGroup::role() const {
   return listed && raft::is_voter(configuration, identity_.disk_id) ? GroupRole::voter : GroupRole::removed;
 }
 
-std::string_view RaftGroup::state_text() const {
-  if (!replica_->founded()) return "not founded";
+ReplicaState RaftGroup::replica_state() const {
+  if (!replica_->founded()) return ReplicaState::not_founded;
   switch (role()) {
     case GroupRole::waiting:
-      return "waiting";
+      return ReplicaState::waiting;
     case GroupRole::learner:
-      return "learner";
+      return ReplicaState::learner;
     case GroupRole::removed:
-      return "removed";
+      return ReplicaState::removed;
     case GroupRole::voter:
       break;
   }
-  return leading_ ? "leader" : "follower";
+  return leading_ ? ReplicaState::leader : ReplicaState::follower;
 }
 
 GroupView RaftGroup::view() const {

@@ -12,6 +12,7 @@
 #include "coordinator/group/group_change.h"
 #include "coordinator/group/group_links.h"
 #include "coordinator/group/identity.h"
+#include "coordinator/report/states.h"
 #include "coordinator/state/ring_state.h"
 #include "raft/replica.h"
 
@@ -84,7 +85,7 @@ class RaftGroup {
   [[nodiscard]] protocol::Probe probe() const;
   [[nodiscard]] GroupRole role() const;
   [[nodiscard]] GroupView view() const;
-  [[nodiscard]] std::string_view state_text() const;
+  [[nodiscard]] ReplicaState replica_state() const;
   [[nodiscard]] std::string awaited_founders() const;
   [[nodiscard]] Address own_address() const;
   [[nodiscard]] Address leader_address() const;  // without a host: no other one is known to lead

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "coordinator/report/states.h"
 
 namespace chainring::coordinator {
 
@@ -62,7 +63,7 @@ class JsonWriter {
     out_.append(value ? "true" : "false");
     return *this;
   }
-  // Writes a boolean, a finite number, a string, a vector or a described struct.
+  // Writes a boolean, a finite number, a string, a state, a vector or a described struct.
   template <class T>
   JsonWriter& write(const T& value) {
     if constexpr (std::is_same_v<T, bool>) {
@@ -75,6 +76,8 @@ class JsonWriter {
       return *this;
     } else if constexpr (std::is_same_v<T, std::string>) {
       return text(value);
+    } else if constexpr (std::is_enum_v<T>) {
+      return text(state_name(value));
     } else if constexpr (requires { value.begin(); }) {
       begin_array();
       for (const auto& item : value) write(item);

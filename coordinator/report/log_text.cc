@@ -16,10 +16,10 @@ std::string with_zeros(int64_t number, size_t width) {
   return std::string(width - digits.size(), '0') + digits;
 }
 
-std::string_view whether_it_counts(std::string_view verdict) {
-  if (verdict == "counts" || verdict == "doubtful") return "yes";
-  if (verdict == "incomplete") return "in part";
-  return verdict == "awaited" || verdict == "unread" ? "unknown" : "no";
+std::string_view whether_it_counts(LogVerdict verdict) {
+  if (verdict == LogVerdict::counts || verdict == LogVerdict::doubtful) return "yes";
+  if (verdict == LogVerdict::incomplete) return "in part";
+  return verdict == LogVerdict::awaited || verdict == LogVerdict::unread ? "unknown" : "no";
 }
 
 }  // namespace

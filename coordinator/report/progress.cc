@@ -52,7 +52,7 @@ std::string progress_line(std::string_view label, const ReshardReport& report, c
   // Until the leader has computed the new move, it still reports the bytes of the previous one.
   const bool has_begun = report.slots_total > 0;
   if (has_begun) append_text(line, "  ", bytes_text(report.bytes_copied));
-  if (report.state == "paused") return concat(line, "  paused");
+  if (report.state == ReshardState::paused) return concat(line, "  paused");
   if (!report.trouble.empty()) {
     return concat(line, report.trouble.starts_with("waiting ") ? "  " : "  waiting: ", printable(report.trouble));
   }

@@ -13,6 +13,8 @@
 #include <string>
 #include <vector>
 
+#include "coordinator/report/states.h"
+
 namespace chainring::coordinator {
 
 // The reply to RING RESHARD, which is also a part of the status.
@@ -23,7 +25,7 @@ struct ReshardReport {
     std::optional<int64_t> bytes_copied;
     int64_t took_ms = 0;
   };
-  std::string state;   // idle, moving, paused, waiting
+  ReshardState state = ReshardState::idle;
   std::string change;  // "add n4"; empty when idle, and during a repair
   int64_t slots_total = 0, slots_left = 0, copying = 0;
   int64_t keys_copied = 0, bytes_copied = 0, running_ms = 0;
@@ -32,7 +34,7 @@ struct ReshardReport {
   std::optional<Last> last;         // the totals of the last finished change
   std::optional<bool> paused = {};  // true: an operator has paused resharding, even if nothing is to move
 
-  [[nodiscard]] bool idle() const { return state.empty() || state == "idle"; }
+  [[nodiscard]] bool idle() const { return state == ReshardState::idle; }
 };
 BOOST_DESCRIBE_STRUCT(ReshardReport::Last, (), (change, slots, bytes_copied, took_ms))
 BOOST_DESCRIBE_STRUCT(ReshardReport, (),
@@ -56,12 +58,11 @@ BOOST_DESCRIBE_STRUCT(Figures, (),
 struct LogWaitReport {
   struct Log {
     std::string node;
-    // counts, doubtful, incomplete, damaged, behind, too_short, outdated, missing, unread, awaited, given_up, off
-    std::string verdict;
+    LogVerdict verdict = LogVerdict::unknown;
     std::optional<int64_t> ends_at_ms;  // a time of keys
     std::string text;                   // explains the verdict; may be empty
   };
-  std::string state;  // waiting, reading, loading, stuck
+  LogWaitState state = LogWaitState::unknown;
   int64_t slots = 0;
   std::string text;  // one line
   // The rest is set only in the states "waiting" and "stuck".
@@ -81,14 +82,14 @@ struct UpgradeReport {
     int64_t wire_version = 0;            // the newest one that it speaks
     std::vector<std::string> processes;  // such as "node n1"
   };
-  std::string state = "none";                  // mixed: some process lacks the new release; ready: it can be finished
+  UpgradeState state = UpgradeState::none;
   int64_t wire_version = 0;                    // of the cluster
   std::vector<Release> releases;               // the oldest first
   std::vector<std::string> unheard;            // processes of the cluster whose release the leader does not know
   std::string text, next;                      // as in a problem; empty in the state "none"
   std::optional<std::string> restarting = {};  // the process that was ordered to restart, and is not back yet
 
-  [[nodiscard]] bool is_under_way() const { return state != "none"; }
+  [[nodiscard]] bool is_under_way() const { return state != UpgradeState::none; }
 };
 BOOST_DESCRIBE_STRUCT(UpgradeReport::Release, (), (release, wire_version, processes))
 BOOST_DESCRIBE_STRUCT(UpgradeReport, (), (state, wire_version, releases, unheard, text, next, restarting))
@@ -100,7 +101,7 @@ struct HitCurveReport {
     uint64_t memory_bytes = 0;   // of all nodes
     double hit_ratio = 0;
   };
-  std::string state;               // estimated, too_few_reads, warming_up, no_eviction, upgrading
+  HitCurveState state = HitCurveState::unknown;
   std::string text;                // one sentence
   std::vector<Point> points = {};  // only in the state "estimated"
 };
@@ -112,7 +113,7 @@ struct StatusSummary {
   struct Coordinator {
     std::string name, host;
     int64_t port = 0;
-    std::string state;          // leader, follower, learner, catching up, leaving, unreachable
+    CoordinatorState state = CoordinatorState::unknown;
     uint64_t applied = 0;       // the leader's last applied log index, or the last one that another has acknowledged
     int64_t last_heard_ms = 0;  // -1: never
     bool voter = true;
@@ -134,7 +135,7 @@ struct StatusSummary {
     int64_t id = 0;
     std::string name, incarnation, host;
     int64_t port = 0;
-    std::string state;  // joining, up, absent, leaving, gone
+    NodeState state = NodeState::unknown;
     int64_t lease_ms = 0;
     bool renewed = false;
     int64_t head_slots = 0, slots = 0, weight = 0;
@@ -144,7 +145,7 @@ struct StatusSummary {
     std::optional<Latency> reads, writes;
     std::optional<std::string> worker_of = {};    // the name of its node, if that runs as several workers
     std::optional<int64_t> workers = {};          // how many that node runs
-    std::optional<std::string> log = {};          // starting, counts, behind; none: it writes no append-only log
+    std::optional<NodeLogState> log = {};         // none: it writes no append-only log
     std::optional<std::string> log_trouble = {};  // why its log is behind
     std::optional<std::string> outside = {};      // why it has no place despite `join yes`, and what gives it one
     std::optional<bool> ready = {};               // true: the leader has found it ready
@@ -179,7 +180,7 @@ struct StatusSummary {
   };
   // The data that is kept across a graceful shutdown.
   struct Stop {
-    std::string state = "none";                      // or saving, saved, loading, waiting
+    StopState state = StopState::none;
     int64_t sealed = 0, saved = 0, on_one_disk = 0;  // numbers of slots
     int64_t missing = 0;                             // slots whose files no running node has or is looking for
     uint64_t keys = 0;                               // as counted by their heads
@@ -347,7 +348,7 @@ struct LostReport {
     int64_t id = 0;
     std::string name, host;
     int64_t port = 0;
-    std::string state;  // gone, absent
+    NodeState state = NodeState::unknown;  // gone or absent
     int64_t slots = 0, lapsed_ms = 0;
   };
   struct Kept {

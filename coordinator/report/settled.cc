@@ -24,7 +24,7 @@ std::string why_unsettled(const StatusSummary& status) {
       return printable(concat(problem.what, ". Next: ", problem.next));
   }
   if (status.scaling && !status.scaling->unsettled.empty()) return printable(status.scaling->unsettled);
-  if (status.reshard.state == "paused") return kReshardingIsPaused;
+  if (status.reshard.state == ReshardState::paused) return kReshardingIsPaused;
   if (!status.reshard.idle()) return printable(reshard_text(status.reshard));
   if (status.slots.served < kSlotCount) return concat(status.slots.served, " of ", kSlotCount, " slots are served");
   return {};

@@ -31,8 +31,8 @@ std::string chain_text(const std::vector<std::string>& chain) {
 std::string coordinators_text(const StatusReport& report) {
   TextTable table({"COORDINATOR", "ADDRESS", "STATE", "APPLIED", "HEARD"});
   for (const auto& one : report.coordinators) {
-    table.add({one.name, address(one.host, one.port), one.state, concat(one.applied),
-               one.state == "leader" ? "-" : ago(one.last_heard_ms)});
+    table.add({one.name, address(one.host, one.port), std::string(state_name(one.state)), concat(one.applied),
+               one.state == CoordinatorState::leader ? "-" : ago(one.last_heard_ms)});
   }
   return table.text();
 }
@@ -86,7 +86,7 @@ std::string members_text(const StatusReport& report) {
     const StatusReport::Member& one = *member;
     std::vector<std::string> row = {one.name,
                                     address(one.host, one.port),
-                                    one.state,
+                                    std::string(state_name(one.state)),
                                     one.incarnation.substr(0, kIncarnationDigits),
                                     one.lease_ms > 0 ? concat(one.lease_ms, " ms") : "lapsed",
                                     concat(one.head_slots),
@@ -96,7 +96,8 @@ std::string members_text(const StatusReport& report) {
                                     one.load ? concat(one.load->keys) : "-",
                                     one.load ? memory_text(*one.load) : "-"};
     if (report.load.kept_bytes > 0) row.push_back(one.load ? kept_bytes_text(*one.load) : "-");
-    if (has_logs) row.push_back(one.state == "gone" ? "-" : one.log.value_or("off"));
+    if (has_logs)
+      row.emplace_back(one.state == NodeState::gone ? "-" : state_name(one.log.value_or(NodeLogState::off)));
     table.add(std::move(row));
   }
   return table.text();
@@ -104,18 +105,18 @@ std::string members_text(const StatusReport& report) {
 
 // Explains the state of a member that is not "up".
 std::string explain_state(const StatusReport::Member& member, bool lacks_room) {
-  if (member.state == "joining") {
+  if (member.state == NodeState::joining) {
     if (member.outside) return printable(*member.outside);
     if (member.slots == 0 && member.placed) return "has a place in the ring, and waits for its slots";
     return member.slots == 0 ? "has registered and is not in the ring; `chainring reshard add` gives it slots"
                              : "is receiving slots";
   }
-  if (member.state == "leaving" && member.slots > 0 && lacks_room)
+  if (member.state == NodeState::leaving && member.slots > 0 && lacks_room)
     return "keeps its slots until other nodes have free memory for them; do not stop it yet";
-  if (member.state == "leaving") return "is handing over its slots, and then leaves the ring";
-  if (member.state == "gone")
+  if (member.state == NodeState::leaving) return "is handing over its slots, and then leaves the ring";
+  if (member.state == NodeState::gone)
     return "will not come back as this process; the chains that contain it are waiting to be changed";
-  if (member.state != "absent") return "";
+  if (member.state != NodeState::absent) return "";
   if (member.slots == 0 && !member.placed) return "has lost its lease; it is not in the ring, and will be forgotten";
   return member.slots == 0
              ? "has lost its lease; its chains continue without it, and it is removed unless it comes back"
@@ -248,7 +249,7 @@ std::string wanted_nodes_text(const StatusReport& report) {
   if (!scaling.wanted && scaling.count_trouble.empty()) return "";
   std::set<std::string> leaving;
   for (const auto& member : report.members) {
-    if (member.state == "leaving" && member.slots > 0) leaving.insert(member.worker_of.value_or(member.name));
+    if (member.state == NodeState::leaving && member.slots > 0) leaving.insert(member.worker_of.value_or(member.name));
   }
   const std::string_view still =
       leaving.size() == 1 ? " more is leaving and still holds slots" : " more are leaving and still hold slots";

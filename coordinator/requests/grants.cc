@@ -46,8 +46,8 @@ void Grants::on_heartbeat(ConnId conn, Peer& peer, const protocol::Frame& frame)
   group_.clock().learn(heartbeat->time_ms, env_.now);
   const Member* const member = ring_.members().find(heartbeat->incarnation);
   if (member == nullptr) return register_member(conn, *heartbeat);
-  // A member that is gone ends when the cluster map stops listing it. This node has never seen a map that listed it,
-  // so it would wait for a lease for ever [new-incarnation].
+  // A member that is gone exits when a new cluster map stops listing it. This node has applied the newest map and
+  // still runs, as happens if it missed every map that listed it. It would wait for a lease for ever [new-incarnation].
   if (member->gone() && !heartbeat->leaving && heartbeat->applied == ring_.version())
     return env_.send(conn, FrameType::restart, protocol::RestartOrder{});
   group_.clock().on_node_reading(member->listed.id, heartbeat->wall_ms, env_.now.mono);

@@ -165,7 +165,7 @@ Status check_awaited_logs(const RingState& ring, const LeaseBook& leases, Micros
   return {};
 }
 
-bool no_log_counts(const std::optional<LogWaitReport>& logs) { return logs && logs->state == "stuck"; }
+bool no_log_counts(const std::optional<LogWaitReport>& logs) { return logs && logs->state == LogWaitState::stuck; }
 
 // Whether the range is loaded by itself once its members are gone [crash-seal, logs-together].
 bool is_on_disk(const RingState& ring, const TableRange& range, const std::optional<LogWaitReport>& logs) {
@@ -202,7 +202,7 @@ std::string lost_json(const RingState& ring, const LeaseBook& leases, Micros now
     if (holder == nullptr) continue;
     const Millis lapsed_ms = std::max<Micros>(0, now - leases.ends(id)) / kMicrosPerMilli;
     report.members.push_back({id, holder->listed.name, holder->listed.host, holder->listed.port,
-                              holder->gone() ? "gone" : "absent", slots, lapsed_ms});
+                              holder->gone() ? NodeState::gone : NodeState::absent, slots, lapsed_ms});
   }
   if (auto names = absent_keepers(ring); report.slots > 0 && !names.empty()) report.may_have_kept = std::move(names);
   if (auto names = absent_parents(ring.members()); report.slots > 0 && !names.empty())

@@ -18,7 +18,8 @@
 #include "coordinator/health/lease.h"
 #include "coordinator/report/reports.h"
 #include "coordinator/ring/kept_book.h"
-#include "coordinator/state/entries.h"
+#include "coordinator/state/entries/disk_entries.h"
+#include "coordinator/state/entries/ring_entries.h"
 #include "coordinator/state/ring_state.h"
 
 namespace chainring::coordinator {

@@ -16,7 +16,7 @@
 #include "base/settings/settings.h"
 #include "base/time.h"
 #include "coordinator/report/reports.h"
-#include "coordinator/state/entries.h"
+#include "coordinator/state/entries/cluster_entries.h"
 #include "protocol/wire/messages.h"
 
 namespace chainring::coordinator {

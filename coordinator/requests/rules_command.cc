@@ -3,6 +3,7 @@
 #include <variant>
 
 #include "base/text.h"
+#include "coordinator/report/states.h"
 #include "protocol/reply.h"
 
 namespace chainring::coordinator {
@@ -22,10 +23,10 @@ std::string figures_reply(std::initializer_list<NamedFigure> figures) {
   return reply;
 }
 
-std::string_view state_of_rules(const RingState& ring) {
-  if (ring.rules_change().since == 0) return "idle";
-  if (ring.is_moving_keys()) return "moving";
-  return ring.holds_keys_back() ? "checking" : "counting";
+RulesState state_of_rules(const RingState& ring) {
+  if (ring.rules_change().since == 0) return RulesState::idle;
+  if (ring.is_moving_keys()) return RulesState::moving;
+  return ring.holds_keys_back() ? RulesState::checking : RulesState::counting;
 }
 
 }  // namespace
@@ -54,7 +55,7 @@ std::string plan_reply(const protocol::MoveEstimate& estimate) {
 }
 
 std::string rules_status_reply(const RingState& ring, const RulesCheck::Progress& progress) {
-  return figures_reply({{"state", state_of_rules(ring)},
+  return figures_reply({{"state", state_name(state_of_rules(ring))},
                         {"keys", ring.key_move().keys},
                         {"keys_moved", progress.keys_moved},
                         {"slots_left", uint64_t{progress.slots_left}},

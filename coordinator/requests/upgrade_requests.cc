@@ -28,7 +28,7 @@ void UpgradeRequests::finish(const LeaderRequest& request) {
     return replies_.error(request.origin, protocol::errors::kSyntax);
   const UpgradeReport upgrade = upgrade_status(env_.version(), state_.ring(), group_, peers_);
   if (!upgrade.is_under_way()) return replies_.done(request.origin, "+OK\r\n");
-  if (upgrade.state != "ready") return replies_.error(request.origin, concat("ERR ", upgrade.text));
+  if (upgrade.state != UpgradeState::ready) return replies_.error(request.origin, concat("ERR ", upgrade.text));
   const Micros quiet_for = env_.now.mono - std::max(leads_since_, peers_.older_link_closed_at());
   if (quiet_for < kRoutersLinkWithinLeases * env_.micros(Setting::lease_ms)) {
     return replies_.error(request.origin, "TRYAGAIN the leader may not have heard from all routers yet");

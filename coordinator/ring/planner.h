@@ -16,7 +16,7 @@
 #include "base/time.h"
 #include "coordinator/health/lease.h"
 #include "coordinator/ring/kept_book.h"
-#include "coordinator/state/entries.h"
+#include "coordinator/state/entries/ring_entries.h"
 #include "coordinator/state/ring_state.h"
 #include "ring/placement.h"
 

@@ -12,7 +12,7 @@
 #include "base/time.h"
 #include "coordinator/health/lease.h"
 #include "coordinator/locks/lock_walks.h"
-#include "coordinator/state/entries.h"
+#include "coordinator/state/entries/ring_entries.h"
 #include "coordinator/state/ring_state.h"
 
 namespace chainring::coordinator {

@@ -3,6 +3,7 @@
 // Replicated, pure and deterministic. Thread-safety: a plain value. Limits: one note for each member.
 #pragma once
 
+#include "coordinator/state/entries/disk_entries.h"
 #include "coordinator/state/members.h"
 
 namespace chainring::coordinator {

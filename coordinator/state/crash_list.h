@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "coordinator/state/entries.h"
+#include "coordinator/state/entries/shared_entries.h"
 #include "protocol/wire/crash_messages.h"
 
 namespace chainring::coordinator {

@@ -11,7 +11,7 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "coordinator/state/entries.h"
+#include "coordinator/state/entries/shared_entries.h"
 
 namespace chainring::coordinator {
 

@@ -4,6 +4,7 @@
 // Replicated, pure and deterministic. Thread-safety: a plain value.
 #pragma once
 
+#include "coordinator/state/entries/disk_entries.h"
 #include "coordinator/state/ranges.h"
 
 namespace chainring::coordinator {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "coordinator/state/entries.h"
+#include "coordinator/state/entries/ring_entries.h"
 #include "protocol/wire/messages.h"
 
 namespace chainring::coordinator {

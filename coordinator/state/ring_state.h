@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "coordinator/state/entries/cluster_entries.h"
 #include "coordinator/state/reshard.h"
 #include "coordinator/state/roster.h"
 #include "coordinator/state/stop_note.h"

@@ -11,7 +11,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "coordinator/locks/lock_commands.h"
-#include "coordinator/state/entries.h"
+#include "coordinator/state/entries/shared_entries.h"
 #include "engine/script/catalogue.h"
 #include "protocol/wire/messages.h"
 

@@ -12,7 +12,7 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "coordinator/locks/lock_commands.h"
-#include "coordinator/state/entries.h"
+#include "coordinator/state/entries/shared_entries.h"
 #include "protocol/wire/messages.h"
 
 namespace chainring::coordinator {

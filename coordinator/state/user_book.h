@@ -7,7 +7,7 @@
 #include <cstdint>
 
 #include "coordinator/locks/lock_commands.h"
-#include "coordinator/state/entries.h"
+#include "coordinator/state/entries/shared_entries.h"
 #include "protocol/users/users.h"
 
 namespace chainring::coordinator {

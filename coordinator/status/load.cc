@@ -54,14 +54,15 @@ HitCurveReport hit_curve(const RingState& ring, const StatusFacts& facts) {
   constexpr uint64_t kSimulatedReadsMin = 1000;
   constexpr uint64_t kReadsPerUnexplainedMin = 20;
   if (facts.upgrade && facts.upgrade->wire_version < kUsageVersion)
-    return {"upgrading", "The hit ratio at other sizes is estimated once the upgrade is finished."};
+    return {HitCurveState::upgrading, "The hit ratio at other sizes is estimated once the upgrade is finished."};
   protocol::CurveCounts sum{.more_hits = std::vector<int64_t>(protocol::kCurveSizes.size())};
   uint64_t memory = 0;
   for (const Member& member : ring.members()) {
     if (!is_in_ring(member) || !tells_load(member, facts)) continue;
     const protocol::NodeLoad& load = facts.loads.at(member.listed.id);
     if (!load.evicts || load.memory_max == 0)
-      return {"no_eviction", "The hit ratio at other sizes is estimated only with maxmemory and a policy that evicts."};
+      return {HitCurveState::no_eviction,
+              "The hit ratio at other sizes is estimated only with maxmemory and a policy that evicts."};
     memory += load.memory_max;
     if (load.curve.more_hits.size() != sum.more_hits.size()) continue;
     sum.reads += load.curve.reads;
@@ -71,11 +72,11 @@ HitCurveReport hit_curve(const RingState& ring, const StatusFacts& facts) {
     for (size_t i = 0; i < sum.more_hits.size(); ++i) sum.more_hits[i] += load.curve.more_hits[i];
   }
   if (std::min(sum.simulated, sum.reads) < kSimulatedReadsMin)
-    return {"too_few_reads", "There were too few reads to estimate the hit ratio at other sizes."};
+    return {HitCurveState::too_few_reads, "There were too few reads to estimate the hit ratio at other sizes."};
   if (sum.unexplained > sum.reads / kReadsPerUnexplainedMin)
-    return {"warming_up",
+    return {HitCurveState::warming_up,
             "The estimate of the hit ratio at other sizes needs more reads, because it began with a filled cache."};
-  HitCurveReport report{"estimated", ""};
+  HitCurveReport report{HitCurveState::estimated, ""};
   std::map<uint32_t, std::string> texts;
   for (size_t i = 0; i < sum.more_hits.size(); ++i) {
     const uint32_t size = protocol::kCurveSizes.at(i);

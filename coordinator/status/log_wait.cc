@@ -70,26 +70,28 @@ LogLine judge_surveyed(std::string node, const AppendLogNote& note, const DiskCo
   for_each_logged_slot(log, needed, [&](uint32_t, const CopyRun& run) {
     if (run.until == CopyRun::kToTheEnd && lacking > 0) --lacking;
   });
-  const auto line = [&](const char* verdict, std::string text) {
+  const auto line = [&](LogVerdict verdict, std::string text) {
     if (!log.trouble.empty()) append_text(text, text.empty() ? "" : "; ", printable(log.trouble));
     return LogLine{node, verdict, log.ends_at == 0 ? std::nullopt : std::optional(log.ends_at), std::move(text)};
   };
   const LogWorth worth = worth_of(note, log);
-  if (worth == LogWorth::behind) return line("behind", std::string(why_it_did_not_count(note)));
+  if (worth == LogWorth::behind) return line(LogVerdict::behind, std::string(why_it_did_not_count(note)));
   if (worth == LogWorth::too_short) {
-    return line("too_short", concat("it is an old copy or is damaged: it ends at byte ", log.length, ", but ",
-                                    note.length_demanded, " bytes had been synced"));
+    return line(LogVerdict::too_short, concat("it is an old copy or is damaged: it ends at byte ", log.length, ", but ",
+                                              note.length_demanded, " bytes had been synced"));
   }
   if (lacking > 0)
-    return line(lacking == needed.count() ? "damaged" : "incomplete", concat("it lacks ", lacking, " of its slots"));
-  if (worth == LogWorth::doubtful) return line("doubtful", "it is shorter than its node had last reported as synced");
-  return line("counts", "");
+    return line(lacking == needed.count() ? LogVerdict::damaged : LogVerdict::incomplete,
+                concat("it lacks ", lacking, " of its slots"));
+  if (worth == LogWorth::doubtful)
+    return line(LogVerdict::doubtful, "it is shorter than its node had last reported as synced");
+  return line(LogVerdict::counts, "");
 }
 
 LogLine judge_log_of(const RingState& ring, const SealPlanner::Reports& reports, const Member& writer,
                      const Slots& needed) {
   const std::string& node = writer.listed.name;
-  const auto line = [&](const char* verdict, const char* text) { return LogLine{node, verdict, std::nullopt, text}; };
+  const auto line = [&](LogVerdict verdict, const char* text) { return LogLine{node, verdict, std::nullopt, text}; };
   const AppendLogNote* const note = ring.stop().append_logs.of(writer.listed.id);
   const protocol::DiskReport* const found = report_at(ring.members().newest(node), reports);
   if (found != nullptr && found->has_surveyed && note != nullptr) {
@@ -97,12 +99,13 @@ LogLine judge_log_of(const RingState& ring, const SealPlanner::Reports& reports,
       if (copy.is_log && copy.writer == writer.listed.incarnation) return judge_surveyed(node, *note, copy, needed);
     }
   }
-  if (note == nullptr || note->status.state == LogState::off) return line("off", "the node had appendonly no");
-  if (found == nullptr && note->is_given_up) return line("given_up", "the node was declared gone");
-  if (found == nullptr && writer.gone()) return line("awaited", "the node does not run");
-  if (found == nullptr) return line("awaited", "the node is absent, and may still have the slots in memory");
-  if (!found->has_surveyed) return line("unread", "the node has not read its logs yet");
-  return line("missing", "the directory of the node has no log of its last process");
+  if (note == nullptr || note->status.state == LogState::off)
+    return line(LogVerdict::off, "the node had appendonly no");
+  if (found == nullptr && note->is_given_up) return line(LogVerdict::given_up, "the node was declared gone");
+  if (found == nullptr && writer.gone()) return line(LogVerdict::awaited, "the node does not run");
+  if (found == nullptr) return line(LogVerdict::awaited, "the node is absent, and may still have the slots in memory");
+  if (!found->has_surveyed) return line(LogVerdict::unread, "the node has not read its logs yet");
+  return line(LogVerdict::missing, "the directory of the node has no log of its last process");
 }
 
 // Adds the newest log of each node whose writer is in none of the chains, and what [serve-older] would lead to. The
@@ -125,7 +128,8 @@ void add_older_logs(const RingState& ring, const SealPlanner::Reports& reports, 
         if (needed == writers.end()) newest = std::max(newest.value_or(0), log.ends_at);
       });
     }
-    if (newest) wait.logs.push_back({reader.listed.name, "outdated", newest, "the slots were served on without it"});
+    if (newest)
+      wait.logs.push_back({reader.listed.name, LogVerdict::outdated, newest, "the slots were served on without it"});
   }
   wait.in_no_log = static_cast<int64_t>((waiting & ~logged).count());
   for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
@@ -135,7 +139,7 @@ void add_older_logs(const RingState& ring, const SealPlanner::Reports& reports, 
 
 void explain_awaiting(const RingState& ring, LogWait& wait) {
   const std::string names = join_with(", ", wait.awaited);
-  wait.state = "waiting";
+  wait.state = LogWaitState::waiting;
   wait.text = concat("no running node holds ", quantity_text(wait.slots, "slot"),
                      ", and the append-only logs are used only when all their nodes have been started again: they wait "
                      "for ",
@@ -148,7 +152,7 @@ void explain_awaiting(const RingState& ring, LogWait& wait) {
 
 void explain_stuck(LogWait& wait) {
   constexpr size_t kReasonsMax = 8;
-  wait.state = "stuck";
+  wait.state = LogWaitState::stuck;
   wait.text = concat("no append-only log counts for ", quantity_text(wait.slots, "slot"));
   for (size_t i = 0; i < std::min(wait.logs.size(), kReasonsMax); ++i) {
     const LogLine& log = wait.logs[i];
@@ -189,11 +193,11 @@ std::optional<LogWait> log_wait(const RingState& ring, const StartPlanner& plann
     std::ranges::stable_sort(wait.logs, {}, &LogLine::node);
     is_stuck ? explain_stuck(wait) : explain_awaiting(ring, wait);
   } else if (progress.phase == awaiting || progress.phase == surveying) {
-    wait.state = "reading";
+    wait.state = LogWaitState::reading;
     wait.text = concat("the nodes are reading their append-only logs, to find the latest one for ",
                        quantity_text(wait.slots, "slot"));
   } else {
-    wait.state = "loading";
+    wait.state = LogWaitState::loading;
     wait.text = concat("the nodes are loading ", quantity_text(wait.slots, "slot"), " from their append-only logs");
   }
   return wait;

@@ -47,7 +47,7 @@ void write_presence(const RingState& ring, const StatusFacts& facts, std::option
   // Two disks can have one name while a coordinator is replaced, and a name must have only one sample.
   std::map<std::string_view, bool> voters;
   for (const CoordinatorStatus& coordinator : facts.coordinators) {
-    if (coordinator.voter) voters[coordinator.name] |= coordinator.state != "unreachable";
+    if (coordinator.voter) voters[coordinator.name] |= coordinator.state != CoordinatorState::unreachable;
   }
   out.declare(Metric::coordinator_voter_up);
   for (const auto& [name, is_up] : voters) out.value(Metric::coordinator_voter_up, is_up ? 1 : 0, {name});

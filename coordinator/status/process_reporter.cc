@@ -10,10 +10,12 @@ namespace chainring::coordinator {
 namespace {
 
 void members_by_state(const RingState& ring, MetricsWriter& out) {
-  std::array<uint64_t, kMemberStateNames.size()> counts{};
-  for (const Member& member : ring.members()) ++counts.at(static_cast<size_t>(member.listed.state));
-  for (size_t i = 0; i < kMemberStateNames.size(); ++i)
-    out.value(Metric::coordinator_members, counts.at(i), {kMemberStateNames.at(i)});
+  std::array<uint64_t, kNamesOfStates<NodeState>.size()> counts{};
+  for (const Member& member : ring.members()) ++counts.at(static_cast<size_t>(reported_state(member.listed.state)));
+  for (size_t i = 0; i < counts.size(); ++i) {
+    if (static_cast<NodeState>(i) == NodeState::unknown) continue;
+    out.value(Metric::coordinator_members, counts.at(i), {kNamesOfStates<NodeState>.at(i)});
+  }
 }
 
 // The number of grants so far: the part of the last fencing token below the cluster's generation [token-counter].
@@ -51,7 +53,7 @@ void ProcessReporter::info(std::string_view section, session::InfoWriter& out) c
   }
   if (!equals_ignoring_case(section, "chainring")) return;
   out.field("chainring_coordinator", group_.self().id);
-  out.field("chainring_coordinator_state", group_.state_text());
+  out.field("chainring_coordinator_state", state_name(group_.replica_state()));
   out.field("chainring_awaited_coordinators", group_.awaited_founders());
   out.field(peer::kCoordinatorsField,
             peer::coordinator_list(addresses_to_ask(group_.identity().roster), env_.settings));

@@ -40,7 +40,7 @@ void reshard(const RingState& ring, const StatusFacts& facts, MetricsWriter& out
 
 void log_slots_by_state(const RingState& ring, const StatusFacts& facts, MetricsWriter& out) {
   const int64_t waiting = facts.stop.logs ? facts.stop.logs->slots : 0;
-  const bool is_stuck = facts.stop.logs && facts.stop.logs->state == "stuck";
+  const bool is_stuck = facts.stop.logs && facts.stop.logs->state == LogWaitState::stuck;
   out.value(Metric::coordinator_log_slots, slots_with_all_logs_behind(ring), {"behind"});
   out.value(Metric::coordinator_log_slots, is_stuck ? 0 : waiting, {"waiting"});
   out.value(Metric::coordinator_log_slots, is_stuck ? waiting : 0, {"stuck"});
@@ -100,7 +100,8 @@ void Reporter::metrics(MetricsWriter& out) const {
 }
 
 CoordinatorStatus Reporter::status_of(const ListedCoordinator& listed) const {
-  CoordinatorStatus status{{listed.name, listed.host, listed.port, "leader", group_.replica().applied()}};
+  CoordinatorStatus status{
+      {listed.name, listed.host, listed.port, CoordinatorState::leader, group_.replica().applied()}};
   status.voter = raft::is_voter(group_.replica().configuration(), listed.disk_id);
   if (listed.disk_id == group_.identity().disk_id) {
     status.incarnation = hex(group_.self().incarnation);
@@ -109,19 +110,20 @@ CoordinatorStatus Reporter::status_of(const ListedCoordinator& listed) const {
     const GroupLinks::Other* other = group_.links().find(listed.disk_id);
     const Micros heard_at = other == nullptr ? -1 : other->heard_at;
     const bool caught_up = group_.replica().core()->has_caught_up(listed.disk_id);
-    status.state = !group_.is_heard(listed) ? "unreachable"
-                   : status.voter           ? "follower"
-                   : caught_up              ? "learner"
-                                            : "catching up";
+    status.state = !group_.is_heard(listed) ? CoordinatorState::unreachable
+                   : status.voter           ? CoordinatorState::follower
+                   : caught_up              ? CoordinatorState::learner
+                                            : CoordinatorState::catching_up;
     if (other != nullptr && other->link->up()) {
       status.incarnation = hex(other->link->theirs().incarnation);
-      if (status.state == "follower" && caught_up && !other->ending) status.ready = true;
+      if (status.state == CoordinatorState::follower && caught_up && !other->ending) status.ready = true;
     }
     status.applied = other == nullptr ? 0 : other->matched;
     status.last_heard_ms = heard_at < 0 ? -1 : (env_.now.mono - heard_at) / kMicrosPerMilli;
   }
   status.clock_ahead_ms = group_.clock_ahead(listed.disk_id);
-  if (listed.standing == Standing::leaving && status.state != "unreachable") status.state = "leaving";
+  if (listed.standing == Standing::leaving && status.state != CoordinatorState::unreachable)
+    status.state = CoordinatorState::leaving;
   for (const auto& [conn, peer] : peers_.all()) {
     const bool has_its_name = peer.who.role == PeerRole::coordinator && peer.who.id == listed.name;
     if (has_its_name && peer.holds_name && peer.disk_id != 0 && peer.disk_id != listed.disk_id) {
@@ -168,7 +170,7 @@ void Reporter::log_stop() {
   if (std::exchange(stop_logged_, status.text) == status.text || status.text.empty()) return;
   if (!logs || logs->next.empty() || logs->text != status.text) return env_.log.info(status.text);
   const std::string line = concat(logs->text, ". Next: ", logs->next);
-  logs->state == "stuck" ? env_.log.error(line) : env_.log.warning(line);
+  logs->state == LogWaitState::stuck ? env_.log.error(line) : env_.log.warning(line);
 }
 
 void Reporter::add_credentials(StatusFacts& facts) const {

@@ -7,7 +7,7 @@
 
 #include "base/result.h"
 #include "coordinator/ring/target_planner.h"
-#include "coordinator/state/entries.h"
+#include "coordinator/state/entries/ring_entries.h"
 #include "coordinator/state/ring_state.h"
 
 namespace chainring::coordinator {

@@ -10,7 +10,6 @@
 #include "coordinator/status/rule_suggestions.h"
 #include "coordinator/status/status_problems.h"
 #include "protocol/wire/frame.h"
-#include "protocol/wire/log_state_names.h"
 #include "ring/table.h"
 #include "session/quarantine/request_digest.h"
 
@@ -66,6 +65,20 @@ std::vector<StatusReport::HotSlot> hot_slots(const RingState& ring, const Status
   return slots;
 }
 
+NodeLogState reported_log_state(protocol::LogState state) {
+  switch (state) {
+    case protocol::LogState::off:
+      return NodeLogState::off;
+    case protocol::LogState::starting:
+      return NodeLogState::starting;
+    case protocol::LogState::counts:
+      return NodeLogState::counts;
+    case protocol::LogState::behind:
+      return NodeLogState::behind;
+  }
+  return NodeLogState::unknown;
+}
+
 bool is_on_excluded_host(const RingState& ring, const StatusFacts& facts, const Member& member) {
   return std::ranges::any_of(facts.faults, [&](const auto& fault) {
     const Member* const excluded = ring.member(fault.second.excluded);
@@ -87,7 +100,7 @@ std::vector<StatusReport::Member> member_reports(const RingState& ring, const St
     out.incarnation = hex(listed.incarnation);
     out.host = listed.host;
     out.port = listed.port;
-    out.state = kMemberStateNames.at(static_cast<size_t>(listed.state));
+    out.state = reported_state(listed.state);
     out.lease_ms = facts.lease_ms[i];
     out.renewed = facts.renewed[i];
     out.head_slots = shares[listed.id].heads;
@@ -112,7 +125,7 @@ std::vector<StatusReport::Member> member_reports(const RingState& ring, const St
       out.writes = latency_of(known->second.writes);
     }
     const protocol::LogState log = ring.stop().append_logs.state_of(listed.id);
-    if (log != protocol::LogState::off) out.log = protocol::log_state_name(log);
+    if (log != protocol::LogState::off) out.log = reported_log_state(log);
     if (const auto known = facts.log_troubles.find(listed.id); known != facts.log_troubles.end())
       out.log_trouble = known->second;
     if (facts.scaling && facts.scaling->outside.contains(listed.id)) out.outside = facts.scaling->outside.at(listed.id);
@@ -130,12 +143,12 @@ uint64_t protected_keys(const RingState& ring, const StatusFacts& facts) {
   return copies == 0 ? 0 : (keys * kSlotCount + copies / 2) / copies;
 }
 
-std::string_view reshard_state(const RingState& ring, const StatusFacts& facts) {
+ReshardState reshard_state(const RingState& ring, const StatusFacts& facts) {
   const bool settled =
       ring.ranges().empty() || (ring.target_revision() == ring.placement_revision() && ring.slots_left() == 0);
-  if (settled) return "idle";
-  if (ring.reshard().paused()) return "paused";
-  return facts.moves.trouble.empty() ? "moving" : "waiting";
+  if (settled) return ReshardState::idle;
+  if (ring.reshard().paused()) return ReshardState::paused;
+  return facts.moves.trouble.empty() ? ReshardState::moving : ReshardState::waiting;
 }
 
 StatusSummary status_summary(const RingState& ring, const StatusFacts& facts) {
@@ -185,6 +198,22 @@ StatusSummary status_summary(const RingState& ring, const StatusFacts& facts) {
 }
 
 }  // namespace
+
+NodeState reported_state(protocol::MemberState state) {
+  switch (state) {
+    case protocol::MemberState::joining:
+      return NodeState::joining;
+    case protocol::MemberState::up:
+      return NodeState::up;
+    case protocol::MemberState::absent:
+      return NodeState::absent;
+    case protocol::MemberState::leaving:
+      return NodeState::leaving;
+    case protocol::MemberState::gone:
+      return NodeState::gone;
+  }
+  return NodeState::unknown;
+}
 
 void NodeAnswers::add(const protocol::NodeTimes& told) {
   const auto join = [](protocol::AnswerTimes& sum, const protocol::AnswerTimes& more) {

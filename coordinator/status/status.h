@@ -3,7 +3,6 @@
 // Thread-safety: pure functions over the caller's values.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -33,8 +32,7 @@ struct CoordinatorStatus : StatusReport::Coordinator {
   std::string readmission = {};  // what readmit-coordinator does about that process; empty: the setting is off
 };
 
-// Indexed by protocol::MemberState.
-inline constexpr std::array<std::string_view, 5> kMemberStateNames = {"joining", "up", "absent", "leaving", "gone"};
+[[nodiscard]] NodeState reported_state(protocol::MemberState state);
 
 // How long a node takes to answer, over all routers.
 struct NodeAnswers {

@@ -83,7 +83,7 @@ void find_unserved_slots(const RingState& ring, const StatusFacts& facts, Findin
                                                   : last_resort(ring, facts, gone)));
   }
   if (const std::optional<LogWait>& wait = facts.stop.logs; wait && !wait->next.empty()) {
-    const bool is_stuck = wait->state == "stuck";
+    const bool is_stuck = wait->state == LogWaitState::stuck;
     found.add(is_stuck ? Problem::no_log_counts : Problem::slots_standing, wait->text,
               is_stuck && !wait->oldest_ms
                   ? concat("restart a node with a directory that has their log, or ", last_resort(ring, facts))
@@ -353,7 +353,9 @@ void find_quarantined_requests(const StatusFacts& facts, Findings& found) {
 }
 
 void find_missing_coordinators(const StatusFacts& facts, Findings& found) {
-  const auto is_missing = [](const CoordinatorStatus& one) { return one.voter && one.state == "unreachable"; };
+  const auto is_missing = [](const CoordinatorStatus& one) {
+    return one.voter && one.state == CoordinatorState::unreachable;
+  };
   const auto voters = std::count_if(facts.coordinators.begin(), facts.coordinators.end(),
                                     [](const CoordinatorStatus& one) { return one.voter; });
   const auto missing = std::count_if(facts.coordinators.begin(), facts.coordinators.end(), is_missing);

@@ -75,7 +75,7 @@ void add_unsealed_slots(const RingState& ring, const Slots& from_logs, StopStatu
   }
   if (awaited.empty()) return;
   const std::string names = join_with(", ", awaited);
-  status.state = "waiting";
+  status.state = StopState::waiting;
   status.text = concat(status.unsealed,
                        " saved slots are loaded when all their nodes have been started again; they wait for ", names);
 }
@@ -151,21 +151,21 @@ StopStatus status_of_files(const RingState& ring, const SealPlanner::Reports& re
     append_text(status.reasons, status.reasons.empty() ? "" : "; ", name, " ", why);
 
   if (saves || loads) {
-    status.state = saves ? "saving" : "loading";
+    status.state = saves ? StopState::saving : StopState::loading;
     status.text = concat("the nodes are ", saves ? "saving" : "loading",
                          " their slots: ", total == 0 ? 0 : done * 100 / total, " %");
     if (left_ms > 0) append_text(status.text, ", about ", left_ms / kMillisPerSecond + 1, " s more");
   } else if (ring.stopped()) {
-    status.state = "saved";
+    status.state = StopState::saved;
     status.text = concat(status.saved, " of ", kSlotCount, " slots are saved: ", quantity_text(status.keys, "key"),
                          ", ", status.bytes, " bytes in all copies");
     if (!on_one_disk.empty()) append_text(status.text, "; saved on only one disk: ", ranges_text(on_one_disk));
   } else if (const uint32_t stopping = slots_of_stopping_nodes(ring, reports); stopping > 0 && missing.empty()) {
-    status.state = "waiting";
+    status.state = StopState::waiting;
     status.text = concat(stopping, " slots are unavailable until their stopping nodes are back");
     if (!status.reasons.empty()) append_text(status.text, ": ", status.reasons);
   } else {
-    status.state = "waiting";
+    status.state = StopState::waiting;
     status.text = missing.empty() ? concat(status.sealed, " saved slots wait for their other copies, for ",
                                            StartPlanner::kAwaitedFor / kMicrosPerSecond, " s at most")
                                   : concat("no running node has the files of ", quantity_text(status.missing, "slot"),
@@ -188,11 +188,12 @@ StopStatus stop_status(const RingState& ring, const StartPlanner& planner) {
   });
   status.logs = logs;
   if (logs && status.missing == 0 && !moves_files) {
-    status.state = logs->next.empty() ? "loading" : "waiting";
+    status.state = logs->next.empty() ? StopState::loading : StopState::waiting;
     status.text = logs->text;
   }
   for (const auto& [id, report] : reports) {
-    if (report.is_stalled && status.state == "loading" && ring.member(id) != nullptr && ring.member(id)->is_there())
+    if (report.is_stalled && status.state == StopState::loading && ring.member(id) != nullptr &&
+        ring.member(id)->is_there())
       append_text(status.text, "; the disk of ", ring.member(id)->listed.name, " does not answer");
   }
   return status;

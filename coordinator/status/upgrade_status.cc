@@ -41,19 +41,19 @@ void describe_upgrade(UpgradeReport& report) {
   constexpr size_t kShownMax = 20;
   const UpgradeReport::Release& target = report.releases.back();
   if (target.wire_version <= report.wire_version) return;
-  report.state = "ready";
+  report.state = UpgradeState::ready;
   report.text = concat("the upgrade to release ", target.release, " is unfinished");
   report.next = concat("run chainring upgrade finish; until then the previous release can be put back, but only ",
                        report.wire_version == kUsageVersion ? "0.4.0, which has" : "one that has", " wire version ",
                        report.wire_version);
   if (!report.unheard.empty()) {
-    report.state = "mixed";
+    report.state = UpgradeState::mixed;
     append_text(report.text, "; the leader does not hear ", some_names(report.unheard, kShownMax));
     report.next = "start these processes again with the new release, or stop them and remove them from the cluster";
   }
   for (const UpgradeReport::Release& older : report.releases) {
     if (older.wire_version == target.wire_version) break;
-    report.state = "mixed";
+    report.state = UpgradeState::mixed;
     append_text(report.text, "; release ", older.release, " still runs at ", some_names(older.processes, kShownMax));
     report.next =
         "install the same release on all hosts, and run chainring restart --rolling; in Kubernetes, wait for the "

@@ -57,7 +57,8 @@ void LossNotice::check_start(const client::StatusReport& report) {
   if (const std::optional<client::StatusReport::WentBack>& back = report.went_back) {
     known_start_ = back->version;
     const auto reader = std::ranges::find(report.members, back->last_reader, &client::StatusReport::Member::id);
-    if (reader != report.members.end() && reader->state != "gone") output_.trouble(printable(back->text));
+    if (reader != report.members.end() && reader->state != client::NodeState::gone)
+      output_.trouble(printable(back->text));
   }
   for (const client::StatusReport::Problem& problem : report.problems) {  // [data-never-hidden]
     if (!coordinator::is_kind(problem, protocol::Problem::other_cluster_data)) continue;

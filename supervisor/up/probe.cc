@@ -161,7 +161,8 @@ Shutdown announce_shutdown(const ClusterPlan& plan, const client::RedisEndpoint&
     }
     if (!client && io::read_mono() >= give_up_at) break;
     const Result<client::StatusReport> report = ring_status(plan, login, kCoordinatorRole);
-    if (report && report->leader == process.name && (report->stop.state == "saving" || report->stop.state == "saved"))
+    if (report && report->leader == process.name &&
+        (report->stop.state == client::StopState::saving || report->stop.state == client::StopState::saved))
       return {saving, report->stop.text};
   }
   return {unanswered,

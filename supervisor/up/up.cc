@@ -301,7 +301,7 @@ class ClusterRun {
     stop.forced = signals_.forced();
     stop.failed_nodes = cluster_.failed_nodes();
     stop.after = leader_status();
-    if (stop.after && stop.after->stop.state == "saved") tell(stop.after->stop.text, false);
+    if (stop.after && stop.after->stop.state == client::StopState::saved) tell(stop.after->stop.text, false);
     end(kCoordinatorRole, kStopTimeout);  // last, because stopping nodes and routers still send them messages
     return judge_stop(stop);
   }
@@ -328,7 +328,7 @@ class ClusterRun {
 
   void tell_saving() {
     const std::optional<client::StatusReport> report = leader_status();
-    const bool saves = report && report->stop.state == "saving";
+    const bool saves = report && report->stop.state == client::StopState::saving;
     tell(saves ? report->stop.text : concat("waiting for ", join_with(", ", cluster_.running(kNodeRole)), " to exit"),
          false);
   }

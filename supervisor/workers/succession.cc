@@ -12,7 +12,7 @@ namespace {
 const client::StatusReport::Member* newest_member(const client::StatusReport& report, const std::string& name) {
   const client::StatusReport::Member* newest = nullptr;
   for (const client::StatusReport::Member& member : report.members) {
-    if (member.name == name && member.state != "gone") newest = &member;
+    if (member.name == name && member.state != client::NodeState::gone) newest = &member;
   }
   return newest;
 }
@@ -102,14 +102,14 @@ bool is_left_over(const server::NodeFile& file, const NodeMembers& members, cons
 }
 
 bool can_spare_files(const client::StatusReport& report) {
-  if (report.slots.served != kSlotCount || report.stop.state != "none") return false;
+  if (report.slots.served != kSlotCount || report.stop.state != client::StopState::none) return false;
   std::set<std::string> placed, heard, logging;
   bool has_logs = false;
   for (const client::StatusReport::Member& member : report.members) {
-    if (member.state == "gone") continue;
+    if (member.state == client::NodeState::gone) continue;
     if (member.placed) placed.insert(member.worker_of.value_or(member.name));
-    if (member.state == "up" && has_own_lease(&member)) heard.insert(member.name);
-    if (member.log == "counts") logging.insert(member.name);
+    if (member.state == client::NodeState::up && has_own_lease(&member)) heard.insert(member.name);
+    if (member.log == client::NodeLogState::counts) logging.insert(member.name);
     has_logs = has_logs || (member.log && member.lease_ms > 0);
   }
   const size_t whole = std::min(static_cast<size_t>(report.copies), placed.size());

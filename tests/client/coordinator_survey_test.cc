@@ -18,20 +18,20 @@ TEST_CASE("survey_text: names who runs, and what to start while there is no majo
   CHECK(found[1].endpoint.host == "::1");
   CHECK(found[2].endpoint.port == 7303);
   CHECK(found[0].endpoint.password == "pw");
-  found[0].state = "follower";
+  found[0].state = ReplicaState::follower;
   found[1].trouble = "Connection refused";
   found[2].trouble = "no answer in time";
   std::string text = survey_text(found);
   CHECK(contains(text, "1 of 3 coordinators are running, and a majority is 2"));
   CHECK(contains(text, "Connection refused"));
   CHECK(contains(text, "Start c2, c3 again"));
-  found[1].state = "follower";
+  found[1].state = ReplicaState::follower;
   text = survey_text(found);
   CHECK(contains(text, "2 of 3 coordinators are running"));
   CHECK(contains(text, "check the network"));
-  found[1].state = "leader";
+  found[1].state = ReplicaState::leader;
   CHECK(contains(survey_text(found), "waiting for `chainring recover`"));
-  found[1].state = "follower";
+  found[1].state = ReplicaState::follower;
   found[0].awaits = "c3 at h:7303";
   text = survey_text(found);
   CHECK(contains(text, "\nc1 waits for c3 at h:7303.\n"));
@@ -41,13 +41,13 @@ TEST_CASE("survey_text: names who runs, and what to start while there is no majo
 
 TEST_CASE("survey_text: recommends no recovery while a leader may have the cluster", "[any-coordinator]") {
   std::vector<SurveyedCoordinator> found = parse_coordinators("c1=h:1,c2=h:2,c3=h:3", {"asked", 1, ""});
-  found[0].state = "waiting";
+  found[0].state = ReplicaState::waiting;
   CHECK_FALSE(contains(survey_text(found), "recover"));
-  found[1].state = "follower";
+  found[1].state = ReplicaState::follower;
   CHECK(contains(survey_text(found), "Start c3 again"));
-  found[1].state = "waiting";
+  found[1].state = ReplicaState::waiting;
   CHECK(contains(survey_text(found), "chainring recover"));
-  found[2].state = "leader";
+  found[2].state = ReplicaState::leader;
   found[2].leader = "h:3";
   found[2].has_cluster = true;
   CHECK(contains(survey_text(found), "They have a leader at h:3"));

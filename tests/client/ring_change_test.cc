@@ -22,8 +22,9 @@ TEST_CASE("RingChange: its words are those of RING, its text is that of the repo
 }
 
 TEST_CASE("is_in_effect: for each kind of change") {
-  const StatusReport ring = ring_of({member("n1", "up", 16384), member("n2", "absent", 5, 200), member("n2", "gone", 0),
-                                     member("n3", "joining", 0), member("n4", "joining", 7)});
+  const StatusReport ring = ring_of({member("n1", NodeState::up, 16384), member("n2", NodeState::absent, 5, 200),
+                                     member("n2", NodeState::gone, 0), member("n3", NodeState::joining, 0),
+                                     member("n4", NodeState::joining, 7)});
   CHECK(is_in_effect({Kind::add, "n1", 0}, ring));
   CHECK_FALSE(is_in_effect({Kind::add, "n2", 0}, ring));
   CHECK_FALSE(is_in_effect({Kind::add, "n3", 0}, ring));
@@ -33,7 +34,7 @@ TEST_CASE("is_in_effect: for each kind of change") {
   CHECK(is_in_effect({Kind::remove, "n3", 0}, ring));
   CHECK_FALSE(is_in_effect({Kind::remove, "n4", 0}, ring));  // still holds something
   CHECK(is_in_effect({Kind::remove, "n9", 0}, ring));
-  StatusReport::Member dead = member("n5", "absent", 0);
+  StatusReport::Member dead = member("n5", NodeState::absent, 0);
   CHECK_FALSE(is_in_effect({Kind::remove, "n5", 0}, ring_of({dead})));
   dead.placed = false;
   CHECK(is_in_effect({Kind::remove, "n5", 0}, ring_of({dead})));
@@ -55,17 +56,18 @@ TEST_CASE("is_under_way: alone, among others, and while it is undone") {
     CHECK_FALSE(is_under_way(add, moving(change)));
   }
   ReshardReport idle = moving("add n4");
-  idle.state = "idle";
+  idle.state = ReshardState::idle;
   CHECK_FALSE(is_under_way(add, idle));
 }
 
 TEST_CASE("idle_node: one that waits, and not one that only came back") {
-  CHECK(idle_node(ring_of({member("n1", "up", 9), member("n4", "joining", 0)}), {"n1", "n4"}) == "n4");
-  CHECK(idle_node(ring_of({member("n4", "joining", 0)}), {"n1"}).empty());  // somebody else's
-  CHECK(idle_node(ring_of({member("n4", "joining", 3)}), {"n4"}).empty());
-  CHECK(idle_node(ring_of({member("n4", "absent", 3), member("n4", "joining", 0)}), {"n4"}).empty());
-  CHECK(idle_node(ring_of({member("n4", "gone", 0), member("n4", "joining", 0)}), {"n4"}) == "n4");
-  StatusReport lapsed = ring_of({member("n4", "joining", 0)});
+  CHECK(idle_node(ring_of({member("n1", NodeState::up, 9), member("n4", NodeState::joining, 0)}), {"n1", "n4"}) ==
+        "n4");
+  CHECK(idle_node(ring_of({member("n4", NodeState::joining, 0)}), {"n1"}).empty());  // somebody else's
+  CHECK(idle_node(ring_of({member("n4", NodeState::joining, 3)}), {"n4"}).empty());
+  CHECK(idle_node(ring_of({member("n4", NodeState::absent, 3), member("n4", NodeState::joining, 0)}), {"n4"}).empty());
+  CHECK(idle_node(ring_of({member("n4", NodeState::gone, 0), member("n4", NodeState::joining, 0)}), {"n4"}) == "n4");
+  StatusReport lapsed = ring_of({member("n4", NodeState::joining, 0)});
   lapsed.members[0].lease_ms = 0;
   CHECK(idle_node(lapsed, {"n4"}).empty());
 }

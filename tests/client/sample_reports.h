@@ -8,14 +8,13 @@
 
 namespace chainring::client::sample {
 
-inline StatusReport::Member member(const std::string& name, const std::string& state, int64_t slots,
-                                   int64_t weight = 100) {
+inline StatusReport::Member member(const std::string& name, NodeState state, int64_t slots, int64_t weight = 100) {
   StatusReport::Member made;
   made.name = name;
   made.state = state;
   made.slots = slots;
   made.weight = weight;
-  made.lease_ms = state == "absent" ? 0 : 400;
+  made.lease_ms = state == NodeState::absent ? 0 : 400;
   return made;
 }
 
@@ -28,7 +27,7 @@ inline StatusReport ring_of(const std::vector<StatusReport::Member>& members) {
 
 inline ReshardReport moving(const std::string& change) {
   ReshardReport report;
-  report.state = "moving";
+  report.state = ReshardState::moving;
   report.change = change;
   return report;
 }

@@ -9,7 +9,7 @@ constexpr Micros kSecond = kMicrosPerSecond;
 
 client::ReshardReport half_way() {
   client::ReshardReport report;
-  report.state = "moving";
+  report.state = client::ReshardState::moving;
   report.change = "add n4";
   report.slots_total = 12288;
   report.slots_left = 6144;
@@ -87,13 +87,13 @@ TEST_CASE("progress_line: bar, slots, bytes, rate, time left") {
 
 TEST_CASE("progress_line: says why nothing moves") {
   client::ReshardReport report = half_way();
-  report.state = "waiting";
+  report.state = client::ReshardState::waiting;
   report.trouble = "n4 has lost its lease";
   CHECK(progress_line("add n4", report, RateMeter{}) ==
         "add n4 [##########..........] 50 %  6144 of 12288 slots  41.2 MB  waiting: n4 has lost its lease");
   report.trouble = "waiting for node n4";
   CHECK(progress_line("", report, RateMeter{}).ends_with("41.2 MB  waiting for node n4"));
-  report.state = "paused";
+  report.state = client::ReshardState::paused;
   CHECK(contains(progress_line("add n4", report, RateMeter{}), "41.2 MB  paused"));
 }
 

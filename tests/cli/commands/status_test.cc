@@ -36,7 +36,7 @@ TEST_CASE("parse_status: every field of docs/status.md arrives") {
   REQUIRE(report.coordinators.size() == 3);
   CHECK(report.coordinators[1].port == 7302);
   CHECK(report.coordinators[1].applied == 344);
-  CHECK(report.coordinators[2].state == "unreachable");
+  CHECK(report.coordinators[2].state == coordinator::CoordinatorState::unreachable);
   CHECK(report.coordinators[2].last_heard_ms == 98000);
   REQUIRE(report.members.size() == 3);
   CHECK(report.members[2].id == 3);
@@ -120,7 +120,7 @@ TEST_CASE("to_text: every state of a member but up is explained") {
   for (const char* state : {"up", "joining", "absent", "leaving", "gone"}) {
     client::StatusReport::Member member;
     member.name = std::string("the-") + state;
-    member.state = state;
+    member.state = coordinator::parse_state<client::NodeState>(state);
     member.placed = false;
     report.members.push_back(member);
   }
@@ -145,13 +145,13 @@ TEST_CASE("to_text: a node hands nothing over after a rollback has ended for lac
   client::StatusReport report;
   client::StatusReport::Member& member = report.members.emplace_back();
   member.name = "n4";
-  member.state = "leaving";
+  member.state = client::NodeState::leaving;
   member.placed = false;
   member.slots = 7;
   report.problems.push_back({"copies_without_room", "n1 is full", "raise maxmemory"});
-  report.reshard.state = "idle";
+  report.reshard.state = client::ReshardState::idle;
   CHECK(contains(to_text(report), "n4 keeps its slots until other nodes have free memory"));
-  report.reshard.state = "moving";
+  report.reshard.state = client::ReshardState::moving;
   CHECK(contains(to_text(report), "n4 is handing over"));
 }
 
@@ -177,7 +177,7 @@ TEST_CASE("startup_wait_reason: leader, then nodes, then slots, then nothing") {
   client::StatusReport report = example();
   report.slots.lost = 0;
   CHECK(client::startup_wait_reason(report, 3).what == "2 of 3 nodes are up");
-  report.members[1].state = "up";
+  report.members[1].state = client::NodeState::up;
   CHECK(client::startup_wait_reason(report, 3).what == "16368 of 16384 slots are served");
   report.slots.served = 16384;
   CHECK(client::startup_wait_reason(report, 3).what.empty());
@@ -189,7 +189,7 @@ TEST_CASE("startup_wait_reason: leader, then nodes, then slots, then nothing") {
 TEST_CASE("startup_wait_reason: slots that are lost are named once all nodes are there") {
   client::StatusReport report = example();  // n2 is absent and could bring back what it held
   CHECK(client::startup_wait_reason(report, 3).what == "2 of 3 nodes are up");
-  report.members[1].state = "joining";
+  report.members[1].state = client::NodeState::joining;
   CHECK(client::startup_wait_reason(report, 3).has_no_limit);
   CHECK(contains(client::startup_wait_reason(report, 3).what, "every copy of 1 slot is lost"));
 }
@@ -197,10 +197,10 @@ TEST_CASE("startup_wait_reason: slots that are lost are named once all nodes are
 TEST_CASE("startup_wait_reason: when no log counts, the cluster stays up for chainring serve-older") {
   client::StatusReport report = example();
   report.slots.lost = 0;
-  report.members[1].state = "joining";
-  report.stop.state = "waiting";
+  report.members[1].state = client::NodeState::joining;
+  report.stop.state = client::StopState::waiting;
   coordinator::LogWaitReport& wait = report.log_wait.emplace();
-  wait.state = "stuck";
+  wait.state = client::LogWaitState::stuck;
   wait.text = "no log counts";
   wait.next = "chainring serve-older helps";
   const client::WaitReason reason = client::startup_wait_reason(report, 3);

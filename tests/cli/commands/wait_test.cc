@@ -10,7 +10,7 @@ namespace {
 
 client::StatusReport status_of_settled_ring(int64_t count_age_ms = 0, int64_t heard_age_ms = 0) {
   client::StatusReport status;
-  status.reshard.state = "idle";
+  status.reshard.state = client::ReshardState::idle;
   status.slots.served = kSlotCount;
   client::StatusReport::Scaling scaling;
   scaling.wanted = scaling.nodes = 5;
@@ -37,10 +37,10 @@ TEST_CASE("reason_to_wait: names what is left to do", "[wait-not-early]") {
   CHECK(reason(3) == "the ring has 5 nodes instead of 3, and the leader's count file says 5");
   status.slots.served = 100;
   CHECK(reason() == "100 of 16384 slots are served");
-  status.reshard.state = "waiting";
+  status.reshard.state = client::ReshardState::waiting;
   status.reshard.trouble = "waiting for node n1";
   CHECK_THAT(reason(), Catch::EndsWith("waiting for node n1"));
-  status.reshard.state = "paused";
+  status.reshard.state = client::ReshardState::paused;
   CHECK(reason() == "resharding is paused until `chainring reshard resume`");
   client::StatusReport::Scaling joining;
   joining.unsettled = "a node is to join";

@@ -36,7 +36,7 @@ struct LogsInStatus : LogsAsTold {
   Texts verdicts() {
     Texts found;
     const LogWait logs = wait().value_or(LogWait());
-    for (const LogWaitReport::Log& log : logs.logs) found.push_back(concat(log.node, ' ', log.verdict));
+    for (const LogWaitReport::Log& log : logs.logs) found.push_back(concat(log.node, ' ', state_name(log.verdict)));
     return found;
   }
   Texts new_lines() {
@@ -69,7 +69,7 @@ TEST_CASE("status_report: follows a start from logs, and then names its moment",
   LogsInStatus f;
   for (const MemberId id : {1, 2, 3}) f.restart(id, {f.log_of(id, 50 + id)});
   const StatusReport waiting = f.status();
-  CHECK(waiting.stop.state == "waiting");
+  CHECK(waiting.stop.state == StopState::waiting);
   REQUIRE(f.problem_kinds() == Texts{"slots_standing"});
   CHECK_THAT(waiting.problems[0].next, Catch::EndsWith("chainring serve-older --gone n4"));
   CHECK(f.verdicts() == Texts{"n1 counts", "n2 counts", "n3 counts", "n4 awaited"});
@@ -78,7 +78,7 @@ TEST_CASE("status_report: follows a start from logs, and then names its moment",
 
   const auto check_progress = [&](const std::string& words) {
     const StatusReport status = f.status();
-    CHECK(status.stop.state == "loading");
+    CHECK(status.stop.state == StopState::loading);
     CHECK_THAT(status.stop.text, Catch::Contains(words));
     CHECK(status.problems.empty());
     CHECK_FALSE(status.went_back);

@@ -37,12 +37,13 @@ struct PresenceFixture : RingFixture {
 TEST_CASE("write_presence: each voter has one sample, and a learner has none") {
   PresenceFixture f({});
   for (const auto& [name, state] :
-       {std::pair{"c1", "leader"}, std::pair{"c2", "unreachable"}, std::pair{"c3", "follower"},
-        std::pair{"c3", "unreachable"}, std::pair{"c4", "learner"}}) {
+       {std::pair{"c1", CoordinatorState::leader}, std::pair{"c2", CoordinatorState::unreachable},
+        std::pair{"c3", CoordinatorState::follower}, std::pair{"c3", CoordinatorState::unreachable},
+        std::pair{"c4", CoordinatorState::learner}}) {
     CoordinatorStatus& coordinator = f.facts.coordinators.emplace_back();
     coordinator.name = name;
     coordinator.state = state;
-    coordinator.voter = coordinator.state != "learner";
+    coordinator.voter = coordinator.state != CoordinatorState::learner;
   }
   CHECK(f.samples() ==
         R"(voter_up{coordinator="c1"} 1 voter_up{coordinator="c2"} 0 voter_up{coordinator="c3"} 1 nodes 0 )");

@@ -20,8 +20,8 @@ struct StatusFixture : RingFixture {
     intend({{0, 99, {1, 2}}});
     facts.leader = "c1";
     facts.term = 4;
-    facts.coordinators = {{{"c1", "127.0.0.1", 7301, "leader", 12, 0}},
-                          {{"c2", "127.0.0.1", 7302, "unreachable", 9, -1}}};
+    facts.coordinators = {{{"c1", "127.0.0.1", 7301, CoordinatorState::leader, 12, 0}},
+                          {{"c2", "127.0.0.1", 7302, CoordinatorState::unreachable, 9, -1}}};
     facts.lease_ms = {430, 20, 0};
     facts.renewed = {true, false, true};
     facts.routers = {{"r1", "127.0.0.1", 7379, ring.version(), 40}};

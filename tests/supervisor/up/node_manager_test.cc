@@ -8,10 +8,11 @@ namespace chainring::supervisor {
 
 TEST_CASE("removal_step: a node is stopped when it is out of the ring, and stays when its removal was taken back") {
   using client::sample::member, client::sample::moving, client::sample::ring_of;
-  client::StatusReport ring = ring_of({member("n1", "leaving", 5), member("n2", "up", 9)});
+  client::StatusReport ring =
+      ring_of({member("n1", client::NodeState::leaving, 5), member("n2", client::NodeState::up, 9)});
   ring.reshard = moving("remove n1");
   CHECK(removal_step(ring, "n1") == RemovalStep::wait);
-  ring.members[0] = member("n1", "joining", 0);  // drained, and the coordinators have not finished
+  ring.members[0] = member("n1", client::NodeState::joining, 0);  // drained, and the coordinators have not finished
   CHECK(removal_step(ring, "n1") == RemovalStep::wait);
   ring.reshard = client::ReshardReport{};
   CHECK(removal_step(ring, "n1") == RemovalStep::stop);

@@ -13,7 +13,7 @@ struct SuccessionFixture {
     std::erase_if(report.members, [&](const auto& member) { return member.name == name; });
     client::StatusReport::Member& member = report.members.emplace_back();
     member.name = name;
-    member.state = runs ? "up" : "absent";
+    member.state = runs ? client::NodeState::up : client::NodeState::absent;
     member.lease_ms = runs ? 400 : 0;
     member.renewed = runs;
     member.placed = placed;
@@ -103,14 +103,14 @@ TEST_CASE_METHOD(SuccessionFixture, "can_spare_files: only while all slots are s
                  "[workers-take-over]") {
   report.copies = 3;
   report.slots.served = 16384;
-  list("n1", true, true).log = "counts";
+  list("n1", true, true).log = client::NodeLogState::counts;
   list("n2", true, true);
   give_slots({"n1", "n2"});
   REQUIRE(can_spare_files(report));
   SECTION("a slot is lost") { --report.slots.served; }
-  SECTION("slots are sealed") { report.stop.state = "saving"; }
+  SECTION("slots are sealed") { report.stop.state = client::StopState::saving; }
   SECTION("a copy is missing") { list("n3", false, true); }
-  SECTION("no log counts") { list("n1", true, true).log = "behind"; }
+  SECTION("no log counts") { list("n1", true, true).log = client::NodeLogState::behind; }
   SECTION("a new leader has not heard a member") { list("n2", true, true).renewed = false; }
   CHECK_FALSE(can_spare_files(report));
 }
