@@ -51,6 +51,17 @@ uint64_t digest_of(uint8_t db, const Entry& entry) {
   return XXH3_64bits_withSeed(value.data(), value.size(), of_key);
 }
 
+// Visits the first `entries_max` entries, and allocates nothing.
+template <class Visit>
+void visit_entries(const Table& table, size_t entries_max, const Visit& visit) {
+  size_t seen = 0;
+  for (uint64_t position = 0; position != kEndPosition && seen < entries_max;) {
+    position = table.visit_bucket(position, kEndPosition, [&](const Entry* entry) {
+      if (seen++ < entries_max) visit(*entry);
+    });
+  }
+}
+
 }  // namespace
 
 struct Database::State {
@@ -479,11 +490,7 @@ std::vector<std::string_view> Database::keys_in(Slot slot, uint8_t db, size_t ke
   const Keyspace* keyspace = state_->store.keyspace(slot, db);
   if (keyspace == nullptr) return keys;
   keys.reserve(std::min<uint64_t>(keys_max, keyspace->table.size()));
-  for (uint64_t position = 0; position != kEndPosition && keys.size() < keys_max;) {
-    position = keyspace->table.visit_bucket(position, kEndPosition, [&](const Entry* entry) {
-      if (keys.size() < keys_max) keys.push_back(entry->key());
-    });
-  }
+  visit_entries(keyspace->table, keys_max, [&](const Entry& entry) { keys.push_back(entry.key()); });
   return keys;
 }
 
@@ -492,10 +499,7 @@ void Database::for_each_note(Slot slot, const NoteVisitor& visit) const {
   const Keyspace* const notes = state_->store.keyspace(slot, kNotesDatabase);
   if (notes == nullptr) return;
   TextScratch scratch;
-  for (uint64_t position = 0; position != kEndPosition;) {
-    position = notes->table.visit_bucket(position, kEndPosition,
-                                         [&](const Entry* note) { visit(note->key(), note->text(scratch)); });
-  }
+  visit_entries(notes->table, SIZE_MAX, [&](const Entry& note) { visit(note.key(), note.text(scratch)); });
 }
 
 size_t Database::walk(Slot slot, CopyCursor& cursor, size_t keys_max,

@@ -39,13 +39,10 @@ void register_sort_commands(Dispatch& dispatch);
 void register_bitmap_commands(Dispatch& dispatch);
 void register_counter_commands(Dispatch& dispatch);
 void register_hyperloglog_commands(Dispatch& dispatch);
-void register_string_commands(Dispatch& dispatch);
-// A folder for each other type.
-void register_hash_commands(Dispatch& dispatch);
-void register_list_commands(Dispatch& dispatch);
-void register_set_commands(Dispatch& dispatch);
-void register_stream_commands(Dispatch& dispatch);
-void register_zset_commands(Dispatch& dispatch);
+// The folder of each type has one of these.
+#define VALUE_TYPE(NAME, NUMBER) void register_##NAME##_commands(Dispatch& dispatch);
+#include "protocol/command/value_type_rows.inc"
+#undef VALUE_TYPE
 void register_geo_commands(Dispatch& dispatch);   // zset/
 void register_dump_commands(Dispatch& dispatch);  // rdb/
 void register_script_commands(Dispatch& dispatch);

@@ -62,6 +62,7 @@ enum class OpCode : uint8_t {
   protect = 13,  // eviction spares the key from now on [protected-keys]; no payload
 };
 inline constexpr uint8_t kOpsPerType = 16;
+static_assert(kOpsPerType * (1 + kValueTypeCount) <= UINT8_MAX + 1, "the code of an op is one byte");
 
 // The code of a type's own op. REQUIRES: index < kOpsPerType.
 [[nodiscard]] constexpr OpCode element_op(ValueType type, uint8_t index) {

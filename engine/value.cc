@@ -4,27 +4,20 @@
 
 namespace chainring::engine {
 
-// Each in its type's folder.
-const TypeOps* list_ops();
-const TypeOps* set_ops();
-const TypeOps* zset_ops();
-const TypeOps* hash_ops();
-const TypeOps* stream_ops();
+// Each is defined in the folder of its type.
+#define VALUE_TYPE(NAME, NUMBER) const TypeOps* NAME##_ops();
+#include "protocol/command/value_type_rows.inc"
+#undef VALUE_TYPE
 
-namespace {
-
-const TypeOps* find_ops(ValueType type) {
-  static const TypeOps* const kByType[kValueTypeCount] = {nullptr,    list_ops(), set_ops(),
-                                                          zset_ops(), hash_ops(), stream_ops()};
-  return kByType[static_cast<size_t>(type)];
-}
-
-}  // namespace
-
-bool has_type_ops(ValueType type) { return find_ops(type) != nullptr; }
+const TypeOps* string_ops() { return nullptr; }
 
 const TypeOps& type_ops(ValueType type) {
-  const TypeOps* ops = find_ops(type);
+  static const TypeOps* const kByType[] = {
+#define VALUE_TYPE(NAME, NUMBER) NAME##_ops(),
+#include "protocol/command/value_type_rows.inc"
+#undef VALUE_TYPE
+  };
+  const TypeOps* ops = kByType[static_cast<size_t>(type)];
   ASSERT(ops != nullptr, "strings are kept by the keyspace itself");
   return *ops;
 }

@@ -3,12 +3,13 @@
 
 #include <cstdint>
 #include <string_view>
+#include "protocol/command/value_type.h"
 
 namespace chainring::engine {
 
-// The numbers are part of ops and digests.
-enum class ValueType : uint8_t { string = 0, list = 1, set = 2, zset = 3, hash = 4, stream = 5 };
-inline constexpr uint8_t kValueTypeCount = 6;
+using protocol::kValueTypeCount;
+using protocol::kValueTypes;
+using protocol::ValueType;
 [[nodiscard]] std::string_view type_name(ValueType type);
 
 // The names that OBJECT ENCODING gives are Redis'. They say which of several structures a type uses.
@@ -26,6 +27,7 @@ enum class Encoding : uint8_t {
   listpackex,           // a small hash of which fields expire
   compressed,           // a string that Redis calls raw, compressed (engine/compression/compressor.h)
   compressed_listpack,  // a small hash or list (engine/compression/compressed_value.h)
+  count_,
 };
 [[nodiscard]] std::string_view encoding_name(Encoding encoding);
 

@@ -9,6 +9,7 @@
 #include "base/utf8.h"
 #include "engine/absent_keys.h"
 #include "engine/rdb/rdb_format.h"
+#include "engine/rdb/type_rdb.h"
 #include "protocol/error_kind.h"
 #include "protocol/resp.h"
 
@@ -30,7 +31,7 @@ constexpr std::string_view kWritesKeys =
     "if command == 'SET' and deadline == '0' then redis.call('SET', key, value) "
     "elseif command == 'SET' then redis.call('SET', key, value, 'PXAT', deadline) "
     "else redis.call('RESTORE', key, deadline, value, 'ABSTTL', 'REPLACE') end end";
-constexpr size_t kElementsPerRequest = 1024;  // even, so that a field stays with its value
+constexpr size_t kElementsPerRequest = 1024;
 constexpr size_t kStringPieceBytes = size_t{512} << 10;
 constexpr size_t kGatheredKeyBytesMax = 1024;           // of its name and its value
 constexpr size_t kGatheredBytesMax = size_t{32} << 20;  // in memory, and in the file since the oldest
@@ -43,26 +44,8 @@ std::string shortest_text(double score) {
   return {digits, std::to_chars(digits, digits + sizeof digits, score).ptr};
 }
 
-struct TypeCommands {
-  std::string_view add, length;
-};
-
-TypeCommands commands_of(ValueType type) {
-  switch (type) {
-    case ValueType::list:
-      return {"RPUSH", "LLEN"};
-    case ValueType::set:
-      return {"SADD", "SCARD"};
-    case ValueType::zset:
-      return {"ZADD", "ZCARD"};
-    case ValueType::hash:
-      return {"HSET", "HLEN"};
-    case ValueType::stream:
-      return {"XADD", "XLEN"};
-    case ValueType::string:
-      break;
-  }
-  return {"APPEND", "STRLEN"};
+std::string_view length_command(ValueType type) {
+  return type == ValueType::string ? "STRLEN" : engine::type_ops(type).rdb.length_command.value;
 }
 
 // `fields` is the value of a record of kind `field_deadlines`.
@@ -254,18 +237,17 @@ void ImportRequests::write_whole(const RdbRecord& record, Check check) {
 
 void ImportRequests::write_piece(const RdbRecord& record, const ImportFile& file) {
   const engine::RdbValue& value = record.value;
-  const TypeCommands commands = commands_of(value.type);
   if (record.first) send({"UNLINK", name_});
   if (value.type == ValueType::string) {
     write_string(value.text);
   } else if (value.type == ValueType::stream) {
     write_entries(record, file);
   } else {
-    write_elements(commands.add, value);
+    write_elements(value);
   }
   if (value.type == ValueType::hash) write_field_deadlines(value, 2);
   if (!record.last) return;
-  if (!fields_expire_) send({commands.length, name_}, Check::length);
+  if (!fields_expire_) send({length_command(value.type), name_}, Check::length);
   if (record.deadline != kNoDeadline) send({"PEXPIREAT", name_, concat(record.deadline)});
 }
 
@@ -275,18 +257,20 @@ void ImportRequests::write_string(std::string_view text) {
   length_ += text.size();
 }
 
-void ImportRequests::write_elements(std::string_view command, const engine::RdbValue& value) {
+void ImportRequests::write_elements(const engine::RdbValue& value) {
+  const engine::TypeRdb& type = engine::type_ops(value.type).rdb;
+  const size_t texts_max = kElementsPerRequest - kElementsPerRequest % type.texts_per_element;
   const size_t count = value.elements.size();
   for (size_t i = 0; i < count;) {
     std::deque<std::string> scores;
-    words_ = {command, name_};
-    for (const size_t end = std::min(count, i + kElementsPerRequest); i < end; ++i) {
-      if (value.type == ValueType::zset) words_.emplace_back(scores.emplace_back(shortest_text(value.scores[i])));
+    words_ = {type.append_command.value, name_};
+    for (const size_t end = std::min(count, i + texts_max); i < end; ++i) {
+      if (!value.scores.empty()) words_.emplace_back(scores.emplace_back(shortest_text(value.scores[i])));
       words_.emplace_back(value.elements[i]);
     }
     send_value(words_);
   }
-  length_ += value.type == ValueType::hash ? count / 2 : count;
+  length_ += count / type.texts_per_element;
 }
 
 // The groups come first, in a stream without entries: XCLAIM could not make a deleted entry pending. So does the
@@ -305,7 +289,7 @@ void ImportRequests::write_entries(const RdbRecord& record, const ImportFile& fi
   const engine::RdbStream& stream = record.value.stream;
   for (const engine::RdbStream::Entry& entry : stream.entries) {
     const std::string id = stream_id_text(entry.id);
-    words_ = {"XADD", name_, id};
+    words_ = {engine::type_ops(ValueType::stream).rdb.append_command.value, name_, id};
     words_.insert(words_.end(), entry.fields.begin(), entry.fields.end());
     send_words(words_);
   }

@@ -96,7 +96,7 @@ class ImportRequests {
   void write_whole(const engine::RdbRecord& record, Check check);
   void write_piece(const engine::RdbRecord& record, const ImportFile& file);
   void write_string(std::string_view text);
-  void write_elements(std::string_view command, const engine::RdbValue& value);
+  void write_elements(const engine::RdbValue& value);
   void write_entries(const engine::RdbRecord& record, const ImportFile& file);
   void write_field_deadlines(const engine::RdbValue& value, size_t stride);
   void write_library(std::string_view code);

@@ -29,7 +29,6 @@ struct Application {
     reader(deadline, type);
     if (reader.failed() || deadline < 0 || static_cast<uint8_t>(type) >= kValueTypeCount) return fault("no value");
     if (type == ValueType::string) return set(reader.rest(), deadline);
-    if (!has_type_ops(type)) return fault("a type that this build lacks");
     Value value;
     if (Status status = type_ops(type).make(store.context(), reader.rest(), value); !status) return status;
     store.put(key(), type, value, deadline);

@@ -234,7 +234,7 @@ void Copy::change_part(const CopyCursor::Key& key, Part& part, const Op& op) {
     return;
   }
   const auto type = static_cast<uint8_t>(op.code) / kOpsPerType;
-  const auto pass_on = type == 0 ? nullptr : type_ops(static_cast<ValueType>(type - 1)).pass_on;
+  const auto pass_on = type == 0 ? nullptr : type_ops(static_cast<ValueType>(type - 1)).pass_on.value;
   if (pass_on == nullptr) {
     pass(op);
   } else {

@@ -8,179 +8,37 @@
 #include "base/text.h"
 #include "engine/audience.h"
 #include "engine/hash/hash_ops.h"
+#include "engine/list/events.h"
 #include "engine/stream/changes.h"
-#include "engine/zset/score.h"
+#include "engine/string/events.h"
+#include "engine/type_events.h"
 
 namespace chainring::engine {
 namespace {
 
 using protocol::CommandId;
 using protocol::CommandSpec;
-using protocol::DataType;
-using Args = std::span<const std::string_view>;
 
-uint32_t class_of(const CommandSpec& command) {
-  if (command.type == DataType::list || command.id == CommandId::sort) return kListEvent;
-  if (command.type == DataType::set) return kSetEvent;
-  if (command.type == DataType::hash) return kHashEvent;
-  if (command.type == DataType::sorted_set) return kZsetEvent;
-  if (command.type == DataType::stream) return kStreamEvent;
-  return command.type == DataType::string ? kStringEvent : kGenericEvent;
-}
-
-bool has(Args args, size_t from, std::string_view word) {
-  return std::any_of(args.begin() + static_cast<ptrdiff_t>(std::min(from, args.size())), args.end(),
-                     [word](std::string_view arg) { return equals_ignoring_case(arg, word); });
-}
-
-// Whether a key that the command has deleted was deleted because the command removed its last element.
-bool removes_elements(const CommandSpec& command) {
-  const bool has_elements = command.type == DataType::list || command.type == DataType::set ||
-                            command.type == DataType::hash || command.type == DataType::sorted_set;
-  const bool may_store = command.id == CommandId::georadius || command.id == CommandId::georadiusbymember;
-  return has_elements && !may_store && !command.has(protocol::kStoresResult);
-}
-
-bool sets_many_strings(CommandId id) {
-  return id == CommandId::mset || id == CommandId::msetnx || id == CommandId::msetex;
-}
-
-bool names_both_ends(CommandId id) { return id == CommandId::lmove || id == CommandId::blmove; }
-
-bool moves_list_element(CommandId id) {
-  return names_both_ends(id) || id == CommandId::rpoplpush || id == CommandId::brpoplpush;
-}
-
-// The two events of such a command.
-std::string_view pop_event(CommandId id, Args args) {
-  return names_both_ends(id) && equals_ignoring_case(args[3], "left") ? "lpop" : "rpop";
-}
-std::string_view push_event(CommandId id, Args args) {
-  return names_both_ends(id) && equals_ignoring_case(args[4], "right") ? "rpush" : "lpush";
-}
-
-// Whether LMPOP or one of its kind pops at this end. The end is the last word, unless COUNT and a number follow.
-bool pops_at(Args args, std::string_view end) {
-  return equals_ignoring_case(args[args.size() - (parse_int(args.back()) ? 3 : 1)], end);
-}
-
-// The options of ZADD end at the first score.
-bool increments_score(Args args) {
-  const auto is_score = [](std::string_view word) { return parse_score(word).has_value(); };
-  return has({args.begin(), std::find_if(args.begin() + 2, args.end(), is_score)}, 2, "incr");
-}
-
-// The event's name for a key that the command has changed; empty for none.
-std::string_view name_of(const CommandSpec& command, Args args, std::string_view key) {
-  if (moves_list_element(command.id))
-    return key == args[1] ? pop_event(command.id, args) : push_event(command.id, args);
-  switch (command.id) {
-    case CommandId::set:
-    case CommandId::setnx:
-    case CommandId::setex:
-    case CommandId::psetex:
-    case CommandId::getset:
-    case CommandId::mset:
-    case CommandId::msetex:
-    case CommandId::msetnx:
-    case CommandId::bitop:
-      return "set";
-    case CommandId::incr:
-    case CommandId::decr:
-    case CommandId::decrby:
-      return "incrby";
-    case CommandId::increx:
-      return has(args, 2, "byfloat") ? "incrbyfloat" : "incrby";
-    case CommandId::bitfield:
-      return "setbit";
-    case CommandId::pfmerge:
-      return "pfadd";
+EventNames generic_event_names(const EventCause& cause) {
+  switch (cause.command.id) {
     case CommandId::expireat:
     case CommandId::pexpire:
     case CommandId::pexpireat:
-      return "expire";
+      return {"expire"};
     case CommandId::copy:
-      return "copy_to";
+      return {"copy_to"};
     case CommandId::sort:
-      return "sortstore";
-    case CommandId::lpushx:
-      return "lpush";
-    case CommandId::rpushx:
-      return "rpush";
-    case CommandId::blpop:
-      return "lpop";
-    case CommandId::brpop:
-      return "rpop";
-    case CommandId::lmpop:
-    case CommandId::blmpop:
-      return pops_at(args, "left") ? "lpop" : "rpop";
-    case CommandId::smove:
-      return key == args[1] ? "srem" : "sadd";
-    case CommandId::hmset:
-    case CommandId::hsetnx:
-    case CommandId::hsetex:
-      return "hset";
-    case CommandId::hgetdel:
-      return "hdel";
-    case CommandId::zadd:
-      return increments_score(args) ? "zincr" : "zadd";
-    case CommandId::zincrby:
-      return "zincr";
-    case CommandId::geoadd:
-      return "zadd";
-    case CommandId::georadius:
-    case CommandId::georadiusbymember:
-      return "georadiusstore";
-    case CommandId::bzpopmax:
-      return "zpopmax";
-    case CommandId::bzpopmin:
-      return "zpopmin";
-    case CommandId::zmpop:
-    case CommandId::bzmpop:
-      return pops_at(args, "min") ? "zpopmin" : "zpopmax";
-    case CommandId::xackdel:
-    case CommandId::xdelex:
-      return "xdel";
-    case CommandId::xreadgroup:
-    case CommandId::xnack:
-    case CommandId::xack:
-    case CommandId::xclaim:
-    case CommandId::xautoclaim:
-    case CommandId::xgroup_createconsumer:  // see note()
-      return {};
+      return {"sortstore"};
     default:
-      return command.name;
+      return {cause.command.name};
   }
 }
 
-// Whether the command gives its key a deadline, or takes it away. Others only keep it.
-bool changes_deadline(const CommandSpec& command, Args args) {
-  switch (command.id) {
-    case CommandId::set:
-      return has(args, 3, "ex") || has(args, 3, "px") || has(args, 3, "exat") || has(args, 3, "pxat");
-    case CommandId::msetex:  // it has changed something, so its number of keys is valid
-      return !has(args, 2 + 2 * parse_uint(args[1]).value_or(0), "keepttl");
-    case CommandId::setex:
-    case CommandId::psetex:
-    case CommandId::getex:
-      return true;
-    default:
-      return false;
-  }
-}
-
-bool sets_field_deadlines(CommandId id) {
-  return id == CommandId::hexpire || id == CommandId::hpexpire || id == CommandId::hexpireat ||
-         id == CommandId::hpexpireat || id == CommandId::hgetex || id == CommandId::hsetex;
-}
-
-// The event for an op of such a command; empty if the op does not concern deadlines of fields.
-std::string_view field_deadline_event(const Op& op) {
-  if (op.code == kHashRemove) return "hdel";
-  if (op.code != kHashExpireAt && op.code != kHashSetUntil) return {};
-  Millis deadline = 0;
-  ByteReader{op.payload}(deadline);
-  return deadline == kNoDeadline ? "hpersist" : "hexpire";
+const TypeEvents& events_of(const CommandSpec& command) {
+  static constexpr TypeEvents kOfAnyType = {kGenericEvent, generic_event_names, nullptr, nullptr};
+  static constexpr TypeEvents kOfSort = {kListEvent, generic_event_names, nullptr, nullptr};
+  if (!command.type) return command.id == CommandId::sort ? kOfSort : kOfAnyType;
+  return *command.type == ValueType::string ? kStringEvents : type_ops(*command.type).events;
 }
 
 // A hash whose last field expires counts as deleted. `before` is the event of the op before this one.
@@ -195,16 +53,16 @@ struct Change {
   uint8_t db = 0;
   std::string_view key;
   bool dropped = false;
-  bool lost_entries = false;                      // of a stream
   std::optional<Millis> deadline = std::nullopt;  // that it was given
   bool deadline_alone = false;                    // an op changed only the deadline
-  std::string_view field_event = {};              // field_deadline_event() of its last op on fields
+  std::string_view op_event = {};                 // see TypeEvents::note_op
   bool rest_expired = false;                      // the command left only fields that had expired
 };
 
 class Collector {
  public:
-  Collector(Call& call, std::string_view ops, size_t offset) : call_(call), ops_(ops), offset_(offset) {}
+  Collector(Call& call, std::string_view ops, size_t offset)
+      : call_(call), type_(events_of(call.command)), ops_(ops), offset_(offset) {}
 
   // Events in their order. `reply` has the first two bytes of the command's reply.
   [[nodiscard]] std::vector<KeyEvent> events(std::string_view reply);
@@ -220,6 +78,7 @@ class Collector {
   void complete_changes(std::string_view reply);
 
   Call& call_;
+  const TypeEvents& type_;
   const std::string_view ops_;
   const size_t offset_;  // of ops_ among all ops of the slot
   std::vector<Change> changes_;
@@ -260,7 +119,6 @@ void Collector::note(const Op& op, bool marked) {
   if (sets_key && sets_many_strings(call_.command.id)) changes_.push_back({op.db, op.key});  // also a repeated key
   Change& changed = change(op.db, op.key);
   changed.dropped = op.code == OpCode::drop;
-  if (op.code == stream_op(StreamOp::trim) || op.code == stream_op(StreamOp::erase)) changed.lost_entries = true;
   if (op.code == OpCode::put || op.code == OpCode::expire_at) {
     Millis deadline = 0;
     ByteReader reader(op.payload);
@@ -268,7 +126,7 @@ void Collector::note(const Op& op, bool marked) {
     changed.deadline = deadline;
     changed.deadline_alone = op.code == OpCode::expire_at;
   }
-  if (!changed.dropped && sets_field_deadlines(call_.command.id)) changed.field_event = field_deadline_event(op);
+  if (type_.note_op != nullptr) type_.note_op(call_.command.id, op, changed.op_event);
 }
 
 // See note_expired_fields() for the order of the ops.
@@ -285,18 +143,15 @@ void Collector::note_expiry(const Op& op) {
 
 void Collector::add_own(const Change& change) {
   const CommandSpec& command = call_.command;
-  std::string_view name = name_of(command, call_.args, change.key);
-  if (command.id == CommandId::getex) name = {};
-  if (!change.field_event.empty() && command.id != CommandId::hsetex) name = {};
   if (!changes_deadline_) changes_deadline_ = changes_deadline(command, call_.args);
   const bool has_new_deadline =
       change.deadline && (*changes_deadline_ || (command.id == CommandId::increx && change.deadline_alone));
   const bool expire_comes_first = has_new_deadline && command.id == CommandId::msetex;  // as in Redis
   if (expire_comes_first) add(kGenericEvent, "expire", change.db, change.key);
-  if (name == "xdel" && !change.lost_entries) name = {};  // it has only changed what is pending
-  if (!name.empty()) add(class_of(command), name, change.db, change.key);
-  if (!change.field_event.empty()) add(kHashEvent, change.field_event, change.db, change.key);
-  if (command.id == CommandId::xadd && change.lost_entries) add(kStreamEvent, "xtrim", change.db, change.key);
+  const EventNames names = type_.names_of({command, call_.args, change.key, change.op_event});
+  for (const std::string_view name : {names.first, names.second}) {
+    if (!name.empty()) add(type_.event_class, name, change.db, change.key);
+  }
   if (!has_new_deadline || expire_comes_first) return;
   add(kGenericEvent, change.deadline == kNoDeadline ? "persist" : "expire", change.db, change.key);
 }
@@ -314,7 +169,7 @@ void Collector::complete_changes(std::string_view reply) {
   if (rotates && exists) add(kListEvent, push_event(id, call_.args), key.db, key.text);
   if (!changes_.empty()) return;
   if (sets_fields) {  // their deadline has passed
-    changes_.push_back({.db = key.db, .key = key.text, .dropped = !exists, .field_event = "hdel"});
+    changes_.push_back({.db = key.db, .key = key.text, .dropped = !exists, .op_event = "hdel"});
   } else if (exists) {
     changes_.push_back({key.db, key.text});
   }
@@ -334,10 +189,11 @@ std::vector<KeyEvent> Collector::events(std::string_view reply) {
     add(kGenericEvent, "rename_to", call_.context.db, call_.args[2]);
     return std::move(events_);
   }
+  const bool removes_elements = type_.removes_elements != nullptr && type_.removes_elements(call_.command);
   for (const Change& change : changes_) {
     call_.step();
     if (!protocol::may_write(call_.command)) continue;  // PFCOUNT keeps what it has counted
-    if (!change.dropped || removes_elements(call_.command)) add_own(change);
+    if (!change.dropped || removes_elements) add_own(change);
     if (change.rest_expired) add(kHashEvent, "hexpired", change.db, change.key);
     if (change.dropped) add(kGenericEvent, "del", change.db, change.key);
   }

@@ -3,11 +3,8 @@
 #include <algorithm>
 
 #include "engine/change/staging.h"
-#include "engine/hash/hash_ops.h"
-#include "engine/list/list_ops.h"
-#include "engine/set/set_ops.h"
-#include "engine/stream/changes.h"
-#include "engine/zset/zset.h"
+#include "engine/op_layout.h"
+#include "engine/value.h"
 
 namespace chainring::engine {
 namespace {
@@ -20,45 +17,12 @@ constexpr size_t kPartBytesMin = 256;  // a shorter string would change its enco
 
 // Of values that are too large for the processor's caches. Beside these, each byte counts as a nanosecond.
 constexpr uint64_t kOpNanos = 500;
-constexpr uint64_t kListElementNanos = 100;
-constexpr uint64_t kHashedElementNanos = 400;
-constexpr uint64_t kOrderedElementNanos = 1000;
 constexpr uint64_t kCopyNanos = 50'000;  // only small values are copied by an op (Call::copy)
 
-using Text = std::string_view;
-
-template <class... Field>
-void skip(ByteReader& reader) {
-  [&reader](Field... fields) { reader(fields...); }(Field{}...);
-}
-
-// A payload that can be cut between its elements: a prefix, perhaps a varint, and the elements.
-struct Layout {
-  enum class Number { none, index, count, first_gap };
-  void (*skip_prefix)(ByteReader&) = nullptr;
-  void (*skip_element)(ByteReader&) = nullptr;  // nullptr: the op has no elements
-  uint64_t element_nanos = 0;
-  Number number = Number::none;
-};
-
-Layout layout_of(OpCode code) {
-  using enum Layout::Number;
-  if (code < kListInsert) return {};
-  if (code == kListInsert) return {skip<>, skip<Text>, kListElementNanos, index};
-  if (code == kListRemove) return {skip<>, [](ByteReader& in) { in.varint(); }, kOrderedElementNanos, first_gap};
-  if (code == kSetAdd || code == kSetRemove || code == kHashRemove) return {skip<>, skip<Text>, kHashedElementNanos};
-  if (code == kHashSet || code == kHashSetKeeping) return {skip<>, skip<Text, Text>, kHashedElementNanos};
-  if (code == kHashSetUntil) return {skip<Millis>, skip<Text, Text>, kOrderedElementNanos};
-  if (code == kHashExpireAt) return {skip<Millis>, skip<Text>, kOrderedElementNanos};
-  if (code == kZsetSet) return {skip<>, skip<uint64_t, Text>, kOrderedElementNanos};
-  if (code == kZsetRemove) return {skip<>, skip<Text>, kOrderedElementNanos};
-  if (code == stream_op(StreamOp::erase)) return {skip<>, skip<StreamId>, 4 * kOrderedElementNanos, count};
-  if (code == stream_op(StreamOp::acknowledge)) return {skip<Text>, skip<StreamId>, kOrderedElementNanos, count};
-  if (code == stream_op(StreamOp::release)) return {skip<Text>, skip<Release::Entry>, kOrderedElementNanos, count};
-  if (code == stream_op(StreamOp::deliver)) {
-    return {skip<Text, Text, Millis>, skip<Delivery::Entry>, kOrderedElementNanos, count};
-  }
-  return {};
+OpLayout layout_of(OpCode code) {
+  const int type = static_cast<uint8_t>(code) / kOpsPerType - 1;
+  if (type <= static_cast<int>(ValueType::string) || type >= kValueTypeCount) return {};
+  return type_ops(static_cast<ValueType>(type)).layout_of(code);
 }
 
 bool writes_string(const Op& op) {
@@ -69,10 +33,8 @@ bool writes_string(const Op& op) {
 // What an op that is not cut takes beside its bytes.
 uint64_t nanos_of_whole(const Op& op) {
   if (op.code == OpCode::copy) return kCopyNanos;
-  if (op.code != kZsetRemoveRange) return 0;
-  ByteReader reader(op.payload);
-  skip<uint64_t, Text, uint64_t, Text>(reader);
-  return reader.varint() * kHashedElementNanos;
+  const auto nanos = layout_of(op.code).nanos_of_whole;
+  return nanos == nullptr ? 0 : nanos(op.payload);
 }
 
 Op take_op(std::string_view& ops) {
@@ -89,13 +51,13 @@ Op take_op(std::string_view& ops) {
 // Each part repeats the key, so it is not shorter than that.
 OpCutter::OpCutter(const Op& op, size_t bytes_max)
     : op_(op), bytes_max_(std::max({bytes_max, op.key.size(), kPartBytesMin})), done_(false) {
-  const Layout layout = layout_of(op.code);
+  const OpLayout layout = layout_of(op.code);
   ByteReader reader(op.payload);
-  if (op.code == OpCode::put) skip<Millis, ValueType>(reader);
+  if (op.code == OpCode::put) skip_fields<Millis, ValueType>(reader);
   if (layout.skip_prefix != nullptr) layout.skip_prefix(reader);
   prefix_ = op.payload.substr(0, op.payload.size() - reader.rest().size());
-  if (op.code == kStringWrite || layout.number == Layout::Number::index) position_ = reader.varint();
-  if (layout.number == Layout::Number::count) reader.varint();
+  if (op.code == kStringWrite || layout.number == OpLayout::Number::index) position_ = reader.varint();
+  if (layout.number == OpLayout::Number::count) reader.varint();
   rest_ = reader.rest();
 }
 
@@ -132,8 +94,8 @@ OpCutter::Part OpCutter::next_of_string() {
 }
 
 OpCutter::Part OpCutter::next_of_elements() {
-  using Number = Layout::Number;
-  const Layout layout = layout_of(op_.code);
+  using Number = OpLayout::Number;
+  const OpLayout layout = layout_of(op_.code);
   Part part{op_.code, std::string(prefix_), {}, 0};
   ByteReader reader(rest_);
   // The first range of an op counts from the front of the list.

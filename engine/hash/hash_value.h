@@ -25,8 +25,6 @@
 
 namespace chainring::engine {
 
-inline constexpr Millis kFieldDeadlineMax = (Millis{1} << 46) - 1;  // Redis' limit
-
 // A field of a large hash, with its value, in one allocation:
 //   [sizes 2][field size 4, value size 4: only of long ones][deadline 8, place in the heap 4: only when it expires]
 //   [field][value]

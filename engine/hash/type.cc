@@ -5,6 +5,7 @@
 #include "base/bytes.h"
 #include "engine/hash/hash_ops.h"
 #include "engine/hash/hash_value.h"
+#include "engine/op_layout.h"
 #include "engine/value.h"
 
 namespace chainring::engine {
@@ -258,7 +259,20 @@ size_t expire_fields(const Value& value, Millis now, size_t fields_max, KeyOps& 
   return removed;
 }
 
+OpLayout layout_of_hash_op(OpCode code) {
+  if (code == kHashRemove) return {skip_fields<>, skip_fields<std::string_view>, kHashedElementNanos};
+  if (code == kHashSet || code == kHashSetKeeping)
+    return {skip_fields<>, skip_fields<std::string_view, std::string_view>, kHashedElementNanos};
+  if (code == kHashSetUntil)
+    return {skip_fields<Millis>, skip_fields<std::string_view, std::string_view>, kOrderedElementNanos};
+  if (code == kHashExpireAt) return {skip_fields<Millis>, skip_fields<std::string_view>, kOrderedElementNanos};
+  return {};
+}
+
 }  // namespace
+
+extern const TypeEvents kHashEvents;  // events.cc
+extern const TypeRdb kHashRdb;        // rdb.cc
 
 const TypeOps* hash_ops() {
   static constexpr TypeOps kOps = {
@@ -276,6 +290,9 @@ const TypeOps* hash_ops() {
       .expire = expire_fields,
       .all_expired = HashValue::all_expired,
       .look_ahead = load_fields,
+      .layout_of = layout_of_hash_op,
+      .events = kHashEvents,
+      .rdb = kHashRdb,
   };
   return &kOps;
 }

@@ -254,8 +254,13 @@ class Entry {
   }
   [[nodiscard]] LongString* long_string() const { return static_cast<LongString*>(pointer()); }
 
-  uint64_t type_ : 3;
-  uint64_t encoding_ : 4;
+  static constexpr int kTypeBits = 3;
+  static constexpr int kEncodingBits = 4;
+  static_assert(kValueTypeCount <= 1 << kTypeBits, "another type needs another bit");
+  static_assert(static_cast<int>(Encoding::count_) <= 1 << kEncodingBits, "another encoding needs another bit");
+
+  uint64_t type_ : kTypeBits;
+  uint64_t encoding_ : kEncodingBits;
   uint64_t timed_ : 1;
   uint64_t key_size_ : 8;
   uint64_t value_size_ : 8;  // of a number or a short string next to the key

@@ -81,6 +81,7 @@ void KeyStore::release_if_empty(Slot slot, uint8_t db) {
   std::unique_ptr<OtherKeyspaces>& others = slots_[slot]->others;
   std::unique_ptr<Keyspace>& place = (*others)[db - 1];
   if (place->table.size() > 0) return;
+  recount_kept(slot, db);
   std::unique_ptr<Keyspace> empty = std::move(place);
   const uint64_t bytes = empty->memory_bytes();
   memory_bytes_ -= sizeof(Keyspace) + bytes;
@@ -341,9 +342,6 @@ Entry* KeyStore::extract(const Key& key) {
 void KeyStore::remove(const Key& key) {
   Entry* const old = extract(key);
   undo_ != nullptr ? keep(key, old) : garbage_.add(old);
-  if (key.db == 0) return;
-  if (keyspace(key.slot, key.db)->table.size() > 0) return;
-  recount_kept(key.slot, key.db);
   release_if_empty(key.slot, key.db);
 }
 

@@ -3,6 +3,7 @@
 
 #include "engine/keyspace/entry.h"
 #include "engine/list/list.h"
+#include "engine/op_layout.h"
 #include "engine/table/hash_table.h"
 
 namespace chainring::engine {
@@ -246,7 +247,18 @@ uint64_t digest_of_list(const Value& list) {
   return digest;
 }
 
+OpLayout layout_of_list_op(OpCode code) {
+  if (code == kListInsert)
+    return {skip_fields<>, skip_fields<std::string_view>, kListElementNanos, OpLayout::Number::index};
+  if (code == kListRemove)
+    return {skip_fields<>, [](ByteReader& in) { in.varint(); }, kOrderedElementNanos, OpLayout::Number::first_gap};
+  return {};
+}
+
 }  // namespace
+
+extern const TypeEvents kListEvents;  // events.cc
+extern const TypeRdb kListRdb;        // rdb.cc
 
 const TypeOps* list_ops() {
   static constexpr TypeOps kOps = {
@@ -262,6 +274,11 @@ const TypeOps* list_ops() {
       .digest = digest_of_list,
       .next_deadline = nullptr,
       .expire = nullptr,
+      .all_expired = nullptr,
+      .look_ahead = nullptr,
+      .layout_of = layout_of_list_op,
+      .events = kListEvents,
+      .rdb = kListRdb,
   };
   return &kOps;
 }

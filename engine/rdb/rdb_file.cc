@@ -7,7 +7,6 @@
 
 #include "base/bytes.h"
 #include "base/text.h"
-#include "engine/hash/hash_value.h"
 #include "engine/rdb/crc64.h"
 #include "engine/rdb/hash_templates.h"
 #include "engine/rdb/unsupported.h"

@@ -4,9 +4,9 @@
 // Thread-safety: none.
 #pragma once
 
+#include <any>
 #include <cstdint>
 #include <functional>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,6 +14,8 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "engine/rdb/compact.h"
+#include "engine/rdb/rdb_format.h"
+#include "engine/rdb/rdb_reader.h"
 #include "engine/rdb/rdb_stream.h"
 #include "engine/value.h"
 
@@ -41,6 +43,24 @@ struct FieldClock {
   Millis wall_ahead = 0;   // ExecContext::wall_ahead
 };
 
+// One value that is being read, as its type sees it (engine/rdb/type_rdb.h).
+struct RdbReading {
+  RdbReader& reader;
+  RdbForm form;
+  RdbDialect dialect;
+  bool keeps_packed;
+  const HashTemplates* templates;
+  uint64_t left = 1;  // the parts that are not read yet, such as elements or listpacks; of a string, its bytes
+  uint64_t unpacked_bytes = 0;  // memory that the parts so far take beside what the reader has produced
+  std::any state = {};          // whatever else the type keeps between parts
+
+  // These add elements to the piece, and return false when the bytes are malformed. With `may_keep` and
+  // `keeps_packed`, the bytes stay in RdbValue::packed instead.
+  bool read_texts(RdbValue& piece, int count);
+  bool read_packed(RdbValue& piece, const std::function<bool(std::string_view, Texts&)>& unpack, bool may_keep = false);
+  bool read_listpack(RdbValue& piece, bool may_keep = false);
+};
+
 // Lifetime: that of the reader.
 class RdbValueReader {
  public:
@@ -49,38 +69,22 @@ class RdbValueReader {
   // `templates` are those of the file. They are not owned, and may be null.
   RdbValueReader(RdbReader& reader, RdbForm form, RdbDialect dialect, bool keeps_packed = false,
                  const HashTemplates* templates = nullptr)
-      : reader_(reader),
-        form_(form),
-        dialect_(dialect),
-        keeps_packed_(keeps_packed),
-        templates_(templates),
-        stream_(reader, form, keeps_packed) {}
+      : in_{reader, form, dialect, keeps_packed, templates} {}
 
   // Makes `piece` the next elements, until they take about `bytes` of memory. A fault is the reader's. REQUIRES:
   // !done(), and the same `piece` each time.
   void read(RdbValue& piece, size_t bytes);
-  [[nodiscard]] bool done() const { return (begun_ && left_ == 0) || reader_.failed(); }
+  [[nodiscard]] bool done() const { return (begun_ && in_.left == 0) || in_.reader.failed(); }
   // Whether a list, set, sorted set or hash has had no element so far. No key has such a value.
   [[nodiscard]] bool is_empty() const { return empty_; }
 
  private:
   void begin(RdbValue& piece);
-  // These return false when the bytes are malformed.
-  bool read_part(RdbValue& piece);
-  bool read_packed(RdbValue& piece, const std::function<bool(std::string_view, Texts&)>& unpack, bool may_keep = false);
 
-  RdbReader& reader_;
-  RdbForm form_;
-  RdbDialect dialect_;
-  bool keeps_packed_;
-  const HashTemplates* templates_;
-  std::optional<Texts> templated_;  // the fields and values of a hash with a template that are not returned yet
-  RdbStreamReader stream_;
+  RdbReading in_;
+  const TypeRdb* type_ = nullptr;  // stays nullptr for a string
   bool begun_ = false;
   bool empty_ = false;
-  uint64_t left_ = 0;            // bytes of a string; 1 until a stream is done; else elements or listpacks
-  uint64_t earliest_ = 1;        // from which the deadlines of fields are counted
-  uint64_t unpacked_bytes_ = 0;  // of the entries so far, or of what was taken from templated_
 };
 
 // The beginning of a key, for one line of an error.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/bytes.h"
+#include "engine/op_layout.h"
 #include "engine/set/intset.h"
 #include "engine/set/set_ops.h"
 #include "engine/set/set_value.h"
@@ -146,7 +147,15 @@ uint64_t digest_of_set(const Value& value) {
   return sum;
 }
 
+OpLayout layout_of_set_op(OpCode code) {
+  if (code == kSetAdd || code == kSetRemove) return {skip_fields<>, skip_fields<std::string_view>, kHashedElementNanos};
+  return {};
+}
+
 }  // namespace
+
+extern const TypeEvents kSetEvents;  // events.cc
+extern const TypeRdb kSetRdb;        // rdb.cc
 
 const TypeOps* set_ops() {
   static constexpr TypeOps kOps = {
@@ -164,6 +173,9 @@ const TypeOps* set_ops() {
       .expire = nullptr,
       .all_expired = nullptr,
       .look_ahead = load_members,
+      .layout_of = layout_of_set_op,
+      .events = kSetEvents,
+      .rdb = kSetRdb,
   };
   return &kOps;
 }

@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "engine/op_layout.h"
 #include "engine/stream/changes.h"
 #include "engine/stream/stream.h"
 #include "engine/value.h"
@@ -162,32 +163,54 @@ uint64_t digest_of_stream(const Value& value) {
   return digest;
 }
 
-constexpr TypeOps kStreamOps = {
-    .make = make_stream,
-    .describe = describe_stream,
-    .walk = walk_stream,
-    .run = [](const ValueContext& context, Value& value, OpCode code, std::string_view payload,
-              KeyOps* inverse) { return change_stream(context, stream_in(value), code, payload, inverse); },
-    .pass_on = pass_on_to_part,
-    .elements = [](const Value& value) { return stream_in(value).size() + stream_in(value).pending(); },
-    .bytes = [](const Value& value) { return stream_in(value).memory_bytes(); },
-    .free_some =
-        [](Value& value, size_t elements_max) {
-          const size_t freed = stream_in(value).free_some(elements_max);
-          if (freed >= elements_max) return freed;
-          delete static_cast<Stream*>(value.data);
-          value.data = nullptr;
-          return freed;
-        },
-    .clone = [](const ValueContext&,
-                const Value& value) { return Value{Encoding::stream, stream_in(value).clone().release()}; },
-    .digest = digest_of_stream,
-    .next_deadline = nullptr,
-    .expire = nullptr,
-};
+OpLayout layout_of_stream_op(OpCode code) {
+  if (code == stream_op(StreamOp::erase))
+    return {skip_fields<>, skip_fields<StreamId>, 4 * kOrderedElementNanos, OpLayout::Number::count};
+  if (code == stream_op(StreamOp::acknowledge))
+    return {skip_fields<std::string_view>, skip_fields<StreamId>, kOrderedElementNanos, OpLayout::Number::count};
+  if (code == stream_op(StreamOp::release))
+    return {skip_fields<std::string_view>, skip_fields<Release::Entry>, kOrderedElementNanos, OpLayout::Number::count};
+  if (code == stream_op(StreamOp::deliver))
+    return {skip_fields<std::string_view, std::string_view, Millis>, skip_fields<Delivery::Entry>, kOrderedElementNanos,
+            OpLayout::Number::count};
+  return {};
+}
 
 }  // namespace
 
-const TypeOps* stream_ops() { return &kStreamOps; }
+extern const TypeEvents kStreamEvents;  // events.cc
+extern const TypeRdb kStreamRdb;        // rdb.cc
+
+const TypeOps* stream_ops() {
+  static constexpr TypeOps kOps = {
+      .make = make_stream,
+      .describe = describe_stream,
+      .walk = walk_stream,
+      .run = *[](const ValueContext& context, Value& value, OpCode code, std::string_view payload,
+                 KeyOps* inverse) { return change_stream(context, stream_in(value), code, payload, inverse); },
+      .pass_on = pass_on_to_part,
+      .elements = *[](const Value& value) { return stream_in(value).size() + stream_in(value).pending(); },
+      .bytes = *[](const Value& value) { return stream_in(value).memory_bytes(); },
+      .free_some =
+          *[](Value& value, size_t elements_max) {
+            const size_t freed = stream_in(value).free_some(elements_max);
+            if (freed >= elements_max) return freed;
+            delete static_cast<Stream*>(value.data);
+            value.data = nullptr;
+            return freed;
+          },
+      .clone = *[](const ValueContext&,
+                   const Value& value) { return Value{Encoding::stream, stream_in(value).clone().release()}; },
+      .digest = digest_of_stream,
+      .next_deadline = nullptr,
+      .expire = nullptr,
+      .all_expired = nullptr,
+      .look_ahead = nullptr,
+      .layout_of = layout_of_stream_op,
+      .events = kStreamEvents,
+      .rdb = kStreamRdb,
+  };
+  return &kOps;
+}
 
 }  // namespace chainring::engine

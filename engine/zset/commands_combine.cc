@@ -16,7 +16,7 @@ using protocol::CommandId;
 
 enum class Combination { unite, intersect, subtract };
 enum class Aggregate { sum, min, max, count };
-enum class Result { reply, stored, counted };
+enum class Output { reply, stored, counted };
 
 // A sorted set, or a plain set, whose members have the score 1.
 class Source {
@@ -54,7 +54,7 @@ class Source {
 
 struct CombineQuery {
   Combination combination = Combination::unite;
-  Result result = Result::reply;
+  Output result = Output::reply;
   Aggregate aggregate = Aggregate::sum;
   bool with_scores = false;
   uint64_t limit = UINT64_MAX;
@@ -94,7 +94,7 @@ bool CombineQuery::read_sources(Call& call, size_t first_key, size_t keys) {
 
 bool CombineQuery::parse_option(Call& call, size_t& at) {
   const size_t left = call.args.size() - at;
-  const bool has_scores = combination != Combination::subtract && result != Result::counted;
+  const bool has_scores = combination != Combination::subtract && result != Output::counted;
   if (has_scores && left > sources.size() && call.option(at, "weights")) {
     for (Source& source : sources) {
       const auto weight = parse_score(call.args[++at]);
@@ -114,9 +114,9 @@ bool CombineQuery::parse_option(Call& call, size_t& at) {
     } else {
       return refuse(call, protocol::errors::kSyntax);
     }
-  } else if (result == Result::reply && call.option(at, "withscores")) {
+  } else if (result == Output::reply && call.option(at, "withscores")) {
     with_scores = true;
-  } else if (result == Result::counted && left >= 2 && call.option(at, "limit")) {
+  } else if (result == Output::counted && left >= 2 && call.option(at, "limit")) {
     if (!parse_at_least(call, ++at, 0, "ERR LIMIT can't be negative", limit)) return false;
     if (limit == 0) limit = UINT64_MAX;
   } else {
@@ -183,34 +183,34 @@ void combine(Call& call, const CombineQuery& query, NewZset& made) {
   }
 }
 
-void run_combination(Call& call, Combination combination, Result result) {
+void run_combination(Call& call, Combination combination, Output result) {
   CombineQuery query{.combination = combination, .result = result};
-  if (!query.parse(call, result == Result::stored ? 2 : 1)) return;
+  if (!query.parse(call, result == Output::stored ? 2 : 1)) return;
   if (combination != Combination::subtract) {  // in this order Redis adds scores up
     std::stable_sort(query.sources.begin(), query.sources.end(),
                      [](const Source& a, const Source& b) { return a.size() < b.size(); });
   }
-  if (result == Result::counted) {
+  if (result == Output::counted) {
     uint64_t count = 0;
     intersect(call, query, [&](std::string_view, double) { return ++count < query.limit; });
     return call.reply.integer(static_cast<int64_t>(count));
   }
   NewZset made(call.store);
   combine(call, query, made);
-  if (result == Result::stored) return store_members(call, call.key(1), made);
+  if (result == Output::stored) return store_members(call, call.key(1), made);
   MembersReply reply(call, made->size(),
                      query.with_scores ? MembersReply::with_scores(call) : MembersReply::Scores::none);
   made.view().visit_all([&](std::string_view member, double score) { reply.add(member, score); });
   static_cast<void>(reply.finish());
 }
 
-void zunion(Call& call) { run_combination(call, Combination::unite, Result::reply); }
-void zinter(Call& call) { run_combination(call, Combination::intersect, Result::reply); }
-void zdiff(Call& call) { run_combination(call, Combination::subtract, Result::reply); }
-void zunionstore(Call& call) { run_combination(call, Combination::unite, Result::stored); }
-void zinterstore(Call& call) { run_combination(call, Combination::intersect, Result::stored); }
-void zdiffstore(Call& call) { run_combination(call, Combination::subtract, Result::stored); }
-void zintercard(Call& call) { run_combination(call, Combination::intersect, Result::counted); }
+void zunion(Call& call) { run_combination(call, Combination::unite, Output::reply); }
+void zinter(Call& call) { run_combination(call, Combination::intersect, Output::reply); }
+void zdiff(Call& call) { run_combination(call, Combination::subtract, Output::reply); }
+void zunionstore(Call& call) { run_combination(call, Combination::unite, Output::stored); }
+void zinterstore(Call& call) { run_combination(call, Combination::intersect, Output::stored); }
+void zdiffstore(Call& call) { run_combination(call, Combination::subtract, Output::stored); }
+void zintercard(Call& call) { run_combination(call, Combination::intersect, Output::counted); }
 
 }  // namespace
 

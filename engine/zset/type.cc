@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "base/text.h"
+#include "engine/op_layout.h"
 #include "engine/zset/walk_order.h"
 #include "engine/zset/zset.h"
 
@@ -326,6 +327,19 @@ uint64_t digest(const Value& value) {
   return sum;
 }
 
+uint64_t nanos_to_remove_range(std::string_view payload) {
+  ByteReader reader(payload);
+  skip_fields<uint64_t, std::string_view, uint64_t, std::string_view>(reader);
+  return reader.varint() * kHashedElementNanos;
+}
+
+OpLayout layout_of_zset_op(OpCode code) {
+  if (code == kZsetSet) return {skip_fields<>, skip_fields<uint64_t, std::string_view>, kOrderedElementNanos};
+  if (code == kZsetRemove) return {skip_fields<>, skip_fields<std::string_view>, kOrderedElementNanos};
+  if (code == kZsetRemoveRange) return {.nanos_of_whole = nanos_to_remove_range};
+  return {};
+}
+
 }  // namespace
 
 Value make_zset_value(const ValueContext& context, std::unique_ptr<LargeZset> set) {
@@ -350,9 +364,29 @@ Value make_zset_value(const ValueContext&, std::string_view listpack) {
   return {Encoding::listpack, data};
 }
 
+extern const TypeEvents kZsetEvents;  // events.cc
+extern const TypeRdb kZsetRdb;        // rdb.cc
+
 const TypeOps* zset_ops() {
-  static constexpr TypeOps kOps{make,  describe,  walk,  run,    nullptr, elements,
-                                bytes, free_some, clone, digest, nullptr, nullptr};
+  static constexpr TypeOps kOps = {
+      .make = make,
+      .describe = describe,
+      .walk = walk,
+      .run = run,
+      .pass_on = nullptr,
+      .elements = elements,
+      .bytes = bytes,
+      .free_some = free_some,
+      .clone = clone,
+      .digest = digest,
+      .next_deadline = nullptr,
+      .expire = nullptr,
+      .all_expired = nullptr,
+      .look_ahead = nullptr,
+      .layout_of = layout_of_zset_op,
+      .events = kZsetEvents,
+      .rdb = kZsetRdb,
+  };
   return &kOps;
 }
 

@@ -21,6 +21,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "protocol/command/value_type.h"
 
 namespace chainring::protocol {
 
@@ -103,31 +104,27 @@ enum CommandFlag : uint64_t {
   kSignals = 1ull << 44,     // can wake a blocked client, or free an ordinary lock [signals-wait]
 };
 
-// The type of value that a command works on. Bitmaps and HyperLogLogs are strings, and geo indexes are sorted sets.
-enum class DataType : uint8_t { any, string, list, set, sorted_set, hash, stream };
-
-// The chapters of the documentation, as COMMAND DOCS names them. `lock` and `ring` are our own.
+// `lock` and `ring` are our own groups, and the others are those of Redis.
 enum class Group : uint8_t {
-  string,
-  generic,
-  hash,
-  list,
-  set,
-  sorted_set,
-  stream,
-  bitmap,
-  hyperloglog,
-  geo,
-  scripting,
-  transactions,
-  pubsub,
-  lock,
-  connection,
-  server,
-  cluster,
-  ring
+#define COMMAND_GROUP(ID, ...) ID,
+#include "protocol/command/group_rows.inc"
+#undef COMMAND_GROUP
 };
-[[nodiscard]] std::string_view name_of(Group group);
+
+struct GroupSpec {
+  Group group;
+  std::string_view name;          // in COMMAND DOCS
+  std::string_view title;         // of its chapter in docs/commands.md
+  std::optional<ValueType> type;  // that its commands work on
+  std::string_view category;      // the ACL category of all its commands except containers; may be empty
+};
+inline constexpr GroupSpec kGroups[] = {
+#define COMMAND_GROUP(ID, NAME, TITLE, TYPE, CATEGORY) {Group::ID, (NAME), (TITLE), (TYPE), (CATEGORY)},
+#include "protocol/command/group_rows.inc"
+#undef COMMAND_GROUP
+};
+[[nodiscard]] constexpr const GroupSpec& group_spec(Group group) { return kGroups[static_cast<size_t>(group)]; }
+[[nodiscard]] constexpr std::string_view name_of(Group group) { return group_spec(group).name; }
 
 // How to find keys that have no fixed positions.
 struct KeySearch {
@@ -152,15 +149,15 @@ struct CommandSpec {
   Routing routing;
   int first_key = 0, last_key = 0, step = 0;  // as in Redis; all 0 if no key has a fixed position
   KeySearch search = {};                      // finds more keys, after those at fixed positions
-  DataType type = DataType::any;
+  std::optional<ValueType> type = {};         // the table derives it from the group, so a row does not state it
+  Group group;
 
   // The remaining fields are documentation. Only COMMAND, the HELP subcommands and docs/commands.md use them, except
   // that the rights of users depend on `categories` and `key_use`.
-  Group group;
   std::string_view since;  // the version of Redis, or of Chainring for our own commands
   std::string_view complexity;
   std::string_view summary;
-  std::string_view categories = {};  // ACL categories that do not follow from the flags: "keyspace dangerous"
+  std::string_view categories = {};  // ACL categories beside those of the flags and the group: "keyspace dangerous"
   // The flags of the key specifications in COMMAND INFO: "RW access update". Semicolons separate several
   // specifications, as in "RO access; OW update". Each then covers one key, and the last covers all remaining keys
   // (COPY, BITOP).

@@ -10,29 +10,6 @@
 namespace chainring::protocol {
 namespace {
 
-struct Chapter {
-  Group group;
-  std::string_view title;
-};
-constexpr Chapter kChapters[] = {{Group::string, "Strings"},
-                                 {Group::generic, "Keys of any type"},
-                                 {Group::hash, "Hashes"},
-                                 {Group::list, "Lists"},
-                                 {Group::set, "Sets"},
-                                 {Group::sorted_set, "Sorted sets"},
-                                 {Group::stream, "Streams"},
-                                 {Group::bitmap, "Bitmaps"},
-                                 {Group::hyperloglog, "HyperLogLogs"},
-                                 {Group::geo, "Geospatial indexes"},
-                                 {Group::scripting, "Scripts"},
-                                 {Group::transactions, "Transactions"},
-                                 {Group::pubsub, "Pub/sub"},
-                                 {Group::lock, "Locks"},
-                                 {Group::connection, "Connection"},
-                                 {Group::server, "Server"},
-                                 {Group::cluster, "Cluster clients"},
-                                 {Group::ring, "Cluster administration"}};
-
 std::string_view answered_by(Routing routing) {
   switch (routing) {
     case Routing::session:
@@ -117,7 +94,7 @@ std::string commands_markdown() {
       "keys (L) and in scripts (S).\n\n"
       "The column *since* gives the version of Redis that introduced the command. For DELIFEQ it is a version of\n"
       "Valkey. For Chainring's own commands (LOCK, RING, EXPLAIN and PEER) it is a version of Chainring.\n";
-  for (const Chapter& chapter : kChapters) {
+  for (const GroupSpec& chapter : kGroups) {
     append_text(out, "\n## ", chapter.title, "\n\n");
     out.append("| command | what it does | answered by | works | since |\n| --- | --- | --- | --- | --- |\n");
     for (const CommandSpec& row : command_table()) {

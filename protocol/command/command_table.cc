@@ -43,6 +43,7 @@ constexpr bool signals(const CommandSpec& row) {
 constexpr std::array<CommandSpec, kCommandCount> sorted_rows() {
   std::array<CommandSpec, kCommandCount> table = std::to_array(kRows);
   for (CommandSpec& row : table) {
+    row.type = group_spec(row.group).type;
     if (std::count(row.name.begin(), row.name.end(), '|') > 0) row.flags |= kSubcommand;
     if ((row.first_key != 0 || row.search.kind != Search::none) && !row.has(kNamesChannels)) row.flags |= kTakesKeys;
     if (is_plain(row)) row.flags |= kPlain;
@@ -110,14 +111,6 @@ const CommandSpec* lookup(uint32_t hash, std::string_view container, std::string
 }
 
 }  // namespace
-
-std::string_view name_of(Group group) {
-  static constexpr std::string_view kNames[] = {
-      "string", "generic",   "hash",         "list",   "set",  "sorted-set", "stream", "bitmap",  "hyperloglog",
-      "geo",    "scripting", "transactions", "pubsub", "lock", "connection", "server", "cluster", "ring"};
-  static_assert(std::size(kNames) == static_cast<size_t>(Group::ring) + 1);
-  return kNames[static_cast<size_t>(group)];
-}
 
 std::span<const CommandSpec> command_table() { return kTable; }
 

@@ -202,10 +202,10 @@ class SyntaxParser {
     if (word.starts_with("unix-time")) return Type::unix_time;
     if (word == "pattern") return Type::pattern;
     const CommandId id = command_.id;
-    const bool of_ids = command_.type == DataType::stream || id == CommandId::zrange;
+    const bool of_ids = command_.type == ValueType::stream || id == CommandId::zrange;
     if (of_ids && (word == "start" || word == "end" || word == "stop")) return Type::string;
     if (word == "value" && (id == CommandId::setbit || id == CommandId::bitfield)) return Type::integer;
-    if (word == "timeout" && (command_.type == DataType::list || command_.type == DataType::sorted_set))
+    if (word == "timeout" && (command_.type == ValueType::list || command_.type == ValueType::zset))
       return Type::floating;
     if (word == "increment" && (id == CommandId::incrbyfloat || id == CommandId::hincrbyfloat)) return Type::floating;
     if (command_.has(kScoreRange) && (word == "min" || word == "max")) return Type::floating;

@@ -3,7 +3,7 @@
 #include "base/text.h"
 #include "console/print.h"
 #include "console/progress_display.h"
-#include "engine/rdb/rdb_libraries.h"
+#include "engine/script/rdb_libraries.h"
 #include "io/real_clock.h"
 #include "protocol/command/words.h"
 #include "transfer/scan/dump_files.h"

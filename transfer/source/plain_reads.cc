@@ -8,6 +8,7 @@
 #include "base/utf8.h"
 #include "engine/hash/hash_value.h"
 #include "engine/rdb/rdb_value.h"
+#include "engine/rdb/type_rdb.h"
 #include "engine/zset/score.h"
 #include "protocol/command/words.h"
 #include "transfer/import_totals.h"
@@ -18,19 +19,9 @@ namespace {
 
 using protocol::ReplyValue;
 
-struct PlainRead {
-  std::string_view type_name;
-  engine::ValueType type;
-  std::string_view command;  // with "key" in the place of the key
-};
-constexpr PlainRead kPlainReads[] = {
-    {"string", engine::ValueType::string, "GET key"},
-    {"list", engine::ValueType::list, "LRANGE key 0 -1"},
-    {"set", engine::ValueType::set, "SMEMBERS key"},
-    {"zset", engine::ValueType::zset, "ZRANGE key 0 -1 WITHSCORES"},
-    {"hash", engine::ValueType::hash, "HGETALL key"},
-    {"stream", engine::ValueType::stream, "XINFO STREAM key FULL COUNT 0"},
-};
+std::string_view read_request(engine::ValueType type) {
+  return type == engine::ValueType::string ? "GET key" : engine::type_ops(type).rdb.read_request.value;
+}
 
 // These two return a null reply for what is missing.
 const ReplyValue& reply_item(const ReplyValue& list, size_t index) {
@@ -109,7 +100,10 @@ bool parse_plain_value(ReplyValue& reply, engine::RdbValue& value) {
   using enum engine::ValueType;
   if (reply.kind != (value.type == string ? ReplyValue::Kind::bulk : ReplyValue::Kind::array)) return false;
   if (value.type == stream) return parse_plain_stream(reply, value.stream);
-  if ((value.type == hash || value.type == zset) && reply.items.size() % 2 != 0) return false;
+  if (value.type != string) {
+    const size_t each = engine::type_ops(value.type).rdb.texts_per_element + (value.type == zset ? 1 : 0);
+    if (reply.items.size() % each != 0) return false;
+  }
   value.text = std::move(reply.text);
   for (size_t i = 0; i < reply.items.size(); ++i) {
     std::string& text = reply.items[i].text;
@@ -135,13 +129,13 @@ struct PlainKey {
 // These take the reply to the key's request, and may make the next request. They return false for a bad reply.
 bool take_plain_type(ReplyValue& reply, PlainKey& key) {
   if (reply.kind != ReplyValue::Kind::simple) return false;
-  const auto* const read = std::ranges::find(kPlainReads, std::string_view(reply.text), &PlainRead::type_name);
-  if (read == std::end(kPlainReads)) {
+  const auto* const type = std::ranges::find(engine::kValueTypes, std::string_view(reply.text), engine::type_name);
+  if (type == std::end(engine::kValueTypes)) {
     if (reply.text != "none") key.unsupported_type = reply.text;
     return true;
   }
-  key.value.emplace().type = read->type;
-  for (const std::string_view word : protocol::split_words(read->command, ' ')) {
+  key.value.emplace().type = *type;
+  for (const std::string_view word : protocol::split_words(read_request(*type), ' ')) {
     key.request.emplace_back(word == "key" ? key.name : word);
   }
   return true;

@@ -8,8 +8,8 @@
 
 #include "base/text.h"
 #include "engine/rdb/rdb_file.h"
-#include "engine/rdb/rdb_libraries.h"
 #include "engine/rdb/rdb_writer.h"
+#include "engine/script/rdb_libraries.h"
 #include "tests/engine/rdb/slot_files.h"
 #include "tests/engine/session.h"
 

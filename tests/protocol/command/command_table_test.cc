@@ -268,13 +268,13 @@ TEST_CASE("command_table: the internal flags are on the commands that need them"
 }
 
 TEST_CASE("command_table: flags and types agree with the documentation") {
-  const std::map<Group, DataType> types = {
-      {Group::string, DataType::string},  {Group::bitmap, DataType::string}, {Group::hyperloglog, DataType::string},
-      {Group::list, DataType::list},      {Group::set, DataType::set},       {Group::sorted_set, DataType::sorted_set},
-      {Group::geo, DataType::sorted_set}, {Group::hash, DataType::hash},     {Group::stream, DataType::stream}};
+  const std::map<Group, ValueType> types = {
+      {Group::string, ValueType::string}, {Group::bitmap, ValueType::string}, {Group::hyperloglog, ValueType::string},
+      {Group::list, ValueType::list},     {Group::set, ValueType::set},       {Group::sorted_set, ValueType::zset},
+      {Group::geo, ValueType::zset},      {Group::hash, ValueType::hash},     {Group::stream, ValueType::stream}};
   for (const CommandSpec& row : command_table()) {
     INFO(row.name);
-    CHECK(row.type == (types.contains(row.group) ? types.at(row.group) : DataType::any));
+    CHECK(row.type == (types.contains(row.group) ? std::optional(types.at(row.group)) : std::nullopt));
     CHECK(row.has(kLockCommand) == (row.group == Group::lock));
     CHECK(row.has(kRingCommand) == row.name.starts_with("ring|"));
     CHECK(takes_keys(row) == (!row.key_use.empty() && row.key_use != "not_key"));

@@ -1,4 +1,4 @@
-#include "engine/rdb/rdb_libraries.h"
+#include "engine/script/rdb_libraries.h"
 
 #include "base/text.h"
 #include "engine/rdb/rdb_reader.h"
@@ -8,7 +8,7 @@
 namespace chainring::engine {
 namespace {
 
-Status refused(std::string_view why) { return {ErrorCode::invalid_argument, std::string(why)}; }
+Status payload_refused(std::string_view why) { return {ErrorCode::invalid_argument, std::string(why)}; }
 
 }  // namespace
 
@@ -24,14 +24,15 @@ std::string write_libraries(const Catalogue::Libraries& libraries) {
 }
 
 Result<std::vector<std::string>> read_libraries(std::string_view payload) {
-  if (const Status verified = verify_payload(payload); !verified) return refused(concat("ERR ", verified.message()));
+  if (const Status verified = verify_payload(payload); !verified)
+    return payload_refused(concat("ERR ", verified.message()));
   RdbReader reader(without_footer(payload), Catalogue::kBytesMax);
   std::vector<std::string> texts;
   while (!reader.at_end()) {
-    if (RdbOpcode{reader.byte()} != RdbOpcode::function) return refused("ERR given type is not a function");
+    if (RdbOpcode{reader.byte()} != RdbOpcode::function) return payload_refused("ERR given type is not a function");
     texts.push_back(reader.string());
-    if (reader.failed()) return refused("ERR failed loading the given functions payload");
-    if (texts.size() > kRestoredLibrariesMax) return refused("ERR the payload has more than 1000 libraries");
+    if (reader.failed()) return payload_refused("ERR failed loading the given functions payload");
+    if (texts.size() > kRestoredLibrariesMax) return payload_refused("ERR the payload has more than 1000 libraries");
   }
   return texts;
 }
