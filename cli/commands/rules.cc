@@ -191,7 +191,7 @@ console::CommandParser define_rules(console::CommandBuilder app) {
       "* matches any text without a colon, and ** matches any text. The first rule that matches is used.\n"
       "If a change gives existing keys other slots, the command shows their number and size. It moves them if you\n"
       "confirm at a terminal or give --move, and otherwise refuses the change. Applications can keep running.\n"
-      "Ctrl-C only stops the display, and the move continues. See docs/clients.md.");
+      "Ctrl-C only stops the display, and the move continues. See docs/operations/rules.md.");
   add_rules_verbs(app, *command,
                   {.list = "Show the current rules, in order.",
                    .add = "Add a rule after the existing ones. --move moves keys without asking.",

@@ -6,9 +6,9 @@
 
 #include "base/check.h"
 #include "base/text.h"
-#include "engine/rdb/rdb_libraries.h"
 #include "engine/script/first_line.h"
 #include "engine/script/library.h"
+#include "engine/script/rdb_libraries.h"
 #include "engine/script/sha1.h"
 #include "protocol/glob.h"
 #include "protocol/reply.h"

@@ -15,8 +15,7 @@ namespace {
 constexpr Millis kIdleCheckMillisMax = 10'000;
 
 engine::ValueType awaited_type(const protocol::CommandSpec& command) {
-  if (command.type == protocol::DataType::stream) return engine::ValueType::stream;
-  return command.type == protocol::DataType::sorted_set ? engine::ValueType::zset : engine::ValueType::list;
+  return command.type.value_or(engine::ValueType::list);
 }
 
 KeyWaiters::Waiter waiter_of(const RequestContext& requested) { return {requested.to.link, requested.waiter}; }

@@ -188,8 +188,8 @@ void Store::look_ahead_at_elements(std::span<const session::ParsedRequest> reque
   for (size_t i = 0; i < requests.size(); ++i) {
     const session::ParsedRequest& request = requests[i];
     if (!request.key_hash) continue;
-    const protocol::DataType type = request.command->type;
-    if ((type == protocol::DataType::set || type == protocol::DataType::hash) && request.args.size() > 2) {
+    const auto type = request.command->type;
+    if ((type == protocol::ValueType::set || type == protocol::ValueType::hash) && request.args.size() > 2) {
       elements[count++] = request.args[2];
     }
     if (i + 1 < requests.size() && requests[i + 1].key_hash == request.key_hash) continue;

@@ -4,6 +4,11 @@
 #include <string>
 
 #include "base/text.h"
+#include "coordinator/state/entries/cluster_entries.h"
+#include "coordinator/state/entries/disk_entries.h"
+#include "coordinator/state/entries/lock_entries.h"
+#include "coordinator/state/entries/ring_entries.h"
+#include "coordinator/state/entries/shared_entries.h"
 #include "tests/protocol/wire/archives.h"
 #include "tests/protocol/wire/message_samples.h"
 

@@ -2,7 +2,7 @@
 #include "router/export/export.h"
 
 #include "engine/generic/cursor.h"
-#include "engine/rdb/rdb_libraries.h"
+#include "engine/script/rdb_libraries.h"
 #include "tests/router/rig.h"
 #include "tests/session/user_list.h"
 #include "tests/support/sim_disk.h"
