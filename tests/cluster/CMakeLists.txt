@@ -50,19 +50,21 @@ target_link_libraries(chainring_crashing
 target_link_options(chainring_crashing PRIVATE
   LINKER:--wrap=_ZN9chainring6engine24register_string_commandsERNS0_8DispatchE
   LINKER:--wrap=_ZN9chainring6engine8Database5applyEtSt17basic_string_viewIcSt11char_traitsIcEE)
-add_test(NAME "cluster: crash" COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/crash_test.py)
-set_tests_properties("cluster: crash" PROPERTIES TIMEOUT 900 COST 40
-  ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring_crashing>;PYTHONDONTWRITEBYTECODE=1")
-chainring_test_needs("cluster: crash")
+foreach(name crash assertions)
+  add_test(NAME "cluster: ${name}" COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
+  set_tests_properties("cluster: ${name}" PROPERTIES TIMEOUT 900 COST 40
+    ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring_crashing>;PYTHONDONTWRITEBYTECODE=1")
+  chainring_test_needs("cluster: ${name}")
+endforeach()
 
 foreach(name coordinators secrets moves recover upgrade long_elements memory protected script_users expiry_hold
              recover_from_logs recover_users user_commands presence probes scaling connecting transfer_rights
-             kept_keys other_cluster environment container crash advice moving_keys)
+             kept_keys other_cluster environment container crash assertions advice moving_keys)
   chainring_test_needs("cluster: ${name}" EXTENDED)
 endforeach()
 foreach(name locks workers reshard advice moving_keys
              up coordinators secrets recover routers upgrade script_users expiry_hold restart recover_from_logs
              recover_users user_commands presence probes scaling connecting transfer_rights environment container
-             other_cluster tls)
+             other_cluster tls assertions)
   chainring_test_needs("cluster: ${name}" WAITS)
 endforeach()

@@ -198,8 +198,8 @@ class Workers(Commands):
             with subprocess.Popen(
                     [BINARY, "router", "--name", "r2", "--port", str(port), "--http-port", "none", "--workers", "2",
                      "--dir", f"{cluster.directory}/r2", "--coordinators", f"127.0.0.1:{cluster.endpoints()['c1'][1]}",
-                     "--requirepass", "of-clients", "--peer-secret=of-peers", *map(str, SMALL[6:])],
-                    stderr=subprocess.DEVNULL) as parent:
+                     "--requirepass", "of-clients", "--peer-secret=of-peers", *map(str, SMALL[6:]),
+                     "--logfile", f"{cluster.directory}/r2.log"], stderr=subprocess.DEVNULL) as parent:
                 try:
                     self.check_router(cluster, parent.pid, port)
                 finally:

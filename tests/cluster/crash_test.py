@@ -14,6 +14,7 @@ import subprocess
 import threading
 import unittest
 
+import assertions
 from advice import following
 from harness import BINARY, Cluster, RedisError, alive, wait_for
 from metrics_test import HTTP_OFFSET, get, value
@@ -296,4 +297,5 @@ class NoRequestIsBlamed(CrashCase):
 
 if __name__ == "__main__":
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+    assertions.expect("a test has asked for it|crashed with SIG|killed by signal")  # Other assertions still fail.
     unittest.main(verbosity=2)

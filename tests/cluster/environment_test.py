@@ -14,6 +14,7 @@ import tempfile
 import threading
 import unittest
 
+import assertions
 from harness import BINARY, Client, Cluster, RedisError, wait_for
 
 ADDRESS, OTHER_ADDRESS, IPV6_ADDRESS = "198.18.0.2", "198.19.0.2", "fd00:18::2"
@@ -157,6 +158,7 @@ class Environment(unittest.TestCase):
         # A worker that restarts has its parent's secrets, whatever has become of their files.
         (self.folder / "password").rename(self.folder / "moved")
         pid = int(json.loads(self.logged("node-1", "started worker node-1-2"))["message"].split()[-1])
+        assertions.expect(rf"\(pid {pid}\) was killed")
         os.kill(pid, signal.SIGABRT)
         self.assertIn("killed with SIGABRT", json.loads(self.logged("node-1", "SIGABRT"))["message"])
         wait_for("the worker's second start", lambda: sum("node node-1-2 at" in x for x in self.log("node-1")) == 2)
@@ -265,6 +267,7 @@ class Environment(unittest.TestCase):
         self.start("r0", "router", {**shared, "JOURNAL_STREAM": "1:1"})
         self.assertRegex(self.logged("r0", "router r0 at"), r"^\d{4}-")
         self.assertRegex(self.logged("n0", "node n0 at"), r"^<6>\d{4}-\S+ info n0: ")
+        assertions.expect(f"process {node.pid} aborted")
         node.send_signal(signal.SIGABRT)
         self.assertRegex(self.logged("n0", "SIGABRT"), r"^<3>\d{4}-\S+ error n0: ")
         self.assertEqual(self.start("n1", "node", shared, "--nonsense").wait(30), 2)

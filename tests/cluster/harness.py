@@ -19,7 +19,11 @@ import threading
 import time
 import unittest
 
+import assertions
+
 BINARY = os.environ["CHAINRING_BINARY"]
+
+assertions.watch()
 
 
 def wait_for(what, condition, seconds=30.0, every=0.02):
@@ -232,6 +236,7 @@ class Cluster:
         with process.stdout:
             for line in process.stdout:
                 self.lines.append(line.rstrip("\n"))
+                assertions.read_output("up", [line])
 
     def endpoints(self):
         """{name: (role, port)} from the lines `role name host:port`."""
@@ -291,20 +296,11 @@ class Cluster:
     def __exit__(self, kind, *_):
         try:
             self.stop()
-            self.check_assertions()
         finally:
             if kind is not None:
                 print("\n".join(self.lines[-40:]))
                 self.print_logs()
             clean_up([self.process], self.directory if self.own_directory else None)
-
-    def check_assertions(self):
-        """`up` restarts a process that has crashed, so a test may not notice the crash in any other way."""
-        if self.program != BINARY or BINARY.endswith("_crashing"):
-            return
-        for output in filter(os.path.isfile, pathlib.Path(self.directory).glob("*/output")):
-            text = output.read_text(encoding="utf-8", errors="replace")
-            assert "ASSERT failed" not in text, f"{output}: {text}"
 
     def print_logs(self):
         print_logs(self.directory, "*/log")

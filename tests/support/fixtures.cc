@@ -6,8 +6,16 @@
 #include <filesystem>
 
 #include "io/real_clock.h"
+#include "io/whole_file.h"
 
 namespace chainring {
+
+void check_no_assertion_failed(std::string_view source, std::string_view output) {
+  // An assertion writes only to stderr. The crash handler also writes to the log file.
+  if (contains(output, "ASSERT failed") || contains(output, "crashed with SIGABRT")) {
+    FAIL_CHECK(source << ": " << output);
+  }
+}
 
 TempDirectory::TempDirectory() {
   std::string name = (std::filesystem::temp_directory_path() / "chainring-test-XXXXXX").string();
@@ -17,6 +25,12 @@ TempDirectory::TempDirectory() {
 
 TempDirectory::~TempDirectory() {
   std::error_code ignored;
+  for (std::filesystem::recursive_directory_iterator at(path_, ignored), end; at != end; at.increment(ignored)) {
+    const std::filesystem::path& file = at->path();
+    const bool is_log = file.stem() == "log" || file.extension() == ".log" || file.filename() == "output";
+    if (!is_log || !at->is_regular_file(ignored)) continue;
+    if (const Result<std::string> text = io::read_file(file.string())) check_no_assertion_failed(file.string(), *text);
+  }
   std::filesystem::remove_all(path_, ignored);
 }
 

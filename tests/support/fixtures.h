@@ -17,7 +17,10 @@ namespace chainring {
 
 inline constexpr Micros kTestPatience = 30 * kMicrosPerSecond;
 
-// A directory that is removed after the test.
+// Fails the running test if `output`, which a process has written to `source`, reports a failed assertion.
+void check_no_assertion_failed(std::string_view source, std::string_view output);
+
+// A directory that is removed after the test. The test fails if a log in it reports a failed assertion.
 class TempDirectory {
  public:
   TempDirectory();

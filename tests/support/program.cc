@@ -58,9 +58,17 @@ Program::Program(const std::vector<std::string>& arguments, const std::string& p
 }
 
 Program::~Program() {
-  if (pid_ == 0) return;
-  ::kill(pid_, SIGKILL);
-  ::waitpid(pid_, nullptr, 0);
+  if (pid_ != 0) {
+    ::kill(pid_, SIGKILL);
+    ::waitpid(pid_, nullptr, 0);
+  }
+  // Its children may keep the pipes open, so this reads only what is there.
+  size_t before = 0;
+  do {
+    before = out.size() + err.size();
+  } while (read_some(0) && out.size() + err.size() > before);
+  check_no_assertion_failed("stdout", out);
+  check_no_assertion_failed("stderr", err);
 }
 
 bool Program::read_some(int wait_ms) {

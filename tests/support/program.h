@@ -17,7 +17,7 @@ namespace chainring {
 class Program {
  public:
   explicit Program(const std::vector<std::string>& arguments, const std::string& path = program_path());
-  ~Program();  // kills it if it still runs
+  ~Program();  // Kills it if it still runs. The test fails if its output reports a failed assertion.
 
   // Reads both outputs until `holds` returns true. Returns false when the program ends first, or after half a minute.
   bool until(const std::function<bool()>& holds);
