@@ -23,7 +23,7 @@ with supervisor.Supervisor(coordinators=1, node_options=("--workers", 2)) as clu
 """
 LOGGED = """
 folder = tempfile.mkdtemp()
-pathlib.Path(folder, "n1.log").write_text("a.cc:1: ASSERT failed: false: provoked")
+pathlib.Path(folder, "n1.log").write_text("ASSERT failed: false: provoked")
 """
 
 

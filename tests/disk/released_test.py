@@ -137,6 +137,14 @@ class ReleaseAa493deCrash(ReleasedFolder, unittest.TestCase):
     RELEASE = "aa493de-crash"
 
 
+class ReleaseA95eeabStop(SavedFolder, unittest.TestCase):
+    RELEASE = "a95eeab-stop"
+
+
+class ReleaseA95eeabCrash(ReleasedFolder, unittest.TestCase):
+    RELEASE = "a95eeab-crash"
+
+
 if __name__ == "__main__":
     enter_own_network()
     unittest.main()

@@ -11,4 +11,6 @@ if [[ -z ${CHAINRING_PREVIOUS_BINARY:-} ]]; then
 fi
 export CHAINRING_NEXT_BINARY CHAINRING_RELEASED_BINARY=$PWD/build/25af7096/build/cli/chainring
 export CHAINRING_BINARY=${CHAINRING_BINARY:-$PWD/build/release/cli/chainring}
-PYTHONPATH=tests/cluster exec python3 -B tests/releases/two_builds_test.py -v "$@"
+tests/clients/install_libraries.sh >&2
+export NODE_PATH=$PWD/build/clients/node_modules
+PYTHONPATH=tests/cluster:tests/torture:bench exec python3 -B tests/releases/two_builds_test.py -v "$@"

@@ -10,8 +10,9 @@ import subprocess
 import time
 import unittest
 
+from applications_load import CacheWithQueues
 from compressed_cache import BUDGET, CompressedCache
-from harness import BINARY as OLD, Client, RedisError, wait_for
+from harness import BINARY as OLD, Client, Process, RedisError, wait_for
 from supervisor import NODES
 from upgrade_load import Load, logged_cluster
 
@@ -233,6 +234,39 @@ class TwoBuilds(unittest.TestCase):
                     self.assertGreater(after, share * before)
                     if program == OLD:
                         self.assertLess(peak, BUDGET)
+
+    def roll_under_applications(self):
+        """The workers treat a closed connection as a failure. So the roll waits at each router while they change over.
+        They use r2 while the followers, the nodes and r1 restart, and r1 while the leader restarts."""
+        cluster = self.cluster
+        cluster.left_down = {"r1", "r2"}
+        with cluster.working("r2") as work_until:
+            restart = Process(cluster.command("restart", "--rolling", "--yes"))
+            self.addCleanup(restart.end)
+            work_until("r1 to exit", lambda: "r1" not in cluster.running or restart.poll() is not None)
+        self.assertIsNone(restart.poll())
+        cluster.start("r1")
+        wait_for("r2 to exit", lambda: "r2" not in cluster.running, 120)
+        with cluster.working("r1") as work_until:
+            cluster.start("r2")
+            work_until("the end of the roll", lambda: restart.poll() is not None)
+        self.assertEqual(restart.returncode, 0)
+
+    def test_job_queues_in_a_full_cache_roll_from_the_previous_release_and_back(self):
+        self.old, self.new = PREVIOUS, OLD
+        cluster = self.cluster = self.enterContext(CacheWithQueues(PREVIOUS))
+        cluster.settle()
+        for new_at, state in ((cluster.ports, "ready"), ((), "none")):
+            cluster.fill()
+            before, began = cluster.pages(), time.monotonic()
+            self.install(new_at)
+            self.roll_under_applications()
+            self.assertEqual(cluster.settle()["upgrade"]["state"], state)
+            after = cluster.pages()
+            print(f"rolled to the state '{state}' in {time.monotonic() - began:.0f} s; the cache has {len(after)} "
+                  f"pages, with {len(before & after)} of the earlier {len(before)}", flush=True)
+            self.assertGreater(len(before & after), len(before) / 2)  # Finished jobs and new pages displace some.
+        self.assert_none_has_failed()
 
     def test_release_0_2_0_needs_one_last_full_restart(self):
         cluster = self.begin(RELEASED)
