@@ -279,7 +279,7 @@ std::string Blocking::give_back(std::string_view reply) const {
   protocol::ReplyValue taken;
   const protocol::ReplyExtent extent = protocol::parse_reply(reply, taken);
   if (extent.state != protocol::ReplyExtent::State::ready || taken.items.size() < 2) return {};
-  const bool scored = command_.type == protocol::ValueType::sorted_set;
+  const bool scored = command_.type == protocol::ValueType::zset;
   std::vector<std::string_view> request = {scored ? "ZADD" : from_left_ ? "LPUSH" : "RPUSH", taken.items[0].text};
   const auto add_member = [&](const protocol::ReplyValue& member, const protocol::ReplyValue& score) {
     request.push_back(score.text);

@@ -15,7 +15,8 @@ class Systems(unittest.TestCase):
         """Runs a function of the script. Its result has `calls`, the words that apt-get and cmake were given."""
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="chainring-test-")))
         script = (ROOT / "dev").read_text()
-        for real, fake in (("/etc/os-release", f"{folder}/os-release"), ("/usr/sbin/policy-rc.d", f"{folder}/policy"),
+        for real, fake in (('. "$ROOT/cmake/packages.sh"', (ROOT / "cmake/packages.sh").read_text()),
+                           ("/etc/os-release", f"{folder}/os-release"), ("/usr/sbin/policy-rc.d", f"{folder}/policy"),
                            ('\nmain "$@"', f"\n{call}")):
             self.assertIn(real, script)
             script = script.replace(real, fake)
