@@ -1,1 +1,3 @@
-chainring_test(peer_test LINK chainring_peer fake_transport)
+find_library(RAPIDCHECK rapidcheck REQUIRED)
+
+chainring_test(peer_test LINK chainring_peer fake_transport ${RAPIDCHECK})
