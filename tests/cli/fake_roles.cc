@@ -37,17 +37,17 @@ class Double final : public Process {
   Status start(Now) override {
     const std::string directory(parts_.settings.text(Setting::dir));
     if (Status made = io::make_directory(directory); !made.ok()) return made;
-    if (read_file(directory + "/refuse").ok()) {
+    if (io::read_file(directory + "/refuse").ok()) {
       return Status(ErrorCode::corrupt, concat("the files in ", directory, " are not mine"));
     }
-    if (read_file(path_of("bad-record")).ok()) {
+    if (io::read_file(path_of("bad-record")).ok()) {
       const Activity::Change change{"a record", {0x1f, 0x186a0}};
       const Activity activity(change);
       std::raise(SIGILL);
     }
     const auto port = parts_.transport.listen({std::string(parts_.settings.text(Setting::bind)),
                                                static_cast<uint16_t>(parts_.settings.number(Setting::port))});
-    return port.ok() ? write_file(directory + "/started", "yes") : port.status();
+    return port.ok() ? io::write_file(directory + "/started", "yes") : port.status();
   }
   void turn(Now, std::span<const NetEvent> events) override {
     for (const NetEvent& event : events) {
@@ -58,12 +58,12 @@ class Double final : public Process {
   Micros next_wake() const override { return asked_to_stop_ ? io::read_mono() + 10 * kMicrosPerMilli : kNever; }
   void request_stop(Now) override {
     asked_to_stop_ = true;
-    static_cast<void>(write_file(path_of("asked-to-stop"), "yes"));  // a test may have removed the directory
+    static_cast<void>(io::write_file(path_of("asked-to-stop"), "yes"));  // a test may have removed the directory
   }
   uint64_t stop_progress() const override { return value_.size(); }  // a test changes it by SET
-  bool finished() const override { return asked_to_stop_ && !read_file(path_of("slow-stop")).ok(); }
+  bool finished() const override { return asked_to_stop_ && !io::read_file(path_of("slow-stop")).ok(); }
   Status outcome() const override {
-    return read_file(path_of("failing-stop")).ok() ? Status(ErrorCode::io_error, "the disk is full") : Status();
+    return io::read_file(path_of("failing-stop")).ok() ? Status(ErrorCode::io_error, "the disk is full") : Status();
   }
 
  private:
@@ -88,7 +88,7 @@ class Double final : public Process {
   // fault happens once.
   bool told_to(std::string_view fault, std::span<const std::string_view> args) {
     const std::string file = concat(parts_.settings.text(Setting::dir), '/', fault);
-    const auto wanted = read_file(file);
+    const auto wanted = io::read_file(file);
     if (!wanted || args.size() < 2 || *wanted != concat(args[0], ' ', args[1])) return false;
     return std::filesystem::remove(file);
   }
@@ -96,8 +96,8 @@ class Double final : public Process {
   std::string answer(std::span<const std::string_view> args) {
     const std::string_view command = args.empty() ? "" : args[0];
     if (command == "RING" && args[1] == "SHUTDOWN") {
-      if (const auto reply = read_file(path_of("shutdown-reply"))) return concat(*reply, "\r\n");
-      const Status noted = write_file(concat(parts_.settings.text(Setting::dir), "/told-to-shut-down"), "yes");
+      if (const auto reply = io::read_file(path_of("shutdown-reply"))) return concat(*reply, "\r\n");
+      const Status noted = io::write_file(concat(parts_.settings.text(Setting::dir), "/told-to-shut-down"), "yes");
       return noted.ok() ? "+OK\r\n" : "-ERR disk\r\n";
     }
     if (command == "RING") return ring_.answer(args);
