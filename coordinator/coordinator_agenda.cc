@@ -21,9 +21,8 @@ void Coordinator::fill_agenda() {
   };
   agenda_.add(kLeading, {"locks and leases", all, [this] { lead_locks(); }, locks_due});
   const auto ring_due = [this] {
-    return leading_ ? std::min({leading_->ring.next_tick(), leading_->ring_requests.next_tick(),
-                                leading_->shared.next_tick()})
-                    : kNever;
+    if (!group_.ready()) return kNever;  // lead_ring() would do nothing, so what is due would stay due
+    return std::min({leading_->ring.next_tick(), leading_->ring_requests.next_tick(), leading_->shared.next_tick()});
   };
   agenda_.add(kRing, {"ring", all, [this] { lead_ring(); }, ring_due});
 }

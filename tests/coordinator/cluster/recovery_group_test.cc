@@ -87,6 +87,15 @@ TEST_CASE("Recovery: an empty group waits for the order, and goes on with the no
   REQUIRE(group.within(2 * kMicrosPerSecond, [&] { return group.all_served(); }));
 }
 
+TEST_CASE("Recovery: the leader of an empty group sleeps while it waits for the order") {
+  Recovering group;
+  group.start_empty();
+  group.pass(2 * kMicrosPerSecond);
+  const Micros wake = group.waiting()->next_wake();
+  group.pass(kMicrosPerSecond);
+  CHECK(group.waiting()->next_wake() > wake);  // a deadline that stays in the past keeps a core busy
+}
+
 TEST_CASE("Recovery: nothing is granted before a full lease has passed since the order", "[next-generation]") {
   Recovering group;
   group.start_empty();
