@@ -59,7 +59,7 @@ endforeach()
 
 foreach(name coordinators secrets moves recover upgrade long_elements memory protected script_users expiry_hold
              recover_from_logs recover_users user_commands presence probes scaling connecting transfer_rights
-             kept_keys other_cluster environment container crash assertions advice moving_keys)
+             kept_keys compressed other_cluster environment container crash assertions advice moving_keys)
   chainring_test_needs("cluster: ${name}" EXTENDED)
 endforeach()
 foreach(name locks workers reshard advice moving_keys

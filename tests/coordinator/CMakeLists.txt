@@ -5,6 +5,6 @@ find_library(RAPIDCHECK rapidcheck REQUIRED)
 chainring_test(coordinator_tests LINK chainring_coordinator sim_disk ${RAPIDCHECK} EXCEPT ${whole_groups})
 
 # Whole groups in the simulated world of tests/sim.
-chainring_test(coordinator_group_tests LINK chainring_coordinator sim_disk fake_transport
+chainring_test(coordinator_group_tests LINK chainring_coordinator sim_world sim_disk fake_transport
   SLOW "*whose link to the leader is cut*" "Group: nobody from before an orderly stop*"
-  SOURCES ${whole_groups} ${PROJECT_SOURCE_DIR}/tests/sim/world.cc ${PROJECT_SOURCE_DIR}/tests/sim/world_sockets.cc)
+  SOURCES ${whole_groups})

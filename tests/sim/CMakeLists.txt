@@ -5,12 +5,15 @@ target_link_libraries(histories PUBLIC chainring_engine)
 add_executable(judge_histories)
 chainring_compile_together(judge_histories warm SOURCES history/judge_main.cc)
 target_link_libraries(judge_histories PRIVATE histories)
+add_library(sim_world STATIC)
+chainring_compile_together(sim_world hot SOURCES world.cc world_sockets.cc)
+target_link_libraries(sim_world PUBLIC chainring_base)
 add_library(cluster_world STATIC)
 chainring_compile_together(cluster_world warm SOURCES
   clients/calls.cc clients/client.cc clients/container_calls.cc clients/listening_client.cc clients/memory_client.cc
   clients/node_client.cc clients/operator.cc clients/queue_client.cc clients/recovery_operator.cc
   clients/expiry_client.cc clients/router_client.cc clients/spanning_client.cc clients/waiting_client.cc
-  cluster.cc hosts.cc invariants.cc lock_invariants.cc world.cc world_sockets.cc
+  cluster.cc hosts.cc invariants.cc lock_invariants.cc
   faults/fault_injector.cc faults/last_words.cc faults/parent.cc faults/recovery_duties.cc faults/restarts.cc
   faults/outage.cc faults/rollouts.cc faults/sickness.cc faults/upgrades.cc
   greedy/crowd.cc greedy/heap_meter.cc greedy/loads.cc greedy/overload.cc
@@ -18,7 +21,7 @@ chainring_compile_together(cluster_world warm SOURCES
   users/limited_client.cc users/pipelining_client.cc users/revocations.cc users/rights_history.cc
   users/users_operator.cc)
 target_link_libraries(cluster_world PUBLIC histories chainring_node chainring_router chainring_coordinator
-  raft_simulation sim_disk source_path)
+  raft_simulation sim_world sim_disk source_path)
 add_executable(cluster_sim)
 chainring_compile_together(cluster_sim hot SOURCES cluster_sim.cc)
 target_link_libraries(cluster_sim PRIVATE cluster_world chainring_allocator)
