@@ -6,14 +6,8 @@ set(static_libraries boost_container boost_context boost_json crypto event_core 
 list(TRANSFORM static_libraries REPLACE "(.+)" "-l:lib\\1.a")
 
 # Our libraries are named as files, because their targets would bring the shared libraries along.
-set(own_libraries "")
-get_property(folders DIRECTORY ${PROJECT_SOURCE_DIR} PROPERTY SUBDIRECTORIES)
-foreach(folder ${folders})
-  cmake_path(GET folder FILENAME name)
-  if(TARGET chainring_${name})
-    list(APPEND own_libraries $<TARGET_FILE:chainring_${name}>)
-  endif()
-endforeach()
+get_property(own_libraries GLOBAL PROPERTY CHAINRING_LIBRARIES)
+list(TRANSFORM own_libraries REPLACE "(.+)" "$<TARGET_FILE:\\1>")
 
 add_executable(chainring_portable EXCLUDE_FROM_ALL)
 add_dependencies(chainring_portable chainring)
