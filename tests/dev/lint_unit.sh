@@ -20,6 +20,7 @@ key=$({ echo "$UNIT" && clang-tidy-19 --version && sha256sum "$UNIT" "${inputs[@
 if [[ -e $PASSED/$key ]]; then exit; fi
 
 export GLIBC_TUNABLES=glibc.malloc.hugetlb=1  # the linter is faster with large pages
-clang-tidy-19 -p build/lint --quiet --warnings-as-errors='*' "$UNIT"
+# For a header, clang-tidy borrows the command of some source file, which may lack the include path.
+clang-tidy-19 -p build/lint "--extra-arg=-I$PWD" --quiet --warnings-as-errors='*' "$UNIT"
 mkdir -p "$PASSED"
 touch "$PASSED/$key"
