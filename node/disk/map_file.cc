@@ -31,6 +31,14 @@ TableVersion prepared_move(const protocol::TableMessage& table) {
   return table.move.phase == protocol::RulesPhase::prepare ? table.rules_change : 0;
 }
 
+bool is_of(uint64_t cluster_id, const ClusterFiles& files) {
+  return ClusterFiles::prefix_of(files.cluster_id) == ClusterFiles::prefix_of(cluster_id);
+}
+
+bool have_keys_of(uint64_t cluster_id, std::span<const ClusterFiles> found) {
+  return std::ranges::any_of(found, [&](const auto& files) { return files.has_keys && is_of(cluster_id, files); });
+}
+
 protocol::TableStatement statement_of_file(const NodeView& view, const StoredMap& map) {
   return {.wire_version = std::max(map.wire_version, oldest_spoken(view.version.release().newest)),
           .name = view.identity.id,
@@ -146,10 +154,7 @@ StoredMap MapFile::newest_map(bool with_table) const {
   map.table = view_.table.message();
   map.settings = view_.kept_settings;
   map.user_list = view_.kept_users;
-  map.has_keys = has_keys_ || std::ranges::any_of(found_.files, [&](const ClusterFiles& files) {
-                   return files.has_keys &&
-                          ClusterFiles::prefix_of(files.cluster_id) == ClusterFiles::prefix_of(map.table.cluster_id);
-                 });
+  map.has_keys = has_keys_ || have_keys_of(map.table.cluster_id, found_.files);
   map.scripts = is_first || view_.kept_scripts.version.revision != 0 ? view_.kept_scripts : stored->second.scripts;
   return map;
 }
@@ -157,8 +162,7 @@ StoredMap MapFile::newest_map(bool with_table) const {
 std::vector<ClusterFiles> MapFile::other_clusters() const {
   std::vector<ClusterFiles> others;
   for (const ClusterFiles& files : found_.files) {
-    if (ClusterFiles::prefix_of(files.cluster_id) != ClusterFiles::prefix_of(view_.identity.cluster_id))
-      others.push_back(files);
+    if (!is_of(view_.identity.cluster_id, files)) others.push_back(files);
   }
   return others;
 }
@@ -210,9 +214,14 @@ void MapFile::read_files() {
                    view_.settings.text(Setting::dir)));
 }
 
-// An operator may have moved the files of another cluster away.
+// An operator may have moved the files of another cluster away. The listing may also show files that this process has
+// just begun. They have no map yet, but that is no reason to suspect keys in them.
 void MapFile::list_again() {
+  const bool had_keys = have_keys_of(view_.identity.cluster_id, found_.files);
   if (const Result<std::set<std::string>> present = fiber_.list()) note_files(*present);
+  for (ClusterFiles& files : found_.files) {
+    if (is_of(view_.identity.cluster_id, files)) files.has_keys &= had_keys;
+  }
   next_listing_at_ = view_.now.mono + kWriteEvery;
 }
 

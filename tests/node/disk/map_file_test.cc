@@ -245,6 +245,22 @@ TEST_CASE("MapFile: the files of another cluster are reported until they are mov
   CHECK(std::ranges::none_of(f.second.file.other_clusters(), &protocol::ClusterFiles::has_keys));
 }
 
+TEST_CASE("MapFile: a file that this process begins before its map is no sign of keys", "[data-never-hidden]") {
+  testing::SimDisk disk;
+  REQUIRE(disk.open(LogFileName{"n1", ~kCluster, 7, 1}.text()).ok());  // so the directory is listed again and again
+  MapKeeper keeper{disk};
+  keeper.rig.apply_map();
+  const MemberId self = std::exchange(keeper.rig.view.self, kNoMember);  // so no map is written yet
+  keeper.pass();
+  REQUIRE(disk.open(LogFileName{"n1", kCluster, 8, 1}.text()).ok());
+  keeper.pass();
+  keeper.rig.view.self = self;
+  keeper.pass();
+  const auto map = parse_map_file(disk.contents(map_file_name("n1", kCluster)));
+  REQUIRE(map);
+  CHECK_FALSE(map->has_keys);
+}
+
 TEST_CASE("MapFile: a later cluster version is a reason to exit", "[misfit-refuses]") {
   WrittenMap f;
   CHECK(version_of_map_file(f.disk.contents(f.name)) == kWireVersion);
