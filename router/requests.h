@@ -9,6 +9,7 @@
 // only the settings, so the other arguments need not be constructed yet.
 #pragma once
 
+#include <set>
 #include <unordered_map>
 
 #include "router/backpressure.h"
@@ -145,6 +146,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   Backpressure& backpressure_;
   RequestFlow flow_{clients_, links_};
   Micros rerouted_at_ = 0;
+  std::set<session::ClientId> misplaced_twice_;  // by the last two changes of the rules
   EvalTexts& eval_texts_;
   WaitingKeys& waiting_keys_;
   session::LockWaits& lock_waits_;

@@ -25,11 +25,15 @@ bool Requests::is_misplaced(Place place, uint16_t flags, std::string_view bytes)
   return plan_.kind == Plan::Kind::split || plan_.kind == Plan::Kind::spans || plan_.kind == Plan::Kind::refused;
 }
 
+// If a request has not come back since the previous change, an earlier one for its key may be in another slot by now.
+// So it comes back even if its own slot is right again, and the requests of its client then run one by one.
 void Requests::find_misplaced() {
+  misplaced_twice_.clear();
   spanning_scripts_.forget();
   for (const auto& [id, client] : clients_.connections().by_id()) client->transaction.distrust_place();
   dispatcher_.find_misplaced([this](const Outstanding& request) {
-    const bool misplaced = is_misplaced(request);
+    if (request.misplaced) misplaced_twice_.insert(request.to.ticket.client);
+    const bool misplaced = request.misplaced || is_misplaced(request);
     if (misplaced) backpressure_.hold(request.to.ticket.client, session::HoldReason::placement);
     return misplaced;
   });
@@ -41,7 +45,8 @@ bool Requests::runs_alone(const Recipient& to) const {
 
 void Requests::reroute(const Dispatcher::Submission& request) {
   if (runs_alone(request.to)) return send_again(request);
-  if ((request.flags & protocol::kRequestTransaction) != 0 || is_behind_script(request.to))
+  if ((request.flags & protocol::kRequestTransaction) != 0 || is_behind_script(request.to) ||
+      misplaced_twice_.contains(request.to.ticket.client))
     return detours_.add(request);
   const protocol::CommandSpec& command = route_again(request.bytes);
   const bool is_simple = plan_.kind == Plan::Kind::one_place && !protocol::runs_script(command);

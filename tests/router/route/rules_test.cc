@@ -130,6 +130,36 @@ TEST_CASE("Router: a request whose keys new rules take apart becomes a transacti
   CHECK(told(rig.requests(1)) == std::vector{concat(kApart, " 1 later")});
 }
 
+TEST_CASE("Router: a deferred write stays after an earlier request when the rules change there and back",
+          "[rerouted-in-order]") {
+  ServedByRules served;
+  Rig& rig = served.rig;
+  rig.request(served.client, {"GET", kRuledKey});
+  rig.request(served.client, {"SET", "other", "a"});
+  rig.request(served.client, {"GETDEL", kRuledKey});  // it waits for the SET [signals-wait]
+  const auto before = rig.requests(1);
+  REQUIRE(before.size() == 2);
+  served.change(kBull);
+  served.misplace(before[0]);
+  const Arrived moved = rig.requests(1).at(0);
+  REQUIRE(moved.header.slot == kTogether);
+
+  served.change({});
+  rig.reply(1, before[1].header.id, "+OK\r\n");
+  rig.advance(5);
+  CHECK(rig.requests(1).empty());
+  served.misplace(moved);
+  for (const std::string_view command : {"GET", "GETDEL"}) {
+    rig.advance(5);
+    const auto next = rig.requests(1);
+    REQUIRE(next.size() == 1);
+    CHECK(next[0].args[0] == command);
+    CHECK(next[0].header.slot == kApart);
+    rig.reply(1, next[0].header.id, "$1\r\nv\r\n");
+  }
+  CHECK(rig.read(served.client) == "$1\r\nv\r\n+OK\r\n$1\r\nv\r\n");
+}
+
 TEST_CASE("Router: the legs of a split command find their keys under new rules") {
   ServedByRules served;
   Rig& rig = served.rig;
