@@ -5,6 +5,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/quantity.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "transfer/config_changes.h"
