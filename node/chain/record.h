@@ -71,8 +71,8 @@ struct BodyParts {
 // Appends a body of these keys, and of the answers and ops in `body`, but leaves out the bytes of long ops. Then
 // `body.key_hashes` and the result's front are views of `out`. If there is a `value`, it is the end of the ops, and
 // only it is left out.
-[[gnu::flatten]] inline BodyParts write_front(std::string& out, std::span<const uint64_t> key_hashes,
-                                              RecordBody& body, std::string_view value = {}) {
+[[gnu::flatten]] inline BodyParts write_front(std::string& out, std::span<const uint64_t> key_hashes, RecordBody& body,
+                                              std::string_view value = {}) {
   const size_t from = out.size();
   ByteWriter writer(out);
   size_t hashes_at = 1;
