@@ -3,7 +3,6 @@
 So a mutation still fits when the code around it changes, is formatted anew, or moves to another file.
 """
 
-import bisect
 import dataclasses
 import re
 
@@ -22,7 +21,7 @@ SCOPES = ("class", "struct", "union", "enum")
 @dataclasses.dataclass
 class Function:
     name: str  # with the classes that it belongs to, without namespaces: "Chains::append"
-    first: int  # its tokens, from its name to the brace that ends it
+    first: int  # the tokens of the braces around its body
     last: int
 
 
@@ -44,10 +43,9 @@ class Source:
             if self.tokens[first : first + len(wanted)] == wanted:
                 yield self.spans[first][0], self.spans[first + len(wanted) - 1][1]
 
-    def function_at(self, offset):
-        """The function that holds this place of the text; None if none does."""
-        token = bisect.bisect_right([start for start, _ in self.spans], offset) - 1
-        return next((each for each in self.functions if each.first <= token <= each.last), None)
+    def body_of(self, function):
+        """The offsets of the function's body in the text, with its braces."""
+        return self.spans[function.first][0], self.spans[function.last][1]
 
     def _end_of(self, at):
         """The token that closes the bracket at `at`."""
@@ -123,7 +121,7 @@ class Source:
                 in_members = True
             elif token == "{" and not (in_members and re.match(r"\w", self.tokens[at - 1])):
                 close = self._end_of(at)
-                self.functions.append(Function("::".join(classes + [name]), first, close))
+                self.functions.append(Function("::".join(classes + [name]), at, close))
                 return close + 1
             at = self._end_of(at) + 1 if token in OPENING else at + 1
         return at

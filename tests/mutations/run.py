@@ -12,23 +12,28 @@ Each *.txt here holds mutations, with empty lines between them:
     sim: 200                       each of five searches of the cluster simulator has to find it within so many seeds;
                                    the table says how many it took in the middle; "200 --calm" plays that course
 
-`before` has to occur once in the functions of that name, however it is broken into lines; `after` may be empty. Text of
-several lines follows on lines of its own, behind bars. A second change stands under `in2`, `before2` and `after2`. All
-work is done on a copy below build/mutate, and each test is first seen to pass on the code as it is. Exits 1 when a
-mutation survives.
+`before` has to occur once in the bodies of the functions of that name, however it is broken into lines; `after` may be
+empty. Text of several lines follows on lines of its own, behind bars. A second change stands under `in2`, `before2` and
+`after2`.
+
+A copy of the code below build/mutate is built once, with all selected mutations. Each mutated function gets one more
+body for each mutation, and the environment variable MUTATION chooses among them (chosen.h). A test or a seed counts
+only if it passes without a mutation. Exits 1 when a mutation survives.
 """
 
 import argparse
+import collections
 import concurrent.futures
 import dataclasses
 import os
-import shlex
+import pathlib
 import re
 import shutil
 import statistics
 import subprocess
 import sys
 import time
+import zlib
 
 import functions
 
@@ -37,10 +42,9 @@ ROOT = os.path.dirname(os.path.dirname(HERE))
 NOT_COPIED = {".git", "build", "chainring-data", "node_modules", "__pycache__"}
 TEST_SECONDS_MAX = 900  # a mutant that hangs is noticed as well
 SIMULATOR = "tests/sim/cluster_sim"
-PASSED_TOLD_EVERY = 20
 # What a mutation leaves unused must not stop the build. A flag would have the same effect, but the compiler cache could
 # then serve nothing from the usual build.
-WITHOUT_WARNINGS = "#pragma GCC system_header\n"
+PREAMBLE = '#pragma GCC system_header\n#include "tests/mutations/chosen.h"\n'
 SEARCHES = 5
 SEARCH_SEEDS_APART = 10_000
 
@@ -58,10 +62,10 @@ class Mutation:
     test: str = ""
     sim: str = ""
 
-    def command(self, build):
-        if self.sim:
-            return [SIMULATOR, "--seeds", "3", *self.sim.split()[1:]]
-        return ["ctest", "--test-dir", build, "--no-tests=error", "--stop-on-failure", "-R", self.test]
+    @property
+    def number(self):
+        """It does not depend on the other mutations, so a new one changes only its own file."""
+        return zlib.crc32(self.name.encode()) + 1
 
     def edits(self):
         """Functions, and what to replace in them by what."""
@@ -112,7 +116,7 @@ class Code:
         self.parsed = {}
 
     def place(self, name, function, before):
-        """The one place of this code in functions of this name: (path, first, end). Raises BadMutation."""
+        """The one place of this code in such functions: the path, the body's span, and its own. Raises BadMutation."""
         last = re.compile(re.escape(function.split("::")[-1]) + r"\s*\(")
         places = []
         for path, text in self.texts.items():
@@ -121,19 +125,31 @@ class Code:
             source = self.parsed.get(path)
             for each in source.functions if source else ():
                 if each.name == function:
-                    places += [(path, *span) for span in source.find(each, before)]
+                    places += [(path, source.body_of(each), span) for span in source.find(each, before)]
         if len(places) != 1:
             raise BadMutation(f"{name}: '{before}' occurs {len(places)} times in {function}, not once")
         return places[0]
 
     def mutate(self, mutation):
-        """The texts of the files that it changes. Raises BadMutation if it does not fit."""
-        changed = {}
+        """The bodies that it changes, by their paths and spans. Raises BadMutation if it does not fit."""
+        bodies = {}
         places = [(self.place(mutation.name, function, before), after) for function, before, after in mutation.edits()]
-        for (path, first, end), after in sorted(places, reverse=True):  # from the end, so that offsets stay true
+        for (path, (begin, end), span), after in sorted(places, reverse=True):  # from the end, so offsets stay true
+            body = bodies.get((path, begin, end), self.texts[path][begin:end])
+            bodies[path, begin, end] = body[:span[0] - begin] + after.rstrip("\n") + body[span[1] - begin:]
+        return bodies
+
+    def with_choice_of(self, mutations):
+        """The texts of the files that these mutations change. Raises BadMutation."""
+        branches = collections.defaultdict(str)
+        for mutation in mutations:
+            for place, body in self.mutate(mutation).items():
+                branches[place] += f"if (::chainring::testing::is_chosen({mutation.number})) [[unlikely]] {body} else "
+        changed = {}
+        for (path, begin, end), mutated in sorted(branches.items(), reverse=True):
             text = changed.get(path, self.texts[path])
-            changed[path] = text[:first] + after.rstrip("\n") + text[end:]
-        return changed
+            changed[path] = f"{text[:begin]}{{ {mutated}{text[begin:end]} }}{text[end:]}"
+        return {path: PREAMBLE + text for path, text in changed.items()}
 
 def load_code(root=ROOT):
     texts = {}
@@ -155,14 +171,14 @@ def load_all():
     for name in sorted(os.listdir(HERE)):
         if name.endswith(".txt") and name != "CMakeLists.txt":
             mutations += parse(read(os.path.join(HERE, name)), name)
-    names = [mutation.name for mutation in mutations]
-    for name in names:
-        if names.count(name) > 1:
-            raise BadMutation(f"two mutations are called {name}")
+    numbers = collections.Counter(mutation.number for mutation in mutations)
+    for mutation in mutations:
+        if numbers[mutation.number] > 1:
+            raise BadMutation(f"{mutation.name} needs another name, because another mutation has the same number")
     return mutations
 
-def copy_tree(source, target):
-    """Makes `target` equal to `source`; files that are equal already keep their times, so that little is rebuilt."""
+def copy_tree(source, target, changed):
+    """Makes `target` equal to `source`, except for the `changed` texts. Files that are right keep their times."""
     wanted = set()
     for folder, names, file_names in os.walk(source):
         names[:] = [name for name in names if name not in NOT_COPIED]
@@ -171,8 +187,10 @@ def copy_tree(source, target):
             copy = os.path.join(target, os.path.relpath(path, source))
             wanted.add(copy)
             os.makedirs(os.path.dirname(copy), exist_ok=True)
-            if not os.path.exists(copy) or not same_bytes(path, copy):
-                shutil.copyfile(path, copy)
+            text = changed.get(os.path.relpath(path, source))
+            content = pathlib.Path(path).read_bytes() if text is None else text.encode()
+            if not os.path.exists(copy) or pathlib.Path(copy).read_bytes() != content:
+                pathlib.Path(copy).write_bytes(content)
                 shutil.copymode(path, copy)
     for folder, names, file_names in os.walk(target):
         names[:] = [name for name in names if name not in NOT_COPIED]
@@ -180,95 +198,84 @@ def copy_tree(source, target):
             if os.path.join(folder, name) not in wanted:
                 os.remove(os.path.join(folder, name))
 
-def same_bytes(a, b):
-    with open(a, "rb") as left, open(b, "rb") as right:
-        return left.read() == right.read()
-
 class Workshop:
-    """A copy of the tree and its build."""
+    """A copy of the tree and its build. Several threads may judge mutations at once."""
 
-    def __init__(self, folder, jobs, files):
-        """`files` will be mutated. Each is compiled alone, which is quicker than with its unit."""
+    def __init__(self, folder, changed, searches):
         self.tree = os.path.join(folder, "tree")
         self.build_folder = os.path.join(self.tree, "build", "release")
-        self.jobs = str(jobs)
-        copy_tree(ROOT, self.tree)
-        self.code = load_code(self.tree)
-        subprocess.run(["./dev", "build", "release", "build.ninja"], cwd=self.tree, check=True,
-                       env={**os.environ, "COMPILE_ALONE": ";".join(sorted(files))})
+        self.searches = searches
+        self.passing = set()
+        copy_tree(ROOT, self.tree, changed)
 
     def build(self, targets):
-        command = ["cmake", "--build", self.build_folder, "--parallel", self.jobs, "--target", *targets]
-        return subprocess.run(command, capture_output=True, text=True, check=False)
+        command = ["./dev", "build", "release", *sorted(targets)]
+        if subprocess.run(command, cwd=self.tree, env={**os.environ, "COMPILE_ALONE": ""}, check=False).returncode != 0:
+            raise BadMutation("The code does not build with the mutations.")
 
-    def test(self, command):
-        """Whether it passes; None when it does not end."""
+    def execute(self, command, number):
+        """Runs the command with the mutation of that number. Returns None if it does not end."""
         try:
-            run = subprocess.run(
-                command,
-                cwd=self.build_folder,
-                stdout=subprocess.DEVNULL,
-                stderr=subprocess.DEVNULL,
-                timeout=TEST_SECONDS_MAX,
-                check=False,
-            )
+            return subprocess.run(command, cwd=self.build_folder, env={**os.environ, "MUTATION": str(number)},
+                                  capture_output=True, errors="replace", timeout=TEST_SECONDS_MAX, check=False)
         except subprocess.TimeoutExpired:
             return None
-        return run.returncode == 0
 
-    def search_from(self, first, mutation):
-        """How many seeds from `first` on it takes to find a violation, or what else came of the search."""
-        command = [SIMULATOR, "--first", str(first), "--seeds", *mutation.sim.split()]
-        try:
-            run = subprocess.run(command, cwd=self.build_folder, capture_output=True, text=True,
-                                 timeout=TEST_SECONDS_MAX, check=False)
-        except subprocess.TimeoutExpired:
-            return f"SURVIVED {TEST_SECONDS_MAX} s"
-        if run.returncode == 0:
-            return "SURVIVED"
-        found = re.search(r"SEED=(\d+)", run.stdout)
-        return int(found[1]) - first + 1 if found else "DOES NOT RUN"
+    def passes_unmutated(self, command):
+        if command not in self.passing and (done := self.execute(command, 0)) and done.returncode == 0:
+            self.passing.add(command)
+        return command in self.passing
 
     def search(self, mutation):
-        """How many seeds of the simulator it takes to find a violation, in the middle of some searches."""
-        firsts = range(1, SEARCHES * SEARCH_SEEDS_APART, SEARCH_SEEDS_APART)
-        with concurrent.futures.ThreadPoolExecutor(int(self.jobs)) as at_once:
-            taken = list(at_once.map(lambda first: self.search_from(first, mutation), firsts))
-        trouble = [result for result in taken if isinstance(result, str)]
-        return trouble[0] if trouble else f"caught, seed {statistics.median(taken)}"
+        """Says how many seeds of the simulator it takes to find a violation, as the median of the searches."""
+        seeds, *course = mutation.sim.split()
+        taken = []
+        for first in range(1, self.searches * SEARCH_SEEDS_APART, SEARCH_SEEDS_APART):
+            done = self.execute((SIMULATOR, "--first", str(first), "--seeds", seeds, *course), mutation.number)
+            if done is None or done.returncode == 0:
+                return f"SURVIVED from seed {first}"
+            found = re.search(r"SEED=(\d+)", done.stdout)
+            if not found:
+                return "DOES NOT RUN"
+            if not self.passes_unmutated((SIMULATOR, "--seed", found[1], *course)):
+                return f"SEED {found[1]} FAILS WITHOUT IT"
+            taken.append(int(found[1]) - first + 1)
+        return f"caught, seed {statistics.median(taken)}"
+
+    def test(self, mutation):
+        command = ("ctest", "--no-tests=error", "--stop-on-failure", "-R", mutation.test)
+        if not self.passes_unmutated(command):
+            return "FAILS WITHOUT IT"
+        done = self.execute(command, mutation.number)
+        return "caught (hangs)" if done is None else "SURVIVED" if done.returncode == 0 else "caught"
 
     def judge(self, mutation):
-        """Tries one mutation and puts its files back. Says how it went."""
-        mutated = self.code.mutate(mutation)
-        for file, text in mutated.items():
-            write(os.path.join(self.tree, file), WITHOUT_WARNINGS + text)
-        try:
-            built = self.build(mutation.target.split())
-            if built.returncode != 0:
-                print(built.stdout[-2000:])
-                return "DOES NOT BUILD"
-            if mutation.sim:
-                return self.search(mutation)
-            passed = self.test(mutation.command(self.build_folder))
-            return {True: "SURVIVED", False: "caught", None: "caught (hangs)"}[passed]
-        finally:
-            for file in mutated:
-                write(os.path.join(self.tree, file), self.code.texts[file])
+        """Returns the mutation, how it went, and the seconds that this took."""
+        began = time.monotonic()
+        result = self.search(mutation) if mutation.sim else self.test(mutation)
+        return mutation, result, time.monotonic() - began
 
 def write(path, text):
     with open(path, "w", encoding="utf-8") as file:
         file.write(text)
 
-def require_passing(workshop, mutations):
-    built = workshop.build(sorted({target for mutation in mutations for target in mutation.target.split()}))
-    if built.returncode != 0:
-        raise BadMutation("the code as it is does not build:\n" + (built.stdout + built.stderr)[-4000:])
-    tests = {tuple(mutation.command(workshop.build_folder)): mutation.name for mutation in mutations}
-    for number, (command, name) in enumerate(tests.items()):
-        if number % PASSED_TOLD_EVERY == 0:
-            print(f"  {number} of {len(tests)} tests have passed", flush=True)
-        if not workshop.test(command):
-            raise BadMutation(f"the test of {name} does not pass on the code as it is: {shlex.join(command)}")
+def judge_all(workshop, mutations, arguments):
+    """Prints each result, and returns how many were caught. The searches come last, because they take longest."""
+    caught = 0
+    width = max(len(mutation.name) for mutation in mutations)
+    pool = concurrent.futures.ThreadPoolExecutor(arguments.jobs)
+    try:
+        trials = [pool.submit(workshop.judge, one) for one in sorted(mutations, key=lambda one: bool(one.sim))]
+        for trial in concurrent.futures.as_completed(trials):
+            mutation, result, seconds = trial.result()
+            print(f"{mutation.name:<{width}}  {result:<14}  {seconds:6.1f} s", flush=True)
+            caught += result.startswith("caught")
+            if arguments.record and result.startswith("caught"):
+                with open(arguments.record, "a", encoding="utf-8") as record:
+                    print(mutation.name, file=record)
+    finally:
+        pool.shutdown(cancel_futures=True)
+    return caught
 
 def run(arguments):
     mutations = load_all()
@@ -277,9 +284,7 @@ def run(arguments):
             raise BadMutation(f"there is no mutation {name}; --list names them")
     if arguments.names:
         mutations = [mutation for mutation in mutations if mutation.name in arguments.names]
-    code = load_code()
-    for mutation in mutations:
-        code.mutate(mutation)
+    changed = load_code().with_choice_of(mutations)
     if arguments.list:
         print("\n".join(f"{mutation.name}: {mutation.in_}" for mutation in mutations))
         return 0
@@ -291,28 +296,18 @@ def run(arguments):
         if not mutations:
             return 0
 
-    print(f"building and testing the code as it is, for {len(mutations)} mutations", flush=True)
-    workshop = Workshop(os.path.join(ROOT, "build", "mutate"), arguments.jobs,
-                        {file for mutation in mutations for file in code.mutate(mutation)})
-    require_passing(workshop, mutations)
-    results = []
-    width = max(len(mutation.name) for mutation in mutations)
-    for mutation in mutations:
-        began = time.monotonic()
-        results.append(workshop.judge(mutation))
-        seconds = time.monotonic() - began
-        print(f"{mutation.name:<{width}}  {results[-1]:<14}  {seconds:6.1f} s", flush=True)
-        if arguments.record and results[-1].startswith("caught"):
-            with open(arguments.record, "a", encoding="utf-8") as record:
-                print(mutation.name, file=record)
-    caught = sum(result.startswith("caught") for result in results)
-    print(f"{caught} of {len(results)} mutations caught")
-    return 0 if caught == len(results) else 1
+    workshop = Workshop(os.path.join(ROOT, "build", "mutate"), changed, arguments.searches)
+    workshop.build({target for mutation in mutations for target in mutation.target.split()})
+    caught = judge_all(workshop, mutations, arguments)
+    print(f"{caught} of {len(mutations)} mutations caught")
+    return 0 if caught == len(mutations) else 1
 
 def main():
     parser = argparse.ArgumentParser(description="Breaks the code on purpose and shows that the tests notice.")
     parser.add_argument("names", nargs="*", metavar="NAME", help="only these mutations")
-    parser.add_argument("--jobs", type=int, default=os.cpu_count() or 1, help="compilers at once")
+    parser.add_argument("--jobs", type=int, default=os.cpu_count() or 1, help="mutations that are tried at once")
+    parser.add_argument("--searches", type=int, choices=range(1, SEARCHES + 1), default=SEARCHES,
+                        help="how often the simulator has to find a mutation")
     parser.add_argument("--record", metavar="FILE", help="note the caught mutations there, and skip those that it has")
     parser.add_argument("--list", action="store_true", help="name the mutations and do nothing")
     try:

@@ -1,5 +1,7 @@
 """Tests of run.py and functions.py: what they read, and that they refuse what does not fit."""
 
+import subprocess
+import tempfile
 import unittest
 
 import functions
@@ -65,21 +67,29 @@ class Functions(unittest.TestCase):
 class Mutate(unittest.TestCase):
     def mutate(self, text, change=""):
         (mutation,) = run.parse(GOOD + change, "x.txt")
-        return run.Code({"f.cc": text}).mutate(mutation)
+        return list(run.Code({"f.cc": text}).mutate(mutation).values())
 
     def test_finds_code_however_it_is_broken_into_lines(self):
-        changed = self.mutate(CODE)["f.cc"]
-        self.assertIn("void A<T>::f(int) {\n  y();\n}", changed)
-        self.assertIn("int f() { if (x) y(); }", changed)
+        self.assertEqual(self.mutate(CODE), ["{\n  y();\n}"])
 
     def test_refuses_code_that_is_not_there_or_twice(self):
         self.assertRaises(run.BadMutation, self.mutate, "int g() { if (x) y(); }")
         self.assertRaises(run.BadMutation, self.mutate, "int A::f() { if (x) y(); if (x) y(); }")
 
     def test_makes_a_second_change(self):
-        changed = self.mutate(CODE, "in2: A::A\nbefore2: f();\nafter2:\n")["f.cc"]
-        self.assertIn("y_(x) {  }", changed)
-        self.assertIn("void A<T>::f(int) {\n  y();\n}", changed)
+        self.assertEqual(self.mutate(CODE, "in2: A::A\nbefore2: f();\nafter2:\n"), ["{\n  y();\n}", "{  }"])
+
+    def test_one_program_runs_each_mutation_alone_or_none(self):
+        code = run.Code({"f.h": "constexpr int f(int x) { return x + 10; }\nint main(int n, char**) { return f(n); }"})
+        mutations = [run.Mutation("a", in_="f", before="10", after="20"),
+                     run.Mutation("b", in_="f", before="x", after="2 * x", in2="f", before2="10", after2="30"),
+                     run.Mutation("c", in_="main", before="f(n)", after="f(-n)")]
+        with tempfile.TemporaryDirectory() as folder:
+            run.write(f"{folder}/f.h", code.with_choice_of(mutations)["f.h"])
+            run.write(f"{folder}/f.cc", '#include "f.h"\nstatic_assert(f(1) == 11);')
+            subprocess.run(["c++", "-std=c++20", "-I", run.ROOT, "f.cc"], cwd=folder, check=True)
+            chosen = [{}] + [{"MUTATION": str(mutation.number)} for mutation in mutations]
+            self.assertEqual([subprocess.call(f"{folder}/a.out", env=one) for one in chosen], [11, 21, 32, 9])
 
 
 class All(unittest.TestCase):

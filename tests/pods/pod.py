@@ -240,7 +240,8 @@ class Pod:
         self._update_volumes()
         self._update_names()
         variables = self._variables()
-        self._environment = {**IMAGE_ENVIRONMENT, "HOSTNAME": self.name, **variables}
+        self._environment = {**IMAGE_ENVIRONMENT, "HOSTNAME": self.name, **variables,
+                             "MUTATION": os.environ.get("MUTATION", "0")}  # for ./dev mutate
         words = self.template.command + self.template.arguments
         namespaces = ["unshare", "--cgroup", "--mount", "--uts", "--pid", "--fork", "--kill-child"]
         command = self._host.inside(*namespaces, CONTAINER, self._root, self.name, *mounts, "--",
