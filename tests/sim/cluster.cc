@@ -110,6 +110,29 @@ bool may_be_evicted(const std::string& key, const Shape& shape) {
          (shape.evictable_prefixes.empty() || std::ranges::any_of(shape.evictable_prefixes, matches));
 }
 
+// From a transaction over several slots on, the requests of a pipeline run in turn [transaction-order]. Returns when
+// the turn of this operation has come, if that concerns it, and otherwise the time of its call.
+Micros turn_after_transactions(const Notebook& notebook, const Operation& operation) {
+  Micros turn = operation.called;
+  bool runs_in_turn = false;
+  for (const Operation& ahead : notebook.operations) {
+    if (&ahead == &operation) break;
+    if (ahead.client != operation.client || ahead.returned <= operation.called || ahead.returned >= operation.returned)
+      continue;
+    runs_in_turn = runs_in_turn || notebook.snapshot_reads.contains(ahead.place);
+    if (runs_in_turn) turn = std::max(turn, ahead.returned);
+  }
+  return turn;
+}
+
+Micros last_map_before(const Notebook& notebook, Micros time) {
+  Micros last = 0;
+  for (const auto& [version, at] : notebook.maps_applied_at) {
+    if (at < time) last = std::max(last, at);
+  }
+  return last;
+}
+
 }  // namespace
 
 Cluster::Cluster(const ClusterPlan& plan)
@@ -131,7 +154,11 @@ Cluster::Cluster(const ClusterPlan& plan)
       violate(concat("[always-woken] a part has work and is not woken: ", process.overslept()));
   };
   world_.after_turn = [this](HostId host) {
-    if (hosts_.is_node(host)) fault_injector_.note_turn(host);
+    if (hosts_.is_node(host)) {
+      if (const node::Node* const node = hosts_.node(host))
+        notebook_.maps_applied_at.try_emplace(node->table().version(), world_time_);
+      fault_injector_.note_turn(host);
+    }
     invariants_.after_turn(host);
     if (!invariants_.violation().empty()) violate(invariants_.violation());
     if (hosts_.is_node(host) && hosts_.shape().logs) violate(loads_.after_turn(host));
@@ -447,6 +474,11 @@ void Cluster::judge_waits(RunReport& report) {
                            (may_meet_a_move && std::ranges::any_of(notebook_.operations, holds_all_slots))));
     const Micros allowed = most + (needs_all_slots ? kAllSlotsMost : 0) + (may_meet_a_move ? kFetchWaitMost : 0);
     if (!is_judged || waited <= allowed) continue;
+    if (ended - turn_after_transactions(notebook_, operation) <= allowed) continue;
+    // That transaction begins again whenever the chain of any slot changes.
+    if (may_meet_a_move && std::ranges::any_of(notebook_.operations, holds_all_slots) &&
+        ended - last_map_before(notebook_, ended) <= allowed)
+      continue;
     violate(concat("a client of a router waited for ", waited, " microseconds; ", allowed,
                    " are allowed: ", is_flush ? "FLUSHALL" : operation.key, " from ", operation.called));
   }

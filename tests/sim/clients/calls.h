@@ -11,6 +11,7 @@
 
 #include <bitset>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -61,6 +62,8 @@ struct Notebook {
     Micros called = 0, answered = 0;
   };
   std::vector<AllSlotsCall> all_slots_calls;
+  std::set<uint64_t> snapshot_reads;  // the Operation::place of the first GET of each MULTI over several slots
+  std::map<TableVersion, Micros> maps_applied_at;  // by the first node that did so
   // When a client was told that the reply to its write was too long to be kept [run-once], by Operation::place.
   std::map<uint64_t, Micros> forgotten_at;
   // Of transactions over several slots (spanning_client.h).

@@ -247,6 +247,7 @@ void Client::call_many() {
     calls_.note(std::move(leg));
   }
   if (kind == Operation::Kind::get && random_.percent(30)) {  // [snapshot-read]; the reply looks like that of MGET
+    notebook_.snapshot_reads.insert(notebook_.operations[first].place);
     send({"MULTI"});
     for (size_t i = 0; i < count; ++i) send({"GET", keys[i]});
     words = {"EXEC"};

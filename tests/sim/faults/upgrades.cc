@@ -122,7 +122,7 @@ void Upgrades::restart(HostId host, const Release& release) {
 // A real program of the older release would not know the command, so only routers and heads of the newer one get it.
 void Upgrades::use_new_command(bool must_work) {
   if (!is_made_up_ || !cluster_.violation_.empty()) return;
-  const std::string key = concat("new:", world_.random().below(1000));
+  const std::string key = concat("up:", world_.random().below(1000));  // none of kMovingRules matches it
   const MemberId head = hosts_.node(hosts_.nodes()[0])->table().range(protocol::slot_of(key)).chain.at(0);
   const auto is_old_head = [&](HostId node) { return is_old(node) && hosts_.node(node)->self() == head; };
   std::vector<PipelineCaller::Command> commands;

@@ -107,8 +107,11 @@ void LimitedClient::call_anything() {
     case 2:
     case 3:
       return call({{"APPEND", key("log"), mark}}, on_keys, true);
-    case 4:
-      return call({{"MSET", key("last"), mark, key("last"), mark}}, on_keys, true);
+    case 4: {
+      const std::string first = key("last");
+      const std::string second = key("last");
+      return call({{"MSET", first, mark, second, mark}}, on_keys, first == second);  // else it is a transaction
+    }
     case 5:
       return call_transaction();
     case 6:
