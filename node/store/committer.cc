@@ -29,7 +29,7 @@ void Committer::settle(const RequestContext& requested, Millis time, engine::Ops
     record.reply = requested.number != 0 ? std::string_view(reply) : std::string_view();
     record.ops = ops.slots()[0].bytes;
     std::shared_ptr<const std::string> long_ops;
-    if (record.ops.size() + ops.borrowed().size() > kCopiedOpsBytesMax) [[unlikely]]
+    if (record.ops.size() > kCopiedOpsBytesMax || !ops.borrowed().empty()) [[unlikely]]
       long_ops = take_long_ops(ops, record);
     record.joined = joined;
     const std::string_view changes = record.value.empty() ? record.ops : ops.slots()[0].bytes;
@@ -50,7 +50,8 @@ void Committer::settle(const RequestContext& requested, Millis time, engine::Ops
 // Spare capacity would stay alive with the record, without counting as uncommitted [memory-backpressure].
 [[gnu::noinline]] std::shared_ptr<const std::string> Committer::take_long_ops(engine::Ops& ops, LocalRecord& record) {
   std::optional<std::string> bytes;
-  if (!ops.borrowed().empty() && chains_.takes_value_apart(record.slot)) bytes = ops.before_borrowed();
+  if (ops.borrowed().size() > kCopiedOpsBytesMax && chains_.takes_value_apart(record.slot))
+    bytes = ops.before_borrowed();
   if (bytes) {
     record.value = ops.borrowed();
   } else {
