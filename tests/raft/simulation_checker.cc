@@ -1,6 +1,8 @@
 #include "tests/raft/simulation_checker.h"
 
 #include <algorithm>
+#include <functional>
+#include <string_view>
 #include <utility>
 
 #include "base/bytes.h"
@@ -21,9 +23,7 @@ uint64_t mix(uint64_t a, uint64_t b) {
 }  // namespace
 
 uint64_t digest_of(const Entry& entry) {
-  uint64_t digest = mix(static_cast<uint64_t>(entry.kind), entry.data.size());
-  for (const char byte : entry.data) digest = mix(digest, static_cast<uint8_t>(byte));
-  return digest;
+  return mix(static_cast<uint64_t>(entry.kind), std::hash<std::string_view>()(entry.data));
 }
 
 uint64_t next_state(uint64_t state, EntryKind kind, uint64_t digest) {

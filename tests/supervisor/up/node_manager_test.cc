@@ -6,7 +6,7 @@
 
 namespace chainring::supervisor {
 
-TEST_CASE("removal_step: a node is stopped when it is out of the ring, and stays when its removal was taken back") {
+TEST_CASE("removal_step: a node is stopped when it is out of the ring, and stays when its removal was cancelled") {
   using client::sample::member, client::sample::moving, client::sample::ring_of;
   client::StatusReport ring =
       ring_of({member("n1", client::NodeState::leaving, 5), member("n2", client::NodeState::up, 9)});
