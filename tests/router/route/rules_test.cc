@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "protocol/reply.h"
 #include "protocol/slot.h"
+#include "protocol/wire/outcome_query.h"
 #include "tests/router/rig.h"
 
 #include <catch2/catch.hpp>
@@ -106,6 +107,35 @@ TEST_CASE("Router: a write that may have run is settled by its number before it 
   REQUIRE(told(anew) == std::vector{concat(kTogether, " 1 b")});
   CHECK((anew[0].header.flags & protocol::kRequestResent) == 0);
   rig.reply(1, anew[0].header.id, "+OK\r\n");
+  CHECK(rig.read(served.client) == "+OK\r\n+OK\r\n");
+}
+
+TEST_CASE("Router: a resent write only asks for its outcome, and keeps its place if the rules change back",
+          "[rerouted-in-order]") {
+  ServedByRules served;
+  Rig& rig = served.rig;
+  for (const std::string_view value : {"a", "b"}) rig.request(served.client, {"SET", kRuledKey, value});
+  CHECK(rig.requests(1).size() == 2);
+  rig.break_link(1);
+  served.change(kBull);
+  rig.advance(100);
+  served.misplace(rig.requests(1).at(0));
+  rig.advance(100);
+  const auto apart = rig.requests(1);
+  REQUIRE(told(apart) == std::vector{concat(kTogether, " 1 a"), concat(kApart, " 2 b")});
+  CHECK((apart[1].header.flags & protocol::kOutcomeQuery) == protocol::kOutcomeQuery);
+
+  served.change({});
+  served.misplace(apart[1]);
+  rig.advance(5);
+  CHECK(rig.requests(1).empty());
+  served.misplace(apart[0]);
+  for (const std::string_view expected : {" 3 a", " 4 b"}) {
+    rig.advance(5);
+    const auto next = rig.requests(1);
+    REQUIRE(told(next) == std::vector{concat(kApart, expected)});
+    rig.reply(1, next[0].header.id, "+OK\r\n");
+  }
   CHECK(rig.read(served.client) == "+OK\r\n+OK\r\n");
 }
 
