@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "node/usage/usage.h"
+#include "protocol/wire/packed_stopped.h"
 #include "protocol/wire/problems.h"
 #include "session/diagnostics/slow_log.h"
 
@@ -22,6 +23,23 @@ protocol::RunningFunction description_of(const ResumableExecution& run, Micros n
   function.runs_for = now - run.requested.to.came_at;
   function.command = session::SlowLog::shortened(call->args);
   return function;
+}
+
+// A report of many slots is repeated in parts, one with each heartbeat, so that it cannot fill a thin link.
+void keep_part_to_repeat(protocol::Stopped& report, uint64_t heartbeat) {
+  constexpr uint32_t kParts = 4;
+  constexpr uint32_t kPartSlots = kSlotCount / kParts;
+  size_t slots = 0;
+  for (const protocol::StoppedRun& run : report.runs) slots += run.applied.size();
+  if (slots <= kPartSlots) return;
+  const auto begin = static_cast<ptrdiff_t>(heartbeat % kParts * kPartSlots);
+  for (const protocol::StoppedRun& run : std::exchange(report.runs, {})) {
+    const ptrdiff_t from = std::max<ptrdiff_t>(begin - run.first, 0);
+    const ptrdiff_t to = std::min(begin + kPartSlots - run.first, std::ssize(run.applied));
+    if (from >= to) continue;
+    report.runs.push_back(
+        {static_cast<Slot>(run.first + from), {run.applied.begin() + from, run.applied.begin() + to}});
+  }
 }
 
 }  // namespace
@@ -48,7 +66,8 @@ void CoordinatorClient::on_grant(const protocol::Frame& frame) {
   view_.lease.grant(*grant, view_.now);
   grants_.asked(grant->sent_at);
   grants_.answered(view_.now.mono);
-  has_grant_on_link_ = true;
+  const bool may_be_new_leader = !std::exchange(has_grant_on_link_, true);
+  if (may_be_new_leader && chains_change_) store_.chains().membership().repeat_statements();
   view_.readiness.on_verdict(grant->readiness);
   disk_budget_.set_makes_room_first(grant->makes_room_first);
   disk_copies_.set_wanted(grant->wants_logs);
@@ -138,11 +157,13 @@ void CoordinatorClient::tick(bool stopping) {
   if (store_.scripts.take_due()) send_soon();
   if (std::exchange(heartbeat_due_, false) || regular) send_heartbeat();
   Chains& chains = store_.chains();
+  const bool is_news = chains.membership().take_stopped_due();
   // A statement might give slots to a process that is about to be gone, and make their files void.
-  if ((chains.membership().take_stopped_due() || (regular && chains_change_)) && !stopping) {
+  if ((is_news || (regular && chains_change_)) && !stopping) {
     for (protocol::Stopped& statement : chains.membership().stopped()) {
       statement.member = view_.self;
-      link_.link().send(protocol::FrameType::stopped, statement);
+      if (!is_news) keep_part_to_repeat(statement, static_cast<uint64_t>(view_.now.mono / interval));
+      link_.link().send(protocol::FrameType::stopped, protocol::PackedStopped{std::move(statement)});
     }
   }
   if (regular) chains.learner().ask();

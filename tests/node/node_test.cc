@@ -4,6 +4,9 @@
 #include <algorithm>
 #include <catch2/catch.hpp>
 
+#include "protocol/wire/outcome_query.h"
+#include "protocol/wire/packed_stopped.h"
+
 using namespace chainring;
 using namespace chainring::node::test;
 
@@ -191,6 +194,21 @@ TEST_CASE("Node: a write that may have run is not run again when its sender was 
   CHECK(increment(router, 2, true) == Said{"1 0 1 :66\r\n"});
 }
 
+TEST_CASE("Node: a write that only asks for its outcome gets its answer, or does not run", "[rerouted-in-order]") {
+  Scene scene;
+  scene.serve({kSelf});
+  const ConnId router = scene.router();
+  CHECK(Increments{scene}(router, 1, false) == Said{"1 0 1 :1\r\n"});
+  for (const uint64_t number : {1, 2}) {
+    scene.ask(
+        router, number, {"INCR", "n"},
+        protocol::Request{.flags = protocol::kRequestWrite | protocol::kOutcomeQuery, .epoch = 1, .number = number});
+  }
+  CHECK(scene.replies(router) ==
+        Said{"1 0 1 :1\r\n", concat("2 ", static_cast<int>(protocol::ReplyStatus::misplaced), " 1 ")});
+  CHECK(scene.say(scene.client(), "GET n") == "$1\r\n1\r\n");
+}
+
 TEST_CASE("Node: senders of which nothing was heard for long stand in nobody's way, and take no room",
           "[memory-backpressure][run-once]") {
   Scene scene;
@@ -319,7 +337,7 @@ TEST_CASE("Node: says that it stopped, and answers nothing of the old epoch", "[
   bool stated = false;
   for (const Frame& frame : scene.frames(scene.coordinator)) {
     if (frame.type != protocol::FrameType::stopped) continue;
-    const auto statement = decode<protocol::Stopped>(frame.payload);
+    const auto statement = decode<protocol::PackedStopped>(frame.payload, kWireVersion);
     REQUIRE(statement);
     CHECK(statement->member == kSelf);
     CHECK(statement->epoch == 2);
@@ -330,6 +348,32 @@ TEST_CASE("Node: says that it stopped, and answers nothing of the old epoch", "[
   CHECK(stated);
   scene.table(2, {kSelf});
   CHECK(scene.replies(router) == Said{"1 0 2 +OK\r\n"});  // committed by the activation, in the new epoch
+}
+
+TEST_CASE("Node: the report of all stopped slots is small, and is repeated in parts", "[stop-promise]") {
+  Scene scene;
+  scene.serve({kSelf});
+  CHECK(scene.say(scene.client(), "SET a 1") == "+OK\r\n");
+  std::vector<Sequence> expected(kSlotCount);
+  expected[protocol::slot_of("a")] = 1;
+  const auto expect_one_report = [&] {
+    std::vector<Sequence> reported(kSlotCount, UINT64_MAX);
+    size_t bytes = 0;
+    for (const Frame& frame : scene.frames(scene.coordinator)) {
+      if (frame.type != protocol::FrameType::stopped) continue;
+      bytes += frame.payload.size();
+      const auto part = decode<protocol::PackedStopped>(frame.payload, kWireVersion);
+      REQUIRE(part);
+      for (const protocol::StoppedRun& run : part->runs) std::ranges::copy(run.applied, reported.begin() + run.first);
+    }
+    CHECK((reported == expected));
+    CHECK(bytes < kSlotCount + 100);
+  };
+  scene.frames(scene.coordinator);
+  scene.table(1, {kSelf}, 2, {kSelf, kOther});
+  expect_one_report();
+  scene.pass(4 * node_settings().number(Setting::heartbeat_ms) * kMicrosPerMilli);
+  expect_one_report();
 }
 
 TEST_CASE("Node: what ran before the slot went away in order is answered when the new chain has it", "[run-once]") {

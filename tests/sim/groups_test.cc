@@ -245,8 +245,12 @@ TEST_CASE("Groups: a slow member does not hold those before it, and is killed al
   GroupScene scene(4);
   const std::string endless = "while redis.call('incr', KEYS[2]) > 0 do for i = 1, 50000 do end end";
   scene.send(0, scene.tagged());
-  scene.send(1, scene.tagged());
-  scene.send(2, {{"EVAL", endless, "2", "tag", scene.far_key()}});
+  // When the group has broken up, its members compete for the tag. These two have the same way to it.
+  const std::string far = scene.far_key();
+  std::string equally_far = scene.far_key();
+  while (scene.chain(equally_far).front() != scene.chain(far).front()) equally_far = scene.far_key();
+  scene.send(1, in_multi({{"INCR", "tag"}, {"INCR", far}}));
+  scene.send(2, {{"EVAL", endless, "2", "tag", equally_far}});
   scene.send(3, scene.tagged());
   const bool waits = GENERATE(true, false);
   scene.world().run_until(scene.world().now() + (waits ? 150 : 25) * GroupScene::kDelay);
