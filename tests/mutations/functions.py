@@ -8,6 +8,7 @@ import re
 
 TOKEN = re.compile(
     r"""//[^\n]*|/\*.*?\*/                         # comments
+      | alignas\([^()]*\)                          # it would look like a function
       | ^[ \t]*\#(?:[^\n]*\\\n)*[^\n]*             # directives
       | R"(?P<end>[^()\\\s]*)\(.*?\)(?P=end)"      # texts
       | "(?:[^"\\\n]|\\.)*" | '(?:[^'\\\n]|\\.)*'
@@ -29,7 +30,7 @@ class Source:
     """The tokens of a file without comments and directives, and the functions that it defines."""
 
     def __init__(self, text):
-        found = [match for match in TOKEN.finditer(text) if not re.match(r"//|/\*|[ \t]*#", match[0])]
+        found = [match for match in TOKEN.finditer(text) if not re.match(r"//|/\*|[ \t]*#|alignas\(", match[0])]
         self.text = text
         self.tokens = [match[0] for match in found]
         self.spans = [match.span() for match in found]

@@ -23,8 +23,8 @@ only if it passes without a mutation. Exits 1 when a mutation survives.
 
 import argparse
 import collections
-import concurrent.futures
 import dataclasses
+import multiprocessing.pool
 import os
 import pathlib
 import re
@@ -40,11 +40,19 @@ import functions
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 NOT_COPIED = {".git", "build", "chainring-data", "node_modules", "__pycache__"}
-TEST_SECONDS_MAX = 900  # a mutant that hangs is noticed as well
+TEST_SECONDS_MAX = 900
+TIMED_OUT = 124  # the exit status of timeout(1)
 SIMULATOR = "tests/sim/cluster_sim"
-# What a mutation leaves unused must not stop the build. A flag would have the same effect, but the compiler cache could
+# A warning about a mutation must not stop the build. A flag would have the same effect, but the compiler cache could
 # then serve nothing from the usual build.
-PREAMBLE = '#pragma GCC system_header\n#include "tests/mutations/chosen.h"\n'
+PREAMBLE = """#if __INCLUDE_LEVEL__ > 0
+#pragma GCC system_header
+#endif
+#pragma GCC diagnostic ignored "-Warray-bounds"
+#pragma GCC diagnostic ignored "-Wstringop-overflow"
+#pragma GCC diagnostic ignored "-Wstringop-overread"
+#include "tests/mutations/chosen.h"
+"""
 SEARCHES = 5
 SEARCH_SEEDS_APART = 10_000
 
@@ -205,7 +213,7 @@ class Workshop:
         self.tree = os.path.join(folder, "tree")
         self.build_folder = os.path.join(self.tree, "build", "release")
         self.searches = searches
-        self.passing = set()
+        self.seconds = {}  # of the commands that pass without a mutation
         copy_tree(ROOT, self.tree, changed)
 
     def build(self, targets):
@@ -213,18 +221,17 @@ class Workshop:
         if subprocess.run(command, cwd=self.tree, env={**os.environ, "COMPILE_ALONE": ""}, check=False).returncode != 0:
             raise BadMutation("The code does not build with the mutations.")
 
-    def execute(self, command, number):
-        """Runs the command with the mutation of that number. Returns None if it does not end."""
-        try:
-            return subprocess.run(command, cwd=self.build_folder, env={**os.environ, "MUTATION": str(number)},
-                                  capture_output=True, errors="replace", timeout=TEST_SECONDS_MAX, check=False)
-        except subprocess.TimeoutExpired:
-            return None
+    def execute(self, command, number, seconds=TEST_SECONDS_MAX):
+        """Runs the command with the mutation of that number. timeout(1) also ends the children of ctest."""
+        limited = ["setpriv", "--pdeathsig", "TERM", "timeout", str(seconds), *command]
+        return subprocess.run(limited, cwd=self.build_folder, env={**os.environ, "MUTATION": str(number)},
+                              capture_output=True, errors="replace", check=False)
 
     def passes_unmutated(self, command):
-        if command not in self.passing and (done := self.execute(command, 0)) and done.returncode == 0:
-            self.passing.add(command)
-        return command in self.passing
+        began = time.monotonic()
+        if command not in self.seconds and self.execute(command, 0).returncode == 0:
+            self.seconds[command] = time.monotonic() - began
+        return command in self.seconds
 
     def search(self, mutation):
         """Says how many seeds of the simulator it takes to find a violation, as the median of the searches."""
@@ -232,7 +239,7 @@ class Workshop:
         taken = []
         for first in range(1, self.searches * SEARCH_SEEDS_APART, SEARCH_SEEDS_APART):
             done = self.execute((SIMULATOR, "--first", str(first), "--seeds", seeds, *course), mutation.number)
-            if done is None or done.returncode == 0:
+            if done.returncode in (0, TIMED_OUT):
                 return f"SURVIVED from seed {first}"
             found = re.search(r"SEED=(\d+)", done.stdout)
             if not found:
@@ -246,8 +253,8 @@ class Workshop:
         command = ("ctest", "--no-tests=error", "--stop-on-failure", "-R", mutation.test)
         if not self.passes_unmutated(command):
             return "FAILS WITHOUT IT"
-        done = self.execute(command, mutation.number)
-        return "caught (hangs)" if done is None else "SURVIVED" if done.returncode == 0 else "caught"
+        done = self.execute(command, mutation.number, 60 + 10 * self.seconds[command])
+        return {0: "SURVIVED", TIMED_OUT: "caught (hangs)"}.get(done.returncode, "caught")
 
     def judge(self, mutation):
         """Returns the mutation, how it went, and the seconds that this took."""
@@ -263,18 +270,14 @@ def judge_all(workshop, mutations, arguments):
     """Prints each result, and returns how many were caught. The searches come last, because they take longest."""
     caught = 0
     width = max(len(mutation.name) for mutation in mutations)
-    pool = concurrent.futures.ThreadPoolExecutor(arguments.jobs)
-    try:
-        trials = [pool.submit(workshop.judge, one) for one in sorted(mutations, key=lambda one: bool(one.sim))]
-        for trial in concurrent.futures.as_completed(trials):
-            mutation, result, seconds = trial.result()
+    with multiprocessing.pool.ThreadPool(arguments.jobs) as pool:
+        in_order = sorted(mutations, key=lambda mutation: bool(mutation.sim))
+        for mutation, result, seconds in pool.imap_unordered(workshop.judge, in_order):
             print(f"{mutation.name:<{width}}  {result:<14}  {seconds:6.1f} s", flush=True)
             caught += result.startswith("caught")
             if arguments.record and result.startswith("caught"):
                 with open(arguments.record, "a", encoding="utf-8") as record:
                     print(mutation.name, file=record)
-    finally:
-        pool.shutdown(cancel_futures=True)
     return caught
 
 def run(arguments):

@@ -20,7 +20,7 @@ test: T
 """
 CODE = """#define F() {
 namespace n {
-template <class T> struct A : B<T> {
+template <class T> struct alignas(8) A : B<T> {
   explicit A(int x) : x_{x}, y_(x) { f(); }
   // Not f() { if (x) y(); }
   int f() const { if (x) { y(); } return 0; }
