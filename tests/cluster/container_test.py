@@ -57,7 +57,8 @@ class Container:
     def __init__(self, test, *options, host="box", **environment):
         self.folder = pathlib.Path(test.enterContext(tempfile.TemporaryDirectory(prefix="chainring-test-")))
         self.environment = {"PATH": os.environ["PATH"], "CHAINRING_CONTAINER": "yes", "CHAINRING_DIR": test.data,
-                            "CHAINRING_MAXMEMORY": "auto", **environment}
+                            "CHAINRING_MAXMEMORY": "auto", **environment,
+                            "MUTATION": os.environ.get("MUTATION", "0")}  # for ./dev mutate
         command = ["unshare", "--pid", "--uts", "--fork", "--kill-child", "--mount-proc", sys.executable, "-c",
                    NAME_HOST, host, BINARY, "up", *map(str, [*SMALL, *options])]
         with open(self.folder / "out", "wb") as out, open(self.folder / "errors", "wb") as errors:
