@@ -25,7 +25,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 # The simulators' options, and as many seeds as take a few minutes. Each round runs all of them with other seeds.
 SIMULATIONS = (("raft", 5000), ("cluster", 200), ("cluster --calm", 100), ("cluster --failure", 100),
                ("cluster --restart", 60), ("cluster --users", 40), ("cluster --rolling", 10), ("cluster --power", 10),
-               ("cluster --sick", 48), ("cluster --zones", 20), ("cluster --upgrade", 20))
+               ("cluster --sick", 48), ("cluster --zones", 20), ("cluster --upgrade", 20), ("cluster --greedy", 16))
 ROUNDS = 5
 # Threads write to disks, resolve names, make TLS handshakes, watch files and follow another server.
 TESTS_WITH_THREADS = ("^(base|io)_test", "^cluster: (restart|tls)$", "^disk: (stop|replay)$")
