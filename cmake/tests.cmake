@@ -90,9 +90,13 @@ function(chainring_add_cases program prefix)
   foreach(label ${labels})
     list(APPEND arg_PROPERTIES LABELS ${label})  # ctest adds them up; a list would not survive the discovery
   endforeach()
+  set(seconds_max 600)
+  if(CHAINRING_SANITIZE)
+    set(seconds_max 1800)  # in .ci/run, these tests stand still while the extended ones keep all cores busy
+  endif()
   # A name that matches no case (CMake splits names at ';') must not pass for a test.
   catch_discover_tests(${program} TEST_PREFIX "${prefix}" TEST_SPEC ${arg_SPEC}
-    EXTRA_ARGS ${CHAINRING_FAIL_WITHOUT_CASES} PROPERTIES TIMEOUT 600 PROCESSORS 2 ${arg_PROPERTIES})
+    EXTRA_ARGS ${CHAINRING_FAIL_WITHOUT_CASES} PROPERTIES TIMEOUT ${seconds_max} PROCESSORS 2 ${arg_PROPERTIES})
 
   get_property(sources TARGET ${program} PROPERTY CHAINRING_SOURCES)
   list(TRANSFORM sources PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/ REGEX "^[^/]")
