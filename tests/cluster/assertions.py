@@ -17,7 +17,7 @@ import sys
 LOG_NAME = re.compile(r"(.*\.)?log(\..*)?|output|out|errors|stderr")
 # An assertion writes only to stderr, which a test may discard. The crash handler and a worker's parent write to
 # the log file.
-EVIDENCE = ("ASSERT failed", "crashed with SIG", f"killed by signal {signal.SIGABRT.value}")
+EVIDENCE = ("ASSERT failed", "crashed with SIG", f"killed by signal {signal.SIGABRT.value}", "Sanitizer: ")
 
 _directories = []
 _expected = []
@@ -87,5 +87,7 @@ def _on_exit():
 def watch():
     """It hooks into the standard library, so that no harness and no test can forget the check. Call it once."""
     subprocess.Popen = _WatchedPopen
+    # By default, a data race changes only the exit status, and most processes of a test are killed.
+    os.environ.setdefault("TSAN_OPTIONS", "halt_on_error=1 abort_on_error=1")
     sys.addaudithook(_on_audit_event)
     atexit.register(_on_exit)

@@ -48,6 +48,9 @@ class Assertions(unittest.TestCase):
     def test_a_directory_that_is_never_removed(self):
         self.check(LOGGED, "provoked")
 
+    def test_the_report_of_a_sanitizer(self):
+        self.check(LOGGED.replace("ASSERT failed: false", "WARNING: ThreadSanitizer: data race"), "data race")
+
     def test_a_failure_that_is_caught(self):
         self.check(LOGGED + "with contextlib.suppress(AssertionError): shutil.rmtree(folder)", "provoked")
 
