@@ -1,4 +1,4 @@
-"""side_by_side.py hides no failure, and leaves no process behind."""
+"""idle_time.py hides no failure, and leaves no process behind."""
 
 import os
 import pathlib
@@ -7,10 +7,10 @@ import sys
 import tempfile
 import unittest
 
-SCRIPT = pathlib.Path(__file__).resolve().with_name("side_by_side.py")
+SCRIPT = pathlib.Path(__file__).resolve().with_name("idle_time.py")
 
 
-class SideBySide(unittest.TestCase):
+class IdleTime(unittest.TestCase):
     def setUp(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         os.mkfifo(self.folder / "pipe")

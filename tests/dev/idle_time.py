@@ -1,4 +1,4 @@
-"""Runs two shell commands at once: side_by_side.py FIRST SECOND.
+"""Runs two shell commands at once: idle_time.py FIRST SECOND.
 
 The second command gets only the CPU time that the first leaves idle, so it must not depend on the clock. Its output
 follows that of the first. The script fails if either command fails, and it ends the second if the first has failed.
