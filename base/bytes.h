@@ -239,6 +239,33 @@ class VersionedReader : public ByteReader {
   WireVersion version_;
 };
 
+// For fields(): a number that is encoded as a varint. An archive that only visits the fields sees an ordinary number.
+template <class Archive>
+void varint_field(Archive& a, uint64_t& number) {
+  if constexpr (std::is_base_of_v<ByteReader, Archive>) {
+    number = a.varint();
+  } else if constexpr (std::is_base_of_v<ByteWriter, Archive>) {
+    a.varint(number);
+  } else {
+    a(number);
+  }
+}
+
+// The same for a list of numbers.
+template <class Archive>
+void varint_field(Archive& a, std::vector<uint64_t>& numbers) {
+  if constexpr (std::is_base_of_v<ByteReader, Archive>) {
+    const uint64_t count = a.varint();
+    if (count > a.rest().size()) return a.fail();
+    numbers.resize(count);
+  } else if constexpr (std::is_base_of_v<ByteWriter, Archive>) {
+    a.varint(numbers.size());
+  } else {
+    return a(numbers);
+  }
+  for (uint64_t& number : numbers) varint_field(a, number);
+}
+
 // The bytes of one struct with fields().
 template <class T>
 [[nodiscard]] std::string encode(const T& value) {

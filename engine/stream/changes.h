@@ -49,14 +49,9 @@ enum class StreamOp : uint8_t {
 struct StreamAppend {
   StreamId id;  // becomes the last id
   uint64_t entries_added = 0;
-  template <class A>
-  void fields(A& a) {
+  void fields(auto& a) {
     a(id);
-    if constexpr (A::kReads) {
-      entries_added = a.varint();
-    } else {
-      a.varint(entries_added);
-    }
+    varint_field(a, entries_added);
   }
 };
 
@@ -80,14 +75,9 @@ struct Delivery {
   struct Entry {
     StreamId id;
     uint64_t deliveries = 0;
-    template <class A>
-    void fields(A& a) {
+    void fields(auto& a) {
       a(id);
-      if constexpr (A::kReads) {
-        deliveries = a.varint();
-      } else {
-        a.varint(deliveries);
-      }
+      varint_field(a, deliveries);
     }
   };
 

@@ -9,6 +9,8 @@
 #include <optional>
 #include <string_view>
 
+#include "base/bytes.h"
+
 namespace chainring::engine {
 
 struct StreamId {
@@ -16,15 +18,9 @@ struct StreamId {
   uint64_t seq = 0;
 
   friend constexpr auto operator<=>(const StreamId&, const StreamId&) = default;
-  template <class A>
-  void fields(A& a) {
-    if constexpr (A::kReads) {
-      ms = a.varint();
-      seq = a.varint();
-    } else {
-      a.varint(ms);
-      a.varint(seq);
-    }
+  void fields(auto& a) {
+    varint_field(a, ms);
+    varint_field(a, seq);
   }
 };
 inline constexpr StreamId kGreatestStreamId{UINT64_MAX, UINT64_MAX};

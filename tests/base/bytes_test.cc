@@ -41,7 +41,28 @@ std::string varint(uint64_t value) {
   return out;
 }
 
+struct Varints {
+  uint64_t one = 0;
+  std::vector<uint64_t> many;
+  void fields(auto& a) {
+    varint_field(a, one);
+    varint_field(a, many);
+  }
+};
+
 }  // namespace
+
+TEST_CASE("varint_field: numbers take as many bytes as they need, and a forged count allocates nothing") {
+  const Varints value{300, {1, UINT64_MAX}};
+  const std::string bytes = encode(value);
+  CHECK(bytes == varint(300) + varint(2) + varint(1) + varint(UINT64_MAX));
+  const auto decoded = decode<Varints>(bytes);
+  REQUIRE(decoded);
+  CHECK(decoded->one == value.one);
+  CHECK(decoded->many == value.many);
+  CHECK_FALSE(decode<Varints>(bytes.substr(0, bytes.size() - 1)));
+  CHECK_FALSE(decode<Varints>(varint(300) + varint(UINT64_MAX) + varint(1)));
+}
 
 TEST_CASE("ByteWriter: integers are little-endian, lists and texts tell their length first") {
   const Everything value{true, 2, 0x0304, 0x05060708, 0x090a0b0c0d0e0f10, -2, Colour::blue, "ab", {"c", ""}, 0x1112};
