@@ -125,12 +125,15 @@ Micros turn_after_transactions(const Notebook& notebook, const Operation& operat
   return turn;
 }
 
-Micros last_map_before(const Notebook& notebook, Micros time) {
-  Micros last = 0;
-  for (const auto& [version, at] : notebook.maps_applied_at) {
-    if (at < time) last = std::max(last, at);
-  }
-  return last;
+void note_map(Notebook& notebook, const protocol::TableMessage& map, Micros now) {
+  if (map.version <= notebook.newest_map) return;
+  notebook.newest_map = map.version;
+  if (std::exchange(notebook.newest_chains, map.ranges) != map.ranges) notebook.chains_changed_at.push_back(now);
+}
+
+Micros last_chain_change_before(const Notebook& notebook, Micros time) {
+  const auto later = std::ranges::lower_bound(notebook.chains_changed_at, time);
+  return later == notebook.chains_changed_at.begin() ? 0 : *std::prev(later);
 }
 
 }  // namespace
@@ -155,8 +158,7 @@ Cluster::Cluster(const ClusterPlan& plan)
   };
   world_.after_turn = [this](HostId host) {
     if (hosts_.is_node(host)) {
-      if (const node::Node* const node = hosts_.node(host))
-        notebook_.maps_applied_at.try_emplace(node->table().version(), world_time_);
+      if (const node::Node* const node = hosts_.node(host)) note_map(notebook_, node->table().message(), world_time_);
       fault_injector_.note_turn(host);
     }
     invariants_.after_turn(host);
@@ -477,7 +479,7 @@ void Cluster::judge_waits(RunReport& report) {
     if (ended - turn_after_transactions(notebook_, operation) <= allowed) continue;
     // That transaction begins again whenever the chain of any slot changes.
     if (may_meet_a_move && std::ranges::any_of(notebook_.operations, holds_all_slots) &&
-        ended - last_map_before(notebook_, ended) <= allowed)
+        ended - last_chain_change_before(notebook_, ended) <= allowed)
       continue;
     violate(concat("a client of a router waited for ", waited, " microseconds; ", allowed,
                    " are allowed: ", is_flush ? "FLUSHALL" : operation.key, " from ", operation.called));

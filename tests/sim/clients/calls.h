@@ -20,6 +20,7 @@
 #include "base/random.h"
 #include "base/time.h"
 #include "protocol/resp.h"
+#include "protocol/wire/messages.h"
 #include "tests/sim/history/history.h"
 #include "tests/sim/history/list_history.h"
 #include "tests/sim/history/lock_history.h"
@@ -63,7 +64,10 @@ struct Notebook {
   };
   std::vector<AllSlotsCall> all_slots_calls;
   std::set<uint64_t> snapshot_reads;  // the Operation::place of the first GET of each MULTI over several slots
-  std::map<TableVersion, Micros> maps_applied_at;  // by the first node that did so
+  // The newest map that a node has applied, and the times at which such a map had other chains than the one before.
+  TableVersion newest_map = 0;
+  std::vector<protocol::TableRange> newest_chains;
+  std::vector<Micros> chains_changed_at;
   // When a client was told that the reply to its write was too long to be kept [run-once], by Operation::place.
   std::map<uint64_t, Micros> forgotten_at;
   // Of transactions over several slots (spanning_client.h).
