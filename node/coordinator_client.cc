@@ -6,7 +6,6 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "node/usage/usage.h"
-#include "protocol/wire/packed_stopped.h"
 #include "protocol/wire/problems.h"
 #include "session/diagnostics/slow_log.h"
 
@@ -163,7 +162,7 @@ void CoordinatorClient::tick(bool stopping) {
     for (protocol::Stopped& statement : chains.membership().stopped()) {
       statement.member = view_.self;
       if (!is_news) keep_part_to_repeat(statement, static_cast<uint64_t>(view_.now.mono / interval));
-      link_.link().send(protocol::FrameType::stopped, protocol::PackedStopped{std::move(statement)});
+      link_.link().send(protocol::FrameType::stopped, statement);
     }
   }
   if (regular) chains.learner().ask();

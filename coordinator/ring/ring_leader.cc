@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/text.h"
-#include "protocol/wire/packed_stopped.h"
 
 namespace chainring::coordinator {
 
@@ -71,7 +70,7 @@ std::optional<Statement> RingLeader::statement_of(const Peer& peer, const protoc
 
 void RingLeader::on_statement(const Peer& peer, const protocol::Frame& frame) {
   if (frame.type == FrameType::stopped) {
-    const auto stopped = statement_of<protocol::PackedStopped>(peer, frame);
+    const auto stopped = statement_of<protocol::Stopped>(peer, frame);
     if (stopped) barrier_.on_stopped(*stopped);
     barrier_due_ |= stopped.has_value();
   } else if (frame.type == FrameType::learned) {

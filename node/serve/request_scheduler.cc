@@ -4,7 +4,6 @@
 
 #include "base/text.h"
 #include "node/transaction/leader.h"
-#include "protocol/wire/outcome_query.h"
 #include "protocol/wire/runs.h"
 #include "protocol/wire/transaction.h"
 #include "session/settings/pause.h"
@@ -82,9 +81,11 @@ std::optional<Wait> RequestScheduler::run(Request& request, const Wait* over) {
     const Millis margin = view_.settings.number(Setting::drift_margin_ms);
     return request.source->after_try(request, store_.read(request, margin));
   }
-  if (request.number != 0 && has_run(request)) return std::nullopt;
-  if ((request.flags & protocol::kOutcomeQuery) == protocol::kOutcomeQuery)
-    return request.source->after_try(request, false);
+  if (request.number != 0) {
+    if (has_run(request)) return std::nullopt;
+    if ((request.flags & protocol::kOutcomeQuery) == protocol::kOutcomeQuery)
+      return request.source->after_try(request, false);
+  }
   const bool in_turn = over != nullptr && over->ticket != 0 && over->slot == request.slot;
   return request.command != nullptr ? run_command(request, in_turn) : run_transaction(request, in_turn);
 }

@@ -25,6 +25,7 @@
 #include "protocol/wire/move_messages.h"
 #include "protocol/wire/readiness_messages.h"
 #include "protocol/wire/recovery_messages.h"
+#include "protocol/wire/ring_change_messages.h"
 #include "protocol/wire/router_messages.h"
 #include "protocol/wire/status_messages.h"
 #include "protocol/wire/stop_messages.h"
@@ -322,64 +323,6 @@ struct Subscribe {
   }
 };
 
-// The member has stopped serving these slots and promises to take part in `epoch` [stop-promise]. The message has the
-// number of the last record that it applied in each slot. It is sent again when levelling has changed a number, when
-// another coordinator leads, and every heartbeat interval until the new chain is active.
-struct StoppedRun {
-  Slot first = 0;
-  std::vector<Sequence> applied;  // the last applied record of slot first, first + 1 ...
-  void fields(auto& a) { a(first, applied); }
-};
-struct Stopped {
-  MemberId member = kNoMember;
-  Epoch epoch = 0;
-  std::vector<StoppedRun> runs;
-  void fields(auto& a) { a(member, epoch, runs); }
-};
-
-// A learner has complete copies of these slots up to some record, and receives all later records [copy-stream]. Sent
-// when the list has grown, and every heartbeat interval.
-struct Learned {
-  MemberId member = kNoMember;
-  TableVersion applied = 0;  // version of the newest table applied, which names the chains that it learns from
-  uint64_t keys = 0;         // keys copied to the learner since it started
-  uint64_t bytes = 0;
-  std::vector<LearnedRun> runs;
-  std::vector<LearnedRun> settling = {};  // complete too, but the node's log holds them back [logged-before-joining]
-  void fields(auto& a) { a(member, applied, keys, bytes, runs, settling); }
-};
-
-// A member has applied a table with this change of the placement rules, and has looked for keys that the change would
-// move to another slot [agreed-slot]. `runs` lists the slots that it heads and that hold no such key. Every member
-// sends this when its result has changed, and every heartbeat interval while the change is under way.
-struct RulesChecked {
-  MemberId member = kNoMember;
-  TableVersion change = 0;  // TableMessage::rules_change
-  bool found = false;
-  std::string example;           // a key that the change would move, when one was found
-  std::vector<LearnedRun> runs;  // slots without such keys, with the epochs in which the member heads them
-  MoveReport move = {};          // while keys are only counted, `runs` has the slots that are counted
-  void fields(auto& a) {
-    a(member, change, found, example, runs);
-    if (a.version() >= kGroupsVersion) a(move);
-  }
-};
-
-// To the member that has applied the most: send `to` the records after `after` up to `through`, under the promised
-// epoch.
-struct LevelItem {
-  Slot slot = 0;
-  MemberId to = kNoMember;
-  Sequence after = 0;
-  Sequence through = 0;
-  void fields(auto& a) { a(slot, to, after, through); }
-};
-struct Level {
-  Epoch epoch = 0;
-  std::vector<LevelItem> items;
-  void fields(auto& a) { a(epoch, items); }
-};
-
 // ---- requests [run-once, read-fallback]
 // -------------------------------------------------------------------------------------
 
@@ -415,6 +358,13 @@ enum RequestFlag : uint16_t {
   // With kRequestTransaction: none of its commands is a script, so the receiver need not look for missing ones.
   kRequestNoScripts = 1u << 15,
 };
+// A resent write that only asks for its outcome [rerouted-in-order]. These flags do not occur together otherwise.
+//
+// A router sends it when the keys of the write have had another slot since it was first sent. If the write has run, the
+// head repeats its answer. Otherwise the head answers ReplyStatus::misplaced, even if the keys are in its slot again,
+// because an earlier request of the same client may have left for the other slot. Nodes of wire version 33 take it for
+// an ordinary retry.
+inline constexpr uint16_t kOutcomeQuery = kRequestResent | kRequestAnyMember;
 [[nodiscard]] constexpr uint16_t request_flags(RespVersion resp, bool writes) {
   return static_cast<uint16_t>((resp == RespVersion::resp3 ? kRequestResp3 : 0) | (writes ? kRequestWrite : 0));
 }

@@ -4,7 +4,6 @@
 #include <boost/unordered/unordered_flat_set.hpp>
 
 #include "base/check.h"
-#include "protocol/wire/outcome_query.h"
 
 namespace chainring::session {
 

@@ -6,7 +6,6 @@
 #include "protocol/wire/frame.h"
 #include "protocol/wire/lock_messages.h"
 #include "protocol/wire/messages.h"
-#include "protocol/wire/packed_stopped.h"
 #include "protocol/wire/router_messages.h"
 #include "protocol/wire/transaction_messages.h"
 #include "tests/fuzz/targets.h"
@@ -79,7 +78,7 @@ void check_payload(protocol::FrameType type, std::string_view payload) {
     case table:
       return check_message<protocol::TableMessage>(payload);
     case stopped:
-      return check_message<protocol::PackedStopped>(payload);
+      return check_message<protocol::Stopped>(payload);
     case learned:
       return check_message<protocol::Learned>(payload);
     case rules_checked:

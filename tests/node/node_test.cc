@@ -4,9 +4,6 @@
 #include <algorithm>
 #include <catch2/catch.hpp>
 
-#include "protocol/wire/outcome_query.h"
-#include "protocol/wire/packed_stopped.h"
-
 using namespace chainring;
 using namespace chainring::node::test;
 
@@ -337,7 +334,7 @@ TEST_CASE("Node: says that it stopped, and answers nothing of the old epoch", "[
   bool stated = false;
   for (const Frame& frame : scene.frames(scene.coordinator)) {
     if (frame.type != protocol::FrameType::stopped) continue;
-    const auto statement = decode<protocol::PackedStopped>(frame.payload, kWireVersion);
+    const auto statement = decode<protocol::Stopped>(frame.payload, kWireVersion);
     REQUIRE(statement);
     CHECK(statement->member == kSelf);
     CHECK(statement->epoch == 2);
@@ -362,7 +359,7 @@ TEST_CASE("Node: the report of all stopped slots is small, and is repeated in pa
     for (const Frame& frame : scene.frames(scene.coordinator)) {
       if (frame.type != protocol::FrameType::stopped) continue;
       bytes += frame.payload.size();
-      const auto part = decode<protocol::PackedStopped>(frame.payload, kWireVersion);
+      const auto part = decode<protocol::Stopped>(frame.payload, kWireVersion);
       REQUIRE(part);
       for (const protocol::StoppedRun& run : part->runs) std::ranges::copy(run.applied, reported.begin() + run.first);
     }

@@ -6,7 +6,6 @@
 #include "base/text.h"
 #include "protocol/command/command.h"
 #include "protocol/resp.h"
-#include "protocol/wire/packed_stopped.h"
 #include "ring/table.h"
 #include "ring/table_change.h"
 
@@ -81,7 +80,7 @@ void FakeNode::heartbeat() {
 
 void FakeNode::state_stops() {
   if (mute || self_ == kNoMember) return;
-  std::map<Epoch, protocol::PackedStopped> stops;
+  std::map<Epoch, protocol::Stopped> stops;
   for (const protocol::TableRange& range : table_.message().ranges) {
     if (range.next_epoch == 0 || !ring::names(range, self_)) continue;
     protocol::Stopped& stopped = stops[range.next_epoch];

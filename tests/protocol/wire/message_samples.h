@@ -13,7 +13,6 @@
 #include "protocol/wire/joint_read.h"
 #include "protocol/wire/lock_messages.h"
 #include "protocol/wire/messages.h"
-#include "protocol/wire/packed_stopped.h"
 #include "protocol/wire/router_messages.h"
 #include "protocol/wire/transaction.h"
 #include "protocol/wire/transaction_messages.h"
@@ -38,7 +37,7 @@ void for_each_message(Visit visit, WireVersion version = kWireVersion) {
   visit("CrashReport", FrameType::crashed, CrashReport{});
   visit("ExitNotice", FrameType::exited, ExitNotice{});
   visit("TableMessage", FrameType::table, TableMessage{});
-  visit("Stopped", FrameType::stopped, PackedStopped{});
+  visit("Stopped", FrameType::stopped, Stopped{});
   visit("Learned", FrameType::learned, Learned{});
   visit("RulesChecked", FrameType::rules_checked, RulesChecked{});
   visit("Level", FrameType::level, Level{});

@@ -5,7 +5,6 @@
 #include "base/text.h"
 #include "protocol/reply.h"
 #include "protocol/slot.h"
-#include "protocol/wire/outcome_query.h"
 #include "tests/router/rig.h"
 
 #include <catch2/catch.hpp>
