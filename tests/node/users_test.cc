@@ -64,7 +64,8 @@ TEST_CASE("Node: a router that has missed a revocation gets the list, and then i
         protocol::FrameType::users);
 }
 
-TEST_CASE("Node: a request that has waited does not begin after a revocation", "[requests-state-revision]") {
+TEST_CASE("Node: a request that has waited does not begin after a revocation",
+          "[requests-state-revision][ok-means-everywhere]") {
   SceneWithUsers scene;
   const ConnId router = scene.router();
   scene.pause_ms = 60'000;

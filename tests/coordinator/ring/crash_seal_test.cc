@@ -82,6 +82,7 @@ TEST_CASE("CrashSealEntry: seals the slots that have a log, and no others", "[cr
   CHECK(f.ring.lost(f.ring.range_of(0)) == (log_ends_at == 0));
   f.ring.apply(CrashSealEntry{});
   CHECK((f.ring.stop().seal_of(f.ring.range_of(0)) != nullptr) == (log_ends_at != 0));
+  CHECK(f.ring.lost(f.ring.range_of(0)) == (log_ends_at == 0));
   CHECK(f.ring.range_of(0).chain == Chain{1, 2, 3});
   CHECK(f.ring.range_of(10) == served);
   CHECK(f.ring.stop().seal_of(served) == nullptr);
