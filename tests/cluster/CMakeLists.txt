@@ -3,13 +3,14 @@
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 foreach(name up shared coordinators failure secrets reshard moves recover routers upgrade long_elements cache memory
              locks protected kept_keys compressed script_users workers expiry_hold restart moving_keys
-             other_cluster recover_from_logs recover_users user_commands presence probes scaling info top advice)
+             other_cluster recover_from_logs recover_users user_commands presence probes scaling info top advice
+             cache_backup)
   add_test(NAME "cluster: ${name}" COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
   set_tests_properties("cluster: ${name}" PROPERTIES TIMEOUT 900 COST 15
     ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONDONTWRITEBYTECODE=1")
   chainring_test_needs("cluster: ${name}")
 endforeach()
-set_tests_properties("cluster: shared" "cluster: cache" "cluster: memory" PROPERTIES COST 60)
+set_tests_properties("cluster: shared" "cluster: cache" "cluster: cache_backup" "cluster: memory" PROPERTIES COST 60)
 set_tests_properties("cluster: locks" "cluster: workers" PROPERTIES COST 30)
 chainring_test_needs("cluster: shared" PACKAGES prometheus)
 # By Debian's Python, whichever comes first in the path: it is the one that sees Debian's python3-redis.
@@ -59,7 +60,8 @@ endforeach()
 
 foreach(name coordinators secrets moves recover upgrade long_elements memory protected script_users expiry_hold
              recover_from_logs recover_users user_commands presence probes scaling connecting transfer_rights
-             kept_keys compressed other_cluster environment container crash assertions advice moving_keys)
+             kept_keys compressed other_cluster environment container crash assertions advice moving_keys
+             cache_backup)
   chainring_test_needs("cluster: ${name}" EXTENDED)
 endforeach()
 foreach(name locks workers reshard advice moving_keys

@@ -1,14 +1,11 @@
 """A full cache with three copies keeps what one Redis would keep, on real processes. [heads-evict]"""
 
-import json
-import os
 import random
-import subprocess
 import tempfile
 import unittest
 
 from caches import MB, NODES, cache, figures, names, present, send_all, settle, write
-from harness import BINARY, RedisError
+from harness import RedisError
 
 VALUE_BYTES = 5000
 TOLERANCE = 0.05  # of the capacity
@@ -19,11 +16,6 @@ def fill(cluster, client, maxmemory):
     write(client, names("key", maxmemory * 5 // 4 // VALUE_BYTES), VALUE_BYTES)
     settle(cluster)
     return client.call("DBSIZE")
-
-
-def document(number):
-    return json.dumps({"id": number, "name": f"user {number * 7919 % 100003}", "roles": ["reader", "writer"],
-                       "text": "some words that all have in common, again. " * 6, "n": number * number})
 
 
 class FullCache(unittest.TestCase):
@@ -90,30 +82,6 @@ class FullCache(unittest.TestCase):
             self.assertGreaterEqual(min(figures(cluster, "used_memory")), (1 - TOLERANCE) * 32 * MB)
             self.assertEqual(present(client, keys[-2000:]), 2000)
             self.check_copies_are_equal(cluster, keys)
-
-    def test_its_own_backup_fits_into_it(self):
-        self.check_backup(lambda key, number: ("SET", key, document(number)))
-
-    def test_its_own_backup_of_hashes_lists_and_ttls_fits_into_it(self):
-        """[compress-first]"""
-        def command(key, number):
-            words = document(number).split(",")[:6]
-            kinds = (("HSET", key, *words), ("RPUSH", key, *words), ("SET", key, document(number), "EX", 900))
-            return kinds[number % 3]
-        self.check_backup(command)
-
-    def check_backup(self, command):
-        with cache(12 * MB) as cluster, cluster.client() as client:
-            send_all(client, [command(f"k{number}", number) for number in range(160_000)], 200)
-            settle(cluster)
-            full = client.call("DBSIZE")
-            self.assertLess(full, 160_000)
-            backup = os.path.join(cluster.directory, "cache.rdb")
-            subprocess.run([BINARY, "export", backup, "--port", str(cluster.port)], check=True, capture_output=True)
-            client.call("FLUSHALL")
-            subprocess.run([BINARY, "import", backup, "--port", str(cluster.port)], check=True, capture_output=True)
-            settle(cluster)
-            self.assertGreaterEqual(client.call("DBSIZE") / full, 0.9)
 
     def test_a_value_that_cannot_fit_is_refused_before_anything_is_evicted(self):
         """[fits-or-refused]"""

@@ -1,7 +1,8 @@
 # What an installation has beside the program, and installations on a bare Debian.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME "package: alarms" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/alarms_test.py)
-set_tests_properties("package: alarms" PROPERTIES ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/cluster")
+set_tests_properties("package: alarms" PROPERTIES COST 60
+  ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/cluster")
 add_test(NAME "package: chart" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/chart_files_test.py)
 add_test(NAME "package: completion" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/completion_test.py)
 set_tests_properties("package: completion" PROPERTIES
@@ -10,7 +11,7 @@ CHAINRING_COMPLETION=${PROJECT_BINARY_DIR}/packaging/completion.bash")
 add_test(NAME "package: install" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh)
 set_tests_properties("package: install" PROPERTIES TIMEOUT 1200 COST 120
   ENVIRONMENT "CHAINRING_BUILD=${PROJECT_BINARY_DIR};PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/cluster")
-chainring_test_needs("package: alarms" PACKAGES prometheus)
+chainring_test_needs("package: alarms" EXTENDED PACKAGES prometheus)
 chainring_test_needs("package: chart")
 chainring_test_needs("package: completion")
 chainring_test_needs("package: install" EXTENDED TARGETS chainring PACKAGES mmdebstrap dpkg-dev file iproute2)
