@@ -92,7 +92,7 @@ function(chainring_add_cases program prefix)
   endforeach()
   set(seconds_max 600)
   if(CHAINRING_SANITIZE)
-    set(seconds_max 1800)  # in .ci/run, these tests stand still while the extended ones keep all cores busy
+    set(seconds_max 3600)  # in .ci/run, these tests stand still while the extended ones keep all cores busy
   endif()
   # A name that matches no case (CMake splits names at ';') must not pass for a test.
   catch_discover_tests(${program} TEST_PREFIX "${prefix}" TEST_SPEC ${arg_SPEC}
