@@ -602,6 +602,7 @@ std::string Cluster::difference() const {
 // ---- histories -----------------------------------------------------------------------------------------------------
 
 void Cluster::judge_histories(RunReport& report) {
+  if (!hosts_.shape().splits_mset) doubt_undecided_msets(notebook_);
   std::map<std::string, std::vector<Operation>> by_key;
   for (const Operation& operation : notebook_.operations) by_key[operation.key].push_back(operation);
   const auto began_anew = [&](const std::string& key) {

@@ -1,6 +1,7 @@
 #include "tests/sim/clients/calls.h"
 
 #include <algorithm>
+#include <span>
 
 #include "base/text.h"
 #include "protocol/slot.h"
@@ -122,6 +123,28 @@ std::vector<Loss> losses_of(const std::string& key, const Notebook& notebook) {
     losses.push_back(loss);
   }
   return losses;
+}
+
+void doubt_undecided_msets(Notebook& notebook) {
+  if (notebook.lost_slots.empty()) return;
+  const auto stayed_locked = [&](const Operation& part, const Loss& loss) {
+    return loss.returned >= part.called && std::ranges::none_of(notebook.operations, [&](const Operation& later) {
+             return later.key == part.key && later.outcome == Operation::Outcome::returned &&
+                    later.called > part.returned && later.returned < loss.called;
+           });
+  };
+  for (const auto& [first, count] : notebook.msets) {
+    const std::span parts = std::span(notebook.operations).subspan(first, count);
+    for (Operation& part : parts) {
+      const auto took_decision_along = [&](const Operation& other) {
+        return &other != &part && std::ranges::any_of(losses_of(other.key, notebook),
+                                                      [&](const Loss& loss) { return stayed_locked(part, loss); });
+      };
+      if (part.outcome != Operation::Outcome::returned || std::ranges::none_of(parts, took_decision_along)) continue;
+      part.outcome = Operation::Outcome::unknown;
+      part.happened_by = part.returned;
+    }
+  }
 }
 
 Calls::Calls(size_t client, uint64_t long_per_mille, Notebook& notebook, const Micros& world_time, Random& random)

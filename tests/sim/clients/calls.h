@@ -64,6 +64,10 @@ struct Notebook {
   };
   std::vector<AllSlotsCall> all_slots_calls;
   std::set<uint64_t> snapshot_reads;  // the Operation::place of the first GET of each MULTI over several slots
+  struct Mset {
+    size_t first = 0, count = 0;  // in `operations`
+  };
+  std::vector<Mset> msets;
   // The newest map that a node has applied, and the times at which such a map had other chains than the one before.
   TableVersion newest_map = 0;
   std::vector<protocol::TableRange> newest_chains;
@@ -125,6 +129,10 @@ struct Notebook {
 [[nodiscard]] std::vector<Slot> slots_in_use();
 // The losses in the notebook that affected this key.
 [[nodiscard]] std::vector<Loss> losses_of(const std::string& key, const Notebook& notebook);
+// An atomic MSET keeps its decision in one of its slots. If every copy of that slot is lost, the other slots roll back
+// the parts that they have not applied yet [presumed-abort]. This gives such parts an unknown outcome. Their keys stay
+// locked until the loss is declared, so a part stays certain if a later call on its key was answered before that.
+void doubt_undecided_msets(Notebook& notebook);
 // The tags that the placement rules of this run may give to the key.
 [[nodiscard]] std::vector<std::string_view> tags_by_rules(const std::string& key, const Notebook& notebook);
 
