@@ -230,7 +230,10 @@ void Router::on_write_reply(const protocol::WriteReply& reply, std::string_view 
   auto& request = static_cast<Outstanding&>(*item);
   if (request.place != reply.slot || request.number != reply.number) return;
   static_cast<void>(head->take(reply.id));
-  if (reply.status == protocol::ReplyStatus::done) note_answer(*head, request, body.size());
+  if (reply.status == protocol::ReplyStatus::done) {
+    note_answer(*head, request, body.size());
+    dispatcher_.note_commit(request);
+  }
   dispatcher_.on_reply(request, {reply.id, reply.epoch, reply.status}, body, now_.mono);
 }
 

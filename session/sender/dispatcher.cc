@@ -15,6 +15,21 @@ namespace {
 // A slot with so many requests under way at once is hot: the whole chain shares its reads.
 constexpr uint32_t kHotFrom = 4;
 
+// Whether a parked place has to wait for requests that are in flight. A head that serves may hold a blocking command
+// until that of an earlier waiter arrives, which may be parked here. So those do not count [waiter-turn].
+bool awaits_replies(const SlotQueue& queue) {
+  uint32_t left = queue.out();
+  if (!queue.serving()) return left > 0;
+  size_t looked_at = 0;
+  for (const Outstanding& request : queue.requests()) {
+    if (left == 0 || ++looked_at > SlotQueue::kLookBackMax) break;
+    if (!request.out() || request.replica_read) continue;
+    if ((request.flags & protocol::kRequestWaits) == 0) break;
+    --left;
+  }
+  return left > 0;
+}
+
 // See protocol::kRequestAddressed.
 struct AddressedRequest : protocol::Request {
   std::string address;
@@ -414,7 +429,7 @@ void Dispatcher::run_again(SlotQueue& queue, Outstanding& request, Micros now) {
 
 // Does whatever can be done for a parked place now.
 [[gnu::noinline]] void Dispatcher::advance_parked(SlotQueue& queue, Micros now) {
-  if (!queue.parked() || queue.out() > 0) return;  // this is called again when those come back
+  if (!queue.parked() || awaits_replies(queue)) return;  // this is called again when they come
   if (misplaced_ > 0) return_misplaced(queue);
   if (receiver_.has_scripts_again()) postpone_behind_scripts(queue);
   if (!quarantine_.empty() || forbidden_ > 0) give_up_refused(queue);

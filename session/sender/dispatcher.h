@@ -119,6 +119,8 @@ class Dispatcher {
   [[nodiscard]] uint64_t answered_below(Place place) { return queues_[place].answered_below(); }
 
   void on_reply(Outstanding& request, const protocol::Reply& reply, std::string_view body, Micros now);
+  // A member has reported that the record of this write is committed. Call it before on_reply().
+  void note_commit(const Outstanding& write) { queues_[write.place].note_commit(write); }
   // The head of its place has said that the request is under way: it is given up at `deadline`, and not earlier.
   void wait_on(Outstanding& request, Micros deadline);
   // The same for all requests with these tickets. REQUIRES: they include the later tickets of the same clients.

@@ -194,10 +194,7 @@ bool SlotQueue::bounced(const Outstanding& request) {
 
 void SlotQueue::answered(const Outstanding& request, Epoch epoch) {
   learn(epoch);
-  if (request.unknown_outcomes == unknown_outcomes_) {
-    settled_outcomes_ = unknown_outcomes_;
-    all_answered_ = all_answered_ || request.is_write();
-  }
+  if (request.unknown_outcomes == unknown_outcomes_) settled_outcomes_ = unknown_outcomes_;
   if (request.attempt == attempt_) serving_ = true;
 }
 

@@ -106,6 +106,11 @@ class alignas(64) SlotQueue {
     all_answered_ = false;
   }
   [[nodiscard]] bool has_unknown_outcome() const { return unknown_outcomes_ != settled_outcomes_; }
+  // The record of this write is committed, and so are those of all writes that were given up before it was first sent.
+  // An ordinary answer does not prove that, because the head sends some answers at once, such as refusals [lazy-acks].
+  void note_commit(const Outstanding& write) {
+    if (!all_answered_) all_answered_ = write.unknown_outcomes == unknown_outcomes_ && !write.may_have_run;
+  }
 
   void park() {
     parked_ = true;
@@ -158,8 +163,7 @@ class alignas(64) SlotQueue {
   uint16_t held_ = 0;
   bool parked_ : 1 = false;
   bool serving_ : 1 = false;
-  // Whether every write so far that is not under way any more was answered, or a later one was, whose reply rests on
-  // it.
+  // Whether every write that has ended was answered, or is followed by a committed one.
   bool all_answered_ : 1 = true;
 };
 static_assert(sizeof(SlotQueue) == 64);

@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "protocol/reply.h"
+#include "protocol/wire/batch.h"
 #include "tests/router/rig.h"
 
 #include <catch2/catch.hpp>
@@ -646,6 +647,35 @@ TEST_CASE("Router: a request given up is below answered_below, and its late repl
   CHECK(rig.read(served.client).empty());
   rig.reply(1, next[0].header.id, ":2\r\n");
   CHECK(rig.read(served.client) == ":2\r\n");
+}
+
+TEST_CASE("Router: a write that has timed out counts as committed only after the commit of a later one",
+          "[reply-waits]") {
+  Served served;
+  Rig& rig = served.rig;
+  const auto increment = [&] {
+    rig.request(served.client, {"INCR", kKey});
+    return rig.requests(1).at(0).header;
+  };
+  const auto claims_commits = [](const protocol::Request& header) {
+    return (header.flags & protocol::kRequestAllAnswered) != 0;
+  };
+  CHECK(claims_commits(increment()));
+  rig.advance(3000);
+  CHECK(rig.read(served.client) == kUnknown);
+
+  rig.reply(1, increment().id, "-OOM\r\n");
+  CHECK(rig.read(served.client) == "-OOM\r\n");
+  const protocol::Request stored = increment();
+  CHECK_FALSE(claims_commits(stored));
+
+  protocol::Batch answers(protocol::FrameType::write_reply);
+  answers.add(protocol::WriteReply{1, stored.id, stored.slot, stored.number, 1}, ":2\r\n");
+  std::string frame;
+  answers.end(&frame, kWireVersion);
+  rig.send(rig.link(1), frame);
+  CHECK(rig.read(served.client) == ":2\r\n");
+  CHECK(claims_commits(increment()));
 }
 
 TEST_CASE("Router: after the parked requests of a slot were given up, the next one is sent under a new attempt") {

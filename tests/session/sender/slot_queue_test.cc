@@ -301,7 +301,7 @@ TEST_CASE("SlotQueue.header: a write that may have run says so, a read need not"
   CHECK(own_flags(two.queue.header(kPlace, read)) == 0);
 }
 
-TEST_CASE("SlotQueue.header: says that all writes were answered, until one is given up and a later one is answered") {
+TEST_CASE("SlotQueue.header: says that all writes were answered, until one is given up and a later one is committed") {
   TwoLanes two;
   SlotQueue& queue = two.queue;
   const auto all_answered = [&](const Outstanding& request) {
@@ -311,6 +311,7 @@ TEST_CASE("SlotQueue.header: says that all writes were answered, until one is gi
   CHECK(all_answered(before));
   two.send(before, &two.head);
   queue.note_unknown_outcome();
+  queue.note_commit(before);
   queue.answered(before, 1);
   Outstanding& read = two.of_client(2, false);
   CHECK_FALSE(all_answered(read));
@@ -319,8 +320,14 @@ TEST_CASE("SlotQueue.header: says that all writes were answered, until one is gi
   Outstanding& after = two.of_client(3, true);
   CHECK_FALSE(all_answered(after));  // the read's reply did not rest on the write that was given up
   two.send(after, &two.head);
+  after.may_have_run = true;  // a write that was sent again may be older than the one that was given up
+  queue.note_commit(after);
   queue.answered(after, 1);
-  CHECK(all_answered(two.of_client(4, false)));
+  Outstanding& fresh = two.of_client(4, true);
+  CHECK_FALSE(all_answered(fresh));
+  two.send(fresh, &two.head);
+  queue.note_commit(fresh);
+  CHECK(all_answered(two.of_client(5, false)));
 }
 
 TEST_CASE("SlotQueue.header: a read is for any member only while it roams") {
