@@ -106,7 +106,7 @@ class alignas(64) SlotQueue {
     all_answered_ = false;
   }
   [[nodiscard]] bool has_unknown_outcome() const { return unknown_outcomes_ != settled_outcomes_; }
-  // The record of this write is committed, and so are those of all writes that were given up before it was first sent.
+  // The record of this write is committed, and so are those of all writes that timed out before it was first sent.
   // An ordinary answer does not prove that, because the head sends some answers at once, such as refusals [lazy-acks].
   void note_commit(const Outstanding& write) {
     if (!all_answered_) all_answered_ = write.unknown_outcomes == unknown_outcomes_ && !write.may_have_run;

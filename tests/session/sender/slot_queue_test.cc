@@ -301,7 +301,7 @@ TEST_CASE("SlotQueue.header: a write that may have run says so, a read need not"
   CHECK(own_flags(two.queue.header(kPlace, read)) == 0);
 }
 
-TEST_CASE("SlotQueue.header: says that all writes were answered, until one is given up and a later one is committed") {
+TEST_CASE("SlotQueue.header: says that all writes were answered, until one times out and a later one is committed") {
   TwoLanes two;
   SlotQueue& queue = two.queue;
   const auto all_answered = [&](const Outstanding& request) {
@@ -320,7 +320,7 @@ TEST_CASE("SlotQueue.header: says that all writes were answered, until one is gi
   Outstanding& after = two.of_client(3, true);
   CHECK_FALSE(all_answered(after));  // the read's reply did not rest on the write that was given up
   two.send(after, &two.head);
-  after.may_have_run = true;  // a write that was sent again may be older than the one that was given up
+  after.may_have_run = true;  // a write that was sent again may be older than the one that timed out
   queue.note_commit(after);
   queue.answered(after, 1);
   Outstanding& fresh = two.of_client(4, true);
