@@ -36,6 +36,9 @@ constexpr Micros kCalmWaitMost = 80 * kMicrosPerMilli;
 // FLUSHALL writes to all slots. A node takes so many writes from one link in several turns, and others between them.
 // KEYS, SCAN and DBSIZE follow moving slots from node to node, and hold the requests that are pipelined behind them.
 constexpr Micros kAllSlotsMost = 60 * kMicrosPerMilli;
+// As a transaction, FLUSHALL passes over all slots three times: it claims them, records its intents and applies them.
+// Each of the two further passes may take as long as an ordinary FLUSHALL.
+constexpr Micros kFlushTransactionMost = kAllSlotsMost + 2 * (kCalmWaitMost + kAllSlotsMost);
 // A request for a key that moves is routed again, and waits for a transaction over two slots, which may both move.
 constexpr Micros kFetchWaitMost = 2 * kCalmWaitMost;
 constexpr Micros kFailureWaitMost = 600 * kMicrosPerMilli;
@@ -470,17 +473,17 @@ void Cluster::judge_waits(RunReport& report) {
     const auto holds_all_slots = [&](const Operation& other) {
       return other.kind == Operation::Kind::flush && other.called < ended && began < other.returned;
     };
-    const bool needs_all_slots =
-        is_flush ||
-        (waited > most && (std::ranges::any_of(notebook_.all_slots_calls, is_ahead) ||
-                           (may_meet_a_move && std::ranges::any_of(notebook_.operations, holds_all_slots))));
-    const Micros allowed = most + (needs_all_slots ? kAllSlotsMost : 0) + (may_meet_a_move ? kFetchWaitMost : 0);
-    if (!is_judged || waited <= allowed) continue;
-    if (ended - turn_after_transactions(notebook_, operation) <= allowed) continue;
+    if (!is_judged || waited <= most) continue;
+    const bool meets_flush_transaction = may_meet_a_move && std::ranges::any_of(notebook_.operations, holds_all_slots);
+    Micros allowed = most + (may_meet_a_move ? kFetchWaitMost : 0);
+    if (meets_flush_transaction) {
+      allowed += kFlushTransactionMost;
+    } else if (is_flush || std::ranges::any_of(notebook_.all_slots_calls, is_ahead)) {
+      allowed += kAllSlotsMost;
+    }
+    if (waited <= allowed || ended - turn_after_transactions(notebook_, operation) <= allowed) continue;
     // That transaction begins again whenever the chain of any slot changes.
-    if (may_meet_a_move && std::ranges::any_of(notebook_.operations, holds_all_slots) &&
-        ended - last_chain_change_before(notebook_, ended) <= allowed)
-      continue;
+    if (meets_flush_transaction && ended - last_chain_change_before(notebook_, ended) <= allowed) continue;
     violate(concat("a client of a router waited for ", waited, " microseconds; ", allowed,
                    " are allowed: ", is_flush ? "FLUSHALL" : operation.key, " from ", operation.called));
   }
