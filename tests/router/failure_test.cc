@@ -5,7 +5,6 @@
 
 #include "base/text.h"
 #include "protocol/reply.h"
-#include "protocol/wire/batch.h"
 #include "tests/router/rig.h"
 
 #include <catch2/catch.hpp>
@@ -655,25 +654,21 @@ TEST_CASE("Router: a write that has timed out counts as committed only after the
   Rig& rig = served.rig;
   const auto increment = [&] {
     rig.request(served.client, {"INCR", kKey});
-    return rig.requests(1).at(0).header;
+    return rig.requests(1).at(0);
   };
-  const auto claims_commits = [](const protocol::Request& header) {
-    return (header.flags & protocol::kRequestAllAnswered) != 0;
+  const auto claims_commits = [](const test::Arrived& write) {
+    return (write.header.flags & protocol::kRequestAllAnswered) != 0;
   };
   CHECK(claims_commits(increment()));
   rig.advance(3000);
   CHECK(rig.read(served.client) == kUnknown);
 
-  rig.reply(1, increment().id, "-OOM\r\n");
+  rig.reply(1, increment().header.id, "-OOM\r\n");
   CHECK(rig.read(served.client) == "-OOM\r\n");
-  const protocol::Request stored = increment();
+  const test::Arrived stored = increment();
   CHECK_FALSE(claims_commits(stored));
 
-  protocol::Batch answers(protocol::FrameType::write_reply);
-  answers.add(protocol::WriteReply{1, stored.id, stored.slot, stored.number, 1}, ":2\r\n");
-  std::string frame;
-  answers.end(&frame, kWireVersion);
-  rig.send(rig.link(1), frame);
+  rig.commit(1, {stored}, ":2\r\n");
   CHECK(rig.read(served.client) == ":2\r\n");
   CHECK(claims_commits(increment()));
 }

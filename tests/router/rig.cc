@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "protocol/resp.h"
 #include "protocol/slot.h"
+#include "protocol/wire/batch.h"
 #include "protocol/wire/frame.h"
 
 #include <catch2/catch.hpp>
@@ -412,6 +413,16 @@ std::vector<ArrivedCall> Rig::calls(MemberId member) {
 void Rig::reply(MemberId member, uint64_t id, std::string_view body, Epoch epoch, protocol::ReplyStatus status) {
   send_frame(link(member), protocol::FrameType::reply, protocol::Reply{id, epoch, status}, body);
   turn();
+}
+
+void Rig::commit(MemberId head, const std::vector<Arrived>& writes, std::string_view body) {
+  protocol::Batch answers(protocol::FrameType::write_reply);
+  for (const Arrived& one : writes) {
+    answers.add(protocol::WriteReply{head, one.header.id, one.header.slot, one.header.number, 1}, body);
+  }
+  std::string frame;
+  answers.end(&frame, kWireVersion);
+  send(link(head), frame);
 }
 
 void Rig::bounce(MemberId member, uint64_t id, Epoch epoch) {

@@ -112,6 +112,8 @@ class Rig {
   [[nodiscard]] const Cuts& cuts(MemberId member) const { return find(member)->cuts; }
   void reply(MemberId member, uint64_t id, std::string_view body, Epoch epoch = 1,
              protocol::ReplyStatus status = protocol::ReplyStatus::done);
+  // Answers these writes in one frame, as a tail does when they are committed.
+  void commit(MemberId head, const std::vector<Arrived>& writes, std::string_view body);
   void bounce(MemberId member, uint64_t id, Epoch epoch = 0);
   void answer(MemberId member, const ArrivedCall& call, std::string_view body,
               std::optional<std::vector<protocol::SlotRange>> answered = std::nullopt);

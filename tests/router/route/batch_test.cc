@@ -18,13 +18,7 @@ TEST_CASE("Router: each head gets the keys of an MSET in one frame, and one fram
     REQUIRE(arrived.size() == 2);
     CHECK(rig.request_frames(head) == 1);
     CHECK(rig.read(client).empty());
-    protocol::Batch answers(protocol::FrameType::write_reply);
-    for (const test::Arrived& one : arrived) {
-      answers.add(protocol::WriteReply{head, one.header.id, one.header.slot, one.header.number, 1}, "+OK\r\n");
-    }
-    std::string frame;
-    answers.end(&frame, kWireVersion);
-    rig.send(rig.link(head), frame);
+    rig.commit(head, arrived, "+OK\r\n");
   }
   CHECK(rig.read(client) == "+OK\r\n");
 }
