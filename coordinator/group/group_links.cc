@@ -122,8 +122,9 @@ void GroupLinks::note_contact(const raft::Message& message, Micros now) {
   for (const auto& other : others_) {
     if (other->server != message.from) continue;
     other->heard_at = now;
-    if (message.type == raft::MessageType::append_reply && !message.refused) {
-      other->matched = std::max(other->matched, message.index);
+    if (message.type == raft::MessageType::append_reply && !message.refused && message.index > other->matched) {
+      other->matched = message.index;
+      other->matched_at = now;
     }
   }
 }

@@ -43,6 +43,7 @@ class GroupLinks {
     Micros probe_at = 0;         // when the next probe is sent to it
     Micros heard_at = -1;        // time of its last frame; -1: never
     raft::Index matched = 0;     // the last index that it acknowledged while this coordinator led
+    Micros matched_at = 0;       // when it first acknowledged that index
   };
   using OnFrame = std::function<void(const protocol::Frame&)>;
   using OnProbe = std::function<void(const protocol::Probe&)>;

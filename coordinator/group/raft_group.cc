@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <utility>
 
 #include "base/quantity.h"
 #include "base/text.h"
@@ -272,12 +273,14 @@ bool RaftGroup::majority_ends() const {
   return running >= majority && staying < majority;
 }
 
-// Another coordinator takes over at once, without an election timeout.
+// Another coordinator takes over at once, without an election timeout. It is the one that has acknowledged the newest
+// entry first, because a slow one would take healthy nodes for dead [quickest-takes-over].
 bool RaftGroup::hand_over() {
+  const auto rank = [](const GroupLinks::Other& one) { return std::pair(one.matched, -one.matched_at); };
   const GroupLinks::Other* best = nullptr;
   for (const auto& other : links_.others()) {
     const bool votes = raft::is_voter(replica_->configuration(), other->server);
-    if (votes && other->link->up() && (best == nullptr || other->matched > best->matched)) best = other.get();
+    if (votes && other->link->up() && (best == nullptr || rank(*other) > rank(*best))) best = other.get();
   }
   return best != nullptr && replica_->transfer_leadership(best->server).ok();
 }
