@@ -56,9 +56,14 @@ void Sickness::run() {
   world_.extra_delay = nullptr;
   for (const HostId host : hosts_.nodes()) hosts_.set_disk_time(host);
   cluster_.fault_injector_.end();
-  cluster_.notebook_.memory_is_short = false;
   is_dead_ = true;  // what was in flight may still have effects
-  cluster_.wait(90 * kMicrosPerSecond, "the sickness is over, and some copies do not come back", [this] {
+  wait_for_copies("the sickness is over, and some copies do not come back");
+}
+
+// The nodes get their memory back for it.
+void Sickness::wait_for_copies(std::string_view complaint) {
+  cluster_.notebook_.memory_is_short = false;
+  cluster_.wait(90 * kMicrosPerSecond, complaint, [this] {
     check_data();
     return cluster_.all_in_place();
   });
@@ -86,6 +91,10 @@ void Sickness::suffer() {
     for (const size_t step : {size_t{1}, size_t{2}}) {
       pause((sick_ + step) % hosts_.coordinators().size(), world_.between(1000, 2000));
       watch_for(4 * kMicrosPerSecond);
+      // A node that is short of memory drops its kept copies, and a full copy takes longer than that [kept-copy].
+      if (!hosts_.shape().evicts) continue;
+      wait_for_copies("a pause is over, and some copies do not come back");
+      cluster_.notebook_.memory_is_short = true;
     }
     return;
   }

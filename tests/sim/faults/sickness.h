@@ -8,6 +8,7 @@
 #pragma once
 
 #include <map>
+#include <string_view>
 
 #include "tests/sim/cluster.h"
 
@@ -45,6 +46,7 @@ class Sickness {
     count_
   };
 
+  void wait_for_copies(std::string_view complaint);
   [[nodiscard]] Micros lateness(HostId from, HostId to, size_t bytes);
   void suffer();
   void pause(size_t machine, Micros length);
