@@ -127,7 +127,8 @@ void LapseJudge::on_own_host_excluded(Micros now) {
   next_check_ = now;
 }
 
-// Members that this leader has never heard do not count, or every next leader would hand over because of them too.
+// A member that this leader has never heard counts only while a witness hears it. Otherwise every next leader would
+// hand over because of the same dead hosts.
 bool LapseJudge::loses_several_hosts(Micros now) const {
   std::set<std::string_view> hosts;
   for (const auto& [host, at] : missed_hosts_) {
@@ -137,7 +138,8 @@ bool LapseJudge::loses_several_hosts(Micros now) const {
     return is_current(one.first, now) && now - leases_.renewed_at(one.first) < leases_.lease_us() / 2;
   });
   for (const auto& [id, doubt] : doubts_) {
-    if (hears_one && !doubt.is_confirmed && leases_.was_granted(id)) hosts.insert(book_.host_of(id));
+    if (!hears_one || doubt.is_confirmed) continue;
+    if (leases_.was_granted(id) || opinions_on(id, now).heard > 0) hosts.insert(book_.host_of(id));
   }
   return hosts.size() >= 2;
 }

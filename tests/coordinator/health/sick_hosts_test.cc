@@ -129,6 +129,18 @@ TEST_CASE("LapseJudge: a leader that misses two hosts hands over, but not again 
   CHECK_FALSE(LapseJudge(f.ring, f.leases, f.book, f.handovers, f.now).tries_to_hand_over(f.now));
 }
 
+TEST_CASE("LapseJudge: a new leader that two hosts have never reached hands over if a witness hears them",
+          "[leader-doubts-itself]") {
+  WitnessFixture f;
+  const bool are_alive = GENERATE(false, true);
+  if (!are_alive) f.contact[{1, 2}] = f.contact[{1, 3}] = Contact::silent;
+  f.leases = LeaseBook(RingFixture::kLease, RingFixture::kMargin, f.ring, f.now, 0);
+  f.hear_only({1});
+  f.pass(RingFixture::kLease);
+  CHECK_FALSE(f.leases.lapsed(2, f.now));
+  CHECK(f.hands_over() == are_alive);
+}
+
 TEST_CASE("LapseJudge: a leader whose grants are late hands over, unless all is slow", "[leader-doubts-itself]") {
   WitnessFixture f;
   f.grants_take = 200 * kMicrosPerMilli;
