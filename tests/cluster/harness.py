@@ -310,6 +310,7 @@ class Processes:
     """Three coordinators, three nodes and two routers, each started by itself, as a service manager does."""
 
     options = ()  # further ones, for all processes
+    lease_ms = os.getenv("CHAINRING_TEST_LEASE_MS", "2000")
 
     def __init__(self):
         self.directory = tempfile.mkdtemp(prefix="chainring-test-")
@@ -324,7 +325,7 @@ class Processes:
         options = ["--initial-nodes", "3"] if role == "coordinator" else []
         self.running[name] = Process(
             [program, role, "--name", name, "--port", str(self.ports[name]), "--http-port", "none", "--lease-ms",
-             "2000", "--dir", os.path.join(self.directory, name), "--logfile", self.log(name), "--coordinators",
+             self.lease_ms, "--dir", os.path.join(self.directory, name), "--logfile", self.log(name), "--coordinators",
              self.coordinators, *options, *self.options],
             env={**os.environ, "CHAINRING_PEER_SECRET": "rolled"})
 

@@ -42,7 +42,8 @@ def seed_steps(record):
 # The steps of each part, as arguments of ./dev.
 PARTS = {
     "seeds": seed_steps,
-    "threads": lambda _: [["test", "tsan", name] for name in TESTS_WITH_THREADS],
+    # The sanitizer makes each process several times slower, so two clusters at once would miss their deadlines.
+    "threads": lambda _: [["test", "tsan", name, "--parallel", "1"] for name in TESTS_WITH_THREADS],
     "upgrades": lambda _: [["test", "upgrades"]],
     "package": lambda _: [["test", "from-clone"]],
     "containers": lambda _: [["test", "containers"]],

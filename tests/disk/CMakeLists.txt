@@ -6,6 +6,12 @@ foreach(name stop deadline loss released export import restore replay sources st
     ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/cluster")
   chainring_test_needs("disk: ${name}")
 endforeach()
+if(CHAINRING_SANITIZE)
+  # A node needs seconds to begin all slots, and an import has to keep up with the writer of the old server.
+  set_property(TEST "disk: stop" APPEND PROPERTY ENVIRONMENT
+    CHAINRING_TEST_LEASE_MS=5000 CHAINRING_REQUEST_TIMEOUT_MS=10000)
+  set_property(TEST "disk: replay" APPEND PROPERTY ENVIRONMENT CHAINRING_TEST_WRITE_RATE=200)
+endif()
 foreach(name released power_cut bad_log log_format)
   chainring_test_needs("disk: ${name}" PACKAGES iproute2)
 endforeach()
