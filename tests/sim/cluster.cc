@@ -132,6 +132,13 @@ void note_map(Notebook& notebook, const protocol::TableMessage& map, Micros now)
   if (map.version <= notebook.newest_map) return;
   notebook.newest_map = map.version;
   if (std::exchange(notebook.newest_chains, map.ranges) != map.ranges) notebook.chains_changed_at.push_back(now);
+  notebook.era_from[now] = map.move.era;
+}
+
+bool keys_moved_between(const Notebook& notebook, Micros from, Micros until) {
+  const auto era_at = [&](Micros time) { return std::prev(notebook.era_from.upper_bound(time))->second; };
+  const uint64_t era = era_at(std::max<Micros>(from, 0));
+  return era % 2 == 1 || era != era_at(until);
 }
 
 Micros last_chain_change_before(const Notebook& notebook, Micros time) {
@@ -470,8 +477,10 @@ void Cluster::judge_waits(RunReport& report) {
     };
     const bool may_meet_a_move = notebook_.keys_move && operation.called < notebook_.at_rest_from;
     // During a move, a FLUSHALL is one transaction, so every client waits for it [move-waits-for-visits].
+    // Its router may learn that the move has ended later than the first node does.
     const auto holds_all_slots = [&](const Operation& other) {
-      return other.kind == Operation::Kind::flush && other.called < ended && began < other.returned;
+      return other.kind == Operation::Kind::flush && other.called < ended && began < other.returned &&
+             keys_moved_between(notebook_, other.called - most, other.returned);
     };
     if (!is_judged || waited <= most) continue;
     const bool meets_flush_transaction = may_meet_a_move && std::ranges::any_of(notebook_.operations, holds_all_slots);

@@ -72,6 +72,7 @@ struct Notebook {
   TableVersion newest_map = 0;
   std::vector<protocol::TableRange> newest_chains;
   std::vector<Micros> chains_changed_at;
+  std::map<Micros, uint64_t> era_from = {{0, 0}};  // the KeyMove::era of the newest map, from each time on
   // When a client was told that the reply to its write was too long to be kept [run-once], by Operation::place.
   std::map<uint64_t, Micros> forgotten_at;
   // Of transactions over several slots (spanning_client.h).
