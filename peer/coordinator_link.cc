@@ -111,6 +111,7 @@ void CoordinatorLink::frames(Micros now, const std::function<void(const protocol
       if (frame.version != 0) version_.learn(frame.version);  // [version-spreads]
       leads_ = true;
       dials_ = 0;
+      named_ = {};
       back_off_.reset();
       leaderless_since_ = kNever;
     }
@@ -140,6 +141,7 @@ void CoordinatorLink::suspect(Micros now) {
 
 void CoordinatorLink::redirect(const Address& leader, Micros now, bool heard) {
   leads_ = false;
+  if (leader != named_.address) named_ = {leader};
   if (leader == link_.address() && !link_.up()) return;  // that coordinator is being dialled already
   if (leader.host.empty() || leader == link_.address()) return leader_unknown(now);
   if (avoids(leader, now)) {
@@ -164,6 +166,7 @@ void CoordinatorLink::lost(Micros now) {
     log_.warning(is_stranger ? no_coordinator(link_.address(), trouble)
                              : concat("coordinator ", at, " refuses this process (logged once): ", trouble));
   }
+  if (link_.timed_out() && link_.address() == named_.address) named_.handshake_within = link_.handshake_within();
   refusals_ = link_.timed_out() ? 0 : refusals_ + 1;
   avoid(now, link_.timed_out(), link_.failed_relayed());
   dial_next(now);
@@ -193,6 +196,7 @@ void CoordinatorLink::dial(const Address& address, Micros now, const Address& vi
   leaderless_since_ = kNever;
   ++dials_;
   const Micros wait = dials_ <= coordinators_.size() ? 0 : back_off_.next(random_);
+  if (address == named_.address) link_.raise_handshake_timeout(named_.handshake_within);
   link_.redial(address, now + wait, via);
 }
 

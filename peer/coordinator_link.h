@@ -81,6 +81,12 @@ class CoordinatorLink {
   uint64_t generation_ = 0;           // leaders of older generations are not followed
   bool leads_ = false;                // the present coordinator has sent a frame that only a leader sends
   Micros leaderless_since_ = kNever;  // since when the present coordinator has not known who leads
+  // The leader that a coordinator has named last, and how long a handshake with it may take. That time grows with each
+  // timeout, and no handshake with another coordinator shortens it [far-leader-reached].
+  struct Named {
+    Address address;
+    Micros handshake_within = 0;
+  } named_;
   // The coordinator that failed last. Followers go on naming a dead leader until they have elected another.
   struct Avoided {
     Address address;

@@ -4,6 +4,7 @@
 // Thread-safety: none; one owner. The Transport is not owned and outlives these.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <optional>
 #include <set>
@@ -134,6 +135,9 @@ class PeerLink {
   [[nodiscard]] Micros heard_at() const { return heard_at_; }
   // How long the last successful dial took, which is about three round trips.
   [[nodiscard]] Micros dial_took() const { return dial_took_; }
+  // The timeout of the next handshake, in microseconds. Raising it affects the next dial, not one that is in flight.
+  [[nodiscard]] Micros handshake_within() const { return handshake_within_; }
+  void raise_handshake_timeout(Micros at_least) { handshake_within_ = std::max(handshake_within_, at_least); }
   // Dials directly and at once, with the first timeout and without a wait: earlier failures do not count any more.
   void dial_anew(Micros now);
 

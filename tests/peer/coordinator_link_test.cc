@@ -60,7 +60,7 @@ struct Group {
     const bool is_up = std::find(down.begin(), down.end(), dialled) == down.end();
     if (std::find(silent.begin(), silent.end(), dialled) != silent.end()) return;
     if (std::exchange(newest, conn) != conn) dialled_at = now;
-    if (dialled == far && now < dialled_at + 250 * kMicrosPerMilli) return;
+    if (dialled == far && now < dialled_at + far_by) return;
     if (transport.state(conn) == test::FakeTransport::State::dialling) {
       if (!is_up) return transport.refuse(conn);
       transport.establish(conn);
@@ -105,6 +105,7 @@ struct Group {
   std::vector<Address> down;    // refuse connections
   std::vector<Address> silent;  // do not even refuse
   Address far;                  // its handshake takes longer than a first one may
+  Micros far_by = 250 * kMicrosPerMilli;
   ConnId newest = kNoConn;
   Micros dialled_at = 0;  // of that connection
   std::vector<FrameType> frames;
@@ -282,6 +283,35 @@ TEST_CASE("CoordinatorLink: a far leader is reached, although one follower answe
   group.leader = group.named = group.far = kSecond;
   group.run(3 * kMicrosPerSecond);
   CHECK(group.leads());
+}
+
+TEST_CASE("CoordinatorLink: a far leader is reached, although one follower answers at once and the other is dead",
+          "[far-leader-reached]") {
+  Group group(GENERATE(1U, 2U, 3U));
+  group.down = {GENERATE(kFirst, kThird)};
+  group.heard = GENERATE(false, true);
+  group.far_by = GENERATE(250, 600, 900) * kMicrosPerMilli;
+  group.leader = group.named = group.far = kSecond;
+  group.run(6 * kMicrosPerSecond);
+  CHECK(group.leads());
+}
+
+TEST_CASE("CoordinatorLink: the timeouts before a leader was reached do not delay the failover after it") {
+  Group group;
+  group.leader = group.named = kSecond;
+  group.silent = {kSecond};
+  group.run(10 * kMicrosPerSecond);
+  group.silent = {};
+  group.run(3 * kMicrosPerSecond);
+  REQUIRE(group.leads());
+  group.silent = {kSecond};
+  group.link.suspect(group.now);
+  group.run(20 * kMicrosPerMilli);
+  const Micros end = group.now + 3 * kMicrosPerSecond;
+  while (group.at() != kSecond && group.now < end) group.run(kMicrosPerMilli);
+  REQUIRE(group.at() == kSecond);
+  group.run(500 * kMicrosPerMilli);
+  CHECK(group.at() != kSecond);
 }
 
 TEST_CASE("CoordinatorLink.redirect: by the owner's word, to a listed or an unlisted address") {
