@@ -20,12 +20,17 @@ bool LapseJudge::judge(Micros now, const PresenceOf& presence_of) {
     if (doubts_.try_emplace(id, Doubt{ends}).second) leases_.move_end(id, now + kDoubtFor);
   }
   const Stakes at_stake = doubts_.empty() ? Stakes() : stakes(now);
-  if (!at_stake.second_copy.empty() && is_starved(presence_of)) {  // [starved-keep-copies]
-    for (const MemberId id : at_stake.second_copy) {
-      // The doubt grows in steps, because the other members may turn out to have exited.
-      const Micros until = std::min(now + kDoubtFor, doubts_.at(id).expired_at + kStarvedDoubtFor);
-      leases_.move_end(id, std::max(leases_.ends(id), until));
-    }
+  const bool all_are_late = !at_stake.second_copy.empty() && is_starved(presence_of);
+  for (const MemberId id : at_stake.second_copy) {  // [starved-keep-copies, late-keeps-second-copy]
+    const auto hears_it_late = [&](MemberId witness) {
+      const protocol::WatchedMember* const report = book_.report_on(id, witness);
+      return report != nullptr && is_current(witness, now) && report->contact == protocol::Contact::heard &&
+             report->pings.worst > leases_.lease_us() / 4;
+    };
+    if (!all_are_late && std::ranges::none_of(book_.witnesses_of(id), hears_it_late)) continue;
+    // The doubt grows in steps, because the other members may turn out to have exited.
+    const Micros until = std::min(now + kDoubtFor, doubts_.at(id).expired_at + kStarvedDoubtFor);
+    leases_.move_end(id, std::max(leases_.ends(id), until));
   }
   for (const auto& [id, doubt] : doubts_) {
     const Member* const member = ring_.member(id);

@@ -474,5 +474,20 @@ TEST_CASE("LapseJudge: starved hosts keep their second copies for longer", "[sta
   CHECK((f.leases.lapsed(2, f.now) || f.leases.is_excluded(2, f.now)));
 }
 
+TEST_CASE("LapseJudge: a member that a witness hears late keeps its second copy for longer",
+          "[late-keeps-second-copy]") {
+  WitnessFixture f;
+  f.shorten({1, 2});
+  const bool is_late = GENERATE(false, true);
+  const bool is_heard = GENERATE(false, true);
+  f.link_late[{1, 2}] = is_late ? 200 * kMicrosPerMilli : 0;
+  f.contact[{1, 2}] = is_heard ? Contact::heard : Contact::silent;
+  f.hear_only({1});
+  f.pass(kStarvedDoubtFor - kMicrosPerSecond);
+  CHECK(f.leases.lapsed(2, f.now) != (is_late && is_heard));
+  f.pass(2 * kMicrosPerSecond);
+  CHECK(f.leases.lapsed(2, f.now));
+}
+
 }  // namespace
 }  // namespace chainring::coordinator
