@@ -75,8 +75,8 @@ class LongChanges final : public Pacer {
   int announced = 0;
 
  private:
-  static std::string long_text() {
-    std::string text;
+  static const std::string& long_text() {
+    static std::string text;
     while (text.size() < 3'000'000) append_text(text, text.size());
     return text;
   }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
 #include "base/text.h"
@@ -460,15 +461,14 @@ void Rig::go_on_reading(MemberId member) {
 }
 
 std::string key_in(Slot slot) {
-  static const std::map<Slot, std::string> keys = [] {
-    std::map<Slot, std::string> found;
-    for (uint64_t i = 0; found.size() < kSlotCount; ++i) {
-      std::string key = concat("k", i);
-      found.emplace(protocol::slot_of(key), std::move(key));
-    }
-    return found;
-  }();
-  return keys.at(slot);
+  // The search goes only as far as it must. Constants call this before main(), so every test case pays for it.
+  static std::vector<std::string> keys(kSlotCount);
+  static uint64_t tried = 0;
+  while (keys.at(slot).empty()) {
+    std::string key = concat("k", tried++);
+    if (std::string& first = keys[protocol::slot_of(key)]; first.empty()) first = std::move(key);
+  }
+  return keys[slot];
 }
 
 }  // namespace chainring::test

@@ -202,7 +202,7 @@ class Rig {
 inline const std::string kUnknown = protocol::error_reply(protocol::errors::kOutcomeUnknown);
 inline const std::string kDown = protocol::error_reply(protocol::errors::kClusterDown);
 
-// A key of that slot, "k<number>". The same slot always gives the same key.
+// A key of that slot, "k<number>". The same slot always gives the same key. It is not thread-safe.
 [[nodiscard]] std::string key_in(Slot slot);
 
 }  // namespace chainring::test
