@@ -47,8 +47,9 @@ struct Block {
   size_t size;
   unsigned char value;
 
+  // It compares each byte with the next one, because a loop over the bytes is slow in a test that is not optimized.
   [[nodiscard]] bool is_intact() const {
-    return std::all_of(memory, memory + size, [this](unsigned char byte) { return byte == value; });
+    return size == 0 || (memory[0] == value && std::memcmp(memory, memory + 1, size - 1) == 0);
   }
 };
 
