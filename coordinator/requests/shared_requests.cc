@@ -82,7 +82,12 @@ const protocol::RunningFunction* SharedRequests::longest_function() const {
 template <class Entry>
 raft::Index SharedRequests::propose(LeaderRequest request, Result<Entry> entry) {
   if (!entry.ok()) {
-    replies_.error(request.origin, entry.status().message());
+    // The state that refuses a retry may be the result of its first copy, as with FUNCTION LOAD [safe-retry].
+    if (const auto before = state_.answered_before(request.tag)) {
+      answer(request, *before);
+    } else {
+      replies_.error(request.origin, entry.status().message());
+    }
     return 0;
   }
   entry->tag = request.tag;
@@ -159,7 +164,6 @@ void SharedRequests::replicate_crashes(const session::Quarantine& heard) {
   }
 }
 
-// A process may still go by what has changed. So the answer waits until all have said that they know.
 void SharedRequests::applied(raft::Index index, const RequestOutcome& outcome) {
   const uint64_t revision = state_.shared_revision();
   const protocol::ScriptsVersion before = std::exchange(sent_scripts_, state_.scripts().version());
@@ -168,9 +172,11 @@ void SharedRequests::applied(raft::Index index, const RequestOutcome& outcome) {
   }
   const bool has_new_library = before.library_count != sent_scripts_.library_count;
   if (std::exchange(sent_revision_, revision) != revision || has_new_library) broadcast();
-  const auto waiting = proposed_.extract(index);
-  if (waiting.empty()) return;
-  const LeaderRequest& request = waiting.mapped();
+  if (const auto waiting = proposed_.extract(index); !waiting.empty()) answer(waiting.mapped(), outcome);
+}
+
+// A process may still go by what has changed. So the answer waits until all have said that they know.
+void SharedRequests::answer(const LeaderRequest& request, const RequestOutcome& outcome) {
   if (outcome.expired) return replies_.answer(request.origin, ReplyStatus::expired, {});
   std::string reply = outcome.reply.resp;
   if (reply.empty()) reply = state_.scripts().read(request.command(), longest_function());

@@ -59,6 +59,7 @@ class SharedRequests {
  private:
   template <class Entry>
   raft::Index propose(LeaderRequest request, Result<Entry> entry);
+  void answer(const LeaderRequest& request, const RequestOutcome& outcome);
   [[nodiscard]] Result<UsersEntry> plan_users(const LeaderRequest& request) const;
   [[nodiscard]] bool has_user_change_due() const { return !user_changes_.empty() && !group_.is_pending(users_index_); }
   void broadcast();

@@ -353,6 +353,30 @@ TEST_CASE("Coordinator: a table that does not arrive is sent again less and less
   REQUIRE(another.tables() == 1);
 }
 
+TEST_CASE("Coordinator: a retry gets its first reply, also when the state would now refuse it", "[safe-retry]") {
+  Group group({.coordinators = 1});
+  group.start_coordinators();
+  REQUIRE(group.has_leader());
+  FrameClient& link = FrameClient::connect(group.world, 7301);
+  REQUIRE(group.within(kMicrosPerSecond, [&] { return link.up(); }));
+  link.term = group.leader()->replica()->term();
+  const auto ask = [&](std::string_view line, uint64_t number, uint16_t flags = 0) {
+    const uint64_t id = link.send(line, number, 0, flags);
+    REQUIRE(group.within(10 * kMicrosPerSecond, [&] { return !link.reply(id).empty(); }));
+    return link.reply(id);
+  };
+
+  constexpr std::string_view kLoad = "FUNCTION LOAD #!lua\tname=l\nredis.register_function('f',function()end)";
+  CHECK(ask(kLoad, 1) == "0 $1\r\nl\r\n");
+  CHECK(ask(kLoad, 1, protocol::kRequestResent) == "0 $1\r\nl\r\n");
+  CHECK(ask(kLoad, 2) == "0 -ERR Library 'l' already exists\r\n");
+
+  CHECK(ask("CONFIG SET appendonly yes", 3) == "0 +OK\r\n");
+  CHECK(ask("CONFIG SET appendonly no appendfsync always", 4) == "0 +OK\r\n");
+  CHECK(ask("CONFIG SET appendonly yes", 3, protocol::kRequestResent) == "0 +OK\r\n");
+  CHECK(ask("CONFIG SET appendonly yes", 5).starts_with("0 -ERR CONFIG SET failed"));
+}
+
 TEST_CASE("Coordinator: a write that says that it may have run is not run again when its sender was forgotten",
           "[run-once]") {
   Group group({.coordinators = 1});
