@@ -177,17 +177,20 @@ bool CopySource::send_missed(const Key& key, Stream& stream) {
     return false;
   }
   std::span<const StoredRecord> missed = backlog_.after(key.first, *from);
+  if (!stream.caught_up) stream.last_missed = backlog_.position(key.first).sequence;
   stream.caught_up = from;
   std::string records;
+  size_t rated_bytes = 0;
   for (; !missed.empty() && records.size() < kPartBytes; missed = missed.subspan(1)) {
     ByteWriter{records}(missed.front().head);
     records.append(missed.front().body);
+    if (missed.front().head.sequence <= stream.last_missed) rated_bytes = records.size();
     stream.caught_up = protocol::position_of(missed.front().head);
   }
   const std::string front = encode(protocol::CatchUp{key.first, stream.epoch, stream.id, *from, missed.empty()});
   messages_.push_back({key.second, ChainMessage::Way::dialled, protocol::FrameType::catch_up, front + records});
   bytes_sent_ += front.size() + records.size();
-  unrated_bytes_ += front.size();
+  unrated_bytes_ += front.size() + records.size() - rated_bytes;
   stream.follows = missed.empty();
   if (stream.follows) --unfinished_;
   return true;

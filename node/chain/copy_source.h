@@ -95,7 +95,8 @@ class CopySource {
   [[nodiscard]] std::vector<ChainMessage> take_messages();
 
   [[nodiscard]] uint64_t bytes_sent() const { return bytes_sent_; }
-  // The part that counts for copy-rate. Telling a learner that its copy is still good does not count.
+  // The part that counts for copy-rate. Telling a learner that its copy is still good does not count. Neither do the
+  // records that were made while it was catching up, because it would never catch up with writes at that rate.
   [[nodiscard]] uint64_t rated_bytes_sent() const { return bytes_sent_ - unrated_bytes_; }
   [[nodiscard]] size_t kept_bytes() const { return kept_bytes_; }
 
@@ -109,6 +110,7 @@ class CopySource {
     engine::CopyCursor cursor;
     std::optional<protocol::SlotPosition> offered;    // by the learner's last request
     std::optional<protocol::SlotPosition> caught_up;  // by the records that were sent from the backlog
+    Sequence last_missed = 0;                         // the slot's last record when the learner began to catch up
     Fifo<StoredRecord> kept;  // records since the end of the copy that the learner has not acknowledged
     size_t kept_bytes = 0;
   };

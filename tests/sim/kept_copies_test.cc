@@ -79,6 +79,27 @@ TEST_CASE("Kept copies: a node that returns fetches only what it has missed", "[
   for (const HostId host : scene.hosts().nodes()) CHECK(scene.store(host).chains().backlog().bytes() == 0);
 }
 
+TEST_CASE("Kept copies: a node catches up while clients write faster than copy-rate", "[missed-records]") {
+  constexpr size_t kRate = 50'000;
+  KeptScene scene({.copy_rate = kRate});
+  REQUIRE(scene.text({"CONFIG", "SET", "compress-strings", "no"}) == "OK");
+  const HostId away = scene.drop_out(2);
+  const auto write_for_a_tenth_of_a_second = [&] {
+    REQUIRE(scene.text({"SET", "k", std::string(kRate / 5, 'v')}) == "OK");
+    scene.run_for(kMicrosPerSecond / 10);
+  };
+  for (int i = 0; i < 30; ++i) write_for_a_tenth_of_a_second();
+  scene.world().heal_all();
+  const Micros back_at = scene.world().now();
+  while (scene.table().range(protocol::slot_of("k")).chain.size() < 3) {
+    REQUIRE(scene.world().now() - back_at < 20 * kMicrosPerSecond);
+    write_for_a_tenth_of_a_second();
+  }
+  CHECK(scene.world().now() - back_at > 5 * kMicrosPerSecond);  // The rate still applies to what the node has missed.
+  scene.bring_back();
+  CHECK(scene.slots_copied(away) == 0);
+}
+
 TEST_CASE("Kept copies: a former head replaces the slot in which it has an uncommitted record", "[kept-copy]") {
   KeptScene scene;
   const HostId head = scene.member("k", 0);
