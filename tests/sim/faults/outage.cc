@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "coordinator/health/witness_book.h"
 #include "tests/sim/faults/timed_writer.h"
 
 namespace chainring::sim {
@@ -84,6 +85,7 @@ void Outage::run() {
   }
   for (const size_t machine : affected_) world_.say("outage", concat("it affects machine ", machine + 1));
   watch_for(kOutageHandledWithin);
+  if (kind_ == Kind::slow_link || kind_ == Kind::slow_zone) outwait_move();
   if (kind_ == Kind::other_end_dies) kill_other_end();
   if (kind_ != Kind::starved) {
     copies_least_ = 2;
@@ -170,6 +172,13 @@ void Outage::break_machines() {
     if (kind_ == Kind::slow_zone) return world_.delay_path(from, to, delay);
     world_.cut(from, to, true);
   });
+}
+
+// A large move of keys excuses a slow host, but for a minute at most [load-is-no-fault].
+void Outage::outwait_move() {
+  if (!cluster_.notebook_.keys_move) return;
+  if (ask(healthy_router(), {{"RING", "STATUS", "JSON"}}).text.find("surge of traffic") != std::string::npos)
+    watch_for(coordinator::kTroubleCountsFor);
 }
 
 void Outage::kill_other_end() {

@@ -50,6 +50,7 @@ class Outage {
   void fill_cache();
   void break_links();
   void break_machines();
+  void outwait_move();
   void kill_other_end();
 
   void watch_for(Micros length);
