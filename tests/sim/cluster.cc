@@ -38,7 +38,8 @@ constexpr Micros kCalmWaitMost = 80 * kMicrosPerMilli;
 constexpr Micros kAllSlotsMost = 60 * kMicrosPerMilli;
 // As a transaction, FLUSHALL passes over all slots three times: it claims them, records its intents and applies them.
 // Each of the two further passes may take as long as an ordinary FLUSHALL.
-constexpr Micros kFlushTransactionMost = kAllSlotsMost + 2 * (kCalmWaitMost + kAllSlotsMost);
+constexpr Micros kFlushPassMost = kCalmWaitMost + kAllSlotsMost;
+constexpr Micros kFlushTransactionMost = kAllSlotsMost + 2 * kFlushPassMost;
 // A request for a key that moves is routed again, and waits for a transaction over two slots, which may both move.
 constexpr Micros kFetchWaitMost = 2 * kCalmWaitMost;
 constexpr Micros kFailureWaitMost = 600 * kMicrosPerMilli;
@@ -131,7 +132,9 @@ Micros turn_after_transactions(const Notebook& notebook, const Operation& operat
 void note_map(Notebook& notebook, const protocol::TableMessage& map, Micros now) {
   if (map.version <= notebook.newest_map) return;
   notebook.newest_map = map.version;
-  if (std::exchange(notebook.newest_chains, map.ranges) != map.ranges) notebook.chains_changed_at.push_back(now);
+  const bool has_new_chains = std::exchange(notebook.newest_chains, map.ranges) != map.ranges;
+  const bool has_new_rules = std::exchange(notebook.newest_rules, map.rules) != map.rules;
+  if (has_new_chains || has_new_rules) notebook.placed_anew_at.push_back(now);
   notebook.era_from[now] = map.move.era;
 }
 
@@ -141,9 +144,9 @@ bool keys_moved_between(const Notebook& notebook, Micros from, Micros until) {
   return era % 2 == 1 || era != era_at(until);
 }
 
-Micros last_chain_change_before(const Notebook& notebook, Micros time) {
-  const auto later = std::ranges::lower_bound(notebook.chains_changed_at, time);
-  return later == notebook.chains_changed_at.begin() ? 0 : *std::prev(later);
+Micros last_placement_before(const Notebook& notebook, Micros time) {
+  const auto later = std::ranges::lower_bound(notebook.placed_anew_at, time);
+  return later == notebook.placed_anew_at.begin() ? 0 : *std::prev(later);
 }
 
 }  // namespace
@@ -477,13 +480,13 @@ void Cluster::judge_waits(RunReport& report) {
     };
     const bool may_meet_a_move = notebook_.keys_move && operation.called < notebook_.at_rest_from;
     // During a move, a FLUSHALL is one transaction, so every client waits for it [move-waits-for-visits].
-    // Its router may learn that the move has ended later than the first node does.
+    // Its router may learn that the move has ended later than the first node does. Its last pass follows its reply.
     const auto holds_all_slots = [&](const Operation& other) {
-      return other.kind == Operation::Kind::flush && other.called < ended && began < other.returned &&
+      return other.kind == Operation::Kind::flush && other.called < ended && began - kFlushPassMost < other.returned &&
              keys_moved_between(notebook_, other.called - most, other.returned);
     };
     if (!is_judged || waited <= most) continue;
-    const bool meets_flush_transaction = may_meet_a_move && std::ranges::any_of(notebook_.operations, holds_all_slots);
+    const bool meets_flush_transaction = std::ranges::any_of(notebook_.operations, holds_all_slots);
     Micros allowed = most + (may_meet_a_move ? kFetchWaitMost : 0);
     if (meets_flush_transaction) {
       allowed += kFlushTransactionMost;
@@ -491,8 +494,8 @@ void Cluster::judge_waits(RunReport& report) {
       allowed += kAllSlotsMost;
     }
     if (waited <= allowed || ended - turn_after_transactions(notebook_, operation) <= allowed) continue;
-    // That transaction begins again whenever the chain of any slot changes.
-    if (meets_flush_transaction && ended - last_chain_change_before(notebook_, ended) <= allowed) continue;
+    // That transaction begins again whenever the chain of any slot or a placement rule changes.
+    if (meets_flush_transaction && ended - last_placement_before(notebook_, ended) <= allowed) continue;
     violate(concat("a client of a router waited for ", waited, " microseconds; ", allowed,
                    " are allowed: ", is_flush ? "FLUSHALL" : operation.key, " from ", operation.called));
   }

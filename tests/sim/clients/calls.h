@@ -68,10 +68,12 @@ struct Notebook {
     size_t first = 0, count = 0;  // in `operations`
   };
   std::vector<Mset> msets;
-  // The newest map that a node has applied, and the times at which such a map had other chains than the one before.
+  // The newest map that a node has applied, and the times at which such a map had other chains or placement rules
+  // than the one before.
   TableVersion newest_map = 0;
   std::vector<protocol::TableRange> newest_chains;
-  std::vector<Micros> chains_changed_at;
+  std::vector<std::string> newest_rules;
+  std::vector<Micros> placed_anew_at;
   std::map<Micros, uint64_t> era_from = {{0, 0}};  // the KeyMove::era of the newest map, from each time on
   // When a client was told that the reply to its write was too long to be kept [run-once], by Operation::place.
   std::map<uint64_t, Micros> forgotten_at;
