@@ -64,6 +64,12 @@ def nodes_out(status):
     return {f"n{number}" for number in range(1, NODES + 1) if serving.count(f"n{number}") < WORKERS}
 
 
+def named_faults(status):
+    """The kinds of the problems and warnings about hosts and links."""
+    return {one["kind"] for one in status["problems"] + status.get("warnings", [])
+            if one["kind"].startswith(("host_", "link_"))}
+
+
 def wrong_chains(status, copies_min):
     """Yields what is wrong with the chains."""
     for one in status["ranges"]:
@@ -169,8 +175,7 @@ class Outage:
         """A node that cannot reach the leader is absent, which needs no other reason in the status."""
         status = self.status()
         out, affected = nodes_out(status), {member.name for member in self.members_on(self.affected)}
-        reasons = {one["kind"] for one in status["problems"] + status.get("warnings", [])
-                   if one["kind"].startswith(("host_", "link_"))}
+        reasons = named_faults(status)
         if len(out) > out_max or out - affected:
             self.violate(f"more nodes are out of their chains than the fault requires: {sorted(out)}")
         if out and needs_reason and not reasons and status["leader"] not in affected:

@@ -213,7 +213,8 @@ class Torture:
 
         def whole():
             status = self.cluster.is_whole()
-            if not status:
+            # Slowness is measured over ten seconds, so a healed host may still be excluded during the next incident.
+            if not status or outages.named_faults(status) & {"host_slow", "link_slow"}:
                 return False
             missing = self.places.put_back(status)
             put_back.update(missing)
