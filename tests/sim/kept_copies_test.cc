@@ -8,7 +8,7 @@ namespace {
 
 class KeptScene : public Scene {
  public:
-  explicit KeptScene(Shape shape = {}) : Scene(with_three_nodes(shape)) {
+  explicit KeptScene(Shape shape = {}) : Scene(with_three_nodes(std::move(shape))) {
     wait_for_copies(3);
     REQUIRE(text({"SET", "k", "first"}) == "OK");
   }
