@@ -188,7 +188,10 @@ void LimitedClient::call(const std::vector<Command>& commands, RightSet needs, b
 // A router may end a wait with null by itself, so null does not show that the command has run.
 void LimitedClient::take(size_t index, const Reply& reply, bool is_last) {
   RightsHistory::Call& call = history_.calls[index];
-  if (is_refusal(reply)) call.refused = std::min(call.refused, world_.now());
+  if (is_refusal(reply)) {
+    call.refused = std::min(call.refused, world_.now());
+    call.failed_in_script = reply.text.starts_with("ERR ACL failure in script");
+  }
   if (!is_last || has_failed(reply) || reply.kind == Reply::Kind::null) return;
   call.done = world_.now();
   if (call.what.starts_with("LOCK")) call.token = reply.items.at(0).integer;

@@ -52,7 +52,8 @@ std::string RightsHistory::judge() const {
     if (const Revocation* const revocation = in_force(*this, call.user, call.needs, from, until))
       return concat(name(), ", and it began between ", from, " and ", until, although(*revocation));
     if (call.refused == kNever) continue;
-    if (is_exact || call.is_kept) return concat(name(), " and got NOPERM, but its effect was seen at ", call.seen);
+    if ((is_exact && !call.failed_in_script) || call.is_kept)
+      return concat(name(), " and got NOPERM, but its effect was seen at ", call.seen);
     if (!may_have_lost(*this, call.user, call.needs, call.refused))
       return concat(name(), " and got NOPERM, but has never lost that right");
   }

@@ -50,6 +50,8 @@ struct RightsHistory {
     // Its write is in a node's memory at the end of the turn in which it begins. That is not so for a transaction over
     // several slots, which may begin before an OK and take effect after it.
     bool writes_at_once = false;
+    // The refusal came from within its script. A new head runs a script again if the first run was rolled back.
+    bool failed_in_script = false;
     Micros called = 0;
     Micros done = kNever;     // when its client got a result
     Micros refused = kNever;  // when its client got NOPERM

@@ -63,6 +63,18 @@ TEST_CASE("RightsHistory.judge: NOPERM needs a revocation, and a call without ef
   CHECK_FALSE(is_accepted(call));
 }
 
+TEST_CASE("RightsHistory.judge: a script that was rolled back may fail for its rights in its second run") {
+  RightsHistory::Call call = call_of_ann(50);
+  call.writes_at_once = true;
+  call.seen = 60;
+  call.refused = 110;
+  CHECK_FALSE(is_accepted(call));
+  call.failed_in_script = true;
+  CHECK(is_accepted(call));
+  call.is_kept = true;
+  CHECK_FALSE(is_accepted(call));
+}
+
 TEST_CASE("RightsHistory.judge: a listener must not hear what was published after the OK") {
   RightsHistory history = with_revocation(Right::channels);
   history.calls = {{.user = "bob", .what = "PUBLISH", .called = 190}};
