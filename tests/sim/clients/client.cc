@@ -563,7 +563,10 @@ bool Client::is_known_error(const Open& open, const protocol::ReplyValue& reply)
   if (reply.kind != Kind::error || open.called >= notebook_.no_errors_from) return false;
   if (notebook_.keys_may_go && says_out_of_memory(reply)) return true;
   if (!reply.text.starts_with("CLUSTERDOWN") && !reply.text.starts_with("TIMEOUT")) return false;
-  if (world_time_ - open.called < kGivenUpAfter) {
+  // A command on several slots may be a transaction. Its node aborts it after three quarters of the timeout, so that
+  // the router still learns the outcome [abort-is-told].
+  const bool may_be_aborted = open.what == Open::What::legs && reply.text.starts_with("CLUSTERDOWN");
+  if (world_time_ - open.called < (may_be_aborted ? kGivenUpAfter / 4 * 3 : kGivenUpAfter)) {
     notebook_.given_up_early.push_back({open.called, world_time_, concat("client ", plan_.id, ": ", reply.text)});
   }
   return true;
