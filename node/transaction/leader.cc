@@ -199,7 +199,9 @@ void TransactionLeader::start_attempt(Running& running) {
   running.lacks_log = false;
   due_.erase(running.number);
   heavy_.erase(running.number);
-  if (const Destination& to = running.requested.to; to.receiver->backlog(to) > store_.memory.queue_bytes_max()) {
+  // [work-needs-room]. Held replies count too, because one acknowledgement can put all of them on the link.
+  const Destination& to = running.requested.to;
+  if (to.receiver->backlog(to) + store_.committer.outbox().bytes() > store_.memory.queue_bytes_max()) {
     running.waits_from = view_.now.mono;
     set_aside(running);  // the replies of other routers may have room
     return pause(running, kCheckInterval / 4);

@@ -1,5 +1,6 @@
 // Requests that wait at a node until their replies have room, or until their router releases them.
 #include "tests/node/scene.h"
+#include "tests/node/transaction/part.h"
 
 namespace chainring::node::test {
 namespace {
@@ -148,6 +149,33 @@ TEST_CASE_METHOD(BudgetScene, "LongExecutions: one command cannot repeat a value
   CHECK(run("HTTL {v}h FIELDS 1 f") == "*1\r\n:-1\r\n");
   run("SETRANGE v 5999999 x");
   CHECK_THAT(run("GET v"), Catch::StartsWith("$6000000"));
+}
+
+// The budget is 1 MiB. Neither the reply on the link nor the held one fills it alone.
+TEST_CASE("TransactionLeader: no attempt begins while held replies would fill the link", "[work-needs-room]") {
+  Scene scene(BudgetScene::with_budget());
+  scene.serve({kSelf, kOther});
+  const ConnId successor = scene.successor();
+  const ConnId link = scene.router();
+  scene.say(scene.client(), "SETRANGE v 899999 x");
+  scene.acknowledge(successor, protocol::slot_of("v"), 1);
+  scene.ask(link, 1, {"GETRANGE", "v", "0", "199999"});
+  scene.say(scene.client(), "APPEND v x");
+  REQUIRE(scene.say(scene.client(), "GET v").empty());
+
+  protocol::Request request;
+  request.id = 2;
+  request.epoch = 1;
+  request.slot = protocol::slot_of("a");
+  request.flags = protocol::kRequestTransaction | protocol::kRequestSpans;
+  scene.send(link, FrameType::request, request, work({{"EXISTS", "a"}, {"EXISTS", "b"}}));
+  const auto read_link = [&] {
+    scene.pass(50'000);
+    scene.settle();
+    return scene.replies(link);
+  };
+  CHECK(read_link().size() == 1);
+  CHECK(read_link() == Said{"2 0 1 *2\r\n:0\r\n:0\r\n"});
 }
 
 }  // namespace
