@@ -63,6 +63,7 @@ void LimitedClient::act() {
 
 // The stranger's first request leaves at once, so that it can reach a process before the list of users does.
 void LimitedClient::opened() {
+  transactions_ = 0;
   if (account_.kind == Account::Kind::stranger) {
     is_logged_in_ = true;
     return call_as_stranger();
@@ -103,14 +104,15 @@ void LimitedClient::call_anything() {
     case 0:
       return call({{"STRLEN", key("log")}}, on_keys);
     case 1:
-      return call({{"MGET", "b:other", key("last")}}, on_keys);
+      return call({{"MGET", "b:other", key("last")}}, on_keys, Form::over_several_slots);
     case 2:
     case 3:
-      return call({{"APPEND", key("log"), mark}}, on_keys, true);
+      return call({{"APPEND", key("log"), mark}}, on_keys, Form::write_in_one_slot);
     case 4: {
       const std::string first = key("last");
       const std::string second = key("last");
-      return call({{"MSET", first, mark, second, mark}}, on_keys, first == second);  // else it is a transaction
+      return call({{"MSET", first, mark, second, mark}}, on_keys,
+                  first == second ? Form::write_in_one_slot : Form::over_several_slots);
     }
     case 5:
       return call_transaction();
@@ -133,21 +135,23 @@ void LimitedClient::call_script() {
   const std::string mark = number() + ",";
   switch (random_.below(3)) {
     case 0:
-      return call({{"EVAL", "return redis.call('APPEND', KEYS[1], ARGV[1])", "1", key("log"), mark}}, rights, true);
+      return call({{"EVAL", "return redis.call('APPEND', KEYS[1], ARGV[1])", "1", key("log"), mark}}, rights,
+                  Form::write_in_one_slot);
     case 1:
-      return call({{"EVAL", "return redis.call('APPEND', ARGV[1], ARGV[2])", "0", key("log"), mark}}, rights);
+      return call({{"EVAL", "return redis.call('APPEND', ARGV[1], ARGV[2])", "0", key("log"), mark}}, rights,
+                  Form::over_several_slots);
     default:
       return call({{"EVAL", "redis.call('INCR', KEYS[1]) return redis.call('APPEND', ARGV[1], ARGV[2])", "1", "b:count",
                     key("log"), mark}},
-                  rights);
+                  rights, Form::over_several_slots);
   }
 }
 
 void LimitedClient::call_transaction() {
   const Command append = {"APPEND", key("log"), number() + ","};
   const RightSet rights = {Right::keys, Right::commands};
-  if (random_.percent(30)) return call({{"MULTI"}, append, {"EXEC"}}, rights, true);
-  call({{"MULTI"}, {"INCR", "b:count"}, append, {"EXEC"}}, rights);
+  if (random_.percent(30)) return call({{"MULTI"}, append, {"EXEC"}}, rights, Form::write_in_one_slot);
+  call({{"MULTI"}, {"INCR", "b:count"}, append, {"EXEC"}}, rights, Form::over_several_slots);
 }
 
 void LimitedClient::call_as_stranger() {
@@ -176,12 +180,17 @@ size_t LimitedClient::note(const std::vector<Command>& commands, RightSet needs)
   return history_.calls.size() - 1;
 }
 
-void LimitedClient::call(const std::vector<Command>& commands, RightSet needs, bool writes_at_once) {
+// A write that stands between two transactions goes to their leader, and runs as a transaction [transaction-order].
+void LimitedClient::call(const std::vector<Command>& commands, RightSet needs, Form form) {
   const size_t index = note(commands, needs);
-  history_.calls[index].writes_at_once = writes_at_once;
+  history_.calls[index].writes_at_once = form == Form::write_in_one_slot && transactions_ == 0;
+  if (form == Form::over_several_slots) ++transactions_;
   for (const Command& command : commands) {
     const bool is_last = &command == &commands.back();
-    send(command, [this, index, is_last](const Reply& reply) { take(index, reply, is_last); });
+    send(command, [this, index, is_last, form](const Reply& reply) {
+      if (is_last && form == Form::over_several_slots) --transactions_;
+      take(index, reply, is_last);
+    });
   }
 }
 

@@ -28,6 +28,8 @@ class LimitedClient final : public PipeliningClient {
       : PipeliningClient(world, transport, random), plan_(plan), account_(account), history_(history) {}
 
  private:
+  enum class Form : uint8_t { other, write_in_one_slot, over_several_slots };
+
   void act() override;
   void opened() override;
   void lost() override;
@@ -39,7 +41,7 @@ class LimitedClient final : public PipeliningClient {
   void call_as_stranger();
   void wait_for_something();
   // Sends the commands as one call. The last reply is its result.
-  void call(const std::vector<Command>& commands, RightSet needs, bool writes_at_once = false);
+  void call(const std::vector<Command>& commands, RightSet needs, Form form = Form::other);
   [[nodiscard]] size_t note(const std::vector<Command>& commands, RightSet needs);
   void take(size_t index, const Reply& reply, bool is_last);
   [[nodiscard]] std::string number() const;  // of the next call
@@ -52,6 +54,7 @@ class LimitedClient final : public PipeliningClient {
   Micros dialled_at_ = 0;
   bool is_logged_in_ = false;
   size_t subscription_ = 0;  // its call
+  size_t transactions_ = 0;  // unanswered calls over several slots
 };
 
 }  // namespace chainring::sim
