@@ -20,7 +20,6 @@ void Sickness::adapt(Shape& shape, Random& random) {
   // A run takes many seconds, so few clients are enough.
   shape.clients = 2;
   shape.node_clients = 1;
-  // The pipelines of two would write faster than kSickCopyRate, which also limits how fast a node catches up.
   shape.spanning_clients = std::min<size_t>(shape.spanning_clients, 1);
   shape.expiry_clients = shape.queue_clients = shape.listening_clients = shape.waiting_clients = 0;
   shape.eager_clients = shape.slow_commands = shape.flushes = false;
