@@ -145,6 +145,14 @@ class ReleaseA95eeabCrash(ReleasedFolder, unittest.TestCase):
     RELEASE = "a95eeab-crash"
 
 
+class ReleaseC3b6facStop(SavedFolder, unittest.TestCase):
+    RELEASE = "c3b6fac-stop"
+
+
+class ReleaseC3b6facCrash(ReleasedFolder, unittest.TestCase):
+    RELEASE = "c3b6fac-crash"
+
+
 if __name__ == "__main__":
     enter_own_network()
     unittest.main()
