@@ -277,8 +277,7 @@ void Requests::answered(const Recipient& to, Ending ending, std::string_view rep
 // For commands without keys: the first slot whose head is linked.
 Place Requests::served_slot() const {
   for (const protocol::TableRange& range : table_.message().ranges) {
-    const Lane* const lane = links_.lane(range.first);
-    if (lane != nullptr && lane->open()) return range.first;
+    if (reaches_head(range.first)) return range.first;
   }
   return 0;
 }
@@ -402,9 +401,13 @@ bool Requests::send_ordinary(const Dispatcher::Submission& request, bool must_sp
   return plan_.kind != Plan::Kind::spans;  // the placement rules may have changed
 }
 
+bool Requests::reaches_head(Place place) const {
+  const Lane* const head = links_.lane(place);
+  return head != nullptr && head->open();
+}
+
 bool Requests::takes_visitors(Place home) const {
-  const Lane* const head = links_.lane(home);
-  return has_groups() && head != nullptr && head->open() && !table_.lacks_log(home) && !is_out_of_memory(home) &&
+  return has_groups() && reaches_head(home) && !table_.lacks_log(home) && !is_out_of_memory(home) &&
          !table_.placement().holds_keys_back();
 }
 

@@ -106,6 +106,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
 
   // ---- Rounds::Owner
   bool send_ordinary(const Dispatcher::Submission& request, bool must_split) override;
+  [[nodiscard]] bool reaches_head(Place place) const override;
   [[nodiscard]] bool takes_visitors(Place home) const override;
 
   [[nodiscard]] bool has_groups() const { return clients_.env().transport.version().current() >= kGroupsVersion; }

@@ -70,6 +70,11 @@ void Rounds::send(Micros now, Micros deadline) {
 bool Rounds::advance(Queue& queue, Micros now, Micros deadline) {
   for (bool may_follow = false; !queue.requests.empty(); pop(queue)) {
     const Queued& next = queue.requests.front();
+    // [bounded-wait]: in an outage, the requests of a queue do not use up a time-out each.
+    if (queue.has_timed_out && next.request.deadline <= now && !owner_.reaches_head(next.request.place)) {
+      clients_.complete(next.request.to.ticket, protocol::error_reply(protocol::errors::kClusterDown));
+      continue;
+    }
     const bool is_next = clients_.is_next(next.request.to.ticket);
     if (is_next && next.spans()) send_round(queue, now, deadline);
     if (next.spans() || (!is_next && !may_follow)) return true;
@@ -132,6 +137,7 @@ void Rounds::answered(const Recipient& to, Ending ending, std::string_view reply
   Queue& queue = queues_.at(client);
   Queued& queued = queue.requests.at(to.leg);
   const bool is_visitor = queued.request.place != queue.requests.front().request.place;
+  if (to.leg == 0) queue.has_timed_out = ending != Ending::replied;
   const bool had_no_effect = ending == Ending::not_run || (ending == Ending::unknown && !queued.writes());
   queued.must_split = queued.spans() && queued.command != nullptr && is_too_large_to_be_atomic(*queued.command, reply);
   if (queued.must_split || (is_visitor && (had_no_effect || is_refusal_of_home(queued.command, reply)))) {

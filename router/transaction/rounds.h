@@ -35,6 +35,8 @@ class Rounds final : public session::LegOwner {
     virtual ~Owner() = default;
     // Sends a command, or a transaction in one slot, in the usual way. Returns whether later ones may follow at once.
     virtual bool send_ordinary(const Dispatcher::Submission& request, bool must_split) = 0;
+    // Whether the link to the head of this slot is open.
+    [[nodiscard]] virtual bool reaches_head(Place place) const = 0;
     // Whether the head of this slot may lead requests that have no key there.
     [[nodiscard]] virtual bool takes_visitors(Place home) const = 0;
   };
@@ -47,7 +49,8 @@ class Rounds final : public session::LegOwner {
   [[nodiscard]] bool has(session::ClientId client) const { return !empty() && queues_.contains(client); }
   [[nodiscard]] bool has_room(session::ClientId client) const;
 
-  // Queues a request, whose time-out begins when it leaves. `command` is nullptr for a MULTI. A request without
+  // Queues a request, whose time-out begins anew when it leaves. Its own deadline counts only after a round has timed
+  // out, and only if its head cannot be reached. `command` is nullptr for a MULTI. A request without
   // protocol::kRequestSpans is an ordinary one. REQUIRES: its place is a slot.
   void add(const Dispatcher::Submission& request, const protocol::CommandSpec* command);
   // Sends what may leave. Call it at the end of each turn, unless empty().
@@ -73,6 +76,7 @@ class Rounds final : public session::LegOwner {
     size_t in_round = 0;
     size_t unanswered = 0;
     std::vector<Place> visited;  // see kVisitorsMax
+    bool has_timed_out = false;  // the first request of the latest round got no reply
   };
 
   [[nodiscard]] bool advance(Queue& queue, Micros now, Micros deadline);

@@ -95,6 +95,48 @@ TEST_CASE_METHOD(RoundRig, "Rounds: a request does not fail because of the slot 
   }
 }
 
+TEST_CASE_METHOD(RoundRig, "Rounds: a pipeline for a slot that is down times out as a whole", "[bounded-wait]") {
+  accept_links(false);
+  break_link(1);
+  send(client, rename_in(10) + rename_in(20) + get_in(30) + rename_in(40));
+  const std::string four_errors = test::kDown + test::kDown + test::kDown + test::kDown;
+  SECTION("and a request for a slot that is up still runs") {
+    send(client, rename_in(16000));
+    advance(3100);
+    CHECK(read(client) == four_errors);
+    CHECK(requests(2).size() == 1);
+  }
+  SECTION("and a later request still waits for its slot") {
+    advance(2000);
+    send(client, rename_in(50));
+    CHECK(read(client).empty());
+    advance(1100);
+    CHECK(read(client) == four_errors);
+    accept_links(true);
+    advance(1000);
+    CHECK(requests(1).size() == 1);
+  }
+}
+
+TEST_CASE_METHOD(RoundRig, "Rounds: a request that was queued behind slow ones waits for a failover",
+                 "[only-a-pause]") {
+  send(client, rename_in(10));
+  const auto first = requests(1);
+  send(client, get_in(20) + rename_in(16000));
+  accept_links(false);
+  break_link(2);
+  advance(2000);
+  reply(1, first.at(0).header.id, "+OK\r\n");
+  const auto second = requests(1);
+  REQUIRE(second.size() == 1);
+  advance(2000);
+  reply(1, second[0].header.id, ":1\r\n");
+  CHECK(read(client) == "+OK\r\n:1\r\n");
+  accept_links(true);
+  advance(1000);
+  CHECK(requests(2).size() == 1);
+}
+
 TEST_CASE_METHOD(RoundRig, "Router: split-commands decides which commands are transactions", "[split-commands]") {
   const auto is_atomic = [this](std::string_view name) {
     request(connect(), {name, test::key_in(1), test::key_in(2), test::key_in(3), test::key_in(4)});
