@@ -145,12 +145,12 @@ class ReleaseA95eeabCrash(ReleasedFolder, unittest.TestCase):
     RELEASE = "a95eeab-crash"
 
 
-class ReleaseC3b6facStop(SavedFolder, unittest.TestCase):
-    RELEASE = "c3b6fac-stop"
+class Release3327932Stop(SavedFolder, unittest.TestCase):
+    RELEASE = "3327932-stop"
 
 
-class ReleaseC3b6facCrash(ReleasedFolder, unittest.TestCase):
-    RELEASE = "c3b6fac-crash"
+class Release3327932Crash(ReleasedFolder, unittest.TestCase):
+    RELEASE = "3327932-crash"
 
 
 if __name__ == "__main__":
