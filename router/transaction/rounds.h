@@ -49,8 +49,8 @@ class Rounds final : public session::LegOwner {
   [[nodiscard]] bool has(session::ClientId client) const { return !empty() && queues_.contains(client); }
   [[nodiscard]] bool has_room(session::ClientId client) const;
 
-  // Queues a request, whose time-out begins anew when it leaves. Its own deadline counts only after a round has timed
-  // out, and only if its head cannot be reached. `command` is nullptr for a MULTI. A request without
+  // Queues a request. Its timeout restarts when it leaves the queue. The deadline that it has now counts only after a
+  // round has timed out, and only if its head cannot be reached. `command` is nullptr for a MULTI. A request without
   // protocol::kRequestSpans is an ordinary one. REQUIRES: its place is a slot.
   void add(const Dispatcher::Submission& request, const protocol::CommandSpec* command);
   // Sends what may leave. Call it at the end of each turn, unless empty().
