@@ -14,10 +14,10 @@ namespace chainring {
 // It names the form of all that processes exchange and store: frames, ops, Raft entries and files.
 using WireVersion = uint16_t;
 
-inline constexpr std::string_view kChainringVersion = "0.5.0";
-inline constexpr WireVersion kWireVersion = 34;
+inline constexpr std::string_view kChainringVersion = "0.6.0";
+inline constexpr WireVersion kWireVersion = 35;
 // The commands and cluster-wide settings that the version before kWireVersion lacks, such as "lock|guard".
-inline constexpr std::array<std::string_view, 2> kNewNames = {"evict-only", "split-commands"};
+inline constexpr std::array<std::string_view, 0> kNewNames = {};
 
 // Earlier programs had no cluster version. This one reads their files, but does not talk to them.
 inline constexpr WireVersion kFirstClusterVersion = 32;
@@ -25,6 +25,8 @@ inline constexpr WireVersion kFirstClusterVersion = 32;
 inline constexpr WireVersion kUsageVersion = 33;
 // From this version on, transactions commit in groups, and one node answers a read of several slots.
 inline constexpr WireVersion kGroupsVersion = 34;
+// From this version on, a slot keeps replies and messages until their routers have them.
+inline constexpr WireVersion kDeliveryVersion = 35;
 
 // What a program speaks. Only the simulator and tests make other values than the default.
 struct Release {
