@@ -230,7 +230,7 @@ void Coordinator::on_event(const NetEvent& event) {
   if (group_.links().owns(event.conn)) {
     return group_.links().on_event(
         event, env_.now.mono, group_.self(), group_.probe(),
-        [this](const auto& answer) { group_.on_probe_answer(answer); },
+        [this](const auto& answer, ProbeVersions versions) { group_.on_probe_answer(answer, versions); },
         [this](const protocol::Frame& frame) { on_leader_frame(frame); });
   }
   if (Peer* peer = peers_.find(event.conn)) return on_peer_event(event, *peer);

@@ -23,9 +23,11 @@ Founding::Founding(std::string_view name, uint64_t disk_id, std::vector<std::str
   own->second.disk_id = disk_id;
 }
 
-void Founding::add_probe(const protocol::Probe& probe) {
+void Founding::add_probe(const protocol::Probe& probe, ProbeVersions versions) {
   const auto known = probes_.find(probe.name);
-  if (known != probes_.end() && probe.name != name_ && probe.disk_id != 0) known->second = probe;
+  if (known == probes_.end() || probe.name == name_ || probe.disk_id == 0) return;
+  known->second = probe;
+  versions_[probe.name] = versions;
 }
 
 std::vector<std::string> Founding::missing() const {
@@ -78,6 +80,12 @@ Founding::Decision Founding::decide() const {
     return is_founder && cluster_id_of(theirs) == founded->cluster_id ? Decision::found : Decision::join_blank;
   }
   return listed_ && !founders_heard().empty() ? Decision::found : Decision::wait;
+}
+
+// A group that exists may have an older member that this coordinator has not heard, or an unfinished upgrade.
+bool Founding::begins_with(WireVersion newest) const {
+  if (const protocol::Probe* founded = founded_one()) return versions_.at(founded->name).written == newest;
+  return std::ranges::all_of(versions_, [newest](const auto& other) { return other.second.newest >= newest; });
 }
 
 Roster founding_roster(const Founders& founders, const std::vector<Settings::NamedAddress>& configured) {

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/release.h"
 #include "base/settings/settings.h"
 #include "coordinator/state/roster.h"
 
@@ -30,6 +31,12 @@ using Founders = std::vector<Founder>;  // sorted by name
 // The first version, for a group that was just founded. Founders whose address is not configured have none.
 [[nodiscard]] Roster founding_roster(const Founders& founders, const std::vector<Settings::NamedAddress>& configured);
 
+// The wire versions of a coordinator that has sent a probe.
+struct ProbeVersions {
+  WireVersion newest = kWireVersion;  // the newest one that its program speaks
+  WireVersion written = 0;            // the one in which it wrote the probe
+};
+
 class Founding {
  public:
   enum class Decision {
@@ -43,10 +50,13 @@ class Founding {
   Founding(std::string_view name, uint64_t disk_id, std::vector<std::string> names);
 
   // Takes another coordinator's statement about itself. Probes of names that are not configured are ignored.
-  void add_probe(const protocol::Probe& probe);
+  void add_probe(const protocol::Probe& probe, ProbeVersions versions = {});
   [[nodiscard]] Decision decide() const;
   // REQUIRES: decide() == found.
   [[nodiscard]] Founders founders() const;
+  // Whether the group can begin with `newest`, which is the newest wire version of this program [founders-choose].
+  // REQUIRES: decide() == found.
+  [[nodiscard]] bool begins_with(WireVersion newest) const;
   // The cluster id that founded coordinators report; 0: none has answered. REQUIRES for use: decide() == join_blank.
   [[nodiscard]] uint64_t cluster_heard() const;
   // Whether this coordinator is among the configured ones.
@@ -62,6 +72,7 @@ class Founding {
   const uint64_t disk_id_;
   bool listed_ = false;
   std::map<std::string, protocol::Probe> probes_;  // the newest probe of each; disk_id 0: none yet
+  std::map<std::string, ProbeVersions> versions_;  // of the probes of the others
 };
 
 }  // namespace chainring::coordinator

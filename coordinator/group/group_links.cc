@@ -197,7 +197,7 @@ void GroupLinks::on_event(const NetEvent& event, Micros now, const peer::PeerIde
     }
   }
   if (other.link->conn() == kNoConn) return try_next_address(other);
-  std::vector<protocol::Probe> answers;
+  std::vector<std::pair<protocol::Probe, ProbeVersions>> answers;
   other.link->frames(now, [&](const protocol::Frame& frame) {
     if (frame.type == protocol::FrameType::name_taken) {
       if (const auto taken = frame.read<protocol::NameTaken>()) name_holder_ = {taken->host, taken->port};
@@ -207,10 +207,10 @@ void GroupLinks::on_event(const NetEvent& event, Micros now, const peer::PeerIde
     const auto answer = frame.read<protocol::Probe>();
     if (!answer || answer->name != other.name) return;
     other.founded = answer->founded;  // also when the disk is not the roster's: no further probe is needed
-    answers.push_back(*answer);
+    answers.emplace_back(*answer, ProbeVersions{other.link->theirs().versions.newest, frame.version});
   });
   // The roster in an answer may destroy `other` and its link.
-  for (const protocol::Probe& answer : answers) on_probe(answer);
+  for (const auto& [answer, versions] : answers) on_probe(answer, versions);
 }
 
 void GroupLinks::send(const raft::Message& message, Transport& transport) {

@@ -19,6 +19,7 @@
 #include "base/settings/settings.h"
 #include "base/time.h"
 #include "base/world/transport.h"
+#include "coordinator/group/founding.h"
 #include "coordinator/state/roster.h"
 #include "peer/peer.h"
 #include "protocol/wire/messages.h"
@@ -46,7 +47,7 @@ class GroupLinks {
     Micros matched_at = 0;       // when it first acknowledged that index
   };
   using OnFrame = std::function<void(const protocol::Frame&)>;
-  using OnProbe = std::function<void(const protocol::Probe&)>;
+  using OnProbe = std::function<void(const protocol::Probe&, ProbeVersions)>;
 
   // `configured`: all configured coordinators but this one. They are dialled until follow() names the group. Later
   // their addresses are tried when the roster's addresses do not work. A probe is repeated every `probe_us` until both

@@ -109,7 +109,7 @@ void Peers::on_coordinator_frame(ConnId conn, Peer& peer, const protocol::Frame&
     peer.sync_time = theirs->sync_time;
     peer.secrets = theirs->secrets;
     peer.tls = theirs->tls;
-    group_.on_probe(*theirs);
+    group_.on_probe(*theirs, {peer.who.versions.newest, frame.version});
     protocol::Probe answer = group_.probe();
     answer.asked_at = theirs->asked_at;
     env_.send(conn, FrameType::probe, answer);

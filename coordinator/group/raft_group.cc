@@ -111,8 +111,8 @@ bool RaftGroup::is_from_member(const protocol::Probe& probe) const {
 }
 
 // Clocks are compared by answers, because nothing tells how late another probe is [no-early-expiry].
-void RaftGroup::on_probe_answer(const protocol::Probe& answer) {
-  on_probe(answer);
+void RaftGroup::on_probe_answer(const protocol::Probe& answer, ProbeVersions versions) {
+  on_probe(answer, versions);
   if (!clock_.known() || !is_from_member(answer)) return;
   const Micros round_trip = answer.asked_at > 0 ? env_.now.mono - answer.asked_at : 0;
   const Millis ours = clock_.at(env_.now);
@@ -121,19 +121,28 @@ void RaftGroup::on_probe_answer(const protocol::Probe& answer) {
   clock_.follow(corrected_time(ours, answer.time_ms, round_trip), env_.now.mono);
 }
 
-void RaftGroup::on_probe(const protocol::Probe& probe) {
+void RaftGroup::on_probe(const protocol::Probe& probe, ProbeVersions versions) {
   links_.note_contact(probe, env_.now.mono);
   if (founding_) {
-    founding_->add_probe(probe);
+    founding_->add_probe(probe, versions);
     try_to_found();
   }
   if (is_from_member(probe)) {
+    // Founders disagree if a coordinator's program was replaced between their probes.
+    if (versions.written == env_.version().release().newest && !identity_.founders.empty()) begin_with_newest_version();
     clock_.learn(probe.time_ms, env_.now);
     if (!clock_.known()) clock_.on_reading(probe.disk_id, probe.wall_ms, env_.now.mono);
   }
   const bool of_this_cluster = probe.founded && probe.cluster_id == identity_.cluster_id;
   if (!of_this_cluster || probe.list.version <= identity_.roster.version || !well_formed(probe.list)) return;
   if (Status learned = adopt_roster(probe.list); !learned.ok()) end(std::move(learned));
+}
+
+// [founders-choose]. A recovered cluster gets the version that its nodes state.
+void RaftGroup::begin_with_newest_version() {
+  ClusterVersion& version = env_.version();
+  if (version.is_known() || must_raise_version() || env_.settings.text(Setting::founding) == "recover") return;
+  version.learn(version.release().newest);
 }
 
 void RaftGroup::try_to_found() {
@@ -153,6 +162,8 @@ void RaftGroup::try_to_found() {
       identity_.founders = founding_->founders();
       identity_.cluster_id = cluster_id_of(identity_.founders);
       identity_.roster = founding_roster(identity_.founders, configured_);
+      if (founding_->begins_with(env_.version().release().newest)) begin_with_newest_version();
+      if (env_.version().is_known()) identity_.wire_version = env_.version().current();
       done = save_identity(env_.disk, identity_);
       if (done.ok()) done = found(identity_.founders);
       break;

@@ -36,8 +36,8 @@ class RaftGroup {
   // Reads the disk and listens. It comes before all other calls. `machine` outlives this.
   [[nodiscard]] Status start(raft::StateMachine& machine);
   void begin_turn();
-  void on_probe(const protocol::Probe& probe);
-  void on_probe_answer(const protocol::Probe& answer);
+  void on_probe(const protocol::Probe& probe, ProbeVersions versions);
+  void on_probe_answer(const protocol::Probe& answer, ProbeVersions versions);
   void steer_clock();  // REQUIRES: leading()
   void tick_links();
   [[nodiscard]] Micros next_tick() const;
@@ -105,6 +105,7 @@ class RaftGroup {
   [[nodiscard]] bool waits_for_old_nodes() const { return must_raise_version() && env_.now.mono < raises_from_; }
   [[nodiscard]] bool is_from_member(const protocol::Probe& probe) const;
   void try_to_found();
+  void begin_with_newest_version();
   [[nodiscard]] Status found(const Founders& founders);
   [[nodiscard]] Status adopt_roster(const Roster& roster);
   void check_configured_list();

@@ -21,7 +21,8 @@ void HeardStatements::add_to(Recovery& recovery) const {
     add_statement(heard->second, recovery);
 }
 
-// A cluster without a version begins with the highest one that all its coordinators speak [cluster-version].
+// The version is still open if an older program took part in the bootstrap [founders-choose]. The cluster then begins
+// with the highest one that all its coordinators are known to speak [cluster-version].
 void ClusterFounder::choose_version() {
   ClusterVersion& version = env_.version();
   if (version.is_known() || waits_for_recovery()) return;
