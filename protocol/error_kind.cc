@@ -1,5 +1,9 @@
 #include "protocol/error_kind.h"
 
+#include <algorithm>
+
+#include "protocol/reply.h"
+
 namespace chainring::protocol {
 namespace {
 
@@ -51,6 +55,21 @@ constexpr KnownError kKnownErrors[] = {
     {"ASK ", ErrorKind::ask},
 };
 
+// How the errors begin that the caller of a script can get in an outage.
+constexpr std::string_view kOutageSentences[] = {
+    errors::kClusterDown,
+    "CLUSTERDOWN this process cannot check your rights",
+    "TIMEOUT the outcome of this command is unknown: it ",
+    "TRYAGAIN other transactions use these keys",
+    "TRYAGAIN a change of the cluster, a broken link",
+    "TRYAGAIN too many transactions are in flight",
+    "TRYAGAIN the placement rules have moved the keys",
+    "TRYAGAIN the pattern that makes this name a lock",
+    "TRYAGAIN a transaction over several slots uses this lock",
+    "TRYAGAIN the coordinators are overloaded",
+    phrases::kNoLeader,
+};
+
 std::string_view text_after(std::string_view mark, std::string_view text) {
   const size_t at = text.find(mark);
   return at == std::string_view::npos ? "" : text.substr(at + mark.size());
@@ -64,6 +83,16 @@ ErrorKind error_kind(std::string_view error) {
     if (error.starts_with(known.start) && error.find(known.part) != std::string_view::npos) return known.kind;
   }
   return ErrorKind::none;
+}
+
+OutageOutcome outage_outcome(std::string_view reply, bool is_from_script) {
+  if (!reply.starts_with('-')) return OutageOutcome::no_outage;
+  reply.remove_prefix(1);
+  const auto begins_with = [&reply](std::string_view start) { return reply.starts_with(start); };
+  if (is_from_script && std::ranges::none_of(kOutageSentences, begins_with)) return OutageOutcome::no_outage;
+  if (begins_with(errors::kExecAbort)) reply.remove_prefix(errors::kExecAbort.size());
+  if (begins_with("TIMEOUT ")) return OutageOutcome::unknown;
+  return begins_with("CLUSTERDOWN ") || begins_with("TRYAGAIN ") ? OutageOutcome::not_run : OutageOutcome::no_outage;
 }
 
 ErrorDetails error_details(std::string_view error) {

@@ -78,6 +78,12 @@ inline constexpr std::string_view kUnsupportedType = "ERR the type of the value 
 // `error` is an error reply of Chainring, Redis or Valkey, with or without the minus sign before it.
 [[nodiscard]] ErrorKind error_kind(std::string_view error);
 
+// What a reply says about a request that the cluster could not serve.
+enum class OutageOutcome : uint8_t { no_outage, not_run, unknown };
+// `reply` is a whole reply in RESP. A script can return any error code, so with `is_from_script` only Chainring's own
+// sentences count.
+[[nodiscard]] OutageOutcome outage_outcome(std::string_view reply, bool is_from_script);
+
 // The parts of an error reply that commands pass on. They point into the reply, and are empty if it lacks them.
 struct ErrorDetails {
   std::string_view subject = {};  // the rule of invalid_rule, the command of no_permission, the address of not_leader

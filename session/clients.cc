@@ -209,6 +209,7 @@ void Clients::resume_all() {
     Client* client = connections_->find(id);
     if (client == nullptr) continue;
     is_unusual_ |= client->awaited.has_value();
+    if (client->replies.is_cut_off()) blocked_->unblock(id);  // nobody would get what its blocking command takes
     while (!client->state.dead && client->awaited && client->awaited->reply) transactions_->continue_exec(*client);
     client->state.resuming = false;
     if (client->state.dead || client->state.closing || client->holds.any()) continue;

@@ -144,6 +144,11 @@ SETTING(drift_margin_ms, "drift-margin-ms", milliseconds, timing, .initial = "20
 SETTING(request_timeout_ms, "request-timeout-ms", milliseconds, timing, .initial = "3000", .least = 10,
     .greatest = kRequestTimeoutMsMax, .live = true,
     .doc = "How long a request may wait while its slot is unavailable, in milliseconds.")
+SETTING(outage_reply, "outage-reply", choice, clients, .roles = kRouter, .initial = "clusterdown",
+    .choices = "clusterdown|loading", .live = true,
+    .doc = "How a router reports an outage. With clusterdown, it returns CLUSTERDOWN, TRYAGAIN or TIMEOUT. With "
+           "loading, it fails as one Redis does: a request that did not run gets LOADING, and an unknown outcome "
+           "closes the connection. Use loading for job queues such as Celery.")
 SETTING(busy_reply_threshold, "busy-reply-threshold", milliseconds, clients, .roles = kDataPath, .initial = "5000",
     .greatest = kHourMs, .live = true, .shared = true,
     .doc = "How long a script may run, in milliseconds, before other requests for its keys get an error. With 0, they "

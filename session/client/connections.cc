@@ -1,5 +1,7 @@
 #include "session/client/connections.h"
 
+#include "protocol/error_kind.h"
+
 namespace chainring::session {
 namespace {
 
@@ -12,6 +14,7 @@ constexpr size_t kPendingRequestBytes = 384;
 constexpr size_t kWatchedKeyBytes = 128;
 // A client that has to log in is closed when it leaves so many bytes of replies unread.
 constexpr size_t kOutputBeforeLoginMax = size_t{16} * 1024;
+constexpr std::string_view kLoadingReply = "-LOADING Redis is loading the dataset in memory\r\n";
 
 bool may_have_errors(std::string_view reply) {
   return reply.starts_with('-') || reply.starts_with('*') || reply.starts_with('%');
@@ -64,7 +67,7 @@ Awaited Connections::take_awaited(Client& client) {
 
 void Connections::complete(Client& client, uint64_t position, std::string_view reply, std::string* written,
                            const std::function<void()>* behind) {
-  if (may_have_errors(reply)) count_errors(client, position, reply);
+  if (may_have_errors(reply)) reply = handle_errors(client, position, reply);
   ++client.completed;
   client.share.add_reply(reply.size());
   if (client.window.takes_note_of(reply.size())) note_long_reply(client, reply.size());
@@ -85,8 +88,32 @@ void Connections::complete(Client& client, uint64_t position, std::string_view r
   has_surprise_ |= is_far_ahead(client);
 }
 
+[[gnu::noinline]] std::string_view Connections::handle_errors(Client& client, uint64_t position,
+                                                              std::string_view reply) {
+  if (reply.starts_with('-') && env_.settings.text(Setting::outage_reply) == "loading")
+    reply = fail_as_redis(client, position, reply);
+  count_errors(client, position, reply);
+  return reply;
+}
+
+// [fails-as-redis]. The operator's commands keep their errors, because those say what is wrong.
+[[gnu::cold]] std::string_view Connections::fail_as_redis(Client& client, uint64_t position, std::string_view error) {
+  const CommandId id = client.arrivals.command_at(position);
+  const protocol::CommandSpec* const command = id == CommandId::count_ ? client.last_command : &protocol::command(id);
+  if (command == nullptr || command->has(protocol::kAdmin | protocol::kRingCommand)) return error;
+  const protocol::OutageOutcome outcome = protocol::outage_outcome(error, protocol::runs_script(*command));
+  if (outcome == protocol::OutageOutcome::not_run) return kLoadingReply;
+  if (outcome == protocol::OutageOutcome::unknown) {
+    // The connection stays open until the later requests have ended, so that they do not overtake the client's retries.
+    client.replies.cut_off(position);
+    close_after_replies(client);
+    resume_later(client);  // which ends its blocking command
+  }
+  return error;
+}
+
 // As in Redis, an error inside a transaction counts for its own command, and not for EXEC.
-[[gnu::noinline]] void Connections::count_errors(Client& client, uint64_t position, std::string_view reply) {
+void Connections::count_errors(Client& client, uint64_t position, std::string_view reply) {
   const CommandId command = client.arrivals.command_at(position);
   const auto count = [this](CommandId id, std::string_view its_reply) {
     const bool is_script = id != CommandId::count_ && protocol::runs_script(protocol::command(id));
@@ -151,7 +178,7 @@ void Connections::evict(Client& client, std::string_view why) {
 
 void Connections::push(ClientId id, std::string_view bytes) {
   Client* const client = find_alive(id);
-  if (client == nullptr) return;
+  if (client == nullptr || client->replies.is_cut_off()) return;
   if (overflows_with_message(*client, bytes.size())) return evict(*client, "its output could not be slowed down");
   std::string* const out = env_.transport.output(client->conn);
   if (out == nullptr) return;  // the connection is gone, and its `closed` event is about to come

@@ -145,6 +145,9 @@ class Connections {
 
  private:
   [[nodiscard]] bool send_replies(Client& client, uint64_t position, std::string_view reply, std::string* written);
+  // These two return the reply that the client gets.
+  [[nodiscard]] std::string_view handle_errors(Client& client, uint64_t position, std::string_view reply);
+  [[nodiscard]] std::string_view fail_as_redis(Client& client, uint64_t position, std::string_view error);
   void count_errors(Client& client, uint64_t position, std::string_view reply);
   [[nodiscard]] bool overflows_with_message(const Client& client, size_t bytes) const;
   void end_delay(Client& client);

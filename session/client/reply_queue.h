@@ -71,6 +71,22 @@ class ReplyQueue {
     waiting.short_bytes = static_cast<uint8_t>(reply.copy(waiting.short_reply.data(), reply.size()));
   }
 
+  // Drops the replies of this position and of all later open ones, and what was pushed after them. Each of them must
+  // still be answered [fails-as-redis]. REQUIRES: the position is open, and open() and push() are not called again.
+  void cut_off(uint64_t position) {
+    check_open(position);
+    const uint64_t end = std::min(next_, cut_at_);
+    cut_at_ = std::min(position, cut_at_);
+    for (; position < end; ++position) {
+      Waiting& waiting = waiting_at(position);
+      waiting.muted = true;
+      waiting_bytes_ -= std::exchange(waiting.short_bytes, 0);
+      if (const std::unique_ptr<More> more = std::move(waiting.more))
+        waiting_bytes_ -= more->reply.size() + more->pushed.size();
+    }
+  }
+  [[nodiscard]] bool is_cut_off() const { return cut_at_ != UINT64_MAX; }
+
   // Appends the pushed bytes to `out`, or puts them behind the last reply that waits.
   template <class Out>
   void push(std::string_view bytes, Out& out) {
@@ -147,6 +163,7 @@ class ReplyQueue {
   std::unique_ptr<Waiting[]> ring_;  // for the positions from head_ on; it is freed when all are answered
   size_t cells_ = 0;                 // 0, or a power of two
   size_t waiting_bytes_ = 0;
+  uint64_t cut_at_ = UINT64_MAX;  // see cut_off()
 };
 
 }  // namespace chainring::session
