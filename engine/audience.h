@@ -18,6 +18,8 @@ class Audience {
   [[nodiscard]] virtual bool takes_all() const { return false; }
   // The keyspace events that some process wants to be told (base/settings/keyspace_events.h).
   [[nodiscard]] virtual uint32_t events() const { return 0; }
+  // Whether an event on this channel has to become an op.
+  [[nodiscard]] virtual bool wants_event(std::string_view channel) { return listeners(channel, false) > 0; }
 };
 
 }  // namespace chainring::engine

@@ -243,7 +243,7 @@ void run_with_events(Call& call, Handler handler) {
   for (const KeyEvent& event : Collector(call, made, before).events(reply)) {
     call.step();
     tell_event(wanted, event, [&](std::string_view channel, std::string_view message) {
-      if (call.context.audience->listeners(channel, false) == 0) return;
+      if (!call.context.audience->wants_event(channel)) return;
       call.ops.add(slot, {OpCode::publish, 0, channel, message});
       call.ops.note(Ops::kEvent);
     });

@@ -79,7 +79,7 @@ void tell_event(const PlannedCommand& command, std::string_view name, const Loca
   engine::Audience& audience = command.inputs.audience;
   if (at.slot == protocol::kLockPart) return;
   engine::tell_event(audience.events(), {kGenericEvent, name, at.db, at.key}, [&](auto channel, auto message) {
-    if (audience.listeners(channel, false) == 0) return;
+    if (!audience.wants_event(channel)) return;
     command.attempt.post(command.step(Kind::run, command.attempt.id().home, {"PUBLISH", channel, message}));
   });
 }

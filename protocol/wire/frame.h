@@ -78,6 +78,11 @@ enum class FrameType : uint16_t {
   invalidated = 53,      // node -> router: Invalidated
   between_routers = 54,  // router -> node -> other routers: BetweenRouters
   script_ran = 55,       // node -> router: ScriptRan
+  // Messages that slots keep, from wire version 35 on.
+  delivery = 56,          // head -> router or node: Delivery, then the text
+  delivered_wanted = 57,  // node -> router or node: DeliveredWanted
+  delivered = 58,         // router or node -> node: Delivered
+  listeners_missed = 59,  // node -> router or node: ListenersMissed
   // Waiting for locks: protocol/wire/lock_messages.h.
   lock_wait = 60,        // router or node -> coordinator: LockWait, then the command
   lock_wait_reply = 61,  // the other way: LockWaitReply, then the reply

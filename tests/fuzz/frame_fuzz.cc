@@ -157,6 +157,11 @@ void check_payload(protocol::FrameType type, std::string_view payload) {
       return check_message<protocol::Listeners>(payload);
     case listeners_known:
       return check_message<protocol::ListenersKnown>(payload);
+    case delivery:
+    case delivered_wanted:
+    case delivered:
+    case listeners_missed:
+      return;
     case published:
       return check_message<protocol::Published>(payload);
     case invalidated:
