@@ -365,6 +365,10 @@ enum RequestFlag : uint16_t {
 // because an earlier request of the same client may have left for the other slot. Nodes of wire version 33 take it for
 // an ordinary retry.
 inline constexpr uint16_t kOutcomeQuery = kRequestResent | kRequestAnyMember;
+
+// With kRequestSpans: an outage has failed an earlier request of the same pipeline, so the transaction leader does not
+// wait for a silent head [pipeline-fails-together]. Nodes of wire version 34 ignore it.
+inline constexpr uint16_t kFailsFast = kRequestRing;
 [[nodiscard]] constexpr uint16_t request_flags(RespVersion resp, bool writes) {
   return static_cast<uint16_t>((resp == RespVersion::resp3 ? kRequestResp3 : 0) | (writes ? kRequestWrite : 0));
 }

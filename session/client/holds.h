@@ -29,11 +29,12 @@ enum class HoldReason : uint8_t {
   link,       // a link has no room for its requests, or for their replies
   placement,  // its requests are routed again, since the placement rules have changed
   // At nodes.
-  slot,    // the slot is between two chains, or this head has no lease or too much to commit
-  busy,    // the slot is busy with an execution that takes long
-  keys,    // a transaction has locked its keys
-  script,  // the coordinators are asked for its script
-  log,     // the append-only logs of all members of the slot's chain are behind
+  slot,     // the slot is between two chains, or this head has no lease or too much to commit
+  busy,     // the slot is busy with an execution that takes long
+  keys,     // a transaction has locked its keys
+  script,   // the coordinators are asked for its script
+  log,      // the append-only logs of all members of the slot's chain are behind
+  receipt,  // its router has to confirm replies first, so no direct client waits for this
   count_,
 };
 
@@ -65,7 +66,7 @@ class Holds {
  private:
   static constexpr auto kNames = std::to_array<std::string_view>(
       {"turn", "pipeline", "output", "order", "pause", "login", "users", "blocked", "execution", "room", "parked",
-       "link", "placement", "slot", "busy", "keys", "script", "log"});
+       "link", "placement", "slot", "busy", "keys", "script", "log", "receipt"});
   static_assert(kNames.size() == static_cast<size_t>(HoldReason::count_));
 
   uint32_t total_ = 0;
