@@ -22,7 +22,7 @@ inline constexpr size_t kCopyPieceBytes = size_t{1} << 20;
 inline constexpr size_t kElementsPieceBytes = size_t{16} << 10;
 
 struct CopyCursor {
-  static constexpr uint8_t kEnd = 17;  // behind the last database, and the notes
+  static constexpr uint8_t kEnd = 20;  // after the last keyspace
 
   using Key = std::pair<uint8_t, std::string>;  // database and name
   // How much of a value the copy has.

@@ -333,8 +333,7 @@ void Database::copy_ops(Slot slot, CopyCursor& cursor, std::string_view ops, std
 
 void Database::clear_slot(Slot slot) {
   ASSERT(slot < kSlotCount, "a slot of the ring");
-  state_->store.clear(slot, kNotesDatabase);
-  state_->store.clear(slot, kGuestDatabase);
+  for (uint8_t db = kDatabaseCount; db < kKeyspaceCount; ++db) state_->store.clear(slot, db);
   state_->store.clear(slot);
 }
 
@@ -508,7 +507,7 @@ size_t Database::walk(Slot slot, CopyCursor& cursor, size_t keys_max,
   size_t visited = 0;
   std::vector<Entry*> found;
   while (!cursor.at_end() && visited < keys_max) {
-    const Keyspace* keyspace = cursor.db == kNotesDatabase ? nullptr : state_->store.keyspace(slot, cursor.db);
+    const Keyspace* keyspace = cursor.db >= kDatabaseCount ? nullptr : state_->store.keyspace(slot, cursor.db);
     if (keyspace == nullptr || cursor.position == kEndPosition || keyspace->table.size() == 0) {
       cursor = {static_cast<uint8_t>(cursor.db + 1), 0};
       continue;
@@ -527,9 +526,9 @@ uint64_t Database::digest(Slot slot) const {
   ASSERT(slot < kSlotCount, "a slot of the ring");
   uint64_t sum = 0;
   std::vector<Entry*> found;
-  for (uint8_t db = 0; db <= kNotesDatabase; ++db) {
+  for (uint8_t db = 0; db < kKeyspaceCount; ++db) {
     const Keyspace* keys = state_->store.keyspace(slot, db);
-    if (keys == nullptr) continue;
+    if (keys == nullptr || db == kGuestDatabase) continue;
     for (uint64_t position = 0; position != kEndPosition;) {
       found.clear();
       position = keys->table.scan(position, found);

@@ -224,7 +224,7 @@ class Database {
   // How much of memory_bytes() free_some() will free.
   [[nodiscard]] uint64_t garbage_bytes() const;
 
-  // memory_bytes() without garbage, and without the notes and guests of transactions and long values in flight.
+  // memory_bytes() without garbage, and without notes, guests and the traces of moved keys.
   [[nodiscard]] uint64_t settled_bytes() const;
 
   // Grows with each change of what slots have in kNotesDatabase.

@@ -37,7 +37,11 @@ inline constexpr uint8_t kNotesDatabase = kDatabaseCount;
 // Values of other slots that have travelled here for one command (ExecContext::guests). They are this member's alone:
 // not copied, digested, walked, expired, evicted or compressed. Like the notes they stay when all keys are cleared.
 inline constexpr uint8_t kGuestDatabase = kNotesDatabase + 1;
-inline constexpr uint8_t kKeyspaceCount = kGuestDatabase + 1;  // with the notes and the guests
+// The traces of moved keys (engine/change/move_trace.h). They are treated like notes, but may be many, and of any type.
+inline constexpr uint8_t kFallbackDatabase = kGuestDatabase + 1;
+inline constexpr uint8_t kArrivalDatabase = kFallbackDatabase + 1;
+inline constexpr uint8_t kKeyspaceCount = kArrivalDatabase + 1;  // with notes, guests and traces
+[[nodiscard]] constexpr bool holds_traces(uint8_t db) { return db >= kFallbackDatabase; }
 
 // The codes up to 15 are those of whole keys: only they make and remove keys. Each type has 16 codes of its own behind
 // them, for changes of its elements; they are declared in the type's folder.

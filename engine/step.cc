@@ -4,7 +4,9 @@
 
 #include "base/bytes.h"
 #include "base/shared_bytes.h"
+#include "base/text.h"
 #include "engine/call.h"
+#include "engine/change/move_trace.h"
 #include "engine/keyspace/entry.h"
 #include "protocol/slot.h"
 
@@ -62,11 +64,20 @@ struct TravellingKey {
     return view ? KeyLook{true, view->type, view->bytes} : KeyLook{};
   }
 
-  [[nodiscard]] std::vector<FoundKey> find() const {
+  [[nodiscard]] std::vector<FoundKey> find(std::span<const uint64_t> eras) const {
     std::vector<FoundKey> found;
     TextScratch scratch;
     for (uint8_t in = 0; in < kDatabaseCount; ++in) {
       if (const auto view = database.view(slot, name, in, scratch)) found.push_back({in, travelling_bytes(*view)});
+    }
+    for (const uint64_t era : eras) {
+      if (database.view(slot, MoveTrace{era, kArrivalDatabase, name}.name(), kArrivalDatabase, scratch))
+        found.push_back({kArrivalDatabase});
+      if (!found.empty() || database.slot_bytes(slot, kFallbackDatabase) == 0) break;  // all databases leave together
+      for (uint8_t in = 0; in < kDatabaseCount; ++in) {
+        if (const auto view = database.view(slot, MoveTrace{era, in, name}.name(), kFallbackDatabase, scratch))
+          found.push_back({static_cast<uint8_t>(FoundKey::kFallback + in), travelling_bytes(*view)});
+      }
     }
     return found;
   }
@@ -128,6 +139,60 @@ struct TravellingKey {
   }
 };
 
+Status apply_and_add(Database& database, Slot slot, const Op& op, Ops& ops) {
+  if (!database.apply(slot, encode(op)).ok()) return {ErrorCode::corrupt, "ERR a peer sent a step for an absent key"};
+  ops.add(slot, op);
+  return {};
+}
+
+std::string rename_payload(const MoveTrace& fallback) {
+  return concat(static_cast<char>(kFallbackDatabase), fallback.name());
+}
+
+Status run_trace_step(const TravellingKey& key, const protocol::Step& step, std::string& reply, Ops& ops) {
+  const MoveTrace trace{step.hashes[0], step.kind == StepKind::note_arrival ? kArrivalDatabase : key.db, key.name};
+  if (step.kind == StepKind::keep_fallback)
+    return apply_and_add(key.database, key.slot, {OpCode::rename, key.db, key.name, rename_payload(trace)}, ops);
+  const std::string name = trace.name();
+  if (step.kind == StepKind::note_arrival)
+    return apply_and_add(key.database, key.slot, {OpCode::set, kArrivalDatabase, name, {}}, ops);
+  const TravellingKey fallback{key.database, key.context, key.slot, kFallbackDatabase, name};
+  // No claim keeps a fallback from being dropped, and a part of a value must never arrive.
+  if (!step.args[1].empty() && !fallback.look().exists)
+    return {ErrorCode::unavailable, "TRYAGAIN the move of a key was interrupted; nothing was executed"};
+  return fallback.read(step.args[1], reply);
+}
+
+// Gives the slot's fallbacks of one database, or of all, to another database. Without `to`, it drops them.
+void reassign_fallbacks(Database& database, const ExecContext& context, std::optional<uint8_t> from,
+                        std::optional<uint8_t> to, Ops& ops) {
+  const Slot slot = context.slots.front().first;
+  const std::vector<std::string_view> views = database.keys_in(slot, kFallbackDatabase, SIZE_MAX);
+  for (const std::string& name : std::vector<std::string>(views.begin(), views.end())) {
+    if (context.pacer != nullptr) context.pacer->pace(1);
+    const std::optional<MoveTrace> trace = MoveTrace::named(name);
+    if (!trace || (from && trace->db != *from)) continue;
+    const std::string payload = to ? rename_payload({trace->era, *to, trace->key}) : std::string();
+    const Status applied =
+        apply_and_add(database, slot, {to ? OpCode::rename : OpCode::drop, kFallbackDatabase, name, payload}, ops);
+    ASSERT(applied.ok(), "fallbacks stay while their whole slot is claimed");
+  }
+}
+
+// A fallback may become a key again, so commands on whole databases apply to it too. During a move they always run as
+// steps, one for each slot [move-waits-for-visits]. REQUIRES: the command has succeeded.
+void apply_to_fallbacks(Database& database, const protocol::Step& step, protocol::CommandId id,
+                        const ExecContext& context, Ops& ops) {
+  if (id == protocol::CommandId::flushall) reassign_fallbacks(database, context, std::nullopt, std::nullopt, ops);
+  if (id == protocol::CommandId::flushdb) reassign_fallbacks(database, context, step.db, std::nullopt, ops);
+  if (id != protocol::CommandId::swapdb) return;
+  const auto first = static_cast<uint8_t>(parse_int(step.args[1]).value_or(0));
+  const auto second = static_cast<uint8_t>(parse_int(step.args[2]).value_or(0));
+  reassign_fallbacks(database, context, first, kGuestDatabase, ops);
+  reassign_fallbacks(database, context, second, first, ops);
+  reassign_fallbacks(database, context, kGuestDatabase, second, ops);
+}
+
 std::string keyspace_figures(const Database& database, const ExecContext& context) {
   std::vector<DatabaseFigures> all;
   for (uint8_t db = 0; db < kDatabaseCount; ++db) {
@@ -169,6 +234,11 @@ std::optional<ParsedStep> parse_step(const protocol::Step& step) {
     case StepKind::arguments:
     case StepKind::guard:
       break;
+    case StepKind::keep_fallback:
+    case StepKind::read_fallback:
+    case StepKind::note_arrival:
+      if (step.slot >= kSlotCount || step.args.size() != 2 || step.hashes.size() != 1) break;
+      return ParsedStep{nullptr, {step.args[0]}};
     case StepKind::find:
     case StepKind::look:
     case StepKind::read:
@@ -184,15 +254,18 @@ Status run_step(Database& database, const protocol::Step& step, const ParsedStep
   if (parsed.command == nullptr) {
     const std::string_view name = step.args[0];
     const TravellingKey key{database, context, context.slot ? *context.slot : protocol::slot_of(name), step.db, name};
+    if (uses_trace(step.kind)) return run_trace_step(key, step, reply, ops);
     if (step.kind == StepKind::read) return key.read(step.args[1], reply);
     if (step.kind == StepKind::write) return key.write(step.args[1], ops);
     if (step.kind == StepKind::look) key.expire(ops);
-    reply = step.kind == StepKind::look ? encode(key.look()) : encode(key.find());
+    reply = step.kind == StepKind::look ? encode(key.look()) : encode(key.find(step.hashes));
   } else if (parsed.command->id == protocol::CommandId::info) {
     reply = keyspace_figures(database, context);
   } else {
     protocol::ReplyWriter writer(reply, step.resp);
     database.execute(*parsed.command, step.args, context, writer, ops);
+    if (database.store().trace_bytes(kFallbackDatabase) != 0 && !reply.starts_with('-'))
+      apply_to_fallbacks(database, step, parsed.command->id, context, ops);
   }
   return {};
 }

@@ -26,7 +26,10 @@ struct KeyLook {
 };
 
 // The reply to `find` is a vector of these, one for each database that has the key. It may have expired.
+// An arrival note is reported as kArrivalDatabase, and a fallback as its database plus kFallback.
 struct FoundKey {
+  static constexpr uint8_t kFallback = 128;
+
   uint8_t db = 0;
   uint64_t bytes = 0;  // see travelling_bytes()
 
@@ -55,6 +58,10 @@ struct DatabaseFigures {
 
   void fields(auto& a) { a(keys, expires, mean_ttl, subexpiry); }
 };
+
+[[nodiscard]] constexpr bool uses_trace(protocol::Step::Kind kind) {
+  return kind >= protocol::Step::Kind::keep_fallback && kind <= protocol::Step::Kind::note_arrival;
+}
 
 // What a step names. Lifetime of the views: the step's.
 struct ParsedStep {

@@ -53,7 +53,8 @@ struct Application {
   // The other key of RENAME and COPY.
   [[nodiscard]] Status to(std::string_view text, uint8_t db, Key& key) const {
     const bool among_guests = db == kGuestDatabase && op.db == kGuestDatabase;
-    if (text.size() > kStringBytesMax || (db >= kDatabaseCount && !among_guests)) return fault("no key");
+    const bool may_get_keys = db < kDatabaseCount || among_guests || db == kFallbackDatabase;
+    if (text.size() > kStringBytesMax || !may_get_keys) return fault("no key");
     if (text == op.key && db == op.db) return fault("both keys are the same");
     key = store.key_in(slot, text, db);
     return {};

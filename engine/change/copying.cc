@@ -145,7 +145,7 @@ void Copy::load_next_entries(const HashTable<Entry>& table) {
 }
 
 uint32_t Copy::send_bucket() {
-  const Keyspace* keyspace = store_.keyspace(slot_, cursor_.db);
+  const Keyspace* keyspace = cursor_.db == kGuestDatabase ? nullptr : store_.keyspace(slot_, cursor_.db);
   if (keyspace == nullptr || cursor_.position == kEndPosition || keyspace->table.size() == 0) {
     ++cursor_.db;
     cursor_.position = loaded_below_ = 0;
@@ -258,6 +258,11 @@ void Copy::swap(const Op& op) {
   }
   append_op(out_, {OpCode::clear_slot, 0, {}, {}});
   append_op(out_, {OpCode::clear_database, kNotesDatabase, {}, {}});
+  if (store_.version().current() >= kDeliveryVersion) {
+    for (const uint8_t db : {kFallbackDatabase, kArrivalDatabase})
+      append_op(out_, {OpCode::clear_database, db, {}, {}});
+    append_op(out_, {OpCode::clear_slot, 0, {}, {}});  // releases the empty keyspaces
+  }
   cursor_.db = 0;
   cursor_.position = 0;
   cursor_.parts.clear();
@@ -265,9 +270,7 @@ void Copy::swap(const Op& op) {
 }
 
 void Copy::clear(const Op& op) {
-  const auto is_cleared = [&](uint8_t db) {
-    return op.code == OpCode::clear_slot ? db != kNotesDatabase : db == op.db;
-  };
+  const auto is_cleared = [&](uint8_t db) { return op.code == OpCode::clear_slot ? db < kDatabaseCount : db == op.db; };
   std::erase_if(cursor_.parts, [&](const auto& part) { return is_cleared(part.first.first); });
   std::erase_if(cursor_.sent_early, [&](const CopyCursor::Key& key) { return is_cleared(key.first); });
 }

@@ -23,7 +23,7 @@
 
 namespace chainring::engine {
 
-static_assert(CopyCursor::kEnd == kGuestDatabase, "guests are not copied");
+static_assert(CopyCursor::kEnd == kKeyspaceCount);
 
 // Appends ops that create the keys from the cursor on, until there are about `bytes_max` bytes or the walk has ended,
 // and moves the cursor. Returns the number of keys. It may append more, since the short keys of one bucket stay

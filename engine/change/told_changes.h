@@ -23,7 +23,10 @@ template <class Changed, class ChangedAll>
 void for_each_told_change(std::string_view ops, Changed&& changed, ChangedAll&& changed_all) {
   for_each_op(ops, [&](const Op& op, std::string_view) {
     if (changes_whole_slot(op.code)) return changed_all();
-    if (op.db != kNotesDatabase && changes_value(effective_code(op))) for_each_changed_key(op, changed);
+    if (op.db == kNotesDatabase || !changes_value(effective_code(op))) return;
+    for_each_changed_key(op, [&](uint8_t db, std::string_view key) {
+      if (!holds_traces(db)) changed(db, key);
+    });
   });
 }
 

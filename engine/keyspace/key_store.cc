@@ -29,6 +29,11 @@ class OfferedEntry final : public OfferedMemory {
   Entry* entry_;
 };
 
+// Thousands of slots have traces at the same time, so the size of their keyspaces matters.
+uint64_t in_flight_bytes_of(const Keyspace& keys, uint8_t db) {
+  return keys.memory_bytes() + (holds_traces(db) ? sizeof(Keyspace) : 0);
+}
+
 }  // namespace
 
 template class HashTable<Entry>;
@@ -70,7 +75,7 @@ Keyspace& KeyStore::keyspace_for_writing(Slot slot, uint8_t db) {
   auto& other = (*keys->others)[db - 1];
   if (other == nullptr) other = std::make_unique<Keyspace>(context_.hash_seed);
   memory_bytes_ += sizeof(Keyspace) + other->memory_bytes();
-  if (db >= kDatabaseCount) in_flight_bytes_ += other->memory_bytes();
+  if (db >= kDatabaseCount) count_in_flight(db, in_flight_bytes_of(*other, db));
   return *other;
 }
 
@@ -85,7 +90,7 @@ void KeyStore::release_if_empty(Slot slot, uint8_t db) {
   std::unique_ptr<Keyspace> empty = std::move(place);
   const uint64_t bytes = empty->memory_bytes();
   memory_bytes_ -= sizeof(Keyspace) + bytes;
-  if (db >= kDatabaseCount) in_flight_bytes_ -= bytes;
+  if (db >= kDatabaseCount) count_in_flight(db, -in_flight_bytes_of(*empty, db));
   if (std::ranges::any_of(*others, [](const auto& other) { return other != nullptr; })) return;
   memory_bytes_ -= sizeof(OtherKeyspaces);
   if (db == kNotesDatabase && bytes <= kSpareKeyspaceBytesMax && spare_for_notes_.size() < kSpareKeyspacesMax) {
@@ -371,6 +376,7 @@ void KeyStore::rename(const Key& from, const Key& to) {
   entry = Entry::with_key(entry, to.text);
   note_access(entry, to.db);
   insert(to, entry);
+  if (holds_traces(from.db) || holds_traces(to.db)) release_if_empty(from.slot, from.db);
 }
 
 void KeyStore::copy(const Key& from, const Key& to) {
@@ -414,8 +420,11 @@ void KeyStore::clear(Slot slot) {
   auto& keys = slots_[slot];
   if (keys == nullptr) return;
   for (uint8_t db = 0; db < kDatabaseCount; ++db) clear(slot, db);
-  for (const uint8_t db : {kNotesDatabase, kGuestDatabase}) {
+  for (uint8_t db = kDatabaseCount; db < kKeyspaceCount; ++db) {
     if (const Keyspace* staying = keyspace(slot, db); staying != nullptr && staying->table.size() > 0) return;
+  }
+  for (const uint8_t db : {kFallbackDatabase, kArrivalDatabase}) {
+    if (keyspace(slot, db) != nullptr) release_if_empty(slot, db);
   }
   if (keys->others != nullptr) {
     for (const auto& other : *keys->others) {

@@ -115,7 +115,7 @@ class KeyStore {
 
   // The keys are gone at once. When there are many, free_some() frees their memory later; the same for values with many
   // elements.
-  void clear(Slot slot);  // notes and guests stay
+  void clear(Slot slot);  // notes, guests and traces stay
   void clear(Slot slot, uint8_t db);
   // Each database gets the keys of the other, in O(1). REQUIRES: they are different.
   void swap_databases(Slot slot, uint8_t first, uint8_t second);
@@ -169,8 +169,10 @@ class KeyStore {
     return memory_bytes_ + garbage_.bytes() + uses_.memory_bytes() + reshaper_.memory_bytes();
   }
 
-  // The part of memory_bytes() that notes and guests take while transactions and long values are in flight.
+  // The part of memory_bytes() that notes, guests and the traces of moved keys take.
   [[nodiscard]] uint64_t in_flight_bytes() const { return in_flight_bytes_; }
+  // The part of that in one keyspace of all slots. REQUIRES: holds_traces(db).
+  [[nodiscard]] uint64_t trace_bytes(uint8_t db) const { return trace_bytes_[db - kFallbackDatabase]; }
 
   // These count the keys of the clients' databases, without notes and guests.
   struct Counts {
@@ -212,6 +214,11 @@ class KeyStore {
   void install(const Key& key, Entry* entry);    // whatever the key held
   void insert(const Key& key, Entry* entry);
   void update_earliest(Slot slot);
+  // A decrease is a difference that has wrapped around. REQUIRES: db >= kDatabaseCount.
+  void count_in_flight(uint8_t db, uint64_t more_bytes) {
+    in_flight_bytes_ += more_bytes;
+    if (holds_traces(db)) trace_bytes_[db - kFallbackDatabase] += more_bytes;
+  }
   void note_first_access(const Key& key, Entry& entry);
   void note_access_beside_kept(Entry& entry, uint8_t db);
   void recount_kept(Slot slot, uint8_t db) {
@@ -248,6 +255,7 @@ class KeyStore {
   ProtectedKeys protected_;
   std::unique_ptr<KeptKeys> kept_;
   uint64_t in_flight_bytes_ = 0;
+  std::array<uint64_t, kKeyspaceCount - kFallbackDatabase> trace_bytes_{};
   uint64_t note_changes_ = 0;
   Observation observation_;
   KeyUses uses_;

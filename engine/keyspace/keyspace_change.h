@@ -27,7 +27,7 @@ class KeyStore::Change {
     const uint64_t more_bytes = keys_.memory_bytes() - bytes_;
     store_.memory_bytes_ += more_bytes;
     if (key_.db >= kDatabaseCount) {
-      store_.in_flight_bytes_ += more_bytes;
+      store_.count_in_flight(key_.db, more_bytes);
     } else if (resized || keys_.expiring != expiring_) {
       count(keys_.table.size() - count_, keys_.expiring - expiring_);
     }
@@ -43,7 +43,7 @@ class KeyStore::Change {
     if (store_.kept_ != nullptr) [[unlikely]]
       store_.kept_->forget(key_, *entry);
     keys_.entry_bytes -= entry->memory_bytes();
-    if (entry->is_protected()) [[unlikely]] {
+    if (entry->is_protected() && !holds_traces(key_.db)) [[unlikely]] {
       keys_.protected_keys -= as_protected(entry);
       store_.protected_ -= as_protected(entry);
     }
@@ -85,6 +85,7 @@ class KeyStore::Change {
     return {1, entry->has_deadline() ? 1U : 0U, entry->memory_bytes()};
   }
   void add_protected(const ProtectedKeys& more) {
+    if (holds_traces(key_.db)) return;
     keys_.protected_keys += more;
     store_.protected_ += more;
   }

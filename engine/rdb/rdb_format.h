@@ -101,6 +101,7 @@ inline constexpr std::string_view kAuxHead = "chainring-head";            // Slo
 inline constexpr std::string_view kAuxSlot = "chainring-slot";            // slot u16, then its state
 inline constexpr std::string_view kAuxNote = "chainring-note";            // name, deadline i64, then its text
 inline constexpr std::string_view kAuxProtected = "chainring-protected";  // no text; the next key is protected
+inline constexpr std::string_view kAuxTrace = "chainring-trace";          // ops that build the trace of a moved key
 // Any number of these stand right behind the key that they are of. Active times count as a part of the stream. So they
 // are also in its payload, where Redis and Valkey ignore what follows the value.
 inline constexpr std::string_view kAuxFieldDeadlines = "chainring-field-deadlines";  // (field, deadline i64) ...

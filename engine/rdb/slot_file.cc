@@ -7,6 +7,8 @@
 
 #include "base/bytes.h"
 #include "base/text.h"
+#include "engine/change/apply.h"
+#include "engine/change/copying.h"
 #include "engine/keyspace/key_store.h"
 #include "engine/rdb/value_builder.h"
 #include "engine/rdb/value_writer.h"
@@ -20,6 +22,21 @@ void write_note(RdbWriter& writer, const Entry& note) {
   ByteWriter{head}(note.key(), note.deadline());
   TextScratch scratch;
   write_aux(writer, kAuxNote, head, note.text(scratch));
+}
+
+// Other readers must not take a trace for a key, so it is stored as ops in AUX fields.
+void write_trace(RdbWriter& writer, const Entry& trace, const Key& key) {
+  for (CopyCursor::Part part; !part.place.end;) {
+    std::string ops;
+    LongOps long_ops;
+    copy_piece(trace, key, part, kCopyPieceBytes, ops, long_ops);
+    const auto write = [&](std::string_view encoded) { write_aux(writer, kAuxTrace, {}, encoded); };
+    long_ops.interleave(ops, 0, write, [&](const LongOp& op) {
+      std::string encoded;
+      append_op_in_parts(encoded, op, [] {});
+      write(encoded);
+    });
+  }
 }
 
 // Puts the records behind a file's head into the store.
@@ -47,6 +64,7 @@ class SlotLoader {
           store_.set(store_.key_in(*slot_, record.key, kNotesDatabase), record.text, record.deadline);
         return slot_.has_value();
       case aux:
+        if (record.key == kAuxTrace) return slot_ && (skips_ || load_trace(record.text));
         protects_next_ = record.key == kAuxProtected && !skips_;
         return true;
       default:
@@ -55,6 +73,11 @@ class SlotLoader {
   }
 
  private:
+  bool load_trace(std::string_view ops) {
+    steps_.step(RdbSteps::kElement + ops.size());
+    return apply_ops(store_, *slot_, ops).ok();
+  }
+
   bool load_key(const RdbRecord& record) {
     const auto db = static_cast<uint8_t>(record.db);
     if (record.value.type == ValueType::string) {
@@ -157,15 +180,17 @@ uint64_t SlotFileWriter::add(Slot slot, std::string_view state) {
   write_aux(writer, kAuxSlot, encode(slot), state);
   uint64_t count = 0;
   std::vector<Entry*> found;
-  for (uint8_t db = 0; db <= kNotesDatabase; ++db) {
+  for (uint8_t db = 0; db < kKeyspaceCount; ++db) {
     const Keyspace* keys = state_->store.keyspace(slot, db);
-    if (keys == nullptr || keys->table.size() == 0) continue;
-    if (db != kNotesDatabase) write_select(writer, db);
+    if (keys == nullptr || keys->table.size() == 0 || db == kGuestDatabase) continue;
+    if (db < kDatabaseCount) write_select(writer, db);
     for (uint64_t position = 0; position != kEndPosition;) {
       position = scan_ahead(keys->table, position, found);
       for (const Entry* entry : found) {
         if (db == kNotesDatabase) {
           write_note(writer, *entry);
+        } else if (holds_traces(db)) {
+          write_trace(writer, *entry, state_->store.key_in(slot, entry->key(), db));
         } else {
           if (entry->is_protected()) write_aux(writer, kAuxProtected, {}, {});
           write_record(writer, *entry, {});

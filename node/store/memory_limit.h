@@ -41,8 +41,10 @@ class MemoryLimit {
   }
   // The same without what is in flight or about to be freed. This counts under an evicting policy.
   [[nodiscard]] uint64_t level() const {
-    return (database_ ? database_->settled_bytes() : 0) + chains_.remembered_bytes();
+    return (database_ ? database_->settled_bytes() : 0) + chains_.remembered_bytes() + surplus_traces_;
   }
+  // The traces of moved keys exceed their share of the memory by so much, which counts like data [traces-bounded].
+  void set_surplus_traces(uint64_t bytes) { surplus_traces_ = bytes; }
   [[nodiscard]] protocol::StoredBytes stored_bytes() const;
   [[nodiscard]] uint64_t saved_bytes() const;  // by compression
   // What used_bytes() would be without compression. Files and copies of slots take about so much.
@@ -171,6 +173,7 @@ class MemoryLimit {
   EvictionScope scope_;  // all keys under `noeviction`
   std::string error_{protocol::errors::kOutOfMemory};
   Refused refused_;
+  uint64_t surplus_traces_ = 0;
   uint64_t level_when_left_ = 0;  // while this member is to return to chains
   TableVersion counted_at_ = 0;
   uint32_t slots_held_ = 0;       // as of counted_at_

@@ -71,6 +71,9 @@ enum class FrameType : uint16_t {
   ask_outcome = 45,   // part -> home: AskOutcome
   steps = 46,         // home -> part: Steps, then each Step
   step_results = 47,  // the other way: StepResults
+  // Traces of moved keys, from wire version 35 on: protocol/wire/move_messages.h.
+  trace_query = 48,   // head -> head: TraceQuery
+  trace_answer = 49,  // the other way: TraceAnswer
   // Channels: protocol/wire/channel_messages.h.
   listeners = 50,        // router or node -> node: Listeners
   listeners_known = 51,  // the other way: ListenersKnown

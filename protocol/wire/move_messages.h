@@ -79,4 +79,18 @@ struct MoveEstimate {
   }
 };
 
+// A head asks whether it may drop these traces (engine/change/move_trace.h). The receiver heads the other slots of
+// their keys [moved-keys-durable]. The query and its answer exist from kDeliveryVersion on.
+struct TraceQuery {
+  std::vector<std::string> names;
+  void fields(auto& a) { a(names); }
+};
+
+// A query may get two answers, and some of its names may be in neither.
+struct TraceAnswer {
+  std::vector<std::string> needless = {};  // the logs of the other slot have settled
+  std::vector<std::string> missing = {};   // fallbacks for which the new slot shows no arrival note
+  void fields(auto& a) { a(needless, missing); }
+};
+
 }  // namespace chainring::protocol

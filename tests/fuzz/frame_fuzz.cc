@@ -139,6 +139,10 @@ void check_payload(protocol::FrameType type, std::string_view payload) {
       return check_message<protocol::StepResults>(payload);
     case step_time:
       return check_message<protocol::StepTime>(payload);
+    case trace_query:
+      return check_message<protocol::TraceQuery>(payload);
+    case trace_answer:
+      return check_message<protocol::TraceAnswer>(payload);
     case ran_long:
       return check_message<protocol::RanLong>(payload);
     case overloaded:
