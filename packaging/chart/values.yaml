@@ -106,6 +106,7 @@ routers:
   preStopSeconds: 5
   # It includes preStopSeconds.
   terminationGracePeriodSeconds: 40
+  # For job queues such as Celery, add `outage-reply: loading` (docs/clients.md).
   settings: {}
   podAnnotations: {}
   podLabels: {}

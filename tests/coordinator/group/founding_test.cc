@@ -46,6 +46,20 @@ TEST_CASE("Founding.decide: a group is founded when all answer that they are emp
   REQUIRE(cluster_id_of(first.founders()) != 0);
 }
 
+TEST_CASE("Founding.begins_with: all founders speak the version, or the group has it already", "[founders-choose]") {
+  const WireVersion version = GENERATE(as<WireVersion>(), 40, 41);
+  Founding founding("c1", 11, {"c1", "c2", "c3"});
+  if (GENERATE(false, true)) {
+    founding.add_probe(probe("c2", 22), {.newest = 41, .written = 40});
+    founding.add_probe(probe("c3", 33), {.newest = version, .written = 40});
+  } else {
+    founding.add_probe(founded_probe("c2", 22, {{"c1", 11}, {"c2", 22}, {"c3", 33}}),
+                       {.newest = 41, .written = version});
+  }
+  REQUIRE(founding.decide() == Decision::found);
+  CHECK(founding.begins_with(41) == (version == 41));
+}
+
 TEST_CASE("Founding.decide: an empty one completes a founding that others have finished, whoever is missing") {
   const Founders founders = {{"c1", 11}, {"c2", 22}, {"c3", 33}};
   Founding founding("c1", 11, {"c1", "c2", "c3"});
