@@ -13,7 +13,7 @@ import unittest
 from applications_load import CacheWithQueues
 from compressed_cache import BUDGET, CompressedCache
 from harness import BINARY as OLD, Client, Process, RedisError, wait_for
-from supervisor import NODES
+from supervisor import NODES, Supervisor
 from upgrade_load import Load, logged_cluster
 
 # A test that is run by itself needs only the programs that it uses.
@@ -200,38 +200,45 @@ class TwoBuilds(unittest.TestCase):
         cluster = self.begin(PREVIOUS)
         self.load.add_contenders()
         version, rules = cluster.status()["wire_version"], cluster.ask([("RING", "RULES", "LIST")])
-        unruled = ("unacked_index", "dramatiq:default")  # the rules of a new cluster would put them into other slots
-        self.assertEqual(cluster.ask([("SET", key, "kept") for key in unruled]), ["OK", "OK"])
-        new_setting = ("CONFIG", "SET", "split-commands", "del")
+        ruled = ("unacked_index", "dramatiq:default")
+        self.assertEqual(cluster.ask([("SET", key, "kept") for key in ruled]), ["OK", "OK"])
+        new_setting = ("CONFIG", "SET", "outage-reply", "loading")  # It concerns only r1, so it needs no `finish`.
         for new_at, state in ((("c1", "n1", "r1"), "mixed"), (cluster.ports, "ready"),
                               (("c2", "c3", "n2", "n3", "r1"), "mixed")):
             self.roll(new_at, state)
-            self.assertIn("chainring upgrade finish", str(cluster.ask([new_setting])[0]))
+            self.assertEqual(cluster.status()["wire_version"], version)
+            self.assertEqual(cluster.ask([new_setting]), ["OK"])
             self.assertEqual(cluster.ask([("CONFIG", "SET", "maxmemory-samples", len(new_at))]), ["OK"])
         self.roll((), "none")
         self.roll(cluster.ports, "ready")
         self.succeed("upgrade", "finish")
         self.load.goes_on(100)
         self.assertEqual(cluster.status()["wire_version"], version + 1)
-        self.assertEqual(cluster.ask([new_setting]), ["OK"])
         self.roll(cluster.ports, "none")
         self.assertEqual(cluster.ask([("RING", "RULES", "LIST")]), rules)
-        self.assertEqual(cluster.ask([("GET", key) for key in unruled]), [b"kept", b"kept"])
+        self.assertEqual(cluster.ask([("GET", key) for key in ruled]), [b"kept", b"kept"])
         self.assertEqual([name for name in cluster.ports if "malformed" in cluster.log(name)], [])
         self.assert_none_has_failed()
 
+    def test_a_coordinator_of_the_previous_release_takes_part_in_a_bootstrap(self):
+        """[founders-choose]"""
+        cluster = self.cluster = Supervisor()
+        cluster.programs = {"c3": PREVIOUS}
+        with cluster:
+            self.assertEqual(cluster.settle()["upgrade"]["state"], "mixed")
+            self.assert_none_has_failed()
+
     def test_a_full_compressed_cache_rolls_from_the_previous_release_and_back(self):
-        """[loads-compressed] [new-behaviour-waits]. Tokens are 1 % of the bytes, or 1 % of the keys.
-        Among tokens it is chance which values 0.4.0 compresses, so the rollback has a wider limit."""
+        """[loads-compressed]. Tokens are 1 % of the bytes, or 1 % of the keys."""
         for documents_per_token in (1, 100):
             with self.subTest(documents_per_token), CompressedCache(program=PREVIOUS) as cluster:
-                for program, share in ((OLD, 0.98), (PREVIOUS, 0.9)):
+                for program in (OLD, PREVIOUS):
                     before = cluster.fill(documents_per_token)
                     cluster.install(program)
                     cluster.restart("--rolling")
                     after, peak = cluster.documents(), cluster.peak_bytes()
                     print(f"{program} has kept {after} of {before} documents, in at most {peak >> 20} MiB", flush=True)
-                    self.assertGreater(after, share * before)
+                    self.assertGreater(after, 0.98 * before)
                     if program == OLD:
                         self.assertLess(peak, BUDGET)
 
