@@ -117,5 +117,9 @@ inline constexpr std::string_view kClusterDown =
 
 // An error as a whole reply. It has the same bytes in RESP2 and RESP3.
 [[nodiscard, gnu::cold]] std::string error_reply(std::string_view text);
+// Whether this whole reply is the error kReplyTooLong.
+[[nodiscard]] inline bool is_too_long_error(std::string_view reply) {
+  return reply.starts_with('-') && reply.substr(1).starts_with(errors::kReplyTooLong);
+}
 
 }  // namespace chainring::protocol

@@ -15,6 +15,9 @@ namespace chainring::node {
 inline constexpr std::string_view kReplyNeverFits =
     "OOM the reply is larger than the memory that this node has for replies; nothing was changed, ask for less at once";
 
+// The limit on the replies of one transaction, with or without a budget.
+inline constexpr size_t kTransactionRepliesBytesMax = size_t{256} << 20;
+
 // Half of the spare memory, because a reply is copied when it grows. Without a budget, no reply reaches it.
 [[nodiscard]] inline uint64_t reply_bytes_max(const MemoryBudget& budget) {
   return 2 * static_cast<uint64_t>(budget.transactions);
