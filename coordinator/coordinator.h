@@ -61,6 +61,7 @@ class Coordinator final : public Process, private raft::StateMachine, private se
   void drop_other_clusters(uint64_t earlier);
   void lead_recovered_cluster();
   void on_request(ConnId conn, Peer& peer, std::string_view payload);
+  [[nodiscard]] bool is_newest_link(ConnId conn, Peer& peer);
   void on_lock_wait(ConnId conn, Peer& peer, const protocol::Frame& frame);
   // The command in a peer's frame. If it is none, the peer is answered and the result is nullptr.
   [[nodiscard]] const protocol::CommandSpec* parse(const Origin& origin, std::string_view bytes, uint8_t db);

@@ -30,6 +30,7 @@ void Coordinator::on_request(ConnId conn, Peer& peer, std::string_view payload) 
   reader(header);
   if ((header.flags & protocol::kRequestAddressed) != 0) reader(address);
   if (reader.failed()) return env_.log.warning(concat("peer ", peer.who.id, " sent a malformed frame"));
+  if (!is_newest_link(conn, peer)) return;
   const bool apart = (header.flags & protocol::kRequestRing) != 0;
   Origin origin{conn, header.id, {}};
   if (!apart) origin.attempt = header.attempt;
@@ -50,6 +51,8 @@ void Coordinator::on_request(ConnId conn, Peer& peer, std::string_view payload) 
     const Incarnation sender = apart ? ~peer.who.incarnation : peer.who.incarnation;
     request.tag = {sender, header.number, header.answered_below, protocol::sent_of(header.flags)};
     request.of_router = peer.who.role == PeerRole::router;
+    request.only_asks_outcome =
+        header.number != 0 && (header.flags & protocol::kOutcomeQuery) == protocol::kOutcomeQuery;
     request.client = header.client;
     request.user = clients_.users().users()->for_scripts(judged.user);
     request.users_revision = judged.revision;
@@ -66,6 +69,18 @@ void Coordinator::on_request(ConnId conn, Peer& peer, std::string_view payload) 
   if (const protocol::CommandSpec* const spec = parse(origin, command, header.db)) {
     run(of_peer(LeaderRequest(origin, *spec, parser_.args())));
   }
+}
+
+// The first request or wait on a link supersedes the sender's earlier links. What still arrives on those is a late
+// copy. It must not run, because the sender may have been told since that it has not run [run-once].
+bool Coordinator::is_newest_link(ConnId conn, Peer& peer) {
+  if (peer.is_superseded) return false;
+  if (!std::exchange(peer.has_requests, true)) {
+    for (const ConnId earlier : peers_.supersede_earlier(conn)) {
+      if (leading_) leading_->locks.forget_waiters(earlier);
+    }
+  }
+  return true;
 }
 
 // The sender then gets the list before its request comes back [requests-state-revision].
@@ -100,12 +115,7 @@ void Coordinator::on_lock_wait(ConnId conn, Peer& peer, const protocol::Frame& f
   if (!frame.split(wait, command)) {
     return env_.log.warning(concat("peer ", peer.who.id, " sent a malformed frame"));
   }
-  if (peer.is_superseded) return;
-  if (!std::exchange(peer.has_waits, true)) {
-    for (const ConnId earlier : peers_.supersede_earlier(conn)) {
-      if (leading_) leading_->locks.forget_waiters(earlier);
-    }
-  }
+  if (!is_newest_link(conn, peer)) return;
   const Origin origin{.link = conn, .request = wait.id, .ticket = {}, .waits = true};
   if (!group_.ready()) return replies_.answer(origin, ReplyStatus::not_leader, {});
   if (has_missed_revocation(conn, wait.users_revision) || wait.term != group_.term())

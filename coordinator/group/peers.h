@@ -38,7 +38,7 @@ struct Peer {
   uint64_t users_revision = 0;           // that a router or coordinator has confirmed [shared-users]
   uint64_t users_sent = 0;               // the revision of the last list on this link
   std::vector<protocol::RunningFunction> functions;  // of a node, as its last heartbeat said
-  bool has_waits = false;                            // it has sent a protocol::LockWait on this link,
+  bool has_requests = false;                         // it has sent a request or a wait on this link,
   bool is_superseded = false;      // or on a later one: then those on this link are late copies [leader-times-out]
   bool holds_name = false;         // of a coordinator: it is the one process of its name that is heard here
   bool has_newer_map = false;      // it is a node that is not registered for that reason [newer-map-refused]

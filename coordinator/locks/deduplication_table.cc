@@ -77,7 +77,7 @@ DeduplicationTable::Found DeduplicationTable::find(Incarnation sender, uint64_t 
 }
 
 void DeduplicationTable::record(Incarnation sender, uint64_t number, uint64_t answered_below, uint64_t index,
-                                LockReply reply) {
+                                LockReply reply, Overflow overflow) {
   ASSERT(sender != 0 && number != 0, "only numbered writes are remembered");
   if (senders_.size() == kSendersMax && !senders_.contains(sender)) forget_oldest_sender();
   Sender& known = senders_[sender];
@@ -85,7 +85,8 @@ void DeduplicationTable::record(Incarnation sender, uint64_t number, uint64_t an
   keep(known, number, std::move(reply));
   forget_below(known, answered_below);
   // The newest answer is kept, however long it is.
-  while (known.answers.size() > 1 && (known.answers.size() > kAnswersMax || known.bytes > kAnswerBytesMax)) {
+  while (overflow == Overflow::drops_oldest && known.answers.size() > 1 &&
+         (known.answers.size() > kAnswersMax || known.bytes > kAnswerBytesMax)) {
     forget_below(known, known.answers.begin()->first + 1);
   }
   while (bytes_ > kAllAnswerBytesMax && bytes_ > known.bytes) forget_oldest(known);
@@ -100,6 +101,16 @@ const std::map<uint64_t, LockReply>& DeduplicationTable::of(Incarnation sender) 
 uint64_t DeduplicationTable::answered_below(Incarnation sender) const {
   const auto known = senders_.find(sender);
   return known == senders_.end() ? 0 : known->second.answered_below;
+}
+
+size_t DeduplicationTable::bytes_of(Incarnation sender, uint64_t first) const {
+  const auto known = senders_.find(sender);
+  if (known == senders_.end()) return 0;
+  const std::map<uint64_t, LockReply>& answers = known->second.answers;
+  if (answers.empty() || first <= answers.begin()->first) return known->second.bytes;
+  size_t bytes = 0;
+  for (auto at = answers.lower_bound(first); at != answers.end(); ++at) bytes += counted_bytes(at->second);
+  return bytes;
 }
 
 void DeduplicationTable::forget_answers(Incarnation sender) {

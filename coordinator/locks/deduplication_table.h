@@ -21,6 +21,7 @@
 
 #include "base/bytes.h"
 #include "base/ids.h"
+#include "base/release.h"
 #include "base/time.h"
 #include "protocol/resp.h"
 #include "protocol/wire/messages.h"
@@ -52,15 +53,25 @@ struct LockReply {
 
 class DeduplicationTable {
  public:
-  static constexpr size_t kSendersMax = 1024;         // the sender that wrote longest ago is forgotten first
-  static constexpr size_t kAnswersMax = 16384;        // of one sender; older ones are then refused, never run again
-  static constexpr size_t kAnswerBytesMax = 1 << 20;  // of one sender
+  static constexpr size_t kSendersMax = 1024;  // the sender that wrote longest ago is forgotten first
+  // The limits of Overflow::drops_oldest, for one sender.
+  static constexpr size_t kAnswersMax = 16384;
+  static constexpr size_t kAnswerBytesMax = 1 << 20;
   static constexpr size_t kAllAnswerBytesMax = size_t{128} << 20;
   static constexpr size_t kAnswerOverheadBytes = 32;  // of one answer in a snapshot, beside its text; counted too
   static constexpr size_t kForgottenPlaces = 4096;
   // In lock time. By then, every write that the sender sent before it was forgotten has been answered or given up
   // (request-timeout-ms) and is not sent again, as at a node (docs/guarantees.md).
   static constexpr Millis kForgottenFor = 600'000;
+
+  // What record() does when one sender has many unconfirmed answers.
+  enum class Overflow {
+    drops_oldest,  // their writes are refused from then on, and never run again
+    keeps_all,     // the leader has limited them before the writes ran; see LockBatcher::has_room_for()
+  };
+  [[nodiscard]] static constexpr Overflow overflow_of_locks(WireVersion version) {
+    return version >= kDeliveryVersion ? Overflow::keeps_all : Overflow::drops_oldest;
+  }
 
   enum class Verdict {
     fresh,    // never seen: run it
@@ -81,11 +92,15 @@ class DeduplicationTable {
   // refused from then on. When there are too many senders, the one that wrote longest ago is forgotten whole: then only
   // retries of its numbers so far are refused. REQUIRES: sender != 0, number != 0, find() says fresh; indices never go
   // back.
-  void record(Incarnation sender, uint64_t number, uint64_t answered_below, uint64_t index, LockReply reply);
+  void record(Incarnation sender, uint64_t number, uint64_t answered_below, uint64_t index, LockReply reply,
+              Overflow overflow = Overflow::drops_oldest);
 
   // The answers to one sender, by number. Valid until the next change.
   [[nodiscard]] const std::map<uint64_t, LockReply>& of(Incarnation sender) const;
   [[nodiscard]] uint64_t answered_below(Incarnation sender) const;
+  // The size of the sender's answers from the number `first` on, with kAnswerOverheadBytes for each. It takes constant
+  // time if that includes all its answers.
+  [[nodiscard]] size_t bytes_of(Incarnation sender, uint64_t first = 0) const;
   // Drops the sender's answers, which are kept elsewhere from now on. Numbers below answered_below() are still refused.
   void forget_answers(Incarnation sender);
 

@@ -55,9 +55,10 @@ struct LeaderRequest {
   RequestTag tag;
   uint8_t db = 0;
   protocol::RespVersion resp = protocol::RespVersion::resp2;
-  bool of_router = false;       // its sender can take it to other places, as ReplyStatus::spans and misplaced ask
-  protocol::UserRef user;       // by whose rights its scripts run; nullptr: they are not limited [scripts-judged]
-  uint64_t users_revision = 0;  // by which it was judged [requests-state-revision]
+  bool of_router = false;          // its sender can take it to other places, as ReplyStatus::spans and misplaced ask
+  bool only_asks_outcome = false;  // it must not run; see protocol::kOutcomeQuery
+  protocol::UserRef user;          // by whose rights its scripts run; nullptr: they are not limited [scripts-judged]
+  uint64_t users_revision = 0;     // by which it was judged [requests-state-revision]
   const protocol::CommandSpec* spec;
   // Of a request that may wait.
   WaiterId waiter = {};

@@ -52,12 +52,25 @@ bool LockBatcher::may_pass(const RequestTag& tag) const {
          tag.number - tag.answered_below < kPassingMax;
 }
 
+bool LockBatcher::has_room_for(const RequestTag& tag, WireVersion version) {
+  if (!tag.numbered() || tag.number <= tag.answered_below) return true;
+  const size_t room = version >= kDeliveryVersion ? kUnconfirmedBytesMax : kUnconfirmedOldBytesMax;
+  const auto kept_from = [&](uint64_t first) {
+    return logged_.bytes_of(tag.sender, first) + unlogged_.bytes_of(tag.sender, first);
+  };
+  AnswerBytes& bytes = answer_bytes_[tag.sender];
+  if (bytes.in_batch + kept_from(0) < room) return true;
+  if (!bytes.unconfirmed) bytes.unconfirmed = kept_from(tag.answered_below);
+  if (bytes.in_batch + *bytes.unconfirmed < room) return true;
+  bytes.unconfirmed.reset();  // the sender will have confirmed more when it comes back
+  return false;
+}
+
 void LockBatcher::note_number(const RequestTag& tag) {
   numbers_.emplace(tag.sender, tag.number);
   const auto [sender, is_new] = answered_below_.try_emplace(tag.sender, 0);
   sender->second = std::max(sender->second, tag.answered_below);
-  if (!is_new) return;
-  for (const auto& [number, answer] : unlogged_.of(tag.sender)) entry_bytes_ += answer.resp.size();
+  if (is_new) entry_bytes_ += unlogged_.bytes_of(tag.sender);
 }
 
 void LockBatcher::add(const LeaderRequest& request, LockResult result) {
@@ -88,6 +101,7 @@ void LockBatcher::add(const LeaderRequest& request, LockResult result) {
       logged.tag = request.tag;
       logged.reply = result.reply;
       note_number(request.tag);
+      answer_bytes_[request.tag.sender].in_batch += logged.reply.size() + DeduplicationTable::kAnswerOverheadBytes;
     }
     entry_bytes_ += kRequestOverheadBytes + bytes_of(logged.effect) + logged.reply.size();
     has_changes_ = has_changes_ || has_changed;
@@ -136,7 +150,8 @@ std::vector<PendingAnswer> LockBatcher::end_unlogged() {
   for (LockBatch::Request& request : requests_) {
     const RequestTag& tag = request.tag;
     if (unlogged_.find(tag.sender, tag.number, protocol::Sent::once).verdict != Verdict::fresh) continue;
-    unlogged_.record(tag.sender, tag.number, tag.answered_below, unlogged_batches_, {std::move(request.reply)});
+    unlogged_.record(tag.sender, tag.number, tag.answered_below, unlogged_batches_, {std::move(request.reply)},
+                     DeduplicationTable::Overflow::keeps_all);
   }
   return abandon();
 }
@@ -144,6 +159,7 @@ std::vector<PendingAnswer> LockBatcher::end_unlogged() {
 std::vector<PendingAnswer> LockBatcher::abandon() {
   requests_.clear();
   numbers_.clear();
+  answer_bytes_.clear();
   answered_below_.clear();
   entry_bytes_ = reply_bytes_ = 0;
   has_changes_ = false;

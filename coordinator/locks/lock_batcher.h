@@ -35,6 +35,11 @@ class LockBatcher {
  public:
   // A batch takes no more requests when its entry has so many bytes.
   static constexpr size_t kEntryBytes = size_t{1} << 20;
+  // The room for the unconfirmed answers to one sender, as DeduplicationTable::bytes_of() counts them. Two answers may
+  // exceed it: the one that fills it, and that of the sender's oldest write.
+  static constexpr size_t kUnconfirmedBytesMax = size_t{2} << 20;
+  // The same before kDeliveryVersion, when the replicated table still drops answers by itself.
+  static constexpr size_t kUnconfirmedOldBytesMax = DeduplicationTable::kAnswerBytesMax / 8 * 3;
 
   explicit LockBatcher(const DeduplicationTable& logged) : logged_(logged) {}
 
@@ -47,6 +52,9 @@ class LockBatcher {
   static constexpr size_t kPassingReplyBytesMax = 64;  // of a numbered request
   // If the request has run before, it adds the answer of that time and returns true.
   [[nodiscard]] bool add_if_repeated(const LeaderRequest& request);
+  // Whether the answer to a write that has not run yet could be kept until its sender confirms it [run-once]. There is
+  // always room for a sender's oldest write, because the sender can confirm nothing until that one is answered.
+  [[nodiscard]] bool has_room_for(const RequestTag& tag, WireVersion version);
   // A result that ends in a conflict or in a line adds only its effect.
   void add(const LeaderRequest& request, LockResult result);
   void add(PendingAnswer answer);
@@ -54,10 +62,11 @@ class LockBatcher {
   [[nodiscard]] bool empty() const { return answers_.empty(); }
   [[nodiscard]] protocol::ReplyStatus last_status() const { return answers_.back().status; }  // REQUIRES: !empty()
   [[nodiscard]] bool is_full() const { return entry_bytes_ >= kEntryBytes; }
-  [[nodiscard]] bool has_changes() const { return has_changes_; }
+  // A full batch gets an entry even without changes, so that the unlogged answers to a sender always fit into one.
+  [[nodiscard]] bool needs_entry() const { return has_changes_ || is_full(); }
   [[nodiscard]] size_t reply_bytes() const { return reply_bytes_; }
 
-  // It is needed when the batch has_changes(), and allowed otherwise.
+  // It is allowed even if needs_entry() is false.
   [[nodiscard]] LockBatch entry(Millis time);
   // One of these three ends the batch: its entry was proposed, it needs none, or the log has refused the entry.
   [[nodiscard]] std::vector<PendingAnswer> end_logged();
@@ -65,6 +74,12 @@ class LockBatcher {
   [[nodiscard]] std::vector<PendingAnswer> abandon();
 
  private:
+  // The size of the answers to one sender.
+  struct AnswerBytes {
+    size_t in_batch = 0;
+    std::optional<size_t> unconfirmed;  // in both tables; it is counted only near the limit
+  };
+
   void note_number(const RequestTag& tag);
 
   const DeduplicationTable& logged_;
@@ -76,6 +91,7 @@ class LockBatcher {
   std::vector<PendingAnswer> answers_;
   boost::unordered_flat_set<std::pair<Incarnation, uint64_t>> numbers_;
   std::map<Incarnation, uint64_t> answered_below_;  // by sender
+  std::map<Incarnation, AnswerBytes> answer_bytes_;
   size_t entry_bytes_ = 0;
   size_t reply_bytes_ = 0;
   bool has_changes_ = false;

@@ -205,7 +205,7 @@ void LockService::end_turn() {
   const bool has_expired = context_.space.earliest_deadline() <= time();
   run_batch();
   const bool has_answers = !batcher_.empty();
-  if (batcher_.has_changes() || participant_.has_entries() || (has_expired && has_answers) ||
+  if (batcher_.needs_entry() || participant_.has_entries() || (has_expired && has_answers) ||
       context_.now.mono >= next_time_entry()) {
     propose();
   } else if (has_answers) {
@@ -236,6 +236,7 @@ void LockService::run_batch() {
       const Origin& origin = at->request.origin;
       if (at->request.spec->id == CommandId::lock_flush) pass.halted.emplace(origin.link, origin.ticket.client);
       if (batcher_.has_copy_of(at->request.tag)) context_.has_news = true;  // the next batch knows its answer
+      if (!context_.lasting_pins.empty() && at->request.client != 0) pass.delayed.insert(at->request.client_key());
       pass.has_skipped = true;
       ++at;
     }
@@ -257,10 +258,22 @@ bool LockService::must_wait(const Queued& queued, const Pass& pass) const {
   if (request.spec->id == CommandId::lock_flush) {
     return pass.has_skipped || context_.space.oldest_part() != 0 || !context_.reserved.empty();
   }
-  if (context_.ignores_pins(request)) return false;
+  if (context_.ignores_pins(request)) return pass.delayed.contains(request.client_key());  // [client-order]
   if (!request.is_transaction() && request.command().walks()) return pass.has_skipped;
   return std::ranges::any_of(
       queued.key_hashes, [this](uint64_t hash) { return context_.is_claimed(hash) || context_.wanted.contains(hash); });
+}
+
+bool LockService::sends_back(LeaderRequest& request) {
+  if (request.only_asks_outcome) {
+    // The answer waits for a majority, because a newer leader may have run the write [run-once].
+    batcher_.add({request.origin, request.resp, ReplyStatus::misplaced});
+    return true;
+  }
+  if (request.gives_back == 0 && context_.host.stops_revoked(request)) return true;
+  if (batcher_.has_room_for(request.tag, context_.host.version().current())) return false;
+  context_.host.answer(request.origin, ReplyStatus::bounced, {});
+  return true;
 }
 
 bool LockService::run(Queue::iterator at, Pass& pass) {
@@ -271,7 +284,7 @@ bool LockService::run(Queue::iterator at, Pass& pass) {
     if (batcher_.last_status() == ReplyStatus::spans) bounce_later_on_link(at);
     return true;
   }
-  if (request.gives_back == 0 && context_.host.stops_revoked(request)) {
+  if (sends_back(request)) {
     bounce_later_on_link(at);
     return true;
   }

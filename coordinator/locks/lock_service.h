@@ -107,6 +107,7 @@ class LockService {
     LockRunner runner;
     bool has_skipped = false;                                    // a request stays in the queue
     std::set<std::pair<ConnId, session::ClientId>> halted = {};  // origins whose LOCK FLUSH does
+    std::set<ClientKey> delayed = {};                            // clients whose requests stay, while a pin lasts
     bool has_flushed = false;
     bool is_early = false;  // a request that changes something stays in the queue
 
@@ -124,6 +125,8 @@ class LockService {
   [[nodiscard]] bool must_wait(const Queued& queued, const Pass& pass) const;
   // Returns false if the request has to stay in the queue.
   [[nodiscard]] bool run(Queue::iterator at, Pass& pass);
+  // Returns true if the request, which has not run before, goes back to its sender instead of running.
+  [[nodiscard]] bool sends_back(LeaderRequest& request);
   void serve_lines(Pass& pass);
   void add_to_batch(const LeaderRequest& request, LockResult result);
   void propose();

@@ -14,9 +14,11 @@ namespace {
 
 using protocol::CommandId;
 
-void record_once(DeduplicationTable& answers, uint64_t index, const RequestTag& tag, LockReply reply) {
+void record_once(DeduplicationTable& answers, uint64_t index, const RequestTag& tag, LockReply reply,
+                 WireVersion version) {
   if (answers.find(tag.sender, tag.number, protocol::Sent::once).verdict == DeduplicationTable::Verdict::fresh) {
-    answers.record(tag.sender, tag.number, tag.answered_below, index, std::move(reply));
+    answers.record(tag.sender, tag.number, tag.answered_below, index, std::move(reply),
+                   DeduplicationTable::overflow_of_locks(version));
   }
 }
 
@@ -71,12 +73,13 @@ std::string LockSpace::refuse_more(uint64_t locks, uint64_t bytes, uint64_t lock
 // ---- entries
 
 Result<AppliedBatch> LockSpace::apply(uint64_t index, const LockBatch& batch, uint64_t lock_count_max,
-                                      DeduplicationTable& answers) {
+                                      DeduplicationTable& answers, WireVersion version) {
   now_ = time_ = std::max(time_, batch.time);
   answers.advance(time_);
   for (const LockBatch::Unlogged& of : batch.unlogged) {
     for (const auto& [number, reply] : of.answers) {
-      if (of.sender != 0 && number != 0) record_once(answers, index, {of.sender, number, of.answered_below}, {reply});
+      if (of.sender == 0 || number == 0) continue;
+      record_once(answers, index, {of.sender, number, of.answered_below}, {reply}, version);
     }
     answers.note_forgotten(of.sender, of.forgotten_below);
   }
@@ -86,7 +89,8 @@ Result<AppliedBatch> LockSpace::apply(uint64_t index, const LockBatch& batch, ui
     AppliedBatch::Request& result = applied.requests.emplace_back();
     if (Status fits = apply(request, result); !fits.ok()) return fits;
     if (!request.tag.numbered()) continue;
-    record_once(answers, index, request.tag, result.reply == LockReply() ? LockReply{request.reply} : result.reply);
+    record_once(answers, index, request.tag, result.reply == LockReply() ? LockReply{request.reply} : result.reply,
+                version);
   }
   for (const auto& [id, changes] : batch.parts) applied.parts_kept.push_back(keep_part(id, changes, lock_count_max));
   for (const auto& [id, committed] : batch.outcomes) {

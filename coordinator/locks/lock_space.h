@@ -71,7 +71,7 @@ class LockSpace {
 
   // Applies an entry, and records the answers to its numbered requests. The error says that it does not fit the state.
   [[nodiscard]] Result<AppliedBatch> apply(uint64_t index, const LockBatch& batch, uint64_t lock_count_max,
-                                           DeduplicationTable& answers);
+                                           DeduplicationTable& answers, WireVersion version);
   // Continues with the tokens of the generation after that of `above`, unless the next token is greater already.
   // Returns whether that has changed anything. REQUIRES: above <= kRaisedTokenMax.
   bool raise_tokens(uint64_t above) {

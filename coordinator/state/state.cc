@@ -108,7 +108,7 @@ Result<Applied> State::apply(uint64_t index, std::string_view entry) {
 }
 
 bool State::run(uint64_t index, const LockBatchEntry& entry, Applied& applied) {
-  Result<AppliedBatch> batch = locks_.apply(index, entry, ring_.settings().lock_count_max, answers_);
+  Result<AppliedBatch> batch = locks_.apply(index, entry, ring_.settings().lock_count_max, answers_, wire_version_);
   if (batch.ok()) applied.locks = *std::move(batch);
   return applied.locks.has_value();
 }

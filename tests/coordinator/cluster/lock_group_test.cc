@@ -40,6 +40,8 @@ class FrameClient final : public Process {
     world.start(host);
     return *dynamic_cast<FrameClient*>(world.process(host));
   }
+  // Makes this another link of the same process. REQUIRES: its handshake has not begun.
+  void share_identity(const FrameClient& other) { identity_ = other.identity_; }
   [[nodiscard]] bool up() const { return link_.up(); }
   // Returns the id that its reply has.
   uint64_t send(std::string_view line, uint64_t number, uint32_t attempt, uint16_t flags = 0) {
@@ -331,6 +333,23 @@ TEST_CASE("Locks in a group: a late copy of a write that an earlier leader has r
   REQUIRE(group.ask("EXISTS lock:a") == ":0\r\n");
   const uint64_t waited_for = link.send("SET lock:a me NX", 1, 1);
   REQUIRE(group.within(kMicrosPerSecond, [&] { return link.reply(waited_for) == "0 +OK\r\n"; }));
+}
+
+TEST_CASE("Coordinator: a write that was reported as not run does not run from an earlier link", "[run-once]") {
+  Group group({.coordinators = 1});
+  group.start_coordinators();
+  REQUIRE(group.has_leader());
+  FrameClient& earlier = FrameClient::connect(group.world, 7301);
+  REQUIRE(group.within(kMicrosPerSecond, [&] { return earlier.up(); }));
+  FrameClient& link = FrameClient::connect(group.world, 7301);
+  link.share_identity(earlier);
+  REQUIRE(group.within(kMicrosPerSecond, [&] { return link.up(); }));
+  earlier.term = link.term = group.leader()->replica()->term();
+  const uint64_t query = link.send("SET lock:a me", 1, 1, protocol::kOutcomeQuery);
+  REQUIRE(group.within(kMicrosPerSecond, [&] { return link.reply(query) == "6 "; }));  // misplaced
+  earlier.send("SET lock:a me", 1, 0);
+  group.pass(kMicrosPerSecond);
+  REQUIRE(group.ask("EXISTS lock:a") == ":0\r\n");
 }
 
 TEST_CASE("Coordinator: a table that does not arrive is sent again less and less often, and at once on another link") {

@@ -119,8 +119,7 @@ TEST_CASE("LockService: a late copy of a write that was called answered is refus
   REQUIRE(f.locks().find(0, "lock:a") == nullptr);
 }
 
-TEST_CASE("LockService: answers that are too much to be noted are refused by the next leader, not run again",
-          "[run-once]") {
+TEST_CASE("LockService: long answers to writes that changed nothing get an entry of their own", "[run-once]") {
   LockFixture f;
   const std::string big(60'000, 'x');
   f.run(concat("SET lock:a ", big));
@@ -129,13 +128,87 @@ TEST_CASE("LockService: answers that are too much to be noted are refused by the
   for (uint64_t i = 0; i < polls; ++i) f.submit("SET lock:a me NX GET", 2 + i);
   f.settle();
   REQUIRE(f.answers.size() == 2 + polls);
+  REQUIRE(f.log.size() == 2);
   f.run("DEL lock:a", 2 + polls);
   f.run("SET lock:a me NX", 3 + polls);
   f.change_leader();
-  const uint64_t forgotten = f.submit("LOCK RELEASE lock:a me", 1);
-  f.settle();
-  REQUIRE(f.reply(forgotten) == "expired");
+  REQUIRE(f.run("LOCK RELEASE lock:a me", 1) == ":0\r\n");
   REQUIRE(f.locks().is_held_by(0, "lock:a", "me"));
+}
+
+// Sends the writes with the numbers from `first` to `last` at once. Returns the replies before the first bounce.
+std::vector<std::string> replies_until_bounce(LockFixture& f, std::string_view line, uint64_t first, uint64_t last) {
+  uint64_t id = f.requests + 1;
+  for (uint64_t number = first; number <= last; ++number) f.submit(line, number, first);
+  f.settle();
+  std::vector<std::string> replies;
+  for (; id <= f.requests && f.reply(id) != "bounced"; ++id) replies.push_back(f.reply(id));
+  while (id <= f.requests && f.reply(id) == "bounced") ++id;
+  REQUIRE(id > f.requests);  // nothing overtakes a bounced write
+  return replies;
+}
+
+TEST_CASE("LockService: writes are bounced while the room for unconfirmed answers is full", "[run-once]") {
+  LockFixture f(GENERATE(kGroupsVersion, kDeliveryVersion));
+  const auto [line, count] = GENERATE(table<std::string, uint64_t>(
+      {{"EVAL return{redis.call('INCR',KEYS[1]),redis.call('GET',KEYS[2])} 2 lock:n lock:big", 40},
+       {"SET lock:big me NX GET", 40},
+       {"INCR lock:n", 60'000}}));
+  CAPTURE(f.version().current(), line);
+  f.run(concat("SET lock:big ", std::string(kLockValueBytesMax, 'x')));
+  for (uint64_t first = 1; first <= count;) {
+    f.sent = Sent::once;
+    const std::vector<std::string> replies = replies_until_bounce(f, line, first, count);
+    REQUIRE(replies.size() > 1);  // confirmed answers take no room
+    REQUIRE(replies.size() < count);
+    f.change_leader();
+    f.sent = Sent::again;
+    REQUIRE((replies_until_bounce(f, line, first, first + replies.size() - 1) == replies));
+    first += replies.size();
+  }
+  if (!line.starts_with("SET")) CHECK(parsed(f.run("GET lock:n")).text == concat(count));
+}
+
+TEST_CASE("LockService: a full room stops neither the oldest write of its sender nor other senders", "[run-once]") {
+  LockFixture f;
+  constexpr std::string_view kLong = "EVAL return{redis.call('INCR',KEYS[1]),string.rep('x',1000000)} 1 lock:n";
+  const auto count_in_reply = [&](uint64_t number) { return f.await(f.submit(kLong, number, 1)).substr(0, 8); };
+  for (const uint64_t number : {2, 3, 4}) count_in_reply(number);
+  CHECK(count_in_reply(5) == "bounced");
+  CHECK(count_in_reply(1) == "*2\r\n:4\r\n");
+  f.change_leader();
+  CHECK(count_in_reply(1) == "*2\r\n:4\r\n");
+  CHECK(count_in_reply(2) == "*2\r\n:1\r\n");
+  f.sender = 88;
+  CHECK(count_in_reply(5) == "*2\r\n:5\r\n");
+}
+
+TEST_CASE("State.apply: the cluster version decides whether unconfirmed answers on locks are dropped",
+          "[run-once][deterministic-apply]") {
+  const WireVersion version = GENERATE(kGroupsVersion, kDeliveryVersion);
+  LockFixture f(version);
+  LockBatch batch;
+  const std::string reply(DeduplicationTable::kAnswerBytesMax / 2, 'x');
+  for (const uint64_t number : {1, 2}) batch.requests.push_back({{f.sender, number, 1}, 0, {}, {}, reply});
+  f.apply(encode_entry(LockBatchEntry{std::move(batch)}, version));
+  CHECK(f.state.answers().of(f.sender).contains(1) == (version == kDeliveryVersion));
+}
+
+TEST_CASE("LockService: a write that only asks for its outcome never runs", "[run-once][client-order]") {
+  LockFixture f;
+  f.run("INCR lock:n", 1);
+  f.change_leader();
+  f.sent = Sent::again;
+  f.only_asks_outcome = true;
+  const uint64_t has_run = f.submit("INCR lock:n", 1), has_not_run = f.submit("INCR lock:n", 2);
+  f.only_asks_outcome = false;
+  const uint64_t later = f.submit("INCR lock:n", 3);
+  f.turn();
+  CHECK(f.reply(has_not_run) == "none");  // a newer leader may have run it
+  CHECK(f.await(has_not_run) == "misplaced");
+  CHECK(f.reply(has_run) == ":1\r\n");
+  CHECK(f.reply(later) == "bounced");
+  CHECK(f.run("GET lock:n") == "$1\r\n1\r\n");
 }
 
 TEST_CASE("LockService: of more senders than are noted, the answers that are forgotten are refused by every leader",

@@ -39,8 +39,8 @@ std::string read_testdata(std::string_view name) {
   return {std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};
 }
 
-LockFixture::LockFixture() {
-  apply(encode_entry(found_entry()));
+LockFixture::LockFixture(WireVersion wire_version) : cluster_version({}, wire_version) {
+  apply(encode_entry(found_entry(), wire_version));
   lock_names.prefixes = state.ring().lock_prefixes();
   lead(1000);
 }
@@ -58,6 +58,7 @@ uint64_t LockFixture::take_in(LeaderRequest request, uint64_t number, uint64_t a
   request.client = client;
   request.address = address;
   request.of_router = of_router;
+  request.only_asks_outcome = only_asks_outcome;
   request.db = db;
   request.resp = resp;
   request.user = user;
@@ -175,7 +176,7 @@ uint64_t LockFixture::token(std::string_view key) const {
 Result<uint64_t> LockFixture::propose(LockBatch batch) {
   if (in_flight) FAIL("a second entry is proposed while one is in flight");
   if (refusal) return Status(*refusal, "not now");
-  log.push_back(encode_entry(LockBatchEntry{std::move(batch)}));
+  log.push_back(encode_entry(LockBatchEntry{std::move(batch)}, version().current()));
   in_flight = true;
   return index + 1;
 }

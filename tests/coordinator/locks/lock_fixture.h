@@ -44,7 +44,8 @@ inline constexpr std::string_view kNil = "$-1\r\n";
 inline constexpr std::string_view kOk = "+OK\r\n";
 
 struct LockFixture : LockHost {
-  LockFixture();
+  LockFixture() : LockFixture(kWireVersion) {}
+  explicit LockFixture(WireVersion wire_version);
 
   // ---- requests. Each returns the id of its answer. It runs when a turn ends.
 
@@ -94,7 +95,7 @@ struct LockFixture : LockHost {
   [[nodiscard]] uint64_t token(std::string_view key) const;  // 0: the lock is free
 
   // ---- LockHost
-  [[nodiscard]] const ClusterVersion& version() const override { return kOwnVersion; }
+  [[nodiscard]] const ClusterVersion& version() const override { return cluster_version; }
 
   Result<uint64_t> propose(LockBatch batch) override;
   const engine::Catalogue& scripts() const override { return state.scripts().catalogue(); }
@@ -118,11 +119,13 @@ struct LockFixture : LockHost {
   Incarnation sender = 77;
   protocol::Sent sent = protocol::Sent::once;
   bool of_router = false;
+  bool only_asks_outcome = false;
   uint8_t db = 0;
   protocol::RespVersion resp = protocol::RespVersion::resp2;
   protocol::UserRef user;
   uint64_t users_revision = 0;
   // Of the world around the service.
+  ClusterVersion cluster_version;
   uint64_t revoked_at = 0;
   std::optional<ErrorCode> refusal;  // with which the log refuses entries
   std::set<ConnId> silent;

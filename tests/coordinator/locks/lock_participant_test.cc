@@ -603,6 +603,25 @@ TEST_CASE("Locks in a transaction: LIST and INFO answer when a pin lasts, and al
   CHECK(f.service->lasting_pins().empty());
 }
 
+TEST_CASE("Locks in a transaction: LIST and INFO do not overtake their own client", "[pins-shown][client-order]") {
+  Spanning f;
+  f.run("SET lock:a me");
+  f.prepare(1, {"EXISTS lock:a"});
+  f.settle();
+  const std::string_view line = GENERATE("LOCK LIST", "LOCK INFO lock:a");
+  f.of_router = true;
+  f.client = 1;
+  const uint64_t script = f.submit("EVAL return(redis.call('get','k')) 1 lock:a", 1), own = f.submit(line);
+  f.client = 2;
+  const uint64_t other = f.submit(line);
+  f.pass(100);
+  f.pass(LockParticipant::kPinLasts / kMicrosPerMilli);
+  CHECK(f.reply(other).starts_with('*'));
+  f.end(1, true);
+  CHECK(f.await(script) == "spans");
+  CHECK(f.reply(own) == "bounced");
+}
+
 TEST_CASE("Locks in a transaction: INFO counts the holders of a pinned shared lock that was renamed", "[pins-shown]") {
   Spanning f;
   f.run("LOCK ACQUIRE lock:b me TTL 5000 SHARED");
