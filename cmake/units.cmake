@@ -36,8 +36,8 @@ chainring_unit(warm coordinator/ring coordinator/health coordinator/group coordi
 chainring_unit(cold coordinator/status coordinator/requests)
 chainring_unit(cold coordinator/report)
 
-chainring_unit(hot router router/export router/flow router/operation router/peer router/route router/script
-  router/sentinel router/transaction router/waiting)
+chainring_unit(hot router router/export router/flow router/operation router/order router/peer router/route
+  router/script router/sentinel router/transaction router/waiting)
 
 chainring_unit(cold console)
 chainring_unit(cold server server/dashboard server/host server/parent)
@@ -64,7 +64,7 @@ chainring_unit(test tests/node/store tests/node/disk tests/node/execution tests/
 chainring_unit(test tests/node/serve tests/node/keys tests/node/transaction)
 chainring_unit(test tests/coordinator/state tests/coordinator/group tests/coordinator/requests tests/coordinator/status)
 chainring_unit(test tests/router/operation tests/router/export tests/router/peer tests/router/route
-  tests/router/sentinel tests/router/transaction tests/router/waiting)
+  tests/router/sentinel tests/router/order tests/router/waiting)
 chainring_unit(test tests/coordinator/ring tests/coordinator/health tests/coordinator/locks)
 chainring_unit(test tests/server/config tests/server/dashboard tests/server/host tests/server/parent)
 chainring_unit(test tests/supervisor tests/supervisor/up tests/supervisor/workers)

@@ -92,16 +92,8 @@ void Requests::settings_changed() {
 }
 
 void Requests::start_operations() {
-  std::erase_if(scripts_again_,
-                [this](const auto& script) { return !clients_.is_held(script.first, session::HoldReason::execution); });
-  if (!detours_.empty()) {
-    detours_.send([this](Dispatcher::Submission request) {
-      request.deadline = deadline();
-      send_again(request);
-    });
-  }
-  operations_.start_waiting();
-  if (!rounds_.empty()) rounds_.send(now_.mono, deadline());
+  if (!lines_.empty()) lines_.send();
+  if (outages_.any()) outages_.tick();
 }
 
 // No cluster map is applied within a batch, so these places hold until the requests are sent.
@@ -118,7 +110,8 @@ void Requests::start_operations() {
 
 [[gnu::flatten]] void Requests::request(const session::ClientRequest& request) {
   backpressure_.throttle(request.ticket.client, [&] {
-    if (!request.is_placed || request.tracks || !request.guard.empty() || rounds_.has(request.ticket.client))
+    if (!request.is_placed || request.tracks || !request.guard.empty() ||
+        lines_.has_transactions(request.ticket.client) || outages_.any())
       return start(request, deadline());
     if (protocol::may_write(*request.command)) request.written->add(request.slot);
     forward(request, request.slot, request.bytes, deadline());
@@ -145,6 +138,10 @@ void Requests::start_operations() {
     return setting->stays_here() ? operations_.begin(std::move(setting)) : operations_.begin_alone(std::move(setting));
   }
   route(command, request.args, placing(), plan_);
+  if (outages_.is_failing(request.ticket.client) && is_new(request) && plan_.kind != Plan::Kind::refused &&
+      plan_.kind != Plan::Kind::info && !session::LockWaits::takes(request) &&
+      fails_now(request.ticket, plan_.places(), deadline))
+    return;
   if (dispatcher_.joint_reads().has_snapshots(request.ticket.client)) return start_spanning(request, deadline);
   if (is_new(request) && protocol::may_write(command)) note_places(plan_, *request.written);
   if (plan_.kind == Plan::Kind::split) make_atomic(request);
@@ -164,10 +161,11 @@ void Requests::start_operations() {
                                           request.names_client ? request.ticket.client : 0});
   }
   if (request.blocks && can_wait(plan_, command)) return begin_alone<Blocking>(request, deadline, plan_, waiting_keys_);
-  if (is_new(request) && rounds_.has(request.ticket.client) && plan_.kind != Plan::Kind::spans &&
+  if (is_new(request) && lines_.has_transactions(request.ticket.client) && plan_.kind != Plan::Kind::spans &&
       !protocol::runs_script(command)) {
-    return rounds_.add({first_slot_of(plan_), request.db, flags_of(request), request.bytes, {request.ticket}, deadline},
-                       &command);
+    return lines_.add({Needs::earlier_sent,
+                       {first_slot_of(plan_), request.db, flags_of(request), request.bytes, {request.ticket}, deadline},
+                       &command});
   }
   switch (plan_.kind) {
     case Plan::Kind::one_place:
@@ -186,6 +184,38 @@ void Requests::start_operations() {
     case Plan::Kind::refused:
       return clients_.complete(request.ticket, protocol::error_reply(plan_.refusal));
   }
+}
+
+// [pipeline-fails-together]. If a new request of a failing client needs a place that is down, its deadline counts from
+// its arrival. Returns true if that deadline has passed, and the request has got its error.
+bool Requests::fails_now(session::Ticket ticket, std::span<const Place> places, Micros& deadline) {
+  if (!outages_.is_down(places)) return false;
+  deadline = outages_.arrival_deadline(ticket.client);
+  if (deadline > now_.mono) return false;
+  fail({ticket});
+  return true;
+}
+
+void Requests::fail(const Recipient& to) {
+  answered(to, Ending::not_run, protocol::error_reply(protocol::errors::kClusterDown));
+}
+
+std::vector<Place> Requests::places_of(const Dispatcher::Submission& request) {
+  std::vector<Place> places = {request.place};
+  const auto add_planned = [&] { std::ranges::copy(plan_.places(), std::back_inserter(places)); };
+  if ((request.flags & protocol::kRequestTransaction) == 0) {
+    route_again(request.bytes);
+    add_planned();
+    return places;
+  }
+  const Result<protocol::Transaction> parsed = protocol::parse_transaction(request.bytes, request.db);
+  if (!parsed.ok()) return places;
+  for (const protocol::QueuedCommand& queued : parsed->commands) {
+    plan_.keys.clear();
+    route(*queued.spec, queued.args, placing(), plan_);
+    if (!plan_.keys.empty()) add_planned();
+  }
+  return places;
 }
 
 // [split-commands]. Until an upgrade is finished, nobody could list MSET, and its transactions would not join.
@@ -210,7 +240,9 @@ void Requests::start_at_one_place(const session::ClientRequest& request, Micros 
     const Way way = plan_.keys.empty() ? Way::trial : spanning_scripts_.take_way(request.args[1], place);
     if (way == Way::spanning) return start_spanning(request, deadline);
     bytes = eval_texts_.with_text(request, place);
-    if (way == Way::trial) {
+    // The coordinators run a script that names a lock, and its data has no place in the order of its slot meanwhile.
+    const bool names_other_place = std::ranges::any_of(plan_.keys, [&](const auto& key) { return key.place != place; });
+    if (way == Way::trial || names_other_place) {
       return begin_alone<TrialRun>(request, deadline, place, flags_of(request), bytes, spanning_scripts_);
     }
   }
@@ -247,7 +279,7 @@ void Requests::submit_guarded(std::string_view guard_name, Dispatcher::Submissio
   if ((request.flags & protocol::kRequestTracks) != 0) clients_.tracking().distrust(request.to.ticket);
   const std::string payload = GuardedWrite::with_guard(guard, request.bytes);
   request.bytes = eval_texts_.with_texts(payload, request.db, std::nullopt);
-  request.flags = spanning_flags(request.flags);
+  request.flags = lone_spanning_flags(request);
   submit_alone<GuardedWrite>(request);
 }
 
@@ -262,17 +294,16 @@ void Requests::submit_guarded(std::string_view guard_name, Dispatcher::Submissio
 }
 
 void Requests::answered(const Recipient& to, Ending ending, std::string_view reply) {
+  if (ending != Ending::replied || !lines_.empty()) [[unlikely]]
+    outages_.note_reply(to.ticket.client, reply);
   if (to.operation == nullptr) return clients_.complete(to.ticket, reply);
-  if (to.operation == &rounds_) return rounds_.answered(to, ending, reply);
+  if (lines_.is_in_round(to)) return lines_.answered(to, ending, reply);
   auto& operation = static_cast<Operation&>(*to.operation);
   operation.end_leg(to.leg, ending, reply, now_.mono);
   operations_.retire_if_finished(operation);
 }
 
-[[gnu::noinline]] void Requests::extend_deadline(Outstanding& request) {
-  dispatcher_.wait_on(request, deadline());
-  operations_.extend_waiting(request.to.ticket.client, deadline());
-}
+[[gnu::noinline]] void Requests::extend_deadline(Outstanding& request) { dispatcher_.wait_on(request, deadline()); }
 
 // For commands without keys: the first slot whose head is linked.
 Place Requests::served_slot() const {
@@ -295,6 +326,7 @@ void Requests::transaction(const session::ClientTransaction& transaction) {
   if (transaction.spans) flags = spanning_flags(flags);
   Dispatcher::Submission request{transaction.place,   transaction.db,       flags,
                                  transaction.payload, {transaction.ticket}, deadline()};
+  if (outages_.is_failing(client) && fails_now(transaction.ticket, places_of(request), request.deadline)) return;
   if (transaction.names_client) request.client = client;
   if (transaction.writes) request.rank = session::Rank::transaction;
   if (!transaction.guard.empty() && transaction.writes && (is_slot(transaction.place) || transaction.runs_scripts)) {
@@ -312,10 +344,15 @@ void Requests::transaction(const session::ClientTransaction& transaction) {
     if (!is_slot(request.place)) request.place = served_slot();
     return submit_spanning(request, nullptr);
   }
-  if (rounds_.has(client)) return rounds_.add(request, nullptr);
+  if (lines_.has_transactions(client)) return lines_.add({Needs::earlier_sent, request});
   request.alone = transaction.runs_scripts && transaction.alone;  // scripts may use keys of other slots
   backpressure_.throttle(
       client, [&] { transaction.runs_scripts ? submit_alone(request) : dispatcher_.submit(request, now_.mono); });
+}
+
+uint16_t Requests::lone_spanning_flags(const Dispatcher::Submission& request) const {
+  const session::ClientId client = request.to.ticket.client;
+  return spanning_flags(request.flags) | outages_.flags_for(client, outages_.arrival_deadline(client));
 }
 
 // It is sent when all earlier requests of its client have been answered.
@@ -323,7 +360,10 @@ template <class Kind>
 void Requests::submit_alone(const Dispatcher::Submission& request) {
   const protocol::RespVersion resp = protocol::resp_of(request.flags);
   const session::ClientRequest origin{request.to.ticket, nullptr, {}, {}, request.db, resp, now_.mono, request.alone};
-  begin_alone<Kind>(origin, request.deadline, request.place, request.flags, request.bytes, request.client);
+  auto operation =
+      operations_.make<Kind>(origin, request.deadline, request.place, request.flags, request.bytes, request.client);
+  if (!request.alone) operation->places = {request.place};
+  lines_.run_alone(std::move(operation));
 }
 
 void Requests::start_spanning(const session::ClientRequest& request, Micros deadline) {
@@ -344,12 +384,7 @@ void Requests::submit_spanning(Dispatcher::Submission request, const protocol::C
   if (try_snapshot(request, placing(), dispatcher_, clients_, now_.mono)) return;
   if (TrackedRead::try_begin(operations_, clients_, placing(), request)) return;
   request.place = contended_keys_.choose_home(request.bytes, placing(), request.place);
-  rounds_.add(request, command);
-}
-
-void Requests::run_as_transaction(const Dispatcher::Submission& request) {
-  const bool is_command = (request.flags & protocol::kRequestSingle) != 0;
-  submit_spanning(request, is_command ? &parse_again(only_command_of(request.bytes)) : nullptr);
+  lines_.add({Needs::round, request, command});
 }
 
 // A request follows if it can wait in its client's queue, or if it changes only the connection. A script in one slot
@@ -358,7 +393,7 @@ bool Requests::may_follow(const session::Client& client, const session::ParsedRe
   using Id = protocol::CommandId;
   const protocol::CommandSpec& command = *request.command;
   const session::Transaction& queued = client.transaction;
-  if (!rounds_.has_room(client.id) || client.options.guarded || clients_.tracking().tracks(client.id)) return false;
+  if (!lines_.has_room(client.id) || client.options.guarded || clients_.tracking().tracks(client.id)) return false;
   if (command.id == Id::exec) {
     return is_slot(queued.place().value_or(kLockPlace)) && queued.next_wide().empty() &&
            (queued.spans() || !queued.runs_scripts());
@@ -393,7 +428,7 @@ bool Requests::send_ordinary(const Dispatcher::Submission& request, bool must_sp
     }
   } else if ((request.flags & protocol::kRequestTransaction) != 0) {
     const bool is_in_place = !is_misplaced(request.place, request.flags, request.bytes);
-    is_in_place ? dispatcher_.submit(request, now_.mono) : detours_.add(request);
+    is_in_place ? dispatcher_.submit(request, now_.mono) : lines_.add({Needs::earlier_answered, request});
     return is_in_place;
   }
   const protocol::CommandSpec& command = route_again(request.bytes);
@@ -418,41 +453,6 @@ Place Requests::home_for(Place place) const {
 }
 
 // ---- requests that begin again
-
-// The script's earlier attempt has left nothing behind. It begins again when all before it have been answered.
-void Requests::span(const Dispatcher::Submission& request) {
-  if ((request.flags & protocol::kRequestTracks) != 0) clients_.tracking().distrust(request.to.ticket);
-  const bool transaction = (request.flags & protocol::kRequestTransaction) != 0;
-  const uint16_t flags = spanning_flags(request.flags | (transaction ? 0 : uint16_t{protocol::kRequestSingle}));
-  const std::string payload = transaction ? std::string(request.bytes) : single_transaction(request.bytes);
-  plan_.keys.clear();
-  if (!transaction) {
-    const protocol::CommandSpec& command = route_again(request.bytes);
-    if (protocol::runs_script(command)) spanning_scripts_.note_run(command, parser_.args()[1], request.place, true);
-  }
-  const std::string whole(eval_texts_.with_texts(payload, request.db, std::nullopt));
-  Dispatcher::Submission again = request;
-  again.place = home_for(request.place);
-  again.flags = flags;
-  again.bytes = whole;
-  if (request.to.operation != nullptr) {  // it runs alone already
-    if (request.to.operation != &rounds_) static_cast<Operation*>(request.to.operation)->has_spanned = true;
-    return dispatcher_.submit(again, now_.mono);
-  }
-  scripts_again_.try_emplace(request.to.ticket.client, request.to.ticket.position);
-  submit_alone(again);
-}
-
-void Requests::postpone(const Dispatcher::Submission& request) {
-  request.to.operation != nullptr || detours_.has_earlier(request.to.ticket) ? detours_.add(request)
-                                                                             : submit_alone(request);
-}
-
-bool Requests::is_behind_script(const Recipient& to) const {
-  if (!detours_.empty() && !runs_alone(to) && detours_.has_earlier(to.ticket)) return true;
-  const auto script = scripts_again_.find(to.ticket.client);
-  return to.operation == nullptr && script != scripts_again_.end() && script->second < to.ticket.position;
-}
 
 // REQUIRES for this and the next: `bytes` are those of a request that was routed before.
 const protocol::CommandSpec& Requests::parse_again(std::string_view bytes) {

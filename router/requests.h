@@ -2,35 +2,31 @@
 //
 // Each request is routed first (route/route.h). A simple request for one place goes straight to the Dispatcher, which
 // sends and retries it. A request that takes several steps, such as MGET across slots, becomes an Operation. A request
-// is routed again if it turns out that its keys belong to another slot or span several slots. Transactions over several
-// slots leave by Rounds.
+// is routed again if it turns out that its keys belong to another slot or span several slots. A request that has to
+// wait for earlier ones of its client does so in the client's line (order/client_lines.h).
 //
 // Thread-safety: none. The constructor's arguments are not owned and must outlive this object. The constructor reads
 // only the settings, so the other arguments need not be constructed yet.
 #pragma once
-
-#include <set>
-#include <unordered_map>
 
 #include "router/backpressure.h"
 #include "router/diagnostics.h"
 #include "router/export/expiry_holds.h"
 #include "router/export/exports.h"
 #include "router/flow/request_flow.h"
+#include "router/order/client_lines.h"
 #include "router/peer/other_routers.h"
 #include "router/script/eval_texts.h"
 #include "router/script/spanning_scripts.h"
 #include "router/sentinel/sentinel.h"
 #include "router/transaction/contended_keys.h"
-#include "router/transaction/detours.h"
-#include "router/transaction/rounds.h"
 #include "router/waiting/blocking.h"
 #include "router/waiting/channels.h"
 #include "session/sender/lock_waits.h"
 
 namespace chainring::router {
 
-class Requests final : public session::Backend, public Dispatcher::Receiver, private Rounds::Owner {
+class Requests final : public session::Backend, public Dispatcher::Receiver, private ClientLines::Owner {
  public:
   Requests(session::Clients& clients, Links& links, Dispatcher& dispatcher, const ring::Table& table,
            const Settings& settings, const Now& now, Operations& operations, Backpressure& backpressure,
@@ -38,11 +34,10 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
            OtherRouters& other_routers, Diagnostics& diagnostics, Sentinel& sentinel);
 
   void settings_changed() override;
-  // Starts the operations that have waited. Call it in every turn while has_operations().
+  // Sends the requests that have waited. Call it in every turn while has_operations().
   void start_operations();
-  [[nodiscard]] bool has_operations() const {
-    return operations_.need_ticks() || !rounds_.empty() || has_scripts_again();
-  }
+  [[nodiscard]] bool has_operations() const { return operations_.need_ticks() || !lines_.empty() || outages_.any(); }
+  [[nodiscard]] ClientLines& lines() { return lines_; }
   [[nodiscard]] RequestFlow& flow() { return flow_; }
   // When a request was last sent again because of new placement rules.
   [[nodiscard]] Micros rerouted_at() const { return rerouted_at_; }
@@ -89,24 +84,25 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
 
   // ---- Dispatcher::Receiver
   void answered(const Recipient& to, Ending ending, std::string_view reply) override;
-  void reroute(const Dispatcher::Submission& request) override;
+  void returned(const Dispatcher::Submission& request, Dispatcher::Return why) override;
   [[nodiscard]] bool is_misplaced(const Outstanding& request) override {
     return is_misplaced(request.place, request.flags, request.bytes);
   }
-  void span(const Dispatcher::Submission& request) override;
-  [[nodiscard]] bool has_scripts_again() const override { return !scripts_again_.empty() || !detours_.empty(); }
-  [[nodiscard]] bool is_behind_script(const Recipient& to) const override;
-  void postpone(const Dispatcher::Submission& request) override;
-  void run_as_transaction(const Dispatcher::Submission& request) override;
+  [[nodiscard]] bool any_has_returned() const override { return lines_.any_has_returned(); }
+  [[nodiscard]] bool must_return(const Recipient& to) override {
+    return any_has_returned() && !runs_alone(to) && lines_.must_return(to.ticket);
+  }
   void took_long(const Outstanding& request, Micros duration) override { diagnostics_.note_slow(request, duration); }
   [[nodiscard]] bool is_next(const Recipient& to) const override { return clients_.is_next(to.ticket); }
   [[nodiscard]] std::string address_of(const Recipient& to) const override {
     return clients_.address_of(to.ticket.client);
   }
 
-  // ---- Rounds::Owner
+  // ---- ClientLines::Owner
   bool send_ordinary(const Dispatcher::Submission& request, bool must_split) override;
-  [[nodiscard]] bool reaches_head(Place place) const override;
+  void send_again(Dispatcher::Submission request) override;
+  void fail(const Recipient& to) override;
+  [[nodiscard]] std::vector<Place> places_of(const Dispatcher::Submission& request) override;
   [[nodiscard]] bool takes_visitors(Place home) const override;
 
   [[nodiscard]] bool has_groups() const { return clients_.env().transport.version().current() >= kGroupsVersion; }
@@ -120,14 +116,20 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   [[nodiscard]] Place home_for(Place place) const;
   [[nodiscard]] bool writes_data(const protocol::CommandSpec& command) const;  // REQUIRES: the request is in plan_
   void submit_spanning(Dispatcher::Submission request, const protocol::CommandSpec* command);
+  [[nodiscard]] uint16_t lone_spanning_flags(const Dispatcher::Submission& request) const;
   void submit_guarded(std::string_view guard, Dispatcher::Submission request);
   template <class Kind = LoneRequest>
   void submit_alone(const Dispatcher::Submission& request);
+  // REQUIRES: the request is in plan_.
   template <class Kind, class... Args>
   void begin_alone(Args&&... args) {
-    operations_.begin_alone(operations_.make<Kind>(std::forward<Args>(args)...));
+    auto operation = operations_.make<Kind>(std::forward<Args>(args)...);
+    if (!operation->alone()) operation->places = plan_.places();
+    lines_.run_alone(std::move(operation));
   }
   [[nodiscard]] Place served_slot() const;
+  [[nodiscard]] bool reaches_head(Place place) const;
+  [[nodiscard]] bool fails_now(session::Ticket ticket, std::span<const Place> places, Micros& deadline);
   const protocol::CommandSpec& parse_again(std::string_view bytes);
   const protocol::CommandSpec& route_again(std::string_view bytes);
   [[nodiscard]] session::ClientRequest request_again(const Dispatcher::Submission& request,
@@ -135,7 +137,8 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   // ---- in requests_again.cc
   [[nodiscard]] bool is_misplaced(Place place, uint16_t flags, std::string_view bytes);
   [[nodiscard]] bool runs_alone(const Recipient& to) const;
-  void send_again(Dispatcher::Submission request);
+  void reroute(const Dispatcher::Submission& request);
+  void span(const Dispatcher::Submission& request);
 
   session::Clients& clients_;
   Links& links_;
@@ -147,7 +150,6 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   Backpressure& backpressure_;
   RequestFlow flow_{clients_, links_};
   Micros rerouted_at_ = 0;
-  std::set<session::ClientId> misplaced_twice_;  // by the last two changes of the rules
   EvalTexts& eval_texts_;
   WaitingKeys& waiting_keys_;
   session::LockWaits& lock_waits_;
@@ -163,10 +165,8 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   protocol::RequestParser parser_;  // for requests that are routed again
   SpanningScripts spanning_scripts_;
   ContendedKeys contended_keys_;
-  Rounds rounds_{*this, clients_, dispatcher_, backpressure_};
-  Detours detours_{clients_};
-  // By client: the position of the first script that has to begin again. Until its client is not held any more.
-  std::unordered_map<session::ClientId, uint64_t> scripts_again_;
+  Outages outages_{clients_, links_, table_, now_, timeout_};
+  ClientLines lines_{*this, clients_, dispatcher_, operations_, backpressure_, outages_, now_};
 };
 
 }  // namespace chainring::router

@@ -1,4 +1,4 @@
-// The part of Requests that routes requests again when the placement rules have changed [rerouted-in-order].
+// The part of Requests that routes the requests that return without having run [one-line, rerouted-in-order].
 #include "protocol/command/peek.h"
 #include "router/flow/reply_flow.h"
 #include "router/requests.h"
@@ -28,11 +28,10 @@ bool Requests::is_misplaced(Place place, uint16_t flags, std::string_view bytes)
 // If a request has not come back since the previous change, an earlier one for its key may be in another slot by now.
 // So it comes back even if its own slot is right again, and the requests of its client then run one by one.
 void Requests::find_misplaced() {
-  misplaced_twice_.clear();
   spanning_scripts_.forget();
   for (const auto& [id, client] : clients_.connections().by_id()) client->transaction.distrust_place();
   dispatcher_.find_misplaced([this](const Outstanding& request) {
-    if (request.misplaced) misplaced_twice_.insert(request.to.ticket.client);
+    if (request.misplaced && !runs_alone(request.to)) lines_.keep_order_until(request.to.ticket);
     const bool misplaced = request.misplaced || is_misplaced(request);
     if (misplaced) backpressure_.hold(request.to.ticket.client, session::HoldReason::placement);
     return misplaced;
@@ -40,21 +39,52 @@ void Requests::find_misplaced() {
 }
 
 bool Requests::runs_alone(const Recipient& to) const {
-  return to.operation == &rounds_ || (to.operation != nullptr && static_cast<const Operation*>(to.operation)->wide);
+  return lines_.is_in_round(to) || (to.operation != nullptr && static_cast<const Operation*>(to.operation)->wide);
+}
+
+void Requests::returned(const Dispatcher::Submission& request, Dispatcher::Return why) {
+  switch (why) {
+    case Dispatcher::Return::misplaced:
+      return reroute(request);
+    case Dispatcher::Return::spans:
+      return span(request);
+    case Dispatcher::Return::declined:
+      const bool is_command = (request.flags & protocol::kRequestSingle) != 0;
+      return submit_spanning(request, is_command ? &parse_again(only_command_of(request.bytes)) : nullptr);
+  }
+}
+
+// The script's earlier attempt has left nothing behind. It begins again when all before it have been answered.
+void Requests::span(const Dispatcher::Submission& request) {
+  if ((request.flags & protocol::kRequestTracks) != 0) clients_.tracking().distrust(request.to.ticket);
+  const bool transaction = (request.flags & protocol::kRequestTransaction) != 0;
+  const std::string payload = transaction ? std::string(request.bytes) : single_transaction(request.bytes);
+  plan_.keys.clear();
+  if (!transaction) {
+    const protocol::CommandSpec& command = route_again(request.bytes);
+    if (protocol::runs_script(command)) spanning_scripts_.note_run(command, parser_.args()[1], request.place, true);
+  }
+  const std::string whole(eval_texts_.with_texts(payload, request.db, std::nullopt));
+  Dispatcher::Submission again = request;
+  again.place = home_for(request.place);
+  again.flags = lone_spanning_flags(request) | (transaction ? 0 : uint16_t{protocol::kRequestSingle});
+  again.bytes = whole;
+  if (!runs_alone(request.to)) return lines_.add({Needs::earlier_answered, again});
+  if (!lines_.is_in_round(request.to)) static_cast<Operation*>(request.to.operation)->has_spanned = true;
+  dispatcher_.submit(again, now_.mono);
 }
 
 void Requests::reroute(const Dispatcher::Submission& request) {
   if (runs_alone(request.to)) return send_again(request);
-  if ((request.flags & protocol::kRequestTransaction) != 0 || is_behind_script(request.to) ||
-      misplaced_twice_.contains(request.to.ticket.client))
-    return detours_.add(request);
+  if ((request.flags & protocol::kRequestTransaction) != 0 || must_return(request.to))
+    return lines_.add({Needs::earlier_answered, request});
   const protocol::CommandSpec& command = route_again(request.bytes);
   const bool is_simple = plan_.kind == Plan::Kind::one_place && !protocol::runs_script(command);
   // Requests come back slot by slot. In that order, their large replies would all have to wait here for earlier ones.
   const session::Client* const client = clients_.connections().find_alive(request.to.ticket.client);
   const bool is_heavy = client != nullptr && (client->window.reply_bytes() > session::Window::kLightBytesMax ||
                                               clients_.is_held(client->id, session::HoldReason::link));
-  is_simple && !is_heavy ? send_again(request) : detours_.add(request);
+  is_simple && !is_heavy ? send_again(request) : lines_.add({Needs::earlier_answered, request});
 }
 
 // A request gets one reply of the form that its sender expects. So one whose keys are apart now becomes a transaction.
@@ -64,8 +94,7 @@ void Requests::send_again(Dispatcher::Submission request) {
   if (!is_misplaced(request.place, request.flags, request.bytes)) return dispatcher_.submit(request, now_.mono);
   if ((request.flags & protocol::kRequestTransaction) != 0) return span(request);
   const protocol::CommandSpec& command = route_again(request.bytes);
-  if (plan_.kind == Plan::Kind::all_slots)
-    return answered(request.to, Ending::not_run, protocol::error_reply(protocol::errors::kClusterDown));
+  if (plan_.kind == Plan::Kind::all_slots) return fail(request.to);
   // A write to a lock that has become data needs the guard of its connection.
   if (request.to.operation == nullptr && !is_slot(request.place))
     return start(request_again(request, command), request.deadline);

@@ -41,7 +41,7 @@ Router::Router(Settings settings, Transport& transport, Random& random, Log& log
       links_(transport, random, log, settings_, *this),
       dispatcher_(links_, requests_, quarantine_, random),
       sentinel_port_(sentinel_, settings_, transport, random, log),
-      operations_({links_, dispatcher_, table_, random, clients_}, now_) {
+      operations_({links_, dispatcher_, table_, random, clients_, requests_.lines()}, now_) {
   requests_.settings_changed();
   fill_agenda();
 }

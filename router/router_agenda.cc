@@ -57,7 +57,7 @@ void Router::fill_agenda() {
   const auto messages_due = [this] { return std::min(channels_.next_tick(), other_routers_.next_tick()); };
   agenda_.add(kMessages, {"messages", all, send_messages, messages_due});
   agenda_.add(kWaiting, {"waiting operations", all, [this] { requests_.start_operations(); },
-                         [this] { return operations_.next_tick(); }});
+                         [this] { return std::min(operations_.next_tick(), requests_.lines().next_tick()); }});
   agenda_.add(kLockWaits,
               {"lock waits", all, [this] { lock_waits_.tick(now_.mono); }, [this] { return lock_waits_.next_tick(); }});
 }

@@ -59,7 +59,7 @@ void LeaderRequests::submit(const session::Ticket& to, session::Place place, uin
 }
 
 // Only routers lead a script on to other places.
-void LeaderRequests::span(const session::Dispatcher::Submission& request) {
+void LeaderRequests::returned(const session::Dispatcher::Submission& request, session::Dispatcher::Return /*why*/) {
   answered(request.to, session::Ending::replied, protocol::error_reply(protocol::errors::kCrossSlot));
 }
 

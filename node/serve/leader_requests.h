@@ -55,7 +55,7 @@ class LeaderRequests final : private session::Dispatcher::Receiver {
  private:
   void submit(const session::Ticket& to, session::Place place, uint8_t db, uint16_t flags, std::string_view bytes);
   void answered(const session::Recipient& recipient, session::Ending ending, std::string_view reply) override;
-  void span(const session::Dispatcher::Submission& request) override;
+  void returned(const session::Dispatcher::Submission& request, session::Dispatcher::Return why) override;
   [[nodiscard]] std::string address_of(const session::Recipient& to) const override {
     return clients_.address_of(to.ticket.client);
   }

@@ -30,6 +30,7 @@ void Operation::answer(std::string_view reply) {
 }
 
 void Operation::reply_to_client(std::string_view reply) {
+  services_.order.note_reply(ticket_.client, reply);
   services_.clients.complete(ticket_, reply);
   if (wide) services_.clients.release(ticket_.client, session::HoldReason::execution);
 }
@@ -89,36 +90,9 @@ void Operations::begin(std::unique_ptr<Operation> operation, bool held) {
   retire_if_finished(begun);
 }
 
-void Operations::begin_alone(std::unique_ptr<Operation> operation) {
-  if (operation->alone() && waiting_.empty() && has_room(*operation)) return begin(std::move(operation));
-  services_.clients.hold(operation->ticket().client, session::HoldReason::execution);
-  waiting_.push_back(std::move(operation));
-}
-
-void Operations::start_waiting() {
-  for (std::unique_ptr<Operation>& operation : std::exchange(waiting_, {})) {
-    if (!services_.clients.has(operation->ticket().client)) continue;
-    if (operation->deadline() <= now_.mono) {
-      operation->give_up();
-    } else if (has_room(*operation) && services_.clients.is_next(operation->ticket())) {
-      begin(std::move(operation), true);
-    } else {
-      waiting_.push_back(std::move(operation));
-    }
-  }
-}
-
-void Operations::extend_waiting(session::ClientId client, Micros deadline) {
-  for (const auto& operation : waiting_) {
-    if (operation->ticket().client == client) operation->wait_until(deadline);
-  }
-}
-
 void Operations::extend(const std::function<bool(session::Ticket)>& waits, Micros deadline) {
-  for (const List* const list : {&wide_, &waiting_}) {
-    for (const auto& operation : *list) {
-      if (waits(operation->ticket())) operation->wait_until(deadline);
-    }
+  for (const auto& operation : wide_) {
+    if (waits(operation->ticket())) operation->wait_until(deadline);
   }
 }
 
@@ -134,7 +108,6 @@ void Operations::retire_if_finished(Operation& operation) {
 Micros Operations::next_tick() const {
   Micros next = kNever;
   for (const auto& operation : wide_) next = std::min(next, operation->next_tick());
-  for (const auto& operation : waiting_) next = std::min(next, operation->deadline());
   return next;
 }
 

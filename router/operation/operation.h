@@ -1,5 +1,5 @@
 // A client's request that takes several requests to the cluster. Split commands, cluster-wide commands, SCAN and INFO
-// derive from it. Operations owns them, and decides when each begins.
+// derive from it. Operations owns those that have begun.
 //
 // Thread-safety: none. Ownership: owns its SlotsCalls; Services outlive it.
 #pragma once
@@ -26,6 +26,19 @@ namespace chainring::router {
 
 using session::Dispatcher, session::Ending, session::Outstanding, session::Recipient, session::RetryTimer;
 
+class Operation;
+
+// What operations need of their clients' lines (router/order/client_lines.h).
+class OperationOrder {
+ public:
+  virtual ~OperationOrder() = default;
+  // Begins it when all earlier requests of its client have been answered, and holds the client until it has been
+  // answered itself [client-order].
+  virtual void run_alone(std::unique_ptr<Operation> operation) = 0;
+  // The client is about to get this reply.
+  virtual void note_reply(session::ClientId client, std::string_view reply) = 0;
+};
+
 // What an Operation uses to send requests and to answer its client. The Router owns all of it. Only operations, which
 // last for one command, get this bundle. The router's components name what they use in their constructors.
 struct Services {
@@ -34,9 +47,8 @@ struct Services {
   const ring::Table& table;
   Random& random;
   session::Clients& clients;
+  OperationOrder& order;
 };
-
-class Operation;
 
 // A command for many slots at one head [slot-coverage]. Owned by its operation, at an address that does not change.
 struct SlotsCall : InFlight {
@@ -101,7 +113,8 @@ class Operation : public session::LegOwner {
   void wait_until(Micros deadline) { deadline_ = std::max(deadline_, deadline); }
   // Its position in the owner's list.
   size_t index = 0;
-  bool has_spanned = false;  // its script has begun again as a transaction over several slots
+  std::vector<Place> places;  // that it needs, while it waits in a line; none stands for all slots
+  bool has_spanned = false;   // its script has begun again as a transaction over several slots
   // Whether it concerns several slots at once. Then none of its client's other requests is under way with it: each
   // could see it done in part, or be seen by a part of it.
   const bool wide;
@@ -153,7 +166,7 @@ class Operation : public session::LegOwner {
   bool answered_ = false;
 };
 
-// The operations that are under way, and those that wait to begin. What the constructor gets outlives it.
+// The operations that are in flight. What the constructor gets outlives it.
 class Operations {
  public:
   // Cluster-wide commands under way at once; others wait until one of them is done.
@@ -169,11 +182,10 @@ class Operations {
 
   // `held`: its client is held for it already.
   void begin(std::unique_ptr<Operation> operation, bool held = false);
-  // Begins it when all earlier requests of its client have been answered, and holds the client until it has been
-  // answered itself [client-order].
-  void begin_alone(std::unique_ptr<Operation> operation);
-  void start_waiting();  // at the end of each turn
-  void extend_waiting(session::ClientId client, Micros deadline);
+  void begin_alone(std::unique_ptr<Operation> operation) { services_.order.run_alone(std::move(operation)); }
+  [[nodiscard]] bool has_room(const Operation& op) const {
+    return !op.reaches_cluster || cluster_wide_ < kClusterWideMax;
+  }
   void extend(const std::function<bool(session::Ticket)>& waits, Micros deadline);  // see Dispatcher::extend()
   // Call it after each event of the operation. It may be destroyed.
   void retire_if_finished(Operation& operation);
@@ -186,22 +198,18 @@ class Operations {
       retire_if_finished(operation);
     }
   }
-  [[nodiscard]] bool need_ticks() const { return !wide_.empty() || !waiting_.empty(); }
+  [[nodiscard]] bool need_ticks() const { return !wide_.empty(); }
   [[nodiscard]] size_t wide_count() const { return wide_.size(); }
   [[nodiscard]] Micros next_tick() const;
 
  private:
   using List = std::vector<std::unique_ptr<Operation>>;
-  [[nodiscard]] bool has_room(const Operation& one) const {
-    return !one.reaches_cluster || cluster_wide_ < kClusterWideMax;
-  }
 
   Services services_;
   const Now& now_;
   List splits_;  // their legs have deadlines, so they need no timer themselves
   List wide_;
   size_t cluster_wide_ = 0;  // of wide_, those that reach the whole cluster
-  List waiting_;             // that have not begun, in order of arrival
 };
 
 // `args` as the bytes of a request.

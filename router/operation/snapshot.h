@@ -9,7 +9,7 @@
 namespace chainring::router {
 
 // Returns whether the dispatcher has taken the transaction. It then answers it, or hands it back through
-// Receiver::run_as_transaction(). Otherwise the caller runs it, after the snapshots that this call has handed back.
+// Receiver::returned(). Otherwise the caller runs it, after the snapshots that this call has handed back.
 //
 // Until a client's snapshots are answered, its session passes on only transactions that read, and reads of several
 // keys. REQUIRES: while JointReads::has_snapshots(), these come here too, even if they have only one slot.

@@ -108,6 +108,14 @@ void route_to_slot(std::string_view number, Plan& plan) {
 
 }  // namespace
 
+std::vector<Place> Plan::places() const {
+  if (kind == Kind::one_place) return {place};
+  std::vector<Place> all;
+  if (kind == Kind::split || kind == Kind::spans)
+    for_each_place(*this, [&](std::span<const Key> run) { all.push_back(run.front().place); });
+  return all;
+}
+
 void route(const CommandSpec& command, Args args, const Placing& placing, Plan& plan) {
   if (command.id == protocol::CommandId::ring_export) return route_to_slot(args[2], plan);
   switch (command.routing) {

@@ -57,6 +57,9 @@ struct Plan {
   std::vector<Key> keys;  // of a split: sorted by place, and within a place in the request's order
   std::string refusal;
   std::vector<size_t> positions;  // scratch
+
+  // The places that the request needs. There are none if it concerns all slots, or is refused.
+  [[nodiscard]] std::vector<Place> places() const;
 };
 
 // Calls `visit` with each run of plan.keys that are in the same place.

@@ -1,6 +1,7 @@
 #include "session/sender/dispatcher.h"
 
 #include <algorithm>
+#include <boost/unordered/unordered_flat_set.hpp>
 #include <iterator>
 
 #include "base/check.h"
@@ -164,7 +165,7 @@ void Dispatcher::enqueue(Outstanding& request, Micros now) {
 
 // What may have happened to the request while it was deferred is handled as for a parked one.
 void Dispatcher::release(Outstanding& request, Micros now) {
-  if (request.misplaced || is_refused(request) || receiver_.is_behind_script(request.to)) {
+  if (request.misplaced || is_refused(request) || receiver_.must_return(request.to)) {
     park_deferred(request, now);
     next_retry_ = now;
     return;
@@ -302,7 +303,7 @@ void Dispatcher::send_waiting(SlotQueue& queue, Lane& lane, Micros now) {
     case protocol::ReplyStatus::spans:
       queue.bounced(request);
       if (queue.out() > 1) queues_.park(queue, now);  // what is in flight behind it will be bounced
-      return hand_over(queue, request, [&](Submission& anew) { receiver_.span(anew); }, now);
+      return hand_over(queue, request, [&](Submission& anew) { receiver_.returned(anew, Return::spans); }, now);
     case protocol::ReplyStatus::misplaced:
       request.may_have_run = false;
       if (const auto slot = parse_uint(body); slot && queues_.has_slot(*slot)) {
@@ -312,10 +313,7 @@ void Dispatcher::send_waiting(SlotQueue& queue, Lane& lane, Micros now) {
         };
         return hand_over(queue, request, move, now);
       }
-      if (!request.misplaced && receiver_.is_misplaced(request)) {
-        request.misplaced = true;
-        ++misplaced_;
-      }
+      if (!request.misplaced && receiver_.is_misplaced(request)) mark_misplaced(request);
       [[fallthrough]];
     case protocol::ReplyStatus::bounced:
     case protocol::ReplyStatus::not_leader:
@@ -331,7 +329,8 @@ void Dispatcher::send_waiting(SlotQueue& queue, Lane& lane, Micros now) {
         if (other_leader) queue.restart_epochs(reply.epoch);  // it refuses writes that do not name its term
         // The bounce has crossed a new map, which the node probably has by now. So the first retry does not wait.
         const bool is_outdated = reply.epoch != 0 && reply.epoch < queue.epoch();
-        other_leader ? retry.retry_now(now) : retry.schedule(is_outdated ? now - RetryTimer::kFirst : now);
+        const bool leaves = request.misplaced && reply.status == protocol::ReplyStatus::misplaced;
+        other_leader || leaves ? retry.retry_now(now) : retry.schedule(is_outdated ? now - RetryTimer::kFirst : now);
       }
       return advance_parked(queue, now);
     case protocol::ReplyStatus::in_line:   // no answer; see wait_on()
@@ -430,8 +429,7 @@ void Dispatcher::run_again(SlotQueue& queue, Outstanding& request, Micros now) {
 // Does whatever can be done for a parked place now.
 [[gnu::noinline]] void Dispatcher::advance_parked(SlotQueue& queue, Micros now) {
   if (!queue.parked() || awaits_replies(queue)) return;  // this is called again when they come
-  if (misplaced_ > 0) return_misplaced(queue);
-  if (receiver_.has_scripts_again()) postpone_behind_scripts(queue);
+  if (misplaced_ > 0 || receiver_.any_has_returned()) return_misplaced(queue);
   if (!quarantine_.empty() || forbidden_ > 0) give_up_refused(queue);
   Outstanding* const first = queue.first_waiting();
   if (first == nullptr) return queues_.unpark(queue);
@@ -458,28 +456,30 @@ bool Dispatcher::waits_for(const Lane& lane) const {
                      [&](const Outstanding& one) { return one.lane == &lane || lanes_.lane(one.place) == &lane; });
 }
 
-// Misplaced requests that have not run begin anew in their right place, in their order [client-order, run-once]. A
-// write that may have run is settled here first, and so is a read that is in flight at some member. Requests behind
-// those wait.
-void Dispatcher::return_misplaced(SlotQueue& queue) {
-  std::vector<Outstanding*> not_run;
-  for (Outstanding& request : queue.requests()) {
-    if (!request.misplaced) continue;
-    if (!request.waits() || (request.is_write() && request.may_have_run)) break;
-    not_run.push_back(&request);
-  }
-  give_back_waiting(queue, not_run, [this](const Submission& anew) { receiver_.reroute(anew); });
+void Dispatcher::mark_misplaced(Outstanding& request) {
+  if (!std::exchange(request.misplaced, true)) ++misplaced_;
 }
 
-// What a client has sent behind a script that begins again runs behind it [client-order]. A write that may have run
-// already is settled by its number first.
-void Dispatcher::postpone_behind_scripts(SlotQueue& queue) {
-  std::vector<Outstanding*> behind;
-  for (Outstanding& request : queue.requests()) {
-    const bool may_have_run = request.is_write() && request.may_have_run;
-    if (request.waits() && !may_have_run && receiver_.is_behind_script(request.to)) behind.push_back(&request);
-  }
-  give_back_waiting(queue, behind, [this](const Submission& anew) { receiver_.postpone(anew); });
+// Misplaced requests that have not run go back to the receiver, in their order [client-order, run-once]. A write that
+// may have run first asks for its outcome, and a read that is in flight at some member is awaited. The later requests
+// of their clients wait.
+void Dispatcher::return_misplaced(SlotQueue& queue) {
+  std::vector<Outstanding*> not_run;
+  do {  // a request that returns can make later ones return
+    not_run.clear();
+    boost::unordered_flat_set<ClientId> unsettled;
+    const bool any_has_returned = receiver_.any_has_returned();
+    for (Outstanding& request : queue.requests()) {
+      if (any_has_returned && request.waits() && receiver_.must_return(request.to)) mark_misplaced(request);
+      if (!request.misplaced) continue;
+      if (!request.waits() || (request.is_write() && request.may_have_run)) unsettled.insert(request.to.ticket.client);
+      if (!unsettled.contains(request.to.ticket.client)) not_run.push_back(&request);
+    }
+    for (Outstanding* const request : not_run) {
+      parked_bytes_ -= request->cost();
+      give_back(queue, *request, [this](const Submission& anew) { receiver_.returned(anew, Return::misplaced); });
+    }
+  } while (!not_run.empty() && receiver_.any_has_returned());
 }
 
 // A request that has not run, and neither waits nor is in flight, begins anew: `take` gets it.
@@ -498,14 +498,6 @@ void Dispatcher::give_back(SlotQueue& queue, Outstanding& request, Take&& take) 
   discard(queue, request);
   take(anew);
   answer_held(queue, freed);
-}
-
-template <class Take>
-void Dispatcher::give_back_waiting(SlotQueue& queue, const std::vector<Outstanding*>& requests, Take&& take) {
-  for (Outstanding* const request : requests) {
-    parked_bytes_ -= request->cost();
-    give_back(queue, *request, take);
-  }
 }
 
 // A script has left nothing behind, since its keys are elsewhere.

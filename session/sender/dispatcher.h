@@ -57,26 +57,26 @@ class Dispatcher {
     const protocol::UserRef* user = nullptr;
   };
 
+  // Why a request goes back to the Receiver without having run.
+  enum class Return : uint8_t {
+    misplaced,  // it belongs to another place, or after an earlier request of its client that has returned
+    spans,      // it is a script that uses keys of several places
+    declined,   // it is a snapshot that no node has answered, or a later snapshot of the same client
+  };
+
   class Receiver {
    public:
     virtual ~Receiver() = default;
     // Called once for each request, never from inside submit().
     virtual void answered(const Recipient& to, Ending ending, std::string_view reply) = 0;
-    // Called instead of answered() for a request that has not run and that find_misplaced() has found to belong
-    // elsewhere. `request` says where it was.
-    virtual void reroute(const Submission& /*request*/) {}
+    // Called instead of answered() for a request that has not run. `request` says where it was.
+    virtual void returned(const Submission& request, Return why) = 0;
     // Whether the placement rules in force send the request elsewhere. It may have been planned under earlier ones.
     [[nodiscard]] virtual bool is_misplaced(const Outstanding& /*request*/) { return false; }
-    // Like reroute(), for a script that uses keys of several places.
-    virtual void span(const Submission& request) = 0;
-    // Whether span() has been called for scripts that are not answered; whether one of them is of the same client and
-    // came before this request. Then the request begins again, too. A request that reroute() has to send alone
-    // counts like such a script.
-    [[nodiscard]] virtual bool has_scripts_again() const { return false; }
-    [[nodiscard]] virtual bool is_behind_script(const Recipient&) const { return false; }
-    virtual void postpone(const Submission&) {}
-    // Called instead of answered() for a snapshot that no node has answered, and then for its client's later ones.
-    virtual void run_as_transaction(const Submission&) {}
+    // Whether any request has returned and is not answered yet, and whether this one could overtake such a request of
+    // its client [one-line].
+    [[nodiscard]] virtual bool any_has_returned() const { return false; }
+    [[nodiscard]] virtual bool must_return(const Recipient& /*to*/) { return false; }
     // A request has taken longer than set_slow_after() says. `request` is whole, and about to be answered.
     virtual void took_long(const Outstanding& /*request*/, Micros /*duration*/) {}
     // Whether all earlier requests of the client have been answered. A wrong "no" is allowed; it costs a search.
@@ -225,11 +225,9 @@ class Dispatcher {
   template <class Filter>
   void ask_heads_again(Filter may_lack_answer, Micros now);
   void return_misplaced(SlotQueue& queue);
-  void postpone_behind_scripts(SlotQueue& queue);
+  void mark_misplaced(Outstanding& request);
   template <class Take>
   void give_back(SlotQueue& queue, Outstanding& request, Take&& take);
-  template <class Take>
-  void give_back_waiting(SlotQueue& queue, const std::vector<Outstanding*>& requests, Take&& take);
   template <class Take>
   void hand_over(SlotQueue& queue, Outstanding& request, Take&& take, Micros now);
   void finish(SlotQueue& queue, Outstanding& request, Ending ending, std::string_view reply);

@@ -416,7 +416,7 @@ void JointReads::fall_back_snapshots(OfClient& client) {
   for (Read& read : std::exchange(client.reads, {})) {
     forget(read);
     read.request.bytes = read.bytes;
-    if (read.is_snapshot()) dispatcher_.receiver_.run_as_transaction(read.request);
+    if (read.is_snapshot()) dispatcher_.receiver_.returned(read.request, Dispatcher::Return::declined);
   }
 }
 

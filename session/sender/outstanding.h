@@ -74,7 +74,7 @@ struct Outstanding : InFlight {
   uint8_t db = 0;
   uint16_t flags = 0;         // of protocol::RequestFlag
   bool may_have_run = false;  // it was in flight, and neither an answer nor a bounce will tell whether it ran
-  bool misplaced = false;     // the placement rules in force put its keys in another place
+  bool misplaced = false;     // it must not run here; see Dispatcher::Return
   bool alone = false;         // when it came, its client had no earlier unanswered request for this place
   bool replica_read = false;  // in flight as a read for any member: it is not part of the head's order
   bool held = false;          // a read whose answer is in `answer` and waits for earlier requests of its client

@@ -160,7 +160,8 @@ protocol::Request SlotQueue::header(Place place, const Outstanding& request) con
   header.db = request.db;
   header.flags = request.replica_read ? request.flags : request.flags & ~protocol::kRequestAnyMember;
   if (request.is_write() && request.may_have_run)
-    header.flags |= request.misplaced && is_slot(place) ? protocol::kOutcomeQuery : uint16_t{protocol::kRequestResent};
+    header.flags |=
+        request.misplaced && place != kRingPlace ? protocol::kOutcomeQuery : uint16_t{protocol::kRequestResent};
   if (place == kRingPlace) header.flags |= protocol::kRequestRing;
   if (all_answered_ && is_slot(place)) header.flags |= protocol::kRequestAllAnswered;
   header.attempt = attempt_;

@@ -3,8 +3,8 @@
 #include <vector>
 
 #include "base/text.h"
+#include "router/order/rounds.h"
 #include "router/script/spanning_scripts.h"
-#include "router/transaction/rounds.h"
 #include "tests/router/rig.h"
 
 #include <catch2/catch.hpp>

@@ -1,0 +1,62 @@
+#include "router/order/outages.h"
+
+#include <algorithm>
+
+#include "protocol/error_kind.h"
+#include "session/client/connections.h"
+
+namespace chainring::router {
+namespace {
+
+// If so much of a client's input is unread, more of the same pipeline probably waits in the network.
+constexpr size_t kBacklogBytesMin = 4096;
+// That rest arrives without a longer pause than this.
+constexpr Micros kBacklogPauseMax = 10 * kMicrosPerMilli;
+
+}  // namespace
+
+[[gnu::noinline]] void Outages::note_reply(session::ClientId client, std::string_view reply) {
+  if (!reply.starts_with('-') || protocol::outage_outcome(reply, false) == protocol::OutageOutcome::no_outage) return;
+  const session::Client* const alive = clients_.connections().find_alive(client);
+  if (alive == nullptr) return;
+  Failing& failing = failing_[client];
+  failing.failed_at = now_.mono;
+  if (clients_.env().transport.input(alive->conn).size() < kBacklogBytesMin) return;
+  failing.backlog_since = arrival_deadline(client) - timeout_;
+  failing.drained_at = kNever;
+}
+
+// Without a leading coordinator, the leases of all nodes run out.
+bool Outages::is_down(Place place) const {
+  const Lane* const head = links_.lane(place);
+  if (head == nullptr || !head->open() || (links_.lease() != 0 && now_.mono > links_.granted_at() + links_.lease()))
+    return true;
+  return is_slot(place) &&
+         (links_.has_lapsed(head->member()) || table_.message().stopped || table_.range(place).next_epoch != 0);
+}
+
+bool Outages::is_down(std::span<const Place> places) const {
+  const auto is_place_down = [this](Place place) { return is_down(place); };
+  if (!places.empty()) return std::ranges::any_of(places, is_place_down);
+  return !table_.has_ranges() ||
+         std::ranges::any_of(table_.message().ranges, is_place_down, &protocol::TableRange::first);
+}
+
+Micros Outages::arrival_deadline(session::ClientId client) const {
+  const session::Client* const alive = is_failing(client) ? clients_.connections().find_alive(client) : nullptr;
+  if (alive == nullptr) return renewed_deadline();
+  const Failing& failing = failing_.at(client);
+  const bool has_backlog = alive->active_at - kBacklogPauseMax <= failing.drained_at;
+  return std::min(alive->active_at, has_backlog ? failing.backlog_since : kNever) + timeout_;
+}
+
+void Outages::tick() {
+  for (auto at = failing_.begin(); at != failing_.end();) {
+    const session::Client* const alive = clients_.connections().find_alive(at->first);
+    Failing& failing = at->second;
+    if (alive != nullptr && failing.drained_at == kNever && !alive->state.stalled) failing.drained_at = now_.mono;
+    at = alive == nullptr || failing.failed_at + timeout_ < now_.mono ? failing_.erase(at) : std::next(at);
+  }
+}
+
+}  // namespace chainring::router

@@ -1,0 +1,58 @@
+// Which places are down, and which clients have just had a request fail in an outage [pipeline-fails-together].
+//
+// A timeout usually begins when its request is sent on. For a *failing* client, it begins when the request reaches the
+// router, if the request needs a place that is down. So the requests of a pipeline do not use up a timeout each.
+//
+// Thread-safety: none. What the constructor gets is not owned and outlives it. Memory: one entry for each client that
+// has failed within the last request-timeout-ms.
+#pragma once
+
+#include <span>
+#include <unordered_map>
+
+#include "router/operation/operation.h"
+
+namespace chainring::router {
+
+class Outages {
+ public:
+  Outages(session::Clients& clients, Links& links, const ring::Table& table, const Now& now, const Micros& timeout)
+      : clients_(clients), links_(links), table_(table), now_(now), timeout_(timeout) {}
+
+  // The client is failing from now on if this reply reports an outage. Call it before the client gets the reply.
+  void note_reply(session::ClientId client, std::string_view reply);
+  [[nodiscard]] bool any() const { return !failing_.empty(); }
+  [[nodiscard]] bool is_failing(session::ClientId client) const { return any() && failing_.contains(client); }
+
+  // Whether one of the places cannot serve, as far as this router knows. An empty list stands for all slots.
+  [[nodiscard]] bool is_down(std::span<const Place> places) const;
+  // The deadline of a request that is sent on now.
+  [[nodiscard]] Micros renewed_deadline() const { return now_.mono + timeout_; }
+  // The deadline of the client's latest request. For a failing client, the time in its input buffer counts.
+  [[nodiscard]] Micros arrival_deadline(session::ClientId client) const;
+  // protocol::kFailsFast if a transaction with this deadline has waited as long as its leader would wait, or else 0.
+  [[nodiscard]] uint16_t flags_for(session::ClientId client, Micros deadline) const {
+    return is_failing(client) && deadline <= now_.mono + timeout_ / 4 ? protocol::kFailsFast : 0;
+  }
+
+  void tick();  // at the end of each turn, while any()
+
+ private:
+  struct Failing {
+    Micros failed_at = 0;
+    // The rest of a long pipeline waits in the network, where nobody notes its time. It counts as arrived at this one.
+    Micros backlog_since = kNever;
+    Micros drained_at = kNever;  // since when that backlog seems to be used up
+  };
+
+  [[nodiscard]] bool is_down(Place place) const;
+
+  session::Clients& clients_;
+  Links& links_;
+  const ring::Table& table_;
+  const Now& now_;
+  const Micros& timeout_;  // request-timeout-ms
+  std::unordered_map<session::ClientId, Failing> failing_;
+};
+
+}  // namespace chainring::router
