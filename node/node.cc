@@ -220,6 +220,7 @@ void Node::on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId v
   if (frame.type == protocol::FrameType::users) return apply_users(frame);
   if (frame.type == FrameType::receipt) {
     if (const auto receipt = frame.read<protocol::Receipt>()) receipts_.on_receipt(peer.incarnation, *receipt);
+    router_requests_.scheduler().note_change();
     return;
   }
   if (ChannelBroker::handles(frame.type)) return channels_.on_frame(peer.incarnation, via, frame);
@@ -412,7 +413,10 @@ void Node::ask_for_receipts() {
   if (view_.now.mono < next_receipts()) return;
   const Millis timeout = view_.settings.number(Setting::request_timeout_ms);
   const auto link_of = [this](Incarnation router) { return member_links_.link_from(router); };
-  for (const auto& [link, wanted] : receipts_.ask(view_.now.mono, timeout, link_of)) {
+  const auto heads = [this](Slot slot) {
+    return view_.table.has_ranges() && view_.self != kNoMember && view_.table.head(slot) == view_.self;
+  };
+  for (const auto& [link, wanted] : receipts_.ask(view_.now.mono, timeout, link_of, heads)) {
     protocol::send_frame(transport_, link, protocol::FrameType::receipt_wanted, wanted);
   }
 }
@@ -502,6 +506,7 @@ void Node::continue_transactions() {
     transactions_.link_closed(link);
     channels_.link_closed(link);
   }
+  for (const ConnId link : member_links_.take_silent()) transactions_.link_closed(link);
   transactions_.use_leader_link(coordinator_link_.up() ? coordinator_link_.link().conn() : kNoConn);
   transactions_.work();
   store_.memory.update_backpressure();  // acknowledgements may have made room for parked requests

@@ -19,7 +19,7 @@ bool Applier::apply(SlotState& state, const protocol::RecordHead& head, const Re
     broken_ = not_applicable(head, applied);
     return false;
   }
-  if (head.sender != 0) senders_.record_all(head, body.earlier, body.reply);
+  if (head.sender != 0) senders_.record_all(head, body.earlier, body.long_reply.empty() ? body.reply : body.long_reply);
   if (ChainLog* const log = writing_log()) log->applied(head, body);
   if (backlog_.records(head.slot)) backlog_.add(head, {body.bytes});
   ++applied_;

@@ -12,11 +12,36 @@ namespace {
 // turn also costs a system call, a ping and a turn of the learner.
 constexpr size_t kCopyBytesPerTurn = size_t{64} << 10;
 
-// What the longest record holds beside its ops: hashes of its keys, its reply, earlier replies, numbers.
-constexpr size_t kAroundOpsBytesMax = protocol::kRequestArgsMax * sizeof(uint64_t) +
-                                      2 * SlotDeduplication::kRepliesBytesMax + SlotDeduplication::kAnswersMax * 16 +
-                                      1024;
-static_assert(Outgoing::kBatchBytes + kOpsBytesMax + kAroundOpsBytesMax <= protocol::kFramePayloadMax);
+// What the longest record holds beside its ops and replies: the hashes of its keys, and numbers.
+constexpr size_t kAroundOpsBytesMax =
+    protocol::kRequestArgsMax * sizeof(uint64_t) + SlotDeduplication::kAnswersMax * 16 + 1024;
+constexpr size_t kOpsAndRepliesBytesMax = protocol::kFramePayloadMax - Outgoing::kBatchBytes - kAroundOpsBytesMax;
+static_assert(kOpsBytesMax + 4 * SlotDeduplication::kRoomBytes <= kOpsAndRepliesBytesMax);
+
+// Moves a long reply to the end of the record. A reply that does not fit the frame stays only at the head. That takes
+// hundreds of megabytes of key names, because other large changes travel in chunks [short-records].
+[[gnu::noinline]] void fit_replies(const LocalRecord& record, RecordBody& body) {
+  size_t room = kOpsAndRepliesBytesMax - record.ops.size() - record.value.size();
+  const auto fit = [&room](std::string_view& reply) {
+    if (reply.size() > room) reply = {};
+    room -= reply.size();
+  };
+  if (record.joined != nullptr) room -= std::min(room, record.joined->size());
+  fit(body.reply);
+  for (protocol::EarlierAnswer& earlier : body.earlier) {
+    if (earlier.number != protocol::kJoinedAnswers) fit(earlier.reply);
+  }
+  if (body.reply.size() <= kCopiedReplyBytesMax) return;
+  if (record.sends_long_reply) body.long_reply = body.reply;
+  body.reply = {};
+}
+
+// Returns the reply. The body then has a view of `length`.
+[[gnu::noinline]] std::string_view announce_long_reply(RecordBody& body, std::string& length) {
+  length = encode(uint64_t{body.long_reply.size()});
+  body.earlier.push_back({kReplyAfterOps, length});
+  return body.long_reply;
+}
 
 }  // namespace
 
@@ -52,21 +77,25 @@ std::vector<protocol::SlotRange> Chains::headed(std::span<const protocol::SlotRa
   state.applied = head.sequence;
 
   RecordBody body;
-  body.reply = SlotDeduplication::kept(record.reply);
+  body.reply = record.reply;
   body.ops = record.ops;
   // These answers are views into the table, so the table changes only when they are written.
   if (head.sender != 0) {
     body.earlier = senders_.take_unrecorded(record.slot, record.sender, record.answered_below);
     if (record.joined != nullptr) body.earlier.push_back({protocol::kJoinedAnswers, *record.joined});
+    if (!body.earlier.empty() || body.reply.size() > kCopiedReplyBytesMax) fit_replies(record, body);
   }
   if (ChainLog* const log = applier_.writing_log()) log->applied(head, body);
+  std::string_view end = record.value;
+  if (!body.long_reply.empty()) [[unlikely]]
+    end = announce_long_reply(body, reply_length_);
   const auto remember_answer = [&] {
-    if (head.sender != 0) senders_.record(head, head.number, body.reply);
+    if (head.sender != 0) senders_.record(head, head.number, record.reply);
     if (record.joined != nullptr) senders_.record_joined(head, *record.joined);
   };
   if (state.successor != kNoMember) {
     const BodyParts parts =
-        write_front(out_.begin_record(state.successor, state.position, head), record.key_hashes, body, record.value);
+        write_front(out_.begin_record(state.successor, state.position, head), record.key_hashes, body, end);
     RecordQueue::Record& kept = applier_.keep(state, head, parts);
     kept.came_at = record.came_at;
     if (backlog_.records(record.slot)) backlog_.add(head, parts);
@@ -390,11 +419,13 @@ Status Chains::on_learn(MemberId from, std::string_view payload) {
 
 void Chains::copy(const std::function<size_t(MemberId)>& room) {
   const auto frozen = [this](Slot slot) { return !slots_[slot].active() || !observer_.may_copy(slot); };
-  copies_.work(kCopyBytesPerTurn, room, frozen, [this](Slot slot) { return summary(slot); });
+  copies_.work(kCopyBytesPerTurn, room, frozen,
+               [this](Slot slot) { return summary(slot, SlotDeduplication::kFrameRepliesBytesMax); });
 }
 
-protocol::SlotSummary Chains::summary(Slot slot) const {
-  return {slots_[slot].applied, slots_[slot].last_time, senders_.records(slot), senders_.forgotten_for(slot)};
+protocol::SlotSummary Chains::summary(Slot slot, size_t reply_bytes_max) const {
+  return {slots_[slot].applied, slots_[slot].last_time, senders_.records(slot, reply_bytes_max),
+          senders_.forgotten_for(slot)};
 }
 
 std::vector<ChainMessage> Chains::take_messages() {

@@ -50,6 +50,7 @@ struct LocalRecord {
   std::string_view ops;                  // kOpsBytesMax at most
   const std::string* joined = nullptr;   // see protocol::kJoinedAnswers; only with a sender
   std::string_view value = {};           // the long end of the ops, if it lies apart; see Chains::takes_value_apart()
+  bool sends_long_reply = false;         // see kReplyAfterOps; REQUIRES: there is no `value` then
 };
 
 class Chains {
@@ -171,7 +172,8 @@ class Chains {
     Epoch newest_came_under = 0;  // the epoch of the newest uncommitted record; 0 when there is none
   };
   [[nodiscard]] View view(Slot slot) const;
-  [[nodiscard]] protocol::SlotSummary summary(Slot slot) const;
+  [[nodiscard]] protocol::SlotSummary summary(Slot slot,
+                                              size_t reply_bytes_max = 2 * SlotDeduplication::kRoomBytes) const;
 
  private:
   [[nodiscard]] Status on_records(MemberId from, std::string_view payload);
@@ -205,6 +207,7 @@ class Chains {
     RecordBody body;
   };
   std::array<ReadRecord, engine::kLookedAheadMax> read_records_;  // scratch memory, as the next one
+  std::string reply_length_;                                      // of the record that is being made
   std::string scratch_;
   Micros now_ = 0;
   uint32_t cut_ = 0;

@@ -9,9 +9,7 @@
 namespace chainring::node {
 
 // The end of a stream fits a frame: each answer is a number, a sequence and the length of its reply beside that.
-static_assert(SlotDeduplication::kSendersMax *
-                  (SlotDeduplication::kRepliesBytesMax + SlotDeduplication::kAnswersMax * 32 + 64) <
-              protocol::kFramePayloadMax);
+static_assert(SlotDeduplication::kFrameRepliesBytesMax / 10 * 12 < protocol::kFramePayloadMax);
 
 void CopySource::begin(Stream& stream) {
   forget_kept(stream);

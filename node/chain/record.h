@@ -20,6 +20,10 @@ namespace chainring::node {
 // arrived, and they end their batch. This is as much as the successor takes in one turn.
 inline constexpr size_t kCopiedOpsBytesMax = size_t{32} << 10;
 
+// From wire version 35 on, a long reply is the end of a record's field for ops, so that no member has to copy it
+// [replies-kept]. The last EarlierAnswer then has this number, and its reply is the encoded length.
+inline constexpr uint64_t kReplyAfterOps = UINT64_MAX;
+
 // What follows the RecordHead. Lifetime of the views: that of the bytes.
 struct RecordBody {
   std::string_view bytes;       // all of it
@@ -27,6 +31,7 @@ struct RecordBody {
   std::vector<protocol::EarlierAnswer> earlier;
   std::string_view reply;
   std::string_view ops;
+  std::string_view long_reply;  // instead of `reply`; it is not written to the append-only log
 };
 
 // The bytes of a body, in two parts that may lie apart. Lifetime: that of the bytes.
@@ -36,8 +41,9 @@ struct BodyParts {
 
   // REQUIRES: `body.bytes` are all of it.
   [[nodiscard]] static BodyParts of(const RecordBody& body) {
-    if (body.ops.size() <= kCopiedOpsBytesMax) return {body.bytes};
-    const size_t front_bytes = body.bytes.size() - body.ops.size();
+    const size_t end_bytes = body.ops.size() + body.long_reply.size();
+    if (end_bytes <= kCopiedOpsBytesMax) return {body.bytes};
+    const size_t front_bytes = body.bytes.size() - end_bytes;
     return {body.bytes.substr(0, front_bytes), body.bytes.substr(front_bytes)};
   }
   [[nodiscard]] size_t size() const { return front.size() + long_ops.size(); }
@@ -52,13 +58,24 @@ struct BodyParts {
   return !reader.failed();
 }
 
-// The same for the whole body.
+[[nodiscard, gnu::noinline]] inline bool take_long_reply(RecordBody& body) {
+  if (body.earlier.back().number != kReplyAfterOps) return true;
+  const std::optional<uint64_t> bytes = decode<uint64_t>(body.earlier.back().reply);
+  if (!bytes || *bytes > body.ops.size()) return false;
+  body.earlier.pop_back();
+  body.long_reply = body.ops.substr(body.ops.size() - *bytes);
+  body.ops.remove_suffix(*bytes);
+  return true;
+}
+
+// Reads the whole body. Returns false when it is malformed.
 [[nodiscard]] inline bool read_body(ByteReader& reader, RecordBody& body) {
   const std::string_view from = reader.rest();
   if (!read_front(reader, body)) return false;
   reader(body.ops);
   body.bytes = from.substr(0, from.size() - reader.rest().size());
-  return !reader.failed();
+  body.long_reply = {};
+  return !reader.failed() && (body.earlier.empty() || take_long_reply(body));
 }
 
 // The same for a whole record.
@@ -102,7 +119,7 @@ struct BodyParts {
 // Appends the whole body; then `body` has its bytes.
 inline void write_body(std::string& out, std::span<const uint64_t> key_hashes, RecordBody& body) {
   const size_t from = out.size();
-  const BodyParts parts = write_front(out, key_hashes, body);
+  const BodyParts parts = write_front(out, key_hashes, body, body.long_reply);
   const auto hashes_at = static_cast<size_t>(body.key_hashes.data() - parts.front.data());
   out.append(parts.long_ops);
   body.bytes = std::string_view(out).substr(from);

@@ -14,16 +14,28 @@
 #include "base/check.h"
 #include "base/fifo.h"
 #include "base/ids.h"
+#include "base/shared_bytes.h"
 
 namespace chainring::node {
 
 inline constexpr size_t kShortReplyBytesMax = 15;  // a std::string keeps so many bytes in place
 
+// A longer reply is never copied, because that would hold up the event loop [short-turns].
+inline constexpr size_t kCopiedReplyBytesMax = kCopiedBytesMax;
+
 struct Answer {
   uint64_t number = 0;
   Sequence sequence : 63 = 0;  // the record that the reply depends on: it may be sent when that is committed
   uint64_t recorded : 1 = 1;   // part of a record; else only this member knows it, from its time as head
-  std::string reply = {};      // empty when it is not kept
+  std::string reply = {};      // empty when it is long, or not kept
+  std::unique_ptr<const SharedBytes> long_reply = nullptr;
+
+  [[nodiscard]] std::string_view text() const { return long_reply ? long_reply->view() : reply; }
+  // REQUIRES: it has no text.
+  void keep(std::string_view bytes) {
+    if (bytes.size() <= kCopiedReplyBytesMax) return static_cast<void>(reply = std::string(bytes));
+    long_reply = std::make_unique<SharedBytes>(bytes);
+  }
 };
 
 class AnswerQueue {

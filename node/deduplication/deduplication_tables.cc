@@ -11,8 +11,10 @@ void DeduplicationTables::change(Slot slot, Change&& change) {
   SlotDeduplication& table = tables_[slot];
   bytes_ -= table.bytes();
   const size_t before = table.answer_bytes();
+  if (before >= SlotDeduplication::kCountedBytesMin) count_long(table, false);
   change(table);
   const size_t after = table.answer_bytes();
+  if (after >= SlotDeduplication::kCountedBytesMin) count_long(table, true);
   answer_bytes_ += after - before;
   if (after > kShortReplyBytesMax && !is_to_review_[slot]) plan_review(slot);
   bytes_ += table.bytes();
@@ -50,15 +52,30 @@ void DeduplicationTables::forget_answered(Slot slot, Incarnation sender, uint64_
 
 void DeduplicationTables::set_maxmemory(uint64_t bytes) {
   constexpr uint64_t kAnswerParts = 8, kAnswerBytesMin = uint64_t{8} << 20;
-  answer_bytes_max_ = bytes == 0 ? SIZE_MAX : std::max(bytes / kAnswerParts, kAnswerBytesMin);
+  long_bytes_max_ = bytes == 0 ? kLongBytesMax : std::clamp(bytes / kAnswerParts, kAnswerBytesMin, kLongBytesMax);
 }
 
 bool DeduplicationTables::has_room_for_read(Slot slot, size_t reply_bytes) {
   constexpr size_t kLongReadBytesMax = size_t{4} << 20;  // of all slots
-  if (tables_[slot].bytes() + reply_bytes > SlotDeduplication::kRepliesBytesMax / 2) return false;
-  if (reply_bytes < LongReplies::kLongFrom) return true;
-  limit_long_replies({});
-  return long_replies_.bytes() < kLongReadBytesMax;
+  constexpr size_t kReadBytesMax = size_t{512} << 10;    // of one slot
+  if (tables_[slot].bytes() + reply_bytes > kReadBytesMax) return false;
+  return reply_bytes < SlotDeduplication::kCountedBytesMin || long_bytes_ < kLongReadBytesMax;
+}
+
+// A sender within its share never waits for another one, which may be frozen.
+bool DeduplicationTables::needs_receipt(Slot slot, Incarnation sender, uint64_t number, uint64_t answered_below,
+                                        bool may_reply_long) {
+  if (!is_tight(slot)) return false;
+  forget_answered(slot, sender, answered_below);
+  const SlotDeduplication::Unconfirmed own = tables_[slot].unconfirmed(sender);
+  if (number < own.last_number) return false;  // a receipt covers later writes only after this one [oldest-passes]
+  const auto counted = long_bytes_of_.find(sender);
+  const bool exceeds_share =
+      is_full() && counted != long_bytes_of_.end() && counted->second > long_bytes_max_ / long_bytes_of_.size();
+  const bool fills_slot = tables_[slot].answer_bytes() > SlotDeduplication::kFrameRepliesBytesMax / 10;
+  if (own.bytes <= SlotDeduplication::kRoomBytes && !(may_reply_long && (exceeds_share || fills_slot))) return false;
+  review_at_ = std::min(review_at_, now_ + kMicrosPerMilli + static_cast<Micros>(to_review_.size()));
+  return true;
 }
 
 [[gnu::flatten]] void DeduplicationTables::record(const protocol::RecordHead& head, uint64_t number,
@@ -72,7 +89,7 @@ bool DeduplicationTables::has_room_for_read(Slot slot, size_t reply_bytes) {
   change(head.slot, [&](SlotDeduplication& table) {
     table.record(head.sender, number, head.answered_below, head.sequence, reply, now_);
   });
-  limit_long_replies({head.slot, head.sender, number, SlotDeduplication::kept(reply).size()});
+  note_growth(reply);
 }
 
 [[gnu::noinline]] void DeduplicationTables::record_earlier(const protocol::RecordHead& head,
@@ -96,29 +113,27 @@ bool DeduplicationTables::has_room_for_read(Slot slot, size_t reply_bytes) {
 void DeduplicationTables::note(Slot slot, Incarnation sender, uint64_t number, uint64_t answered_below, Sequence needs,
                                std::string_view reply) {
   change(slot, [&](SlotDeduplication& table) { table.note(sender, number, answered_below, needs, reply, now_); });
-  limit_long_replies({slot, sender, number, SlotDeduplication::kept(reply).size()});
+  note_growth(reply);
 }
 
-void DeduplicationTables::limit_long_replies(const LongReplies::Reply& added) {
-  const auto is_known = [this](const LongReplies::Reply& reply) {
-    return tables_[reply.slot].keeps_reply(reply.sender, reply.number);
-  };
-  const auto forget = [this](const LongReplies::Reply& reply) {
-    change(reply.slot, [&](SlotDeduplication& table) { table.forget_reply(reply.sender, reply.number); });
-  };
-  long_replies_.add(added, is_known, forget, [this] { return answer_bytes_ <= answer_bytes_max_; });
-  if (added.bytes <= kShortReplyBytesMax) return;
+[[gnu::noinline]] void DeduplicationTables::count_long(const SlotDeduplication& table, bool adds) {
+  table.for_each_long([&](Incarnation sender, size_t bytes) {
+    size_t& own = long_bytes_of_[sender];
+    own = adds ? own + bytes : own - bytes;
+    long_bytes_ = adds ? long_bytes_ + bytes : long_bytes_ - bytes;
+    if (own == 0) long_bytes_of_.erase(sender);
+  });
+}
+
+void DeduplicationTables::note_growth(std::string_view reply) {
+  if (reply.size() <= kShortReplyBytesMax) return;
   // A review of many slots has to be worth more bytes.
   if (answer_bytes_ > reviewed_bytes_ + kReviewAfterBytes + to_review_.size() * sizeof(Answer)) review_at_ = now_;
 }
 
 void DeduplicationTables::restore(Slot slot, const std::vector<protocol::SenderRecord>& records, Micros forgotten_for) {
   change(slot, [&](SlotDeduplication& table) { table.restore(records, forgotten_for, now_); });
-  for (const protocol::SenderRecord& sender : records) {
-    for (const protocol::SenderAnswer& answer : sender.answers) {
-      limit_long_replies({slot, sender.sender, answer.number, answer.reply.size()});
-    }
-  }
+  if (is_full()) review_at_ = now_;
 }
 
 void DeduplicationTables::clear(Slot slot) {

@@ -1,4 +1,4 @@
-// The deduplication tables of all slots [run-once], and the limit on the memory of long replies in them.
+// The deduplication tables of all slots [run-once], and the room for their replies [replies-kept].
 //
 // Times are of the turn. Thread-safety: none; one owner. Ownership: owns the tables.
 #pragma once
@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/deduplication/long_replies.h"
+#include <boost/unordered/unordered_flat_map.hpp>
 #include "node/deduplication/slot_deduplication.h"
 
 namespace chainring::node {
@@ -20,13 +20,15 @@ class DeduplicationTables {
   // A review is due after this time, or as soon as the answers have grown by about so many bytes.
   static constexpr Micros kReviewEvery = kMicrosPerSecond;
   static constexpr size_t kReviewAfterBytes = size_t{256} << 10;
+  // The room for the long replies of all slots, unless maxmemory is small.
+  static constexpr size_t kLongBytesMax = size_t{128} << 20;
 
   DeduplicationTables() : tables_(kSlotCount) {}
 
   // See Chains::note_time().
   void note_time(Micros now) { now_ = now; }
 
-  // Limits the long replies to a part of it. 0: there is no maxmemory.
+  // The room for long replies is a part of it. 0: there is no maxmemory.
   void set_maxmemory(uint64_t bytes);
 
   [[nodiscard]] const SlotDeduplication& of(Slot slot) const { return tables_[slot]; }
@@ -55,6 +57,14 @@ class DeduplicationTables {
             std::string_view reply);
   // Whether the reply of a read can be remembered with little memory, and without crowding out others [numbered-reads].
   [[nodiscard]] bool has_room_for_read(Slot slot, size_t reply_bytes);
+  // Whether a write that has not run has to wait until its sender confirms earlier replies. A review is then due soon.
+  [[nodiscard]] bool needs_receipt(Slot slot, Incarnation sender, uint64_t number, uint64_t answered_below,
+                                   bool may_reply_long);
+  // A quick check. If it is false, so is needs_receipt().
+  [[nodiscard]] bool is_tight(Slot slot) const {
+    return tables_[slot].bytes() > SlotDeduplication::kRoomBytes || is_full();
+  }
+  [[nodiscard]] bool is_full() const { return long_bytes_ > long_bytes_max_; }
   // See SlotDeduplication::take_unrecorded().
   [[nodiscard]] std::vector<protocol::EarlierAnswer> take_unrecorded(Slot slot, Incarnation sender,
                                                                      uint64_t answered_below) {
@@ -62,7 +72,10 @@ class DeduplicationTables {
   }
 
   // With a copy of the slot.
-  [[nodiscard]] std::vector<protocol::SenderRecord> records(Slot slot) const { return tables_[slot].records(now_); }
+  [[nodiscard]] std::vector<protocol::SenderRecord> records(
+      Slot slot, size_t room = SlotDeduplication::kFrameRepliesBytesMax) const {
+    return tables_[slot].records(now_, room);
+  }
   [[nodiscard]] Micros forgotten_for(Slot slot) const { return tables_[slot].forgotten_for(now_); }
   void restore(Slot slot, const std::vector<protocol::SenderRecord>& records, Micros forgotten_for);
   void clear(Slot slot);
@@ -91,17 +104,19 @@ class DeduplicationTables {
   void record_other(const protocol::RecordHead& head, uint64_t number, std::string_view reply);
   void schedule(Slot slot);
   void plan_review(Slot slot);
-  void limit_long_replies(const LongReplies::Reply& added);
+  void count_long(const SlotDeduplication& table, bool adds);
+  void note_growth(std::string_view reply);
 
   std::vector<SlotDeduplication> tables_;
   size_t bytes_ = 0;
   size_t answer_bytes_ = 0;
-  size_t answer_bytes_max_ = SIZE_MAX;
+  boost::unordered_flat_map<Incarnation, size_t> long_bytes_of_;  // see SlotDeduplication::for_each_long()
+  size_t long_bytes_ = 0;                                         // their sum
+  size_t long_bytes_max_ = kLongBytesMax;
   size_t reviewed_bytes_ = 0;  // answer_bytes_ after the last review, or after a later receipt if that is less
   std::vector<Slot> to_review_;
   std::bitset<kSlotCount> is_to_review_;
   Micros review_at_ = kNever;
-  LongReplies long_replies_;
   std::priority_queue<Due, std::vector<Due>, std::greater<>> due_;  // each slot with a sender is in it once
   std::bitset<kSlotCount> has_due_;
   Micros now_ = 0;

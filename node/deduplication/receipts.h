@@ -25,9 +25,11 @@ class Receipts {
     protocol::ReceiptWanted wanted;
   };
   // Returns the questions that the caller has to send, and forgets the replies of routers that have gone. `link_of`
-  // returns kNoConn for a router without a link. It does nothing before next_tick().
+  // returns kNoConn for a router without a link. `heads` says whether this member heads a slot. It does nothing before
+  // next_tick().
   [[nodiscard]] std::vector<Question> ask(Micros now, Millis request_timeout_ms,
-                                          const std::function<ConnId(Incarnation)>& link_of);
+                                          const std::function<ConnId(Incarnation)>& link_of,
+                                          const std::function<bool(Slot)>& heads);
   [[nodiscard]] Micros next_tick() const { return tables_.next_review(); }
   void on_receipt(Incarnation sender, const protocol::Receipt& receipt);
 

@@ -11,7 +11,7 @@ SlotDeduplication::Found SlotDeduplication::find(Incarnation sender, uint64_t nu
     const size_t place = known.place_of(number);
     if (place < known.answers.size() && known.answers[place].number == number) {
       const Answer& answer = known.answers[place];
-      if (answer.reply.empty()) return {Verdict::expired, nullptr};
+      if (answer.text().empty()) return {Verdict::expired, nullptr};
       return {Verdict::known, &answer};
     }
     return {number < known.answered_below ? Verdict::expired : Verdict::fresh, nullptr};
@@ -98,13 +98,12 @@ bool SlotDeduplication::repeat_answer(const protocol::RecordHead& head, uint64_t
     const uint64_t answered_below = std::max(known.answered_below, head.answered_below);
     if (known.answers.size() != 1 || is_silent(known, now) || number < answered_below) return false;
     Answer& only = known.answers[0];
-    if (only.number >= answered_below || only.reply.size() != reply.size() || reply.size() > kShortReplyBytesMax)
+    if (only.number >= answered_below || known.reply_bytes != reply.size() || reply.size() > kShortReplyBytesMax)
       return false;
     only.number = number;
     only.sequence = head.sequence;
     only.recorded = true;
     known.unrecorded = 0;
-    known.kept_from = std::min(known.kept_from, number);
     known.answered_below = answered_below;
     known.wrote_at = known.recorded_at = now;
     reply.copy(only.reply.data(), reply.size());
@@ -122,12 +121,12 @@ void SlotDeduplication::Sender::insert(const Remembered& answer) {
   while (place > 0 && answers[place - 1].number > answer.number) --place;
   if (!answer.recorded) ++unrecorded;
   reply_bytes += static_cast<uint32_t>(answer.reply.size());
-  kept_from = std::min(kept_from, answer.number);
-  Answer copy{answer.number, answer.sequence, answer.recorded, std::string(answer.reply)};
+  Answer copy{answer.number, answer.sequence, answer.recorded};
+  copy.keep(answer.reply);
   const bool is_known = place > 0 && answers[place - 1].number == answer.number;
   if (is_known) {  // it was noted here, and has run at another head
     if (!answers[place - 1].recorded) --unrecorded;
-    reply_bytes -= static_cast<uint32_t>(answers[place - 1].reply.size());
+    reply_bytes -= static_cast<uint32_t>(answers[place - 1].text().size());
     answers[place - 1] = std::move(copy);
   } else {
     answers.insert(place, std::move(copy));
@@ -136,25 +135,18 @@ void SlotDeduplication::Sender::insert(const Remembered& answer) {
     answered_below = answers[0].number + 1;
     forget_oldest();
   }
-  drop_oldest_replies();
 }
 
 void SlotDeduplication::Sender::forget_oldest() {
   if (!answers[0].recorded) --unrecorded;
-  reply_bytes -= static_cast<uint32_t>(answers[0].reply.size());
+  reply_bytes -= static_cast<uint32_t>(answers[0].text().size());
   answers.pop_front();
 }
 
-void SlotDeduplication::Sender::drop_oldest_replies() {
-  for (size_t place = place_of(kept_from); reply_bytes > kRepliesBytesMax; ++place) {
-    drop_reply(place);
-    kept_from = answers[place].number + 1;
-  }
-}
-
 void SlotDeduplication::Sender::drop_reply(size_t place) {
-  reply_bytes -= static_cast<uint32_t>(answers[place].reply.size());
+  reply_bytes -= static_cast<uint32_t>(answers[place].text().size());
   std::string().swap(answers[place].reply);  // frees the memory
+  answers[place].long_reply.reset();
 }
 
 void SlotDeduplication::add(Incarnation sender, uint64_t answered_below, const Remembered& answer, Micros now) {
@@ -170,12 +162,12 @@ void SlotDeduplication::add(Incarnation sender, uint64_t answered_below, const R
 
 void SlotDeduplication::record(Incarnation sender, uint64_t number, uint64_t answered_below, Sequence sequence,
                                std::string_view reply, Micros now) {
-  add(sender, answered_below, {number, sequence, true, kept(reply)}, now);
+  add(sender, answered_below, {number, sequence, true, reply}, now);
 }
 
 void SlotDeduplication::note(Incarnation sender, uint64_t number, uint64_t answered_below, Sequence sequence,
                              std::string_view reply, Micros now) {
-  add(sender, answered_below, {number, sequence, false, kept(reply)}, now);
+  add(sender, answered_below, {number, sequence, false, reply}, now);
 }
 
 std::vector<protocol::EarlierAnswer> SlotDeduplication::take_unrecorded(Incarnation sender, uint64_t answered_below,
@@ -185,7 +177,7 @@ std::vector<protocol::EarlierAnswer> SlotDeduplication::take_unrecorded(Incarnat
     if (known.id != sender || known.unrecorded == 0 || is_silent(known, now)) continue;
     for (size_t place = 0; place < known.answers.size(); ++place) {
       Answer& answer = known.answers[place];
-      if (!answer.recorded && answer.number >= answered_below) taken.push_back({answer.number, answer.reply});
+      if (!answer.recorded && answer.number >= answered_below) taken.push_back({answer.number, answer.text()});
       answer.recorded = true;
     }
     known.unrecorded = 0;
@@ -193,22 +185,11 @@ std::vector<protocol::EarlierAnswer> SlotDeduplication::take_unrecorded(Incarnat
   return taken;
 }
 
-bool SlotDeduplication::keeps_reply(Incarnation sender, uint64_t number) const {
-  return std::any_of(senders_.begin(), senders_.end(), [&](const Sender& known) {
-    if (known.id != sender) return false;
-    const size_t place = known.place_of(number);
-    return place < known.answers.size() && known.answers[place].number == number && !known.answers[place].reply.empty();
-  });
-}
-
-void SlotDeduplication::forget_reply(Incarnation sender, uint64_t number) {
-  for (Sender& known : senders_) {
-    const size_t place = known.place_of(number);
-    if (known.id != sender || place == known.answers.size() || known.answers[place].number != number) continue;
-    bytes_ -= known.bytes();
-    known.drop_reply(place);
-    bytes_ += known.bytes();
-  }
+SlotDeduplication::Unconfirmed SlotDeduplication::unconfirmed(Incarnation sender) const {
+  const auto known = std::ranges::find(senders_, sender, &Sender::id);
+  if (known == senders_.end() || known->answers.empty()) return {};
+  const size_t count = known->answers.size();
+  return {count * sizeof(Answer) + known->reply_bytes, known->answers[count - 1].number};
 }
 
 void SlotDeduplication::forget_answered(Incarnation sender, uint64_t answered_below) {
@@ -230,14 +211,14 @@ bool SlotDeduplication::review(const std::function<bool(Incarnation, Micros)>& m
     }
     bytes_ -= known.bytes();
     for (size_t place = 0; place < known.answers.size(); ++place) {
-      if (known.answers[place].reply.size() > kShortReplyBytesMax) known.drop_reply(place);
+      if (known.answers[place].text().size() > kShortReplyBytesMax) known.drop_reply(place);
     }
     bytes_ += known.bytes();
   }
   return keeps_any;
 }
 
-std::vector<protocol::SenderRecord> SlotDeduplication::records(Micros now) const {
+std::vector<protocol::SenderRecord> SlotDeduplication::records(Micros now, size_t room) const {
   std::vector<protocol::SenderRecord> records;
   for (const Sender& sender : senders_) {
     const Micros silent_for = now - sender.recorded_at;
@@ -248,7 +229,10 @@ std::vector<protocol::SenderRecord> SlotDeduplication::records(Micros now) const
     record.silent_us = silent_for;
     for (size_t place = 0; place < sender.answers.size(); ++place) {
       const Answer& answer = sender.answers[place];
-      if (answer.recorded) record.answers.push_back({answer.number, answer.sequence, answer.reply});
+      if (!answer.recorded) continue;
+      const std::string_view text = answer.text().size() <= room ? answer.text() : std::string_view();
+      room -= text.size();
+      record.answers.push_back({answer.number, answer.sequence, std::string(text)});
     }
   }
   return records;

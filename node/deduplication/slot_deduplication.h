@@ -29,15 +29,14 @@ class SlotDeduplication {
   // docs/guarantees.md names the assumption.
   static constexpr Micros kSenderSilence = 600 * kMicrosPerSecond;
   // Senders of one slot. The sender that has been silent for the longest time is forgotten first. Each takes some 110
-  // bytes: 115 MB when so many write to every slot within kSenderSilence. With more senders, a write whose answer was
-  // lost may be answered by "outcome unknown" when it is sent again.
-  static constexpr size_t kSendersMax = 64;
-  // Answers to one sender in one slot. Older writes are refused when they are sent again, never run again.
-  static constexpr size_t kAnswersMax = 16384;
-  // Replies to one sender. A longer reply is not kept, and the oldest ones make room for later ones. The table still
-  // knows that their writes have run, and refuses them when they are sent again. With this limit the table of a slot
-  // fits one frame.
-  static constexpr size_t kRepliesBytesMax = size_t{1} << 20;
+  // bytes, which is 1.8 MB if it writes to every slot. The coordinators have the same limit.
+  static constexpr size_t kSendersMax = 1024;
+  // While the answers to a sender take more memory than this, its next writes wait for a receipt [replies-kept].
+  static constexpr size_t kRoomBytes = size_t{4} << 20;
+  // Answers to one sender in one slot. The head never has so many. Another member may, if it gets no receipts.
+  static constexpr size_t kAnswersMax = 2 * kRoomBytes / sizeof(Answer);
+  // All replies in one frame. They fit, because no write begins while a tenth of this is in use.
+  static constexpr size_t kFrameRepliesBytesMax = size_t{900} << 20;
 
   using Sent = protocol::Sent;
   enum class Verdict {
@@ -52,9 +51,18 @@ class SlotDeduplication {
 
   [[nodiscard]] Found find(Incarnation sender, uint64_t number, Sent sent, Micros now) const;
 
-  // The part of a reply that is remembered: all of it, or nothing when it is too long.
-  [[nodiscard]] static std::string_view kept(std::string_view reply) {
-    return reply.size() <= kRepliesBytesMax ? reply : std::string_view();
+  // What the table keeps for one sender.
+  struct Unconfirmed {
+    size_t bytes = 0;
+    uint64_t last_number = 0;
+  };
+  [[nodiscard]] Unconfirmed unconfirmed(Incarnation sender) const;
+  // Calls visit(sender, bytes) for each sender whose replies have at least kCountedBytesMin.
+  static constexpr size_t kCountedBytesMin = 1024;
+  void for_each_long(auto&& visit) const {
+    for (const Sender& sender : senders_) {
+      if (sender.reply_bytes >= kCountedBytesMin) visit(sender.id, sender.reply_bytes);
+    }
   }
 
   // Remembers the answer to a write that is part of a record. Forgets the sender's answers below `answered_below`. With
@@ -78,16 +86,11 @@ class SlotDeduplication {
   [[nodiscard]] std::vector<protocol::EarlierAnswer> take_unrecorded(Incarnation sender, uint64_t answered_below,
                                                                      Micros now);
 
-  // Whether the reply to this write is in memory, even if its sender is silent.
-  [[nodiscard]] bool keeps_reply(Incarnation sender, uint64_t number) const;
-  // Forgets the reply to this write. The write is refused from now on when it is sent again.
-  void forget_reply(Incarnation sender, uint64_t number);
-
   // Forgets the sender's answers below that number, as its next write would [replies-forgotten].
   void forget_answered(Incarnation sender, uint64_t answered_below);
   // Calls may_retry(sender, time of its last write) for each sender that has more than one short answer. If that
-  // returns false, the sender's replies are forgotten as by forget_reply(), except the short ones. Returns whether any
-  // call has returned true.
+  // returns false, the sender's replies are forgotten except the short ones, and their retries are refused. Returns
+  // whether any call has returned true.
   bool review(const std::function<bool(Incarnation, Micros)>& may_retry);
 
   // Frees the memory of senders that have been silent for kSenderSilence. The other calls ignore them already.
@@ -96,7 +99,8 @@ class SlotDeduplication {
 
   // The recorded answers, to be sent with a copy of the slot, and the table made from them. Answers that were only
   // noted are not copied. The clocks of two members have nothing in common, so times are sent as durations.
-  [[nodiscard]] std::vector<protocol::SenderRecord> records(Micros now) const;
+  // Replies beyond `room` bytes are left out.
+  [[nodiscard]] std::vector<protocol::SenderRecord> records(Micros now, size_t room = kFrameRepliesBytesMax) const;
   void restore(const std::vector<protocol::SenderRecord>& records, Micros forgotten_for, Micros now);
   // For how much longer a sender that is not known may still repeat a write. It is 0 unless the table had to forget a
   // sender that had written within kSenderSilence.
@@ -136,12 +140,10 @@ class SlotDeduplication {
     AnswerQueue answers;
     uint32_t unrecorded = 0;                               // answers
     uint32_t reply_bytes = 0;                              // of all answers
-    uint64_t kept_from = 0;                                // answers below this number have no reply any more
     [[nodiscard]] size_t place_of(uint64_t number) const;  // the index of the first answer whose number is not below
     [[nodiscard]] size_t bytes() const { return sizeof(Sender) + answers.allocated_bytes() + reply_bytes; }
     void insert(const Remembered& answer);
     void forget_oldest();
-    void drop_oldest_replies();
     void drop_reply(size_t place);
   };
   [[nodiscard]] static bool is_silent(const Sender& sender, Micros now) {

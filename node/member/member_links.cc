@@ -86,7 +86,21 @@ void MemberLinks::send_cut(ConnId link) {
 
 void MemberLinks::note_closed(Incarnation peer, ConnId link) {
   if (link_from(peer) == link) accepted_.erase(peer);
+  silent_.erase(link);
   closed_.push_back(link);
+}
+
+void MemberLinks::note_silence(ConnId link, bool is_silent) {
+  if (!is_silent) {
+    silent_.erase(link);
+  } else if (silent_.insert(link).second) {
+    fallen_silent_.push_back(link);
+  }
+}
+
+bool MemberLinks::is_silent(MemberId member) const {
+  const auto link = links_.find(member);
+  return is_gone(member) || (link != links_.end() && link->second->silent(view_.now.mono, view_.lease_length()));
 }
 
 ConnId MemberLinks::link_from(Incarnation peer) const {
@@ -97,7 +111,9 @@ ConnId MemberLinks::link_from(Incarnation peer) const {
 std::optional<ConnId> MemberLinks::link_to(MemberId member) {
   if (const auto at = links_.find(member); at != links_.end() && at->second->up()) return at->second->conn();
   if (is_gone(member)) return std::nullopt;
-  if (const ConnId conn = link_from(view_.table.member(member)->incarnation); conn != kNoConn) return conn;
+  if (const ConnId conn = link_from(view_.table.member(member)->incarnation);
+      conn != kNoConn && !silent_.contains(conn))
+    return conn;
   has_changed_ = true;
   asked_for_[member] = view_.now.mono + kAskedForMin;
   return std::nullopt;

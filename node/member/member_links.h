@@ -38,7 +38,7 @@ class MemberLinks {
   // Dials the members that the chains want links to, and closes the other links.
   void update();
   // Whether a link was asked for, or has come up or gone down, and not all concerned have heard of it.
-  [[nodiscard]] bool has_news() const { return has_changed_ || !closed_.empty(); }
+  [[nodiscard]] bool has_news() const { return has_changed_ || !closed_.empty() || !fallen_silent_.empty(); }
   [[nodiscard]] uint64_t cross_zone_bytes() const { return cross_zone_bytes_; }
   [[nodiscard]] Micros next_tick() const;
   // Returns false when the event is of no link that this node has dialled to a member.
@@ -46,11 +46,16 @@ class MemberLinks {
 
   // A link with the member, dialled by either; nullopt when none is up. Then one is dialled, and kept for a while.
   [[nodiscard]] std::optional<ConnId> link_to(MemberId member);
+  // Whether the link that this node dials to the member has been silent or down for a lease.
+  [[nodiscard]] bool is_silent(MemberId member) const;
+  // The links of other nodes that have fallen silent since the last call. They stay open, but link_to() avoids them.
+  [[nodiscard]] std::vector<ConnId> take_silent() { return std::exchange(fallen_silent_, {}); }
   // Links that were closed since the last call, whoever had dialled them; those of routers, too.
   [[nodiscard]] std::vector<ConnId> take_closed() { return std::exchange(closed_, {}); }
   // AcceptedLinks reports the links that other processes have dialled.
   void note_accepted(Incarnation peer, ConnId link);
   void note_closed(Incarnation peer, ConnId link);
+  void note_silence(ConnId link, bool is_silent);
   // The newest link that the process has dialled, or kNoConn.
   [[nodiscard]] ConnId link_from(Incarnation peer) const;
 
@@ -91,6 +96,8 @@ class MemberLinks {
   std::map<MemberId, Micros> asked_for_;   // by link_to(), and until when
   std::set<MemberId> accused_;
   std::vector<ConnId> closed_;
+  std::set<ConnId> silent_;  // of accepted_
+  std::vector<ConnId> fallen_silent_;
   bool has_changed_ = false;              // since update()
   std::vector<MemberId> in_other_zones_;  // ascending
   uint64_t cross_zone_bytes_ = 0;

@@ -18,9 +18,6 @@
 
 namespace chainring::node {
 
-// A request waits for keys that a transaction has locked for at most this many times request-timeout-ms.
-inline constexpr Micros kLockWaitTimeouts = 4;
-
 // What earlier processes have left in the node's directory [map-on-disk].
 struct FoundOnDisk {
   std::vector<protocol::TableStatement> maps;  // the first is of the cluster that the node has belonged to last

@@ -199,6 +199,7 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
        protocol::parse_frame(input.substr(peer.scanned), frame) == protocol::FrameState::ready;) {
     peer.scanned += frame.size;
     if (frame.type == FrameType::large_ping) peer::send_padded(transport_, conn, FrameType::large_pong);
+    if (frame.type == FrameType::receipt) handler_.on_peer_frame(peer.who, kNoMember, conn, frame);  // it frees memory
     if (frame.type != FrameType::hold_requests || !peer.is_router()) continue;
     const auto wishes = frame.read<protocol::HoldRequests>();
     if (!wishes) continue;
@@ -407,6 +408,8 @@ void AcceptedLinks::check_silence(ConnId conn, Peer& peer) {
   const Micros interval = view_.settings.number(Setting::heartbeat_ms) * kMicrosPerMilli;
   const bool has_input = peer.waits_for_turn || peer.is_blocked;
   peer.quiet_for = has_input ? 0 : std::min(peer.quiet_for + interval, view_.now.mono - peer.read_at);
+  // A node pings an idle link several times in a lease [silent-head].
+  if (!peer.is_router()) members_.note_silence(conn, peer.quiet_for >= view_.lease_length());
   if (peer.quiet_for < peer::kUnheardLeases * view_.lease_length()) return;
   if (view_.version.current() >= kGroupsVersion && transport_.unsent(conn) <= kOutputLowWater)
     protocol::send_frame(transport_, conn, FrameType::unheard, protocol::Unheard{peer.quiet_for});

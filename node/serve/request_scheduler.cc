@@ -14,19 +14,12 @@ namespace {
 using protocol::ReplyStatus;
 using session::HoldReason;
 
-constexpr size_t kParkedPerTurnMax = 1000;
-constexpr Micros kRoomRecheck = 10 * kMicrosPerMilli;  // no event says that a part of the output has left
-
-bool waits_for_turn(const Wait& wait) {
-  return wait.reason == HoldReason::busy || wait.reason == HoldReason::order || wait.reason == HoldReason::room;
-}
-
-size_t cost(const Request& request) {
-  return sizeof(OwnedRequest) + request.payload.size() + 2 * request.args.size_bytes() + request.slots.size_bytes();
-}
-
-bool is_export(const Request& request) {
-  return request.command != nullptr && request.command->id == protocol::CommandId::ring_export;
+// Whether a write can return stored data. The replies of all others take a few bytes.
+bool may_reply_long(const Request& request) {
+  const protocol::CommandSpec* const command = request.command;
+  if (command == nullptr || protocol::runs_script(*command) || command->group == protocol::Group::stream) return true;
+  if (command->id != protocol::CommandId::set) return command->key_use.find("access") != std::string_view::npos;
+  return std::ranges::any_of(request.args.subspan(3), [](auto option) { return equals_ignoring_case(option, "get"); });
 }
 
 Wait in_line_at(Slot slot, uint64_t ticket) { return {.reason = HoldReason::keys, .slot = slot, .ticket = ticket}; }
@@ -85,6 +78,7 @@ std::optional<Wait> RequestScheduler::run(Request& request, const Wait* over) {
     if (has_run(request)) return std::nullopt;
     if ((request.flags & protocol::kOutcomeQuery) == protocol::kOutcomeQuery)
       return request.source->after_try(request, false);
+    if (store_.chains().senders().is_tight(request.slot) && needs_receipt(request)) return Wait{HoldReason::receipt};
   }
   const bool in_turn = over != nullptr && over->ticket != 0 && over->slot == request.slot;
   return request.command != nullptr ? run_command(request, in_turn) : run_transaction(request, in_turn);
@@ -111,6 +105,13 @@ bool RequestScheduler::refuse_quarantined(const Request& request) {
 [[gnu::noinline]] bool RequestScheduler::has_room(const Request& request) const {
   if (request.has(protocol::kRequestSpans) && leader_.is_full_for(request.payload.size())) return false;
   return !store_.executions.is_full() && request.source->has_room(request.to);
+}
+
+// [replies-kept]. A numbered read goes back without its number instead, and a transaction leader checks by itself.
+[[gnu::noinline]] bool RequestScheduler::needs_receipt(const Request& request) const {
+  return !request.may_lose_number && !request.has(protocol::kRequestSpans) &&
+         store_.chains().senders().needs_receipt(request.slot, request.sender, request.number, request.answered_below,
+                                                 may_reply_long(request));
 }
 
 std::optional<Wait> RequestScheduler::wait_unless_running(const Request& request, HoldReason reason) {
@@ -341,235 +342,6 @@ std::optional<Wait> RequestScheduler::write_slots(const Request& request, const 
   }
   store_.execute_over(std::move(free), request);
   return std::nullopt;
-}
-
-// ---- waiting --------------------------------------------------------------------------------------------------------
-
-// A read that any member may answer has no order, so it goes back to wait in the head's order.
-void RequestScheduler::park(Request& request, Wait wait) {
-  // Large requests have a limit of their own, so that one of them leaves room for all others.
-  const bool ordinary = cost(request) <= kParkedBytesMax;
-  size_t& bytes = ordinary ? parked_bytes_ : large_bytes_;
-  // The budget of clients covers the requests of direct ones.
-  const size_t most = request.is_direct() || bytes == 0 ? kParkedBytesMax : store_.memory.queue_bytes_max();
-  const bool fits = ordinary ? bytes + cost(request) <= most : bytes + request.payload.size() <= kLargeBytesMax;
-  if (!fits && wait.reason == HoldReason::log) return give_up(request, protocol::errors::kLogsBehind);
-  if (request.to.any_member || (!fits && wait.reason != HoldReason::execution)) {
-    if (wait.ticket != 0) store_.locks().leave(wait.slot, wait.ticket);
-    return request.source->send_back(request, ReplyStatus::bounced);
-  }
-  if (wait.reason == HoldReason::order) want_keys(request);  // so that one fetch serves a whole pipeline
-  const bool unordered = (request.slot == protocol::kNoSlot || is_export(request)) && !request.is_direct();
-  const uint64_t sender = unordered ? request.to.request + 1 : request.to.ticket.client;
-  const auto queue = queues_.try_emplace({request.slot, request.to.link, sender}).first;
-  Parked& parked = parked_.emplace_back(request, std::move(wait), queue);
-  queue->second.push_back(&parked);
-  parked.cost = cost(request);
-  bytes += parked.cost;
-  request.source->hold(request, parked.wait.reason);
-  check_at_ = std::min(check_at_, deadline(parked));
-}
-
-void RequestScheduler::end_wait(const Parked& parked) {
-  if (parked.wait.ticket != 0) store_.locks().leave(parked.wait.slot, parked.wait.ticket);
-  parked.request.source->end_hold(parked.request, parked.wait.reason);
-}
-
-// REQUIRES: it is the first of its queue.
-void RequestScheduler::remove(Iterator parked) {
-  (parked->cost <= kParkedBytesMax ? parked_bytes_ : large_bytes_) -= parked->cost;
-  parked->queue->second.pop_front();
-  if (parked->queue->second.empty()) queues_.erase(parked->queue);
-  parked_.erase(parked);
-}
-
-void RequestScheduler::forget(ConnId link, session::ClientId client) {
-  for (auto next = parked_.begin(); next != parked_.end();) {
-    const auto parked = next++;
-    if (parked->request.to.link != link || parked->request.to.ticket.client != client) continue;
-    end_wait(*parked);
-    remove(parked);
-  }
-}
-
-void RequestScheduler::follow(ConnId link, const protocol::HoldRequests& wishes) {
-  for (Parked& parked : parked_) {
-    if (parked.request.to.link != link) continue;
-    const auto is_among = [&](const auto& ids) { return std::ranges::binary_search(ids, parked.request.to.request); };
-    parked.request.is_abandoned |= is_among(wishes.abandoned);
-    parked.is_held =
-        (parked.is_held || is_among(wishes.held)) && !is_among(wishes.released) && !parked.request.is_abandoned;
-  }
-}
-
-uint64_t RequestScheduler::changes() const {
-  const uint64_t events = noted_changes_ + view_.table.version() + store_.locks().changes();
-  return events * 4 + (view_.serving() ? 2 : 0) + (store_.memory.backpressure() ? 1 : 0);
-}
-
-// Who may have its keys keeps its ticket while the slot is busy.
-bool RequestScheduler::must_wait(Parked& parked) const {
-  Wait& wait = parked.wait;
-  const auto& locks = store_.locks();
-  switch (wait.reason) {
-    case HoldReason::execution:
-      return !parked.executed;
-    case HoldReason::room:
-      return view_.serving() && !has_room(parked.request);
-    case HoldReason::slot:
-      return wait.as_of == changes();
-    case HoldReason::pause:
-      return wait.as_of == view_.shared_revision && is_paused(parked.request);
-    case HoldReason::log:
-      return wait.as_of == view_.table.version();
-    case HoldReason::script:
-      return store_.scripts.is_wanted(wait.script);
-    case HoldReason::keys:
-      while (!wait.locks.empty() && !locks.is_held(wait.locks.back().first, wait.locks.back().second)) {
-        wait.locks.pop_back();
-      }
-      return !wait.locks.empty() || is_busy(parked.request) ||
-             (wait.ticket != 0 && !store_.may_go(wait.slot, wait.ticket, view_.key_time()));
-    default:
-      return is_busy(parked.request);
-  }
-}
-
-// A router is told that its request for a slot is in line, and waits on. Nobody else can be told.
-Micros RequestScheduler::deadline(const Parked& parked) const {
-  const Request& request = parked.request;
-  const HoldReason reason = parked.wait.reason;
-  const bool told = !request.is_direct() && request.slot != protocol::kNoSlot;
-  if (reason == HoldReason::pause) return view_.paused_until;
-  if (reason == HoldReason::room) return view_.now.mono + kRoomRecheck;  // so it is never late
-  // The error has to reach the client before the request times out.
-  if (reason == HoldReason::log) return request.to.came_at + view_.request_timeout() / 4 * 3;
-  if (reason == HoldReason::execution || (told && is_busy(request))) return kNever;
-  return request.to.came_at + view_.request_timeout() * (told && reason == HoldReason::keys ? kLockWaitTimeouts : 1);
-}
-
-void RequestScheduler::run_parked() {
-  checked_as_of_ = changes();
-  check_at_ = kNever;
-  advanced_.clear();
-  size_t left = kParkedPerTurnMax;
-  for (auto next = parked_.begin(); next != parked_.end() && left > 0;) {
-    const auto parked = next++;
-    const bool is_first = parked->queue->second.front() == &*parked;
-    if (is_first && advance(parked)) --left;
-  }
-  if (left == 0) check_at_ = view_.now.mono;
-}
-
-// Tries the request again, or gives it up. Returns whether it has left the queue.
-bool RequestScheduler::advance(Iterator parked) {
-  Request& request = parked->request;
-  // [queue-is-no-failure]: its time begins again whenever its queue moves.
-  const bool is_in_queue = waits_for_turn(parked->wait);
-  const bool has_moved =
-      is_in_queue ? advanced_.contains(request.slot)
-                  : parked->wait.reason == HoldReason::slot && !advanced_.empty() && store_.memory.backpressure();
-  const bool may_go = !must_wait(*parked);
-  if (has_moved || (may_go && parked->wait.reason == HoldReason::room)) {
-    request.to.came_at = view_.now.mono;
-    request.to.has_queued = true;
-  }
-  // Replies to direct clients are given up at the same deadline: the outcome of a late write would be unknown.
-  const bool too_late = request.is_direct() && deadline(*parked) <= view_.now.mono;
-  // Any request that is not held takes the earlier ones of its queue along [late-window].
-  if (may_go && std::ranges::all_of(parked->queue->second, &Parked::is_held)) {
-    end_wait(*parked);
-    parked->wait = {HoldReason::room};
-  } else if (!too_late && may_go) {
-    end_wait(*parked);
-    std::optional<Wait> wait = parked->executed ? std::nullopt : run(request, &parked->wait);
-    // [key-queue]: it has waited behind another request of its router, and shares the turn of that one. Otherwise only
-    // one request of each router would run between two transactions.
-    const bool shares_turn = wait && wait->ticket != 0 && parked->wait.reason == HoldReason::order;
-    if (shares_turn && !store_.locks().is_locked(wait->slot, wait->ticket)) {
-      const Wait turn = *std::move(wait);
-      store_.locks().leave(turn.slot, turn.ticket);
-      wait = run(request, &turn);
-    }
-    if (!wait || wait->reason == HoldReason::execution) {
-      advanced_.insert(request.slot);
-      if (is_in_queue) advanced_at_ = view_.now.mono;
-    }
-    if (!wait) {
-      remove(parked);
-      return true;
-    }
-    parked->wait = *std::move(wait);
-    request.source->hold(request, parked->wait.reason);
-  }
-  if (parked->wait.reason == HoldReason::execution) return false;
-  std::string_view error = is_busy(request) ? busy_error(request.slot, request.to.came_at) : std::string_view();
-  if (const Micros late_at = deadline(*parked); error.empty() && view_.now.mono < late_at) {
-    check_at_ = std::min(check_at_, late_at);
-    return false;
-  }
-  if (error.empty() && parked->wait.reason == HoldReason::keys) error = protocol::errors::kKeysInUse;
-  if (parked->wait.reason == HoldReason::log) error = protocol::errors::kLogsBehind;
-  end_wait(*parked);
-  give_up(request, error);
-  remove(parked);
-  return true;
-}
-
-// An error says that the request was not executed, so no earlier copy of it may have been.
-void RequestScheduler::give_up(Request& request, std::string_view error) {
-  const bool asks_again = request.slot == protocol::kNoSlot && !request.is_direct();
-  if (error.empty() || asks_again) return request.source->send_back(request, ReplyStatus::bounced);
-  if (request.source->admit(request) == RequestSource::Admission::answered) return;
-  request.now = view_.key_time();
-  if (request.number != 0 && (!wait_unless_running(request, HoldReason::busy) || has_run(request))) return;
-  store_.committer.refuse(request, concat(request.command == nullptr ? protocol::errors::kExecAbort : "", error));
-}
-
-Micros RequestScheduler::next_tick() const {
-  if (parked_.empty()) return kNever;
-  return checked_as_of_ != changes() ? view_.now.mono : check_at_;
-}
-
-RequestScheduler::Parked* RequestScheduler::find_suspended(const Destination& to) {
-  if (to.link != kNoConn) return nullptr;
-  const auto found = std::find_if(parked_.begin(), parked_.end(), [&to](const Parked& parked) {
-    return parked.wait.reason == HoldReason::execution && parked.request.to.ticket.client == to.ticket.client;
-  });
-  return found == parked_.end() ? nullptr : &*found;
-}
-
-void RequestScheduler::execution_ended(const Destination& to) {
-  note_change();  // others may have waited for the slot
-  Parked* const parked = find_suspended(to);
-  if (parked != nullptr) parked->executed = true;
-}
-
-bool RequestScheduler::execution_undone(const Destination& to, std::optional<Slot> slot) {
-  Parked* const parked = find_suspended(to);
-  if (parked == nullptr) return false;
-  end_wait(*parked);
-  parked->executed = false;
-  parked->wait = {HoldReason::slot};
-  if (slot) parked->request.fix_slot(*slot);
-  parked->request.source->hold(parked->request, HoldReason::slot);
-  return true;
-}
-
-std::vector<std::pair<Slot, Destination>> RequestScheduler::in_line() const {
-  std::vector<std::pair<Slot, Destination>> found = store_.executions.suspended();
-  for (const Parked& parked : parked_) {
-    const bool for_script = parked.queue->second.front()->wait.reason == HoldReason::script;
-    if (!for_script && parked.request.slot != protocol::kNoSlot)
-      found.emplace_back(parked.request.slot, parked.request.to);
-  }
-  return found;
-}
-
-size_t RequestScheduler::count_parked() const {
-  return static_cast<size_t>(std::count_if(parked_.begin(), parked_.end(), [](const Parked& parked) {
-    return parked.request.is_direct() && parked.wait.reason != HoldReason::execution;
-  }));
 }
 
 }  // namespace chainring::node

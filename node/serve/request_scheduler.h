@@ -54,6 +54,10 @@ struct Request : Execution {
   }
 };
 
+[[nodiscard]] inline bool is_export(const Request& request) {
+  return request.command != nullptr && request.command->id == protocol::CommandId::ring_export;
+}
+
 inline constexpr std::string_view kAbandonedRead =
     "TRYAGAIN the connection was closed while this read was queued; it was not executed";
 
@@ -200,6 +204,8 @@ class RequestScheduler {
   [[nodiscard]] Parked* find_suspended(const Destination& to);
   [[nodiscard]] bool is_busy(const Request& request) const;
   [[nodiscard]] bool has_room(const Request& request) const;
+  [[nodiscard]] bool needs_receipt(const Request& request) const;
+  [[nodiscard]] bool is_in_doubt(const Wait& wait) const;
   [[nodiscard]] bool must_wait(Parked& parked) const;
   [[nodiscard]] Micros deadline(const Parked& parked) const;
   [[nodiscard]] bool advance(Iterator parked);

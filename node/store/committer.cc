@@ -5,11 +5,15 @@
 
 namespace chainring::node {
 
-// The tail answers a router's write with the record [tail-answers]. The record carries no reply that is too long to be
-// kept.
+// The tail answers a router's write with the record [tail-answers]. The head sends a long reply itself, in pieces.
 void Committer::settle(const RequestContext& requested, Millis time, engine::Ops& ops,
                        std::span<const uint64_t> key_hashes, std::string& reply, const std::string* joined) {
   if (requested.waiter != 0) blocking_.note_tried(requested, reply);
+  const bool is_long = reply.size() > kCopiedReplyBytesMax;
+  std::shared_ptr<const std::string> long_reply;
+  if (is_long) [[unlikely]]
+    long_reply = offer(std::exchange(reply, {}));
+  const std::string_view text = is_long ? *long_reply : reply;
   Sequence needs = 0;
   if (!ops.empty()) {
     ASSERT(ops.slots().size() == 1 && ops.slots()[0].slot == requested.slot,
@@ -21,12 +25,13 @@ void Committer::settle(const RequestContext& requested, Millis time, engine::Ops
     record.answered_below = requested.answered_below;
     // Messages leave from here, so the answer does, too, behind them [channel-order].
     const bool publishes = ops.noted(engine::Ops::kMessage);
-    const bool by_tail = requested.tail_answers && !publishes && !SlotDeduplication::kept(reply).empty();
+    const bool by_tail = requested.tail_answers && !publishes && !reply.empty();
     if (by_tail) record.request = requested.to.request;
     record.came_at = requested.to.came_at;
     record.time = time;
     record.key_hashes = key_hashes;
-    record.reply = requested.number != 0 ? std::string_view(reply) : std::string_view();
+    record.reply = requested.number != 0 ? text : std::string_view();
+    record.sends_long_reply = is_long && version_.current() >= kDeliveryVersion;
     record.ops = ops.slots()[0].bytes;
     std::shared_ptr<const std::string> long_ops;
     if (record.ops.size() > kCopiedOpsBytesMax || !ops.borrowed().empty()) [[unlikely]]
@@ -37,20 +42,21 @@ void Committer::settle(const RequestContext& requested, Millis time, engine::Ops
     if (publishes || ops.noted(engine::Ops::kEvent)) send_messages(requested.slot, needs, changes);
     note_read(requested, key_hashes);
     if (record.request != 0 && needs > chains_.committed(requested.slot)) return;
-  } else if (requested.may_lose_number && !chains_.senders().has_room_for_read(requested.slot, reply.size())) {
+  } else if (requested.may_lose_number && !chains_.senders().has_room_for_read(requested.slot, text.size())) {
     return requested.to.receiver->undone(requested.slot, requested.to, std::nullopt);
   } else {
     note_read(requested, key_hashes);
     needs = rests_on(requested, key_hashes);
-    note_answer(requested, needs, reply);
+    note_answer(requested, needs, text);
   }
-  reply_when(requested.slot, needs, requested.to, reply);
+  is_long ? send_when(requested.slot, needs, requested.to, text)
+          : reply_when(requested.slot, needs, requested.to, reply);
 }
 
 // Spare capacity would stay alive with the record, without counting as uncommitted [memory-backpressure].
 [[gnu::noinline]] std::shared_ptr<const std::string> Committer::take_long_ops(engine::Ops& ops, LocalRecord& record) {
   std::optional<std::string> bytes;
-  if (ops.borrowed().size() > kCopiedOpsBytesMax && chains_.takes_value_apart(record.slot))
+  if (ops.borrowed().size() > kCopiedOpsBytesMax && !record.sends_long_reply && chains_.takes_value_apart(record.slot))
     bytes = ops.before_borrowed();
   if (bytes) {
     record.value = ops.borrowed();
@@ -67,7 +73,7 @@ void Committer::settle(const RequestContext& requested, Millis time, engine::Ops
 // Each sender's earlier answers without a record go along, as they do with a record of its own.
 std::string Committer::encode_joined(std::span<const Answered> answers) {
   std::vector<protocol::JoinedAnswer> joined;
-  size_t room = SlotDeduplication::kRepliesBytesMax;
+  size_t room = SlotDeduplication::kFrameRepliesBytesMax;
   for (const Answered& answer : answers) {
     const RequestContext& requested = *answer.requested;
     if (requested.number == 0) continue;
@@ -162,8 +168,11 @@ void Committer::note_answer(const RequestContext& requested, Sequence needs, std
 }
 
 void Committer::answer(const RequestContext& requested, Sequence needs, std::string reply) {
-  note_answer(requested, needs, reply);
-  reply_when(requested.slot, needs, requested.to, reply);
+  std::shared_ptr<const std::string> shared;
+  if (reply.size() > kUnsharedBytesMax) shared = offer(std::exchange(reply, {}));
+  const std::string_view text = shared ? *shared : reply;
+  note_answer(requested, needs, text);
+  send_when(requested.slot, needs, requested.to, text);
 }
 
 void Committer::refuse(const RequestContext& requested, std::string_view error) {
@@ -176,8 +185,7 @@ SlotDeduplication::Verdict Committer::answer_retry(Slot slot, Incarnation sender
                                                    SlotDeduplication::Sent sent, const Destination& to) {
   const SlotDeduplication::Found found = chains_.senders().find(slot, sender, number, sent);
   if (found.verdict == SlotDeduplication::Verdict::known) {
-    std::string reply(found.answer->reply);
-    reply_when(slot, found.answer->sequence, to, reply);
+    send_when(slot, found.answer->sequence, to, SharedBytes(found.answer->text()));
   }
   return found.verdict;
 }

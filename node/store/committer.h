@@ -15,8 +15,9 @@ namespace chainring::node {
 
 class Committer {
  public:
-  Committer(DatabaseRef database, Chains& chains, Watches& watches, BlockingCommands& blocking)
-      : database_(database), chains_(chains), watches_(watches), blocking_(blocking) {}
+  Committer(DatabaseRef database, Chains& chains, Watches& watches, BlockingCommands& blocking,
+            const ClusterVersion& version)
+      : database_(database), chains_(chains), watches_(watches), blocking_(blocking), version_(version) {}
   // `audience` counts the listeners of channels. `observer` is notified of reads, changes and messages. Not owned.
   void use_listeners(engine::Audience& audience, KeyObserver& observer) {
     audience_ = &audience;
@@ -85,6 +86,7 @@ class Committer {
   Chains& chains_;
   Watches& watches_;
   BlockingCommands& blocking_;
+  const ClusterVersion& version_;
   engine::Audience* audience_ = nullptr;
   KeyObserver* observer_ = nullptr;
   Outbox outbox_;

@@ -1,5 +1,7 @@
 #include "node/transaction/attempt.h"
 
+#include "node/keys/keys_in_doubt.h"
+
 #include <algorithm>
 #include <array>
 #include <iterator>
@@ -51,7 +53,7 @@ Slot Attempt::locate(std::string_view key) {
   const bool is_lock = view_.table.is_lock(key);
   if (!is_lock && store_.rules().refuses(key))
     give_up({protocol::Vote::Verdict::refused, std::string(protocol::kPatternIsBeingAdded)});
-  if (!is_lock && store_.rules().holds_back(key)) give_up({protocol::Vote::Verdict::moved, {}, true});
+  if (!is_lock && store_.rules().holds_back(key)) give_up({protocol::Vote::Verdict::moved, {}, Cause::unserved});
   const Slot slot = is_lock ? protocol::kLockPart : placement.slot_of(key);
   const uint64_t hash = is_lock ? protocol::key_hash(key) : store_.database()->hash_of(key);
   if (!is_lock && placement.moves(key)) locate_moving(key, slot, hash);
@@ -79,16 +81,20 @@ void Attempt::count_bytes() {
 
 Attempt::Part Attempt::reach(Slot slot) {
   const Epoch epoch = slot == protocol::kLockPart ? 0 : view_.table.range(slot).epoch;
-  const bool settled = slot == protocol::kLockPart || is_settled(view_.table, slot, epoch);
+  const bool settled =
+      slot == protocol::kLockPart || (is_settled(view_.table, slot, epoch) && !has_no_running_copy(view_.table, slot));
   const std::optional<ConnId> link = settled ? messenger_.link_to(slot) : std::nullopt;
-  if (!link) give_up({protocol::Vote::Verdict::moved, {}, true});
+  if (!link)
+    give_up({protocol::Vote::Verdict::moved,
+             {},
+             settled && !messenger_.is_silent(slot) ? Cause::dialling : Cause::unserved});
   return {*link, epoch};
 }
 
 // A slot has one head under an epoch, and a step under another epoch is refused. So all leaders agree on this order.
 Attempt::LockOrder Attempt::lock_order(Slot slot) const {
   if (slot == protocol::kLockPart) return {0, 0};
-  return {orders_by_head_ ? view_.table.head(slot) : 0, slot + 1U};
+  return {view_.table.head(slot), slot + 1U};
 }
 
 void Attempt::wait_for(const KnownKeys& keys) { claim(Locking::in_order, std::array{&keys}, {}); }
@@ -260,14 +266,14 @@ void Attempt::vote() {
 // [transaction-time]. An attempt runs to its end before it is checked, so that the next one knows all its keys.
 void Attempt::check_time() {
   if (std::max(now_, valid_from_) >= valid_until_)
-    give_up({.verdict = protocol::Vote::Verdict::moved, .expired = true});
+    give_up({.verdict = protocol::Vote::Verdict::moved, .cause = Cause::expiry});
 }
 
 // [log-brakes]. A slot that is only read counts too, because it records its vote, and home records the decision.
 void Attempt::check_logs() {
   const auto lacks_log = [this](const auto& part) { return view_.table.lacks_log(part.first); };
   if (view_.table.lacks_log(id_.home) || std::ranges::any_of(parts_, lacks_log))
-    give_up({.verdict = protocol::Vote::Verdict::moved, .unserved = true, .lacks_log = true});
+    give_up({.verdict = protocol::Vote::Verdict::moved, .cause = Cause::log});
 }
 
 void Attempt::on_results(ConnId via, protocol::StepResults results) {

@@ -17,6 +17,7 @@
 
 #include "node/execution/paced_fiber.h"
 #include "node/execution/run_times.h"
+#include "node/execution/wait_rules.h"
 #include "node/member/node_view.h"
 #include "node/store/store.h"
 #include "node/transaction/messenger.h"
@@ -47,9 +48,7 @@ class Attempt {
   struct Failure {
     protocol::Vote::Verdict verdict;
     std::string error = {};
-    bool unserved = false;   // some slot has no head within reach, or a key no sure slot
-    bool expired = false;    // a key expired before the attempt had claimed all its keys [transaction-time]
-    bool lacks_log = false;  // it would write, and the logs of one of its slots are all behind [log-brakes]
+    Cause cause = Cause::change;  // what the transaction waits for, if the verdict lets it try again
   };
 
   // The keys that may still be in their previous slots [key-moves-once].
@@ -124,8 +123,6 @@ class Attempt {
   void on_yes(ConnId via, const protocol::Vote& vote);
   [[nodiscard]] bool uses(ConnId link) const { return peers_.contains(link); }
   [[nodiscard]] bool fits(const ring::Table& table) const;
-  // Whether an upgrade has changed the order of locking since it began. It could then deadlock with later attempts.
-  [[nodiscard]] bool has_old_order() const { return !orders_by_head_ && view_.version.current() >= kGroupsVersion; }
   [[nodiscard]] const std::optional<Failure>& failure() const { return failure_; }
   [[nodiscard]] bool records() const { return records_; }                        // see protocol::Prepare
   [[nodiscard]] const std::vector<Slot>& recorded() const { return recorded_; }  // see protocol::Vote
@@ -186,7 +183,6 @@ class Attempt {
   Messenger& messenger_;
   Tasks& tasks_;
   const protocol::TransactionId id_;
-  const bool orders_by_head_ = view_.version.current() >= kGroupsVersion;
   std::vector<const KnownKeys*> members_;
   KnownKeys* known_ = nullptr;  // of the member for which it acts
   size_t known_count_ = 0;      // the keys of all members

@@ -1,5 +1,7 @@
 #include "node/transaction/branch.h"
 
+#include "node/keys/keys_in_doubt.h"
+
 #include <algorithm>
 #include <set>
 #include <utility>
@@ -235,6 +237,9 @@ protocol::StepResult Branch::run(const Step& step) {
 bool Branch::lock(const Step& step, std::span<const uint64_t> keys) {
   TransactionLocks& locks = store_.locks();
   if (keys.empty() && view_.table.placement().holds_keys_back()) give_up(Verdict::moved);
+  const auto is_in_doubt = [&] {
+    return has_keys_in_doubt(view_.table, locks, step.slot) && locks.hides(step.slot, keys);
+  };
   if (step.in_script && !step.may_wait && locks.hides(step.slot, keys)) wait_for_voted(step, keys);
   if (!locks.may_claim(step.slot, id_, keys)) {
     if (!step.may_wait) give_up(Verdict::busy);
@@ -243,7 +248,8 @@ bool Branch::lock(const Step& step, std::span<const uint64_t> keys) {
     const AtExit leave([&] { locks.leave(step.slot, ticket); });
     const auto is_idle = [&] { return !store_.busy.contains(step.slot); };
     for (;;) {
-      tasks_.park_until([&] { return locks.may_go(step.slot, ticket); });
+      tasks_.park_until([&] { return locks.may_go(step.slot, ticket) || is_in_doubt(); });
+      if (is_in_doubt()) give_up(Verdict::moved, protocol::errors::kClusterDown);
       if (is_idle()) break;
       fiber_->wait_until(is_idle);
     }
@@ -258,7 +264,9 @@ bool Branch::lock(const Step& step, std::span<const uint64_t> keys) {
 void Branch::wait_for_voted(const Step& step, std::span<const uint64_t> keys) {
   fiber_->wait_until([&] {
     const bool must_vote = inbox_.back().type == FrameType::prepare;
-    return store_.locks().hides(step.slot, keys) ? must_vote : !store_.busy.contains(step.slot);
+    return store_.locks().hides(step.slot, keys)
+               ? must_vote || has_keys_in_doubt(view_.table, store_.locks(), step.slot)
+               : !store_.busy.contains(step.slot);
   });
   check_head(step.slot, step.epoch);
 }

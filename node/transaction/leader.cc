@@ -14,33 +14,10 @@ namespace {
 
 using Verdict = protocol::Vote::Verdict;
 
-// Before a transaction begins again that has met a slot without a head, or a closed link.
-constexpr Micros kPause = 2 * kMicrosPerMilli;
-// How often the transactions in flight are checked.
-constexpr Micros kCheckInterval = 50 * kMicrosPerMilli;
 // A group that has met so many conflicts breaks up. Its scripts keep finding keys that others have locked.
 constexpr size_t kGroupConflictsMax = 3;
 // A shorter transaction does not wait for the bytes of others.
 constexpr size_t kHeavyBytesMin = 2048;
-
-// The errors for a transaction that has run out of time [abort-is-told].
-constexpr std::string_view kStillWaits =
-    "TRYAGAIN other transactions use these keys, or one of their slots is busy; this one was not executed, try again";
-constexpr std::string_view kKeysExpired =
-    "TRYAGAIN keys expired while the transaction was accessing undeclared keys; it was not executed, declare all its "
-    "keys";
-constexpr std::string_view kInterrupted =
-    "TRYAGAIN a change of the cluster, a broken link, a changed lock or lack of memory interrupted the transaction; "
-    "it was not executed, try again";
-constexpr std::string_view kTooMany =
-    "TRYAGAIN too many transactions are in flight at this node; this one was not executed, try again";
-
-std::string_view error_for(const Attempt::Failure& failure) {
-  if (failure.lacks_log) return protocol::errors::kLogsBehind;
-  if (failure.unserved) return protocol::errors::kClusterDown;
-  if (failure.expired) return kKeysExpired;
-  return failure.verdict == Verdict::busy ? protocol::errors::kKeysInUse : kInterrupted;
-}
 
 // Only steps count in the statistics of slots, so a script that computes would not show there [overload-named].
 void count_computing(LedTransaction& led, SlotStatistics& statistics) {
@@ -52,6 +29,13 @@ void count_computing(LedTransaction& led, SlotStatistics& statistics) {
 void count_lost_time(const LedTransaction& led, const NodeView& view, LostTime& lost) {
   if (led.known.hashes.size() < 2 || view.table.placement().is_moving()) return;
   lost.count(led.known.names, led.requested.db, view.now.mono - led.requested.to.came_at, view.now.mono);
+}
+
+// The decision of a group has copies of all its replies [group-decision].
+size_t reply_bytes(std::span<LedTransaction* const> members) {
+  size_t bytes = 0;
+  for (const LedTransaction* const member : members) bytes += member->reply.size();
+  return bytes;
 }
 
 void report_times(LedTransaction& led) {
@@ -69,10 +53,10 @@ void TransactionLeader::begin(const RequestContext& requested, std::string_view 
   request_bytes_ += payload.size();
   running.single = (flags & protocol::kRequestSingle) != 0;
   running.only_moves = only_moves;
-  running.obstacle = kStillWaits;
+  running.fails_fast = (flags & protocol::kFailsFast) != 0;
   running.users_revision = inputs_.sessions.users().list().revision;
   running.seed = inputs_.random.next();
-  running.waits_from = running.told_at = requested.to.came_at;
+  running.told_at = requested.to.came_at;
   // A request that was sent before may have crashed its last leader. Alone, it can be blamed for that [crash-once].
   running.may_join = !only_moves && protocol::sent_of(flags) == protocol::Sent::once && prepare_to_join(running);
   check_at_ = std::min(check_at_, view_.now.mono + kCheckInterval);
@@ -81,15 +65,13 @@ void TransactionLeader::begin(const RequestContext& requested, std::string_view 
     ASSERT(is_new, "a request that comes again is attached to its transaction");
   }
   queues_.add(running);
-  if (!GroupQueues::is_first(running)) return;
-  running.obstacle = kTooMany;
-  if (due_.empty()) return start_attempt(running);
-  due_.insert(running.number);
+  if (!GroupQueues::is_first(running)) return wait(running, Cause::turn);
+  due_.empty() ? start_attempt(running) : wait(running, Cause::room);
 }
 
 // Finds the named keys, and returns whether the transaction may be part of a group. A long one is parsed on its fiber.
 bool TransactionLeader::prepare_to_join(Running& running) const {
-  if (view_.version.current() < kGroupsVersion || running.payload.size() > GroupQueues::kMemberBytesMax) return false;
+  if (running.payload.size() > GroupQueues::kMemberBytesMax) return false;
   Result<protocol::Transaction> parsed = protocol::parse_transaction(running.payload, running.requested.db);
   if (!parsed.ok()) return false;
   const protocol::Transaction& transaction = running.transaction.emplace(*std::move(parsed));
@@ -138,11 +120,12 @@ bool TransactionLeader::leads_write(Slot home) const {
 void TransactionLeader::forget(Running& running) {
   const uint64_t number = running.number;
   writes_.erase(write_of(running.requested));
-  paused_.erase({running.begins_at, number});
-  due_.erase(number);
-  heavy_.erase(number);
-  if (running.position.later != nullptr) running.position.later->waits_from = view_.now.mono;
-  if (const Running* const next = queues_.remove(running)) due_.insert(next->number);
+  unlist(running);
+  if (Running* const later = running.position.later) {  // the wait for its own client does not count
+    later->waiting.end(WaitKind::queue);
+    wait(*later, Cause::turn);
+  }
+  if (Running* const next = queues_.remove(running)) make_due(*next);
   request_bytes_ -= running.payload.size();
   running_.erase(number);
 }
@@ -159,7 +142,7 @@ void TransactionLeader::start_due() {
     due_.insert(paused_.begin()->second);
   }
   while (Running* const running = next_to_start()) {
-    is_out_of_patience(*running) ? refuse(*running, running->obstacle) : start_attempt(*running);
+    is_out_of_patience(*running) ? give_up(*running) : start_attempt(*running);
   }
 }
 
@@ -195,22 +178,10 @@ void TransactionLeader::start_attempt(Running& running) {
     forget(running);
     return;
   }
-  paused_.erase({running.begins_at, running.number});
-  running.lacks_log = false;
-  due_.erase(running.number);
-  heavy_.erase(running.number);
-  // [work-needs-room]. Held replies count too, because one acknowledgement can put all of them on the link.
-  const Destination& to = running.requested.to;
-  if (to.receiver->backlog(to) + store_.committer.outbox().bytes() > store_.memory.queue_bytes_max()) {
-    running.waits_from = view_.now.mono;
-    set_aside(running);  // the replies of other routers may have room
-    return pause(running, kCheckInterval / 4);
-  }
-  if (const bool is_heavy = waits_for_bytes(running); is_heavy || !has_room()) {
-    running.obstacle = kTooMany;
-    (is_heavy ? heavy_ : due_).insert(running.number);
-    return;
-  }
+  if (const std::optional<Cause> cause = lack_of_room(running)) return wait(running, *cause);
+  unlist(running);
+  running.waiting.end(WaitKind::queue);
+  running.waiting.end(WaitKind::receipt);
   const TransactionId id{home, store_.chains().epoch(home), ++last_number_};
   attempts_[id] = &running;
   ++counts_.attempts;
@@ -242,7 +213,9 @@ void TransactionLeader::on_vote(ConnId via, const protocol::Vote& vote) {
   Running* const running = find(via, vote.id);
   if (running == nullptr) return;
   if (vote.verdict == Verdict::yes) return running->attempt->on_yes(via, vote);
-  fail(*running, {vote.verdict, std::string(vote.error)});
+  Cause cause = vote.verdict == Verdict::busy ? Cause::keys : Cause::change;
+  if (vote.verdict == Verdict::moved && !vote.error.empty()) cause = Cause::unserved;  // its keys are in doubt
+  fail(*running, {vote.verdict, std::string(vote.error), cause});
 }
 
 // ---- its end --------------------------------------------------------------------------------------------------------
@@ -263,6 +236,7 @@ void TransactionLeader::conclude(Running& first) {
     return fail(first, {Verdict::refused, std::string(protocol::errors::kOutcomeUnknown)});
 
   const bool commits = attempt.records() && (!attempt.recorded().empty() || (own != nullptr && !own->empty()));
+  if (commits && members.size() > 1 && reply_bytes(members) > SlotDeduplication::kRoomBytes) return break_up(first);
   std::vector<Committer::Answered> answers;
   for (Running* const member : members) {
     report_times(*member);
@@ -311,6 +285,7 @@ void TransactionLeader::end_attempt(Running& running, bool committed) {
     member->is_member = false;
     member->script = nullptr;
     member->scripts.reset();
+    std::string().swap(member->reply);
   }
   carry(running, 0);
   running.group = {};
@@ -318,7 +293,7 @@ void TransactionLeader::end_attempt(Running& running, bool committed) {
 }
 
 void TransactionLeader::set_aside(Running& running) {
-  if (const Running* const next = queues_.set_aside(running)) due_.insert(next->number);
+  if (Running* const next = queues_.set_aside(running)) make_due(*next);
 }
 
 // [group-apart]: nothing has run, and each member gets attempts of its own. They will wait for each other's keys.
@@ -332,14 +307,14 @@ void TransactionLeader::break_up(Running& first, bool only_watchers) {
       ++member->conflicts;
       if (member->position.earlier == nullptr) set_aside(*member);
     }
-    if (GroupQueues::is_first(*member)) due_.insert(member->number);
+    wait(*member, Cause::turn);
   }
 }
 
 // All locks are released before it waits [no-deadlock].
 void TransactionLeader::fail(Running& running, const Attempt::Failure& failure) {
   const bool met_lock = failure.verdict == Verdict::busy;
-  const bool is_conflict = met_lock || failure.expired;
+  const bool is_conflict = met_lock || failure.cause == Cause::expiry;
   if (met_lock) ++counts_.met_locks;
   if (is_conflict) ++running.conflicts;
   if (running.group.is_shared && (!is_conflict || running.conflicts >= kGroupConflictsMax))
@@ -356,22 +331,10 @@ void TransactionLeader::fail(Running& running, const Attempt::Failure& failure) 
     return forget(running);
   }
   if (!is_conflict || running.conflicts >= kGroupConflictsMax) set_aside(running);
-  if (!running.has_failed || (failure.expired && !running.met_expiry)) running.waits_from = view_.now.mono;
-  running.has_failed = true;
-  running.met_expiry = running.met_expiry || failure.expired;
+  if (rule_for(failure.cause).kind != WaitKind::outage) running.waiting.end(WaitKind::outage);
   // The router may be near its time-out already, and has to wait for MISCONF [log-brakes].
-  if (failure.lacks_log && running.obstacle != protocol::errors::kLogsBehind) tell_sender(running);
-  running.obstacle = error_for(failure);
-  running.unserved = failure.unserved;
-  // Only a new cluster map can show a log that counts. Without one, the transaction is refused before this pause ends.
-  running.lacks_log = failure.lacks_log;
-  pause(running, failure.lacks_log ? view_.request_timeout() : met_lock ? 0 : kPause);
-}
-
-void TransactionLeader::pause(Running& running, Micros length) {
-  paused_.erase({running.begins_at, running.number});
-  running.begins_at = view_.now.mono + length;
-  paused_.emplace(running.begins_at, running.number);
+  if (failure.cause == Cause::log && running.waiting.cause() != Cause::log) tell_sender(running);
+  wait(running, failure.cause);
 }
 
 void TransactionLeader::refuse(Running& running, std::string_view error) {
@@ -403,7 +366,7 @@ void TransactionLeader::link_closed(ConnId link) {
 void TransactionLeader::follow_table(bool all) {
   fail_if([&](const Attempt& attempt) { return all || !attempt.fits(view_.table); });
   for (auto& [number, running] : running_) {
-    if (std::exchange(running.lacks_log, false)) pause(running, 0);
+    if (running.attempt == nullptr && running.waiting.cause() == Cause::log) make_due(running);
   }
 }
 
@@ -430,68 +393,10 @@ void TransactionLeader::list_holders(std::vector<MemoryHolder>& holders) {
   }
 }
 
-// An attempt may take any time while it gets on: a script runs until SCRIPT KILL, as in one slot.
-bool TransactionLeader::may_wait_on(const Running& running) const {
-  const Micros patience = kLockWaitTimeouts * view_.request_timeout();
-  if (running.attempt != nullptr) return running.attempt->waits_since() > view_.now.mono - patience;
-  return !running.unserved && !is_out_of_patience(running);
-}
-
-// A transaction that only waits for its turn is patient while others end [queue-is-no-failure].
-bool TransactionLeader::is_out_of_patience(const Running& running) const {
-  const bool is_in_queue = !running.has_failed || running.obstacle == kTooMany;
-  const Micros since = is_in_queue ? std::max(running.waits_from, concluded_at_) : running.waits_from;
-  return running.attempt == nullptr && !running.is_member && running.position.earlier == nullptr &&
-         view_.now.mono >= since + kLockWaitTimeouts * view_.request_timeout();
-}
-
 void TransactionLeader::work() {
   if (!running_.empty()) count_computing(running_.begin()->second, store_.statistics);  // a long one becomes the oldest
   if (view_.now.mono >= check_at_) check_timeouts();
   start_due();
-}
-
-void TransactionLeader::tell_sender(Running& running) {
-  running.told_at = view_.now.mono;
-  const Destination& to = running.requested.to;
-  const protocol::Reply told{to.request, store_.chains().epoch(running.requested.slot), protocol::ReplyStatus::in_line};
-  messenger_.send(to.link, protocol::FrameType::reply, encode(told));
-}
-
-// [group-apart]: neither the members of a slow attempt nor those behind them wait for its end.
-void TransactionLeader::check_pace(Running& first) {
-  if (first.attempt->has_old_order()) return fail(first, {Verdict::moved});
-  if (view_.now.mono < first.group.since + slow_after()) return;
-  carry(first, 0);
-  first.group.is_shared ? break_up(first) : set_aside(first);
-}
-
-// A sender gives its request up after request-timeout-ms without a message, and then nobody knows whether it ran. So it
-// is told in time that the transaction is in flight, or that is refused before [abort-is-told].
-void TransactionLeader::check_timeouts() {
-  const Micros now = view_.now.mono;
-  check_at_ = running_.empty() ? kNever : now + kCheckInterval;
-  const Micros timeout = view_.request_timeout();
-  uint64_t number = 0;
-  for (auto at = running_.begin(); at != running_.end(); at = running_.upper_bound(number)) {
-    Running& running = at->second;
-    number = running.number;
-    if (running.attempt != nullptr) check_pace(running);
-    const bool due = now >= running.told_at + timeout / 2;
-    // The attempts of one that meets an unserved slot again and again are short, and show nothing.
-    const bool in_doubt = running.unserved && now < running.begins_at + timeout / 8;
-    if (due && !in_doubt && may_wait_on(running)) tell_sender(running);
-    if (is_out_of_patience(running) || running.told_at + timeout / 4 * 3 <= now) {
-      refuse(running, running.attempt == nullptr || running.unserved ? running.obstacle : kStillWaits);
-    } else if (running.attempt == nullptr && running.begins_at <= now && GroupQueues::is_first(running)) {
-      start_attempt(running);  // also without room, because its home may have moved
-    }
-  }
-}
-
-Micros TransactionLeader::next_tick() const {
-  if ((!due_.empty() || (!heavy_.empty() && has_room_for_bytes())) && has_room()) return view_.now.mono;
-  return paused_.empty() ? check_at_ : std::min(check_at_, paused_.begin()->first);
 }
 
 }  // namespace chainring::node

@@ -42,7 +42,8 @@ class TransactionLeader {
  public:
   using TransactionId = protocol::TransactionId;
 
-  // At once. Further transactions wait without a fiber.
+  static constexpr Micros kCheckInterval = 50 * kMicrosPerMilli;  // of the transactions in flight
+                                                                  // At once. Further transactions wait without a fiber.
   static constexpr size_t kAttemptsMax = 1024;
 
   struct Counts {
@@ -127,16 +128,21 @@ class TransactionLeader {
   void fail(Running& running, const Attempt::Failure& failure);
   void break_up(Running& first, bool only_watchers = false);
   void set_aside(Running& running);
-  void pause(Running& running, Micros length);
   void fail_if(const std::function<bool(const Attempt&)>& concerned);
   void end_attempt(Running& running, bool committed = false);
   void refuse(Running& running, std::string_view error);
-  void forget(Running& running);       // destroys it
+  void forget(Running& running);  // destroys it
+  // Waiting (leader_waits.cc).
+  void wait(Running& running, Cause cause);
+  void make_due(Running& running);
+  void unlist(const Running& running);
+  [[nodiscard]] std::optional<Cause> lack_of_room(const Running& running);
+  [[nodiscard]] bool needs_receipt(const Running& running);
+  void give_up(Running& running);
   void tell_sender(Running& running);  // that the transaction is in flight
   void check_timeouts();
   void check_pace(Running& first);
   [[nodiscard]] bool is_out_of_patience(const Running& running) const;
-  [[nodiscard]] bool may_wait_on(const Running& running) const;
   [[nodiscard]] Running* find(ConnId via, const TransactionId& id) const;
 
   const NodeView& view_;

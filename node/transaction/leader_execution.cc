@@ -142,7 +142,8 @@ void TransactionLeader::execute(Running& first) {
   first.group.since = view_.now.mono;
   for (Running* const member : members) {
     const auto earlier = std::span(members).first(replies.size());
-    if (!earlier.empty() && (view_.now.mono >= ends_at || watches_keys_of(*member, earlier))) break;
+    const bool lacks_room = attempt.result_bytes() > SlotDeduplication::kRoomBytes / 2 || needs_receipt(*member);
+    if (!earlier.empty() && (view_.now.mono >= ends_at || lacks_room || watches_keys_of(*member, earlier))) break;
     const Activity activity(member->request);
     attempt.act_for(member->known, member->request);
     std::vector<DeferredReply>& own = replies.emplace_back();

@@ -32,21 +32,15 @@ struct LedTransaction {
   uint64_t users_revision = 0;  // of this node's list of users, when the request was admitted
   uint64_t seed = 0;
   KnownKeys known;
-  RunTimes times;          // of all its attempts
-  bool may_join = false;   // it may commit together with others
-  std::vector<Key> named;  // by its commands, if it may join
-  size_t conflicts = 0;    // how often it has met a locked key, or one that expired
-  bool unserved = false;   // see Attempt::Failure
-  bool lacks_log = false;  // it is paused until the next cluster map [log-brakes]
-  bool given_up = false;   // by its sender, which has written again since
-  Micros begins_at = 0;    // while there is no attempt
-  // Its arrival, the end of its first attempt, or the end of the first one that met an expiry. These may have
-  // computed for long. The wait for earlier transactions of its own client does not count either.
-  Micros waits_from = 0;
-  bool has_failed = false;
-  bool met_expiry = false;
-  std::string_view obstacle;  // the error that says why there is no attempt now
-  Micros told_at = 0;         // when its sender learned last that it is in flight
+  RunTimes times;           // of all its attempts
+  bool may_join = false;    // it may commit together with others
+  std::vector<Key> named;   // by its commands, if it may join
+  size_t conflicts = 0;     // how often it has met a locked key, or one that expired
+  bool given_up = false;    // by its sender, which has written again since
+  bool fails_fast = false;  // see WaitRule::fails_followers
+  Waiting waiting;          // only TransactionLeader::wait() begins a wait
+  Micros begins_at = 0;     // of its next attempt, at the earliest
+  Micros told_at = 0;       // when its sender learned last that it is in flight
 
   // Only GroupQueues changes these.
   struct Position {

@@ -29,6 +29,8 @@ class Messenger {
   // The link to the slot's head, for protocol::kLockPart to the coordinators' leader; kNoConn for this node itself.
   // nullopt: there is none at present, and one is dialled.
   [[nodiscard]] virtual std::optional<ConnId> link_to(Slot slot) = 0;
+  // For a slot without a link: whether its head has been out of reach for a lease.
+  [[nodiscard]] virtual bool is_silent(Slot slot) const = 0;
   // Sends by a link, or to this node. A message by a link that is closed is lost.
   virtual void send(ConnId link, protocol::FrameType type, std::string_view payload) = 0;
   [[nodiscard]] virtual size_t unsent(ConnId link) const = 0;  // bytes

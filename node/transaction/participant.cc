@@ -95,6 +95,7 @@ void Participant::link_closed(ConnId link) {
 // [abort-undoes]: a promise, or a search for keys that would move, finds the slots as their records say.
 void Participant::follow_table(bool all) {
   fail_if([&](const Branch& branch) { return all || !branch.fits(view_.table); });
+  for (const auto& [id, open] : open_) tasks_.wake(open.task);  // the keys that it waits for may be in doubt now
   if (store_.database() == nullptr) return;
   store_.provisional->discard_if(
       [&](Slot slot) { return all || !is_settled(view_.table, slot, store_.chains().epoch(slot)); });

@@ -27,6 +27,10 @@ std::optional<ConnId> TransactionManager::link_to(Slot slot) {
   return head == view_.self ? kNoConn : links_.link_to(head);
 }
 
+bool TransactionManager::is_silent(Slot slot) const {
+  return slot == protocol::kLockPart || links_.is_silent(view_.table.head(slot));
+}
+
 void TransactionManager::send(ConnId link, FrameType type, std::string_view payload) {
   if (link == kNoConn) {
     to_self_.push_back({type, std::string(payload)});

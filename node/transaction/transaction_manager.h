@@ -61,6 +61,7 @@ class TransactionManager final : private Messenger {
 
  private:
   [[nodiscard]] std::optional<ConnId> link_to(Slot slot) override;
+  [[nodiscard]] bool is_silent(Slot slot) const override;
   void send(ConnId link, protocol::FrameType type, std::string_view payload) override;
   [[nodiscard]] size_t unsent(ConnId link) const override { return transport_.unsent(link); }
   void limit_memory();

@@ -183,12 +183,12 @@ TEST_CASE("Node: a write that may have run is not run again when its sender was 
   const Increments increment{scene};
   ConnId router = scene.router();
   CHECK(increment(router, 1, true) == Said{"1 0 1 :1\r\n"});  // it had never come
-  for (size_t i = 0; i < node::SlotDeduplication::kSendersMax; ++i) increment(scene.router(0x10 + i), 1, false);
+  for (size_t i = 0; i < node::SlotDeduplication::kSendersMax; ++i) increment(scene.router(0x10000 + i), 1, false);
   router = scene.router();
   CHECK(increment(router, 1, true) == Said{"1 3 1 "});
-  CHECK(increment(router, 2, false) == Said{"1 0 1 :66\r\n"});
+  CHECK(increment(router, 2, false) == Said{"1 0 1 :1026\r\n"});
   CHECK(increment(router, 1, true) == Said{"1 3 1 "});
-  CHECK(increment(router, 2, true) == Said{"1 0 1 :66\r\n"});
+  CHECK(increment(router, 2, true) == Said{"1 0 1 :1026\r\n"});
 }
 
 TEST_CASE("Node: a write that only asks for its outcome gets its answer, or does not run", "[rerouted-in-order]") {
@@ -211,14 +211,14 @@ TEST_CASE("Node: senders of which nothing was heard for long stand in nobody's w
   Scene scene;
   scene.serve({kSelf}, 2 * node::SlotDeduplication::kSenderSilence);
   const Increments increment{scene};
-  for (size_t i = 0; i <= node::SlotDeduplication::kSendersMax; ++i) increment(scene.router(0x10 + i), 1, false);
+  for (size_t i = 0; i <= node::SlotDeduplication::kSendersMax; ++i) increment(scene.router(0x10000 + i), 1, false);
   CHECK(increment(scene.router(), 1, true) == Said{"1 3 1 "});  // it may be one that was forgotten
   const size_t full = scene.node.store().chains().remembered_bytes();
   scene.advance(node::SlotDeduplication::kSenderSilence);
-  CHECK(increment(scene.router(), 1, true) == Said{"1 0 1 :66\r\n"});
+  CHECK(increment(scene.router(), 1, true) == Said{"1 0 1 :1026\r\n"});
   for (int i = 0; i < 300; ++i) scene.advance(kSecond / 10);
   CHECK(scene.node.store().chains().remembered_bytes() < full / 10);
-  CHECK(increment(scene.router(), 1, true) == Said{"1 0 1 :66\r\n"});
+  CHECK(increment(scene.router(), 1, true) == Said{"1 0 1 :1026\r\n"});
 }
 
 TEST_CASE("Node: a router's link that was not read for long is closed, and what came by it does not run",
@@ -732,17 +732,22 @@ TEST_CASE("Node: a request whose reply would fit no frame is answered by an erro
         Said{"1 0 1 +OK\r\n", concat("2 0 1 -", protocol::errors::kReplyTooLong, "\r\n"), "3 0 1 :1048576\r\n"});
 }
 
-TEST_CASE("Node: a write whose reply was too long to be kept is not run again, and its router is told so",
-          "[run-once]") {
+TEST_CASE("Node: a long reply is kept, and the next write waits until its router has it", "[run-once][replies-kept]") {
   Scene scene;
   const ConnId router = scene.router();
   scene.serve({kSelf});
-  const std::string value(node::SlotDeduplication::kRepliesBytesMax + 1, 'v');
+  const std::string value(node::SlotDeduplication::kRoomBytes, 'v');
   scene.ask(router, 1, {"SET", "k", value}, 1);
-  scene.ask(router, 2, {"SET", "k", "2", "GET"}, 2);
-  CHECK(scene.replies(router).back().size() > value.size());
-  scene.ask(router, 3, {"SET", "k", "3"}, 3);
-  scene.ask(router, 4, {"SET", "k", "2", "GET"}, 2);
-  scene.ask(router, 5, {"GET", "k"});
-  CHECK(scene.replies(router) == Said{"3 0 1 +OK\r\n", "4 3 1 ", "5 0 1 $1\r\n3\r\n"});
+  for (const uint64_t id : {2, 3}) {
+    scene.ask(router, id, {"SET", "k", "2", "GET"}, 2);
+    CHECK(scene.replies(router).back().size() > value.size());
+  }
+  scene.ask(router, 4, {"SET", "k", "3"}, 3);
+  CHECK(scene.replies(router).empty());
+  scene.advance(kSecond / 5);
+  CHECK(scene.replies(router) == Said{"4 1 1 "});
+  scene.ask(
+      router, 5, {"SET", "k", "3", "GET"},
+      protocol::Request{.flags = protocol::kRequestWrite, .attempt = 1, .epoch = 1, .number = 3, .answered_below = 3});
+  CHECK(scene.replies(router) == Said{"5 0 1 $1\r\n2\r\n"});
 }

@@ -13,7 +13,7 @@ chainring_compile_together(cluster_world warm SOURCES
   clients/calls.cc clients/client.cc clients/container_calls.cc clients/listening_client.cc clients/memory_client.cc
   clients/node_client.cc clients/operator.cc clients/queue_client.cc clients/recovery_operator.cc
   clients/expiry_client.cc clients/router_client.cc clients/spanning_client.cc clients/waiting_client.cc
-  cluster.cc hosts.cc invariants.cc lock_invariants.cc
+  clients/scripting_client.cc cluster.cc hosts.cc invariants.cc lock_invariants.cc
   faults/fault_injector.cc faults/last_words.cc faults/parent.cc faults/recovery_duties.cc faults/restarts.cc
   faults/outage.cc faults/rollouts.cc faults/sickness.cc faults/upgrades.cc
   greedy/crowd.cc greedy/heap_meter.cc greedy/loads.cc greedy/overload.cc
@@ -98,6 +98,7 @@ chainring_test(sim_tests LINK cluster_world
        "Steps: a script runs once or not at all*"
   SOURCES commands_test.cc deaths_test.cc eviction_test.cc expiry_hold_test.cc groups_test.cc history/history_test.cc
   ahead_test.cc joint_reads_test.cc lock_patterns_test.cc clock_step_test.cc later_release_test.cc loss_test.cc
+  one_failure_test.cc
   history/history_file_test.cc leases_test.cc history/list_history_test.cc memory_test.cc steps_test.cc
   history/lock_history_test.cc history/queue_history_test.cc final_save_test.cc stop_test.cc world_test.cc
   moving_keys_test.cc deadline_test.cc pipeline_test.cc kept_copies_test.cc users/rights_history_test.cc

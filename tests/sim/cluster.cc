@@ -102,6 +102,9 @@ Shape draw_shape(Random& random, const ClusterPlan& plan) {
   if (plan.scenario == Scenario::zones) Outage::adapt(shape, plan.seed);
   if (plan.scenario == Scenario::greedy) Overload::adapt(shape);
   if (has_greedy_client(plan)) Overload::adapt_to_faults(shape);
+  const bool has_usual_load =
+      plan.scenario == Scenario::all_faults || plan.scenario == Scenario::calm || plan.scenario == Scenario::failure;
+  if (has_usual_load && shape.queue_clients > 0 && !shape.logs) shape.scripting_clients = 2;
   if (shape.evicts && plan.seed % 2 == 1)
     shape.evictable_prefixes = {"key1", "key2", "count0", "brief0", "bull:queue:a", "{key1}long0"};
   return shape;
@@ -267,6 +270,7 @@ RunReport Cluster::run() {
   for (const HostId host : hosts_.spanning_clients()) world_.start(host);
   for (const HostId host : hosts_.expiry_clients()) world_.start(host);
   for (const HostId host : hosts_.queue_clients()) world_.start(host);
+  for (const HostId host : hosts_.scripting_clients()) world_.start(host);
   for (const HostId host : hosts_.listening_clients()) world_.start(host);
   for (const HostId host : hosts_.memory_clients()) world_.start(host);
   for (const HostId host : hosts_.waiting_clients()) world_.start(host);

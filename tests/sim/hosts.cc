@@ -1,5 +1,7 @@
 #include "tests/sim/hosts.h"
 
+#include "tests/sim/clients/scripting_client.h"
+
 #include <algorithm>
 #include <array>
 #include <numeric>
@@ -113,6 +115,7 @@ Hosts::Hosts(World& world, const Shape& shape, Notebook& notebook, const Micros&
   add_router_clients.operator()<ListeningClient>(shape.listening_clients, listening_clients_);
   add_router_clients.operator()<ExpiryClient>(shape.flushes ? 0 : shape.expiry_clients, expiry_clients_);
   add_router_clients.operator()<WaitingClient>(shape.flushes ? 0 : shape.waiting_clients, waiting_clients_);
+  add_router_clients.operator()<ScriptingClient>(shape.flushes ? 0 : shape.scripting_clients, scripting_clients_);
   for (size_t i = 0; i < shape.nodes && shape.evicts; ++i) {
     const size_t before = clients_.size() + node_clients_.size() + router_clients().size();
     const std::vector<HostId> added = add_clients<MemoryClient>(
@@ -329,6 +332,7 @@ std::vector<RouterClient*> Hosts::router_clients() const {
   for (const HostId host : expiry_clients_) all.push_back(static_cast<ExpiryClient*>(world_.process(host)));
   for (const HostId host : queue_clients_) all.push_back(static_cast<QueueClient*>(world_.process(host)));
   for (const HostId host : listening_clients_) all.push_back(listening_client(host));
+  for (const HostId host : scripting_clients_) all.push_back(static_cast<ScriptingClient*>(world_.process(host)));
   for (const HostId host : memory_clients_) all.push_back(static_cast<MemoryClient*>(world_.process(host)));
   for (const HostId host : waiting_clients_) all.push_back(static_cast<WaitingClient*>(world_.process(host)));
   return all;

@@ -40,6 +40,7 @@ struct Shape {
   size_t queue_clients = 0;      // clients of routers that wait in blocking commands
   size_t listening_clients = 0;  // clients of routers that listen to channels, and cache keys
   size_t waiting_clients = 0;    // clients of routers that wait for locks, and make guarded writes
+  size_t scripting_clients = 0;  // clients of routers that pipeline scripts
   bool eager_clients = false;
   uint64_t long_per_mille = 0;  // of a thousand calls, how many have long values
   size_t piece_bytes = 0;       // of changes, so that short ones go in pieces, too; 0: as in production
@@ -88,6 +89,7 @@ class Hosts {
   [[nodiscard]] const std::vector<HostId>& node_clients() const { return node_clients_; }
   [[nodiscard]] const std::vector<HostId>& spanning_clients() const { return spanning_clients_; }
   [[nodiscard]] const std::vector<HostId>& expiry_clients() const { return expiry_clients_; }
+  [[nodiscard]] const std::vector<HostId>& scripting_clients() const { return scripting_clients_; }
   [[nodiscard]] const std::vector<HostId>& queue_clients() const { return queue_clients_; }
   [[nodiscard]] const std::vector<HostId>& listening_clients() const { return listening_clients_; }
   [[nodiscard]] const std::vector<HostId>& memory_clients() const { return memory_clients_; }
@@ -169,7 +171,7 @@ class Hosts {
 
   World& world_;
   const Shape shape_;
-  std::vector<HostId> expiry_clients_, waiting_clients_;
+  std::vector<HostId> expiry_clients_, waiting_clients_, scripting_clients_;
   std::vector<HostId> coordinators_, nodes_, routers_, clients_, node_clients_, spanning_clients_, queue_clients_,
       listening_clients_, memory_clients_;  // the coordinators have the lowest numbers
   HostId operator_ = 0;

@@ -284,42 +284,30 @@ TEST_CASE("Chains: a sender's answers travel with the records", "[run-once]") {
   }
 }
 
-TEST_CASE("Chains: a reply that is too long to be kept does not travel, and its write never runs again", "[run-once]") {
+TEST_CASE("Chains: until an upgrade is finished, only the head keeps a long reply", "[run-once]") {
   ChainWorld world(2);
   world.found({1, 2});
-  const std::string too_long(SlotDeduplication::kRepliesBytesMax + 1, 'x');
-  world.member(1).chains.senders().note(kSlot, 77, 1, 1, 0, too_long);
-  world.execute(1, kSlot, "a", {1}, 77, 2, 1, too_long);
+  world.execute(1, kSlot, "a", {1}, 77, 1, 1, std::string(kCopiedReplyBytesMax + 1, 'x'));
   CHECK(world.member(1).chains.uncommitted_bytes() < 1000);
   world.deliver_all();
-  for (const MemberId id : {1u, 2u}) {
-    CHECK(world.member(id).chains.senders().find(kSlot, 77, 1, SlotDeduplication::Sent::again).verdict ==
-          SlotDeduplication::Verdict::expired);
-    CHECK(world.member(id).chains.senders().find(kSlot, 77, 2, SlotDeduplication::Sent::again).verdict ==
-          SlotDeduplication::Verdict::expired);
-    CHECK(world.member(id).chains.senders().find(kSlot, 77, 3, SlotDeduplication::Sent::again).verdict ==
-          SlotDeduplication::Verdict::fresh);
-  }
+  const auto verdict = [&](MemberId id) {
+    return world.member(id).chains.senders().find(kSlot, 77, 1, SlotDeduplication::Sent::again).verdict;
+  };
+  CHECK(verdict(1) == SlotDeduplication::Verdict::known);
+  CHECK(verdict(2) == SlotDeduplication::Verdict::expired);
 }
 
-TEST_CASE("Chains: of the answers without a record, those for which there is no room are told as such", "[run-once]") {
+TEST_CASE("Chains: all answers without a record travel with the next one", "[run-once][replies-kept]") {
   ChainWorld world(2);
   world.found({1, 2});
-  Chains& head = world.member(1).chains;
-  const std::string half(SlotDeduplication::kRepliesBytesMax / 2, 'x');
-  for (uint64_t number = 1; number <= 50; ++number) head.senders().note(kSlot, 77, number, 1, 0, half);
-  world.execute(1, kSlot, "a", {1}, 77, 51, 1, half);
-  CHECK(head.uncommitted_bytes() < 2 * SlotDeduplication::kRepliesBytesMax);
+  const std::string reply(kCopiedReplyBytesMax, 'x');
+  for (uint64_t number = 1; number <= 3; ++number)
+    world.member(1).chains.senders().note(kSlot, 77, number, 1, 0, reply);
+  world.execute(1, kSlot, "a", {1}, 77, 4, 1, reply);
   world.deliver_all();
-  for (const MemberId id : {1u, 2u}) {
-    const Chains& chains = world.member(id).chains;
-    const auto verdict = [&](uint64_t number) {
-      return chains.senders().find(kSlot, 77, number, SlotDeduplication::Sent::again).verdict;
-    };
-    CHECK(verdict(1) == SlotDeduplication::Verdict::expired);
-    CHECK(verdict(49) == SlotDeduplication::Verdict::expired);
-    CHECK(verdict(50) == SlotDeduplication::Verdict::known);
-    CHECK(verdict(51) == SlotDeduplication::Verdict::known);
+  for (uint64_t number = 1; number <= 4; ++number) {
+    CHECK(world.member(2).chains.senders().find(kSlot, 77, number, SlotDeduplication::Sent::again).verdict ==
+          SlotDeduplication::Verdict::known);
   }
 }
 
@@ -379,42 +367,6 @@ TEST_CASE("Chains: malformed frames are an error and change nothing") {
       world.member(1).chains.on_frame(2, protocol::FrameType::ack, encode(protocol::Ack{{{kSlot, 1, 99}}})).ok());
   world.deliver_all();
   CHECK(world.member(1).chains.committed(kSlot) == 1);
-}
-
-TEST_CASE("Chains: of long replies the newest are remembered, so many bytes of all slots together",
-          "[memory-backpressure][run-once]") {
-  ChainWorld world(1);
-  world.found({1});
-  Chains& chains = world.member(1).chains;
-  constexpr Slot kAnsweredSlots = 256;
-  const std::string long_reply(LongReplies::kBytesMax / (kAnsweredSlots / 2), 'x');
-  for (Slot slot = 0; slot < kAnsweredSlots; ++slot) chains.senders().note(slot, 77, 1, 1, 0, long_reply);
-  chains.senders().note(0, 78, 1, 1, 0, "+OK\r\n");
-  const auto verdict = [&](Slot slot, Incarnation sender) {
-    return chains.senders().find(slot, sender, 1, SlotDeduplication::Sent::again).verdict;
-  };
-  CHECK(verdict(0, 77) == SlotDeduplication::Verdict::expired);
-  CHECK(verdict(kAnsweredSlots / 2 - 1, 77) == SlotDeduplication::Verdict::expired);
-  CHECK(verdict(kAnsweredSlots / 2, 77) == SlotDeduplication::Verdict::known);
-  CHECK(verdict(kAnsweredSlots - 1, 77) == SlotDeduplication::Verdict::known);
-  CHECK(verdict(0, 78) == SlotDeduplication::Verdict::known);
-  CHECK(chains.remembered_bytes() > LongReplies::kBytesMax / 2);
-  CHECK(chains.remembered_bytes() < LongReplies::kBytesMax + 100'000);
-}
-
-TEST_CASE("LongReplies.add: what a slot has forgotten by itself takes no place of others") {
-  LongReplies replies;
-  size_t forgotten = 0;
-  const auto add = [&](uint64_t number, uint64_t known_from) {
-    replies.add(
-        {kSlot, 77, number, LongReplies::kBytesMax / 10},
-        [&](const LongReplies::Reply& reply) { return reply.number >= known_from; },
-        [&](const LongReplies::Reply&) { ++forgotten; }, [] { return true; });
-  };
-  for (uint64_t number = 1; number <= 100; ++number) add(number, number);
-  CHECK(forgotten == 0);
-  for (uint64_t number = 101; number <= 112; ++number) add(number, 101);
-  CHECK(forgotten == 2);
 }
 
 TEST_CASE("Chains.remembered_bytes: nothing of slots that have left", "[memory-backpressure]") {

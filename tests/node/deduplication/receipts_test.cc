@@ -16,7 +16,7 @@ struct ReceiptRig {
   std::vector<Receipts::Question> ask_after(Micros seconds) {
     now += seconds * kMicrosPerSecond;
     tables.note_time(now);
-    return receipts.ask(now, 3000, [this](Incarnation) { return link; });
+    return receipts.ask(now, 3000, [this](Incarnation) { return link; }, [](Slot slot) { return slot % 2 == 0; });
   }
   [[nodiscard]] Verdict retry(Slot slot, uint64_t number) const {
     return tables.find(slot, kAsked, number, protocol::Sent::again).verdict;
@@ -76,15 +76,38 @@ TEST_CASE_METHOD(ReceiptRig, "Receipts: the replies of a silent router stay whil
   CHECK(receipts.next_tick() == kNever);
 }
 
-TEST_CASE_METHOD(ReceiptRig, "Receipts: only replies without one count against the limit", "[replies-forgotten]") {
-  const bool has_receipts = GENERATE(true, false);
+TEST_CASE_METHOD(ReceiptRig, "Receipts: a write waits while its router's replies fill the room of its slot",
+                 "[replies-kept]") {
+  write(1, 2, SlotDeduplication::kRoomBytes);
+  ask_after(0);
+  CHECK(tables.needs_receipt(1, kAsked, 3, 1, false));
+  CHECK(receipts.next_tick() < 10 * kMicrosPerMilli);
+  CHECK_FALSE(tables.needs_receipt(1, kAsked, 1, 1, true));
+  CHECK_FALSE(tables.needs_receipt(2, kAsked, 1, 1, true));
+  CHECK_FALSE(tables.needs_receipt(1, kAsked + 1, 1, 1, true));
+  CHECK_FALSE(tables.needs_receipt(1, kAsked, 3, 3, true));
+}
+
+TEST_CASE_METHOD(ReceiptRig, "Receipts: at the limit of a node, only long replies of the same router wait",
+                 "[replies-kept]") {
   tables.set_maxmemory(64 << 20);
-  for (Slot slot = 0; slot < 100; ++slot) {
-    write(slot, 1, 100'000);
-    if (has_receipts && slot > 0) receipts.on_receipt(kAsked, {3000, {{slot, 2}}});
+  for (Slot slot = 0; slot < 100; ++slot) write(slot, 1, 100'000);
+  CHECK(tables.needs_receipt(200, kAsked, 1, 1, true));
+  CHECK_FALSE(tables.needs_receipt(200, kAsked, 1, 1, false));
+  CHECK_FALSE(tables.needs_receipt(200, kAsked + 1, 1, 1, true));
+  SECTION("until receipts come") {
+    ask_after(0);
+    for (Slot slot = 50; slot < 100; ++slot) receipts.on_receipt(kAsked, {3000, {{slot, 2}}});
+    CHECK(retry(1, 1) == Verdict::known);
   }
+  SECTION("and a member that is cut off keeps the replies of the slots that it heads") {
+    link = kNoConn;
+    ask_after(0);
+    CHECK(retry(1, 1) == Verdict::expired);
+  }
+  CHECK(retry(0, 1) == Verdict::known);
   CHECK(tables.answer_bytes() <= 8 << 20);
-  CHECK(retry(0, 1) == (has_receipts ? Verdict::known : Verdict::expired));
+  CHECK_FALSE(tables.needs_receipt(200, kAsked, 1, 1, true));
 }
 
 }  // namespace

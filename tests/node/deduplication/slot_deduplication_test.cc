@@ -53,13 +53,13 @@ TEST_CASE("SlotDeduplication: numbers may come out of order") {
 
 TEST_CASE("SlotDeduplication: the sender that wrote longest ago is forgotten first") {
   SlotDeduplication log;
-  fill(log, kThen - 1000);
+  fill(log, kThen - 10'000);
   log.record(1, 2, 1, 1000, "x", kThen - 1);
-  log.record(500, 1, 1, 1001, "x", kThen);
+  log.record(5500, 1, 1, 1001, "x", kThen);
   CHECK(log.senders() == SlotDeduplication::kSendersMax);
   CHECK(log.find(2, 1, kOnce, kThen).verdict == Verdict::fresh);
   CHECK(log.find(1, 1, kAgain, kThen).verdict == Verdict::known);
-  CHECK(log.find(500, 1, kAgain, kThen).verdict == Verdict::known);
+  CHECK(log.find(5500, 1, kAgain, kThen).verdict == Verdict::known);
 }
 
 TEST_CASE("SlotDeduplication: a sender's answers are bounded, and what was dropped is never run again") {
@@ -92,61 +92,19 @@ TEST_CASE("SlotDeduplication.covers: what a sender calls answered needs not be k
   CHECK_FALSE(one.covers(other, kThen, kThen));
 }
 
-TEST_CASE("SlotDeduplication: a reply that is too long is not kept, and its write is refused when it comes again") {
+TEST_CASE("SlotDeduplication: replies of any size stay until they are confirmed, also in a copy", "[replies-kept]") {
   SlotDeduplication log;
-  const std::string longest(SlotDeduplication::kRepliesBytesMax, 'x');
-  log.record(9, 1, 1, 10, longest, kThen);
-  log.record(8, 1, 1, 11, longest + "x", kThen);
-  log.note(8, 2, 1, 11, longest + "x", kThen);
-  CHECK(log.find(9, 1, kAgain, kThen).verdict == Verdict::known);
-  CHECK(log.find(8, 1, kAgain, kThen).verdict == Verdict::expired);
-  CHECK(log.find(8, 2, kAgain, kThen).verdict == Verdict::expired);
-  CHECK(log.find(8, 3, kAgain, kThen).verdict == Verdict::fresh);
-  const std::vector<protocol::EarlierAnswer> noted = log.take_unrecorded(8, 1, kThen);
-  REQUIRE(noted.size() == 1);
-  CHECK(noted[0].reply.empty());
-  SlotDeduplication copy = copy_of(log, kThen, kThen);
-  CHECK(copy.find(9, 1, kAgain, kThen).verdict == Verdict::known);
-  CHECK(copy.find(8, 2, kAgain, kThen).verdict == Verdict::expired);
-  CHECK(copy.covers(log, kThen, kThen));
-}
-
-TEST_CASE("SlotDeduplication: of one sender's replies the oldest make room for later ones, and are refused") {
-  SlotDeduplication log;
-  const std::string third(SlotDeduplication::kRepliesBytesMax / 3, 'x');
-  log.record(8, 1, 1, 1, third, kThen);  // another sender's stay
-  for (uint64_t number = 1; number <= 5; ++number) log.record(9, number, 1, number, third, kThen);
-  const auto verdicts = [&log] {
-    std::vector<Verdict> found;
-    for (uint64_t number = 1; number <= 6; ++number) found.push_back(log.find(9, number, kAgain, kThen).verdict);
-    return found;
-  };
-  constexpr Verdict kFresh = Verdict::fresh, kKnown = Verdict::known, kExpired = Verdict::expired;
-  CHECK(verdicts() == std::vector{kExpired, kExpired, kKnown, kKnown, kKnown, kFresh});
-  CHECK(log.find(8, 1, kAgain, kThen).verdict == kKnown);
+  const auto reply = offer(std::string(kCopiedReplyBytesMax + 1, 'x'));
+  for (const uint64_t number : {2, 3, 4, 5, 1}) log.record(9, number, 1, number, *reply, kThen);
+  CHECK((log.find(9, 1, kAgain, kThen).answer->text().data() == reply->data()));
   SlotDeduplication copy = copy_of(log, kThen, kThen);
   for (SlotDeduplication* const one : {&log, &copy}) {
-    one->record(9, 6, 1, 6, "short", kThen);
-    CHECK(one->find(9, 3, kAgain, kThen).verdict == kExpired);
-    CHECK(one->find(9, 4, kAgain, kThen).verdict == kKnown);
-    one->record(9, 7, 5, 7, third, kThen);  // what is called answered gives its room back
-    CHECK(one->find(9, 5, kAgain, kThen).verdict == kKnown);
-    CHECK(one->find(9, 6, kAgain, kThen).verdict == kKnown);
-    CHECK(one->find(9, 7, kAgain, kThen).verdict == kKnown);
+    CHECK(one->find(9, 1, kAgain, kThen).verdict == Verdict::known);
+    one->record(9, 6, 5, 6, "short", kThen);
+    CHECK(one->find(9, 4, kAgain, kThen).verdict == Verdict::expired);
+    CHECK((one->find(9, 5, kAgain, kThen).answer->text() == *reply));
+    CHECK(one->bytes() < 2 * reply->size());
   }
-}
-
-TEST_CASE("SlotDeduplication: a retry that comes late finds room, and what came later stays ordered") {
-  SlotDeduplication log;
-  const std::string half(SlotDeduplication::kRepliesBytesMax / 2, 'x');
-  log.record(9, 5, 1, 10, half, kThen);
-  log.record(9, 6, 1, 11, half, kThen);
-  log.record(9, 2, 1, 12, half, kThen);  // the oldest by number, though it came last
-  CHECK(log.find(9, 2, kAgain, kThen).verdict == Verdict::expired);
-  CHECK(log.find(9, 5, kAgain, kThen).verdict == Verdict::known);
-  log.record(9, 7, 6, 13, half, kThen);
-  CHECK(log.find(9, 6, kAgain, kThen).verdict == Verdict::known);
-  CHECK(log.find(9, 7, kAgain, kThen).verdict == Verdict::known);
 }
 
 TEST_CASE("SlotDeduplication: a write of a forgotten sender that may have run is refused, and what is new is run",
@@ -176,12 +134,12 @@ TEST_CASE(
 
 TEST_CASE("SlotDeduplication.note: counts as writing, so that whoever wrote earlier is forgotten first") {
   SlotDeduplication log;
-  fill(log, kThen - 1000);
+  fill(log, kThen - 10'000);
   log.note(1, 2, 1, 0, "$-1\r\n", kThen - 2);
-  log.note(500, 1, 1, 0, "$-1\r\n", kThen - 1);  // in the place of sender 2
-  log.record(501, 1, 1, 101, "x", kThen);
+  log.note(5500, 1, 1, 0, "$-1\r\n", kThen - 1);  // in the place of sender 2
+  log.record(5501, 1, 1, 101, "x", kThen);
   CHECK(log.find(1, 2, kAgain, kThen).verdict == Verdict::known);
-  CHECK(log.find(500, 1, kAgain, kThen).verdict == Verdict::known);
+  CHECK(log.find(5500, 1, kAgain, kThen).verdict == Verdict::known);
   CHECK(log.find(3, 1, kAgain, kThen).verdict == Verdict::expired);
 }
 
@@ -200,10 +158,10 @@ TEST_CASE(
   CHECK(log.records(gone_at).empty());
   log.drop_silent(gone_at - 1);
   CHECK(verdict(5, gone_at - 1) == Verdict::known);
-  CHECK(log.keeps_reply(9, 5));
+  CHECK(log.unconfirmed(9).bytes > 0);
   log.drop_silent(gone_at);
   CHECK(log.senders() == 0);
-  CHECK_FALSE(log.keeps_reply(9, 5));
+  CHECK(log.unconfirmed(9).bytes == 0);
   CHECK(log.bytes() == 0);
   CHECK(log.forgotten_for(gone_at) == 0);
 }
@@ -226,11 +184,11 @@ TEST_CASE("SlotDeduplication: who was silent for long makes room, and only who h
   SlotDeduplication log;
   fill(log, kThen);
   const Micros then = kThen + kSilence;  // sender 1 is silent, sender 2 nearly
-  log.record(500, 1, 1, 100, "x", then);
+  log.record(5500, 1, 1, 100, "x", then);
   CHECK(log.senders() == SlotDeduplication::kSendersMax);
   CHECK(log.forgotten_for(then) == 0);
   CHECK(log.find(1000, 1, kAgain, then).verdict == Verdict::fresh);
-  log.record(501, 1, 1, 101, "x", then);
+  log.record(5501, 1, 1, 101, "x", then);
   CHECK(log.forgotten_for(then) == 1);
   CHECK(log.find(2, 1, kAgain, then).verdict == Verdict::expired);
   CHECK(log.find(3, 1, kAgain, then).verdict == Verdict::known);
@@ -252,7 +210,7 @@ TEST_CASE(
     "SlotDeduplication.restore: senders of a copy are silent since they were at its source, whatever its clock says") {
   SlotDeduplication log;
   fill(log, kThen);
-  log.record(500, 1, 1, 100, "x", kThen + 1000);  // in the place of sender 1
+  log.record(5500, 1, 1, 100, "x", kThen + 1000);  // in the place of sender 1
   const Micros then = kThen + kSilence - 10;
   log.note(2, 2, 1, 100, "this member's alone", then);  // not in the copy
   constexpr Micros kLearner = -5 * kMicrosPerSecond;
@@ -262,8 +220,8 @@ TEST_CASE(
   CHECK(copy.find(2, 1, kAgain, kLearner + 10).verdict == Verdict::known);
   CHECK(copy.forgotten_for(kLearner + 10) == 0);
   CHECK(copy.find(2, 1, kAgain, kLearner + 11).verdict == Verdict::fresh);
-  CHECK(copy.find(500, 1, kAgain, kLearner + 1009).verdict == Verdict::known);
-  CHECK(copy.find(500, 1, kAgain, kLearner + 1010).verdict == Verdict::fresh);
+  CHECK(copy.find(5500, 1, kAgain, kLearner + 1009).verdict == Verdict::known);
+  CHECK(copy.find(5500, 1, kAgain, kLearner + 1010).verdict == Verdict::fresh);
   CHECK(copy_of(SlotDeduplication(), then, kLearner).forgotten_for(kLearner) == 0);
 }
 
@@ -296,13 +254,11 @@ TEST_CASE("SlotDeduplication.covers: holds among members that drop a sender at d
   CHECK_FALSE(second.covers(first, then, then));
 }
 
-TEST_CASE("SlotDeduplication.forget_reply: what was answered is refused, here and in copies") {
+TEST_CASE("SlotDeduplication.review: a write whose reply is forgotten is refused, here and in copies") {
   SlotDeduplication log;
-  log.record(9, 1, 1, 10, "a", kThen);
+  log.record(9, 1, 1, 10, "a reply that is not short", kThen);
   log.record(9, 2, 1, 11, "b", kThen);
-  log.forget_reply(9, 1);
-  log.forget_reply(9, 7);
-  log.forget_reply(8, 1);
+  log.review([](Incarnation, Micros) { return false; });
   CHECK(log.find(9, 1, kAgain, kThen).verdict == Verdict::expired);
   CHECK(log.find(9, 2, kAgain, kThen).verdict == Verdict::known);
   SlotDeduplication copy = copy_of(log, kThen, kThen);
@@ -334,7 +290,7 @@ TEST_CASE("SlotDeduplication.bytes: those of what is remembered, whatever was fo
   log.note(9, 2, 1, 1, long_reply, kThen);
   log.record(9, 2, 1, 2, "came from another head", kThen);
   log.record(9, 3, 2, 3, long_reply, kThen);
-  log.forget_reply(9, 3);
+  log.review([](Incarnation, Micros) { return false; });
   CHECK(log.bytes() < 500);
   for (Sequence sequence = 4; sequence < 5000; ++sequence) {
     log.record(1 + sequence % 100, 10 + sequence, 5 + sequence, sequence, std::string_view(long_reply).substr(sequence),

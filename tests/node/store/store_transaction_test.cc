@@ -210,9 +210,9 @@ TEST_CASE("Store.transaction: without memory one that may need some is discarded
   CHECK(head.exec({"GET {t}a", "DEL {t}a"}) == "*2\r\n$1\r\n1\r\n:1\r\n");
 }
 
-TEST_CASE("Store.transaction: a long reply is not part of the record, and its writes never run again", "[one-record]") {
+TEST_CASE("Store.transaction: a long reply is the end of the record, and its writes never run again", "[one-record]") {
   Head head({kHead, kTail});
-  const std::string value(SlotDeduplication::kRepliesBytesMax * 2 / 3, 'v');
+  const std::string value(kCopiedReplyBytesMax * 2 / 3, 'v');
   head.ask({"SET", "{t}a", value});
   head.acknowledge();
   head.sent();
@@ -222,8 +222,9 @@ TEST_CASE("Store.transaction: a long reply is not part of the record, and its wr
   const auto records = head.sent();
   REQUIRE(records.size() == 1);
   CHECK(records[0].reply.empty());
+  CHECK(records[0].ops.ends_with(head.replies.back()));
   CHECK(head.store.committer.answer_retry(head.slot, 9, 5, SlotDeduplication::Sent::again, {&head}) ==
-        SlotDeduplication::Verdict::expired);
+        SlotDeduplication::Verdict::known);
   CHECK(head.ask("GET {t}n") == "$1\r\n1\r\n");
 }
 

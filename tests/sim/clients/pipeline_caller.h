@@ -13,7 +13,7 @@
 
 namespace chainring::sim {
 
-// Sends requests at once and keeps the last reply.
+// Sends requests at once and keeps their replies.
 class PipelineCaller final : public Process {
  public:
   using Command = std::vector<std::string>;
@@ -29,9 +29,11 @@ class PipelineCaller final : public Process {
     }
     replies_left_ = commands.size();
     reply_.reset();
+    replies_.clear();
     closed_ = false;
   }
   [[nodiscard]] const std::optional<protocol::ReplyValue>& reply() const { return reply_; }
+  [[nodiscard]] const std::vector<protocol::ReplyValue>& replies() const { return replies_; }  // so far
   [[nodiscard]] bool closed() const { return closed_; }
 
   Status start(Now) override { return {}; }
@@ -46,6 +48,7 @@ class PipelineCaller final : public Process {
       const protocol::ReplyExtent extent = protocol::parse_reply(transport_.input(conn_), value);
       if (extent.state != protocol::ReplyExtent::State::ready) return;
       transport_.consume(conn_, extent.size);
+      replies_.push_back(value);
       if (--replies_left_ == 0) reply_ = value;
     }
   }
@@ -60,6 +63,7 @@ class PipelineCaller final : public Process {
   std::string request_;
   size_t replies_left_ = 0;
   std::optional<protocol::ReplyValue> reply_;
+  std::vector<protocol::ReplyValue> replies_;
   bool closed_ = false;
 };
 
