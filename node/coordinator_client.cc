@@ -173,7 +173,8 @@ void CoordinatorClient::tick(bool stopping) {
   }
   if (moved_keys_check_.take_due() || (regular && moved_keys_check_.under_way())) {
     const MovedKeysCheck::Marks marks{append_log_.marks(), append_log_.synced_marks()};
-    protocol::RulesChecked statement = moved_keys_check_.statement(chains, view_.table, view_.self, marks);
+    const auto holds_back = [this](Slot slot) { return move_walk_.holds_back(slot); };
+    protocol::RulesChecked statement = moved_keys_check_.statement(chains, view_.table, view_.self, marks, holds_back);
     statement.move = move_walk_.report();
     if (map_file_.lacks_move())
       statement.move.obstacle = concat("node ", view_.identity.id, " has not written the cluster map to its disk yet");

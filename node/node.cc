@@ -218,6 +218,7 @@ void Node::on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId v
     agenda_.wake_all();
   if (frame.type == protocol::FrameType::cut) return on_cut(frame);
   if (frame.type == protocol::FrameType::users) return apply_users(frame);
+  if (TraceKeeper::handles(frame.type) && from != kNoMember) return traces_.on_frame(via, frame.type, frame.payload);
   if (frame.type == FrameType::receipt) {
     if (const auto receipt = frame.read<protocol::Receipt>()) receipts_.on_receipt(peer.incarnation, *receipt);
     router_requests_.scheduler().note_change();
@@ -369,6 +370,7 @@ void Node::apply_table(const protocol::TableMessage& message) {
   direct_clients_.forget_keys_elsewhere();
   sessions_.overrides().adopt_lock_prefixes(message.lock_prefixes, view_.settings, log_);
   moved_keys_check_.follow(view_.table, store_.rules().gate);
+  traces_.follow_table();
   move_walk_.follow_table();
   coordinator_.confirm_table();
 }
@@ -468,6 +470,7 @@ void Node::check_memory() {
 }
 
 void Node::check_rules() {
+  traces_.work({append_log_.marks(), append_log_.synced_marks()});
   if (!moved_keys_check_.under_way()) return;
   const KeyRules& rules = store_.rules();
   if (!rules.placement.holds_keys_back()) {

@@ -150,7 +150,8 @@ class Node final : public Process, private PeerFrameHandler {
   AcceptedLinks accepted_links_{view_, store_, member_links_, router_requests_, reply_frames_, *this, transport_, log_};
   MovedKeysCheck moved_keys_check_;
   KeyMover key_mover_{view_, store_, transactions_.leader()};
-  MoveWalk move_walk_{view_, store_, moved_keys_check_, key_mover_, requests_, sessions_};
+  TraceKeeper traces_{view_, store_, transactions_.messenger(), key_mover_};
+  MoveWalk move_walk_{view_, store_, moved_keys_check_, key_mover_, traces_, requests_, sessions_};
   Receipts receipts_{store_.chains().senders()};
   Drain drain_{view_, store_, log_, coordinator_link_, saver_};
   CoordinatorClient coordinator_{

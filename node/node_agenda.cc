@@ -68,9 +68,10 @@ void Node::add_background_parts() {
   const auto links_due = [this] {
     const Micros now = view_.now.mono;
     const Micros copy_at = copying_goes_on_ ? std::max(copy_rate_.next(now), copy_pace_.next(now)) : kNever;
-    return moved_keys_check_.has_work() ? now
-                                        : std::min({member_links_.next_tick(), accepted_links_.next_tick(), copy_at,
-                                                    key_mover_.next_tick(), move_walk_.next_tick()});
+    return moved_keys_check_.has_work()
+               ? now
+               : std::min({member_links_.next_tick(), accepted_links_.next_tick(), copy_at, key_mover_.next_tick(),
+                           move_walk_.next_tick(), traces_.next_tick()});
   };
   agenda_.add(kLinks, {"links", all, tend_links, links_due});
 

@@ -101,6 +101,11 @@ std::string joined(std::span<const std::string_view> args) {
   return text;
 }
 
+bool any_chain_has_log(const RingState& ring) {
+  return std::ranges::any_of(ring.ranges(),
+                             [&](const auto& range) { return ring.stop().append_logs.any_of(range.chain); });
+}
+
 }  // namespace
 
 void RingRequests::run(const LeaderRequest& request, Millis lock_time) {
@@ -310,6 +315,13 @@ void RingRequests::run_rules(const LeaderRequest& request, std::span<const std::
   }
   const bool moves_nothing = ring_.ranges().empty() || ring_.rules_after(*entry) == ring_.rules();
   if (entry->phase == protocol::RulesPhase::plan && moves_nothing) return replies_.done(request.origin, plan_reply({}));
+  if (entry->phase == protocol::RulesPhase::prepare && !moves_nothing && any_chain_has_log(ring_) &&
+      env_.version().current() < kDeliveryVersion) {  // [moved-keys-durable]
+    return replies_.error(
+        request.origin,
+        "ERR with appendonly yes, a move of keys is refused until `chainring upgrade finish` has run, "
+        "because a crash could lose them");
+  }
   if (const auto index = propose(request.origin, *entry))
     proposed_.at(*index).reads_all_keys = reads_all_keys(request.user);
 }
@@ -321,9 +333,8 @@ void RingRequests::applied(raft::Index index, const std::optional<RequestOutcome
   const TableVersion change = ring_.rules_change().since;
   if (outcome && !outcome->expired && outcome->reply.resp.empty() &&
       pending_rules_replies_.size() < kPendingRepliesMax) {
-    const auto has_log = [&](const auto& range) { return ring_.stop().append_logs.any_of(range.chain); };
     const Micros patience = protocol::kHoldersWait + kAnswerHeartbeatsMax * env_.micros(Setting::heartbeat_ms) +
-                            (std::ranges::any_of(ring_.ranges(), has_log) ? kLogsSettleWithin : 0);
+                            (any_chain_has_log(ring_) ? kLogsSettleWithin : 0);
     pending_rules_replies_.push_back({waiting.mapped(), change, env_.now.mono + patience});
     return;
   }

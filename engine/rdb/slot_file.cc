@@ -7,8 +7,6 @@
 
 #include "base/bytes.h"
 #include "base/text.h"
-#include "engine/change/apply.h"
-#include "engine/change/copying.h"
 #include "engine/keyspace/key_store.h"
 #include "engine/rdb/value_builder.h"
 #include "engine/rdb/value_writer.h"
@@ -25,11 +23,11 @@ void write_note(RdbWriter& writer, const Entry& note) {
 }
 
 // Other readers must not take a trace for a key, so it is stored as ops in AUX fields.
-void write_trace(RdbWriter& writer, const Entry& trace, const Key& key) {
+void write_trace(RdbWriter& writer, const Database& database, const Key& key) {
   for (CopyCursor::Part part; !part.place.end;) {
     std::string ops;
     LongOps long_ops;
-    copy_piece(trace, key, part, kCopyPieceBytes, ops, long_ops);
+    database.copy_piece(key.slot, key.text, key.db, part, kCopyPieceBytes, ops, long_ops);
     const auto write = [&](std::string_view encoded) { write_aux(writer, kAuxTrace, {}, encoded); };
     long_ops.interleave(ops, 0, write, [&](const LongOp& op) {
       std::string encoded;
@@ -42,8 +40,8 @@ void write_trace(RdbWriter& writer, const Entry& trace, const Key& key) {
 // Puts the records behind a file's head into the store.
 class SlotLoader {
  public:
-  SlotLoader(KeyStore& store, Pacer& pacer, const std::function<bool(Slot, std::string_view)>& on_slot)
-      : store_(store), on_slot_(on_slot), steps_(&pacer), builder_(store, pacer, {}) {}
+  SlotLoader(Database& database, Pacer& pacer, const std::function<bool(Slot, std::string_view)>& on_slot)
+      : database_(database), store_(database.store()), on_slot_(on_slot), steps_(&pacer), builder_(store_, pacer, {}) {}
 
   // Returns false when the record does not fit those before it.
   [[nodiscard]] bool load(const RdbRecord& record) {
@@ -75,7 +73,7 @@ class SlotLoader {
  private:
   bool load_trace(std::string_view ops) {
     steps_.step(RdbSteps::kElement + ops.size());
-    return apply_ops(store_, *slot_, ops).ok();
+    return database_.apply(*slot_, ops).ok();
   }
 
   bool load_key(const RdbRecord& record) {
@@ -133,6 +131,7 @@ class SlotLoader {
     }
   }
 
+  Database& database_;
   KeyStore& store_;
   const std::function<bool(Slot, std::string_view)>& on_slot_;
   RdbSteps steps_;
@@ -151,8 +150,8 @@ class SlotLoader {
 }  // namespace
 
 struct SlotFileWriter::State {
-  State(const KeyStore& keys, Pacer& pacer, std::function<void(std::string)> to)
-      : store(keys), sink(std::move(to)), writer(file.out_, &pacer, [this] { drain(); }) {}
+  State(Database& keys, Pacer& pacer, std::function<void(std::string)> to)
+      : database(keys), store(keys.store()), sink(std::move(to)), writer(file.out_, &pacer, [this] { drain(); }) {}
 
   void drain() {
     constexpr size_t kNumbersBytes = 256;  // they are written without a look at the size
@@ -160,6 +159,7 @@ struct SlotFileWriter::State {
     file.out_.reserve(kBytesPerPace + kNumbersBytes);
   }
 
+  const Database& database;
   const KeyStore& store;
   std::function<void(std::string)> sink;
   RdbFileWriter file;
@@ -168,7 +168,7 @@ struct SlotFileWriter::State {
 
 SlotFileWriter::SlotFileWriter(Database& database, Pacer& pacer, const SlotFileHead& head,
                                std::function<void(std::string)> sink)
-    : state_(std::make_unique<State>(database.store(), pacer, std::move(sink))) {
+    : state_(std::make_unique<State>(database, pacer, std::move(sink))) {
   state_->file.aux(kAuxHead, encode(head));
 }
 
@@ -190,7 +190,7 @@ uint64_t SlotFileWriter::add(Slot slot, std::string_view state) {
         if (db == kNotesDatabase) {
           write_note(writer, *entry);
         } else if (holds_traces(db)) {
-          write_trace(writer, *entry, state_->store.key_in(slot, entry->key(), db));
+          write_trace(writer, state_->database, state_->store.key_in(slot, entry->key(), db));
         } else {
           if (entry->is_protected()) write_aux(writer, kAuxProtected, {}, {});
           write_record(writer, *entry, {});
@@ -218,7 +218,7 @@ Status load_slot_file(Database& database, Pacer& pacer, const RdbSource& source,
   if (Status read = reader.next(); !read) return read;
   if (record.kind != RdbRecord::Kind::head) return fault("not a file of saved slots: its header record is missing");
   if (Status accepted = on_head(record.head); !accepted) return accepted;
-  SlotLoader loader(database.store(), pacer, on_slot);
+  SlotLoader loader(database, pacer, on_slot);
   while (record.kind != RdbRecord::Kind::end) {
     if (Status read = reader.next(); !read) return read;
     if (!loader.load(record)) return fault("a record is malformed or out of place");

@@ -19,13 +19,20 @@ bool may_create_moved_key(const MovedKeysCheck::Keys& keys, Slot slot) {
 
 // Whether a crash may bring the slot back from a log without an operator. The node of such a log raises the cut number.
 bool may_start_from_log(const ring::Table& table, Slot slot) {
-  return std::ranges::any_of(table.range(slot).chain, [&](MemberId member) {
-    const protocol::LogState state = log_status_of(table.message().logs, member).state;
-    return state == protocol::LogState::counts || state == protocol::LogState::starting;
-  });
+  return count_logs(table, slot, protocol::LogState::counts) > 0 ||
+         count_logs(table, slot, protocol::LogState::starting) > 0;
 }
 
 }  // namespace
+
+size_t count_logs(const ring::Table& table, Slot slot, protocol::LogState state) {
+  const auto has_state = [&](MemberId member) { return log_status_of(table.message().logs, member).state == state; };
+  return static_cast<size_t>(std::ranges::count_if(table.range(slot).chain, has_state));
+}
+
+bool has_logs(const ring::Table& table, Slot slot) {
+  return count_logs(table, slot, protocol::LogState::off) < table.range(slot).chain.size();
+}
 
 void MovedKeysCheck::follow(const ring::Table& table, MovedKeysGate& gate) {
   const TableVersion change = table.message().rules_change;
@@ -110,7 +117,7 @@ bool MovedKeysCheck::take_due() { return std::exchange(due_, false); }
 // stated only when all that was applied during its check is committed. The key would also come back with a start
 // from the logs, until every possible cut lies after its removal [rules-after-logs].
 protocol::RulesChecked MovedKeysCheck::statement(const Chains& chains, const ring::Table& table, MemberId self,
-                                                 Marks marks) {
+                                                 Marks marks, const std::function<bool(Slot)>& holds_back) {
   ASSERT(under_way(), "there is a change to speak of");
   protocol::RulesChecked statement;
   statement.member = self;
@@ -130,6 +137,7 @@ protocol::RulesChecked MovedKeysCheck::statement(const Chains& chains, const rin
     if (checked.marks == 0) checked.marks = marks.written;
     if (marks.synced <= checked.marks + protocol::kCutWindow && may_start_from_log(table, slot) && waits_for_logs)
       continue;
+    if (holds_back && holds_back(slot)) continue;
     protocol::append_run(statement.runs, protocol::LearnedRun{slot, slot, checked.epoch});
   }
   return statement;

@@ -10,6 +10,7 @@
 // Pure. Thread-safety: none; one owner.
 #pragma once
 
+#include <functional>
 #include <utility>
 #include <vector>
 
@@ -22,6 +23,11 @@
 #include "ring/table.h"
 
 namespace chainring::node {
+
+// How many members of the slot's chain have an append-only log in this state.
+[[nodiscard]] size_t count_logs(const ring::Table& table, Slot slot, protocol::LogState state);
+// Whether the log of any of them is switched on.
+[[nodiscard]] bool has_logs(const ring::Table& table, Slot slot);
 
 class MovedKeysCheck {
  public:
@@ -58,9 +64,9 @@ class MovedKeysCheck {
   // Whether statement() has changed since the last call.
   [[nodiscard]] bool take_due();
   // Call it for each heartbeat too, because it leaves a slot out until the logs have settled [rules-after-logs].
-  // REQUIRES: under_way().
+  // It also leaves out the slots for which `holds_back` is true. REQUIRES: under_way().
   [[nodiscard]] protocol::RulesChecked statement(const Chains& chains, const ring::Table& table, MemberId self,
-                                                 Marks marks);
+                                                 Marks marks, const std::function<bool(Slot)>& holds_back = {});
 
  private:
   // A slot that was checked to its end under `epoch`, when its records up to `through` were applied.

@@ -90,7 +90,9 @@ void for_each_locked_key(const engine::Database& database, Slot slot,
     engine::for_each_op(lock->ops, [&](const engine::Op& op, std::string_view) {
       if (engine::is_message(engine::effective_code(op)) || engine::changes_whole_slot(op.code)) return;
       if (op.db == engine::kNotesDatabase) return;
-      engine::for_each_changed_key(op, [&](uint8_t, std::string_view key) { visit(key); });
+      engine::for_each_changed_key(op, [&](uint8_t db, std::string_view key) {
+        if (!engine::holds_traces(db)) visit(key);
+      });
     });
   });
 }

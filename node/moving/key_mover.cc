@@ -9,6 +9,14 @@ constexpr Micros kRestAfterFailedFetch = 5 * kMicrosPerMilli;
 
 }  // namespace
 
+bool Sweep::add(Slot previous_slot, std::string_view key, uint64_t value_bytes) {
+  if (!keys.empty() && std::max(bytes, value_bytes) >= kFullBytes) return false;
+  home = previous_slot;
+  keys.emplace_back(key);
+  bytes += value_bytes;
+  return true;
+}
+
 Micros KeyMover::next_tick() const {
   const bool has_work = view_.table.placement().is_moving() && (has_free_route_ || store_.arrivals.has_news());
   return has_work ? std::max(view_.now.mono, rests_until_) : kNever;

@@ -1,5 +1,5 @@
 // Starts the transactions that do nothing but move keys to their new slots [key-moves-once]. A *fetch* gets the keys
-// that requests are waiting for, and their new slot leads it. A *sweep* carries keys that MoveWalk has found, and one
+// that requests are waiting for, and their new slot leads it. A *sweep* carries keys that a walk has found, and one
 // of their previous slots leads it. Neither is retried here: the requests and the walk come back to a key that stays.
 //
 // Pure. Thread-safety: none; one owner. The arguments of the constructor outlive it. Limits: the constants below.
@@ -14,6 +14,21 @@
 
 namespace chainring::node {
 
+// The keys of one sweep. A request takes dozens of turns during a move, and waits behind the sweeps in each. So a sweep
+// is short. Only its last key exceeds kFullBytes, and a key of that size goes alone.
+struct Sweep {
+  static constexpr size_t kFullKeys = 64;
+  static constexpr uint64_t kFullBytes = uint64_t{256} << 10;
+
+  std::vector<std::string> keys = {};
+  uint64_t bytes = 0;
+  Slot home = 0;
+
+  // Returns false if there is no room for the key.
+  bool add(Slot previous_slot, std::string_view key, uint64_t value_bytes);
+  [[nodiscard]] bool is_full() const { return keys.size() >= kFullKeys || bytes >= kFullBytes; }
+};
+
 class KeyMover final : private ReplyReceiver {
  public:
   static constexpr size_t kBatchKeysMax = 256;
@@ -27,8 +42,10 @@ class KeyMover final : private ReplyReceiver {
   void work();
   [[nodiscard]] Micros next_tick() const;
 
-  // REQUIRES: sweeps() < kSweepsMax, and there are keys.
-  void sweep(Slot home, const std::vector<std::string>& keys) { start(home, keys, std::nullopt); }
+  // REQUIRES: sweeps() < kSweepsMax.
+  void sweep(const Sweep& sweep) {
+    if (!sweep.keys.empty()) start(sweep.home, sweep.keys, std::nullopt);
+  }
   [[nodiscard]] size_t sweeps() const { return in_flight_.size() - fetching_.size(); }
 
   [[nodiscard]] uint64_t keys_moved() const { return leader_.counts().keys_moved; }  // since the node started

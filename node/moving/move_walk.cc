@@ -10,10 +10,6 @@
 namespace chainring::node {
 namespace {
 
-// A request takes dozens of turns during a move, and waits behind the walk and the sweeps in each. So a head runs one
-// short sweep at a time. Only its last key exceeds kSweepBytes, and a key of that size goes alone.
-constexpr size_t kSweepKeys = 64;
-constexpr uint64_t kSweepBytes = uint64_t{256} << 10;
 constexpr size_t kCostOfWalkedKey = 16;  // it is matched against two lists of rules, and measured
 constexpr Micros kRestBetweenPasses = 20 * kMicrosPerMilli;
 // A travelling value takes a transaction's memory several times: as a reply, as ops, and in two undo logs.
@@ -47,7 +43,7 @@ void MoveWalk::follow_table() {
 }
 
 Micros MoveWalk::next_tick() const {
-  if (!state_ || !view_.serving() || mover_.sweeps() > 0) return kNever;
+  if (!state_ || !view_.serving() || mover_.sweeps() > 0 || !traces_.has_room()) return kNever;
   return std::max({view_.now.mono, state_->rests_until, state_->count ? 0 : view_.paused_until});
 }
 
@@ -58,14 +54,14 @@ void MoveWalk::work(size_t keys_max) {
     while (state.next < kSlotCount && !is_open(state.next)) ++state.next;
     if (state.next == kSlotCount) return end_pass();
     looked_at += 1 + kCostOfWalkedKey * walk_some(state.next);
-    if (state.keys.size() >= kSweepKeys || state.bytes >= kSweepBytes) send_sweep();
+    if (state.sweep.is_full()) mover_.sweep(std::exchange(state.sweep, {}));
   }
 }
 
 // Whether the slot has to be walked, and can be now.
 bool MoveWalk::is_open(Slot slot) const {
   return store_.chains().heads(slot, 0) && !check_.is_checked(slot, store_.chains().epoch(slot)) &&
-         !store_.busy.contains(slot) && store_.provisional->large({slot, slot}).empty();
+         can_inspect(store_, slot);
 }
 
 // A key can get behind the cursor in three ways: under another head, by SWAPDB, and by a transaction that had voted
@@ -128,19 +124,11 @@ void MoveWalk::take_key(Slot slot, uint8_t db, std::string_view key) {
   engine::TextScratch scratch;
   const engine::KeyView value = *store_.database()->view(slot, key, db, scratch);
   if (state.count) return state.count->add_key(slot, view_.table.placement().other_slot_of(key), value);
-  if (!state.keys.empty() && std::max(state.bytes, engine::travelling_bytes(value)) >= kSweepBytes) return;
-  state.home = slot;
-  state.keys.emplace_back(key);
-  state.bytes += engine::travelling_bytes(value);
-}
-
-void MoveWalk::send_sweep() {
-  state_->bytes = 0;
-  if (!state_->keys.empty()) mover_.sweep(state_->home, std::exchange(state_->keys, {}));
+  state.sweep.add(slot, key, engine::travelling_bytes(value));
 }
 
 void MoveWalk::end_pass() {
-  send_sweep();
+  mover_.sweep(std::exchange(state_->sweep, {}));
   state_->next = 0;
   state_->rests_until = view_.now.mono + kRestBetweenPasses;
   if (std::exchange(state_->has_news, false)) check_.report_soon();

@@ -11,15 +11,22 @@
 #include "node/keys/moved_keys_check.h"
 #include "node/moving/key_mover.h"
 #include "node/moving/move_count.h"
+#include "node/moving/trace_keeper.h"
 #include "node/serve/request_scheduler.h"
 
 namespace chainring::node {
 
 class MoveWalk {
  public:
-  MoveWalk(const NodeView& view, Store& store, MovedKeysCheck& check, KeyMover& mover, const RequestScheduler& requests,
-           const session::Clients& sessions)
-      : view_(view), store_(store), check_(check), mover_(mover), requests_(requests), sessions_(sessions) {}
+  MoveWalk(const NodeView& view, Store& store, MovedKeysCheck& check, KeyMover& mover, const TraceKeeper& traces,
+           const RequestScheduler& requests, const session::Clients& sessions)
+      : view_(view),
+        store_(store),
+        check_(check),
+        mover_(mover),
+        traces_(traces),
+        requests_(requests),
+        sessions_(sessions) {}
 
   // Call it for each new cluster map.
   void follow_table();
@@ -27,6 +34,8 @@ class MoveWalk {
   void work(size_t keys_max);
   [[nodiscard]] Micros next_tick() const;
   [[nodiscard]] protocol::MoveReport report() const;
+  // Whether the slot must not be reported yet, even if it has been walked [moved-keys-durable].
+  [[nodiscard]] bool holds_back(Slot slot) const { return traces_.has_fallbacks(slot); }
 
  private:
   // The walk over one slot. It outlasts a pass that finds the slot busy.
@@ -46,10 +55,7 @@ class MoveWalk {
     Slot next = 0;
     Micros rests_until = 0;
     bool has_news = false;  // this pass has finished a slot
-    // The next sweep.
-    std::vector<std::string> keys = {};
-    uint64_t bytes = 0;
-    Slot home = 0;
+    Sweep sweep = {};       // the next one
   };
 
   [[nodiscard]] bool is_open(Slot slot) const;
@@ -57,13 +63,13 @@ class MoveWalk {
   [[nodiscard]] SlotProgress& progress_of(Slot slot);
   [[nodiscard]] size_t walk_some(Slot slot);
   void take_key(Slot slot, uint8_t db, std::string_view key);
-  void send_sweep();
   void end_pass();
 
   const NodeView& view_;
   Store& store_;
   MovedKeysCheck& check_;
   KeyMover& mover_;
+  const TraceKeeper& traces_;
   const RequestScheduler& requests_;
   const session::Clients& sessions_;
   std::optional<State> state_;

@@ -18,6 +18,7 @@ namespace {
 constexpr size_t kUnansweredElementsMax = 4096;
 
 bool may_change(const protocol::Step& step) {
+  if (step.kind == protocol::Step::Kind::keep_fallback || step.kind == protocol::Step::Kind::note_arrival) return true;
   if (step.kind == protocol::Step::Kind::write) return step.db != engine::kGuestDatabase;
   return step.kind == protocol::Step::Kind::run && protocol::may_write(*protocol::find_command(step.args));
 }

@@ -94,6 +94,7 @@ class Attempt {
   }
   // The key's slot, or protocol::kLockPart. The key is known from now on. Call fetch_keys() before a step on it.
   Slot locate(std::string_view key);
+  [[nodiscard]] WireVersion cluster_version() const { return view_.version.current(); }
   [[nodiscard]] Moves& moves() { return moves_; }
   void note_all_slots() { known_->all_slots = true; }
   [[nodiscard]] KnownKeys& known() { return *known_; }  // of the member for which it acts

@@ -310,8 +310,9 @@ void Branch::lock_named(const Step& step, const engine::ParsedStep& parsed, Part
   for (const std::string_view key : parsed.keys) {
     hashes.push_back(store_.database()->hash_of(key));
     if (step.db == engine::kGuestDatabase || store_.provisional->is_guest(step.slot, id_, key)) continue;
-    if (step.kind == Kind::find || (travels && placement.moves(key))) {
+    if (step.kind == Kind::find || engine::uses_trace(step.kind) || (travels && placement.moves(key))) {
       // The value travels as it is stored. Its TTL is judged when a command or `look` meets it in the new slot.
+      if (!step.hashes.empty() && step.hashes[0] != view_.table.era()) give_up(Verdict::moved);
       if (!placement.moves(key) || !placement.may_be_in(step.slot, key)) give_up(Verdict::moved);
       continue;
     }

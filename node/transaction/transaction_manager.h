@@ -53,6 +53,7 @@ class TransactionManager final : private Messenger {
   }
   [[nodiscard]] Micros next_tick() const;
 
+  [[nodiscard]] Messenger& messenger() { return *this; }
   [[nodiscard]] TransactionLeader& leader() { return leader_; }
   [[nodiscard]] const TransactionLeader& leader() const { return leader_; }
   // What counts against maxmemory-transactions, and how many have given up for it.

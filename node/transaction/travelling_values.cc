@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "engine/change/events.h"
 #include "engine/step.h"
+#include "node/keys/moved_keys_check.h"
 #include "node/transaction/plans.h"
 
 namespace chainring::node {
@@ -28,12 +29,15 @@ struct Location {
 struct Transfer {
   Location from, to;
   uint64_t bytes = 0;  // of the value, about
+  Kind read = Kind::read;
 };
 
 protocol::Step step_on(const PlannedCommand& command, Kind kind, const Location& at, std::string_view argument = {}) {
   protocol::Step step = command.step(kind, at.slot, {at.key});
   if (kind != Kind::look && kind != Kind::find) step.args.push_back(argument);
   step.db = at.db;
+  if (engine::uses_trace(kind) || (kind == Kind::find && command.attempt.cluster_version() >= kDeliveryVersion))
+    step.hashes = {command.inputs.table.era()};
   return step;
 }
 
@@ -61,7 +65,7 @@ void transfer(const PlannedCommand& command, const std::vector<Transfer>& transf
   for (auto next = transfers.begin(); next != transfers.end() || !asked.empty(); asked.pop_front()) {
     for (; next != transfers.end() && bytes < kTravellingBytesMax; ++next) {
       bytes += next->bytes;
-      asked.push_back({&*next, attempt.send(step_on(command, Kind::read, next->from)), true});
+      asked.push_back({&*next, attempt.send(step_on(command, next->read, next->from)), true});
     }
     const auto [value, ticket, first] = asked.front();
     const std::string reply = attempt.take(ticket).reply;
@@ -69,7 +73,7 @@ void transfer(const PlannedCommand& command, const std::vector<Transfer>& transf
     if (piece.next.empty()) {
       bytes -= value->bytes;
     } else {
-      asked.push_back({value, attempt.send(step_on(command, Kind::read, value->from, piece.next)), false});
+      asked.push_back({value, attempt.send(step_on(command, value->read, value->from, piece.next)), false});
     }
     if (first || !piece.ops.empty()) attempt.post(step_on(command, Kind::write, value->to, piece.ops));
   }
@@ -183,7 +187,8 @@ std::string move_value(const PlannedCommand& command) {
   return command.spec.id == CommandId::rename ? "+OK\r\n" : ":1\r\n";
 }
 
-// A key is in both slots only if its previous slot has gone back in time. The new slot then has the later value.
+// A key is in both slots only if a slot has gone back in time. The new slot then has the later value, or its arrival
+// note shows that the key was deleted there. Without that note, a fallback counts as the key [moved-keys-durable].
 // No memory limit refuses these steps, because a move that has begun must end [move-fits].
 void fetch_keys(const PlannedCommand& command) {
   Attempt& attempt = command.attempt;
@@ -201,20 +206,31 @@ void fetch_keys(const PlannedCommand& command) {
     return decode_reply<std::vector<engine::FoundKey>>(attempt, attempt.take(*ticket++).reply);
   };
   std::vector<Transfer> transfers;
-  std::vector<Location> sources;
+  std::vector<std::pair<Kind, Location>> last_steps;
   for (const Attempt::Moves::Key& key : keys) {
     const std::vector<engine::FoundKey> left_behind = next_found();
     const std::vector<engine::FoundKey> arrived = next_found();
-    for (const auto& [db, bytes] : left_behind) {
-      sources.push_back({key.from, db, key.name});
-      if (std::ranges::count(arrived, db, &engine::FoundKey::db) == 0)
-        transfers.push_back({sources.back(), {key.to, db, key.name}, bytes});
+    const auto has_arrived_in = [&](uint8_t db) { return std::ranges::count(arrived, db, &engine::FoundKey::db) != 0; };
+    const bool has_note = has_arrived_in(engine::kArrivalDatabase);
+    const bool leaves_traces = attempt.cluster_version() >= kDeliveryVersion && has_logs(fetch.inputs.table, key.from);
+    bool needs_note = false;
+    for (const engine::FoundKey& found : left_behind) {
+      const bool is_fallback = found.db >= engine::FoundKey::kFallback;
+      const auto db = static_cast<uint8_t>(found.db % engine::FoundKey::kFallback);
+      const Location source{key.from, db, key.name};
+      if (!has_note && !has_arrived_in(db))
+        transfers.push_back(
+            {source, {key.to, db, key.name}, found.bytes, is_fallback ? Kind::read_fallback : Kind::read});
+      needs_note = is_fallback || leaves_traces;
+      if (is_fallback) continue;
+      last_steps.emplace_back(leaves_traces ? Kind::keep_fallback : Kind::write, source);
+      ++moves.carried;
     }
+    if (needs_note && !has_note) last_steps.emplace_back(Kind::note_arrival, Location{key.to, 0, key.name});
     if (key.to == attempt.id().home) moves.at_home.push_back(key.hash);
   }
   transfer(fetch, transfers);
-  for (const Location& source : sources) attempt.post(step_on(fetch, Kind::write, source));
-  moves.carried += sources.size();
+  for (const auto& [kind, location] : last_steps) attempt.post(step_on(fetch, kind, location));
 }
 
 std::string run_with_guests(const PlannedCommand& command) {

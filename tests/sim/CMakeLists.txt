@@ -17,7 +17,7 @@ chainring_compile_together(cluster_world warm SOURCES
   faults/fault_injector.cc faults/last_words.cc faults/parent.cc faults/recovery_duties.cc faults/restarts.cc
   faults/outage.cc faults/rollouts.cc faults/sickness.cc faults/upgrades.cc
   greedy/crowd.cc greedy/heap_meter.cc greedy/loads.cc greedy/overload.cc
-  power/ledger.cc power/ledger_client.cc power/load_checker.cc power/power_cuts.cc
+  power/ledger.cc power/ledger_client.cc power/load_checker.cc power/moving_keys.cc power/power_cuts.cc
   users/limited_client.cc users/pipelining_client.cc users/revocations.cc users/rights_history.cc
   users/users_operator.cc)
 target_link_libraries(cluster_world PUBLIC histories chainring_node chainring_router chainring_coordinator
@@ -83,7 +83,7 @@ set_tests_properties("cluster simulation: power" PROPERTIES TIMEOUT 600 COST 30)
 chainring_test_needs("cluster simulation: power" TARGETS cluster_sim EXTENDED)
 # Each episode of power/episode.h once, with the number of nodes after the colon.
 foreach(SCENE cut:3 cut:7 cut-in-start:5 cut-in-pass:3 cut-in-move:5 cut-in-shutdown:5 frozen-member:3 chain-lost:7
-    bad-disk:3 spoilt-disk:5 left-behind:3 logs-behind:3 old-disks:3 switched-on:3)
+    bad-disk:3 spoilt-disk:5 left-behind:3 logs-behind:3 old-disks:3 switched-on:3 moving-keys:6)
   string(REPLACE ":" ";--nodes;" OPTIONS ${SCENE})
   string(REPLACE ":" " with " NAME "cluster simulation of the episode ${SCENE} nodes")
   add_test(NAME "${NAME}" COMMAND cluster_sim --seed 1 --power --episode ${OPTIONS})

@@ -15,7 +15,7 @@ class MoveScene : public StopScene {
   static constexpr int kJobs = 2000;
 
   explicit MoveScene(bool logs = false) : MoveScene(Shape{.nodes = 3, .routers = 1, .saves = logs, .logs = logs}) {}
-  explicit MoveScene(const Shape& shape) : StopScene(3, shape) {
+  explicit MoveScene(const Shape& shape, int copies = 3) : StopScene(copies, shape) {
     std::vector<Command> jobs;
     for (int i = 0; i < kJobs; ++i) jobs.push_back({"SET", concat("app:", i), concat(i)});
     REQUIRE(ask(0, jobs).value().text == "OK");
@@ -348,6 +348,131 @@ TEST_CASE("Move: it ends after a power cut", "[move-ends][rules-after-logs]") {
   scene.end_move();
   scene.settle();
   CHECK(scene.digest() == before);
+}
+
+// Each node is a chain of its own, so its crash takes its slots back in time.
+class LoggedMoveScene : public MoveScene {
+ public:
+  LoggedMoveScene() : MoveScene(Shape{.nodes = 3, .routers = 1, .saves = true, .logs = true}, 1) {}
+
+  void let_logs_settle() { pass_ms(7000); }
+  [[nodiscard]] HostId new_head() const { return member("app", 0); }
+  // A key whose head is another node. The rule does not count here.
+  [[nodiscard]] std::string key_not_at(std::string_view prefix, const std::set<HostId>& others) const {
+    for (int i = 0;; ++i) {
+      if (!others.contains(member(concat(prefix, i), 0))) return concat(prefix, i);
+    }
+  }
+  // Its log gets nothing more for a while.
+  void stall(HostId host) { stall_disk(host, 3 * kMicrosPerSecond / 2); }
+  void crash(HostId host) {
+    world().kill(host);
+    hosts().disk_of(host).crash_keeping(0);
+    stall_disk(host, 0);
+  }
+  void recover() {
+    start_all();
+    pass_ms(3000);
+    end_move();
+    settle();
+  }
+  [[nodiscard]] uint64_t trace_bytes(uint8_t db) const {
+    uint64_t most = 0;
+    for (const HostId host : hosts().nodes()) {
+      const engine::Database& database = *hosts().node(host)->store().database();
+      uint64_t bytes = 0;
+      for (Slot slot = 0; slot < kSlotCount; ++slot) bytes += database.slot_bytes(slot, db);
+      most = std::max(most, bytes);
+    }
+    return most;
+  }
+};
+
+TEST_CASE("Move: old keys survive the crash of any one chain", "[moved-keys-durable]") {
+  const size_t victim = GENERATE(0, 1, 2);  // the new chain, the previous one, or that of the transaction leader
+  LoggedMoveScene scene;
+  const std::string fetched = scene.key_not_at("app:long", {scene.new_head()});
+  const std::string leading = scene.key_not_at("k", {scene.new_head(), scene.member(fetched, 0)});
+  const std::string joined = scene.key_not_at("app:", {scene.new_head(), scene.member(leading, 0)});
+  const HostId host = scene.member(std::array<std::string, 3>{"app", fetched, leading}.at(victim), 0);
+  scene.ask(0, {{"SETRANGE", fetched, "2500000", "x"},
+                {"SELECT", "7"},
+                {"HSETEX", fetched, "EX", "900", "FIELDS", "1", "f", "v"}});
+  scene.let_logs_settle();
+  const uint64_t before = scene.digest();
+  scene.begin_held_move();
+  scene.wait([&, marks = scene.hosts().node(host)->append_log().marks()] {
+    return scene.hosts().node(host)->append_log().marks() > marks;  // the crash undoes all that follows
+  });
+  CHECK(scene.ask(0, {{"STRLEN", fetched}}).value().integer == 2'500'001);
+  CHECK(scene.ask(0, {{"MULTI"}, {"GET", leading}, {"EXISTS", joined}, {"EXEC"}}).value().items.at(1).integer == 1);
+  REQUIRE(scene.say({"CLIENT", "UNPAUSE"}) == "OK");
+  scene.wait([&] { return scene.arrived() > MoveScene::kJobs / 2; });
+  scene.crash(host);
+  scene.recover();
+  CHECK(scene.digest() == before);
+}
+
+TEST_CASE("Move: a deleted key stays away when its previous slot goes back in time", "[moved-keys-durable]") {
+  LoggedMoveScene scene;
+  const std::string key = scene.key_not_at("app:", {scene.new_head()});
+  const HostId previous = scene.member(key, 0);
+  scene.let_logs_settle();
+  scene.begin_move();
+  scene.stall(previous);
+  REQUIRE(scene.ask(0, {{"DEL", key}}).value().integer == 1);
+  scene.crash(previous);
+  scene.pass_ms(20'000);
+  scene.recover();
+  CHECK(scene.ask(0, {{"EXISTS", key}}).value().integer == 0);
+  CHECK(scene.arrived() == MoveScene::kJobs - 1);
+}
+
+TEST_CASE("Move: it does not end while the new slot's disk lacks the keys", "[moved-keys-durable]") {
+  LoggedMoveScene scene;
+  scene.begin_move();
+  scene.stall_disk(scene.new_head(), 15 * kMicrosPerSecond);
+  scene.wait([&] { return scene.arrived() == MoveScene::kJobs; });
+  scene.pass_ms(12'000);
+  CHECK(scene.ring().is_moving_keys());
+  scene.end_move();
+}
+
+TEST_CASE("Move: sweeps wait for room, and the traces go while it lasts", "[traces-bounded]") {
+  constexpr uint64_t kRoom = 256 << 10, kSweepAndMore = 330'000;
+  LoggedMoveScene scene;
+  scene.add_long_values("app:long", 200, 20'000);
+  REQUIRE(scene.say({"CONFIG", "SET", "maxmemory-transactions", concat(4 * kRoom)}) == "OK");
+  const uint64_t before = scene.digest();
+  scene.begin_move();
+  uint64_t most = 0, notes = 0;
+  bool has_dropped_notes = false;
+  scene.wait([&] {
+    scene.pass_ms(100);
+    most = std::max(most, scene.trace_bytes(engine::kFallbackDatabase));
+    const uint64_t earlier = std::exchange(notes, scene.trace_bytes(engine::kArrivalDatabase));
+    has_dropped_notes = has_dropped_notes || (notes + 1000 < earlier && scene.ring().is_moving_keys());
+    return !scene.ring().is_moving_keys();
+  });
+  CHECK(most > kRoom / 2);
+  CHECK(most < kRoom + kSweepAndMore);
+  CHECK(has_dropped_notes);
+  scene.end_move();
+  CHECK(scene.trace_bytes(engine::kArrivalDatabase) == 0);
+  CHECK(scene.digest() == before);
+}
+
+TEST_CASE("Move: with logs it needs a finished upgrade", "[moved-keys-durable]") {
+  const bool logs = GENERATE(false, true);
+  Scene scene(Shape{.nodes = 3, .routers = 1, .saves = logs, .logs = logs});
+  for (HostId host = 0; host <= scene.hosts().routers().back(); ++host) {
+    scene.world().kill(host);
+    scene.world().install(host, Release{"earlier", kDeliveryVersion - 1, {}});
+    scene.world().start(host);
+  }
+  scene.wait([&] { return scene.is_whole("a"); });
+  const std::string error(scene.ask(0, {{"RING", "RULES", "ADD", "(app):**", "MOVE"}}).value().text);
+  CHECK((error.find("upgrade finish") != std::string::npos) == logs);
 }
 
 }  // namespace

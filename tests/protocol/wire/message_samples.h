@@ -99,6 +99,9 @@ void for_each_message(Visit visit, WireVersion version = kWireVersion) {
   visit("Overloaded", FrameType::overloaded, Overloaded{});
   visit("Unheard", FrameType::unheard, Unheard{});
   visit("JointRead", FrameType::slots_request, JointRead{});
+  if (version < kDeliveryVersion) return;
+  visit("TraceQuery", FrameType::trace_query, TraceQuery{});
+  visit("TraceAnswer", FrameType::trace_answer, TraceAnswer{});
 }
 
 inline std::string hex(std::string_view bytes) {

@@ -25,11 +25,12 @@ enum class Episode : uint8_t {
   logs_behind,      // the only logs that are left had fallen behind
   old_disks,        // all disks are put back from a backup
   switched_on,      // the logs are switched off and on while the cluster serves
+  moving_keys,      // some chains crash while a new placement rule moves keys
 };
 
-inline constexpr std::array<std::string_view, 13> kEpisodeNames = {
+inline constexpr std::array<std::string_view, 14> kEpisodeNames = {
     "cut",      "cut-in-start", "cut-in-pass", "cut-in-move", "cut-in-shutdown", "frozen-member", "chain-lost",
-    "bad-disk", "spoilt-disk",  "left-behind", "logs-behind", "old-disks",       "switched-on"};
+    "bad-disk", "spoilt-disk",  "left-behind", "logs-behind", "old-disks",       "switched-on",   "moving-keys"};
 
 [[nodiscard]] inline std::optional<Episode> episode_named(std::string_view name) {
   const auto index = static_cast<size_t>(std::ranges::find(kEpisodeNames, name) - kEpisodeNames.begin());

@@ -32,10 +32,10 @@ constexpr uint64_t kLogBytesMost = uint64_t{16} << 20;
 // Ends the run. The cluster has the text of the violation.
 struct Violated {};
 
-// Slots go back to different moments here, so a key that has just moved may be lost with all its writes.
+// Slots go back to different moments here. A ledger judges a key by the moment of one slot, so its keys must stay.
 bool may_halve_transactions(Episode episode) {
   constexpr Episode kUneven[] = {Episode::frozen_member, Episode::chain_lost, Episode::left_behind,
-                                 Episode::logs_behind, Episode::old_disks};
+                                 Episode::logs_behind,   Episode::old_disks,  Episode::moving_keys};
   return std::ranges::count(kUneven, episode) != 0;
 }
 
@@ -143,7 +143,7 @@ void PowerCuts::play(Episode episode) {
       &PowerCuts::cut_in_move, &PowerCuts::cut_in_shutdown, &PowerCuts::frozen_member,
       &PowerCuts::chain_lost,  &PowerCuts::bad_disk,        &PowerCuts::spoilt_disk,
       &PowerCuts::left_behind, &PowerCuts::logs_behind,     &PowerCuts::old_disks,
-      &PowerCuts::switched_on};
+      &PowerCuts::switched_on, &PowerCuts::moving_keys};
   const auto index = static_cast<size_t>(episode);
   episode_name_ = kEpisodeNames[index];
   world_.say("episode", episode_name_);

@@ -46,6 +46,8 @@ class PowerCuts final : private Duties {
   void logs_behind();
   void old_disks();
   void switched_on();
+  void moving_keys();
+  class KeyMove;  // the steps of that episode
 
   // ---- their steps
   void start_writing();
@@ -88,6 +90,7 @@ class PowerCuts final : private Duties {
   std::vector<HostId> ledger_clients_;
   std::vector<HostId> other_clients_;                    // empty in most runs, because they cost time
   LedgerClient::Task task_ = LedgerClient::Task::write;  // of the clients of the ledgers, when they are started
+  std::optional<HostId> caller_;                         // a PipelineCaller, from its first use on
   std::vector<std::string> order_;
   std::string_view episode_name_;
   Rollback rollback_;  // what the present episode may do to the data
