@@ -99,13 +99,19 @@ std::string LockRunner::run_transaction(const LeaderRequest& request) {
     ReplyWriter(reply, request.resp).null_array();
     return reply;
   }
+  const bool writes = std::ranges::any_of(
+      transaction->commands, [](const protocol::QueuedCommand& queued) { return protocol::may_write(*queued.spec); });
   run_queued(*transaction, request.resp, reply, [&](const LockCommand& command, size_t room) -> std::string {
     if (const std::optional<std::string_view> key = first_that_is_no_lock(command)) {
       throw Stop{Stop::Why::refused, protocol::not_a_lock(*key)};
     }
-    if (command.spec->id != CommandId::lock_guard) return run_in_engine(command, room, request.of_router);
-    trial_.check_guard(command);
-    return "+OK\r\n";
+    const bool is_guard = command.spec->id == CommandId::lock_guard;
+    if (is_guard) trial_.check_guard(command);
+    std::string answer = is_guard ? "+OK\r\n" : run_in_engine(command, room, request.of_router);
+    // The transaction may remove the values that its client would not get [reply-fits].
+    if (writes && (answer.size() > room || protocol::is_too_long_error(answer)))
+      throw Stop{Stop::Why::refused, std::string(protocol::errors::kReplyTooLong)};
+    return answer;
   });
   return reply;
 }

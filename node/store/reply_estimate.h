@@ -9,6 +9,7 @@
 #include "engine/compression/dictionary.h"
 #include "engine/database.h"
 #include "node/execution/execution.h"
+#include "node/limits/reply_limit.h"
 #include "protocol/wire/transaction.h"
 
 namespace chainring::node {
@@ -32,15 +33,16 @@ namespace chainring::node {
 // A transaction can also read what it has written itself.
 [[nodiscard]] inline bool may_reply_much(const engine::Database& database, const MemoryBudget& budget,
                                          const protocol::Transaction& transaction, const RequestContext& requested) {
-  if (budget.in_flight == MemoryBudget::kUnlimited) return false;
+  const bool has_budget = budget.in_flight != MemoryBudget::kUnlimited;
   uint64_t bytes = 0;
   for (const protocol::QueuedCommand& command : transaction.commands) {
+    if (!has_budget && !command.spec->has(protocol::kLongWithString)) continue;
     const protocol::CommandId id = command.spec->id;
-    if (id == protocol::CommandId::setrange || id == protocol::CommandId::setbit) return true;
+    if (has_budget && (id == protocol::CommandId::setrange || id == protocol::CommandId::setbit)) return true;
     const size_t values = returns_value_per_argument(*command.spec) ? command.args.size() : 1;
     bytes += values * (value_bytes_max(database, requested.slot, command.db) + requested.bytes);
   }
-  return bytes > static_cast<uint64_t>(budget.in_flight);
+  return bytes > std::min<uint64_t>(static_cast<uint64_t>(budget.in_flight), kTransactionRepliesBytesMax);
 }
 
 }  // namespace chainring::node

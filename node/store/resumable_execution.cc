@@ -5,14 +5,13 @@
 
 #include "base/check.h"
 #include "node/chain/chain.h"
+#include "node/limits/reply_limit.h"
 
 namespace chainring::node {
 namespace {
 
-// A limit on the replies of one transaction. Beyond it, reads are not executed and writes are answered by an error. The
-// array of replies, with the one that exceeded the limit, has to fit one frame.
-constexpr size_t kRepliesBytesMax = size_t{256} << 20;
-static_assert(kRepliesBytesMax + protocol::kReplyBytesMax +
+// The array of replies, with the one that exceeded the limit, has to fit one frame.
+static_assert(kTransactionRepliesBytesMax + protocol::kReplyBytesMax +
                   protocol::kTransactionCommandsMax * (protocol::errors::kRepliesTooLong.size() + 8) + 1024 <=
               protocol::kFramePayloadMax);
 
@@ -21,24 +20,28 @@ constexpr size_t kKeptBytesMax = size_t{1} << 20;
 
 }  // namespace
 
-void execute_all(engine::Database& database, std::span<const protocol::QueuedCommand> commands,
+bool execute_all(engine::Database& database, std::span<const protocol::QueuedCommand> commands,
                  engine::ExecContext context, protocol::RespVersion resp, std::string& reply, engine::Ops& ops,
                  const std::function<void(uint32_t)>& begins) {
   protocol::ReplyWriter writer(reply, resp);
   writer.array(commands.size());
   std::string beyond;  // replies that are dropped for lack of room
+  bool has_all_replies = true;
   for (const protocol::QueuedCommand& command : commands) {
     if (begins) begins(static_cast<uint32_t>(&command - commands.data()));
     if (context.pacer != nullptr) context.pacer->pace(cost_of(command.args.back().size()));
     context.db = command.db;
-    const bool room = reply.size() < kRepliesBytesMax;
+    const size_t start = reply.size();
+    const bool room = start < kTransactionRepliesBytesMax;
     if (room || protocol::may_write(*command.spec)) {
       beyond.clear();
       protocol::ReplyWriter dropped(beyond, resp);
       database.execute(*command.spec, command.args, context, room ? writer : dropped, ops);
     }
     if (!room) writer.error(protocol::errors::kRepliesTooLong);
+    if (!room || protocol::is_too_long_error(std::string_view(reply).substr(start))) has_all_replies = false;
   }
+  return has_all_replies;
 }
 
 ResumableExecution::~ResumableExecution() { ASSERT(undo_.empty(), "what was begun is settled first"); }
@@ -141,8 +144,13 @@ void ResumableExecution::execute() {
 
 void ResumableExecution::execute_commands() {
   if (transaction_) {
-    return execute_all(database_, commands_, context_, requested.resp, reply, ops,
-                       [this](uint32_t command) { begin_timing(command); });
+    const bool has_all_replies = execute_all(database_, commands_, context_, requested.resp, reply, ops,
+                                             [this](uint32_t command) { begin_timing(command); });
+    if (has_all_replies || ops.empty()) return;
+    // It may have removed the values that its client does not get [reply-fits].
+    ending.undone = true;
+    ending.error = protocol::errors::kReplyTooLong;
+    return;
   }
   protocol::ReplyWriter writer(reply, requested.resp);
   database_.execute(*commands_.front().spec, commands_.front().args, context_, writer, ops);

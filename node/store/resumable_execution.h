@@ -115,7 +115,8 @@ class ResumableExecution final : private engine::Pacer {
 
 // Executes the commands of a transaction one after the other, and writes the array of their replies. Beyond a limit of
 // all replies, reads are not executed and writes are answered by an error. `begins` gets the position of each command.
-void execute_all(engine::Database& database, std::span<const protocol::QueuedCommand> commands,
+// Returns false if a reply is missing because of its size.
+bool execute_all(engine::Database& database, std::span<const protocol::QueuedCommand> commands,
                  engine::ExecContext context, protocol::RespVersion resp, std::string& reply, engine::Ops& ops,
                  const std::function<void(uint32_t)>& begins = {});
 

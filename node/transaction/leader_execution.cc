@@ -34,8 +34,10 @@ void collect_reply(Attempt& attempt, LedTransaction& member, const std::vector<D
                              give_way);
   }
   for (const DeferredReply& reply : replies) {
+    const size_t start = member.reply.size();
     engine::append_in_parts(member.reply, reply(), give_way);
-    if (member.reply.size() <= protocol::kReplyBytesMax) continue;
+    const bool is_missing = protocol::is_too_long_error(std::string_view(member.reply).substr(start));  // [reply-fits]
+    if (member.reply.size() <= protocol::kReplyBytesMax && !is_missing) continue;
     attempt.give_up({protocol::Vote::Verdict::refused, std::string(protocol::errors::kReplyTooLong)});
   }
 }

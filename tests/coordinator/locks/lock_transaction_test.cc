@@ -99,20 +99,21 @@ TEST_CASE("Lock transactions: a watched lock that has expired has changed, altho
   CHECK(f.locks().find(0, "lock:q") == nullptr);
 }
 
-TEST_CASE("Lock transactions: replies of a transaction that are too long are errors, and its writes are executed") {
+TEST_CASE("Lock transactions: one that writes is rolled back if its replies are too long", "[reply-fits]") {
   LockFixture f;
   const std::string value(kLockValueBytesMax, 'x');
   f.run("SET lock:a " + value);
   std::vector<std::string_view> lines(1'000, "GET lock:a");
-  lines.push_back("INCR lock:n");
-  lines.push_back("GETSET lock:a y");
-  lines.push_back("GET lock:a");
   const std::string reply = f.exec(lines);
   const std::string refused = protocol::error_reply(protocol::errors::kRepliesTooLong);
-  CHECK(reply.starts_with(concat("*1003\r\n$65536\r\n", value, "\r\n$65536\r\n")));
-  CHECK(reply.ends_with(concat(refused, ":1\r\n", refused, refused)));
+  CHECK(reply.starts_with(concat("*1000\r\n$65536\r\n", value, "\r\n$65536\r\n")));
+  CHECK(reply.ends_with(refused));
   CHECK(reply.size() <= kLockTransactionReplyBytesMax + lines.size() * refused.size());
-  CHECK(f.run("GET lock:a") == "$1\r\ny\r\n");
+  lines.front() = "INCR lock:n";
+  lines.back() = "DEL lock:a";
+  CHECK(f.exec(lines) == protocol::error_reply(protocol::errors::kReplyTooLong));
+  CHECK(f.run("EXISTS lock:a") == ":1\r\n");
+  CHECK(f.run("EXISTS lock:n") == ":0\r\n");
 }
 
 TEST_CASE("Lock transactions: an MGET of a transaction that would tell too much is not executed") {
@@ -120,7 +121,8 @@ TEST_CASE("Lock transactions: an MGET of a transaction that would tell too much 
   f.run("SET lock:a " + std::string(kLockValueBytesMax, 'x'));
   std::string line = "MGET";
   for (size_t i = 0; i < kLockTransactionReplyBytesMax / kLockValueBytesMax; ++i) line += " lock:a";
-  CHECK(f.exec({line, "DEL lock:a"}) ==
+  CHECK(f.exec({line, "DEL lock:a"}) == protocol::error_reply(protocol::errors::kReplyTooLong));
+  CHECK(f.exec({line, "EXISTS lock:a"}) ==
         concat("*2\r\n", protocol::error_reply(protocol::errors::kReplyTooLong), ":1\r\n"));
 }
 

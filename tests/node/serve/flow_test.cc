@@ -137,6 +137,21 @@ TEST_CASE_METHOD(BudgetScene, "LongExecutions: a reply that outgrows the budget 
   CHECK(run("EXISTS {v}n") == ":0\r\n");
 }
 
+TEST_CASE("LongExecutions: a transaction does not delete a value that it could not return", "[reply-fits]") {
+  Scene scene;
+  scene.serve({kSelf});
+  const ConnId conn = scene.client();
+  const auto run = [&](std::string_view lines) {
+    std::string said = scene.say(conn, lines);
+    scene.settle();
+    return said.append(scene.net.take_output(conn));
+  };
+  REQUIRE(run("SETRANGE v 5999999 x") == ":6000000\r\n");
+  run(concat("MULTI\r\nMGET", BudgetScene::often(" v"), "\r\nDEL v"));
+  CHECK(run("EXEC") == protocol::error_reply(protocol::errors::kReplyTooLong));
+  CHECK(run("STRLEN v") == ":6000000\r\n");
+}
+
 TEST_CASE_METHOD(BudgetScene, "LongExecutions: one command cannot repeat a value beyond the budget", "[reply-fits]") {
   eval("local v = redis.call('get', 'v') redis.call('hset', '{v}h', 'f', v) redis.call('sadd', '{v}s', v)");
   run(concat("RPUSH {v}l", often(" h")));
