@@ -59,8 +59,10 @@ void SplitMerge::keep(uint32_t leg, std::string_view values) {
 void SplitMerge::add(uint32_t leg, Ending ending, std::string_view reply) {
   ASSERT(missing_ > 0, "each leg ends once");
   --missing_;
-  // MISCONF [log-brakes] and NOPERM say that nothing was executed, like the error for a leg that was given up.
-  given_up_ = given_up_ || ending == Ending::not_run || reply.starts_with("-MISCONF ") || reply.starts_with("-NOPERM ");
+  // MISCONF [log-brakes], NOPERM and TRYAGAIN say that nothing was executed, like the error for a leg that was given
+  // up.
+  given_up_ = given_up_ || ending == Ending::not_run || reply.starts_with("-MISCONF ") ||
+              reply.starts_with("-NOPERM ") || reply.starts_with("-TRYAGAIN ");
   unknown_ = unknown_ || ending == Ending::unknown;
   if (ending != Ending::replied || is_error(reply)) return fail(reply);
   executed_ = true;

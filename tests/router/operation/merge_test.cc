@@ -47,6 +47,11 @@ TEST_CASE("SplitMerge.take: a write that ran in part is never called not execute
   one_has_no_log.add(1, Ending::replied, "+OK\r\n");
   CHECK(one_has_no_log.take() == kUnknownOutcome);
 
+  SplitMerge one_is_locked(SplitMerge::Kind::ok, true, {{0}, {1}});
+  one_is_locked.add(0, Ending::replied, protocol::error_reply(protocol::errors::kKeysInUse));
+  one_is_locked.add(1, Ending::replied, "+OK\r\n");
+  CHECK(one_is_locked.take() == kUnknownOutcome);
+
   SplitMerge not_at_all(SplitMerge::Kind::ok, true, {{0}, {1}});
   not_at_all.add(0, Ending::not_run, kNotServed);
   not_at_all.add(1, Ending::not_run, kNotServed);
