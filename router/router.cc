@@ -110,7 +110,7 @@ void Router::request_stop(Now now) {
   hand_over_.begin(now.mono, links_.lease(), limit / 2);  // the rest is for the requests in flight
   sentinel_.tick(now.mono);
   if (!hand_over_.in_progress()) return close_ports();
-  log_.info("stopping: sending Sentinel clients to the other routers");
+  log_.info("stopping: giving clients time to finish their work and move to other routers");
 }
 
 void Router::close_ports() {

@@ -15,19 +15,37 @@ constexpr int64_t kHandOverSpansMax = kAnsweringSpansMax + 3;
 // Writes wait during these times, so they must stay below the timeouts of clients, however long a lease is.
 constexpr Micros kDeliveryMicrosMax = 100 * kMicrosPerMilli;
 constexpr Micros kReactionMicrosMax = 500 * kMicrosPerMilli;
+// A worker records a job right after it has popped it. This time also covers short jobs that it has prefetched.
+constexpr Micros kWorkingMicrosMax = 2 * kMicrosPerSecond;
 // The end of a connection is seen only after all its input. A paused client that sends more is closed.
 constexpr size_t kPausedInputBytesMax = size_t{16} << 20;
 
 }  // namespace
 
 void HandOver::begin(Micros now, Micros lease, Micros limit) {
+  span_ = lease;
+  ends_by_ = now + limit;
+  const bool serves_queues = clients_.env().settings.text(Setting::outage_reply) == "loading";
+  serves_queues&& clients_.count() > 0 ? enter(Phase::working, now) : begin_moving_clients(now);
+}
+
+void HandOver::stop_handing_out_jobs() {
+  clients_.pauses().pause_pops();
+  for (const session::Client* const client : clients_.connections().oldest_first()) {
+    if (client->last_command != nullptr && session::Pauses::is_blocking_pop(*client->last_command))
+      clients_.blocked().unblock(client->id);
+  }
+}
+
+void HandOver::begin_moving_clients(Micros now) {
+  const Micros limit = std::max<Micros>(0, ends_by_ - now);
   began_at_ = now;
   if (!choice_.has_others() || !choice_.has_assignments()) {
-    span_ = std::min(lease, limit);
+    span_ = std::min(span_, limit);
     leader_.begin_draining(now);
     return enter(choice_.has_others() ? Phase::closing : Phase::none, now);
   }
-  span_ = std::min(lease, limit / kHandOverSpansMax);
+  span_ = std::min(span_, limit / kHandOverSpansMax);
   before_ = choice_;
   for (const auto& [id, client] : clients_.connections().by_id()) {
     client->state.leaving = follows_sentinels(*client);
@@ -42,6 +60,10 @@ void HandOver::enter(Phase phase, Micros now) {
   phase_ = phase;
   quiet_at_ = kNever;
   switch (phase) {
+    case Phase::working:
+      stop_handing_out_jobs();
+      phase_ends_at_ = now + std::min(kWorkingMicrosMax, (ends_by_ - now) / 4);
+      break;
     case Phase::answering:
       clients_.pauses().pause_leaving();
       interrupt_at_ = now + reaction;
@@ -76,6 +98,7 @@ bool HandOver::tick(Micros now) {
     return phase_ == phase && (is_done || now >= phase_ends_at_);
   };
   const bool is_alone = !choice_.has_others();
+  if (ends(Phase::working, clients_.count() == 0)) begin_moving_clients(now);
   if (phase_ != Phase::closing) drop_abandoned_writes();
   if (phase_ == Phase::answering) pause_clients(now);
   if (ends(Phase::answering, unsettled_.empty() || is_alone)) enter(Phase::delivering, now);
@@ -94,7 +117,7 @@ bool HandOver::follows_sentinels(const session::Client& client) const {
 }
 
 void HandOver::on_accepted(ConnId conn) {
-  if (!in_progress() || phase_ == Phase::closing) return;
+  if (!in_progress() || phase_ == Phase::working || phase_ == Phase::closing) return;
   if (session::Client* const client = clients_.connections().on(conn))
     client->state.leaving = follows_sentinels(*client);
 }
@@ -134,7 +157,7 @@ bool HandOver::settle(session::Client& client, Settling& progress, Micros now) {
     clients_.connections().release(client, session::HoldReason::pause);
   }
   if (!progress.paused_from) {
-    if (!transport.input(client.conn).empty()) return false;
+    if (!transport.input(client.conn).empty() && !client.holds.has(session::HoldReason::pause)) return false;
     client.state.leaving = true;
     progress.paused_from = client.replies.head() + client.replies.pending();
   }

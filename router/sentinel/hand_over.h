@@ -1,5 +1,8 @@
 // The first part of a router's graceful shutdown, in which its clients move to the other routers [sentinel-drain].
 //
+// A worker loses a job if its connections close between the pop and its next write. So a router for job queues first
+// stops handing out jobs, and serves all other requests for a while [jobs-drain].
+//
 // Some libraries close their busy connections at a switch, and send the unanswered commands again. So the writes of
 // Sentinel clients are paused before the switch is announced. A write whose connection ends meanwhile never runs.
 //
@@ -22,7 +25,7 @@ class HandOver {
   HandOver(session::Clients& clients, Sentinel& sentinel, LeaderLink& leader)
       : clients_(clients), sentinel_(sentinel), choice_(sentinel.choice()), leader_(leader) {}
 
-  // The hand-over takes `limit` at most. It is over at once if no other router is up.
+  // The hand-over takes `limit` at most. No client moves if no other router is up.
   void begin(Micros now, Micros lease, Micros limit);
   [[nodiscard]] bool in_progress() const { return phase_ != Phase::none; }
   // Call it for each new connection to the data port, before its first request.
@@ -35,6 +38,7 @@ class HandOver {
  private:
   enum class Phase : uint8_t {
     none,
+    working,     // workers get no more jobs, and acknowledge those that they have
     answering,   // what Sentinel clients have begun is answered
     delivering,  // they get time to read these replies
     reporting,   // the leader lists the router as down when all its workers have come this far
@@ -48,6 +52,8 @@ class HandOver {
     std::optional<uint64_t> paused_from;  // the position of the first request after that pipeline
   };
 
+  void stop_handing_out_jobs();
+  void begin_moving_clients(Micros now);
   void enter(Phase phase, Micros now);
   [[nodiscard]] bool follows_sentinels(const session::Client& client) const;
   void pause_clients(Micros now);
@@ -62,11 +68,12 @@ class HandOver {
   Sentinel& sentinel_;
   const RouterChoice& choice_;
   LeaderLink& leader_;
-  RouterChoice before_;  // as of begin()
+  RouterChoice before_;  // as of begin_moving_clients()
   Phase phase_ = Phase::none;
   Micros phase_ends_at_ = kNever;
   Micros span_ = 0;  // a lease, or less if time is short; the phases are measured in it
-  Micros began_at_ = 0;
+  Micros ends_by_ = 0;
+  Micros began_at_ = 0;          // of begin_moving_clients()
   Micros interrupt_at_ = 0;      // when the router stops waiting for clients that keep sending
   Micros quiet_at_ = kNever;     // when the next client will have been silent for long enough
   Micros unlisted_at_ = kNever;  // when the closing of busy clients began

@@ -58,7 +58,7 @@ void Pauses::unpause() {
 }
 
 void Pauses::unpause_leaving() {
-  if (std::exchange(leaving_.until, 0) != 0) resume_postponed();
+  if ((std::exchange(stopping_, stopping_ & kPops) & kLeavingWrites) != 0) resume_postponed();
 }
 
 // Those that still have to wait are postponed again.
@@ -84,7 +84,10 @@ Micros Pauses::next_tick() const {
 bool Pauses::holds_during_pause(const Client& client, const CommandSpec& command,
                                 std::span<const std::string_view> args) const {
   const bool writes = command.id == CommandId::exec ? client.transaction.writes() : protocol::may_write(command);
-  if (leaving_.until != 0 && client.state.leaving && writes) return true;
+  if ((stopping_ & kLeavingWrites) != 0 && client.state.leaving && writes) return true;
+  // A pipeline that has begun runs to its end, because a library would send all of it again.
+  const bool is_midway = client.replies.pending() > 0 || client.transaction.open();
+  if ((stopping_ & kPops) != 0 && is_blocking_pop(command) && !is_midway) return true;
   const bool own = env_.now.mono < own_.until;
   const bool shared = env_.now.mono < shared_.until;
   if (!own && !shared) return false;

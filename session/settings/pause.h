@@ -25,10 +25,15 @@ class Pauses {
   void pause(const PauseRequest& asked);
   void unpause();
   // Between these two calls, the writes of clients with `state.leaving` wait [sentinel-drain].
-  void pause_leaving() { leaving_.until = kNever; }
+  void pause_leaving() { stopping_ |= kLeavingWrites; }
   void unpause_leaving();
+  // From now on, blocking pops wait and never run [jobs-drain].
+  void pause_pops() { stopping_ |= kPops; }
+  [[nodiscard]] static bool is_blocking_pop(const protocol::CommandSpec& command) {
+    return command.has(protocol::kBlocking) && command.has(protocol::kWrite) && !command.has(protocol::kLockCommand);
+  }
   void apply(const protocol::Shared& shared);
-  [[nodiscard]] bool any() const { return (own_.until | shared_.until | leaving_.until) != 0; }
+  [[nodiscard]] bool any() const { return (own_.until | shared_.until | stopping_) != 0; }
   // Whether the request has to wait now.
   [[nodiscard]] bool holds(const Client& client, const protocol::CommandSpec& command,
                            std::span<const std::string_view> args) const {
@@ -46,6 +51,8 @@ class Pauses {
   [[nodiscard]] Micros next_tick() const;
 
  private:
+  static constexpr int64_t kLeavingWrites = 1, kPops = 2;
+
   struct Pause {
     Micros until = 0;  // monotonic; 0: there is none
     bool all = false;  // false: only writes wait
@@ -57,7 +64,8 @@ class Pauses {
 
   const Environment env_;
   Connections& connections_;
-  Pause own_, shared_, leaving_;
+  Pause own_, shared_;
+  int64_t stopping_ = 0;   // what a graceful shutdown holds back: kLeavingWrites and kPops
   uint64_t revision_ = 0;  // of what is shared, without scripts
   uint64_t interruptions_ = 0;
   bool holds_expiry_ = false;

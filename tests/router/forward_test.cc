@@ -269,6 +269,30 @@ TEST_CASE("Router.request_stop: abandons the requests in flight before stop-with
   CHECK(rig.router->finished());
 }
 
+TEST_CASE("Router.request_stop: a worker gets no further job, and can acknowledge its last one", "[jobs-drain]") {
+  Rig rig({.settings = {{Setting::outage_reply, "loading"}}});
+  rig.publish(rig.table({1}));
+  const ConnId popping = rig.connect(), acknowledging = rig.connect();
+  const auto answer = [&](ConnId client, std::string_view reply) {
+    const auto asked = rig.requests(1);
+    REQUIRE(asked.size() == 1);
+    rig.reply(1, asked[0].header.id, reply);
+    rig.turn();
+    CHECK(rig.read(client) == reply);
+  };
+  rig.send(popping, "BRPOP q 0\r\n");
+  rig.router->request_stop({rig.now(), 0});
+  answer(popping, GENERATE(as<std::string_view>(), "*2\r\n$1\r\nq\r\n$3\r\njob\r\n", "*-1\r\n"));
+  rig.send(popping, "BRPOP q 0\r\n");
+  rig.advance(100);
+  CHECK(rig.requests(1).empty());
+  rig.send(acknowledging, "HSET unacked 1 job\r\n");
+  answer(acknowledging, ":1\r\n");
+  rig.advance(2000);
+  CHECK(rig.router->finished());
+  CHECK(rig.read(popping).empty());
+}
+
 TEST_CASE("Router.request_stop: what is under way is answered first, and /healthz says that it ends") {
   Rig rig;
   rig.publish(rig.table({1}));
