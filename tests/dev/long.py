@@ -3,6 +3,7 @@
   seeds        the simulators and the torture test, with seeds that have not run before
   threads      the code that has threads, under the thread sanitizer
   upgrades     real clusters that go from one release to another; this builds three more programs
+  celery       Celery through ten kills, a rolling restart and an outage
   package      ./dev release in a fresh clone, with its time and memory, and clusters from the files that it makes
   containers   the image, the release archive, compose.yaml and the chart; this needs micromamba
   mutations    all deliberate bugs of tests/mutations
@@ -45,6 +46,7 @@ PARTS = {
     # The sanitizer makes each process several times slower, so two clusters at once would miss their deadlines.
     "threads": lambda _: [["test", "tsan", name, "--parallel", "1"] for name in TESTS_WITH_THREADS],
     "upgrades": lambda _: [["test", "upgrades"]],
+    "celery": lambda _: [["test", "celery"]],
     "package": lambda _: [["test", "from-clone"]],
     "containers": lambda _: [["test", "containers"]],
     "mutations": lambda record: [["mutate", "--record", str(record.folder / "caught")]],
