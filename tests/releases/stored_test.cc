@@ -148,7 +148,7 @@ TEST_CASE("files and digests keep their bytes", "[releases-frozen][digest-withou
     auto head = numbered<protocol::RecordHead>(version);
     head.answered_below = head.number - 1;
     std::string items;
-    node::append_record_item(items, head, {{}, {}, {}, "+OK\r\n", "ops"}, 1);
+    node::append_record_item(items, head, {{}, {}, {}, "+OK\r\n", "ops", {}}, 1);
     node::append_item(items, node::LogItemType::mark, 0, numbered<node::LogMark>(version));
     add("log-items", items);
     add("slot-summary", encode(numbered<protocol::SlotSummary>(version)));
