@@ -39,7 +39,7 @@ TEST_CASE("One failure: every popped job reaches its worker", "[replies-kept][sa
   }
 }
 
-// Each slot has one copy, and the node of `frozen` stops.
+// Each slot has one copy, and the two keys are on different nodes.
 struct FrozenScene : Scene {
   FrozenScene() : Scene(kOnlyServers) {
     wait([&] { return is_whole(healthy); });
@@ -50,7 +50,22 @@ struct FrozenScene : Scene {
     wait([&] { return std::ranges::all_of(table().message().ranges, is_single); });
     while (chain(frozen) == chain(healthy)) frozen += 'n';
     ask(0, {{"MSET", healthy, "old", frozen, "old"}});
-    world().pause(member(frozen, 0), 100 * kUsualTimeout);
+  }
+
+  // All requests fail in time. Meanwhile another client reads the healthy key, and waits for about a lease at most.
+  void check_failure(std::vector<Command> pipeline) {
+    pipeline.push_back({"GET", healthy});
+    const Micros began = world().now();
+    const PipelineCaller& caller = begin(0, pipeline);
+    while (!caller.reply()) {
+      const Micros asked = world().now();
+      REQUIRE(ask(1, {{"GET", healthy}}).value().text == "old");
+      REQUIRE(world().now() - asked < kUsualTimeout / 3);
+      REQUIRE(world().now() - began < 2 * kUsualTimeout);
+    }
+    CHECK(caller.reply().value().text == "old");
+    for (size_t index = 0; index + 1 < pipeline.size(); ++index)
+      REQUIRE(caller.replies()[index].kind == protocol::ReplyValue::Kind::error);
   }
 
   std::string healthy = "healthy", frozen = "frozen";
@@ -71,18 +86,15 @@ TEST_CASE_METHOD(FrozenScene, "Outage: a pipeline of any requests fails within t
   CAPTURE(kind, count);
   std::vector<Command> pipeline(count);
   for (size_t index = 0; index < count; ++index) pipeline[index] = kinds[kind][index % kinds[kind].size()];
-  pipeline.push_back({"GET", healthy});
-  const Micros began = world().now();
-  const PipelineCaller& caller = begin(0, pipeline);
-  while (!caller.reply()) {
-    const Micros asked = world().now();
-    REQUIRE(ask(1, {{"GET", healthy}}).value().text == "old");
-    REQUIRE(world().now() - asked < kUsualTimeout / 3);
-    REQUIRE(world().now() - began < 2 * kUsualTimeout);
-  }
-  CHECK(caller.reply().value().text == "old");
-  for (size_t index = 0; index < count; ++index)
-    REQUIRE(caller.replies()[index].kind == protocol::ReplyValue::Kind::error);
+  world().pause(member(frozen, 0), 100 * kUsualTimeout);
+  check_failure(pipeline);
+}
+
+TEST_CASE_METHOD(FrozenScene, "Outage: two heads that do not hear each other release their keys", "[silent-head]") {
+  if (GENERATE(true, false)) std::swap(healthy, frozen);
+  world().cut(member(healthy, 0), member(frozen, 0), true);
+  world().cut(member(frozen, 0), member(healthy, 0), true);
+  check_failure(std::vector(20, Command{"MSET", healthy, "new", frozen, "new"}));
 }
 
 }  // namespace
