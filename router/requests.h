@@ -92,6 +92,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   [[nodiscard]] bool must_return(const Recipient& to) override {
     return any_has_returned() && !runs_alone(to) && lines_.must_return(to.ticket);
   }
+  void timed_out(Place place) override { outages_.note_timeout(place); }
   void took_long(const Outstanding& request, Micros duration) override { diagnostics_.note_slow(request, duration); }
   [[nodiscard]] bool is_next(const Recipient& to) const override { return clients_.is_next(to.ticket); }
   [[nodiscard]] std::string address_of(const Recipient& to) const override {

@@ -13,12 +13,13 @@ std::vector<Receipts::Question> Receipts::ask(Micros now, Millis request_timeout
   if (now < next_tick()) return {};
   const Micros patience = 2 * std::max(request_timeout_ms, routers_timeout_ms_) * kMicrosPerMilli;
   std::map<Incarnation, protocol::ReceiptWanted> wanted;
+  const bool is_full = tables_.is_full();
   tables_.review([&](Slot slot, Incarnation sender, Micros wrote_at) {
     const Awaited& awaited = awaited_.try_emplace(sender, Awaited{now}).first->second;
     wanted[sender].slots.push_back(slot);
     // Only a head can make writes wait. Another member protects its memory while it is cut off from the router.
     const bool is_cut_off = link_of(sender) == kNoConn || now - awaited.since >= patience / 4;
-    if (tables_.is_full() && is_cut_off && !heads(slot)) return false;
+    if (is_full && is_cut_off && !heads(slot)) return false;
     return now - std::max(awaited.since, wrote_at) < patience;
   });
   std::erase_if(awaited_, [&](const auto& one) { return !wanted.contains(one.first) || next_tick() == kNever; });

@@ -26,8 +26,14 @@ constexpr Micros kBacklogPauseMax = 10 * kMicrosPerMilli;
   failing.drained_at = kNever;
 }
 
+void Outages::note_timeout(Place place) {
+  if (now_.mono >= any_down_until_) down_until_.clear();
+  down_until_[place] = any_down_until_ = now_.mono + timeout_ / 8;
+}
+
 // Without a leading coordinator, the leases of all nodes run out.
 bool Outages::is_down(Place place) const {
+  if (const auto until = down_until_.find(place); until != down_until_.end() && now_.mono < until->second) return true;
   const Lane* const head = links_.lane(place);
   if (head == nullptr || !head->open() || (links_.lease() != 0 && now_.mono > links_.granted_at() + links_.lease()))
     return true;
@@ -38,7 +44,7 @@ bool Outages::is_down(Place place) const {
 bool Outages::is_down(std::span<const Place> places) const {
   const auto is_place_down = [this](Place place) { return is_down(place); };
   if (!places.empty()) return std::ranges::any_of(places, is_place_down);
-  return !table_.has_ranges() ||
+  return !table_.has_ranges() || now_.mono < any_down_until_ ||
          std::ranges::any_of(table_.message().ranges, is_place_down, &protocol::TableRange::first);
 }
 

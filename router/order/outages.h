@@ -21,6 +21,8 @@ class Outages {
 
   // The client is failing from now on if this reply reports an outage. Call it before the client gets the reply.
   void note_reply(session::ClientId client, std::string_view reply);
+  // The place counts as down for a moment, even if its head answers pings.
+  void note_timeout(Place place);
   [[nodiscard]] bool any() const { return !failing_.empty(); }
   [[nodiscard]] bool is_failing(session::ClientId client) const { return any() && failing_.contains(client); }
 
@@ -53,6 +55,8 @@ class Outages {
   const Now& now_;
   const Micros& timeout_;  // request-timeout-ms
   std::unordered_map<session::ClientId, Failing> failing_;
+  std::unordered_map<Place, Micros> down_until_;  // by note_timeout()
+  Micros any_down_until_ = 0;
 };
 
 }  // namespace chainring::router

@@ -566,7 +566,10 @@ void Dispatcher::tick(Micros now) {
   if (!refused_.empty()) {
     for (const auto& [to, error] : std::exchange(refused_, {})) receiver_.answered(to, Ending::replied, error);
   }
-  while (pool_.next_deadline() <= now) give_up(*pool_.begin(), now);
+  while (pool_.next_deadline() <= now) {
+    receiver_.timed_out(pool_.begin()->place);
+    give_up(*pool_.begin(), now);
+  }
   if (order_.has_changes()) {
     for (Outstanding* const request : order_.take_free()) release(*request, now);
   }

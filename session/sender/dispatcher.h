@@ -77,6 +77,8 @@ class Dispatcher {
     // its client [one-line].
     [[nodiscard]] virtual bool any_has_returned() const { return false; }
     [[nodiscard]] virtual bool must_return(const Recipient& /*to*/) { return false; }
+    // A request to this place is about to fail, because its deadline has passed.
+    virtual void timed_out(Place /*place*/) {}
     // A request has taken longer than set_slow_after() says. `request` is whole, and about to be answered.
     virtual void took_long(const Outstanding& /*request*/, Micros /*duration*/) {}
     // Whether all earlier requests of the client have been answered. A wrong "no" is allowed; it costs a search.

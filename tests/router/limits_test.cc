@@ -64,8 +64,6 @@ TEST_CASE("Router: held clients go on when what was parked is given up") {
   const ConnId client = rig.connect();
   rig.send(client, sets_of(kParked, 20, 100'000));
   rig.advance(3000);
-  CHECK(rig.router->outstanding() == 9);
-  rig.advance(3010);
   CHECK(rig.router->outstanding() == 0);
   std::string expected;
   for (int i = 0; i < 20; ++i) append_text(expected, '-', protocol::errors::kClusterDown, "\r\n");

@@ -110,26 +110,26 @@ TEST_CASE("SlotDeduplication: replies of any size stay until they are confirmed,
 TEST_CASE("SlotDeduplication: a write of a forgotten sender that may have run is refused, and what is new is run",
           "[run-once]") {
   SlotDeduplication log;
-  log.record(1000, 5, 5, 1, "ran", kThen);
-  CHECK(log.find(1001, 1, kAgain, kThen).verdict == Verdict::fresh);  // nobody is forgotten: it has never run
+  log.record(9000, 5, 5, 1, "ran", kThen);
+  CHECK(log.find(9001, 1, kAgain, kThen).verdict == Verdict::fresh);  // nobody is forgotten: it has never run
   fill(log, kThen);
-  CHECK(log.find(1000, 5, kAgain, kThen).verdict == Verdict::expired);
-  CHECK(log.find(1001, 1, kAgain, kThen).verdict == Verdict::expired);  // it may be another one that was forgotten
-  CHECK(log.find(1000, 6, kOnce, kThen).verdict == Verdict::fresh);
+  CHECK(log.find(9000, 5, kAgain, kThen).verdict == Verdict::expired);
+  CHECK(log.find(9001, 1, kAgain, kThen).verdict == Verdict::expired);  // it may be another one that was forgotten
+  CHECK(log.find(9000, 6, kOnce, kThen).verdict == Verdict::fresh);
   CHECK(log.find(1, 2, kAgain, kThen).verdict == Verdict::fresh);  // of who is known it is known what has run
   SlotDeduplication copy = copy_of(log, kThen, kThen);
-  CHECK(copy.find(1000, 5, kAgain, kThen).verdict == Verdict::expired);
+  CHECK(copy.find(9000, 5, kAgain, kThen).verdict == Verdict::expired);
 }
 
 TEST_CASE(
     "SlotDeduplication: a sender that writes again after it was forgotten is not taken for one that never wrote") {
   SlotDeduplication log;
-  log.record(1000, 5, 5, 1, "ran", kThen - 1);
+  log.record(9000, 5, 5, 1, "ran", kThen - 1);
   fill(log, kThen);
-  log.record(1000, 6, 5, 100, "x", kThen + 1000);
-  CHECK(log.find(1000, 5, kAgain, kThen).verdict == Verdict::expired);
-  CHECK(log.find(1000, 6, kAgain, kThen).verdict == Verdict::known);
-  CHECK(log.find(1000, 7, kAgain, kThen).verdict == Verdict::fresh);
+  log.record(9000, 6, 5, 100, "x", kThen + 2000);
+  CHECK(log.find(9000, 5, kAgain, kThen).verdict == Verdict::expired);
+  CHECK(log.find(9000, 6, kAgain, kThen).verdict == Verdict::known);
+  CHECK(log.find(9000, 7, kAgain, kThen).verdict == Verdict::fresh);
 }
 
 TEST_CASE("SlotDeduplication.note: counts as writing, so that whoever wrote earlier is forgotten first") {
@@ -147,9 +147,9 @@ TEST_CASE(
     "SlotDeduplication: a sender that has written nothing for long is gone, and nobody counts as forgotten for it") {
   SlotDeduplication log;
   log.record(9, 5, 5, 1, "ran", kThen);
-  log.note(9, 6, 5, 1, "ran, too", kThen + 1000);
+  log.note(9, 6, 5, 1, "ran, too", kThen + 2000);
   const auto verdict = [&log](uint64_t number, Micros now) { return log.find(9, number, kAgain, now).verdict; };
-  const Micros gone_at = kThen + 1000 + kSilence;
+  const Micros gone_at = kThen + 2000 + kSilence;
   CHECK(verdict(5, gone_at - 1) == Verdict::known);
   CHECK(verdict(4, gone_at - 1) == Verdict::expired);
   for (const uint64_t number : {4u, 5u, 6u}) CHECK(verdict(number, gone_at) == Verdict::fresh);
@@ -187,7 +187,7 @@ TEST_CASE("SlotDeduplication: who was silent for long makes room, and only who h
   log.record(5500, 1, 1, 100, "x", then);
   CHECK(log.senders() == SlotDeduplication::kSendersMax);
   CHECK(log.forgotten_for(then) == 0);
-  CHECK(log.find(1000, 1, kAgain, then).verdict == Verdict::fresh);
+  CHECK(log.find(9000, 1, kAgain, then).verdict == Verdict::fresh);
   log.record(5501, 1, 1, 101, "x", then);
   CHECK(log.forgotten_for(then) == 1);
   CHECK(log.find(2, 1, kAgain, then).verdict == Verdict::expired);
@@ -196,21 +196,21 @@ TEST_CASE("SlotDeduplication: who was silent for long makes room, and only who h
 
 TEST_CASE("SlotDeduplication: that others were forgotten counts until the last of them would be silent for long") {
   SlotDeduplication log;
-  log.record(1001, 5, 5, 1, "ran", kThen - 2);
-  log.record(1000, 5, 5, 1, "ran", kThen - 1);
+  log.record(9001, 5, 5, 1, "ran", kThen - 2);
+  log.record(9000, 5, 5, 1, "ran", kThen - 1);
   fill(log, kThen);
   const Micros until = kThen - 1 + kSilence;
-  CHECK(log.find(1000, 5, kAgain, until - 1).verdict == Verdict::expired);
-  CHECK(log.find(1000, 5, kAgain, until).verdict == Verdict::fresh);
-  log.record(1000, 6, 5, 2, "x", until);  // sender 1 makes room
-  CHECK(log.find(1000, 5, kAgain, until).verdict == Verdict::expired);
+  CHECK(log.find(9000, 5, kAgain, until - 1).verdict == Verdict::expired);
+  CHECK(log.find(9000, 5, kAgain, until).verdict == Verdict::fresh);
+  log.record(9000, 6, 5, 2, "x", until);  // sender 1 makes room
+  CHECK(log.find(9000, 5, kAgain, until).verdict == Verdict::expired);
 }
 
 TEST_CASE(
     "SlotDeduplication.restore: senders of a copy are silent since they were at its source, whatever its clock says") {
   SlotDeduplication log;
   fill(log, kThen);
-  log.record(5500, 1, 1, 100, "x", kThen + 1000);  // in the place of sender 1
+  log.record(5500, 1, 1, 100, "x", kThen + 2000);  // in the place of sender 1
   const Micros then = kThen + kSilence - 10;
   log.note(2, 2, 1, 100, "this member's alone", then);  // not in the copy
   constexpr Micros kLearner = -5 * kMicrosPerSecond;
