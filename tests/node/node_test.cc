@@ -740,7 +740,10 @@ TEST_CASE("Node: a long reply is kept, and the next write waits until its router
   scene.ask(router, 1, {"SET", "k", value}, 1);
   for (const uint64_t id : {2, 3}) {
     scene.ask(router, id, {"SET", "k", "2", "GET"}, 2);
-    CHECK(scene.replies(router).back().size() > value.size());
+    scene.settle();
+    const Said said = scene.replies(router);
+    REQUIRE(!said.empty());
+    CHECK(said.back().size() > value.size());
   }
   scene.ask(router, 4, {"SET", "k", "3"}, 3);
   CHECK(scene.replies(router).empty());

@@ -121,9 +121,12 @@ class Scene {
       const Micros step = std::min<Micros>(time, 50'000);
       advance(step);
       lease();
+      if (living_peer != kNoConn) send(living_peer, protocol::FrameType::busy, protocol::Ping{});
       time -= step;
     }
   }
+
+  ConnId living_peer = kNoConn;  // a link on which pass() sends signs of life, as a real node does
 
   ConnId router(Incarnation incarnation = kRouter) {
     const ConnId conn = net.accept("router:1");

@@ -324,7 +324,7 @@ TEST_CASE("DiskCopies: a log from before a loss outlasts restarts", "[lost-keys-
 
 TEST_CASE("log_format: the bytes of the items are those of released programs", "[log-format]") {
   std::string items;
-  const RecordBody body{{}, {}, {{6, "e"}}, "r", "o"};
+  const RecordBody body{{}, {}, {{6, "e"}}, "r", "o", {}};
   append_record_item(items, {.slot = 0x102, .sequence = 3, .sender = 4, .number = 7, .answered_below = 5, .time = 300},
                      body, 2);
   append_record_item(items, {.slot = 1, .sequence = 4, .time = 1}, body, 0);

@@ -90,14 +90,14 @@ TEST_CASE("TransactionLocks: a release wakes only the next transaction for each 
 }
 
 TEST_CASE("TransactionLocks: every transaction that may go has been woken", "[wake-next]") {
-  struct Waiting {
+  struct InLine {
     uint64_t ticket = 0;
     bool sleeps = false;
   };
   SeededRandom random(1);
   const auto some_keys = [&] { return random.percent(10) ? Keys{} : Keys{random.below(3), 3 + random.below(3)}; };
   TransactionLocks locks;
-  std::map<int, Waiting> line;
+  std::map<int, InLine> line;
   size_t gone = 0;
   for (int step = 0; step < 20'000; ++step) {
     const uint64_t action = random.below(7);

@@ -30,7 +30,8 @@ struct HeadOfLongElements {
     scene.settle();
     const Chains& chains = scene.node.store().chains();
     if (chains.applied(slot) == chains.committed(slot)) return false;
-    CHECK(chains.uncommitted_bytes() < kLongElementBytes / 2);
+    // The reply to a pop travels too, in the memory that the slot keeps it in [replies-kept].
+    CHECK(chains.uncommitted_bytes() < kLongElementBytes / 2 + chains.senders().answer_bytes());
     scene.frames(successor);
     scene.acknowledge(successor, slot, chains.applied(slot));
     return true;

@@ -28,7 +28,7 @@ inline std::string work(const std::vector<Words>& commands, const std::vector<st
 struct Part {
   Part() {
     scene.serve({kSelf});
-    home = scene.predecessor();
+    home = scene.living_peer = scene.predecessor();
     scene.frames(home);
     client = scene.client();
   }
