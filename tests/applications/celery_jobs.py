@@ -9,7 +9,9 @@ import os
 import random
 import sys
 
+import redis
 from celery import Celery
+from kombu.utils.functional import retry_over_time
 
 URL, ROLE, NAME = sys.argv[1:]
 JOB_BYTES = 100_000
@@ -19,6 +21,7 @@ RESULT_SECONDS_MAX = 180
 # A job that a worker has prefetched when its router restarts is delivered again after this timeout. Kombu looks for
 # such jobs every 100 seconds.
 app = Celery("jobs", broker=URL, backend=URL, broker_transport_options={"visibility_timeout": 30})
+app.conf.task_publish_retry_policy = {"max_retries": 100}  # The default gives a router only 0.4 seconds to restart.
 
 
 def record(file, job):
@@ -36,6 +39,11 @@ def reverse(job, text):
     return text[::-1]
 
 
+def reconnecting(function, **arguments):
+    """Celery does not repeat the reads and deletions of results while a router restarts."""
+    return retry_over_time(function, redis.ConnectionError, kwargs=arguments, timeout=RESULT_SECONDS_MAX)
+
+
 def call():
     jobs = (f"{NAME}-{number}" for number in itertools.count())
     while not os.path.exists("end"):
@@ -44,8 +52,8 @@ def call():
             results[job] = reverse.delay(job, payload(job))
             record("sent", job)
         for job, result in results.items():
-            assert result.get(timeout=RESULT_SECONDS_MAX) == payload(job)[::-1]
-            result.forget()
+            assert reconnecting(result.get, timeout=RESULT_SECONDS_MAX) == payload(job)[::-1]
+            reconnecting(result.forget)
             record("returned", job)
 
 
