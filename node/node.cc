@@ -53,7 +53,7 @@ Node::Node(Settings settings, Transport& transport, Random& random, Log& log, se
                       node_facts(std::move(facts), random)) {
   view_.machine = sessions_.facts().machine;
   store_.apply_settings(view_.settings, sessions_.overrides(), log);
-  store_.committer.use_listeners(channels_, channels_);
+  store_.committer.use_listeners(channels_, channels_, channels_.carrier());
   fill_agenda();
 }
 

@@ -124,7 +124,7 @@ void Node::wake_parts_with_work() {
   if (transactions_.is_active()) agenda_.wake(kTransactions);
   if (accepted_links_.any_waiting()) agenda_.wake(kUnreadLinks);
   if (sessions_.has_work()) agenda_.wake(kClients);
-  if (channels_.has_invalidations()) agenda_.wake(kChannels);
+  if (channels_.has_work()) agenda_.wake(kChannels);
   agenda_.wake_by(kWaiters, std::min(direct_clients_.next_tick(), store_.blocking.waiters().next_call()));
   agenda_.wake_by(kExpiry, expire_at_);
   if (const Micros due = next_receipts(); due != kNever) agenda_.wake_by(kMemory, due);

@@ -158,6 +158,9 @@ void Router::on_frame(Lane& lane, const protocol::Frame& frame) {
     case protocol::FrameType::script_ran:
     case protocol::FrameType::invalidated:
     case protocol::FrameType::listeners_known:
+    case protocol::FrameType::listeners_missed:
+    case protocol::FrameType::delivered_wanted:
+    case protocol::FrameType::delivery:
     case protocol::FrameType::published:
       return channels_.on_frame(lane, frame, now_.mono);
     case protocol::FrameType::unheard:

@@ -14,6 +14,22 @@ namespace {
 }  // namespace
 
 bool Applier::apply(SlotState& state, const protocol::RecordHead& head, const RecordBody& body) {
+  if (!body.earlier.empty() && body.earlier.back().number == protocol::kRecordMessages) [[unlikely]]
+    return apply_with_messages(state, head, body);
+  return apply_changes(state, head, body);
+}
+
+[[gnu::noinline]] bool Applier::apply_with_messages(SlotState& state, const protocol::RecordHead& head,
+                                                    const RecordBody& body) {
+  RecordBody changes = body;
+  changes.earlier.pop_back();
+  if (!apply_changes(state, head, changes)) return false;
+  if (mailboxes_.keep(head.slot, body.earlier.back().reply, body.ops, observer_.unstaged())) return true;
+  broken_ = not_applicable(head, {ErrorCode::corrupt, "its messages are malformed"});
+  return false;
+}
+
+bool Applier::apply_changes(SlotState& state, const protocol::RecordHead& head, const RecordBody& body) {
   ASSERT(head.sequence == state.applied + 1, "records are applied strictly in sequence");
   if (Status applied = observer_.apply(head.slot, body.ops); !applied.ok()) {
     broken_ = not_applicable(head, applied);
@@ -39,6 +55,7 @@ void Applier::drop(Slot slot, bool outlived) {
   if (ChainLog* const log = writing_log()) log->dropped(slot);
   backlog_.forget(slot);
   observer_.dropped(slot, outlived);
+  mailboxes_.forget_slot(slot);  // the observer may still have sent some
 }
 
 RecordQueue::Record& Applier::keep(SlotState& state, const protocol::RecordHead& head, BodyParts body) {

@@ -9,6 +9,7 @@
 #include "node/chain/backlog.h"
 #include "node/chain/chain_log.h"
 #include "node/chain/chain_observer.h"
+#include "node/chain/mailboxes.h"
 #include "node/chain/record.h"
 #include "node/chain/slot_state.h"
 #include "node/deduplication/deduplication_tables.h"
@@ -20,8 +21,8 @@ class Applier {
   Applier(ChainObserver& observer, DeduplicationTables& senders, Backlog& backlog)
       : observer_(observer), senders_(senders), backlog_(backlog) {}
 
-  // Applies the slot's next record: its ops, the answers in it and its time. Returns false when the ops cannot be
-  // applied [ops-never-fail]: then this member is broken(). REQUIRES: head.sequence == state.applied + 1.
+  // Applies the slot's next record: its ops, the answers and messages in it, and its time. Returns false when the ops
+  // cannot be applied [ops-never-fail]: then this member is broken(). REQUIRES: head.sequence == state.applied + 1.
   [[nodiscard]] bool apply(SlotState& state, const protocol::RecordHead& head, const RecordBody& body);
   // Applies a part of a copy, in the same way.
   [[nodiscard]] bool apply_copy(Slot slot, std::string_view ops);
@@ -38,6 +39,8 @@ class Applier {
   void answer_as_head(const RecordQueue::Record& record, bool committed);  // see AnswerSink
 
   [[nodiscard]] Backlog& backlog() { return backlog_; }
+  [[nodiscard]] Mailboxes& mailboxes() { return mailboxes_; }
+  [[nodiscard]] const Mailboxes& mailboxes() const { return mailboxes_; }
 
   // The node's append-only log. Not owned.
   void use_log(ChainLog& log) { log_ = &log; }
@@ -53,6 +56,8 @@ class Applier {
   [[nodiscard]] uint64_t records_applied() const { return applied_; }  // since the start
 
  private:
+  [[nodiscard]] bool apply_with_messages(SlotState& state, const protocol::RecordHead& head, const RecordBody& body);
+  [[nodiscard]] bool apply_changes(SlotState& state, const protocol::RecordHead& head, const RecordBody& body);
   void add_share(const OfferedMemory& memory);
   void remove_share(const OfferedMemory& memory);
 
@@ -65,6 +70,7 @@ class Applier {
   size_t pending_bytes_ = 0;
   boost::unordered_flat_map<const OfferedMemory*, size_t> shares_;  // how many kept records have their ops there
   uint64_t applied_ = 0;
+  Mailboxes mailboxes_;
 };
 
 }  // namespace chainring::node

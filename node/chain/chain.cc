@@ -12,9 +12,10 @@ namespace {
 // turn also costs a system call, a ping and a turn of the learner.
 constexpr size_t kCopyBytesPerTurn = size_t{64} << 10;
 
-// What the longest record holds beside its ops and replies: the hashes of its keys, and numbers.
-constexpr size_t kAroundOpsBytesMax =
-    protocol::kRequestArgsMax * sizeof(uint64_t) + SlotDeduplication::kAnswersMax * 16 + 1024;
+// What the longest record holds beside its ops and replies: the hashes of its keys, its messages, and numbers.
+constexpr size_t kAroundOpsBytesMax = protocol::kRequestArgsMax * sizeof(uint64_t) +
+                                      SlotDeduplication::kAnswersMax * 16 + 2 * protocol::kRecordMessagesBytesMax +
+                                      1024;
 constexpr size_t kOpsAndRepliesBytesMax = protocol::kFramePayloadMax - Outgoing::kBatchBytes - kAroundOpsBytesMax;
 static_assert(kOpsBytesMax + 4 * SlotDeduplication::kRoomBytes <= kOpsAndRepliesBytesMax);
 
@@ -41,6 +42,10 @@ static_assert(kOpsBytesMax + 4 * SlotDeduplication::kRoomBytes <= kOpsAndReplies
   length = encode(uint64_t{body.long_reply.size()});
   body.earlier.push_back({kReplyAfterOps, length});
   return body.long_reply;
+}
+
+[[gnu::noinline]] void add_messages(RecordBody& body, std::string_view messages) {
+  body.earlier.push_back({protocol::kRecordMessages, messages});
 }
 
 }  // namespace
@@ -86,6 +91,8 @@ std::vector<protocol::SlotRange> Chains::headed(std::span<const protocol::SlotRa
     if (!body.earlier.empty() || body.reply.size() > kCopiedReplyBytesMax) fit_replies(record, body);
   }
   if (ChainLog* const log = applier_.writing_log()) log->applied(head, body);
+  if (record.messages != nullptr) [[unlikely]]
+    add_messages(body, *record.messages);
   std::string_view end = record.value;
   if (!body.long_reply.empty()) [[unlikely]]
     end = announce_long_reply(body, reply_length_);

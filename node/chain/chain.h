@@ -45,12 +45,13 @@ struct LocalRecord {
   uint64_t request = 0;  // that the tail has to answer: its id on the sender's link; 0 for none
   Micros came_at = 0;    // of the request
   Millis time = 0;
-  std::span<const uint64_t> key_hashes;  // none: the whole slot
-  std::string_view reply;                // never empty for a numbered write
-  std::string_view ops;                  // kOpsBytesMax at most
-  const std::string* joined = nullptr;   // see protocol::kJoinedAnswers; only with a sender
-  std::string_view value = {};           // the long end of the ops, if it lies apart; see Chains::takes_value_apart()
-  bool sends_long_reply = false;         // see kReplyAfterOps; REQUIRES: there is no `value` then
+  std::span<const uint64_t> key_hashes;   // none: the whole slot
+  std::string_view reply;                 // never empty for a numbered write
+  std::string_view ops;                   // kOpsBytesMax at most
+  const std::string* joined = nullptr;    // see protocol::kJoinedAnswers; only with a sender
+  std::string_view value = {};            // the long end of the ops, if it lies apart; see Chains::takes_value_apart()
+  bool sends_long_reply = false;          // see kReplyAfterOps; REQUIRES: there is no `value` then
+  const std::string* messages = nullptr;  // see protocol::kRecordMessages; the caller puts them into the mailboxes
 };
 
 class Chains {
@@ -148,6 +149,8 @@ class Chains {
   [[nodiscard]] Acknowledgements& acknowledgements() { return acknowledgements_; }
   [[nodiscard]] const Acknowledgements& acknowledgements() const { return acknowledgements_; }
   [[nodiscard]] const CopySource& copies() const { return copies_; }
+  [[nodiscard]] Mailboxes& mailboxes() { return applier_.mailboxes(); }
+  [[nodiscard]] const Mailboxes& mailboxes() const { return applier_.mailboxes(); }
   [[nodiscard]] Backlog& backlog() { return backlog_; }
   [[nodiscard]] const Backlog& backlog() const { return backlog_; }
   [[nodiscard]] ChainObserver& content() { return observer_; }  // for copies of slots
@@ -198,7 +201,7 @@ class Chains {
   Backlog backlog_{slots_};
   Applier applier_{observer_, senders_, backlog_};
   Acknowledgements acknowledgements_{slots_};
-  CopySource copies_{observer_, backlog_};
+  CopySource copies_{observer_, backlog_, applier_.mailboxes()};
   Learner learner_{slots_, senders_, applier_};
   Outgoing out_;
   Membership membership_{observer_, slots_, senders_, applier_, acknowledgements_, copies_, learner_, out_};

@@ -42,6 +42,8 @@ class ChainObserver : public CopyContent {
   // Changes the database. After an error this member takes part in no chain any more [ops-never-fail]: Chains::broken()
   // has the error.
   [[nodiscard]] virtual Status apply(Slot slot, std::string_view ops) = 0;
+  // The payload of the staged op that was applied last [long-elements].
+  [[nodiscard]] virtual std::string_view unstaged() const { return {}; }
   // Records that touch these keys are about to be applied.
   virtual void look_ahead(std::span<const engine::KeyPlace> keys) const { static_cast<void>(keys); }
   // All records up to `sequence` are committed. What rests on them may be sent.

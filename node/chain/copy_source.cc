@@ -220,6 +220,7 @@ void CopySource::send_end(const Key& key, Stream& stream, SlotSummary summary) {
   end.summary = std::move(summary);
   end.written_in = backlog_.position(key.first).epoch;
   messages_.push_back({key.second, ChainMessage::Way::dialled, protocol::FrameType::copy_end, encode(end)});
+  messages_.back().payload.append(mailboxes_.copy(key.first));  // [messages-kept]
   bytes_sent_ += messages_.back().payload.size();
   stream.follows = true;
   --unfinished_;

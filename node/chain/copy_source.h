@@ -28,6 +28,7 @@
 #include "base/time.h"
 #include "engine/copying_cursor.h"
 #include "node/chain/backlog.h"
+#include "node/chain/mailboxes.h"
 #include "node/chain/outgoing.h"
 #include "node/chain/record.h"
 
@@ -54,7 +55,8 @@ class CopySource {
 
   using SlotSummary = protocol::SlotSummary;
 
-  CopySource(CopyContent& content, const Backlog& backlog) : content_(content), backlog_(backlog) {}
+  CopySource(CopyContent& content, const Backlog& backlog, const Mailboxes& mailboxes)
+      : content_(content), backlog_(backlog), mailboxes_(mailboxes) {}
 
   // Sets the learners of the slot, of which this member is the tail under `epoch`. Streams to other learners end, and
   // streams to new ones begin.
@@ -128,6 +130,7 @@ class CopySource {
 
   CopyContent& content_;
   const Backlog& backlog_;
+  const Mailboxes& mailboxes_;
   Streams streams_;
   std::vector<ChainMessage> messages_;
   std::map<MemberId, size_t> unpaced_bytes_;  // bytes of records' ops, since the learner's link last had room

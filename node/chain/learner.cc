@@ -174,15 +174,17 @@ Status Learner::on_copy_part(MemberId from, std::string_view payload) {
 }
 
 Status Learner::on_copy_end(MemberId from, std::string_view payload) {
-  const auto end = decode<protocol::CopyEnd>(payload);
-  if (!end) return Status(ErrorCode::corrupt, "malformed end of a copy");
-  SlotState* const state = state_for(from, *end);
-  if (state == nullptr || end->stream != state->learning->stream || end->part != state->learning->next_part) {
+  protocol::CopyEnd end;
+  std::string_view messages;
+  if (!protocol::split_payload(payload, end, messages)) return Status(ErrorCode::corrupt, "malformed end of a copy");
+  SlotState* const state = state_for(from, end);
+  if (state == nullptr || end.stream != state->learning->stream || end.part != state->learning->next_part) {
     return Status();
   }
+  if (!applier_.mailboxes().keep(end.slot, messages)) return Status(ErrorCode::corrupt, "malformed end of a copy");
   ++state->learning->next_part;
-  restore(end->slot, end->summary, end->written_in);
-  complete(end->slot);
+  restore(end.slot, end.summary, end.written_in);
+  complete(end.slot);
   ++slots_copied_;
   ++unreported_slots_;
   return Status();

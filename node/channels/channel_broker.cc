@@ -18,32 +18,52 @@ using protocol::FrameType;
 
 void ChannelBroker::on_frame(Incarnation from, ConnId via, const protocol::Frame& frame) {
   if (frame.type == FrameType::listeners) {
-    const auto told = frame.read<protocol::Listeners>();
-    if (!told) return;
-    const auto [newest, first] = told_by_.try_emplace(from, via);
-    const ConnId before = std::exchange(newest->second, via);
-    if (!first && before != via) listeners_.forget(before);  // its end may be noticed later
-    listeners_.update(via, *told);
-    know(via, *told, from);
-  } else if (frame.type == FrameType::listeners_known) {
-    if (const auto known = frame.read<protocol::ListenersKnown>()) own_listeners_.known(via, known->version);
-  } else if (frame.type != FrameType::published) {
-    return;
-  } else if (const auto published = frame.read<protocol::Published>()) {
-    clients_.subscriptions().deliver(*published);
+    if (const auto told = frame.read<protocol::Listeners>()) on_listeners(from, via, *told);
+  } else if (frame.type == FrameType::delivered) {
+    if (const auto delivered = frame.read<protocol::Delivered>()) deliveries_.on_delivered(from, *delivered);
+  } else {
+    own_listeners_.on_frame(via, frame);
   }
+}
+
+// A head derives no events while nobody listens, so it cannot tell whether it has left any out [gap-closes].
+void ChannelBroker::on_listeners(Incarnation from, ConnId via, const protocol::Listeners& told) {
+  const Listeners::Process before = listeners_.process(from, view_.now.mono);
+  if (told.version < before.version) return;  // it comes late, by an earlier link
+  listeners_.update(from, via, told, view_.now.mono);
+  know(via, told, from);
+  if ((before.link == via && !told.whole) || !deliveries_.keeps_messages()) return;
+  if (own_slot()) headed_at_ = view_.now.mono;
+  if (listeners_.published_at() >= before.known_at || (told.events != 0 && headed_at_ >= before.known_at))
+    reply_frames_.send(via, FrameType::listeners_missed, protocol::ListenersMissed{before.version});
+  deliveries_.on_new_link(from);
 }
 
 void ChannelBroker::link_closed(ConnId link) {
   reply_frames_.forget(link);
-  listeners_.forget(link);
+  listeners_.link_closed(link, view_.now.mono);
   invalidations_.forget_link(link);
   std::erase_if(known_, [link](const Known& known) { return known.link == link; });
-  std::erase_if(told_by_, [link](const auto& process) { return process.second == link; });
 }
 
 int64_t ChannelBroker::listeners(std::string_view channel, bool sharded) {
-  return listeners_.audience(sharded ? ChannelKind::shard : ChannelKind::channel, channel).clients;
+  return listeners_.audience(sharded ? ChannelKind::shard : ChannelKind::channel, channel, view_.now.mono).clients;
+}
+
+bool ChannelBroker::wants_event(std::string_view channel) {
+  return !listeners_.audience(ChannelKind::channel, channel, view_.now.mono).processes.empty();
+}
+
+std::optional<Slot> ChannelBroker::own_slot() {
+  if (std::exchange(own_slot_as_of_, view_.table.version()) == view_.table.version()) return own_slot_;
+  if (own_slot_) headed_at_ = view_.now.mono;
+  if (!view_.table.has_ranges() || view_.self == kNoMember) {
+    own_slot_.reset();
+  } else if (!own_slot_ || view_.table.head(*own_slot_) != view_.self) {
+    const std::vector<protocol::SlotRange> headed = view_.table.headed_by(view_.self);
+    own_slot_ = headed.empty() ? std::nullopt : std::optional(headed.front().first);
+  }
+  return own_slot_;
 }
 
 // A node that has just become the head of a slot does not know the leases that the head before it has given.
@@ -76,68 +96,99 @@ void ChannelBroker::send_late_answers() {
 }
 
 Micros ChannelBroker::next_tick() const {
-  Micros next = own_listeners_.next_tick();
+  Micros next = std::min(own_listeners_.next_tick(), deliveries_.next_tick());
   for (const Known& known : known_) next = std::min(next, known.at);
   for (const LateAnswer& late : late_answers_) next = std::min(next, late.at);
   return next;
 }
 
-int64_t ChannelBroker::publish(protocol::Published message) {
-  if (listeners_.empty()) return 0;
-  const Listeners::Audience audience = listeners_.audience(message.kind, message.channel);
-  const auto publisher = message.number == 0 ? told_by_.end() : told_by_.find(message.sender);
-  const bool alone =
-      publisher != told_by_.end() && audience.links.size() == 1 && audience.links.contains(publisher->second);
-  const Incarnation process = message.number == 0 ? view_.identity.incarnation : message.sender;
-  message.leased = leases_.published(message.kind, message.channel, process, alone, view_.now.mono);
-  for (const ConnId link : audience.links) {
-    if (link == kNoConn) {
+void ChannelBroker::send_once(const protocol::Published& message, const Listeners::Audience& audience) {
+  for (const Incarnation id : audience.processes) {
+    const Listeners::Process& process = listeners_.process(id, view_.now.mono);
+    if (!process.is_linked()) {
+      listeners_.forget_unlinked(process.unlinked_at);  // so it hears of the gap when it returns
+    } else if (process.link == kNoConn) {
       clients_.subscriptions().deliver(message);
     } else {
-      reply_frames_.publish(link, message);
+      reply_frames_.publish(process.link, message);
     }
   }
-  return audience.clients;
 }
 
 void ChannelBroker::release(Slot /*slot*/, const Destination& /*to*/, std::string_view encoded) {
   const auto message = decode<protocol::Published>(encoded);
   ASSERT(message.has_value(), "the store makes whole messages");
-  publish(*message);
+  send_once(*message, listeners_.audience(message->kind, message->channel, view_.now.mono));
 }
 
-Micros ChannelBroker::run(const protocol::CommandSpec& command, std::span<const std::string_view> args,
-                          const protocol::Published& origin, protocol::ReplyWriter& reply) {
-  const bool sharded = command.id == CommandId::spublish || command.id == CommandId::pubsub_shardchannels ||
-                       command.id == CommandId::pubsub_shardnumsub;
+void ChannelBroker::publish(const Execution& request) {
+  const Micros now = view_.now.mono;
+  const ChannelKind kind = request.command->id == CommandId::spublish ? ChannelKind::shard : ChannelKind::channel;
+  const std::string_view channel = request.args[1], text = request.args[2];
+  const Listeners::Audience audience = listeners_.audience(kind, channel, now);
+  std::string reply = concat(':', audience.clients, "\r\n");
+  if (audience.processes.empty()) return store_.committer.answer(request, 0, std::move(reply));
+  const bool alone = request.number != 0 && audience.processes.size() == 1 &&
+                     audience.processes.contains(request.sender) && !listeners_.process(request.sender, now).is_overdue;
+  const Incarnation publisher = request.number == 0 ? view_.identity.incarnation : request.sender;
+  const bool leased = leases_.published(kind, channel, publisher, alone, now);
+  if (deliveries_.keeps_messages()) {
+    const protocol::MessageHead head{
+        .kind = kind, .sender = request.sender, .number = request.number, .leased = leased};
+    protocol::SlotMessage message{head, channel, text, 0, deliveries_.addressees(audience)};
+    return store_.committer.publish(request, {&message, 1}, reply);
+  }
+  send_once({kind, channel, text, request.sender, request.slot, request.number, leased}, audience);
+  // While another process has a lease, it could deliver a later message before this one has come [channel-order].
+  const Micros at = leases_.held_until(kind, channel, request.sender);
+  if (at <= now) return store_.committer.answer(request, 0, std::move(reply));
+  late_answers_.push_back({at, request.slot, request.to, std::move(reply)});
+}
+
+// Raft locks do not depend on the chains, so a node that cannot make a record sends the messages once.
+void ChannelBroker::publish_before(std::span<protocol::SlotMessage> messages, const Destination& to,
+                                   std::string_view reply) {
+  const auto audience_of = [this](const protocol::SlotMessage& message) {
+    return listeners_.audience(message.head.kind, message.channel, view_.now.mono);
+  };
+  const bool is_heard =
+      std::ranges::any_of(messages, [&](const auto& one) { return !audience_of(one).processes.empty(); });
+  RequestContext requested;
+  requested.slot = own_slot().value_or(0);
+  requested.now = view_.key_time();
+  requested.to = to;
+  if (is_heard && deliveries_.keeps_messages() && view_.serving() && store_.chains().heads(requested.slot, 0))
+    return store_.committer.publish(requested, messages, reply);
+  for (const protocol::SlotMessage& message : messages)
+    send_once({message.head.kind, message.channel, message.text}, audience_of(message));
+  to.receiver->release(requested.slot, to, reply);
+}
+
+void ChannelBroker::run(const Execution& request) {
+  if (protocol::publishes(*request.command)) return publish(request);
+  std::string reply;
+  protocol::ReplyWriter writer(reply, request.resp);
+  describe(request, writer);
+  store_.committer.answer(request, 0, std::move(reply));
+}
+
+void ChannelBroker::describe(const Execution& request, protocol::ReplyWriter& reply) const {
+  const CommandId id = request.command->id;
+  const std::span<const std::string_view> args = request.args;
+  const bool sharded = id == CommandId::pubsub_shardchannels || id == CommandId::pubsub_shardnumsub;
   const ChannelKind kind = sharded ? ChannelKind::shard : ChannelKind::channel;
-  switch (command.id) {
-    case CommandId::publish:
-    case CommandId::spublish: {
-      protocol::Published message = origin;
-      message.kind = kind;
-      message.channel = args[1];
-      message.message = args[2];
-      reply.integer(publish(message));
-      return leases_.held_until(kind, args[1], origin.sender);
+  if (id == CommandId::pubsub_numpat) return reply.integer(std::ssize(listeners_.names(ChannelKind::pattern)));
+  if (id == CommandId::pubsub_numsub || id == CommandId::pubsub_shardnumsub) {
+    reply.array(2 * (args.size() - 2));
+    for (const std::string_view channel : args.subspan(2)) {
+      reply.bulk(channel);
+      reply.integer(listeners_.count(kind, channel));
     }
-    case CommandId::pubsub_numpat:
-      reply.integer(static_cast<int64_t>(listeners_.names(ChannelKind::pattern).size()));
-      return 0;
-    case CommandId::pubsub_numsub:
-    case CommandId::pubsub_shardnumsub:
-      reply.array(2 * (args.size() - 2));
-      for (const std::string_view channel : args.subspan(2)) {
-        reply.bulk(channel);
-        reply.integer(listeners_.count(kind, channel));
-      }
-      return 0;
-    default:
-      break;
+    return;
   }
   if (args.size() > 3) {
-    reply.error(concat("ERR unknown subcommand or wrong number of arguments for '", args[1], "'. Try PUBSUB HELP."));
-    return 0;
+    return reply.error(
+        concat("ERR unknown subcommand or wrong number of arguments for '", args[1], "'. Try PUBSUB HELP."));
   }
   std::vector<std::string_view> names = listeners_.names(kind);
   if (args.size() == 3) {
@@ -146,7 +197,6 @@ Micros ChannelBroker::run(const protocol::CommandSpec& command, std::span<const 
   }
   reply.array(names.size());
   for (const std::string_view name : names) reply.bulk(name);
-  return 0;
 }
 
 void ChannelBroker::keys_changed(Slot slot, std::string_view ops, const Origin& by) {
@@ -187,20 +237,18 @@ void ChannelBroker::tell_invalidations() {
 void ChannelBroker::update() {
   tell_invalidations();
   send_late_answers();
+  if (own_slot()) headed_at_ = view_.now.mono;
+  deliveries_.update();
   if (const std::optional<protocol::Listeners> own = clients_.subscriptions().take_changes()) {
-    listeners_.update(kNoConn, *own);
+    listeners_.update(view_.identity.incarnation, kNoConn, *own, view_.now.mono);
     own_listeners_.change(*own, view_.now.mono, free_at(*own, 0));
   }
   if (!own_listeners_.in_use()) return;
-  std::vector<ConnId> open;
-  size_t others = 0;
-  for (const protocol::TableMember& member : view_.table.message().members) {
-    const bool up = member.state != protocol::MemberState::gone && member.state != protocol::MemberState::absent;
-    if (member.id == view_.self || !up) continue;
-    ++others;
-    if (const std::optional<ConnId> link = members_.link_to(member.id)) open.push_back(*link);
-  }
-  own_listeners_.update(open, others, view_.now.mono);
+  const auto link_to = [this](MemberId id) {
+    const bool is_absent = view_.table.member(id)->state == protocol::MemberState::absent;
+    return is_absent ? kNoConn : members_.link_to(id).value_or(kNoConn);
+  };
+  own_listeners_.update(view_.table.message(), view_.self, link_to, view_.now.mono);
 }
 
 }  // namespace chainring::node

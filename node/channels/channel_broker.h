@@ -1,8 +1,8 @@
 // Pub/Sub at a node. It counts listeners, carries messages to the processes whose clients listen, and tells the other
 // nodes what its own clients listen to. It also tells those processes whose clients cache keys when these change.
 //
-// A message goes out at once when it is a request of its own. Within a transaction or a script it is an op of their
-// record, and goes out when that is committed.
+// A message travels in a record, and Deliveries sends it when that is committed [messages-kept]. Below
+// kDeliveryVersion, a plain PUBLISH makes no record, and every message is sent only once.
 //
 // Thread-safety: none; one owner. What the constructor gets is not owned and outlives it.
 #pragma once
@@ -16,6 +16,7 @@
 
 #include "engine/audience.h"
 #include "node/channels/channel_leases.h"
+#include "node/channels/deliveries.h"
 #include "node/channels/invalidations.h"
 #include "node/channels/listeners.h"
 #include "node/member/member_links.h"
@@ -30,7 +31,7 @@ namespace chainring::node {
 
 class ChannelBroker final : public engine::Audience, public KeyObserver {
  public:
-  ChannelBroker(const NodeView& view, const Store& store, Transport& transport, ReplyFrames& reply_frames,
+  ChannelBroker(const NodeView& view, Store& store, Transport& transport, ReplyFrames& reply_frames,
                 MemberLinks& members, session::Clients& clients)
       : view_(view),
         store_(store),
@@ -40,24 +41,31 @@ class ChannelBroker final : public engine::Audience, public KeyObserver {
         own_listeners_(clients.subscriptions(), transport) {}
 
   [[nodiscard]] static bool handles(protocol::FrameType type) {
-    return type >= protocol::FrameType::listeners && type <= protocol::FrameType::invalidated;
+    using enum protocol::FrameType;
+    return (type >= protocol::FrameType::listeners && type <= invalidated) ||
+           (type >= delivery && type <= listeners_missed);
   }
   // A frame of a router or a node, by this link.
   void on_frame(Incarnation from, ConnId via, const protocol::Frame& frame);
   void link_closed(ConnId link);
 
-  // Runs PUBLISH, SPUBLISH or PUBSUB. `origin`: the numbered write that it is; without a number: of an own client.
-  // Returns when the answer may leave: while the channel is leased to another process, that could carry a later message
-  // before this one has come [channel-order].
-  [[nodiscard]] Micros run(const protocol::CommandSpec& command, std::span<const std::string_view> args,
-                           const protocol::Published& origin, protocol::ReplyWriter& reply);
-  void answer_at(Micros at, Slot slot, const Destination& to, std::string reply) {
-    late_answers_.push_back({at, slot, to, std::move(reply)});
+  [[nodiscard]] MessageCarrier& carrier() { return deliveries_; }
+  // Whether the command needs the head of a slot, because it may make a record.
+  [[nodiscard]] bool needs_head(const protocol::CommandSpec& command) const {
+    return protocol::publishes(command) && deliveries_.keeps_messages();
   }
-  // Sends the message to all who listen. Returns the number of clients.
-  int64_t publish(protocol::Published message);
+  // The slot for the messages of this node's own clients. It stays the same while the cluster map has this node as its
+  // head, which keeps them in order. Returns nullopt if this node heads no slot.
+  [[nodiscard]] std::optional<Slot> own_slot();
+  // Runs and answers PUBLISH, SPUBLISH or PUBSUB. REQUIRES: if it needs_head(), this node serves as the head of its
+  // slot, and it has at most kCopiedBytesMax.
+  void run(const Execution& request);
+  // Publishes the messages of an own client's script on Raft locks, and then passes the reply on [lock-messages].
+  void publish_before(std::span<protocol::SlotMessage> messages, const Destination& to, std::string_view reply);
   void release(Slot slot, const Destination& to, std::string_view encoded) override;
   [[nodiscard]] int64_t listeners(std::string_view channel, bool sharded) override;
+  [[nodiscard]] bool takes_all() const override { return listeners_.any_unlinked(); }
+  [[nodiscard]] bool wants_event(std::string_view channel) override;
   // Nobody hears events while nobody listens to anything.
   [[nodiscard]] uint32_t events() const override {
     return listeners_.events() == 0 || listeners_.empty() ? 0 : listeners_.events();
@@ -73,7 +81,9 @@ class ChannelBroker final : public engine::Audience, public KeyObserver {
 
   // Call it once in a turn, behind Clients::flush().
   void update();
-  [[nodiscard]] bool has_invalidations() const { return invalidations_.any_pending(); }  // for update()
+  [[nodiscard]] bool has_work() const {
+    return invalidations_.any_pending() || deliveries_.has_work();
+  }  // for update()
   [[nodiscard]] Micros next_tick() const;
 
  private:
@@ -89,25 +99,32 @@ class ChannelBroker final : public engine::Audience, public KeyObserver {
     Destination to;
     std::string reply;
   };
+  void on_listeners(Incarnation from, ConnId via, const protocol::Listeners& told);
+  void publish(const Execution& request);
+  void send_once(const protocol::Published& message, const Listeners::Audience& audience);
+  void describe(const Execution& request, protocol::ReplyWriter& reply) const;  // PUBSUB
   void know(ConnId link, const protocol::Listeners& told, Incarnation from);
   [[nodiscard]] Micros free_at(const protocol::Listeners& told, Incarnation from);
   void send_late_answers();
   void tell_invalidations();
 
   const NodeView& view_;
-  const Store& store_;
+  Store& store_;
   ReplyFrames& reply_frames_;
   MemberLinks& members_;
   session::Clients& clients_;
   session::ListenerLinks own_listeners_;
   Listeners listeners_;
+  Deliveries deliveries_{view_, store_, reply_frames_, listeners_, own_listeners_};
   Invalidations invalidations_;
   ChannelLeases leases_;
   std::vector<Known> known_;  // those of one link in their order
   std::vector<LateAnswer> late_answers_;
   TableVersion table_version_ = 0;  // and since when, as far as free_at() knows
   Micros table_applied_at_ = 0;
-  std::map<Incarnation, ConnId> told_by_;  // the newest link by which each process has told its listeners
+  std::optional<Slot> own_slot_;
+  TableVersion own_slot_as_of_ = 0;
+  Micros headed_at_ = -1;  // when this node last headed a slot
 };
 
 }  // namespace chainring::node

@@ -123,7 +123,7 @@ struct Origin {
 };
 
 // Hears at the head which keys are read by clients that cache them, which keys change, and what scripts do.
-// Its release() gets the messages that scripts and transactions publish, as an encoded protocol::Published.
+// Below kDeliveryVersion, its release() gets the messages of records, as an encoded protocol::Published.
 class KeyObserver : public ReplyReceiver {
  public:
   // Whether it wants to hear of changes.

@@ -11,7 +11,7 @@
 #include <string_view>
 
 #include "peer/pieces.h"
-#include "protocol/wire/channel_messages.h"
+#include "protocol/wire/delivery_messages.h"
 
 namespace chainring::node {
 
@@ -35,6 +35,11 @@ class ReplyFrames {
                             std::string_view body) {
     if (!has_message_of(link, slot)) return send(link, type, message, body);
     links_[link].add(slot, type, encode(message), body);
+  }
+  void deliver(ConnId link, const protocol::Delivery& delivery, std::string_view text) {
+    constexpr auto kType = protocol::FrameType::delivery;
+    if (text.size() <= kCopiedBytesMax) return send_behind_messages(link, delivery.slot, kType, delivery, text);
+    if (transport_.output(link) != nullptr) links_[link].add(delivery.slot, kType, encode(delivery), text);
   }
   void publish(ConnId link, const protocol::Published& published) {
     if (published.message.size() <= kCopiedBytesMax && !has_message_of(link, published.slot)) {

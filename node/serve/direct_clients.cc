@@ -48,6 +48,7 @@ DirectClients::DirectClients(const NodeView& view, Settings& settings, Store& st
       requests_(requests),
       info_(std::move(info)),
       log_(log),
+      channels_(channels),
       clients_(settings, transport, random, log, *this, std::move(facts)),
       leader_(view, store, channels, log, clients_, transport, random),
       cluster_(view, store, clients_) {}
@@ -96,7 +97,8 @@ void DirectClients::request(const session::ClientRequest& asked) {
   request.to.reads = reads_only(command);
   if (asked.names_client) request.client = asked.ticket.client;
   if (asked.blocks) request.waiter = asked.ticket.client;
-  if (command.routing == Routing::channel) return requests_.run_on_channels(request);
+  if (command.routing == Routing::channel)
+    return channels_.needs_head(command) ? requests_.submit(request) : requests_.run_on_channels(request);
   if (command.id == CommandId::script_kill || command.id == CommandId::function_kill) {
     const size_t killed = requests_.kill_scripts(protocol::kAllSlots, command.id == CommandId::function_kill);
     return killed > 0 ? complete(asked.ticket, "+OK\r\n") : refuse(request, protocol::errors::kNotBusy);
@@ -228,6 +230,10 @@ bool DirectClients::redirect(const Request& request) {
 
 // At each try, since the placement rules may have changed. Returns false when it has none, and is dealt with.
 bool DirectClients::find_slot(Request& request) {
+  if (protocol::publishes(*request.command)) {
+    request.slot = channels_.own_slot().value_or(protocol::slot_of(request.args[1]));
+    return true;
+  }
   const session::CommandPlacement found = locate(*request.command, request.args);
   if (!found.place) {
     refuse(request, found.refusal);

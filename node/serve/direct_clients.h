@@ -133,6 +133,7 @@ class DirectClients final : private session::Backend, private RequestSource {
   RequestScheduler& requests_;
   const InfoSource info_;
   Log& log_;
+  ChannelBroker& channels_;
   session::Clients clients_;
   LeaderRequests leader_;
   ClusterCommands cluster_;

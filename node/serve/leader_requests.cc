@@ -79,8 +79,22 @@ void LeaderRequests::answered(const session::Recipient& recipient, session::Endi
     told_scripts_.erase(told);
     reply = exists;
   }
-  clients_.complete(to, reply);
-  clients_.release(to.client, session::HoldReason::execution);
+  const std::vector<protocol::LockMessage> published = protocol::take_messages(reply);
+  std::vector<protocol::SlotMessage> messages;
+  messages.reserve(published.size());
+  for (const auto& [sharded, channel, text] : published)
+    messages.push_back(
+        {{.kind = sharded ? protocol::ChannelKind::shard : protocol::ChannelKind::channel}, channel, text});
+  channels_.publish_before(messages, {.receiver = this, .ticket = to, .came_at = view_.now.mono}, reply);
+}
+
+void LeaderRequests::release(Slot /*slot*/, const Destination& to, std::string_view reply) {
+  clients_.complete(to.ticket, reply);
+  clients_.release(to.ticket.client, session::HoldReason::execution);
+}
+
+void LeaderRequests::unsettled(Slot slot, const Destination& to) {
+  release(slot, to, protocol::error_reply(protocol::errors::kOutcomeUnknown));
 }
 
 void LeaderRequests::on_reply(std::string_view payload) {
@@ -95,7 +109,6 @@ void LeaderRequests::on_reply(std::string_view payload) {
   auto* const request = static_cast<session::Outstanding*>(in_line ? lane.find(reply.id) : lane.take(reply.id));
   if (request == nullptr) return;  // it was given up
   if (in_line) return dispatcher_.wait_on(*request, view_.now.mono + view_.request_timeout());
-  if (request->place == kLocks) publish_messages(body);
   dispatcher_.on_reply(*request, reply, body, view_.now.mono);
 }
 
@@ -103,16 +116,6 @@ void LeaderRequests::on_script_ran(const protocol::Frame& frame) {
   const auto ran = frame.read<protocol::ScriptRan>();
   const auto* const request = ran ? static_cast<session::Outstanding*>(lanes_.leader().find(ran->request)) : nullptr;
   if (request != nullptr) clients_.script_ran(request->to.ticket, *ran);
-}
-
-// Publishes the messages before a reply of the leader, and removes them from it [lock-messages].
-void LeaderRequests::publish_messages(std::string_view& reply) {
-  for (const protocol::LockMessage& message : protocol::take_messages(reply)) {
-    const std::string_view args[] = {message.sharded ? "SPUBLISH" : "PUBLISH", message.channel, message.text};
-    std::string receivers;
-    protocol::ReplyWriter writer(receivers, protocol::RespVersion::resp2);
-    static_cast<void>(channels_.run(*protocol::find_command(args), args, {}, writer));
-  }
 }
 
 void LeaderRequests::tick(peer::CoordinatorLink& coordinator) {

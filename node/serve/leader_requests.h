@@ -22,7 +22,7 @@ namespace chainring::node {
 
 inline constexpr session::Place kLocks = session::kLockPlace;
 
-class LeaderRequests final : private session::Dispatcher::Receiver {
+class LeaderRequests final : private session::Dispatcher::Receiver, private ReplyReceiver {
  public:
   static constexpr size_t kRequestsMax = 4096;
   static constexpr size_t kRequestBytesMax = size_t{64} << 20;
@@ -59,7 +59,8 @@ class LeaderRequests final : private session::Dispatcher::Receiver {
   [[nodiscard]] std::string address_of(const session::Recipient& to) const override {
     return clients_.address_of(to.ticket.client);
   }
-  void publish_messages(std::string_view& reply);
+  void release(Slot slot, const Destination& to, std::string_view reply) override;
+  void unsettled(Slot slot, const Destination& to) override;
   [[nodiscard]] std::string told(const session::ClientRequest& exists) const;
 
   const NodeView& view_;

@@ -209,6 +209,11 @@ std::optional<Wait> RequestScheduler::wait_for_script(const Request& request, st
     note_visit();
   }
   if (command.routing == protocol::Routing::channel) {
+    if (channels_.needs_head(command)) {
+      if (request.bytes > kCopiedBytesMax) return execute(request, in_turn);  // [long-elements]
+      if (const auto ticket = in_turn ? std::nullopt : store_.line_up(request))
+        return in_line_at(request.slot, *ticket);
+    }
     run_on_channels(request);
     return request.source->after_try(request, true);
   }
@@ -277,19 +282,10 @@ std::optional<Wait> RequestScheduler::run_transaction(Request& request, bool in_
   return request.source->after_try(request, store_.execute(*parsed, request));
 }
 
-// A message has no record. When its number comes again, to the next head, routers leave out what they have had.
 void RequestScheduler::run_on_channels(const Request& request) {
   if (refuse_quarantined(request)) return;  // those of direct clients do not pass run()
   const Activity activity(request);
-  protocol::Published origin;
-  origin.sender = request.sender;
-  origin.slot = request.slot;
-  origin.number = request.number;
-  std::string reply;
-  protocol::ReplyWriter writer(reply, request.resp);
-  const Micros at = channels_.run(*request.command, request.args, origin, writer);
-  if (at <= view_.now.mono) return store_.committer.answer(request, 0, reply);
-  channels_.answer_at(at, request.slot, request.to, std::move(reply));
+  channels_.run(request);
 }
 
 size_t RequestScheduler::kill_scripts(std::span<const protocol::SlotRange> slots, bool functions) {

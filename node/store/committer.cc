@@ -38,10 +38,12 @@ void Committer::settle(const RequestContext& requested, Millis time, engine::Ops
       long_ops = take_long_ops(ops, record);
     record.joined = joined;
     const std::string_view changes = record.value.empty() ? record.ops : ops.slots()[0].bytes;
-    needs = append(record, changes, {requested.to.link, requested.client});
-    if (publishes || ops.noted(engine::Ops::kEvent)) send_messages(requested.slot, needs, changes);
+    const bool has_messages = publishes || ops.noted(engine::Ops::kEvent);
+    const Origin by{requested.to.link, requested.client};
+    needs = has_messages ? append_with_messages(record, changes, by) : append(record, changes, by);
     note_read(requested, key_hashes);
     if (record.request != 0 && needs > chains_.committed(requested.slot)) return;
+    if (has_messages) return reply_after_messages(requested.slot, needs, requested.to, text);
   } else if (requested.may_lose_number && !chains_.senders().has_room_for_read(requested.slot, text.size())) {
     return requested.to.receiver->undone(requested.slot, requested.to, std::nullopt);
   } else {
@@ -98,9 +100,11 @@ void Committer::settle_together(std::span<const Answered> answers, Millis time, 
   writer.client = 0;  // a client with NOLOOP has to hear of the changes of the others
   const std::string joined = encode_joined(answers.subspan(first + 1));
   settle(writer, time, ops, key_hashes, *answers[first].reply, &joined);
-  const Sequence decision = chains_.rests_on(writer.slot, {});
+  const Sequence decision = chains_.applied(writer.slot);
   for (const Answered& answer : answers) {
-    if (&answer != &answers[first]) reply_when(writer.slot, decision, answer.requested->to, *answer.reply);
+    if (&answer == &answers[first]) continue;
+    const auto shared = answer.reply->size() > kUnsharedBytesMax ? offer(std::exchange(*answer.reply, {})) : nullptr;
+    reply_after_messages(writer.slot, decision, answer.requested->to, shared ? *shared : *answer.reply);
   }
 }
 
@@ -120,23 +124,22 @@ Sequence Committer::append(const LocalRecord& record, std::string_view changes, 
 
 Sequence Committer::append(Slot slot, Millis now, std::string_view ops, std::span<const uint64_t> key_hashes) {
   const Millis time = chains_.execution_time(slot, now);
-  return append({.slot = slot, .time = time, .key_hashes = key_hashes, .reply = {}, .ops = ops}, ops, {});
+  LocalRecord record{.slot = slot, .time = time, .key_hashes = key_hashes, .reply = {}, .ops = ops};
+  return append_with_messages(record, ops, {});
 }
 
 void Committer::append_removals(const engine::Ops& ops, Millis now, KeyspaceEvent event) {
-  for (const engine::Ops::OfSlot& of : ops.slots()) {
-    tell_removals(of.slot, append(of.slot, now, of.bytes, keys_of(of.bytes)), of.bytes, event);
-  }
-}
-
-void Committer::tell_removals(Slot slot, Sequence record, std::string_view ops, KeyspaceEvent event) {
   const uint32_t wanted = audience_ == nullptr ? 0 : audience_->events();
-  if (wanted == 0) return;
-  engine::for_each_removal_event(ops, event, [&](const engine::KeyEvent& removal) {
-    engine::tell_event(wanted, removal, [&](std::string_view channel, std::string_view message) {
-      send_message(slot, record, {.channel = channel, .message = message});
-    });
-  });
+  for (const engine::Ops::OfSlot& of : ops.slots()) {
+    RecordMessages messages = messages_in(of.slot, {});
+    const auto add = [&](std::string_view channel, std::string_view text) { messages.add({{}, channel, text}); };
+    if (wanted != 0)
+      engine::for_each_removal_event(of.bytes, event, [&](const auto& one) { engine::tell_event(wanted, one, add); });
+    const std::vector<uint64_t> keys = keys_of(of.bytes);
+    const Millis time = chains_.execution_time(of.slot, now);
+    LocalRecord record{.slot = of.slot, .time = time, .key_hashes = keys, .reply = {}, .ops = of.bytes};
+    append_with(std::move(messages), record, of.bytes, {});
+  }
 }
 
 // None: the whole slot.
@@ -185,7 +188,7 @@ SlotDeduplication::Verdict Committer::answer_retry(Slot slot, Incarnation sender
                                                    SlotDeduplication::Sent sent, const Destination& to) {
   const SlotDeduplication::Found found = chains_.senders().find(slot, sender, number, sent);
   if (found.verdict == SlotDeduplication::Verdict::known) {
-    send_when(slot, found.answer->sequence, to, SharedBytes(found.answer->text()));
+    reply_after_messages(slot, found.answer->sequence, to, SharedBytes(found.answer->text()));
   }
   return found.verdict;
 }
@@ -218,23 +221,61 @@ void Committer::reply_over(std::vector<protocol::SlotRange> slots, protocol::Slo
   outbox_.hold_all(needs, std::move(slots), to, reply);
 }
 
-[[gnu::noinline]] void Committer::send_messages(Slot slot, Sequence record, std::string_view ops) {
-  engine::for_each_op(ops, [&](const engine::Op& op, std::string_view) {
-    const engine::OpCode code = engine::effective_code(op);
-    if (!engine::is_message(code)) return;
-    protocol::Published message;
-    if (code == engine::OpCode::publish_sharded) message.kind = protocol::ChannelKind::shard;
-    message.channel = op.key;
-    message.message = op.code == engine::OpCode::staged ? database_->unstaged() : op.payload;
-    send_message(slot, record, message);
-  });
+void Committer::publish(const RequestContext& requested, std::span<protocol::SlotMessage> messages,
+                        std::string_view reply) {
+  static constexpr uint64_t kNoKey[] = {0};  // a record without any key would hold up all reads of its slot
+  RecordMessages addressed = messages_in(requested.slot, {});
+  for (protocol::SlotMessage& message : messages) addressed.add(std::move(message));
+  LocalRecord record;
+  record.slot = requested.slot;
+  record.time = chains_.execution_time(requested.slot, requested.now);
+  record.key_hashes = kNoKey;
+  if (requested.number != 0) {
+    record.sender = requested.sender;
+    record.number = requested.number;
+    record.answered_below = requested.answered_below;
+    record.reply = reply;
+  }
+  const Sequence sequence = append_with(std::move(addressed), record, {}, {});
+  if (requested.to.receiver != nullptr) reply_after_messages(requested.slot, sequence, requested.to, reply);
 }
 
-void Committer::send_message(Slot slot, Sequence record, protocol::Published message) {
-  if (audience_->listeners(message.channel, message.kind == protocol::ChannelKind::shard) == 0) return;
-  message.slot = slot;
-  std::string encoded = encode(message);
-  reply_when(slot, record, {.receiver = observer_, .is_message = true}, encoded);
+RecordMessages Committer::messages_in(Slot slot, std::string_view ops) const {
+  RecordMessages messages(carrier_, slot, {chains_.epoch(slot), chains_.applied(slot) + 1});
+  messages.add_ops(ops, database_->unstaged());
+  return messages;
+}
+
+[[gnu::noinline]] Sequence Committer::append_with_messages(LocalRecord& record, std::string_view changes, Origin by) {
+  return append_with(messages_in(record.slot, changes), record, changes, by);
+}
+
+Sequence Committer::append_with(RecordMessages messages, LocalRecord& record, std::string_view changes, Origin by) {
+  const std::string kept = messages.take_kept();
+  if (!kept.empty()) {
+    record.request = 0;
+    record.messages = &kept;
+    const bool is_whole = chains_.mailboxes().keep(record.slot, kept, changes, database_->unstaged());
+    ASSERT(is_whole, "the ids of a slot's messages ascend");
+  }
+  const Sequence sequence = append(record, changes, by);
+  record.messages = nullptr;
+  if (!kept.empty()) carry_when(record.slot, sequence, {.is_message = true}, {});
+  for (std::string& message : messages.take_unkept())
+    reply_when(record.slot, sequence, {.receiver = observer_, .is_message = true}, message);
+  return sequence;
+}
+
+[[gnu::noinline]] void Committer::reply_after_messages(Slot slot, Sequence record, const Destination& to,
+                                                       std::string_view reply) {
+  const bool may_have_messages = carrier_ != nullptr && record != 0 && !chains_.mailboxes().empty();
+  may_have_messages ? carry_when(slot, record, to, reply) : send_when(slot, record, to, reply);
+}
+
+void Committer::carry_when(Slot slot, Sequence record, const Destination& to, std::string_view reply) {
+  if (record <= chains_.committed(slot)) return carrier_->committed(slot, record, to, reply);
+  outbox_.hold(slot, record, to, reply, carrier_);
+  chains_.want_commit(slot, record);
 }
 
 // What the client has read or was refused has to be known there before the reply, so the head sends that as well.

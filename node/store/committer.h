@@ -19,7 +19,8 @@ class Committer {
             const ClusterVersion& version)
       : database_(database), chains_(chains), watches_(watches), blocking_(blocking), version_(version) {}
   // `audience` counts the listeners of channels. `observer` is notified of reads, changes and messages. Not owned.
-  void use_listeners(engine::Audience& audience, KeyObserver& observer) {
+  void use_listeners(engine::Audience& audience, KeyObserver& observer, MessageCarrier& carrier) {
+    carrier_ = &carrier;
     audience_ = &audience;
     observer_ = &observer;
   }
@@ -39,10 +40,13 @@ class Committer {
   };
   void settle_together(std::span<const Answered> answers, Millis time, engine::Ops& ops,
                        std::span<const uint64_t> key_hashes);
-  // Makes a record that answers no request. No keys: the whole slot.
+  // Makes a record that answers no request. No keys: the whole slot. REQUIRES: the ops were applied last.
   Sequence append(Slot slot, Millis now, std::string_view ops, std::span<const uint64_t> key_hashes);
   // The same for ops that drop keys which have expired or are evicted. Listeners hear of the event.
   void append_removals(const engine::Ops& ops, Millis now, KeyspaceEvent event);
+  // Makes a record of messages alone, and answers the request if that has a receiver [messages-kept]. REQUIRES:
+  // MessageCarrier::keeps_messages().
+  void publish(const RequestContext& requested, std::span<protocol::SlotMessage> messages, std::string_view reply);
   [[nodiscard]] std::vector<uint64_t> keys_of(std::string_view ops) const;
 
   // ---- replies and messages
@@ -64,8 +68,6 @@ class Committer {
   // Sends a reply that covers `slots`, when the present records of those that were looked at are committed.
   void reply_over(std::vector<protocol::SlotRange> slots, protocol::SlotRange looked_at, const Destination& to,
                   const std::string& reply);
-  // Sends the messages among the ops when that record is committed. REQUIRES: the ops were applied last.
-  void send_messages(Slot slot, Sequence record, std::string_view ops);
   // Tells the sender what a script has read and called, as far as it wants to know. Call it before the answer.
   void tell_calls(RequestContext& requested, const ScriptCalls& script, const protocol::Placement& placement);
   [[nodiscard]] Outbox& outbox() { return outbox_; }
@@ -79,8 +81,14 @@ class Committer {
   Sequence append(const LocalRecord& record, std::string_view changes, Origin by);
   void note_answer(const RequestContext& requested, Sequence needs, std::string_view reply);  // it changed nothing
   void note_read(const RequestContext& requested, std::span<const uint64_t> key_hashes);
-  void send_message(Slot slot, Sequence record, protocol::Published message);
-  void tell_removals(Slot slot, Sequence record, std::string_view ops, KeyspaceEvent event);
+  // The messages of the slot's next record, to begin with those among these ops.
+  [[nodiscard]] RecordMessages messages_in(Slot slot, std::string_view ops) const;
+  // Like append(). If the record keeps messages, it clears `record.request`, because the head has to answer.
+  Sequence append_with(RecordMessages messages, LocalRecord& record, std::string_view changes, Origin by);
+  Sequence append_with_messages(LocalRecord& record, std::string_view changes, Origin by);
+  // Like send_when(), for a record that may have messages [reply-follows-message].
+  void reply_after_messages(Slot slot, Sequence record, const Destination& to, std::string_view reply);
+  void carry_when(Slot slot, Sequence record, const Destination& to, std::string_view reply);
 
   DatabaseRef database_;
   Chains& chains_;
@@ -89,6 +97,7 @@ class Committer {
   const ClusterVersion& version_;
   engine::Audience* audience_ = nullptr;
   KeyObserver* observer_ = nullptr;
+  MessageCarrier* carrier_ = nullptr;
   Outbox outbox_;
 };
 

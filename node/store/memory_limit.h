@@ -34,10 +34,10 @@ class MemoryLimit {
   [[nodiscard]] const EvictionScope& scope() const { return scope_; }
   [[nodiscard]] uint64_t kept_bytes() const;  // without compression
 
-  // The database, deduplication tables, records that are kept, and held replies.
+  // The database, deduplication tables, records and messages that are kept, and held replies.
   [[nodiscard]] uint64_t used_bytes() const {
     return (database_ ? database_->memory_bytes() : 0) + chains_.remembered_bytes() + chains_.uncommitted_bytes() +
-           committer_.outbox().bytes();
+           committer_.outbox().bytes() + chains_.mailboxes().bytes();
   }
   // The same without what is in flight or about to be freed. This counts under an evicting policy.
   [[nodiscard]] uint64_t level() const {

@@ -33,8 +33,8 @@ void Outbox::forget_client(const Destination& to) {
   if (is_client(to)) clients_.erase(Age{to.came_at, to.ticket.client, to.ticket.position});
 }
 
-void Outbox::hold(Slot slot, Sequence needs, const Destination& to, std::string_view reply) {
-  note_client(to, {slot, insert(slot, needs, Held{0, to, SharedBytes(reply)}), 0});
+void Outbox::hold(Slot slot, Sequence needs, const Destination& to, std::string_view reply, MessageCarrier* carrier) {
+  note_client(to, {slot, insert(slot, needs, Held{0, to, SharedBytes(reply), carrier, needs}), 0});
 }
 
 void Outbox::hold_all(std::span<const std::pair<Slot, Sequence>> needs, std::vector<protocol::SlotRange> slots,
@@ -66,7 +66,9 @@ void Outbox::dropped(Slot slot, bool outlived) {
 [[gnu::noinline]] void Outbox::settle(Slot slot, const Held& held, bool survived) {
   if (held.group != 0) return settle_in_group(held.group, slot, survived);
   forget_client(held.to);
-  if (survived) {
+  if (survived && held.carrier != nullptr) {
+    held.carrier->committed(slot, held.needs, held.to, held.reply);
+  } else if (survived) {
     held.to.receiver->release(slot, held.to, held.reply);
   } else if (!held.to.is_message) {
     held.to.receiver->unsettled(slot, held.to);

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "base/shared_bytes.h"
-#include "node/execution/execution.h"
+#include "node/store/record_messages.h"
 #include "protocol/wire/messages.h"
 
 namespace chainring::node {
@@ -23,8 +23,9 @@ class Outbox {
  public:
   Outbox() : slots_(kSlotCount) {}
 
-  // Holds the reply until `needs` of the slot is committed.
-  void hold(Slot slot, Sequence needs, const Destination& to, std::string_view reply);
+  // Holds the reply until `needs` of the slot is committed. If there is a `carrier`, that gets it then.
+  void hold(Slot slot, Sequence needs, const Destination& to, std::string_view reply,
+            MessageCarrier* carrier = nullptr);
   // Holds one reply over `slots` until each sequence that it needs is committed. REQUIRES: needs is not empty, and
   // names each slot once.
   void hold_all(std::span<const std::pair<Slot, Sequence>> needs, std::vector<protocol::SlotRange> slots,
@@ -47,6 +48,8 @@ class Outbox {
     uint64_t group = 0;  // the group made by hold_all(); 0 for none
     Destination to;
     SharedBytes reply;
+    MessageCarrier* carrier = nullptr;
+    Sequence needs = 0;
   };
   // Sorted by the record that a reply needs, then by arrival. It is a tree because a reply that needs an old record may
   // come after many replies that need newer ones.

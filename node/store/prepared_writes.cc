@@ -54,9 +54,7 @@ std::vector<uint64_t> PreparedWrites::changed_keys(std::string_view ops) {
 
 Sequence PreparedWrites::change(Slot slot, Millis now, std::string_view ops) {
   apply_own(slot, ops);
-  const Sequence sequence = committer_.append(slot, now, ops, changed_keys(ops));
-  committer_.send_messages(slot, sequence, ops);
-  return sequence;
+  return committer_.append(slot, now, ops, changed_keys(ops));
 }
 
 void PreparedWrites::decide(const Decision& decision, Millis now, std::string_view ops,

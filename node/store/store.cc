@@ -200,8 +200,8 @@ void Store::look_ahead_at_elements(std::span<const session::ParsedRequest> reque
 
 Store::KeysAt Store::find_keys(const protocol::CommandSpec& command, std::span<const std::string_view> args,
                                Slot slot) {
-  if (protocol::publishes(command)) return KeysAt::here;  // a channel is no key
   key_positions_.clear();
+  if (protocol::publishes(command)) return KeysAt::here;  // a channel is no key
   protocol::key_positions(command, args, key_positions_);
   Slot first = slot;
   for (const size_t position : key_positions_) {
@@ -274,6 +274,11 @@ std::optional<uint64_t> Store::line_up(const Execution& execution) {
   key_hashes_.clear();
   if (find_keys(*execution.command, execution.args, execution.slot) != KeysAt::here) return std::nullopt;
   if (touches_unknown_keys(*execution.command)) key_hashes_.clear();
+  if (protocol::publishes(*execution.command) && execution.bytes <= kCopiedBytesMax) {
+    // A longer message locks its slot while it is staged, and this one must not pass it [channel-order].
+    key_hashes_.push_back(database_->hash_of(execution.args[1]));
+    return line_up(execution, Use::read);
+  }
   if (protocol::runs_script(*execution.command)) {
     const std::span<const uint64_t> met = locks_.met(execution.slot);
     key_hashes_.insert(key_hashes_.end(), met.begin(), met.end());

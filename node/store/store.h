@@ -120,6 +120,7 @@ class Store final : private ChainObserver {
   Status apply(Slot slot, std::string_view ops) override;
   void look_ahead(std::span<const engine::KeyPlace> keys) const override { database_->look_ahead(keys); }
 
+  [[nodiscard]] std::string_view unstaged() const override { return database_->unstaged(); }
   void committed(Slot slot, Sequence sequence) override { committer.outbox().committed(slot, sequence); }
   void dropped(Slot slot, bool outlived) override;
   void left(Slot slot, bool outlived) override;

@@ -87,7 +87,11 @@ void LeaderLink::subscribe(Micros now) {
     if (dispatcher_.waits_for(*lane)) message.silent_members.push_back(lane->member());
   }
   links_.for_each_node([&](const Lane& lane) {
-    if (!lane.open()) message.unlinked_members.push_back(lane.member());
+    const auto serves = [&](const protocol::TableRange& range) {
+      return ring::contains(range.chain, lane.member()) || ring::contains(range.next_chain, lane.member());
+    };
+    if (!lane.open() && std::ranges::any_of(table_.message().ranges, serves))
+      message.unlinked_members.push_back(lane.member());
   });
   if (now >= report_times_at_) report_times(message, now);
   links_.tell_leader(protocol::FrameType::subscribe, message);

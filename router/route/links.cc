@@ -15,6 +15,7 @@ std::set<MemberId> members_in_chains(const ring::Table& table) {
   for (const protocol::TableRange& range : table.message().ranges) {
     members.insert(range.chain.begin(), range.chain.end());
     members.insert(range.next_chain.begin(), range.next_chain.end());
+    members.insert(range.goal.begin(), range.goal.end());  // they must know the listeners in time [gap-closes]
   }
   return members;
 }

@@ -48,7 +48,7 @@ class Links final : public session::Lanes {
   [[nodiscard]] const Transport& transport() const { return transport_; }
 
   // Dials members that are new in the chains, and closes links to members that are in no chain. Members of intended
-  // chains count too: they may become heads in a moment.
+  // chains and learners count too: they may become heads in a moment.
   // A member that is gone for good is disconnected as well, even when a chain that stands still names it. A later
   // incarnation at its address takes each link for the only one from this router, and would close the earlier one.
   void apply_table(const ring::Table& table, Micros now);

@@ -8,11 +8,7 @@
 namespace chainring::router {
 
 void Channels::on_frame(Lane& lane, const protocol::Frame& frame, Micros now) {
-  if (frame.type == protocol::FrameType::listeners_known) {
-    if (const auto known = frame.read<protocol::ListenersKnown>()) {
-      listener_links_.known(lane.conn(), known->version);
-    }
-  } else if (frame.type == protocol::FrameType::invalidated) {
+  if (frame.type == protocol::FrameType::invalidated) {
     auto invalidated = frame.read<protocol::Invalidated>();
     if (!invalidated) return;
     for (protocol::Invalidated::Key& changed : invalidated->keys) {
@@ -27,9 +23,8 @@ void Channels::on_frame(Lane& lane, const protocol::Frame& frame, Micros now) {
     const InFlight* const item = lane.find(ran->request);
     const bool waits = item != nullptr && item->kind == InFlight::Kind::request;
     clients_.script_ran(waits ? static_cast<const Outstanding*>(item)->to.ticket : session::Ticket(), *ran);
-  } else if (const auto published = frame.read<protocol::Published>()) {
+  } else if (const auto published = listener_links_.on_frame(lane.conn(), frame)) {
     if (published->leased && published->sender == self_) take_lease(*published, now);
-    clients_.subscriptions().deliver(*published);
   }
 }
 
@@ -84,9 +79,11 @@ void Channels::announce_listeners(Micros now) {
     listener_links_.change(*changes, now);
   }
   if (!listener_links_.in_use()) return;
-  std::vector<ConnId> open;
-  for (const Lane* const lane : links_.open_node_lanes()) open.push_back(lane->conn());
-  listener_links_.update(open, links_.node_count(), now);
+  const auto link_to = [this](MemberId member) {
+    const Lane* const lane = links_.member_lane(member);
+    return lane == nullptr ? kNoConn : lane->conn();
+  };
+  listener_links_.update(table_.message(), kNoMember, link_to, now);
 }
 
 }  // namespace chainring::router

@@ -24,7 +24,7 @@ class Channels {
         self_(self),
         listener_links_(clients.subscriptions(), transport) {}
 
-  // REQUIRES: its type is listeners_known, invalidated, script_ran or published.
+  // REQUIRES: its type is invalidated, script_ran, or one that session::ListenerLinks takes.
   void on_frame(Lane& lane, const protocol::Frame& frame, Micros now);
   // Answers a PUBLISH under a lease. Returns false when the channel's head has to.
   [[nodiscard]] bool publish_here(const session::ClientRequest& request, Micros now);

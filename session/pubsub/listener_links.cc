@@ -1,52 +1,208 @@
 #include "session/pubsub/listener_links.h"
 
 #include <algorithm>
-#include <string>
-
-#include "protocol/wire/frame.h"
 
 namespace chainring::session {
+namespace {
+
+constexpr std::string_view kUnknownToHead = "a node served slots without knowing of the subscriptions";
+constexpr std::string_view kNothingIsKept = "a node was lost before the upgrade of the cluster was finished";
+
+bool is_live_member(const protocol::TableMember& member) {
+  return member.state != protocol::MemberState::absent && member.state != protocol::MemberState::gone;
+}
+
+}  // namespace
+
+// ---- messages
+
+std::optional<protocol::Published> ListenerLinks::on_frame(ConnId link, const protocol::Frame& frame) {
+  using protocol::FrameType;
+  if (frame.type == FrameType::delivery) {
+    protocol::Delivery delivery;
+    std::string_view text;
+    if (!frame.split(delivery, text) || delivery.slot >= kSlotCount) return std::nullopt;
+    receive(delivery, text);
+    unconfirmed_[link].insert(delivery.slot);
+    return delivery.with_text(text);
+  }
+  if (frame.type == FrameType::published) {
+    const auto published = frame.read<protocol::Published>();
+    if (published) subscriptions_.deliver(*published);
+    return published;
+  }
+  if (frame.type == FrameType::listeners_known) {
+    if (const auto known = frame.read<protocol::ListenersKnown>()) on_known(link, known->version);
+  } else if (frame.type == FrameType::listeners_missed) {
+    const auto missed = frame.read<protocol::ListenersMissed>();
+    if (missed) subscriptions_.close(missed->version, settled_, kUnknownToHead);
+  } else if (frame.type == FrameType::delivered_wanted) {
+    const auto wanted = frame.read<protocol::DeliveredWanted>();
+    if (wanted) unconfirmed_[link].insert(wanted->slots.begin(), wanted->slots.end());
+  }
+  return std::nullopt;
+}
+
+// Each head begins with the first message that is not confirmed, so one id for each slot finds all duplicates.
+void ListenerLinks::receive(const protocol::Delivery& delivery, std::string_view text) {
+  if (delivery.head.id <= last_received(delivery.slot)) return;
+  received_.resize(kSlotCount);
+  received_[delivery.slot] = delivery.head.id;
+  if (delivery.head.content == protocol::MessageContent::lost) {
+    subscriptions_.close(0, delivery.to.version, "a node could not keep the messages for this process any longer");
+  } else if (delivery.head.content == protocol::MessageContent::text) {
+    subscriptions_.deliver_kept(delivery.with_text(text), delivery.to.version, delivery.to.is_overdue);
+  }
+  if (delivery.to.is_overdue) subscriptions_.close_mixed();
+}
+
+void ListenerLinks::send_confirmations() {
+  for (const auto& [link, slots] : std::exchange(unconfirmed_, {})) {
+    protocol::Delivered delivered;
+    for (const Slot slot : slots) {
+      if (slot < kSlotCount) delivered.slots.push_back({slot, last_received(slot)});
+    }
+    protocol::send_frame(transport_, link, protocol::FrameType::delivered, delivered);
+  }
+}
+
+// ---- what the nodes know
 
 void ListenerLinks::tell(ConnId link, const protocol::Listeners& told) {
-  protocol::send_frame(transport_, link, protocol::FrameType::listeners, told);
+  if (link != kNoConn) protocol::send_frame(transport_, link, protocol::FrameType::listeners, told);
 }
 
 void ListenerLinks::change(const protocol::Listeners& changes, Micros now, Micros known_here) {
   version_ = changes.version;
-  changed_at_ = now;
   if (known_here > now) known_here_.emplace_back(changes.version, known_here);
-  for (const auto& [link, known] : known_by_) tell(link, changes);
+  for (const auto& [id, node] : nodes_) tell(node.link, changes);
 }
 
-void ListenerLinks::update(std::span<const ConnId> open, size_t nodes, Micros now) {
-  std::erase_if(known_by_,
-                [open](const auto& link) { return std::find(open.begin(), open.end(), link.first) == open.end(); });
-  for (const ConnId link : open) {
-    if (known_by_.try_emplace(link, 0).second) tell(link, subscriptions_.all());
+// A node that keeps messages has said before whether it has missed anything.
+void ListenerLinks::on_known(ConnId link, uint64_t version) {
+  for (auto& [id, node] : nodes_) {
+    if (node.link != link) continue;
+    if (!nodes_keep_messages()) close_unknown_to(node);
+    node.known = std::max(node.known, version);
+    node.has_answered = true;
+    node.may_have_missed = node.is_given_up = false;
   }
-  settle(nodes, now);
 }
 
-void ListenerLinks::known(ConnId link, uint64_t version) {
-  const auto at = known_by_.find(link);
-  if (at != known_by_.end()) at->second = std::max(at->second, version);
+void ListenerLinks::update(const protocol::TableMessage& map, MemberId self,
+                           const std::function<ConnId(MemberId)>& link_to, Micros now) {
+  send_confirmations();
+  due_at_ = kNever;
+  if (map.version != map_version_) follow_map(map, self, now);
+  for (auto& [id, node] : nodes_) {
+    follow_link(node, link_to(id), now);
+    check_for_gap(node, now);
+  }
+  settle(now);
 }
 
-void ListenerLinks::settle(size_t nodes, Micros now) {
-  patient_until_ = kNever;
-  if (settled_ == version_) return;
-  while (!known_here_.empty() && known_here_.front().second <= now) known_here_.pop_front();
-  const bool all_linked = known_by_.size() >= nodes;
-  if (!all_linked && now < changed_at_ + kPatience) {
-    patient_until_ = changed_at_ + kPatience;
+// Two nodes may have two links. A later link gets a higher version, by which the node ignores late frames of the other.
+void ListenerLinks::follow_link(Node& node, ConnId link, Micros now) {
+  if (link == node.link) return;
+  if (link != kNoConn && node.link != kNoConn && transport_.output(node.link) != nullptr) return;
+  if (node.has_answered && node.has_headed && !nodes_keep_messages()) subscriptions_.close(0, settled_, kNothingIsKept);
+  node.has_answered = false;
+  node.link = kNoConn;
+  if (link == kNoConn) return;
+  if (std::exchange(node.was_told, true)) change(subscriptions_.next_version(), now);
+  node.link = link;
+  tell(link, subscriptions_.all());
+}
+
+void ListenerLinks::follow_map(const protocol::TableMessage& map, MemberId self, Micros now) {
+  check_for_loss(map);
+  map_version_ = map.version;
+  std::set<MemberId> listed, live, heads, in_chains;
+  for (const protocol::TableMember& member : map.members) {
+    if (member.id == self) continue;
+    listed.insert(member.id);
+    if (is_live_member(member)) live.insert(member.id);
+    nodes_.try_emplace(member.id, Node{.answered_at = now});
+  }
+  for (const std::vector<MemberId>& chain : chains_) {
+    heads.insert(chain.front());
+    in_chains.insert(chain.begin(), chain.end());
+  }
+  for (auto& [id, node] : nodes_) {
+    node.may_have_missed |= node.heads && node.known < settled_;
+    const bool was_live = std::exchange(node.is_live, live.contains(id));
+    node.is_in_chain = in_chains.contains(id);
+    if (!std::exchange(node.heads, node.is_live && heads.contains(id)) && node.heads) node.needed_at = now;
+    node.has_headed |= node.heads;
+    if (!was_live || node.is_live) continue;
+    close_unknown_to(node);
+    if (std::exchange(node.has_headed, false) && !nodes_keep_messages() && node.has_answered)
+      subscriptions_.close(0, settled_, kNothingIsKept);
+  }
+  std::erase_if(nodes_, [&](const auto& node) { return !listed.contains(node.first); });
+}
+
+// Messages are only in memory, so they are also lost when a slot comes back from a disk.
+void ListenerLinks::check_for_loss(const protocol::TableMessage& map) {
+  std::set<MemberId> running;
+  MemberId last_member = last_member_, new_members = 0;
+  for (const protocol::TableMember& member : map.members) {
+    if (member.state != protocol::MemberState::gone) running.insert(member.id);
+    if (member.id > last_member_ && is_live_member(member)) ++new_members;
+    last_member = std::max(last_member, member.id);
+  }
+  const auto is_lost = [&](const std::vector<MemberId>& chain) {
+    return std::ranges::none_of(chain, [&](MemberId id) { return running.contains(id); });
+  };
+  if (map_version_ != 0 && (map.last_loss > last_loss_ || std::ranges::any_of(chains_, is_lost)))
+    subscriptions_.close(0, settled_, "all nodes that held a slot have exited");
+  // A member may have come and gone in the maps that this process has not seen.
+  if (map_version_ != 0 && map.version > map_version_ + 1 && last_member > last_member_ + new_members)
+    subscriptions_.close(0, settled_, kUnknownToHead);
+  last_loss_ = map.last_loss;
+  last_member_ = last_member;
+  chains_.clear();
+  for (const protocol::TableRange& range : map.ranges) {
+    if (!is_lost(range.chain)) chains_.insert(range.chain);
+  }
+}
+
+void ListenerLinks::check_for_gap(Node& node, Micros now) {
+  if (node.has_answered) {
+    node.answered_at = node.needed_at = now;
     return;
   }
+  const Micros patience = kCutOffTimeouts * subscriptions_.request_timeout();
+  if (now >= node.answered_at + patience) node.known = 0;  // it is going to forget the listeners
+  node.may_have_missed |= node.heads && node.known < settled_;
+  if (!node.heads && !node.may_have_missed) return;
+  if (now >= node.needed_at + patience) {
+    subscriptions_.close(0, version_, "a node that serves slots has been unreachable for twice request-timeout-ms");
+    node.needed_at = now;
+    node.is_given_up = true;
+    node.may_have_missed = false;
+  }
+  due_at_ = std::min(due_at_, node.needed_at + patience);
+}
+
+void ListenerLinks::close_unknown_to(Node& node) {
+  if (std::exchange(node.may_have_missed, false)) subscriptions_.close(node.known, settled_, kUnknownToHead);
+}
+
+void ListenerLinks::settle(Micros now) {
+  if (settled_ == version_) return;
+  while (!known_here_.empty() && known_here_.front().second <= now) known_here_.pop_front();
   uint64_t known = version_;
   if (!known_here_.empty()) {
     known = known_here_.front().first - 1;
-    patient_until_ = known_here_.front().second;
+    due_at_ = std::min(due_at_, known_here_.front().second);
   }
-  for (const auto& [link, version] : known_by_) known = std::min(known, version);
+  for (const auto& [id, node] : nodes_) {
+    const bool is_needed = node.link != kNoConn || (node.heads && !node.is_given_up);
+    const bool may_return = node.is_live && node.is_in_chain && now < node.answered_at + kPatience;
+    if (is_needed || may_return) known = std::min(known, node.known);
+    if (!is_needed && may_return) due_at_ = std::min(due_at_, node.answered_at + kPatience);
+  }
   if (known <= settled_) return;
   settled_ = known;
   subscriptions_.known(known);

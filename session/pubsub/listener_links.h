@@ -1,17 +1,25 @@
-// Tells nodes which channels the clients of this process listen to, and confirms subscriptions when all know of them.
-//
-// A node whose link is down does not hold up a subscription for longer than kPatience: it may be gone for good.
+// The side of a process with subscribers towards the nodes. It tells them which channels its clients listen to, and
+// confirms a subscription when they know of it [subscribe-confirmed]. It takes each message once [messages-kept], and
+// closes the subscribers that may have missed one [gap-closes].
 //
 // Thread-safety: none; one owner. The Subscriptions and the Transport are not owned and outlive it.
 #pragma once
 
+#include <functional>
+
+#include "protocol/wire/delivery_messages.h"
+#include "protocol/wire/frame.h"
+#include "protocol/wire/messages.h"
 #include "session/pubsub/subscriptions.h"
 
 namespace chainring::session {
 
 class ListenerLinks {
  public:
+  // A node that heads no slot holds up subscriptions for so long after its link was last up.
   static constexpr Micros kPatience = 500 * kMicrosPerMilli;
+  // A head does so for this many times request-timeout-ms. Then the subscribers are closed.
+  static constexpr Micros kCutOffTimeouts = 2;
 
   ListenerLinks(Subscriptions& subscriptions, Transport& transport)
       : subscriptions_(subscriptions), transport_(transport) {}
@@ -20,24 +28,63 @@ class ListenerLinks {
   void change(const protocol::Listeners& changes, Micros now, Micros known_here = 0);
   // Whether there was any change. Before that, update() has nothing to do.
   [[nodiscard]] bool in_use() const { return version_ != 0; }
-  // Call it once in a turn, behind change(). `open`: the links to nodes that are up; `nodes`: how many there should be.
-  void update(std::span<const ConnId> open, size_t nodes, Micros now);
-  // The node at the other end knows of the listeners up to that version.
-  void known(ConnId link, uint64_t version);
-  [[nodiscard]] Micros next_tick() const { return patient_until_; }
+  // Call it once in a turn, after change() and on_frame(). `self` is kNoMember at a router. `link_to` returns kNoConn
+  // while the link to that member is down.
+  void update(const protocol::TableMessage& map, MemberId self, const std::function<ConnId(MemberId)>& link_to,
+              Micros now);
+  [[nodiscard]] Micros next_tick() const { return due_at_; }
+
+  // Takes listeners_known, listeners_missed, delivered_wanted, delivery and published. Returns the message in the
+  // frame, if it has one.
+  std::optional<protocol::Published> on_frame(ConnId link, const protocol::Frame& frame);
+  // REQUIRES for both: the slot is below kSlotCount.
+  void receive(const protocol::Delivery& delivery, std::string_view text);
+  [[nodiscard]] protocol::MessageId last_received(Slot slot) const {
+    return received_.empty() ? protocol::MessageId() : received_[slot];
+  }
 
  private:
+  struct Node {
+    ConnId link = kNoConn;
+    uint64_t known = 0;         // the version that it surely knows
+    bool was_told = false;      // on any link
+    bool has_answered = false;  // on this link
+    Micros answered_at = 0;     // the last update() at which that was so
+    Micros needed_at = 0;       // the same, or when it became a head, or when it was last given up
+    bool is_live = false;
+    bool is_in_chain = false;
+    bool heads = false;  // and is live
+    bool has_headed = false;
+    bool is_given_up = false;
+    bool may_have_missed = false;  // it was a head while it did not know of a confirmed subscription
+  };
+
   void tell(ConnId link, const protocol::Listeners& told);
-  void settle(size_t nodes, Micros now);
+  void on_known(ConnId link, uint64_t version);
+  void follow_link(Node& node, ConnId link, Micros now);
+  void follow_map(const protocol::TableMessage& map, MemberId self, Micros now);
+  void check_for_loss(const protocol::TableMessage& map);
+  void check_for_gap(Node& node, Micros now);
+  void close_unknown_to(Node& node);
+  void settle(Micros now);
+  void send_confirmations();
+  [[nodiscard]] bool nodes_keep_messages() const { return transport_.version().current() >= kDeliveryVersion; }
 
   Subscriptions& subscriptions_;
   Transport& transport_;
-  std::map<ConnId, uint64_t> known_by_;  // links that were told all, and up to which version their nodes know it
+  std::map<MemberId, Node> nodes_;
   uint64_t version_ = 0;
   uint64_t settled_ = 0;
-  Micros changed_at_ = 0;
   std::deque<std::pair<uint64_t, Micros>> known_here_;  // versions, and from when on they are in force here
-  Micros patient_until_ = kNever;
+  Micros due_at_ = kNever;
+  // As of the last cluster map.
+  TableVersion map_version_ = 0;
+  TableVersion last_loss_ = 0;
+  MemberId last_member_ = 0;
+  std::set<std::vector<MemberId>> chains_;  // those with a member that is not gone
+
+  std::vector<protocol::MessageId> received_;     // by slot; empty before the first message
+  std::map<ConnId, std::set<Slot>> unconfirmed_;  // in this turn
 };
 
 }  // namespace chainring::session

@@ -1,6 +1,7 @@
 #include "session/pubsub/subscriptions.h"
 
 #include "base/settings/keyspace_events.h"
+#include "protocol/slot.h"
 #include "session/client/connections.h"
 
 namespace chainring::session {
@@ -157,6 +158,19 @@ void Subscriptions::known(uint64_t version) {
   }
 }
 
+void Subscriptions::for_each_match(const protocol::Published& published, const auto& visit) {
+  if (published.kind != Kind::channel && published.kind != Kind::shard) return;
+  const std::string_view channel = published.channel;
+  auto& channels = listeners_[static_cast<size_t>(published.kind)];
+  const std::string_view event = published.kind == Kind::shard ? "smessage" : "message";
+  if (const auto at = channels.find(channel); at != channels.end())
+    visit(at->second, {event, channel, published.message});
+  if (published.kind != Kind::channel) return;
+  for (auto& [pattern, listened] : listeners_[static_cast<size_t>(Kind::pattern)]) {
+    if (listened.glob->matches(channel)) visit(listened, {"pmessage", pattern, channel, published.message});
+  }
+}
+
 int64_t Subscriptions::deliver(const protocol::Published& published) {
   const bool numbered = published.number != 0;
   uint64_t* const last = numbered ? &last_published_[{published.sender, published.slot}] : nullptr;
@@ -165,16 +179,53 @@ int64_t Subscriptions::deliver(const protocol::Published& published) {
   if (numbered) *last = std::max(*last, published.number);
   if (last_published_.size() > kPublishersMax) last_published_.clear();
 
-  const std::string_view channel = published.channel;
-  const auto& channels = listeners_[static_cast<size_t>(published.kind)];
-  const auto at = channels.find(channel);
-  const std::string_view event = published.kind == Kind::shard ? "smessage" : "message";
-  int64_t reached = at == channels.end() ? 0 : send(at->second, {event, channel, published.message});
-  if (published.kind != Kind::channel) return reached;
-  for (auto& [pattern, listened] : listeners_[static_cast<size_t>(Kind::pattern)]) {
-    if (listened.glob->matches(channel)) reached += send(listened, {"pmessage", pattern, channel, published.message});
-  }
+  int64_t reached = 0;
+  for_each_match(published, [&](const Listened& listened, std::initializer_list<std::string_view> parts) {
+    reached += send(listened, parts);
+  });
   return reached;
+}
+
+void Subscriptions::deliver_kept(const protocol::Published& published, uint64_t version, bool is_overdue) {
+  // A PUBLISH that left no record at the older cluster version may have run again.
+  const auto last = last_published_.find({published.sender, published.slot});
+  if (last != last_published_.end() && published.number <= last->second) return;
+  const bool is_foreign =
+      !published.channel.starts_with("__keyspace@") && protocol::slot_of(published.channel) != published.slot;
+  for_each_match(published, [&](Listened& listened, std::initializer_list<std::string_view> parts) {
+    listened.has_several_slots |= listened.last_slot.value_or(published.slot) != published.slot;
+    listened.has_foreign_slot |= is_foreign;
+    listened.last_slot = published.slot;
+    may_have_mixed_ |= listened.is_mixed();
+    if (!is_overdue || !listened.is_mixed()) send(listened, parts, version);
+  });
+}
+
+void Subscriptions::close_if(const auto& is_concerned, std::string_view why) {
+  size_t closed = 0;
+  for (const Kind kind : {Kind::channel, Kind::pattern, Kind::shard}) {
+    for (const auto& [name, listened] : listeners_[static_cast<size_t>(kind)]) {
+      for (const auto& [id, since] : listened.clients) {
+        Client* const client = is_concerned(listened, since) ? connections_.find_alive(id) : nullptr;
+        if (client == nullptr) continue;
+        connections_.kill(*client);
+        ++closed;
+      }
+    }
+  }
+  if (closed > 0) env_.log.warning(concat("closed ", closed, " subscribers that may have missed messages: ", why));
+}
+
+void Subscriptions::close(uint64_t above, uint64_t through, std::string_view why) {
+  if (std::max(above, closed_through_) >= through) return;  // each slot may report the same loss
+  if (above == 0) closed_through_ = std::min(through, version_);
+  close_if([&](const Listened&, uint64_t since) { return since > above && since <= through; }, why);
+}
+
+void Subscriptions::close_mixed() {
+  if (!std::exchange(may_have_mixed_, false)) return;
+  close_if([](const Listened& listened, uint64_t) { return listened.is_mixed(); },
+           "this process was too slow to keep the messages from several slots in order");
 }
 
 void Subscriptions::deliver_to(ClientId client, std::string_view channel, std::span<const std::string> messages,
@@ -193,13 +244,14 @@ void Subscriptions::deliver_to(ClientId client, std::string_view channel, std::s
   }
 }
 
-int64_t Subscriptions::send(const Listened& listened, std::initializer_list<std::string_view> parts) {
+int64_t Subscriptions::send(const Listened& listened, std::initializer_list<std::string_view> parts, uint64_t version) {
   std::array<std::string, 2> texts;  // in both versions of RESP
   // The last part is the message. All clients share a long one, so it is not part of the texts.
   const std::string_view last = *std::prev(parts.end());
   const bool is_long = last.size() > kCopiedBytesMax;
   const SharedBytes shared(is_long ? last : std::string_view());
   for (const auto& [id, since] : listened.clients) {
+    if (since > version) continue;
     const RespVersion resp = connections_.find(id)->options.resp;  // a client is forgotten here before it goes
     std::string& text = texts[resp == RespVersion::resp3 ? 1 : 0];
     if (text.empty()) {

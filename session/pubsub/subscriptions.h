@@ -46,18 +46,35 @@ class Subscriptions {
 
   // What has changed since the last call; nullopt for nothing.
   [[nodiscard]] std::optional<protocol::Listeners> take_changes();
+  [[nodiscard]] protocol::Listeners next_version() { return {++version_, false, events_, {}}; }  // without a change
   [[nodiscard]] protocol::Listeners all() const;
   // All nodes know of the changes up to that version. Confirms the subscriptions [subscribe-confirmed].
   void known(uint64_t version);
   // Gives the message to the clients that listen. Returns how many subscriptions it has reached.
   int64_t deliver(const protocol::Published& published);
+  // The same for a message that its slot has kept, and for the subscriptions up to that version. If it `is_overdue`,
+  // mixed subscriptions do not get it, and the caller calls close_mixed().
+  void deliver_kept(const protocol::Published& published, uint64_t version, bool is_overdue);
   // Gives messages to one client alone, if it listens to the channel, or with `to_patterns` to a matching pattern.
   void deliver_to(ClientId client, std::string_view channel, std::span<const std::string> messages, bool to_patterns);
+
+  // Closes the clients with a subscription whose version is in (above, through], and logs the reason [gap-closes].
+  void close(uint64_t above, uint64_t through, std::string_view why);
+  // The same for *mixed* subscriptions. One of their channels may have had messages from several slots, which keep
+  // their order only while publishers wait for this process [reply-follows-message].
+  void close_mixed();
+  [[nodiscard]] Micros request_timeout() const {
+    return env_.settings.number(Setting::request_timeout_ms) * kMicrosPerMilli;
+  }
 
  private:
   struct Listened {
     std::map<ClientId, uint64_t> clients;  // and from which version on
     std::optional<protocol::Glob> glob;    // of a pattern
+    std::optional<Slot> last_slot = {};
+    bool has_several_slots = false;
+    bool has_foreign_slot = false;  // a message came from a slot that does not follow from its channel
+    [[nodiscard]] bool is_mixed() const { return has_several_slots && has_foreign_slot; }
   };
   // Answers to SUBSCRIBE that wait until the nodes know of this version.
   struct Unconfirmed {
@@ -69,7 +86,10 @@ class Subscriptions {
   void remove(Client& client, Kind kind, std::string_view name);
   void confirm(const Client& client, const protocol::CommandSpec& command, std::optional<std::string_view> name,
                protocol::ReplyWriter& reply) const;
-  int64_t send(const Listened& listened, std::initializer_list<std::string_view> parts);
+  int64_t send(const Listened& listened, std::initializer_list<std::string_view> parts, uint64_t version = UINT64_MAX);
+  // Calls visit(listened, parts) for the channel and for the patterns that match it.
+  void for_each_match(const protocol::Published& published, const auto& visit);
+  void close_if(const auto& is_concerned, std::string_view why);
   void push_behind_confirmation(ClientId client, std::string_view text);
 
   const Environment env_;
@@ -81,6 +101,8 @@ class Subscriptions {
   uint32_t events_ = 0;      // the same, of KeyspaceEvent
   uint64_t version_ = 0;
   uint64_t known_ = 0;
+  uint64_t closed_through_ = 0;  // no subscription up to this version is left
+  bool may_have_mixed_ = false;
   std::deque<Unconfirmed> unconfirmed_;
   // The last number that was delivered, by sender and slot, so that no message comes twice.
   static constexpr size_t kPublishersMax = 65'536;

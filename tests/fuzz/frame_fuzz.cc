@@ -1,7 +1,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "protocol/wire/chain_messages.h"
-#include "protocol/wire/channel_messages.h"
+#include "protocol/wire/delivery_messages.h"
 #include "protocol/wire/flow_messages.h"
 #include "protocol/wire/frame.h"
 #include "protocol/wire/lock_messages.h"
@@ -162,10 +162,14 @@ void check_payload(protocol::FrameType type, std::string_view payload) {
     case listeners_known:
       return check_message<protocol::ListenersKnown>(payload);
     case delivery:
+      check_message<protocol::SlotMessage>(payload);
+      return check_message<protocol::Delivery>(payload);
     case delivered_wanted:
+      return check_message<protocol::DeliveredWanted>(payload);
     case delivered:
+      return check_message<protocol::Delivered>(payload);
     case listeners_missed:
-      return;
+      return check_message<protocol::ListenersMissed>(payload);
     case published:
       return check_message<protocol::Published>(payload);
     case invalidated:

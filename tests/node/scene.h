@@ -216,6 +216,15 @@ class Scene {
     }
     return found;
   }
+  // Confirms a `delivery` frame that has come by the link. The result has views of the frame.
+  protocol::Published confirm(ConnId conn, const Frame& frame) {
+    protocol::Delivery delivery;
+    std::string_view text;
+    REQUIRE(frame.type == protocol::FrameType::delivery);
+    REQUIRE(protocol::split_payload(frame.payload, delivery, text));
+    send(conn, protocol::FrameType::delivered, protocol::Delivered{{{delivery.slot, delivery.head.id}}});
+    return delivery.with_text(text);
+  }
   // "id status epoch body" of each reply.
   std::vector<std::string> replies(ConnId conn) {
     std::vector<std::string> said;

@@ -23,7 +23,7 @@
 // [crash-kept] [log-passes] [logged-before-joining] [log-of-the-chain] [log-behind] [log-lengths] [one-cut]
 // [memory-before-disk] [logs-together]
 // [ok-means-everywhere] [clients-follow] [requests-state-revision] [admin-needs-contact] [users-before-service]
-// [ready-with-copies] [stop-in-time]
+// [ready-with-copies] [stop-in-time] [messages-arrive]
 
 #include <algorithm>
 #include <cmath>

@@ -62,7 +62,8 @@ struct Source {
   LongSlot content;
   std::vector<SlotState> slots{kSlotCount};
   Backlog backlog{slots};
-  CopySource source{content, backlog};
+  Mailboxes mailboxes;
+  CopySource source{content, backlog, mailboxes};
   std::string piece;
   size_t bytes = 0;
 };
@@ -84,7 +85,8 @@ TEST_CASE("CopySource.has_work: also when what is left comes behind a slot that 
   ShortSlot content;
   const std::vector<SlotState> slots(kSlotCount);
   const Backlog backlog(slots);
-  CopySource source(content, backlog);
+  const Mailboxes mailboxes;
+  CopySource source(content, backlog, mailboxes);
   const MemberId learners[] = {kLearner};
   for (const Slot slot : {Slot{5}, Slot{6}}) {
     source.set_learners(slot, 1, learners);

@@ -145,8 +145,8 @@ TEST_CASE_METHOD(Forwarding, "LeaderRequests: the messages in the leader's reply
   reply(1, Status::done, protocol::with_messages({{false, "free", "a"}}, ":1\r\n"));
   const std::vector<Frame> told = scene.frames(router);
   REQUIRE(told.size() == 1);
-  REQUIRE(told[0].type == protocol::FrameType::published);
-  CHECK(decode<protocol::Published>(told[0].payload).value().message == "a");
+  CHECK(read(script).empty());
+  CHECK(scene.confirm(router, told[0]).message == "a");
   CHECK(read(script) == ":1\r\n");
 }
 

@@ -131,21 +131,22 @@ TEST_CASE("Node: a long message leaves in pieces, and only frames of other slots
              protocol::Listeners{1, true, 0, {{protocol::ChannelKind::pattern, "*", 1}}});
   const std::string message = long_element();
   scene.ask(router, 1, {"PUBLISH", "a", message}, 1);
-  CHECK(scene.net.unsent(router) < 2 * peer::kPieceBytes);
   scene.ask(router, 2, {"PUBLISH", "a", "behind"}, 2);
   scene.ask(router, 3, {"PUBLISH", "b", "passes"}, 3);
+  scene.settle();
+  CHECK(scene.net.unsent(router) < 2 * peer::kPieceBytes);
   std::vector<std::string> order;
   for (const Frame& frame : scene.whole_frames(router)) {
     protocol::Reply reply;
     std::string_view body;
-    if (frame.type == protocol::FrameType::published) {
-      const std::string_view text = decode<protocol::Published>(frame.payload).value().message;
+    if (frame.type == protocol::FrameType::delivery) {
+      const std::string_view text = scene.confirm(router, frame).message;
       order.emplace_back(text == message ? "long" : text.substr(0, 10));
     } else if (frame.type == protocol::FrameType::reply && protocol::split_payload(frame.payload, reply, body)) {
       order.push_back(concat(reply.id));
     }
   }
-  CHECK(order == std::vector<std::string>{"passes", "3", "long", "1", "behind", "2"});
+  CHECK(order == std::vector<std::string>{"passes", "3", "1", "long", "behind", "2"});
 }
 
 TEST_CASE("Store: a long message of a script is staged, and reaches its listener whole", "[long-elements]") {
@@ -164,8 +165,8 @@ TEST_CASE("Store: a long message of a script is staged, and reaches its listener
   while (head.acknowledge()) continue;
   size_t heard = 0;
   for (const Frame& frame : head.scene.whole_frames(listener)) {
-    if (frame.type != protocol::FrameType::published) continue;
-    CHECK((decode<protocol::Published>(frame.payload).value().message == message));
+    if (frame.type != protocol::FrameType::delivery) continue;
+    CHECK((head.scene.confirm(listener, frame).message == message));
     ++heard;
   }
   CHECK(heard == 1);

@@ -7,7 +7,7 @@
 
 #include "base/text.h"
 #include "protocol/wire/chain_messages.h"
-#include "protocol/wire/channel_messages.h"
+#include "protocol/wire/delivery_messages.h"
 #include "protocol/wire/flow_messages.h"
 #include "protocol/wire/frame.h"
 #include "protocol/wire/joint_read.h"
@@ -102,6 +102,11 @@ void for_each_message(Visit visit, WireVersion version = kWireVersion) {
   if (version < kDeliveryVersion) return;
   visit("TraceQuery", FrameType::trace_query, TraceQuery{});
   visit("TraceAnswer", FrameType::trace_answer, TraceAnswer{});
+  visit("SlotMessage", FrameType::records, SlotMessage{});
+  visit("Delivery", FrameType::delivery, Delivery{});
+  visit("DeliveredWanted", FrameType::delivered_wanted, DeliveredWanted{});
+  visit("Delivered", FrameType::delivered, Delivered{});
+  visit("ListenersMissed", FrameType::listeners_missed, ListenersMissed{});
 }
 
 inline std::string hex(std::string_view bytes) {

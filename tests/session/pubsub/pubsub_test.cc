@@ -117,10 +117,10 @@ TEST_CASE("ListenerLinks: listeners are known when nobody here has to wait for a
   const auto changes = rig.clients.subscriptions().take_changes();
   REQUIRE(changes);
   links.change(*changes, 1000, 1500);
-  links.update({}, 0, 1000);
+  links.update({}, kNoMember, {}, 1000);
   CHECK(rig.transport.take_output(client).empty());
   CHECK(links.next_tick() == 1500);
-  links.update({}, 0, 1500);
+  links.update({}, kNoMember, {}, 1500);
   CHECK_FALSE(rig.transport.take_output(client).empty());
 }
 

@@ -97,6 +97,16 @@ struct Notebook {
   LockHistory locks;              // waiting_client.h
   QueueHistory queues;            // queue_client.h
   bool last_write_begun = false;  // the last one that is told to listening clients
+  // What listening clients have published, and their writes, which cause events.
+  struct Publication {
+    std::string channel;
+    bool is_event = false;
+    bool may_follow_reply = false;  // a participant of a transaction sends its events after the decision
+    Micros called = 0, acknowledged = kNever;
+  };
+  std::map<uint64_t, Publication> publications;  // by the number of the call
+  bool subscribers_stay = false;                 // a router must not close one, although other calls may fail
+  bool mixes_messages = true;                    // the cluster version keeps a channel in order across slots
   std::vector<SlotLoss> lost_slots;
   std::vector<Loss> lost_locks;
   std::vector<std::string> complaints;  // replies that no client should ever see

@@ -2,6 +2,7 @@
 // it reads (CLIENT TRACKING). What it must see:
 //
 // - each message once at most, and those of one publisher in their order [channel-order];
+// - every acknowledged message and event since its subscription, unless it is closed [messages-arrive];
 // - at the end, when nobody writes: a message, and the event of a change, at every client that listens
 // [subscribe-confirmed];
 // - whatever it has cached then is what the cluster holds [invalidation-order, invalidate-once].
@@ -11,6 +12,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "tests/sim/clients/router_client.h"
@@ -32,6 +34,9 @@ class ListeningClient final : public RouterClient {
   void take_reply(const protocol::ReplyValue& reply) override;
   void take_push(const protocol::ReplyValue& push) override;
   void publish(const std::string& channel, const std::string& number);
+  void publish_with_write(const std::string& number);
+  void note_call(std::string channel, bool is_event, bool may_follow_reply = false);
+  void check_nothing_missed();
   void take_message(const std::string& channel, const std::string& message);
   void last_call(size_t left) override;
   [[nodiscard]] size_t last_call_count() const override;
@@ -44,6 +49,14 @@ class ListeningClient final : public RouterClient {
   std::map<std::string, std::string> cached_;   // by key
   std::map<std::string, uint64_t> last_heard_;  // the number of the last message, by channel and publisher
   uint64_t talks_left_ = 0;                     // messages that follow each other on its own channel
+  uint64_t number_ = 0;                         // of the call
+  // Of the present connection.
+  Micros opened_at_ = 0;
+  Micros subscribed_at_ = kNever;
+  std::set<std::string> channels_;
+  std::set<uint64_t> heard_;              // the numbers of the messages
+  std::map<std::string, size_t> events_;  // how many, by channel
+  std::string disorder_;  // a complaint that stands unless the router closes the connection [gap-closes]
   bool says_last_ = false;
   bool heard_message_ = false;
   bool heard_event_ = false;

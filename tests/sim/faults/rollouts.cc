@@ -24,7 +24,7 @@ void Rollouts::adapt(Shape& shape) {
   // A rollout takes many seconds, so few clients are enough.
   shape.clients = 2;
   shape.node_clients = shape.spanning_clients = 1;
-  shape.expiry_clients = shape.queue_clients = shape.listening_clients = shape.waiting_clients = 0;
+  shape.expiry_clients = shape.queue_clients = shape.waiting_clients = 0;
   shape.eager_clients = false;
   shape.saves = true;
   shape.stop_within = kGraceSeconds;
@@ -59,6 +59,7 @@ void Rollouts::run() {
   const auto all_are_ready = [this] {
     return std::ranges::all_of(hosts_.nodes(), [this](HostId node) { return is_ready(node); });
   };
+  cluster_.notebook_.subscribers_stay = true;
   for (const HostId node : hosts_.nodes()) {
     restart({node});
     if (is_careful) {
@@ -67,6 +68,7 @@ void Rollouts::run() {
       wait(kRolloutStepWithin, "a restarted node does not become healthy", [&] { return is_healthy(node); });
     }
   }
+  cluster_.notebook_.subscribers_stay = false;
   cluster_.fault_injector_.end();
   fault_at_ = kNever;
   if (world_.random().percent(30)) {

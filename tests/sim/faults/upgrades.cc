@@ -47,6 +47,7 @@ Upgrades::Upgrades(Cluster& cluster)
       old_(is_made_up_ ? Release() : Release{"previous", oldest_spoken(kWireVersion), {}}),
       new_(is_made_up_ ? Release{"next", kWireVersion + 1, kMadeUpNames} : Release()),
       old_ops_(frozen_op_codes(old_.newest)) {
+  cluster.notebook_.mixes_messages = old_.newest >= kDeliveryVersion;
   if (is_made_up_) old_ops_.reset(static_cast<size_t>(kMadeUpOp));
   for (const auto* kind : {&hosts_.coordinators(), &hosts_.nodes(), &hosts_.routers()})
     servers_.insert(servers_.end(), kind->begin(), kind->end());

@@ -1,0 +1,175 @@
+#include "node/channels/deliveries.h"
+
+#include <algorithm>
+
+namespace chainring::node {
+
+bool Deliveries::keeps_messages() const { return view_.version.current() >= kDeliveryVersion; }
+
+std::vector<protocol::Addressee> Deliveries::addressees(protocol::ChannelKind kind, std::string_view channel) {
+  return addressees(listeners_.audience(kind, channel, view_.now.mono));
+}
+
+std::vector<protocol::Addressee> Deliveries::addressees(const Listeners::Audience& audience) const {
+  std::vector<protocol::Addressee> all;
+  all.reserve(audience.processes.size());
+  for (const Incarnation id : audience.processes) {
+    const Listeners::Process& process = listeners_.process(id, view_.now.mono);
+    all.push_back({id, process.version, process.is_overdue});
+  }
+  return all;
+}
+
+// ---- sending
+
+void Deliveries::send(Incarnation process, Slot slot, Sequence through) {
+  if (process == view_.identity.incarnation) {
+    mailboxes_.send(process, slot, through, [this](const auto& delivery, auto text) { own_.receive(delivery, text); });
+    return mailboxes_.confirm(process, slot, own_.last_received(slot));
+  }
+  Listeners::Process& to = listeners_.process(process, view_.now.mono);
+  if (to.is_overdue && to.is_linked() && frames_.bytes_of(to.link) > kept_bytes_max()) to.is_congested = true;
+  if (!to.is_linked() || to.is_congested) return;
+  mailboxes_.send(process, slot, through, [&](const protocol::Delivery& delivery, std::string_view text) {
+    frames_.deliver(to.link, delivery, text);
+  });
+}
+
+void Deliveries::send_headed(Incarnation process) {
+  for (const Slot slot : mailboxes_.slots(process)) {
+    if (const Chains::View chain = store_.chains().view(slot); chain.head) send(process, slot, chain.committed);
+  }
+}
+
+void Deliveries::on_new_link(Incarnation process) {
+  mailboxes_.send_again(process);
+  send_headed(process);
+}
+
+void Deliveries::on_delivered(Incarnation process, const protocol::Delivered& delivered) {
+  for (const auto& [slot, last] : delivered.slots) mailboxes_.confirm(process, slot, last);
+  Listeners::Process& from = listeners_.process(process, view_.now.mono);
+  from.is_asked = false;
+  if (from.is_linked() && frames_.bytes_of(from.link) > kept_bytes_max()) return;
+  from.is_overdue = false;
+  if (std::exchange(from.is_congested, false)) send_headed(process);
+}
+
+// ---- replies
+
+void Deliveries::committed(Slot slot, Sequence record, const Destination& to, std::string_view reply) {
+  for (const Incarnation process : mailboxes_.processes()) send(process, slot, record);
+  has_changed_ |= !held_.empty();  // the record may call a process overdue
+  if (to.receiver == nullptr) return;
+  if (awaited(slot, record, to).empty()) return to.receiver->release(slot, to, reply);
+  const Micros until = view_.now.mono + std::min(kReplyWaitMax, view_.request_timeout() / 4);
+  held_[slot].push_back({record, until, to, SharedBytes(reply)});
+  held_bytes_ += sizeof(HeldReply) + reply.size();
+  has_changed_ = true;
+}
+
+// The publisher's own router is not awaited, because the reply follows the message on their link.
+std::vector<Incarnation> Deliveries::awaited(Slot slot, Sequence record, const Destination& to) const {
+  std::vector<Incarnation> processes = mailboxes_.processes();
+  std::erase_if(processes, [&](Incarnation id) {
+    const Listeners::Process& process = listeners_.process(id, view_.now.mono);
+    if (process.is_linked() && process.link == to.link && !process.is_congested) return true;
+    const Sequence overdue = mailboxes_.overdue_in(id, slot, record);
+    return !mailboxes_.awaits(id, slot, record) || (overdue != 0 && overdue <= store_.chains().committed(slot));
+  });
+  return processes;
+}
+
+// When the slot has another head, a router asks that one, which then does the waiting.
+bool Deliveries::settle(Slot slot, const HeldReply& held) {
+  const Micros now = view_.now.mono;
+  const bool is_head = store_.chains().view(slot).head;
+  const bool is_late = now >= held.until || held_bytes_ > kHeldBytesMax;
+  const std::vector<Incarnation> processes = awaited(slot, held.record, held.to);
+  if (is_head ? processes.empty() : held.to.link == kNoConn && is_late) {
+    held.to.receiver->release(slot, held.to, held.reply);
+    return true;
+  }
+  if ((!is_head && held.to.link != kNoConn) || now >= held.until + view_.request_timeout()) {
+    held.to.receiver->unsettled(slot, held.to);
+    return true;
+  }
+  for (const Incarnation process : processes) listeners_.process(process, now).is_overdue |= is_late;
+  // A chain of one member has committed the record at once.
+  if (record_overdue(slot, held.record, processes)) return settle(slot, held);
+  replies_due_ = std::min(replies_due_, held.until + (now < held.until ? 0 : view_.request_timeout()));
+  return false;
+}
+
+// It takes a record, because the process has to hear of it even if this head fails.
+bool Deliveries::record_overdue(Slot slot, Sequence record, const std::vector<Incarnation>& processes) {
+  if (!view_.serving() || !store_.chains().heads(slot, 0)) return false;
+  protocol::SlotMessage notice{{.content = protocol::MessageContent::none}};
+  for (const Incarnation id : processes) {
+    const Listeners::Process& process = listeners_.process(id, view_.now.mono);
+    if (process.is_overdue && mailboxes_.overdue_in(id, slot, record) == 0)
+      notice.addressees.push_back({id, process.version, true});
+  }
+  if (notice.addressees.empty()) return false;
+  RequestContext nobody;
+  nobody.slot = slot;
+  nobody.now = view_.key_time();
+  store_.committer.publish(nobody, {&notice, 1}, {});
+  return true;
+}
+
+void Deliveries::settle_replies() {
+  replies_due_ = kNever;
+  for (auto& [slot, replies] : held_) {
+    for (; !replies.empty() && settle(slot, replies.front()); replies.pop_front())
+      held_bytes_ -= sizeof(HeldReply) + replies.front().reply.size();
+  }
+  std::erase_if(held_, [](const auto& slot) { return slot.second.empty(); });
+  has_changed_ = false;
+}
+
+// ---- memory
+
+size_t Deliveries::kept_bytes_max() const {
+  const size_t maxmemory = store_.memory.max();
+  return maxmemory == 0 ? kKeptBytesMax : std::clamp(maxmemory / 8, kKeptBytesMin, kKeptBytesMax);
+}
+
+Mailboxes::CommittedOf Deliveries::committed_of() const {
+  return [this](Slot slot) { return store_.chains().committed(slot); };
+}
+
+void Deliveries::ask(Incarnation process) {
+  if (process == view_.identity.incarnation) {
+    for (const Slot slot : mailboxes_.slots(process)) mailboxes_.confirm(process, slot, own_.last_received(slot));
+    return;
+  }
+  Listeners::Process& asked = listeners_.process(process, view_.now.mono);
+  if (!asked.is_linked()) {
+    const Micros gone_for = view_.now.mono - asked.unlinked_at - kKeptForTimeouts * view_.request_timeout();
+    if (gone_for > 0) mailboxes_.drop(process, committed_of());
+    if (gone_for > kMarksKeptFor) mailboxes_.forget_process(process);
+  } else if (!std::exchange(asked.is_asked, true)) {
+    frames_.send(asked.link, protocol::FrameType::delivered_wanted,
+                 protocol::DeliveredWanted{mailboxes_.slots(process)});
+  }
+}
+
+void Deliveries::update() {
+  const Micros now = view_.now.mono;
+  listeners_.forget_unlinked(now - kKeptForTimeouts * view_.request_timeout());
+  if (std::exchange(table_version_, view_.table.version()) != view_.table.version()) {
+    for (const Incarnation process : mailboxes_.processes()) send_headed(process);
+  }
+  settle_replies();
+  unasked_bytes_ += mailboxes_.take_new_bytes();
+  if (now >= ask_at_ || unasked_bytes_ > kUnaskedBytesMax) {
+    for (const Incarnation process : mailboxes_.processes()) ask(process);
+    unasked_bytes_ = 0;
+    ask_at_ = kNever;
+  }
+  mailboxes_.trim(kept_bytes_max(), committed_of());
+  ask_at_ = mailboxes_.empty() ? kNever : std::min(ask_at_, now + kAskInterval);
+}
+
+}  // namespace chainring::node

@@ -1,0 +1,86 @@
+// Sends the messages in a node's mailboxes to the listening processes, and collects their confirmations
+// [messages-kept]. It holds the reply to a publisher until these processes have the message [reply-follows-message].
+//
+// Thread-safety: none; one owner. What the constructor gets is not owned and outlives it.
+#pragma once
+
+#include "node/channels/listeners.h"
+#include "node/member/node_view.h"
+#include "node/member/reply_frames.h"
+#include "node/store/store.h"
+#include "session/pubsub/listener_links.h"
+
+namespace chainring::node {
+
+class Deliveries final : public MessageCarrier {
+ public:
+  // A reply waits so long for a process, or for a quarter of request-timeout-ms if that is less.
+  static constexpr Micros kReplyWaitMax = 500 * kMicrosPerMilli;
+  static constexpr size_t kHeldBytesMax = size_t{16} << 20;  // beyond this, the wait of all replies is over
+  // The mailboxes may take an eighth of maxmemory, within these bounds.
+  static constexpr size_t kKeptBytesMin = size_t{8} << 20;
+  static constexpr size_t kKeptBytesMax = size_t{64} << 20;
+  // A member asks for confirmations after this time, or after so many new bytes.
+  static constexpr Micros kAskInterval = 100 * kMicrosPerMilli;
+  static constexpr size_t kUnaskedBytesMax = size_t{256} << 10;
+  // For a process without a link, listeners and messages are kept for so many times request-timeout-ms. The marks of
+  // its lost messages are kept for kMarksKeptFor after that.
+  static constexpr Micros kKeptForTimeouts = 2 * session::ListenerLinks::kCutOffTimeouts + 1;
+  static constexpr Micros kMarksKeptFor = 600 * kMicrosPerSecond;
+
+  Deliveries(const NodeView& view, Store& store, ReplyFrames& frames, Listeners& listeners, session::ListenerLinks& own)
+      : view_(view),
+        store_(store),
+        mailboxes_(store.chains().mailboxes()),
+        frames_(frames),
+        listeners_(listeners),
+        own_(own) {}
+
+  [[nodiscard]] bool keeps_messages() const override;
+  [[nodiscard]] std::vector<protocol::Addressee> addressees(protocol::ChannelKind kind,
+                                                            std::string_view channel) override;
+  [[nodiscard]] std::vector<protocol::Addressee> addressees(const Listeners::Audience& audience) const;
+  void committed(Slot slot, Sequence record, const Destination& to, std::string_view reply) override;
+
+  void on_new_link(Incarnation process);  // after Listeners::update()
+  void on_delivered(Incarnation process, const protocol::Delivered& delivered);
+
+  void update();  // once in a turn
+  [[nodiscard]] bool has_work() const { return has_changed_ || mailboxes_.has_news(); }
+  [[nodiscard]] Micros next_tick() const { return std::min(ask_at_, replies_due_); }
+
+ private:
+  struct HeldReply {
+    Sequence record = 0;
+    Micros until = 0;
+    Destination to;
+    SharedBytes reply;
+  };
+
+  void send(Incarnation process, Slot slot, Sequence through);
+  void send_headed(Incarnation process);
+  [[nodiscard]] std::vector<Incarnation> awaited(Slot slot, Sequence record, const Destination& to) const;
+  [[nodiscard]] bool settle(Slot slot, const HeldReply& held);  // returns false while it has to wait
+  void settle_replies();
+  // Returns whether it has made a record.
+  [[nodiscard]] bool record_overdue(Slot slot, Sequence record, const std::vector<Incarnation>& processes);
+  void ask(Incarnation process);
+  [[nodiscard]] size_t kept_bytes_max() const;
+  [[nodiscard]] Mailboxes::CommittedOf committed_of() const;
+
+  const NodeView& view_;
+  Store& store_;
+  Mailboxes& mailboxes_;
+  ReplyFrames& frames_;
+  Listeners& listeners_;
+  session::ListenerLinks& own_;
+  std::map<Slot, Fifo<HeldReply>> held_;
+  size_t held_bytes_ = 0;
+  size_t unasked_bytes_ = 0;
+  bool has_changed_ = false;
+  TableVersion table_version_ = 0;
+  Micros ask_at_ = kNever;
+  Micros replies_due_ = kNever;
+};
+
+}  // namespace chainring::node

@@ -1,0 +1,51 @@
+// Collects the Pub/Sub messages of the record that a head makes next, each with its addressees [messages-kept].
+//
+// Pure. Thread-safety: none. Limits: messages beyond protocol::kRecordMessagesBytesMax are marked as lost.
+#pragma once
+
+#include <map>
+
+#include "node/execution/execution.h"
+#include "protocol/wire/delivery_messages.h"
+
+namespace chainring::node {
+
+// Knows the listening processes, and sends them their messages.
+class MessageCarrier {
+ public:
+  virtual ~MessageCarrier() = default;
+  // Whether the cluster version lets records carry addressees.
+  [[nodiscard]] virtual bool keeps_messages() const = 0;
+  [[nodiscard]] virtual std::vector<protocol::Addressee> addressees(protocol::ChannelKind kind,
+                                                                    std::string_view channel) = 0;
+  // The record is committed. Sends the messages up to it, and then the reply, if `to` has a receiver
+  // [reply-follows-message]. It makes no record, so the chains may call it.
+  virtual void committed(Slot slot, Sequence record, const Destination& to, std::string_view reply) = 0;
+};
+
+class RecordMessages {
+ public:
+  // `carrier` is not owned; with nullptr nobody listens. `first` is the id of the record's first message.
+  RecordMessages(MessageCarrier* carrier, Slot slot, protocol::MessageId first)
+      : carrier_(carrier), slot_(slot), next_(first) {}
+
+  // Finds the addressees, unless the message has some. A message that nobody listens to is left out.
+  void add(protocol::SlotMessage message);
+  // Adds the messages among the record's ops. `unstaged` is the payload of its staged op.
+  void add_ops(std::string_view ops, std::string_view unstaged);
+
+  // What the record carries. Call it once.
+  [[nodiscard]] std::string take_kept();
+  // At an older cluster version, the record carries nothing, and each message is an encoded protocol::Published.
+  [[nodiscard]] std::vector<std::string> take_unkept() { return std::move(unkept_); }
+
+ private:
+  MessageCarrier* const carrier_;
+  const Slot slot_;
+  protocol::MessageId next_;
+  std::string kept_;
+  std::map<Incarnation, protocol::Addressee> left_out_;
+  std::vector<std::string> unkept_;
+};
+
+}  // namespace chainring::node

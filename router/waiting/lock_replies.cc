@@ -1,0 +1,28 @@
+#include "router/waiting/lock_replies.h"
+
+#include "protocol/slot.h"
+#include "protocol/wire/lock_messages.h"
+
+namespace chainring::router {
+
+std::optional<LockReplies::Reply> LockReplies::answered(const Recipient& to, std::string_view reply, Micros now,
+                                                        Micros deadline) {
+  const uint32_t leg = to.operation == this ? to.leg : ++last_leg_;
+  Reply& held = held_[leg];
+  if (to.operation != this) {
+    const std::vector<protocol::LockMessage> messages = protocol::take_messages(reply);
+    held = {to, std::string(reply), messages.size() + 1};  // a message may fail while it is submitted
+    for (const auto& [sharded, channel, text] : messages) {
+      const std::string_view args[] = {sharded ? "SPUBLISH" : "PUBLISH", channel, text};
+      const uint16_t flags = protocol::request_flags(protocol::RespVersion::resp2, true);
+      dispatcher_.submit({protocol::slot_of(channel), 0, flags, request_bytes(args), {{}, this, leg}, deadline, true},
+                         now);
+    }
+  } else if (!reply.starts_with(':')) {
+    held.text = protocol::error_reply(protocol::errors::kOutcomeUnknown);
+  }
+  if (--held.open_messages > 0) return std::nullopt;
+  return std::move(held_.extract(leg).mapped());
+}
+
+}  // namespace chainring::router

@@ -1,0 +1,134 @@
+// The messages that slots keep: in the mailboxes, and on their way from a node to the listening processes.
+#include "node/channels/deliveries.h"
+
+#include "tests/node/scene.h"
+
+namespace chainring::node::test {
+namespace {
+
+constexpr Incarnation kListener = 0xa9;
+
+std::string kept_message(Sequence record, std::string_view text,
+                         std::vector<protocol::Addressee> to = {{kListener, 1}}) {
+  return encode(protocol::SlotMessage{{{1, record}}, "a", text, 0, std::move(to)});
+}
+
+std::string describe_delivery(const protocol::Delivery& delivery, std::string_view text) {
+  return concat(delivery.head.content == protocol::MessageContent::lost ? "lost" : text,
+                delivery.to.is_overdue ? "!" : "");
+}
+
+struct Listening {
+  void link() {
+    listener = scene.router(kListener);
+    scene.send(listener, protocol::FrameType::listeners,
+               protocol::Listeners{++version, true, 0, {{protocol::ChannelKind::channel, "a", 1}}});
+  }
+  void unlink() {
+    scene.net.disconnect(listener);
+    scene.settle();
+  }
+  void confirm(Sequence record) {
+    scene.send(listener, protocol::FrameType::delivered, protocol::Delivered{{{slot, {1, record}}}});
+  }
+  Said heard() {
+    Said said;
+    for (const Frame& frame : scene.frames(listener)) {
+      if (frame.type == protocol::FrameType::listeners_missed)
+        said.push_back(concat("missed above ", decode<protocol::ListenersMissed>(frame.payload).value().version));
+      protocol::Delivery delivery;
+      std::string_view text;
+      if (frame.type == protocol::FrameType::delivery && protocol::split_payload(frame.payload, delivery, text))
+        said.push_back(describe_delivery(delivery, text));
+    }
+    return said;
+  }
+
+  Scene scene;
+  const Slot slot = protocol::slot_of("a");
+  ConnId listener = kNoConn;
+  uint64_t version = 0;
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(Listening, "Deliveries: a new head sends the messages that are not confirmed",
+                 "[messages-kept][messages-arrive]") {
+  scene.serve({kOther, kSelf});
+  const ConnId head = scene.predecessor();
+  link();
+  for (Sequence sequence = 1; sequence <= 3; ++sequence) {
+    const std::string message = kept_message(sequence, concat(sequence));
+    protocol::Record one = record(slot, sequence, "a", {});
+    one.earlier = {{protocol::kRecordMessages, message}};
+    scene.send(head, protocol::FrameType::records, protocol::Records{{one}});
+  }
+  scene.pass(Deliveries::kAskInterval);
+  CHECK(std::ranges::count(scene.frames(listener), protocol::FrameType::delivered_wanted, &Frame::type) == 1);
+  confirm(1);
+  scene.table(1, {kOther, kSelf}, 2, {kSelf});
+  CHECK(heard().empty());
+  scene.table(2, {kSelf});
+  CHECK(heard() == Said{"2", "3"});
+  confirm(3);
+  CHECK(scene.node.store().chains().mailboxes().bytes() == 0);
+}
+
+TEST_CASE_METHOD(Listening, "Deliveries: a new link gets what the process has missed, or hears of the gap",
+                 "[messages-kept][gap-closes]") {
+  scene.serve({kSelf});
+  const ConnId router = scene.router();
+  link();
+  scene.ask(router, 1, {"PUBLISH", "a", "x"}, 1);
+  unlink();
+  scene.ask(router, 2, {"PUBLISH", "a", "y"}, 2);
+  link();
+  CHECK(heard() == Said{"missed above 1", "x", "y"});
+  unlink();
+  scene.pass((Deliveries::kKeptForTimeouts + 1) * node_settings().number(Setting::request_timeout_ms) *
+             kMicrosPerMilli);
+  CHECK(scene.node.store().chains().mailboxes().bytes() == 0);
+  link();
+  CHECK(heard() == Said{"missed above 0", "lost!"});
+}
+
+TEST_CASE_METHOD(Listening,
+                 "Deliveries: a reply waits for the other listening processes, but only once for a frozen one",
+                 "[reply-follows-message]") {
+  scene.serve({kSelf});
+  const ConnId router = scene.router();
+  link();
+  scene.ask(router, 1, {"PUBLISH", "a", "x"}, 1);
+  scene.ask(router, 2, {"PUBLISH", "a", "x"}, 1);  // a retry
+  CHECK(scene.replies(router).empty());
+  confirm(1);
+  CHECK(scene.replies(router).size() == 2);
+  scene.ask(router, 3, {"PUBLISH", "a", "y"}, 2);
+  scene.pass(Deliveries::kReplyWaitMax);
+  CHECK(scene.replies(router) == Said{"3 0 1 :1\r\n"});
+  scene.ask(router, 4, {"PUBLISH", "a", "z"}, 3);
+  CHECK(scene.replies(router) == Said{"4 0 1 :1\r\n"});
+  CHECK(heard() == Said{"x", "y", "!", "z!"});
+}
+
+TEST_CASE("Mailboxes: the fullest one loses its committed messages, and a copy has the same",
+          "[messages-kept][gap-closes]") {
+  Mailboxes tail, learner;
+  REQUIRE(tail.keep(7, kept_message(1, std::string(1000, 'x'), {{1}})));
+  REQUIRE(tail.keep(7, kept_message(2, "y", {{1}, {2}}) + kept_message(3, "z", {{1}, {2}})));
+  CHECK_FALSE(tail.keep(7, kept_message(3, "again", {{1}})));
+  CHECK_FALSE(tail.keep(7, "malformed"));
+  tail.trim(1000, [](Slot) { return 2; });
+  REQUIRE(learner.keep(7, tail.copy(7)));
+  CHECK(learner.bytes() == tail.bytes());
+  Said sent;
+  for (const Incarnation process : {1, 2, 1})
+    learner.send(process, 7, 3,
+                 [&](const auto& delivery, auto text) { sent.push_back(describe_delivery(delivery, text)); });
+  CHECK(sent == Said{"lost", "z", "y", "z"});
+  learner.forget_slot(7);
+  CHECK(learner.empty());
+  CHECK(learner.bytes() == 0);
+}
+
+}  // namespace chainring::node::test
