@@ -283,17 +283,14 @@ void Requests::submit_guarded(std::string_view guard_name, Dispatcher::Submissio
   submit_alone<GuardedWrite>(request);
 }
 
-// Nobody waits for the replies. The messages leave before the client hears of its script.
-[[gnu::noinline]] void Requests::publish_lock_messages(std::string_view& reply) {
-  for (const protocol::LockMessage& message : protocol::take_messages(reply)) {
-    const std::string_view args[] = {message.sharded ? "SPUBLISH" : "PUBLISH", message.channel, message.text};
-    const uint16_t flags = protocol::request_flags(protocol::RespVersion::resp2, true);
-    dispatcher_.submit({protocol::slot_of(message.channel), 0, flags, request_bytes(args), {}, deadline(), true},
-                       now_.mono);
-  }
+[[gnu::noinline]] void Requests::publish_lock_messages(const Recipient& to, std::string_view reply) {
+  if (const auto done = lock_replies_.answered(to, reply, now_.mono, deadline()))
+    answered(done->to, Ending::replied, done->text);
 }
 
 void Requests::answered(const Recipient& to, Ending ending, std::string_view reply) {
+  if (to.operation == &lock_replies_ || reply.starts_with(protocol::kLockMessagesMark)) [[unlikely]]
+    return publish_lock_messages(to, reply);
   if (ending != Ending::replied || !lines_.empty()) [[unlikely]]
     outages_.note_reply(to.ticket.client, reply);
   if (to.operation == nullptr) return clients_.complete(to.ticket, reply);

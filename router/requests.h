@@ -22,6 +22,7 @@
 #include "router/transaction/contended_keys.h"
 #include "router/waiting/blocking.h"
 #include "router/waiting/channels.h"
+#include "router/waiting/lock_replies.h"
 #include "session/sender/lock_waits.h"
 
 namespace chainring::router {
@@ -48,8 +49,6 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   void find_misplaced();
   // Its node says that it is under way. What its client has sent behind it waits as long.
   void extend_deadline(Outstanding& request);
-  // Publishes the messages before a reply of the leader, and removes them from it [lock-messages].
-  void publish_lock_messages(std::string_view& reply);
 
  private:
   // ---- session::Backend
@@ -128,6 +127,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
     if (!operation->alone()) operation->places = plan_.places();
     lines_.run_alone(std::move(operation));
   }
+  void publish_lock_messages(const Recipient& to, std::string_view reply);
   [[nodiscard]] Place served_slot() const;
   [[nodiscard]] bool reaches_head(Place place) const;
   [[nodiscard]] bool fails_now(session::Ticket ticket, std::span<const Place> places, Micros& deadline);
@@ -160,6 +160,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   Sentinel& sentinel_;
   Exports exports_{clients_, operations_};
   ExpiryHolds expiry_holds_{operations_};
+  LockReplies lock_replies_{dispatcher_};
   Micros timeout_ = 0;  // request-timeout-ms
   std::vector<std::string> lock_prefixes_;
   Plan plan_;

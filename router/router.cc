@@ -206,7 +206,6 @@ void Router::on_frame(Lane& lane, const protocol::Frame& frame) {
   if (reply.status == protocol::ReplyStatus::not_leader) on_not_leader(body);
   if (reply.status == protocol::ReplyStatus::done) note_answer(lane, request, body.size());
   if (reply_flow_.lacks_room_for(request, body.size())) reply.status = protocol::ReplyStatus::unsettled;
-  if (request.place == kLockPlace) requests_.publish_lock_messages(body);
   dispatcher_.on_reply(request, reply, body, now_.mono);
 }
 

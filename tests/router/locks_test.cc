@@ -66,16 +66,17 @@ TEST_CASE_METHOD(RoutingLocks, "Router.locks: the messages in the leader's reply
                  "[lock-messages]") {
   say(GENERATE("EVAL x 1 lock:a", "MULTI\r\nDEL lock:a\r\nPUBLISH free 1\r\nEXEC"));
   got(kNoMember);
-  CHECK(answer(kNoMember, protocol::with_messages({{false, "free", "1"}, {true, "free", "2"}}, "*0\r\n")) == "*0\r\n");
+  CHECK(answer(kNoMember, protocol::with_messages({{false, "free", "1"}, {true, "free", "2"}}, "*0\r\n")).empty());
   const auto published = rig.requests(1);
   REQUIRE(published.size() == 2);
   CHECK(line_of(published[0].args) == "PUBLISH free 1");
   CHECK(line_of(published[1].args) == "SPUBLISH free 2");
   for (const test::Arrived& message : published) {
     CHECK(message.header.slot == protocol::slot_of("free"));
+    CHECK(rig.read(client).empty());
     rig.reply(1, message.header.id, ":1\r\n");
   }
-  CHECK(rig.read(client).empty());
+  CHECK(rig.read(client) == "*0\r\n");
 }
 
 TEST_CASE_METHOD(RoutingLocks, "Router.locks: a MULTI with locks and a keyless script goes to the leader first") {
