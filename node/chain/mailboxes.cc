@@ -138,16 +138,16 @@ void Mailboxes::send_again(Incarnation process) {
 
 bool Mailboxes::awaits(Incarnation process, Slot slot, Sequence record) const {
   const Queue* const queue = find(process, slot);
-  if (queue == nullptr) return false;
-  const auto letter = std::ranges::lower_bound(queue->letters, record, {}, &Letter::sequence);
-  return letter != queue->letters.end() && (letter->sequence() == record || !letter->text);
+  return queue != nullptr && (queue->letters[0].sequence() <= record || !queue->letters[0].text);
 }
 
-Sequence Mailboxes::overdue_in(Incarnation process, Slot slot, Sequence from) const {
+Sequence Mailboxes::overdue_in(Incarnation process, Slot slot, Sequence record) const {
   const Queue* const queue = find(process, slot);
   if (queue == nullptr) return 0;
-  const auto record = std::ranges::lower_bound(queue->overdue, from);
-  return record == queue->overdue.end() ? 0 : *record;
+  const auto later = std::ranges::upper_bound(queue->letters, record, {}, &Letter::sequence);
+  const Sequence last = later == queue->letters.begin() ? record : std::prev(later)->sequence();
+  const auto overdue = std::ranges::lower_bound(queue->overdue, last);
+  return overdue == queue->overdue.end() ? 0 : *overdue;
 }
 
 const Mailboxes::Queue* Mailboxes::find(Incarnation process, Slot slot) const {

@@ -38,10 +38,10 @@ class Mailboxes {
             const std::function<void(const protocol::Delivery&, std::string_view)>& send);
   void send_again(Incarnation process);  // the next calls of send() begin with the first message
 
-  // Whether the process has yet to confirm a message of that record.
+  // Whether the process has yet to confirm a message up to that record.
   [[nodiscard]] bool awaits(Incarnation process, Slot slot, Sequence record) const;
-  // The first record from that one on which calls the process overdue; 0 for none.
-  [[nodiscard]] Sequence overdue_in(Incarnation process, Slot slot, Sequence from) const;
+  // The first record that calls the process overdue for all of these; 0 for none.
+  [[nodiscard]] Sequence overdue_in(Incarnation process, Slot slot, Sequence record) const;
 
   [[nodiscard]] bool empty() const { return mailboxes_.empty(); }
   [[nodiscard]] std::vector<Incarnation> processes() const;

@@ -61,9 +61,11 @@ void Deliveries::committed(Slot slot, Sequence record, const Destination& to, st
   for (const Incarnation process : mailboxes_.processes()) send(process, slot, record);
   has_changed_ |= !held_.empty();  // the record may call a process overdue
   if (to.receiver == nullptr) return;
-  if (awaited(slot, record, to).empty()) return to.receiver->release(slot, to, reply);
-  const Micros until = view_.now.mono + std::min(kReplyWaitMax, view_.request_timeout() / 4);
-  held_[slot].push_back({record, until, to, SharedBytes(reply)});
+  std::vector<protocol::TransactionId> changes = large_changes(slot);
+  const bool is_known = store_.chains().view(slot).head || to.link == kNoConn;
+  if (is_known && changes.empty() && awaited(slot, record, to).empty()) return to.receiver->release(slot, to, reply);
+  held_[slot].push_back(
+      {record, end_of_wait(), to, SharedBytes(reply), std::move(changes), view_.now.mono, view_.now.mono});
   held_bytes_ += sizeof(HeldReply) + reply.size();
   has_changed_ = true;
 }
@@ -80,13 +82,45 @@ std::vector<Incarnation> Deliveries::awaited(Slot slot, Sequence record, const D
   return processes;
 }
 
+std::vector<protocol::TransactionId> Deliveries::large_changes(Slot slot) const {
+  if (listeners_.empty() || !keeps_messages()) return {};
+  const auto decided = store_.prepared.decisions().find(slot);
+  if (decided == store_.prepared.decisions().end()) return {};
+  std::vector<protocol::TransactionId> changes;
+  for (const Decision& decision : decided->second) {
+    if (store_.locks().is_recorded(slot, decision.id)) changes.push_back(decision.id);
+  }
+  return changes;
+}
+
+// The messages of a large change are in the records that apply it, which follow the record of its reply.
+bool Deliveries::waits_for_changes(Slot slot, HeldReply& held) {
+  Chains& chains = store_.chains();
+  if (std::erase_if(held.changes, [&](const auto& id) { return !store_.locks().is_recorded(slot, id); }) > 0) {
+    held.record = chains.applied(slot);
+    if (held.record > chains.committed(slot)) chains.want_commit(slot, held.record);
+  }
+  if (held.changes.empty() && held.record <= chains.committed(slot)) return false;
+  const Micros now = view_.now.mono;
+  replies_due_ = std::min(replies_due_, now + kMicrosPerMilli);
+  if (!view_.serving() || now >= held.held_at + kKeptForTimeouts * view_.request_timeout()) return true;
+  held.until = end_of_wait();
+  if (held.to.link != kNoConn && now >= held.in_line_at + view_.request_timeout() / 4) {
+    held.in_line_at = now;
+    frames_.send(held.to.link, protocol::FrameType::reply,
+                 protocol::Reply{held.to.request, chains.epoch(slot), protocol::ReplyStatus::in_line});
+  }
+  return true;
+}
+
 // When the slot has another head, a router asks that one, which then does the waiting.
-bool Deliveries::settle(Slot slot, const HeldReply& held) {
+bool Deliveries::settle(Slot slot, HeldReply& held) {
   const Micros now = view_.now.mono;
   const bool is_head = store_.chains().view(slot).head;
+  const bool is_applying = is_head && waits_for_changes(slot, held);
   const bool is_late = now >= held.until || held_bytes_ > kHeldBytesMax;
   const std::vector<Incarnation> processes = awaited(slot, held.record, held.to);
-  if (is_head ? processes.empty() : held.to.link == kNoConn && is_late) {
+  if (is_head ? !is_applying && processes.empty() : held.to.link == kNoConn && is_late) {
     held.to.receiver->release(slot, held.to, held.reply);
     return true;
   }
@@ -94,6 +128,7 @@ bool Deliveries::settle(Slot slot, const HeldReply& held) {
     held.to.receiver->unsettled(slot, held.to);
     return true;
   }
+  if (is_applying) return false;
   for (const Incarnation process : processes) listeners_.process(process, now).is_overdue |= is_late;
   // A chain of one member has committed the record at once.
   if (record_overdue(slot, held.record, processes)) return settle(slot, held);

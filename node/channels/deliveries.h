@@ -40,6 +40,7 @@ class Deliveries final : public MessageCarrier {
   [[nodiscard]] std::vector<protocol::Addressee> addressees(protocol::ChannelKind kind,
                                                             std::string_view channel) override;
   [[nodiscard]] std::vector<protocol::Addressee> addressees(const Listeners::Audience& audience) const;
+  [[nodiscard]] bool expects_messages(Slot slot) const override { return !large_changes(slot).empty(); }
   void committed(Slot slot, Sequence record, const Destination& to, std::string_view reply) override;
 
   void on_new_link(Incarnation process);  // after Listeners::update()
@@ -55,12 +56,20 @@ class Deliveries final : public MessageCarrier {
     Micros until = 0;
     Destination to;
     SharedBytes reply;
+    std::vector<protocol::TransactionId> changes;  // the large ones that are not applied yet
+    Micros held_at = 0;
+    Micros in_line_at = 0;  // when the router was last told to wait on
   };
 
   void send(Incarnation process, Slot slot, Sequence through);
   void send_headed(Incarnation process);
   [[nodiscard]] std::vector<Incarnation> awaited(Slot slot, Sequence record, const Destination& to) const;
-  [[nodiscard]] bool settle(Slot slot, const HeldReply& held);  // returns false while it has to wait
+  [[nodiscard]] bool settle(Slot slot, HeldReply& held);  // returns false while it has to wait
+  [[nodiscard]] std::vector<protocol::TransactionId> large_changes(Slot slot) const;
+  [[nodiscard]] bool waits_for_changes(Slot slot, HeldReply& held);
+  [[nodiscard]] Micros end_of_wait() const {
+    return view_.now.mono + std::min(kReplyWaitMax, view_.request_timeout() / 4);
+  }
   void settle_replies();
   // Returns whether it has made a record.
   [[nodiscard]] bool record_overdue(Slot slot, Sequence record, const std::vector<Incarnation>& processes);

@@ -93,6 +93,7 @@ std::string Committer::encode_joined(std::span<const Answered> answers) {
 // The record is that of the first write. The head answers the other requests.
 void Committer::settle_together(std::span<const Answered> answers, Millis time, engine::Ops& ops,
                                 std::span<const uint64_t> key_hashes) {
+  if (carrier_ != nullptr && carrier_->expects_messages(answers[0].requested->slot)) ops.note(engine::Ops::kMessage);
   if (answers.size() == 1) return settle(*answers[0].requested, time, ops, key_hashes, *answers[0].reply);
   size_t first = 0;
   while (first + 1 < answers.size() && answers[first].requested->number == 0) ++first;
@@ -268,8 +269,9 @@ Sequence Committer::append_with(RecordMessages messages, LocalRecord& record, st
 
 [[gnu::noinline]] void Committer::reply_after_messages(Slot slot, Sequence record, const Destination& to,
                                                        std::string_view reply) {
-  const bool may_have_messages = carrier_ != nullptr && record != 0 && !chains_.mailboxes().empty();
-  may_have_messages ? carry_when(slot, record, to, reply) : send_when(slot, record, to, reply);
+  if (carrier_ == nullptr || record == 0 || (chains_.mailboxes().empty() && !carrier_->expects_messages(slot)))
+    return send_when(slot, record, to, reply);
+  carry_when(slot, chains_.applied(slot), to, reply);  // the messages of a retried large change are in later records
 }
 
 void Committer::carry_when(Slot slot, Sequence record, const Destination& to, std::string_view reply) {

@@ -18,6 +18,8 @@ class MessageCarrier {
   [[nodiscard]] virtual bool keeps_messages() const = 0;
   [[nodiscard]] virtual std::vector<protocol::Addressee> addressees(protocol::ChannelKind kind,
                                                                     std::string_view channel) = 0;
+  // Whether the slot is applying a decided change in chunks, whose messages somebody may hear [short-records].
+  [[nodiscard]] virtual bool expects_messages(Slot slot) const = 0;
   // The record is committed. Sends the messages up to it, and then the reply, if `to` has a receiver
   // [reply-follows-message]. It makes no record, so the chains may call it.
   virtual void committed(Slot slot, Sequence record, const Destination& to, std::string_view reply) = 0;

@@ -146,7 +146,7 @@ TEST_CASE("Node: a long message leaves in pieces, and only frames of other slots
       order.push_back(concat(reply.id));
     }
   }
-  CHECK(order == std::vector<std::string>{"passes", "3", "1", "long", "behind", "2"});
+  CHECK(order == std::vector<std::string>{"passes", "3", "long", "behind", "2", "1"});
 }
 
 TEST_CASE("Store: a long message of a script is staged, and reaches its listener whole", "[long-elements]") {

@@ -126,6 +126,8 @@ void Rollouts::note_complete_members(HostId coordinator) {
   const coordinator::RingState& ring = hosts_.coordinator(coordinator)->state().ring();
   const std::pair<TableVersion, uint64_t> versions(ring.version(), ring.target_revision());
   if (!hosts_.coordinator(coordinator)->leads() || std::exchange(noted_for_, versions) == versions) return;
+  // A careless rollout may stop the last copy of a slot, and messages are only in memory [gap-closes].
+  if (!ring.table().seals.empty()) cluster_.notebook_.subscribers_stay = false;
   if (ring.ranges().empty() || ring.target_revision() != ring.placement_revision()) return;
   std::map<MemberId, bool> has_all;
   coordinator::for_each_part(ring.ranges(), ring.target(),
