@@ -63,17 +63,17 @@ Operation::Leg Split::kind_of(const protocol::CommandSpec& command, bool allow_r
 }
 
 void Split::start(Micros now) {
-  const auto places = std::exchange(places_, {});
+  const auto leg_places = std::exchange(places_, {});
   const auto ends = std::exchange(ends_, {});
   const std::string requests = std::exchange(requests_, {});
   uint16_t leg_flags = flags(kind_ == Leg::write);
   if (kind_ == Leg::read_anywhere) leg_flags |= Dispatcher::kJointLeg;
   size_t begin = 0;
-  for (uint32_t leg = 0; leg < places.size(); begin = ends[leg++]) {
+  for (uint32_t leg = 0; leg < leg_places.size(); begin = ends[leg++]) {
     if (leg % kUsualLegs == 0) {
-      services_.dispatcher.look_ahead({&places[leg], std::min(kUsualLegs, places.size() - leg)});
+      services_.dispatcher.look_ahead({&leg_places[leg], std::min(kUsualLegs, leg_places.size() - leg)});
     }
-    submit_leg(leg, places[leg], leg_flags, std::string_view(requests).substr(begin, ends[leg] - begin), now);
+    submit_leg(leg, leg_places[leg], leg_flags, std::string_view(requests).substr(begin, ends[leg] - begin), now);
   }
 }
 
