@@ -94,8 +94,11 @@ void ListenerLinks::update(const protocol::TableMessage& map, MemberId self,
   send_confirmations();
   due_at_ = kNever;
   if (map.version != map_version_) follow_map(map, self, now);
+  // Until a map names the first heads, one node without a link stands for them.
+  if (chains_.empty() && std::ranges::all_of(map.ranges, [](const auto& range) { return range.epoch == 0; }))
+    nodes_.try_emplace(kNoMember, Node{.answered_at = now, .needed_at = now, .heads = true});
   for (auto& [id, node] : nodes_) {
-    follow_link(node, link_to(id), now);
+    if (id != kNoMember) follow_link(node, link_to(id), now);
     check_for_gap(node, now);
   }
   settle(now);
