@@ -751,6 +751,6 @@ TEST_CASE("Node: a long reply is kept, and the next write waits until its router
   CHECK(scene.replies(router) == Said{"4 1 1 "});
   scene.ask(
       router, 5, {"SET", "k", "3", "GET"},
-      protocol::Request{.flags = protocol::kRequestWrite, .attempt = 1, .epoch = 1, .number = 3, .answered_below = 3});
+      protocol::Request{.flags = protocol::kRequestWrite, .attempt = 2, .epoch = 1, .number = 3, .answered_below = 3});
   CHECK(scene.replies(router) == Said{"5 0 1 $1\r\n2\r\n"});
 }

@@ -220,8 +220,8 @@ TEST_CASE(
   CHECK(copy.find(2, 1, kAgain, kLearner + 10).verdict == Verdict::known);
   CHECK(copy.forgotten_for(kLearner + 10) == 0);
   CHECK(copy.find(2, 1, kAgain, kLearner + 11).verdict == Verdict::fresh);
-  CHECK(copy.find(5500, 1, kAgain, kLearner + 1009).verdict == Verdict::known);
-  CHECK(copy.find(5500, 1, kAgain, kLearner + 1010).verdict == Verdict::fresh);
+  CHECK(copy.find(5500, 1, kAgain, kLearner + 2009).verdict == Verdict::known);
+  CHECK(copy.find(5500, 1, kAgain, kLearner + 2010).verdict == Verdict::fresh);
   CHECK(copy_of(SlotDeduplication(), then, kLearner).forgotten_for(kLearner) == 0);
 }
 

@@ -117,10 +117,19 @@ TEST_CASE("ListenerLinks: listeners are known when nobody here has to wait for a
   const auto changes = rig.clients.subscriptions().take_changes();
   REQUIRE(changes);
   links.change(*changes, 1000, 1500);
-  links.update({}, kNoMember, {}, 1000);
+  protocol::TableMessage map;
+  map.version = 1;
+  map.ranges.emplace_back().epoch = 1;
+  links.update(map, kNoMember, {}, 1000);
   CHECK(rig.transport.take_output(client).empty());
   CHECK(links.next_tick() == 1500);
-  links.update({}, kNoMember, {}, 1500);
+  SECTION("but not before the first cluster map") {
+    ListenerLinks without_map(rig.clients.subscriptions(), rig.transport);
+    without_map.change(*changes, 1000);
+    without_map.update({}, kNoMember, {}, 1500);
+    CHECK(rig.transport.take_output(client).empty());
+  }
+  links.update(map, kNoMember, {}, 1500);
   CHECK_FALSE(rig.transport.take_output(client).empty());
 }
 
