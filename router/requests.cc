@@ -138,7 +138,7 @@ void Requests::start_operations() {
     return setting->stays_here() ? operations_.begin(std::move(setting)) : operations_.begin_alone(std::move(setting));
   }
   route(command, request.args, placing(), plan_);
-  if (outages_.is_failing(request.ticket.client) && is_new(request) && plan_.kind != Plan::Kind::refused &&
+  if (outages_.is_failing(request.ticket.client) && plan_.kind != Plan::Kind::refused &&
       plan_.kind != Plan::Kind::info && !session::LockWaits::takes(request) &&
       fails_now(request.ticket, plan_.places(), deadline))
     return;
@@ -186,7 +186,7 @@ void Requests::start_operations() {
   }
 }
 
-// [pipeline-fails-together]. If a new request of a failing client needs a place that is down, its deadline counts from
+// [pipeline-fails-together]. If a request of a failing client needs a place that is down, its deadline counts from
 // its arrival. Returns true if that deadline has passed, and the request has got its error.
 bool Requests::fails_now(session::Ticket ticket, std::span<const Place> places, Micros& deadline) {
   if (!outages_.is_down(places)) return false;

@@ -76,11 +76,16 @@ TEST_CASE_METHOD(FrozenScene, "Outage: a pipeline of any requests fails within t
   const Command mset = {"MSET", healthy, "new", frozen, "new"};
   const Command strays = {"EVAL", "redis.call('set', KEYS[1], 'new') redis.call('set', ARGV[1], 1)", "1", healthy,
                           frozen};
-  const std::vector<std::vector<Command>> kinds = {
-      {mset},
-      {{"SET", frozen, "1"}},
-      {strays},
-      {{"DBSIZE"}, mset, {"BLPOP", frozen, "0"}, {"RENAME", frozen, healthy}, strays, {"MGET", healthy, frozen}}};
+  const std::vector<std::vector<Command>> kinds = {{mset},
+                                                   {{"SET", frozen, "1"}},
+                                                   {strays},
+                                                   {{"DBSIZE"},
+                                                    mset,
+                                                    {"WATCH", frozen},
+                                                    {"BLPOP", frozen, "0"},
+                                                    {"RENAME", frozen, healthy},
+                                                    strays,
+                                                    {"MGET", healthy, frozen}}};
   const size_t kind = GENERATE(0, 1, 2, 3);
   const size_t count = GENERATE_COPY(as<size_t>{}, 1, 20, kind < 2 ? 3000 : 100);
   CAPTURE(kind, count);

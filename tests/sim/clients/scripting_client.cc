@@ -70,6 +70,8 @@ void ScriptingClient::take_skipped(const protocol::ReplyValue& reply) {
 
 void ScriptingClient::take_reply(const protocol::ReplyValue& reply) {
   take_skipped(reply);
+  // An operator may have accepted the loss of all copies of their slots.
+  has_failed_ |= std::ranges::any_of(keys_, [&](const auto& key) { return !losses_of(key, notebook_).empty(); });
   if (has_failed_ || mismatch_.empty()) return;
   notebook_.complaints.push_back(concat("the pipeline of client ", plan_.id, " from ", asked_at_, " on ", keys_[0],
                                         " and ", keys_[1], " ran out of order: it ", mismatch_));
