@@ -128,6 +128,7 @@ World::~World() {
 }
 
 void World::say(std::string_view who, std::string_view what) const {
+  if (on_log) on_log(who, what);
   if (!verbose_) return;
   std::printf("%10.3f ms %s: %.*s\n", static_cast<double>(now_ - kWorldBegins) / 1000.0, std::string(who).c_str(),
               static_cast<int>(what.size()), what.data());

@@ -156,6 +156,7 @@ class World {
   std::function<Micros(HostId from, HostId to, size_t bytes)> extra_delay;
   std::function<void(HostId)> on_end;  // called when a process ended by itself
   std::function<void(HostId)> after_start, before_kill;
+  std::function<void(std::string_view who, std::string_view what)> on_log;  // may be empty
   std::function<void(HostId, HostId other)> on_close;  // when a process closes an established stream; may be empty
   // Called with all that a turn has written to one stream; may be empty.
   std::function<void(HostId from, HostId to, std::string_view bytes)> on_send;

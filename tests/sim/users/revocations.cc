@@ -59,12 +59,21 @@ Revocations::Revocations(Cluster& cluster)
     before_kill_(host);
     history_.deaths.push_back({world_.port(host), world_.now()});
   };
+  world_.on_log = [this](std::string_view who, std::string_view what) {
+    if (what.find("subscribers that may have missed messages") == std::string_view::npos) return;
+    for (const auto* const servers : {&hosts_.nodes(), &hosts_.routers()}) {
+      for (const HostId server : *servers) {
+        if (world_.name(server) == who) history_.gaps.push_back({world_.port(server), world_.now()});
+      }
+    }
+  };
 }
 
 Revocations::~Revocations() {
   for (const HostId host : own_hosts_) world_.kill(host);
   world_.after_turn = after_turn_;
   world_.before_kill = before_kill_;
+  world_.on_log = nullptr;
 }
 
 void Revocations::run(RunReport& report) {

@@ -88,6 +88,7 @@ struct RightsHistory {
   std::vector<Hearing> hearings;
   std::vector<Closing> closings;
   std::vector<Death> deaths;
+  std::vector<Death> gaps;  // a process has logged that it closed subscribers [gap-closes]
 };
 
 }  // namespace chainring::sim
