@@ -71,8 +71,8 @@ class Sentinels(unittest.TestCase):
         with cluster_with("--routers", 2, "--workers", 2)[0] as cluster:
             names = {cluster.endpoints()[name][1]: name for name in ("r1", "r2")}
             wait_for("both routers", lambda: all(ask(port, "SENTINEL", "SENTINELS", "mymaster") for port in names))
-            wait_for("all workers",
-                     lambda: len(json.loads(ask(cluster.port, "RING", "STATUS", "JSON"))["routers"]) == 4)
+            wait_for("the leader to know that all workers serve", lambda: [True] * 4 == [
+                router.get("ready") for router in json.loads(ask(cluster.port, "RING", "STATUS", "JSON"))["routers"]])
             master = int(ask(cluster.port, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")[1])
             with Client(master, timeout=60) as subscriber:
                 worker = int(re.search(rb"process_id:(\d+)", subscriber.call("INFO", "server"))[1])
