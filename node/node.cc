@@ -205,6 +205,14 @@ void Node::on_event(const NetEvent& event) {
 
 void Node::on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId via, const protocol::Frame& frame) {
   using protocol::FrameType;
+  if (Chains::handles(frame.type)) {
+    if (frame.type != FrameType::records && frame.type != FrameType::ack && frame.type != FrameType::ack_wanted)
+      agenda_.wake_all();
+    if (frame.type == FrameType::ack) accepted_links_.note_acknowledgement();
+    const Status taken = store_.chains().on_frame(from, frame.type, frame.payload);
+    if (!taken.ok()) log_.warning(concat("from node ", peer.id, ": ", taken.message()));
+    return;
+  }
   if (Eviction::handles(frame.type)) {
     agenda_.wake(kEviction);
     return store_.eviction.on_frame(from, frame, view_.now.mono);
@@ -214,8 +222,7 @@ void Node::on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId v
     if (from != kNoMember) transactions_.on_frame(via, frame.type, frame.payload);
     return;
   }
-  if (frame.type != FrameType::records && frame.type != FrameType::ack && frame.type != FrameType::ack_wanted)
-    agenda_.wake_all();
+  agenda_.wake_all();
   if (frame.type == protocol::FrameType::cut) return on_cut(frame);
   if (frame.type == protocol::FrameType::users) return apply_users(frame);
   if (TraceKeeper::handles(frame.type) && from != kNoMember) return traces_.on_frame(via, frame.type, frame.payload);
@@ -226,10 +233,7 @@ void Node::on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId v
   }
   if (ChannelBroker::handles(frame.type)) return channels_.on_frame(peer.incarnation, via, frame);
   if (frame.type == protocol::FrameType::crashed) return coordinator_.on_crash_report(frame.payload);
-  if (!Chains::handles(frame.type)) return;  // frames of later versions are ignored
-  if (frame.type == FrameType::ack) accepted_links_.note_acknowledgement();
-  const Status taken = store_.chains().on_frame(from, frame.type, frame.payload);
-  if (!taken.ok()) log_.warning(concat("from node ", peer.id, ": ", taken.message()));
+  // Frames of later versions are ignored.
 }
 
 void Node::on_cut(const protocol::Frame& frame) {

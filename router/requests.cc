@@ -283,16 +283,20 @@ void Requests::submit_guarded(std::string_view guard_name, Dispatcher::Submissio
   submit_alone<GuardedWrite>(request);
 }
 
-[[gnu::noinline]] void Requests::publish_lock_messages(const Recipient& to, std::string_view reply) {
-  if (const auto done = lock_replies_.answered(to, reply, now_.mono, deadline()))
-    answered(done->to, Ending::replied, done->text);
+void Requests::answered(const Recipient& to, Ending ending, std::string_view reply) {
+  const bool is_plain = to.operation == nullptr && ending == Ending::replied && lines_.empty() &&
+                        !reply.starts_with(protocol::kLockMessagesMark);
+  is_plain ? clients_.complete(to.ticket, reply) : pass_on(to, ending, reply);
 }
 
-void Requests::answered(const Recipient& to, Ending ending, std::string_view reply) {
-  if (to.operation == &lock_replies_ || reply.starts_with(protocol::kLockMessagesMark)) [[unlikely]]
-    return publish_lock_messages(to, reply);
-  if (ending != Ending::replied || !lines_.empty()) [[unlikely]]
-    outages_.note_reply(to.ticket.client, reply);
+// Takes a reply that concerns more than its client.
+[[gnu::noinline]] void Requests::pass_on(const Recipient& to, Ending ending, std::string_view reply) {
+  if (to.operation == &lock_replies_ || reply.starts_with(protocol::kLockMessagesMark)) {
+    if (const auto done = lock_replies_.answered(to, reply, now_.mono, deadline()))
+      answered(done->to, Ending::replied, done->text);
+    return;
+  }
+  if (ending != Ending::replied || !lines_.empty()) outages_.note_reply(to.ticket.client, reply);
   if (to.operation == nullptr) return clients_.complete(to.ticket, reply);
   if (lines_.is_in_round(to)) return lines_.answered(to, ending, reply);
   auto& operation = static_cast<Operation&>(*to.operation);

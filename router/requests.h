@@ -127,7 +127,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
     if (!operation->alone()) operation->places = plan_.places();
     lines_.run_alone(std::move(operation));
   }
-  void publish_lock_messages(const Recipient& to, std::string_view reply);
+  void pass_on(const Recipient& to, Ending ending, std::string_view reply);
   [[nodiscard]] Place served_slot() const;
   [[nodiscard]] bool reaches_head(Place place) const;
   [[nodiscard]] bool fails_now(session::Ticket ticket, std::span<const Place> places, Micros& deadline);

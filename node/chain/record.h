@@ -51,6 +51,15 @@ struct BodyParts {
 
 // Reads what stands before the ops of the body at the front of `reader`. Returns false when that is malformed.
 [[nodiscard]] inline bool read_front(ByteReader& reader, RecordBody& body) {
+  // Most records have one key and no earlier answer.
+  constexpr size_t kUsualBytes = 1 + sizeof(uint64_t) + 1;
+  if (const std::string_view rest = reader.rest();
+      rest.size() > kUsualBytes && rest[0] == 1 && rest[kUsualBytes - 1] == 0) [[likely]] {
+    body.key_hashes = reader.raw(kUsualBytes).substr(1, sizeof(uint64_t));
+    body.earlier.clear();
+    reader(body.reply);
+    return !reader.failed();
+  }
   const uint64_t hashes = reader.varint();
   if (hashes > reader.rest().size()) return false;
   body.key_hashes = reader.raw(hashes * sizeof(uint64_t));
