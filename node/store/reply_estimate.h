@@ -6,6 +6,7 @@
 #pragma once
 
 #include "base/settings/memory_budget.h"
+#include "base/text.h"
 #include "engine/compression/dictionary.h"
 #include "engine/database.h"
 #include "node/execution/execution.h"
@@ -17,6 +18,20 @@ namespace chainring::node {
 [[nodiscard]] inline bool returns_value_per_argument(const protocol::CommandSpec& command) {
   using protocol::CommandId;
   return command.id == CommandId::mget || command.id == CommandId::hmget || command.id == CommandId::hgetex;
+}
+
+[[nodiscard]] inline bool may_return_string(const protocol::QueuedCommand& command) {
+  using protocol::CommandId;
+  if (command.spec->id != CommandId::set)
+    return command.spec->has(protocol::kLongWithString) || command.spec->id == CommandId::substr;
+  return std::any_of(command.args.begin() + 3, command.args.end(),
+                     [](std::string_view option) { return equals_ignoring_case(option, "GET"); });
+}
+
+// Whether a short request can make a string of any length.
+[[nodiscard]] inline bool writes_at_offset(const protocol::CommandSpec& command) {
+  using protocol::CommandId;
+  return command.id == CommandId::setrange || command.id == CommandId::setbit || command.id == CommandId::bitfield;
 }
 
 [[nodiscard]] inline uint64_t value_bytes_max(const engine::Database& database, Slot slot, uint8_t db) {
@@ -34,12 +49,15 @@ namespace chainring::node {
 [[nodiscard]] inline bool may_reply_much(const engine::Database& database, const MemoryBudget& budget,
                                          const protocol::Transaction& transaction, const RequestContext& requested) {
   const bool has_budget = budget.in_flight != MemoryBudget::kUnlimited;
+  bool may_have_grown = false;
   uint64_t bytes = 0;
   for (const protocol::QueuedCommand& command : transaction.commands) {
-    if (!has_budget && !command.spec->has(protocol::kLongWithString)) continue;
-    const protocol::CommandId id = command.spec->id;
-    if (has_budget && (id == protocol::CommandId::setrange || id == protocol::CommandId::setbit)) return true;
+    if (command.db != requested.db && database.may_have_long_elements(requested.slot, command.db)) return true;
+    may_have_grown = may_have_grown || writes_at_offset(*command.spec);
+    const bool returns_string = may_return_string(command);
+    if (may_have_grown && (returns_string || has_budget)) return true;
     const size_t values = returns_value_per_argument(*command.spec) ? command.args.size() : 1;
+    if (!has_budget && !returns_string && values == 1) continue;
     bytes += values * (value_bytes_max(database, requested.slot, command.db) + requested.bytes);
   }
   return bytes > std::min<uint64_t>(static_cast<uint64_t>(budget.in_flight), kTransactionRepliesBytesMax);

@@ -146,10 +146,20 @@ TEST_CASE("LongExecutions: a transaction does not delete a value that it could n
     scene.settle();
     return said.append(scene.net.take_output(conn));
   };
-  REQUIRE(run("SETRANGE v 5999999 x") == ":6000000\r\n");
-  run(concat("MULTI\r\nMGET", BudgetScene::often(" v"), "\r\nDEL v"));
-  CHECK(run("EXEC") == protocol::error_reply(protocol::errors::kReplyTooLong));
-  CHECK(run("STRLEN v") == ":6000000\r\n");
+  std::string commands = concat("MGET", BudgetScene::often(" v"), "\r\n");
+  std::string length;
+  SECTION("The value was there before.") { length = run("SETRANGE v 5999999 x"); }
+  SECTION("The transaction makes the value long.") {
+    length = run("APPEND v x");
+    commands.insert(0, "SETRANGE v 5999999 x\r\n");
+  }
+  SECTION("SET and SUBSTR return the value.") {
+    length = run("SETRANGE v 69999999 x");
+    commands = "SUBSTR v 0 -1\r\nSUBSTR v 0 -1\r\nSET v 1 NX GET\r\nSET v 1 GET\r\n";
+  }
+  run(concat("MULTI\r\n", commands, "DEL v"));
+  CHECK((run("EXEC") == protocol::error_reply(protocol::errors::kReplyTooLong)));
+  CHECK(run("STRLEN v") == length);
 }
 
 TEST_CASE_METHOD(BudgetScene, "LongExecutions: one command cannot repeat a value beyond the budget", "[reply-fits]") {
