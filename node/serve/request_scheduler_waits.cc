@@ -88,7 +88,7 @@ uint64_t RequestScheduler::changes() const {
   return events * 4 + (view_.serving() ? 2 : 0) + (store_.memory.backpressure() ? 1 : 0);
 }
 
-// Who may have its keys keeps its ticket while the slot is busy.
+// A request whose keys are free keeps its place in their queue while the slot is busy.
 bool RequestScheduler::must_wait(Parked& parked) const {
   Wait& wait = parked.wait;
   const auto& locks = store_.locks();
@@ -152,7 +152,7 @@ void RequestScheduler::run_parked() {
   if (left == 0) check_at_ = view_.now.mono;
 }
 
-// Tries the request again, or gives it up. Returns whether it has left the queue.
+// Retries the request, or fails it. Returns whether it has left the queue.
 bool RequestScheduler::advance(Iterator parked) {
   Request& request = parked->request;
   // [queue-is-no-failure]: its time begins again whenever its queue moves.
@@ -165,7 +165,7 @@ bool RequestScheduler::advance(Iterator parked) {
     request.to.came_at = view_.now.mono;
     request.to.has_queued = true;
   }
-  // Replies to direct clients are given up at the same deadline: the outcome of a late write would be unknown.
+  // The reply to a direct client times out at the same deadline, so a late write would have an unknown outcome.
   const bool too_late = request.is_direct() && deadline(*parked) <= view_.now.mono;
   // Any request that is not held takes the earlier ones of its queue along [late-window].
   if (may_go && std::ranges::all_of(parked->queue->second, &Parked::is_held)) {

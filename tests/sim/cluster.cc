@@ -117,21 +117,6 @@ bool may_be_evicted(const std::string& key, const Shape& shape) {
          (shape.evictable_prefixes.empty() || std::ranges::any_of(shape.evictable_prefixes, matches));
 }
 
-// From a transaction over several slots on, the requests of a pipeline run in turn [transaction-order]. Returns when
-// the turn of this operation has come, if that concerns it, and otherwise the time of its call.
-Micros turn_after_transactions(const Notebook& notebook, const Operation& operation) {
-  Micros turn = operation.called;
-  bool runs_in_turn = false;
-  for (const Operation& ahead : notebook.operations) {
-    if (&ahead == &operation) break;
-    if (ahead.client != operation.client || ahead.returned <= operation.called || ahead.returned >= operation.returned)
-      continue;
-    runs_in_turn = runs_in_turn || notebook.snapshot_reads.contains(ahead.place);
-    if (runs_in_turn) turn = std::max(turn, ahead.returned);
-  }
-  return turn;
-}
-
 void note_map(Notebook& notebook, const protocol::TableMessage& map, Micros now) {
   if (map.version <= notebook.newest_map) return;
   notebook.newest_map = map.version;
@@ -497,7 +482,7 @@ void Cluster::judge_waits(RunReport& report) {
     } else if (is_flush || std::ranges::any_of(notebook_.all_slots_calls, is_ahead)) {
       allowed += kAllSlotsMost;
     }
-    if (waited <= allowed || ended - turn_after_transactions(notebook_, operation) <= allowed) continue;
+    if (waited <= allowed) continue;
     // That transaction begins again whenever the chain of any slot or a placement rule changes.
     if (meets_flush_transaction && ended - last_placement_before(notebook_, ended) <= allowed) continue;
     violate(concat("a client of a router waited for ", waited, " microseconds; ", allowed,

@@ -63,7 +63,6 @@ struct Notebook {
     Micros called = 0, answered = 0;
   };
   std::vector<AllSlotsCall> all_slots_calls;
-  std::set<uint64_t> snapshot_reads;  // the Operation::place of the first GET of each MULTI over several slots
   struct Mset {
     size_t first = 0, count = 0;  // in `operations`
   };

@@ -248,7 +248,6 @@ void Client::call_many() {
   }
   if (kind == Operation::Kind::set) notebook_.msets.push_back({first, count});
   if (kind == Operation::Kind::get && random_.percent(30)) {  // [snapshot-read]; the reply looks like that of MGET
-    notebook_.snapshot_reads.insert(notebook_.operations[first].place);
     send({"MULTI"});
     for (size_t i = 0; i < count; ++i) send({"GET", keys[i]});
     words = {"EXEC"};
