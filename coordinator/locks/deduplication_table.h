@@ -114,6 +114,7 @@ class DeduplicationTable {
   void note_forgotten(Incarnation sender, uint64_t number);
 
   [[nodiscard]] size_t senders() const { return senders_.size(); }
+  [[nodiscard]] size_t bytes() const { return bytes_; }  // the sum of bytes_of() for all senders
 
   void write(ByteWriter& out) const;
   [[nodiscard]] size_t snapshot_bytes() const;  // upper bound of what write() appends

@@ -40,6 +40,9 @@ class LockBatcher {
   static constexpr size_t kUnconfirmedBytesMax = size_t{2} << 20;
   // The same before kDeliveryVersion, when the replicated table still drops answers by itself.
   static constexpr size_t kUnconfirmedOldBytesMax = DeduplicationTable::kAnswerBytesMax / 8 * 3;
+  // The same while the answers to all senders fill half of the table, which would drop some if it became full.
+  static constexpr size_t kUnconfirmedCrowdedBytesMax =
+      DeduplicationTable::kAllAnswerBytesMax / 4 / DeduplicationTable::kSendersMax;
 
   explicit LockBatcher(const DeduplicationTable& logged) : logged_(logged) {}
 

@@ -169,6 +169,16 @@ TEST_CASE("LockService: writes are bounced while the room for unconfirmed answer
   if (!line.starts_with("SET")) CHECK(parsed(f.run("GET lock:n")).text == concat(count));
 }
 
+TEST_CASE("LockBatcher.has_room_for: many senders together push no answer out of the table", "[run-once]") {
+  DeduplicationTable table;
+  uint64_t index = 0;
+  for (Incarnation sender = 1; sender <= DeduplicationTable::kSendersMax; ++sender) {
+    for (uint64_t number = 1; LockBatcher(table).has_room_for({sender, number, 1}, kDeliveryVersion); ++number)
+      table.record(sender, number, 1, ++index, {std::string(15'000, 'x')}, DeduplicationTable::Overflow::keeps_all);
+    REQUIRE(table.find(1, 1, Sent::again).verdict == DeduplicationTable::Verdict::known);
+  }
+}
+
 TEST_CASE("LockService: a full room stops neither the oldest write of its sender nor other senders", "[run-once]") {
   LockFixture f;
   constexpr std::string_view kLong = "EVAL return{redis.call('INCR',KEYS[1]),string.rep('x',1000000)} 1 lock:n";
