@@ -39,6 +39,9 @@ class Table {
   // Maps keys to slots by the table's placement rules.
   [[nodiscard]] const protocol::Placement& placement() const { return placement_; }
   [[nodiscard]] uint64_t era() const { return message_.move.era; }  // see protocol::KeyMove
+  [[nodiscard]] uint64_t trace_era(std::string_view key) const {
+    return message_.move.trace_era(placement().slot_of(key));
+  }
   // Encodes all rules by which keys may be stored now. During a move, an empty text and the previous rules follow those
   // in force.
   [[nodiscard]] std::string stored_rules() const;

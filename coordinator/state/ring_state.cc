@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "coordinator/state/refusal.h"
 #include "protocol/placement_rules.h"
+#include "protocol/wire/runs.h"
 #include "ring/table.h"
 
 namespace chainring::coordinator {
@@ -217,6 +218,7 @@ void RingState::intend(const std::vector<IntendedRun>& runs, bool from_empty, bo
   }
   for (const MemberId id : begin) give_place(id);
   if (lost > 0) note_loss(lost);
+  if (lost > 0) note_setback(runs);
   stop_.forget_void_seals(ranges_);
   refresh_states();
   members_.forget_gone(ranges_);
@@ -267,6 +269,7 @@ void RingState::apply(const ActivationEntry& entry) {
   ranges_ = std::move(changed);
   if (!taken_up) return;
   if (resumes) ++placement_revision_;  // the target names the members of before the stop
+  if (resumes) note_setback({});
   stop_.forget_void_seals(ranges_);
   ranges_version_ = ++version_;
   placement_revision_ += members_.evacuate_leaving(ranges_);
@@ -529,6 +532,23 @@ void RingState::apply(const RulesOutcomeEntry& entry) {
 void RingState::begin_key_move(std::vector<std::string> rules, uint64_t keys) {
   key_move_ = {protocol::RulesPhase::move, key_move_.era + 1, std::exchange(rules_, rules), keys};
   rules_change_ = {++version_, std::move(rules)};
+}
+
+// [walks-after-setback, empty-voids-fallbacks]
+void RingState::note_setback(const std::vector<IntendedRun>& emptied) {
+  if (!counts_setbacks_ || !is_moving_keys()) return;
+  ++key_move_.setbacks;
+  key_move_.era += 2;
+  std::vector<uint64_t> eras(kSlotCount);
+  const auto set_era = [&](const auto& run, uint64_t era) {
+    for (Slot slot = run.first; slot <= run.last && slot < kSlotCount; ++slot) eras[slot] = era;
+  };
+  for (const auto& run : std::exchange(key_move_.emptied, {})) set_era(run, run.era);
+  for (const IntendedRun& run : emptied) set_era(run, key_move_.era);
+  const auto is_alike = [](const auto& a, const auto& b) { return a.era == b.era; };
+  for (Slot slot = 0; slot < kSlotCount; ++slot) {
+    if (eras[slot] != 0) protocol::append_run(key_move_.emptied, {slot, slot, eras[slot]}, is_alike);
+  }
 }
 
 // [move-ends]. A move that the map shows as prepared may have begun at nodes that have not been asked.

@@ -149,6 +149,8 @@ class RingState {
   // The placement rules in force, in the order in which they were added [agreed-slot].
   [[nodiscard]] const std::vector<std::string>& rules() const { return rules_; }
   [[nodiscard]] const RulesChange& rules_change() const { return rules_change_; }
+  // Call it before each entry from kDeliveryVersion on. Earlier releases count no setbacks of a move.
+  void count_setbacks() { counts_setbacks_ = true; }
   [[nodiscard]] const protocol::KeyMove& key_move() const { return key_move_; }
   [[nodiscard]] bool is_moving_keys() const { return key_move_.phase == protocol::RulesPhase::move; }
   [[nodiscard]] bool holds_keys_back() const {
@@ -196,6 +198,7 @@ class RingState {
   void end_change_when_done();
   void begin_key_move(std::vector<std::string> rules, uint64_t keys);
   void recover_key_move(const protocol::TableMessage& table);
+  void note_setback(const std::vector<IntendedRun>& emptied);
 
   uint64_t cluster_id_ = 0;
   uint64_t generation_ = 0;
@@ -224,6 +227,7 @@ class RingState {
   std::vector<std::string> rules_;
   RulesChange rules_change_;
   protocol::KeyMove key_move_;
+  bool counts_setbacks_ = false;  // it is in no snapshot
   PlaceSizes place_sizes_;
   StopNote stop_;
   LastLoss last_loss_;

@@ -85,6 +85,7 @@ Result<Applied> State::apply(uint64_t index, std::string_view entry) {
   const bool had_loss_record = wire_version_ >= kGroupsVersion;
   wire_version_ = std::max(wire_version_, version);
   if (version > kLastCommandSetWithoutHoldouts) ring_.begin_holdouts();
+  if (wire_version_ >= kDeliveryVersion) ring_.count_setbacks();
   Applied applied;
   const TableVersion table_before = ring_.version();
   if (type == EntryType::digest) {

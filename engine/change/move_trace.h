@@ -18,7 +18,7 @@
 namespace chainring::engine {
 
 struct MoveTrace {
-  uint64_t era = 0;  // of the move (protocol::KeyMove); a trace means nothing in another era
+  uint64_t era = 0;  // the trace is void unless this is protocol::KeyMove::trace_era()
   uint8_t db = 0;    // the database in which the value was, or kArrivalDatabase for an arrival note
   std::string_view key;
 

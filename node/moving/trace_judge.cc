@@ -45,7 +45,7 @@ protocol::TraceAnswer TraceJudge::judge(ConnId via, protocol::TraceQuery query, 
   Held held{via};
   for (std::string& name : query.names) {
     const std::optional<engine::MoveTrace> trace = engine::MoveTrace::named(name);
-    if (!trace || trace->era != view_.table.era() || !placement.moves(trace->key)) continue;
+    if (!trace || trace->era != view_.table.trace_era(trace->key) || !placement.moves(trace->key)) continue;
     const Slot slot = other_slot_of(*trace, placement);
     if (is_needless(*trace, slot)) {
       const Sequence through = chains.applied(slot);
@@ -62,9 +62,21 @@ protocol::TraceAnswer TraceJudge::judge(ConnId via, protocol::TraceQuery query, 
   return answer;
 }
 
+bool TraceJudge::is_committed(const Fact& fact) const {
+  return store_.chains().heads_under(fact.slot, fact.epoch) && store_.chains().committed(fact.slot) >= fact.through;
+}
+
+protocol::TraceAnswer TraceJudge::arrivals_of(const Held& held) const {
+  protocol::TraceAnswer answer{.era = view_.table.era()};
+  for (const Fact& fact : held.facts) {
+    if (engine::MoveTrace::named(fact.name)->is_fallback() && is_committed(fact)) answer.arrived.push_back(fact.name);
+  }
+  return answer;
+}
+
 // The marks are counted as for [rules-after-logs]. But a slot whose logs are all behind confirms nothing, because the
 // other slot may have the only copy of the key that is on a disk.
-std::optional<std::pair<ConnId, protocol::TraceAnswer>> TraceJudge::take_settled(MovedKeysCheck::Marks marks) {
+std::optional<std::pair<ConnId, protocol::TraceAnswer>> TraceJudge::take_answer(MovedKeysCheck::Marks marks) {
   if (view_.now.mono < next_tick()) return std::nullopt;
   const Chains& chains = store_.chains();
   const auto awaits_commit = [&](const Fact& fact) {
@@ -73,14 +85,15 @@ std::optional<std::pair<ConnId, protocol::TraceAnswer>> TraceJudge::take_settled
   for (auto held = held_.begin(); held != held_.end() && view_.serving(); ++held) {
     if (held->marks == 0 && std::ranges::any_of(held->facts, awaits_commit)) continue;
     if (held->marks == 0) held->marks = marks.written;
+    if (view_.table.message().move.setbacks != 0 && !std::exchange(held->has_told_arrivals, true))
+      return std::pair(held->via, arrivals_of(*held));
     const bool has_settled = marks.synced > held->marks + protocol::kCutWindow;
     if (!has_settled && (held != held_.begin() || has_logs(view_.table, held->facts.front().slot))) continue;
     std::pair<ConnId, protocol::TraceAnswer> answer{held->via, {}};
     for (Fact& fact : held->facts) {
       const bool is_durable = !has_logs(view_.table, fact.slot) ||
                               (has_settled && count_logs(view_.table, fact.slot, protocol::LogState::counts) > 0);
-      if (is_durable && chains.heads_under(fact.slot, fact.epoch) && chains.committed(fact.slot) >= fact.through)
-        answer.second.needless.push_back(std::move(fact.name));
+      if (is_durable && is_committed(fact)) answer.second.needless.push_back(std::move(fact.name));
     }
     held_bytes_ -= held->bytes;
     held_.erase(held);
@@ -90,7 +103,10 @@ std::optional<std::pair<ConnId, protocol::TraceAnswer>> TraceJudge::take_settled
   return std::nullopt;
 }
 
-void TraceJudge::clear() {
+// The facts under unchanged epochs still hold, and their askers may have been in the new era already.
+void TraceJudge::follow_era() {
+  for (Held& held : held_) held.has_told_arrivals = false;
+  if (view_.table.message().move.setbacks != 0) return;
   held_.clear();
   held_bytes_ = 0;
 }

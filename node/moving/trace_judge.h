@@ -31,11 +31,11 @@ class TraceJudge {
   // Returns what can be answered at once. While more than `bytes_max` wait for the logs, the rest of the query is
   // dropped, and its sender asks again later.
   [[nodiscard]] protocol::TraceAnswer judge(ConnId via, protocol::TraceQuery query, uint64_t bytes_max);
-  // Returns one answer whose logs have settled, with the link of its query.
-  [[nodiscard]] std::optional<std::pair<ConnId, protocol::TraceAnswer>> take_settled(MovedKeysCheck::Marks marks);
+  // Returns one answer whose facts have been committed or have settled, with the link of its query.
+  [[nodiscard]] std::optional<std::pair<ConnId, protocol::TraceAnswer>> take_answer(MovedKeysCheck::Marks marks);
   [[nodiscard]] Micros next_tick() const { return held_.empty() ? kNever : check_at_; }
-  // Drops all answers that wait.
-  void clear();
+  // Call it for each new era. It drops the answers that wait, unless a setback has begun that era.
+  void follow_era();
 
  private:
   // The trace is needless in the state that `slot` has after the record `through`.
@@ -50,9 +50,12 @@ class TraceJudge {
     std::vector<Fact> facts = {};  // never empty
     uint64_t bytes = 0;
     uint64_t marks = 0;  // that were written when all facts were seen to be committed; 0: they are not yet
+    bool has_told_arrivals = false;
   };
 
   [[nodiscard]] bool is_needless(const engine::MoveTrace& trace, Slot slot);
+  [[nodiscard]] bool is_committed(const Fact& fact) const;
+  [[nodiscard]] protocol::TraceAnswer arrivals_of(const Held& held) const;
 
   const NodeView& view_;
   Store& store_;

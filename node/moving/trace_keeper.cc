@@ -28,6 +28,8 @@ uint64_t TraceKeeper::trace_bytes() const {
   return keys.trace_bytes(engine::kFallbackDatabase) + keys.trace_bytes(engine::kArrivalDatabase);
 }
 
+bool TraceKeeper::needs_passes() const { return trace_bytes() != 0 || store_.fallback_audit.has_open_slots(); }
+
 // What traces may take without counting as data [traces-bounded].
 uint64_t TraceKeeper::share_of_memory() const {
   const uint64_t share = transaction_bytes_max(view_.settings) / 2;
@@ -51,7 +53,7 @@ bool TraceKeeper::has_fallbacks(Slot slot) const {
 void TraceKeeper::follow_table() {
   is_active_ = view_.table.has_ranges() && (is_active_ || view_.table.placement().is_moving() || trace_bytes() != 0);
   if (std::exchange(era_, view_.table.era()) == view_.table.era()) return;
-  judge_.clear();
+  judge_.follow_era();
   known_ = decltype(known_)();
   pass_ = {};
   sweep_ = {};
@@ -67,6 +69,7 @@ void TraceKeeper::on_frame(ConnId via, protocol::FrameType type, std::string_vie
   if (type == protocol::FrameType::trace_answer) {
     const auto answer = decode<protocol::TraceAnswer>(payload).value_or(protocol::TraceAnswer());
     note_verdict(answer.missing, Verdict::missing);
+    if (answer.era >= era_) note_verdict(answer.arrived, Verdict::arrived);
     note_verdict(answer.needless, Verdict::needless);
   } else if (auto query = decode<protocol::TraceQuery>(payload)) {
     const protocol::TraceAnswer answer = judge_.judge(via, *std::move(query), share_of_memory());
@@ -84,7 +87,7 @@ void TraceKeeper::note_verdict(const std::vector<std::string>& names, Verdict ve
 
 Micros TraceKeeper::next_tick() const {
   if (!is_active_) return kNever;
-  const bool waits_for_trace = view_.table.placement().is_moving() && trace_bytes() == 0;
+  const bool waits_for_trace = view_.table.placement().is_moving() && !needs_passes();
   const bool waits_for_sweep = sweep_.is_full() && mover_.sweeps() >= KeyMover::kSweepsMax;
   const Micros pass_at = waits_for_trace || waits_for_sweep ? kNever : rests_until_;
   return std::max(view_.now.mono, std::min(pass_at, judge_.next_tick()));
@@ -93,12 +96,12 @@ Micros TraceKeeper::next_tick() const {
 void TraceKeeper::work(MovedKeysCheck::Marks marks) {
   if (!is_active_) return;
   store_.memory.set_surplus_traces(trace_bytes() - std::min(trace_bytes(), share_of_memory()));
-  if (const auto settled = judge_.take_settled(marks))
-    send(settled->first, protocol::FrameType::trace_answer, encode(settled->second));
+  if (const auto answer = judge_.take_answer(marks))
+    send(answer->first, protocol::FrameType::trace_answer, encode(answer->second));
   if (view_.now.mono < rests_until_) return;
   const bool is_moving = view_.table.placement().is_moving();
   const bool is_paused = !is_moving && view_.now.mono < view_.paused_until;  // [still-export]
-  if (trace_bytes() == 0) {
+  if (!needs_passes()) {
     is_active_ = is_moving;
   } else if (!view_.serving() || is_paused || store_.prepared.waits_for_disk()) {
     rests_until_ = view_.now.mono + kTraceRestMin;
@@ -127,14 +130,20 @@ void TraceKeeper::continue_pass() {
 size_t TraceKeeper::visit_some(size_t traces_max) {
   const Slot slot = pass_.slot;
   const engine::KeyStore& keys = store_.database()->store();
-  const bool is_open = keys.keyspace(slot, pass_.keyspace) != nullptr && can_inspect(store_, slot) &&
-                       !is_claimed_whole(store_.locks(), slot);
-  if (is_open) store_.provisional->hide({slot, slot});
-  const engine::Keyspace* const traces = is_open ? keys.keyspace(slot, pass_.keyspace) : nullptr;
-  if (traces == nullptr || traces->table.size() == 0) {
+  FallbackAudit& audit = store_.fallback_audit;
+  const bool has_traces = keys.keyspace(slot, pass_.keyspace) != nullptr;
+  if (!(has_traces ? can_inspect(store_, slot) : store_.chains().heads(slot, 0)) ||
+      is_claimed_whole(store_.locks(), slot)) {
+    audit.abandon_visit();
     pass_.position = engine::kEndPosition;
     return 0;
   }
+  const uint64_t renamings = store_.prepared.whole_slot_changes();
+  if (pass_.keyspace == engine::kFallbackDatabase && pass_.position == 0)
+    audit.begin_visit(slot, store_.locks(), renamings);
+  if (has_traces) store_.provisional->hide({slot, slot});
+  const engine::Keyspace* const traces = keys.keyspace(slot, pass_.keyspace);
+  if (traces == nullptr || traces->table.size() == 0) pass_.position = engine::kEndPosition;
   size_t visited = 0;
   std::string drops;
   for (std::vector<engine::Entry*> bucket;
@@ -147,13 +156,14 @@ size_t TraceKeeper::visit_some(size_t traces_max) {
     }
   }
   if (!drops.empty()) store_.prepared.change(slot, view_.key_time(), drops);
+  if (pass_.position == engine::kEndPosition) audit.end_visit(renamings);
   return visited;
 }
 
 // Also adds the trace to a query or to the next sweep, if that is due.
 bool TraceKeeper::is_still_needed(std::string_view name) {
   const std::optional<engine::MoveTrace> trace = engine::MoveTrace::named(name);
-  if (!trace || trace->era != era_) return false;
+  if (!trace || trace->era != view_.table.trace_era(trace->key)) return false;
   const Micros now = view_.now.mono;
   const auto [at, is_new] = known_.try_emplace(store_.database()->hash_of(name));
   Known& known = at->second;
@@ -162,10 +172,14 @@ bool TraceKeeper::is_still_needed(std::string_view name) {
     return false;
   }
   known.seen_at = now;
+  known.is_old = known.is_old || store_.fallback_audit.finds_old_fallbacks();
+  if (known.is_old && known.verdict != Verdict::arrived) store_.fallback_audit.note_unconfirmed();
   if (is_new) known.other_slot = other_slot_of(*trace, view_.table.placement());
   const Epoch epoch = view_.table.range(known.other_slot).epoch;
   if (known.verdict == Verdict::missing) {
-    if (add_to_sweep(name, trace->key)) known_.erase(at);
+    if (!add_to_sweep(name, trace->key)) return true;
+    known.verdict = Verdict::unknown;
+    known.ask_at = now;
     return true;
   }
   if (now < known.ask_at && known.asked_under == epoch) return true;
@@ -189,7 +203,8 @@ bool TraceKeeper::add_to_sweep(std::string_view name, std::string_view key) {
 
 void TraceKeeper::end_pass() {
   const Micros now = view_.now.mono;
-  erase_if(known_, [&](const auto& known) { return known.second.seen_at + kAskAboutTraceAgain < now; });
+  if (!store_.fallback_audit.has_open_slots())  // the audit relies on Known::is_old
+    erase_if(known_, [&](const auto& known) { return known.second.seen_at + kAskAboutTraceAgain < now; });
   pass_ = {};
   rests_until_ = now + std::clamp(static_cast<Micros>(known_.size()) * kRestPerTrace, kTraceRestMin, kTraceRestMax);
 }

@@ -40,13 +40,14 @@ class TraceKeeper {
   [[nodiscard]] bool has_fallbacks(Slot slot) const;
 
  private:
-  enum class Verdict : uint8_t { unknown, needless, missing };
+  enum class Verdict : uint8_t { unknown, needless, missing, arrived };
   struct Known {
     Micros ask_at = 0;
     Micros seen_at = 0;
     Epoch asked_under = 0;  // the epoch of the other slot
     Slot other_slot = 0;
     Verdict verdict = Verdict::unknown;
+    bool is_old = false;  // see FallbackAudit
   };
   struct Pass {
     Slot slot = 0;
@@ -55,6 +56,7 @@ class TraceKeeper {
   };
 
   [[nodiscard]] uint64_t trace_bytes() const;
+  [[nodiscard]] bool needs_passes() const;
   [[nodiscard]] uint64_t share_of_memory() const;
   void send(ConnId link, protocol::FrameType type, std::string_view payload);
   void note_verdict(const std::vector<std::string>& names, Verdict verdict);

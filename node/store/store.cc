@@ -99,6 +99,7 @@ Status Store::apply_table(const ring::Table& table, MemberId self, uint64_t leas
     dismiss_misplaced_waiters();
   }
   arrivals.follow(table.era());
+  fallback_audit.follow(table, self);
   executions.abort_changed(table, self);
   Status applied = chains_.membership().apply_table(table, self, lease_number);
   for (const Slot slot : blocking.waiters().slots()) {

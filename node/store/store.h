@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/settings/settings.h"
 #include "node/execution/known_scripts.h"
+#include "node/keys/fallback_audit.h"
 #include "node/keys/provisional_changes.h"
 #include "node/store/defragmenter.h"
 #include "node/store/eviction.h"
@@ -202,6 +203,7 @@ class Store final : private ChainObserver {
   Watches watches{database_, chains_, rules_};
   BlockingCommands blocking{database_};
   ArrivingKeys arrivals{database_, chains_, locks_, busy, rules_};
+  FallbackAudit fallback_audit;
   std::optional<ProvisionalChanges> provisional;  // once there is a database()
   std::unique_ptr<Usage> usage;                   // the same
   Committer committer{database_, chains_, watches, blocking, version_};

@@ -1,13 +1,12 @@
 #include "node/transaction/branch.h"
 
-#include "node/keys/keys_in_doubt.h"
-
 #include <algorithm>
 #include <set>
 #include <utility>
 
 #include "base/bytes.h"
 #include "engine/script/host.h"
+#include "node/keys/keys_in_doubt.h"
 #include "node/keys/long_names.h"
 #include "node/limits/reply_limit.h"
 #include "node/store/prepared_writes.h"
@@ -312,7 +311,7 @@ void Branch::lock_named(const Step& step, const engine::ParsedStep& parsed, Part
     if (step.db == engine::kGuestDatabase || store_.provisional->is_guest(step.slot, id_, key)) continue;
     if (step.kind == Kind::find || engine::uses_trace(step.kind) || (travels && placement.moves(key))) {
       // The value travels as it is stored. Its TTL is judged when a command or `look` meets it in the new slot.
-      if (!step.hashes.empty() && step.hashes[0] != view_.table.era()) give_up(Verdict::moved);
+      if (!step.hashes.empty() && step.hashes[0] != view_.table.trace_era(key)) give_up(Verdict::moved);
       if (!placement.moves(key) || !placement.may_be_in(step.slot, key)) give_up(Verdict::moved);
       continue;
     }
@@ -462,6 +461,7 @@ protocol::StepResult Branch::walk(const Step& step, const engine::ParsedStep& pa
   });
   check_head(step.slot, step.epoch);
   if ((step.hashes.empty() ? 0 : step.hashes[0]) != view_.table.era()) give_up(Verdict::moved);  // [walks-repeat]
+  if (store_.fallback_audit.has_open_slots()) give_up(Verdict::moved);  // [walks-after-setback]
   const auto is_open = [&](Slot slot) {
     return slot < kSlotCount && store_.chains().heads(slot, 0) && !store_.busy.contains(slot) &&
            locks.recorded(slot).empty();

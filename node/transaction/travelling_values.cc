@@ -37,7 +37,7 @@ protocol::Step step_on(const PlannedCommand& command, Kind kind, const Location&
   if (kind != Kind::look && kind != Kind::find) step.args.push_back(argument);
   step.db = at.db;
   if (engine::uses_trace(kind) || (kind == Kind::find && command.attempt.cluster_version() >= kDeliveryVersion))
-    step.hashes = {command.inputs.table.era()};
+    step.hashes = {command.inputs.table.trace_era(at.key)};
   return step;
 }
 
@@ -213,7 +213,8 @@ void fetch_keys(const PlannedCommand& command) {
     const auto has_arrived_in = [&](uint8_t db) { return std::ranges::count(arrived, db, &engine::FoundKey::db) != 0; };
     const bool has_note = has_arrived_in(engine::kArrivalDatabase);
     const bool leaves_traces = attempt.cluster_version() >= kDeliveryVersion && has_logs(fetch.inputs.table, key.from);
-    bool needs_note = false;
+    // A crash may bring back a key that the previous slot has just deleted [absence-is-noted].
+    bool needs_note = leaves_traces && arrived.empty();
     for (const engine::FoundKey& found : left_behind) {
       const bool is_fallback = found.db >= engine::FoundKey::kFallback;
       const auto db = static_cast<uint8_t>(found.db % engine::FoundKey::kFallback);

@@ -176,10 +176,15 @@ std::string walk_keys(const PlannedCommand& command) {
 std::string walk_dbsize(const PlannedCommand& command) {
   int64_t sum = 0;
   KeyspaceWalk walk(command, {command.args[0]}, KeyspaceWalk::Extent::whole);
+  engine::ScanPass pass(command.inputs.table.era());
   for (uint32_t at = 0; at < kWalkEnd;) {
     const std::string reply = walk.next(at);
     std::string_view number = reply;
     sum += protocol::take_number(':', number).value_or(0);
+    if (at != kSlotCount || !pass.repeats(command.inputs.table.era())) continue;
+    walk.stop();
+    at = 0;
+    sum = 0;
   }
   return concat(':', sum, "\r\n");
 }

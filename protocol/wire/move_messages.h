@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/release.h"
 
 namespace chainring::protocol {
 
@@ -22,11 +23,33 @@ enum class RulesPhase : uint8_t {
 
 // A part of the cluster map.
 struct KeyMove {
-  RulesPhase phase = RulesPhase::check;          // also when no change is in progress
-  uint64_t era = 0;                              // grows by one when a move begins or ends, so it is odd during a move
+  // Slots that have restarted empty, and the era that began with that.
+  struct Emptied {
+    Slot first = 0;
+    Slot last = 0;
+    uint64_t era = 0;
+    void fields(auto& a) { a(first, last, era); }
+  };
+
+  RulesPhase phase = RulesPhase::check;  // also when no change is in progress
+  // It grows by one when a move begins or ends, and by two with each setback. So it is odd during a move.
+  uint64_t era = 0;
   std::vector<std::string> previous_rules = {};  // only during a move
   uint64_t keys = 0;                             // how many the move has to carry, as they were counted before it
-  void fields(auto& a) { a(phase, era, previous_rules, keys); }
+  uint64_t setbacks = 0;  // how often slots have restarted during this move, from disk or empty [walks-after-setback]
+  std::vector<Emptied> emptied = {};  // during this move; no slot is listed twice
+  void fields(auto& a) {
+    a(phase, era, previous_rules, keys);
+    if (a.version() >= kDeliveryVersion) a(setbacks, emptied);
+  }
+
+  // The era in the names of the valid traces of the keys that move to this slot [empty-voids-fallbacks].
+  [[nodiscard]] uint64_t trace_era(Slot new_slot) const {
+    for (const Emptied& run : emptied) {
+      if (run.first <= new_slot && new_slot <= run.last) return run.era;
+    }
+    return era - 2 * setbacks;
+  }
 };
 
 // A member's share of a count, or of the progress of a move.
@@ -86,11 +109,13 @@ struct TraceQuery {
   void fields(auto& a) { a(names); }
 };
 
-// A query may get two answers, and some of its names may be in neither.
+// A query may get several answers, and some of its names may be in none.
 struct TraceAnswer {
   std::vector<std::string> needless = {};  // the logs of the other slot have settled
   std::vector<std::string> missing = {};   // fallbacks for which the new slot shows no arrival note
-  void fields(auto& a) { a(needless, missing); }
+  std::vector<std::string> arrived = {};   // fallbacks whose arrival notes are committed, but have not settled yet
+  uint64_t era = 0;                        // in which those notes were seen
+  void fields(auto& a) { a(needless, missing, arrived, era); }
 };
 
 }  // namespace chainring::protocol

@@ -48,7 +48,7 @@ struct Step {
     arguments = 9,
     guard = 10,  // LOCK GUARD, in `args`; only for kLockPart [lock-guard]
     find = 11,   // which databases have the key args[0], in its previous or its new slot [key-moves-once]
-    // The traces of the moved key args[0], from wire version 35 on [moved-keys-durable]. `hashes` has KeyMove::era.
+    // The traces of the moved key args[0], from wire version 35 on [moved-keys-durable]. `hashes` has their era.
     // If it has that in `find`, the traces are found too.
     keep_fallback = 12,  // its value becomes a fallback
     read_fallback = 13,  // like `read`

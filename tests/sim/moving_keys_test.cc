@@ -353,7 +353,8 @@ TEST_CASE("Move: it ends after a power cut", "[move-ends][rules-after-logs]") {
 // Each node is a chain of its own, so its crash takes its slots back in time.
 class LoggedMoveScene : public MoveScene {
  public:
-  LoggedMoveScene() : MoveScene(Shape{.nodes = 3, .routers = 1, .saves = true, .logs = true}, 1) {}
+  explicit LoggedMoveScene(bool empty_on_loss = false)
+      : MoveScene(Shape{.nodes = 3, .routers = 1, .saves = true, .logs = true, .empty_on_loss = empty_on_loss}, 1) {}
 
   void let_logs_settle() { pass_ms(7000); }
   [[nodiscard]] HostId new_head() const { return member("app", 0); }
@@ -369,6 +370,20 @@ class LoggedMoveScene : public MoveScene {
     world().kill(host);
     hosts().disk_of(host).crash_keeping(0);
     stall_disk(host, 0);
+  }
+  // A crash in the next moments undoes all that follows.
+  void wait_for_mark(HostId host) {
+    const uint64_t marks = hosts().node(host)->append_log().marks();
+    wait([&] { return hosts().node(host)->append_log().marks() > marks; });
+  }
+  // Repeats the commands while the last one fails.
+  protocol::ReplyValue insist(const std::vector<Command>& commands) {
+    protocol::ReplyValue reply;
+    wait([&] {
+      reply = ask(0, commands).value();
+      return reply.kind != protocol::ReplyValue::Kind::error;
+    });
+    return reply;
   }
   void recover() {
     start_all();
@@ -401,9 +416,7 @@ TEST_CASE("Move: old keys survive the crash of any one chain", "[moved-keys-dura
   scene.let_logs_settle();
   const uint64_t before = scene.digest();
   scene.begin_held_move();
-  scene.wait([&, marks = scene.hosts().node(host)->append_log().marks()] {
-    return scene.hosts().node(host)->append_log().marks() > marks;  // the crash undoes all that follows
-  });
+  scene.wait_for_mark(host);
   CHECK(scene.ask(0, {{"STRLEN", fetched}}).value().integer == 2'500'001);
   CHECK(scene.ask(0, {{"MULTI"}, {"GET", leading}, {"EXISTS", joined}, {"EXEC"}}).value().items.at(1).integer == 1);
   REQUIRE(scene.say({"CLIENT", "UNPAUSE"}) == "OK");
@@ -426,6 +439,71 @@ TEST_CASE("Move: a deleted key stays away when its previous slot goes back in ti
   scene.recover();
   CHECK(scene.ask(0, {{"EXISTS", key}}).value().integer == 0);
   CHECK(scene.arrived() == MoveScene::kJobs - 1);
+}
+
+TEST_CASE("Move: a crash that undoes a DEL from before it does not undo a later one", "[absence-is-noted]") {
+  LoggedMoveScene scene;
+  const std::string key = scene.key_not_at("app:", {scene.new_head()});
+  const HostId previous = scene.member(key, 0);
+  scene.let_logs_settle();
+  scene.wait_for_mark(previous);
+  const testing::SimDisk::Files before = scene.hosts().disk_of(previous).files();
+  REQUIRE(scene.ask(0, {{"DEL", key}}).value().integer == 1);
+  scene.begin_move();
+  scene.pass_ms(50);
+  REQUIRE(scene.say({"SET", key, "new"}) == "OK");
+  scene.crash(previous);
+  scene.hosts().disk_of(previous).restore(before);
+  scene.pass_ms(10'000);
+  REQUIRE(scene.ask(0, {{"DEL", key}}).value().integer == 1);
+  scene.let_logs_settle();
+  scene.recover();
+  CHECK(scene.ask(0, {{"EXISTS", key}}).value().integer == 0);
+}
+
+TEST_CASE("Move: walks find the keys that have to move again", "[walks-after-setback]") {
+  const std::string way = GENERATE("DBSIZE", "KEYS", "SCAN", "MULTI");
+  CAPTURE(way);
+  LoggedMoveScene scene;
+  const HostId host = scene.new_head();
+  const int64_t keys = scene.keys();
+  scene.let_logs_settle();
+  scene.begin_move();
+  scene.stall(host);
+  scene.wait([&] { return scene.arrived() == MoveScene::kJobs; });
+  scene.pass_ms(100);
+  scene.crash(host);
+  scene.start_all();
+  if (way == "DBSIZE") CHECK(scene.insist({{"DBSIZE"}}).integer == keys);
+  if (way == "MULTI") CHECK(scene.insist({{"MULTI"}, {"DBSIZE"}, {"EXEC"}}).items.at(0).integer == keys);
+  if (way == "KEYS") CHECK(std::ssize(scene.insist({{"KEYS", "*"}}).items) == keys);
+  if (way == "SCAN") {
+    std::set<std::string> found;
+    std::string cursor = "0";
+    do {
+      const protocol::ReplyValue reply = scene.insist({{"SCAN", cursor, "COUNT", "1000"}});
+      cursor = reply.items.at(0).text;
+      for (const protocol::ReplyValue& key : reply.items.at(1).items) found.emplace(key.text);
+    } while (cursor != "0");
+    CHECK(std::ssize(found) == keys);
+  }
+  CHECK(scene.trace_bytes(engine::kFallbackDatabase) != 0);  // the walk has not waited for the logs
+}
+
+TEST_CASE("Move: a slot that restarts empty gets no outdated value", "[empty-voids-fallbacks]") {
+  LoggedMoveScene scene(true);
+  const HostId host = scene.new_head();
+  const std::string key = scene.key_not_at("app:", {host});
+  scene.let_logs_settle();
+  scene.begin_move();
+  scene.wait([&] { return scene.arrived() == MoveScene::kJobs; });
+  REQUIRE(scene.say({"SET", key, "new"}) == "OK");
+  scene.crash(host);
+  scene.hosts().disk_of(host).restore({});
+  scene.start_all();
+  CHECK(scene.insist({{"EXISTS", key}}).integer == 0);
+  scene.recover();
+  CHECK(scene.arrived() == 0);
 }
 
 TEST_CASE("Move: it does not end while the new slot's disk lacks the keys", "[moved-keys-durable]") {

@@ -1,5 +1,6 @@
 // The episode in which some chains crash while a placement rule moves keys that are on disk [moved-keys-durable].
 #include <algorithm>
+#include <set>
 
 #include "base/text.h"
 #include "tests/sim/clients/pipeline_caller.h"
@@ -86,11 +87,20 @@ class PowerCuts::KeyMove {
                [&] { return std::ranges::none_of(hosts_.nodes(), has_traces); });
   }
 
+  // [walks-after-setback]
+  void judge_walk() {
+    std::set<std::string> found;
+    for (const protocol::ReplyValue& name : insist({"KEYS", "old:*"}).items) found.emplace(name.text);
+    for (const Key& key : keys_) {
+      if (!key.after.empty() && !found.contains(key.name)) cuts_.fail(concat("KEYS misses ", key.name));
+    }
+  }
+
   // A read fetches its key. The keys that are not read have to come back by themselves.
   void judge(uint32_t percent) {
     for (Key& key : keys_) {
       if (!random_.percent(percent)) continue;
-      const std::string value = insist({"GET", key.name});
+      const std::string value(insist({"GET", key.name}).text);
       if (value != key.after && value != key.before)
         cuts_.fail(concat(key.name, " was on disk before it moved, and is lost or damaged"));
       if (value != key.after && key.keeps_change)
@@ -118,8 +128,8 @@ class PowerCuts::KeyMove {
     return hosts_.node(node)->store().chains().view(slot).member;
   }
 
-  // Returns the text of the last reply, unless that is an error.
-  std::optional<std::string> call(const std::vector<Command>& commands) {
+  // Returns the last reply, unless that is an error. Lifetime: until the next call.
+  std::optional<protocol::ReplyValue> call(const std::vector<Command>& commands) {
     const auto factory = [](Transport& transport, Random&, Log&) {
       return std::make_unique<PipelineCaller>(transport);
     };
@@ -131,12 +141,12 @@ class PowerCuts::KeyMove {
     world_.wake(host);
     cuts_.run_until(kPatience, [&] { return caller.reply() || caller.closed(); });
     if (!caller.reply() || caller.reply()->kind == protocol::ReplyValue::Kind::error) return std::nullopt;
-    return std::string(caller.reply()->text);
+    return caller.reply();
   }
 
-  std::string insist(const Command& command) {
+  protocol::ReplyValue insist(const Command& command) {
     for (const Micros until = world_.now() + kPatience; world_.now() < until;) {
-      if (std::optional<std::string> text = call({command})) return *std::move(text);
+      if (auto reply = call({command})) return *std::move(reply);
     }
     cuts_.fail(concat("all hosts run, and ", command[0], " ", command[1], " keeps failing"));
   }
@@ -159,6 +169,7 @@ void PowerCuts::moving_keys() {
   move.crash_chains();
   rollback_.is_of_all = rollback_.ends_at_moment = false;
   recover();
+  move.judge_walk();
   move.judge(20);
   move.wait_for_end();
   move.judge(100);
