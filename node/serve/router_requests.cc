@@ -43,6 +43,13 @@ std::string malformed(const Request& request) {
   return protocol::errors::unknown_command(request.args[0], request.args.data() + 1, request.args.size() - 1);
 }
 
+// [walks-after-setback]
+bool would_miss_keys(const Store& store, const Request& request) {
+  if (!store.fallback_audit.has_open_slots() || request.command == nullptr) return false;
+  const CommandId id = request.command->id;
+  return id == CommandId::scan || id == CommandId::keys || id == CommandId::dbsize;
+}
+
 }  // namespace
 
 [[gnu::flatten]] std::span<const RouterRequests::Parsed> RouterRequests::parse_batch(std::string_view items) {
@@ -122,7 +129,8 @@ void RouterRequests::submit(const Sender& sender, const Parsed& parsed, bool is_
     return Admission::answered;
   }
   if (request.slot == protocol::kNoSlot) {
-    if (view_.serving() && request.epoch == view_.table.era()) return Admission::head;  // [walks-repeat]
+    if (view_.serving() && request.epoch == view_.table.era() && !would_miss_keys(store_, request))
+      return Admission::head;  // [walks-repeat]
   } else if (!request.to.any_member) {
     if (!must_bounce(request)) return Admission::head;
   } else if (may_read(request)) {

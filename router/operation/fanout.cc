@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/text.h"
 #include "protocol/wire/runs.h"
 #include "router/operation/gathering_limit.h"
 
@@ -43,7 +44,8 @@ Fanout::Fanout(Services& services, const session::ClientRequest& request, Micros
       bytes_(request.bytes),
       merge_(merge_of(request.command->id), request.resp, gathered_bytes_max(services)) {
   open_.set();
-  if (request.command->id == CommandId::keys) pass_.emplace(services.table.era());
+  if (request.command->id == CommandId::dbsize) counted_ = 0;
+  if (request.command->id == CommandId::keys || counted_) pass_.emplace(services.table.era());
 }
 
 void Fanout::start(Micros now) {
@@ -84,11 +86,7 @@ void Fanout::call_answered(SlotsCall& call, const protocol::SlotsReply& reply, s
   put_back(call);
   const uint32_t settled = settle(call, reply);
   if (settled > 0) {
-    if (open_.none() && pass_ && pass_->repeats(services_.table.era())) {
-      open_.set();
-      has_repeated_ = true;
-    }
-    take(body, settled);
+    take_from_slots(body, settled);
     // A node answers for as many slots as it can in one turn [short-turns], so the rest is asked for at once.
     if (!answered() && asked_ != open_) return retry_.retry_now(now);
   }
@@ -104,6 +102,18 @@ void Fanout::leg_ended(uint32_t, Ending ending, std::string_view reply, Micros) 
   if (ending != Ending::replied) return answer(reply);
   locks_open_ = false;
   take(reply, 1);
+}
+
+// KEYS returns the keys of all passes, and DBSIZE counts those of the last one [walks-after-setback].
+void Fanout::take_from_slots(std::string_view reply, uint32_t slots) {
+  const bool repeats = open_.none() && pass_ && pass_->repeats(services_.table.era());
+  if (repeats) open_.set();
+  has_repeated_ = has_repeated_ || repeats;
+  std::string_view rest = reply;
+  const auto count = counted_ ? protocol::take_number(':', rest) : std::nullopt;
+  if (!count || *count < 0) return take(reply, slots);
+  counted_ = repeats ? 0 : *counted_ + static_cast<uint64_t>(*count);
+  if (open_.none()) take(concat(':', *counted_, "\r\n"), slots);
 }
 
 void Fanout::take(std::string_view reply, uint32_t weight) {

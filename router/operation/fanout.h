@@ -34,6 +34,7 @@ class Fanout final : public Operation {
   void abandon_moved_calls();
   void put_back(const SlotsCall& call);
   uint32_t settle(const SlotsCall& call, const protocol::SlotsReply& reply);
+  void take_from_slots(std::string_view reply, uint32_t slots);
   void take(std::string_view reply, uint32_t weight);
 
   const std::string bytes_;
@@ -42,7 +43,8 @@ class Fanout final : public Operation {
   SlotSet asked_;           // the open slots for which a call is in flight
   bool locks_open_ = true;  // the lock keyspace has not answered
   RetryTimer retry_;
-  std::optional<engine::ScanPass> pass_;  // of KEYS [walks-repeat]
+  std::optional<engine::ScanPass> pass_;  // of KEYS and DBSIZE [walks-repeat]
+  std::optional<uint64_t> counted_;       // of DBSIZE: the keys that this pass has found
   bool has_repeated_ = false;
 };
 
