@@ -145,23 +145,28 @@ void ChannelBroker::publish(const Execution& request) {
   late_answers_.push_back({at, request.slot, request.to, std::move(reply)});
 }
 
-// Raft locks do not depend on the chains, so a node that cannot make a record sends the messages once.
+// The client is held until the reply, so any slot keeps its order. A node that cannot make a record reports no success.
+// It still sends the messages once, because they wake the clients that wait for a lock.
 void ChannelBroker::publish_before(std::span<protocol::SlotMessage> messages, const Destination& to,
                                    std::string_view reply) {
   const auto audience_of = [this](const protocol::SlotMessage& message) {
     return listeners_.audience(message.head.kind, message.channel, view_.now.mono);
   };
-  const bool is_heard =
-      std::ranges::any_of(messages, [&](const auto& one) { return !audience_of(one).processes.empty(); });
-  RequestContext requested;
-  requested.slot = own_slot().value_or(0);
-  requested.now = view_.key_time();
-  requested.to = to;
-  if (is_heard && deliveries_.keeps_messages() && view_.serving() && store_.chains().heads(requested.slot, 0))
-    return store_.committer.publish(requested, messages, reply);
+  // Only a head is sure to know all listeners [subscribe-confirmed].
+  const auto may_be_heard = [&](const auto& one) { return !audience_of(one).processes.empty() || !own_slot(); };
+  const bool must_keep = std::ranges::any_of(messages, may_be_heard) && deliveries_.keeps_messages();
+  if (must_keep && view_.serving() && own_slot()) {
+    RequestContext requested;
+    requested.now = view_.key_time();
+    requested.to = to;
+    for (size_t offset = 0; offset < kSlotCount; ++offset) {
+      requested.slot = static_cast<Slot>((own_slot().value_or(0) + offset) % kSlotCount);
+      if (store_.chains().heads(requested.slot, 0)) return store_.committer.publish(requested, messages, reply);
+    }
+  }
   for (const protocol::SlotMessage& message : messages)
     send_once({message.head.kind, message.channel, message.text}, audience_of(message));
-  to.receiver->release(requested.slot, to, reply);
+  must_keep ? to.receiver->unsettled(0, to) : to.receiver->release(0, to, reply);
 }
 
 void ChannelBroker::run(const Execution& request) {

@@ -150,6 +150,16 @@ TEST_CASE_METHOD(Forwarding, "LeaderRequests: the messages in the leader's reply
   CHECK(read(script) == ":1\r\n");
 }
 
+TEST_CASE_METHOD(Forwarding, "LeaderRequests: a node that cannot keep a message reports no success",
+                 "[lock-messages]") {
+  const ConnId publishing = ask("EVAL x 1 lock:a"), silent = ask("EVAL y 1 lock:a");
+  scene.table(2, {kOther});
+  reply(1, Status::done, protocol::with_messages({{false, "free", "a"}}, ":1\r\n"));
+  reply(2, Status::done, ":1\r\n");
+  CHECK(read(publishing) == unknown);
+  CHECK(read(silent) == ":1\r\n");
+}
+
 TEST_CASE_METHOD(Forwarding, "LeaderRequests: a client of a node waits for a lock, also across a change of the link",
                  "[lock-line][waiter-leaves]") {
   using protocol::FrameType;
