@@ -15,10 +15,27 @@ constexpr int64_t kHandOverSpansMax = kAnsweringSpansMax + 3;
 // Writes wait during these times, so they must stay below the timeouts of clients, however long a lease is.
 constexpr Micros kDeliveryMicrosMax = 100 * kMicrosPerMilli;
 constexpr Micros kReactionMicrosMax = 500 * kMicrosPerMilli;
-// A worker records a job right after it has popped it. This time also covers short jobs that it has prefetched.
-constexpr Micros kWorkingMicrosMax = 2 * kMicrosPerSecond;
+// A worker writes when it records, begins or finishes a job. After so long without a write, it counts as idle.
+constexpr Micros kIdleWorkerMicros = 2 * kMicrosPerSecond;
 // The end of a connection is seen only after all its input. A paused client that sends more is closed.
 constexpr size_t kPausedInputBytesMax = size_t{16} << 20;
+
+bool has_popped(const session::Client& client) {
+  return client.last_command != nullptr && session::Pauses::is_blocking_pop(*client.last_command);
+}
+
+// A worker acknowledges its jobs on other connections than the one that pops, so every write may be a worker's.
+Micros workers_idle_at(session::Connections& connections, Micros now) {
+  bool has_workers = false;
+  Micros idle_at = 0;
+  for (const auto& [id, client] : connections.by_id()) {
+    const protocol::CommandSpec* const last = client->last_command;
+    has_workers = has_workers || has_popped(*client);
+    if (last == nullptr || !(last->id == protocol::CommandId::exec || protocol::may_write(*last))) continue;
+    idle_at = std::max(idle_at, (client->replies.pending() > 0 ? now : client->active_at) + kIdleWorkerMicros);
+  }
+  return has_workers ? idle_at : 0;
+}
 
 }  // namespace
 
@@ -32,8 +49,7 @@ void HandOver::begin(Micros now, Micros lease, Micros limit) {
 void HandOver::stop_handing_out_jobs() {
   clients_.pauses().pause_pops();
   for (const session::Client* const client : clients_.connections().oldest_first()) {
-    if (client->last_command != nullptr && session::Pauses::is_blocking_pop(*client->last_command))
-      clients_.blocked().unblock(client->id);
+    if (has_popped(*client)) clients_.blocked().unblock(client->id);
   }
 }
 
@@ -62,7 +78,8 @@ void HandOver::enter(Phase phase, Micros now) {
   switch (phase) {
     case Phase::working:
       stop_handing_out_jobs();
-      phase_ends_at_ = now + std::min(kWorkingMicrosMax, (ends_by_ - now) / 4);
+      work_ends_by_ = now + (ends_by_ - now) / 2;
+      phase_ends_at_ = now + std::min(kIdleWorkerMicros, (ends_by_ - now) / 4);
       break;
     case Phase::answering:
       clients_.pauses().pause_leaving();
@@ -98,6 +115,7 @@ bool HandOver::tick(Micros now) {
     return phase_ == phase && (is_done || now >= phase_ends_at_);
   };
   const bool is_alone = !choice_.has_others();
+  if (ends(Phase::working)) phase_ends_at_ = std::min(work_ends_by_, workers_idle_at(clients_.connections(), now));
   if (ends(Phase::working, clients_.count() == 0)) begin_moving_clients(now);
   if (phase_ != Phase::closing) drop_abandoned_writes();
   if (phase_ == Phase::answering) pause_clients(now);

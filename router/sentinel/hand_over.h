@@ -73,6 +73,7 @@ class HandOver {
   Micros phase_ends_at_ = kNever;
   Micros span_ = 0;  // a lease, or less if time is short; the phases are measured in it
   Micros ends_by_ = 0;
+  Micros work_ends_by_ = 0;      // the limit of the phase `working`
   Micros began_at_ = 0;          // of begin_moving_clients()
   Micros interrupt_at_ = 0;      // when the router stops waiting for clients that keep sending
   Micros quiet_at_ = kNever;     // when the next client will have been silent for long enough

@@ -288,6 +288,11 @@ TEST_CASE("Router.request_stop: a worker gets no further job, and can acknowledg
   CHECK(rig.requests(1).empty());
   rig.send(acknowledging, "HSET unacked 1 job\r\n");
   answer(acknowledging, ":1\r\n");
+  for (int prefetched = GENERATE(0, 3); prefetched > 0; --prefetched) {
+    rig.advance(1000);
+    rig.send(acknowledging, "HDEL unacked 1\r\n");
+    answer(acknowledging, ":1\r\n");
+  }
   rig.advance(2000);
   CHECK(rig.router->finished());
   CHECK(rig.read(popping).empty());
