@@ -126,12 +126,11 @@ void BlockedClients::on_reply(Client& client, std::string_view reply) {
     return finish(client, !error.empty() && protocol::is_null_reply(reply) ? error : reply);
   }
   const bool looked_up = !blocked.unknown_ids.empty();
-  if (!looked_up && !protocol::is_null_reply(reply)) return finish(client, reply);
+  if (looked_up ? !learn_id(blocked, reply) : !protocol::is_null_reply(reply)) return finish(client, reply);
   if (!blocked.answer.empty()) {
     gave_up_.push_back(client.id);
     return finish(client, std::exchange(blocked.answer, {}));
   }
-  if (looked_up && !learn_id(blocked, reply)) return finish(client, reply);
   if (looked_up || blocked.woken) return trying_.push_back(client.id);
   if (blocked.poll_after != 0)
     set_timer(client.id, blocked, std::min(blocked.until, env_.now.mono + blocked.poll_after));
