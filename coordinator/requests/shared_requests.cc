@@ -6,6 +6,7 @@
 
 #include "base/settings/eviction_scope.h"
 #include "base/text.h"
+#include "engine/script/names_publish.h"
 #include "session/users/user_changes.h"
 
 namespace chainring::coordinator {
@@ -47,9 +48,13 @@ Result<SharedEntry> refuse_sync_per_write(Result<SharedEntry> entry, const State
   return Status(ErrorCode::invalid_argument, concat("ERR CONFIG SET failed - ", kNoSyncPerWrite));
 }
 
-// A router sends RING EXPORT 0 SCRIPTS for a backup [backup-has-config].
+// A router sends RING EXPORT 0 SCRIPTS for a backup [backup-has-config]. With a name as in Scripts::Known, it asks
+// whether that script or function may publish [publishers-wait].
 std::string exported_scripts(const LeaderRequest& request, const ScriptSpace& space) {
-  if (request.command().args[3] != "SCRIPTS") return protocol::error_reply(protocol::errors::kSyntax);
+  const std::string name(request.command().args[3]);
+  if (const protocol::Scripts::Known script = space.find(name); script.loaded)
+    return engine::names_publish(script.contents) ? ":1\r\n" : ":0\r\n";
+  if (name != "SCRIPTS") return protocol::error_reply(protocol::errors::kSyntax);
   const protocol::KeptScripts kept = space.kept();
   std::string body;
   protocol::ReplyWriter writer(body, request.resp);
