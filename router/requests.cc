@@ -142,6 +142,10 @@ void Requests::start_operations() {
       plan_.kind != Plan::Kind::info && !session::LockWaits::takes(request) &&
       fails_now(request.ticket, plan_.places(), deadline))
     return;
+  if (outages_.any() && !request.blocks) {
+    const std::string_view error = outages_.refusal_of_signal(request.ticket, session::rank_of(command));
+    if (!error.empty()) return clients_.complete(request.ticket, error);
+  }
   if (dispatcher_.joint_reads().has_snapshots(request.ticket.client)) return start_spanning(request, deadline);
   if (is_new(request) && protocol::may_write(command)) note_places(plan_, *request.written);
   if (plan_.kind == Plan::Kind::split) make_atomic(request);
@@ -245,16 +249,20 @@ void Requests::start_at_one_place(const session::ClientRequest& request, Micros 
     if (way == Way::trial || names_other_place) {
       return begin_alone<TrialRun>(request, deadline, place, flags_of(request), bytes, spanning_scripts_);
     }
+    if (!request.alone && protocol::may_write(command))
+      return forward(request, place, bytes, deadline, publishing_scripts_.may_publish(request, now_.mono, deadline));
   }
   forward(request, place, bytes, deadline);
 }
 
-void Requests::forward(const session::ClientRequest& request, Place place, std::string_view bytes, Micros deadline) {
+void Requests::forward(const session::ClientRequest& request, Place place, std::string_view bytes, Micros deadline,
+                       bool is_publishing_script) {
   const protocol::CommandSpec& command = *request.command;
   uint16_t flags = flags_of(request);
   if (!request.tracks && any_member_answers(command))
     flags |= protocol::kRequestAnyMember;  // only heads tell of changes
-  const session::Rank rank = place == kRingPlace ? session::Rank::none : session::rank_of(command);
+  session::Rank rank = place == kRingPlace ? session::Rank::none : session::rank_of(command);
+  if (is_publishing_script) rank = is_slot(place) ? session::Rank::publishing_script : session::Rank::publishing_lock;
   const std::string_view key = command.first_key == 1 ? request.args[1] : std::string_view();
   const Recipient to{request.ticket};
   const uint64_t client = request.names_client ? request.ticket.client : 0;
@@ -299,12 +307,23 @@ void Requests::answered(const Recipient& to, Ending ending, std::string_view rep
   if (ending != Ending::replied || !lines_.empty()) outages_.note_reply(to.ticket.client, reply);
   if (to.operation == nullptr) return clients_.complete(to.ticket, reply);
   if (lines_.is_in_round(to)) return lines_.answered(to, ending, reply);
+  if (to.operation == &publishing_scripts_) return publishing_scripts_.answered(to.leg, reply);
   auto& operation = static_cast<Operation&>(*to.operation);
   operation.end_leg(to.leg, ending, reply, now_.mono);
   operations_.retire_if_finished(operation);
 }
 
 [[gnu::noinline]] void Requests::extend_deadline(Outstanding& request) { dispatcher_.wait_on(request, deadline()); }
+
+// Publishers in different slots run one by one, so the timeout of the rest begins again with each [publishers-wait].
+std::string_view Requests::has_waited(Outstanding& request) {
+  if (session::is_publishing(request.rank) && !outages_.is_failing(request.to.ticket.client) &&
+      request.deadline < deadline() - timeout_ / 16)
+    extend_deadline(request);
+  // The message of a script on locks is younger than the requests after it, which must not time out before it.
+  if (request.to.operation == &lock_replies_) dispatcher_.wait_on(request, request.deadline);
+  return request.to.operation == nullptr ? outages_.refusal_of_signal(request.to.ticket, request.rank) : "";
+}
 
 // For commands without keys: the first slot whose head is linked.
 Place Requests::served_slot() const {
@@ -330,6 +349,8 @@ void Requests::transaction(const session::ClientTransaction& transaction) {
   if (outages_.is_failing(client) && fails_now(transaction.ticket, places_of(request), request.deadline)) return;
   if (transaction.names_client) request.client = client;
   if (transaction.writes) request.rank = session::Rank::transaction;
+  if (transaction.publishes)
+    request.rank = is_slot(request.place) ? session::Rank::publishing_transaction : session::Rank::publishing_lock;
   if (!transaction.guard.empty() && transaction.writes && (is_slot(transaction.place) || transaction.runs_scripts)) {
     request.alone = transaction.alone;
     if (!is_slot(request.place)) request.place = served_slot();

@@ -17,6 +17,7 @@
 #include "router/order/client_lines.h"
 #include "router/peer/other_routers.h"
 #include "router/script/eval_texts.h"
+#include "router/script/publishing_scripts.h"
 #include "router/script/spanning_scripts.h"
 #include "router/sentinel/sentinel.h"
 #include "router/transaction/contended_keys.h"
@@ -40,6 +41,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   [[nodiscard]] bool has_operations() const { return operations_.need_ticks() || !lines_.empty() || outages_.any(); }
   [[nodiscard]] ClientLines& lines() { return lines_; }
   [[nodiscard]] RequestFlow& flow() { return flow_; }
+  [[nodiscard]] PublishingScripts& publishing_scripts() { return publishing_scripts_; }
   // When a request was last sent again because of new placement rules.
   [[nodiscard]] Micros rerouted_at() const { return rerouted_at_; }
   [[nodiscard]] Exports& exports() { return exports_; }
@@ -62,6 +64,9 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   [[nodiscard]] bool may_follow(const session::Client& client, const session::ParsedRequest& request) override;
   [[nodiscard]] bool admits_heavy(const session::Client& client, const session::ParsedRequest& request) override;
   void transaction(const session::ClientTransaction& transaction) override;
+  void write_refused(session::Ticket ticket, std::string_view error) override {
+    outages_.note_refused_write(ticket, error);
+  }
   void client_gone(session::ClientId client) override {
     stop_waiting(client);
     exports_.forget(client);
@@ -91,6 +96,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   [[nodiscard]] bool must_return(const Recipient& to) override {
     return any_has_returned() && !runs_alone(to) && lines_.must_return(to.ticket);
   }
+  [[nodiscard]] std::string_view has_waited(Outstanding& request) override;
   void timed_out(Place place) override { outages_.note_timeout(place); }
   void took_long(const Outstanding& request, Micros duration) override { diagnostics_.note_slow(request, duration); }
   [[nodiscard]] bool is_next(const Recipient& to) const override { return clients_.is_next(to.ticket); }
@@ -107,7 +113,8 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
 
   [[nodiscard]] bool has_groups() const { return clients_.env().transport.version().current() >= kGroupsVersion; }
   [[nodiscard]] Micros deadline() const { return now_.mono + timeout_; }
-  void forward(const session::ClientRequest& request, Place place, std::string_view bytes, Micros deadline);
+  void forward(const session::ClientRequest& request, Place place, std::string_view bytes, Micros deadline,
+               bool is_publishing_script = false);
   void start(const session::ClientRequest& request, Micros deadline);
   // These four REQUIRE that the request is in plan_.
   void make_atomic(const session::ClientRequest& request);
@@ -166,6 +173,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   Plan plan_;
   protocol::RequestParser parser_;  // for requests that are routed again
   SpanningScripts spanning_scripts_;
+  PublishingScripts publishing_scripts_{links_, dispatcher_, eval_texts_};
   ContendedKeys contended_keys_;
   Outages outages_{clients_, links_, table_, now_, timeout_};
   ClientLines lines_{*this, clients_, dispatcher_, operations_, backpressure_, outages_, now_};

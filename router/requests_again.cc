@@ -39,6 +39,7 @@ void Requests::find_misplaced() {
 }
 
 bool Requests::runs_alone(const Recipient& to) const {
+  if (to.operation == &lock_replies_ || to.operation == &publishing_scripts_) return true;  // they enter no line
   return lines_.is_in_round(to) || (to.operation != nullptr && static_cast<const Operation*>(to.operation)->wide);
 }
 

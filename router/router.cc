@@ -338,6 +338,7 @@ void Router::on_leader_frame(const protocol::Frame& frame) {
     if (!shared) return;
     leader_.confirm_shared(*shared, now_.mono);
     eval_texts_.set_flushes(shared->scripts.flushes);
+    requests_.publishing_scripts().set_revision(shared->scripts.revision);
     quarantine_.follow(shared->crashes);
     clients_.follow(*shared);
     clients_.users().note_leader();

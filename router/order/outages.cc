@@ -13,6 +13,9 @@ constexpr size_t kBacklogBytesMin = 4096;
 // That rest arrives without a longer pause than this.
 constexpr Micros kBacklogPauseMax = 10 * kMicrosPerMilli;
 
+constexpr std::string_view kSignalRefused =
+    "-TRYAGAIN an earlier write of this pipeline was refused; the command was not executed, try again\r\n";
+
 }  // namespace
 
 [[gnu::noinline]] void Outages::note_reply(session::ClientId client, std::string_view reply) {
@@ -24,6 +27,26 @@ constexpr Micros kBacklogPauseMax = 10 * kMicrosPerMilli;
   if (clients_.env().transport.input(alive->conn).size() < kBacklogBytesMin) return;
   failing.backlog_since = arrival_deadline(client) - timeout_;
   failing.drained_at = kNever;
+}
+
+// A refused signal refuses no others. Otherwise the errors of a connection that always has one in flight would not end.
+void Outages::note_refused_write(session::Ticket ticket, std::string_view error) {
+  const session::Client* const alive = clients_.connections().find_alive(ticket.client);
+  if (alive == nullptr || error.find("TRYAGAIN ") == std::string_view::npos || error == kSignalRefused) return;
+  Failing& failing = failing_[ticket.client];
+  failing.failed_at = failing.refused_at = now_.mono;
+  if (alive->replies.head() >= failing.parsed_end) failing.refused_position = UINT64_MAX;
+  failing.refused_position = std::min(failing.refused_position, ticket.position);
+  failing.parsed_end = alive->replies.head() + alive->replies.pending();
+}
+
+std::string_view Outages::refusal_of_signal(session::Ticket ticket, session::Rank rank) const {
+  if ((rank != session::Rank::push && rank != session::Rank::message) || !is_failing(ticket.client)) return {};
+  const Failing& failing = failing_.at(ticket.client);
+  const session::Client* const alive = clients_.connections().find_alive(ticket.client);
+  const bool had_arrived =
+      ticket.position < failing.parsed_end || (alive != nullptr && alive->active_at <= failing.refused_at);
+  return ticket.position > failing.refused_position && had_arrived ? kSignalRefused : std::string_view();
 }
 
 void Outages::note_timeout(Place place) {
@@ -61,7 +84,9 @@ void Outages::tick() {
     const session::Client* const alive = clients_.connections().find_alive(at->first);
     Failing& failing = at->second;
     if (alive != nullptr && failing.drained_at == kNever && !alive->state.stalled) failing.drained_at = now_.mono;
-    at = alive == nullptr || failing.failed_at + timeout_ < now_.mono ? failing_.erase(at) : std::next(at);
+    const bool is_over =
+        alive == nullptr || (failing.failed_at + timeout_ < now_.mono && alive->replies.head() >= failing.parsed_end);
+    at = is_over ? failing_.erase(at) : std::next(at);
   }
 }
 

@@ -21,6 +21,10 @@ class Outages {
 
   // The client is failing from now on if this reply reports an outage. Call it before the client gets the reply.
   void note_reply(session::ClientId client, std::string_view reply);
+  // If the error is TRYAGAIN, the pushes and messages that have arrived after this write fail too [signal-needs-write].
+  void note_refused_write(session::Ticket ticket, std::string_view error);
+  // The error reply for such a request, or nothing.
+  [[nodiscard]] std::string_view refusal_of_signal(session::Ticket ticket, session::Rank rank) const;
   // The place counts as down for a moment, even if its head answers pings.
   void note_timeout(Place place);
   [[nodiscard]] bool any() const { return !failing_.empty(); }
@@ -44,7 +48,10 @@ class Outages {
     Micros failed_at = 0;
     // The rest of a long pipeline waits in the network, where nobody notes its time. It counts as arrived at this one.
     Micros backlog_since = kNever;
-    Micros drained_at = kNever;  // since when that backlog seems to be used up
+    Micros drained_at = kNever;              // since when that backlog seems to be used up
+    uint64_t refused_position = UINT64_MAX;  // of the first write that got TRYAGAIN
+    Micros refused_at = 0;                   // when the last one did
+    uint64_t parsed_end = 0;                 // the position of the first request that was not parsed by then
   };
 
   [[nodiscard]] bool is_down(Place place) const;

@@ -15,7 +15,16 @@ std::optional<LockReplies::Reply> LockReplies::answered(const Recipient& to, std
     for (const auto& [sharded, channel, text] : messages) {
       const std::string_view args[] = {sharded ? "SPUBLISH" : "PUBLISH", channel, text};
       const uint16_t flags = protocol::request_flags(protocol::RespVersion::resp2, true);
-      dispatcher_.submit({protocol::slot_of(channel), 0, flags, request_bytes(args), {{}, this, leg}, deadline, true},
+      // The client's later publishers wait for it [publishers-wait].
+      dispatcher_.submit({protocol::slot_of(channel),
+                          0,
+                          flags,
+                          request_bytes(args),
+                          {to.ticket, this, leg},
+                          deadline,
+                          true,
+                          0,
+                          session::Rank::message},
                          now);
     }
   } else if (!reply.starts_with(':')) {

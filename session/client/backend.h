@@ -80,6 +80,7 @@ struct ClientTransaction {
   bool tracks = false;  // see ClientRequest
   bool names_client = false;
   std::string_view guard = {};
+  bool publishes = false;  // it has a PUBLISH or an SPUBLISH
 };
 
 // Figures that only the system knows and that change. The owner of the event loop keeps them up to date.
@@ -158,6 +159,8 @@ class Backend {
   [[nodiscard]] virtual bool is_out_of_memory(Place /*place*/) const { return false; }
   // The client's blocking command has ended without a reply of the Backend. LOCK ACQUIRE still needs its reply.
   virtual void stop_waiting(ClientId /*client*/) {}
+  // A write or an EXEC is about to be answered with this error reply, which is not a script's own. It has not run.
+  virtual void write_refused(Ticket /*ticket*/, std::string_view /*error*/) {}
   // The client is gone; its tickets need no reply any more.
   virtual void client_gone(ClientId client) = 0;
   // INFO: adds the role's fields to a section ("memory", "stats", "replication", "keyspace", "chainring" ...). The

@@ -90,6 +90,13 @@ void Connections::complete(Client& client, uint64_t position, std::string_view r
 
 [[gnu::noinline]] std::string_view Connections::handle_errors(Client& client, uint64_t position,
                                                               std::string_view reply) {
+  if (const CommandId id = client.arrivals.command_at(position); id != CommandId::count_ && reply.starts_with('-')) {
+    const protocol::CommandSpec& command = protocol::command(id);
+    const bool has_not_run =
+        protocol::outage_outcome(reply, protocol::runs_script(command)) == protocol::OutageOutcome::not_run;
+    if (has_not_run && (id == CommandId::exec || protocol::may_write(command)))
+      env_.backend.write_refused({client.id, position}, reply);
+  }
   if (reply.starts_with('-') && env_.settings.text(Setting::outage_reply) == "loading")
     reply = fail_as_redis(client, position, reply);
   count_errors(client, position, reply);

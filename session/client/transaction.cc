@@ -55,6 +55,7 @@ void Transaction::queue(const protocol::CommandSpec& command, std::span<const st
   if (own) ++own_;
   if (place) add_place(*place, spans);
   writes_ = writes_ || protocol::may_write(command);
+  publishes_ = publishes_ || protocol::publishes(command);
   has_unusual_command_ = has_unusual_command_ || !protocol::is_routine(command);
   runs_scripts_ = runs_scripts_ || protocol::runs_script(command);
 }

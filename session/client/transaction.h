@@ -62,6 +62,7 @@ class Transaction {
   [[nodiscard]] std::vector<protocol::CommandId> command_ids() const;
   [[nodiscard]] size_t bytes() const { return bytes_.size() - head_bytes_; }
   [[nodiscard]] bool writes() const { return writes_; }
+  [[nodiscard]] bool publishes() const { return publishes_; }
   // Whether `fits` is true for a queued command. It parses the queue again. REQUIRES: take_payload() was not called.
   using Fits = std::function<bool(const protocol::CommandSpec& command, std::span<const std::string_view> args)>;
   [[nodiscard]] bool any_command(const Fits& fits) const;
@@ -107,6 +108,7 @@ class Transaction {
   bool open_ = false;
   bool failed_ = false;
   bool writes_ = false;
+  bool publishes_ = false;
   bool watch_lost_ = false;
   bool spans_ = false;
   std::optional<Place> place_;

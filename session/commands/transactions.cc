@@ -185,7 +185,8 @@ void Transactions::run_queued(Client& client, uint64_t position) {
                                   client.replies.is_first(position),
                                   tracks && tracking_.track_transaction({client.id, position}, payload),
                                   tracks,
-                                  client.options.guard()};
+                                  client.options.guard(),
+                                  transaction.publishes()};
   if (request.writes && request.spans) client.written.add_all();
   if (request.writes && !request.spans) client.written.add(request.place);
   if (transaction.has_own()) {

@@ -165,6 +165,12 @@ void Dispatcher::enqueue(Outstanding& request, Micros now) {
 
 // What may have happened to the request while it was deferred is handled as for a parked one.
 void Dispatcher::release(Outstanding& request, Micros now) {
+  if (const std::string_view error = receiver_.has_waited(request); !error.empty()) {
+    park_deferred(request, now);
+    parked_bytes_ -= request.cost();
+    next_retry_ = now;
+    return finish(queues_[request.place], request, Ending::not_run, error);
+  }
   if (request.misplaced || is_refused(request) || receiver_.must_return(request.to)) {
     park_deferred(request, now);
     next_retry_ = now;
@@ -186,7 +192,7 @@ void Dispatcher::wait_on(Outstanding& request, Micros deadline) {
   pool_.extend(request, deadline);
   if (request.pipeline == nullptr) return;
   auto& deferred = request.pipeline->deferred;
-  if (deferred.empty() || deferred.front().deadline >= deadline) return;
+  if (deferred.empty() || (!request.deferred && deferred.front().deadline >= deadline)) return;
   for (Outstanding& behind : deferred) pool_.extend(behind, deadline);
 }
 

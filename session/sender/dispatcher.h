@@ -77,6 +77,9 @@ class Dispatcher {
     // its client [one-line].
     [[nodiscard]] virtual bool any_has_returned() const { return false; }
     [[nodiscard]] virtual bool must_return(const Recipient& /*to*/) { return false; }
+    // A deferred request need not wait any longer. Returns the error reply that it gets instead of being sent, or
+    // nothing. The receiver may call wait_on().
+    [[nodiscard]] virtual std::string_view has_waited(Outstanding& /*request*/) { return {}; }
     // A request to this place is about to fail, because its deadline has passed.
     virtual void timed_out(Place /*place*/) {}
     // A request has taken longer than set_slow_after() says. `request` is whole, and about to be answered.

@@ -35,17 +35,25 @@ enum class Ending : uint8_t {
   unknown,  // given up; it may have been executed. The reply is the error that says so
 };
 
-// A write waits for its client's earlier writes of lower ranks [signals-wait].
+// A write waits for its client's earlier writes of lower ranks [signals-wait]. A transaction or a script that may
+// publish waits for those of all ranks [publishers-wait].
 enum class Rank : uint8_t {
   ordinary,
   building,  // it follows a waiting write of a higher rank on its hash tag, such as HSET after DEL
   transaction,
+  publishing_transaction,
   push,     // it can wake a blocked client
   release,  // it can free an ordinary lock
-  lock,     // a write to a Raft lock
+  publishing_script,
+  lock,  // a write to a Raft lock
+  publishing_lock,
   message,  // PUBLISH
   none,     // it waits for no other place, and no other place waits for it
 };
+
+[[nodiscard]] constexpr bool is_publishing(Rank rank) {
+  return rank == Rank::publishing_transaction || rank == Rank::publishing_script || rank == Rank::publishing_lock;
+}
 
 // The receiver of the reply: a leg of `operation` when that is set, otherwise the client of `ticket`.
 struct Recipient {

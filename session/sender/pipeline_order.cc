@@ -22,9 +22,22 @@ void insert_in_order(auto& list, Outstanding& request) {
   list.insert(behind, request);
 }
 
-// The request waits for the earlier writes whose ranks are below this number.
+// A request of each rank waits for the earlier writes whose ranks are below this number.
+constexpr auto kAwaitedRanks = [] {
+  std::array<uint8_t, Pipeline::kRanks + 1> awaited{};
+  for (size_t rank = 0; rank < Pipeline::kRanks; ++rank)
+    awaited[rank] = static_cast<uint8_t>(is_publishing(static_cast<Rank>(rank)) ? Pipeline::kRanks : rank);
+  return awaited;
+}();
+
 size_t awaited_ranks(const Outstanding& request) {
-  return request.rank == Rank::none ? 0 : static_cast<size_t>(request.builds ? Rank::building : request.rank);
+  return kAwaitedRanks[static_cast<size_t>(request.builds ? Rank::building : request.rank)];
+}
+
+// If the last write of the request's own rank is for the same place, that one has waited for the others of this rank.
+bool may_wait_for(const Pipeline& pipeline, size_t rank, const Outstanding& request) {
+  const auto& writes = pipeline.writes[rank];
+  return !writes.empty() && (rank != static_cast<size_t>(request.rank) || writes.back().place != request.place);
 }
 
 // Without this, each pair of DEL and HSET in a pipeline would wait for the pair before it.
@@ -32,7 +45,8 @@ void join_signals_on_its_tag(Pipeline& pipeline, Outstanding& write) {
   size_t left = kBuiltWithin;
   for (auto before = pipeline.deferred.rbegin(); before != pipeline.deferred.rend() && left > 0; ++before, --left) {
     const bool has_other_tag = before->tag_hash != write.tag_hash && before->tag_hash != 0 && write.tag_hash != 0;
-    if (before->place != write.place || has_other_tag || before->rank > Rank::release) continue;
+    if (before->place != write.place || has_other_tag || before->rank > Rank::release || is_publishing(before->rank))
+      continue;
     if (before->rank <= write.rank && !(before->builds && write.rank == Rank::ordinary)) continue;
     write.builds = true;
     if (std::exchange(before->builds, true)) break;
@@ -53,7 +67,7 @@ struct OldestWrites {
 };
 
 void find_free(Pipeline& pipeline, std::vector<Outstanding*>& free) {
-  std::array<OldestWrites, static_cast<size_t>(Rank::message)> oldest;
+  std::array<OldestWrites, Pipeline::kRanks> oldest;
   for (size_t rank = 0; rank < oldest.size(); ++rank) {
     const auto& writes = pipeline.writes[rank];
     if (writes.empty()) continue;
@@ -86,14 +100,15 @@ void PipelineOrder::add_to_pipeline(Outstanding& request, std::string_view key) 
   request.builds = false;
   ++pipeline.requests;
   bool may_wait = is_behind;
-  for (size_t rank = 0; rank < awaited_ranks(request); ++rank) may_wait = may_wait || !pipeline.writes[rank].empty();
+  for (size_t rank = 0; rank < awaited_ranks(request); ++rank)
+    may_wait = may_wait || may_wait_for(pipeline, rank, request);
   if (may_wait) defer(pipeline, request, key);
   if (request.rank != Rank::none) insert_in_order(pipeline.writes[static_cast<size_t>(request.rank)], request);
 }
 
 [[gnu::noinline]] void PipelineOrder::defer(Pipeline& pipeline, Outstanding& request, std::string_view key) {
   request.tag_hash = key.empty() ? 0 : protocol::key_hash(protocol::hash_tag(key));
-  if (request.rank < Rank::release && pipeline.deferred_at.contains(request.place))
+  if (request.rank < Rank::release && !is_publishing(request.rank) && pipeline.deferred_at.contains(request.place))
     join_signals_on_its_tag(pipeline, request);
   request.deferred = true;
   insert_in_order(pipeline.deferred, request);

@@ -1,5 +1,6 @@
 // Which requests of a pipeline wait for which, and where reads go.
 #include "base/text.h"
+#include "protocol/wire/lock_messages.h"
 #include "tests/router/rig.h"
 
 #include <catch2/catch.hpp>
@@ -26,8 +27,8 @@ struct Pipelined {
     }
     return names;
   }
-  Heard answer(const std::string& name) {
-    rig.reply(1, headers.at(name).id, "+OK\r\n");
+  Heard answer(const std::string& name, std::string_view reply = "+OK\r\n") {
+    rig.reply(1, headers.at(name).id, reply);
     return heard();
   }
 
@@ -101,6 +102,92 @@ TEST_CASE("Router: a waiting signal outlasts its client, and times out with the 
     CHECK(f.heard().empty());
     CHECK(f.rig.router->outstanding() == 0);
   }
+}
+
+std::string publishing_multi(std::string_view key) {
+  return concat("MULTI\r\nSET ", key, " 1\r\nPUBLISH news 1\r\nEXEC\r\n");
+}
+
+TEST_CASE("Router: a transaction that publishes waits for messages through other slots", "[publishers-wait]") {
+  Pipelined f(
+      concat("PUBLISH news 0\r\n", publishing_multi("a"), "SET a 2\r\n", publishing_multi("b"), "PUBLISH news 3\r\n"));
+  CHECK(f.heard() == Heard{"PUBLISH news"});
+  CHECK(f.answer("PUBLISH news") == Heard{"EXEC", "SET a"});
+  CHECK(f.answer("EXEC").empty());
+  CHECK(f.answer("SET a") == Heard{"EXEC"});
+  CHECK(f.answer("EXEC") == Heard{"PUBLISH news"});
+  CHECK(Pipelined(publishing_multi("a") + publishing_multi("{a}b")).heard().size() == 2);
+}
+
+TEST_CASE("Router: publishers that run one by one time out only when one of them does", "[publishers-wait]") {
+  Pipelined f("PING\r\n");
+  for (int key = 0; key < 200; ++key) f.rig.send(f.client, publishing_multi(concat(key)));
+  REQUIRE(f.heard() == Heard{"EXEC"});
+  for (int key = 0; key < 150; ++key) {
+    f.rig.advance(50);
+    REQUIRE(f.answer("EXEC") == Heard{"EXEC"});
+  }
+  CHECK(f.rig.read(f.client).find('-') == std::string::npos);
+  f.rig.advance(10'000);
+  CHECK(f.rig.router->outstanding() == 0);
+}
+
+TEST_CASE("Router: scripts in different slots wait for each other only if they may publish", "[publishers-wait]") {
+  const auto [script, argument, sent] = GENERATE(table<std::string, std::string, size_t>(
+      {{"\"call('Publish')\"", "x", 1}, {"call(ARGV[1])", "spublish", 1}, {"\"call('get','published')\"", "x", 2}}));
+  Pipelined f(concat("EVAL ", script, " 1 a\r\n"));
+  f.answer(f.heard().at(0));
+  f.rig.send(f.client, concat("EVAL ", script, " 1 a ", argument, "\r\nEVAL ", script, " 1 b ", argument, "\r\n"));
+  CHECK(f.heard().size() == sent);
+}
+
+TEST_CASE("Router: asks the leader whether a function may publish", "[publishers-wait]") {
+  Pipelined f("FCALL f 1 a\r\n");
+  f.answer(f.heard().at(0));
+  const auto sent_at_once = [&f] {
+    f.rig.send(f.rig.connect(), "FCALL f 1 a\r\nFCALL f 1 b\r\n");
+    return f.heard().size();
+  };
+  CHECK(sent_at_once() == 1);
+  REQUIRE(f.heard(kNoMember) == Heard{"RING EXPORT"});
+  const bool publishes = GENERATE(false, true);
+  f.rig.reply(kNoMember, f.headers["RING EXPORT"].id, publishes ? ":1\r\n" : ":0\r\n");
+  CHECK(sent_at_once() == (publishes ? 1 : 2));
+  CHECK(f.heard(kNoMember).empty());
+  protocol::Shared replaced;
+  replaced.revision = replaced.scripts.revision = 100;
+  f.rig.share(replaced);
+  CHECK(sent_at_once() == 1);
+}
+
+TEST_CASE("Router: a publisher waits for the messages of a transaction on locks", "[publishers-wait]") {
+  Pipelined f(concat("PUBLISH news 0\r\n", publishing_multi("lock:a"), publishing_multi("a")));
+  CHECK(f.heard(kNoMember).empty());
+  CHECK(f.answer(f.heard().at(0)).empty());
+  REQUIRE(f.heard(kNoMember) == Heard{"EXEC"});
+  f.rig.reply(kNoMember, f.headers["EXEC"].id, protocol::with_messages({{false, "news", "1"}}, "*0\r\n"));
+  CHECK(f.heard() == Heard{"PUBLISH news"});
+  CHECK(f.answer("PUBLISH news", ":1\r\n") == Heard{"EXEC"});
+}
+
+TEST_CASE("Router: a push or a message fails with the write before it, and a lock is released",
+          "[signal-needs-write]") {
+  Pipelined f(concat(GENERATE("SET a 1", "MSETNX a 1 b 1", "EVAL x 1 a"), "\r\n", GENERATE("RPUSH q 1", "PUBLISH q 1"),
+                     "\r\nDEL mutex\r\n"));
+  Heard later = f.answer(f.heard().at(0), protocol::error_reply(protocol::errors::kKeysInUse));
+  f.rig.advance(1);
+  std::ranges::copy(f.heard(), std::back_inserter(later));
+  CHECK(later == Heard{"DEL mutex"});
+  CHECK_THAT(f.rig.read(f.client), Catch::Contains("-TRYAGAIN an earlier write"));
+  f.rig.send(f.client, "RPUSH q 2\r\n");
+  CHECK(f.heard() == Heard{"RPUSH q"});
+}
+
+TEST_CASE("Router: XREAD reports an outage that has outlasted its own timeout", "[bounded-wait]") {
+  Pipelined f(concat("XREAD BLOCK 100 STREAMS s ", GENERATE('$', '0'), "\r\n"));
+  f.rig.advance(200);
+  f.rig.advance(10'000);
+  CHECK(f.rig.read(f.client) == test::kDown);
 }
 
 TEST_CASE("Router: reads between the writes of a pipeline get numbers, and leave with them", "[numbered-reads]") {
