@@ -108,7 +108,10 @@ void ListenerLinks::update(const protocol::TableMessage& map, MemberId self,
 void ListenerLinks::follow_link(Node& node, ConnId link, Micros now) {
   if (link == node.link) return;
   if (link != kNoConn && node.link != kNoConn && transport_.output(node.link) != nullptr) return;
-  if (node.has_answered && node.has_headed && !nodes_keep_messages()) subscriptions_.close(0, settled_, kNothingIsKept);
+  node.has_lost_link |= node.has_answered && node.has_headed && !nodes_keep_messages();
+  // A node that stops gracefully may exit before this process has the map that shows the hand-over.
+  if ((!node.is_leaving || link != kNoConn) && std::exchange(node.has_lost_link, false))
+    subscriptions_.close(0, settled_, kNothingIsKept);
   node.has_answered = false;
   node.link = kNoConn;
   if (link == kNoConn) return;
@@ -125,7 +128,8 @@ void ListenerLinks::follow_map(const protocol::TableMessage& map, MemberId self,
     if (member.id == self) continue;
     listed.insert(member.id);
     if (is_live_member(member)) live.insert(member.id);
-    nodes_.try_emplace(member.id, Node{.answered_at = now});
+    Node& node = nodes_.try_emplace(member.id, Node{.answered_at = now}).first->second;
+    node.is_leaving = member.state == protocol::MemberState::leaving;
   }
   for (const std::vector<MemberId>& chain : chains_) {
     heads.insert(chain.front());
@@ -137,10 +141,12 @@ void ListenerLinks::follow_map(const protocol::TableMessage& map, MemberId self,
     node.is_in_chain = in_chains.contains(id);
     if (!std::exchange(node.heads, node.is_live && heads.contains(id)) && node.heads) node.needed_at = now;
     node.has_headed |= node.heads;
+    // A head that hands its slots over still sends the messages of its last records.
+    if (node.is_leaving && !node.heads) node.has_headed = node.has_lost_link = false;
     if (!was_live || node.is_live) continue;
     close_unknown_to(node);
-    if (std::exchange(node.has_headed, false) && !nodes_keep_messages() && node.has_answered)
-      subscriptions_.close(0, settled_, kNothingIsKept);
+    const bool has_failed = std::exchange(node.has_headed, false) && !nodes_keep_messages() && node.has_answered;
+    if (std::exchange(node.has_lost_link, false) || has_failed) subscriptions_.close(0, settled_, kNothingIsKept);
   }
   std::erase_if(nodes_, [&](const auto& node) { return !listed.contains(node.first); });
 }

@@ -55,6 +55,8 @@ class ListenerLinks {
     bool is_in_chain = false;
     bool heads = false;  // and is live
     bool has_headed = false;
+    bool is_leaving = false;
+    bool has_lost_link = false;  // while it kept no messages, and the subscribers are not closed yet
     bool is_given_up = false;
     bool may_have_missed = false;  // it was a head while it did not know of a confirmed subscription
   };

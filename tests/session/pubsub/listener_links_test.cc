@@ -111,6 +111,20 @@ TEST_CASE("ListenerLinks: a lost head closes subscribers only before the upgrade
   CHECK(one.is_closed() == (version < kDeliveryVersion));
 }
 
+TEST_CASE("ListenerLinks: a graceful stop closes no subscriber before the upgrade is finished", "[gap-closes]") {
+  const bool hands_over = GENERATE(true, false);
+  Subscribed one(oldest_spoken(kWireVersion));
+  one.map.members[0].state = protocol::MemberState::leaving;
+  one.next_map();
+  one.link = kNoConn;
+  one.pass(0);
+  if (hands_over) one.map.ranges[0].chain = {2};
+  one.next_map();
+  one.map.members[0].state = protocol::MemberState::gone;
+  one.next_map();
+  CHECK(one.is_closed() == !hands_over);
+}
+
 TEST_CASE_METHOD(Subscribed, "ListenerLinks: a subscription waits for the failover of an unreachable head",
                  "[subscribe-confirmed]") {
   link = kNoConn;
