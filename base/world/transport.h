@@ -57,6 +57,12 @@ struct ConnOrigin {
   bool has_peer_key = false;  // by TLS with the key that is derived from the peers' secret [peers-by-key]
 };
 
+// What the system knows about input that the process has not read. It is known only while memory is short.
+struct UnreadInput {
+  bool has_ended = false;  // the other end has closed the connection
+  Micros resends_by = 0;   // packets were dropped for lack of memory, and the other end may pause until this time
+};
+
 class Transport {
  public:
   virtual ~Transport() = default;
@@ -94,8 +100,10 @@ class Transport {
   // Bytes appended and not yet handed to the system.
   [[nodiscard]] virtual size_t unsent(ConnId conn) const = 0;
   // How many bytes the system took after it first had no room for them, since the connection was made. While this
-  // number grows the other end is reading, even if it sends nothing. 0 for a dead id.
+  // number grows the other end is reading, even if it sends nothing. For a client, it also grows when the system's own
+  // queue shrinks. 0 for a dead id.
   [[nodiscard]] virtual uint64_t backlog_sent(ConnId conn) const = 0;
+  [[nodiscard]] virtual UnreadInput unread_input(ConnId /*conn*/) const { return {}; }
 
   // The port of the listener that has accepted the connection. 0 for a dialled connection or a dead id.
   [[nodiscard]] virtual uint16_t accepted_at(ConnId /*conn*/) const { return 0; }

@@ -94,6 +94,7 @@ class Connection {
   void mark_peer_link();
   // See Transport::backlog_sent().
   [[nodiscard]] uint64_t backlog_sent() const { return backlog_sent_; }
+  void note_read_by_peer(size_t bytes) { backlog_sent_ += bytes; }
 
   const ConnId id;
   Fd fd;
@@ -126,7 +127,7 @@ class Connection {
   uint64_t input_event_turn = 0;           // the turn for which an `input` event is already queued
   size_t read_bytes_max = kBlockBytesMax;  // of one recv(), so that every connection gets its turn
   size_t send_bytes_max = kSendBytesMax;   // of one send()
-  SocketBuffer receive_buffer, send_buffer;
+  SocketUse use;
 
  private:
   [[nodiscard]] size_t wanted_space() const { return input.size() == 0 ? read_bytes_ : read_bytes_ / 4; }

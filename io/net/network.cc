@@ -44,13 +44,15 @@ Network::Network(Poller& poller, Log& log, const NetworkOptions& options)
 
 Micros Network::next_deadline() const {
   if (!put_off_ends_.empty()) return now_;
-  return std::min({deadlines_.empty() ? kNever : deadlines_.top().at, acceptor_.paused_until(), first_delay_ends_});
+  return std::min({deadlines_.empty() ? kNever : deadlines_.top().at, acceptor_.paused_until(), first_delay_ends_,
+                   wake_to_measure_at_});
 }
 
 std::span<const NetEvent> Network::begin_turn(Micros now) {
   now_ = now;
   ++turn_;
   if (now >= acceptor_.paused_until()) acceptor_.resume();
+  if (now >= measure_at_) measure_buffers();
   if (options_.tls != nullptr) follow_credentials();
   while (!deadlines_.empty() && deadlines_.top().at <= now) {
     const Deadline due = deadlines_.top();
@@ -91,6 +93,7 @@ std::span<const NetEvent> Network::begin_turn(Micros now) {
                          connection->unsent() <= std::min(kOutputLowWater, connection->send_bytes_max);
     if (by_ring && (connection->tls == nullptr || connection->encrypt_output())) {
       leaving_.push_back({connection, 0});
+      note_traffic(*connection, connection->unsent());
     } else if (connection->state != Connection::State::closed) {
       flush(*connection);
     }
@@ -193,7 +196,6 @@ void Network::dial(Connection& connection, const SocketAddress& address) {
   if (!is_connected(connection.fd.number())) return close_with_event(connection);
   connection.state = Connection::State::open;
   connection.waits_for_writable = false;
-  if (has_budget()) enter_budget(connection);
   if (connection.is_tcp && options_.tls != nullptr && options_.tls->encrypts_links()) {
     return begin_dialled_handshake(connection);
   }
@@ -265,7 +267,6 @@ void Network::close_after_flush(ConnId conn) {
   connection.peer_socket.forget();
   if (connection.tls != nullptr) retire_tls(connection);
   connection.fd.reset();
-  leave_budget(connection);
   input_capacity_ -= connection.input.capacity();
   const auto index = static_cast<uint32_t>(connection.id & kIndexMask);
   closed_.push_back(std::move(connections_[index]));

@@ -76,7 +76,7 @@ class Network final : public Transport {
   void set_keepalive(int seconds) { options_.keepalive_seconds = seconds; }
 
   // Limits the bytes in the socket buffers of all connections, with what is read ahead of the process [socket-budget].
-  // With 0, as at first, the kernel sizes the buffers. Open connections keep what they have.
+  // With 0, as at first, there is no limit.
   void set_buffer_budget(size_t bytes);
 
   // Opens a further port, which accepts only TLS. REQUIRES: the options have credentials; called at most once.
@@ -117,6 +117,7 @@ class Network final : public Transport {
   void end_delay(ConnId conn) override;
   [[nodiscard]] size_t unsent(ConnId conn) const override;
   [[nodiscard]] uint64_t backlog_sent(ConnId conn) const override;
+  [[nodiscard]] UnreadInput unread_input(ConnId conn) const override;
   [[nodiscard]] uint16_t accepted_at(ConnId conn) const override;
   [[nodiscard]] ConnOrigin origin(ConnId conn) const override;
   [[nodiscard]] TlsState tls_state() const override;
@@ -164,11 +165,20 @@ class Network final : public Transport {
 
   [[nodiscard]] bool has_budget() const { return budget_.total() != 0; }
   void enter_budget(Connection& connection);
-  void leave_budget(Connection& connection);
-  void fit_input(Connection& connection, size_t size_before);  // after a read, and never during a turn
-  void fit_output(Connection& connection);                     // before a send
-  [[nodiscard]] bool grow_buffer(const Connection& connection, SocketBuffer& buffer, size_t wanted);
-  void reclaim_buffers();
+  [[nodiscard]] bool has_much_input() const { return input_capacity_ > budget_.total() / 4 && has_budget(); }
+  void note_traffic(Connection& connection, size_t bytes) {
+    connection.use.unmeasured += bytes;
+    if (budget_.add_traffic(bytes) && has_budget()) measure_buffers();
+  }
+  // Call it after a read, and never during a turn.
+  void note_input(Connection& connection, size_t size_before) {
+    const size_t bytes = connection.input.size() - size_before;
+    if (bytes >= kSocketBufferBytesMin || has_much_input()) note_long_input(connection, bytes);
+  }
+  void note_long_input(Connection& connection, size_t bytes);
+  void limit_read(Connection& connection) const;
+  void measure_buffers();
+  void limit_buffers(Connection& connection);
 
   void expect_tls(Connection& connection);
   void receive_records(Connection& connection);
@@ -275,8 +285,9 @@ class Network final : public Transport {
   size_t input_capacity_ = 0;
 
   SocketBudget budget_;
-  Micros reclaim_at_ = 0;      // at the earliest
-  size_t next_reclaimed_ = 0;  // goes round `connections_`
+  Micros measure_at_ = kNever;          // in the first turn from then on
+  Micros wake_to_measure_at_ = kNever;  // no event says that the queue of a held connection grows
+  bool has_limited_listeners_ = false;  // at any time so far
 
   HandshakeLane peer_lane_;
   HandshakeLane client_lane_;

@@ -1,133 +1,141 @@
-// The part of Network that keeps the kernel's buffers, and what is read ahead of the process, within a budget
-// [socket-budget].
+// The part of Network that measures the queues of its sockets, and limits them while memory is short [socket-budget].
 #include <algorithm>
-#include <bit>
 
 #include "io/net/network.h"
 
 namespace chainring::io {
 namespace {
 
-using Claim = SocketBudget::Claim;
+constexpr Micros kMeasureIntervalMin = 5 * kMicrosPerMilli;
+constexpr Micros kMeasureIntervalMax = 200 * kMicrosPerMilli;  // a slow reader shows its progress this often
+constexpr Micros kMeasureIntervalPerConnection = 10;
+constexpr Micros kFirstRetransmitWithin = kMicrosPerSecond;
 
-constexpr size_t kUsualBufferBytes = size_t{128} << 10;  // what Linux gives a new TCP socket for its input
-constexpr size_t kBufferGrowthFactor = 4;
-constexpr Micros kBufferIdleAfter = 500 * kMicrosPerMilli;
-// A client that empties its send queue in this time gets a longer one, which saves wake-ups [short-send-queue].
-constexpr Micros kFastReaderTakes = 20 * kMicrosPerMilli;
-constexpr size_t kFastReaderBytes = size_t{1} << 20;
-// One search for idle buffers takes less than a millisecond.
-constexpr Micros kReclaimEvery = 10 * kMicrosPerMilli;
-constexpr size_t kReclaimedConnectionsMax = 256;
+// A small change is not worth a system call.
+bool is_near(size_t size, size_t wanted) { return size >= wanted - wanted / 8 && size <= wanted + wanted / 8; }
 
-void apply_receive_size(Connection& connection) {
-  connection.read_bytes_max = std::min(connection.receive_buffer.size, kBlockBytesMax);
-  if (connection.is_tcp) fix_receive_buffer(connection.fd.number(), connection.receive_buffer.size);
+// The kernel takes a whole packet of up to 64 KiB however low its limit is, so a small limit needs small sends.
+void set_send_limit(Connection& connection, size_t limit) {
+  if (is_near(connection.use.send_limit, limit)) return;
+  connection.use.send_limit = limit;
+  connection.send_bytes_max = limit != 0 && limit < kOutputLowWater ? limit : kSendBytesMax;
+  limit_unsent(connection.fd.number(), connection.is_tcp, limit == 0 && !connection.is_tcp ? kUsualBufferBytes : limit);
 }
 
-// The kernel takes a whole packet of up to 64 KiB however low its limit is, so a small buffer needs small sends.
-void apply_send_size(Connection& connection, size_t size) {
-  connection.send_bytes_max = size < kOutputLowWater ? size : kSendBytesMax;
-  limit_unsent(connection.fd.number(), connection.is_tcp, size);
+// With 0, the buffer gets its former size, and the kernel tunes it again.
+void set_receive_size(Connection& connection, size_t size) {
+  SocketUse& use = connection.use;
+  const int fd = connection.fd.number();
+  if (size == 0) {
+    if (use.tuned_size == 0) return;
+    fix_receive_buffer(fd, std::max(std::exchange(use.tuned_size, 0), use.queues.receive_size));
+    return release_receive_buffer(fd);
+  }
+  if (use.tuned_size != 0 && is_near(use.queues.receive_size, size)) return;
+  if (use.tuned_size == 0) use.tuned_size = std::max(use.queues.receive_size, kUsualBufferBytes);
+  use.queues.receive_size = size;
+  fix_receive_buffer(fd, size);
+}
+
+void measure(Connection& connection, Micros now) {
+  SocketUse& use = connection.use;
+  const SocketQueues before = std::exchange(use.queues, socket_queues(connection.fd.number()));
+  use.unmeasured = 0;
+  if (!connection.is_link() && use.queues.sent < before.sent)
+    connection.note_read_by_peer(before.sent - use.queues.sent);
+  if (use.cut_at == kNever) return;
+  if (use.queues.drops != before.drops) use.resends_by = now + 2 * (now - use.cut_at) + kFirstRetransmitWithin;
+  if (use.tuned_size == 0 && use.resends_by < now) use.cut_at = kNever;
 }
 
 }  // namespace
 
 void Network::set_buffer_budget(size_t bytes) {
-  const bool had_budget = has_budget();
+  if (bytes == budget_.total()) return;
   budget_.set_total(bytes);
-  if (has_budget() == had_budget) return;
-  acceptor_.set_first_receive_buffer(has_budget() ? kSocketBufferBytesMin : kUsualBufferBytes);
+  measure_buffers();
+}
+
+UnreadInput Network::unread_input(ConnId conn) const {
+  const Connection* const connection = find(conn);
+  return connection == nullptr ? UnreadInput() : UnreadInput{connection->use.has_ended, connection->use.resends_by};
+}
+
+// The kernel may have made the connection while memory was short.
+[[gnu::noinline]] void Network::enter_budget(Connection& connection) {
+  if (connection.is_tcp && has_limited_listeners_) {
+    connection.use.queues = socket_queues(connection.fd.number());
+    if (connection.use.queues.receive_size < kUsualBufferBytes) connection.use.tuned_size = kUsualBufferBytes;
+  }
+  limit_buffers(connection);
+}
+
+[[gnu::noinline]] void Network::measure_buffers() {
+  size_t queued = 0, busy = 0;
+  bool has_unread_queue = false;
+  for (const Leaving& one : leaving_) queued += one.connection->unsent();
   for (const std::unique_ptr<Connection>& connection : connections_) {
     if (connection == nullptr || connection->state == Connection::State::connecting) continue;
-    if (has_budget()) {
-      enter_budget(*connection);
-      continue;
-    }
-    leave_budget(*connection);
-    connection->read_bytes_max = kBlockBytesMax;
-    release_receive_buffer(connection->fd.number());
-    apply_send_size(*connection, kKernelUnsentBytesMax);
+    const SocketUse& use = connection->use;
+    const bool is_quiet = connection->reading && use.unmeasured < kSocketBufferBytesMin && use.cut_at == kNever &&
+                          use.queues.received + use.queues.sent == 0;
+    if (is_quiet && !budget_.is_short()) continue;
+    measure(*connection, now_);
+    // The role has made no room for the last read of a client that it holds.
+    const size_t read_ahead = connection->reading ? 0 : std::min(connection->input.capacity(), kBlockBytesMax);
+    const size_t bytes = use.queues.received + use.queues.sent + read_ahead + connection->held_bytes;
+    queued += bytes;
+    if (bytes != 0) ++busy;
+    has_unread_queue = has_unread_queue || (!connection->reading && use.queues.received != 0);
+  }
+  const bool was_short = budget_.is_short();
+  budget_.note_measurement(queued, busy + leaving_.size());
+  const Micros interval = std::max(budget_.time_to_fill(), kMeasureIntervalPerConnection * std::ssize(connections_));
+  measure_at_ = has_budget() ? now_ + std::clamp(interval, kMeasureIntervalMin, kMeasureIntervalMax) : kNever;
+  wake_to_measure_at_ = has_unread_queue ? measure_at_ : kNever;
+  if (!was_short && !budget_.is_short()) return;
+
+  const size_t first_size = budget_.first_receive_size();
+  has_limited_listeners_ = has_limited_listeners_ || first_size != 0;
+  if (has_limited_listeners_) acceptor_.set_first_receive_buffer(first_size != 0 ? first_size : kUsualBufferBytes);
+  for (const std::unique_ptr<Connection>& connection : connections_) {
+    if (connection != nullptr && connection->state != Connection::State::connecting) limit_buffers(*connection);
   }
 }
 
-// A link keeps the usual sizes, which are part of the base memory of a process.
-[[gnu::noinline]] void Network::enter_budget(Connection& connection) {
-  leave_budget(connection);
-  const size_t least = connection.is_link() ? kUsualBufferBytes : kSocketBufferBytesMin;
-  budget_.add(connection.receive_buffer,
-              std::max(least, connection.is_tcp ? receive_buffer_size(connection.fd.number()) : 0));
-  budget_.add(connection.send_buffer, least);
-  static_cast<void>(budget_.grow(connection.receive_buffer, kUsualBufferBytes, Claim::newcomer));
-  apply_receive_size(connection);
-  apply_send_size(connection, least);
+// An idle connection keeps its receive buffer until the budget is exhausted.
+void Network::limit_buffers(Connection& connection) {
+  SocketUse& use = connection.use;
+  set_send_limit(connection, connection.is_link() ? 0 : budget_.send_limit());
+  if (!connection.is_tcp || !budget_.is_short()) return set_receive_size(connection, 0);
+  if (connection.reading && use.tuned_size == 0 && use.queues.received == 0 && !budget_.is_exhausted()) return;
+  use.queues.receive_size = socket_queues(connection.fd.number()).receive_size;
+  const ReceiveWindow window = receive_window(connection.fd.number(), use.queues);
+  use.has_ended = window.has_ended;
+  if (connection.is_link()) return set_receive_size(connection, budget_.link_receive_size(use, window));
+  const bool is_read = connection.reading && connection.input.size() + use.queues.received != 0;
+  if (budget_.is_exhausted()) use.cut_at = std::min(use.cut_at, now_);
+  set_receive_size(connection, budget_.client_receive_size(use, window, is_read, now_));
 }
 
-void Network::leave_budget(Connection& connection) {
-  budget_.remove(connection.receive_buffer);
-  budget_.remove(connection.send_buffer);
-}
-
-// The window is about half of the buffer, and a read finds only a part of the window.
-[[gnu::noinline]] void Network::fit_input(Connection& connection, size_t size_before) {
-  SocketBuffer& buffer = connection.receive_buffer;
-  if (buffer.size == 0) return;  // the connection was closed
-  if (connection.input.size() - size_before >= std::min(buffer.size / 4, kBlockBytesMax / 4)) {
-    const size_t most = connection.is_tcp ? budget_.receive_size_max() : kBlockBytesMax;
-    if (grow_buffer(connection, buffer, std::min(buffer.size * kBufferGrowthFactor, most)))
-      apply_receive_size(connection);
+[[gnu::noinline]] void Network::note_long_input(Connection& connection, size_t bytes) {
+  if (has_much_input() && !connection.is_link() && connection.input.capacity() <= kBlockBytesMax) {
+    // Thousands of clients may have a few bytes each, and a block for each of them would exceed the budget.
+    input_capacity_ -= connection.input.capacity();
+    connection.input.shrink_to_fit(pool_);
+    input_capacity_ += connection.input.capacity();
   }
-  // Thousands of clients may have a few bytes each, and a block for each of them would exceed the budget.
-  if (input_capacity_ <= budget_.total() / 4 || connection.is_link() || connection.input.capacity() > kBlockBytesMax)
-    return;
-  input_capacity_ -= connection.input.capacity();
-  connection.input.shrink_to_fit(pool_);
-  input_capacity_ += connection.input.capacity();
+  const bool may_have_more = bytes >= connection.read_bytes_max && connection.use.tuned_size == 0;
+  note_traffic(connection, may_have_more ? std::max(bytes, kUsualBufferBytes) : bytes);
 }
 
-[[gnu::noinline]] void Network::fit_output(Connection& connection) {
-  SocketBuffer& buffer = connection.send_buffer;
-  if (connection.unsent() <= std::min(buffer.size, kKernelUnsentBytesMax)) return;
-  const bool reads_fast = !connection.is_link() && connection.backlog_sent() > 2 * kFastReaderBytes &&
-                          now_ - buffer.busy_at < kFastReaderTakes && !budget_.is_short();
-  if (!reads_fast && buffer.size > kKernelUnsentBytesMax) {
-    budget_.shrink(buffer, kKernelUnsentBytesMax);
-    apply_send_size(connection, buffer.size);
-  }
-  const size_t wanted =
-      std::min(std::bit_ceil(connection.unsent()), reads_fast ? kFastReaderBytes : kKernelUnsentBytesMax);
-  if (grow_buffer(connection, buffer, wanted)) apply_send_size(connection, buffer.size);
-}
-
-bool Network::grow_buffer(const Connection& connection, SocketBuffer& buffer, size_t wanted) {
-  buffer.busy_at = now_;
-  if (wanted <= buffer.size) return false;
-  if (budget_.grow(buffer, wanted, connection.is_link() ? Claim::link : Claim::client)) return true;
-  if (budget_.is_short() && now_ >= reclaim_at_) reclaim_buffers();
-  return false;
-}
-
-void Network::reclaim_buffers() {
-  reclaim_at_ = now_ + kReclaimEvery;
-  const size_t idle_size = budget_.idle_size();
-  const auto is_spare = [&](const SocketBuffer& buffer) {
-    return buffer.granted > 0 && buffer.size > idle_size && now_ - buffer.busy_at >= kBufferIdleAfter;
-  };
-  for (size_t i = 0; i < std::min(connections_.size(), kReclaimedConnectionsMax); ++i) {
-    Connection* const connection = connections_[next_reclaimed_++ % connections_.size()].get();
-    if (connection == nullptr) continue;
-    const int fd = connection->fd.number();
-    if (SocketBuffer& buffer = connection->receive_buffer; is_spare(buffer) && connection->reading) {
-      buffer.busy_at = now_;  // the kernel is not asked again soon
-      budget_.shrink(buffer, std::clamp(receive_buffer_needed(fd), idle_size, buffer.size));
-      apply_receive_size(*connection);
-    }
-    if (SocketBuffer& buffer = connection->send_buffer;
-        is_spare(buffer) && !connection->has_output() && !holds_output(fd)) {
-      budget_.shrink(buffer, idle_size);
-      apply_send_size(*connection, buffer.size);
-    }
-  }
+// A client that the role has not admitted yet gets a short read. Each further read of its request doubles the input.
+void Network::limit_read(Connection& connection) const {
+  const bool is_limited = has_much_input() && !connection.is_link();
+  connection.read_bytes_max =
+      is_limited ? std::clamp(std::max(connection.input.size(), budget_.total() / 8 / connections_.size()),
+                              kSocketBufferBytesMin, kBlockBytesMax)
+                 : kBlockBytesMax;
 }
 
 }  // namespace chainring::io

@@ -30,12 +30,13 @@ bool has_failed(int socket) {
 
 void Network::receive(Connection& connection) {
   if (connection.state != Connection::State::open) return on_discarded(connection, connection.discard());
+  limit_read(connection);
   if (connection.tls != nullptr) return receive_records(connection);
   if (!has_room_for_input(connection, connection.growth())) return;
   const size_t capacity_before = connection.input.capacity(), size_before = connection.input.size();
   const Connection::Received received = connection.receive(pool_);
   input_capacity_ += connection.input.capacity() - capacity_before;
-  if (has_budget()) fit_input(connection, size_before);
+  note_input(connection, size_before);
   on_received(connection, received);
 }
 
@@ -131,7 +132,7 @@ void Network::allow_half_close(ConnId conn, bool allowed) {
   }
   connection->input.consume(bytes);
   // A client that is held keeps the beginning of its next request, which must not keep a large block.
-  const bool may_shrink = connection->input.size() == 0 || (has_budget() && !connection->is_link());
+  const bool may_shrink = connection->input.size() == 0 || (!connection->reading && !connection->is_link());
   if (!may_shrink || connection->in_emptied_list) return;
   if (ring_ == nullptr && connection->is_link() && connection->input.capacity() <= kBlockBytesMin) return;
   connection->in_emptied_list = true;
@@ -153,7 +154,7 @@ void Network::probe_after(ConnId conn, int seconds) {
 void Network::release_input(Connection& connection) {
   const size_t capacity_before = connection.input.capacity();
   connection.input.release_if_empty(pool_);
-  if (!connection.reading && has_budget()) connection.input.shrink_to_fit(pool_);
+  if (!connection.reading && has_much_input()) connection.input.shrink_to_fit(pool_);
   input_capacity_ -= capacity_before - connection.input.capacity();
 }
 

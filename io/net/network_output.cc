@@ -94,14 +94,15 @@ void Network::flush(Connection& connection) {
     return;
   }
   if (!connection.has_output()) return on_output_sent(connection);
-  if (has_budget()) fit_output(connection);
   const size_t unsent = connection.unsent();
   if (unsent > kOutputLowWater) connection.awaits_drained = true;
   // The end of the stream leaves in one packet with the last reply. A client then cannot see the reply, take the
   // connection for open, and send another request on it. begin_lingering_close() pushes that packet out.
   const bool shutdown_follows = connection.state == Connection::State::flushing && !connection.peer_ended &&
                                 !is_surplus(connection) && connection.sends_all_at_once();
-  on_sent(connection, unsent, connection.send(shutdown_follows));
+  const Connection::Sent sent = connection.send(shutdown_follows);
+  note_traffic(connection, unsent - connection.unsent());
+  on_sent(connection, unsent, sent);
 }
 
 void Network::on_sent(Connection& connection, size_t unsent_before, Connection::Sent sent) {
@@ -150,8 +151,8 @@ void Network::mark_peer_link(ConnId conn) {
   Connection* const connection = find(conn);
   if (connection == nullptr) return;
   connection->mark_peer_link();
+  limit_buffers(*connection);
   if (connection->is_tcp) limit_unsent(connection->fd.number(), true, kKernelUnsentBytesMax);  // [short-send-queue]
-  if (has_budget() && !connection->is_dialled()) enter_budget(*connection);
 }
 
 }  // namespace chainring::io

@@ -78,7 +78,8 @@ void Network::ask_ring() {
     if (connection == nullptr) continue;
     if (!connection->wants_input && !connection->is_in_handshake()) {
       connection->receiving = false;  // the process has stopped reading in this turn, so the input stays in the kernel
-    } else if (connection->expected_bytes() > SocketRing::kReceivedBytesMax && connection->tls == nullptr) {
+    } else if ((connection->expected_bytes() > SocketRing::kReceivedBytesMax || has_much_input()) &&
+               connection->tls == nullptr) {
       ring_->await_input(conn, connection->fd.number());  // long input would be copied out of the ring's block
     } else {
       ring_->receive(conn, connection->fd.number());
@@ -129,8 +130,7 @@ void Network::on_ring_received(SocketRing::Received& received) {
     // set_reading(false) came too late. An end or an error is found again by the next receive.
     connection->held = std::move(received.block);
     connection->held_bytes = static_cast<size_t>(std::max(received.result, 0));
-    if (has_budget() && received.result > 0)
-      connection->held = pool_.cut(std::move(connection->held), 0, connection->held_bytes);
+    if (received.result > 0) connection->held = pool_.cut(std::move(connection->held), 0, connection->held_bytes);
   } else if (received.result <= 0) {
     on_received(*connection, outcome_of(received.result));
   } else {
@@ -146,9 +146,12 @@ void Network::take_block(Connection& connection, Block block, size_t count) {
   const bool is_full = count == block.size;
   connection.take(std::move(block), count, pool_);
   // More is likely to wait. Whatever else this finds, the ring finds it again, in the next turn.
-  if (is_full) static_cast<void>(connection.receive(pool_));
+  if (is_full && !has_much_input()) {
+    limit_read(connection);
+    static_cast<void>(connection.receive(pool_));
+  }
   input_capacity_ += connection.input.capacity() - capacity_before;
-  if (has_budget()) fit_input(connection, size_before);
+  note_input(connection, size_before);
   queue_input_event(connection);
 }
 
@@ -157,7 +160,8 @@ void Network::take_block_of_records(Connection& connection, Block block, size_t 
   take_records(connection, {block.memory.get(), count});
   pool_.give(std::move(block));
   if (!is_full || connection.state != Connection::State::open || connection.tls == nullptr) return;
-  if (connection.is_in_handshake() || connection.tls->has_ended) return;
+  if (connection.is_in_handshake() || connection.tls->has_ended || has_much_input()) return;
+  limit_read(connection);
   // More is likely to wait. The end must not be found here, because the process has not seen the last input yet.
   Block more = pool_.take(kBlockBytesMax);
   if (connection.receive_into(more, count) == Connection::Received::bytes)

@@ -90,7 +90,7 @@ void Network::take_first_plain_bytes(Connection& connection, std::string_view by
   const std::span<char> space = make_input_space(connection, bytes.size());
   if (space.empty()) return;
   connection.input.received(bytes.copy(space.data(), space.size()));
-  if (has_budget()) fit_input(connection, 0);
+  note_input(connection, 0);
   queue_input_event(connection);
 }
 
@@ -291,7 +291,7 @@ void Network::decrypt(Connection& connection, std::string_view records) {
   // The next receive then finds the end, as on a plain connection. So the process sees the last input first.
   if (tls.has_ended) ::shutdown(connection.fd.number(), SHUT_RD);
   if (connection.input.size() == size_before) return release_input(connection);
-  if (has_budget()) fit_input(connection, size_before);
+  note_input(connection, size_before);
   if (connection.reading) queue_input_event(connection);
 }
 

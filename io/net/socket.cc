@@ -3,7 +3,6 @@
 #include <arpa/inet.h>
 #include <netdb.h>
 #include <netinet/tcp.h>
-#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -36,11 +35,6 @@ int socket_option(int fd, int option) {
   int value = 0;
   socklen_t size = sizeof value;
   return ::getsockopt(fd, SOL_SOCKET, option, &value, &size) == 0 ? value : -1;
-}
-
-size_t queued_bytes(int fd, unsigned long queue) {
-  int bytes = 0;
-  return ::ioctl(fd, queue, &bytes) == 0 ? static_cast<size_t>(bytes) : 0;
 }
 
 void tune(int fd, int keepalive_seconds) {
@@ -198,14 +192,6 @@ void keep_alive(int fd, int seconds) {
 
 size_t receive_buffer_size(int fd) { return static_cast<size_t>(std::max(socket_option(fd, SO_RCVBUF), 0)); }
 
-// A sender waits 200 ms before it splits a packet to fit the window, which may be only half of the buffer.
-size_t receive_buffer_needed(int fd) {
-  tcp_info info{};
-  socklen_t size = sizeof info;
-  if (::getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return 0;
-  return 2 * (queued_bytes(fd, FIONREAD) + size_t{2} * info.tcpi_rcv_mss);
-}
-
 void fix_receive_buffer(int fd, size_t bytes) {
   const int half = static_cast<int>(bytes / 2);  // the kernel doubles it
   set_option(fd, SOL_SOCKET, SO_RCVBUF, half);
@@ -232,8 +218,6 @@ void limit_unsent(int fd, bool is_tcp, size_t bytes) {
   if (is_tcp) return set_option(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, static_cast<int>(bytes));
   set_option(fd, SOL_SOCKET, SO_SNDBUF, static_cast<int>(bytes));
 }
-
-bool holds_output(int fd) { return queued_bytes(fd, TIOCOUTQ) > 0; }
 
 std::optional<Accepted> accept_one(int listener, int keepalive_seconds) {
   union {

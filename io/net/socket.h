@@ -70,8 +70,6 @@ void keep_alive(int fd, int seconds);
 
 // The sizes of the kernel's buffers, in bytes. If the system refuses a change, the buffer stays as it is.
 [[nodiscard]] size_t receive_buffer_size(int fd);
-// The size below which the receive buffer would drop what it holds, or would be too small for its sender's packets.
-[[nodiscard]] size_t receive_buffer_needed(int fd);
 // Sets the size for a TCP connection. The kernel does not tune it any more, until it is released.
 void fix_receive_buffer(int fd, size_t bytes);
 void release_receive_buffer(int fd);
@@ -79,7 +77,6 @@ void release_receive_buffer(int fd);
 void set_first_receive_buffer(int listener, size_t bytes);
 // The socket takes no more output while so much is unsent. A signal handler may call it.
 void limit_unsent(int fd, bool is_tcp, size_t bytes);
-[[nodiscard]] bool holds_output(int fd);
 
 // Starts to connect. The attempt has succeeded or
 // failed once the socket becomes writable.

@@ -2,72 +2,61 @@
 
 #include <algorithm>
 
-#include "io/net/block_pool.h"
-
 namespace chainring::io {
 namespace {
 
-constexpr size_t kNewcomersExpected = 256;
-// The bounds of the largest receive buffer. The lower one carries 5 Gbit/s with a round trip of 2 ms.
-constexpr size_t kLargestBufferBytesMin = size_t{2} << 20;
-constexpr size_t kLargestBufferBytesMax = size_t{32} << 20;
+constexpr size_t kBytesPerMicroMax = 2000;  // of all senders together
+// This carries 5 Gbit/s with a round trip of 2 ms.
+constexpr size_t kLinkBufferBytesMin = size_t{2} << 20;
 
-size_t cost_of_size(size_t size) { return size + std::min(size, kBlockBytesMax); }
-size_t size_for_cost(size_t cost) { return cost - std::min(cost / 2, kBlockBytesMax); }
+// Returns the size closest to `wanted` with which the buffer still takes all that the sender may send. A packet needs
+// up to twice its length. A closed window opens only when the queue is shorter than the new size.
+size_t without_loss(size_t wanted, const SocketUse& use, const ReceiveWindow& window) {
+  const size_t size = use.queues.receive_size;
+  if (wanted >= size) return use.tuned_size == 0 ? 0 : wanted;
+  if (window.bytes == 0) return wanted;
+  return std::clamp(use.queues.received + 2 * (window.bytes + window.packet_bytes), wanted, size);
+}
 
 }  // namespace
 
-void SocketBudget::add(SocketBuffer& buffer, size_t size) {
-  buffer.size = size;
-  ++buffers_;
+void SocketBudget::note_measurement(size_t queued, size_t busy) {
+  unmeasured_ = 0;
+  queued_ = queued;
+  busy_ = std::max<size_t>(busy, 1);
+  is_short_ = total_ != 0 && queued > (is_short_ ? total_ / 4 : total_ / 2);
 }
 
-void SocketBudget::remove(SocketBuffer& buffer) {
-  if (buffer.size == 0) return;
-  granted_ -= buffer.granted;
-  --buffers_;
-  buffer = {};
+Micros SocketBudget::time_to_fill() const {
+  return static_cast<Micros>((total_ / 2 - std::min(queued_, total_ / 2)) / kBytesPerMicroMax);
 }
 
-// Idle connections use none of their buffers, so even very many of them leave half of the budget to the busy ones.
-size_t SocketBudget::pool() const {
-  return total_ - std::min(buffers_ * cost_of_size(kSocketBufferBytesMin), total_ / 2);
+size_t SocketBudget::share() const { return std::max(total_ / 2 / std::max<size_t>(busy_, 8), kSocketBufferBytesMin); }
+
+size_t SocketBudget::first_receive_size() const { return is_short_ && share() < kUsualBufferBytes ? share() : 0; }
+
+size_t SocketBudget::send_limit() const {
+  if (!is_short_) return 0;
+  return std::clamp(queued_ < total_ ? share() : share() / 4, kSocketBufferBytesMin, kKernelUnsentBytesMax);
 }
 
-// A buffer gets only a fraction of what is left, so that something remains for the next one. The first half of the
-// pool goes to whoever asks, the third quarter to clients below an equal share, and the last one to links.
-size_t SocketBudget::available(const SocketBuffer& buffer, Claim claim) const {
-  if (claim == Claim::newcomer) return left_of(pool() / 4) / kNewcomersExpected;
-  const size_t own = buffer.granted;
-  if (claim == Claim::link) return (left_of(pool()) + own) / 3;
-  return std::max((left_of(pool() / 2) + own) / 2, std::min(pool() / buffers_, left_of(pool() / 4 * 3) + own));
+size_t SocketBudget::link_receive_size(const SocketUse& use, const ReceiveWindow& window) const {
+  return is_short_ ? without_loss(std::max(total_ / 16, kLinkBufferBytesMin), use, window) : 0;
 }
 
-bool SocketBudget::grow(SocketBuffer& buffer, size_t wanted, Claim claim) {
-  const size_t free_cost = cost_of_size(buffer.size) - buffer.granted;
-  const size_t size = std::min(wanted, size_for_cost(free_cost + available(buffer, claim)));
-  if (size <= buffer.size || (size < wanted && size < buffer.size + buffer.size / 4))
-    return false;  // not worth a system call
-  const size_t added = cost_of_size(size) - cost_of_size(buffer.size);
-  granted_ += added;
-  buffer.granted += added;
-  buffer.size = size;
-  return true;
-}
-
-void SocketBudget::shrink(SocketBuffer& buffer, size_t size) {
-  const size_t returned = std::min(buffer.granted, cost_of_size(buffer.size) - cost_of_size(size));
-  granted_ -= returned;
-  buffer.granted -= returned;
-  buffer.size = size_for_cost(cost_of_size(buffer.size) - returned);
-}
-
-size_t SocketBudget::idle_size() const {
-  return kSocketBufferBytesMin + size_for_cost(pool() / 4 / std::max<size_t>(buffers_, 1));
-}
-
-size_t SocketBudget::receive_size_max() const {
-  return std::clamp(total_ / 16, kLargestBufferBytesMin, kLargestBufferBytesMax);
+size_t SocketBudget::client_receive_size(const SocketUse& use, const ReceiveWindow& window, bool is_read,
+                                         Micros now) const {
+  if (!is_short_) return 0;
+  // A sender waits 200 ms before it splits a packet to fit the window, which may be only half of the buffer.
+  const size_t wanted = std::max(share(), is_read ? 4 * window.packet_bytes : 0);
+  if (use.resends_by > now) {
+    // A sender doubles its pause after each dropped packet. It recovers when the next one finds room.
+    const size_t spare = (exhausted_from() - std::min(queued_, exhausted_from())) / busy_;
+    return std::max(wanted, use.queues.received + (is_read ? kUsualBufferBytes : spare));
+  }
+  if (is_exhausted()) return wanted;
+  const bool is_quiet_since_cut = use.cut_at != kNever && use.queues.received == 0;
+  return is_quiet_since_cut && queued_ < total_ / 2 ? 0 : without_loss(wanted, use, window);
 }
 
 }  // namespace chainring::io

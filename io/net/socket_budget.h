@@ -1,60 +1,67 @@
-// Divides a number of bytes among the socket buffers of all connections [socket-budget].
+// Decides how large the socket buffers may be, from the bytes that are really queued in them [socket-budget].
 //
-// A TCP window cannot shrink without dropping packets. So every buffer starts small, and grows when its
-// connection fills it. A buffer shrinks only if it is idle while others lack memory. Each buffer counts with what the
-// kernel may hold, and with one read or send of the process.
-//
-// Thread-safety: none; belongs to one Network. Units: bytes.
+// Thread-safety: none; belongs to one Network. It makes no system calls. Units: bytes.
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 
 #include "base/time.h"
+#include "io/net/socket_queues.h"
 
 namespace chainring::io {
 
 // Every buffer has this size even if the budget is used up, so that every connection makes progress.
 inline constexpr size_t kSocketBufferBytesMin = 4096;
-// The kernel takes no further output of a TCP connection while it has so much to send [short-send-queue].
+// Linux gives a new TCP socket a receive buffer of this size.
+inline constexpr size_t kUsualBufferBytes = size_t{128} << 10;
+// The kernel takes no further output of a link while it has so much to send [short-send-queue].
 inline constexpr size_t kKernelUnsentBytesMax = size_t{128} << 10;
 
-// One direction of a socket.
-struct SocketBuffer {
-  size_t size = 0;     // 0: the kernel chooses it
-  size_t granted = 0;  // what counts against the budget
-  Micros busy_at = 0;  // when its connection last asked for more
+// What the budget knows about one connection.
+struct SocketUse {
+  SocketQueues queues;     // as last measured
+  size_t unmeasured = 0;   // what it has sent and received since
+  size_t tuned_size = 0;   // of its receive buffer before that was limited; 0 while the kernel tunes it
+  size_t send_limit = 0;   // of its unsent output in the kernel; 0: none
+  Micros cut_at = kNever;  // when its buffer became smaller than the window that the sender knows
+  Micros resends_by = 0;   // see UnreadInput
+  bool has_ended = false;  // the same
 };
 
 class SocketBudget {
  public:
-  // Who asks decides how much of the budget may be used up.
-  enum class Claim { newcomer, client, link };
-
   void set_total(size_t bytes) { total_ = bytes; }  // 0: no budget
   [[nodiscard]] size_t total() const { return total_; }
 
-  // `size` is what the kernel has given the buffer. REQUIRES: buffer.size == 0, size > 0.
-  void add(SocketBuffer& buffer, size_t size);
-  void remove(SocketBuffer& buffer);  // no effect if it was not added
-  // Raises the size towards `wanted`, and returns whether it has changed. REQUIRES: the buffer was added.
-  [[nodiscard]] bool grow(SocketBuffer& buffer, size_t wanted, Claim claim);
-  // REQUIRES: size <= buffer.size.
-  void shrink(SocketBuffer& buffer, size_t size);
+  // Counts bytes that may have entered a queue. Returns whether it is time to measure again.
+  [[nodiscard]] bool add_traffic(size_t bytes) { return (unmeasured_ += bytes) > total_ / 8; }
+  // `busy` is the number of connections that have any of the queued bytes.
+  void note_measurement(size_t queued, size_t busy);
+  // Fast senders need at least this time to make memory short.
+  [[nodiscard]] Micros time_to_fill() const;
 
-  // Whether idle buffers should shrink, and to what size.
-  [[nodiscard]] bool is_short() const { return granted_ > pool() / 4; }
-  [[nodiscard]] size_t idle_size() const;
-  // One connection cannot use a larger receive buffer without starving the others.
-  [[nodiscard]] size_t receive_size_max() const;
+  // While memory is short, busy connections are limited in ways that lose no packet.
+  [[nodiscard]] bool is_short() const { return is_short_; }
+  // The windows that were announced earlier have brought in too much, so all clients are limited at once.
+  [[nodiscard]] bool is_exhausted() const { return is_short_ && queued_ > exhausted_from(); }
+
+  // These return 0 if the kernel chooses.
+  [[nodiscard]] size_t first_receive_size() const;
+  [[nodiscard]] size_t send_limit() const;  // of a client
+  [[nodiscard]] size_t link_receive_size(const SocketUse& use, const ReceiveWindow& window) const;
+  [[nodiscard]] size_t client_receive_size(const SocketUse& use, const ReceiveWindow& window, bool is_read,
+                                           Micros now) const;
 
  private:
-  [[nodiscard]] size_t pool() const;  // what the smallest sizes leave
-  [[nodiscard]] size_t left_of(size_t part) const { return part > granted_ ? part - granted_ : 0; }
-  [[nodiscard]] size_t available(const SocketBuffer& buffer, Claim claim) const;
+  [[nodiscard]] size_t share() const;
+  [[nodiscard]] size_t exhausted_from() const { return total_ / 2 * 3; }
 
   size_t total_ = 0;
-  size_t granted_ = 0;
-  size_t buffers_ = 0;
+  size_t unmeasured_ = 0;
+  size_t queued_ = 0;
+  size_t busy_ = 1;
+  bool is_short_ = false;
 };
 
 }  // namespace chainring::io

@@ -34,32 +34,45 @@ size_t queued_at(uint16_t port, unsigned long queue) {
   return sum;
 }
 
-void grow_fully(SocketBudget& budget, SocketBuffer& buffer, SocketBudget::Claim claim) {
-  while (budget.grow(buffer, budget.receive_size_max(), claim)) continue;
-}
-
 }  // namespace
 
-TEST_CASE("SocketBudget: greedy clients stay within it, and leave something to links", "[socket-budget]") {
+TEST_CASE("SocketBudget: a window that was announced is honoured until the budget is exhausted", "[socket-budget]") {
   SocketBudget budget;
-  budget.set_total(size_t{64} << 20);
-  std::vector<SocketBuffer> buffers(GENERATE(1U, 100U, 4000U));
-  size_t sum = 0;
-  for (SocketBuffer& buffer : buffers) {
-    budget.add(buffer, kSocketBufferBytesMin);
-    grow_fully(budget, buffer, SocketBudget::Claim::client);
-    sum += buffer.size;
+  budget.set_total(kTestedBudget);
+  SocketUse use;
+  use.queues = {.received = 20'000, .receive_size = kUsualBufferBytes};
+  const ReceiveWindow open{.bytes = 40'000}, closed;
+  budget.note_measurement(kTestedBudget / 2, 1000);
+  CHECK(budget.client_receive_size(use, closed, false, 0) + budget.first_receive_size() + budget.send_limit() == 0);
+  budget.note_measurement(kTestedBudget, 1000);
+  CHECK(budget.client_receive_size(use, open, false, 0) == 100'000);
+  CHECK(budget.client_receive_size(use, closed, false, 0) == kSocketBufferBytesMin);
+  budget.note_measurement(2 * kTestedBudget, 1000);
+  CHECK(budget.client_receive_size(use, open, false, 0) == kSocketBufferBytesMin);
+  CHECK(budget.link_receive_size(use, open) == 0);
+  use.resends_by = 1;
+  CHECK(budget.client_receive_size(use, open, true, 0) > kUsualBufferBytes);
+  budget.note_measurement(0, 0);
+  CHECK(budget.client_receive_size(use, open, false, 0) == 0);
+}
+
+TEST_CASE("Network.set_buffer_budget: a pool of quiet clients keeps the buffers of the kernel", "[socket-budget]") {
+  World world;
+  world.net().set_buffer_budget(kTestedBudget);
+  const uint16_t port = world.listen();
+  const std::string text = pattern(20'000);
+  std::vector<std::pair<Client, ConnId>> clients;
+  while (clients.size() < 200) {
+    auto& [client, conn] = clients.emplace_back(world.accept(port));
+    REQUIRE(client.send(text) == text.size());
+    REQUIRE(world.until([&, id = conn] { return world.net().input(id).size() == text.size(); }));
+    world.net().consume(conn, text.size());
   }
-  CHECK(sum <= budget.total());
-  CHECK(buffers.front().size == budget.receive_size_max());
-  for (SocketBuffer& buffer : buffers) budget.shrink(buffer, std::min(buffer.size, budget.idle_size()));
-  for (SocketBuffer& buffer : buffers) grow_fully(budget, buffer, SocketBudget::Claim::client);
-  SocketBuffer link;
-  budget.add(link, kSocketBufferBytesMin);
-  grow_fully(budget, link, SocketBudget::Claim::link);
-  CHECK(link.size > 1 << 20);
-  for (SocketBuffer& buffer : buffers) budget.remove(buffer);
-  CHECK_FALSE(budget.is_short());
+  const Fd untouched(::socket(AF_INET, SOCK_STREAM, 0));
+  for (const int fd : sockets_at(port)) {
+    REQUIRE(socket_queues(fd).receive_size >= socket_queues(untouched.number()).receive_size);
+    REQUIRE(socket_queues(fd).drops == 0);
+  }
 }
 
 TEST_CASE("Network.set_buffer_budget: many clients that send and do not read stay within it", "[socket-budget]") {
@@ -71,14 +84,14 @@ TEST_CASE("Network.set_buffer_budget: many clients that send and do not read sta
   };
   const std::string text = pattern(300'000);
   std::vector<std::pair<Client, ConnId>> clients;
-  for (int i = 0; i < 100; ++i) clients.push_back(world.accept(port));
   size_t sent = 0;
-  for (auto& [client, conn] : clients) {
+  while (clients.size() < 100) {
+    auto& [client, conn] = clients.emplace_back(world.accept(port));
     sent = client.send(text);
     world.net().write(conn, text);
   }
   for (int turn = 0; turn < 100; ++turn) world.loop.turn(world.process, 0);
-  CHECK(queued_at(port, SIOCINQ) + queued_at(port, SIOCOUTQNSD) + world.net().input_capacity() <= kTestedBudget);
+  CHECK(queued_at(port, SIOCINQ) + queued_at(port, SIOCOUTQNSD) + world.net().input_capacity() <= 2 * kTestedBudget);
 
   // The last client has the smallest buffers, and gets on with and without the budget.
   world.net().set_buffer_budget(GENERATE(kTestedBudget, size_t{0}));
@@ -113,8 +126,7 @@ TEST_CASE("Network: the kernel holds little unsent output, so a slow reader show
   for (int round = 0; round < 5; ++round) {
     for (int turn = 0; turn < 5; ++turn) world.loop.turn(world.process, 0);
     const uint64_t before = world.net().backlog_sent(conn);
-    const bool may_read_fast = !is_link && before > (2 << 20);
-    CHECK(queued_at(port, SIOCOUTQNSD) <= (may_read_fast ? 1 << 20 : kKernelUnsentBytesMax) + kKernelUnsentBytesMax);
+    CHECK(queued_at(port, SIOCOUTQNSD) <= (is_link ? 2 * kKernelUnsentBytesMax : kTestedBudget));
     REQUIRE(client.receive());
     CHECK(world.until([&, id = conn] { return world.net().backlog_sent(id) > before; }));
   }
