@@ -165,7 +165,8 @@ Clients::Outcome Clients::serve(Client& client) {
   if (const size_t pending = client.replies.pending(); pending > 0)
     client.window.add_requests(taken, client.replies.head() + pending);
   connections_->account(client);
-  if (room_->is_limited() && verdict != Verdict::peer) room_->after_serving(client, taken > 0);
+  if ((taken != input.size() || !Room::is_negligible(client, taken)) && room_->is_limited() && verdict != Verdict::peer)
+    room_->after_serving(client, taken > 0);
   connections_->remove_if_done(client);
   if (verdict != Verdict::peer) return Outcome::handled;
   env_.transport.allow_half_close(client.conn, false);

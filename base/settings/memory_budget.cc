@@ -17,14 +17,24 @@ int64_t automatic_maxmemory(int64_t limit) { return std::max((limit - kNodeBaseB
 // A sixth of the spare memory is not assigned. It is for sparse pages, and for what arrives before a limit takes hold.
 MemoryBudget node_budget(int64_t limit, int64_t data) {
   const int64_t spare = limit - kNodeBaseBytes - data;
-  return {data, part_of(spare, 4), part_of(spare, 6), part_of(spare, 16), part_of(spare, 8), part_of(spare, 6)};
+  return {data, part_of(spare, 4), part_of(spare, 6), part_of(spare, 16), part_of(spare, 8), part_of(spare, 6), true};
 }
 
 // A quarter of the spare memory is not assigned. It is for sparse pages, and for what arrives before a limit takes
 // hold.
 MemoryBudget router_budget(int64_t limit) {
   const int64_t spare = limit - kOtherProcessBaseBytes;
-  return {0, MemoryBudget::kUnlimited, part_of(spare, 4), part_of(spare, 8), part_of(spare, 8), part_of(spare, 4)};
+  return {0,   MemoryBudget::kUnlimited, part_of(spare, 4), part_of(spare, 8), part_of(spare, 8), part_of(spare, 4),
+          true};
+}
+
+// Watching the free pages takes time, and pays only where the kernel would kill the process for them.
+MemoryBudget lenient_budget(MemoryBudget automatic, int64_t data, bool is_cgroup_limit) {
+  automatic.data = data;
+  automatic.transactions = MemoryBudget::kUnlimited;
+  if (!is_cgroup_limit) automatic.free_pages = MemoryBudget::kUnlimited;
+  automatic.is_strict = false;
+  return automatic;
 }
 
 }  // namespace chainring

@@ -21,12 +21,16 @@ struct MemoryBudget {
   static constexpr int64_t kUnlimited = INT64_MAX;
 
   int64_t data = 0;  // maxmemory; 0: no limit
-  // These limits follow from `auto` or a percentage. Settings of their own may be lower.
+  // These limits follow from the memory of the process. Settings of their own may be lower.
   int64_t transactions = kUnlimited;
   int64_t clients = kUnlimited;
   int64_t in_flight = kUnlimited;   // each of uncommitted records, held replies, and a router's parked requests
   int64_t free_pages = kUnlimited;  // that the allocator keeps for reuse
   int64_t sockets = kUnlimited;     // the kernel's buffers, and what is read ahead of the role [socket-budget]
+  // Whether a request or reply that can never fit is refused, as with `auto` or a percentage. Otherwise it runs alone.
+  bool is_strict = false;
+
+  [[nodiscard]] int64_t one_client() const { return is_strict ? clients : kUnlimited; }
 };
 
 // What `maxmemory auto` gives a node that may use `limit` in all.
@@ -34,5 +38,7 @@ struct MemoryBudget {
 // For a node with `data` as maxmemory, and for a router. REQUIRES: limit > 0.
 [[nodiscard]] MemoryBudget node_budget(int64_t limit, int64_t data);
 [[nodiscard]] MemoryBudget router_budget(int64_t limit);
+// The budget for a maxmemory in bytes, or 0. It makes clients wait as `automatic` does, but it refuses nothing.
+[[nodiscard]] MemoryBudget lenient_budget(MemoryBudget automatic, int64_t data, bool is_cgroup_limit);
 
 }  // namespace chainring

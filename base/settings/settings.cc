@@ -365,13 +365,13 @@ void Settings::update_budget() {
   const int64_t given = number(S::maxmemory);
   const bool is_automatic = text(S::maxmemory) == kAutomatic;
   const int64_t limit = memory_limit();
-  if ((given >= 0 && !is_automatic) || limit == 0) {
-    budget_ = {.data = given <= 0 ? 0 : std::max<int64_t>(given / memory_parts(), 1)};  // 0 would mean no limit
-  } else if (role_ == kNodeRole) {
-    budget_ = node_budget(limit, is_automatic ? automatic_maxmemory(limit) : limit / 100 * -given);
-  } else {
-    budget_ = router_budget(limit);
-  }
+  const int64_t bytes = given <= 0 ? 0 : std::max<int64_t>(given / memory_parts(), 1);  // 0 would mean no limit
+  budget_ = {.data = bytes};
+  if (limit == 0) return;
+  const bool is_percentage = given < 0 && !is_automatic;
+  budget_ = role_ == kNodeRole ? node_budget(limit, is_percentage ? limit / 100 * -given : automatic_maxmemory(limit))
+                               : router_budget(limit);
+  if (!is_automatic && !is_percentage) budget_ = lenient_budget(budget_, bytes, system_memory_.is_cgroup_limit);
 }
 
 uint64_t Settings::data_capacity() const {

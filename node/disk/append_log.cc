@@ -237,6 +237,7 @@ void AppendLog::change_to(LogState state, std::string trouble) {
 // ---- writing
 
 uint64_t AppendLog::waiting_max() const {
+  if (!view_.settings.memory_budget().is_strict) return waiting_bytes_max_;
   const auto budget = static_cast<uint64_t>(view_.settings.memory_budget().in_flight);
   return std::min(waiting_bytes_max_, std::max(budget, kWaitingBytesMin));
 }

@@ -40,7 +40,7 @@ namespace chainring::node {
 
 [[nodiscard]] inline bool may_reply_much(const engine::Database& database, const MemoryBudget& budget,
                                          const Execution& execution) {
-  if (!returns_value_per_argument(*execution.command) || budget.in_flight == MemoryBudget::kUnlimited) return false;
+  if (!returns_value_per_argument(*execution.command) || !budget.is_strict) return false;
   return value_bytes_max(database, execution.slot, execution.db) >
          static_cast<uint64_t>(budget.in_flight) / execution.args.size();
 }
@@ -48,19 +48,18 @@ namespace chainring::node {
 // A transaction can also read what it has written itself.
 [[nodiscard]] inline bool may_reply_much(const engine::Database& database, const MemoryBudget& budget,
                                          const protocol::Transaction& transaction, const RequestContext& requested) {
-  const bool has_budget = budget.in_flight != MemoryBudget::kUnlimited;
   bool may_have_grown = false;
   uint64_t bytes = 0;
   for (const protocol::QueuedCommand& command : transaction.commands) {
     if (command.db != requested.db && database.may_have_long_elements(requested.slot, command.db)) return true;
     may_have_grown = may_have_grown || writes_at_offset(*command.spec);
     const bool returns_string = may_return_string(command);
-    if (may_have_grown && (returns_string || has_budget)) return true;
+    if (may_have_grown && (returns_string || budget.is_strict)) return true;
     const size_t values = returns_value_per_argument(*command.spec) ? command.args.size() : 1;
-    if (!has_budget && !returns_string && values == 1) continue;
+    if (!budget.is_strict && !returns_string && values == 1) continue;
     bytes += values * (value_bytes_max(database, requested.slot, command.db) + requested.bytes);
   }
-  return bytes > std::min<uint64_t>(static_cast<uint64_t>(budget.in_flight), kTransactionRepliesBytesMax);
+  return bytes > kTransactionRepliesBytesMax || (budget.is_strict && bytes > static_cast<uint64_t>(budget.in_flight));
 }
 
 }  // namespace chainring::node

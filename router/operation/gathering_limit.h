@@ -10,7 +10,7 @@
 namespace chainring::router {
 
 [[nodiscard]] inline size_t gathered_bytes_max(const Services& services) {
-  const auto budget = static_cast<size_t>(services.clients.env().settings.memory_budget().clients);
+  const auto budget = static_cast<size_t>(services.clients.env().settings.memory_budget().one_client());
   return std::min(budget, protocol::kReplyBytesMax);
 }
 

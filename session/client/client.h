@@ -36,6 +36,8 @@ struct Client {
   Client(ClientId client_id, ConnId connection, Micros now)
       : id(client_id), conn(connection), created_at(now), active_at(now) {}
 
+  [[nodiscard]] bool has_left() const { return state.broken || state.ended; }
+
   const ClientId id;
   const ConnId conn;
   protocol::RequestParser parser;

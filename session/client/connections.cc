@@ -35,6 +35,7 @@ void Connections::erase(Client& client) {
   current_ = nullptr;
   note_surprise(client);
   discount(client);
+  unanswered_ -= client.replies.head() + client.replies.pending() - client.completed;
   by_id_.erase(client.id);
   by_conn_.erase(by_conn_.find(client.conn));
 }
@@ -47,7 +48,8 @@ std::vector<Client*> Connections::oldest_first() const {
   return all;
 }
 
-uint64_t Connections::open_position(Client& client) const {
+uint64_t Connections::open_position(Client& client) {
+  ++unanswered_;
   const bool muted = (client.options.replies_off || client.options.skip_this) &&
                      (running_ == CommandId::count_ || !changes_subscriptions(protocol::command(running_)));
   const uint64_t position = client.replies.open(muted);
@@ -69,6 +71,7 @@ void Connections::complete(Client& client, uint64_t position, std::string_view r
                            const std::function<void()>* behind) {
   if (may_have_errors(reply)) reply = handle_errors(client, position, reply);
   ++client.completed;
+  --unanswered_;
   client.share.add_reply(reply.size());
   if (client.window.takes_note_of(reply.size())) note_long_reply(client, reply.size());
   if (!client.replies.is_first(position)) {
@@ -260,6 +263,16 @@ void Connections::check_output(Client& client) {
   hold(client, HoldReason::pipeline);
 }
 
+// The client waits only for its own replies, so requests that are stuck in an outage stop nobody else.
+[[gnu::noinline]] void Connections::hold_in_overload(Client& client) {
+  const size_t pending = client.replies.pending(), clients = by_id_.size();
+  if (pending == 0 || client.state.stalled) return;
+  const bool has_its_share = pending >= Window::kRequestsMin && pending * clients >= kUnansweredMax;
+  if (client.has_left() ? unanswered_ > kLeftoversUnansweredMax + clients
+                        : has_its_share && unanswered_ > kUnansweredMax + clients)
+    hold(client, HoldReason::order);
+}
+
 void Connections::release(Client& client, HoldReason reason) {
   if (client.holds.remove(reason) && !client.holds.any()) resume_later(client);
 }
@@ -329,7 +342,8 @@ void Connections::account(Client& client) {
 void Connections::note_reading(Client& client) const {
   auto& memory = client.memory;
   const size_t unsent = env_.transport.unsent(client.conn);
-  const uint64_t taken = memory.written_bytes - unsent;
+  // The system may hold megabytes, so a slow reader shows its progress there first.
+  const uint64_t taken = memory.written_bytes - unsent + env_.transport.backlog_sent(client.conn);
   if (std::exchange(memory.taken_bytes, taken) != taken || unsent == 0) memory.unread_since = kNever;
   if (unsent != 0) memory.unread_since = std::min(memory.unread_since, env_.now.mono);
 }

@@ -24,6 +24,11 @@ class Connections {
   // The memory of a client beside its buffers, its entries in tables included.
   static constexpr size_t kClientBytes = 1280;
 
+  // Beyond so many unanswered requests and one for each client, clients are held to equal shares [short-backlog].
+  static constexpr size_t kUnansweredMax = 32768;
+  // From this number on, a client that has left runs one request at a time [living-first].
+  static constexpr size_t kLeftoversUnansweredMax = kUnansweredMax / 4;
+
   // Ids of clients are greater than `ids_from`.
   Connections(const Environment& env, LatencyEvents& latency, ClientId ids_from)
       : env_(env), latency_(latency), last_id_(ids_from) {}
@@ -54,7 +59,7 @@ class Connections {
   // ---- Requests
   // The command for which positions are opened now; count_ for none.
   void set_running(protocol::CommandId command) { running_ = command; }
-  [[nodiscard]] uint64_t open_position(Client& client) const;
+  [[nodiscard]] uint64_t open_position(Client& client);
   [[nodiscard]] ClientRequest request_of(Client& client, uint64_t position, const protocol::CommandSpec& command,
                                          std::span<const std::string_view> args, std::string_view bytes) const {
     const bool alone = client.replies.is_first(position);
@@ -86,6 +91,8 @@ class Connections {
   void release(Client& client, HoldReason reason);  // does nothing without such a hold
   void hold_for_backlog(Client& client) {
     if (client.window.is_full(client.replies.pending())) hold_for_window(client);
+    if (unanswered_ > kLeftoversUnansweredMax) [[unlikely]]
+      hold_in_overload(client);
     if (client.memory.output_bytes + client.replies.waiting_bytes() > kOutputBytesSoftMax)
       hold(client, HoldReason::output);
   }
@@ -152,6 +159,7 @@ class Connections {
   [[nodiscard]] bool overflows_with_message(const Client& client, size_t bytes) const;
   void end_delay(Client& client);
   void hold_for_window(Client& client);
+  void hold_in_overload(Client& client);
   void note_long_reply(Client& client, size_t bytes);
   // While a client leaves so many bytes of replies unread, none of its requests are executed, whatever
   // client-output-buffer-limit allows.
@@ -178,6 +186,7 @@ class Connections {
   std::vector<ClientId> resuming_;
   size_t client_bytes_ = 0;
   size_t promised_bytes_ = 0;
+  size_t unanswered_ = 0;  // requests of all clients
   uint64_t replied_bytes_ = 0;
   bool has_surprise_ = false;
   Counters counters_;

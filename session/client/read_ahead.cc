@@ -14,8 +14,10 @@ constexpr size_t kPipelineBytesMax = size_t{128} << 20;
 }  // namespace
 
 bool ReadAhead::may_send(ClientId id, const Held& held) const {
-  if (!room_.is_limited()) return held.input_bytes < kPipelineBytesMax;
-  return id == turn_ && ahead_bytes_ < static_cast<size_t>(env_.settings.memory_budget().clients / 2);
+  const MemoryBudget& budget = env_.settings.memory_budget();
+  const auto half = static_cast<size_t>(budget.clients / 2);
+  if (budget.is_strict) return id == turn_ && ahead_bytes_ < half;
+  return held.input_bytes < kPipelineBytesMax && (id == turn_ || held_.size() * kPipelineBytesMax < half);
 }
 
 bool ReadAhead::on_input(Client& client) {

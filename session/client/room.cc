@@ -59,7 +59,7 @@ bool Room::must_read_first(const Client& client) const {
   client.window.limit(half_ / kWindowParts);
   const bool is_receiving = received != 0 && !client.state.stalled && !client.state.closing && !client.state.dead;
   const size_t needed = is_receiving ? std::max(client.parser.bytes_needed(), received) : 0;
-  if ((needed + client.transaction.bytes()) / 2 > half_ && !client.awaited) {
+  if ((needed + client.transaction.bytes()) / 2 > half_ && !client.awaited && env_.settings.memory_budget().is_strict) {
     client.transaction = {};
     connections_.close_after_replies(client);
     connections_.answer_error(client, kNeverFits);
@@ -128,13 +128,13 @@ bool Room::is_stalled(const Client& client) const {
   if (client.memory.unread_since != kNever) return client.memory.unread_since <= since;
   const bool is_unfinished = client.transaction.open() || !env_.transport.input(client.conn).empty();
   return is_unfinished && !client.state.stalled && client.replies.pending() == 0 &&
-         std::max(client.active_at, client.resumed_at) <= since;
+         std::max({client.active_at, client.resumed_at, env_.transport.unread_input(client.conn).resends_by}) <= since;
 }
 
 // [only-stalled-closed]. The largest clients go first, until the others have room.
 void Room::close_stalled() {
   if (!has_flood() && line_.empty() && !holds_requests_ && senders_.empty()) return;
-  const bool overflows = totals_.early / 4 > half_;
+  const bool overflows = totals_.early / 4 > half_ && env_.settings.memory_budget().is_strict;
   const size_t light = share();
   std::vector<Client*> culprits;
   for (const auto& [id, client] : connections_.by_id()) {
@@ -167,6 +167,21 @@ bool Room::may_exceed_budget() const {
   return !is_taken && totals_.draining <= half_ / 2;
 }
 
+bool Room::has_left(const Client& client) const {
+  return client.has_left() || env_.transport.unread_input(client.conn).has_ended;
+}
+
+// [living-first]. A few leftovers still get a turn, because they hold memory and connections.
+void Room::put_leftovers_last() {
+  constexpr size_t kLivingPerLeftover = 4;
+  const auto leftovers = std::ranges::stable_partition(line_, [this](const Waiter& waiter) {
+    const Client* const client = connections_.find_alive(waiter.id);
+    return client == nullptr || !has_left(*client);
+  });
+  if (!leftovers.empty() && called_since_leftover_ >= kLivingPerLeftover)
+    std::rotate(line_.begin(), leftovers.begin(), std::next(leftovers.begin()));
+}
+
 void Room::call_waiters() {
   std::erase_if(readers_, [this](ClientId id) {
     Client* const client = connections_.find_alive(id);
@@ -174,6 +189,7 @@ void Room::call_waiters() {
     if (client != nullptr) connections_.release(*client, HoldReason::room);
     return true;
   });
+  put_leftovers_last();
   for (; !line_.empty() && !has_flood(); line_.pop_front()) {
     Client* const client = connections_.find_alive(line_.front().id);
     if (client == nullptr) continue;
@@ -182,7 +198,12 @@ void Room::call_waiters() {
       continue;
     }
     const size_t wanted = std::max(line_.front().bytes + client->window.reply_bytes(), kOutputLowWater);
-    if (used() + wanted > half_ && bytes_of(*client) + wanted > share() && !client->memory.exceeds_budget) {
+    // The input of the waiting clients may fill the budget. Only running their requests frees it.
+    const bool frees_input =
+        line_.front().bytes == 0 && !client->transaction.open() && totals_.draining + wanted <= half_ / 4;
+    if (frees_input) {
+      totals_.draining += wanted;
+    } else if (used() + wanted > half_ && bytes_of(*client) + wanted > share() && !client->memory.exceeds_budget) {
       if (!may_exceed_budget()) return;
       if (Client* const last = connections_.find(exceeding_)) last->memory.exceeds_budget = false;
       exceeding_ = client->id;
@@ -192,6 +213,7 @@ void Room::call_waiters() {
     client->memory.reserved_bytes = received + wanted;
     connections_.promise(*client, received);
     connections_.release(*client, HoldReason::room);
+    called_since_leftover_ = has_left(*client) ? 0 : called_since_leftover_ + 1;
   }
 }
 

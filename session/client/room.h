@@ -24,6 +24,13 @@ class Room {
   [[nodiscard]] bool is_tight() const { return connections_.bytes_in_flight() >= tight_from_; }
   // Whether the client may begin this request. Otherwise it is held until there is room. REQUIRES: is_tight().
   [[nodiscard]] bool admits(Client& client, const protocol::CommandSpec& command);
+  // Whether a client that has just begun all of its input, so many bytes, is too light to be counted.
+  [[nodiscard]] static bool is_negligible(const Client& client, size_t input_bytes) {
+    const auto& memory = client.memory;
+    return input_bytes <= Window::kSmallReplyBytesMax && client.replies.pending() <= 1 &&
+           (client.window.reply_bytes() | memory.reserved_bytes) == 0 && !memory.exceeds_budget &&
+           memory.unread_since == kNever && !client.transaction.open();
+  }
   // Call it when a client has been served. It makes room for the rest of an unfinished request, or holds the client.
   // REQUIRES: is_limited().
   void after_serving(Client& client, bool has_begun_requests);
@@ -72,6 +79,8 @@ class Room {
   void wait(Client& client, size_t bytes);
   void recount();
   void close_stalled();
+  [[nodiscard]] bool has_left(const Client& client) const;
+  void put_leftovers_last();
   void call_waiters();
 
   const Environment env_;
@@ -86,6 +95,7 @@ class Room {
   uint64_t replied_bytes_ = 0;
   Micros recount_at_ = 0;  // at the earliest
   Micros due_at_ = kNever;
+  size_t called_since_leftover_ = 0;
   bool holds_requests_ = false;
 };
 

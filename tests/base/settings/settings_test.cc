@@ -123,7 +123,10 @@ TEST_CASE("Settings: auto and percentages in maxmemory refer to the process's sh
     REQUIRE(settings.set(Setting::maxmemory, too_much).ok());
     CHECK(settings.fitting_maxmemory() == automatic_maxmemory(kLimit / 2));
   }
-  CHECK(budget.transactions == MemoryBudget::kUnlimited);  // a size in bytes changes no other limit
+  // With a size in bytes, clients wait as they do with `auto`, but nothing is refused.
+  CHECK(budget.clients == node_budget(kLimit / 2, automatic_maxmemory(kLimit / 2)).clients);
+  CHECK(budget.one_client() == MemoryBudget::kUnlimited);
+  CHECK(budget.transactions == MemoryBudget::kUnlimited);
   settings.set_system_memory({kLimit, false});
   CHECK(settings.fitting_maxmemory() == 0);
   CHECK_FALSE(settings.set(Setting::maxmemory_clients, "auto").ok());
