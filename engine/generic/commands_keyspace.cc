@@ -8,6 +8,7 @@
 #include "engine/arguments.h"
 #include "engine/dispatch.h"
 #include "engine/generic/cursor.h"
+#include "engine/generic/scan_pass.h"
 #include "engine/keyspace/scanning.h"
 
 namespace chainring::engine {
@@ -59,7 +60,7 @@ void keys(Call& call) {
 
 struct ScanOptions {
   Cursor cursor;
-  int64_t count = 10;
+  int64_t count = kScanCountDefault;
   std::string_view pattern = "*";
   std::string_view type;  // empty: of any type
 };

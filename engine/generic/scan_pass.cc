@@ -1,9 +1,11 @@
 #include "engine/generic/scan_pass.h"
 
+#include <algorithm>
 #include <set>
 #include <utility>
 
 #include "base/text.h"
+#include "engine/keyspace/scanning.h"
 #include "protocol/resp.h"
 #include "protocol/split_replies.h"
 
@@ -35,6 +37,14 @@ uint64_t ScanPass::for_client(uint64_t cursor) const {
   if (era_ == 0 || cursor >= kLockCursorsBegin) return cursor;
   const bool is_last = is_second_ || era_ % 2 == 0;
   return (cursor & ~(kEraBits | kLastPassBit)) | (era_ & kEraBits) | (is_last ? kLastPassBit : 0);
+}
+
+uint64_t scan_count(std::span<const std::string_view> args) {
+  uint64_t count = kScanCountDefault;
+  for (size_t at = 2; at + 1 < args.size(); at += 2) {
+    if (equals_ignoring_case(args[at], "count")) count = parse_uint(args[at + 1]).value_or(count);
+  }
+  return std::min(count, kScanCountMax);
 }
 
 std::string without_repeated_keys(std::string_view reply) {

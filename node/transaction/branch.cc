@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "engine/generic/scan_pass.h"
 #include "engine/script/host.h"
 #include "node/keys/keys_in_doubt.h"
 #include "node/keys/long_names.h"
@@ -78,6 +79,20 @@ class PatternKeys final : public engine::ScriptHost {
   const std::function<bool(std::string_view)> has_;
   size_t bytes_ = 0;
 };
+
+// The last slot that a walk needs. Each slot that it covers costs time, even if the command does not get there.
+Slot last_slot_of_walk(const engine::Database& database, const protocol::Step& step, protocol::CommandId command) {
+  if (step.last <= step.slot || step.slot == kSlotCount - 1) return step.slot;
+  const auto last_within = [&](Slot first, size_t keys) {
+    const protocol::SlotRange slots{first, step.last};
+    return database.first_slots({&slots, 1}, step.db, keys).front().last;
+  };
+  if (command == protocol::CommandId::keys) return last_within(step.slot, kWalkedKeysMax);
+  if (command != protocol::CommandId::scan) return step.last;
+  // The cursor may be at the end of the first slot. One more slot completes the page. The new cursor may point to the
+  // slot after that, and the leader would go on if that slot were not covered.
+  return std::min<Slot>(step.last, last_within(step.slot + 1, engine::scan_count(step.args)) + 2);
+}
 
 // Takes the ops on guests out, and names these.
 void separate_guests(std::string& ops, std::vector<std::string>& guests, engine::Pacer& pacer) {
@@ -466,11 +481,11 @@ protocol::StepResult Branch::walk(const Step& step, const engine::ParsedStep& pa
     return slot < kSlotCount && store_.chains().heads(slot, 0) && !store_.busy.contains(slot) &&
            locks.recorded(slot).empty();
   };
-  protocol::SlotRange slots{step.slot, step.slot};
-  while (slots.last < step.last && is_open(slots.last + 1)) ++slots.last;
   engine::Database& database = *store_.database();
-  const bool names_all = parsed.command->id == protocol::CommandId::keys;
-  if (names_all) slots = database.first_slots({&slots, 1}, step.db, kWalkedKeysMax).front();
+  const protocol::CommandId command = parsed.command->id;
+  const Slot last = last_slot_of_walk(database, step, command);
+  protocol::SlotRange slots{step.slot, step.slot};
+  while (slots.last < last && is_open(slots.last + 1)) ++slots.last;
 
   store_.provisional->hide(slots, &id_);
   const auto time_of_key = store_.time_of_keys(now_, &id_);
@@ -488,7 +503,9 @@ protocol::StepResult Branch::walk(const Step& step, const engine::ParsedStep& pa
 
   PartRecorder recorder = store_.prepared.recorder(*fiber_, id_, now_);
   for (Slot slot = slots.first; slot <= slots.last; ++slot) recorder.rest_on(slot, {});
-  fiber_->pace(slots.last - slots.first + (names_all ? database.counts(context.slots, step.db).keys : 0));
+  uint64_t keys_max = command == protocol::CommandId::keys ? UINT64_MAX : 0;
+  if (command == protocol::CommandId::scan) keys_max = engine::scan_count(step.args);
+  fiber_->pace(slots.last - slots.first + std::min<uint64_t>(keys_max, database.counts(context.slots, step.db).keys));
   recorder.wait_for_commits();
   return result;
 }

@@ -39,11 +39,12 @@ struct PlannedCommand {
   std::span<const std::string_view> args;
   uint8_t db;
   protocol::RespVersion resp;
-  bool needs_memory;           // it fails where memory is full
-  bool in_script = false;      // so its reply is needed at once, unless it is ignored
-  bool locks_found = false;    // KEYS and its like lock what they name
-  bool is_ignored = false;     // by its script [run-ahead]
-  std::vector<Key> keys = {};  // start_command() finds them
+  bool needs_memory;               // it fails where memory is full
+  bool in_script = false;          // so its reply is needed at once, unless it is ignored
+  bool locks_found = false;        // KEYS and its like lock what they name
+  bool is_ignored = false;         // by its script [run-ahead]
+  uint64_t* scan_calls = nullptr;  // of its script since the last cursor 0; SCAN updates it [scan-pages-grow]
+  std::vector<Key> keys = {};      // start_command() finds them
 
   [[nodiscard]] Step step(Step::Kind kind, Slot slot, std::vector<std::string_view> with) const {
     Step made{kind, slot, db, std::move(with), resp, needs_memory ? Step::OnFull::refuses : Step::OnFull::goes_on};

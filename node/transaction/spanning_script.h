@@ -26,6 +26,7 @@ class SpanningScript final : public ScriptCalls, private engine::ScriptExecutor,
   void run(const protocol::QueuedCommand& command, protocol::RespVersion resp) {
     began_at_ = view_.now.mono;
     elements_ = 0;
+    scan_calls_ = 0;
     std::string scratch;
     engine::ExecContext context = within_budget({}, store_.memory.budget());
     context.now = attempt_.now();
@@ -82,7 +83,7 @@ class SpanningScript final : public ScriptCalls, private engine::ScriptExecutor,
     elements_ += cost_of();
     if (ignored_.take(called)) return ":0\r\n";
     return start_command({inputs_, attempt_, called.command, called.args, called.db, called.resp, called.needs_memory,
-                          true, called.script_may_write})();
+                          true, called.script_may_write, false, &scan_calls_})();
   }
   void undo(std::string_view error) override {
     ignored_.check_all();
@@ -97,6 +98,7 @@ class SpanningScript final : public ScriptCalls, private engine::ScriptExecutor,
   IgnoredCalls ignored_{inputs_, attempt_, *this};
   // Of the script that runs now.
   Micros began_at_ = 0;
+  uint64_t scan_calls_ = 0;
   size_t elements_ = 0;  // its work so far, as fibers count it
 };
 

@@ -107,7 +107,7 @@ class FoundKeys {
  public:
   explicit FoundKeys(const PlannedCommand& command) : command_(command) {}
 
-  // `reply`: a key, an array of keys, or null; of slots or of locks. The keys count only after claim().
+  // `reply`: keys, an array of keys, or null; of slots or of locks. The keys count only after claim().
   void add(std::string_view reply) {
     constexpr size_t kUnclaimedKeysMax = 16384;
     if (reply.starts_with('*')) static_cast<void>(protocol::take_number('*', reply));
@@ -222,15 +222,18 @@ std::optional<uint64_t> cursor_of(std::string_view text) {
   return error == std::errc{} && end == text.data() + text.size() ? std::optional(cursor) : std::nullopt;
 }
 
-// It goes on with the next head until one has looked at COUNT keys, so that a small keyspace takes one call.
-std::string walk_scan(const PlannedCommand& command) {
+// It goes on with the next head until one has looked at COUNT keys, so that a small keyspace takes one call. But it
+// does not join replies to more than COUNT keys, because scripts pass a page to unpack(), which has a limit.
+std::string scan_page(const PlannedCommand& command, const std::vector<std::string_view>& args) {
   constexpr uint64_t kEnd = uint64_t{kWalkEnd} << engine::kPositionBits;
   const std::optional<uint64_t> given = cursor_of(command.args[1]);
   if (!given) return "-ERR invalid cursor\r\n";
   FoundKeys found(command);
   engine::ScanPass pass(command.inputs.table.era());
   uint64_t cursor = pass.resume(std::min(*given, kEnd - 1));
-  KeyspaceWalk walk(command, {command.args.begin(), command.args.end()}, KeyspaceWalk::Extent::may_stop);
+  KeyspaceWalk walk(command, args, KeyspaceWalk::Extent::may_stop);
+  const auto count = static_cast<int64_t>(engine::scan_count(args));
+  int64_t named = 0;
   for (bool goes_on = true; goes_on && cursor < kEnd;) {
     const uint64_t offset = cursor < engine::kLockCursorsBegin ? 0 : engine::kLockCursorsBegin;
     auto at = static_cast<uint32_t>(cursor >> engine::kPositionBits);
@@ -242,6 +245,9 @@ std::string walk_scan(const PlannedCommand& command) {
       walk.stop();
       return reply;
     }
+    const int64_t more = protocol::take_number('*', rest).value_or(0);
+    if (named > 0 && more > 0 && named + more > count) break;
+    named += more;
     cursor = offset + cursor_of(*next).value_or(kEnd);
     found.add(rest);
     if (offset == 0) cursor = pass.advance(cursor, command.inputs.table.era());
@@ -252,6 +258,33 @@ std::string walk_scan(const PlannedCommand& command) {
   std::string reply = "*2\r\n";
   protocol::ReplyWriter(reply, command.resp).cursor(cursor < kEnd ? pass.for_client(cursor) : 0);
   return reply + found.array();
+}
+
+// The least COUNT of a script's SCAN after so many calls of the same iteration [scan-pages-grow].
+uint64_t grown_scan_count(uint64_t calls) {
+  constexpr uint64_t kExactCalls = 32;
+  constexpr uint64_t kAddedKeysPerCall = 32;
+  constexpr uint64_t kGrownKeysMax = 1000;
+  return calls < kExactCalls ? 0 : std::min((calls - kExactCalls) * kAddedKeysPerCall, kGrownKeysMax);
+}
+
+// Long names end the growth. A grown page that fails, as it can with such names, is read again with the given COUNT.
+std::string walk_scan(const PlannedCommand& command) {
+  constexpr size_t kGrowingPageBytesMax = size_t{256} << 10;
+  const std::vector<std::string_view> args(command.args.begin(), command.args.end());
+  if (command.scan_calls == nullptr) return scan_page(command, args);
+  uint64_t& calls = *command.scan_calls;
+  if (cursor_of(args[1]) == 0) calls = 0;
+  const uint64_t count = grown_scan_count(calls++);
+  if (count <= engine::scan_count(args)) return scan_page(command, args);
+
+  const std::string count_text = concat(count);
+  std::vector<std::string_view> grown = args;
+  grown.insert(grown.end(), {"COUNT", count_text});
+  std::string reply = scan_page(command, grown);
+  if (reply.starts_with('-') || reply.size() > kGrowingPageBytesMax) calls = 0;
+  if (reply.starts_with('-')) return scan_page(command, args);
+  return reply;
 }
 
 std::string keyspace_lines(const PlannedCommand& command) {

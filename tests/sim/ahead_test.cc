@@ -296,4 +296,43 @@ TEST_CASE("At once: the plans of transactions take few delays for many keys", "[
   CHECK(scene.say({"DBSIZE"}) == "2");
 }
 
+TEST_CASE("Scan: a script's loop takes few round trips, and gets each key once", "[scan-pages-grow]") {
+  DistantScene scene(GENERATE(3U, 6U));
+  scene.fill_tag(6000);
+  const std::string clear = R"(
+      local at, found = '0', 0
+      repeat
+        local page = redis.call('scan', at, unpack(ARGV))
+        for _, key in ipairs(page[2]) do redis.call('del', key) end
+        at, found = page[1], found + #page[2]
+      until at == '0'
+      return found)";
+  CHECK(scene.say({"EVAL", clear, "0", "MATCH", "page*000"}) == "6");
+  CHECK(scene.delays() <= 200);
+  CHECK(scene.say({"EVAL", clear, "0", "COUNT", "2", "TYPE", "string"}) == "5994");
+  CHECK(scene.delays() <= 400);
+  CHECK(scene.say({"DBSIZE"}) == "1");
+}
+
+TEST_CASE("Scan: only a long loop gets larger pages than it asks for", "[scan-pages-grow]") {
+  DistantScene scene;
+  scene.fill_tag(6000);
+  const std::string helper = R"(
+      local function largest(calls, count)
+        local at, most = '0', 0
+        for n = 1, calls do
+          local page = redis.call('scan', at, 'count', count)
+          at, most = page[1], math.max(most, #page[2])
+        end
+        return most, at
+      end )";
+  const auto run = [&](std::string_view body) { return scene.say({"EVAL_RO", concat(helper, body), "0"}); };
+  CHECK(run("return {largest(40, 10) > 100, largest(32, 10) < 20}") == "1 1");
+  CHECK(run("return largest(3, 2500) <= 2500") == "1");
+  for (const char* options : {"'match'", "'count', 0"}) {
+    CHECK(run(concat("local _, at = largest(40, 10) return redis.pcall('scan', at, ", options, ")")) ==
+          "ERR syntax error");
+  }
+}
+
 }  // namespace chainring::sim
