@@ -36,7 +36,8 @@ Result<RdbEnd> read_records(const ImportFile& file, const engine::RdbSource& sou
     if (record.kind == Kind::slot) wanted = !file.left_out[record.slot];
     if (!wanted && record.kind != Kind::end) continue;
     if (Status taken = take(record); !taken.ok()) return taken;
-    if (record.kind == Kind::end) return RdbEnd{reader.offset(), std::string(reader.trailing_bytes())};
+    if (record.kind == Kind::end)
+      return RdbEnd{reader.offset(), std::string(reader.trailing_bytes()), reader.version()};
   }
 }
 
@@ -61,6 +62,7 @@ Status FileSurvey::read(const engine::RdbSource& source) {
 }
 
 Status FileSurvey::read_after_rdb(RdbEnd end, const engine::RdbSource& source) {
+  note_version(end.version);
   while (end.bytes_after.size() <= kEndMarkBytes) {
     const Result<std::string> piece = source();
     if (!piece) return in_file(file.input.path, piece.status());
@@ -89,8 +91,8 @@ Status FileSurvey::read_commands(RdbEnd begin, const engine::RdbSource& source) 
   if (reader.committed() == reader.fed()) return {};
   const std::string torn = concat("it ends with an incomplete command or transaction at byte ", reader.committed());
   if (role_ == FileRole::part) return fault(ErrorCode::corrupt, concat(torn, ", but it is not the last file"));
-  warning = concat(printable(file.input.path), ": ", torn, "; the import leaves out the last ",
-                   quantity_text(reader.fed() - reader.committed(), "byte"), ", as Redis does");
+  warnings.push_back(concat(printable(file.input.path), ": ", torn, "; the import leaves out the last ",
+                            quantity_text(reader.fed() - reader.committed(), "byte"), ", as Redis does"));
   return {};
 }
 
@@ -149,11 +151,30 @@ void FileSurvey::take_aux(std::string_view name, std::string_view text) {
   token_bound = std::max(token_bound, bound);
 }
 
-Status FileSurvey::take_command(std::span<const std::string_view> words) const {
+void FileSurvey::note_version(engine::RdbVersion version) {
+  if (!version.is_newer() || std::exchange(has_newer_version_, true)) return;
+  warnings.push_back(concat(printable(file.input.path), ": ", engine::newer_version_text(version),
+                            "; the import reads it like version ", version.known_number()));
+}
+
+// The cluster would refuse an unknown type only after the earlier commands have been written [reads-newer-rdb].
+Status FileSurvey::take_restore(std::string_view key, std::string_view payload) {
+  if (!engine::verify_payload(payload).ok()) return {};
+  const engine::RdbVersion version = engine::version_of_payload(payload);
+  note_version(version);
+  if (!version.is_newer() || checks_.skip_unsupported) return {};
+  engine::RdbValue piece;
+  if (engine::read_payload(payload, 0, piece, nullptr, [] { return false; }) != engine::RdbFault::unknown) return {};
+  return {ErrorCode::invalid_argument, concat("the key ", quoted_name(key), " has the ", piece.text,
+                                              "; add --skip-unsupported to leave such keys out")};
+}
+
+Status FileSurvey::take_command(std::span<const std::string_view> words) {
   const Result<LoggedCommand> command = classify_logged(words);
   if (!command) return command.status();
   if (command->kind == LoggedCommand::Kind::unsupported && !checks_.skip_unsupported) return unsupported_command(words);
   if (command->kind != LoggedCommand::Kind::write) return {};
+  if (command->spec->id == protocol::CommandId::restore) return take_restore(words[1], words[3]);
   if (follows_other_server_ && protocol::covers_keyspace(*command->spec)) {
     return {ErrorCode::invalid_argument,
             concat(to_upper(command->spec->name),

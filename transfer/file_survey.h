@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "transfer/import_plan.h"
 
@@ -14,6 +15,7 @@ namespace chainring::transfer {
 struct RdbEnd {
   uint64_t offset = 0;
   std::string bytes_after;  // as far as they have been taken from the source
+  engine::RdbVersion version = {};
 };
 // Gives `take` the records of the RDB data with which the source begins, except those of the slots that are left out.
 [[nodiscard]] Result<RdbEnd> read_records(const ImportFile& file, const engine::RdbSource& source, bool payloads,
@@ -42,7 +44,7 @@ class FileSurvey {
   bool has_commands = false;  // it is an append-only file, or a part of one
   uint64_t token_bound = 0;
   std::set<std::string> modules;
-  std::string warning;  // empty if there is none
+  std::vector<std::string> warnings;
 
  private:
   [[nodiscard]] Status read_after_rdb(RdbEnd end, const engine::RdbSource& source);
@@ -50,12 +52,15 @@ class FileSurvey {
   [[nodiscard]] Status take(const engine::RdbRecord& record);
   [[nodiscard]] Status take_key(const engine::RdbRecord& record);
   void take_aux(std::string_view name, std::string_view text);
-  [[nodiscard]] Status take_command(std::span<const std::string_view> words) const;
+  [[nodiscard]] Status take_command(std::span<const std::string_view> words);
+  [[nodiscard]] Status take_restore(std::string_view key, std::string_view payload);
+  void note_version(engine::RdbVersion version);
   [[nodiscard]] Status fault(ErrorCode code, std::string message) const;
 
   const ImportChecks& checks_;
   const FileRole role_;
   const bool follows_other_server_;
+  bool has_newer_version_ = false;
   bool is_base_ = false;  // its server has marked it as the base of an append-only directory
 };
 

@@ -89,7 +89,7 @@ class ImportPlanner {
     plan_.has_commands = plan_.has_commands || survey.has_commands;
     plan_.token_bound = std::max(plan_.token_bound, survey.token_bound);
     plan_.modules.merge(survey.modules);
-    if (!survey.warning.empty()) plan_.warnings.push_back(survey.warning);
+    plan_.warnings.insert(plan_.warnings.end(), survey.warnings.begin(), survey.warnings.end());
     plan_.files.push_back(std::move(survey.file));
     return {};
   }

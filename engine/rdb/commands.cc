@@ -222,7 +222,8 @@ bool parse_value(Call& call, Pacer& pacer, RdbValue& value, ValueBuilder& builde
       read_payload(call.args[3], kInflatedBytesMax, value, &pacer, [&] { return builder.add(value); });
   if (fault == RdbFault::malformed) call.reply.error("ERR Bad data format");
   if (fault == RdbFault::too_long) call.reply.error(kStringTooLong);
-  if (fault == RdbFault::unsupported) call.reply.error(concat(protocol::phrases::kUnsupportedType, ": ", value.text));
+  if (fault == RdbFault::unsupported || fault == RdbFault::unknown)
+    call.reply.error(concat(protocol::phrases::kUnsupportedType, ": ", value.text));
   return fault == RdbFault::none;
 }
 

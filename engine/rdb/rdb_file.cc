@@ -20,7 +20,8 @@ constexpr std::string_view kMagic = "REDIS";
 constexpr std::string_view kValkeyMagic = "VALKEY";
 constexpr size_t kHeaderBytes = 9;  // either of these, and the digits of the version
 constexpr uint16_t kChecksumVersionMin = 5;
-constexpr size_t kEndMarkBytes = 40;  // of SYNC: `redis-cli --rdb -` cannot cut it off
+constexpr uint8_t kLikelyOpcodeMin = 128;  // types are numbered upward from 0, and opcodes downward from 255
+constexpr size_t kEndMarkBytes = 40;       // of SYNC: `redis-cli --rdb -` cannot cut it off
 
 }  // namespace
 
@@ -38,8 +39,10 @@ class RdbFileReader::Parser {
     }
     if (!reader_.failed()) return {};
     const Status& fault = reader_.status();
-    if (!in_key_) return fault;
-    return {fault.code(), concat(fault.message(), ", in the key ", quoted_key(record_.key))};
+    std::string message(fault.message());
+    if (in_key_) append_text(message, ", in the key ", quoted_key(record_.key));
+    if (version_.is_newer()) append_text(message, "; ", newer_version_text(version_));
+    return {fault.code(), std::move(message)};
   }
   [[nodiscard]] const RdbRecord& record() const { return record_; }
   [[nodiscard]] uint64_t offset() const { return reader_.offset(); }
@@ -64,7 +67,7 @@ class RdbFileReader::Parser {
     for (const char digit : header.substr(magic.size())) {
       version_.number = static_cast<uint16_t>(version_.number * 10 + digit - '0');
     }
-    if (version_.number > 0 && version_.is_supported()) return;
+    if (version_.number > 0 && version_.is_valid()) return;
     reader_.fail(concat("unsupported RDB version ", quoted_key(header), " (supported: ", kRdbSupportedServers, ")"),
                  ErrorCode::invalid_argument);
   }
@@ -152,6 +155,11 @@ class RdbFileReader::Parser {
 
   // `unsupported` is what skip_key_metadata() has returned for the key.
   bool read_key(RdbForm form, Millis deadline, std::string unsupported) {
+    // No key follows an opcode, and an error in reading one would hide the number [reads-newer-rdb].
+    if (const int number = static_cast<int>(form); number >= kLikelyOpcodeMin) {
+      reader_.fail(concat("a record has the unknown type or opcode ", number));
+      return false;
+    }
     record_.kind = Kind::key;
     record_.deadline = deadline;
     reader_.string(record_.key);
@@ -170,7 +178,7 @@ class RdbFileReader::Parser {
     read_piece(true);
     if (options_.payloads) {
       reader_.capture(nullptr);
-      record_.last ? write_footer(record_.payload, version_.number) : record_.payload.clear();
+      record_.last ? write_footer(record_.payload, version_.known_number()) : record_.payload.clear();
       // RESTORE does not know the templates of this file.
       if (has_template(form) && record_.last && !reader_.failed()) record_.payload = write_payload(record_.value);
     }

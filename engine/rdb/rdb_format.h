@@ -1,6 +1,7 @@
 // The numbers and names of the RDB format. Thread-safety: constants.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
@@ -11,6 +12,7 @@ inline constexpr uint16_t kRdbVersion = 10;                // what we write: Red
 inline constexpr uint16_t kRdbFieldDeadlinesVersion = 12;  // Redis 7.4, the first whose hash fields expire
 inline constexpr uint16_t kRdbRedisVersionMax = 15;        // Redis 8.10
 inline constexpr uint16_t kRdbValkeyVersion = 80;          // Valkey 9.0 and 9.1; older releases write Redis' version 11
+inline constexpr uint16_t kRdbValkeyHeaderMax = 999;       // its header has three digits
 inline constexpr std::string_view kRdbSupportedServers = "Redis up to 8.10 and Valkey up to 9.1";
 // Of a string that holds others: a listpack, or an AUX field.
 inline constexpr size_t kRdbPackedBytesMax = size_t{1025} << 20;
@@ -22,9 +24,15 @@ struct RdbVersion {
   RdbDialect dialect = RdbDialect::redis;
   uint16_t number = kRdbVersion;
   bool operator==(const RdbVersion&) const = default;
-  [[nodiscard]] constexpr bool is_supported() const {
-    return dialect == RdbDialect::redis ? number <= kRdbRedisVersionMax : number == kRdbValkeyVersion;
+  // Whether a file can have this version in its header.
+  [[nodiscard]] constexpr bool is_valid() const {
+    return dialect == RdbDialect::redis || (number >= kRdbValkeyVersion && number <= kRdbValkeyHeaderMax);
   }
+  // The version by whose rules this one is read. A new version only adds types and opcodes [reads-newer-rdb].
+  [[nodiscard]] constexpr uint16_t known_number() const {
+    return std::min(number, dialect == RdbDialect::redis ? kRdbRedisVersionMax : kRdbValkeyVersion);
+  }
+  [[nodiscard]] constexpr bool is_newer() const { return number > known_number(); }
 };
 
 // How a value is written, by Redis' numbers. Valkey shares those up to 21.

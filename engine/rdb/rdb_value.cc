@@ -28,6 +28,8 @@ std::optional<ValueType> type_of(RdbForm form, RdbDialect dialect) {
   return std::nullopt;
 }
 
+}  // namespace
+
 // A payload has no header, so its number also tells the dialect.
 RdbVersion version_of_payload(std::string_view payload) {
   RdbReader footer(payload.substr(payload.size() - kFooterBytes), 0);
@@ -35,7 +37,10 @@ RdbVersion version_of_payload(std::string_view payload) {
   return {number >= kRdbValkeyVersion ? RdbDialect::valkey : RdbDialect::redis, number};
 }
 
-}  // namespace
+std::string newer_version_text(RdbVersion version) {
+  return concat("RDB version ", version.number, " is newer than those that Chainring knows (", kRdbSupportedServers,
+                ")");
+}
 
 void RdbValue::clear_elements() {
   text.clear();
@@ -145,18 +150,19 @@ Status verify_payload(std::string_view payload, Pacer* pacer) {
   const uint64_t told = footer.little_endian(8);
   // Redis 8 leaves the checksum out when it moves slots, and such a RESTORE reaches its replicas and append-only files.
   const bool has_none =
-      told == 0 && version.number >= kRdbFieldDeadlinesVersion && version.number <= kRdbRedisVersionMax;
+      told == 0 && version.number >= kRdbFieldDeadlinesVersion && version.dialect == RdbDialect::redis;
   if (!has_none && told != crc64(payload.substr(0, payload.size() - 8), 0, footer.steps())) {
     return {ErrorCode::corrupt, std::string(kWrong)};
   }
-  if (version.is_supported()) return {};
+  if (version.is_valid()) return {};
   return {ErrorCode::invalid_argument,
           concat(kWrong, ": unsupported RDB version ", version.number, " (supported: ", kRdbSupportedServers, ")")};
 }
 
 RdbFault read_payload(std::string_view payload, size_t inflated_bytes_max, RdbValue& value, Pacer* pacer,
                       const std::function<bool()>& take) {
-  const RdbDialect dialect = version_of_payload(payload).dialect;
+  const RdbVersion version = version_of_payload(payload);
+  const RdbDialect dialect = version.dialect;
   RdbReader reader(without_footer(payload), inflated_bytes_max, pacer);
   uint8_t first = reader.byte();
   std::string unsupported;
@@ -169,6 +175,10 @@ RdbFault read_payload(std::string_view payload, size_t inflated_bytes_max, RdbVa
   if (!unsupported.empty()) {
     value.text = std::move(unsupported);
     return reader.failed() ? RdbFault::malformed : RdbFault::unsupported;
+  }
+  if (version.is_newer() && !type_of(form, dialect)) {
+    value.text = concat("unknown type ", int{first}, " of RDB version ", version.number);
+    return RdbFault::unknown;
   }
   RdbValueReader pieces(reader, form, dialect);
   const bool in_pieces = take && form != RdbForm::string;

@@ -97,11 +97,16 @@ class RdbValueReader {
 void write_footer(std::string& payload, uint16_t version = kRdbVersion, uint64_t crc = 0);
 [[nodiscard]] std::string_view without_footer(std::string_view payload);  // REQUIRES: verify_payload()
 
-// Returns an error with the text for a client, without "ERR", when the checksum differs or the version is too new.
+[[nodiscard]] RdbVersion version_of_payload(std::string_view payload);  // REQUIRES: verify_payload()
+// Says for an error or a warning that this version is newer than the known ones.
+[[nodiscard]] std::string newer_version_text(RdbVersion version);
+
+// Returns an error with the text for a client, without "ERR", when the checksum differs or the version is invalid.
 [[nodiscard]] Status verify_payload(std::string_view payload, Pacer* pacer = nullptr);
 
 // With `unsupported`, Chainring lacks the type of the value, and the name of that type is in RdbValue::text.
-enum class RdbFault { none, malformed, too_long, unsupported };
+// With `unknown`, the payload has a type of a newer RDB version, and RdbValue::text names both by their numbers.
+enum class RdbFault { none, malformed, too_long, unsupported, unknown };
 // Reads the value into `value`: all of it, or its elements piece by piece for `take`, which may refuse them by false.
 // `inflated_bytes_max` bounds what compressed strings may become. REQUIRES: verify_payload().
 [[nodiscard]] RdbFault read_payload(std::string_view payload, size_t inflated_bytes_max, RdbValue& value,

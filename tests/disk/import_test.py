@@ -252,6 +252,24 @@ class Import(Transfer):
         told = self.chainring("import", "-", "--flush", stdin=b"REDIS0010" + module + b"\0\1a\1b\xff" + bytes(8))
         self.assertRegex(told, "note: skipped data of the module type '.{9}'.*\nimported 1 key")
 
+    def test_a_newer_version_is_read_unless_it_has_something_unknown(self):
+        def load(data, status=0):
+            return self.load("-", "--flush", stdin=data, status=status)
+
+        def restore(form):
+            return b"*4\r\n$7\r\nRESTORE\r\n$1\r\nr\r\n$1\r\n0\r\n$13\r\n" + form + b"\1v\x10" + bytes(9) + b"\r\n"
+
+        end = b"\xff" + bytes(8)
+        for header, version in ((b"REDIS0016", 16), (b"VALKEY081", 81)):
+            known = header + b"\0\1a\1b"
+            for commands in (b"", restore(b"\0")):
+                self.assertIn(f"RDB version {version} is newer", load(known + end + commands))
+            for rest, what in ((b"\x63\1k" + end, "type 99"), (b"\xf0" + end, "type or opcode 240"),
+                               (end + restore(b"\x63"), "type 99")):
+                self.assertRegex(load(known + rest, status=1), f"unknown {what}.*\nnothing was written")
+            self.assertEqual(self.ours.call("EXISTS", "a", "r"), 2)
+        self.assertIn("does not have: 1 (", self.load("-", "--flush", "--skip-unsupported", stdin=restore(b"\x63")))
+
     def test_a_second_import_at_a_time_is_refused(self):
         self.save("SET a 1")
         self.ours.call("CLIENT", "SETNAME", "chainring-import")

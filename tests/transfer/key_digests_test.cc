@@ -92,13 +92,14 @@ TEST_CASE("KeyDigests.compare: fields that expire do not change their hash", "[e
   CHECK(found->deleted.text() == "1 ('deleted')");
 }
 
-TEST_CASE("is_readable_payload: is false for a later version and an unknown encoding", "[scan-reads-plainly]") {
+TEST_CASE("is_readable_payload: is false for an unknown encoding, whatever the version", "[scan-reads-plainly]") {
   const auto is_readable = [](std::string payload, uint16_t version) {
     engine::write_footer(payload, version);
     return is_readable_payload(payload);
   };
   CHECK(is_readable("\1\1\1x", engine::kRdbRedisVersionMax));
-  CHECK_FALSE(is_readable("\1\1\1x", engine::kRdbRedisVersionMax + 1));
+  CHECK(is_readable("\1\1\1x", engine::kRdbRedisVersionMax + 1));
+  CHECK_FALSE(is_readable("\77\1\1x", engine::kRdbRedisVersionMax + 1));
   CHECK_FALSE(is_readable("\77\1\1x", engine::kRdbRedisVersionMax));
 }
 

@@ -10,7 +10,7 @@ namespace chainring::transfer {
 namespace {
 
 std::string rdb_header(uint64_t version) {
-  if (version == engine::kRdbValkeyVersion) return concat("VALKEY0", version);
+  if (version >= engine::kRdbValkeyVersion) return concat("VALKEY0", version);
   return concat(version < 10 ? "REDIS000" : "REDIS00", version);
 }
 
@@ -37,7 +37,7 @@ Status DumpFiles::add(const DumpedKey& key) {
     return {whole.code(), concat("the key ", quoted_name(key.name), ": ", whole.message())};
   }
   const std::string_view value = engine::without_footer(key.payload);
-  const uint64_t version = engine::RdbReader(key.payload.substr(value.size()), 0).little_endian(2);
+  const uint64_t version = engine::version_of_payload(key.payload).number;
   const size_t name_at = bytes_before_name(value);
   record_.clear();
   engine::RdbWriter writer(record_);

@@ -195,7 +195,8 @@ Status run_plain_round(client::RedisClient& server, std::vector<PlainKey>& keys,
 bool is_readable_payload(std::string_view payload) {
   if (!engine::verify_payload(payload).ok()) return false;
   engine::RdbValue piece;
-  return engine::read_payload(payload, SIZE_MAX, piece, nullptr, [] { return true; }) != engine::RdbFault::malformed;
+  const engine::RdbFault fault = engine::read_payload(payload, SIZE_MAX, piece, nullptr, [] { return true; });
+  return fault != engine::RdbFault::malformed && fault != engine::RdbFault::unknown;
 }
 
 Result<std::vector<PlainValue>> read_plain_values(client::RedisClient& server,

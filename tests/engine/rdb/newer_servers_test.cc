@@ -153,18 +153,38 @@ TEST_CASE("RESTORE: the payloads of Redis 8.8 and Valkey 9.1 give what these ser
   }
 }
 
-TEST_CASE("RESTORE: names a type that we lack, and a version that is too new") {
+TEST_CASE("RESTORE: names a type that we lack, and a version that cannot exist") {
   Importer importer;
   auto held = held_by("redis-8.8");
   CHECK(importer.restore("k", held["array"].payload) == "-ERR the type of the value is not supported: array\r\n");
   CHECK_THAT(importer.restore("k", held["vectors"].payload), Catch::Contains("not supported: vector set"));
-  for (const uint16_t version : {uint16_t{16}, uint16_t{79}, uint16_t{81}}) {
+  for (const uint16_t version : {uint16_t{1000}, uint16_t{65535}}) {
     const std::string error =
         concat("ERR DUMP payload version or checksum are wrong: unsupported RDB version ", version, " (supported: ");
     CHECK_THAT(importer.restore("k", with_version("\x00\x01v"s, version)), Catch::Contains(error));
     CHECK(read_libraries(with_version("", version)).status().message().starts_with(error));
   }
   CHECK(importer.Line("exists k") == ":0\r\n");
+}
+
+TEST_CASE("RESTORE: reads the known types of a newer version, and names another by its number", "[reads-newer-rdb]") {
+  Importer importer;
+  const uint16_t version = GENERATE(uint16_t{16}, uint16_t{79}, uint16_t{81});
+  CHECK(importer.restore("k", with_version("\x00\x01v"s, version)) == "+OK\r\n");
+  CHECK(importer.restore("k", with_version("\x63\x01w", version)) ==
+        concat("-ERR the type of the value is not supported: unknown type 99 of RDB version ", version, "\r\n"));
+  CHECK(importer.Line("get k") == "$1\r\nv\r\n");
+  CHECK(read_libraries(with_version("", version)).ok());
+}
+
+TEST_CASE("RdbFileReader: reads a newer version up to an unknown type or opcode", "[reads-newer-rdb]") {
+  Importer importer;
+  const char* const header = GENERATE("REDIS0016", "REDIS0099", "VALKEY081");
+  CHECK(importer.import(file_with(header, "\x00\x01k\x01v"s)).empty());
+  CHECK(importer.Line("get k") == "$1\r\nv\r\n");
+  CHECK_THAT(importer.import(file_with(header, "\x63\x01k")),
+             Catch::Contains("unknown type 99") && Catch::Contains("is newer than"));
+  CHECK_THAT(importer.import(file_with(header, "\xf0\xff")), Catch::Contains("unknown type or opcode 240"));
 }
 
 TEST_CASE("RESTORE: only a payload of Redis 8 may lack its checksum") {
