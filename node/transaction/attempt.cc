@@ -62,7 +62,7 @@ Slot Attempt::locate(std::string_view key) {
   ++known_->count;
   ++known_count_;
   count_bytes();
-  known_->names.add(key, hash, slot);
+  if (!is_lock) known_->names.add(key, hash, slot);  // no rule can place a lock
   return slot;
 }
 

@@ -27,7 +27,9 @@ void count_computing(LedTransaction& led, SlotStatistics& statistics) {
 
 // In one slot, it would have run on arrival [rules-by-lost-time]. While keys move, that says nothing about the rules.
 void count_lost_time(const LedTransaction& led, const NodeView& view, LostTime& lost) {
-  if (led.known.hashes.size() < 2 || view.table.placement().is_moving()) return;
+  // Locks stay at the coordinators, whatever their hash tag is.
+  const size_t slots = led.known.hashes.size() - led.known.hashes.count(protocol::kLockPart);
+  if (slots < 2 || view.table.placement().is_moving()) return;
   lost.count(led.known.names, led.requested.db, view.now.mono - led.requested.to.came_at, view.now.mono);
 }
 

@@ -108,6 +108,14 @@ class Top(unittest.TestCase):
                 subprocess.run([BINARY, *shlex.split(suggestion["command"])[1:]], check=True, capture_output=True)
             wait_for("the suggestion to end", lambda: not status_under_load()["suggestions"])
 
+    def test_a_lock_does_not_count_as_a_slot_that_a_rule_could_join(self):
+        with cache(0, "noeviction") as cluster, cluster.client() as client:
+            client.call("LOCK", "ACQUIRE", "lock:shop", "ann", "TTL", 600000)
+            client.call("CLIENT", "SETNAME", "guard/ann/lock:shop")
+            client.pipeline([("INCR", "alone"), ("MSET", "one", 1, "other", 2)] * 20)
+            report = json.loads(top(cluster, "--json"))
+            self.assertCountEqual([one["key"] for one in report["awaited_keys"]], ["one", "other"])
+
     def test_hotkeys_can_be_continued_at_another_router(self):
         with cache(0, "noeviction", "--routers", 2) as cluster, cluster.client() as one, cluster.client("r2") as other:
             self.assertEqual(one.pipeline([("HOTKEYS", word) for word in ("GET", "STOP", "RESET")]), [None, None, "OK"])
