@@ -6,6 +6,7 @@
 #include <system_error>
 
 #include "base/settings/loopback.h"
+#include "base/settings/typed_list.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "client/control_socket.h"
@@ -16,7 +17,6 @@
 #include "protocol/users/user.h"
 #include "server/config/config_file.h"
 #include "server/config/environment.h"
-#include "server/config/toml_text.h"
 
 namespace chainring::client {
 namespace {
@@ -42,9 +42,9 @@ Settings settings_in(const std::string& file, Role role) {
 std::string environment_file_value(std::string_view text, std::string_view name) {
   std::string found;
   for (const std::string_view written : protocol::split_words(text, '\n')) {
-    const std::string_view line = server::trimmed(written);
+    const std::string_view line = trimmed(written);
     if (!line.starts_with(concat(name, '='))) continue;
-    found = server::unquoted(server::trimmed(line.substr(name.size() + 1)));  // the last one counts
+    found = unquoted(trimmed(line.substr(name.size() + 1)));  // the last one counts
   }
   return found;
 }
@@ -220,9 +220,7 @@ Result<std::vector<ClusterOptions>> split_hosts(const ClusterOptions& options) {
     return Status(ErrorCode::invalid_argument,
                   "--host: expected HOST or HOST:PORT; give the login with --user and REDISCLI_AUTH");
   }
-  for (const std::string_view word : protocol::split_words(list, ',')) {
-    const std::string_view entry = server::trimmed(word);
-    if (entry.empty()) continue;
+  for (const std::string_view entry : list_items(list)) {
     ClusterOptions& one = each.emplace_back(options);
     one.host = entry;
     if (std::ranges::count(entry, ':') != 1 && !entry.starts_with('['))

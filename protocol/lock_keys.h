@@ -13,8 +13,12 @@
 
 namespace chainring::protocol {
 
-// Parses the setting's text, "lock:,redlock:". Empty prefixes are left out, because they would make every key a lock.
+// Reads the setting lock-prefixes [typed-lists]. Ambiguous items are left out.
 [[nodiscard]] std::vector<std::string> parse_lock_prefixes(std::string_view setting);
+// Fails if an item is ambiguous. The error gives the right spelling.
+[[nodiscard]] Status check_lock_prefixes(std::string_view setting);
+// Returns the lock pattern that matches the names with this prefix.
+[[nodiscard]] std::string pattern_of_prefix(std::string_view prefix);
 
 // Whether the key, or its {hash tag}, begins with one of the prefixes. Empty prefixes are ignored.
 // `tag` is hash_tag(key). For most keys the first byte settles it, without a call of memcmp().

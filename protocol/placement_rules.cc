@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/settings/typed_list.h"
 #include "base/text.h"
+#include "base/utf8.h"
 
 namespace chainring::protocol {
 namespace {
@@ -183,19 +185,25 @@ std::string_view PlacementRules::tag_of(std::string_view key) const {
   return key;
 }
 
+std::optional<std::string> probably_meant_rules(std::string_view rule) {
+  const std::vector<std::string_view> items = guessed_items(rule);
+  const auto is_rule = [](std::string_view item) { return !is_lock_rule(item) && PlacementRule::compile(item).ok(); };
+  if (items.empty() || items.front() == rule || !std::ranges::all_of(items, is_rule)) return std::nullopt;
+  return join_with(",", items);
+}
+
 Result<std::vector<std::string>> parse_placement_rules(std::string_view setting) {
   const auto invalid = [](std::string_view why) {
     return Status(ErrorCode::invalid_argument, concat("placement-rules: ", why));
   };
   std::vector<std::string> patterns;
-  while (!setting.empty()) {
-    const size_t comma = std::min(setting.find(','), setting.size());
-    std::string_view pattern = setting.substr(0, comma);
-    while (pattern.starts_with(' ')) pattern.remove_prefix(1);
-    while (pattern.ends_with(' ')) pattern.remove_suffix(1);
+  for (const std::string_view pattern : list_items(setting)) {
     if (is_lock_rule(pattern)) return invalid("a rule cannot begin with ')'");
-    if (!pattern.empty()) patterns.emplace_back(pattern);
-    setting.remove_prefix(std::min(comma + 1, setting.size()));
+    if (const std::optional<std::string> meant = probably_meant_rules(pattern)) {
+      return invalid(concat('\'', printable(pattern), "' is ambiguous: write '", printable(*meant),
+                            "'; if keys have exactly these characters, add the rule later with chainring rules add"));
+    }
+    patterns.emplace_back(pattern);
   }
   if (const auto rules = PlacementRules::compile(patterns); !rules) return invalid(rules.status().message());
   return patterns;

@@ -106,7 +106,9 @@ class PlacementRules {
   std::array<bool, 256> second_bytes_{};
 };
 
-// The rules of the setting placement-rules, which separates them by commas. The error is for the operator.
+// Returns the right spelling of a rule that has stray characters around it, or that is several rules without commas.
+[[nodiscard]] std::optional<std::string> probably_meant_rules(std::string_view rule);
+// Reads the setting placement-rules [typed-lists]. The error is for the operator.
 [[nodiscard]] Result<std::vector<std::string>> parse_placement_rules(std::string_view setting);
 
 // The rules in force, and the other rules of a change in progress. Those are the previous ones while keys move,

@@ -329,7 +329,7 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
     if (!inherited) return fail(settings, inherited.status(), nullptr);
     parent = *std::move(inherited);
   }
-  settings.set_system_memory(own_system_memory(std::string(settings.text(Setting::cgroup_dir))));
+  settings.set_system_memory(own_system_memory(settings));
   fit_page_size(settings.memory_budget());
   const std::string log_file(settings.text(Setting::logfile));
   const std::string name(settings.text(Setting::name));

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "base/text.h"
+#include "protocol/lock_keys.h"
 
 namespace chainring::transfer {
 namespace {
@@ -13,15 +14,6 @@ void append_missing(std::vector<std::string>& list, const std::vector<std::strin
   for (const std::string& text : more) {
     if (known.insert(text).second) list.push_back(text);
   }
-}
-
-std::string pattern_of_prefix(std::string_view prefix) {
-  std::string pattern;
-  for (const char byte : prefix) {
-    if (std::string_view("*()\\").find(byte) != std::string_view::npos) pattern += '\\';
-    pattern += byte;
-  }
-  return pattern + "**";
 }
 
 }  // namespace
@@ -42,7 +34,7 @@ engine::BackupConfig restored_rules(const engine::BackupConfig& cluster, const e
   for (const std::string& prefix : backup.lock_prefixes) {
     const auto covers = [&](const std::string& own) { return prefix.starts_with(own); };
     if (!prefix.empty() && std::ranges::none_of(cluster.lock_prefixes, covers))
-      patterns.push_back(pattern_of_prefix(prefix));
+      patterns.push_back(protocol::pattern_of_prefix(prefix));
   }
   append_missing(wanted.lock_patterns, patterns);
   if (has_keys) {

@@ -3,6 +3,7 @@
 #include <sstream>
 
 #include "base/quantity.h"
+#include "base/settings/typed_list.h"
 #include "base/text.h"
 #include "console/command_error.h"
 #include "console/print.h"
@@ -63,7 +64,10 @@ Status ImportTarget::read_rules() {
   const Result<client::RedisReply> prefixes = router_.command({"CONFIG", "GET", "lock-prefixes"});
   if (!prefixes) return prefixes.status();
   if (prefixes->elements.size() != 2) return {ErrorCode::corrupt, "the router does not report its lock-prefixes"};
-  rules_ = {.lock_prefixes = protocol::parse_lock_prefixes(prefixes->elements[1].text)};
+  rules_ = {};
+  for (const std::string_view prefix : split_exactly(prefixes->elements[1].text, ',')) {  // [stored-lists-stay]
+    if (!prefix.empty()) rules_.lock_prefixes.emplace_back(prefix);
+  }
   for (const std::string kind : {"RULES", "LOCKS"}) {
     const Result<client::RedisReply> listed = router_.command({"RING", kind, "LIST"});
     // A cluster of a release without lock patterns does not know the subcommand.

@@ -1,7 +1,8 @@
 // The keys that eviction may remove, as the setting evict-only names them [kept-keys].
 //
-// The text is a list of items such as "db=1,prefix=cache:". A key is in the scope if it matches any item. In a prefix,
-// \xHH stands for the byte with that hexadecimal value. An empty text means all keys.
+// The stored text is a list of items such as "db=1,prefix=cache:". A key is in the scope if it matches any item. In a
+// prefix, \xHH stands for the byte with that hexadecimal value. An empty text means all keys. All releases read a
+// stored text alike [stored-lists-stay].
 //
 // Thread-safety: a plain value.
 #pragma once
@@ -12,6 +13,8 @@
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "base/result.h"
 
 namespace chainring {
 
@@ -26,7 +29,14 @@ class EvictionScope {
   static constexpr std::string_view kNoKeys = "none";  // the text of an empty intersection; the setting refuses it
 
   EvictionScope() = default;  // all keys
-  // Returns nullopt if the text is malformed.
+  // Turns what an operator has typed into a stored text, which means the same if it is typed again [typed-lists]. The
+  // error gives the right spelling.
+  [[nodiscard]] static Result<std::string> stored_text(std::string_view typed);
+  // Returns what an operator has to type to get the scope of a stored text. That is usually the same text.
+  [[nodiscard]] static std::string typed_text(std::string_view stored);
+  // Returns what an ambiguous text probably means, for a message.
+  [[nodiscard]] static std::optional<std::string> guessed_text(std::string_view typed);
+  // Reads a stored text. Returns nullopt if it is malformed.
   [[nodiscard]] static std::optional<EvictionScope> parse(std::string_view text);
   // The same, but a malformed text means no keys, which is safe.
   [[nodiscard]] static EvictionScope of(std::string_view text);

@@ -2,9 +2,7 @@
 #pragma once
 
 #include <algorithm>
-#include <string>
 #include <string_view>
-#include <vector>
 
 namespace chainring {
 
@@ -15,19 +13,6 @@ inline constexpr size_t kMasterNamesMax = 64;
 [[nodiscard]] inline bool is_master_name(std::string_view name) {
   const auto splits = [](char c) { return static_cast<unsigned char>(c) <= ' ' || c == '\x7f'; };
   return !name.empty() && name.size() <= kMasterNameBytesMax && std::ranges::none_of(name, splits);
-}
-
-// The comma-separated parts of sentinel-master-names, including empty ones.
-[[nodiscard]] inline std::vector<std::string> split_master_names(std::string_view text) {
-  std::vector<std::string> names(1);
-  for (const char c : text) {
-    if (c == ',') {
-      names.emplace_back();
-    } else {
-      names.back().push_back(c);
-    }
-  }
-  return names;
 }
 
 }  // namespace chainring

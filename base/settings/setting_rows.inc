@@ -35,6 +35,7 @@ SETTING(sentinel_auth, "sentinel-auth", boolean, network, .roles = kRouter, .ini
     .doc = "Whether clients of sentinel-port must send requirepass. With no, anyone who reaches that port can learn "
            "the addresses of the routers.")
 SETTING(sentinel_master_names, "sentinel-master-names", text, network, .roles = kRouter, .initial = "mymaster",
+    .is_list = true,
     .doc = "The comma-separated names that SENTINEL MASTERS lists. Commands that take a master's name accept any name.")
 SETTING(announce_host, "announce-host", text, network, .everyday = true,
     .doc = "The address at which peers and clients reach this process. Empty means the bind address, or an address of "
@@ -42,7 +43,7 @@ SETTING(announce_host, "announce-host", text, network, .everyday = true,
 SETTING(announce_port, "announce-port", integer, network, .initial = "0", .greatest = 65535,
     .doc = "The port at which peers and clients reach this process, if a port mapping changes it. 0 means port. The "
            "workers of a node announce the ports from this one on.")
-SETTING(coordinators, "coordinators", address_list, cluster, .everyday = true,
+SETTING(coordinators, "coordinators", address_list, cluster, .is_list = true, .everyday = true,
     .under_up = "it starts its own coordinators, and --coordinators gives their number",
     .doc = "The coordinators that bootstrap the cluster, and through which other processes find it: a comma-separated "
            "list of name=host:port. Without name=, the name is that of the host up to its first dot.")
@@ -125,10 +126,11 @@ SETTING(founding, "founding", choice, cluster, .roles = kCoordinator, .initial =
     .doc = "What coordinators with empty directories do: bootstrap a new cluster, or wait for chainring recover.")
 SETTING(placement_rules, "placement-rules", text, cluster, .roles = kCoordinator,
     .initial = "bull:(*):**,bq:(*):**,(unacked)**,(dramatiq):**",
+    .is_list = true,
     .doc = "The comma-separated placement rules of a new cluster. Empty means none. An existing cluster keeps its "
            "rules, which chainring rules lists and changes.")
 SETTING(lock_prefixes, "lock-prefixes", text, cluster, .initial = "lock:,redlock:",
-    .doc = "Comma-separated prefixes of the keys that are locks. Use the same value on all processes.")
+    .is_list = true, .doc = "Comma-separated prefixes of the keys that are locks. Use the same value on all processes.")
 SETTING(heartbeat_ms, "heartbeat-ms", milliseconds, timing, .initial = "100", .least = 5, .greatest = 60000,
     .doc = "How often a node renews its lease, in milliseconds.")
 SETTING(raft_heartbeat_ms, "raft-heartbeat-ms", milliseconds, timing, .roles = kCoordinator, .initial = "40",
@@ -186,7 +188,7 @@ SETTING(appendfsync, "appendfsync", choice, persistence, .initial = "everysec", 
 SETTING(auto_aof_rewrite_min_size, "auto-aof-rewrite-min-size", bytes, persistence, .initial = "67108864", .live = true,
     .shared = true,
     .doc = "A node rewrites its append-only log when the log has doubled, and has at least this size.")
-SETTING(appendonly_stop_at, "appendonly-stop-at", text, persistence, .roles = kNode, .doc =
+SETTING(appendonly_stop_at, "appendonly-stop-at", text, persistence, .roles = kNode, .is_list = true, .doc =
     "Comma-separated places in append-only logs, as a node prints them when it cannot load a record. The slot of "
     "such a record is loaded up to it.")
 SETTING(dbfilename, "dbfilename", text, persistence, .roles = kRouter, .initial = "dump.rdb",
@@ -203,6 +205,9 @@ SETTING(memory_share, "memory-share", integer, memory, .roles = kNode | kRouter,
     .greatest = 100, .live = true, .under_up = "it divides the memory among its processes; maxmemory limits each node",
     .doc = "The percentage of the cgroup's or machine's memory that this node or router may use, with all its workers. "
            "Lower it if other processes share that memory.")
+SETTING(memory_limit, "memory-limit", bytes, memory, .initial = "0",
+    .doc = "The memory of the container or machine, in bytes, for platforms that hide their limit. It counts like the "
+           "limit of a cgroup, and the lowest limit applies. 0 states no limit.")
 SETTING(cgroup_dir, "cgroup-dir", text, memory, .initial = "/sys/fs/cgroup",
     .doc = "Where cgroups are mounted. The process reads its memory limit there when it starts.")
 SETTING(activedefrag, "activedefrag", boolean, memory, .initial = "yes", .live = true, .shared = true,
@@ -212,7 +217,7 @@ SETTING(maxmemory_policy, "maxmemory-policy", choice, memory, .initial = "noevic
                "allkeys-random|volatile-random|volatile-ttl",
     .live = true, .shared = true, .everyday = true,
     .doc = "Which keys are evicted at maxmemory. With noeviction, writes that need memory are refused instead.")
-SETTING(evict_only, "evict-only", text, memory, .live = true, .shared = true,
+SETTING(evict_only, "evict-only", text, memory, .is_list = true, .live = true, .shared = true,
     .doc = "The databases and key prefixes that maxmemory-policy may evict, such as `db=1,prefix=cache:`. A key that "
            "matches no item is never evicted. Empty means all keys.")
 SETTING(maxmemory_samples, "maxmemory-samples", integer, memory, .roles = kDataPath, .initial = "5", .least = 1,
@@ -286,7 +291,7 @@ SETTING(parked_bytes_max, "parked-bytes-max", bytes, clients, .roles = kRouter, 
     .greatest = 64 * kGiB, .live = true,
     .doc = "How many bytes of requests for unavailable slots a router queues before it stops reading from clients.")
 SETTING(split_commands, "split-commands", text, clients, .roles = kDataPath, .initial = "del,exists,mget,touch,unlink",
-    .live = true, .shared = true,
+    .is_list = true, .live = true, .shared = true,
     .doc = "The commands that a router splits if their keys are in several slots. A split command is faster, but not "
            "atomic. The list is comma-separated, and can name del, exists, mget, mset, touch and unlink.")
 SETTING(read_from, "read-from", choice, clients, .roles = kRouter, .initial = "any", .choices = "head|any",

@@ -11,6 +11,7 @@
 #include "base/settings/process_name.h"
 #include "base/settings/shown_value.h"
 #include "base/settings/size.h"
+#include "base/settings/typed_list.h"
 #include "base/text.h"
 #include "base/utf8.h"
 
@@ -78,19 +79,6 @@ Status refuse(const SettingSpec& spec, std::string_view given, const Why&... why
                 concat(spec.name, ": '", shown_value(given), "' is not allowed: ", why...));
 }
 
-// The parts between separators. An empty text has none.
-std::vector<std::string_view> split(std::string_view text, char separator) {
-  std::vector<std::string_view> parts;
-  while (!text.empty()) {
-    const size_t end = text.find(separator);
-    parts.push_back(text.substr(0, end));
-    if (end == std::string_view::npos) break;
-    text.remove_prefix(end + 1);
-    if (text.empty()) parts.emplace_back();  // "a," has an empty second part
-  }
-  return parts;
-}
-
 // The percentage as a negative number, as Redis stores it.
 std::optional<int64_t> parse_percent(std::string_view text) {
   text.remove_suffix(1);
@@ -107,7 +95,7 @@ std::optional<int64_t> parse_boolean(std::string_view text) {
 
 std::optional<std::vector<Settings::NamedAddress>> parse_addresses(std::string_view text) {
   std::vector<Settings::NamedAddress> addresses;
-  for (const std::string_view part : split(text, ',')) {
+  for (const std::string_view part : split_exactly(text, ',')) {
     std::optional<Settings::NamedAddress> address = parse_address(part);
     if (!address || addresses.size() == kAddressesMax) return std::nullopt;
     addresses.push_back(*std::move(address));
@@ -135,7 +123,7 @@ bool is_log_place(std::string_view text) {
     return !digits.empty() && digits.size() <= 2 * sizeof(uint64_t) &&
            digits.find_first_not_of("0123456789abcdef") == std::string_view::npos;
   };
-  const std::vector<std::string_view> numbers = split(text, ':');
+  const std::vector<std::string_view> numbers = split_exactly(text, ':');
   return numbers.size() == 2 && std::ranges::all_of(numbers, is_number);
 }
 
@@ -150,7 +138,7 @@ std::optional<unsigned> parse_permissions(std::string_view digits) {
 }
 
 bool is_one_of(std::string_view value, std::string_view choices) {
-  for (const std::string_view choice : split(choices, '|')) {
+  for (const std::string_view choice : split_exactly(choices, '|')) {
     if (value == choice) return true;
   }
   return false;
@@ -165,7 +153,7 @@ std::string allowed_values(const SettingSpec& spec) {
       return "yes, no";
     case SettingType::choice: {
       std::string values;
-      for (const std::string_view value : split(spec.choices, '|')) {
+      for (const std::string_view value : split_exactly(spec.choices, '|')) {
         append_listed(values, value);
       }
       return values;
@@ -188,7 +176,7 @@ std::string allowed_values(const SettingSpec& spec) {
     case SettingType::text:
       break;
   }
-  return "text";
+  return spec.is_list ? "list" : "text";
 }
 
 std::span<const SettingSpec> setting_table() { return kTable; }
@@ -228,7 +216,9 @@ Status Settings::set(Setting id, std::string_view value) {
   const SettingSpec& spec = spec_of(id);
   const std::string_view only = default_value(spec, role_);
   if (spec.fixed && !equals_ignoring_case(value, only)) return refuse(spec, value, "it is always '", only, "'");
-  std::string canonical(value);
+  // The meaning of these two depends on whether the cluster exists already [stored-lists-stay].
+  const bool stays_as_typed = !spec.is_list || id == S::lock_prefixes || id == S::placement_rules;
+  std::string canonical = stays_as_typed ? std::string(value) : join_with(",", list_items(value));
   std::optional<int64_t> number;
   switch (spec.type) {
     case SettingType::secret:
@@ -242,7 +232,7 @@ Status Settings::set(Setting id, std::string_view value) {
         return refuse(spec, value, "expected a file name of at most ", kFileNameBytesMax,
                       " bytes, without a directory (see dir)");
       }
-      if (id == S::appendonly_stop_at && !std::ranges::all_of(split(value, ','), is_log_place)) {
+      if (id == S::appendonly_stop_at && !std::ranges::all_of(split_exactly(canonical, ','), is_log_place)) {
         return refuse(spec, value, "expected places as a node prints them, such as 51f09c3e7a2b44d8:00000000000186a0, ",
                       "with commas between them");
       }
@@ -256,24 +246,20 @@ Status Settings::set(Setting id, std::string_view value) {
         for (const double one : *percentiles)
           append_text(canonical, canonical.empty() ? "" : " ", percentile_text(one));
       }
-      if (id == S::split_commands && !value.empty()) {
-        canonical = to_lower(value);
+      if (id == S::split_commands) {
+        canonical = to_lower(canonical);
         const auto can_be_split = [](std::string_view name) {
           return is_one_of(name, "del|exists|mget|mset|touch|unlink");
         };
-        if (!std::ranges::all_of(split(canonical, ','), can_be_split)) {
+        if (!std::ranges::all_of(split_exactly(canonical, ','), can_be_split)) {
           return refuse(spec, value,
                         "expected some of del, exists, mget, mset, touch and unlink, with commas between them");
         }
       }
       if (id == S::evict_only) {
-        const std::optional<EvictionScope> scope = EvictionScope::parse(value);
-        if (!scope) {
-          return refuse(spec, value, "expected db=0 to db=15, and at most ", EvictionScope::kPrefixesMax,
-                        " of prefix=TEXT, with commas between them; a prefix is no pattern, so write a comma, "
-                        "a space or a star in it as \\x2c, \\x20 or \\x2a");
-        }
-        if (printable(value) != value) canonical = scope->text();  // logs and the status show it
+        Result<std::string> stored = EvictionScope::stored_text(value);
+        if (!stored) return refuse(spec, value, stored.status().message());
+        canonical = *std::move(stored);
         if (canonical.size() > kTextBytesMax) return refuse(spec, "...", "at most ", kTextBytesMax, " bytes");
       }
       if (id == S::notify_keyspace_events) {
@@ -283,7 +269,7 @@ Status Settings::set(Setting id, std::string_view value) {
       }
       break;
     case SettingType::address_list:
-      if (!parse_addresses(value)) {
+      if (!parse_addresses(canonical)) {
         return refuse(spec, value, "expected name=host:port,name=host:port, at most ", kAddressesMax, " of them");
       }
       break;

@@ -68,6 +68,7 @@ struct SettingSpec {
   std::string_view initial = {};            // the default value, as text
   int64_t least = 0, greatest = INT64_MAX;  // the range of a number
   std::string_view choices = {};            // "empty|wait"
+  bool is_list = false;                     // list_items() reads it, and TOML may give it as an array
   bool live = false;                        // CONFIG SET may change it
   bool shared = false;                      // CONFIG SET on a router changes it in the whole cluster [shared-settings]
   bool fixed = false;                       // always has its default; exists because clients ask for it with CONFIG GET

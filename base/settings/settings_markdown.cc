@@ -33,13 +33,36 @@ The name of a variable is `CHAINRING_` and the name of the setting in upper case
 - A process ignores the variables for settings of other roles, so all roles can share one environment.
 - `port` has no variable. `CHAINRING_PORT` is the port that commands such as `chainring status`
   [connect to](operations/connecting.md).
-- An empty variable makes a setting of the type text empty. For any other setting it counts as not set.
+- An empty variable makes a text or a list empty. For any other setting it counts as not set.
 - Kubernetes sets variables such as `CHAINRING_HTTP_PORT=tcp://10.0.0.1:80` for the Services of a namespace. Chainring
   ignores them.
 - A process ignores a variable that names no setting. It logs a warning if the name is close to that of a setting, such
   as `CHAINRING_MAXMEMROY`.
 - `CONFIG REWRITE` does not write a setting that came from the environment, because the variable would override the file
   at the next start. `INFO server` lists these settings as `chainring_from_environment`.
+
+## Lists
+
+All lists are read in the same way, including `coordinators`. These lines mean the same:
+
+```text
+lock-prefixes = "lock:,mutex:"
+lock-prefixes = "lock:*, mutex:*,"
+lock-prefixes = ["lock:", "mutex:"]
+```
+
+- Commas or line ends separate the items. The Helm chart also takes a YAML list.
+- Spaces and quotation marks around an item or around the whole list are ignored.
+- Keywords such as `db=` and the names of commands may be in any case. Key prefixes are case-sensitive.
+- A key prefix may end with `*`, but it has no other wildcards. In a prefix, `\xHH` stands for any byte. Write a space
+  as `\x20`, a star as `\x2a`, a semicolon as `\x3b`, and a quotation mark as `\x22`.
+- An ambiguous value, such as `lock: mutex:`, is refused with the right spelling. If it is in `lock-prefixes` or
+  `placement-rules`, no cluster is bootstrapped with it, and the processes of an existing cluster only log a warning.
+
+Releases up to 0.5.0 took such characters literally. A cluster keeps the meaning of the values that they have stored, so
+an upgrade moves no key. `chainring status` names such a value in the warning `list_odd`, and says how to correct it.
+An `evict-only` in a node's own configuration is read at every start, so there `prefix="cache:"` means `prefix=cache:`.
+If it is ambiguous but those releases accepted it, the node warns and takes it literally.
 
 ## Secrets
 

@@ -8,6 +8,7 @@
 #include "base/settings/master_names.h"
 #include "base/settings/process_name.h"
 #include "base/settings/settings.h"
+#include "base/settings/typed_list.h"
 #include "base/text.h"
 
 namespace chainring {
@@ -95,8 +96,8 @@ void check_announced_port(const Settings& settings, Violations& violations) {
 }
 
 void check_sentinel(const Settings& settings, Violations& violations) {
-  const std::vector<std::string> names = split_master_names(settings.text(S::sentinel_master_names));
-  violations.require(names.size() <= kMasterNamesMax && std::ranges::all_of(names, is_master_name),
+  const std::vector<std::string_view> names = list_items(settings.text(S::sentinel_master_names));
+  violations.require(!names.empty() && names.size() <= kMasterNamesMax && std::ranges::all_of(names, is_master_name),
                      "sentinel-master-names: expected 1 to ", kMasterNamesMax,
                      " names with commas between them, each of 1 to ", kMasterNameBytesMax, " bytes without spaces");
   const int64_t port = settings.number(S::sentinel_port);
@@ -150,6 +151,13 @@ void check_coordination(const Settings& settings, Violations& violations) {
                      lease);
 }
 
+// Such a small number was probably meant as megabytes.
+void check_memory_limit(const Settings& settings, Violations& violations) {
+  const int64_t limit = settings.number(S::memory_limit);
+  violations.require(limit == 0 || limit >= kOtherProcessBaseBytes, "memory-limit: no process fits into ", limit,
+                     " bytes; give a size with its unit, such as 512mb");
+}
+
 // The operator must not believe that acknowledged writes are synced.
 void check_log(const Settings& settings, Violations& violations) {
   violations.require(!settings.flag(S::appendonly) || settings.text(S::appendfsync) != "always", kNoSyncPerWrite);
@@ -168,6 +176,7 @@ Status Settings::validate() const {
   check_tls(*this, violations);
   check_times(*this, violations);
   check_log(*this, violations);
+  check_memory_limit(*this, violations);
   if (role_ == kCoordinatorRole || role_ == kUpCommand) check_coordination(*this, violations);
   return std::move(violations).status();
 }

@@ -8,13 +8,13 @@
 
 #include "base/hex_bytes.h"
 #include "base/settings/redis_settings.h"
+#include "base/settings/typed_list.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "protocol/error_kind.h"
 #include "protocol/wire/user_messages.h"
 #include "server/config/config_lines.h"
 #include "server/config/setting_reader.h"
-#include "server/config/toml_text.h"
 
 namespace chainring::cli {
 namespace {
@@ -151,7 +151,7 @@ bool is_known_setting(const FileLine& line) {
 
 // The command's new name is a secret. REQUIRES: looks_like_setting().
 std::string note_about_renaming(const FileLine& line) {
-  const std::string name = to_lower(server::unquoted(line.words[1]));
+  const std::string name = to_lower(unquoted(line.words[1]));
   if (protocol::find_command(name) == nullptr) return "rename-command is not applied; it names no command of Chainring";
   return concat("rename-command is not applied, so users may still run ", to_upper(name), "; to forbid that, add -",
                 name, " to the rules of each user, including default");

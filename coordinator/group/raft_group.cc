@@ -38,6 +38,7 @@ RaftGroup::RaftGroup(const Environment& env, const RingState& ring)
       ring_(ring),
       self_(peer::own_identity(PeerRole::coordinator, env.settings, env.random)),
       configured_(env.settings.addresses(Setting::coordinators)),
+      configured_lock_prefixes_(env.settings.text(Setting::lock_prefixes)),
       links_(env.transport, env.random, others(env.settings), env.micros(Setting::raft_heartbeat_ms),
              kPatienceLeases * env.micros(Setting::lease_ms)) {}
 

@@ -54,6 +54,8 @@ class RaftGroup {
   [[nodiscard]] bool majority_ends() const;
   // The process has to end; with an error unless it was asked to.
   void end(Status why);
+  // The value that this process was started with. The setting itself takes the cluster's value.
+  [[nodiscard]] const std::string& configured_lock_prefixes() const { return configured_lock_prefixes_; }
   // The leader has work for another turn at once.
   void ask_for_turn() { again_ = true; }
 
@@ -116,7 +118,8 @@ class RaftGroup {
   const RingState& ring_;
   peer::PeerIdentity self_;
   const std::vector<Settings::NamedAddress> configured_;  // coordinators, to find the group by
-  protocol::SecretMarks secrets_;                         // of the settings
+  const std::string configured_lock_prefixes_;
+  protocol::SecretMarks secrets_;  // of the settings
   uint16_t port_ = 0;
   Identity identity_;
   std::optional<Founding> founding_;  // until the group is founded

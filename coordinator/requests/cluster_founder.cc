@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "peer/statement_proof.h"
+#include "protocol/founding_lists.h"
 #include "protocol/lock_keys.h"
 #include "protocol/placement_rules.h"
 
@@ -47,6 +48,7 @@ void ClusterFounder::tick(Millis lock_time) {
   heard_.forget(ring_.cluster_id());
   std::optional<raft::Index> index;
   if (!ring_.founded()) {
+    if (Status clear = protocol::check_founding_lists(env_.settings); !clear.ok()) return group_.end(std::move(clear));
     index = group_.propose(FoundWithRulesEntry{founding_entry(), founding_rules()});
   } else if (SettingsEntry own = own_settings(); own != ring_.settings()) {
     index = group_.propose(own);
@@ -69,7 +71,7 @@ FoundEntry ClusterFounder::founding_entry() const {
 // Only a new cluster gets them. A recovered one has the rules of its cluster map [founding-rules].
 std::vector<std::string> ClusterFounder::founding_rules() const {
   const auto rules = protocol::parse_placement_rules(env_.settings.text(Setting::placement_rules));
-  ASSERT(rules.ok(), "the setting was checked when it was read");
+  ASSERT(rules.ok(), "tick() has checked the setting");
   return *rules;
 }
 

@@ -32,7 +32,6 @@ class ClusterFounder {
     Origin origin;
   };
 
-  // REQUIRES: protocol::parse_placement_rules() accepts the setting placement-rules.
   ClusterFounder(const Environment& env, const RingState& ring, RaftGroup& group, Peers& peers, RingRequests& requests,
                  Replies& replies, HeardStatements& heard)
       : env_(env), ring_(ring), group_(group), peers_(peers), requests_(requests), replies_(replies), heard_(heard) {

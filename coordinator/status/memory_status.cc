@@ -93,12 +93,28 @@ void find_unfitting_limits(const RingState& ring, const StatusFacts& facts, Find
             concat("set maxmemory to auto (CONFIG SET maxmemory auto), or to at most ", fitting, " bytes"));
 }
 
+// A node under the limit of a cgroup has the entry of find_unfitting_limits() instead.
+void find_unlimited_caches(const RingState& ring, const StatusFacts& facts, Findings& found) {
+  std::string names;
+  for (const Member& member : ring.members()) {
+    const auto load = facts.loads.find(member.listed.id);
+    if (!member.is_there() || load == facts.loads.end() || load->second.fitting_max != 0) continue;
+    if (load->second.evicts && load->second.memory_max == 0) append_listed(names, member.listed.name);
+  }
+  if (names.empty()) return;
+  found.add(Problem::cache_without_limit,
+            concat("maxmemory-policy allows eviction, but maxmemory is 0 at ", names,
+                   ", so the cache grows until the memory runs out"),
+            "set maxmemory to a size, or to auto (CONFIG SET maxmemory auto)");
+}
+
 }  // namespace
 
 void find_memory_problems(const RingState& ring, const StatusFacts& facts, Findings& found) {
   find_refused_writes(ring, facts, found);
   find_crowded_caches(ring, facts, found);
   find_unfitting_limits(ring, facts, found);
+  find_unlimited_caches(ring, facts, found);
 }
 
 }  // namespace chainring::coordinator

@@ -272,7 +272,12 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
   }
   facts.sees_redlock = redlock_.applies();
   facts.settings = state_.shared_settings().settings();
-  std::erase_if(facts.settings, [](const protocol::SharedSetting& one) { return one.name == kEvictOnlyOfNodes; });
+  const auto agreed = std::ranges::find(facts.settings, kEvictOnlyOfNodes, &protocol::SharedSetting::name);
+  if (agreed != facts.settings.end()) {
+    facts.evict_only_of_nodes = agreed->value;
+    facts.settings.erase(agreed);
+  }
+  facts.typed_lock_prefixes = group_.configured_lock_prefixes();
   facts.pause_ms = state_.shared_settings().pause_left(lock_time);
   facts.expiry_held = state_.expiry_hold().held();
   facts.quarantined = state_.crashes().refused(lock_time);

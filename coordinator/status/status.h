@@ -70,6 +70,8 @@ struct StatusFacts {
   } pins;
   bool sees_redlock = false;                      // see RedlockHint
   std::vector<protocol::SharedSetting> settings;  // that clients have set for all processes [shared-settings]
+  std::string evict_only_of_nodes = {};           // what their own values have in common [kept-agreed]
+  std::string typed_lock_prefixes = {};           // the value that the leader was started with
   Millis pause_ms = 0;                            // what is left of CLIENT PAUSE
   bool expiry_held = false;
   std::vector<protocol::CrashReport> quarantined;  // one for each request that is refused [crash-once]

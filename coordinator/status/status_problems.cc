@@ -14,6 +14,7 @@
 #include "coordinator/ring/node_count.h"
 #include "coordinator/status/load.h"
 #include "coordinator/status/memory_status.h"
+#include "coordinator/status/odd_lists.h"
 #include "coordinator/status/rule_suggestions.h"
 #include "coordinator/status/security_status.h"
 #include "coordinator/status/shared_machines.h"
@@ -434,6 +435,9 @@ Findings find_problems(const RingState& ring, const StatusFacts& facts) {
   find_security_problems(facts, found);
   add_sickness(ring, facts, found);
   warn_of_shared_machines(ring, facts, found);
+  warn_of_odd_prefixes(ring.lock_prefixes(), ring.rules(), facts.typed_lock_prefixes, found);
+  warn_of_odd_rules(ring.rules(), found);
+  warn_of_odd_scope(facts.settings, facts.evict_only_of_nodes, found);
   warn_of_placement(ring, facts, found);
   warn_of_overload(facts, found);
   if (facts.upgrade && facts.upgrade->is_under_way())

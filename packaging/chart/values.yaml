@@ -216,6 +216,7 @@ monitoring:
   cluster: ""
 
 # Further settings of all roles, by their names in docs/settings.md, such as `log-format: json`.
+# A list may be a YAML list, as in `lock-prefixes: ["lock:", "mutex:"]`.
 settings: {}
 
 # The user and group of the processes, which also own the volumes. null leaves them to the platform, as OpenShift needs.

@@ -103,6 +103,11 @@ PROBLEM(host_flapping, warning,
 
 PROBLEM(copies_on_one_machine, info,
     "All copies of some slots are on nodes that run under the same kernel, so they would fail together.")
+PROBLEM(cache_without_limit, info,
+    "The named nodes have a `maxmemory-policy` that evicts, but no `maxmemory`. So they never evict a key.")
+PROBLEM(list_odd, info,
+    "The cluster has stored a lock prefix, a placement rule or an `evict-only` that is [probably "
+    "mistyped](settings.md#lists). It applies literally.")
 PROBLEM(link_slow, info,
     "The link between two nodes takes longer than `slow-host-ms`, and five times as long as their other links.")
 PROBLEM(disk_slow, info,

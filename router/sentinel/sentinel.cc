@@ -1,6 +1,7 @@
 #include "router/sentinel/sentinel.h"
 
 #include "base/settings/master_names.h"
+#include "base/settings/typed_list.h"
 #include "base/text.h"
 #include "session/client/connections.h"
 #include "session/pubsub/subscriptions.h"
@@ -19,7 +20,8 @@ void Sentinel::start(uint16_t port, session::Clients& port_clients) {
   port_clients_ = &port_clients;
   choice_ = RouterChoice(
       {std::string(settings_.announced_host()), port, static_cast<uint16_t>(settings_.number(Setting::sentinel_port))});
-  master_names_ = split_master_names(settings_.text(Setting::sentinel_master_names));
+  const std::vector<std::string_view> names = list_items(settings_.text(Setting::sentinel_master_names));
+  master_names_.assign(names.begin(), names.end());
   leader_.set_proposals([this] { return choice_.take_proposals(); });
 }
 

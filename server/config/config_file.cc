@@ -7,6 +7,7 @@
 
 #include "base/settings/redis_settings.h"
 #include "base/settings/settings.h"
+#include "base/settings/typed_list.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "io/whole_file.h"
@@ -44,7 +45,6 @@ std::string_view expected_type(SettingType type) {
     case SettingType::count_or_auto:
       return "a whole number, or \"auto\"";
     case SettingType::address_list:
-      return "a string in quotes, or a list of strings";
     case SettingType::text:
     case SettingType::secret:
     case SettingType::choice:
@@ -63,8 +63,6 @@ std::optional<std::string> value_text(const TomlEntry::Value& value, SettingType
   if (const auto* flag = std::get_if<bool>(&value); flag != nullptr && type == SettingType::boolean) {
     return *flag ? "yes" : "no";
   }
-  const auto* list = std::get_if<std::vector<std::string>>(&value);
-  if (list != nullptr && type == SettingType::address_list) return join_with(",", *list);
   return std::nullopt;
 }
 
@@ -74,10 +72,26 @@ std::optional<std::string> untyped_value_text(const TomlEntry::Value& value) {
   return value_text(value, std::holds_alternative<bool>(value) ? SettingType::boolean : SettingType::bytes);
 }
 
+void read_toml_list(const TomlEntry& entry, const SettingSpec& spec, const SettingOrigin& origin,
+                    SettingReader& reader) {
+  if (const auto* text = std::get_if<std::string>(&entry.value)) return reader.apply(origin, entry.key, *text);
+  const auto* const items = std::get_if<std::vector<std::string>>(&entry.value);
+  if (items == nullptr)
+    return reader.refuse(origin, concat(entry.key, ": expected a string in quotes, or a list of strings"));
+  for (const std::string& item : *items) {
+    if (spec.type == SettingType::address_list || item.find(',') == std::string::npos) continue;
+    return reader.refuse(
+        origin,
+        concat(entry.key, ": an element has a comma; write each item as a string of its own, as in [\"a\", \"b\"]"));
+  }
+  reader.apply(origin, entry.key, join_with(",", *items));
+}
+
 void read_toml_entry(const TomlEntry& entry, const std::string& file, SettingReader& reader) {
   const SettingOrigin origin{SettingOrigin::Kind::toml, concat(file, ':', entry.line, ": ")};
   const SettingSpec* const spec = find_setting(entry.key);
   const bool is_own = spec != nullptr && (spec->roles & reader.settings().role()) != 0;
+  if (is_own && spec->is_list) return read_toml_list(entry, *spec, origin, reader);
   const std::optional<std::string> text =
       is_own ? value_text(entry.value, spec->type) : untyped_value_text(entry.value);
   if (text || !is_setting_name(entry.key)) return reader.apply(origin, entry.key, text.value_or(""));

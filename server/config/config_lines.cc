@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "base/settings/redis_settings.h"
+#include "base/settings/typed_list.h"
 #include "base/text.h"
 #include "protocol/resp.h"
-#include "server/config/toml_text.h"
 
 namespace chainring::server {
 

@@ -26,7 +26,7 @@ std::string_view cgroup_path(std::string_view membership, std::string_view contr
   return {};
 }
 
-// The first line of `file` in the process's cgroup and in those above it, where it exists. `top` is where the hierarchy
+// The lines of `file` in the process's cgroup and in those above it, where it exists. `top` is where the hierarchy
 // of this controller is mounted. The controller is empty for version 2.
 // A container often has its own cgroup mounted at the top, so that the folders of the path do not exist.
 std::vector<std::string> cgroup_values(const std::string& top, std::string_view membership, std::string_view controller,
@@ -36,7 +36,8 @@ std::vector<std::string> cgroup_values(const std::string& top, std::string_view 
   for (bool at_top = false; !at_top; path = path.substr(0, path.rfind('/'))) {
     at_top = !path.starts_with('/');
     const Result<std::string> text = io::read_file(concat(top, at_top ? "" : path, '/', file));
-    if (text) values.push_back(text->substr(0, text->find('\n')));
+    if (!text) continue;
+    for (const std::string_view line : protocol::split_words(*text, '\n')) values.emplace_back(line);
   }
   return values;
 }
@@ -45,19 +46,28 @@ std::vector<std::string> cgroup_values(const std::string& top, std::string_view 
 
 SystemMemory find_system_memory(const std::string& root, std::string_view membership, int64_t machine_bytes) {
   SystemMemory memory{machine_bytes, false};
-  for (const auto& values : {cgroup_values(root, membership, "", "memory.max"),
-                             cgroup_values(root + "/memory", membership, "memory", "memory.limit_in_bytes")}) {
-    for (const std::string& value : values) {
-      const int64_t limit = parse_int(value).value_or(0);
+  const auto lower_to = [&](const std::vector<std::string>& lines, std::string_view label) {
+    for (const std::string_view line : lines) {
+      const int64_t limit = line.starts_with(label) ? parse_int(line.substr(label.size())).value_or(0) : 0;
       if (limit > 0 && limit < memory.bytes) memory = {limit, true};
     }
-  }
+  };
+  lower_to(cgroup_values(root, membership, "", "memory.max"), "");
+  // Above this limit, the kernel slows a process down so much that it loses its lease.
+  lower_to(cgroup_values(root, membership, "", "memory.high"), "");
+  lower_to(cgroup_values(root + "/memory", membership, "memory", "memory.limit_in_bytes"), "");
+  // This includes the cgroups above a container, whose folders it cannot see.
+  lower_to(cgroup_values(root + "/memory", membership, "memory", "memory.stat"), "hierarchical_memory_limit ");
   return memory;
 }
 
-SystemMemory own_system_memory(const std::string& root) {
+SystemMemory own_system_memory(const Settings& settings) {
   const Result<std::string> membership = io::read_file("/proc/self/cgroup");
-  return find_system_memory(root, membership ? *membership : "", ::sysconf(_SC_PHYS_PAGES) * ::sysconf(_SC_PAGESIZE));
+  const SystemMemory found =
+      find_system_memory(std::string(settings.text(Setting::cgroup_dir)), membership ? *membership : "",
+                         ::sysconf(_SC_PHYS_PAGES) * ::sysconf(_SC_PAGESIZE));
+  const int64_t stated = settings.number(Setting::memory_limit);
+  return stated > 0 && stated <= found.bytes ? SystemMemory{stated, true} : found;
 }
 
 // The file has "quota period" in microseconds, or "max period".

@@ -26,8 +26,8 @@ namespace chainring::server {
 [[nodiscard]] SystemMemory find_system_memory(const std::string& root, std::string_view membership,
                                               int64_t machine_bytes);
 
-// The same for this process on this machine.
-[[nodiscard]] SystemMemory own_system_memory(const std::string& root);
+// The same for this process on this machine. The setting memory-limit counts like the limit of one more cgroup.
+[[nodiscard]] SystemMemory own_system_memory(const Settings& settings);
 
 // `cores`, or the lowest CPU quota (cpu.max, rounded up) of the process's cgroup and of those above it if that is less.
 // `root` is where cgroups of version 2 are mounted, and `membership` is the text of /proc/self/cgroup. Files that are

@@ -4,7 +4,7 @@
 
 #include "base/text.h"
 #include "io/whole_file.h"
-#include "protocol/placement_rules.h"
+#include "protocol/founding_lists.h"
 #include "server/config/config_file.h"
 #include "server/config/environment.h"
 #include "server/config/machine.h"
@@ -168,8 +168,10 @@ Result<RoleCommand> resolve_settings(Role role, const TypedSettings& typed, bool
   if (settings.role() != kUpCommand && settings.text(Setting::name).empty()) {
     if (Status named = settings.set(Setting::name, default_process_name()); !named.ok()) return named;
   }
-  const auto rules = protocol::parse_placement_rules(settings.text(Setting::placement_rules));
-  if (Status valid = rules ? settings.validate() : rules.status(); !valid.ok()) return valid;
+  if (const Status clear = protocol::check_founding_lists(settings); !clear.ok())
+    command.warnings.push_back(
+        concat("a new cluster refuses this value, and an existing one ignores it: ", clear.message()));
+  if (Status valid = settings.validate(); !valid.ok()) return valid;
   return command;
 }
 

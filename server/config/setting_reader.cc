@@ -2,13 +2,14 @@
 
 #include <algorithm>
 
+#include "base/settings/eviction_scope.h"
 #include "base/settings/redis_settings.h"
+#include "base/settings/typed_list.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "console/suggest.h"
 #include "protocol/command/words.h"
 #include "server/config/config_lines.h"
-#include "server/config/toml_text.h"
 
 namespace chainring::server {
 namespace {
@@ -47,7 +48,13 @@ void SettingReader::apply(const SettingOrigin& origin, std::string_view name, st
   if (spec == nullptr) return refuse(origin, unknown_setting_text(name, settings_.role()));
   if ((spec->roles & settings_.role()) == 0) return apply_foreign(origin, *spec);
   if (spec->id == Setting::bind) value = choose_bind_address(origin, value);
-  if (const Status set = settings_.set(spec->id, value); !set.ok()) {
+  Status set = settings_.set(spec->id, value);
+  if (!set.ok() && spec->id == Setting::evict_only && EvictionScope::parse(value)) {
+    // Earlier releases have started with this value [stored-lists-stay].
+    notes_.push_back(concat(origin.prefix, "this value is ambiguous, and is taken literally: ", set.message()));
+    set = settings_.set(spec->id, EvictionScope::typed_text(value));
+  }
+  if (!set.ok()) {
     // Some errors are in the words of Redis, which do not name the setting.
     return refuse(origin, concat(set.message().starts_with(spec->name) ? "" : concat(spec->name, ": "), set.message()));
   }
@@ -73,7 +80,9 @@ void SettingReader::apply_quoted(const SettingOrigin& origin, std::string_view n
       std::ranges::any_of(*words, [](const std::string& word) { return word.starts_with("--"); })) {
     return refuse(origin, concat(name, ": its value contains another option; give each option separately"));
   }
-  if (words->size() != 1 && !takes_several_words(name)) {
+  const SettingSpec* const spec = find_setting(name);
+  const bool is_list = spec != nullptr && spec->is_list && !words->empty();
+  if (words->size() != 1 && !is_list && !takes_several_words(name)) {
     return refuse(origin, concat(name, ": expected one value; put it in quotes if it is empty or has spaces"));
   }
   apply(origin, name, join_with(" ", *words));

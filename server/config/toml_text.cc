@@ -129,17 +129,6 @@ Result<std::string> with_toml_value(std::string_view text, const std::string& fi
   return concat(text, ended ? "" : newline, key, " = ", value, newline);
 }
 
-std::string_view trimmed(std::string_view text) {
-  constexpr std::string_view kBlank = " \t\r\n";
-  const size_t first = text.find_first_not_of(kBlank);
-  return first == std::string_view::npos ? "" : text.substr(first, text.find_last_not_of(kBlank) + 1 - first);
-}
-
-std::string_view unquoted(std::string_view text) {
-  const bool quoted = text.size() > 1 && (text.front() == '"' || text.front() == '\'') && text.back() == text.front();
-  return quoted ? text.substr(1, text.size() - 2) : text;
-}
-
 std::string toml_quoted(std::string_view text) {
   std::string out = "\"";
   for (const char c : text) {

@@ -34,12 +34,6 @@ struct TomlEntry {
 [[nodiscard]] Result<std::string> with_toml_value(std::string_view text, const std::string& file, std::string_view key,
                                                   std::string_view value);
 
-// Without the blanks and line ends around it.
-[[nodiscard]] std::string_view trimmed(std::string_view text);
-
-// Without a pair of plain quotation marks around it, if it has one.
-[[nodiscard]] std::string_view unquoted(std::string_view text);
-
 // The text as a TOML basic string: quoted and escaped.
 [[nodiscard]] std::string toml_quoted(std::string_view text);
 

@@ -236,7 +236,9 @@ SettingForAll split_setting(Clients& clients, std::span<const std::string_view> 
   for (size_t i = 2; i < args.size(); i += 2) {
     const SettingSpec& spec = *find_setting(args[i]);
     std::vector<std::string>& part = spec.shared ? split.told : split.own;
-    part.insert(part.end(), {std::string(spec.name), std::string(args[i + 1])});
+    // A leader of the previous release reads only the plain form of a list.
+    const std::string_view value = spec.is_list && args[i + 1] != kOwnValue ? changed.text(spec.id) : args[i + 1];
+    part.insert(part.end(), {std::string(spec.name), std::string(value)});
     // Who looks for what is wrong with the coordinators needs the log of this process.
     if (spec.id != Setting::loglevel) continue;
     clients.overrides().set_early(spec.id, args[i + 1], settings);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "base/utf8.h"
 #include "protocol/lock_keys.h"
 
 namespace chainring::session {
@@ -31,7 +32,9 @@ bool SettingOverrides::apply(const std::vector<protocol::SharedSetting>& told, S
     if (known.told == one.value) continue;  // a client may have set another one here meanwhile
     known.told = one.value;
     if (settings.text(spec->id) == one.value) continue;
-    if (Status set = settings.set(spec->id, one.value); !set.ok()) {
+    // [stored-lists-stay]
+    const std::string typed = spec->id == Setting::evict_only ? EvictionScope::typed_text(one.value) : one.value;
+    if (Status set = settings.set(spec->id, typed); !set.ok()) {
       log.warning(concat("cannot apply a cluster-wide setting: ", set.message()));
       continue;
     }
@@ -63,11 +66,10 @@ bool SettingOverrides::adopt(Setting id, std::string_view value, Settings& setti
 
 void SettingOverrides::adopt_lock_prefixes(const std::vector<std::string>& prefixes, Settings& settings, Log& log) {
   const std::string own(settings.text(Setting::lock_prefixes));
-  if (protocol::parse_lock_prefixes(own) == prefixes) return;
   const std::string in_force = join_with(",", prefixes);
-  if (!adopt(Setting::lock_prefixes, in_force, settings)) return;
-  log.warning(concat("lock-prefixes differs from the value that the cluster was bootstrapped with: '", in_force,
-                     "' is used, and '", own, "' is ignored"));
+  if (!adopt(Setting::lock_prefixes, in_force, settings) || protocol::parse_lock_prefixes(own) == prefixes) return;
+  log.warning(concat("lock-prefixes differs from the value that the cluster was bootstrapped with: '",
+                     printable(in_force), "' is used, and '", printable(own), "' is ignored"));
 }
 
 void SettingOverrides::set_early(Setting id, std::string_view value, Settings& settings) {

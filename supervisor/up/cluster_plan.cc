@@ -292,7 +292,7 @@ Result<ClusterPlan> plan_cluster(const ClusterShape& shape, const Settings& up, 
 
 // Coordinators and `up` itself get what they need when idle, and the routers an eighth of the memory or more.
 int64_t memory_share(const ClusterPlan& plan, Role role, const Settings& settings) {
-  const int64_t percent = server::own_system_memory(std::string(settings.text(Setting::cgroup_dir))).bytes / 100 + 1;
+  const int64_t percent = server::own_system_memory(settings).bytes / 100 + 1;
   const auto count = [&](Role of) { return std::max<int64_t>(std::ssize(plan.with_role(of)), 1); };
   const int64_t others = (count(kCoordinatorRole) + 1) * kOtherProcessBaseBytes / 2 / percent + 1;
   const int64_t router = std::max(12 / count(kRouterRole), plan.workers * 3 * kOtherProcessBaseBytes / 2 / percent + 1);

@@ -17,6 +17,7 @@
 #include "io/showable_path.h"
 #include "io/stop_signal.h"
 #include "io/whole_file.h"
+#include "protocol/founding_lists.h"
 #include "server/config/environment.h"
 #include "server/config/mistyped_variables.h"
 #include "server/host/node_files.h"
@@ -240,7 +241,8 @@ class ClusterRun {
 
   void warn_of_ignored_prefixes() const {
     const Result<std::string> in_force = lock_prefixes_in_force(cluster_.plan(), login());
-    if (!in_force || *in_force == settings_.text(Setting::lock_prefixes)) return;
+    const std::string own = join_with(",", protocol::parse_lock_prefixes(settings_.text(Setting::lock_prefixes)));
+    if (!in_force || *in_force == own) return;
     output_.trouble(concat("the cluster was bootstrapped with the lock-prefixes '", printable(*in_force),
                            "', which stay in force"));
   }
@@ -404,6 +406,7 @@ int run_up(UpCommand command) {
   if (!lock) return fail(lock.status());
   const auto remembered = load_shape(shape_file);
   if (!remembered) return fail(remembered.status());
+  if (Status clear = protocol::check_founding_lists(command.settings); !clear.ok() && !*remembered) return usage(clear);
   const auto shape = resolve_shape(command, *remembered);
   if (!shape) return usage(shape.status());
   if (Status applied = apply_port(*shape, command.settings); !applied.ok()) return usage(applied);

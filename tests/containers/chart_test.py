@@ -32,7 +32,8 @@ EVERYTHING = {
     "image": {"tag": "other", "pullSecrets": ["registry"]}, "appendonly": True, "maxmemoryPolicy": "allkeys-lru",
     "coordinators": {"replicas": 5, "readmit": True, "storage": {"className": "fast"}, **EXTRAS},
     "nodes": {"replicas": 6, "wanted": 5, "workers": 3, "cpu": 3, "cpuLimit": 4, "zoneFromPodLabel": True,
-              "settings": {"copy-rate": 50000000, "loglevel": "debug"}, "podLabels": {"team": "shop"},
+              "settings": {"copy-rate": 50000000, "loglevel": "debug", "evict-only": ["db=1", "$(A):*"],
+                           "memory-limit": "1Gi"}, "podLabels": {"team": "shop"},
               "podAnnotations": {"note": "a: b"}, "nodeSelector": {"pool": "memory"},
               "tolerations": [{"key": "cache", "operator": "Exists"}], **EXTRAS},
     "routers": {"replicas": 3, "workers": 2, "settings": {"lock-prefixes": "$(HOME):", "io-uring": False}, **EXTRAS},
@@ -145,6 +146,7 @@ class Rendering(unittest.TestCase):
                 ("node", "COPY_RATE", "50000000"), ("router", "COPY_RATE", None), ("router", "IO_URING", "no"),
                 ("node", "LOGLEVEL", "debug"), ("router", "LOGLEVEL", "warning"),
                 ("router", "LOCK_PREFIXES", "$$(HOME):"), ("node", "FAILURE_HOST", "spec.nodeName"),
+                ("node", "EVICT_ONLY", "db=1,$$(A):*"), ("node", "MEMORY_LIMIT", "1Gi"),
                 ("node", "STOP_WITHIN", "120"), ("coordinator", "STOP_WITHIN", "120"), ("router", "STOP_WITHIN", "35"),
                 ("coordinator", "READMIT_COORDINATOR", "yes"), ("node", "APPENDONLY", "yes"),
                 ("node", "MAXMEMORY", "auto"), ("node", "TLS_PORT", "7401"), ("router", "TLS_CLUSTER", "yes")):

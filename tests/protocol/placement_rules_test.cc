@@ -201,6 +201,9 @@ TEST_CASE("PlacementRules.slot_of: a key matches whatever its rule begins with")
 
 TEST_CASE("parse_placement_rules: commas separate the rules, and a wrong one is named") {
   CHECK(parse_placement_rules("")->empty());
+  CHECK(*parse_placement_rules("'\n a:(*),\n b c:(*)\n(d)*'") == std::vector<std::string>{"a:(*)", "b c:(*)", "(d)*"});
+  CHECK(contains(std::string(parse_placement_rules("a:(*) b:(*)").status().message()), "write 'a:(*),b:(*)'"));
+  CHECK_FALSE(parse_placement_rules("[a:(*), b:(*)]").ok());
   CHECK(*parse_placement_rules("a:(*):**, b:(*),") == std::vector<std::string>{"a:(*):**", "b:(*)"});
   CHECK(contains(std::string(parse_placement_rules("a:(*),b").status().message()), "placement-rules: the rule 'b'"));
   CHECK_FALSE(parse_placement_rules("a:(*),a:(*)").ok());

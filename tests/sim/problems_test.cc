@@ -112,6 +112,20 @@ TEST_CASE("Advice: nodes that are cut off are reconnected, and keep their keys",
   CHECK(scene.keys() == StopScene::kKeys);
 }
 
+TEST_CASE("Advice: an evict-only with a line end is corrected", "[advice-works]") {
+  ProblemScene scene;
+  scene.type("CONFIG SET evict-only prefix=cache:\\x0a");
+  scene.follow(Problem::list_odd, "CONFIG SET evict-only 'prefix=cache:'",
+               [&] { scene.type("CONFIG SET evict-only 'prefix=cache:'"); });
+}
+
+TEST_CASE("Advice: a cache without a limit gets one", "[advice-works]") {
+  ProblemScene scene;
+  scene.type("CONFIG SET maxmemory 0 maxmemory-policy allkeys-lru");
+  scene.follow(Problem::cache_without_limit, "set maxmemory to a size",
+               [&] { scene.type("CONFIG SET maxmemory 64mb"); });
+}
+
 TEST_CASE("Advice: the nodes beside the last copy are started again", "[advice-works]") {
   ProblemScene scene;
   scene.world().kill(scene.node(0));

@@ -91,6 +91,7 @@ Nothing here may depend on the number of nodes or routers, or scaling would rest
 {{- define "chainring.settingText" -}}
 {{- if kindIs "bool" . }}{{ ternary "yes" "no" . }}
 {{- else if kindIs "string" . }}{{ replace "$" "$$" . }}
+{{- else if kindIs "slice" . }}{{ join "," . | replace "$" "$$" }}
 {{- else }}{{ int64 . }}
 {{- end -}}
 {{- end -}}

@@ -20,17 +20,54 @@ TEST_CASE("EvictionScope: has the keys that match any item, and prefixes are lit
 
 TEST_CASE("EvictionScope: the setting refuses malformed values, and escapes control characters") {
   Settings settings(kNodeRole);
-  for (const char* text : {"db=16", "db=-1", "db=", "db=1,", ",", "prefix=", "cache:", "prefix=a,b", "none", "default"})
+  for (const char* text : {"db=16", "db=-1", "db=", "*", ",", "prefix=", "cache:", "prefix=a,b", "none", "default"})
     CHECK_FALSE(settings.set(Setting::evict_only, text).ok());
-  for (const char* text : {"prefix=cache:*", "prefix=a db=1"})
+  for (const char* text : {"prefix=*:cache", "prefx=a*", "prefix=a;db=1", "prefix=\"a", "prefix=a db=1"})
     CHECK_FALSE(settings.set(Setting::evict_only, text).ok());
   std::string most = "db=1";
   for (size_t i = 0; i < EvictionScope::kPrefixesMax; ++i) append_text(most, ",prefix=", i);
   CHECK(settings.set(Setting::evict_only, most).ok());
   CHECK_FALSE(settings.set(Setting::evict_only, most + ",prefix=x").ok());
   CHECK(settings.text(Setting::evict_only) == most);
-  CHECK(settings.set(Setting::evict_only, "prefix=\n\xff").ok());
-  CHECK(settings.text(Setting::evict_only) == R"(prefix=\x0a\xff)");
+  CHECK(settings.set(Setting::evict_only, "prefix=\x1b\xff").ok());
+  CHECK(settings.text(Setting::evict_only) == R"(prefix=\x1b\xff)");
+}
+
+TEST_CASE("EvictionScope.stored_text: all usual spellings mean the same", "[typed-lists]") {
+  for (const char* typed : {"db=1, prefix=cache:", "DB = 1,Prefix=cache:*,", "db=1\ncache:*\n",
+                            "db='1',prefix='cache:'", "'db=1,prefix=cache:'", "['db=1', 'cache:*']"}) {
+    INFO(typed);
+    Settings settings(kNodeRole);
+    CHECK(settings.set(Setting::evict_only, typed).ok());
+    CHECK(settings.text(Setting::evict_only) == "db=1,prefix=cache:");
+  }
+}
+
+TEST_CASE("EvictionScope.stored_text: an ambiguous item gets the right spelling", "[typed-lists]") {
+  const auto error = [](std::string_view typed) {
+    return std::string(EvictionScope::stored_text(typed).status().message());
+  };
+  CHECK(error("db=1,cache:") == "write 'prefix=cache:' instead of 'cache:'");
+  CHECK(error("db=1,2") == "write 'db=2' instead of '2'");
+  CHECK_THAT(error("db=1 prefix=a"), Catch::StartsWith("write 'db=1,prefix=a'"));
+  CHECK_THAT(error("prefix=my cache"), Catch::EndsWith(R"(write 'prefix=my\x20cache')"));
+}
+
+TEST_CASE("EvictionScope.typed_text: every short stored text keeps its meaning", "[stored-lists-stay]") {
+  const std::vector<std::string> pieces = {"", "a", "\"", "'", "[", "]", ";", "\n", "\t", "\\", "\\x2a", ",prefix=b"};
+  for (const std::string& first : pieces) {
+    for (const std::string& second : pieces) {
+      for (const std::string& third : pieces) {
+        const std::string stored = concat("prefix=", first, second, third);
+        if (!EvictionScope::parse(stored)) continue;
+        INFO(stored);
+        const Result<std::string> again = EvictionScope::stored_text(EvictionScope::typed_text(stored));
+        REQUIRE(again.ok());
+        CHECK(EvictionScope::of(*again) == EvictionScope::of(stored));
+        CHECK(EvictionScope::typed_text(*again) == *again);
+      }
+    }
+  }
 }
 
 TEST_CASE("EvictionScope.intersection: has no key that one side lacks", "[kept-agreed]") {

@@ -175,6 +175,25 @@ TEST_CASE("Settings.set: a refusal names the setting, what was given and what is
   CHECK(settings.set(Setting::databases, "16").ok());
 }
 
+TEST_CASE("Settings.set: a list is kept in its plain form", "[typed-lists]") {
+  const auto plain = [](Setting id, std::string_view typed) {
+    Settings settings(kRouterRole);
+    CHECK(settings.set(id, typed).ok());
+    return std::string(settings.text(id));
+  };
+  CHECK(plain(Setting::coordinators, "[::1]:1, c2=b:2,\n") == "[::1]:1,c2=b:2");
+  CHECK(plain(Setting::split_commands, "'DEL, Mget,'") == "del,mget");
+  CHECK(plain(Setting::split_commands, "[]").empty());
+  CHECK(plain(Setting::sentinel_master_names, "['Shop', 'cache']") == "Shop,cache");
+  CHECK(plain(Setting::appendonly_stop_at, "1f:0\r\n2e:ff") == "1f:0,2e:ff");
+}
+
+TEST_CASE("Settings.validate: a memory-limit that lacks its unit is refused") {
+  Settings settings = valid(kNodeRole);
+  REQUIRE(settings.set(Setting::memory_limit, "512").ok());
+  CHECK(mentions(settings.validate(), "such as 512mb"));
+}
+
 TEST_CASE("Settings.addresses: names, hosts and ports come apart") {
   Settings settings(kNodeRole);
   CHECK(settings.addresses(Setting::coordinators).empty());
@@ -188,8 +207,7 @@ TEST_CASE("Settings.addresses: names, hosts and ports come apart") {
   CHECK(addresses[1].host == "host-2");
   CHECK(addresses[2].host == "fe80::1");
   CHECK(addresses[2].port == 7303);
-  for (const std::string_view bad :
-       {"c1=", ":7301", "h:0", "h:65536", "h:7301,", ",h:1", "fe80::1:7301", "c 1=h:1", "h"}) {
+  for (const std::string_view bad : {"c1=", ":7301", "h:0", "h:65536", "h:1 g:2", "fe80::1:7301", "c 1=h:1", "h"}) {
     INFO(bad);
     CHECK_FALSE(settings.set(Setting::coordinators, bad).ok());
   }
@@ -224,7 +242,7 @@ TEST_CASE("Settings.set: appendonly-stop-at takes only places as nodes print the
   for (const char* places : {"", "51f09c3e7a2b44d8:00000000000186a0", "1f:0,2e:ff"}) {
     CHECK(message_of(settings.set(Setting::appendonly_stop_at, places)).empty());
   }
-  for (const char* wrong : {"186a0", "1f:", ":1f", "1f:2:3", "1f:2,", "1f:2;", "1F:2", "1f:10000000000000000"}) {
+  for (const char* wrong : {"186a0", "1f:", ":1f", "1f:2:3", "1f:2;", "1F:2", "1f:10000000000000000"}) {
     INFO(wrong);
     CHECK(mentions(settings.set(Setting::appendonly_stop_at, wrong), "expected places as a node prints them"));
   }
@@ -261,7 +279,7 @@ TEST_CASE("Settings.validate: requests outwait the loss of a node, whoever holds
 
 TEST_CASE("Settings.validate: names of masters are single words, and sentinel-port is a port of its own") {
   Settings settings = valid(kRouterRole);
-  for (const std::string_view names : {"", "a,", "a, b", "a\nb"}) {
+  for (const std::string_view names : {"", ",", "a b", "a\tb"}) {
     REQUIRE(settings.set(Setting::sentinel_master_names, names).ok());
     CHECK(mentions(settings.validate(), "sentinel-master-names: expected"));
   }

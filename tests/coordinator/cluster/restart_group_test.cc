@@ -93,6 +93,21 @@ TEST_CASE("Group: CLIENT PAUSE ends when the whole cluster is restarted", "[paus
   }
 }
 
+TEST_CASE("Group: no cluster is bootstrapped with an ambiguous list", "[typed-lists]") {
+  Group group({.settings = {{Setting::lock_prefixes, "a: b:"}}});
+  group.start_coordinators();
+  CHECK(group.within(5 * kMicrosPerSecond, [&] { return group.warned("write 'a:,b:'"); }));
+}
+
+TEST_CASE("Group: an existing cluster starts with ambiguous lists, and keeps its own", "[stored-lists-stay]") {
+  Restarting group;
+  group.configure(Setting::lock_prefixes, "a: b:");
+  group.configure(Setting::placement_rules, "'a:(*)");
+  group.restart_coordinators();
+  REQUIRE(group.restart_nodes({"n1"}));
+  CHECK(group.leader()->state().ring().lock_prefixes() == std::vector<std::string>{"lock:", "redlock:"});
+}
+
 TEST_CASE("Group: a coordinator that is started with other lock-prefixes says which ones count") {
   Restarting group;
   group.configure(Setting::lock_prefixes, "job:");

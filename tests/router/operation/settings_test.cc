@@ -59,6 +59,18 @@ TEST_CASE("Router: CONFIG SET of what all share is OK when the leader says so, a
   CHECK(rig.value("maxmemory") == "0\r\n");  // taken back
 }
 
+TEST_CASE("Router: the leader gets a list in the form that every release reads", "[typed-lists]") {
+  Settled rig;
+  CHECK(rig.ask({"CONFIG", "SET", "evict-only", "DB=1, 'cache:*'", "split-commands", "default"}).empty());
+  CHECK(rig.asked().args == Args{"CONFIG", "SET", "evict-only", "db=1,prefix=cache:", "split-commands", "default"});
+}
+
+TEST_CASE("Router: the quotation marks in a stored evict-only stay literal", "[stored-lists-stay]") {
+  Settled rig;
+  rig.share({.revision = 5, .settings = {{"evict-only", "prefix='a'"}}});
+  CHECK(rig.value("evict-only") == "prefix=\\x27a\\x27\r\n");
+}
+
 TEST_CASE("Router: CONFIG SET of what is wrong, or concerns this router alone, asks nobody") {
   Settled rig;
   CHECK(rig.ask({"CONFIG", "SET", "timeout", "5"}) == "+OK\r\n");

@@ -45,6 +45,20 @@ coordinators = ["c1=10.0.0.1:7301", "c2=10.0.0.2:7301"]
   CHECK(apply("").mistakes.empty());
 }
 
+TEST_CASE("apply_config: a list may be an array, or several words of a redis.conf", "[typed-lists]") {
+  for (const char* line : {"evict-only = ['db=1', 'cache:*']", "evict-only db=1, prefix=cache:"})
+    CHECK(apply(line).settings.text(Setting::evict_only) == "db=1,prefix=cache:");
+  CHECK(apply("lock-prefixes = []").settings.text(Setting::lock_prefixes).empty());
+  CHECK_THAT(apply("lock-prefixes = ['a,b']").mistakes, Catch::Contains("an element has a comma"));
+}
+
+TEST_CASE("apply_config: an ambiguous evict-only that earlier releases took stays literal", "[stored-lists-stay]") {
+  const Applied applied = apply("evict-only = 'prefix=a;b'");
+  CHECK(applied.mistakes.empty());
+  CHECK(applied.settings.text(Setting::evict_only) == R"(prefix=a\x3bb)");
+  CHECK_FALSE(apply("evict-only = 'prefix=a b'").mistakes.empty());
+}
+
 TEST_CASE("apply_config: a typo names its line and what was meant") {
   CHECK(apply("name = \"n1\"\n\nlese-ms = 450\n").mistakes ==
         "n.toml:3: unknown setting 'lese-ms'; did you mean 'lease-ms'?");

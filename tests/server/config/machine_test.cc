@@ -49,6 +49,25 @@ TEST_CASE_METHOD(MadeUpCgroups, "find_system_memory: version 1, and a container'
   CHECK(limit("nonsense") == 4000);
 }
 
+TEST_CASE_METHOD(MadeUpCgroups, "find_system_memory: memory.high and a hidden parent count too", "[auto-fits]") {
+  put("one/memory.max", "6000\n");
+  put("one/memory.high", "max\n");
+  put("memory.high", "5000\n");
+  CHECK(limit("0::/one\n") == 5000);
+  put("memory/memory.stat", "cache 1\nhierarchical_memory_limit 3000\nhierarchical_memsw_limit 2\n");
+  CHECK(limit("4:memory:/docker/one\n") == 3000);
+}
+
+TEST_CASE_METHOD(MadeUpCgroups, "own_system_memory: memory-limit counts like one more cgroup", "[auto-fits]") {
+  Settings settings(kNodeRole);
+  REQUIRE(settings.set(Setting::cgroup_dir, root.path()).ok());
+  REQUIRE(settings.set(Setting::memory_limit, "64Mi").ok());
+  CHECK(own_system_memory(settings).bytes == 64 << 20);
+  CHECK(own_system_memory(settings).is_cgroup_limit);
+  put("memory.max", "5000\n");
+  CHECK(own_system_memory(settings).bytes == 5000);
+}
+
 TEST_CASE_METHOD(MadeUpCgroups, "find_core_count: the lowest quota on the way up counts, rounded up") {
   put("pods/one/cpu.max", "max 100000\n");
   CHECK(find_core_count(root.path(), "0::/pods/one\n", 64) == 64);
