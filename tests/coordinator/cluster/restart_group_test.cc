@@ -96,7 +96,10 @@ TEST_CASE("Group: CLIENT PAUSE ends when the whole cluster is restarted", "[paus
 TEST_CASE("Group: no cluster is bootstrapped with an ambiguous list", "[typed-lists]") {
   Group group({.settings = {{Setting::lock_prefixes, "a: b:"}}});
   group.start_coordinators();
-  CHECK(group.within(5 * kMicrosPerSecond, [&] { return group.warned("write 'a:,b:'"); }));
+  group.pass(5 * kMicrosPerSecond);
+  const std::vector<std::string> errors = group.errors();
+  REQUIRE_FALSE(errors.empty());
+  CHECK_THAT(errors.front(), Catch::Contains("write 'a:,b:'"));
 }
 
 TEST_CASE("Group: an existing cluster starts with ambiguous lists, and keeps its own", "[stored-lists-stay]") {
