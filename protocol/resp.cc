@@ -107,6 +107,11 @@ RequestParser::State RequestParser::parse(std::string_view input) {
   return parse_multibulk(input);
 }
 
+std::vector<std::string_view> RequestParser::take_args() {
+  if (args_.size() > kKeptArgsMax) return std::move(args_);
+  return args_;
+}
+
 void RequestParser::reset() {
   position_ = 0;
   scanned_ = 0;
@@ -114,9 +119,9 @@ void RequestParser::reset() {
   args_left_ = 0;
   bulk_size_ = -1;
   in_multibulk_ = false;
-  if (ranges_.capacity() > kKeptArgsMax) ranges_ = {};
-  if (args_.capacity() > kKeptArgsMax) args_ = {};
-  if (unpacked_.capacity() > kKeptUnpackedBytesMax) unpacked_ = {};
+  if (ranges_.capacity() > kKeptArgsMax) ranges_ = std::vector<Range>();
+  if (args_.capacity() > kKeptArgsMax) args_ = std::vector<std::string_view>();
+  if (unpacked_.capacity() > kKeptUnpackedBytesMax) std::string().swap(unpacked_);
   ranges_.clear();
   args_.clear();
 }
@@ -141,7 +146,7 @@ void RequestParser::reset() {
                                         : "Protocol error: unauthenticated multibulk length");
     }
     in_multibulk_ = true;
-    args_left_ = count > 0 ? static_cast<uint64_t>(count) : 0;
+    args_left_ = args_declared_ = count > 0 ? static_cast<uint64_t>(count) : 0;
   }
   while (args_left_ > 0) {
     if (bulk_size_ < 0) {
@@ -154,12 +159,27 @@ void RequestParser::reset() {
     if (input[end - 2] != '\r' || input[end - 1] != '\n') {
       return fail("Protocol error: expected CRLF after a bulk string");
     }
-    ranges_.push_back({position_, size});
+    if (ranges_.size() < kKeptArgsMax) ranges_.push_back({position_, size});
     position_ = end;
     bulk_size_ = -1;
     --args_left_;
   }
-  return ready(input);
+  const State state = ready(input);
+  if (args_declared_ > kKeptArgsMax) find_further_args(input);
+  return state;
+}
+
+// Adds the arguments that have no range. Their form has been checked.
+[[gnu::noinline]] void RequestParser::find_further_args(std::string_view input) {
+  args_.reserve(args_declared_);
+  size_t at = ranges_.back().offset + ranges_.back().size + kLineEndBytes;
+  while (at < position_) {
+    size_t size = 0;
+    for (++at; input[at] != '\r'; ++at) size = size * 10 + static_cast<size_t>(input[at] - '0');
+    args_.push_back(input.substr(at + kLineEndBytes, size));
+    at += size + 2 * kLineEndBytes;
+  }
+  ASSERT(args_.size() == args_declared_, "both passes find the same arguments");
 }
 
 // Reads "$<length>\r\n" at position_ into bulk_size_. Returns `ready` when it has done so.

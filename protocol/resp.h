@@ -21,10 +21,17 @@ enum class RespVersion : uint8_t { resp2 = 2, resp3 = 3 };
 inline constexpr size_t kLineEndBytes = 2;  // "\r\n"
 inline constexpr uint64_t kBulkBytesMax = uint64_t{512} << 20;
 inline constexpr uint64_t kRequestBytesMax = uint64_t{1} << 30;
-inline constexpr uint64_t kRequestArgsMax = 1024 * 1024;
 
-// Redis' own limits (networking.c). A client that exceeds one gets the same error text and is closed. args_max is the
-// limit of Redis up to version 6; later versions let a client declare 2^31.
+// The memory that a parsed request needs beside its own bytes [parsed-size-counts]. A node fills this memory in one
+// step, so the limit also protects its lease.
+inline constexpr size_t kParsedBytesMax = size_t{96} << 20;
+inline constexpr size_t kParsedArgumentBytes = 32;  // the parser's view of it, and that of its execution
+inline constexpr size_t kParsedKeyBytes = 64;       // an argument that may be one of many keys
+inline constexpr size_t kParsedCommandBytes = 192;  // a command of a transaction, without its arguments
+inline constexpr uint64_t kRequestArgsMax = kParsedBytesMax / kParsedArgumentBytes;
+
+// Redis' own limits (networking.c). A client that exceeds one gets the same error text and is closed. Only args_max is
+// lower, because Redis lets a client declare 2^31 arguments.
 struct RequestLimits {
   uint64_t bulk_bytes_max = kBulkBytesMax;  // proto-max-bulk-len
   uint64_t args_max = kRequestArgsMax;
@@ -55,6 +62,8 @@ class RequestParser {
   // REQUIRES: the last parse() returned `ready`. Lifetime: that of the input given to it. Only inline commands with
   // quotes or escapes are copied: their arguments live in the parser until next().
   [[nodiscard]] std::span<const std::string_view> args() const { return args_; }
+  // The same as a vector. A long one is moved out, so args() is invalid afterwards.
+  [[nodiscard]] std::vector<std::string_view> take_args();
   // Length of the request in bytes. REQUIRES: the same.
   [[nodiscard]] size_t size() const { return position_; }
   // Forgets the request. The caller then passes the input that follows it.
@@ -85,6 +94,7 @@ class RequestParser {
   Line read_number(std::string_view input, int64_t& number);
   Line find_number(std::string_view input, int64_t& number);
   State ready(std::string_view source);
+  void find_further_args(std::string_view input);
   State need(size_t bytes);
   State fail(std::string text);
 
@@ -92,11 +102,13 @@ class RequestParser {
   size_t position_ = 0;  // the input is parsed up to here
   size_t scanned_ = 0;   // the input was searched for a line end up to here
   size_t bytes_needed_ = 1;
+  uint64_t args_declared_ = 0;
   uint64_t args_left_ = 0;
   int64_t bulk_size_ = -1;  // length of the argument whose header was read last; -1: none is open
   bool in_multibulk_ = false;
   bool too_big_ = false;
-  // Arguments so far, as offsets, because the input may move before the request is complete.
+  // Arguments so far, as offsets, because the input may move before the request is complete. An array has only its
+  // first ones here, so that an unfinished request needs no memory beyond its input.
   std::vector<Range> ranges_;
   std::vector<std::string_view> args_;
   std::string unpacked_;  // the arguments of an inline command with quotes

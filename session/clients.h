@@ -213,6 +213,7 @@ class Clients {
   [[nodiscard]] std::span<const ParsedRequest> parse(Client& client, std::string_view input);
   Verdict execute(Client& client, const ParsedRequest& request);
   [[nodiscard]] std::optional<Verdict> screen(Client& client, const ParsedRequest& request);
+  [[nodiscard]] std::optional<Verdict> screen_heavy(Client& client, const ParsedRequest& request);
   [[nodiscard]] std::optional<Verdict> check_rights(Client& client, const ParsedRequest& request);
   Verdict postpone(Client& client, HoldReason reason);
   Verdict refuse(Client& client, const ParsedRequest& request, const std::string& error);

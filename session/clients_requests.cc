@@ -216,7 +216,18 @@ std::optional<Clients::Verdict> Clients::screen(Client& client, const ParsedRequ
   if ((would_overtake || follows_earlier_requests(client, *command)) && client.replies.pending() > 0)
     return postpone(client, HoldReason::order);
   if (room_->is_tight() && !room_->admits(client, *command)) return Verdict::postponed;
-  if (is_heavy(client, request) && !env_.backend.admits_heavy(client, request)) return Verdict::postponed;
+  if (is_heavy(client, request)) return screen_heavy(client, request);
+  return std::nullopt;
+}
+
+[[gnu::noinline]] std::optional<Clients::Verdict> Clients::screen_heavy(Client& client, const ParsedRequest& request) {
+  if (const size_t args = request.args.size(); args > RequestBatch::kArgsMax) {
+    const protocol::RequestSize size{request.bytes.size(), protocol::parsed_bytes(*request.command, args), args};
+    const std::string error =
+        protocol::size_refusal(size, env_.settings.memory_budget().clients, env_.transport.version().current());
+    if (!error.empty()) return refuse(client, request, error);
+  }
+  if (!env_.backend.admits_heavy(client, request)) return Verdict::postponed;
   return std::nullopt;
 }
 

@@ -13,7 +13,7 @@ namespace {
 constexpr size_t kCopyBytesPerTurn = size_t{64} << 10;
 
 // What the longest record holds beside its ops and replies: the hashes of its keys, its messages, and numbers.
-constexpr size_t kAroundOpsBytesMax = protocol::kRequestArgsMax * sizeof(uint64_t) +
+constexpr size_t kAroundOpsBytesMax = protocol::kParsedBytesMax / protocol::kParsedKeyBytes * sizeof(uint64_t) +
                                       SlotDeduplication::kAnswersMax * 16 + 2 * protocol::kRecordMessagesBytesMax +
                                       1024;
 constexpr size_t kOpsAndRepliesBytesMax = protocol::kFramePayloadMax - Outgoing::kBatchBytes - kAroundOpsBytesMax;

@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "node/usage/usage.h"
 #include "protocol/usage/usage_replies.h"
+#include "protocol/wire/request_size.h"
 #include "session/client/latency_events.h"
 #include "session/clients.h"
 #include "session/diagnostics/slow_log.h"
@@ -17,6 +18,7 @@ using protocol::CommandId;
 using protocol::ReplyStatus;
 
 constexpr Micros kEarlyKeptFor = 100 * kMicrosPerMilli;
+constexpr size_t kAlwaysParsedBytesMax = size_t{64} << 10;
 constexpr size_t kEarlyBytesMax = size_t{16} << 20;
 
 // An older list than the sender's does not have the user's rights. The request is then bounced.
@@ -84,6 +86,21 @@ bool would_miss_keys(const Store& store, const Request& request) {
          request.db < engine::kDatabaseCount;
 }
 
+[[gnu::always_inline]] inline void RouterRequests::submit_command(Request& request,
+                                                                  const session::ParsedRequest* batched) {
+  if (!parse(request, batched) ||
+      (!Store::executes(request.command->id) && request.command->routing != protocol::Routing::channel)) {
+    return answer(request.to.link, request.to.request, request.slot, ReplyStatus::done,
+                  protocol::error_reply(malformed(request)));
+  }
+  request.may_lose_number = request.number != 0 && request.command->has(protocol::kReadonly) &&
+                            (request.flags & (protocol::kRequestWrite | protocol::kRequestResent)) == 0;
+  request.anywhere = true;
+  request.looks = request.command->id == CommandId::lindex;
+  if (request.has(protocol::kRequestWaits)) request.waiter = request.client;
+  requests_.submit(request);
+}
+
 void RouterRequests::submit(const Sender& sender, const Parsed& parsed, bool is_abandoned) {
   const protocol::Request& head = parsed.head;
   Request request;
@@ -109,17 +126,25 @@ void RouterRequests::submit(const Sender& sender, const Parsed& parsed, bool is_
   request.users_revision = judged.revision;
   if (!judged.user.empty()) request.user = user_of_scripts(sessions_.users(), judged);
   request.to = {this, sender.link, head.id, {}, view_.now.mono, head.attempt, false, is_replica_read(head)};
+  parsed.batched != nullptr ? submit_command(request, parsed.batched) : submit_unbatched(request);
+}
+
+[[gnu::noinline]] void RouterRequests::submit_unbatched(Request& request) {
+  if (request.payload.size() > kAlwaysParsedBytesMax && refuse_too_large(request)) return;
   if (request.has(protocol::kRequestTransaction)) return requests_.submit(request);
-  if (!parse(request, parsed.batched) ||
-      (!Store::executes(request.command->id) && request.command->routing != protocol::Routing::channel)) {
-    return answer(sender.link, head.id, head.slot, ReplyStatus::done, protocol::error_reply(malformed(request)));
-  }
-  request.may_lose_number = head.number != 0 && request.command->has(protocol::kReadonly) &&
-                            (head.flags & (protocol::kRequestWrite | protocol::kRequestResent)) == 0;
-  request.anywhere = true;
-  request.looks = request.command->id == CommandId::lindex;
-  if (request.has(protocol::kRequestWaits)) request.waiter = head.client;
-  requests_.submit(request);
+  submit_command(request, nullptr);
+  parser_.next();  // This frees the views of a request with many arguments.
+}
+
+// [parsed-size-counts]: the router may have more memory than this node. A write that was sent before may have run at
+// a larger node, so its outcome is unknown.
+bool RouterRequests::refuse_too_large(const Request& request) {
+  const size_t bytes = protocol::declared_parsed_bytes(request.payload, request.has(protocol::kRequestTransaction));
+  const std::string error =
+      protocol::size_refusal({.parsed_bytes = bytes}, view_.settings.memory_budget().transactions, kWireVersion);
+  if (error.empty()) return false;
+  request.has(protocol::kRequestResent) ? send_back(request, ReplyStatus::expired) : refuse(request, error);
+  return true;
 }
 
 [[gnu::flatten]] RequestSource::Admission RouterRequests::admit(Request& request) {

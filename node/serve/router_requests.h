@@ -131,6 +131,9 @@ class RouterRequests final : private RequestSource, private AnswerSink {
   void hold(const Request& request, session::HoldReason reason) override;
 
   // Sets the command and its arguments. Returns whether the payload is one known command whose arity fits.
+  void submit_unbatched(Request& request);
+  void submit_command(Request& request, const session::ParsedRequest* batched);
+  [[nodiscard]] bool refuse_too_large(const Request& request);
   [[nodiscard]] bool parse(Request& request, const session::ParsedRequest* batched = nullptr);
   [[nodiscard]] std::optional<std::string> about_node(const Request& request,
                                                       std::span<const protocol::SlotRange> served);

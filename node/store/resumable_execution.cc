@@ -53,6 +53,7 @@ bool ResumableExecution::start(const Execution& execution, const engine::ExecCon
   commands_.resize(1);
   commands_[0].spec = execution.command;
   commands_[0].args.assign(execution.args.begin(), execution.args.end());
+  parsed_bytes_ = execution.args.size_bytes();
   return begin(execution, context, budget);
 }
 
@@ -60,6 +61,8 @@ bool ResumableExecution::start(const protocol::Transaction& transaction, const R
                                const engine::ExecContext& context, size_t budget) {
   transaction_ = undoable_ = true;
   commands_ = transaction.commands;
+  parsed_bytes_ = std::span(commands_).size_bytes();
+  for (const protocol::QueuedCommand& command : commands_) parsed_bytes_ += std::span(command.args).size_bytes();
   return begin(request, context, budget);
 }
 
@@ -195,7 +198,12 @@ std::shared_ptr<const OfferedMemory> ResumableExecution::settle() {
 }
 
 bool ResumableExecution::is_reusable() const {
-  return !winds_up_ && arguments_.capacity() + scratch_.capacity() + reply.capacity() <= kKeptBytesMax;
+  return !winds_up_ && parsed_bytes_ + arguments_.capacity() + scratch_.capacity() + reply.capacity() <= kKeptBytesMax;
+}
+
+uint64_t ResumableExecution::argument_bytes() const {
+  const bool shares_buffer = shared_ != nullptr && requested.bytes <= kCopiedBytesMax;
+  return parsed_bytes_ + (shares_buffer ? shared_->offered_bytes() : requested.bytes);
 }
 
 uint64_t ResumableExecution::bytes() const {

@@ -54,9 +54,7 @@ class ResumableExecution final : private engine::Pacer {
   [[nodiscard]] bool winds_up() const { return winds_up_; }
   [[nodiscard]] uint64_t bytes() const;  // of its ops and undo log
   // The memory that its arguments keep alive. The part of a large buffer that a request leaves empty takes no pages.
-  [[nodiscard]] uint64_t argument_bytes() const {
-    return shared_ == nullptr || requested.bytes > kCopiedBytesMax ? requested.bytes : shared_->offered_bytes();
-  }
+  [[nodiscard]] uint64_t argument_bytes() const;
   [[nodiscard]] const engine::ExecContext& context() const { return context_; }
   [[nodiscard]] std::span<const protocol::QueuedCommand> commands() const { return commands_; }
   [[nodiscard]] RequestDigest digest() const { return session::digest_of(commands()); }
@@ -107,6 +105,7 @@ class ResumableExecution final : private engine::Pacer {
   std::vector<protocol::QueuedCommand> commands_;
   std::string arguments_;                        // of all commands,
   std::shared_ptr<const OfferedMemory> shared_;  // unless they are here
+  size_t parsed_bytes_ = 0;                      // the memory of commands_
   std::string scratch_;
   bool transaction_ = false;
   bool undoable_ = false;

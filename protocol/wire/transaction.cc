@@ -1,5 +1,6 @@
 #include "protocol/wire/transaction.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/bytes.h"
@@ -26,7 +27,7 @@ Result<Transaction> parse_transaction(std::string_view payload, uint8_t db, cons
   if (head.commands > kTransactionCommandsMax) return malformed("it has too many commands");
   Transaction transaction;
   transaction.marks = std::move(head.marks);
-  transaction.commands.reserve(head.commands);
+  transaction.commands.reserve(std::min<size_t>(head.commands, payload.size()));
   auto change = head.databases.begin();
   std::string_view bytes = reader.rest();
   RequestParser parser;
@@ -39,7 +40,7 @@ Result<Transaction> parse_transaction(std::string_view payload, uint8_t db, cons
     const CommandSpec* spec = find_command(args);
     if (spec == nullptr || !arity_fits(*spec, args.size()))
       return malformed("it has an unknown command, or one with a wrong number of arguments");
-    transaction.commands.push_back({spec, {args.begin(), args.end()}, db});
+    transaction.commands.push_back({spec, parser.take_args(), db});
     bytes.remove_prefix(parser.size());
     parser.next();
     if (pace) pace();

@@ -12,13 +12,14 @@
 
 #include "base/result.h"
 #include "protocol/command/command.h"
+#include "protocol/resp.h"
 
 namespace chainring::protocol {
 
 // Limits of one transaction. It is one message, and so is its reply.
-inline constexpr size_t kTransactionCommandsMax = 65'536;
+inline constexpr size_t kTransactionCommandsMax = kParsedBytesMax / kParsedCommandBytes;
 inline constexpr size_t kTransactionBytesMax = size_t{64} << 20;
-inline constexpr size_t kWatchedKeysMax = kTransactionCommandsMax;  // of one client
+inline constexpr size_t kWatchedKeysMax = 65'536;  // of one client
 // Routers recognize this error of a node, so its text must not change.
 inline constexpr std::string_view kNeedsTooMuchMemory =
     "OOM the command needs more than maxmemory-transactions; rolled back";

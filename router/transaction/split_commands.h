@@ -11,6 +11,8 @@
 
 namespace chainring::router {
 
+inline constexpr size_t kAtomicKeysMax = 65'536;
+
 [[nodiscard]] inline bool can_be_split(const protocol::CommandSpec& command) {
   using enum protocol::Routing;
   return command.routing == split_sum || command.routing == split_values || command.routing == split_ok;
@@ -21,12 +23,12 @@ namespace chainring::router {
   return can_be_split(command) && reply.starts_with('-') && reply.substr(1).starts_with(protocol::kNeedsTooMuchMemory);
 }
 
-// `listed` is the setting split-commands, in which no name is part of another. A command beyond the limits of a MULTI
+// `listed` is the setting split-commands, in which no name is part of another. A command with too many keys or bytes
 // is split, whatever the setting says.
 [[nodiscard]] inline bool must_be_atomic(const protocol::CommandSpec& command, std::string_view listed, size_t keys,
                                          size_t bytes) {
-  return can_be_split(command) && listed.find(command.name) == std::string_view::npos &&
-         keys <= protocol::kTransactionCommandsMax && bytes <= protocol::kTransactionBytesMax;
+  return can_be_split(command) && listed.find(command.name) == std::string_view::npos && keys <= kAtomicKeysMax &&
+         bytes <= protocol::kTransactionBytesMax;
 }
 
 }  // namespace chainring::router

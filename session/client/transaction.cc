@@ -15,6 +15,10 @@ using protocol::CommandId;
 
 constexpr size_t kReservedFromBytes = size_t{4} << 20;
 
+size_t queued_parsed_bytes(const protocol::CommandSpec& command, size_t args) {
+  return protocol::kParsedCommandBytes + protocol::parsed_bytes(command, args);
+}
+
 // The database after this SELECT has run.
 uint8_t selected(std::string_view select, uint8_t db, int64_t databases) {
   protocol::RequestParser parser;
@@ -44,6 +48,15 @@ void Transaction::add_place(Place place, bool spans) {
   if (!place_ || (*place_ >= kSlotCount && place < kSlotCount)) place_ = place;
 }
 
+protocol::RequestSize Transaction::size_with(const protocol::CommandSpec& command,
+                                             std::span<const std::string_view> args) const {
+  size_t bytes = bytes_.size() - head_bytes_;
+  for (const std::string_view arg : args) bytes += arg.size();
+  return {.bytes = bytes,
+          .parsed_bytes = parsed_bytes_ + queued_parsed_bytes(command, args.size()),
+          .commands = count() + 1};
+}
+
 void Transaction::queue(const protocol::CommandSpec& command, std::span<const std::string_view> args, bool own,
                         std::optional<Place> place, bool spans) {
   ASSERT(open_, "commands are queued behind MULTI");
@@ -52,6 +65,8 @@ void Transaction::queue(const protocol::CommandSpec& command, std::span<const st
   const size_t before = bytes_.size();
   protocol::append_request(bytes_, args);
   commands_.push_back({&command, bytes_.size() - before, own});
+  memory_bytes_ += sizeof(Command) + commands_.back().size;
+  parsed_bytes_ += queued_parsed_bytes(command, args.size());
   if (own) ++own_;
   if (place) add_place(*place, spans);
   writes_ = writes_ || protocol::may_write(command);
@@ -120,21 +135,22 @@ std::string Transaction::take_payload(uint8_t db, int64_t databases) {
   return std::exchange(bytes_, {});
 }
 
-std::string Transaction::merge(std::string_view reply, const Run& run) const {
+std::string Transaction::merge(std::string_view reply, const Run& run, const std::function<bool()>& is_muted) const {
   std::optional<std::string_view> theirs = elements_of(reply, commands_.size() - own_);
-  if (!theirs || own_ == 0) return std::string(reply);
-  std::string merged = concat('*', commands_.size(), "\r\n");
+  const auto unless_muted = [&](std::string_view part) { return is_muted() ? std::string_view() : part; };
+  if (!theirs || own_ == 0) return std::string(unless_muted(reply));
+  std::string merged(unless_muted(concat('*', commands_.size(), "\r\n")));
   std::string_view rest = std::string_view(bytes_).substr(head_bytes_);
   protocol::RequestParser parser;
   for (const Command& command : commands_) {
     if (command.own) {
       ASSERT(parser.parse(rest) == protocol::RequestParser::State::ready, "only whole requests are queued");
-      merged += run(*command.spec, parser.args());
+      merged += unless_muted(run(*command.spec, parser.args()));
       parser.next();
     } else {
       const std::optional<std::string_view> one = protocol::take_reply(*theirs);
-      if (!one) return "-ERR incomplete reply to a transaction\r\n";
-      merged += *one;
+      if (!one) return std::string(unless_muted("-ERR incomplete reply to a transaction\r\n"));
+      merged += unless_muted(*one);
     }
     rest.remove_prefix(command.size);
   }

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "protocol/command/command.h"
+#include "protocol/wire/request_size.h"
 #include "protocol/wire/transaction.h"
 #include "session/client/place.h"
 #include "session/client/watch_counts.h"
@@ -38,17 +39,15 @@ class Transaction {
   [[nodiscard]] bool spans() const { return spans_; }
   // The placement rules have changed, so the keys that it has so far may be in any slots.
   void distrust_place() { spans_ = spans_ || (place_ && *place_ < kSlotCount); }
-  // Whether there is room for one more command of so many bytes.
-  [[nodiscard]] bool has_room(size_t bytes) const {
-    return commands_.size() < protocol::kTransactionCommandsMax &&
-           this->bytes() + bytes <= protocol::kTransactionBytesMax;
-  }
+  // The size that it would have with one more command.
+  [[nodiscard]] protocol::RequestSize size_with(const protocol::CommandSpec& command,
+                                                std::span<const std::string_view> args) const;
   // Queues a command. `own`: the session answers it. `spans`: its keys are at several places. REQUIRES: open(),
-  // has_room().
+  // and size_with() is within the limits.
   void queue(const protocol::CommandSpec& command, std::span<const std::string_view> args, bool own,
              std::optional<Place> place, bool spans = false);
 
-  // Queues a SCRIPT or FUNCTION command. REQUIRES: open(), has_room(), refuse_wide() is empty.
+  // Queues a SCRIPT or FUNCTION command. REQUIRES: the same, and refuse_wide() is empty.
   void queue_wide(const protocol::CommandSpec& command, std::span<const std::string_view> args);
   // The error for a wide command whose effect would be seen by what stands before it, or would stay although a watched
   // key has changed; else empty.
@@ -60,7 +59,8 @@ class Transaction {
 
   [[nodiscard]] size_t count() const { return commands_.size(); }
   [[nodiscard]] std::vector<protocol::CommandId> command_ids() const;
-  [[nodiscard]] size_t bytes() const { return bytes_.size() - head_bytes_; }
+  [[nodiscard]] size_t bytes() const { return memory_bytes_; }         // the memory of the queue
+  [[nodiscard]] size_t parsed_bytes() const { return parsed_bytes_; }  // [parsed-size-counts]
   [[nodiscard]] bool writes() const { return writes_; }
   [[nodiscard]] bool publishes() const { return publishes_; }
   // Whether `fits` is true for a queued command. It parses the queue again. REQUIRES: take_payload() was not called.
@@ -83,8 +83,9 @@ class Transaction {
 
   // Combines the reply. The place's reply is an array of the replies to the commands that are not own. For each own
   // command `run` returns its reply. When `reply` is no such array, it is the answer to the whole transaction.
+  // As in Redis, each part is left out if `is_muted` is true after its command, and the length of the array stays.
   using Run = std::function<std::string(const protocol::CommandSpec& command, std::span<const std::string_view> args)>;
-  [[nodiscard]] std::string merge(std::string_view reply, const Run& run) const;
+  [[nodiscard]] std::string merge(std::string_view reply, const Run& run, const std::function<bool()>& is_muted) const;
 
   // ---- WATCH
   [[nodiscard]] size_t watched() const { return watched_; }                   // a key counts as often as it was named
@@ -116,6 +117,8 @@ class Transaction {
   std::vector<Command> commands_;
   std::string bytes_;  // room for the payload's head, then the commands' bytes
   size_t head_bytes_ = 0;
+  size_t memory_bytes_ = 0;
+  size_t parsed_bytes_ = 0;
   size_t own_ = 0;  // wide ones included
   struct Extent {
     size_t begin, size;

@@ -111,12 +111,9 @@ void Transactions::queue(Client& client, const CommandSpec& command, std::span<c
   const bool grows = command.has(protocol::kDenyOom);
   if (grows && where.place && env_.backend.is_out_of_memory(*where.place))
     return refuse(protocol::errors::kOutOfMemory);
-  size_t bytes = 0;
-  for (const std::string_view arg : args) bytes += arg.size();
-  if (!transaction.has_room(bytes)) {
-    return refuse(concat("ERR a transaction may have at most ", protocol::kTransactionCommandsMax, " commands and ",
-                         protocol::kTransactionBytesMax, " bytes"));
-  }
+  const std::string too_large = protocol::size_refusal(
+      transaction.size_with(command, args), env_.settings.memory_budget().clients, env_.transport.version().current());
+  if (!too_large.empty()) return refuse(too_large);
   // A failed transaction will not run, so its commands need not be kept.
   if (!transaction.failed() && wide) transaction.queue_wide(command, args);
   if (!transaction.failed() && !wide) transaction.queue(command, args, own, where.place, where.spans);
@@ -199,15 +196,20 @@ void Transactions::run_queued(Client& client, uint64_t position) {
 
 void Transactions::finish_exec(Client& client, uint64_t position, std::string_view reply) {
   size_t wide = 0;
-  const std::string merged = client.transaction.merge(reply, [&](const CommandSpec& command, auto args) {
+  const auto run = [&](const CommandSpec& command, auto args) {
     const bool own = !asks_cluster(env_.role, command) && find_handler(command.id) != nullptr;
     if (!own) return client.transaction.wide_replies()[wide++];
     std::string error = revoked_reply(client, command, args);
     return error.empty() ? run_own_(client, args) : error;
-  });
+  };
+  const auto is_muted = [&client] { return client.options.replies_off || client.options.skip_this; };
+  const bool was_muted = is_muted();
+  const std::string merged = client.transaction.merge(reply, run, is_muted);
   client.transaction = {};
   if (client.awaited) connections_.take_awaited(client);
-  tracking_.complete(client, position, merged);
+  tracking_.complete(client, position, was_muted ? reply : merged);
+  // The position of EXEC stays muted, but the client gets what follows a queued CLIENT REPLY ON.
+  if (was_muted && !merged.empty()) connections_.push(client.id, merged);
 }
 
 void Transactions::watch(Client& client, const CommandSpec& command, std::span<const std::string_view> args,

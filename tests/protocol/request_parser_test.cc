@@ -135,7 +135,7 @@ TEST_CASE("RequestParser.parse: Redis' errors, word for word") {
       {"*+1\r\n", "Protocol error: invalid multibulk length"},
       {"*01\r\n", "Protocol error: invalid multibulk length"},
       {"*1\rx", "Protocol error: invalid multibulk length"},
-      {"*1048577\r\n", "Protocol error: invalid multibulk length"},
+      {"*3145729\r\n", "Protocol error: invalid multibulk length"},
       {"*99999999999999999999\r\n", "Protocol error: invalid multibulk length"},
       {"*1\r\n:1\r\n", "Protocol error: expected '$', got ':'"},
       {"*1\r\nPING\r\n", "Protocol error: expected '$', got 'P'"},
@@ -180,6 +180,22 @@ TEST_CASE("RequestParser.parse: a request is refused as soon as its size is know
   CHECK(error_of("*2\r\n$60\r\n" + std::string(60, 'x') + "\r\n$60\r\n", limits) ==
         "Protocol error: request exceeds client-query-buffer-limit");
   CHECK(feed_whole(request({std::string(80, 'x')}), limits).requests.size() == 1);
+}
+
+TEST_CASE("RequestParser.parse: finds each of many arguments, wherever the input is split") {
+  const size_t count = GENERATE(1024U, 1025U, 3000U);
+  std::vector<std::string> words(count);
+  for (size_t i = 0; i < count; ++i) words[i].assign(i % 128, "\r$7"[i % 3]);
+  const std::vector<std::string_view> args(words.begin(), words.end());
+  std::string input;
+  append_request(input, args);
+  RequestParser parser;
+  for (const size_t end : {input.size() / 2, input.size() - 1}) {
+    REQUIRE(parser.parse(input.substr(0, end)) == ParserState::need_more);
+    REQUIRE(parser.parse(input) == ParserState::ready);
+    CHECK(parser.take_args() == args);
+    parser.next();
+  }
 }
 
 TEST_CASE("RequestParser.wanted: is the end of the bulk string that is being read") {

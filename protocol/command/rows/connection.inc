@@ -41,7 +41,7 @@ COMMAND(client_no_touch, "client|no-touch", "<ON | OFF>", 3, kNoScript | kLoadin
 COMMAND(client_pause, "client|pause", "timeout [WRITE | ALL]", -3, kAdmin | kNoScript | kLoading | kStale | kSetsForAll,
   Routing::session, .group = Group::connection, .since = "2.9.50", .complexity = "O(1)",
   .summary = "Suspends the commands of all clients for a time in milliseconds.", .categories = "connection")
-COMMAND(client_reply, "client|reply", "<ON | OFF | SKIP>", 3, kNoScript | kLoading | kStale | kNotQueued,
+COMMAND(client_reply, "client|reply", "<ON | OFF | SKIP>", 3, kNoScript | kLoading | kStale,
   Routing::session, .group = Group::connection, .since = "3.2.0", .complexity = "O(1)",
   .summary = "Sets whether the connection gets replies.", .categories = "connection")
 COMMAND(client_setinfo, "client|setinfo", "<LIB-NAME libname | LIB-VER libver>", 4, kNoScript | kLoading | kStale,

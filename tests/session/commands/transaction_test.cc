@@ -103,7 +103,7 @@ TEST_CASE("Transaction: keys of two places are refused when they are queued") {
 
 TEST_CASE("Transaction: what asks the whole cluster, or would disturb the array, is refused") {
   TransactionRig rig;
-  const std::string_view refused = GENERATE("DBSIZE", "FLUSHALL", "SCAN 0", "KEYS *", "HELLO 3", "CLIENT REPLY OFF");
+  const std::string_view refused = GENERATE("DBSIZE", "FLUSHALL", "SCAN 0", "KEYS *", "HELLO 3");
   INFO(refused);
   rig.ask(rig.conn, "MULTI");
   CHECK(rig.ask(rig.conn, refused).starts_with("-ERR "));
@@ -233,15 +233,49 @@ TEST_CASE("Transaction: RESET and QUIT act at once") {
   CHECK(rig.backend.transactions.empty());
 }
 
-TEST_CASE("Transaction: it is bounded in commands and in what is watched") {
+TEST_CASE("Transaction: CLIENT REPLY is queued, and mutes the rest of the array as in Redis") {
   TransactionRig rig;
-  std::string bytes = request("MULTI");
-  for (size_t i = 0; i <= protocol::kTransactionCommandsMax; ++i) bytes += request("GET k");
-  const std::string replies = rig.send(rig.conn, bytes);
-  CHECK(std::string_view(replies).substr(replies.size() - 80).find("-ERR a transaction may have at most") !=
-        std::string_view::npos);
-  CHECK(rig.ask(rig.conn, "EXEC") == kAborted);
+  // Redisson sends this for an atomic batch with skipResult. The last OK completes the array.
+  CHECK(rig.pipeline({"MULTI", "GET k", "CLIENT REPLY OFF", "EXEC", "CLIENT REPLY ON"}) ==
+        concat(kAccepted, kQueued, kQueued, "*2\r\n$1\r\nk\r\n", kAccepted));
+  CHECK(rig.pipeline({"MULTI", "CLIENT REPLY OFF", "GET k", "CLIENT REPLY ON", "EXEC"}) ==
+        concat(kAccepted, kQueued, kQueued, kQueued, "*3\r\n", kAccepted));
+  CHECK(rig.pipeline({"MULTI", "CLIENT REPLY SKIP", "GET k", "EXEC", "ECHO a", "PING"}) ==
+        concat(kAccepted, kQueued, kQueued, "*2\r\n$1\r\nk\r\n+PONG\r\n"));
+  CHECK(rig.pipeline({"CLIENT REPLY OFF", "MULTI", "GET k", "PING", "EXEC", "CLIENT REPLY ON"}) == kAccepted);
+  CHECK(rig.pipeline({"CLIENT REPLY OFF", "MULTI", "PING", "CLIENT REPLY ON", "GET k", "EXEC"}) ==
+        concat(kAccepted, "$1\r\nk\r\n"));
+}
 
+TEST_CASE("Transaction: more than 65,536 commands run once the upgrade is finished") {
+  TransactionRig rig;
+  const WireVersion version = GENERATE(kGroupsVersion, kDeliveryVersion);
+  rig.transport.version() = ClusterVersion({}, version);
+  std::string bytes = request("MULTI");
+  for (size_t i = 0; i < 65'536; ++i) bytes += request("GET k");
+  CHECK(rig.send(rig.conn, bytes).find('-') == std::string::npos);
+  const bool is_finished = version == kDeliveryVersion;
+  CHECK(rig.ask(rig.conn, "GET k").starts_with(is_finished ? "+QUEUED" : "-ERR more than 65536 commands"));
+  CHECK(rig.ask(rig.conn, "EXEC").starts_with(is_finished ? "*65537\r\n" : "-EXECABORT"));
+}
+
+TEST_CASE("Transaction: the memory of its arguments counts [parsed-size-counts]") {
+  TransactionRig rig;
+  std::vector<std::string_view> args(protocol::kRequestArgsMax / 2, "k");
+  args[0] = "RPUSH";
+  std::string half;
+  protocol::append_request(half, args);
+  rig.transport.version() = ClusterVersion({}, kGroupsVersion);
+  CHECK(rig.send(rig.conn, half).starts_with("-ERR more than 1048576 arguments"));
+
+  rig.transport.version() = ClusterVersion({}, kDeliveryVersion);
+  CHECK(rig.send(rig.conn, request("MULTI") + half) == concat(kAccepted, kQueued));
+  CHECK(rig.send(rig.conn, half).starts_with("-ERR a request or transaction may take at most"));
+  CHECK(rig.ask(rig.conn, "EXEC") == kAborted);
+}
+
+TEST_CASE("Transaction: it is bounded in what is watched") {
+  TransactionRig rig;
   std::string keys = "WATCH";
   for (size_t i = 0; i <= protocol::kWatchedKeysMax; ++i) keys += " k";
   CHECK(rig.ask(rig.conn, keys).starts_with("-ERR a client may watch at most"));

@@ -1,0 +1,55 @@
+#include "protocol/wire/request_size.h"
+
+#include <algorithm>
+
+#include "base/bytes.h"
+#include "base/text.h"
+#include "protocol/resp.h"
+#include "protocol/wire/transaction.h"
+
+namespace chainring::protocol {
+namespace {
+
+// A process rejects more than this if it does not speak kDeliveryVersion [new-behaviour-waits].
+constexpr size_t kEarlierArgsMax = size_t{1} << 20;
+constexpr size_t kEarlierCommandsMax = 65'536;
+
+std::string too_many_before_upgrade(size_t most, std::string_view what) {
+  return concat("ERR more than ", most, ' ', what, " are refused until `chainring upgrade finish` has run");
+}
+
+}  // namespace
+
+size_t parsed_bytes(const CommandSpec& command, size_t args) {
+  return args * (takes_keys(command) && !command.has(kOneKey) ? kParsedKeyBytes : kParsedArgumentBytes);
+}
+
+size_t declared_parsed_bytes(std::string_view payload, bool is_transaction) {
+  if (!is_transaction) {
+    const int64_t args = std::clamp<int64_t>(take_number('*', payload).value_or(0), 0, kRequestArgsMax);
+    return static_cast<size_t>(args) * kParsedArgumentBytes;
+  }
+  TransactionHead head;
+  ByteReader reader(payload);
+  reader(head);
+  return head.commands * kParsedCommandBytes;
+}
+
+std::string size_refusal(const RequestSize& size, int64_t budget, WireVersion version) {
+  if (size.commands > 0 && size.bytes > kTransactionBytesMax)
+    return concat("ERR a transaction may have at most ", kTransactionBytesMax, " bytes");
+  if (size.parsed_bytes > kParsedBytesMax) {
+    return concat("ERR a request or transaction may take at most ", kParsedBytesMax,
+                  " bytes to parse; send fewer arguments or commands at once");
+  }
+  if (version < kDeliveryVersion) {
+    if (size.args > kEarlierArgsMax) return too_many_before_upgrade(kEarlierArgsMax, "arguments in a request");
+    if (size.commands > kEarlierCommandsMax)
+      return too_many_before_upgrade(kEarlierCommandsMax, "commands in a transaction");
+  }
+  if ((size.bytes + size.parsed_bytes) / 2 > static_cast<uint64_t>(budget))
+    return "OOM there is too little memory for so many arguments or commands; the request was not executed";
+  return {};
+}
+
+}  // namespace chainring::protocol
