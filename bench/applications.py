@@ -26,7 +26,7 @@ from failover_sick import Replicas
 from harness import BINARY, wait_for
 from journal import Failure
 from network import Network
-from processes import Cluster, Server
+from processes import Server, ShippedHostCluster
 from slices import Figures, Rounds, alternate
 from tables import OURS, markdown, number, with_legend, write_part
 from zones import connect, enter_namespaces
@@ -67,27 +67,26 @@ class Bench(contextlib.ExitStack):
     def directory(self) -> str:
         return self.enter_context(tempfile.TemporaryDirectory(prefix="chainring-bench-"))
 
-    def start(self, maxmemory: str | None = None) -> None:
+    def start(self, memory_scale: int = 1) -> None:
         for name, program in self.programs.items():
-            self.start_chainring(name, program, maxmemory)
+            self.start_chainring(name, program, memory_scale)
         for peer in self.peers:
             replicas = Replicas(list(itertools.islice(self.unused_hosts, 3)), self.directory(), peer)
             self.callback(replicas.end)
             replicas.start()
             self.sides.append(Side(peer.name, [replicas.entrance()], replicas.servers))
 
-    def start_chainring(self, name: str, program: str, maxmemory: str | None) -> None:
+    def start_chainring(self, name: str, program: str, memory_scale: int) -> None:
         options = self.options
         hosts = list(itertools.islice(self.unused_hosts, options.nodes))
         # The long lease keeps a busy machine from causing a failover.
-        cluster = Cluster(hosts, self.directory(), [self.workers_host] if options.local_router else hosts[:3],
-                          group=("--placement-rules", "") if options.no_rules else (), initial_nodes=options.nodes,
-                          settings=("--lease-ms", "2000"))
+        cluster = ShippedHostCluster(hosts, self.directory(),
+                                     [self.workers_host] if options.local_router else hosts[:3],
+                                     group=("--placement-rules", "") if options.no_rules else (),
+                                     initial_nodes=options.nodes, settings=("--lease-ms", "2000"), scale=memory_scale)
         for member in cluster.members.values():
             member.command[member.command.index(BINARY)] = program
             member.set_option("--local-sockets", "yes")
-            if maxmemory and member.role == "node":
-                member.set_option("--maxmemory", maxmemory)
         for router in cluster.role("router"):
             router.port += len(self.sides)  # With --local-router, the routers of two sides share a host.
             router.set_option("--port", router.port)

@@ -31,7 +31,7 @@ from zones import connect, enter_namespaces
 MOVED, RULED = "the cluster that moves the keys", "the cluster that had the rule"
 BEFORE_SECONDS = 3
 PROBE_PAUSE_SECONDS = 0.01
-MAXMEMORY = "2gb"  # No rule is suggested for a queue that takes a large part of it.
+MEMORY_SCALE = 4  # No rule is suggested for a queue that takes a large part of a node's memory.
 HEADER = ["application", "suggested rule", "keys moved", "the command took, s", "slowest request before, ms",
           "slowest request meanwhile, ms", "jobs a second before", "meanwhile", "afterwards",
           "ratio to a queue that had the rule"]
@@ -152,7 +152,7 @@ def main() -> None:
     print(markdown(HEADER, []), end="", flush=True)
     try:
         with Bench(options, {MOVED: BINARY, RULED: BINARY}, []) as bench:
-            bench.start(MAXMEMORY)
+            bench.start(MEMORY_SCALE)
             for name in options.queues or QUEUES:
                 print(f"| {' | '.join(measure(bench, QUEUES[name]))} |", flush=True)
     except Failure as failure:

@@ -25,6 +25,7 @@ import real_values  # noqa: E402
 import replay  # noqa: E402
 import servers  # noqa: E402
 from harness import Client, RedisError  # noqa: E402
+from shipped import enter_private_network  # noqa: E402
 from servers import Chainring, Peer, Server, Side, positive  # noqa: E402
 from tables import markdown, number, with_legend, write_part  # noqa: E402
 
@@ -237,6 +238,7 @@ def main() -> None:
     if not set(options.tables) <= TABLES.keys():
         parser.error(f"the tables are {', '.join(TABLES)}")
     peers = servers.chosen_peers(parser, options)
+    enter_private_network()
     if "summary" in options.tables and not peers:
         parser.error("the summary needs a peer")
     if options.write and "summary" not in options.tables:

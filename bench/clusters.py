@@ -11,7 +11,7 @@ import os
 import subprocess
 
 from harness import RedisError, wait_for
-from processes import PASSWORD, Cluster, Server
+from processes import PASSWORD, Server, ShippedHostCluster
 
 SLOTS = 16384
 WHOLE_SECONDS = 120
@@ -60,7 +60,7 @@ class Chainring:
 
     def __init__(self, network, directory):
         self.network, self.hosts = network, network.hosts
-        self.cluster = Cluster(self.hosts, directory, routers=(self.hosts[4],))
+        self.cluster = ShippedHostCluster(self.hosts, directory, routers=(self.hosts[4],))
 
     def start(self):
         self.cluster.start(name for name in self.cluster.members if name != self.spare)

@@ -27,6 +27,7 @@ from servers import Peer, Server
 from tables import markdown, number
 
 from harness import BINARY, Client, RedisError, free_base_port, wait_for  # servers.py has put it on the path
+from shipped import PacketDrops, budget_options, chart_megabytes, enter_private_network
 
 PLAIN = {f"{name}-{shape}": Load(percent, batch, connections=1, in_order=True)
          for shape, batch in (("alone", 1), ("batch-50", 50), ("batch-200", 200))
@@ -138,11 +139,13 @@ class Processes(contextlib.ExitStack):
             return [pathlib.Path(BINARY).resolve(), kind, "--name", name, "--port", self.port + offset, "--dir", name,
                     "--http-port", "none", "--coordinators", f"c1=127.0.0.1:{self.port - 1}", *settings,
                     *RARE_HEARTBEATS]
+        budgets = {role: budget_options(self.folder / role, chart_megabytes(role)) for role in ("node", "router")}
+        self.callback(PacketDrops().check)
         self.start(None, *command("coordinator", "c1", -1), "--initial-nodes", nodes)
-        self.start(f"router of {nodes} nodes", *command("router", "r1", 0), *NO_SLOW_LOG)
+        self.start(f"router of {nodes} nodes", *command("router", "r1", 0), *NO_SLOW_LOG, *budgets["router"])
         for index in range(1, nodes + 1):
             self.start(f"{nodes} nodes", *command("node", f"n{index}", 21 + index), *NO_SLOW_LOG,
-                       "--activedefrag", "no")
+                       "--activedefrag", "no", *budgets["node"])
 
     def start_peer(self, peer: Peer) -> None:
         program = self.folder / "redis-server"  # Debian's program acts as a server only under this name.
@@ -207,6 +210,7 @@ def main() -> None:
     servers.add_peer_option(parser, "redis")
     options = parser.parse_args()
     loads, peers = chosen_loads(parser, options), servers.chosen_peers(parser, options)
+    enter_private_network()
     print(f"Counted on {servers.describe(peers)}.\nThe figures are for one request. Instructions are counted with "
           f"`io-uring no`, and the rest with `io-uring {options.io_uring}`.\n", flush=True)
     header, rows = ["load", "role"], dict[tuple[str, str], list[str]]()

@@ -20,7 +20,8 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "cluster"))
 import machine  # noqa: E402
 from generator import CONSTANT_SET, Load, send  # noqa: E402
-from harness import BINARY, Client, Cluster, RedisError, RedisServer, wait_for  # noqa: E402
+from harness import BINARY, Client, RedisError, RedisServer, wait_for  # noqa: E402
+from shipped import ShippedCluster, enter_private_network  # noqa: E402
 from servers import Server  # noqa: E402
 
 LONG_SECONDS = 1800
@@ -95,7 +96,7 @@ def measure_cluster(options, directory, copies):
     def start():
         wait_for_keys(cluster.start(LONG_SECONDS).port, options.keys)
 
-    with Cluster("--copies", copies) as cluster:
+    with ShippedCluster("--copies", copies, scale=4) as cluster:
         seconds = timed(lambda: run(BINARY, "import", os.path.join(directory, "dump.rdb"), "--port", cluster.port))
         wait_for_keys(cluster.port, options.keys)
         figures = (options.keys / seconds, *measure_backup(cluster.port, options, directory), timed(stop), timed(start))
@@ -112,6 +113,7 @@ def main():
     parser.add_argument("--seconds", type=float, default=5, help="of SETs without a backup")
     parser.add_argument("--discard", action="store_true", help="the backup, as if another machine wrote the file")
     options = parser.parse_args()
+    enter_private_network()
     print(f"{machine.describe()}; redis-server {RedisServer.version()}; {options.keys:,} keys of {VALUE_BYTES} bytes; "
           f"{options.rate:,} SETs a second in batches of {BATCH}")
     print(f"{'':<14}" + "".join(f"{name:>{len(name) + 3}}" for name in COLUMNS))

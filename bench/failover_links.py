@@ -23,7 +23,7 @@ from harness import RedisError, wait_for
 from incidents import ALL
 from loader import Loader
 from network import Network, Wire
-from processes import PASSWORD, Cluster
+from processes import PASSWORD, ShippedHostCluster
 from tables import OURS, Samples
 
 ZONES = 3
@@ -39,7 +39,7 @@ class Trial:
 
     def __init__(self, network: Network, directory: str, nodes: int) -> None:
         self.network, self.directory, self.nodes = network, directory, nodes
-        self.cluster = Cluster(network.hosts, directory, routers=network.hosts[:ZONES], initial_nodes=nodes)
+        self.cluster = ShippedHostCluster(network.hosts, directory, routers=network.hosts[:ZONES], initial_nodes=nodes)
         self.healthy, *self.ends = network.hosts[:ZONES]
 
     def start(self, round_number: int) -> None:

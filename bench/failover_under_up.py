@@ -11,7 +11,8 @@ import signal
 import statistics
 import time
 
-from harness import Cluster, wait_for
+from harness import wait_for
+from shipped import ShippedCluster, enter_private_network
 
 BATCH = [("SET", f"key:{number}", "x" * 64) for number in range(32)]
 BATCHES_BEFORE, BATCHES_AFTER = 20, 100
@@ -19,13 +20,13 @@ NODES = 3
 INCIDENTS = {"nothing": None, "killed": signal.SIGKILL, "frozen": signal.SIGSTOP}
 
 
-def is_whole(cluster: Cluster) -> bool:
+def is_whole(cluster: ShippedCluster) -> bool:
     status = cluster.status()
     return bool(status and not status["slots"]["short"] and status["reshard"]["state"] == "idle"
                 and sum(member["state"] == "up" for member in status["members"]) == NODES)
 
 
-def pause_ms(cluster: Cluster, name: str, incident: signal.Signals | None) -> float:
+def pause_ms(cluster: ShippedCluster, name: str, incident: signal.Signals | None) -> float:
     """The signal is sent while a batch is in flight."""
     pid, longest = cluster.pid(name), 0.0
     with cluster.client() as client:
@@ -50,8 +51,9 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=9, help="of each incident (default: 9)")
     parser.add_argument("--port", type=int, help="of the router (default: a free one)")
     options = parser.parse_args()
+    enter_private_network()
     pauses: dict[str, list[float]] = {name: [] for name in INCIDENTS}
-    with Cluster("--nodes", NODES, port=options.port) as cluster:
+    with ShippedCluster("--nodes", NODES, port=options.port) as cluster:
         for number in range(options.rounds):
             for name, incident in INCIDENTS.items():
                 wait_for("all copies", lambda: is_whole(cluster), 120, every=0.2)

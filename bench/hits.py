@@ -29,6 +29,7 @@ import policies  # noqa: E402
 import replay  # noqa: E402
 import servers  # noqa: E402
 from harness import Client  # noqa: E402
+from shipped import enter_private_network  # noqa: E402
 
 KEYS = 500_000
 EXPONENT = 0.99
@@ -222,6 +223,7 @@ def main():
         elif name not in defaults:
             parser.error(f"--{name.replace('_', '-')} applies only {'without' if options.trace else 'with'} --trace")
     peers = servers.chosen_peers(parser, options)
+    enter_private_network()
     if options.trace:
         run_traces(options, peers, [(path, load_trace(parser, path)) for path in options.trace])
     else:

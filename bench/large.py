@@ -19,7 +19,8 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "cluster"))
 import machine  # noqa: E402
-from harness import Client, Cluster, RedisError, wait_for  # noqa: E402
+from harness import Client, RedisError, wait_for  # noqa: E402
+from shipped import ShippedCluster, enter_private_network  # noqa: E402
 
 AT_ONCE = 200  # elements in one request
 REQUESTS_AT_ONCE = 20
@@ -179,15 +180,16 @@ def main():
     parser.add_argument("--element-bytes", type=int, default=100_000_000)
     parser.add_argument("--rounds", type=int, default=2)
     options = parser.parse_args()
+    enter_private_network()
     print(f"{machine.describe()}; {options.elements:,} elements; waits of another client in ms")
     print(f"{'':<46}{'p99.9':>8}{'longest':>9}{'requests':>10}")
     kinds = [kind for kind in options.kinds if kind != "element"] * options.rounds
     if kinds:
-        with Cluster("--nodes", 4, "--copies", 2) as cluster, Client(cluster.port, timeout=120) as client:
+        with ShippedCluster("--nodes", 4, "--copies", 2, scale=8) as cluster, cluster.client(timeout=120) as client:
             measure(cluster.port, itertools.chain(small_steps(client),
                                                   *(steps(kind, options.elements, client) for kind in kinds)))
     if "element" in options.kinds:
-        with Cluster("--nodes", 4, "--copies", 3) as cluster, Client(cluster.port, timeout=120) as client:
+        with ShippedCluster("--nodes", 4, "--copies", 3, scale=8) as cluster, cluster.client(timeout=120) as client:
             measure(cluster.port, element_steps(options.element_bytes, client, cluster))
 
 

@@ -13,7 +13,8 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "cluster"))
 import lock_load  # noqa: E402
 import machine  # noqa: E402
-from harness import Cluster, RedisError, wait_for  # noqa: E402
+from harness import RedisError, wait_for  # noqa: E402
+from shipped import ShippedCluster  # noqa: E402
 from lock_load import Figures  # noqa: E402
 from results import Results, middle, print_table, spread, total  # noqa: E402
 from servers import Process  # noqa: E402
@@ -26,11 +27,11 @@ PING_PAUSE_SECONDS = 0.001
 PATIENCE_SECONDS = 120
 
 
-def coordinators(cluster: Cluster) -> list[str]:
+def coordinators(cluster: ShippedCluster) -> list[str]:
     return [name for name, (role, _) in cluster.endpoints().items() if role == "coordinator"]
 
 
-def settled_leader(cluster: Cluster) -> str:
+def settled_leader(cluster: ShippedCluster) -> str:
     """Waits until all other coordinators follow one leader, and returns its name."""
     def leader() -> str | None:
         status = cluster.status()
@@ -40,7 +41,7 @@ def settled_leader(cluster: Cluster) -> str:
     return wait_for("a leader that all coordinators follow", leader, PATIENCE_SECONDS, every=0.1)
 
 
-def kill_leader(cluster: Cluster) -> Figures:
+def kill_leader(cluster: ShippedCluster) -> Figures:
     """`chainring up` restarts the victim, so the clients also see it rejoin."""
     leader = settled_leader(cluster)
     pid = cluster.pid(leader)
@@ -57,7 +58,7 @@ def kill_leader(cluster: Cluster) -> Figures:
 
 def failover(options: argparse.Namespace) -> None:
     results = Results()
-    with Cluster("--save-on-stop", "no", port=options.port) as cluster:
+    with ShippedCluster("--save-on-stop", "no", port=options.port) as cluster:
         for _ in range(options.rounds):
             results.add((), kill_leader(cluster))
     row = results.rows[()]
@@ -66,7 +67,7 @@ def failover(options: argparse.Namespace) -> None:
                 [[options.rounds, spread(row["pause"]), spread(row["longest"]), total(map(int, row["errors"]))]])
 
 
-def fill(cluster: Cluster, locks: int) -> None:
+def fill(cluster: ShippedCluster, locks: int) -> None:
     """Several connections pipeline their requests, so that many locks share a log entry."""
     template = lock_load.command("SET", "lock:held:" + "#" * 10, lock_load.owner(0), "NX", "PX", lock_load.TTL_MS)
 
@@ -83,7 +84,7 @@ def fill(cluster: Cluster, locks: int) -> None:
         list(pool.map(take, [range(first, locks, FILL_CONNECTIONS) for first in range(FILL_CONNECTIONS)]))
 
 
-def longest_ping(cluster: Cluster, name: str, stop: threading.Event) -> float:
+def longest_ping(cluster: ShippedCluster, name: str, stop: threading.Event) -> float:
     """Returns microseconds. A coordinator answers in its event loop, so a stall of the loop delays the answer."""
     longest = 0.0
     with cluster.client(name, PATIENCE_SECONDS) as client:
@@ -94,11 +95,11 @@ def longest_ping(cluster: Cluster, name: str, stop: threading.Event) -> float:
     return longest * 1e6
 
 
-def applied(cluster: Cluster, name: str) -> int:
+def applied(cluster: ShippedCluster, name: str) -> int:
     return Process(cluster.endpoints()[name][1], cluster.pid(name)).info("chainring_applied")
 
 
-def wait_for_snapshots(cluster: Cluster) -> None:
+def wait_for_snapshots(cluster: ShippedCluster) -> None:
     """Waits until every coordinator has begun and finished a snapshot. A file's name has its last log index."""
     now = max(applied(cluster, name) for name in coordinators(cluster))
 
@@ -111,7 +112,7 @@ def wait_for_snapshots(cluster: Cluster) -> None:
     time.sleep(0.3)  # Shortening the log is part of the work.
 
 
-def stalls(cluster: Cluster, until_snapshots: bool, seconds: float = 0) -> Figures:
+def stalls(cluster: ShippedCluster, until_snapshots: bool, seconds: float = 0) -> Figures:
     """One client takes and releases a lock, while each coordinator is pinged. `stall` is the longest PING."""
     stop = threading.Event()
     with concurrent.futures.ThreadPoolExecutor(len(coordinators(cluster))) as pool:
@@ -124,7 +125,7 @@ def stalls(cluster: Cluster, until_snapshots: bool, seconds: float = 0) -> Figur
         return {**figures, "stall": max(ping.result() for ping in pings)}
 
 
-def restart_follower(cluster: Cluster, locks: int) -> float:
+def restart_follower(cluster: ShippedCluster, locks: int) -> float:
     """Returns the seconds from the start of the new process until it reports all locks."""
     leader = settled_leader(cluster)
     name = next(name for name in coordinators(cluster) if name != leader)
@@ -143,8 +144,8 @@ def restart_follower(cluster: Cluster, locks: int) -> float:
 
 def snapshot(options: argparse.Namespace) -> None:
     results = Results()
-    with Cluster("--save-on-stop", "no", "--lock-count-max", options.locks + 1, "--snapshot-entries",
-                 options.snapshot_entries, port=options.port) as cluster:
+    with ShippedCluster("--save-on-stop", "no", "--lock-count-max", options.locks + 1, "--snapshot-entries",
+                        options.snapshot_entries, port=options.port) as cluster:
         results.add(("0",), stalls(cluster, until_snapshots=False, seconds=options.seconds))
         print(f"taking {options.locks:,} locks", file=sys.stderr)
         began = time.monotonic()

@@ -24,7 +24,8 @@ import lock_faults  # noqa: E402
 import lock_load  # noqa: E402
 import servers  # noqa: E402
 from etcd import Etcd  # noqa: E402
-from harness import Client, Cluster, RedisError, free_base_port  # noqa: E402
+from harness import Client, RedisError, free_base_port  # noqa: E402
+from shipped import ShippedCluster, enter_private_network  # noqa: E402
 from lock_load import Workload  # noqa: E402
 from results import Results, middle, print_table, total  # noqa: E402
 from peers import current  # noqa: E402
@@ -165,7 +166,7 @@ def compare(peer: Peer | None, etcd: Etcd | None, options: argparse.Namespace) -
     if not parts:
         return
     with contextlib.ExitStack() as stack:
-        cluster = stack.enter_context(Cluster("--save-on-stop", "no", port=options.port))
+        cluster = stack.enter_context(ShippedCluster("--save-on-stop", "no", port=options.port))
         ours = Side("Chainring", lock_load.OWN, constant(cluster.port), cluster.pids())
         peers = start_peers(stack, peer, etcd, options.port) if parts != [guarded] else []
         for part in parts:
@@ -222,6 +223,7 @@ def main() -> None:
         etcd = None if options.etcd == "none" else Etcd(options.etcd, options.port + ETCD_PORT_OFFSET)
     except ValueError as error:
         parser.error(str(error))
+    enter_private_network()
     print(servers.describe([peer] if peer else []) + (f", {etcd.name}" if etcd else ""))
     print(f"Rounds: {options.rounds}. A measurement takes {options.seconds} s. Figures are medians of the rounds.")
     for name, found in (("Valkey", peer), ("etcd", etcd)):

@@ -13,7 +13,8 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "cluster"))
 import machine  # noqa: E402
 import peers  # noqa: E402
-from harness import Client, Cluster, RedisError, RedisServer  # noqa: E402
+from harness import Client, RedisError, RedisServer  # noqa: E402
+from shipped import ShippedCluster, enter_private_network  # noqa: E402
 
 WORDS_AT_ONCE = 500  # in one request
 
@@ -76,13 +77,14 @@ def main():
     parser.add_argument("--times", type=int, default=5, help="so many times as many values as a million elements have")
     options = parser.parse_args()
     RedisServer.PROGRAM = peers.current("redis") or RedisServer.PROGRAM
+    enter_private_network()
     print(f"{machine.describe()}; redis-server {RedisServer.version()}; "
           "bytes for each element, in brackets by used_memory")
     print(f"{'values':<26}{'redis-server':>18}{'node':>18}{'ratio':>7}")
     for shape in SHAPES:
         if options.shapes and not any(word in shape for word in options.shapes):
             continue
-        with Cluster("--nodes", 1, "--copies", 1, "--coordinators", 1) as cluster:
+        with ShippedCluster("--nodes", 1, "--copies", 1, "--coordinators", 1, scale=4) as cluster:
             own = measure(cluster.endpoints()["n1"][1], cluster.pid("n1"), shape, options.times)
         if own is None:
             print(f"{shape:<26}{'the node has no such type yet':>36}")

@@ -14,7 +14,8 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "cluster"))
 import machine  # noqa: E402
 import peers  # noqa: E402
-from harness import Cluster, RedisServer  # noqa: E402
+from harness import RedisServer  # noqa: E402
+from shipped import ShippedCluster, enter_private_network  # noqa: E402
 
 PROGRAM = os.environ["MESSAGES_BINARY"]
 COLUMNS = (("messages/s", 0), ("median", 0), ("p99", 0), ("us", 1))
@@ -46,10 +47,11 @@ def main():
     parser.add_argument("--deliveries", type=int, default=200_000, help="of each measurement, about")
     options = parser.parse_args()
     RedisServer.PROGRAM = peers.current("redis") or RedisServer.PROGRAM
+    enter_private_network()
     rows = [("publish", 1, 1), ("publish", 100, 1), ("publish", 1000, 1), ("publish", 1000, 2), ("hand-over", 100, 1),
             ("hand-over", 100, 2)]
     found = {}
-    with RedisServer() as redis, Cluster("--routers", 2) as cluster:
+    with RedisServer() as redis, ShippedCluster("--routers", 2) as cluster:
         routers = [port for role, port in cluster.endpoints().values() if role == "router"]
         sides = {"redis-server": (lambda count: [redis.port], [redis.process.pid]),
                  "chainring": (lambda count: routers[:count], cluster.pids())}

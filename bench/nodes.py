@@ -17,6 +17,7 @@ from slices import alternate
 from tables import markdown, number, with_legend, write_part
 
 from harness import BINARY  # servers.py has put it on the path
+from shipped import enter_private_network
 
 SIZES = (3, 6, 12)
 IDLE_SECONDS = 3
@@ -39,6 +40,7 @@ def main() -> None:
     parser.add_argument("--before", metavar="PROGRAM", help="also compare with this chainring program")
     parser.add_argument("--write", action="store_true", help="also put the table into docs/benchmarks.md")
     options = parser.parse_args()
+    enter_private_network()
     if options.write and options.before:
         parser.error("--write does not take --before")
     if unknown := [name for name in options.loads if name not in EVERYDAY]:

@@ -28,7 +28,8 @@ from servers import Chainring, Peer, PeerServer, Process, Replicated, Server
 from slices import Figures
 from tables import OURS, Comparison
 
-from harness import BINARY, Client, Cluster, RedisError, alive, free_base_port, wait_for  # on the path by servers.py
+from harness import BINARY, Client, RedisError, alive, free_base_port, wait_for  # on the path by servers.py
+from shipped import ShippedCluster, enter_private_network
 
 COPIES = 3
 LOGGING = ("--appendonly", "yes", "--appendfsync", "everysec")
@@ -143,11 +144,12 @@ def wait_for_a_write(port: int, server: "subprocess.Popen[Any]") -> None:
 def our_processes(port: int, directory: pathlib.Path) -> Iterator[int]:
     """Starts the processes, yields the port for clients as soon as a write succeeds, and then kills them."""
     # A start waits for the leases of the dead nodes, so these have their default length here.
-    cluster = Cluster("--coordinators", 1, *LOGGING, port=port, directory=str(directory))
+    cluster = ShippedCluster("--coordinators", 1, *LOGGING, port=port, directory=str(directory), scale=4)
     cluster.launch()
     try:
         wait_for_a_write(cluster.port, cluster.process)
         yield cluster.port
+        cluster.drops.check()
     finally:
         kill_with_children([cluster.process])
 
@@ -228,7 +230,7 @@ def time_restarts(program: str, appendonly: str, keys: int) -> Iterator[tuple[st
         if (found := Server(cluster.port, []).keys()) <= keys:
             sys.exit(f"bench: {program} has {found} of {keys} keys after its start")
         return seconds
-    cluster = Cluster("--coordinators", 1, "--appendonly", appendonly)
+    cluster = ShippedCluster("--coordinators", 1, "--appendonly", appendonly, scale=4)
     cluster.program = program
     with cluster:
         write_distinct_keys(cluster.port, 0, keys)
@@ -275,6 +277,7 @@ def main() -> None:
     if options.before:
         if options.parts != ["start"] or not os.access(options.before, os.X_OK):
             parser.error("--before takes the path of a program, and needs the part start alone")
+        enter_private_network()
         print(f"Measured on {servers.describe([])}. Rounds: {options.rounds}.\n", flush=True)
         for table in restarts(os.path.abspath(options.before), options):
             print(table.table(), flush=True)
@@ -283,6 +286,7 @@ def main() -> None:
         peer = Peer(options.valkey or peers.current("valkey") or parser.error("name the peer with --valkey"))
     except ValueError as error:
         parser.error(str(error))
+    enter_private_network()
     print(f"Measured on {servers.describe([peer])}. Rounds: {options.rounds}.\n", flush=True)
     for part in options.parts or PARTS:
         for table in PARTS[part](peer, options):

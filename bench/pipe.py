@@ -19,7 +19,7 @@ from distance import apart
 from harness import BINARY, Client, wait_for
 from network import Host, Network
 from pipelines import DATA_BYTES, SmallClient, offer, pipeline
-from processes import Cluster, Server
+from processes import Server, ShippedHostCluster
 from results import quantile
 from slices import Figures, Rounds, alternate
 from tables import OURS, markdown, number
@@ -33,7 +33,6 @@ LINK_REQUESTS = 1000
 OVERLOAD_FACTOR, OVERLOAD_CLIENTS, OVERLOAD_SECONDS = 3, 50, 3.5
 USUAL_MS, USUAL_CALLS = 10, 20  # Latency is usual again when so many calls in a row are so quick.
 PATIENCE_SECONDS = 60
-MEMORY_MB = 1024  # of each node and router on the hosts
 
 Connect = Callable[[], Client]
 
@@ -89,12 +88,10 @@ class Bench(contextlib.ExitStack):
 
     def start_chainring(self, name: str) -> Server:
         # The long lease keeps a busy machine from causing a failover.
-        cluster = Cluster(list(itertools.islice(self.unused_hosts, 3)), self.directory(), [self.routers_host],
-                          settings=("--lease-ms", "1900"))
+        cluster = ShippedHostCluster(list(itertools.islice(self.unused_hosts, 3)), self.directory(),
+                                     [self.routers_host], settings=("--lease-ms", "1900"))
         for member in cluster.members.values():
             member.command[member.command.index(BINARY)] = self.programs[name]
-            if member.role != "coordinator":
-                member.limit_memory(MEMORY_MB)
         router = cluster.members["r1"]
         router.port += self.names.index(name)
         router.set_option("--port", router.port)

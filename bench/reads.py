@@ -12,6 +12,8 @@ from generator import KEY, Generator, Load, fill
 from slices import alternate
 from tables import markdown
 
+from shipped import enter_private_network  # servers.py has put it on the path
+
 KEYS = (("all slots", KEY, 20_000), ("one slot", "{hot}" + KEY, 1000))
 FIGURES = {"rate": "requests a second", "cpu": "CPU time of all processes", "busiest node": "of the busiest node"}
 
@@ -20,6 +22,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="./dev bench reads", description=__doc__)
     parser.add_argument("--seconds", type=servers.positive, default=120, help="for all loads (default: %(default)s)")
     options = parser.parse_args()
+    enter_private_network()
     print(f"Measured on {servers.describe([])}. The figures are `any` divided by `head`, with 95 % intervals.\n")
     rows, loads = [], list(itertools.product(KEYS, (0, 5), (1, 16)))
     with servers.running(servers.Chainring(3, "--read-from", name, name=name) for name in ("any", "head")) as started:

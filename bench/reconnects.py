@@ -24,7 +24,8 @@ import servers
 from tables import markdown, number
 
 from certificates import Authority, Certificate  # servers.py has put both on the path
-from harness import Cluster, RedisError, wait_for
+from harness import RedisError, wait_for
+from shipped import ShippedCluster, enter_private_network
 
 PATIENCE_SECONDS = 300
 HTTP_OFFSET = 1000
@@ -93,7 +94,7 @@ def metric(port: int, name: str) -> float:
 class Witness(threading.Thread):
     """Writes through the router, and watches the node's lease and its queue of handshakes."""
 
-    def __init__(self, cluster: Cluster, port: int) -> None:
+    def __init__(self, cluster: ShippedCluster, port: int) -> None:
         super().__init__(daemon=True)
         self.cluster, self.port = cluster, port
         self.stopping = threading.Event()
@@ -120,11 +121,11 @@ def cpu_seconds(pid: int) -> tuple[float, float]:
     return times.pop(pid), sum(times.values())
 
 
-def map_version(cluster: Cluster) -> float:
+def map_version(cluster: ShippedCluster) -> float:
     return metric(cluster.port, "chainring_table_version")
 
 
-def play(cluster: Cluster, clients: int, rounds: int, authority: Authority) -> bool:
+def play(cluster: ShippedCluster, clients: int, rounds: int, authority: Authority) -> bool:
     port = cluster.endpoints()["n1"][1]
     certificate = authority.issue("client")
     rows, is_well = [], True
@@ -152,7 +153,7 @@ def play(cluster: Cluster, clients: int, rounds: int, authority: Authority) -> b
     return is_well
 
 
-def has_logged_outage(cluster: Cluster) -> bool:
+def has_logged_outage(cluster: ShippedCluster) -> bool:
     logs = [pathlib.Path(cluster.directory, name, "log").read_text(encoding="utf-8") for name in cluster.endpoints()]
     return any("lost its lease" in log for log in logs)
 
@@ -164,6 +165,7 @@ def main() -> None:
     parser.add_argument("--rounds", type=servers.positive, default=3, help="3 by default")
     parser.add_argument("--port", type=servers.positive, help="the router's port; by default a free one")
     options = parser.parse_args()
+    enter_private_network()
     most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     if most < options.clients + 200:
         parser.error(f"the system allows only {most} open files; raise the limit, or lower --clients")
@@ -171,8 +173,9 @@ def main() -> None:
     print(f"Measured on {servers.describe([])}.\n", flush=True)
     with tempfile.TemporaryDirectory(prefix="chainring-bench-") as folder:
         authority = Authority(folder)
-        with Cluster(*authority.issue("server", rsa_bits=2048).options(authority), "--tls-cluster", "yes",
-                     "--local-sockets", "no", "--maxclients", options.clients + 100, port=options.port) as cluster:
+        with ShippedCluster(*authority.issue("server", rsa_bits=2048).options(authority),
+                            "--tls-cluster", "yes",
+                            "--local-sockets", "no", "--maxclients", options.clients + 100, port=options.port) as cluster:
             is_well = play(cluster, options.clients, options.rounds, authority)
     sys.exit(0 if is_well else 1)
 

@@ -28,6 +28,7 @@ from tables import markdown, number
 
 from certificates import Authority  # servers.py has put both on the path
 from harness import Client
+from shipped import enter_private_network
 
 NO_USERS, BEFORE, WITH_USERS, LIMITED, BY_TLS = ("default, no users", "default, the program of --before",
                                                  "default, with users", "a user with three patterns", "default, by TLS")
@@ -185,6 +186,7 @@ def main() -> None:
         peer = Peer(options.valkey or peers.current("valkey") or parser.error("name the peer with --valkey"))
     except ValueError as error:
         parser.error(str(error))
+    enter_private_network()
     print(f"Measured on {servers.describe([peer])}. Rounds: {options.rounds}.\n", flush=True)
     with tempfile.TemporaryDirectory(prefix="chainring-bench-") as folder:
         setup = Setup(options, peer, folder)

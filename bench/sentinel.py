@@ -11,7 +11,8 @@ import contextlib
 import io
 import statistics
 
-from harness import Cluster, free_base_port
+from harness import free_base_port
+from shipped import ShippedCluster, enter_private_network
 from sentinel_clients.applications import INCIDENTS, OPTIONS, Routers
 
 
@@ -28,11 +29,12 @@ def main() -> None:
     parser.add_argument("--timeout-ms", type=int, default=500, help="of the clients' sockets (default: 500)")
     parser.add_argument("--port", type=int, help="of the first router (default: a free one)")
     options = parser.parse_args()
+    enter_private_network()
     port = options.port or free_base_port()
     sentinel_port = port + 26  # where further nodes would be
     printed: dict[tuple[str, str], list[list[str]]] = {}
     for number in range(options.rounds):
-        cluster = Cluster("--routers", len(INCIDENTS) + 1, "--sentinel-port", sentinel_port, *OPTIONS, port=port)
+        cluster = ShippedCluster("--routers", len(INCIDENTS) + 1, "--sentinel-port", sentinel_port, *OPTIONS, port=port)
         with cluster, Routers(cluster, sentinel_port) as routers, contextlib.redirect_stdout(io.StringIO()):
             for incident in INCIDENTS:
                 with routers.applications(options.timeout_ms, ask_master_first=number % 2 == 0) as runs:

@@ -18,7 +18,8 @@ from collections.abc import Iterable, Iterator, Sequence
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "cluster"))
 import machine  # noqa: E402
-from harness import BINARY, Client, Cluster, RedisServer, free_base_port, wait_for  # noqa: E402
+from harness import BINARY, Client, RedisServer, free_base_port, wait_for  # noqa: E402
+from shipped import ShippedCluster  # noqa: E402
 from peers import VERSIONS, current  # noqa: E402
 from tables import OURS  # noqa: E402
 
@@ -82,8 +83,8 @@ class Chainring(Side):
     @contextlib.contextmanager
     def start(self, *settings: str) -> Iterator[Server]:
         # The long lease keeps a busy machine from causing a failover.
-        cluster = Cluster("--nodes", self.nodes, "--copies", min(self.nodes, 3), "--coordinators", 1,
-                          "--lease-ms", 2000, "--save-on-stop", "no", *self.settings, *settings, port=self.port)
+        cluster = ShippedCluster("--nodes", self.nodes, "--copies", min(self.nodes, 3), "--coordinators", 1,
+                                 "--lease-ms", 2000, "--save-on-stop", "no", *self.settings, *settings, port=self.port)
         cluster.program = self.program
         with cluster:
             nodes = [Process(port, cluster.pid(name))

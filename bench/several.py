@@ -20,7 +20,8 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "tests", "cluster"))
 import machine  # noqa: E402
 import peers  # noqa: E402
-from harness import Client, Cluster, RedisError, RedisServer, wait_for  # noqa: E402
+from harness import Client, RedisError, RedisServer, wait_for  # noqa: E402
+from shipped import ShippedCluster, enter_private_network  # noqa: E402
 
 ANSWER_SECONDS = 20
 CASE_SECONDS = 1.5  # no further request is begun after these
@@ -213,10 +214,11 @@ def main():
     parser.add_argument("cases", nargs="*", metavar="CASE", help="names or their beginnings: " + ", ".join(CASES))
     wanted = tuple(parser.parse_args().cases) or ("",)
     RedisServer.PROGRAM = peers.current("redis") or RedisServer.PROGRAM
+    enter_private_network()
     for word in wanted:
         if not any(name.startswith(word) for name in CASES):
             parser.error(f"there is no case '{word}'; these are: {', '.join(CASES)}")
-    with RedisServer() as redis, Cluster("--copies", 3) as cluster:
+    with RedisServer() as redis, ShippedCluster("--copies", 3, scale=4) as cluster:
         sides = [Side("redis-server", redis.port, lambda: [redis.process.pid]),
                  Side("Chainring", cluster.port, cluster.pids)]
         print(f"{machine.describe()}; 3 nodes, 3 copies")

@@ -39,6 +39,7 @@ from slices import TOLERANCE, Rounds, alternate
 from tables import OURS, markdown, number, with_legend, write_part
 
 from harness import BINARY, Client  # servers.py has put it on the path
+from shipped import enter_private_network
 
 TWIN, BEFORE, NO_URING = "the same program", "the earlier program", " without io_uring"
 SECONDS_MIN, SECONDS_PER_ROW = 210, 13
@@ -177,6 +178,7 @@ def main() -> None:
         parser.error("--before takes the path of a program")
     options.before = options.before and os.path.abspath(options.before)
     peers = servers.chosen_peers(parser, options)
+    enter_private_network()
     others = [peer.name for peer in peers] + ([BEFORE] if options.before else [])
     if len(set(others)) < len(others):
         parser.error("the peers must differ in their name or version")

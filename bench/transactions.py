@@ -16,7 +16,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "cluster"))
 import machine  # noqa: E402
-from harness import Cluster  # noqa: E402
+from shipped import ShippedCluster, enter_private_network  # noqa: E402
 
 PROGRAM = os.environ["TRANSACTIONS_BINARY"]
 SCRIPT = 0  # in place of a number of SETs
@@ -56,12 +56,13 @@ def main():
     parser.add_argument("--contenders", type=int, nargs="*", default=[10, 1500], help="connections that run scripts")
     parser.add_argument("--transactions", type=int, default=20_000, help="of each measurement with many connections")
     options = parser.parse_args()
+    enter_private_network()
     most_files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
     rows = [(connections, sets) for connections in options.connections for sets in options.sets]
     rows += [(connections, SCRIPT) for connections in options.contenders]
     found = {}
-    with Cluster("--copies", 3) as cluster:
+    with ShippedCluster("--copies", 3) as cluster:
         for number in range(-1, options.rounds):  # the first one makes the keys and does not count
             for connections, sets in rows:
                 for together in (True, False) if number % 2 == 0 else (False, True):

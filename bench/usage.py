@@ -20,6 +20,7 @@ import servers
 from tables import markdown
 
 from harness import BINARY, Client  # servers.py has put it on the path
+from shipped import enter_private_network
 
 REPORTS_ARRIVE_SECONDS = 1.5
 KEYS, ZIPF_EXPONENT = 1_000_000, 0.99
@@ -79,6 +80,7 @@ def main() -> None:
     parser.add_argument("--maxmemory-mb", type=servers.positive, default=8, help="an even number; default: 8")
     parser.add_argument("--value-bytes", type=servers.positive, default=4000, help="default: 4000")
     options = parser.parse_args()
+    enter_private_network()
     if options.maxmemory_mb % 2:
         parser.error("--maxmemory-mb must be even")
     if options.trace:

@@ -20,7 +20,7 @@ from failover import interrupt
 from failover_sick import Replicas
 from harness import Client, wait_for
 from network import Host, Network, Wire, run
-from processes import Cluster, Server
+from processes import Server, ShippedHostCluster
 from results import quantile
 from tables import OURS, markdown, number
 
@@ -107,7 +107,8 @@ class Zones:
 
     def chainring(self) -> Iterator[list[str]]:
         # The long lease keeps a busy machine from causing a failover.
-        cluster = Cluster(self.hosts[:READER], self.directory, self.hosts[READER:], settings=("--lease-ms", "2000"))
+        cluster = ShippedHostCluster(self.hosts[:READER], self.directory, self.hosts[READER:],
+                                     settings=("--lease-ms", "2000"))
         for member in (*cluster.role("node"), *cluster.role("router")):
             member.command[:0] = ["env", f"CHAINRING_FAILURE_ZONE={self.zone[member.host.address]}"]
         try:

@@ -4,7 +4,7 @@ import statistics
 import time
 
 from browser import Browser, fetch, url_of
-from harness import Cluster
+from shipped import ShippedCluster, enter_private_network
 from large_cluster import LargeCluster
 from machine import cpu_nanoseconds, describe
 
@@ -40,8 +40,9 @@ def medians(rounds):
 
 
 def main():
+    enter_private_network()
     print(describe())
-    with Cluster() as cluster:
+    with ShippedCluster() as cluster:
         names = ("r1", cluster.status()["leader"])
         rounds = [percent_of_a_core(cluster, names, 0) + percent_of_a_core(cluster, names, 10) for _ in range(ROUNDS)]
         print("% of a core, router and leader: idle {} and {}, with ten pages {} and {}".format(*medians(rounds)))

@@ -6,3 +6,8 @@ PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/cluster;PYTHONDONTWRITEBYTECODE=1")
 # The Debian release determines the versions of these applications. Those of npm are in tests/clients/package-lock.json.
 chainring_test_needs(applications EXTENDED PACKAGES python3-redis python3-django-redis python3-dogpile.cache
   python3-celery python3-rq php-cli php-redis php-laravel-framework ruby-sidekiq)
+
+add_test(NAME "applications: budgets" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/budgets_test.py)
+set_tests_properties("applications: budgets" PROPERTIES TIMEOUT 600 COST 20
+  ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/cluster")
+chainring_test_needs("applications: budgets" EXTENDED)

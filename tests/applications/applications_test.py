@@ -9,10 +9,13 @@ import subprocess
 import tempfile
 import unittest
 
-from harness import BINARY, Cluster, wait_for
+from harness import BINARY, wait_for
+from shipped import ShippedCluster, enter_private_network
+
+enter_private_network()
 
 FOLDER = os.path.dirname(os.path.abspath(__file__))
-CLUSTER = Cluster("--routers", 2)
+CLUSTER = ShippedCluster("--routers", 2)
 PYTHON = "/usr/bin/python3"  # Debian's, which has Debian's libraries
 PROGRAMS = {
     "caches of node": ("node", "caches.js"),

@@ -6,6 +6,7 @@ import subprocess
 import unittest
 
 from harness import Process, wait_for
+from shipped import PacketDrops, budget_options, chart_megabytes, enter_private_network
 from supervisor import NODES, Supervisor
 
 PROGRAM = "/usr/bin/python3", "-B", pathlib.Path(__file__).resolve().with_name("celery_jobs.py")
@@ -18,6 +19,9 @@ class CeleryUnderFaults(unittest.TestCase):
     def begin(self, request_timeout_ms):
         self.cluster = Supervisor(router_options=("--outage-reply", "loading"), routers=2)
         self.cluster.times = ["--lease-ms", 1500, "--request-timeout-ms", request_timeout_ms]
+        for role in ("node", "router"):
+            self.cluster.options[role[0]] += budget_options(self.cluster.directory / role, chart_megabytes(role))
+        self.addCleanup(PacketDrops().check)
         self.enterContext(self.cluster).settle()
         self.programs = {}
         self.start("worker")
@@ -107,4 +111,5 @@ class CeleryUnderFaults(unittest.TestCase):
 
 
 if __name__ == "__main__":
+    enter_private_network()
     unittest.main()

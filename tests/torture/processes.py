@@ -12,6 +12,7 @@ import time
 
 from harness import BINARY, Client, Process, RedisError, clean_up, wait_for
 from network import run
+from shipped import PacketDrops, budget_options, chart_megabytes
 
 PASSWORD = "torture-password"
 SECRETS = {"CHAINRING_REQUIREPASS": PASSWORD, "CHAINRING_PEER_SECRET": "torture-peers"}
@@ -122,11 +123,9 @@ class Member(Server):
 
     def limit_memory(self, megabytes):
         """Sets `maxmemory auto`, and shows it a cgroup with this limit, which nothing enforces."""
-        cgroup = pathlib.Path(self.directory + ".cgroup")
-        cgroup.mkdir()
-        (cgroup / "memory.max").write_text(f"{megabytes << 20}\n")
-        self.set_option("--cgroup-dir", cgroup)
-        self.set_option("--maxmemory", "auto")
+        options = budget_options(self.directory + ".cgroup", megabytes)
+        for name, value in zip(options[::2], options[1::2]):
+            self.set_option(name, value)
 
     def start(self, **more):
         super().start(env={**os.environ, **SECRETS}, **more)
@@ -304,3 +303,18 @@ class Cluster:
             return False
         self.seen = living
         return True
+
+
+class ShippedHostCluster(Cluster):
+    """Its nodes and routers have `scale` times the chart's limits. end() checks their hosts for dropped packets."""
+
+    def __init__(self, *arguments, scale=1, **more):
+        super().__init__(*arguments, **more)
+        for member in (*self.role("node"), *self.role("router")):
+            member.limit_memory(scale * chart_megabytes(member.role))
+        self.drops = [PacketDrops(host) for host in {member.host for member in self.members.values()}]
+
+    def end(self):
+        super().end()
+        for drops in self.drops:
+            drops.check()
