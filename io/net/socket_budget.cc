@@ -31,14 +31,15 @@ Micros SocketBudget::time_to_fill() const {
   return static_cast<Micros>((total_ / 2 - std::min(queued_, total_ / 2)) / kBytesPerMicroMax);
 }
 
-size_t SocketBudget::share() const { return std::max(total_ / 2 / std::max<size_t>(busy_, 8), kSocketBufferBytesMin); }
+// Earlier clients keep what they have queued, so later ones share only what is left.
+size_t SocketBudget::share() const {
+  const size_t left = total_ - std::clamp(queued_, total_ / 2, total_);
+  return std::max(left / std::max<size_t>(busy_, 8), kSocketBufferBytesMin);
+}
 
 size_t SocketBudget::first_receive_size() const { return is_short_ && share() < kUsualBufferBytes ? share() : 0; }
 
-size_t SocketBudget::send_limit() const {
-  if (!is_short_) return 0;
-  return std::clamp(queued_ < total_ ? share() : share() / 4, kSocketBufferBytesMin, kKernelUnsentBytesMax);
-}
+size_t SocketBudget::send_limit() const { return is_short_ ? std::min(share(), kKernelUnsentBytesMax) : 0; }
 
 size_t SocketBudget::link_receive_size(const SocketUse& use, const ReceiveWindow& window) const {
   return is_short_ ? without_loss(std::max(total_ / 16, kLinkBufferBytesMin), use, window) : 0;
