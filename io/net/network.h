@@ -158,6 +158,7 @@ class Network final : public Transport {
   void take_held_blocks();
   void ask_ring();
   void take_from_ring();
+  void pass_backlog();
   void watch_wake_descriptor();
   void on_ring_received(SocketRing::Received& received);
   void take_block(Connection& connection, Block block, size_t count);
@@ -168,7 +169,7 @@ class Network final : public Transport {
   [[nodiscard]] bool has_much_input() const { return input_capacity_ > budget_.total() / 4 && has_budget(); }
   void note_traffic(Connection& connection, size_t bytes) {
     connection.use.unmeasured += bytes;
-    if (budget_.add_traffic(bytes) && has_budget()) measure_buffers();
+    if (budget_.add_traffic(bytes)) measure_buffers();
   }
   // Call it after a read, and never during a turn.
   void note_input(Connection& connection, size_t size_before) {
@@ -281,6 +282,8 @@ class Network final : public Transport {
   std::vector<Leaving> leaving_;
   std::vector<ConnId> to_receive_;
   std::vector<ConnId> to_cancel_;
+  std::vector<ConnId> links_;   // those of mark_peer_link()
+  Micros pass_backlog_at_ = 0;  // at the earliest
   std::vector<std::string> spare_outputs_;
   size_t input_capacity_ = 0;
 

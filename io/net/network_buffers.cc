@@ -8,7 +8,7 @@ namespace {
 
 constexpr Micros kMeasureIntervalMin = 5 * kMicrosPerMilli;
 constexpr Micros kMeasureIntervalMax = 200 * kMicrosPerMilli;  // a slow reader shows its progress this often
-constexpr Micros kMeasureIntervalPerConnection = 10;
+constexpr Micros kMeasureIntervalPerConnection = 15;
 constexpr Micros kFirstRetransmitWithin = kMicrosPerSecond;
 
 // A small change is not worth a system call.
@@ -79,8 +79,8 @@ UnreadInput Network::unread_input(ConnId conn) const {
     const SocketUse& use = connection->use;
     const bool is_quiet = connection->reading && use.unmeasured < kSocketBufferBytesMin && use.cut_at == kNever &&
                           use.queues.received + use.queues.sent == 0;
-    if (is_quiet && !budget_.is_short()) continue;
-    measure(*connection, now_);
+    if (is_quiet && !budget_.is_short() && !has_much_input()) continue;
+    if (!use.has_ended || use.unmeasured + use.queues.sent != 0 || connection->reading) measure(*connection, now_);
     // The role has made no room for the last read of a client that it holds.
     const size_t read_ahead = connection->reading ? 0 : std::min(connection->input.capacity(), kBlockBytesMax);
     const size_t bytes = use.queues.received + use.queues.sent + read_ahead + connection->held_bytes;
@@ -109,7 +109,8 @@ void Network::limit_buffers(Connection& connection) {
   set_send_limit(connection, connection.is_link() ? 0 : budget_.send_limit());
   if (!connection.is_tcp || !budget_.is_short()) return set_receive_size(connection, 0);
   if (connection.reading && use.tuned_size == 0 && use.queues.received == 0 && !budget_.is_exhausted()) return;
-  use.queues.receive_size = socket_queues(connection.fd.number()).receive_size;
+  if (use.has_ended) return;
+  if (use.queues.receive_size == 0) use.queues = socket_queues(connection.fd.number());
   const ReceiveWindow window = receive_window(connection.fd.number(), use.queues);
   use.has_ended = window.has_ended;
   if (connection.is_link()) return set_receive_size(connection, budget_.link_receive_size(use, window));

@@ -151,6 +151,8 @@ void Network::mark_peer_link(ConnId conn) {
   Connection* const connection = find(conn);
   if (connection == nullptr) return;
   connection->mark_peer_link();
+  std::erase_if(links_, [&](ConnId id) { return id == conn || find(id) == nullptr; });
+  links_.push_back(conn);
   limit_buffers(*connection);
   if (connection->is_tcp) limit_unsent(connection->fd.number(), true, kKernelUnsentBytesMax);  // [short-send-queue]
 }

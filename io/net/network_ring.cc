@@ -48,10 +48,25 @@ void Network::watch_wake_descriptor() {
 void Network::wait(Micros at_most) {
   if (ring_ == nullptr) return poller_.wait(at_most);
   ask_ring();
+  ring_->replace_blocks(!has_much_input());
   ring_->wait(at_most);
   if (ring_->has_lost_any()) return leave_ring();
   take_from_ring();
+  if (ring_->may_have_backlog() && now_ >= pass_backlog_at_) return pass_backlog();
   if (ring_->has_other_events()) poller_.wait(0);
+}
+
+// Links and listeners must not wait in the ring behind thousands of clients [oldest-passes]. The ring receives only
+// during a wait, so the bytes of a link stay in order.
+[[gnu::noinline]] void Network::pass_backlog() {
+  constexpr Micros kPassBacklogEvery = 5 * kMicrosPerMilli;
+  pass_backlog_at_ = now_ + kPassBacklogEvery;
+  for (const ConnId id : std::vector(links_)) {
+    Connection* const link = find(id);
+    if (link == nullptr || link->state != Connection::State::open || link->is_in_handshake()) continue;
+    if (link->reading && !link->peer_ended && link->held_bytes == 0 && link->input_event_turn != turn_) receive(*link);
+  }
+  poller_.wait(0);
 }
 
 // Only now, since views of the input were valid until the end of the turn.
@@ -78,8 +93,7 @@ void Network::ask_ring() {
     if (connection == nullptr) continue;
     if (!connection->wants_input && !connection->is_in_handshake()) {
       connection->receiving = false;  // the process has stopped reading in this turn, so the input stays in the kernel
-    } else if ((connection->expected_bytes() > SocketRing::kReceivedBytesMax || has_much_input()) &&
-               connection->tls == nullptr) {
+    } else if (connection->expected_bytes() > SocketRing::kReceivedBytesMax && connection->tls == nullptr) {
       ring_->await_input(conn, connection->fd.number());  // long input would be copied out of the ring's block
     } else {
       ring_->receive(conn, connection->fd.number());

@@ -72,7 +72,7 @@ void ReadBuffer::release_if_empty(BlockPool& pool) {
 }
 
 void ReadBuffer::shrink_to_fit(BlockPool& pool) {
-  if (size() == 0 || size() > block_.size / 4) return;
+  if (size() == 0 || size() > block_.size / (block_.size > kBlockBytesMin ? 4 : 2)) return;
   if (block_.size > kBlockBytesMax || offer_.use_count() > 1) return move_to(size(), pool);
   offer_.reset();
   block_ = pool.cut(std::move(block_), begin_, size());

@@ -22,6 +22,7 @@ size_t without_loss(size_t wanted, const SocketUse& use, const ReceiveWindow& wi
 
 void SocketBudget::note_measurement(size_t queued, size_t busy) {
   unmeasured_ = 0;
+  unmeasured_max_ = total_ == 0 ? SIZE_MAX : std::max(total_ / 8, busy * kSocketBufferBytesMin);
   queued_ = queued;
   busy_ = std::max<size_t>(busy, 1);
   is_short_ = total_ != 0 && queued > (is_short_ ? total_ / 4 : total_ / 2);

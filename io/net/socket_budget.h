@@ -35,7 +35,7 @@ class SocketBudget {
   [[nodiscard]] size_t total() const { return total_; }
 
   // Counts bytes that may have entered a queue. Returns whether it is time to measure again.
-  [[nodiscard]] bool add_traffic(size_t bytes) { return (unmeasured_ += bytes) > total_ / 8; }
+  [[nodiscard]] bool add_traffic(size_t bytes) { return (unmeasured_ += bytes) > unmeasured_max_; }
   // `busy` is the number of connections that have any of the queued bytes.
   void note_measurement(size_t queued, size_t busy);
   // Fast senders need at least this time to make memory short.
@@ -59,6 +59,7 @@ class SocketBudget {
 
   size_t total_ = 0;
   size_t unmeasured_ = 0;
+  size_t unmeasured_max_ = SIZE_MAX;
   size_t queued_ = 0;
   size_t busy_ = 1;
   bool is_short_ = false;

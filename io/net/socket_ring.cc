@@ -207,7 +207,7 @@ void SocketRing::take_completions() {
         }
         const size_t index = completion->flags >> IORING_CQE_BUFFER_SHIFT;
         received.block = std::move(blocks_[index]);
-        offer(index);
+        replaces_blocks_ ? offer(index) : unreplaced_.push_back(index);
         break;
       }
       case Kind::send:

@@ -54,6 +54,12 @@ class SocketRing {
   // Ends a receive. Without this the socket would stay open after its descriptor is closed.
   void cancel_receive(ConnId conn);
 
+  // With false, the blocks that receives take are not replaced. Further input then stays in its socket.
+  void replace_blocks(bool replaces) {
+    replaces_blocks_ = replaces;
+    for (; !unreplaced_.empty() && replaces; unreplaced_.pop_back()) offer(unreplaced_.back());
+  }
+
   // From now on each write to this eventfd ends a wait().
   void wake_on(int fd) { wake_fd_ = fd; }
 
@@ -65,10 +71,14 @@ class SocketRing {
   [[nodiscard]] std::vector<Received>& received() { return received_; }
   [[nodiscard]] const std::vector<Unsent>& unsent() const { return unsent_; }
   [[nodiscard]] bool has_other_events() const { return has_other_events_; }
+  // Whether further completions probably wait. Since Linux 6.13, one call finishes only the oldest 20.
+  [[nodiscard]] bool may_have_backlog() const { return received_.size() >= kBacklogFrom; }
   // Whether the system could not tell how some receives or sends ended. Then this ring is of no use any more.
   [[nodiscard]] bool has_lost_any() const;
 
  private:
+  static constexpr size_t kBacklogFrom = 10;
+
   struct RingDeleter {
     void operator()(io_uring* ring) const;
   };
@@ -85,6 +95,8 @@ class SocketRing {
   std::unique_ptr<char, FreeDeleter> offered_memory_;
   io_uring_buf_ring* offered_ = nullptr;
   std::unique_ptr<io_uring, RingDeleter> ring_;  // goes first, so that nothing is received any more
+  std::vector<size_t> unreplaced_;               // indices of `blocks_`
+  bool replaces_blocks_ = true;
   int wake_fd_ = -1;
   bool waits_for_wakes_ = false;
   bool waits_for_others_ = false;
