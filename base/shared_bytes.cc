@@ -50,10 +50,25 @@ std::shared_ptr<const std::string> offer(std::string bytes) {
 
 SharedBytes SharedBytes::borrow(std::string_view bytes) {
   if (bytes.size() <= kUnsharedBytesMax) return SharedBytes(bytes);
+  std::shared_ptr<const OfferedMemory> owner = OfferedMemory::owner_of(bytes);
+  const size_t owner_bytes = owner == nullptr ? SIZE_MAX : owner->offered_bytes();
   SharedBytes borrowed;
-  borrowed.share_ = std::make_unique<Share>(Share{OfferedMemory::owner_of(bytes), bytes});
+  borrowed.share_ = std::make_unique<Share>(Share{std::move(owner), bytes, owner_bytes});
   if (borrowed.share_->owner == nullptr) borrowed.shrink_to_fit();
   return borrowed;
+}
+
+SharedBytes SharedBytes::common(std::shared_ptr<const void> owner, std::string_view bytes) {
+  SharedBytes shared;
+  shared.share_ = std::make_unique<Share>(Share{std::move(owner), bytes});
+  return shared;
+}
+
+bool SharedBytes::try_extend(const SharedBytes& next) {
+  if (!is_common() || !next.is_common() || share_->owner != next.share_->owner) return false;
+  if (view().data() + size() != next.view().data()) return false;
+  share_->bytes = {view().data(), size() + next.size()};
+  return true;
 }
 
 void SharedBytes::share(std::string_view bytes) {
@@ -63,9 +78,9 @@ void SharedBytes::share(std::string_view bytes) {
 
 void SharedBytes::shrink_to_fit() {
   if (share_ == nullptr) return;
-  if (share_->owner != nullptr && share_->bytes.size() >= share_->owner->offered_bytes() / 4 * 3) return;
+  if (share_->owner != nullptr && share_->bytes.size() >= share_->owner_bytes / 4 * 3) return;
   const auto copy = std::make_shared<OfferedString>(std::string(share_->bytes));  // offered, so that it is the last one
-  *share_ = {copy, copy->bytes};
+  *share_ = {copy, copy->bytes, copy->bytes.size()};
 }
 
 void SharedBytes::free_storage() {

@@ -18,6 +18,9 @@ inline constexpr size_t kUnsharedBytesMax = size_t{16} << 10;
 // Up to this size, a copy does not hold up the event loop. So it is preferred to a share that would waste memory.
 inline constexpr size_t kCopiedBytesMax = size_t{1} << 20;
 
+// About the memory that SharedBytes take in a queue, beside their bytes.
+inline constexpr size_t kQueuedShareBytes = 128;
+
 // The base of an owner of offered memory. REQUIRES: a shared_ptr owns it, and while there is another one, bytes of
 // which a view was given out neither change nor move.
 class OfferedMemory : public std::enable_shared_from_this<OfferedMemory> {
@@ -49,6 +52,15 @@ class SharedBytes {
   // Shares offered memory however small a part of it the bytes are. Whoever keeps them for long calls shrink_to_fit().
   [[nodiscard]] static SharedBytes borrow(std::string_view bytes);
 
+  // *Common* bytes wait for many readers. Their owner counts its memory once, so they are never replaced by a copy.
+  [[nodiscard]] static SharedBytes common(std::shared_ptr<const void> owner, std::string_view bytes);
+  [[nodiscard]] bool is_common() const { return share_ != nullptr && share_->owner_bytes == 0; }
+  // REQUIRES for both: is_common().
+  [[nodiscard]] SharedBytes another_share() const { return common(share_->owner, share_->bytes); }
+  [[nodiscard]] size_t share_count() const { return static_cast<size_t>(share_->owner.use_count()); }
+  // Appends `next` and returns true, if both are common and `next` follows directly in the memory of the same owner.
+  [[nodiscard]] bool try_extend(const SharedBytes& next);
+
   // REQUIRES: it is empty.
   void assign(std::string_view bytes) {
     if (bytes.size() > kUnsharedBytesMax) return share(bytes);
@@ -70,8 +82,9 @@ class SharedBytes {
  private:
   static constexpr size_t kReusedBytesMax = 4096;
   struct Share {
-    std::shared_ptr<const OfferedMemory> owner;
+    std::shared_ptr<const void> owner;
     std::string_view bytes;
+    size_t owner_bytes = 0;  // 0 for common bytes
   };
   void share(std::string_view bytes);
   void free_storage();

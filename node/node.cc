@@ -325,6 +325,8 @@ void Node::on_coordinator_frame(const protocol::Frame& frame) {
       break;
     case protocol::FrameType::reply:
       return direct_clients_.leader_requests().on_reply(frame.payload);
+    case protocol::FrameType::invalidated:
+      return direct_clients_.leader_requests().on_invalidated(frame);
     case protocol::FrameType::script_ran:
       return direct_clients_.leader_requests().on_script_ran(frame);
     case protocol::FrameType::lock_wait_reply:

@@ -149,7 +149,11 @@ void Requests::start_operations() {
   if (dispatcher_.joint_reads().has_snapshots(request.ticket.client)) return start_spanning(request, deadline);
   if (is_new(request) && protocol::may_write(command)) note_places(plan_, *request.written);
   if (plan_.kind == Plan::Kind::split) make_atomic(request);
-  if (request.tracks && !can_track(plan_)) clients_.tracking().distrust(request.ticket);
+  if (request.tracks && plan_.kind == Plan::Kind::one_place && plan_.place == kLockPlace) {
+    clients_.tracking().track_locks(request.ticket, command, clients_.env().transport.version().current());
+  } else if (request.tracks && !can_track(plan_)) {
+    clients_.tracking().distrust(request.ticket);
+  }
   if (session::LockWaits::takes(request)) return lock_waits_.add(request);
   if (!request.guard.empty() && writes_data(command)) {
     const std::string payload = single_transaction(request.bytes);
@@ -341,7 +345,8 @@ void Requests::transaction(const session::ClientTransaction& transaction) {
   if (transaction.tracks) flags |= protocol::kRequestTracks;
   if (transaction.spans && !transaction.runs_scripts) flags |= protocol::kRequestNoScripts;
   // No head tells of Raft locks, nor of what the transaction itself changes behind a read.
-  if (transaction.tracks && (!is_slot(transaction.place) || transaction.writes))
+  if (transaction.tracks &&
+      (!is_slot(transaction.place) || (transaction.writes && !clients_.tracking().ignores_own_changes(client))))
     clients_.tracking().distrust(transaction.ticket);
   if (transaction.spans) flags = spanning_flags(flags);
   Dispatcher::Submission request{transaction.place,   transaction.db,       flags,

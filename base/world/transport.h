@@ -16,6 +16,7 @@
 #include <string_view>
 
 #include "base/result.h"
+#include "base/shared_bytes.h"
 #include "base/time.h"
 #include "base/world/cluster_version.h"
 #include "base/world/tls_state.h"
@@ -43,7 +44,7 @@ struct NetEvent {
     input,      // input(conn) has grown, or reading was switched on again with bytes waiting
     ended,      // the other end has closed its sending side, see allow_half_close(); input(conn) does not grow any more
     broken,     // nobody receives the output any more, but the input can still be read; see allow_half_close()
-    drained,    // the system has taken all output, after more than kOutputLowWater bytes were waiting
+    drained,    // the system has taken all output, after common bytes or more than kOutputLowWater were waiting
     closed,     // closed by the other end, by an error or by a failed connect(); the id is already dead
   };
   Kind kind;
@@ -89,6 +90,10 @@ class Transport {
   virtual void write(ConnId conn, std::string_view bytes) {
     if (std::string* const out = output(conn)) out->append(bytes);
   }
+  // The same for bytes that many connections send. REQUIRES: bytes.is_common().
+  virtual void write_common(ConnId conn, const SharedBytes& bytes) { write(conn, bytes.view()); }
+  // The memory that the unsent output takes for this connection alone, which leaves out common bytes.
+  [[nodiscard]] virtual size_t output_memory(ConnId conn) const { return unsent(conn); }
   // Says that the output ends with something long. What follows then goes into a new buffer, so that the present one is
   // not copied to grow.
   virtual void seal_output(ConnId /*conn*/) {}

@@ -69,6 +69,8 @@ void LockService::abort_requests() {
   }
   for (const LeaderRequest& waiter : lines_.take_all()) host.answer(waiter.origin, ReplyStatus::not_leader, {});
   while (!queue_.empty()) turn_away(queue_.begin(), ReplyStatus::not_leader);
+  readers_.note_any_change();  // the next leader does not know them
+  readers_.report();
   walks_.abort_requests();
   participant_.abort_requests();
 }
@@ -153,6 +155,7 @@ void LockService::forget_waiters(ConnId link) {
 
 void LockService::link_closed(ConnId link) {
   forget_waiters(link);
+  readers_.forget_link(link);
   participant_.link_closed(link);
 }
 
@@ -211,6 +214,7 @@ void LockService::end_turn() {
   } else if (has_answers) {
     answer_after_round();
   }
+  if (context_.in_flight == 0) readers_.report();
   if (had_wanted) participant_.continue_after_requests();
 }
 
@@ -281,6 +285,7 @@ bool LockService::run(Queue::iterator at, Pass& pass) {
   context_.looks.take(at->key_hashes.size());
   if (!pass.is_early) ahead_.add(request, {});
   if (batcher_.add_if_repeated(request)) {
+    if (request.tracks) readers_.note_repeated(request);
     if (batcher_.last_status() == ReplyStatus::spans) bounce_later_on_link(at);
     return true;
   }
@@ -326,13 +331,20 @@ void LockService::serve_lines(Pass& pass) {
 }
 
 void LockService::add_to_batch(const LeaderRequest& request, LockResult result) {
-  if (lines_.count() > 0) {
-    const auto note_change = [this](uint8_t db, std::string_view name) { lines_.note_change(db, name); };
+  // A script may read a lock before it changes it, and afterwards.
+  if (request.tracks) readers_.note_read(request);
+  if (lines_.count() > 0 || readers_.any()) {
+    const auto note_change = [&](uint8_t db, std::string_view name) {
+      if (lines_.count() > 0) lines_.note_change(db, name);
+      if (readers_.any()) readers_.note_change(LockKey(db, name), request.client_key());
+    };
+    if (result.effect.flushes) readers_.note_any_change();
     for (const LockChanges::OfSlot& of_slot : result.effect.ops) for_each_named_lock(of_slot.ops, note_change);
     if (const std::optional<LockGrant>& grant = result.effect.grant) {
       for (const std::string& name : grant->names) note_change(grant->db, name);
     }
   }
+  if (request.tracks) readers_.note_read(request);
   batcher_.add(request, std::move(result));
 }
 
@@ -382,6 +394,8 @@ void LockService::applied(uint64_t index, const AppliedBatch& applied) {
   context_.in_flight = 0;
   if (!queue_.empty() || !context_.wanted.empty()) context_.has_news = true;
   ahead_.clear();
+  for (const LockKey& lock : unpinned_) readers_.note_change(lock);
+  readers_.report();
   gathering_.committed(context_.now.mono - proposed_at_, context_.now.mono);
   for (PendingAnswer& pending : std::exchange(proposed_, {})) {
     if (pending.has_written && pending.client != 0) gathering_.answered({pending.origin.link, pending.client});

@@ -22,6 +22,7 @@
 #include "coordinator/locks/lock_gathering.h"
 #include "coordinator/locks/lock_participant.h"
 #include "coordinator/locks/lock_pollers.h"
+#include "coordinator/locks/lock_readers.h"
 #include "coordinator/locks/lock_walks.h"
 
 namespace chainring::coordinator {
@@ -148,6 +149,7 @@ class LockService {
   PatternRemoval removal_{context_};
   LockParticipant participant_{context_};
   LockPollers pollers_;
+  LockReaders readers_{context_};
   Queue queue_;
   size_t queue_bytes_ = 0;
   std::map<WaiterId, Queue::iterator> queued_waiters_;

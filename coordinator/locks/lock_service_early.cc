@@ -31,6 +31,7 @@ bool LockService::may_run_early(const Queued& queued) const {
   const LeaderRequest& request = queued.request;
   if (request.client == 0 || request.origin.waits || request.is_transaction() || queued.key_hashes.empty())
     return false;
+  if (request.tracks) return false;  // it would miss the changes of the entry in flight [locks-tracked]
   const LockCommand command = request.command();
   if (ahead_.clients.contains(request.client_key()) || !batcher_.may_pass(request.tag)) return false;
   const auto is_in_use = [this](uint64_t hash) { return ahead_.locks.contains(hash) || context_.is_claimed(hash); };

@@ -90,6 +90,20 @@ void Connection::append_shared(SharedBytes bytes) {
   sealed_.push_back(std::move(bytes));
 }
 
+void Connection::append_common(const SharedBytes& bytes) {
+  awaits_drained = true;  // so it does not go by the ring, which sends only one part
+  common_bytes_ += bytes.size();
+  if (output.empty() && !sealed_.empty() && sealed_.back().try_extend(bytes)) {
+    sealed_bytes_ += bytes.size();
+  } else {
+    append_shared(bytes.another_share());
+  }
+}
+
+[[gnu::noinline]] size_t Connection::memory_beside_common() const {
+  return unsent() + (sealed_[0].is_common() ? sent : 0) - common_bytes_ + sealed_.size() * kQueuedShareBytes;
+}
+
 void Connection::copy_borrowed() {
   for (SharedBytes& part : sealed_) {
     if (part.size() <= kCopiedBytesMax) part.shrink_to_fit();
@@ -119,6 +133,7 @@ void Connection::drop_text(size_t bytes) {
   for (; !sealed_.empty() && sent >= sealed_.front().size(); sealed_.pop_front()) {
     sent -= sealed_.front().size();
     sealed_bytes_ -= sealed_.front().size();
+    if (sealed_.front().is_common()) common_bytes_ -= sealed_.front().size();
   }
 }
 
@@ -173,7 +188,7 @@ Connection::Sent Connection::note_sent(ssize_t result) {
 void Connection::discard_output() {
   while (!sealed_.empty()) sealed_.pop_front();
   output.clear();
-  sealed_bytes_ = encrypted_bytes_ = sent = 0;
+  sealed_bytes_ = common_bytes_ = encrypted_bytes_ = sent = 0;
   if (tls != nullptr) tls->note_sent(tls->unsent_records().size());
 }
 
@@ -191,10 +206,18 @@ bool Connection::has_own_records() const {
   return !tls->leaving.empty() || (state == State::flushing && !tls->is_closed && expects_alert);
 }
 
+// Each reader of common bytes needs records of its own, so the readers divide a fixed amount of memory.
+size_t Connection::encrypted_ahead_max() const {
+  constexpr size_t kAllReadersBytes = size_t{8} << 20;
+  constexpr size_t kOneReaderBytesMin = 2048;
+  const auto common = std::ranges::find_if(sealed_, &SharedBytes::is_common);
+  return std::clamp(kAllReadersBytes / common->share_count(), kOneReaderBytesMin, kOutputLowWater);
+}
+
 // Only a little is encrypted ahead, so that large bytes stay shared among the connections that have not sent them yet.
 [[gnu::noinline]] bool Connection::encrypt_output() {
   if (!tls->leaving.empty()) return true;
-  const size_t ahead = std::min(kOutputLowWater, send_bytes_max);
+  const size_t ahead = std::min(common_bytes_ == 0 ? kOutputLowWater : encrypted_ahead_max(), send_bytes_max);
   while (encrypted_bytes_ < std::min(unsent(), ahead)) {
     const std::string_view text = next_text().substr(0, ahead - encrypted_bytes_);
     if (text.size() > kRecordTextBytesMax) tls->leaving.reserve(text.size() + text.size() / 64);

@@ -60,6 +60,8 @@ class Connection {
   [[nodiscard]] bool sends_all_at_once() const;
   // Puts the bytes behind all waiting output.
   void append_shared(SharedBytes bytes);
+  void append_common(const SharedBytes& bytes);  // see Transport::write_common()
+  [[nodiscard]] size_t output_memory() const { return common_bytes_ == 0 ? unsent() : memory_beside_common(); }
   // Copies the waiting output that keeps much other memory alive, unless it is too large to be copied.
   void copy_borrowed();
   // How much the next receive() is likely to find.
@@ -134,6 +136,8 @@ class Connection {
   [[nodiscard]] std::string_view next_text() const;
   void drop_text(size_t bytes);
   void drop_sealed();
+  [[nodiscard]] size_t memory_beside_common() const;
+  [[nodiscard]] size_t encrypted_ahead_max() const;
   [[nodiscard]] ssize_t send_next(bool more) const;
   [[nodiscard]] ssize_t send_parts(int flags) const;
   [[nodiscard]] bool has_own_records() const;
@@ -142,6 +146,7 @@ class Connection {
 
   Fifo<SharedBytes> sealed_;  // output that is never moved again
   size_t sealed_bytes_ = 0;
+  size_t common_bytes_ = 0;     // of the sealed ones
   size_t encrypted_bytes_ = 0;  // how much output the unsent records stand for
   size_t read_bytes_ = kBlockBytesMin;
   uint64_t backlog_sent_ = 0;

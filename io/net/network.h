@@ -112,6 +112,8 @@ class Network final : public Transport {
   void consume(ConnId conn, size_t bytes) override;
   [[nodiscard]] std::string* output(ConnId conn) override;
   void write(ConnId conn, std::string_view bytes) override;
+  void write_common(ConnId conn, const SharedBytes& bytes) override;
+  [[nodiscard]] size_t output_memory(ConnId conn) const override;
   void seal_output(ConnId conn) override;
   void delay_output(ConnId conn, size_t bytes) override;
   void end_delay(ConnId conn) override;

@@ -44,6 +44,18 @@ const size_t kInlineCapacity = std::string().capacity();
   if (borrowers_.empty() || borrowers_.back() != connection.id) borrowers_.push_back(connection.id);
 }
 
+void Network::write_common(ConnId conn, const SharedBytes& bytes) {
+  Connection* const connection = find(conn);
+  if (connection == nullptr) return;
+  connection->append_common(bytes);
+  if (!connection->in_flush_list) schedule_flush(*connection);
+}
+
+[[gnu::flatten]] size_t Network::output_memory(ConnId conn) const {
+  const Connection* connection = find(conn);
+  return connection == nullptr ? 0 : connection->output_memory();
+}
+
 // A slow reader must not keep more memory alive than unsent() says.
 [[gnu::noinline]] void Network::end_borrowing() {
   for (const ConnId conn : borrowers_) {

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <optional>
-#include <set>
 
 #include "base/text.h"
 #include "engine/change/told_changes.h"
@@ -227,9 +226,8 @@ void ChannelBroker::tell_invalidations() {
   for (const auto& [link, told] : invalidations_.take()) {
     protocol::Invalidated message;
     message.all = told.all;
-    std::set<std::string_view> named;
     for (const Invalidations::Told::Key& key : told.keys) {
-      if (!told.all && named.insert(key.key).second) message.keys.push_back({key.key, key.by});
+      if (!told.all) message.keys.push_back({key.key, key.by});
     }
     if (link == kNoConn) {
       clients_.tracking().invalidate(message);

@@ -50,6 +50,7 @@ void Deliveries::on_delivered(Incarnation process, const protocol::Delivered& de
   for (const auto& [slot, last] : delivered.slots) mailboxes_.confirm(process, slot, last);
   Listeners::Process& from = listeners_.process(process, view_.now.mono);
   from.is_asked = false;
+  from.full_until = delivered.is_full ? view_.now.mono + kReplyWaitMax : 0;
   if (from.is_linked() && frames_.bytes_of(from.link) > kept_bytes_max()) return;
   from.is_overdue = false;
   if (std::exchange(from.is_congested, false)) send_headed(process);
@@ -58,14 +59,20 @@ void Deliveries::on_delivered(Incarnation process, const protocol::Delivered& de
 // ---- replies
 
 void Deliveries::committed(Slot slot, Sequence record, const Destination& to, std::string_view reply) {
-  for (const Incarnation process : mailboxes_.processes()) send(process, slot, record);
+  std::vector<Incarnation> receivers;
+  for (const Incarnation process : mailboxes_.processes()) {
+    if (mailboxes_.awaits(process, slot, record)) receivers.push_back(process);
+    send(process, slot, record);
+  }
   has_changed_ |= !held_.empty();  // the record may call a process overdue
   if (to.receiver == nullptr) return;
   std::vector<protocol::TransactionId> changes = large_changes(slot);
   const bool is_known = store_.chains().view(slot).head || to.link == kNoConn;
-  if (is_known && changes.empty() && awaited(slot, record, to).empty()) return to.receiver->release(slot, to, reply);
-  held_[slot].push_back(
-      {record, end_of_wait(), to, SharedBytes(reply), std::move(changes), view_.now.mono, view_.now.mono});
+  const bool has_room = std::ranges::none_of(receivers, [this](Incarnation id) { return is_full(id); });
+  if (has_room && is_known && changes.empty() && awaited(slot, record, to).empty())
+    return to.receiver->release(slot, to, reply);
+  held_[slot].push_back({record, end_of_wait(), to, SharedBytes(reply), std::move(changes), view_.now.mono,
+                         view_.now.mono, std::move(receivers)});
   held_bytes_ += sizeof(HeldReply) + reply.size();
   has_changed_ = true;
 }
@@ -101,14 +108,32 @@ bool Deliveries::waits_for_changes(Slot slot, HeldReply& held) {
     if (held.record > chains.committed(slot)) chains.want_commit(slot, held.record);
   }
   if (held.changes.empty() && held.record <= chains.committed(slot)) return false;
+  prolong(slot, held);
+  return true;
+}
+
+bool Deliveries::is_full(Incarnation process) const {
+  if (process == view_.identity.incarnation) return own_.is_full();
+  return view_.now.mono < listeners_.process(process, view_.now.mono).full_until;
+}
+
+// [messages-wait]. A full process may have stopped reading its link, and is not overdue for that.
+bool Deliveries::waits_for_room(Slot slot, HeldReply& held) {
+  if (std::ranges::none_of(held.receivers, [this](Incarnation id) { return is_full(id); })) return false;
+  if (held_bytes_ > kHeldBytesMax || !prolong(slot, held)) return false;
+  for (HeldReply& later : held_.at(slot)) prolong(slot, later);
+  return true;
+}
+
+bool Deliveries::prolong(Slot slot, HeldReply& held) {
   const Micros now = view_.now.mono;
   replies_due_ = std::min(replies_due_, now + kMicrosPerMilli);
-  if (!view_.serving() || now >= held.held_at + kKeptForTimeouts * view_.request_timeout()) return true;
+  if (!view_.serving() || now >= held.held_at + kKeptForTimeouts * view_.request_timeout()) return false;
   held.until = end_of_wait();
   if (held.to.link != kNoConn && now >= held.in_line_at + view_.request_timeout() / 4) {
     held.in_line_at = now;
     frames_.send(held.to.link, protocol::FrameType::reply,
-                 protocol::Reply{held.to.request, chains.epoch(slot), protocol::ReplyStatus::in_line});
+                 protocol::Reply{held.to.request, store_.chains().epoch(slot), protocol::ReplyStatus::in_line});
   }
   return true;
 }
@@ -118,6 +143,7 @@ bool Deliveries::settle(Slot slot, HeldReply& held) {
   const Micros now = view_.now.mono;
   const bool is_head = store_.chains().view(slot).head;
   const bool is_applying = is_head && waits_for_changes(slot, held);
+  if (is_head && !is_applying && waits_for_room(slot, held)) return false;
   const bool is_late = now >= held.until || held_bytes_ > kHeldBytesMax;
   const std::vector<Incarnation> processes = awaited(slot, held.record, held.to);
   if (is_head ? !is_applying && processes.empty() : held.to.link == kNoConn && is_late) {

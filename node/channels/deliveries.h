@@ -58,7 +58,8 @@ class Deliveries final : public MessageCarrier {
     SharedBytes reply;
     std::vector<protocol::TransactionId> changes;  // the large ones that are not applied yet
     Micros held_at = 0;
-    Micros in_line_at = 0;  // when the router was last told to wait on
+    Micros in_line_at = 0;                    // when the router was last told to wait on
+    std::vector<Incarnation> receivers = {};  // of its messages
   };
 
   void send(Incarnation process, Slot slot, Sequence through);
@@ -67,6 +68,9 @@ class Deliveries final : public MessageCarrier {
   [[nodiscard]] bool settle(Slot slot, HeldReply& held);  // returns false while it has to wait
   [[nodiscard]] std::vector<protocol::TransactionId> large_changes(Slot slot) const;
   [[nodiscard]] bool waits_for_changes(Slot slot, HeldReply& held);
+  [[nodiscard]] bool is_full(Incarnation process) const;
+  [[nodiscard]] bool waits_for_room(Slot slot, HeldReply& held);
+  bool prolong(Slot slot, HeldReply& held);  // returns false if the reply has been held for too long
   [[nodiscard]] Micros end_of_wait() const {
     return view_.now.mono + std::min(kReplyWaitMax, view_.request_timeout() / 4);
   }

@@ -37,6 +37,20 @@ void Invalidations::changed_all(Slot slot) {
   }
 }
 
+// A client's own change must not hide that of another client [own-changes-silent].
+std::map<ConnId, Invalidations::Told> Invalidations::take() {
+  for (auto& [link, told] : pending_) {
+    const std::vector<Told::Key> changes = std::exchange(told.keys, {});
+    std::map<std::string_view, size_t> positions;
+    for (const Told::Key& change : changes) {
+      const auto [at, is_new] = positions.try_emplace(change.key, told.keys.size());
+      if (is_new) told.keys.push_back(change);
+      if (told.keys[at->second].by != change.by) told.keys[at->second].by = 0;
+    }
+  }
+  return std::exchange(pending_, {});
+}
+
 void Invalidations::forget_link(ConnId link) {
   pending_.erase(link);
   for (auto at = readers_.begin(); at != readers_.end();) {

@@ -43,7 +43,7 @@ class Invalidations {
     std::vector<Key> keys;
   };
   [[nodiscard]] bool any_pending() const { return !pending_.empty(); }
-  [[nodiscard]] std::map<ConnId, Told> take() { return std::exchange(pending_, {}); }
+  [[nodiscard]] std::map<ConnId, Told> take();  // names each key once
 
  private:
   boost::unordered_flat_map<SlotKey, std::vector<ConnId>, SlotKeyHash> readers_;

@@ -240,9 +240,11 @@ bool DirectClients::find_slot(Request& request) {
     return false;
   }
   if (*found.place == kLocks) {
-    if (request.tracks) clients_.tracking().distrust(request.to.ticket);
-    leader_.forward(session::ClientRequest{request.to.ticket, request.command, request.args, request.payload,
-                                           request.db, request.resp, request.to.came_at, false, written_});
+    session::ClientRequest forwarded{request.to.ticket, request.command,    request.args, request.payload, request.db,
+                                     request.resp,      request.to.came_at, false,        written_};
+    forwarded.tracks =
+        request.tracks && clients_.tracking().track_locks(request.to.ticket, *request.command, view_.version.current());
+    leader_.forward(forwarded);
     return false;
   }
   request.slot = static_cast<Slot>(*found.place);

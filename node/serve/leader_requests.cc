@@ -4,7 +4,9 @@
 
 #include "protocol/command/command.h"
 #include "protocol/error_kind.h"
+#include "protocol/lock_keys.h"
 #include "protocol/wire/lock_messages.h"
+#include "session/pubsub/tracking.h"
 
 namespace chainring::node {
 namespace {
@@ -25,8 +27,9 @@ void LeaderRequests::forward(const session::ClientRequest& request) {
   if (request.command->id == protocol::CommandId::script_exists) told_scripts_[request.ticket.client] = told(request);
   const bool of_ring = changes_users || (request.command->routing == protocol::Routing::coordinator &&
                                          !request.command->has(protocol::kLockCommand));
-  submit(request.ticket, of_ring ? session::kRingPlace : kLocks, request.db,
-         protocol::request_flags(request.resp, writes), request.bytes);
+  uint16_t flags = protocol::request_flags(request.resp, writes);
+  if (request.tracks && !request.command->has(protocol::kLockCommand)) flags |= protocol::kRequestTracks;
+  submit(request.ticket, of_ring ? session::kRingPlace : kLocks, request.db, flags, request.bytes);
 }
 
 void LeaderRequests::forward(const session::ClientTransaction& transaction) {
@@ -118,12 +121,19 @@ void LeaderRequests::on_script_ran(const protocol::Frame& frame) {
   if (request != nullptr) clients_.script_ran(request->to.ticket, *ran);
 }
 
+void LeaderRequests::on_invalidated(const protocol::Frame& frame) {
+  if (const auto invalidated = frame.read<protocol::Invalidated>()) clients_.tracking().invalidate(*invalidated);
+}
+
 void LeaderRequests::tick(peer::CoordinatorLink& coordinator) {
   if (const std::optional<Address> leader = std::exchange(told_leader_, std::nullopt)) {
     coordinator.redirect(*leader, view_.now.mono);
   }
   const ConnId conn = coordinator.up() ? coordinator.link().conn() : kNoConn;
   if (session::Lane& lane = lanes_.leader(); lane.conn() != conn) {
+    clients_.tracking().forget_keys([this](std::string_view key) {  // [locks-tracked]
+      return protocol::is_lock_key(key, view_.table.message().lock_prefixes, view_.table.placement());
+    });
     for (session::InFlight* const lost : lane.close()) {
       dispatcher_.on_lost(static_cast<session::Outstanding&>(*lost), lane, view_.now.mono);
     }

@@ -42,6 +42,7 @@ class LeaderRequests final : private session::Dispatcher::Receiver, private Repl
   // The payload of a `reply` frame of a coordinator.
   void on_reply(std::string_view payload);
   void on_script_ran(const protocol::Frame& frame);
+  void on_invalidated(const protocol::Frame& frame);
   // Follows the link, and gives up what is late. Call it once in a turn.
   void tick(peer::CoordinatorLink& coordinator);
   [[nodiscard]] Micros next_tick() const { return std::min(dispatcher_.next_tick(), lock_waits_.next_tick()); }

@@ -84,7 +84,8 @@ struct Delivered {
     void fields(auto& a) { a(slot, last); }
   };
   std::vector<OfSlot> slots;
-  void fields(auto& a) { a(slots); }
+  bool is_full = false;  // of unread messages, so that their publishers have to wait [messages-wait]
+  void fields(auto& a) { a(slots, is_full); }
 };
 
 // Precedes the first ListenersKnown of a link. The node may have published messages while it knew the receiver's

@@ -67,11 +67,12 @@ void Channels::forget_keys_of_lost_heads(const Placing& placing) {
   if (clients_.tracking().keys() > 0) {
     clients_.tracking().forget_keys([&](std::string_view key) {
       const Place place = placing.place_of(key);
-      return is_slot(place) &&
-             (heads[place].link != heads_[place].link || heads[place].epoch > heads_[place].epoch + 1);
+      if (!is_slot(place)) return leader_link_ != links_.leader().conn();
+      return heads[place].link != heads_[place].link || heads[place].epoch > heads_[place].epoch + 1;
     });
   }
   heads_ = std::move(heads);
+  leader_link_ = links_.leader().conn();
 }
 
 void Channels::announce_listeners(Micros now) {

@@ -48,6 +48,7 @@ class Channels {
   session::ListenerLinks listener_links_;
   std::array<Leases, protocol::kChannelKinds> leases_;
   Micros expire_leases_at_ = 0;
+  ConnId leader_link_ = kNoConn;                                     // as of the last change
   std::vector<SlotHead> heads_ = std::vector<SlotHead>(kSlotCount);  // as of the last change
 };
 

@@ -170,41 +170,71 @@ void Connections::end_delay(Client& client) {
   if (std::exchange(client.state.output_delayed, false)) env_.transport.end_delay(client.conn);
 }
 
-// One message may go to thousands of clients before Room looks at the budget again.
-bool Connections::overflows_with_message(const Client& client, size_t bytes) const {
+// Thousands of clients may get bytes that they cannot share before Room looks at the budget again. The counted memory
+// includes output that has left, so it is counted anew before anybody is closed.
+bool Connections::overflows_with_message(const Client& client, size_t bytes) {
   constexpr size_t kShortOutputMax = 4096;
-  if (client.memory.output_bytes + bytes <= kShortOutputMax || client.options.no_evict) return false;
-  return beyond_idle(client_bytes_) / 3 * 2 > static_cast<size_t>(env_.settings.memory_budget().clients) &&
-         env_.transport.unsent(client.conn) + bytes > kShortOutputMax;
+  const MemoryBudget& budget = env_.settings.memory_budget();
+  const auto bytes_max = static_cast<size_t>(budget.clients);
+  const auto overflows = [&] { return beyond_idle(client_bytes_ - message_bytes_) / 3 * 2 > bytes_max; };
+  if (!overflows() || !budget.is_strict || client.options.no_evict || output_memory(client) + bytes <= kShortOutputMax)
+    return false;
+  if (replied_bytes_ - accounted_at_ > bytes_max / 8) {
+    accounted_at_ = replied_bytes_;
+    for (const auto& [id, other] : by_id_) account(*other);
+  }
+  return overflows();
 }
 
 void Connections::evict(Client& client, std::string_view why) {
-  env_.log.stranger_warning(concat("closed client ", client.id, " at ", env_.transport.peer_name(client.conn),
-                                   ": it held ", client.memory.counted_bytes + client.memory.promised_bytes,
-                                   " bytes while requests waited for memory, and ", why));
+  env_.log.stranger_warning(
+      concat("closed client ", client.id, " at ", env_.transport.peer_name(client.conn), ": it held ",
+             std::max(client.memory.counted_bytes + client.memory.promised_bytes, unread_bytes(client)),
+             " bytes while requests waited for memory, and ", why));
   ++counters_.evicted_clients;
   kill(client);
 }
 
-void Connections::push(ClientId id, std::string_view bytes) {
+void Connections::push_to(Client& client, const auto& bytes, std::optional<uint64_t> behind) {
+  std::string* const out = env_.transport.output(client.conn);
+  if (out == nullptr) return;  // the connection is gone, and its `closed` event is about to come
+  ReplyOutput output{env_.transport, client.conn, out};
+  behind ? client.replies.push_behind(*behind, bytes) : client.replies.push(bytes, output);
+  end_delay(client);
+  client.memory.output_bytes += output.added;
+  client.memory.written_bytes += output.added;
+  counters_.net_output_bytes += output.added;
+  check_output(client);
+}
+
+void Connections::push(ClientId id, std::string_view bytes, std::optional<uint64_t> behind) {
   Client* const client = find_alive(id);
   if (client == nullptr || client->replies.is_cut_off()) return;
   if (overflows_with_message(*client, bytes.size())) return evict(*client, "its output could not be slowed down");
-  std::string* const out = env_.transport.output(client->conn);
-  if (out == nullptr) return;  // the connection is gone, and its `closed` event is about to come
-  ReplyOutput output{env_.transport, client->conn, out};
-  client->replies.push(bytes, output);
-  end_delay(*client);
-  client->memory.output_bytes += output.added;
-  client->memory.written_bytes += output.added;
-  counters_.net_output_bytes += output.added;
+  push_to(*client, bytes, behind);
   add_memory(*client, bytes.size());
-  check_output(*client);
+}
+
+// A short output leaves faster as a copy. The copies of all clients take at most a sixteenth of the budget.
+void Connections::push(ClientId id, CommonMessage& message, std::optional<uint64_t> behind) {
+  constexpr int64_t kAllCopiesBytesMax = int64_t{8} << 20;
+  Client* const client = find_alive(id);
+  if (client == nullptr || client->replies.is_cut_off()) return;
+  const auto copies_max = static_cast<size_t>(std::min(env_.settings.memory_budget().clients / 16, kAllCopiesBytesMax));
+  const size_t unread = unread_bytes(*client) + message.bytes.size();
+  if (unread <= kOutputLowWater && unread * by_id_.size() <= copies_max) return push(id, message.bytes, behind);
+  if (overflows_with_message(*client, 0)) return evict(*client, "its output could not be slowed down");
+  const size_t own_before = output_memory(*client), stored_before = messages_.bytes();
+  push_to(*client, messages_.store(message), behind);
+  add_memory(*client, output_memory(*client) - own_before);
+  replied_bytes_ += messages_.bytes() - stored_before;
+  account_messages();
 }
 
 void Connections::on_drained(Client& client) {
   client.memory.output_bytes = env_.transport.unsent(client.conn);
   check_output(client);
+  account_messages();
   account(client);
   remove_if_done(client);
   release_for_backlog(client);
@@ -322,13 +352,21 @@ Client* Connections::close_next_dead() {
   return nullptr;
 }
 
+size_t Connections::output_memory(const Client& client) const {
+  return env_.transport.output_memory(client.conn) + client.replies.waiting_bytes() - client.replies.common_bytes();
+}
+
+size_t Connections::unread_bytes(const Client& client) const {
+  return env_.transport.unsent(client.conn) + client.replies.waiting_bytes();
+}
+
 size_t Connections::memory_of(const Client& client) const {
-  return kClientBytes + env_.transport.input(client.conn).size() + env_.transport.unsent(client.conn) +
-         client.replies.waiting_bytes() + client.transaction.bytes() + client.transaction.watched() * kWatchedKeyBytes;
+  return kClientBytes + env_.transport.input(client.conn).size() + output_memory(client) + client.transaction.bytes() +
+         client.transaction.watched() * kWatchedKeyBytes;
 }
 
 size_t Connections::client_memory() const {
-  size_t bytes = 0;
+  size_t bytes = messages_.bytes();
   for (const auto& [id, client] : by_id_) bytes += memory_of(*client);
   return bytes;
 }

@@ -10,6 +10,7 @@
 
 #include "session/client/client.h"
 #include "session/client/latency_events.h"
+#include "session/client/message_store.h"
 #include "session/client/statistics.h"
 
 namespace chainring::session {
@@ -82,7 +83,9 @@ class Connections {
   // `written`: the client's output, when that has the reply already. `behind` pushes what has to follow the reply.
   void complete(Client& client, uint64_t position, std::string_view reply, std::string* written = nullptr,
                 const std::function<void()>* behind = nullptr);
-  void push(ClientId id, std::string_view bytes);  // see Clients::push()
+  // See Clients::push(). With `behind`, the bytes follow the reply of that open position.
+  void push(ClientId id, std::string_view bytes, std::optional<uint64_t> behind = {});
+  void push(ClientId id, CommonMessage& message, std::optional<uint64_t> behind = {});  // [stored-once]
   void on_drained(Client& client);
   void check_output(Client& client);  // closes a client that leaves too much unread
 
@@ -131,7 +134,14 @@ class Connections {
   [[nodiscard]] Client* close_next_dead();
 
   // ---- Figures; memory is in bytes.
-  [[nodiscard]] size_t memory_of(const Client& client) const;
+  [[nodiscard]] size_t memory_of(const Client& client) const;      // without the stored messages
+  [[nodiscard]] size_t output_memory(const Client& client) const;  // the part of that for replies and messages
+  [[nodiscard]] size_t unread_bytes(const Client& client) const;   // its replies and messages, stored ones included
+  [[nodiscard]] const MessageStore& messages() const { return messages_; }
+  void account_messages() { client_bytes_ += messages_.bytes() - std::exchange(message_bytes_, messages_.bytes()); }
+  // Room sets this while publishers have to wait [messages-wait].
+  void set_full_of_messages(bool is_full) { is_full_of_messages_ = is_full; }
+  [[nodiscard]] bool is_full_of_messages() const { return is_full_of_messages_; }
   [[nodiscard]] size_t client_memory() const;                            // of all of them
   [[nodiscard]] size_t counted_memory() const { return client_bytes_; }  // the same, cheap, and never too small
   void account(Client& client);                                          // updates the memory that is counted for it
@@ -156,7 +166,8 @@ class Connections {
   [[nodiscard]] std::string_view handle_errors(Client& client, uint64_t position, std::string_view reply);
   [[nodiscard]] std::string_view fail_as_redis(Client& client, uint64_t position, std::string_view error);
   void count_errors(Client& client, uint64_t position, std::string_view reply);
-  [[nodiscard]] bool overflows_with_message(const Client& client, size_t bytes) const;
+  [[nodiscard]] bool overflows_with_message(const Client& client, size_t bytes);
+  void push_to(Client& client, const auto& bytes, std::optional<uint64_t> behind);
   void end_delay(Client& client);
   void hold_for_window(Client& client);
   void hold_in_overload(Client& client);
@@ -191,6 +202,10 @@ class Connections {
   bool has_surprise_ = false;
   Counters counters_;
   RecentLoad recent_;
+  MessageStore messages_;
+  size_t message_bytes_ = 0;   // their part of client_bytes_
+  uint64_t accounted_at_ = 0;  // replied_bytes_ when overflows_with_message() last counted all clients
+  bool is_full_of_messages_ = false;
 };
 
 }  // namespace chainring::session

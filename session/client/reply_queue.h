@@ -18,6 +18,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
 #include "base/shared_bytes.h"
@@ -40,6 +41,12 @@ struct ReplyOutput {
     transport.write(conn, bytes);
     out = transport.output(conn);
   }
+  void append(const SharedBytes& bytes) {
+    if (has_reply || !bytes.is_common()) return append(bytes.view());
+    added += bytes.size();
+    transport.write_common(conn, bytes);
+    out = transport.output(conn);
+  }
 };
 
 class ReplyQueue {
@@ -56,6 +63,7 @@ class ReplyQueue {
   [[nodiscard]] uint64_t head() const { return head_; }
   [[nodiscard]] size_t waiting_count() const { return std::max(waiting_below_, head_) - head_; }
   [[nodiscard]] size_t waiting_bytes() const { return waiting_bytes_; }
+  [[nodiscard]] size_t common_bytes() const { return common_bytes_; }  // of the waiting ones
   [[nodiscard]] bool is_first(uint64_t position) const { return position == head_; }
 
   // Keeps a reply that came before its turn. REQUIRES: the position is open and not answered yet, and
@@ -81,22 +89,32 @@ class ReplyQueue {
       Waiting& waiting = waiting_at(position);
       waiting.muted = true;
       waiting_bytes_ -= std::exchange(waiting.short_bytes, 0);
-      if (const std::unique_ptr<More> more = std::move(waiting.more))
-        waiting_bytes_ -= more->reply.size() + more->pushed.size();
+      if (const std::unique_ptr<More> more = std::move(waiting.more)) discount(*more);
     }
   }
   [[nodiscard]] bool is_cut_off() const { return cut_at_ != UINT64_MAX; }
 
-  // Appends the pushed bytes to `out`, or puts them behind the last reply that waits.
-  template <class Out>
-  void push(std::string_view bytes, Out& out) {
+  // Appends the pushed bytes to `out`, or puts them behind the last reply that waits. They are a view, or common bytes.
+  template <class Bytes, class Out>
+  void push(const Bytes& bytes, Out& out) {
     for (uint64_t position = waiting_below_; position-- > head_;) {
-      if (!cell(position).answered) continue;
-      more_of(cell(position)).pushed.append(bytes);
-      waiting_bytes_ += bytes.size();
-      return;
+      if (cell(position).answered) return push_behind(position, bytes);
     }
     out.append(bytes);
+  }
+  // Puts them behind this reply, which need not have come. REQUIRES: the position is open.
+  void push_behind(uint64_t position, std::string_view bytes) {
+    check_open(position);
+    more_of(waiting_at(position)).last_pushed.append(bytes);
+    waiting_bytes_ += bytes.size();
+  }
+  void push_behind(uint64_t position, const SharedBytes& common) {
+    check_open(position);
+    More& more = more_of(waiting_at(position));
+    if (!more.last_pushed.empty()) more.pushed.emplace_back(std::exchange(more.last_pushed, {}));
+    if (more.pushed.empty() || !more.pushed.back().try_extend(common)) more.pushed.push_back(common.another_share());
+    waiting_bytes_ += common.size();
+    common_bytes_ += common.size();
   }
 
   // Appends the first reply and all replies that waited for it. REQUIRES: the position is open, and is_first(position).
@@ -104,7 +122,13 @@ class ReplyQueue {
   void send(uint64_t position, std::string_view reply, Out& out) {
     check_open(position);
     ASSERT(is_first(position), "only the first reply can leave");
-    if (position >= waiting_below_ || !std::exchange(cell(position).muted, false)) out.append(reply);
+    if (position >= waiting_below_) {
+      out.append(reply);
+    } else {
+      Waiting& first = cell(position);
+      if (!std::exchange(first.muted, false)) out.append(reply);
+      if (first.more != nullptr) send_more(first, out);
+    }
     for (++head_; head_ < waiting_below_ && cell(head_).answered; ++head_) {
       Waiting& waiting = cell(head_);
       out.append(std::string_view(waiting.short_reply.data(), waiting.short_bytes));
@@ -117,8 +141,9 @@ class ReplyQueue {
 
  private:
   struct More {
-    SharedBytes reply;   // unless it is short
-    std::string pushed;  // behind the reply
+    SharedBytes reply;                // unless it is short
+    std::vector<SharedBytes> pushed;  // behind the reply
+    std::string last_pushed;          // behind those
   };
   struct Waiting {  // two cache lines
     std::unique_ptr<More> more;
@@ -153,8 +178,16 @@ class ReplyQueue {
   [[gnu::noinline]] void send_more(Waiting& waiting, Out& out) {
     const std::unique_ptr<More> more = std::move(waiting.more);
     out.append(more->reply.view());
-    if (!more->pushed.empty()) out.append(more->pushed);
-    waiting_bytes_ -= more->reply.size() + more->pushed.size();
+    for (const SharedBytes& part : more->pushed) out.append(part);
+    if (!more->last_pushed.empty()) out.append(more->last_pushed);
+    discount(*more);
+  }
+  void discount(const More& more) {
+    waiting_bytes_ -= more.reply.size() + more.last_pushed.size();
+    for (const SharedBytes& part : more.pushed) {
+      waiting_bytes_ -= part.size();
+      if (part.is_common()) common_bytes_ -= part.size();
+    }
   }
 
   uint64_t head_ = 0;                // the first position whose reply has not left
@@ -163,6 +196,7 @@ class ReplyQueue {
   std::unique_ptr<Waiting[]> ring_;  // for the positions from head_ on; it is freed when all are answered
   size_t cells_ = 0;                 // 0, or a power of two
   size_t waiting_bytes_ = 0;
+  size_t common_bytes_ = 0;
   uint64_t cut_at_ = UINT64_MAX;  // see cut_off()
 };
 

@@ -59,7 +59,8 @@ void Monitors::show_script(const protocol::ScriptRan& ran) {
 }
 
 void Monitors::show_lines(std::string_view lines) {
-  for (const ClientId id : monitors_) connections_.push(id, lines);
+  CommonMessage message{lines};
+  for (const ClientId id : monitors_) connections_.push(id, message);
 }
 
 }  // namespace chainring::session

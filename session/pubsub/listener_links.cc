@@ -56,9 +56,16 @@ void ListenerLinks::receive(const protocol::Delivery& delivery, std::string_view
   if (delivery.to.is_overdue) subscriptions_.close_mixed();
 }
 
-void ListenerLinks::send_confirmations() {
+void ListenerLinks::send_confirmations(Micros now) {
+  if (is_full() != (repeat_full_at_ != kNever) || now >= repeat_full_at_) {
+    repeat_full_at_ = is_full() ? now + kFullInterval : kNever;
+    for (const auto& [id, node] : nodes_) {
+      if (node.link != kNoConn) unconfirmed_.try_emplace(node.link);
+    }
+  }
   for (const auto& [link, slots] : std::exchange(unconfirmed_, {})) {
     protocol::Delivered delivered;
+    delivered.is_full = is_full();
     for (const Slot slot : slots) {
       if (slot < kSlotCount) delivered.slots.push_back({slot, last_received(slot)});
     }
@@ -91,8 +98,8 @@ void ListenerLinks::on_known(ConnId link, uint64_t version) {
 
 void ListenerLinks::update(const protocol::TableMessage& map, MemberId self,
                            const std::function<ConnId(MemberId)>& link_to, Micros now) {
-  send_confirmations();
-  due_at_ = kNever;
+  send_confirmations(now);
+  due_at_ = is_full() ? now + kFullInterval / 10 : kNever;
   if (map.version != map_version_) follow_map(map, self, now);
   // Until a map names the first heads, one node without a link stands for them.
   if (chains_.empty() && std::ranges::all_of(map.ranges, [](const auto& range) { return range.epoch == 0; }))

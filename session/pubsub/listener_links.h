@@ -20,6 +20,8 @@ class ListenerLinks {
   static constexpr Micros kPatience = 500 * kMicrosPerMilli;
   // A head does so for this many times request-timeout-ms. Then the subscribers are closed.
   static constexpr Micros kCutOffTimeouts = 2;
+  // A process that is full of messages says so to all nodes at this interval [messages-wait].
+  static constexpr Micros kFullInterval = 100 * kMicrosPerMilli;
 
   ListenerLinks(Subscriptions& subscriptions, Transport& transport)
       : subscriptions_(subscriptions), transport_(transport) {}
@@ -33,6 +35,7 @@ class ListenerLinks {
   void update(const protocol::TableMessage& map, MemberId self, const std::function<ConnId(MemberId)>& link_to,
               Micros now);
   [[nodiscard]] Micros next_tick() const { return due_at_; }
+  [[nodiscard]] bool is_full() const { return subscriptions_.is_full() && in_use() && nodes_keep_messages(); }
 
   // Takes listeners_known, listeners_missed, delivered_wanted, delivery and published. Returns the message in the
   // frame, if it has one.
@@ -69,7 +72,7 @@ class ListenerLinks {
   void check_for_gap(Node& node, Micros now);
   void close_unknown_to(Node& node);
   void settle(Micros now);
-  void send_confirmations();
+  void send_confirmations(Micros now);
   [[nodiscard]] bool nodes_keep_messages() const { return transport_.version().current() >= kDeliveryVersion; }
 
   Subscriptions& subscriptions_;
@@ -79,6 +82,7 @@ class ListenerLinks {
   uint64_t settled_ = 0;
   std::deque<std::pair<uint64_t, Micros>> known_here_;  // versions, and from when on they are in force here
   Micros due_at_ = kNever;
+  Micros repeat_full_at_ = kNever;  // kNever: the nodes were last told that there is room
   // As of the last cluster map.
   TableVersion map_version_ = 0;
   TableVersion last_loss_ = 0;

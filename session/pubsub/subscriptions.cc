@@ -12,6 +12,11 @@ using protocol::ReplyWriter;
 using protocol::RespVersion;
 using Kind = protocol::ChannelKind;
 
+uint64_t audience_part(ClientId client) {
+  const uint64_t spread = client * 0x9e3779b97f4a7c15;
+  return spread ^ (spread >> 29);
+}
+
 Kind kind_of(CommandId id) {
   if (id == CommandId::psubscribe || id == CommandId::punsubscribe) return Kind::pattern;
   return id == CommandId::ssubscribe || id == CommandId::sunsubscribe ? Kind::shard : Kind::channel;
@@ -75,6 +80,7 @@ bool Subscriptions::add(Client& client, Kind kind, std::string_view name) {
   const auto at = listeners_[index].try_emplace(std::string(name)).first;
   if (kind == Kind::pattern && !at->second.glob) at->second.glob.emplace(at->first);
   at->second.clients.emplace(client.id, version_ + 1);
+  at->second.audience += audience_part(client.id);
   if (kind != Kind::prefix) client.listens = true;  // prefixes of keys are no channels
   changed_.emplace(kind, name);
   return true;
@@ -89,6 +95,7 @@ void Subscriptions::remove(Client& client, Kind kind, std::string_view name) {
   changed_.emplace(kind, name);
   const auto listened = listeners_[index].find(name);
   listened->second.clients.erase(client.id);
+  listened->second.audience -= audience_part(client.id);
   if (listened->second.clients.empty()) listeners_[index].erase(listened);
   own->second[index].erase(named);
   client.listens =
@@ -161,13 +168,13 @@ void Subscriptions::known(uint64_t version) {
 void Subscriptions::for_each_match(const protocol::Published& published, const auto& visit) {
   if (published.kind != Kind::channel && published.kind != Kind::shard) return;
   const std::string_view channel = published.channel;
+  CommonMessage body{published.message, protocol::key_hash(channel)};
   auto& channels = listeners_[static_cast<size_t>(published.kind)];
   const std::string_view event = published.kind == Kind::shard ? "smessage" : "message";
-  if (const auto at = channels.find(channel); at != channels.end())
-    visit(at->second, {event, channel, published.message});
+  if (const auto at = channels.find(channel); at != channels.end()) visit(at->second, {event, channel}, body);
   if (published.kind != Kind::channel) return;
   for (auto& [pattern, listened] : listeners_[static_cast<size_t>(Kind::pattern)]) {
-    if (listened.glob->matches(channel)) visit(listened, {"pmessage", pattern, channel, published.message});
+    if (listened.glob->matches(channel)) visit(listened, {"pmessage", pattern, channel}, body);
   }
 }
 
@@ -180,9 +187,8 @@ int64_t Subscriptions::deliver(const protocol::Published& published) {
   if (last_published_.size() > kPublishersMax) last_published_.clear();
 
   int64_t reached = 0;
-  for_each_match(published, [&](const Listened& listened, std::initializer_list<std::string_view> parts) {
-    reached += send(listened, parts);
-  });
+  for_each_match(published, [&](const Listened& listened, std::initializer_list<std::string_view> parts,
+                                CommonMessage& body) { reached += send(listened, parts, body); });
   return reached;
 }
 
@@ -192,13 +198,14 @@ void Subscriptions::deliver_kept(const protocol::Published& published, uint64_t 
   if (last != last_published_.end() && published.number <= last->second) return;
   const bool is_foreign =
       !published.channel.starts_with("__keyspace@") && protocol::slot_of(published.channel) != published.slot;
-  for_each_match(published, [&](Listened& listened, std::initializer_list<std::string_view> parts) {
-    listened.has_several_slots |= listened.last_slot.value_or(published.slot) != published.slot;
-    listened.has_foreign_slot |= is_foreign;
-    listened.last_slot = published.slot;
-    may_have_mixed_ |= listened.is_mixed();
-    if (!is_overdue || !listened.is_mixed()) send(listened, parts, version);
-  });
+  for_each_match(published,
+                 [&](Listened& listened, std::initializer_list<std::string_view> parts, CommonMessage& body) {
+                   listened.has_several_slots |= listened.last_slot.value_or(published.slot) != published.slot;
+                   listened.has_foreign_slot |= is_foreign;
+                   listened.last_slot = published.slot;
+                   may_have_mixed_ |= listened.is_mixed();
+                   if (!is_overdue || !listened.is_mixed()) send(listened, parts, body, version);
+                 });
 }
 
 void Subscriptions::close_if(const auto& is_concerned, std::string_view why) {
@@ -233,52 +240,66 @@ void Subscriptions::deliver_to(ClientId client, std::string_view channel, std::s
   const auto only_client = [client](const Listened& all) { return Listened{{*all.clients.find(client)}, {}}; };
   if (names(client, Kind::channel).contains(channel)) {
     const Listened one = only_client(listeners_[static_cast<size_t>(Kind::channel)].find(channel)->second);
-    for (const std::string& message : messages) send(one, {"message", channel, message});
+    for (const std::string& message : messages) {
+      CommonMessage body{message};
+      send(one, {"message", channel}, body);
+    }
   }
   if (!to_patterns) return;
   for (const std::string& pattern : names(client, Kind::pattern)) {
     Listened& all = listeners_[static_cast<size_t>(Kind::pattern)].find(pattern)->second;
     if (!all.glob || !all.glob->matches(channel)) continue;
     const Listened one = only_client(all);
-    for (const std::string& message : messages) send(one, {"pmessage", pattern, channel, message});
+    for (const std::string& message : messages) {
+      CommonMessage body{message};
+      send(one, {"pmessage", pattern, channel}, body);
+    }
   }
 }
 
-int64_t Subscriptions::send(const Listened& listened, std::initializer_list<std::string_view> parts, uint64_t version) {
+bool Subscriptions::is_full() const { return connections_.is_full_of_messages(); }
+
+// The clients of one name share the whole text. A body that is pushed apart is also shared with other names, but then
+// each client needs two shares of its own. The way that takes less memory is chosen [stored-once].
+int64_t Subscriptions::send(const Listened& listened, std::initializer_list<std::string_view> parts,
+                            CommonMessage& body, uint64_t version) {
+  constexpr size_t kApartBytesMin = 512;
+  const size_t size = body.bytes.size();
+  const bool is_apart =
+      size > std::clamp(2 * kQueuedShareBytes * listened.clients.size(), kApartBytesMin, kCopiedBytesMax);
   std::array<std::string, 2> texts;  // in both versions of RESP
-  // The last part is the message. All clients share a long one, so it is not part of the texts.
-  const std::string_view last = *std::prev(parts.end());
-  const bool is_long = last.size() > kCopiedBytesMax;
-  const SharedBytes shared(is_long ? last : std::string_view());
+  std::array<CommonMessage, 2> messages;
   for (const auto& [id, since] : listened.clients) {
     if (since > version) continue;
     const RespVersion resp = connections_.find(id)->options.resp;  // a client is forgotten here before it goes
-    std::string& text = texts[resp == RespVersion::resp3 ? 1 : 0];
-    if (text.empty()) {
-      ReplyWriter message(text, resp);
-      message.push(parts.size());
-      for (const std::string_view part : std::span(parts).first(parts.size() - 1)) message.bulk(part);
-      is_long ? message.raw(concat('$', last.size(), "\r\n")) : message.bulk(last);
+    const size_t form = resp == RespVersion::resp3 ? 1 : 0;
+    if (texts[form].empty()) {
+      ReplyWriter text(texts[form], resp);
+      text.push(parts.size() + 1);
+      for (const std::string_view part : parts) text.bulk(part);
+      is_apart ? text.raw(concat('$', size, "\r\n")) : text.bulk(body.bytes);
+      messages[form].bytes = texts[form];
+      messages[form].audience = listened.audience + form;
     }
-    const auto push = [&, client = id, confirmed = since <= known_](std::string_view bytes) {
-      confirmed ? connections_.push(client, bytes) : push_behind_confirmation(client, bytes);
-    };
-    push(text);
-    if (!is_long) continue;
-    push(shared);
-    push("\r\n");
+    // Some node counts an unconfirmed client already, so the message has to arrive.
+    const std::optional<uint64_t> behind = since <= known_ ? std::nullopt : position_of_confirmation(id);
+    if (is_apart || listened.clients.size() == 1) {
+      connections_.push(id, texts[form], behind);
+    } else {
+      connections_.push(id, messages[form], behind);
+    }
+    if (!is_apart) continue;
+    connections_.push(id, body, behind);
+    connections_.push(id, "\r\n", behind);
   }
   return std::ssize(listened.clients);
 }
 
-// Some node counts the client already, so the message has to arrive.
-void Subscriptions::push_behind_confirmation(ClientId client, std::string_view text) {
+std::optional<uint64_t> Subscriptions::position_of_confirmation(ClientId client) const {
   for (auto one = unconfirmed_.rbegin(); one != unconfirmed_.rend(); ++one) {
-    if (one->ticket.client != client) continue;
-    one->reply.append(text);
-    return;
+    if (one->ticket.client == client) return one->ticket.position;
   }
-  connections_.push(client, text);
+  return std::nullopt;
 }
 
 }  // namespace chainring::session

@@ -14,6 +14,7 @@
 #include "protocol/glob.h"
 #include "protocol/wire/channel_messages.h"
 #include "session/client/backend.h"
+#include "session/client/message_store.h"
 
 namespace chainring::session {
 
@@ -63,6 +64,7 @@ class Subscriptions {
   // The same for *mixed* subscriptions. One of their channels may have had messages from several slots, which keep
   // their order only while publishers wait for this process [reply-follows-message].
   void close_mixed();
+  [[nodiscard]] bool is_full() const;  // publishers have to wait [messages-wait]
   [[nodiscard]] Micros request_timeout() const {
     return env_.settings.number(Setting::request_timeout_ms) * kMicrosPerMilli;
   }
@@ -71,6 +73,7 @@ class Subscriptions {
   struct Listened {
     std::map<ClientId, uint64_t> clients;  // and from which version on
     std::optional<protocol::Glob> glob;    // of a pattern
+    uint64_t audience = 0;                 // see CommonMessage
     std::optional<Slot> last_slot = {};
     bool has_several_slots = false;
     bool has_foreign_slot = false;  // a message came from a slot that does not follow from its channel
@@ -86,11 +89,13 @@ class Subscriptions {
   void remove(Client& client, Kind kind, std::string_view name);
   void confirm(const Client& client, const protocol::CommandSpec& command, std::optional<std::string_view> name,
                protocol::ReplyWriter& reply) const;
-  int64_t send(const Listened& listened, std::initializer_list<std::string_view> parts, uint64_t version = UINT64_MAX);
-  // Calls visit(listened, parts) for the channel and for the patterns that match it.
+  // The message consists of the parts and the body.
+  int64_t send(const Listened& listened, std::initializer_list<std::string_view> parts, CommonMessage& body,
+               uint64_t version = UINT64_MAX);
+  // Calls visit(listened, parts, body) for the channel and for the patterns that match it.
   void for_each_match(const protocol::Published& published, const auto& visit);
   void close_if(const auto& is_concerned, std::string_view why);
-  void push_behind_confirmation(ClientId client, std::string_view text);
+  [[nodiscard]] std::optional<uint64_t> position_of_confirmation(ClientId client) const;
 
   const Environment env_;
   Connections& connections_;

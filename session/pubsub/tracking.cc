@@ -148,6 +148,19 @@ void Tracking::distrust(Ticket ticket) {
   if (Request* const request = find_open(ticket)) request->distrusted = true;
 }
 
+// The replies of the LOCK commands also depend on waiters and pins, whose changes nobody reports.
+bool Tracking::track_locks(Ticket ticket, const protocol::CommandSpec& command, WireVersion cluster_version) {
+  Request* const request = find_open(ticket);
+  if (request == nullptr) return false;
+  if (cluster_version < kDeliveryVersion || command.has(protocol::kLockCommand)) {
+    distrust(ticket);
+    return false;
+  }
+  request->runs_scripts = false;
+  for (std::string& key : std::exchange(request->named, {})) note_read(ticket, std::move(key));
+  return true;
+}
+
 void Tracking::complete(Client& client, uint64_t position, std::string_view reply, std::string* written) {
   const auto tell = [&] { tell_behind_reply({client.id, position}, reply.starts_with('-')); };
   const std::function<void()> behind = std::cref(tell);  // allocates nothing
@@ -179,12 +192,14 @@ void Tracking::tell_behind_reply(Ticket ticket, bool failed) {
 }
 
 // Who is reading the key stays, and is told again behind the reply. A client that has gone over to BCAST mode since it
-// read the key is told by its prefixes.
-std::vector<ClientId> Tracking::take(std::string_view key, Readers& readers) {
+// read the key is told by its prefixes. The `spared` client stays too, because it may have read the key after its own
+// change [own-changes-silent].
+std::vector<ClientId> Tracking::take(std::string_view key, Readers& readers, ClientId spared) {
   std::vector<ClientId> told;
   items_ -= std::erase_if(readers, [&](const auto& reader) {
     const auto client = clients_.find(reader.first);
     if (client == clients_.end() || client->second.mode.broadcasts) return true;
+    if (reader.first == spared) return false;
     told.push_back(reader.first);
     for (auto& [position, request] : client->second.open) {
       const std::vector<std::string>& reads = request.reads;
@@ -196,15 +211,15 @@ std::vector<ClientId> Tracking::take(std::string_view key, Readers& readers) {
 }
 
 // Who has the key or is reading it, and has to read it again to be told again; and who has a prefix of it.
-std::vector<ClientId> Tracking::take_interested(std::string_view key) {
+std::vector<ClientId> Tracking::take_interested(std::string_view key, ClientId spared) {
   std::vector<ClientId> told;
   if (const auto at = keys_.find(key); at != keys_.end()) {
-    told = take(key, at->second);
+    told = take(key, at->second, spared);
     if (at->second.empty()) keys_.erase(at);
   }
   const auto fits = [key](const std::string& prefix) { return key.starts_with(prefix); };
   for (const auto& [id, client] : clients_) {
-    if (std::ranges::any_of(client.mode.prefixes, fits)) told.push_back(id);
+    if (id != spared && std::ranges::any_of(client.mode.prefixes, fits)) told.push_back(id);
   }
   return told;
 }
@@ -299,10 +314,9 @@ void Tracking::invalidate(const protocol::Invalidated& invalidated) {
   }
   std::map<ClientId, std::vector<std::string>> told;
   for (const protocol::Invalidated::Key& changed : invalidated.keys) {
-    for (const ClientId client : take_interested(changed.key)) {
-      const bool own = client == changed.by;
-      const bool silent = own && mode(client)->no_loop;
-      if (silent || (own && tells_behind(client, changed.key))) continue;
+    const ClientId spared = ignores_own_changes(changed.by) ? changed.by : 0;
+    for (const ClientId client : take_interested(changed.key, spared)) {
+      if (client == changed.by && tells_behind(client, changed.key)) continue;
       told[client].emplace_back(changed.key);
     }
   }

@@ -55,6 +55,12 @@ class Tracking {
   // Before the request is completed: what its scripts have read; that nobody tells of changes of what it reads.
   void script_read(Ticket ticket, const protocol::ScriptRan& ran);
   void distrust(Ticket ticket);
+  // For a command on Raft locks. Returns whether the leader reports the changes of the locks that it names
+  // [locks-tracked]. Otherwise it calls distrust(). REQUIRES: track_request() has returned true.
+  bool track_locks(Ticket ticket, const protocol::CommandSpec& command, WireVersion cluster_version);
+  [[nodiscard]] bool ignores_own_changes(ClientId client) const {
+    return tracks(client) && clients_.at(client).mode.no_loop;
+  }
   // Completes the request, and tells behind its reply what has changed meanwhile. See Connections::complete().
   void complete(Client& client, uint64_t position, std::string_view reply, std::string* written = nullptr);
 
@@ -93,8 +99,8 @@ class Tracking {
   [[nodiscard]] bool caches_reads(ClientId client);
   void note_read(Ticket ticket, std::string key);
   void tell_behind_reply(Ticket ticket, bool failed);
-  [[nodiscard]] std::vector<ClientId> take(std::string_view key, Readers& readers);
-  [[nodiscard]] std::vector<ClientId> take_interested(std::string_view key);
+  [[nodiscard]] std::vector<ClientId> take(std::string_view key, Readers& readers, ClientId spared = 0);
+  [[nodiscard]] std::vector<ClientId> take_interested(std::string_view key, ClientId spared);
   [[nodiscard]] bool tells_behind(ClientId client, std::optional<std::string_view> key);
   void tell_changes(ClientId client, std::vector<std::string> keys);
   void tell_to_forget(ClientId client, const std::vector<std::string>* keys);

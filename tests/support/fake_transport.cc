@@ -45,6 +45,8 @@ std::string FakeTransport::take_output(ConnId conn, size_t bytes_max) {
   const size_t size = std::min(bytes_max, connection.output.size());
   std::string taken = connection.output.substr(0, size);
   connection.output.erase(0, size);
+  connection.taken += size;
+  connection.common.erase(connection.common.begin(), connection.common.upper_bound(connection.taken));
   if (connection.system_is_full) connection.backlog_sent += size;
   connection.system_is_full = !connection.output.empty();
   if (!connection.output.empty()) return taken;
@@ -59,6 +61,7 @@ void FakeTransport::disconnect(ConnId conn) {
   if (alive(conn) == nullptr) return;
   connections_[conn].state = State::closed;
   connections_[conn].output.clear();
+  connections_[conn].common.clear();
   events_.push_back({NetEvent::Kind::closed, conn});
 }
 
@@ -109,6 +112,22 @@ std::string* FakeTransport::output(ConnId conn) {
   return connection == nullptr ? nullptr : &connection->output;
 }
 
+void FakeTransport::write_common(ConnId conn, const SharedBytes& bytes) {
+  Connection* const connection = alive(conn);
+  if (connection == nullptr) return;
+  connection->output.append(bytes.view());
+  connection->common[connection->taken + connection->output.size()] =
+      std::make_shared<SharedBytes>(bytes.another_share());
+}
+
+size_t FakeTransport::output_memory(ConnId conn) const {
+  const Connection* const connection = alive(conn);
+  if (connection == nullptr) return 0;
+  size_t bytes = connection->output.size();
+  for (const auto& [end, part] : connection->common) bytes -= std::min<size_t>(part->size(), end - connection->taken);
+  return bytes;
+}
+
 size_t FakeTransport::unsent(ConnId conn) const {
   const Connection* connection = alive(conn);
   return connection == nullptr ? 0 : connection->output.size();
@@ -143,6 +162,7 @@ void FakeTransport::close(ConnId conn) {
   if (connection == nullptr) return;
   connection->state = State::closed;
   connection->output.clear();
+  connection->common.clear();
   std::erase_if(events_, [&](const NetEvent& event) { return event.conn == conn; });
 }
 

@@ -71,6 +71,8 @@ class FakeTransport final : public Transport {
   [[nodiscard]] std::string_view input(ConnId conn) const override;
   void consume(ConnId conn, size_t bytes) override;
   [[nodiscard]] std::string* output(ConnId conn) override;
+  void write_common(ConnId conn, const SharedBytes& bytes) override;
+  [[nodiscard]] size_t output_memory(ConnId conn) const override;
   void delay_output(ConnId conn, size_t /*bytes*/) override { delayed_.insert(conn); }
   void end_delay(ConnId conn) override { delayed_.erase(conn); }
   [[nodiscard]] size_t unsent(ConnId conn) const override;
@@ -93,6 +95,8 @@ class FakeTransport final : public Transport {
     std::string input;
     std::string in_system;  // bytes received while reading was off
     std::string output;
+    uint64_t taken = 0;                                       // of all output
+    std::map<uint64_t, std::shared_ptr<SharedBytes>> common;  // the unsent ones, by the position of their end
     bool reading = true;
     bool half_close_allowed = false;
     bool ended = false;  // the other end has closed its sending side

@@ -58,6 +58,7 @@ uint64_t LockFixture::take_in(LeaderRequest request, uint64_t number, uint64_t a
   request.client = client;
   request.address = address;
   request.of_router = of_router;
+  request.tracks = tracks;
   request.only_asks_outcome = only_asks_outcome;
   request.db = db;
   request.resp = resp;
@@ -209,6 +210,10 @@ bool LockFixture::grant(const Origin& origin, std::string_view body, std::string
   return origin.link != kNoConn || !client_is_gone;
 }
 
-void LockFixture::send(ConnId, protocol::FrameType, std::string_view) { FAIL("a frame is sent"); }
+void LockFixture::send(ConnId, protocol::FrameType type, std::string_view payload) {
+  REQUIRE(type == protocol::FrameType::invalidated);
+  const auto message = decode<protocol::Invalidated>(payload).value();
+  for (const auto& [name, by] : message.keys) invalidated += concat(name, " by ", by, ';');
+}
 
 }  // namespace chainring::coordinator

@@ -108,7 +108,7 @@ struct LockFixture : LockHost {
   void outcome_unknown(const Origin& origin) override { note_answer(origin, "unknown"); }
   bool grant(const Origin& origin, std::string_view body, std::string_view give_back) override;
   bool is_silent(ConnId of) const override { return silent.contains(of); }
-  void send(ConnId, protocol::FrameType, std::string_view) override;  // no frame is expected
+  void send(ConnId, protocol::FrameType, std::string_view) override;  // only invalidations are expected
   ConnId link_of_head(Slot) const override { return kNoConn; }
   void log_broken(std::string_view description) override { broken.emplace_back(description); }
 
@@ -119,6 +119,7 @@ struct LockFixture : LockHost {
   Incarnation sender = 77;
   protocol::Sent sent = protocol::Sent::once;
   bool of_router = false;
+  bool tracks = false;
   bool only_asks_outcome = false;
   uint8_t db = 0;
   protocol::RespVersion resp = protocol::RespVersion::resp2;
@@ -144,6 +145,7 @@ struct LockFixture : LockHost {
   std::map<uint64_t, protocol::LockGiveBack> give_backs;
   std::set<uint64_t> held_back;
   std::vector<std::string> broken;
+  std::string invalidated;                 // "NAME by CLIENT;" for each lock
   std::vector<std::string> refused_calls;  // of scripts: the request and the object
 
  private:

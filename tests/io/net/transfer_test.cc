@@ -187,6 +187,23 @@ TEST_CASE("Network: the connection that would exceed the memory for input is clo
   REQUIRE(world.until([&, c = modest_conn] { return world.net().input(c) == "hello"; }));
 }
 
+TEST_CASE("Network.write_common: neighbouring bytes take one share until they have left", "[stored-once]") {
+  World world;
+  auto [client, conn] = world.accept(world.listen());
+  const auto block = std::make_shared<std::string>(pattern(GENERATE(1000, 9'000'000)));
+  world.net().write(conn, "first");
+  for (size_t at = 0; at < block->size(); at += 100)
+    world.net().write_common(conn, SharedBytes::common(block, std::string_view(*block).substr(at, 100)));
+  world.net().write(conn, "last");
+  CHECK(block.use_count() == 2);
+  world.loop.turn(world.process, 0);
+  CHECK(world.net().output_memory(conn) < 3 * kQueuedShareBytes);
+  const std::string all = "first" + *block + "last";
+  REQUIRE(world.until([&, &c = client] { return c.receive(), c.received.size() == all.size(); }));
+  CHECK((client.received == all));
+  CHECK(block.use_count() == 1);
+}
+
 TEST_CASE("Network.write: large bytes are shared until they have left, in their place among the others") {
   World world;
   auto [client, conn] = world.accept(world.listen());

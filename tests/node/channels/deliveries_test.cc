@@ -111,6 +111,20 @@ TEST_CASE_METHOD(Listening,
   CHECK(heard() == Said{"x", "y", "!", "z!"});
 }
 
+TEST_CASE_METHOD(Listening, "Deliveries: a publisher waits while a listening process is full", "[messages-wait]") {
+  scene.serve({kSelf});
+  const ConnId router = scene.router();
+  link();
+  scene.ask(router, 1, {"PUBLISH", "a", "x"}, 1);
+  for (int i = 0; i < 8; ++i, scene.pass(session::ListenerLinks::kFullInterval))
+    scene.send(listener, protocol::FrameType::delivered, protocol::Delivered{{{slot, {1, 1}}}, true});
+  CHECK(std::ranges::count(scene.replies(router), "1 0 1 :1\r\n") == 0);
+  SECTION("it has room again") { confirm(1); }
+  SECTION("it is frozen") { scene.pass(Deliveries::kReplyWaitMax); }
+  CHECK(std::ranges::count(scene.replies(router), "1 0 1 :1\r\n") == 1);
+  CHECK(heard() == Said{"x"});
+}
+
 TEST_CASE("Mailboxes: the fullest one loses its committed messages, and a copy has the same",
           "[messages-kept][gap-closes]") {
   Mailboxes tail, learner;

@@ -79,6 +79,22 @@ TEST_CASE("Router: a client with NOLOOP is not told of what its own commands tak
   }
 }
 
+TEST_CASE("Router: a Raft lock is cached until the leader reports a change or is lost", "[locks-tracked]") {
+  Rig rig;
+  rig.publish(rig.table({1}));
+  const ConnId client = caching_client(rig);
+  static_cast<void>(rig.read(client));
+  rig.request(client, {"EVAL", "return 1", "1", "lock:a"});
+  const auto arrived = rig.requests(kNoMember);
+  CHECK((arrived.at(0).header.flags & protocol::kRequestTracks) != 0);
+  rig.reply(kNoMember, arrived.at(0).header.id, ":1\r\n");
+  CHECK(rig.read(client) == ":1\r\n");
+  SECTION("a change") { rig.invalidate(kNoMember, "lock:a", 0); }
+  SECTION("a broken link") { rig.break_link(kNoMember); }
+  SECTION("another leader") { rig.say_not_leader(rig.leader_port() + 1); }
+  CHECK(rig.read(client) == told("lock:a"));
+}
+
 TEST_CASE("Router: what a script has read is cached, and what it has called is shown to MONITOR") {
   const std::string key = key_in(0);
   Rig rig;

@@ -2,6 +2,7 @@
 #include "session/client/room.h"
 
 #include "base/text.h"
+#include "session/pubsub/subscriptions.h"
 #include "tests/session/rig.h"
 
 #include <catch2/catch.hpp>
@@ -17,6 +18,17 @@ struct RoomRig : Rig {
     settings.set_system_memory({kOtherProcessBaseBytes + 4 * int64_t{kBudget}, true});
     set(Setting::maxmemory, "auto");
     turn();
+  }
+  ConnId subscriber(std::string_view command = "SUBSCRIBE news") {
+    const ConnId conn = connect();
+    ask(conn, command);
+    clients.subscriptions().known(clients.subscriptions().take_changes().value().version);
+    transport.take_output(conn);
+    return conn;
+  }
+  void publish(size_t count, std::string_view text) {
+    while (count-- > 0) clients.subscriptions().deliver({protocol::ChannelKind::channel, "news", text});
+    pass(20 * kMicrosPerMilli);
   }
   // Sends as a socket would, up to the point where the process stops reading.
   void feed(ConnId conn, std::string_view& bytes, size_t bytes_max = SIZE_MAX) {
@@ -190,6 +202,60 @@ TEST_CASE_METHOD(RoomRig, "Clients: one message for many clients cannot outgrow 
   for (const Client* const client : clients.connections().oldest_first()) clients.push(client->id, message);
   CHECK(clients.bytes_in_flight() < 2 * kBudget);
   CHECK(clients.bytes_in_flight() > kBudget);
+}
+
+TEST_CASE_METHOD(RoomRig, "Room: a message counts once for all its subscribers", "[stored-once]") {
+  const std::string text(GENERATE(1000, 10'000, 200'000), 'v');
+  const bool has_patterns = GENERATE(false, true);
+  const size_t count = 200'000 / text.size();
+  std::map<ConnId, std::string> expected;
+  for (std::string pattern = "n*"; expected.size() < 40; pattern += '*') {
+    const ConnId conn = has_patterns ? subscriber("PSUBSCRIBE " + pattern) : subscriber();
+    const std::string one =
+        has_patterns ? request({"pmessage", pattern, "news", text}) : request({"message", "news", text});
+    for (size_t i = 0; i < count; ++i) expected[conn] += one;
+  }
+  publish(count, text);
+  CHECK(clients.connections().client_memory() < kBudget / 2);
+  for (const auto& [conn, all] : expected) CHECK((transport.take_output(conn) == all));
+  CHECK(clients.connections().messages().bytes() == 0);
+}
+
+TEST_CASE_METHOD(RoomRig, "Room: a message counts once while it waits for confirmations", "[stored-once]") {
+  const std::string text(1'000'000, 'v');
+  const std::array conns = {connect(), connect(), connect()};
+  for (const ConnId conn : conns) ask(conn, "SUBSCRIBE news");
+  publish(1, text);
+  CHECK(clients.connections().client_memory() / text.size() == 1);
+  clients.subscriptions().known(clients.subscriptions().take_changes().value().version);
+  const std::string all =
+      concat("*3\r\n", bulk("subscribe"), bulk("news"), ":1\r\n", request({"message", "news", text}));
+  for (const ConnId conn : conns) CHECK((transport.take_output(conn) == all));
+}
+
+TEST_CASE_METHOD(RoomRig, "Room: publishers wait for a slow subscriber, and a stalled one is closed",
+                 "[messages-wait][only-stalled-closed]") {
+  const ConnId slow = subscriber(), stalled = subscriber(), publisher = connect();
+  publish(50, std::string(100'000, 'v'));
+  CHECK(ask(publisher, "PUBLISH news more").empty());
+  for (int i = 0; i < 5; ++i, pass(kMicrosPerSecond)) transport.take_output(slow, 1000);
+  CHECK(open(slow));
+  CHECK_FALSE(open(stalled));
+  CHECK(backend.seen.empty());
+  CHECK(ask(connect(), "PING") == "+PONG\r\n");
+  transport.take_output(slow);
+  for (int i = 0; i < 2; ++i) pass(20 * kMicrosPerMilli);
+  CHECK(backend.seen.size() == 1);
+}
+
+TEST_CASE_METHOD(RoomRig, "Room: messages that nothing slows down end at twice the budget", "[work-needs-room]") {
+  const ConnId slow = subscriber(), prompt = subscriber();
+  for (int i = 0; i < 12; ++i) {
+    publish(10, std::string(100'000, 'v'));
+    transport.take_output(prompt);
+  }
+  CHECK(open(prompt));
+  CHECK_FALSE(open(slow));
 }
 
 TEST_CASE_METHOD(RoomRig, "Room: a client is closed only if it stalls while others wait", "[only-stalled-closed]") {

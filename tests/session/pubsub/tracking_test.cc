@@ -121,6 +121,22 @@ TEST_CASE("Clients: what a client has changed itself is told behind the reply, a
   CHECK(scene.heard() == "+OK\r\n");
 }
 
+TEST_CASE("Clients: with NOLOOP a script hears only of the changes of others", "[own-changes-silent]") {
+  CachingScene scene;
+  scene.ask(scene.client, "CLIENT TRACKING ON NOLOOP");
+  scene.backend.at_once = false;
+  scene.ask(scene.client, "EVAL script 1 k");
+  const Ticket script = scene.backend.seen.back().ticket;
+  scene.read_by_script(script, {"k"});
+  const bool is_reply_first = GENERATE(false, true);
+  if (!is_reply_first) scene.change("k", script.client);
+  scene.clients.complete(script, ":1\r\n");
+  if (is_reply_first) scene.change("k", script.client);
+  CHECK(scene.heard() == ":1\r\n");
+  scene.change("k");
+  CHECK(scene.heard() == forget("k"));
+}
+
 TEST_CASE("Clients: what a script has read is cached, whether the client has named it or not") {
   CachingScene scene;
   scene.ask(scene.client, "CLIENT TRACKING ON");

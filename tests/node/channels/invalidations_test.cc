@@ -1,0 +1,18 @@
+// What a head reports to the processes whose clients cache keys.
+#include "node/channels/invalidations.h"
+
+#include <catch2/catch.hpp>
+
+namespace chainring::node {
+
+TEST_CASE("Invalidations.take: a key that two clients have changed names neither", "[own-changes-silent]") {
+  Invalidations invalidations;
+  const uint64_t second = GENERATE(7, 8);
+  invalidations.tell(1, "k", {1, 7});
+  invalidations.tell(1, "k", {1, second});
+  const auto keys = invalidations.take().at(1).keys;
+  REQUIRE(keys.size() == 1);
+  CHECK(keys[0].by == (second == 7 ? 7 : 0));
+}
+
+}  // namespace chainring::node
