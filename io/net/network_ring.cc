@@ -60,7 +60,16 @@ void Network::wait(Micros at_most) {
 // during a wait, so the bytes of a link stay in order.
 [[gnu::noinline]] void Network::pass_backlog() {
   constexpr Micros kPassBacklogEvery = 5 * kMicrosPerMilli;
+  constexpr Micros kRoundEvery = 2 * kMicrosPerMilli;
+  constexpr Micros kRoundsMax = 16;
+  // After a long turn, more is fetched. Otherwise new clients would time out before they are read.
+  const Micros late_by = read_mono() - now_;
   pass_backlog_at_ = now_ + kPassBacklogEvery;
+  for (Micros rounds = std::min(late_by / kRoundEvery, kRoundsMax); rounds > 0 && ring_->may_have_backlog(); --rounds) {
+    ring_->wait(0);
+    if (ring_->has_lost_any()) return leave_ring();
+    take_from_ring();
+  }
   for (const ConnId id : std::vector(links_)) {
     Connection* const link = find(id);
     if (link == nullptr || link->state != Connection::State::open || link->is_in_handshake()) continue;
