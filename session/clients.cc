@@ -239,6 +239,7 @@ void Clients::flush(Now now) {
   room_->follow_settings();
   room_->tick();
   read_ahead_->tick();
+  connections_->call_pipelines();
   resume_all();
   revocations_->review_logins();
   limits_->check_timeouts();
@@ -251,7 +252,7 @@ void Clients::flush(Now now) {
 }
 
 bool Clients::has_work() const {
-  return connections_->next_tick() == 0 || !waiting_for_turn_.empty() || limits_->has_too_much_memory() ||
+  return connections_->next_tick() != kNever || !waiting_for_turn_.empty() || limits_->has_too_much_memory() ||
          room_->is_tight();
 }
 

@@ -150,8 +150,14 @@ Clients::Outcome Clients::serve(Client& client) {
       waiting_for_turn_.push_back(client.id);
       break;
     }
-    if (parsed.empty() || !client.login.authenticated) parsed = parse(client, input.substr(taken));
-    if (parsed.empty()) break;
+    if (parsed.empty() || !client.login.authenticated) {
+      parsed = parse(client, input.substr(taken));
+      if (parsed.empty()) break;
+      if (connections_->hold_in_overload(client, parsed.size())) {
+        client.parser.next();
+        break;
+      }
+    }
     const ParsedRequest& request = parsed.front();
     parsed = parsed.subspan(1);
     const size_t size = request.bytes.size();

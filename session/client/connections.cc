@@ -35,7 +35,7 @@ void Connections::erase(Client& client) {
   current_ = nullptr;
   note_surprise(client);
   discount(client);
-  unanswered_ -= client.replies.head() + client.replies.pending() - client.completed;
+  pipelines_.note_ended(client.replies.head() + client.replies.pending() - client.completed);
   by_id_.erase(client.id);
   by_conn_.erase(by_conn_.find(client.conn));
 }
@@ -49,7 +49,7 @@ std::vector<Client*> Connections::oldest_first() const {
 }
 
 uint64_t Connections::open_position(Client& client) {
-  ++unanswered_;
+  pipelines_.note_begun();
   const bool muted = (client.options.replies_off || client.options.skip_this) &&
                      (running_ == CommandId::count_ || !changes_subscriptions(protocol::command(running_)));
   const uint64_t position = client.replies.open(muted);
@@ -71,7 +71,7 @@ void Connections::complete(Client& client, uint64_t position, std::string_view r
                            const std::function<void()>* behind) {
   if (may_have_errors(reply)) reply = handle_errors(client, position, reply);
   ++client.completed;
-  --unanswered_;
+  pipelines_.note_ended(1);
   client.share.add_reply(reply.size());
   if (client.window.takes_note_of(reply.size())) note_long_reply(client, reply.size());
   if (!client.replies.is_first(position)) {
@@ -293,14 +293,23 @@ void Connections::check_output(Client& client) {
   hold(client, HoldReason::pipeline);
 }
 
-// The client waits only for its own replies, so requests that are stuck in an outage stop nobody else.
-[[gnu::noinline]] void Connections::hold_in_overload(Client& client) {
-  const size_t pending = client.replies.pending(), clients = by_id_.size();
-  if (pending == 0 || client.state.stalled) return;
-  const bool has_its_share = pending >= Window::kRequestsMin && pending * clients >= kUnansweredMax;
-  if (client.has_left() ? unanswered_ > kLeftoversUnansweredMax + clients
-                        : has_its_share && unanswered_ > kUnansweredMax + clients)
-    hold(client, HoldReason::order);
+[[gnu::noinline]] bool Connections::queue_pipeline(Client& client, size_t requests) {
+  using Standing = PipelineQueue::Standing;
+  constexpr uint64_t kNewcomerRepliesMax = 16;  // a library's handshake has fewer
+  if (!client.state.admitted || client.peer_words != nullptr ||
+      !pipelines_.must_wait(client.id, client.replies.pending() + requests, by_id_.size()))
+    return false;
+  const Standing living = client.completed > kNewcomerRepliesMax ? Standing::established : Standing::newcomer;
+  pipelines_.add(client.id, client.has_left() ? Standing::left : living, env_.now.mono);
+  client.state.waited_for_room = true;
+  hold(client, HoldReason::room);
+  return true;
+}
+
+void Connections::call_pipelines() {
+  for (const ClientId id : pipelines_.call(by_id_.size(), env_.now.mono)) {
+    if (Client* const client = find_alive(id)) release(*client, HoldReason::room);
+  }
 }
 
 void Connections::release(Client& client, HoldReason reason) {

@@ -11,6 +11,7 @@
 #include "session/client/client.h"
 #include "session/client/latency_events.h"
 #include "session/client/message_store.h"
+#include "session/client/pipeline_queue.h"
 #include "session/client/statistics.h"
 
 namespace chainring::session {
@@ -24,11 +25,6 @@ class Connections {
  public:
   // The memory of a client beside its buffers, its entries in tables included.
   static constexpr size_t kClientBytes = 1280;
-
-  // Beyond so many unanswered requests and one for each client, clients are held to equal shares [short-backlog].
-  static constexpr size_t kUnansweredMax = 32768;
-  // From this number on, a client that has left runs one request at a time [living-first].
-  static constexpr size_t kLeftoversUnansweredMax = kUnansweredMax / 4;
 
   // Ids of clients are greater than `ids_from`.
   Connections(const Environment& env, LatencyEvents& latency, ClientId ids_from)
@@ -94,16 +90,22 @@ class Connections {
   void release(Client& client, HoldReason reason);  // does nothing without such a hold
   void hold_for_backlog(Client& client) {
     if (client.window.is_full(client.replies.pending())) hold_for_window(client);
-    if (unanswered_ > kLeftoversUnansweredMax) [[unlikely]]
-      hold_in_overload(client);
     if (client.memory.output_bytes + client.replies.waiting_bytes() > kOutputBytesSoftMax)
       hold(client, HoldReason::output);
   }
+  // Returns true if the client is held before it begins so many requests [short-backlog].
+  [[nodiscard]] bool hold_in_overload(Client& client, size_t requests) {
+    return pipelines_.is_active() && queue_pipeline(client, requests);
+  }
+  void call_pipelines();  // at next_tick()
   void resume_later(Client& client) {
     if (!std::exchange(client.state.resuming, true)) resuming_.push_back(client.id);
   }
   [[nodiscard]] std::vector<ClientId> take_resuming() { return std::exchange(resuming_, {}); }
-  [[nodiscard]] Micros next_tick() const { return resuming_.empty() && dead_.empty() ? kNever : 0; }
+  [[nodiscard]] Micros next_tick() const {
+    if (!resuming_.empty() || !dead_.empty()) return 0;
+    return pipelines_.empty() ? kNever : pipelines_.next_call(by_id_.size());
+  }
 
   // ---- Requests in flight that should not have been sent
   // Whether the replies of a client have proved much longer than its window has expected [late-window].
@@ -170,7 +172,7 @@ class Connections {
   void push_to(Client& client, const auto& bytes, std::optional<uint64_t> behind);
   void end_delay(Client& client);
   void hold_for_window(Client& client);
-  void hold_in_overload(Client& client);
+  [[nodiscard]] bool queue_pipeline(Client& client, size_t requests);
   void note_long_reply(Client& client, size_t bytes);
   // While a client leaves so many bytes of replies unread, none of its requests are executed, whatever
   // client-output-buffer-limit allows.
@@ -197,7 +199,7 @@ class Connections {
   std::vector<ClientId> resuming_;
   size_t client_bytes_ = 0;
   size_t promised_bytes_ = 0;
-  size_t unanswered_ = 0;  // requests of all clients
+  PipelineQueue pipelines_;
   uint64_t replied_bytes_ = 0;
   bool has_surprise_ = false;
   Counters counters_;

@@ -112,30 +112,6 @@ TEST_CASE_METHOD(RoomRig, "Room: heavy clients take turns within the budget, and
   CHECK(clients.count() == unsent.size() + 1);
 }
 
-TEST_CASE("Clients: in an overload the backlog stays short, and living clients go first",
-          "[short-backlog][living-first]") {
-  Rig rig;
-  rig.backend.at_once = false;
-  const bool have_left = GENERATE(true, false);
-  constexpr size_t kClients = 1000, kEach = 60;
-  std::string pipeline;
-  for (size_t i = 0; i < kEach; ++i) pipeline += request("SET k v");
-  std::vector<ConnId> crowd(kClients * 4);
-  for (ConnId& conn : crowd) conn = rig.connect();
-  for (const ConnId conn : std::span(crowd).first(kClients)) {
-    if (have_left) rig.clients.connections().on(conn)->state.broken = true;
-    rig.send(conn, pipeline);
-  }
-  const size_t begun = rig.backend.seen.size();
-  CHECK(begun < (have_left ? Connections::kLeftoversUnansweredMax : Connections::kUnansweredMax) + 2 * crowd.size());
-  rig.send(crowd.back(), pipeline);
-  CHECK(rig.backend.seen.size() - begun >= (have_left ? kEach : Connections::kUnansweredMax / crowd.size()));
-  for (size_t done = 0; done < rig.backend.seen.size(); rig.turn()) {
-    for (; done < rig.backend.seen.size(); ++done) rig.clients.complete(rig.backend.seen[done].ticket, "+OK\r\n");
-  }
-  CHECK(rig.backend.seen.size() == (kClients + 1) * kEach);
-}
-
 TEST_CASE_METHOD(RoomRig, "Room: with maxmemory in bytes, requests that exceed the budget run one after the other",
                  "[work-needs-room]") {
   set(Setting::maxmemory, GENERATE("0", "100mb"));

@@ -1,0 +1,53 @@
+// Keeps the number of unanswered requests low in an overload, by making whole pipelines wait [short-backlog]. It
+// decides which client goes next [living-first].
+//
+// Thread-safety: none. Memory: one id for each waiting client.
+#pragma once
+
+#include <algorithm>
+#include <deque>
+#include <span>
+#include <vector>
+
+#include "session/client/backend.h"
+
+namespace chainring::session {
+
+class PipelineQueue {
+ public:
+  // Pipelines wait beyond so many unanswered requests, and one more for each client, which may be blocked.
+  static constexpr size_t kUnansweredMax = 16384;
+  // A client never waits here for so few requests.
+  static constexpr size_t kFewRequestsMax = 4;
+
+  enum class Standing { established, newcomer, left };
+
+  void note_begun() { ++unanswered_; }
+  void note_ended(size_t requests) { unanswered_ -= requests; }
+
+  // While this is false, nobody has to wait.
+  [[nodiscard]] bool is_active() const { return unanswered_ >= active_from_; }
+  // `requests`: what the client would have in flight. `clients`: how many the process has.
+  [[nodiscard]] bool must_wait(ClientId client, size_t requests, size_t clients) const;
+  void add(ClientId client, Standing standing, Micros now);
+  [[nodiscard]] bool empty() const { return active_from_ != 0; }
+
+  // Returns the clients that may each use one share of a turn now. Lifetime: until the next call.
+  [[nodiscard]] std::span<const ClientId> call(size_t clients, Micros now);
+  [[nodiscard]] Micros next_call(size_t clients) const;  // REQUIRES: !empty()
+
+ private:
+  [[nodiscard]] size_t limit(size_t clients) const { return kUnansweredMax + clients + stuck_; }
+  [[nodiscard]] ClientId take_next();
+
+  size_t unanswered_ = 0;
+  size_t active_from_ = kUnansweredMax;  // 0 while clients wait
+  size_t stuck_ = 0;                     // an estimate of the unanswered requests that wait for an outage to end
+  std::deque<ClientId> established_;
+  std::deque<ClientId> others_;   // those that have left, and then the newcomers in the order of their arrival
+  std::vector<ClientId> called_;  // sorted
+  uint64_t calls_ = 0;
+  Micros called_at_ = 0;
+};
+
+}  // namespace chainring::session
