@@ -112,9 +112,11 @@ class Top(unittest.TestCase):
         with cache(0, "noeviction") as cluster, cluster.client() as client:
             client.call("LOCK", "ACQUIRE", "lock:shop", "ann", "TTL", 600000)
             client.call("CLIENT", "SETNAME", "guard/ann/lock:shop")
-            client.pipeline([("INCR", "alone"), ("MSET", "one", 1, "other", 2)] * 20)
-            report = json.loads(top(cluster, "--json"))
-            self.assertCountEqual([one["key"] for one in report["awaited_keys"]], ["one", "other"])
+
+            def awaited_under_load():
+                client.pipeline([("INCR", "alone"), ("INCR", "alone"), ("MSET", "one", 1, "other", 2)] * 200)
+                return [one["key"] for one in json.loads(top(cluster, "--json"))["awaited_keys"]]
+            self.assertCountEqual(wait_for("keys that have lost time", awaited_under_load, 120), ["one", "other"])
 
     def test_hotkeys_can_be_continued_at_another_router(self):
         with cache(0, "noeviction", "--routers", 2) as cluster, cluster.client() as one, cluster.client("r2") as other:
