@@ -217,7 +217,8 @@ Status load_slot_file(Database& database, Pacer& pacer, const RdbSource& source,
   };
   if (Status read = reader.next(); !read) return read;
   if (record.kind != RdbRecord::Kind::head) return fault("not a file of saved slots: its header record is missing");
-  if (reader.version().is_newer()) return {ErrorCode::invalid_argument, newer_version_text(reader.version())};
+  if (reader.version().is_newer())
+    return {ErrorCode::invalid_argument, concat(newer_version_text(reader.version()), ", at byte 0")};
   if (Status accepted = on_head(record.head); !accepted) return accepted;
   SlotLoader loader(database, pacer, on_slot);
   while (record.kind != RdbRecord::Kind::end) {

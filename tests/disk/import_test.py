@@ -253,8 +253,8 @@ class Import(Transfer):
         self.assertRegex(told, "note: skipped data of the module type '.{9}'.*\nimported 1 key")
 
     def test_a_newer_version_is_read_unless_it_has_something_unknown(self):
-        def load(data, status=0):
-            return self.load("-", "--flush", stdin=data, status=status)
+        def load(data, *options, status=0):
+            return self.chainring("import", "-", "--flush", *options, stdin=data, status=status)
 
         def restore(form):
             return b"*4\r\n$7\r\nRESTORE\r\n$1\r\nr\r\n$1\r\n0\r\n$13\r\n" + form + b"\1v\x10" + bytes(9) + b"\r\n"
@@ -268,7 +268,7 @@ class Import(Transfer):
                                (end + restore(b"\x63"), "type 99")):
                 self.assertRegex(load(known + rest, status=1), f"unknown {what}.*\nnothing was written")
             self.assertEqual(self.ours.call("EXISTS", "a", "r"), 2)
-        self.assertIn("does not have: 1 (", self.load("-", "--flush", "--skip-unsupported", stdin=restore(b"\x63")))
+        self.assertIn("does not have: 1 (", load(restore(b"\x63"), "--skip-unsupported"))
 
     def test_a_second_import_at_a_time_is_refused(self):
         self.save("SET a 1")
