@@ -67,7 +67,7 @@ SharedBytes SharedBytes::common(std::shared_ptr<const void> owner, std::string_v
 bool SharedBytes::try_extend(const SharedBytes& next) {
   if (!is_common() || !next.is_common() || share_->owner != next.share_->owner) return false;
   if (view().data() + size() != next.view().data()) return false;
-  share_->bytes = {view().data(), size() + next.size()};
+  share_->bytes = {view().data(), size() + next.size()};  // NOLINT(*-stringview-data-usage): the size is given
   return true;
 }
 

@@ -116,6 +116,20 @@ TEST_CASE("Network.set_buffer_budget: a lone sender gets a large window", "[sock
   }));
 }
 
+TEST_CASE("Network: the input of a link does not wait behind that of many clients", "[oldest-passes]") {
+  World world;
+  const uint16_t port = world.listen();
+  std::vector<std::pair<Client, ConnId>> senders;
+  while (senders.size() < 400) senders.push_back(world.accept(port));
+  const ConnId link = senders.back().second;
+  world.net().mark_peer_link(link);
+  world.loop.turn(world.process, 0);
+  for (auto& [sender, conn] : senders) sender.send("x");
+  int turns = 0;
+  while (world.net().input(link).empty() && ++turns < 8) world.loop.turn(world.process, kMicrosPerSecond);
+  CHECK(world.net().input(link) == "x");
+}
+
 TEST_CASE("Network: the kernel holds little unsent output, so a slow reader shows progress", "[short-send-queue]") {
   World world;
   const uint16_t port = world.listen();
