@@ -174,8 +174,8 @@ def main() -> None:
     with tempfile.TemporaryDirectory(prefix="chainring-bench-") as folder:
         authority = Authority(folder)
         with ShippedCluster(*authority.issue("server", rsa_bits=2048).options(authority),
-                            "--tls-cluster", "yes",
-                            "--local-sockets", "no", "--maxclients", options.clients + 100, port=options.port) as cluster:
+                            "--tls-cluster", "yes", "--local-sockets", "no",
+                            "--maxclients", options.clients + 100, port=options.port) as cluster:
             is_well = play(cluster, options.clients, options.rounds, authority)
     sys.exit(0 if is_well else 1)
 

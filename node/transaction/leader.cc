@@ -7,6 +7,7 @@
 #include "node/usage/usage.h"
 #include "protocol/command/lock_call.h"
 #include "protocol/reply.h"
+#include "protocol/wire/request_size.h"
 #include "protocol/wire/runs.h"
 
 namespace chainring::node {
@@ -44,6 +45,12 @@ void report_times(LedTransaction& led) {
   if (led.transaction) led.times.report(led.requested, led.transaction->commands, !led.single);
 }
 
+// A transaction stays parsed while it waits for its next attempt [parsed-size-counts].
+size_t held_bytes_of(std::string_view payload) {
+  constexpr size_t kCountedFromBytes = size_t{64} << 10;
+  return payload.size() + (payload.size() < kCountedFromBytes ? 0 : protocol::declared_parsed_bytes(payload, true));
+}
+
 }  // namespace
 
 void TransactionLeader::begin(const RequestContext& requested, std::string_view payload, uint16_t flags,
@@ -52,7 +59,7 @@ void TransactionLeader::begin(const RequestContext& requested, std::string_view 
   running.number = last_number_;
   running.requested = requested;
   running.payload.assign(payload);
-  request_bytes_ += payload.size();
+  request_bytes_ += held_bytes_of(payload);
   running.single = (flags & protocol::kRequestSingle) != 0;
   running.only_moves = only_moves;
   running.fails_fast = (flags & protocol::kFailsFast) != 0;
@@ -128,7 +135,7 @@ void TransactionLeader::forget(Running& running) {
     wait(*later, Cause::turn);
   }
   if (Running* const next = queues_.remove(running)) make_due(*next);
-  request_bytes_ -= running.payload.size();
+  request_bytes_ -= held_bytes_of(running.payload);
   running_.erase(number);
 }
 

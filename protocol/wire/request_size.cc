@@ -18,6 +18,18 @@ std::string too_many_before_upgrade(size_t most, std::string_view what) {
   return concat("ERR more than ", most, ' ', what, " are refused until `chainring upgrade finish` has run");
 }
 
+// It stops at the first malformed byte.
+size_t count_arguments(std::string_view commands) {
+  size_t count = 0;
+  while (take_number('*', commands)) {
+    while (const std::optional<int64_t> size = take_number('$', commands)) {
+      commands.remove_prefix(std::min(static_cast<size_t>(*size) + kLineEndBytes, commands.size()));
+      ++count;
+    }
+  }
+  return count;
+}
+
 }  // namespace
 
 size_t parsed_bytes(const CommandSpec& command, size_t args) {
@@ -32,7 +44,8 @@ size_t declared_parsed_bytes(std::string_view payload, bool is_transaction) {
   TransactionHead head;
   ByteReader reader(payload);
   reader(head);
-  return head.commands * kParsedCommandBytes;
+  if (reader.failed()) return 0;
+  return head.commands * kParsedCommandBytes + count_arguments(reader.rest()) * kParsedArgumentBytes;
 }
 
 std::string size_refusal(const RequestSize& size, int64_t budget, WireVersion version) {

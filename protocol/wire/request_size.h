@@ -16,7 +16,7 @@ namespace chainring::protocol {
 
 // The memory that so many arguments of this command need beside their own bytes.
 [[nodiscard]] size_t parsed_bytes(const CommandSpec& command, size_t args);
-// A lower bound of that memory for a request or for the payload of a transaction. It reads only the header.
+// A lower bound of that memory for a request or for the payload of a transaction. It stores no arguments.
 [[nodiscard]] size_t declared_parsed_bytes(std::string_view payload, bool is_transaction);
 
 struct RequestSize {

@@ -53,7 +53,7 @@ protocol::RequestSize Transaction::size_with(const protocol::CommandSpec& comman
   size_t bytes = bytes_.size() - head_bytes_;
   for (const std::string_view arg : args) bytes += arg.size();
   return {.bytes = bytes,
-          .parsed_bytes = parsed_bytes_ + queued_parsed_bytes(command, args.size()),
+          .parsed_bytes = parsed_bytes() + queued_parsed_bytes(command, args.size()),
           .commands = count() + 1};
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/bytes.h"
 #include "protocol/resp.h"
+#include "protocol/wire/request_size.h"
 
 #include <catch2/catch.hpp>
 
@@ -34,6 +35,14 @@ TEST_CASE("parse_transaction: commands, their databases and the marks") {
   for (const QueuedCommand& command : transaction->commands) databases.push_back(command.db);
   CHECK(databases == std::vector<int>{5, 7, 3, 3});
   CHECK((transaction->flags() & kWrite) != 0);
+}
+
+TEST_CASE("declared_parsed_bytes: counts commands and arguments, whatever the values contain") {
+  const std::string bytes = payload({}, {{"set", "", "*1\r\n$0\r\n\r\n"}, {"get", "a"}});
+  const size_t whole = declared_parsed_bytes(bytes, true);
+  CHECK(whole == 2 * kParsedCommandBytes + 5 * kParsedArgumentBytes);
+  for (size_t size = 0; size < bytes.size(); ++size) CHECK(declared_parsed_bytes(bytes.substr(0, size), true) <= whole);
+  CHECK(declared_parsed_bytes("*7\r\n", false) == 7 * kParsedArgumentBytes);
 }
 
 TEST_CASE("parse_transaction: what is malformed is refused") {
