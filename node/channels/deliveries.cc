@@ -25,7 +25,9 @@ std::vector<protocol::Addressee> Deliveries::addressees(const Listeners::Audienc
 void Deliveries::send(Incarnation process, Slot slot, Sequence through) {
   if (process == view_.identity.incarnation) {
     mailboxes_.send(process, slot, through, [this](const auto& delivery, auto text) { own_.receive(delivery, text); });
-    return mailboxes_.confirm(process, slot, own_.last_received(slot));
+    // The reply comes later in this turn, and learns from the mailbox that it has to wait [messages-wait].
+    if (!own_.is_full()) mailboxes_.confirm(process, slot, own_.last_received(slot));
+    return;
   }
   Listeners::Process& to = listeners_.process(process, view_.now.mono);
   if (to.is_overdue && to.is_linked() && frames_.bytes_of(to.link) > kept_bytes_max()) to.is_congested = true;
@@ -222,6 +224,7 @@ void Deliveries::update() {
   if (std::exchange(table_version_, view_.table.version()) != view_.table.version()) {
     for (const Incarnation process : mailboxes_.processes()) send_headed(process);
   }
+  if (own_.in_use() && !held_.empty()) ask(view_.identity.incarnation);
   settle_replies();
   unasked_bytes_ += mailboxes_.take_new_bytes();
   if (now >= ask_at_ || unasked_bytes_ > kUnaskedBytesMax) {

@@ -125,6 +125,25 @@ TEST_CASE_METHOD(Listening, "Deliveries: a publisher waits while a listening pro
   CHECK(heard() == Said{"x"});
 }
 
+TEST_CASE("Deliveries: a publisher waits for the subscribers of the head itself", "[messages-wait]") {
+  Settings settings = node_settings();
+  settings.set_system_memory({kNodeBaseBytes + (20 << 20), true});
+  REQUIRE(settings.set(Setting::maxmemory, "auto").ok());
+  Scene scene(settings);
+  scene.serve({kSelf});
+  const ConnId router = scene.router(), subscriber = scene.client();
+  scene.say(subscriber, "SUBSCRIBE a");
+  scene.pass(kSecond);
+  const std::string text(static_cast<size_t>(settings.memory_budget().clients / 10), 'v');
+  for (uint64_t id = 1; id <= 8; ++id, scene.pass(20 * kMicrosPerMilli))
+    scene.ask(router, id, {"PUBLISH", "a", text}, id);
+  const size_t answered = scene.replies(router).size();
+  CHECK(answered <= 6);
+  CHECK(scene.net.take_output(subscriber).size() > 8 * text.size());
+  for (int i = 0; i < 2; ++i) scene.pass(20 * kMicrosPerMilli);
+  CHECK(answered + scene.replies(router).size() == 8);
+}
+
 TEST_CASE("Mailboxes: the fullest one loses its committed messages, and a copy has the same",
           "[messages-kept][gap-closes]") {
   Mailboxes tail, learner;
