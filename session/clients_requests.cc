@@ -320,7 +320,7 @@ std::optional<Clients::Verdict> Clients::screen(Client& client, const ParsedRequ
   CommandContext call{*this, client, args, reply};
   handler(call);
   connections_->answer(client, scratch_);
-  if (scratch_.capacity() > kKeptScratchBytesMax) scratch_ = {};
+  if (scratch_.capacity() > kKeptScratchBytesMax) std::string().swap(scratch_);
   slow_log_->note_answered_at_once(client.id, args);
 }
 

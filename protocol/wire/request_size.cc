@@ -51,7 +51,9 @@ size_t declared_parsed_bytes(std::string_view payload, bool is_transaction) {
 std::string size_refusal(const RequestSize& size, int64_t budget, WireVersion version) {
   if (size.commands > 0 && size.bytes > kTransactionBytesMax)
     return concat("ERR a transaction may have at most ", kTransactionBytesMax, " bytes");
-  if (size.parsed_bytes > kParsedBytesMax) {
+  // What earlier releases took is limited only by its bytes and by the budget.
+  const bool is_beyond_earlier = size.args > kEarlierArgsMax || size.commands > kEarlierCommandsMax;
+  if (is_beyond_earlier && size.parsed_bytes > kParsedBytesMax) {
     return concat("ERR a request or transaction may take at most ", kParsedBytesMax,
                   " bytes to parse; send fewer arguments or commands at once");
   }

@@ -54,6 +54,7 @@ protocol::RequestSize Transaction::size_with(const protocol::CommandSpec& comman
   for (const std::string_view arg : args) bytes += arg.size();
   return {.bytes = bytes,
           .parsed_bytes = parsed_bytes() + queued_parsed_bytes(command, args.size()),
+          .args = args.size(),
           .commands = count() + 1};
 }
 

@@ -202,9 +202,10 @@ TEST_CASE("read_payload: compressed strings are bounded") {
   CHECK(value.text == std::string(1 + 5000 * 264, 'a'));
 }
 
-TEST_CASE("verify_payload: not newer versions, not other checksums, nothing short") {
+TEST_CASE("verify_payload: it takes a newer version, but no wrong checksum and nothing short") {
   CHECK(verify_payload(with_footer("x", 14)).ok());
-  CHECK_FALSE(verify_payload(with_footer("x", 16)).ok());
+  CHECK(verify_payload(with_footer("x", 16)).ok());
+  CHECK_FALSE(verify_payload(with_footer("x", 0xffff)).ok());
   std::string changed = with_footer("x");
   changed[0] = 'y';
   CHECK_FALSE(verify_payload(changed).ok());

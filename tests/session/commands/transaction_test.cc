@@ -274,6 +274,11 @@ TEST_CASE("Transaction: the memory of its arguments counts [parsed-size-counts]"
   CHECK(rig.ask(rig.conn, "EXEC") == kAborted);
 }
 
+TEST_CASE("size_refusal: a transaction that release 0.5.0 took is still taken") {
+  const protocol::RequestSize size{.parsed_bytes = 2 * protocol::kParsedBytesMax, .args = 600, .commands = 10'000};
+  CHECK(protocol::size_refusal(size, MemoryBudget::kUnlimited, kWireVersion).empty());
+}
+
 TEST_CASE("Transaction: it is bounded in what is watched") {
   TransactionRig rig;
   std::string keys = "WATCH";
