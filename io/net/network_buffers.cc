@@ -9,7 +9,13 @@ namespace {
 constexpr Micros kMeasureIntervalMin = 5 * kMicrosPerMilli;
 constexpr Micros kMeasureIntervalMax = 200 * kMicrosPerMilli;  // a slow reader shows its progress this often
 constexpr Micros kMeasureIntervalPerConnection = 15;
-constexpr Micros kFirstRetransmitWithin = kMicrosPerSecond;
+
+// A sender that is held back since then doubles its pause after each attempt. Returns when that pause ends at the
+// latest.
+Micros end_of_backoff(Micros since, Micros now) {
+  constexpr Micros kFirstPause = kMicrosPerSecond, kPauseMax = 120 * kMicrosPerSecond;
+  return now + std::min(2 * (now - since), kPauseMax) + kFirstPause;
+}
 
 // A small change is not worth a system call.
 bool is_near(size_t size, size_t wanted) { return size >= wanted - wanted / 8 && size <= wanted + wanted / 8; }
@@ -40,11 +46,13 @@ void set_receive_size(Connection& connection, size_t size) {
 void measure(Connection& connection, Micros now) {
   SocketUse& use = connection.use;
   const SocketQueues before = std::exchange(use.queues, socket_queues(connection.fd.number()));
+  const bool may_be_sending = !connection.reading || use.unmeasured + before.received != 0;
+  if (use.tuned_size != 0 && may_be_sending) use.resumes_by = end_of_backoff(use.limited_at, now);
   use.unmeasured = 0;
   if (!connection.is_link() && use.queues.sent < before.sent)
     connection.note_read_by_peer(before.sent - use.queues.sent);
   if (use.cut_at == kNever) return;
-  if (use.queues.drops != before.drops) use.resends_by = now + 2 * (now - use.cut_at) + kFirstRetransmitWithin;
+  if (use.queues.drops != before.drops) use.resends_by = end_of_backoff(use.cut_at, now);
   if (use.tuned_size == 0 && use.resends_by < now) use.cut_at = kNever;
 }
 
@@ -58,12 +66,15 @@ void Network::set_buffer_budget(size_t bytes) {
 
 UnreadInput Network::unread_input(ConnId conn) const {
   const Connection* const connection = find(conn);
-  return connection == nullptr ? UnreadInput() : UnreadInput{connection->use.has_ended, connection->use.resends_by};
+  if (connection == nullptr) return {};
+  const SocketUse& use = connection->use;
+  return {use.has_ended, std::max(use.resends_by, use.resumes_by)};
 }
 
 // The kernel may have made the connection while memory was short.
 [[gnu::noinline]] void Network::enter_budget(Connection& connection) {
   if (connection.is_tcp && has_limited_listeners_) {
+    connection.use.limited_at = now_;
     connection.use.queues = socket_queues(connection.fd.number());
     if (connection.use.queues.receive_size < kUsualBufferBytes) connection.use.tuned_size = kUsualBufferBytes;
   }
@@ -114,9 +125,11 @@ void Network::limit_buffers(Connection& connection) {
   const ReceiveWindow window = receive_window(connection.fd.number(), use.queues);
   use.has_ended = window.has_ended;
   if (connection.is_link()) return set_receive_size(connection, budget_.link_receive_size(use, window));
-  const bool is_read = connection.reading && connection.input.size() + use.queues.received != 0;
+  const size_t reading_bytes =
+      connection.reading ? std::max<size_t>(connection.input.size(), use.queues.received != 0 ? 1 : 0) : 0;
+  if (use.tuned_size == 0 && use.resumes_by < now_) use.limited_at = now_;
   if (budget_.is_exhausted()) use.cut_at = std::min(use.cut_at, now_);
-  set_receive_size(connection, budget_.client_receive_size(use, window, is_read, now_));
+  set_receive_size(connection, budget_.client_receive_size(use, window, reading_bytes, now_));
 }
 
 [[gnu::noinline]] void Network::note_long_input(Connection& connection, size_t bytes) {

@@ -143,6 +143,8 @@ void Network::set_reading(ConnId conn, bool reading) {
   Connection* connection = find(conn);
   if (connection == nullptr || connection->reading == reading) return;
   connection->reading = reading;
+  // The next read announces the window, so the buffer has to grow before it.
+  if (reading && connection->use.tuned_size != 0) limit_buffers(*connection);
   if (connection->state == Connection::State::open) watch_readable(*connection, reading);
   if (reading && connection->input.size() + connection->held_bytes > 0) queue_input_event(*connection);
 }

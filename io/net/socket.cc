@@ -202,7 +202,9 @@ void fix_receive_buffer(int fd, size_t bytes) {
     set_option(fd, SOL_SOCKET, SO_RCVLOWAT, 1);
     set_option(fd, SOL_SOCKET, SO_BUF_LOCK, kReceiveBufferLock);
   }
-  set_option(fd, IPPROTO_TCP, TCP_WINDOW_CLAMP, static_cast<int>(bytes));  // or else the window keeps its first limit
+  // Otherwise the window keeps its first limit. After a low clamp, it would stay smaller than the sender's packets.
+  constexpr size_t kClampBytesMin = size_t{128} << 10;
+  set_option(fd, IPPROTO_TCP, TCP_WINDOW_CLAMP, static_cast<int>(std::max(bytes, kClampBytesMin)));
 }
 
 void release_receive_buffer(int fd) { set_option(fd, SOL_SOCKET, SO_BUF_LOCK, 0); }

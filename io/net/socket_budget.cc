@@ -46,11 +46,14 @@ size_t SocketBudget::link_receive_size(const SocketUse& use, const ReceiveWindow
   return is_short_ ? without_loss(std::max(total_ / 16, kLinkBufferBytesMin), use, window) : 0;
 }
 
-size_t SocketBudget::client_receive_size(const SocketUse& use, const ReceiveWindow& window, bool is_read,
+size_t SocketBudget::client_receive_size(const SocketUse& use, const ReceiveWindow& window, size_t reading_bytes,
                                          Micros now) const {
   if (!is_short_) return 0;
   // A sender waits 200 ms before it splits a packet to fit the window, which may be only half of the buffer.
-  const size_t wanted = std::max(share(), is_read ? 4 * window.packet_bytes : 0);
+  // The role reads on in a long request only if it has room for all of it.
+  const bool is_read = reading_bytes != 0;
+  const size_t wanted =
+      std::max({share(), is_read ? 4 * window.packet_bytes : 0, std::min(2 * reading_bytes, kUsualBufferBytes)});
   if (use.resends_by > now) {
     // A sender doubles its pause after each dropped packet. It recovers when the next one finds room.
     const size_t spare = (exhausted_from() - std::min(queued_, exhausted_from())) / busy_;

@@ -25,8 +25,10 @@ struct SocketUse {
   size_t tuned_size = 0;   // of its receive buffer before that was limited; 0 while the kernel tunes it
   size_t send_limit = 0;   // of its unsent output in the kernel; 0: none
   Micros cut_at = kNever;  // when its buffer became smaller than the window that the sender knows
-  Micros resends_by = 0;   // see UnreadInput
-  bool has_ended = false;  // the same
+  Micros resends_by = 0;   // it has lost packets, and its sender may wait until then to repeat them
+  Micros limited_at = 0;   // when `tuned_size` was set
+  Micros resumes_by = 0;   // the same as `resends_by`, for a sender that has only met a small window
+  bool has_ended = false;  // see UnreadInput
 };
 
 class SocketBudget {
@@ -50,7 +52,8 @@ class SocketBudget {
   [[nodiscard]] size_t first_receive_size() const;
   [[nodiscard]] size_t send_limit() const;  // of a client
   [[nodiscard]] size_t link_receive_size(const SocketUse& use, const ReceiveWindow& window) const;
-  [[nodiscard]] size_t client_receive_size(const SocketUse& use, const ReceiveWindow& window, bool is_read,
+  // `reading_bytes` is the input of a client that is being read, or else 0.
+  [[nodiscard]] size_t client_receive_size(const SocketUse& use, const ReceiveWindow& window, size_t reading_bytes,
                                            Micros now) const;
 
  private:

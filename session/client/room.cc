@@ -11,6 +11,7 @@ constexpr size_t kWindowParts = 4;
 // Nobody reports a reply that the system takes bit by bit.
 constexpr Micros kRoomCheckInterval = 10 * kMicrosPerMilli;
 constexpr Micros kStalledAfter = 1500 * kMicrosPerMilli;
+constexpr Micros kLenientStalledAfter = 5 * kMicrosPerSecond;  // if the budget is not strict
 constexpr std::string_view kNeverFits =
     "OOM the request is larger than the memory that this process has for its clients; it was not executed";
 
@@ -33,7 +34,10 @@ void Room::follow_settings() {
 
 size_t Room::share() const { return std::max(half_ / 2 / (connections_.by_id().size() + 1), kShareBytesMin); }
 
-size_t Room::used() const { return connections_.beyond_idle(connections_.bytes_in_flight()); }
+size_t Room::used() const {
+  const size_t bytes = connections_.beyond_idle(connections_.bytes_in_flight());
+  return bytes - std::min(bytes, totals_.exempt);
+}
 
 bool Room::must_read_first(const Client& client) const {
   return used() > half_ && env_.transport.output_memory(client.conn) > share();
@@ -127,12 +131,15 @@ void Room::recount() {
       totals_.of_senders += unsent;
     } else if (bytes_of(*client) > light) {
       totals_.draining += replies + Connections::awaited_bytes(*client);
+      if (!env_.settings.memory_budget().is_strict) totals_.exempt = std::max(totals_.exempt, unsent);
     }
     connections_.note_reading(*client);
   }
   connections_.account_messages();
   const size_t stored = connections_.messages().bytes();
   early_stored = std::min(early_stored, stored);
+  totals_.draining -= totals_.exempt;
+  totals_.replies -= totals_.exempt;
   totals_.replies += stored;
   totals_.early += early_stored;
   totals_.messages += stored - early_stored;
@@ -141,7 +148,7 @@ void Room::recount() {
 }
 
 bool Room::is_stalled(const Client& client) const {
-  const Micros since = env_.now.mono - kStalledAfter;
+  const Micros since = env_.now.mono - (env_.settings.memory_budget().is_strict ? kStalledAfter : kLenientStalledAfter);
   if (client.memory.unread_since != kNever) return client.memory.unread_since <= since;
   const bool is_unfinished = client.transaction.open() || !env_.transport.input(client.conn).empty();
   return is_unfinished && !client.state.stalled && client.replies.pending() == 0 &&
@@ -265,6 +272,7 @@ void Room::call_waiters() {
 void Room::tick() {
   if (!is_tight()) {
     totals_.replies = std::min(totals_.replies, half_);
+    totals_.exempt = 0;
     due_at_ = kNever;
     return;
   }

@@ -69,6 +69,7 @@ class Room {
     size_t early = 0;       // of the replies, those that wait for earlier ones
     size_t messages = 0;    // and what subscribers and monitors could read
     size_t of_senders = 0;  // and that of senders_
+    size_t exempt = 0;      // the longest output, which counts only against a strict budget
     size_t draining = 0;    // what heavy clients will free without sending more
   };
 

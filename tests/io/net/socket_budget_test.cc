@@ -43,17 +43,18 @@ TEST_CASE("SocketBudget: a window that was announced is honoured until the budge
   use.queues = {.received = 20'000, .receive_size = kUsualBufferBytes};
   const ReceiveWindow open{.bytes = 40'000}, closed;
   budget.note_measurement(kTestedBudget / 2, 1000);
-  CHECK(budget.client_receive_size(use, closed, false, 0) + budget.first_receive_size() + budget.send_limit() == 0);
+  CHECK(budget.client_receive_size(use, closed, 0, 0) + budget.first_receive_size() + budget.send_limit() == 0);
   budget.note_measurement(kTestedBudget, 1000);
-  CHECK(budget.client_receive_size(use, open, false, 0) == 100'000);
-  CHECK(budget.client_receive_size(use, closed, false, 0) == kSocketBufferBytesMin);
+  CHECK(budget.client_receive_size(use, open, 0, 0) == 100'000);
+  CHECK(budget.client_receive_size(use, closed, 0, 0) == kSocketBufferBytesMin);
   budget.note_measurement(2 * kTestedBudget, 1000);
-  CHECK(budget.client_receive_size(use, open, false, 0) == kSocketBufferBytesMin);
+  CHECK(budget.client_receive_size(use, open, 0, 0) == kSocketBufferBytesMin);
+  CHECK(budget.client_receive_size(use, open, 100'000, 0) == kUsualBufferBytes);
   CHECK(budget.link_receive_size(use, open) == 0);
   use.resends_by = 1;
-  CHECK(budget.client_receive_size(use, open, true, 0) > kUsualBufferBytes);
+  CHECK(budget.client_receive_size(use, open, 1, 0) > kUsualBufferBytes);
   budget.note_measurement(0, 0);
-  CHECK(budget.client_receive_size(use, open, false, 0) == 0);
+  CHECK(budget.client_receive_size(use, open, 0, 0) == 0);
 }
 
 TEST_CASE("Network.set_buffer_budget: a pool of quiet clients keeps the buffers of the kernel", "[socket-budget]") {
@@ -92,6 +93,8 @@ TEST_CASE("Network.set_buffer_budget: many clients that send and do not read sta
   }
   for (int turn = 0; turn < 100; ++turn) world.loop.turn(world.process, 0);
   CHECK(queued_at(port, SIOCINQ) + queued_at(port, SIOCOUTQNSD) + world.net().input_capacity() <= 2 * kTestedBudget);
+
+  CHECK(world.until([&] { return world.net().unread_input(clients.back().second).resends_by != 0; }));
 
   // The last client has the smallest buffers, and gets on with and without the budget.
   world.net().set_buffer_budget(GENERATE(kTestedBudget, size_t{0}));

@@ -127,6 +127,19 @@ TEST_CASE_METHOD(RoomRig, "Room: with maxmemory in bytes, requests that exceed t
   }
 }
 
+TEST_CASE_METHOD(RoomRig, "Room: with maxmemory in bytes, one pausing reader holds up nobody and stays",
+                 "[only-stalled-closed]") {
+  set(Setting::maxmemory, "100mb");
+  backend.answer = [](const ClientRequest& asked) {
+    return concat('+', std::string(asked.args[1] == "long" ? 2 * kBudget : 1, 'v'), "\r\n");
+  };
+  transport.receive(connect(), request("GET long"));
+  for (int second = 0; second < 10; ++second) pass(kMicrosPerSecond);
+  REQUIRE(clients.bytes_in_flight() > kBudget);
+  CHECK(ask(connect(), "GET short") == "+v\r\n");
+  CHECK(clients.count() == 2);
+}
+
 TEST_CASE_METHOD(RoomRig, "ReadAhead: a client can send its whole pipeline before it reads", "[read-ahead]") {
   const bool has_budget = GENERATE(true, false);
   if (!has_budget) set(Setting::maxmemory, "0");
