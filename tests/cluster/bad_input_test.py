@@ -53,7 +53,7 @@ class Clients(SharedCluster):
     def test_a_million_arguments(self):
         with self.cluster.client(timeout=120) as client:
             self.assertEqual(client.call("EXISTS", *["k"] * 1_000_000), 0)
-            count = 1024 * 1024 + 1
+            count = 3 * 1024 * 1024 + 1
             client.send(b"*%d\r\n" % count)
             self.assertRegex(str(client.read()), "Protocol error: invalid multibulk length")
 
