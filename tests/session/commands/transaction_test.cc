@@ -259,7 +259,7 @@ TEST_CASE("Transaction: more than 65,536 commands run once the upgrade is finish
   CHECK(rig.ask(rig.conn, "EXEC").starts_with(is_finished ? "*65537\r\n" : "-EXECABORT"));
 }
 
-TEST_CASE("Transaction: the memory of its arguments counts [parsed-size-counts]") {
+TEST_CASE("Transaction: the memory of its arguments counts", "[parsed-size-counts]") {
   TransactionRig rig;
   std::vector<std::string_view> args(protocol::kRequestArgsMax / 2, "k");
   args[0] = "RPUSH";
