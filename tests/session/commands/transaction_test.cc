@@ -247,7 +247,7 @@ TEST_CASE("Transaction: CLIENT REPLY is queued, and mutes the rest of the array 
         concat(kAccepted, "$1\r\nk\r\n"));
 }
 
-TEST_CASE("Transaction: more than 65,536 commands run once the upgrade is finished") {
+TEST_CASE("Transaction: more than 65,536 commands run once the upgrade is finished", "[new-behaviour-waits]") {
   TransactionRig rig;
   const WireVersion version = GENERATE(kGroupsVersion, kDeliveryVersion);
   rig.transport.version() = ClusterVersion({}, version);
