@@ -29,6 +29,7 @@ target_compile_definitions(chainring_portable PRIVATE FMT_HEADER_ONLY SPDLOG_FMT
 find_package(Boost REQUIRED)
 string(REGEX MATCH "^[0-9]+" compiler_release ${CMAKE_CXX_COMPILER_VERSION})
 set(packages ${linked_in} libboost${Boost_VERSION_MAJOR}.${Boost_VERSION_MINOR}-dev libc6-dev libevent-dev
-  libfmt-dev libhiredis-dev libspdlog-dev libssl-dev libstdc++-${compiler_release}-dev liburing-dev zlib1g-dev)
+  libfmt-dev libhiredis-dev libspdlog-dev libssl-dev libstdc++-${compiler_release}-dev liburing-dev linux-libc-dev
+  zlib1g-dev)
 list(JOIN packages "\n" packages)
 file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/portable_packages.txt "${packages}\n")
