@@ -27,6 +27,7 @@ class Caching(unittest.TestCase):
         cls.client = cls.enterClassContext(redis.Redis("127.0.0.1", cls.cluster.port))
         for line in blocks(PAGE, "redis").splitlines():
             cls.client.execute_command(*shlex.split(line))
+        cls.client.config_set("maxmemory", MAXMEMORY)  # The page takes all memory, which no test can fill.
 
     def setUp(self):
         self.key = f"cache:{self.id()}"
