@@ -84,7 +84,8 @@ Status Loop::run(Process& process) {
 }
 
 void Loop::turn(Process& process, Micros wait_max) {
-  Micros deadline = std::min({process.next_wake(), network_->next_deadline(), log_.next_tick()});
+  Micros deadline = std::min(process.next_wake(), network_->next_deadline());
+  deadline = std::min(deadline, log_.next_tick());
   if (http_) deadline = std::min({deadline, http_->network.next_deadline(), http_->server.next_tick()});
   wait(deadline, wait_max);
 
@@ -112,7 +113,7 @@ void Loop::turn_http(Now now) {
   http_->network.finish_turn();
 }
 
-void Loop::wait(Micros deadline, Micros wait_max) {
+[[gnu::always_inline]] inline void Loop::wait(Micros deadline, Micros wait_max) {
   const Micros now = read_mono_for_wait();
   if (const Micros began = std::exchange(turned_at_, 0); began != 0) worked_ = now - began;
   const Micros left = network_->has_events() || deadline <= now ? 0 : deadline - now;

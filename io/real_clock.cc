@@ -49,7 +49,7 @@ Micros read_mono_for_wait() { return read_micros(CLOCK_MONOTONIC_RAW) + known_sl
 
 Micros read_thread_cpu() { return read_micros(CLOCK_THREAD_CPUTIME_ID); }
 
-Now read_clocks() {
+[[gnu::flatten]] Now read_clocks() {
   const Micros mono = read_mono();
   const timespec wall = read(CLOCK_REALTIME);
   return {mono, wall.tv_sec * 1000 + wall.tv_nsec / 1'000'000};

@@ -42,10 +42,11 @@ Network::Network(Poller& poller, Log& log, const NetworkOptions& options)
 
 // ---- turns of the loop
 
-Micros Network::next_deadline() const {
+[[gnu::flatten]] Micros Network::next_deadline() const {
   if (!put_off_ends_.empty()) return now_;
-  return std::min({deadlines_.empty() ? kNever : deadlines_.top().at, acceptor_.paused_until(), first_delay_ends_,
-                   wake_to_measure_at_});
+  Micros next = std::min(acceptor_.paused_until(), first_delay_ends_);
+  next = std::min(next, wake_to_measure_at_);
+  return deadlines_.empty() ? next : std::min(next, deadlines_.top().at);
 }
 
 std::span<const NetEvent> Network::begin_turn(Micros now) {

@@ -115,7 +115,7 @@ UnreadInput Network::unread_input(ConnId conn) const {
 }
 
 // An idle connection keeps its receive buffer until the budget is exhausted.
-void Network::limit_buffers(Connection& connection) {
+[[gnu::noinline]] void Network::limit_buffers(Connection& connection) {
   SocketUse& use = connection.use;
   set_send_limit(connection, connection.is_link() ? 0 : budget_.send_limit());
   if (!connection.is_tcp || !budget_.is_short()) return set_receive_size(connection, 0);
@@ -144,7 +144,7 @@ void Network::limit_buffers(Connection& connection) {
 }
 
 // A client that the role has not admitted yet gets a short read. Each further read of its request doubles the input.
-void Network::limit_read(Connection& connection) const {
+[[gnu::noinline]] void Network::limit_read(Connection& connection) const {
   const bool is_limited = has_much_input() && !connection.is_link();
   connection.read_bytes_max =
       is_limited ? std::clamp(std::max(connection.input.size(), budget_.total() / 8 / connections_.size()),

@@ -30,7 +30,8 @@ bool has_failed(int socket) {
 
 void Network::receive(Connection& connection) {
   if (connection.state != Connection::State::open) return on_discarded(connection, connection.discard());
-  limit_read(connection);
+  if (has_much_input() || connection.read_bytes_max != kBlockBytesMax) [[unlikely]]
+    limit_read(connection);
   if (connection.tls != nullptr) return receive_records(connection);
   if (!has_room_for_input(connection, connection.growth())) return;
   const size_t capacity_before = connection.input.capacity(), size_before = connection.input.size();
@@ -139,7 +140,7 @@ void Network::allow_half_close(ConnId conn, bool allowed) {
   emptied_.push_back(connection);
 }
 
-void Network::set_reading(ConnId conn, bool reading) {
+[[gnu::flatten]] void Network::set_reading(ConnId conn, bool reading) {
   Connection* connection = find(conn);
   if (connection == nullptr || connection->reading == reading) return;
   connection->reading = reading;

@@ -19,9 +19,9 @@ const size_t kInlineCapacity = std::string().capacity();
   return connection->in_flush_list ? &connection->output : begin_output(*connection);
 }
 
-[[gnu::noinline]] std::string* Network::begin_output(Connection& connection) {
+[[gnu::noinline, gnu::flatten]] std::string* Network::begin_output(Connection& connection) {
   if (connection.output.capacity() <= kInlineCapacity && connection.output.empty() && !spare_outputs_.empty()) {
-    connection.output = std::move(spare_outputs_.back());
+    connection.output.swap(spare_outputs_.back());
     spare_outputs_.pop_back();
   }
   schedule_flush(connection);
@@ -155,7 +155,7 @@ void Network::recycle_output(Connection& connection) {
     std::string().swap(connection.output);
   } else if (capacity > kInlineCapacity) {
     spare_outputs_.push_back(std::move(connection.output));
-    connection.output = std::string();
+    connection.output.clear();
   }
 }
 

@@ -369,7 +369,7 @@ size_t Connections::unread_bytes(const Client& client) const {
   return env_.transport.unsent(client.conn) + client.replies.waiting_bytes();
 }
 
-size_t Connections::memory_of(const Client& client) const {
+[[gnu::flatten]] size_t Connections::memory_of(const Client& client) const {
   return kClientBytes + env_.transport.input(client.conn).size() + output_memory(client) + client.transaction.bytes() +
          client.transaction.watched() * kWatchedKeyBytes;
 }
