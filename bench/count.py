@@ -140,6 +140,8 @@ class Processes(contextlib.ExitStack):
                     "--http-port", "none", "--coordinators", f"c1=127.0.0.1:{self.port - 1}", *settings,
                     *RARE_HEARTBEATS]
         budgets = {role: budget_options(self.folder / role, chart_megabytes(role)) for role in ("node", "router")}
+        if "valgrind" in self.tool:  # A router in a cgroup checks its free pages by the clock, which drowns the counts.
+            budgets = {role: [] for role in budgets}
         self.callback(PacketDrops().check)
         self.start(None, *command("coordinator", "c1", -1), "--initial-nodes", nodes)
         self.start(f"router of {nodes} nodes", *command("router", "r1", 0), *NO_SLOW_LOG, *budgets["router"])
