@@ -225,7 +225,7 @@ TEST_CASE_METHOD(RoomRig, "Room: a message counts once while it waits for confir
 TEST_CASE_METHOD(RoomRig, "Room: publishers wait for a slow subscriber, and a stalled one is closed",
                  "[messages-wait][only-stalled-closed]") {
   const ConnId slow = subscriber(), stalled = subscriber(), publisher = connect();
-  publish(50, std::string(100'000, 'v'));
+  publish(30, std::string(100'000, 'v'));  // A full budget would hold any request.
   CHECK(ask(publisher, "PUBLISH news more").empty());
   for (int i = 0; i < 5; ++i, pass(kMicrosPerSecond)) transport.take_output(slow, 1000);
   CHECK(open(slow));

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/text.h"
+#include "protocol/wire/request_size.h"
 #include "tests/session/rig.h"
 
 #include <catch2/catch.hpp>
