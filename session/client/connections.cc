@@ -171,7 +171,7 @@ void Connections::end_delay(Client& client) {
 }
 
 // Thousands of clients may get bytes that they cannot share before Room looks at the budget again. The counted memory
-// includes output that has left, so it is counted anew before anybody is closed.
+// includes output that has left, so it is counted again before anybody is closed.
 bool Connections::overflows_with_message(const Client& client, size_t bytes) {
   constexpr size_t kShortOutputMax = 4096;
   const MemoryBudget& budget = env_.settings.memory_budget();
