@@ -1,41 +1,33 @@
-"""Writes tests/guarantees.md: which tests check each guarantee and rule of the manual.
+"""Prints the tests and the mutations of a guarantee or rule of the manual.
 
-A test says so by its tags: TEST_CASE("...", "[writes-stay][reply-waits]"). A program that is one test has them on lines
-of their own in its first comment or docstring. Names in other comments only cite a rule.
+A test names its rules in tags: TEST_CASE("...", "[writes-stay][reply-waits]"). A program that is one test has them on
+lines of their own in its first comment or docstring. Names in other comments only cite a rule.
 Whether a test notices when the rule is broken is shown by a mutation that `breaks` the rule, or by the simulator, whose
-own mutations are in variants.txt. Run this file after a change of tags; guarantees_test.py compares.
+own mutations are in variants.txt. guarantees_test.py checks that every rule is covered.
 """
 
+import argparse
+import difflib
 import glob
 import os
 import re
+import textwrap
 
 import run
 
-TABLE = os.path.join(run.ROOT, "tests", "guarantees.md")
 PAGES = ["docs/guarantees.md", *sorted(glob.glob("docs/design/*.md", root_dir=run.ROOT))]
-GIST_LENGTH_MAX = 90
 TAG = re.compile(r"\[([a-z]+(?:-[a-z]+)+)\]")
 DEFINITION = re.compile(rf"^- \*\*{TAG.pattern}\*\* (.+(?:\n  +.+)*)", re.MULTILINE)
 FIRST_COMMENT = re.compile(r'(?:(?://|#[ !]).*\n|#\n)*(?s:""".*?""")?')
 TEST_CASE = re.compile(r'TEST_CASE(?:\(|_METHOD\(\w+,)\s*((?:"(?:[^"\\]|\\.)*"\s*)+)(?:,\s*"([^"]*)")?')
-TITLE = """# Guarantees and rules, and what checks them
 
-Made by `tests/mutations/guarantees.py` from the tests' tags. Each name leads to the page that has the rule in full.
-`./dev mutate` breaks them one at a time, and shows that the tests notice.
-
-| name | in short | tests | mutations |
-| --- | --- | --- | --- |
-"""
 
 def rules():
-    """{name: (page, what it says, cut short)}, in the order of the pages."""
+    """{name: (page, what it says)}, in the order of the pages."""
     found = {}
     for page in PAGES:
         for rule, words in DEFINITION.findall(run.read(os.path.join(run.ROOT, page))):
             words = re.sub(r"\[([^\]]*)\]\([^)]*\)", r"\1", " ".join(words.split()))
-            if len(words) > GIST_LENGTH_MAX:
-                words = words[:GIST_LENGTH_MAX].rsplit(" ", 1)[0] + " ..."
             found[rule] = page, words
     return found
 
@@ -63,18 +55,31 @@ def tagged_tests(root=run.ROOT):
             for rule in program_tags(text):
                 yield rule, path
 
-def table():
-    tests, mutations = {}, {}
-    for rule, test in tagged_tests():
-        tests.setdefault(rule, []).append(test)
-    for mutation in run.load_all():
-        for rule in mutation.breaks.split():
-            mutations.setdefault(rule, []).append(mutation.name)
-    rows = []
-    for rule, (page, gist) in rules().items():
-        cells = (", ".join(f"`{name}`" for name in names.get(rule, [])) for names in (tests, mutations))
-        rows.append(" | ".join((f"| [{rule}](../{page})", gist, *cells)) + " |\n")
-    return TITLE + "".join(rows)
+
+def describe(rule):
+    """REQUIRES: a page defines the rule."""
+    page, words = rules()[rule]
+    tests = [test for tag, test in tagged_tests() if tag == rule]
+    mutations = [mutation.name for mutation in run.load_all() if rule in mutation.breaks.split()]
+    lines = [f"[{rule}] in {page}", textwrap.fill(words, 120)]
+    for title, names in ("Tests:", tests), ("Mutations:", mutations):
+        lines += ["", title, *(f"  {name}" for name in names or ["(none)"])]
+    return "\n".join(lines)
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("rule", nargs="?", type=lambda name: name.strip("[]"),
+                        help="a name such as writes-stay; without it, all names are listed")
+    rule, known = parser.parse_args().rule, rules()
+    if rule is None:
+        print("\n".join(f"{name:<32} {page}" for name, (page, _) in known.items()))
+    elif rule in known:
+        print(describe(rule))
+    else:
+        similar = difflib.get_close_matches(rule, known, 1)
+        parser.error(f"there is no rule '{rule}'" + (f"; did you mean '{similar[0]}'?" if similar else ""))
+
 
 if __name__ == "__main__":
-    run.write(TABLE, table())
+    main()

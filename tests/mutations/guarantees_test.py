@@ -16,8 +16,12 @@ class Guarantees(unittest.TestCase):
             self.tests.setdefault(rule, []).append(test)
         self.mutations = run.load_all()
 
-    def test_the_table_is_what_the_tags_say(self):
-        self.assertEqual(run.read(guarantees.TABLE), guarantees.table(), "run tests/mutations/guarantees.py")
+    def test_a_rule_is_printed_with_its_own_tests_and_mutations(self):
+        rule, tests, mutations = guarantees.describe("no-dirty-reply").split("\n\n")
+        self.assertIn("docs/guarantees.md", rule)
+        self.assertEqual(tests.split("\n  "), ["Tests:", *self.tests["no-dirty-reply"]])
+        self.assertIn("replies-do-not-wait", mutations)
+        self.assertNotIn("tokens-stand-still-for-a-new-owner", mutations)
 
     def test_tags_name_what_the_pages_have(self):
         on_page = set(guarantees.rules())
