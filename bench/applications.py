@@ -25,10 +25,11 @@ from distance import apart
 from failover_sick import Replicas
 from harness import BINARY, wait_for
 from journal import Failure
+from manual import add_write_option, write_parts
 from network import Network
 from processes import Server, ShippedHostCluster
 from slices import Figures, Rounds, alternate
-from tables import OURS, markdown, number, with_legend, write_part
+from tables import OURS, markdown, number, with_legend
 from zones import connect, enter_namespaces
 
 BEFORE = "before"
@@ -40,7 +41,7 @@ SLICE_SECONDS = 0.4
 PINGS = 200
 HEADER = ["application", "workers", "peer", "jobs a second", "peer's jobs a second", "throughput ratio",
           "CPU time a job, us", "peer's CPU time, us", "CPU ratio", "machine busy", "busy with peer"]
-QUEUES = "celery", "rq", "bullmq", "laravel-queue"  # The README shows these, and the page of benchmarks the others.
+QUEUES = "celery", "rq", "bullmq", "laravel-queue"  # These have a table of their own in the manual.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -172,12 +173,11 @@ def report(bench: Bench, conditions: str) -> None:
         f"A ratio is Chainring's figure divided by the peer's, with its 95 % interval. Chainring has {options.nodes} "
         f"nodes, {routers}, and {'no' if options.no_rules else 'the default'} placement rules. Hosts are "
         f"{options.delay_ms:g} ms apart, and a PING without load took {round_trip_ms:.2f} ms. Delaying and delivering "
-        f"the packets took up to {percent(max(delay_shares))} of the machine. Measured on {conditions}. "
-        + servers.describe_build())
+        f"the packets took up to {percent(max(delay_shares))} of the machine. {conditions}")
     print(with_legend("", legend), end="")
     if options.write:
-        write_part("README.md", "queues", with_legend(markdown(HEADER, queues), legend))
-        write_part("docs/benchmarks.md", "applications", with_legend(markdown(HEADER, others), legend))
+        write_parts({"queues": with_legend(markdown(HEADER, queues), legend),
+                     "applications": with_legend(markdown(HEADER, others), legend)})
 
 
 def command_line() -> argparse.ArgumentParser:
@@ -198,8 +198,7 @@ def command_line() -> argparse.ArgumentParser:
                         help="run one router on the workers' host, instead of three on the hosts of nodes")
     parser.add_argument("--no-rules", action="store_true", help="bootstrap the cluster without placement rules")
     parser.add_argument("--before", metavar="PROGRAM", help="also compare with this chainring program")
-    parser.add_argument("--write", action="store_true",
-                        help="also put the tables into README.md and docs/benchmarks.md")
+    add_write_option(parser)
     servers.add_peer_option(parser, "redis")
     return parser
 
@@ -217,12 +216,12 @@ def main() -> None:
     peers = servers.chosen_peers(parser, options)
     if not peers and not options.before:
         parser.error("--peer none needs --before")
-    if options.write and (options.before or options.applications):
-        parser.error("--write needs all applications, and does not take --before")
+    if options.write and (options.before or options.applications or options.workers):
+        parser.error("--write needs all applications, and takes neither --before nor --workers")
     if len({peer.name for peer in peers}) < len(peers):
         parser.error("the peers must differ in their name or version")
     enter_namespaces()
-    conditions = servers.describe(peers)
+    conditions = servers.conditions(peers)
     programs = {OURS: BINARY} | ({BEFORE: options.before} if options.before else {})
     try:
         with Bench(options, programs, peers) as bench:

@@ -13,7 +13,6 @@ import shlex
 import signal
 import subprocess
 import sys
-import textwrap
 import time
 from concurrent.futures import Future, ThreadPoolExecutor
 
@@ -23,9 +22,10 @@ from backlog import QUEUES, Commands, Queue, call_all
 from crew import WAIT_SECONDS_MAX, Crew
 from harness import BINARY, Client
 from journal import Failure
+from manual import add_write_option, write_parts
 from processes import SECRETS
 from slices import Figures, alternate
-from tables import markdown, number
+from tables import markdown, number, with_legend
 from zones import connect, enter_namespaces
 
 MOVED, RULED = "the cluster that moves the keys", "the cluster that had the rule"
@@ -138,6 +138,7 @@ def command_line() -> argparse.ArgumentParser:
                         help="for the comparison after the move (default: %(default)s)")
     parser.add_argument("--nodes", type=int, choices=range(3, NODES_MAX + 1), default=3, metavar="N",
                         help="each on its own host (default: %(default)s)")
+    add_write_option(parser)
     parser.set_defaults(delay_ms=0.5, router_workers=1, local_router=False, no_rules=False)
     return parser
 
@@ -147,20 +148,26 @@ def main() -> None:
     options = parser.parse_intermixed_args()
     if unknown := [name for name in options.queues if name not in QUEUES]:
         parser.error(f"there is no queue '{unknown[0]}'; the queues are {', '.join(QUEUES)}")
+    if options.write and options.queues:
+        parser.error("--write needs all queues")
     enter_namespaces()
-    conditions = servers.describe([])
+    conditions, rows = servers.conditions([]), []
     print(markdown(HEADER, []), end="", flush=True)
     try:
         with Bench(options, {MOVED: BINARY, RULED: BINARY}, []) as bench:
             bench.start(MEMORY_SCALE)
             for name in options.queues or QUEUES:
-                print(f"| {' | '.join(measure(bench, QUEUES[name]))} |", flush=True)
+                rows.append(measure(bench, QUEUES[name]))
+                print(f"| {' | '.join(rows[-1])} |", flush=True)
     except Failure as failure:
         sys.exit(f"bench: {failure}")
-    print("\n" + textwrap.fill(
+    legend = (
         f"Each queue had {options.waiting:,} waiting jobs and {options.workers} workers. No job was lost or ran twice. "
         f"Chainring has {options.nodes} nodes, and hosts are {options.delay_ms:g} ms apart. The ratio has its 95 % "
-        f"interval. Measured on {conditions}.", 120))
+        f"interval. {conditions}")
+    print(with_legend("", legend), end="")
+    if options.write:
+        write_parts({"moving a queue": with_legend(markdown(HEADER, rows), legend)})
 
 
 if __name__ == "__main__":

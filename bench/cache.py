@@ -8,7 +8,7 @@ The tables:
   copies    The resident memory of three full nodes with real values, over that of one peer with the same values.
   cpu       The CPU time of a SET into a full lone node, for values that do not compress.
   kept      The hit ratio beside keys that evict-only keeps, and that of a cache that has the remaining memory alone.
-  summary   The main figures of `bytes` and `copies`, as the README shows them.
+  summary   The main figures of `bytes` and `copies`.
 """
 
 import argparse
@@ -25,9 +25,10 @@ import real_values  # noqa: E402
 import replay  # noqa: E402
 import servers  # noqa: E402
 from harness import Client, RedisError  # noqa: E402
+from manual import add_write_option, write_parts  # noqa: E402
 from shipped import enter_private_network  # noqa: E402
 from servers import Chainring, Peer, Server, Side, positive  # noqa: E402
-from tables import markdown, number, with_legend, write_part  # noqa: E402
+from tables import markdown, number, with_legend  # noqa: E402
 
 MB = 1 << 20
 
@@ -118,12 +119,12 @@ def watch(growth: Growth, keep_reading: Callable[[], int], options: argparse.Nam
     return samples
 
 
-def resident_row(side: Side, marks: Sequence[int], options: argparse.Namespace) -> str:
+def resident_row(side: Side, marks: Sequence[int], options: argparse.Namespace) -> list[str]:
     maxmemory = options.maxmemory_mb * MB
     with side.start(*servers.cache_settings(options.maxmemory_mb)) as server, Client(server.port) as client:
         note = ""
         if isinstance(side, Peer):
-            note = "  activedefrag yes" if enable_defragmentation(client) else "  this build has no activedefrag"
+            note = ", `activedefrag yes`" if enable_defragmentation(client) else ", built without `activedefrag`"
         growth = Growth(server)
         hot = range(0, maxmemory // STEP_VALUE_BYTES[0], HOT_KEY_DISTANCE)
         refused = write_growing_values(client, hot, maxmemory, options.step_seconds)
@@ -132,19 +133,17 @@ def resident_row(side: Side, marks: Sequence[int], options: argparse.Namespace) 
         ratios += [f"{samples[mark] / maxmemory:.2f}" if mark < len(samples) else f"({samples[-1] / maxmemory:.2f})"
                    for mark in marks]
         used = max(process.info("used_memory") for process in server.processes)
-        return (f"{side.name:<16}{''.join(f'{ratio:>8}' for ratio in ratios)}{used / maxmemory:>13.2f}"
-                f"{f'{count_present(client, hot):,} of {len(hot):,}':>18}{refused:>16,}{note}")
+        return [side.name + note, *ratios, f"{used / maxmemory:.2f}", f"{count_present(client, hot):,} of {len(hot):,}",
+                f"{refused:,}"]
 
 
-def resident_table(peers: Sequence[Peer], options: argparse.Namespace) -> None:
+def resident_table(peers: Sequence[Peer], options: argparse.Namespace) -> tuple[str, str]:
     marks = [*(mark for mark in REPORT_SECONDS if mark < options.wait), options.wait]
-    print(f"\nresident: growth of resident memory over a maxmemory of {options.maxmemory_mb} MB, at the peak and after "
-          f"the load.\nA figure in brackets is the last one measured: memory had been stable for "
-          f"{options.stable_seconds} s.")
-    print(f"{'server':<16}{'peak':>8}{''.join(f'{mark:>6} s' for mark in marks)}{'used_memory':>13}"
-          f"{'hot keys kept':>18}{'refused writes':>16}")
-    for side in (Chainring(3), *peers):
-        print(resident_row(side, marks, options), flush=True)
+    header = ["server", "peak", *(f"{mark} s" for mark in marks), "`used_memory`", "hot keys kept", "refused writes"]
+    return (markdown(header, [resident_row(side, marks, options) for side in (Chainring(3), *peers)]),
+            f"The figures are the growth of resident memory divided by a `maxmemory` of {options.maxmemory_mb} MB, at "
+            "the peak and after the load. A figure in brackets is the last one measured: memory had been stable for "
+            f"{options.stable_seconds} s.")
 
 
 def bytes_per_key(side: Side, keys: int, ttl: bool) -> tuple[float, float]:
@@ -166,22 +165,21 @@ def bytes_per_key(side: Side, keys: int, ttl: bool) -> tuple[float, float]:
         return growth.now() / keys, (server.processes[0].info("used_memory") - used) / keys
 
 
-def bytes_table(peers: Sequence[Peer], options: argparse.Namespace) -> None:
-    print(f"\nbytes: resident bytes for each key of {KEY_BYTES} bytes with a value of {VALUE_BYTES} bytes. "
-          "The figure in brackets is by used_memory.")
-    sides = (Chainring(1), *peers)
-    print(f"{'keys':>11}{'TTL':>5}{''.join(f'{side.name:>18}' for side in sides)}"
-          + (f"{'over best peer':>16}" if peers else ""))
+def bytes_table(peers: Sequence[Peer], options: argparse.Namespace) -> tuple[str, str]:
+    sides, rows = (Chainring(1), *peers), []
     for keys in options.keys or [1_000_000]:
         for ttl in (False, True):
             figures = [bytes_per_key(side, keys, ttl) for side in sides]
             best = min((resident for resident, _ in figures[1:]), default=0)
-            print(f"{keys:>11,}{'yes' if ttl else 'no':>5}"
-                  + "".join(f"{f'{resident:.1f} ({used:.1f})':>18}" for resident, used in figures)
-                  + (f"{figures[0][0] / best:>16.2f}" if best > 0 else ""), flush=True)
+            rows.append([f"{keys:,}", "yes" if ttl else "no",
+                         *(f"{resident:.1f} ({used:.1f})" for resident, used in figures),
+                         f"{figures[0][0] / best:.2f}" if best > 0 else ""])
+    return (markdown(["keys", "TTL", *(side.name for side in sides), "ratio to the best peer"], rows),
+            f"The figures are resident bytes for each key of {KEY_BYTES} bytes with a value of {VALUE_BYTES} bytes. "
+            "The figure in brackets is by `used_memory`.")
 
 
-def summary_table(peers: Sequence[Peer], options: argparse.Namespace) -> None:
+def summary_table(peers: Sequence[Peer], options: argparse.Namespace) -> tuple[str, str]:
     rows = []
 
     def add(data: str, peer: Peer, ours: float, theirs: float) -> None:
@@ -199,19 +197,17 @@ def summary_table(peers: Sequence[Peer], options: argparse.Namespace) -> None:
         for peer in peers:
             add(f"three copies of a full cache of {title}, MB", peer, cache.whole / MB,
                 cache_costs.resident_with(peer, cache.keys, values) / MB)
-    text = with_legend(
+    return (
         markdown(["resident memory of", "Chainring", "peer", "one process of the peer", "ratio"], rows),
         f"A small key has {KEY_BYTES} bytes and a value of {VALUE_BYTES} bytes, and there are {SUMMARY_KEYS:,} of "
         f"them. A full cache has three nodes with a `maxmemory` of {options.cache_mb} MB each, a router and a "
-        f"coordinator. The peer holds the same keys once. Measured on {servers.describe(peers)}. "
-        + servers.describe_build())
-    print(f"\n{text}", end="")
-    if options.write:
-        write_part("README.md", "memory", text)
+        f"coordinator. The peer holds the same keys once.")
 
 
+# Each function returns a table and its legend.
 TABLES = {"resident": resident_table, "bytes": bytes_table, "copies": cache_costs.copies_table,
           "cpu": cache_costs.cpu_table, "kept": cache_costs.kept_table, "summary": summary_table}
+PARTS = {"resident": "resident", "copies": "compression", "cpu": "eviction", "kept": "kept keys", "summary": "memory"}
 
 
 def main() -> None:
@@ -233,20 +229,27 @@ def main() -> None:
                         help="copies, cpu, kept: an earlier build of Chainring to compare with")
     parser.add_argument("--values", choices=cache_costs.VALUE_KINDS, action="append",
                         help="copies: repeatable; default: mixed and random")
-    parser.add_argument("--write", action="store_true", help="summary: also put the table into README.md")
+    add_write_option(parser)
     options = parser.parse_args()
     if not set(options.tables) <= TABLES.keys():
         parser.error(f"the tables are {', '.join(TABLES)}")
     peers = servers.chosen_peers(parser, options)
-    enter_private_network()
     if "summary" in options.tables and not peers:
         parser.error("the summary needs a peer")
-    if options.write and "summary" not in options.tables:
-        parser.error("--write needs the table 'summary'")
-    print(servers.describe(peers))
+    names = options.tables or [name for name in TABLES if name != "summary"]
+    if options.write and (options.before or not peers or not PARTS.keys() & names):
+        parser.error(f"--write needs a peer and one of the tables {', '.join(PARTS)}, and does not take --before")
+    if {"copies", "summary"} & set(names):
+        real_values.by_kind()  # The private network allows no download.
+    enter_private_network()
+    conditions = servers.conditions(peers)
     try:
-        for name in options.tables or [name for name in TABLES if name != "summary"]:
-            TABLES[name](peers, options)
+        for name in names:
+            table, legend = TABLES[name](peers, options)
+            text = with_legend(table, f"{legend} {conditions}")
+            print(text, flush=True)
+            if options.write and name in PARTS:
+                write_parts({PARTS[name]: text})
     except replay.UnexpectedReply as error:
         sys.exit(f"bench: {error}")
 

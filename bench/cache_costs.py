@@ -15,6 +15,7 @@ import replay
 import servers
 from harness import Client
 from servers import Chainring, Peer, Side
+from tables import markdown
 
 MB = 1 << 20
 BATCH_BYTES = 256 << 10
@@ -118,22 +119,25 @@ def resident_with(peer: Peer, keys: Iterable[int], values: Values) -> int:
         return machine.resident_bytes(server.processes[0].pid)
 
 
-def copies_table(peers: Sequence[Peer], options: argparse.Namespace) -> None:
+def copies_table(peers: Sequence[Peer], options: argparse.Namespace) -> tuple[str, str]:
     real = real_values.by_kind()
-    print(f"\ncopies: resident MB of three full nodes with a maxmemory of {options.cache_mb} MB each, and of one peer "
-          "with the same keys.\nThe ratio in brackets includes the router and the coordinator. Distinct values: "
-          + ", ".join(f"{len(values):,} {kind} ({sum(map(len, values)) / MB:.0f} MB)" for kind, values in real.items()))
-    print(f"{'values':<9}{'program':<11}{'keys':>10}{'MB of values':>14}{'CPU ms/MB':>11}{'three nodes':>13}"
-          + "".join(f"{peer.name:>14}{'ratio':>13}" for peer in peers))
+    header = ["values", "program", "keys", "MB of values", "CPU ms a written MB", "three nodes",
+              *(title for peer in peers for title in (peer.name, f"ratio to {peer.name}"))]
+    rows = []
     for kind, side in itertools.product(options.values or VALUE_KINDS[:2], programs(3, options)):
         values = Values(kind, real)
         cache = full_cache(side, values, options.cache_mb)
-        row = (f"{kind:<9}{side.name:<11}{len(cache.keys):>10,}{sum(map(values.size, cache.keys)) / MB:>14,.0f}"
-               f"{cache.cpu_ms_per_mb:>11.1f}{cache.nodes / MB:>13,.0f}")
+        row = [kind, side.name, f"{len(cache.keys):,}", f"{sum(map(values.size, cache.keys)) / MB:,.0f}",
+               f"{cache.cpu_ms_per_mb:.1f}", f"{cache.nodes / MB:,.0f}"]
         for peer in peers:
             theirs = resident_with(peer, cache.keys, values)
-            row += f"{theirs / MB:>14,.0f}{f'{cache.nodes / theirs:.2f} ({cache.whole / theirs:.2f})':>13}"
-        print(row, flush=True)
+            row += [f"{theirs / MB:,.0f}", f"{cache.nodes / theirs:.2f} ({cache.whole / theirs:.2f})"]
+        rows.append(row)
+    distinct = ", ".join(f"{len(ones):,} {kind} ({sum(map(len, ones)) / MB:.0f} MB)" for kind, ones in real.items())
+    return (markdown(header, rows),
+            f"The table has the resident MB of three full nodes with a `maxmemory` of {options.cache_mb} MB each, and "
+            "of one peer with the same keys. The ratio in brackets includes the router and the coordinator. The "
+            f"distinct values are {distinct}.")
 
 
 def cpu_of_sets(sides: Sequence[Side], size: int, cache_mb: int) -> list[list[float]]:
@@ -154,18 +158,19 @@ def cpu_of_sets(sides: Sequence[Side], size: int, cache_mb: int) -> list[list[fl
     return rounds
 
 
-def cpu_table(peers: Sequence[Peer], options: argparse.Namespace) -> None:
+def cpu_table(peers: Sequence[Peer], options: argparse.Namespace) -> tuple[str, str]:
     sides = [*programs(1, options), *peers]
-    print(f"\ncpu: mean microseconds of CPU time for a SET of random bytes into a full cache of {options.cache_mb} MB.")
-    print(f"{'bytes':>8}" + "".join(f"{side.name:>14}" for side in sides)
-          + ("  over before (quartiles of the rounds)" if options.before else ""))
+    header = ["bytes of a value", *(side.name for side in sides),
+              *(["over before (quartiles of the rounds)"] if options.before else [])]
+    rows = []
     for size in CPU_VALUE_BYTES:
         rounds = cpu_of_sets(sides, size, options.cache_mb)
-        row = f"{size:>8,}" + "".join(f"{statistics.mean(times):>14.2f}" for times in rounds)
+        rows.append([f"{size:,}", *(f"{statistics.mean(times):.2f}" for times in rounds)])
         if options.before:
             low, _, high = statistics.quantiles(ours / before for ours, before in zip(rounds[0], rounds[1]))
-            row += f"  {sum(rounds[0]) / sum(rounds[1]):.2f} ({low:.2f} to {high:.2f})"
-        print(row, flush=True)
+            rows[-1].append(f"{sum(rounds[0]) / sum(rounds[1]):.2f} ({low:.2f} to {high:.2f})")
+    return (markdown(header, rows), "The figures are the mean microseconds of CPU time for a SET of random bytes into "
+                                    f"a full cache of {options.cache_mb} MB.")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -198,11 +203,11 @@ def beside_kept(side: Side, by_database: bool, percent: int, trace: Sequence[int
     return BesideKept(hits, kept_bytes, lost)
 
 
-def kept_table(peers: Sequence[Peer], options: argparse.Namespace) -> None:
+def kept_table(peers: Sequence[Peer], options: argparse.Namespace) -> tuple[str, str]:
     sides = [*programs(1, options), *peers]
-    print(f"\nkept: percent of hits beside idle kept keys in {options.cache_mb} MB, and alone in the remaining memory.")
-    print(f"{'kept':>5}{'by database':>13}{'by prefix':>11}{'kept keys lost':>16}"
-          + "".join(f"{f'{side.name} alone':>20}" for side in sides) + f"{'worst difference':>18}")
+    header = ["kept memory", "cache named by database", "cache named by prefix", "kept keys lost",
+              *(f"{side.name} alone" for side in sides), "worst difference"]
+    rows = []
     for percent in KEPT_PERCENTS:
         fitting = options.cache_mb * MB * (100 - percent) // 100 // CACHED_VALUE_BYTES
         weights = [rank ** -ZIPF_EXPONENT for rank in range(1, 10 * fitting)]
@@ -214,6 +219,8 @@ def kept_table(peers: Sequence[Peer], options: argparse.Namespace) -> None:
             with side.start("--maxmemory", remaining, "--maxmemory-policy", "allkeys-lru") as server:
                 with Client(server.port) as client:
                     alone.append(hit_percent(client, trace))
-        print(f"{percent:>3} %{by_database.hit_percent:>13.1f}{by_prefix.hit_percent:>11.1f}"
-              f"{by_database.lost_keys + by_prefix.lost_keys:>16,}" + "".join(f"{hits:>20.1f}" for hits in alone)
-              + f"{min(by_database.hit_percent, by_prefix.hit_percent) - alone[0]:>+18.1f}", flush=True)
+        rows.append([f"{percent} %", f"{by_database.hit_percent:.1f} %", f"{by_prefix.hit_percent:.1f} %",
+                     f"{by_database.lost_keys + by_prefix.lost_keys:,}", *(f"{hits:.1f} %" for hits in alone),
+                     f"{min(by_database.hit_percent, by_prefix.hit_percent) - alone[0]:+.1f}"])
+    return (markdown(header, rows), f"The figures are hit ratios beside idle kept keys in {options.cache_mb} MB, and "
+                                    "alone in the remaining memory.")

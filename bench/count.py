@@ -23,8 +23,9 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 import servers
 from everyday import EVERYDAY, with_few_keys
 from generator import Generator, Load, prepare
+from manual import add_write_option, write_parts
 from servers import Peer, Server
-from tables import markdown, number
+from tables import markdown, number, with_legend
 
 from harness import BINARY, Client, RedisError, free_base_port, wait_for  # servers.py has put it on the path
 from shipped import PacketDrops, budget_options, chart_megabytes, enter_private_network
@@ -209,12 +210,15 @@ def main() -> None:
     parser.add_argument("--io-uring", choices=("yes", "no"), default="yes",
                         help="default: yes; instructions are always counted without it")
     parser.add_argument("--keep", metavar="DIR", type=pathlib.Path, help="keep the profiles for callgrind_annotate")
+    add_write_option(parser)
     servers.add_peer_option(parser, "redis")
     options = parser.parse_args()
     loads, peers = chosen_loads(parser, options), servers.chosen_peers(parser, options)
+    if options.write and len(set(options.nodes or ())) < 2:
+        parser.error("--write needs several sizes of the cluster; repeat --nodes")
     enter_private_network()
-    print(f"Counted on {servers.describe(peers)}.\nThe figures are for one request. Instructions are counted with "
-          f"`io-uring no`, and the rest with `io-uring {options.io_uring}`.\n", flush=True)
+    legend = ("The figures are for one request. Instructions are counted with `io-uring no`, and the rest with "
+              f"`io-uring {options.io_uring}`. {servers.conditions(peers)}")
     header, rows = ["load", "role"], dict[tuple[str, str], list[str]]()
     for name in options.only or PASSES:
         header += PASSES[name]
@@ -231,7 +235,10 @@ def main() -> None:
                 if name == "instructions" and options.keep:
                     side.keep_profiles(options.keep, list(loads))
     order = list(loads)
-    print(markdown(header, [[*row, *rows[row]] for row in sorted(rows, key=lambda row: order.index(row[0]))]))
+    table = markdown(header, [[*row, *rows[row]] for row in sorted(rows, key=lambda row: order.index(row[0]))])
+    print(with_legend(table, legend), end="")
+    if options.write:
+        write_parts({"counts": with_legend(table, legend)})
 
 
 if __name__ == "__main__":

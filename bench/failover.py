@@ -20,17 +20,18 @@ import threading
 import time
 
 import changes
-import machine
 import peers
 import results
+import summaries
 from clusters import SLOTS, Chainring, RedisCluster
 from harness import RedisError, RedisServer
 from incidents import ALL, of_chainring, of_redis
 from loader import Loader
+from manual import add_write_option, write_parts
 from network import Network
 from results import Record, Results
 from rounds import CHANGES, FAILURES, MOVES, plan, text_of
-from servers import Peer
+from servers import Peer, conditions
 
 HOSTS = 5
 CLIENTS = 4  # index of their host
@@ -323,7 +324,26 @@ def fsync_ms(directory):
 
 
 def environment(directory, peer):
-    return f"{machine.describe()}; an fsync takes {fsync_ms(directory):.1f} ms; {peer.name}; {time.strftime('%F')}"
+    return f"{conditions([peer])} An fsync took {fsync_ms(directory):.1f} ms."
+
+
+def write_results(record, options):
+    """An incomplete run could hide lost writes, so it changes no page."""
+    troubles = [f"{one.name} has not run" for one in plan(options) if one.name not in record.done]
+    troubles += [trouble for trouble in record.troubles if not trouble.startswith(CHANGES)]
+    troubles += [trouble for row in record.results[MOVES].rows.values() for trouble in sum(row["trouble"], [])]
+    if troubles:
+        sys.exit(f"bench: no page was changed: {troubles[0]}")
+    machines, parts = " ".join(dict.fromkeys(record.machines)), {}
+    if options.rounds:
+        slow = f", but at most {options.slow_rounds} with the time-out of 15 s" if options.slow_rounds else ""
+        parts |= summaries.failures(record.results[FAILURES], (
+            f"The load is {options.rate:,} operations a second on {options.keys:,} keys. Rounds: {options.rounds} for "
+            f"the first three failures and {options.other_rounds} for the others{slow}. {machines}"))
+    if options.move_rounds:
+        parts |= summaries.resharding(record.results[MOVES], (
+            f"There are {options.move_keys:,} keys. Rounds: {options.move_rounds}. {machines}"))
+    write_parts(parts)
 
 
 def choose_peer(parser, named):
@@ -364,6 +384,7 @@ def parse_options():
                         help="begins no round that would end later; with --json the same command goes on there")
     parser.add_argument("--plan", action="store_true", help="only tells what is to be played and how long that takes")
     parser.add_argument("--logs", metavar="DIR", help="a directory to be made, where all logs are kept")
+    add_write_option(parser)
     options = parser.parse_args()
     options.systems = options.systems.split(",")
     if not set(options.systems) <= {"chainring", "redis"}:
@@ -377,6 +398,11 @@ def parse_options():
         for name in ("rounds", "other_rounds", "slow_rounds", "move_rounds"):
             setattr(options, name, min(getattr(options, name), 1))
         options.move_keys //= 10
+    if options.write and (len(set(options.systems)) < 2 or options.incidents
+                          or bool(options.rounds) != bool(options.other_rounds)):
+        parser.error("--write needs both systems, and either all failures or none")
+    if options.write and options.moves and summaries.MOVE not in options.moves:
+        parser.error(f"--write needs '{summaries.MOVE}' among --moves")
     return options
 
 
@@ -427,6 +453,8 @@ def main():
             shutil.rmtree(directory)
         else:
             print(f"logs are in {directory}", file=sys.stderr)
+    if options.write and not options.plan:
+        write_results(record, options)
 
 
 if __name__ == "__main__":

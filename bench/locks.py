@@ -23,10 +23,12 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import lock_faults  # noqa: E402
 import lock_load  # noqa: E402
 import servers  # noqa: E402
+import summaries  # noqa: E402
 from etcd import Etcd  # noqa: E402
 from harness import Client, RedisError, free_base_port  # noqa: E402
 from shipped import ShippedCluster, enter_private_network  # noqa: E402
 from lock_load import Workload  # noqa: E402
+from manual import add_write_option, write_parts  # noqa: E402
 from results import Results, middle, print_table, total  # noqa: E402
 from peers import current  # noqa: E402
 from servers import Peer, PeerServer, positive  # noqa: E402
@@ -131,8 +133,10 @@ def print_pairs(title: str, results: Results, first: Side, with_order: bool = Fa
 
 def own(ours: Side, peers: Sequence[Side], options: argparse.Namespace) -> None:
     ceiling = Side("the generator's ceiling", lock_load.CEILING, constant(options.port + STUB_PORT_OFFSET))
-    print_pairs("Every client takes its own lock.", alternate("own", [ours, *peers, ceiling], options.clients, options),
-                ours)
+    results = alternate("own", [ours, *peers, ceiling], options.clients, options)
+    print_pairs("Every client takes its own lock.", results, ours)
+    if options.write:
+        write_parts(summaries.own_locks(results, options.conditions))
 
 
 def contended(ours: Side, peers: Sequence[Side], options: argparse.Namespace) -> None:
@@ -142,8 +146,10 @@ def contended(ours: Side, peers: Sequence[Side], options: argparse.Namespace) ->
         label, workload = (("lock service", lock_load.ETCD_QUEUE) if side.workload is lock_load.ETCD_OWN
                            else ("polling", lock_load.POLL))
         sides.append(dataclasses.replace(side, name=f"{side.name}, {label}", workload=workload))
-    print_pairs("All clients take one lock.", alternate("contended", sides, options.clients, options), sides[0],
-                with_order=True)
+    results = alternate("contended", sides, options.clients, options)
+    print_pairs("All clients take one lock.", results, sides[0], with_order=True)
+    if options.write:
+        write_parts(summaries.contended_lock(results, options.conditions))
 
 
 def guarded(ours: Side, _: Sequence[Side], options: argparse.Namespace) -> None:
@@ -198,6 +204,7 @@ def make_parser() -> argparse.ArgumentParser:
                              "ports are 1000 higher (default: a free block)")
     parser.add_argument("--dir", default=tempfile.gettempdir(),
                         help="where all servers write; it must be on a real disk (default: %(default)s)")
+    add_write_option(parser)
     return parser
 
 
@@ -211,6 +218,9 @@ def main() -> None:
         parser.error(f"the parts are {', '.join(PARTS)}")
     if options.seconds < 0 or not os.path.isdir(options.dir):
         parser.error("--seconds must be positive, and --dir must be a directory")
+    if options.write and not ({"own", "contended"} & set(options.parts)
+                              and summaries.CONTENDING_CLIENTS in options.clients):
+        parser.error(f"--write needs the part own or contended, with {summaries.CONTENDING_CLIENTS} among --clients")
     if options.sync_ms:
         library = os.path.join(os.path.dirname(os.environ["LOCK_PAIRS_BINARY"]), "libslow_sync.so")
         os.environ.update(LD_PRELOAD=library, SYNC_MICROS=str(options.sync_ms * 1000))
@@ -223,9 +233,12 @@ def main() -> None:
         etcd = None if options.etcd == "none" else Etcd(options.etcd, options.port + ETCD_PORT_OFFSET)
     except ValueError as error:
         parser.error(str(error))
+    if options.write and not (peer and etcd):
+        parser.error("--write needs Valkey and etcd, and does not take --sync-ms")
     enter_private_network()
-    print(servers.describe([peer] if peer else []) + (f", {etcd.name}" if etcd else ""))
-    print(f"Rounds: {options.rounds}. A measurement takes {options.seconds} s. Figures are medians of the rounds.")
+    options.conditions = (f"Rounds: {options.rounds}. A measurement takes {options.seconds} s. Figures are medians of "
+                          f"the rounds. {servers.conditions([peer] if peer else [], *([etcd.name] if etcd else []))}")
+    print(options.conditions)
     for name, found in (("Valkey", peer), ("etcd", etcd)):
         if not found:
             print(f"{name} is left out; --{name.lower()} PATH adds it.")

@@ -13,8 +13,9 @@ from collections.abc import Sequence
 import servers
 from everyday import EVERYDAY
 from generator import Generator, prepare
+from manual import add_write_option, write_parts
 from slices import alternate
-from tables import markdown, number, with_legend, write_part
+from tables import markdown, number, with_legend
 
 from harness import BINARY  # servers.py has put it on the path
 from shipped import enter_private_network
@@ -38,7 +39,7 @@ def main() -> None:
                         help=f"one of {', '.join(EVERYDAY)} (default: get and set)")
     parser.add_argument("--seconds", type=servers.positive, default=60, help="for all loads (default: %(default)s)")
     parser.add_argument("--before", metavar="PROGRAM", help="also compare with this chainring program")
-    parser.add_argument("--write", action="store_true", help="also put the table into docs/benchmarks.md")
+    add_write_option(parser)
     options = parser.parse_args()
     enter_private_network()
     if options.write and options.before:
@@ -48,7 +49,7 @@ def main() -> None:
     if options.before and not os.access(options.before, os.X_OK):
         parser.error("--before takes the path of a program")
     programs = {"": BINARY} | ({" before": os.path.abspath(options.before)} if options.before else {})
-    conditions, rows = servers.describe([]), []
+    conditions, rows = servers.conditions([]), []
     with servers.running(servers.Chainring(nodes, name=f"{nodes}{suffix}", program=program)
                          for nodes in SIZES for suffix, program in programs.items()) as started:
         idle = idle_percent([started[str(nodes)] for nodes in SIZES])
@@ -68,10 +69,10 @@ def main() -> None:
     shares = ", ".join(f"{percent:.1f} % with {nodes} nodes" for nodes, percent in zip(SIZES, idle))
     text = with_legend(markdown(header, rows),
                        "CPU time is that of all processes. A ratio has its 95 % interval. An idle cluster takes this "
-                       f"share of one core: {shares}. Measured on {conditions}. {servers.describe_build()}")
+                       f"share of one core: {shares}. {conditions}")
     print(text, end="")
     if options.write:
-        write_part("docs/benchmarks.md", "nodes", text)
+        write_parts({"nodes": text})
 
 
 if __name__ == "__main__":

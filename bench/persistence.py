@@ -23,7 +23,9 @@ from typing import Any
 
 import peers
 import servers
+import summaries
 from generator import CONSTANT_SET, Load, fill, send
+from manual import add_write_option, write_parts
 from servers import Chainring, Peer, PeerServer, Process, Replicated, Server
 from slices import Figures
 from tables import OURS, Comparison
@@ -32,6 +34,7 @@ from harness import BINARY, Client, RedisError, alive, free_base_port, wait_for 
 from shipped import ShippedCluster, enter_private_network
 
 COPIES = 3
+KEYS, START_KEYS = 1_000_000, 10_000_000
 LOGGING = ("--appendonly", "yes", "--appendfsync", "everysec")
 MIN_SIZE, NEVER = "auto-aof-rewrite-min-size", str(1 << 40)
 WRITE_SECONDS = 2
@@ -64,7 +67,7 @@ def writes(peer: Peer, options: argparse.Namespace) -> list[Comparison]:
     """Short slices would miss the syncs, which come once a second."""
     rate = Comparison("writes", "Writes a second", ("connections", "batch"), False)
     cpu = Comparison("writes cpu", "CPU time of all processes for each write, in us", rate.keys, True)
-    keys = int(1_000_000 * options.scale)
+    keys = int(KEYS * options.scale)
     for side, server in take_turns(peer, keys, options.rounds):
         for connections, batch in ((1, 1), (8, 16), (8, 100)):
             load = Load(batch=batch, connections=connections, keys=keys, write=CONSTANT_SET)
@@ -103,7 +106,7 @@ def measure_rewrite(keys: int, rate: int, server: Server) -> Figures:
 
 
 def rewrite(peer: Peer, options: argparse.Namespace) -> list[Comparison]:
-    keys = int(1_000_000 * options.scale)
+    keys = int(KEYS * options.scale)
     table = Comparison("rewrite", f"Rewriting the logs of {keys:,} keys, at {options.rate:,} SETs a second",
                        ("figure",), True)
     names = {"p99": "p99 during the rewrite, us", "p99.9": "p99.9 during the rewrite, us",
@@ -187,7 +190,7 @@ def copy_file(source: str, target: str) -> None:
 
 
 def start(peer: Peer, options: argparse.Namespace) -> list[Comparison]:
-    keys = int(10_000_000 * options.scale)
+    keys = int(START_KEYS * options.scale)
     table = Comparison("start", f"Seconds from the start after a crash until a SET succeeds, with {keys:,} keys",
                        ("processes",), True)
     ports = [peer.port, *(free_base_port() for _ in range(COPIES - 1))]
@@ -245,7 +248,7 @@ def time_restarts(program: str, appendonly: str, keys: int) -> Iterator[tuple[st
 
 
 def restarts(before: str, options: argparse.Namespace) -> list[Comparison]:
-    keys = int(10_000_000 * options.scale)
+    keys = int(START_KEYS * options.scale)
     table = Comparison("restarts", f"Seconds with {keys:,} keys", ("appendonly", "step"), True)
     programs = {OURS: BINARY, "before": before}
     for number in range(options.rounds):
@@ -269,7 +272,10 @@ def main() -> None:
     parser.add_argument("--valkey", metavar="PATH", help="the peer; by default the current Valkey")
     parser.add_argument("--before", metavar="PROGRAM",
                         help="in the part `start`, compare with another chainring program")
+    add_write_option(parser)
     options = parser.parse_args()
+    if options.write and options.parts:
+        parser.error("--write needs all parts")
     if unknown := [part for part in options.parts if part not in PARTS]:
         parser.error(f"there is no part '{unknown[0]}'; the parts are {', '.join(PARTS)}")
     if not options.scale >= 0.01:
@@ -287,10 +293,16 @@ def main() -> None:
     except ValueError as error:
         parser.error(str(error))
     enter_private_network()
-    print(f"Measured on {servers.describe([peer])}. Rounds: {options.rounds}.\n", flush=True)
+    conditions, tables = f"Rounds: {options.rounds}. {servers.conditions([peer])}", []
+    print(f"{conditions}\n", flush=True)
     for part in options.parts or PARTS:
         for table in PARTS[part](peer, options):
+            tables.append(table)
             print(table.table(), flush=True)
+    if options.write:
+        sizes = (f"The rewrite has {int(KEYS * options.scale):,} keys and {options.rate:,} SETs a second. "
+                 f"The start has {int(START_KEYS * options.scale):,} keys.")
+        write_parts(summaries.log(tables, peer.name, f"{sizes} {conditions}"))
 
 
 if __name__ == "__main__":

@@ -17,12 +17,13 @@ import servers
 from clusters import RedisNode
 from distance import apart
 from harness import BINARY, Client, wait_for
+from manual import add_write_option, write_parts
 from network import Host, Network
 from pipelines import DATA_BYTES, SmallClient, offer, pipeline
 from processes import Server, ShippedHostCluster
 from results import quantile
 from slices import Figures, Rounds, alternate
-from tables import OURS, markdown, number
+from tables import OURS, markdown, number, with_legend
 from zones import connect, enter_namespaces
 
 PARTS = ("loopback", "neighbour", "overload", "distance")
@@ -82,6 +83,8 @@ class Bench(contextlib.ExitStack):
         self.network = Network(2 + 3 * len(self.programs) + len(peers))
         self.unused_hosts = iter(self.network.hosts)
         self.routers_host, self.far_host = itertools.islice(self.unused_hosts, 2)
+        self.header = ["figure", *self.names, *(f"ratio to {name}" for name in self.names[1:])]
+        self.rows: list[list[str]] = []
 
     def directory(self) -> str:
         return self.enter_context(tempfile.TemporaryDirectory(prefix="chainring-bench-"))
@@ -124,6 +127,7 @@ class Bench(contextlib.ExitStack):
             ratios = [str(rounds.ratio(figure, OURS, other)) if all(one[other][figure] for one in rounds) else ""
                       for other in self.names[1:]]
             cells = [title, *(cell(rounds, figure, name) for name in self.names), *ratios]
+            self.rows.append(cells)
             print(f"| {' | '.join(cells)} |", flush=True)
 
     def measure_bulk(self, sides: Mapping[str, Connect], where: str) -> None:
@@ -132,7 +136,7 @@ class Bench(contextlib.ExitStack):
                          rate=f"{verb}s of {size:,} bytes a second, {where}")
 
     def run(self, parts: Sequence[str]) -> None:
-        print(markdown(["figure", *self.names, *(f"ratio to {name}" for name in self.names[1:])], []), end="")
+        print(markdown(self.header, []), end="")
         if "loopback" in parts:
             ours = [servers.Chainring(3, name=name, program=program) for name, program in self.programs.items()]
             with servers.running([*ours, *self.peers]) as running:
@@ -164,6 +168,7 @@ def main() -> None:
     parser.add_argument("--seconds", type=servers.positive, default=6,
                         help="for the rounds of a load, of which there are at least six (default: %(default)s)")
     parser.add_argument("--before", metavar="PROGRAM", help="also compare with this chainring program")
+    add_write_option(parser)
     servers.add_peer_option(parser, "redis")
     options = parser.parse_intermixed_args()
     if unknown := [name for name in options.parts if name not in PARTS]:
@@ -171,11 +176,16 @@ def main() -> None:
     if options.before and not (os.path.isfile(options.before) and os.access(options.before, os.X_OK)):
         parser.error("--before takes the path of a program")
     peers = servers.chosen_peers(parser, options)
+    if options.write and (options.before or options.parts or not peers):
+        parser.error("--write needs a peer and all parts, and does not take --before")
     enter_namespaces()
-    conditions = servers.describe(peers)
+    conditions = servers.conditions(peers)
     with Bench(options, peers) as bench:
         bench.run(options.parts or PARTS)
-    print(f"\nA ratio is Chainring's figure divided by the other's, with its 95 % interval.\nMeasured on {conditions}.")
+    legend = f"A ratio is Chainring's figure divided by the other's, with its 95 % interval. {conditions}"
+    print(with_legend("", legend), end="")
+    if options.write:
+        write_parts({"pipelines": with_legend(markdown(bench.header, bench.rows), legend)})
 
 
 if __name__ == "__main__":

@@ -191,3 +191,8 @@ def describe(peers: Sequence[Peer]) -> str:
     """The machine, and the name and version of each server."""
     version = subprocess.run([BINARY, "--version"], capture_output=True, text=True, check=True).stdout.split()[1]
     return f"{machine.describe()}; " + ", ".join([f"Chainring {version}", *(peer.name for peer in peers)])
+
+
+def conditions(peers: Sequence[Peer], *others: str) -> str:
+    """The end of a table's legend. Call it before measuring, because it names the machine's load."""
+    return f"Measured on {', '.join([describe(peers), *others])}. {describe_build()}"

@@ -34,9 +34,10 @@ import servers
 from commands import RATE_LIMITER
 from everyday import EVERYDAY
 from generator import Generator, Load, prepare
+from manual import add_write_option, write_parts
 from servers import Chainring, Peer, Replicated, Server, Side
 from slices import TOLERANCE, Rounds, alternate
-from tables import OURS, markdown, number, with_legend, write_part
+from tables import OURS, markdown, number, with_legend
 
 from harness import BINARY, Client  # servers.py has put it on the path
 from shipped import enter_private_network
@@ -169,7 +170,7 @@ def main() -> None:
                              f"(default: {SECONDS_PER_ROW} for each load, and at least {SECONDS_MIN})")
     parser.add_argument("--io-uring", choices=("yes", "no"), help="measure only with or without it (default: both)")
     parser.add_argument("--before", metavar="PROGRAM", help="also compare with this chainring program")
-    parser.add_argument("--write", action="store_true", help="also put the table into README.md")
+    add_write_option(parser)
     servers.add_peer_option(parser, "redis")
     options = parser.parse_args()
     if unknown := [part for part in options.parts if part not in PARTS]:
@@ -194,7 +195,7 @@ def main() -> None:
     text = with_legend(text, legend(results, conditions))
     print(text, end="")
     if options.write:
-        write_part("README.md", "headlines", text)
+        write_parts({"requests": text})
 
 
 if __name__ == "__main__":

@@ -1,18 +1,11 @@
-"""The results of benchmarks as Markdown tables, and their places in the manual.
-
-A generated part of a page stands between two comments, `<!-- bench: NAME -->` and `<!-- end -->`.
-"""
+"""The results of benchmarks as Markdown tables."""
 
 import dataclasses
-import pathlib
-import re
 import statistics
-import sys
 import textwrap
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 
 OURS = "Chainring"
-ROOT = pathlib.Path(__file__).resolve().parent.parent
 
 Samples = dict[str, list[float]]  # of each side, one for each round
 
@@ -24,6 +17,13 @@ def number(value: float) -> str:
 
 def markdown(header: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
     return "".join(f"| {' | '.join(row)} |\n" for row in [header, ["---"] * len(header), *rows])
+
+
+def aligned(header: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
+    """A table whose columns also line up in plain text."""
+    widths = [max(map(len, column)) for column in zip(header, *rows)]
+    rule = ["-" * width for width in widths]
+    return "".join(f"| {' | '.join(map(str.ljust, row, widths))} |\n" for row in [header, rule, *rows])
 
 
 def with_legend(table: str, legend: str) -> str:
@@ -64,20 +64,3 @@ class Comparison:
                  f"{self.spread(row):.0%}" if len(self.rows[row][OURS]) > 1 else ""] for row in self.rows]
         better = "Lower" if self.lower_is_better else "Higher"
         return f"{self.title}. {better} is better.\n\n" + markdown([*self.keys, *sides, "ratio", "spread"], rows)
-
-
-def replace_parts(page: str, parts: Mapping[str, str]) -> str:
-    """Raises ValueError unless the page has exactly one place for each part."""
-    for name, text in parts.items():
-        places = list(re.finditer(rf"^<!-- bench: {re.escape(name)} -->\n(.*?)^<!-- end -->$", page, re.M | re.S))
-        if len(places) != 1:
-            raise ValueError(f"the page has {len(places)} places for '{name}'")
-        page = f"{page[:places[0].start(1)]}\n{text}\n{page[places[0].end(1):]}"
-    return page
-
-
-def write_part(page: str, name: str, text: str) -> None:
-    """`page` is a path from the top of the repository."""
-    path = ROOT / page
-    path.write_text(replace_parts(path.read_text(encoding="utf-8"), {name: text}), encoding="utf-8")
-    print(f"bench: the part '{name}' of {page} is rewritten; check the prose around it", file=sys.stderr)

@@ -1,11 +1,29 @@
-"""The tables of bench/tables.py compare with the best peer, and fit their pages."""
+"""The tables of the benchmarks compare with the best peer, fit their page, and agree with the README.
 
+No server runs here. The benchmarks get made-up measurements, and write to copies of the pages.
+"""
+
+import contextlib
+import importlib
+import io
+import os
 import pathlib
+import re
+import shutil
+import sys
+import tempfile
+import types
 import unittest
+from unittest import mock
 
-from tables import OURS, Comparison, number, replace_parts
+import manual
+from manual import Table, replace_parts
+from results import Results
+from rounds import FAILURES, MOVES, OF_BOTH
+from tables import OURS, Comparison, number
 
 ROW = ("GET",)
+PEER = types.SimpleNamespace(name="Valkey 7.7.7", port=0)
 
 
 def measured(lower_is_better):
@@ -33,10 +51,149 @@ class Tables(unittest.TestCase):
         with self.assertRaises(ValueError):
             replace_parts(page, {"missing": ""})
 
-    def test_the_readme_has_a_place_for_the_headlines(self):
-        readme = (pathlib.Path(__file__).parents[2] / "README.md").read_text(encoding="utf-8")
-        parts = dict.fromkeys(("headlines", "queues", "memory"), "the new table\n")
-        self.assertEqual(replace_parts(readme, parts).count("the new table"), 3)
+    def test_the_readme_has_the_figures_of_the_benchmarks(self):
+        self.assertEqual(manual.find_part(read(manual.README), "overview")["text"],
+                         f"\n{manual.overview(read(manual.PAGE))}\n", "run bench/manual.py")
+
+    def test_each_table_of_the_page_is_generated_and_names_its_release(self):
+        page = read(manual.PAGE)
+        self.assertEqual(re.findall(r"(?m)^\|.*", manual.PART.sub("", page)), [])
+        for part in manual.PART.finditer(page):
+            self.assertIn(f"| {Table(page, part['name']).release} |", read(manual.ROOT / "RELEASES.md"))
+
+
+def read(path):
+    return path.read_text(encoding="utf-8")
+
+
+def cells(name, *key):
+    return list(Table(read(manual.PAGE), name).row(*key).values())[len(key):]
+
+
+def play_round(one):
+    """Each incident has two groups of slots, as if the victim were a head and a tail."""
+    found = Results()
+    for side, factor in (("chainring", "router"), 1), ((f"{PEER.name}, 1 s", "nodes"), 3):
+        for incident in (name for name in one.incidents if factor == 1 or name in OF_BOTH):
+            for group, gap in ("tail", 1000), ("head", 100_000 * factor * (one.number + 1)):
+                found.add((*side, incident, group),
+                          {"gap": gap, "lost": factor - 1, "older": 0, "failed": 1, "p99": 1, "longest": 1})
+        if one.kind == MOVES:
+            found.add((*side, "100 %", "add a node"), {
+                "seconds": 2, "steady": 900, "writes": 400, "later": 800, "steady_p99": 1000, "p99": 2000, "gap": 3000,
+                "trouble": []})
+    return {one.kind: found}
+
+
+class Writers(unittest.TestCase):
+    def setUp(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        for name in "PAGE", "README":
+            self.patch(f"manual.{name}", new=pathlib.Path(shutil.copy(getattr(manual, name), folder)))
+        self.patch("sys.path", new=sys.path + [str(manual.ROOT / "tests" / name) for name in ("cluster", "torture")])
+        self.enterContext(mock.patch.dict(os.environ, CHAINRING_BINARY="unused"))
+        self.enterContext(contextlib.redirect_stdout(io.StringIO()))
+        self.enterContext(contextlib.redirect_stderr(io.StringIO()))
+        self.patch("servers.describe", return_value="a machine; Chainring 9.9.9")
+        self.patch("servers.chosen_peers", return_value=[PEER])
+
+    def patch(self, name, **how):
+        return self.enterContext(mock.patch(name, **how))
+
+    def run_bench(self, script, words, *stubs, **results):
+        """The names in `stubs` do nothing in the script, and those in `results` return the given value."""
+        for name, result in (dict.fromkeys(stubs, mock.DEFAULT) | results).items():
+            self.patch(f"{script}.{name}", return_value=result)
+        self.patch("sys.argv", new=[script, *words.split(), "--write"])
+        importlib.import_module(script).main()
+
+    @contextlib.contextmanager
+    def refused(self, reason):
+        before = read(manual.PAGE), read(manual.README)
+        with self.assertRaisesRegex(SystemExit, reason):
+            yield
+        self.assertEqual((read(manual.PAGE), read(manual.README)), before)
+
+    def run_failover(self, *troubles):
+        self.run_bench("failover", "--rounds 3 --other-rounds 1", "Network", "signal", "print_results", fsync_ms=1,
+                       choose_peer=PEER, Bench=types.SimpleNamespace(play_round=play_round, troubles=troubles))
+
+    def test_a_table_needs_a_release_and_the_figures_of_the_readme(self):
+        table = "| a |\n| --- |\n| 1 |\n"
+        with self.refused("names no release"):
+            manual.write_parts({"nodes": table})
+        with self.refused("has no row '16'"):
+            manual.write_parts({"own locks": f"{table}\nChainring 9.9.9\n"})
+
+    def test_failover_counts_each_lost_write_once(self):
+        self.run_failover()
+        self.assertEqual(cells("pauses", "node killed"), ["200 (300)", "600 (900)"])
+        self.assertEqual(cells("pauses", "leading coordinator killed"), ["100", ""])
+        self.assertEqual(cells("losses", ".* error"), ["20", "20"])
+        self.assertEqual(cells("resharding", "Chainring, router", "100 %"),
+                         ["2.0", "900", "400", "800", "0.50", "1.0", "2.0", "3.0"])
+        self.assertRegex(read(manual.README), r"lost in failovers +. 0 +. Valkey 7.7.7: 20 +. wins .* 9.9.9")
+
+    def test_a_failover_that_ended_early_is_not_written(self):
+        with self.refused("no cluster"):
+            self.run_failover(f"{FAILURES}, round 1: no cluster")
+
+    def test_a_loss_against_etcd_reaches_the_readme(self):
+        locks = importlib.import_module("locks")
+        etcd = locks.Side("etcd 1.2.3", locks.lock_load.ETCD_OWN, lambda: 2)
+        others = dict.fromkeys(("p50", "p99", "cpu", "busy", "errors", "grants", "fewest", "most", "longest"), 4000)
+        self.patch("lock_load.measure", new=lambda _, port, clients, *rest: {
+            "rate": clients * (200 if port == 2 else 100), "overtaking": 1000, **others})
+        self.patch("tempfile.tempdir", new=None)
+        self.run_bench("locks", "own contended --valkey x --etcd x --port 1", "enter_private_network", "ShippedCluster",
+                       "supports_waiting", Peer=PEER, Etcd=etcd, start_peers=[etcd])
+        self.assertEqual(cells("contended lock", "Chainring, WAIT"), ["1,600", "4.0", "25 %"])
+        self.assertRegex(read(manual.README), r"1,600/s +. etcd 1.2.3: 3,200/s +. loses .* 9.9.9")
+
+    def test_the_log_is_written_in_milliseconds(self):
+        self.patch("persistence.pathlib")
+        self.patch("persistence.Server").return_value.keys.return_value = 10 ** 9
+        self.patch("persistence.time").perf_counter.side_effect = range(100)
+        self.run_bench("persistence", "--valkey x", "enter_private_network", "free_base_port", "our_processes",
+                       "peer_processes", "write_distinct_keys", "shutil", "os", Peer=PEER,
+                       take_turns=[(OURS, None), (PEER.name, None)], send={"rate": 1, "cpu": 2},
+                       measure_rewrite={"p99": 5000, "p99.9": 1, "quiet": 1, "seconds": 1})
+        self.assertEqual(cells("log", "p99 during .*"), ["5.00", "5.00", "1.00", ""])
+
+    def test_a_move_of_queues_is_written(self):
+        self.run_bench("applications_move", "", "enter_namespaces", "Bench", measure=list("abcdefghij"))
+        self.assertEqual(cells("moving a queue", "a"), list("bcdefghij"))
+
+    def test_pipelines_are_written(self):
+        self.patch("pipe.Bench.clients_at")
+        self.patch("servers.running")
+        rounds = mock.MagicMock(median=lambda *_: 7, ratio=lambda *_: "1.00")
+        self.run_bench("pipe", "", "enter_namespaces", "apart", Network=mock.Mock(hosts=range(9)), alternate=rounds)
+        self.assertEqual(cells("pipelines", "those GETs a second"), ["7.00", "7.00", "1.00"])
+
+    def test_counts_are_written(self):
+        self.patch("servers.chosen_peers", return_value=[])
+        side = self.patch("count.Processes").return_value.__enter__.return_value
+        side.count.side_effect = [[(("get", f"{nodes} nodes"), nodes)] for nodes in (3, 6)]
+        self.run_bench("count", "get --nodes 3 --nodes 6 --only packets", "enter_private_network")
+        self.assertEqual(cells("counts", "get", "6 nodes"), ["6.00"])
+
+    def test_the_tables_of_a_full_cache_are_written(self):
+        costs = importlib.import_module("cache_costs")
+        results = {"full_cache": costs.FullCache([0], 1, 3 * costs.MB, 4 * costs.MB), "resident_with": 2 * costs.MB,
+                   "cpu_of_sets": [[1, 3], [4, 4]], "beside_kept": costs.BesideKept(60, 1, 0), "hit_percent": 61,
+                   "Client": mock.DEFAULT, "Chainring.start": mock.DEFAULT}
+        for name, result in results.items():
+            self.patch(f"cache_costs.{name}", return_value=result)
+        self.enterContext(mock.patch.object(PEER, "start", create=True))
+        self.patch("real_values.by_kind", return_value={"json": [b"{}"]})
+        self.run_bench("cache", "resident bytes copies cpu kept summary --cache-mb 1", "enter_private_network",
+                       resident_row=list("abcdefgh"), bytes_per_key=(80, 70))
+        self.assertEqual(cells("resident", "a"), list("bcdefgh"))
+        self.assertEqual(cells("compression", "mixed")[-3:], ["3", "2", "1.50 (2.00)"])
+        self.assertEqual(cells("eviction", "300"), ["2.00", "4.00"])
+        self.assertEqual(cells("kept keys", "50 %")[-2:], ["61.0 %", "-1.0"])
+        self.assertRegex(read(manual.README), r"4.00 MB +. Valkey 7.7.7: 2.00 MB +. loses .* 9.9.9")
 
 
 if __name__ == "__main__":
