@@ -59,12 +59,14 @@ void SplitMerge::keep(uint32_t leg, std::string_view values) {
 void SplitMerge::add(uint32_t leg, Ending ending, std::string_view reply) {
   ASSERT(missing_ > 0, "each leg ends once");
   --missing_;
-  // MISCONF [log-brakes], NOPERM and TRYAGAIN say that nothing was executed, like the error for a leg that was given
-  // up.
-  given_up_ = given_up_ || ending == Ending::not_run || reply.starts_with("-MISCONF ") ||
-              reply.starts_with("-NOPERM ") || reply.starts_with("-TRYAGAIN ");
-  unknown_ = unknown_ || ending == Ending::unknown;
-  if (ending != Ending::replied || is_error(reply)) return fail(reply);
+  if (ending != Ending::replied || is_error(reply)) {
+    // MISCONF [log-brakes], NOPERM and TRYAGAIN say that nothing was executed, like the error for a leg that was given
+    // up.
+    given_up_ = given_up_ || ending == Ending::not_run || reply.starts_with("-MISCONF ") ||
+                reply.starts_with("-NOPERM ") || reply.starts_with("-TRYAGAIN ");
+    unknown_ = unknown_ || ending == Ending::unknown;
+    return fail(reply);
+  }
   executed_ = true;
   if (kind_ == Kind::values) {
     keep(leg, reply);
