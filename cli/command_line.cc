@@ -18,7 +18,6 @@
 #include "cli/commands/users.h"
 #include "cli/commands/wait.h"
 #include "cli/lock/lock.h"
-#include "protocol/wire/frame.h"
 #include "server/config/secret_arguments.h"
 #include "server/config/setting_arguments.h"
 #include "server/role_command.h"

@@ -12,11 +12,12 @@
 
 #include "base/world/agenda.h"
 #include "coordinator/leadership.h"
+#include "coordinator/make_coordinator.h"
 #include "coordinator/status/process_reporter.h"
 
 namespace chainring::coordinator {
 
-class Coordinator final : public Process, private raft::StateMachine, private session::Backend {
+class Coordinator final : public CoordinatorProcess, private raft::StateMachine, private session::Backend {
  public:
   Coordinator(Settings settings, Transport& transport, raft::ReplicaDisks disks, Random& random, chainring::Log& log,
               session::RoleFacts facts = {});
@@ -33,8 +34,7 @@ class Coordinator final : public Process, private raft::StateMachine, private se
   [[nodiscard]] Status health(Now now) const override;
   [[nodiscard]] Status readiness(Now now) const override;
   void ask_status(StatusKind kind) override;
-  // Takes a reading of node-count-file that began at this monotonic time. Call it right before a turn.
-  void on_count_file(const Result<std::string>& contents, Micros read_at);
+  void on_count_file(const Result<std::string>& contents, Micros read_at) override;
 
   // For checkers in tests. REQUIRES: start() has succeeded.
   [[nodiscard]] const State& state() const { return state_; }

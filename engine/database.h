@@ -32,7 +32,7 @@
 #include "engine/table/key_place.h"
 #include "protocol/command/command.h"
 #include "protocol/reply.h"
-#include "protocol/wire/messages.h"
+#include "protocol/slot.h"
 
 namespace chainring::engine {
 

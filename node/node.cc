@@ -20,12 +20,6 @@ constexpr Micros kExpireInterval = 100 * kMicrosPerMilli;
 constexpr Millis kExpirySleepMsMax = 60 * kMillisPerSecond;
 constexpr size_t kSlotsSweptAtOnce = 256;  // for silent senders
 
-session::RoleFacts node_facts(session::RoleFacts facts, Random& random) {
-  facts.client_ids_from = session::draw_client_ids(random);
-  facts.role = session::kNodeTraits;
-  return facts;
-}
-
 // Whether some slots are copied because they lack a copy, or because their members are about to exit.
 bool has_urgent_copies(const ring::Table& table) {
   const auto leaves = [&](MemberId id) {
@@ -38,28 +32,6 @@ bool has_urgent_copies(const ring::Table& table) {
 }
 
 }  // namespace
-
-Node::Node(Settings settings, Transport& transport, Random& random, Log& log, session::RoleFacts facts)
-    : transport_(transport),
-      random_(random),
-      log_(log),
-      view_(std::move(settings), random, facts.incarnation, transport.version()),
-      disk_budget_(view_, store_, facts.disk.get()),
-      append_log_(view_, store_, disk_budget_, log, facts.disk),
-      disk_copies_(view_, store_, disk_budget_, log, facts.disk.get()),
-      saver_(view_, store_, append_log_, disk_copies_, disk_budget_, log, facts.disk.get()),
-      map_file_(view_, view_.on_disk, log, facts.disk.get()),
-      direct_clients_(view_, view_.settings, store_, requests_, channels_, info_, transport, random, log,
-                      node_facts(std::move(facts), random)) {
-  view_.machine = sessions_.facts().machine;
-  store_.apply_settings(view_.settings, sessions_.overrides(), log);
-  store_.committer.use_listeners(channels_, channels_, channels_.carrier());
-  fill_agenda();
-}
-
-Node::~Node() {
-  if (sessions_.facts().leaves_keys_to_exit && store_.database() != nullptr) store_.database()->leave_keys_to_exit();
-}
 
 Status Node::start(Now now) {
   view_.now = now;

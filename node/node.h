@@ -23,6 +23,7 @@ namespace chainring::node {
 
 class Node final : public Process, private PeerFrameHandler {
  public:
+  // These two are in make_node.cc.
   Node(Settings settings, Transport& transport, Random& random, Log& log, session::RoleFacts facts = {});
   ~Node() override;
 

@@ -12,6 +12,7 @@
 #include "base/hex_bytes.h"
 #include "base/text.h"
 #include "protocol/users/user.h"
+#include "protocol/wire/messages.h"
 
 namespace chainring::peer {
 namespace {

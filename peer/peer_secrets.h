@@ -14,7 +14,10 @@
 
 #include "base/random.h"
 #include "base/settings/settings.h"
-#include "protocol/wire/messages.h"
+
+namespace chainring::protocol {
+struct SecretMarks;
+}
 
 namespace chainring::peer {
 

@@ -6,12 +6,22 @@
 // Thread-safety: pure functions.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <string_view>
 
 #include "base/ids.h"
 
 namespace chainring::protocol {
+
+// Both ends belong to the range.
+struct SlotRange {
+  Slot first = 0;
+  Slot last = 0;
+  void fields(auto& a) { a(first, last); }
+  friend bool operator==(const SlotRange&, const SlotRange&) = default;
+};
+inline constexpr std::array kAllSlots = {SlotRange{0, kSlotCount - 1}};
 
 [[nodiscard]] uint16_t crc16(std::string_view bytes);
 // The bytes that decide the slot: the part between the first '{' and the next '}' when it is not empty, else the whole

@@ -14,7 +14,7 @@
 #include "base/result.h"
 #include "protocol/lock_keys.h"
 #include "protocol/placement_rules.h"
-#include "protocol/wire/messages.h"
+#include "protocol/wire/table_messages.h"
 
 namespace chainring::ring {
 

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "protocol/wire/messages.h"
+#include "protocol/wire/table_messages.h"
 
 namespace chainring::ring {
 

@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "protocol/wire/messages.h"
+#include "protocol/wire/table_messages.h"
 
 namespace chainring::ring {
 

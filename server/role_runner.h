@@ -4,12 +4,13 @@
 #include <functional>
 #include <memory>
 
+#include "base/log.h"
 #include "base/random.h"
 #include "base/settings/settings.h"
 #include "base/world/process.h"
 #include "base/world/transport.h"
 #include "server/role_command.h"
-#include "session/clients.h"
+#include "session/client/role_facts.h"
 
 namespace chainring::server {
 

@@ -4,12 +4,13 @@
 #include <system_error>
 
 #include "base/text.h"
-#include "coordinator/coordinator.h"
+#include "coordinator/make_coordinator.h"
+#include "coordinator/ring/node_count.h"
 #include "io/disk_thread.h"
 #include "io/file_watch.h"
 #include "io/real_disk.h"
-#include "node/node.h"
-#include "router/router.h"
+#include "node/make_node.h"
+#include "router/make_router.h"
 #include "server/allocator/allocator.h"
 
 namespace chainring::server {
@@ -18,7 +19,7 @@ namespace {
 constexpr Micros kCountFileInterval = kMicrosPerSecond / 4;
 
 // A node or a router also serves when it cannot open its directory.
-template <class NodeOrRouter>
+template <auto make_role>
 Result<std::unique_ptr<Process>> make_server(RoleParts parts) {
   if (auto disk = io::RealDisk::open_shared(std::string(parts.settings.text(Setting::dir)))) {
     parts.facts.disk = std::make_shared<io::DiskThread>(*std::move(disk));
@@ -27,8 +28,7 @@ Result<std::unique_ptr<Process>> make_server(RoleParts parts) {
   }
   parts.facts.allocator = program_allocator();
   parts.facts.leaves_keys_to_exit = parts.facts.allocator != nullptr;  // a sanitizer would report them as leaks
-  return std::unique_ptr<Process>(
-      new NodeOrRouter(parts.settings, parts.transport, parts.random, parts.log, std::move(parts.facts)));
+  return make_role(parts.settings, parts.transport, parts.random, parts.log, std::move(parts.facts));
 }
 
 // A coordinator together with its directory, the two threads that write there, and one that reads the count file.
@@ -39,8 +39,9 @@ class DurableCoordinator final : public Process {
         disk_(std::move(disk)),
         log_thread_(disk_, parts.make_waker()),
         snapshot_thread_(disk_, parts.make_waker()),
-        coordinator_(parts.settings, parts.transport, {*disk_, log_thread_, snapshot_thread_}, parts.random, parts.log,
-                     std::move(parts.facts)) {}
+        coordinator_(coordinator::make_coordinator(parts.settings, parts.transport,
+                                                   {*disk_, log_thread_, snapshot_thread_}, parts.random, parts.log,
+                                                   std::move(parts.facts))) {}
 
   Status start(Now now) override {
     try {
@@ -48,27 +49,27 @@ class DurableCoordinator final : public Process {
     } catch (const std::system_error& error) {
       return {ErrorCode::resource_exhausted, concat("cannot start a thread: ", error.what())};
     }
-    return coordinator_.start(now);
+    return coordinator_->start(now);
   }
   // A reading needs no turn of its own: it matters only while there are nodes, whose heartbeats cause turns.
   void turn(Now now, std::span<const NetEvent> events) override {
     const std::optional<io::FileWatch::Reading> count = count_watch_ ? count_watch_->take() : std::nullopt;
-    if (count) coordinator_.on_count_file(count->contents, count->began_at);
-    coordinator_.turn(now, events);
+    if (count) coordinator_->on_count_file(count->contents, count->began_at);
+    coordinator_->turn(now, events);
   }
-  Micros next_wake() const override { return coordinator_.next_wake(); }
-  void request_stop(Now now) override { coordinator_.request_stop(now); }
-  uint64_t stop_progress() const override { return coordinator_.stop_progress(); }
-  bool finished() const override { return coordinator_.finished(); }
-  Status outcome() const override { return coordinator_.outcome(); }
+  Micros next_wake() const override { return coordinator_->next_wake(); }
+  void request_stop(Now now) override { coordinator_->request_stop(now); }
+  uint64_t stop_progress() const override { return coordinator_->stop_progress(); }
+  bool finished() const override { return coordinator_->finished(); }
+  Status outcome() const override { return coordinator_->outcome(); }
   void metrics(Now now, MetricsWriter& out) const override {
-    coordinator_.metrics(now, out);
+    coordinator_->metrics(now, out);
     out.histogram(Metric::coordinator_disk_syncs, disk_->sync_durations());
     out.value(Metric::coordinator_disk_free, disk_->free_bytes());
   }
-  Status health(Now now) const override { return coordinator_.health(now); }
-  Status readiness(Now now) const override { return coordinator_.readiness(now); }
-  void ask_status(StatusKind kind) override { coordinator_.ask_status(kind); }
+  Status health(Now now) const override { return coordinator_->health(now); }
+  Status readiness(Now now) const override { return coordinator_->readiness(now); }
+  void ask_status(StatusKind kind) override { coordinator_->ask_status(kind); }
 
  private:
   const std::string count_file_;
@@ -76,7 +77,7 @@ class DurableCoordinator final : public Process {
   std::shared_ptr<io::RealDisk> disk_;
   io::DiskThread log_thread_;
   io::DiskThread snapshot_thread_;
-  coordinator::Coordinator coordinator_;
+  std::unique_ptr<coordinator::CoordinatorProcess> coordinator_;
 };
 
 Result<std::unique_ptr<Process>> make_coordinator(RoleParts parts) {
@@ -91,9 +92,9 @@ Result<std::unique_ptr<Process>> make_coordinator(RoleParts parts) {
 RoleFactory factory_of(Role role) {
   switch (role) {
     case kNodeRole:
-      return make_server<node::Node>;
+      return make_server<node::make_node>;
     case kRouterRole:
-      return make_server<router::Router>;
+      return make_server<router::make_router>;
     default:
       ASSERT(role == kCoordinatorRole, "`up` is a command, not a role");
       return make_coordinator;

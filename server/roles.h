@@ -1,4 +1,4 @@
-// Factories of the three roles for run_role(). Only this file knows the roles' classes.
+// Factories of the three roles for run_role(). Only this file links the roles.
 #pragma once
 
 #include "server/role_runner.h"

@@ -11,8 +11,6 @@
 #include <vector>
 
 #include "base/random.h"
-#include "base/world/allocator.h"
-#include "base/world/background_disk.h"
 #include "base/world/process.h"
 #include "protocol/wire/channel_messages.h"
 #include "protocol/wire/messages.h"
@@ -39,53 +37,6 @@ class SlowLog;
 class Subscriptions;
 class Tracking;
 class Transactions;
-class WorkerBoard;
-
-// Facts of the role and its process. The views and `figures` outlive the Clients.
-struct RoleFacts {
-  RoleTraits role;
-  std::string run_id;           // 40 hex digits
-  Incarnation incarnation = 0;  // of a node; 0: the node draws one
-  // Ids of clients are greater. Each process has others, so that CLIENT UNBLOCK at one router meets no client of
-  // another.
-  uint64_t client_ids_from = 0;
-  // The directory of a node or router; nullptr: it has none that it can write in.
-  std::shared_ptr<BackgroundDisk> disk;
-  // For INFO; empty or 0 where they are not known (in the simulator).
-  int64_t pid = 0;
-  std::string os;
-  std::string_view multiplexing_api = "epoll";
-  std::string executable;
-  std::string config_file;
-  std::string from_environment;  // names of settings: "requirepass,peer-secret"
-  uint64_t machine = 0;          // see protocol::Heartbeat
-  // CONFIG REWRITE: writes the settings that have changed into config_file. Empty without such a file.
-  std::function<Status(const Settings&)> rewrite_config;
-  // CONFIG SET: for what concerns the process beside its role, such as its log. May be empty.
-  std::function<void(const Settings&)> settings_changed;
-  // The next two keep the settings of workers equal, and may be empty. The first is called after a client's CONFIG SET,
-  // with the names and values that it gave. The second is called once, with a function that sets valid names and values
-  // as such a command would. That function may be called between turns, while the role exists.
-  using SettingPairs = std::span<const std::string_view>;
-  std::function<void(const Settings&, SettingPairs)> on_config_set;
-  std::function<void(std::function<void(SettingPairs)>)> take_config_setter;
-  // The last step of a client's CONFIG SET that can fail. It gets the new settings, and loads the files that they name.
-  // After an error nothing has changed. May be empty.
-  std::function<Status(const Settings&, SettingPairs)> load_files;
-  // Takes the payload of a frame `status`: see Process::ask_status().
-  std::function<void(std::string_view, Micros)> on_status = [](std::string_view, Micros) {};
-  // Called before the role begins to stop because the leader has ordered a restart [restart-in-order].
-  std::function<void()> on_restart = [] {};
-  // Returns random bits that are fit for passwords. It is nullptr in the simulator.
-  uint64_t (*read_entropy)() = nullptr;
-  Micros started_at = 0;  // monotonic
-  const ProcessFigures* figures = nullptr;
-  WorkerBoard* board = nullptr;    // not owned; nullptr unless the process is a worker of a router
-  Allocator* allocator = nullptr;  // not owned; nullptr in the simulator and under sanitizers
-  // The process exits when the role ends. The kernel then frees the keys at once, for which the role would need
-  // seconds.
-  bool leaves_keys_to_exit = false;
-};
 
 // RoleFacts::client_ids_from. The ids stay below 2^53, so that every client library can hold them.
 [[nodiscard]] inline uint64_t draw_client_ids(Random& random) { return (random.below(1 << 20) + 1) << 32; }

@@ -16,7 +16,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "protocol/wire/messages.h"
+#include "protocol/slot.h"
 
 namespace chainring::load {
 

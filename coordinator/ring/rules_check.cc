@@ -16,7 +16,7 @@ constexpr std::string_view kKeyIsInTheWay = "a key matches the pattern and still
 constexpr std::string_view kKeysWouldMove = "the rules would move existing keys to other slots";
 
 // Makes a key printable as a part of a line.
-std::string shown(std::string_view key) {
+std::string shown_key(std::string_view key) {
   std::string text(key);
   for (char& byte : text) {
     if (static_cast<unsigned char>(byte) < 0x20 || byte == 0x7f) byte = '?';
@@ -102,7 +102,7 @@ std::optional<RulesOutcomeEntry> RulesCheck::decide(const RingState& ring, const
   outcome.planned_on = ring.ranges_version();
   if (locks.in_the_way) {
     outcome.refusal =
-        concat(kLockIsInTheWay, ": '", shown(*locks.in_the_way), "'. Try again when all such keys are released");
+        concat(kLockIsInTheWay, ": '", shown_key(*locks.in_the_way), "'. Try again when all such keys are released");
     return outcome;
   }
   const bool of_locks = std::ranges::count_if(ring.rules(), protocol::is_lock_rule) !=
@@ -111,11 +111,11 @@ std::optional<RulesOutcomeEntry> RulesCheck::decide(const RingState& ring, const
     if (statement.change != seen_.version || !statement.found) continue;
     if (of_locks) {
       outcome.refusal = concat(
-          kKeyIsInTheWay, ": '", shown(statement.example),
+          kKeyIsInTheWay, ": '", shown_key(statement.example),
           "'. Try again when all such keys are released or deleted in every database, or choose a narrower pattern");
       return outcome;
     }
-    outcome.refusal = concat(kKeysWouldMove, ", such as '", shown(statement.example),
+    outcome.refusal = concat(kKeysWouldMove, ", such as '", shown_key(statement.example),
                              "': run chainring rules with --move to move them, or delete them and try again");
     return outcome;
   }

@@ -9,7 +9,7 @@
 
 #include "base/random.h"
 #include "engine/keyspace/key_store.h"
-#include "protocol/wire/messages.h"
+#include "protocol/slot.h"
 
 namespace chainring::engine {
 

@@ -10,7 +10,7 @@
 #include "engine/eviction/victim.h"
 #include "engine/keyspace/key_store.h"
 #include "engine/keyspace/protection.h"
-#include "protocol/wire/messages.h"
+#include "protocol/slot.h"
 
 namespace chainring::engine {
 

@@ -258,8 +258,8 @@ class StreamChange {
 
 Status change_stream(const ValueContext& context, Stream& stream, OpCode code, std::string_view payload,
                      KeyOps* inverse) {
-  using Run = Status (StreamChange::*)();
-  static constexpr Run kRuns[] = {
+  using Change = Status (StreamChange::*)();
+  static constexpr Change kRuns[] = {
       &StreamChange::append,        &StreamChange::block,     &StreamChange::erase,       &StreamChange::trim,
       &StreamChange::count,         &StreamChange::set_group, &StreamChange::drop_group,  &StreamChange::set_consumer,
       &StreamChange::drop_consumer, &StreamChange::deliver,   &StreamChange::acknowledge, &StreamChange::restore,

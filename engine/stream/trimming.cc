@@ -10,7 +10,7 @@
 namespace chainring::engine {
 namespace {
 
-using By = StreamTrimming::By;
+using TrimBy = StreamTrimming::By;
 
 // Reads the options that XADD and XTRIM share, one at a time.
 class TrimOptions {
@@ -21,8 +21,8 @@ class TrimOptions {
   // Reads the option at `arg`, and moves `arg` to its last argument.
   Outcome read(size_t& arg) {
     const bool has_value = arg + 1 < call_.args.size();
-    if (has_value && call_.option(arg, "maxlen")) return read_threshold(arg, By::length);
-    if (has_value && call_.option(arg, "minid")) return read_threshold(arg, By::id);
+    if (has_value && call_.option(arg, "maxlen")) return read_threshold(arg, TrimBy::length);
+    if (has_value && call_.option(arg, "minid")) return read_threshold(arg, TrimBy::id);
     if (const auto references = parse_references(call_, arg); references && !references_given_) {
       trimming_.references = *references;
       references_given_ = true;
@@ -37,10 +37,10 @@ class TrimOptions {
 
   // Judges all options together.
   [[nodiscard]] bool finish(bool must_trim) {
-    if (limit_ != 0 && trimming_.by == By::nothing) {
+    if (limit_ != 0 && trimming_.by == TrimBy::nothing) {
       return refuse(call_, "ERR syntax error, LIMIT cannot be used without specifying a trimming strategy");
     }
-    if (must_trim && trimming_.by == By::nothing) {
+    if (must_trim && trimming_.by == TrimBy::nothing) {
       return refuse(call_, "ERR syntax error, XTRIM must be called with a trimming strategy");
     }
     if (limit_given_ && !trimming_.approximate) {
@@ -60,8 +60,8 @@ class TrimOptions {
     return entries == 0 ? 10'000 : std::min<uint64_t>(100 * std::min<uint64_t>(entries, 10'000), 1'000'000);
   }
 
-  Outcome read_threshold(size_t& arg, By by) {
-    if (trimming_.by != By::nothing) {
+  Outcome read_threshold(size_t& arg, TrimBy by) {
+    if (trimming_.by != TrimBy::nothing) {
       return fail("ERR syntax error, MAXLEN and MINID options at the same time are not compatible");
     }
     const std::string_view sign = call_.args[arg + 1];
@@ -69,7 +69,7 @@ class TrimOptions {
     trimming_.approximate = has_sign && sign == "~";
     arg += has_sign ? 2 : 1;
     trimming_.by = by;
-    if (by == By::id) return parse_id(call_, arg, trimming_.id_min) ? Outcome::taken : Outcome::failed;
+    if (by == TrimBy::id) return parse_id(call_, arg, trimming_.id_min) ? Outcome::taken : Outcome::failed;
     int64_t length = 0;
     if (!call_.integer(arg, length)) return Outcome::failed;
     if (length < 0) return fail("ERR The MAXLEN argument must be >= 0.");
@@ -99,8 +99,8 @@ bool plan_in_block(Call& call, const Stream& stream, const StreamBlock& block, c
     const StreamEntry entry = block.read(at);
     at = block.next(entry);
     if (entry.deleted) continue;
-    const bool is_enough = trimming.by == By::length ? stream.size() - trimmed.entries <= trimming.length_max
-                                                     : entry.id >= trimming.id_min;
+    const bool is_enough = trimming.by == TrimBy::length ? stream.size() - trimmed.entries <= trimming.length_max
+                                                         : entry.id >= trimming.id_min;
     if (is_enough || entry.id > given_to_all) return false;
     if (trimming.references == References::respect && is_referenced(call, stream, entry.id)) {
       trimmed.has_gap = true;
@@ -127,13 +127,13 @@ Trimmed plan(Call& call, const Stream& stream, const StreamTrimming& trimming) {
   const auto& blocks = stream.blocks();
   for (auto at = blocks.first(); at != blocks.end(); at = blocks.next(at)) {
     const uint64_t left = stream.size() - trimmed.entries;
-    if (trimming.by == By::length && left <= trimming.length_max) break;
+    if (trimming.by == TrimBy::length && left <= trimming.length_max) break;
     const StreamBlock block = blocks[at].view();
     const uint64_t live = block.live();
     call.pace(live);
     if (trimming.entries_max != 0 && trimmed.entries + live > trimming.entries_max) break;
-    const bool may_go_whole =
-        trimming.by == By::length ? left - live >= trimming.length_max : block.read(block.last()).id < trimming.id_min;
+    const bool may_go_whole = trimming.by == TrimBy::length ? left - live >= trimming.length_max
+                                                            : block.read(block.last()).id < trimming.id_min;
     if (may_go_whole && !respects) {
       trimmed.entries += live;
       trimmed.through = block.last_live_id();
@@ -229,12 +229,12 @@ bool parse_trim_options(Call& call, StreamTrimming& trimming) {
 
 // Whole blocks go by one short op. DELREF and ACKED may name every entry.
 void expect_trimming(Call& call, const Stream& stream, const StreamTrimming& trimming) {
-  if (trimming.by == By::nothing || trimming.references == References::keep) return;
+  if (trimming.by == TrimBy::nothing || trimming.references == References::keep) return;
   call.expect_change(stream.size() + stream.pending(), 0);
 }
 
 uint64_t trim_stream(Call& call, const Key& key, const Stream& stream, const StreamTrimming& trimming) {
-  if (trimming.by == By::nothing) return 0;
+  if (trimming.by == TrimBy::nothing) return 0;
   const Trimmed trimmed = plan(call, stream, trimming);
   if (trimmed.entries > trimmed.scattered.size()) {
     if (trimming.references == References::drop) drop_references(call, key, stream, trimmed.through);

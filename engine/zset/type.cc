@@ -51,7 +51,7 @@ void* packed_copy(const LargeZset& large) {
   return packed.data();
 }
 
-[[nodiscard]] Status malformed(std::string_view what) {
+[[nodiscard]] Status malformed_zset(std::string_view what) {
   return {ErrorCode::corrupt, concat("ops on a sorted set: ", what)};
 }
 
@@ -88,9 +88,9 @@ double remove_member(Value& value, std::string_view member) {
 }
 
 // What takes a change back.
-class Inverse {
+class ZsetInverse {
  public:
-  Inverse(const Value& value, KeyOps* ops)
+  ZsetInverse(const Value& value, KeyOps* ops)
       : value_(value), was_packed_(value.encoding == Encoding::listpack), ops_(ops) {}
   // The member had this score; NaN: it was not there.
   void note(std::string_view member, double old) {
@@ -127,7 +127,7 @@ class Inverse {
   Rope changed_;
 };
 
-Status run_set(const ValueContext& context, Value& value, std::string_view payload, Inverse& inverse) {
+Status run_set(const ValueContext& context, Value& value, std::string_view payload, ZsetInverse& inverse) {
   ByteReader reader(payload);
   ElementsAhead ahead = Zset(value).elements_ahead(context.hash_seed);
   auto next = [ahead_of = reader](std::string_view& member) mutable {
@@ -142,31 +142,31 @@ Status run_set(const ValueContext& context, Value& value, std::string_view paylo
     reader(bits, member);
     const auto score = std::bit_cast<double>(bits);
     if (reader.failed() || std::isnan(score) || member.size() > kStringBytesMax)
-      return malformed("no score and member");
+      return malformed_zset("no score and member");
     inverse.note(member, set_score(context, value, member, score));
   }
   return {};
 }
 
-Status run_remove(Value& value, std::string_view payload, Inverse& inverse) {
+Status run_remove(Value& value, std::string_view payload, ZsetInverse& inverse) {
   ByteReader reader(payload);
   while (!reader.rest().empty()) {
     std::string_view member;
     reader(member);
-    if (reader.failed()) return malformed("no member");
+    if (reader.failed()) return malformed_zset("no member");
     if (const double old = remove_member(value, member); !std::isnan(old)) inverse.note(member, old);
   }
   return {};
 }
 
-Status run_remove_range(Value& value, std::string_view payload, Inverse& inverse) {
+Status run_remove_range(Value& value, std::string_view payload, ZsetInverse& inverse) {
   ByteReader reader(payload);
   uint64_t bits[2] = {};
   std::string_view members[2];
   reader(bits[0], members[0], bits[1], members[1]);
   reader.varint();
   const double scores[2] = {std::bit_cast<double>(bits[0]), std::bit_cast<double>(bits[1])};
-  if (!reader.complete() || std::isnan(scores[0]) || std::isnan(scores[1])) return malformed("no range");
+  if (!reader.complete() || std::isnan(scores[0]) || std::isnan(scores[1])) return malformed_zset("no range");
   const auto is_before = [&](double score, std::string_view member) {
     return score < scores[0] || (score == scores[0] && member < members[0]);
   };
@@ -201,7 +201,7 @@ Status run_remove_range(Value& value, std::string_view payload, Inverse& inverse
 Status run_pack(Value& value) {
   if (value.encoding == Encoding::listpack) return {};
   const LargeZset& large = *large_of(value);
-  if (large.memory_bytes() > kListpackBytesMax) return malformed("too large for a listpack");
+  if (large.memory_bytes() > kListpackBytesMax) return malformed_zset("too large for a listpack");
   void* packed = packed_copy(large);
   free_value(value);
   value = {Encoding::listpack, packed};
@@ -213,11 +213,11 @@ Status make(const ValueContext& context, std::string_view contents, Value& value
     value = {Encoding::listpack, Listpack::make()};
   } else if (contents.front() == kPacked) {
     value = make_zset_value(context, contents.substr(1));
-    if (value.data == nullptr) return malformed("a listpack that is no sorted set");
+    if (value.data == nullptr) return malformed_zset("a listpack that is no sorted set");
   } else if (contents == std::string_view(&kLarge, 1)) {
     value = {Encoding::skiplist, new LargeZset(context.hash_seed)};
   } else {
-    return malformed("unknown contents");
+    return malformed_zset("unknown contents");
   }
   return {};
 }
@@ -273,7 +273,7 @@ void walk(const Value& value, Place& place, size_t bytes, KeyOps& out) {
 }
 
 Status run(const ValueContext& context, Value& value, OpCode code, std::string_view payload, KeyOps* ops) {
-  Inverse inverse(value, ops);
+  ZsetInverse inverse(value, ops);
   Status status;
   if (code == kZsetSet) {
     status = run_set(context, value, payload, inverse);
@@ -284,7 +284,7 @@ Status run(const ValueContext& context, Value& value, OpCode code, std::string_v
   } else if (code == kZsetPack) {
     status = run_pack(value);
   } else {
-    status = malformed("unknown op");
+    status = malformed_zset("unknown op");
   }
   inverse.write();
   return status;

@@ -7,28 +7,28 @@
 namespace chainring::node {
 namespace {
 
-using Verdict = protocol::Readiness::State;
+using ReadinessState = protocol::Readiness::State;
 
 std::string reason_of(const protocol::Readiness& verdict) {
   const auto lacks = [&] { return concat("this node lacks ", verdict.missing, " of its ", verdict.slots, " slots"); };
   switch (verdict.state) {
-    case Verdict::outside:
+    case ReadinessState::outside:
       return concat("this node is not in the ring, but ", verdict.missing,
                     " slots are short of copies, and it may have held these before its restart");
-    case Verdict::awaits_place:
+    case ReadinessState::awaits_place:
       return "this node is waiting to join the ring";
-    case Verdict::copies:
+    case ReadinessState::copies:
       return concat(lacks(), "; chainring status shows whether they are being copied, or what they wait for");
-    case Verdict::copies_paused:
+    case ReadinessState::copies_paused:
       return concat(lacks(), ", and copying is paused; run chainring reshard resume");
-    case Verdict::lacks_room:
+    case ReadinessState::lacks_room:
       return concat(lacks(), ", and has no memory for them; raise its maxmemory, or add nodes");
-    case Verdict::was_absent:
+    case ReadinessState::was_absent:
       return "this node has been absent, and may have lost its slots";
-    case Verdict::excluded:
+    case ReadinessState::excluded:
       return "this node is excluded from its chains, because another process cannot reach it; check the network, and "
              "the address that it announces (announce-host, announce-port)";
-    case Verdict::no_router_link:
+    case ReadinessState::no_router_link:
       return "no router reaches this node; check the address that it announces (announce-host, announce-port)";
     default:
       return "the leading coordinator has not placed the slots of this node yet";
@@ -41,19 +41,19 @@ void NodeReadiness::on_verdict(const protocol::Readiness& verdict) {
   const bool was_ready = status().ok();
   verdict_ = verdict;
   switch (verdict.state) {
-    case Verdict::outside:
+    case ReadinessState::outside:
       has_had_copies_ = false;
       if (was_ready) verdict_.missing = 0;
       break;
-    case Verdict::ready:
+    case ReadinessState::ready:
       has_had_copies_ = true;
       break;
-    case Verdict::undecided:
-    case Verdict::no_router_link:
+    case ReadinessState::undecided:
+    case ReadinessState::no_router_link:
       break;
-    case Verdict::copies:
-    case Verdict::copies_paused:
-    case Verdict::lacks_room:
+    case ReadinessState::copies:
+    case ReadinessState::copies_paused:
+    case ReadinessState::lacks_room:
       has_had_copies_ = has_had_copies_ && verdict.missing < verdict.slots;
       break;
     default:
@@ -62,7 +62,7 @@ void NodeReadiness::on_verdict(const protocol::Readiness& verdict) {
 }
 
 Status NodeReadiness::status() const {
-  if (has_had_copies_ || (verdict_.state == Verdict::outside && verdict_.missing == 0)) return {};
+  if (has_had_copies_ || (verdict_.state == ReadinessState::outside && verdict_.missing == 0)) return {};
   return {ErrorCode::unavailable, reason_of(verdict_)};
 }
 

@@ -29,101 +29,12 @@
 #include "protocol/wire/router_messages.h"
 #include "protocol/wire/status_messages.h"
 #include "protocol/wire/stop_messages.h"
+#include "protocol/wire/table_messages.h"
 #include "protocol/wire/user_messages.h"
 
 namespace chainring::protocol {
 
 // ---- coordinators, nodes, routers: membership, leases, tables -----------------------------------------------
-
-enum class MemberState : uint8_t { joining = 0, up = 1, absent = 2, leaving = 3, gone = 4 };
-
-// A member as the table lists it: one incarnation of a node.
-struct TableMember {
-  MemberId id = kNoMember;
-  std::string name;
-  Incarnation incarnation = 0;
-  std::string host;  // where it listens
-  uint16_t port = 0;
-  std::string failure_host;  // failure domains [copies-apart]
-  std::string failure_zone;
-  uint32_t weight = 100;
-  MemberState state = MemberState::joining;
-  void fields(auto& a) { a(id, name, incarnation, host, port, failure_host, failure_zone, weight, state); }
-  [[nodiscard]] bool is_in_other_zone_than(std::string_view zone) const {
-    return !zone.empty() && !failure_zone.empty() && zone != failure_zone;
-  }
-  friend bool operator==(const TableMember&, const TableMember&) = default;
-};
-
-// Slots first..last have one chain. With next_epoch != 0 a change to next_chain is intended [intention-first]: every
-// member that sees it has to stop serving under `epoch` [stop-promise]. With a goal, the chain is being changed into it
-// step by step [one-barrier]: the goal's members that are not in the chain yet are learners, and the chain's tail
-// copies the slots to them [copy-stream].
-struct TableRange {
-  Slot first = 0;
-  Slot last = 0;
-  Epoch epoch = 0;              // 0: the slots were never served
-  std::vector<MemberId> chain;  // head first
-  Epoch next_epoch = 0;
-  std::vector<MemberId> next_chain;
-  std::vector<MemberId> goal;  // empty: the chain stays as it is
-  void fields(auto& a) { a(first, last, epoch, chain, next_epoch, next_chain, goal); }
-  friend bool operator==(const TableRange&, const TableRange&) = default;
-};
-
-// Whether the range has data, and fewer members than it should.
-[[nodiscard]] inline bool lacks_copies(const TableRange& range, uint32_t copies) {
-  return !range.chain.empty() && range.chain.size() < copies;
-}
-
-struct CoordinatorAddress {
-  std::string name;
-  std::string host;
-  uint16_t port = 0;
-  void fields(auto& a) { a(name, host, port); }
-  friend bool operator==(const CoordinatorAddress&, const CoordinatorAddress&) = default;
-};
-
-// The whole table, in force and intended, for nodes and routers.
-struct TableMessage {
-  uint64_t cluster_id = 0;
-  uint64_t generation = 0;
-  TableVersion version = 0;
-  // Seed of the nodes' hashes of keys, the same everywhere: SCAN cursors survive a move [slot-coverage], and members
-  // agree on the keys that a record touches [reply-waits].
-  uint64_t hash_seed = 0;
-  uint32_t copies = 0;
-  bool stopped = false;  // the cluster was shut down in order and does not serve again yet [orderly-stop]
-  std::vector<std::string> lock_prefixes;
-  std::vector<std::string> rules;  // placement rules [agreed-slot]
-  TableVersion rules_change = 0;  // the table's version at which a change of the rules began; 0: no change is under way
-  std::vector<std::string> next_rules;  // the rules after that change
-  std::vector<CoordinatorAddress> coordinators;
-  std::vector<TableMember> members;
-  std::vector<TableRange> ranges;  // ascending, without gaps or overlaps; empty before the first table
-  bool saves = false;              // the stop keeps the data
-  std::vector<Seal> seals = {};
-  TableVersion last_loss = 0;        // the version at which slots last lost their keys; 0: never [backup-kept]
-  std::vector<LogStatus> logs = {};  // of the members that have had an append-only log
-  LogStart log_start = {};           // only while slots are sealed
-  KeyMove move = {};
-  void fields(auto& a) {
-    logged_fields(a);
-    a(saves, seals, last_loss, logs, log_start);
-  }
-  // As the coordinators' log has a table, in the format of released programs.
-  void logged_fields(auto& a) {
-    a(cluster_id, generation, version, hash_seed, copies, stopped, lock_prefixes, rules, rules_change, next_rules,
-      coordinators, members, ranges);
-    if (a.version() >= kGroupsVersion) a(move);
-  }
-};
-
-// nullptr: the range is not sealed. One that begins again, empty, has given its seal up.
-[[nodiscard]] inline const Seal* seal_of(const std::vector<Seal>& seals, const TableRange& range) {
-  const auto at = std::ranges::find(seals, range.epoch, &Seal::epoch);
-  return at == seals.end() || range.chain.empty() ? nullptr : &*at;
-}
 
 // Checks that the other end is alive. The receiver answers by a `pong` of the same payload, ahead of all other work.
 struct Ping {
@@ -131,7 +42,6 @@ struct Ping {
   void fields(A&) {}
 };
 
-// Registers the node and asks for a lease. Sent every heartbeat interval, and after the node has applied a new table.
 // A function that a node has been running for some time, for FUNCTION STATS.
 struct RunningFunction {
   std::string name;
@@ -156,6 +66,7 @@ enum class CopyRoom : uint8_t {
   none,  // it keeps those that are complete
 };
 
+// Registers the node and asks for a lease. Sent every heartbeat interval, and after the node has applied a new table.
 struct Heartbeat {
   std::string name;
   Incarnation incarnation = 0;
@@ -469,13 +380,6 @@ struct MemoryState {
 
 // A command for many slots at once [slot-coverage]: DBSIZE, KEYS, RANDOMKEY, FLUSHALL, or a step of SCAN. The command's
 // bytes follow.
-struct SlotRange {
-  Slot first = 0;
-  Slot last = 0;
-  void fields(auto& a) { a(first, last); }
-  friend bool operator==(const SlotRange&, const SlotRange&) = default;
-};
-inline constexpr std::array kAllSlots = {SlotRange{0, kSlotCount - 1}};
 struct SlotsRequest {
   static constexpr uint16_t kHasEra = kRequestAddressed;  // a flag that has no other use in this message
   uint64_t id = 0;

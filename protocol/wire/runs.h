@@ -9,8 +9,9 @@
 #include <utility>
 #include <vector>
 
+#include "protocol/slot.h"
 #include "protocol/wire/chain_messages.h"
-#include "protocol/wire/messages.h"
+#include "protocol/wire/stop_messages.h"
 
 namespace chainring::protocol {
 

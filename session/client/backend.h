@@ -15,6 +15,7 @@
 #include "session/client/known_users.h"
 #include "session/client/place.h"
 #include "session/client/request_batch.h"
+#include "session/client/role_facts.h"
 
 namespace chainring::session {
 
@@ -83,17 +84,6 @@ struct ClientTransaction {
   bool publishes = false;  // it has a PUBLISH or an SPUBLISH
 };
 
-// Figures that only the system knows and that change. The owner of the event loop keeps them up to date.
-struct ProcessFigures {
-  int64_t rss_bytes = 0;
-  int64_t startup_bytes = 0;        // of these, when the process began to serve
-  int64_t system_memory_bytes = 0;  // of the whole host
-  Micros cpu_user = 0;
-  Micros cpu_system = 0;
-  uint64_t open_files = 0;  // these two as of the last request for /metrics
-  uint64_t open_files_max = 0;
-};
-
 // A section of INFO under construction.
 class InfoWriter {
  public:
@@ -108,22 +98,6 @@ class InfoWriter {
  private:
   std::string out_;
 };
-
-// How the roles differ in what they offer to clients.
-struct RoleTraits {
-  std::string_view name;
-  bool speaks_cluster = false;  // the Redis Cluster protocol
-  bool has_pubsub = false;  // clients can subscribe and track keys; the role tells the nodes about them (ListenerLinks)
-  // The role answers for the whole cluster. Its Backend receives commands such as INFO and CONFIG SET as requests, and
-  // runs the local part with Clients::run(). It also writes the SLOWLOG entries of the requests that it forwards.
-  bool fronts_cluster = false;
-  // The clients of a router's sentinel-port. They may send only a few commands, and the Backend answers INFO and ROLE.
-  bool is_sentinel = false;
-};
-inline constexpr RoleTraits kRouterTraits{.name = "router", .has_pubsub = true, .fronts_cluster = true};
-inline constexpr RoleTraits kNodeTraits{.name = "node", .speaks_cluster = true, .has_pubsub = true};
-inline constexpr RoleTraits kSentinelTraits{.name = "sentinel", .has_pubsub = true, .is_sentinel = true};
-inline constexpr RoleTraits kCoordinatorTraits{.name = "coordinator"};
 
 // What a role supplies.
 class Backend {

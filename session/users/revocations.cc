@@ -111,9 +111,10 @@ void Revocations::review(Client& client) {
 }
 
 bool Revocations::may_listen(const Client& client) const {
-  using Kind = Subscriptions::Kind;
-  constexpr std::pair<Kind, std::string_view> kCommands[] = {
-      {Kind::channel, "SUBSCRIBE"}, {Kind::pattern, "PSUBSCRIBE"}, {Kind::shard, "SSUBSCRIBE"}};
+  constexpr std::pair<Subscriptions::Kind, std::string_view> kCommands[] = {
+      {Subscriptions::Kind::channel, "SUBSCRIBE"},
+      {Subscriptions::Kind::pattern, "PSUBSCRIBE"},
+      {Subscriptions::Kind::shard, "SSUBSCRIBE"}};
   for (const auto& [kind, command] : kCommands) {
     for (const std::string& name : subscriptions_.names(client.id, kind)) {
       if (!may_send(client, std::array<std::string_view, 2>{command, name})) return false;

@@ -11,7 +11,7 @@
 namespace chainring::engine {
 namespace {
 
-std::string random_element(Random& random) {
+std::string random_packed_element(Random& random) {
   if (random.percent(50)) return std::to_string(static_cast<int64_t>(random.next()) >> random.below(64));
   constexpr size_t kSizes[] = {0, 1, 63, 64, 127, 4095, 4096, 17'000};
   return std::string(random.percent(80) ? random.below(70) : kSizes[random.below(std::size(kSizes))], 'x');
@@ -42,7 +42,7 @@ TEST_CASE("Listpack: equals a vector through insertions, replacements and remova
     std::vector<std::string> model;
     Listpack pack(Listpack::make());
     for (int i = 0; i < 400; ++i) {
-      const std::string element = random_element(random);
+      const std::string element = random_packed_element(random);
       const size_t index = random.below(model.size() + 1);
       const auto at = pack.at(static_cast<int64_t>(index));
       REQUIRE((at == Listpack::kEnd) == (index == model.size()));

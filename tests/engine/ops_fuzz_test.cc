@@ -12,7 +12,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size);  // ops
 namespace chainring::engine {
 namespace {
 
-constexpr uint64_t kSeed = 20240608;
+constexpr uint64_t kOpsSeed = 20240608;
 constexpr int kMutations = 30'000;
 constexpr size_t kInputBytesMax = 512;
 
@@ -63,10 +63,10 @@ void mutate(std::string& input, const std::vector<std::string>& seeds, Random& r
 }
 
 TEST_CASE("ops of any bytes are applied or refused, alike on all members") {
-  INFO("seed " << kSeed);
+  INFO("seed " << kOpsSeed);
   const std::vector<std::string> seeds = real_effects();
   for (const std::string& seed : seeds) CHECK(survives(seed));
-  SeededRandom random(kSeed);
+  SeededRandom random(kOpsSeed);
   for (int i = 0; i < kMutations; ++i) {
     std::string input = seeds[random.below(seeds.size())];
     for (uint64_t changes = 1 + random.below(6); changes > 0; --changes) mutate(input, seeds, random);

@@ -4,6 +4,8 @@
 #include <map>
 
 #include "base/text.h"
+#include "coordinator/coordinator.h"
+#include "node/node.h"
 #include "tests/sim/clients/expiry_client.h"
 #include "tests/sim/clients/waiting_client.h"
 #include "tests/sim/faults/outage.h"

@@ -9,9 +9,11 @@
 #include "base/check.h"
 #include "base/settings/worker_name.h"
 #include "base/text.h"
+#include "coordinator/coordinator.h"
+#include "node/node.h"
 #include "peer/exit_notifier.h"
 #include "raft/configuration.h"
-#include "router/router.h"
+#include "router/make_router.h"
 #include "tests/sim/clients/expiry_client.h"
 #include "tests/sim/clients/recovery_operator.h"
 #include "tests/sim/clients/waiting_client.h"
@@ -77,12 +79,12 @@ Hosts::Hosts(World& world, const Shape& shape, Notebook& notebook, const Micros&
   }
   world.limit_sockets(shape.socket_bytes);
   add_coordinators(shape);
-  nodes_ = add_processes<node::Node>(kNodeRole, {.prefix = "n",
-                                                 .first_port = kNodePorts,
-                                                 .count = shape.nodes,
-                                                 .has_own_clock = true,
-                                                 .workers = shape.are_workers ? shape.nodes_per_host : 1});
-  routers_ = add_processes<router::Router>(
+  nodes_ = add_processes(kNodeRole, {.prefix = "n",
+                                     .first_port = kNodePorts,
+                                     .count = shape.nodes,
+                                     .has_own_clock = true,
+                                     .workers = shape.are_workers ? shape.nodes_per_host : 1});
+  routers_ = add_processes(
       kRouterRole, {.prefix = "r", .first_port = router_port(0), .count = shape.routers, .has_own_clock = true});
   clients_ = add_clients<Client>({.prefix = "client", .first_port = kClientPorts, .count = shape.clients},
                                  {.routers = addresses_from(router_port(0), shape.routers),
@@ -238,21 +240,19 @@ void Hosts::add_coordinators(const Shape& shape) {
   });
 }
 
-template <class Runs>
 std::vector<HostId> Hosts::add_processes(Role role, const Row& row) {
   return add(row, [&](size_t, const std::string& name, uint16_t port) {
     const DiskPace* const pace = &disk_paces_[disks_.size()];
     Disk* const disk = disks_.emplace_back(std::make_unique<testing::SimDisk>()).get();
-    return [&world = world_, disk, pace, own = settings(role, name, port), shape = shape_](Transport& transport,
-                                                                                           Random& random, Log& log) {
+    return [&world = world_, disk, pace, own = settings(role, name, port), shape = shape_](
+               Transport& transport, Random& random, Log& log) -> std::unique_ptr<Process> {
       session::RoleFacts facts;
       if (shape.saves) facts.disk = std::make_shared<SlowDisk>(world, *disk, *pace);
       if (shape.adapt_facts) shape.adapt_facts(own.text(Setting::name), facts);
-      auto process = std::make_unique<Runs>(own, transport, random, log, std::move(facts));
-      if constexpr (std::is_same_v<Runs, node::Node>) {
-        if (shape.piece_bytes != 0) process->set_piece_bytes(shape.piece_bytes);
-        process->set_log_waiting_bytes(kLogWaitingBytes);
-      }
+      if (own.role() == kRouterRole) return router::make_router(own, transport, random, log, std::move(facts));
+      auto process = std::make_unique<node::Node>(own, transport, random, log, std::move(facts));
+      if (shape.piece_bytes != 0) process->set_piece_bytes(shape.piece_bytes);
+      process->set_log_waiting_bytes(kLogWaitingBytes);
       return process;
     };
   });

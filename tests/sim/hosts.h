@@ -11,8 +11,7 @@
 #include <vector>
 
 #include "base/settings/settings.h"
-#include "coordinator/coordinator.h"
-#include "node/node.h"
+#include "session/client/role_facts.h"
 #include "tests/sim/clients/client.h"
 #include "tests/sim/clients/listening_client.h"
 #include "tests/sim/clients/memory_client.h"
@@ -22,6 +21,15 @@
 #include "tests/sim/clients/spanning_client.h"
 #include "tests/sim/world.h"
 #include "tests/support/sim_disk.h"
+
+// The headers of the roles compile slowly, so only the files that look into a role include them.
+namespace chainring::coordinator {
+class Coordinator;
+class RingState;
+}  // namespace chainring::coordinator
+namespace chainring::node {
+class Node;
+}
 
 namespace chainring::sim {
 
@@ -161,7 +169,6 @@ class Hosts {
   template <class FactoryOf>
   std::vector<HostId> add(const Row& row, FactoryOf&& factory_of);
   void add_coordinators(const Shape& shape);
-  template <class Runs>
   std::vector<HostId> add_processes(Role role, const Row& row);
   template <class Runs>
   std::vector<HostId> add_clients(const Row& row, typename Runs::Plan plan, Notebook& notebook,

@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "base/text.h"
+#include "coordinator/coordinator.h"
+#include "node/node.h"
 #include "protocol/slot.h"
 #include "raft/raft.h"
 #include "ring/table.h"

@@ -26,6 +26,7 @@
 #include <string>
 #include <vector>
 
+#include "node/chain/chain.h"
 #include "protocol/wire/messages.h"
 #include "tests/raft/simulation_checker.h"
 #include "tests/sim/hosts.h"

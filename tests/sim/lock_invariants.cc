@@ -1,7 +1,9 @@
 #include "tests/sim/lock_invariants.h"
 
 #include "base/text.h"
+#include "coordinator/coordinator.h"
 #include "engine/keyspace/entry.h"
+#include "node/node.h"
 #include "protocol/slot.h"
 #include "tests/sim/clients/waiting_client.h"
 

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/text.h"
+#include "node/node.h"
 #include "protocol/resp.h"
 #include "tests/sim/clients/metered_caller.h"
 #include "tests/sim/hosts.h"

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "base/text.h"
+#include "node/node.h"
 #include "tests/sim/hosts.h"
 
 namespace chainring::sim {

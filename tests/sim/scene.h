@@ -17,6 +17,8 @@
 #include "tests/sim/hosts.h"
 
 #include <catch2/catch.hpp>
+#include "coordinator/coordinator.h"
+#include "node/node.h"
 #include "tests/sim/clients/pipeline_caller.h"
 
 namespace chainring::sim {

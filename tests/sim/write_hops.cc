@@ -10,6 +10,7 @@
 #include <string>
 
 #include "base/text.h"
+#include "node/node.h"
 #include "protocol/slot.h"
 #include "tests/sim/clients/metered_caller.h"
 #include "tests/sim/hosts.h"

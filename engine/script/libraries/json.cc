@@ -15,13 +15,13 @@ JsonSettings& json_settings(lua_State* lua) {
   return *static_cast<JsonSettings*>(lua_touserdata(lua, lua_upvalueindex(1)));
 }
 
-int encode(lua_State* lua) {
+int call_encode(lua_State* lua) {
   luaL_argcheck(lua, lua_gettop(lua) == 1, 1, "expected 1 argument");
   push_json_text(lua, json_settings(lua));
   return 1;
 }
 
-int decode(lua_State* lua) {
+int call_decode(lua_State* lua) {
   luaL_argcheck(lua, lua_gettop(lua) == 1, 1, "expected 1 argument");
   size_t size = 0;
   const char* text = luaL_checklstring(lua, 1, &size);
@@ -82,8 +82,8 @@ int make_another(lua_State* lua);
 // Replaces the settings on top of the stack by a library that has them.
 void make_json_library(lua_State* lua) {
   static constexpr luaL_Reg kJsonFunctions[] = {
-      {"encode", encode},
-      {"decode", decode},
+      {"encode", call_encode},
+      {"decode", call_decode},
       {"encode_sparse_array", configure_sparse_arrays},
       {"encode_max_depth", configure_number<&JsonSettings::encode_max_depth>},
       {"decode_max_depth", configure_number<&JsonSettings::decode_max_depth>},

@@ -10,7 +10,7 @@
 namespace chainring::coordinator {
 namespace {
 
-using Kind = GroupStep::Kind;
+using GroupStepKind = GroupStep::Kind;
 
 // c1 (disk 11) leads; who has caught up, beside it, is the test's to say.
 struct Change {
@@ -41,14 +41,14 @@ struct Change {
     std::vector<std::vector<raft::ServerId>> seen = {raft.voters};
     for (int i = 0; i < 20; ++i) {
       const GroupStep step = next_step(view());
-      if (step.kind == Kind::none) break;
-      if (step.kind == Kind::record) {
+      if (step.kind == GroupStepKind::none) break;
+      if (step.kind == GroupStepKind::record) {
         REQUIRE(well_formed(step.roster));
         REQUIRE(step.roster.version == roster.version + 1);
         roster = step.roster;
       }
-      if (step.kind == Kind::hand_over) leader = step.server;
-      if (step.kind == Kind::configure) raft = step.configuration;
+      if (step.kind == GroupStepKind::hand_over) leader = step.server;
+      if (step.kind == GroupStepKind::configure) raft = step.configuration;
       if (raft.voters != seen.back()) seen.push_back(raft.voters);
     }
     return seen;
@@ -93,10 +93,10 @@ TEST_CASE("next_step: a leader that leaves hands over to one that has everything
   change.live.insert(22);
   REQUIRE(change.remove("c1").ok());
   change.live.clear();
-  REQUIRE(next_step(change.view()).kind == Kind::none);
+  REQUIRE(next_step(change.view()).kind == GroupStepKind::none);
   change.live.insert(33);
   const GroupStep step = next_step(change.view());
-  REQUIRE(step.kind == Kind::hand_over);
+  REQUIRE(step.kind == GroupStepKind::hand_over);
   REQUIRE(step.server == 33);
   REQUIRE(change.run() == Voters{{11, 22, 33}, {22, 33}});
   REQUIRE(change.roster.removed == std::vector<std::string>{"c1"});
@@ -106,7 +106,7 @@ TEST_CASE("next_step: nothing is begun while the last configuration is not commi
   Change change(3);
   REQUIRE(change.add("c4", 44).ok());
   change.settled = false;
-  REQUIRE(next_step(change.view()).kind == Kind::none);
+  REQUIRE(next_step(change.view()).kind == GroupStepKind::none);
 }
 
 TEST_CASE("add_to: one change at a time, at most five, no directory twice") {

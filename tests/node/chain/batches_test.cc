@@ -4,7 +4,7 @@
 
 #include <catch2/catch.hpp>
 
-namespace chainring::node::testing {
+namespace chainring::node::chain_tests {
 namespace {
 
 // The lower half of the slots has one chain, and the upper half another.
@@ -210,4 +210,4 @@ TEST_CASE("Batches: the head hears of a write that the tail could not answer, al
   CHECK(world.member(1).log.answers == std::vector<std::string>{"head: 11 +OK"});
 }
 
-}  // namespace chainring::node::testing
+}  // namespace chainring::node::chain_tests

@@ -4,7 +4,7 @@
 
 using namespace chainring;
 using namespace chainring::node;
-using chainring::node::testing::ChainWorld;
+using chainring::node::chain_tests::ChainWorld;
 
 namespace {
 

@@ -14,7 +14,7 @@
 
 #include <catch2/catch.hpp>
 
-namespace chainring::node::testing {
+namespace chainring::node::chain_tests {
 
 // Keeps the ops of each slot in the order in which they were applied. For the head, execute() adds them.
 class Log final : public ChainObserver, public AnswerSink {
@@ -214,4 +214,4 @@ class ChainWorld {
   std::map<std::pair<MemberId, MemberId>, std::deque<ChainMessage>> links_;
 };
 
-}  // namespace chainring::node::testing
+}  // namespace chainring::node::chain_tests

@@ -8,7 +8,7 @@
 
 #include <catch2/catch.hpp>
 
-namespace chainring::node::testing {
+namespace chainring::node::chain_tests {
 namespace {
 
 constexpr Slot kCopiedSlot = 5;
@@ -129,4 +129,4 @@ TEST_CASE("CopySource: writes to a slot that is being copied go on while the lin
   CHECK(copy.bytes > 100 * kPieceBytes);
 }
 
-}  // namespace chainring::node::testing
+}  // namespace chainring::node::chain_tests

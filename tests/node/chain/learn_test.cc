@@ -3,7 +3,7 @@
 
 #include <catch2/catch.hpp>
 
-namespace chainring::node::testing {
+namespace chainring::node::chain_tests {
 namespace {
 
 using Lines = std::vector<std::string>;
@@ -339,4 +339,4 @@ TEST_CASE("Chains.on_level: the source gives a learner what it had not acknowled
   CHECK(world.member(3).log.applied[5] == Lines{"a", "b"});
 }
 
-}  // namespace chainring::node::testing
+}  // namespace chainring::node::chain_tests

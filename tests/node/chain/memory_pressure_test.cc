@@ -5,7 +5,7 @@
 
 #include <catch2/catch.hpp>
 
-namespace chainring::node::testing {
+namespace chainring::node::chain_tests {
 namespace {
 
 constexpr Slot kPressedSlot = 5;
@@ -158,4 +158,4 @@ TEST_CASE("Chains: nobody refuses writes for a learner near its memory limit bef
   CHECK(world.pressure_behind(1));
 }
 
-}  // namespace chainring::node::testing
+}  // namespace chainring::node::chain_tests

@@ -5,7 +5,7 @@
 
 #include <catch2/catch.hpp>
 
-namespace chainring::node::testing {
+namespace chainring::node::chain_tests {
 namespace {
 
 constexpr Slot kWritten = 5;
@@ -192,4 +192,4 @@ TEST_CASE("RecordQueue.last_touching: the newest record of the key, with and wit
   CHECK(queue.last_touching(4) == kMany + 1);
 }
 
-}  // namespace chainring::node::testing
+}  // namespace chainring::node::chain_tests

@@ -17,7 +17,7 @@ namespace {
 using engine::OpCode;
 using engine::ValueType;
 using Called = std::vector<uint64_t>;
-using Verdict = KeyWaiters::Verdict;
+using WaiterVerdict = KeyWaiters::Verdict;
 
 constexpr Slot kPlace = 7;
 constexpr ConnId kLink = 3;
@@ -38,13 +38,13 @@ struct World {
     return [this](const KeyWaiters::Wish&, std::string_view key) { return elements[std::string(key)]; };
   }
   // A waiter that was called comes.
-  Verdict comes(uint64_t id, const std::vector<std::string>& keys = {"q"}) {
+  WaiterVerdict comes(uint64_t id, const std::vector<std::string>& keys = {"q"}) {
     wait(id, keys);
     return waiters.tries({kLink, id}, kPlace, count());
   }
   // It takes an element.
   void takes(uint64_t id, const std::string& key = "q") {
-    REQUIRE(comes(id, {key}) == Verdict::takes);
+    REQUIRE(comes(id, {key}) == WaiterVerdict::takes);
     --elements[key];
     served(id);
   }
@@ -84,8 +84,8 @@ TEST_CASE("KeyWaiters: those that come before their turn wait for the ones that 
   for (const uint64_t id : {11, 12, 13, 14}) world.wait(id, {"q"});
   world.set("q", 4);
   CHECK(world.call() == Called{11, 12, 13, 14});
-  CHECK(world.comes(12) == Verdict::early);
-  CHECK(world.comes(14) == Verdict::early);
+  CHECK(world.comes(12) == WaiterVerdict::early);
+  CHECK(world.comes(14) == WaiterVerdict::early);
   CHECK(world.call().empty());
   world.takes(11);
   CHECK(world.call() == Called{12});
@@ -102,11 +102,11 @@ TEST_CASE("KeyWaiters: who comes later does not take what others were called for
   world.wait(11, {"q"});
   world.set("q", 1);
   CHECK(world.call() == Called{11});
-  CHECK(world.comes(12) == Verdict::waits);
+  CHECK(world.comes(12) == WaiterVerdict::waits);
   world.set("q", 2);
   CHECK(world.call() == Called{12});
-  CHECK(world.comes(13) == Verdict::waits);
-  CHECK(world.comes(12) == Verdict::early);
+  CHECK(world.comes(13) == WaiterVerdict::waits);
+  CHECK(world.comes(12) == WaiterVerdict::early);
   world.takes(11);
   CHECK(world.call() == Called{12});
 }
@@ -116,14 +116,14 @@ TEST_CASE("KeyWaiters: those that came early hear that nothing is left for them"
   for (const uint64_t id : {11, 12, 13}) world.wait(id, {"q"});
   world.set("q", 3);
   CHECK(world.call() == Called{11, 12, 13});
-  CHECK(world.comes(12) == Verdict::early);
-  CHECK(world.comes(13) == Verdict::early);
+  CHECK(world.comes(12) == WaiterVerdict::early);
+  CHECK(world.comes(13) == WaiterVerdict::early);
   world.elements["q"] = 0;  // another client has taken them
-  CHECK(world.comes(11) == Verdict::takes);
+  CHECK(world.comes(11) == WaiterVerdict::takes);
   world.waiters.tried_in_vain({kLink, 11}, kPlace);
   CHECK(world.call() == Called{12, 13});
-  CHECK(world.comes(12) == Verdict::takes);
-  CHECK(world.comes(13) == Verdict::takes);
+  CHECK(world.comes(12) == WaiterVerdict::takes);
+  CHECK(world.comes(13) == WaiterVerdict::takes);
   world.set("q", 1);
   CHECK(world.call() == Called{11});
 }
@@ -137,11 +137,11 @@ TEST_CASE("KeyWaiters: one that comes early for a key is called when another of 
   world.set("b", 1);
   CHECK(world.call() == Called{12});
   // It would take from the first key.
-  CHECK(world.comes(12, {"a", "b"}) == Verdict::early);
+  CHECK(world.comes(12, {"a", "b"}) == WaiterVerdict::early);
   CHECK(world.call().empty());
   world.takes(11, "a");
   CHECK(world.call() == Called{12});
-  CHECK(world.comes(12, {"a", "b"}) == Verdict::takes);
+  CHECK(world.comes(12, {"a", "b"}) == WaiterVerdict::takes);
 }
 
 TEST_CASE("KeyWaiters: one that does not come when it is called is passed over, but keeps its place", "[waiter-turn]") {
@@ -155,7 +155,7 @@ TEST_CASE("KeyWaiters: one that does not come when it is called is passed over, 
   CHECK(world.call() == Called{12});
   world.set("q", 2);
   world.takes(11);
-  CHECK(world.comes(12) == Verdict::takes);
+  CHECK(world.comes(12) == WaiterVerdict::takes);
 }
 
 TEST_CASE("KeyWaiters: one that waits for several keys is called once") {
@@ -220,7 +220,7 @@ TEST_CASE("KeyWaiters: what a link or a slot leaves behind is forgotten, and own
   CHECK(world.waiters.size() == 1);
   static_cast<void>(world.call());
   world.set("q", 2);
-  CHECK(world.comes(11) == Verdict::early);
+  CHECK(world.comes(11) == WaiterVerdict::early);
   CHECK(world.call() == Called{5});
   world.waiters.forget_slot(kPlace);
   CHECK(world.waiters.size() == 0);

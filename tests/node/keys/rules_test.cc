@@ -138,7 +138,7 @@ TEST_CASE("MovedKeysCheck.work: no key is passed over when the slot before it st
   }
   put(database, 6, others.keys_in(6, 0, 1).at(0));  // one that a walk finds early
 
-  testing::Log content;
+  chain_tests::Log content;
   Chains chains(content);
   MovedKeysCheck check;
   MovedKeysGate gate;

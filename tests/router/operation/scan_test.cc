@@ -52,7 +52,7 @@ std::string scan_reply(uint64_t cursor, const std::vector<std::string>& keys) {
 }
 
 // All keys of the cluster, by slot; position within a slot is the index.
-using Keys = std::map<Slot, std::vector<std::string>>;
+using KeysBySlot = std::map<Slot, std::vector<std::string>>;
 
 uint64_t count_of(const std::vector<std::string>& args) {
   for (size_t i = 2; i + 1 < args.size(); ++i) {
@@ -62,7 +62,7 @@ uint64_t count_of(const std::vector<std::string>& args) {
 }
 
 // Walks as engine/database does: over the slots given, until COUNT keys were passed.
-std::string walk(const Keys& keys, const std::vector<SlotRange>& slots, const std::vector<std::string>& args) {
+std::string walk(const KeysBySlot& keys, const std::vector<SlotRange>& slots, const std::vector<std::string>& args) {
   const Cursor from = Cursor::unpack(*parse_uint(args[1]));
   uint64_t left = count_of(args);
   std::vector<std::string> passed;
@@ -96,7 +96,7 @@ TEST_CASE("parse_scan: knows the cursor and where COUNT is, and leaves errors to
 }
 
 // Plays nodes and leader for one call of a client.
-Found scan_once(Rig& rig, ConnId client, const std::string& cursor, const Keys& keys,
+Found scan_once(Rig& rig, ConnId client, const std::string& cursor, const KeysBySlot& keys,
                 const std::vector<std::string>& locks, std::vector<std::string_view> options, int& hops) {
   const std::string number = test::through_double(cursor);
   std::vector<std::string_view> args = {"SCAN", number};
@@ -122,7 +122,7 @@ TEST_CASE("Router.SCAN: every key once over many ranges, the locks at the end") 
   Rig rig;
   rig.publish(rig.table({1, 2, 3, 1, 2, 3, 2, 1}));
   const ConnId client = rig.connect();
-  Keys keys;
+  KeysBySlot keys;
   std::multiset<std::string> expected = {"lock:a", "lock:b"};
   for (int i = 0; i < 3000; ++i) {
     std::string key = concat(i % 10 == 0 ? "{one slot}" : "key", i);  // some calls end in the midst of a slot
@@ -150,7 +150,7 @@ TEST_CASE("Router.SCAN: a small keyspace in hundreds of ranges is one call, of t
   for (uint32_t i = 0; i < 512; ++i) heads.push_back(1 + i % 3);
   rig.publish(rig.table(heads));
   const ConnId client = rig.connect();
-  const Keys keys = {{40, {key_in(40)}}, {9000, {key_in(9000)}}};
+  const KeysBySlot keys = {{40, {key_in(40)}}, {9000, {key_in(9000)}}};
   int hops = 0;
   const Found found = scan_once(rig, client, "0", keys, {"lock:a"}, {}, hops);
   CHECK(found.cursor == "0");
@@ -162,7 +162,7 @@ TEST_CASE("Router.SCAN: a dense keyspace asks one head a call") {
   Rig rig;
   rig.publish(rig.table({1, 2, 3}));
   const ConnId client = rig.connect();
-  Keys keys;
+  KeysBySlot keys;
   for (uint32_t i = 0; i < 100; ++i) keys[7].push_back(concat("{", key_in(7), "}", i));
   int hops = 0;
   const Found found = scan_once(rig, client, "0", keys, {}, {}, hops);
@@ -177,7 +177,7 @@ TEST_CASE("Router.SCAN: what lies behind the slowest of the heads is dropped and
   for (uint32_t i = 0; i < 512; ++i) heads.push_back(1 + i % 3);
   rig.publish(rig.table(heads));
   const ConnId client = rig.connect();
-  Keys keys;
+  KeysBySlot keys;
   for (uint32_t i = 0; i < 30; ++i) keys[100].push_back(concat("{", key_in(100), "}", i));
   keys[50] = {key_in(50)};
   keys[200] = {key_in(200)};
@@ -203,7 +203,7 @@ TEST_CASE("Router.SCAN: nothing is missed while slots move during the walk") {
     };
     rig.publish(random_table(1));
     const ConnId client = rig.connect();
-    Keys keys;
+    KeysBySlot keys;
     std::set<std::string> expected;
     for (int i = 0; i < 300; ++i) {
       std::string key = concat("key", i);
@@ -268,7 +268,7 @@ TEST_CASE("Router.SCAN: stops before a half that nobody serves, and the next cal
   Rig rig;
   rig.publish(rig.table({1, 2, kNoMember, 1}));
   const ConnId client = rig.connect();
-  const Keys keys = {{40, {key_in(40)}}, {5000, {key_in(5000)}}};
+  const KeysBySlot keys = {{40, {key_in(40)}}, {5000, {key_in(5000)}}};
   int hops = 0;
   const Found found = scan_once(rig, client, "0", keys, {}, {}, hops);
   CHECK(found.cursor == concat(Cursor{8192, 0}.pack()));
@@ -282,7 +282,8 @@ TEST_CASE("Router.SCAN: what one of several heads owes when its link breaks is l
   Rig rig;
   rig.publish(rig.table({1, 2, 3, 1}));
   const ConnId client = rig.connect();
-  const Keys keys = {{40, {key_in(40)}}, {5000, {key_in(5000)}}, {9000, {key_in(9000)}}, {13000, {key_in(13000)}}};
+  const KeysBySlot keys = {
+      {40, {key_in(40)}}, {5000, {key_in(5000)}}, {9000, {key_in(9000)}}, {13000, {key_in(13000)}}};
   rig.request(client, {"SCAN", "0"});
   const auto narrow = rig.calls(1);
   REQUIRE(narrow.size() == 1);

@@ -17,7 +17,7 @@ using protocol::CommandId;
 using Kind = BetweenRouters::Kind;
 using Replies = std::vector<std::string>;
 
-constexpr Incarnation kOther = 77;
+constexpr Incarnation kOtherRouter = 77;
 
 std::string merged(CommandId command, const Replies& args, const Replies& replies) {
   return merge_routers(command, args, replies, protocol::RespVersion::resp2);
@@ -39,7 +39,7 @@ struct Routers : Rig {
     say(1, {.kind = Kind::passed, .call = call.message.call, .routers = routers});
   }
   void answer(const Said& call, std::string_view reply) {
-    say(1, {.kind = Kind::answer, .from = kOther, .call = call.message.call}, reply);
+    say(1, {.kind = Kind::answer, .from = kOtherRouter, .call = call.message.call}, reply);
   }
   ConnId client = connect();
 };
@@ -126,11 +126,11 @@ TEST_CASE("Router: a client that is here is not looked for elsewhere, nor is any
 TEST_CASE("Router: it executes what concerns its clients for others, and nothing else") {
   Routers rig;
   const auto ask = [&](const std::vector<std::string_view>& args) {
-    rig.say(1, {.kind = Kind::call, .from = kOther, .call = 5}, request_bytes(args));
+    rig.say(1, {.kind = Kind::call, .from = kOtherRouter, .call = 5}, request_bytes(args));
     const auto answers = rig.said(1);
     REQUIRE(answers.size() == 1);
     CHECK(answers[0].message.kind == Kind::answer);
-    CHECK(answers[0].message.to == kOther);
+    CHECK(answers[0].message.to == kOtherRouter);
     CHECK(answers[0].message.call == 5);
   };
   ask({"CLIENT", "KILL", "TYPE", "normal"});
@@ -187,8 +187,8 @@ TEST_CASE("Router: another router's client is told of changed keys, until it has
 
   change();
   const Rig::Said known = next_message();
-  CHECK(known.message.to == kOther);  // it has had the client
-  rig.pass_to(known, 0);              // and is gone
+  CHECK(known.message.to == kOtherRouter);  // it has had the client
+  rig.pass_to(known, 0);                    // and is gone
   for (int round = 0; round < 2; ++round) {
     CHECK(rig.read(rig.client).empty());
     const Rig::Said search_again = next_message();
@@ -208,11 +208,11 @@ TEST_CASE("Router: it tells its client of keys that another router's client cach
   const uint64_t id = std::stoull(rig.read(rig.client).substr(1));
   const auto answer_to = [&](uint64_t told) {
     const protocol::Redirected redirected{.reader = 5, .told = told, .keys = {"k"}};
-    rig.say(1, {.kind = Kind::redirected, .from = kOther, .call = 9}, encode(redirected));
+    rig.say(1, {.kind = Kind::redirected, .from = kOtherRouter, .call = 9}, encode(redirected));
     const std::vector<Rig::Said> answers = rig.said(1);
     REQUIRE(answers.size() == 1);
     CHECK(answers[0].message.kind == Kind::answer);
-    CHECK(answers[0].message.to == kOther);
+    CHECK(answers[0].message.to == kOtherRouter);
     CHECK(answers[0].message.call == 9);
     return answers[0].tail;
   };
@@ -224,13 +224,13 @@ TEST_CASE("Router: it tells its client of keys that another router's client cach
 
 TEST_CASE("Router: MONITOR shows what others ask, and others are shown what is asked here") {
   Routers rig;
-  rig.say(1, {.kind = Kind::monitors, .from = kOther});
+  rig.say(1, {.kind = Kind::monitors, .from = kOtherRouter});
   const ConnId asking = rig.connect();
   rig.request(asking, {"GET", "k"});
   auto shown = rig.said(1);
   REQUIRE(shown.size() == 1);
   CHECK(shown[0].message.kind == Kind::monitored);
-  CHECK(shown[0].message.to == kOther);
+  CHECK(shown[0].message.to == kOtherRouter);
   rig.advance(4000);
   rig.request(asking, {"GET", "k"});
   CHECK(rig.said(1).empty());  // nobody has asked for it again
@@ -240,7 +240,7 @@ TEST_CASE("Router: MONITOR shows what others ask, and others are shown what is a
   shown = rig.said(1);
   REQUIRE(shown.size() == 1);
   CHECK(shown[0].message.kind == Kind::monitors);
-  rig.say(1, {.kind = Kind::monitored, .from = kOther}, "+a line\r\n");
+  rig.say(1, {.kind = Kind::monitored, .from = kOtherRouter}, "+a line\r\n");
   CHECK(rig.read(rig.client) == "+a line\r\n");
 }
 

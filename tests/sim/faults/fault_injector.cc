@@ -4,6 +4,8 @@
 #include <numeric>
 
 #include "base/text.h"
+#include "coordinator/coordinator.h"
+#include "node/node.h"
 #include "protocol/slot.h"
 #include "tests/sim/faults/survivors.h"
 #include "tests/sim/history/history.h"

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "node/chain/chain.h"
 #include "protocol/wire/messages.h"
 #include "tests/sim/faults/fault.h"
 #include "tests/sim/faults/last_words.h"

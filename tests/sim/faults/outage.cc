@@ -3,7 +3,9 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "coordinator/coordinator.h"
 #include "coordinator/health/witness_book.h"
+#include "node/node.h"
 #include "tests/sim/faults/timed_writer.h"
 
 namespace chainring::sim {

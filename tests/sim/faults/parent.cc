@@ -1,5 +1,6 @@
 #include "tests/sim/faults/parent.h"
 
+#include "node/node.h"
 #include "peer/exit_notifier.h"
 
 namespace chainring::sim {

@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "base/text.h"
+#include "coordinator/coordinator.h"
+#include "node/node.h"
 #include "protocol/wire/runs.h"
 #include "raft/configuration.h"
 

@@ -1,5 +1,7 @@
 #include "tests/sim/faults/restarts.h"
 
+#include "coordinator/coordinator.h"
+#include "node/node.h"
 #include "tests/sim/faults/survivors.h"
 
 namespace chainring::sim {

@@ -1,6 +1,8 @@
 #include "tests/sim/faults/sickness.h"
 
 #include "base/text.h"
+#include "coordinator/coordinator.h"
+#include "node/node.h"
 
 namespace chainring::sim {
 namespace {

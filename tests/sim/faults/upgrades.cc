@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <fstream>
 
+#include "coordinator/coordinator.h"
 #include "engine/hash/hash_ops.h"
+#include "node/node.h"
 #include "tests/sim/faults/rollouts.h"
 #include "tests/support/source_path.h"
 

@@ -4,6 +4,8 @@
 
 #include "base/settings/memory_budget.h"
 #include "base/text.h"
+#include "coordinator/coordinator.h"
+#include "node/node.h"
 #include "protocol/slot.h"
 #include "tests/sim/greedy/loads.h"
 

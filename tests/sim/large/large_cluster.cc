@@ -4,6 +4,8 @@
 #include <map>
 
 #include "base/text.h"
+#include "coordinator/coordinator.h"
+#include "node/node.h"
 #include "tests/sim/clients/metered_caller.h"
 
 namespace chainring::sim {

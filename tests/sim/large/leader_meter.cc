@@ -1,5 +1,7 @@
 #include "tests/sim/large/leader_meter.h"
 
+#include "coordinator/coordinator.h"
+
 #include <algorithm>
 #include <utility>
 

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "base/text.h"
+#include "node/node.h"
 #include "protocol/slot.h"
 #include "tests/sim/clients/expiry_client.h"
 #include "tests/sim/power/ledger.h"

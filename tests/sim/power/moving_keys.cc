@@ -3,6 +3,7 @@
 #include <set>
 
 #include "base/text.h"
+#include "node/node.h"
 #include "tests/sim/clients/pipeline_caller.h"
 #include "tests/sim/power/power_cuts.h"
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "coordinator/coordinator.h"
+#include "node/node.h"
 #include "protocol/slot.h"
 #include "tests/sim/misplaced_key.h"
 

@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "engine/keyspace/entry.h"
+#include "node/node.h"
 #include "protocol/slot.h"
 
 namespace chainring::sim {
