@@ -59,13 +59,15 @@ if(CHAINRING_TUNE AND CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_SYSTEM_PROCES
   add_compile_options("$<$<NOT:$<CONFIG:Debug>>:-mstringop-strategy=libcall;-fno-plt>")
 endif()
 
-# g++ finds little garbage in the first half of a large unit, so it need not look for it there.
+# g++ need not collect its garbage in the first gigabyte. Beyond that it collects often, so that large units fit into
+# memory. It also need not compile calls of std::move and std::forward.
 if(CHAINRING_TUNE AND CMAKE_CXX_COMPILER_ID STREQUAL GNU AND NOT CHAINRING_PROFILE)
-  add_compile_options(--param=ggc-min-heapsize=393216)
+  add_compile_options(--param=ggc-min-heapsize=819200 --param=ggc-min-expand=40 -ffold-simple-inlines)
 endif()
 
-# A compiler that we have not tried may have new warnings, and these must not keep anybody from building.
-option(CHAINRING_WERROR "treat warnings as errors, as the presets do" OFF)
+# A compiler that we have not tried may have new warnings, and these must not keep anybody from building. So no preset
+# sets this option. `./dev lint --warnings` checks that our own compiler has none.
+option(CHAINRING_WERROR "treat warnings as errors" OFF)
 add_compile_options(-Wall -Wextra -Wshadow -Wnon-virtual-dtor $<$<BOOL:${CHAINRING_WERROR}>:-Werror>
                     # g++ 12 warns of overlaps in std::string that cannot be (GCC bug 105651), and its std::stable_sort
                     # uses what its own headers call deprecated.

@@ -11,7 +11,6 @@ COPY dev ./
 COPY cmake/packages.sh cmake/
 RUN ./dev prepare
 
-# Another processor may bring new compiler warnings, which must not stop the build.
 FROM tools AS built
 # `release` compiles once. `profiled` compiles twice, for profile-guided optimization.
 ARG PRESET=release
@@ -21,7 +20,7 @@ RUN case "$PRESET" in \
       profiled) option= ;; \
       *) echo "PRESET must be release or profiled" >&2; exit 2 ;; \
     esac && \
-    cmake --preset "$PRESET" -DCHAINRING_WERROR=OFF -DBUILD_TESTING=OFF && \
+    cmake --preset "$PRESET" -DBUILD_TESTING=OFF && \
     ./dev package $option
 
 # `--build-context package=FOLDER` replaces this stage with a folder that has a package, and nothing is compiled.

@@ -10,5 +10,6 @@ chainring_add_source(chainring cold main.cc)
 chainring_add_source(chainring cold ${PROJECT_SOURCE_DIR}/server/roles.cc)
 
 # Writes the man page and the completion for bash while the program is built (packaging/CMakeLists.txt).
-add_executable(chainring_manual write_manual.cc)
+add_executable(chainring_manual)
+chainring_add_source(chainring_manual cold write_manual.cc)
 target_link_libraries(chainring_manual PRIVATE chainring_cli)

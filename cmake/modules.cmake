@@ -2,18 +2,18 @@
 # Its headers are included as "<folder>/<file>.h". Link only folders below it (docs/architecture.md).
 #
 # Most of the compiler's time goes into headers and into templates of the standard library, which neighbouring files
-# share. Therefore the standard headers are precompiled, and several files are compiled as one unit (cmake/units.cmake).
+# share. Therefore the common headers are precompiled, and several files are compiled as one unit (cmake/units.cmake).
 # The names in the anonymous namespaces of a unit must differ. Without CHAINRING_UNITY each file is compiled alone,
 # which shows whether it includes all that it uses.
 option(CHAINRING_UNITY "compile several files as one" ON)
-option(CHAINRING_PRECOMPILE "precompile the standard headers, if the compiler is g++ and CHAINRING_UNITY is on" ON)
+option(CHAINRING_PRECOMPILE "precompile the common headers, if the compiler is g++ and CHAINRING_UNITY is on" ON)
 set(CHAINRING_ALONE "" CACHE STRING "sources that are being edited, and are therefore taken out of their units")
 
 # A debug build optimizes nothing, and the profiled build optimizes everything.
 if(NOT CMAKE_BUILD_TYPE STREQUAL Debug AND NOT CHAINRING_PROFILE)
   set(CHAINRING_OPTIONS_warm -O1)
   set(CHAINRING_OPTIONS_cold -Og $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)  # it guesses wrong at this level
-  set(CHAINRING_OPTIONS_test -O0)
+  set(CHAINRING_OPTIONS_test -O0 -DCATCH_CONFIG_FAST_COMPILE)
   if(NOT CHAINRING_SANITIZE)  # the reports of sanitizers need line numbers
     list(APPEND CHAINRING_OPTIONS_test -g0)
   endif()
@@ -33,15 +33,28 @@ function(chainring_precompile level)
   file(CONFIGURE OUTPUT ${target}.cc CONTENT "")
   add_library(${target} OBJECT EXCLUDE_FROM_ALL ${CMAKE_CURRENT_BINARY_DIR}/${target}.cc)
   target_compile_options(${target} PRIVATE ${CHAINRING_OPTIONS_${level}})
+  target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR})
   target_precompile_headers(${target} PRIVATE <algorithm> <array> <atomic> <bit> <bitset> <charconv> <cmath> <cstring>
     <deque> <functional> <iterator> <list> <map> <memory> <optional> <set> <span> <string> <string_view>
     <unordered_map> <unordered_set> <utility> <vector> <numeric> <ranges> <variant>
-    <boost/unordered/unordered_flat_map.hpp> <boost/unordered/unordered_flat_set.hpp> ${ARGN})
+    <boost/unordered/unordered_flat_map.hpp> <boost/unordered/unordered_flat_set.hpp>
+    <base/bytes.h> <base/log.h> <base/random.h> <base/result.h> <base/text.h> <base/world/background_disk.h>
+    <base/world/transport.h> <protocol/resp.h> ${ARGN})
   set(CHAINRING_HEADER_${level} ${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${target}.dir/cmake_pch.hxx PARENT_SCOPE)
 endfunction()
-foreach(level hottest hot warm cold)
+foreach(level hottest hot warm)
   chainring_precompile(${level})
 endforeach()
+chainring_precompile(cold <filesystem> <fstream> <thread>)
+
+# The level <level>_role is optimized like <level>. It also precompiles the headers that all roles use. These change
+# often, so it suits only units that include them anyway.
+macro(chainring_precompile_for_roles level)
+  set(CHAINRING_OPTIONS_${level}_role ${CHAINRING_OPTIONS_${level}})
+  chainring_precompile(${level}_role ${ARGN} <engine/database.h> <engine/step.h> <peer/coordinator_link.h>
+    <ring/table.h> <session/client/connections.h> <session/clients.h>)
+endmacro()
+chainring_precompile_for_roles(warm)
 
 # chainring_unit(<level> <folders and files>): declares a unit, which is named after the first of them.
 function(chainring_unit level first)
@@ -73,8 +86,11 @@ function(chainring_add_sources target usual_level)
   foreach(file ${ARGN})
     get_filename_component(absolute ${file} ABSOLUTE)
     file(RELATIVE_PATH path ${PROJECT_SOURCE_DIR} ${absolute})
-    get_filename_component(folder ${path} DIRECTORY)
-    set(choices ${CHAINRING_UNIT_OF_${path}} ${CHAINRING_UNIT_OF_${folder}} ${usual_level} ${folder})
+    set(listed ${path})
+    while(listed AND NOT CHAINRING_UNIT_OF_${listed})
+      cmake_path(GET listed PARENT_PATH listed)
+    endwhile()
+    set(choices ${CHAINRING_UNIT_OF_${listed}} ${usual_level} ${target})
     list(POP_FRONT choices level unit)
     get_source_file_property(definitions ${file} COMPILE_DEFINITIONS)
     get_source_file_property(alone ${file} SKIP_UNITY_BUILD_INCLUSION)

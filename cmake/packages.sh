@@ -13,7 +13,7 @@ readonly BOOST
 
 # The Debian packages that the build needs ...
 readonly BUILD_PACKAGES=(
-  build-essential g++ cmake ninja-build ccache pkg-config git python3
+  build-essential g++ cmake ninja-build ccache mold pkg-config git python3
   libevent-dev liburing-dev libxxhash-dev libhiredis-dev "libboost$BOOST-dev" "libboost-context$BOOST-dev"
   "libboost-json$BOOST-dev"
   libcli11-dev libtomlplusplus-dev libspdlog-dev libfmt-dev libjemalloc-dev libssl-dev
@@ -40,8 +40,7 @@ as_root() {
   fi
 }
 
-# The systems whose compilers we have tried. Only there are warnings errors.
-is_tested_system() {
+is_recent_debian() {
   [[ $SYSTEM == "debian 12" || $SYSTEM == "debian 13" ]]
 }
 
@@ -95,7 +94,7 @@ ensure_packages() {
   local missing
   mapfile -t missing < <(missing_packages "$@")
   if [[ ${#missing[@]} -eq 0 ]]; then return; fi
-  if ! is_tested_system && ! is_recent_ubuntu; then
+  if ! is_recent_debian && ! is_recent_ubuntu; then
     explain_manual_installation "${missing[@]}" >&2
     return
   fi

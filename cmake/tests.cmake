@@ -18,6 +18,13 @@ else()
   include_directories(SYSTEM ${PROJECT_SOURCE_DIR}/tests/support/catch3)
 endif()
 chainring_precompile(test <filesystem> <fstream> <sstream> <catch2/catch.hpp>)
+chainring_precompile_for_roles(test <filesystem> <fstream> <sstream> <catch2/catch.hpp>)
+
+# There are dozens of test programs, and mold links each in a fraction of the usual time.
+find_program(MOLD mold)
+if(MOLD AND NOT CHAINRING_SANITIZE)
+  add_link_options(-fuse-ld=mold)
+endif()
 
 # chainring_test_needs(<test>... [TARGETS <targets>] [PACKAGES <packages>] [QUICK | EXTENDED] [WAITS]): declares what
 # tests of add_test() need. A target that the test's ENVIRONMENT names as $<TARGET_FILE:...> counts without being
@@ -52,11 +59,28 @@ function(chainring_label_targets_of_environment test)
   set_property(TEST ${test} APPEND PROPERTY LABELS ${labels})
 endfunction()
 
-# chainring_test(<name> LINK <libraries> [SOURCES <files> | EXCEPT <files>] [SLOW <patterns>]): a Catch2 program <name>,
-# of all sources of the folder unless some are named. Each of its cases is a ctest test. `./dev test quick` runs all
-# cases but those that match a SLOW pattern. A pattern is a case's name without a comma, and may begin or end with *.
+# chainring_main_cases(<test> <seconds> <modules, classes or methods>...): leaves a long Python test to the extended
+# tier. In its place, `./dev test` runs these cases, as the test "<test>, main cases".
+# REQUIRES: the test's needs and environment are declared.
+function(chainring_main_cases test seconds)
+  set(main "${test}, main cases")
+  add_test(NAME ${main} COMMAND /usr/bin/python3 -B -m unittest -v ${ARGN}
+    WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+  foreach(property ENVIRONMENT LABELS PROCESSORS TIMEOUT)
+    get_property(value TEST ${test} PROPERTY ${property})
+    set_property(TEST ${main} PROPERTY ${property} ${value})
+  endforeach()
+  set_property(TEST ${main} PROPERTY COST ${seconds})
+  chainring_test_needs(${main})
+  chainring_test_needs(${test} EXTENDED)
+endfunction()
+
+# chainring_test(<name> LINK <libraries> [SOURCES <files> | EXCEPT <files>] [SLOW <patterns> | EXTENDED]): a Catch2
+# program <name>, of all sources of the folder unless some are named. Each of its cases is a ctest test. The cases that
+# match a SLOW pattern belong to the extended tier, and with EXTENDED all do. A pattern is a case's name without a
+# comma, and may begin or end with *.
 function(chainring_test name)
-  cmake_parse_arguments(arg "" "" "LINK;SOURCES;EXCEPT;SLOW" ${ARGN})
+  cmake_parse_arguments(arg "EXTENDED" "" "LINK;SOURCES;EXCEPT;SLOW" ${ARGN})
   add_executable(${name})
   target_link_libraries(${name} PRIVATE ${arg_LINK} source_path Catch2::Catch2WithMain)
   foreach(library ${arg_LINK})  # the code under test should not run the tests' unoptimized copies of templates
@@ -70,24 +94,23 @@ function(chainring_test name)
   chainring_compile_together(${name} test SOURCES ${arg_SOURCES} EXCEPT ${arg_EXCEPT})
   if(arg_SLOW)
     list(JOIN arg_SLOW "," slow)
-    chainring_add_cases(${name} "${name}:" SPEC "${slow}" PROPERTIES COST 10)
+    chainring_add_cases(${name} "${name}:" SPEC "${slow}" PROPERTIES COST 10 TIER extended)
     list(JOIN arg_SLOW "\" ~\"" others)
-    chainring_add_cases(${name} "${name}:" SPEC "~\"${others}\"" QUICK)
+    chainring_add_cases(${name} "${name}:" SPEC "~\"${others}\"" TIER quick)
+  elseif(arg_EXTENDED)
+    chainring_add_cases(${name} "${name}:" TIER extended)
   else()
-    chainring_add_cases(${name} "${name}:" QUICK)
+    chainring_add_cases(${name} "${name}:" TIER quick)
   endif()
 endfunction()
 
-# chainring_add_cases(<program> <prefix> [SPEC <Catch2's test spec>] [QUICK] [PROPERTIES <of each test>]): makes a ctest
-# test of each case. CMake learns the cases from the built program. So that NAME can select a case before that, this
-# also adds a line to test_programs.tsv in the build folder: the prefix, the labels, and the program's sources.
+# chainring_add_cases(<program> <prefix> [SPEC <Catch2's test spec>] [TIER <label>] [PROPERTIES <of each test>]): makes
+# a ctest test of each case. CMake learns the cases from the built program. So that NAME can select a case before that,
+# this also adds a line to test_programs.tsv in the build folder: the prefix, the labels, and the program's sources.
 # REQUIRES: the prefix does not end with a space, which the discovery would drop.
 function(chainring_add_cases program prefix)
-  cmake_parse_arguments(arg "QUICK" "SPEC" "PROPERTIES" ${ARGN})
-  set(labels declared target:${program})
-  if(arg_QUICK)
-    list(APPEND labels quick)
-  endif()
+  cmake_parse_arguments(arg "" "SPEC;TIER" "PROPERTIES" ${ARGN})
+  set(labels declared target:${program} ${arg_TIER})
   foreach(label ${labels})
     list(APPEND arg_PROPERTIES LABELS ${label})  # ctest adds them up; a list would not survive the discovery
   endforeach()

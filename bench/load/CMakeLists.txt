@@ -1,5 +1,6 @@
 # What loads a cluster while bench/failover.py makes it fail; built when something asks for it.
-add_library(load STATIC EXCLUDE_FROM_ALL ledger.cc links.cc load.cc operations.cc topology.cc window.cc)
+add_library(load STATIC EXCLUDE_FROM_ALL)
+chainring_compile_together(load hot SOURCES ledger.cc links.cc load.cc operations.cc topology.cc window.cc)
 target_link_libraries(load PUBLIC chainring_protocol)
 
 add_executable(cluster_load EXCLUDE_FROM_ALL main.cc)

@@ -12,7 +12,6 @@ foreach(name up shared coordinators failure secrets reshard moves recover router
 endforeach()
 set_tests_properties("cluster: shared" "cluster: cache" "cluster: cache_backup" "cluster: memory" PROPERTIES COST 60)
 set_tests_properties("cluster: locks" "cluster: workers" PROPERTIES COST 30)
-chainring_test_needs("cluster: shared" PACKAGES prometheus)
 # By Debian's Python, whichever comes first in the path: it is the one that sees Debian's python3-redis.
 add_test(NAME "cluster: scripts" COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/scripts_test.py)
 chainring_test_needs("cluster: scripts" PACKAGES python3-redis)
@@ -70,3 +69,16 @@ foreach(name locks workers reshard advice moving_keys
              other_cluster tls assertions)
   chainring_test_needs("cluster: ${name}" WAITS)
 endforeach()
+
+chainring_main_cases("cluster: shared" 10 clients_test.Tools.test_redis_cli_answers_as_one_redis
+  clients_test.Tools.test_scan_finds_every_key_once transactions_test.Transactions.test_answers_are_those_of_redis
+  transactions_test.Transactions.test_answers_over_many_slots_are_those_of_redis rules_test.Rules.test_the_command_line
+  metrics_test.Metrics.test_what_was_done_is_counted_where_it_was_done)
+chainring_test_needs("cluster: shared" PACKAGES prometheus)  # its main cases do without
+chainring_main_cases("cluster: locks" 15 locks.waiting_test locks.guards_test)
+chainring_main_cases("cluster: cache" 10 cache_test.FullCache.test_a_lowered_limit_evicts_only_the_difference)
+chainring_main_cases("cluster: tls" 5 tls_test.LoneRouter.test_every_port_takes_tls_and_tls_port_takes_nothing_else
+  tls_test.Clusters.test_links_are_encrypted_process_by_process_and_the_previous_secret_still_works)
+chainring_main_cases("cluster: top" 5
+  top_test.Top.test_it_shows_keys_prefixes_commands_and_locks_only_to_who_may_read_all_keys)
+chainring_main_cases("cluster: workers" 5 workers_test.UnderUp)

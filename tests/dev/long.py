@@ -13,15 +13,11 @@ the steps that have passed. The run starts again, with new seeds, when it has pa
 """
 
 import argparse
-import hashlib
-import pathlib
 import random
 import shlex
-import shutil
-import subprocess
 import sys
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+from steps import ROOT, Record, digest_of_sources
 
 # The simulators' options, and as many seeds as take a few minutes. Each round runs all of them with other seeds.
 SIMULATIONS = (("raft", 5000), ("cluster", 200), ("cluster --calm", 100), ("cluster --failure", 100),
@@ -33,7 +29,9 @@ TESTS_WITH_THREADS = ("^(base|io)_test", "^cluster: (restart|tls)$", "^disk: (st
 
 
 def seed_steps(record):
-    first = record.first_seed()
+    if not record.read("seed"):
+        record.append("seed", str(random.randrange(10**6, 10**9)))
+    first = int(record.read("seed"))
     steps = [["sim", *options.split(), "--first", str(first + number * seeds), "--seeds", str(seeds)]
              for number in range(ROUNDS) for options, seeds in SIMULATIONS]
     kinds = ([], ["--power-cuts"], ["--sick"], ["--zones"], ["--operator"])
@@ -53,63 +51,15 @@ PARTS = {
 }
 
 
-def digest_of_sources(root):
-    """Covers all files that git does not ignore, whether they are committed or not."""
-    names = subprocess.run(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"], cwd=root,
-                           stdout=subprocess.PIPE, text=True, check=True).stdout.split("\0")
-    digest = hashlib.sha256()
-    for name in sorted(names):
-        if (root / name).is_file():
-            digest.update(name.encode() + hashlib.sha256((root / name).read_bytes()).digest())
-    return digest.hexdigest()
-
-
-class Record:
-    """The folder in which one part notes its progress. What was noted for other sources is discarded."""
-
-    def __init__(self, folder, sources):
-        self.folder = folder
-        if self._read("sources") != sources:
-            self.discard()
-            folder.mkdir(parents=True)
-            (folder / "sources").write_text(sources, encoding="utf-8")
-
-    def _read(self, name):
-        path = self.folder / name
-        return path.read_text(encoding="utf-8") if path.exists() else ""
-
-    def first_seed(self):
-        if not self._read("seed"):
-            (self.folder / "seed").write_text(str(random.randrange(10**6, 10**9)), encoding="utf-8")
-        return int(self._read("seed"))
-
-    def has_passed(self, command):
-        return command in self._read("passed").splitlines()
-
-    def note_passed(self, command):
-        with open(self.folder / "passed", "a", encoding="utf-8") as file:
-            print(command, file=file)
-
-    def discard(self):
-        shutil.rmtree(self.folder, ignore_errors=True)
-
-
 def run(root, parts):
     """Runs the steps that have not passed yet. Returns the commands of those that fail."""
     sources = digest_of_sources(root)
-    records = {part: Record(root / "build" / "long" / part, sources) for part in parts}
+    records = {part: Record(root / "build" / "long" / part) for part in parts}
     failed = []
     for part, record in records.items():
-        for step in PARTS[part](record):
-            command = shlex.join(["./dev", *step])
-            if record.has_passed(command):
-                print(f"---- {command} has passed before", flush=True)
-                continue
-            print(f"---- {command}", flush=True)
-            if subprocess.run(["./dev", *step], cwd=root, check=False).returncode == 0:
-                record.note_passed(command)
-            else:
-                failed.append(command)
+        record.begin(sources)
+        commands = [["./dev", *step] for step in PARTS[part](record)]
+        failed += [shlex.join(command) for command in commands if not record.run(command, root)]
     if not failed:
         for record in records.values():
             record.discard()

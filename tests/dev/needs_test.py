@@ -44,12 +44,17 @@ class Needs(unittest.TestCase):
     def test_the_first_tier_needs_neither_npm_nor_the_tools_of_root(self):
         targets, packages = self.needs("-LE", "^extended$", "-E", "^without a declaration$")
         self.assertLessEqual({"chainring", "cluster_sim", "raft_sim", "engine_test"}, set(targets))
-        self.assertEqual(packages, ["openssl", "prometheus", "python3-cryptography", "python3-redis"])
+        self.assertEqual(packages, ["openssl", "python3-cryptography", "python3-redis"])
+
+    def test_the_first_tier_has_unit_tests_of_every_source_folder(self):
+        targets, _ = self.needs("-LE", "^extended$", "-E", "^without a declaration$")
+        folders = {file.parent.name for file in ROOT.glob("*/CMakeLists.txt")} - {"packaging", "tests"}
+        self.assertLessEqual(folders, {re.sub("_tests?$", "", target) for target in targets})
 
     def test_plain_cmake_optimizes_the_path_of_requests(self):
         commands = subprocess.run(["ninja", "-C", self.build, "-t", "commands", "chainring_router"],
                                   stdout=subprocess.PIPE, text=True, check=True).stdout
-        (command,) = re.findall(r".* -c .*/router\.hot\.cc", commands)
+        (command,) = re.findall(r".* -c .*router\.hot\.cc", commands)
         self.assertEqual(re.findall(r" -O\w", command), [" -O2"])
 
     def test_a_test_without_a_declaration_gets_everything(self):

@@ -21,3 +21,8 @@ endforeach()
 foreach(name stop loss released serve_older bad_log log_format)
   chainring_test_needs("disk: ${name}" WAITS)
 endforeach()
+
+chainring_main_cases("disk: stop" 10 stop_test.Stop.test_up_keeps_all_also_when_it_is_stopped_while_it_starts)
+chainring_main_cases("disk: import" 5
+  import_test.Import.test_the_move_from_a_living_redis_brings_all_types_databases_and_functions
+  import_test.Import.test_the_logs_of_stopped_nodes_are_imported)

@@ -1,5 +1,6 @@
 chainring_test(engine_test LINK chainring_engine
-  SLOW "PieceCutter: short pieces give*" "a long command gives way*" "a list equals a deque*")
+  SLOW "PieceCutter: short pieces give*" "a long command gives way*" "a list equals a deque*"
+       "No command of the engine touches*" "*are applied or refused*" "Every command of the engine survives*")
 
 # For other tests that run commands on a database.
 add_library(engine_session STATIC)

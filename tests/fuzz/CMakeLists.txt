@@ -3,7 +3,8 @@ chainring_compile_together(fuzz_targets warm
   SOURCES engine_fuzz.cc frame_fuzz.cc reply_fuzz.cc resp_fuzz.cc rules_fuzz.cc script_fuzz.cc)
 target_link_libraries(fuzz_targets PUBLIC engine_session chainring_protocol)
 
-chainring_test(fuzz_test LINK fuzz_targets SOURCES fuzz_test.cc SLOW "fuzz_commands:*" "fuzz_restore:*" "fuzz_resp:*")
+chainring_test(fuzz_test LINK fuzz_targets SOURCES fuzz_test.cc
+  SLOW "fuzz_rdb_file:*" "fuzz_commands:*" "fuzz_restore:*" "fuzz_resp:*")
 
 option(CHAINRING_FUZZ "build the fuzz targets for libFuzzer; needs clang and its sanitizers (tests/fuzz/README.md)" OFF)
 if(CHAINRING_FUZZ)

@@ -7,11 +7,11 @@ import tempfile
 import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-REAL_PROGRAMS = ("bash", "sh", "env", "dirname", "readlink", "chmod", "rm")
+REAL_PROGRAMS = ("bash", "sh", "env", "dirname", "readlink", "chmod", "rm", "mkdir", "tee", "grep")
 
 
 class Systems(unittest.TestCase):
-    def dev(self, system, call="main prepare", installed="git", apt_status=0):
+    def dev(self, system, call="main prepare", installed="git", apt_status=0, kernel="Linux"):
         """Runs a function of the script. Its result has `calls`, the words that apt-get and cmake were given."""
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="chainring-test-")))
         script = (ROOT / "dev").read_text()
@@ -25,6 +25,7 @@ class Systems(unittest.TestCase):
         (folder / "calls").touch()
         record = f'echo "$@" >>{folder}/calls'
         fakes = {"id": "echo 0", "apt-get": f"{record}; exit {apt_status}", "cmake": record,
+                 "uname": f"echo {kernel}",
                  "dpkg-query": f"case $3 in {installed}) echo installed; esac"}
         for name, text in fakes.items():
             (folder / name).write_text(f"#!/bin/sh\n{text}\n")
@@ -69,9 +70,20 @@ class Systems(unittest.TestCase):
         self.assertEqual(result.returncode, 1)
         self.assertIn("universe", result.stderr)
 
-    def test_warnings_are_errors_only_on_systems_that_were_tried(self):
-        self.assertIn("-DCHAINRING_WERROR=OFF", self.dev("ubuntu 24.04", "configure release").calls)
-        self.assertNotIn("-DCHAINRING_WERROR=OFF", self.dev("debian 13", "configure release").calls)
+    def test_warnings_are_errors_on_no_system(self):
+        for system in ("debian 12", "debian 13", "ubuntu 24.04"):
+            self.assertNotIn("WERROR", " ".join(self.dev(system, "configure release").calls))
+        self.assertNotIn("WERROR", (ROOT / "CMakePresets.json").read_text())
+
+    def test_the_linter_fails_on_a_warning_and_on_a_failed_build(self):
+        for build, status in (("echo built", 0), ("echo 'a.cc:1:2: warning: unused' >&2", 1), ("[[ $# == 2 ]]", 1)):
+            call = f'build() {{ {build}; }}; mkdir -p "$ROOT/build/release"; main lint --warnings'
+            self.assertEqual(self.dev("debian 12", call).returncode, status, build)
+
+    def test_macos_is_sent_to_the_container_at_once(self):
+        result = self.dev("none 0", "main up", kernel="Darwin")
+        self.assertEqual((result.returncode, result.calls), (1, set()))
+        self.assertRegex(result.stderr, "needs Linux.*docs/operations/containers.md")
 
     def test_a_mistyped_option_starts_no_build(self):
         for verb in ("package", "release"):

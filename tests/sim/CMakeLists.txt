@@ -9,7 +9,7 @@ add_library(sim_world STATIC)
 chainring_compile_together(sim_world hot SOURCES world.cc world_sockets.cc)
 target_link_libraries(sim_world PUBLIC chainring_base)
 add_library(cluster_world STATIC)
-chainring_compile_together(cluster_world warm SOURCES
+chainring_compile_together(cluster_world warm_role SOURCES
   clients/calls.cc clients/client.cc clients/container_calls.cc clients/listening_client.cc clients/memory_client.cc
   clients/node_client.cc clients/operator.cc clients/queue_client.cc clients/recovery_operator.cc
   clients/expiry_client.cc clients/router_client.cc clients/spanning_client.cc clients/waiting_client.cc
@@ -23,12 +23,12 @@ chainring_compile_together(cluster_world warm SOURCES
 target_link_libraries(cluster_world PUBLIC histories chainring_node chainring_router chainring_coordinator
   raft_simulation sim_world sim_disk source_path)
 add_executable(cluster_sim)
-chainring_compile_together(cluster_sim hot SOURCES cluster_sim.cc)
+chainring_compile_together(cluster_sim warm_role SOURCES cluster_sim.cc)
 target_link_libraries(cluster_sim PRIVATE cluster_world chainring_allocator)
 chainring_link_hot_units_first(cluster_sim)
 add_executable(large_sim)
-chainring_compile_together(large_sim warm SOURCES large/counting_client.cc large/large_cluster.cc large/large_sim.cc
-  large/leader_meter.cc)
+chainring_compile_together(large_sim warm_role SOURCES large/counting_client.cc large/large_cluster.cc
+  large/large_sim.cc large/leader_meter.cc)
 target_link_libraries(large_sim PRIVATE cluster_world chainring_allocator)
 add_test(NAME "large cluster simulation" COMMAND large_sim --nodes 100 --routers 4)
 set_tests_properties("large cluster simulation" PROPERTIES TIMEOUT 600 COST 10)
@@ -37,15 +37,16 @@ chainring_test_needs("large cluster simulation" TARGETS large_sim EXTENDED)
 add_executable(write_hops EXCLUDE_FROM_ALL write_hops.cc)
 target_link_libraries(write_hops PRIVATE cluster_world)
 target_link_options(write_hops PRIVATE -static-libstdc++ -static-libgcc -Wl,--wrap=malloc,--wrap=memcpy,--wrap=memmove)
-# Few seeds, side by side. `./dev test long seeds` runs many more.
-foreach(FIRST 1 51)
+# Few seeds, side by side. `./dev test long seeds` runs many more. A seed that has found a fault stays, unless a
+# directed test takes its place. For example, seed 106 has found a pipeline that ran out of order.
+foreach(FIRST 1 51 101 151)
   add_test(NAME "cluster simulation from ${FIRST}" COMMAND cluster_sim --seeds 50 --first ${FIRST})
   set_tests_properties("cluster simulation from ${FIRST}" PROPERTIES TIMEOUT 600 COST 50)
   chainring_test_needs("cluster simulation from ${FIRST}" TARGETS cluster_sim EXTENDED)
 endforeach()
-add_test(NAME "cluster simulation: calm" COMMAND cluster_sim --seeds 30 --calm)
-add_test(NAME "cluster simulation: failure" COMMAND cluster_sim --seeds 30 --failure)
-add_test(NAME "cluster simulation: restart" COMMAND cluster_sim --seeds 15 --restart)
+add_test(NAME "cluster simulation: calm" COMMAND cluster_sim --seeds 60 --calm)
+add_test(NAME "cluster simulation: failure" COMMAND cluster_sim --seeds 60 --failure)
+add_test(NAME "cluster simulation: restart" COMMAND cluster_sim --seeds 30 --restart)
 set_tests_properties("cluster simulation: calm" "cluster simulation: failure" "cluster simulation: restart"
   PROPERTIES TIMEOUT 600 COST 30)
 chainring_test_needs("cluster simulation: calm" "cluster simulation: failure" "cluster simulation: restart"
@@ -55,7 +56,7 @@ set_tests_properties("cluster simulation: users" PROPERTIES TIMEOUT 600 COST 30)
 chainring_test_needs("cluster simulation: users" TARGETS cluster_sim EXTENDED)
 add_test(NAME "cluster simulation: rolling" COMMAND cluster_sim --seeds 2 --rolling)
 set_tests_properties("cluster simulation: rolling" PROPERTIES TIMEOUT 600 COST 10)
-chainring_test_needs("cluster simulation: rolling" TARGETS cluster_sim)
+chainring_test_needs("cluster simulation: rolling" TARGETS cluster_sim EXTENDED)
 add_test(NAME "cluster simulation: upgrade" COMMAND cluster_sim --seeds 2 --upgrade)
 add_test(NAME "cluster simulation: upgrade from 3" COMMAND cluster_sim --seeds 2 --first 3 --upgrade)
 set_tests_properties("cluster simulation: upgrade" "cluster simulation: upgrade from 3" PROPERTIES TIMEOUT 600 COST 20)
@@ -93,9 +94,7 @@ endforeach()
 add_test(NAME "cluster simulation: a few seeds" COMMAND cluster_sim --seeds 6 --first 201)
 set_tests_properties("cluster simulation: a few seeds" PROPERTIES TIMEOUT 600 COST 10)
 chainring_test_needs("cluster simulation: a few seeds" TARGETS cluster_sim QUICK)
-chainring_test(sim_tests LINK cluster_world
-  SLOW "Cluster: whoever dies after whatever message*" "Cluster: who has lost its lease does not vote*"
-       "Steps: a script runs once or not at all*"
+chainring_test(sim_tests LINK cluster_world EXTENDED
   SOURCES commands_test.cc deaths_test.cc eviction_test.cc expiry_hold_test.cc groups_test.cc history/history_test.cc
   ahead_test.cc joint_reads_test.cc lock_patterns_test.cc clock_step_test.cc later_release_test.cc loss_test.cc
   one_failure_test.cc
@@ -103,4 +102,4 @@ chainring_test(sim_tests LINK cluster_world
   history/lock_history_test.cc history/queue_history_test.cc final_save_test.cc stop_test.cc world_test.cc
   moving_keys_test.cc deadline_test.cc pipeline_test.cc kept_copies_test.cc users/rights_history_test.cc
   clients/calls_test.cc handover_test.cc problems_test.cc)
-chainring_test(extremes_test LINK cluster_world SLOW "Every role survives*" SOURCES extremes_test.cc)
+chainring_test(extremes_test LINK cluster_world EXTENDED SOURCES extremes_test.cc)
