@@ -107,7 +107,7 @@ RequestParser::State RequestParser::parse(std::string_view input) {
   return parse_multibulk(input);
 }
 
-std::vector<std::string_view> RequestParser::take_args() {
+[[gnu::flatten]] std::vector<std::string_view> RequestParser::take_args() {
   if (args_.size() > kKeptArgsMax) return std::move(args_);
   return args_;
 }
@@ -159,7 +159,12 @@ void RequestParser::reset() {
     if (input[end - 2] != '\r' || input[end - 1] != '\n') {
       return fail("Protocol error: expected CRLF after a bulk string");
     }
-    if (ranges_.size() < kKeptArgsMax) ranges_.push_back({position_, size});
+    if (ranges_.size() < kKeptArgsMax) {
+      // Each transaction has a new parser, which should not grow in the smallest steps.
+      if (ranges_.size() == ranges_.capacity()) [[unlikely]]
+        ranges_.reserve(std::max<size_t>(8, 2 * ranges_.size()));
+      ranges_.push_back({position_, size});
+    }
     position_ = end;
     bulk_size_ = -1;
     --args_left_;
