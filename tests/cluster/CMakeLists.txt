@@ -73,7 +73,7 @@ endforeach()
 chainring_main_cases("cluster: shared" 10 clients_test.Tools.test_redis_cli_answers_as_one_redis
   clients_test.Tools.test_scan_finds_every_key_once transactions_test.Transactions.test_answers_are_those_of_redis
   transactions_test.Transactions.test_answers_over_many_slots_are_those_of_redis rules_test.Rules.test_the_command_line
-  metrics_test.Metrics.test_what_was_done_is_counted_where_it_was_done)
+  metrics_test.Metrics.test_what_was_done_is_counted_where_it_was_done newer_streams_test newer_strings_test)
 chainring_test_needs("cluster: shared" PACKAGES prometheus)  # its main cases do without
 chainring_main_cases("cluster: locks" 15 locks.waiting_test locks.guards_test)
 chainring_main_cases("cluster: cache" 10 cache_test.FullCache.test_a_lowered_limit_evicts_only_the_difference)

@@ -42,4 +42,7 @@ if __name__ == "__main__":
         sys.exit(__doc__)
     for ending in (signal.SIGTERM, signal.SIGHUP):  # the signals of our terminal do not reach the second command
         signal.signal(ending, signal.default_int_handler)
-    sys.exit(run(*sys.argv[1:]))
+    try:
+        sys.exit(run(*sys.argv[1:]))
+    except KeyboardInterrupt:
+        sys.exit(130)

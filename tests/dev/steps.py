@@ -48,6 +48,8 @@ class Record:
         if self.read("sources") == sources + "\n":
             return
         if not resumes:
+            if self.passed():
+                print("---- All steps run again, because some have passed with other sources.", flush=True)
             self.discard()
         self.folder.mkdir(parents=True, exist_ok=True)
         self.append("sources", sources + "\n")
