@@ -21,6 +21,7 @@
 #include "server/config/secret_arguments.h"
 #include "server/config/setting_arguments.h"
 #include "server/role_command.h"
+#include "supervisor/host/host.h"
 #include "supervisor/up/up.h"
 #include "transfer/export.h"
 #include "transfer/import.h"
@@ -37,6 +38,7 @@ constexpr char kUsersHeading[] = "Manage users and secrets";
 
 constexpr console::CommandRow kCommandRows[] = {
     {"up", kRunHeading, supervisor::define_up},
+    {"host", kRunHeading, supervisor::define_host},
     {"node", kRunHeading, server::define_node},
     {"router", kRunHeading, server::define_router},
     {"coordinator", kRunHeading, server::define_coordinator},

@@ -11,12 +11,14 @@
 #include "base/utf8.h"
 #include "client/control_socket.h"
 #include "client/coordinator_survey.h"
+#include "io/net/own_addresses.h"
 #include "io/whole_file.h"
 #include "peer/peer_secrets.h"
 #include "protocol/command/words.h"
 #include "protocol/users/user.h"
 #include "server/config/config_file.h"
 #include "server/config/environment.h"
+#include "server/config/host_settings.h"
 
 namespace chainring::client {
 namespace {
@@ -96,6 +98,28 @@ FoundCluster found_with(std::string_view host, int64_t port, const auto& secret,
                      std::string(secret(Setting::peer_secret))};
   add_secret(found.endpoint.peer_secrets, found.peer_secret);
   add_secret(found.endpoint.peer_secrets, secret(Setting::peer_secret_previous));
+  return found;
+}
+
+// The routers and coordinators in the file of `chainring host`. A former unit may still have the secrets in its file.
+std::vector<FoundCluster> listed_hosts(const std::string& folder, const auto& secret) {
+  const std::string path = concat(folder, "/host.toml");
+  const Settings unit = settings_in(concat(folder, "/router.toml"), kRouterRole);
+  Settings settings(kUpCommand);
+  std::set<Setting> given;
+  std::vector<std::string> hosts;
+  static_cast<void>(server::apply_config_file(path, settings, given, &hosts));
+  std::vector<std::string> own = io::own_addresses();
+  own.emplace_back(settings.announced_host());
+  std::ranges::stable_partition(hosts, [&](const std::string& host) { return is_listed(own, host); });
+  std::vector<FoundCluster> found;
+  for (const std::string& host : hosts) {
+    for (const int offset : {0, server::kCoordinatorPortOffset}) {
+      found.push_back(found_with(
+          host, settings.number(Setting::port) + offset,
+          [&](Setting id) { return secret(given.contains(id) ? settings : unit, id); }, concat("as ", path, " says")));
+    }
+  }
   return found;
 }
 
@@ -296,7 +320,7 @@ std::string services_folder() {
   return std::filesystem::is_directory(own, ignored) ? own.string() : "/etc/chainring";
 }
 
-std::vector<FoundCluster> clusters_in(const std::string& folder) {
+std::vector<std::pair<Role, std::string>> unit_files_in(const std::string& folder) {
   std::vector<std::pair<Role, std::string>> files = {{kRouterRole, "router.toml"},
                                                      {kCoordinatorRole, "coordinator.toml"}};
   std::error_code failed;
@@ -307,16 +331,19 @@ std::vector<FoundCluster> clusters_in(const std::string& folder) {
       files.emplace_back(kNodeRole, name);
   }
   std::sort(files.begin() + 2, files.end());
+  for (auto& [role, name] : files) name = concat(folder, '/', name);
+  std::erase_if(files, [&](const auto& file) { return !std::filesystem::exists(file.second, failed); });
+  return files;
+}
+
+std::vector<FoundCluster> clusters_in(const std::string& folder) {
   const Result<std::string> secrets = io::read_file(concat(folder, "/secrets.env"));
   const auto secret = [&](const Settings& settings, Setting id) {
     const std::string name = environment_name(setting_table()[static_cast<size_t>(id)]);
     return first_of(secrets ? environment_file_value(decode_file(*secrets), name) : "", settings.text(id));
   };
-  std::vector<FoundCluster> own, others;
-  for (const auto& [role, name] : files) {
-    const std::string path = concat(folder, '/', name);
-    std::error_code missing;
-    if (!std::filesystem::exists(path, missing)) continue;
+  std::vector<FoundCluster> own = listed_hosts(folder, secret), others;
+  for (const auto& [role, path] : unit_files_in(folder)) {
     const Settings settings = settings_in(path, role);
     const auto add = [&](std::vector<FoundCluster>& to, std::string_view host, int64_t port) {
       to.push_back(found_with(

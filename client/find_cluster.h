@@ -61,6 +61,9 @@ struct FoundCluster {
 // The folder with the configuration of the services of this host, as the installation made it.
 [[nodiscard]] std::string services_folder();
 
+// The paths of the files for separate units in such a folder: those of the router, the coordinator and the nodes.
+[[nodiscard]] std::vector<std::pair<Role, std::string>> unit_files_in(const std::string& folder);
+
 // Routers and coordinators that the files in such a folder name, those of this host first, with the secrets as far as
 // the files can be read.
 [[nodiscard]] std::vector<FoundCluster> clusters_in(const std::string& folder);

@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "server/config/host_settings.h"
 #include "server/config/setting_arguments.h"
 #include "server/parent/parent_link.h"
 
@@ -32,8 +33,16 @@ std::string_view role_name(Role role) {
 
 // CLI11 knows the settings only for help texts and suggestions. server/config/setting_arguments.h parses them.
 console::CommandParser parser_of_settings(console::CommandBuilder app, Role role,
-                                          std::function<Result<console::Invocation>(RoleCommand)> finish) {
+                                          std::function<Result<console::Invocation>(RoleCommand)> finish,
+                                          bool is_host) {
   const auto typed = std::make_shared<TypedSettings>();
+  typed->is_host = is_host;
+  if (is_host) {
+    app.add_option_function(
+           "--hosts", [typed](const std::string& list) { typed->options.push_back({std::string(kHostsKey), list}); },
+           "The comma-separated names or addresses of all hosts, including this one. [$CHAINRING_HOSTS]")
+        .type_name("LIST");
+  }
   app.add_option_function(
          "--config", [typed](const std::string& path) { typed->config_file = path; },
          "Read settings from this TOML file or redis.conf. Variables such as CHAINRING_LEASE_MS override the file, and "
@@ -48,7 +57,7 @@ console::CommandParser parser_of_settings(console::CommandBuilder app, Role role
     typed->options = std::move(split.settings);
     return split.rest;
   };
-  parser.list_settings = std::bind_front(list_settings, app, role);
+  parser.list_settings = std::bind_front(list_settings, app, role, is_host);
   return parser;
 }
 

@@ -37,6 +37,7 @@
 #include "server/host/tls_settings.h"
 #include "server/parent/exit_notices.h"
 #include "server/parent/parent_link.h"
+#include "server/parent/under_host.h"
 #include "session/quarantine/quarantine.h"
 
 namespace chainring::server {
@@ -89,7 +90,7 @@ void count_files(session::ProcessFigures& figures) {
 
 // Does beside a role what a Process cannot do itself. It refreshes the system's figures for INFO (processor time,
 // memory), opens HTTP once the role listens, and tells the log and the service manager when the role begins to serve.
-// A worker tells its parent instead of the service manager.
+// A worker, or the child of a host, tells its parent instead of the service manager.
 class MeasuredProcess final : public Process {
  public:
   using OnStarted = std::function<Status()>;
@@ -135,7 +136,11 @@ class MeasuredProcess final : public Process {
                       (service_socket_.empty() || (service_.told_ready() && service_.told_progress(stop_progress())));
     return std::min({process_.next_wake(), pages_.next_tick(), told ? kNever : refresh_at_});
   }
-  void request_stop(Now now) override { process_.request_stop(now); }
+  void request_stop(Now now) override {
+    was_signalled_ = true;
+    process_.request_stop(now);
+  }
+  [[nodiscard]] bool was_signalled() const { return was_signalled_; }
   uint64_t stop_progress() const override { return process_.stop_progress(); }
   bool finished() const override { return process_.finished(); }
   Status outcome() const override { return process_.outcome(); }
@@ -156,16 +161,17 @@ class MeasuredProcess final : public Process {
   session::ProcessFigures& figures_;
   Pages& pages_;
   Log& log_;
-  ParentLink* const parent_;  // nullptr: this process is not a worker
+  ParentLink* const parent_;  // nullptr: no parent listens
   const OnStarted on_started_;
   const OwnMetrics own_metrics_;
   const std::string service_socket_;  // empty: no service manager waits for this process
   ServiceReport service_;
   Micros refresh_at_ = 0;
   bool serves_ = false;
+  bool was_signalled_ = false;
 };
 
-session::RoleFacts facts_of_this_process(const std::string& config_file, const session::ProcessFigures& figures) {
+session::RoleFacts facts_of_this_process(const session::ProcessFigures& figures) {
   session::RoleFacts facts;
   SeededRandom random(io::read_entropy());
   facts.run_id = draw_hex_id(random);
@@ -173,7 +179,6 @@ session::RoleFacts facts_of_this_process(const std::string& config_file, const s
   utsname system{};
   if (::uname(&system) == 0) facts.os = concat(system.sysname, ' ', system.release, ' ', system.machine);
   facts.executable = io::own_executable();
-  facts.config_file = config_file;
   facts.machine = own_machine_id();
   facts.read_entropy = io::read_entropy;
   facts.started_at = io::read_mono();
@@ -307,6 +312,24 @@ std::string names_from_environment(const RoleCommand& command) {
   return names;
 }
 
+// Under a host, CONFIG REWRITE writes the operator's file first. The file that the host has made for this process
+// follows, because the process restarts from that after a crash.
+void describe_configuration(const RoleCommand& own, const Settings& at_start, session::RoleFacts& facts) {
+  const std::optional<RoleCommand> host = with_origins_of_host(own);
+  facts.config_file = (host ? *host : own).config_file;
+  facts.from_environment = names_from_environment(host ? *host : own);
+  if (facts.config_file.empty()) return;
+  const auto rewriter = [&](const RoleCommand& of, FileOf owner) {
+    return std::make_shared<ConfigRewriter>(of.config_file, at_start, of.from_environment, ConfigRewriter::kPatience,
+                                            owner);
+  };
+  facts.rewrite_config = [first = host ? rewriter(*host, FileOf::host) : nullptr,
+                          second = rewriter(own, FileOf::role)](const Settings& now) {
+    const Status written = first ? first->rewrite(now) : Status();
+    return written.ok() ? second->rewrite(now) : written;
+  };
+}
+
 // Whoever sets CHAINRING_PORT for a role may expect it to listen there.
 void explain_port_variable(const RoleCommand& command, Log& log) {
   const std::string value = read_variable(kCommandPortVariable).value_or("");
@@ -329,6 +352,8 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
     if (!inherited) return fail(settings, inherited.status(), nullptr);
     parent = *std::move(inherited);
   }
+  const std::unique_ptr<ParentLink> host = inherit_host_link(settings);
+  ParentLink* const supervisor = parent ? parent.get() : host.get();
   settings.set_system_memory(own_system_memory(settings));
   fit_page_size(settings.memory_budget());
   const std::string log_file(settings.text(Setting::logfile));
@@ -378,26 +403,23 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
 
   SeededRandom random(io::read_entropy());
   session::ProcessFigures figures;
+  session::RoleFacts facts = facts_of_this_process(figures);
   // What a restarted worker has inherited from CONFIG SET is not in the file yet.
-  ConfigRewriter rewriter(command.config_file, parent ? command.settings : settings, command.from_environment);
-  session::RoleFacts facts = facts_of_this_process(command.config_file, figures);
+  describe_configuration(command, parent ? command.settings : settings, facts);
   Stopwatch::clocks = {io::read_mono_for_wait, read_wanted_cpu};
   facts.incarnation = incarnation;
-  facts.from_environment = names_from_environment(command);
   if (loop.transport().has_ring()) facts.multiplexing_api = "io_uring";
-  if (!command.config_file.empty()) {
-    facts.rewrite_config = [&](const Settings& now) { return rewriter.rewrite(now); };
-  }
   facts.settings_changed = [&](const Settings& now) {
     log.set_min_level(io::log_level(now.text(Setting::loglevel)));
     loop.transport().set_keepalive(static_cast<int>(now.number(Setting::tcp_keepalive)));
     limit_socket_buffers(loop.transport(), now);
     follow_tls_settings(tls, loop.transport(), now);
+    if (host) host->report_secrets(now);
   };
   facts.load_files = [&](const Settings& next, auto pairs) { return load_named_certificates(tls, next, pairs); };
   if (parent) facts.board = parent->board();
   if (parent) share_settings(*parent, loop, facts);
-  if (parent) facts.on_restart = [&] { parent->report_restart(); };
+  if (supervisor != nullptr) facts.on_restart = [&] { supervisor->report_restart(); };
   Pages pages(std::string(role_name(settings.role())), name);
   facts.on_status = [&](std::string_view payload, Micros now) { pages.on_status(payload, now); };
   const auto role =
@@ -409,7 +431,7 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
   };
   std::optional<io::SocketFile> socket_file;
   MeasuredProcess process(
-      **role, figures, pages, log, parent.get(),
+      **role, figures, pages, log, supervisor,
       [&] {
         Status listens = serve_tls_port(loop.transport(), settings, log);
         if (listens.ok()) listens = serve_unix_socket(loop.transport(), settings, parent.get(), socket_file, log);
@@ -420,6 +442,8 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
   io::block_stop_signal();
   log.write_counts();
   if (!outcome.ok()) return fail(settings, outcome, &log);
+  // Without a signal, a coordinator exits gracefully only when a restart was ordered.
+  if (host && settings.role() == kCoordinatorRole && !process.was_signalled()) host->report_restart();
   log.info("graceful shutdown complete");
   return console::kDone;
 }

@@ -1,4 +1,4 @@
-// The signals that `chainring up` or the parent of workers receives. They are blocked and read in wait(), so they
+// The signals that a parent process receives. They are blocked and read in wait(), so they
 // interrupt no other code.
 //
 // Ctrl-C (SIGINT), SIGTERM and io::kStopSignal each ask for a graceful shutdown. Only a second Ctrl-C cuts that of `up`

@@ -1,4 +1,4 @@
-// The child processes of `chainring up`, or the workers of a node or router. It signals them, notices their exits, and
+// The child processes of `up` or `host`, or the workers of a node or router. It signals them, notices their exits, and
 // tells the coordinators when a node has exited. Its owner decides what a child runs and whether it is restarted.
 //
 // Thread-safety: none; used only on the thread that created it, which is the children's parent.

@@ -159,7 +159,10 @@ class Restart {
     if (!command_.yes && !console::confirm("Begin the rolling restart?")) return restart_failed("nothing was done");
 
     for (auto next = order.begin(); next != order.end(); ++next) {
-      console::print_now(concat('[', next - order.begin() + 1, '/', order.size(), "] restarting ",
+      // `chainring host` restarts with all its processes when one of them gets the order.
+      const bool is_done = not_restarted({*next}, running_services(*report)).empty();
+      console::print_now(concat('[', next - order.begin() + 1, '/', order.size(),
+                                is_done ? "] already restarted: " : "] restarting ",
                                 printable(concat(next->title, " on ", next->host)), '\n'));
       report = await_rest(&*next);
       if (report) continue;

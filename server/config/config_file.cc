@@ -12,6 +12,7 @@
 #include "base/utf8.h"
 #include "io/whole_file.h"
 #include "server/config/config_lines.h"
+#include "server/config/host_settings.h"
 #include "server/config/toml_text.h"
 
 namespace chainring::server {
@@ -72,14 +73,13 @@ std::optional<std::string> untyped_value_text(const TomlEntry::Value& value) {
   return value_text(value, std::holds_alternative<bool>(value) ? SettingType::boolean : SettingType::bytes);
 }
 
-void read_toml_list(const TomlEntry& entry, const SettingSpec& spec, const SettingOrigin& origin,
-                    SettingReader& reader) {
+void read_toml_list(const TomlEntry& entry, SettingType type, const SettingOrigin& origin, SettingReader& reader) {
   if (const auto* text = std::get_if<std::string>(&entry.value)) return reader.apply(origin, entry.key, *text);
   const auto* const items = std::get_if<std::vector<std::string>>(&entry.value);
   if (items == nullptr)
     return reader.refuse(origin, concat(entry.key, ": expected a string in quotes, or a list of strings"));
   for (const std::string& item : *items) {
-    if (spec.type == SettingType::address_list || item.find(',') == std::string::npos) continue;
+    if (type == SettingType::address_list || item.find(',') == std::string::npos) continue;
     return reader.refuse(
         origin,
         concat(entry.key, ": an element has a comma; write each item as a string of its own, as in [\"a\", \"b\"]"));
@@ -89,9 +89,11 @@ void read_toml_list(const TomlEntry& entry, const SettingSpec& spec, const Setti
 
 void read_toml_entry(const TomlEntry& entry, const std::string& file, SettingReader& reader) {
   const SettingOrigin origin{SettingOrigin::Kind::toml, concat(file, ':', entry.line, ": ")};
+  if (reader.is_for_host() && entry.key == kHostsKey)
+    return read_toml_list(entry, SettingType::address_list, origin, reader);
   const SettingSpec* const spec = find_setting(entry.key);
-  const bool is_own = spec != nullptr && (spec->roles & reader.settings().role()) != 0;
-  if (is_own && spec->is_list) return read_toml_list(entry, *spec, origin, reader);
+  const bool is_own = spec != nullptr && reader.takes(*spec);
+  if (is_own && spec->is_list) return read_toml_list(entry, spec->type, origin, reader);
   const std::optional<std::string> text =
       is_own ? value_text(entry.value, spec->type) : untyped_value_text(entry.value);
   if (text || !is_setting_name(entry.key)) return reader.apply(origin, entry.key, text.value_or(""));
@@ -150,14 +152,16 @@ Status read_config_text(std::string_view text, const std::string& file, SettingR
 
 }  // namespace
 
-Status apply_config(std::string_view text, const std::string& file, Settings& settings, std::set<Setting>& given) {
-  SettingReader reader(settings, given);
+Status apply_config(std::string_view text, const std::string& file, Settings& settings, std::set<Setting>& given,
+                    std::vector<std::string>* hosts) {
+  SettingReader reader(settings, given, hosts);
   const Status read = read_config_text(text, file, reader);
   return read.ok() ? reader.finish() : read;
 }
 
-Status apply_config_file(const std::string& file, Settings& settings, std::set<Setting>& given) {
-  SettingReader reader(settings, given);
+Status apply_config_file(const std::string& file, Settings& settings, std::set<Setting>& given,
+                         std::vector<std::string>* hosts) {
+  SettingReader reader(settings, given, hosts);
   const Status read = read_config_file(file, reader);
   return read.ok() ? reader.finish() : read;
 }

@@ -12,11 +12,13 @@ namespace chainring::server {
 
 // Applies the text to `settings`. The error lists every mistake (TOML, unknown key, another role's key, wrong type or
 // value), one per line, with `file`:line. `given` receives the settings that the text names.
+// With `hosts`, it is the file of `chainring host`.
 [[nodiscard]] Status apply_config(std::string_view text, const std::string& file, Settings& settings,
-                                  std::set<Setting>& given);
+                                  std::set<Setting>& given, std::vector<std::string>* hosts = nullptr);
 
 // The same for the contents of a file.
-[[nodiscard]] Status apply_config_file(const std::string& file, Settings& settings, std::set<Setting>& given);
+[[nodiscard]] Status apply_config_file(const std::string& file, Settings& settings, std::set<Setting>& given,
+                                       std::vector<std::string>* hosts = nullptr);
 
 // Passes the file's settings to `reader`, which collects their mistakes. An error means that the file cannot be read.
 [[nodiscard]] Status read_config_file(const std::string& file, SettingReader& reader);

@@ -57,11 +57,11 @@ io::Fd lock_folder_of(const std::string& file) {
   return fd;
 }
 
-Status write_changes(const std::string& file, const Settings& before, const Settings& now) {
+Status write_changes(const std::string& file, const Settings& before, const Settings& now, FileOf owner) {
   const io::Fd lock = lock_folder_of(file);
   const Result<std::string> text = io::read_file(file);
   if (!text) return text.status();
-  const Result<std::string> rewritten = rewritten_config(config_text(*text), file, before, now);
+  const Result<std::string> rewritten = rewritten_config(config_text(*text), file, before, now, owner);
   if (!rewritten) return rewritten.status();
   const bool is_private = has_secret(*rewritten, file);
   const bool is_right = *rewritten == *text && !(is_private && io::all_can_read(file));
@@ -72,7 +72,7 @@ Status write_changes(const std::string& file, const Settings& before, const Sett
 }  // namespace
 
 Result<std::string> rewritten_config(std::string_view text, const std::string& file, const Settings& before,
-                                     const Settings& now) {
+                                     const Settings& now, FileOf owner) {
   if (is_redis_conf(text)) {
     return Status(ErrorCode::invalid_argument,
                   concat(file, " is a redis.conf, and only TOML files are rewritten; edit it yourself"));
@@ -92,8 +92,11 @@ Result<std::string> rewritten_config(std::string_view text, const std::string& f
     rewritten = *std::move(next);
   }
   Settings read_back(now.role());
+  std::vector<std::string> hosts;
   std::set<Setting> given;
-  if (Status read = apply_config(rewritten, file, read_back, given); !read.ok()) return read;
+  if (Status read = apply_config(rewritten, file, read_back, given, owner == FileOf::host ? &hosts : nullptr);
+      !read.ok())
+    return read;
   return rewritten;
 }
 
@@ -108,7 +111,7 @@ Status ConfigRewriter::rewrite(const Settings& now) {
     if (begins) {
       asked_ = wanted;
       try {
-        writing_ = std::async(std::launch::async, write_changes, file_, written_, asked_);
+        writing_ = std::async(std::launch::async, write_changes, file_, written_, asked_, owner_);
       } catch (const std::system_error& error) {
         return Status(ErrorCode::resource_exhausted, concat("cannot start a thread: ", error.what()));
       }

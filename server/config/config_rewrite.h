@@ -13,11 +13,15 @@
 
 namespace chainring::server {
 
+// The file of a host also has the settings of the other roles.
+enum class FileOf : uint8_t { role, host };
+
 // The text of the file with each live setting that differs between `before` and `now`. Other lines, comments and the
 // layout stay. Options and the environment are not written: they override the file again at the next start.
 // An error says why TOML cannot hold a value, or what is wrong with the file by now. Pure.
 [[nodiscard]] Result<std::string> rewritten_config(std::string_view text, const std::string& file,
-                                                   const Settings& before, const Settings& now);
+                                                   const Settings& before, const Settings& now,
+                                                   FileOf owner = FileOf::role);
 
 class ConfigRewriter {
  public:
@@ -27,12 +31,13 @@ class ConfigRewriter {
   // Settings that are `from_environment` are not written: the environment overrides the file at the next start, and a
   // secret that was kept out of files stays out.
   ConfigRewriter(std::string file, const Settings& at_start, std::set<Setting> from_environment = {},
-                 Micros patience = kPatience)
+                 Micros patience = kPatience, FileOf owner = FileOf::role)
       : file_(std::move(file)),
         from_environment_(std::move(from_environment)),
         written_(at_start),
         asked_(at_start),
-        patience_(patience) {}
+        patience_(patience),
+        owner_(owner) {}
 
   // Replaces the file atomically, with its owner and permissions as far as the system allows; but a file with a secret
   // is for its owner and group alone. A slow disk is waited for
@@ -45,6 +50,7 @@ class ConfigRewriter {
   Settings written_;  // as of the start or the last rewrite
   Settings asked_;    // what the thread writes
   const Micros patience_;
+  const FileOf owner_;
   std::future<Status> writing_;  // valid while there is a thread
 };
 

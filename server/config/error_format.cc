@@ -37,7 +37,7 @@ Settings settings_for_errors(const std::vector<std::string>& arguments) {
     }
   }
   if (*role == kUpCommand || settings.text(Setting::name).empty()) {
-    static_cast<void>(settings.set(Setting::name, *role == kUpCommand ? "up" : default_process_name()));
+    static_cast<void>(settings.set(Setting::name, *role == kUpCommand ? arguments.front() : default_process_name()));
   }
   return settings;
 }

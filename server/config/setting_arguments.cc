@@ -10,7 +10,7 @@ std::optional<Role> role_of_command(std::string_view command) {
   if (command == "node") return kNodeRole;
   if (command == "router") return kRouterRole;
   if (command == "coordinator") return kCoordinatorRole;
-  if (command == "up") return kUpCommand;
+  if (command == "up" || command == "host") return kUpCommand;
   return std::nullopt;
 }
 
@@ -48,7 +48,7 @@ SplitArguments split_setting_arguments(const std::vector<std::string>& arguments
   for (size_t at = 0; at < arguments.size(); ++at) {
     const std::string& argument = arguments[at];
     const std::string_view name = split.role ? setting_of_argument(argument) : "";
-    const bool is_count = split.role == kUpCommand && name == "coordinators";
+    const bool is_count = arguments.front() == "up" && name == "coordinators";
     if (!name.empty() && !is_count) {
       split.settings.push_back(take_setting_argument(arguments, at));
       continue;

@@ -7,6 +7,7 @@
 #include "protocol/founding_lists.h"
 #include "server/config/config_file.h"
 #include "server/config/environment.h"
+#include "server/config/host_settings.h"
 #include "server/config/machine.h"
 #include "server/config/setting_reader.h"
 
@@ -116,14 +117,17 @@ Status apply_variable(const SettingSpec& spec, const SettingVariable& variable, 
 }
 
 Status apply_environment(bool is_worker, SettingReader& reader, RoleCommand& command) {
-  const auto is_own = [&](const SettingSpec& spec) { return (spec.roles & reader.settings().role()) != 0; };
+  if (const std::string name = environment_name(kHostsKey); reader.is_for_host()) {
+    const std::string list = read_variable(name).value_or("");
+    if (!list.empty()) reader.apply(origin_of_variable(name), kHostsKey, list);
+  }
   for (const std::string_view name : redis_names_with_variables()) {
     const std::string variable = environment_name(name);
     const std::string value = read_variable(variable).value_or("");
     if (value.empty()) continue;
     reader.apply(origin_of_variable(variable), name, value);
     const SettingSpec* const aliased = find_setting(name);
-    if (aliased != nullptr && is_own(*aliased)) command.from_environment.insert(aliased->id);
+    if (aliased != nullptr && reader.takes(*aliased)) command.from_environment.insert(aliased->id);
   }
   for (const SettingSpec& spec : setting_table()) {
     const auto found = find_setting_variable(spec);
@@ -131,7 +135,7 @@ Status apply_environment(bool is_worker, SettingReader& reader, RoleCommand& com
     const std::optional<SettingVariable>& variable = *found;
     if (!variable) continue;
     if (Status set = apply_variable(spec, *variable, is_worker, reader, command); !set.ok()) return set;
-    if (is_own(spec)) command.from_environment.insert(spec.id);
+    if (reader.takes(spec)) command.from_environment.insert(spec.id);
     if (variable->names_file) command.from_secret_files.insert(spec.id);
   }
   return {};
@@ -139,12 +143,17 @@ Status apply_environment(bool is_worker, SettingReader& reader, RoleCommand& com
 
 }  // namespace
 
-void list_settings(console::CommandBuilder app, Role role, bool only_everyday) {
+void list_settings(console::CommandBuilder app, Role role, bool is_host, bool only_everyday) {
   std::vector<SettingSpec> specs(setting_table().begin(), setting_table().end());
   std::ranges::stable_sort(specs, {}, &SettingSpec::subject);
   for (const SettingSpec& spec : specs) {
-    if ((spec.roles & role) == 0 || spec.fixed || spec.idle || (only_everyday && !spec.everyday)) continue;
-    const std::string_view initial = default_value(spec, role);
+    const bool is_taken = is_host ? why_host_refuses(spec).empty() : (spec.roles & role) != 0;
+    if (!is_taken || spec.fixed || spec.idle || (only_everyday && !spec.everyday)) continue;
+    std::string_view initial =
+        is_host && spec.id == Setting::bind ? "its address in --hosts" : default_value(spec, role);
+    for (const auto& [id, value] : kHostDefaults) {
+      if (is_host && id == spec.id) initial = value;
+    }
     const std::string from = spec.type == SettingType::secret ? concat(" [$", environment_name(spec), "]") : "";
     const std::string doc = concat(spec.doc, initial.empty() ? from : concat(" [", initial, "]"));
     app.list_option(concat("--", spec.name), doc)
@@ -154,9 +163,9 @@ void list_settings(console::CommandBuilder app, Role role, bool only_everyday) {
 }
 
 Result<RoleCommand> resolve_settings(Role role, const TypedSettings& typed, bool is_worker) {
-  RoleCommand command{Settings(role), typed.config_file, {}, {}};
+  RoleCommand command{typed.is_host ? default_host_settings() : Settings(role), typed.config_file, {}, {}};
   Settings& settings = command.settings;
-  SettingReader reader(settings, command.given);
+  SettingReader reader(settings, command.given, typed.is_host ? &command.hosts : nullptr);
   if (!command.config_file.empty()) {
     if (Status read = read_config_file(command.config_file, reader); !read.ok()) return read;
     warn_of_readable_secrets(command);

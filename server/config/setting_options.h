@@ -22,14 +22,16 @@ struct RoleCommand {
   std::vector<std::string> warnings;         // for the log
   std::set<Setting> from_secret_files = {};  // a part of from_environment
   std::set<Setting> given = {};              // by an option, the file or the environment
+  std::vector<std::string> hosts = {};       // of `chainring host`
 };
 
 // Adds the settings of the role to the help, in the order of their subjects.
-void list_settings(console::CommandBuilder app, Role role, bool only_everyday);
+void list_settings(console::CommandBuilder app, Role role, bool is_host, bool only_everyday);
 
 struct TypedSettings {
   std::string config_file;
   std::vector<SettingArgument> options;
+  bool is_host = false;  // they are for `chainring host`, whose role is kUpCommand
 };
 
 // Reads the settings from the file, the environment and the options, and validates them. A role without a name gets

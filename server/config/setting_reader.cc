@@ -10,6 +10,7 @@
 #include "console/suggest.h"
 #include "protocol/command/words.h"
 #include "server/config/config_lines.h"
+#include "server/config/host_settings.h"
 
 namespace chainring::server {
 namespace {
@@ -36,7 +37,18 @@ bool is_unrestricted_default_user(std::string_view value) {
 
 }  // namespace
 
+bool SettingReader::takes(const SettingSpec& spec) const {
+  return is_for_host() ? why_host_refuses(spec).empty() : (spec.roles & settings_.role()) != 0;
+}
+
+void SettingReader::apply_hosts(const SettingOrigin& origin, std::string_view list) {
+  Result<std::vector<std::string>> hosts = parse_hosts(list);
+  if (!hosts) return refuse(origin, hosts.status().message());
+  *hosts_ = *std::move(hosts);
+}
+
 void SettingReader::apply(const SettingOrigin& origin, std::string_view name, std::string_view value) {
+  if (is_for_host() && name == kHostsKey) return apply_hosts(origin, value);
   // This line must not take the place of an earlier user, whose line is refused.
   if (equals_ignoring_case(name, "user") && is_unrestricted_default_user(value)) return;
   if (find_redis_setting(name) != nullptr) {
@@ -46,7 +58,7 @@ void SettingReader::apply(const SettingOrigin& origin, std::string_view name, st
   }
   const SettingSpec* const spec = find_setting(name);
   if (spec == nullptr) return refuse(origin, unknown_setting_text(name, settings_.role()));
-  if ((spec->roles & settings_.role()) == 0) return apply_foreign(origin, *spec);
+  if (!takes(*spec)) return apply_foreign(origin, *spec);
   if (spec->id == Setting::bind) value = choose_bind_address(origin, value);
   Status set = settings_.set(spec->id, value);
   if (!set.ok() && spec->id == Setting::evict_only && EvictionScope::parse(value)) {
@@ -72,6 +84,7 @@ void SettingReader::apply(const SettingOrigin& origin, std::string_view name, st
 }
 
 void SettingReader::apply_quoted(const SettingOrigin& origin, std::string_view name, std::string_view quoted) {
+  if (is_for_host() && name == kHostsKey) return apply_hosts(origin, quoted);
   if (!is_setting_name(name) && quoted.empty()) return refuse(origin, kUnshownSetting);  // the rest of a wrapped line
   if (!is_setting_name(name)) return refuse(origin, unknown_setting_text(name, settings_.role()));
   const std::optional<std::vector<std::string>> words = split_as_configuration(quoted);
@@ -96,7 +109,9 @@ void SettingReader::refuse(const SettingOrigin& origin, std::string_view why) {
 void SettingReader::apply_foreign(const SettingOrigin& origin, const SettingSpec& spec) {
   using Kind = SettingOrigin::Kind;
   if (settings_.role() == kUpCommand) {
-    const std::string why = concat(spec.name, ": `up` does not take this setting: ", spec.under_up);
+    const std::string why =
+        concat(spec.name, is_for_host() ? ": `host`" : ": `up`",
+               " does not take this setting: ", is_for_host() ? why_host_refuses(spec) : spec.under_up);
     if (origin.kind != Kind::variable && spec.id != Setting::logfile) return refuse(origin, why);
     notes_.push_back(origin.prefix + why);
   } else if (origin.kind == Kind::redis_conf) {

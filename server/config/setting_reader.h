@@ -23,10 +23,14 @@ struct SettingOrigin {
 
 class SettingReader {
  public:
-  // Both outlive the reader. `given` receives the ids of the settings that it sets.
-  SettingReader(Settings& settings, std::set<Setting>& given) : settings_(settings), given_(given) {}
+  // The arguments outlive the reader. `given` receives the ids of the settings that it sets. With `hosts`, it reads the
+  // settings of `chainring host`, and stores the list of hosts there.
+  SettingReader(Settings& settings, std::set<Setting>& given, std::vector<std::string>* hosts = nullptr)
+      : settings_(settings), given_(given), hosts_(hosts) {}
 
   [[nodiscard]] const Settings& settings() const { return settings_; }
+  [[nodiscard]] bool is_for_host() const { return hosts_ != nullptr; }
+  [[nodiscard]] bool takes(const SettingSpec& spec) const;
 
   // A later call overrides an earlier one. finish() reports the mistakes.
   void apply(const SettingOrigin& origin, std::string_view name, std::string_view value);
@@ -46,12 +50,14 @@ class SettingReader {
     std::string text;
   };
 
+  void apply_hosts(const SettingOrigin& origin, std::string_view list);
   void apply_foreign(const SettingOrigin& origin, const SettingSpec& spec);
   void apply_redis_value(const std::string& name, const RedisValue& value);
   [[nodiscard]] std::string_view choose_bind_address(const SettingOrigin& origin, std::string_view value);
 
   Settings& settings_;
   std::set<Setting>& given_;
+  std::vector<std::string>* const hosts_;
   // These are judged last, so that `--daemonize no` can override a line of the file that would be refused.
   std::map<std::string, RedisValue> redis_values_;
   std::set<std::string> without_effect_;  // names, which share one note

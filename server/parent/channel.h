@@ -44,7 +44,8 @@ struct MessageToParent {
   SettingList settings;        // that clients have set at this worker; no more follow until they are acknowledged
   bool restarts = false;       // the leader has ordered a restart, so the parent has to exit too [restart-in-order]
   std::string not_ready = {};  // why the worker is not ready; empty: it is
-  void fields(auto& a) { a(trouble, stop_progress, settings, restarts, not_ready); }
+  SettingList secrets = {};    // for a host: all secrets, if one has changed
+  void fields(auto& a) { a(trouble, stop_progress, settings, restarts, not_ready, secrets); }
 };
 
 class WorkerChannel {

@@ -9,6 +9,22 @@
 #include "base/text.h"
 
 namespace chainring::server {
+namespace {
+
+SettingList secrets_in(const Settings& settings) {
+  SettingValues secrets;
+  for (const SettingSpec& spec : setting_table()) {
+    if (spec.type == SettingType::secret) secrets.emplace(spec.name, settings.text(spec.id));
+  }
+  return to_list(secrets);
+}
+
+}  // namespace
+
+ParentLink::ParentLink(WorkerChannel channel, const Settings& settings)
+    : channel_(std::move(channel)), secrets_(secrets_in(settings)) {
+  any_not_ready_.clear();  // each child of a host is ready by itself
+}
 
 bool is_worker_process() { return std::getenv(kWorkerVariable) != nullptr; }
 
@@ -68,6 +84,14 @@ void ParentLink::report_restart() {
   flush();
 }
 
+void ParentLink::report_secrets(const Settings& settings) {
+  const SettingList secrets = secrets_in(settings);
+  if (secrets == secrets_) return;
+  unsent_secrets_ = secrets_ = secrets;
+  is_due_ = true;
+  flush();
+}
+
 void ParentLink::on_config_set(const Settings& settings, std::span<const std::string_view> pairs) {
   for (size_t i = 0; i + 1 < pairs.size(); i += 2) {
     const SettingSpec* const spec = find_setting(pairs[i]);
@@ -99,7 +123,8 @@ void ParentLink::flush() {
   const bool has_settings = !unsent_.empty() && unacknowledged_.empty();
   if (!is_due_ && !has_settings) return;
   is_due_ = !channel_.send(MessageToParent{trouble_, stop_progress_, has_settings ? to_list(unsent_) : SettingList(),
-                                           restarts_, not_ready_});
+                                           restarts_, not_ready_, unsent_secrets_});
+  if (!is_due_) unsent_secrets_.clear();
   if (!is_due_ && has_settings) unacknowledged_.swap(unsent_);
 }
 

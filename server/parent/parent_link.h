@@ -2,6 +2,8 @@
 // whether it serves. What a client changes by CONFIG SET at one worker reaches all others through the parent, which
 // puts concurrent changes into one order [workers-agree].
 //
+// A child of `chainring host` has such a link too, on which it only reports.
+//
 // Thread-safety: none; the thread of the event loop owns it.
 #pragma once
 
@@ -28,6 +30,8 @@ class ParentLink {
   [[nodiscard]] static Result<std::unique_ptr<ParentLink>> inherit(Settings& settings);
   ParentLink(WorkerChannel channel, std::vector<io::Listener> listeners, std::unique_ptr<SharedBoard> board = nullptr)
       : channel_(std::move(channel)), listeners_(std::move(listeners)), board_(std::move(board)) {}
+  // The link to a host, of a child that has started with `settings`.
+  ParentLink(WorkerChannel channel, const Settings& settings);
 
   [[nodiscard]] int fd() const { return channel_.fd(); }
   [[nodiscard]] session::WorkerBoard* board() const { return board_.get(); }  // nullptr for the worker of a node
@@ -45,6 +49,8 @@ class ParentLink {
 
   // The leader has ordered a restart of the whole cluster.
   void report_restart();
+  // Sends the secrets if one has changed, because a host needs them for the children that it starts later.
+  void report_secrets(const Settings& settings);
 
   // A client has set these names and values at this worker, which now has `settings`.
   void on_config_set(const Settings& settings, std::span<const std::string_view> pairs);
@@ -64,6 +70,7 @@ class ParentLink {
   bool restarts_ = false;
   bool is_due_ = false;  // a message has to be sent
   SettingValues unsent_, unacknowledged_;
+  SettingList secrets_, unsent_secrets_;
 };
 
 }  // namespace chainring::server

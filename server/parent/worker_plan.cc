@@ -9,15 +9,6 @@
 namespace chainring::server {
 namespace {
 
-// Each process rotates its own file. "node.log" becomes "node.n1-2.log", which a pattern such as *.log still matches.
-std::string worker_log_file(const Settings& parent, const std::string& name) {
-  std::filesystem::path path(parent.text(Setting::logfile));
-  std::error_code unknown;
-  const bool is_device = std::filesystem::exists(path, unknown) && !std::filesystem::is_regular_file(path, unknown);
-  if (path.empty() || is_device || path.parent_path() == "/dev") return path.string();
-  return path.replace_filename(concat(path.stem().string(), '.', name, path.extension().string())).string();
-}
-
 // Consecutive ports that the workers take.
 struct PortRun {
   std::string_view setting;
@@ -56,6 +47,14 @@ Status check_worker_ports(const Settings& parent, int count) {
 }
 
 }  // namespace
+
+std::string worker_log_file(const Settings& parent, const std::string& name) {
+  std::filesystem::path path(parent.text(Setting::logfile));
+  std::error_code unknown;
+  const bool is_device = std::filesystem::exists(path, unknown) && !std::filesystem::is_regular_file(path, unknown);
+  if (path.empty() || is_device || path.parent_path() == "/dev") return path.string();
+  return path.replace_filename(concat(path.stem().string(), '.', name, path.extension().string())).string();
+}
 
 Result<std::vector<PlannedWorker>> plan_workers(const Settings& parent, int count) {
   const std::string name(parent.text(Setting::name));

@@ -18,6 +18,9 @@ struct PlannedWorker {
   uint16_t tls_port = 0;   // a further port for TLS alone; 0: it has none
 };
 
+// Each process rotates its own file. "node.log" becomes "node.n1-2.log", which a pattern such as *.log still matches.
+[[nodiscard]] std::string worker_log_file(const Settings& parent, const std::string& name);
+
 // The `count` workers of the node or router that has these settings. A single worker has the name of its parent. Fails
 // when their names would be too long, or their ports out of range or overlapping. REQUIRES: count > 0.
 [[nodiscard]] Result<std::vector<PlannedWorker>> plan_workers(const Settings& parent, int count);

@@ -8,15 +8,17 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "server/config/config_file.h"
+#include "server/config/host_settings.h"
 #include "server/config/machine.h"
 #include "server/config/toml_text.h"
 
 namespace chainring::supervisor {
 namespace {
 
+using server::kCoordinatorPortOffset;
+
 constexpr int kNodePortOffset = 21;  // for a node with the number 0
-constexpr int kCoordinatorPortOffset = -78;
-constexpr int kStopSteps = 5;  // of stop-within
+constexpr int kStopSteps = 5;        // of stop-within
 
 // The other entries of cluster.toml, beside the nodes. They have the names of the options.
 struct ShapeField {
@@ -305,54 +307,67 @@ Micros stop_step(const Settings& up) {
   return seconds == 0 ? kNever : seconds * kMicrosPerSecond / kStopSteps;
 }
 
+std::string coordinator_item(std::string_view name, std::string_view host, int port) {
+  const bool v6 = host.find(':') != std::string_view::npos;
+  return concat(name, '=', v6 ? "[" : "", host, v6 ? "]:" : ":", port);
+}
+
 std::string coordinator_list(const ClusterPlan& plan) {
-  const std::string& host = plan.others.host;
-  const bool v6 = host.find(':') != std::string::npos;
   std::string list;
   for (const PlannedProcess& process : plan.with_role(kCoordinatorRole)) {
-    append_text(list, list.empty() ? "" : ",", process.name, '=', v6 ? "[" : "", host, v6 ? "]:" : ":", process.port);
+    append_text(list, list.empty() ? "" : ",", coordinator_item(process.name, plan.others.host, process.port));
   }
   return list;
 }
 
-ChildSettings child_settings(const ClusterPlan& plan, const PlannedProcess& process, const UpCommand& up) {
-  ChildSettings child;
-  child.config = concat("# ", process.name, " of a local cluster. Written by `chainring up` at every start.\n");
+ChildValues child_values(const ClusterPlan& plan, const PlannedProcess& process, const Settings& parent,
+                         const std::set<Setting>& given) {
+  ChildValues values;
   const auto add = [&](Setting id, std::string_view value) {
-    const SettingSpec& spec = setting_table()[static_cast<size_t>(id)];
-    if ((spec.roles & process.role) == 0) return;
-    if (is_utf8(value)) {
-      child.config += server::config_line(spec, value);
-    } else if (spec.type == SettingType::secret) {
-      child.environment.push_back(concat(environment_name(spec), '=', value));
-    } else {
-      child.options.push_back(concat("--", spec.name, '=', value));
-    }
+    if ((setting_table()[static_cast<size_t>(id)].roles & process.role) != 0) values[id] = value;
   };
   add(Setting::name, process.name);
   add(Setting::bind, plan.address(process.role).bind);
   add(Setting::port, std::to_string(process.port));
   if (process.sentinel_port != 0) add(Setting::sentinel_port, std::to_string(process.sentinel_port));
-  const uint16_t tls_port = up.settings.is_tls_only() ? process.port : process.tls_port;
+  const uint16_t tls_port = parent.is_tls_only() ? process.port : process.tls_port;
   if (tls_port != 0) add(Setting::tls_port, std::to_string(tls_port));
   if (process.announce_port != 0) add(Setting::announce_port, std::to_string(process.announce_port));
   if (!process.unixsocket.empty()) add(Setting::unixsocket, process.unixsocket);
   if (process.workers > 1) add(Setting::workers, std::to_string(process.workers));
   add(Setting::coordinators, coordinator_list(plan));
   add(Setting::dir, data_directory(process));
-  const bool in_container = up.settings.flag(Setting::container);
+  const bool in_container = parent.flag(Setting::container);
   if (!in_container) add(Setting::logfile, concat(process.directory, "/log"));
   add(Setting::initial_nodes, std::to_string(plan.shape.nodes.size()));
   add(Setting::copies, std::to_string(plan.shape.copies));
-  add(Setting::memory_share, std::to_string(memory_share(plan, process.role, up.settings)));
-  if (const Micros step = stop_step(up.settings); step != kNever) {
+  add(Setting::memory_share, std::to_string(memory_share(plan, process.role, parent)));
+  if (const Micros step = stop_step(parent); step != kNever) {
     const Micros time = process.role == kRouterRole ? step : (kStopSteps - 2) * step;
     add(Setting::stop_within, std::to_string(std::max<int64_t>(time / kMicrosPerSecond, 1)));
   }
-  for (const Setting id : up.given) {
+  for (const Setting id : given) {
     if (in_container && id == Setting::announce_host && process.role != kRouterRole) continue;
-    if (!is_planned(id)) add(id, up.settings.text(id));
+    if (!is_planned(id)) add(id, parent.text(id));
   }
+  return values;
+}
+
+void ChildSettings::add(Setting id, std::string_view value) {
+  const SettingSpec& spec = setting_table()[static_cast<size_t>(id)];
+  if (is_utf8(value)) {
+    config += server::config_line(spec, value);
+  } else if (spec.type == SettingType::secret) {
+    environment.push_back(concat(environment_name(spec), '=', value));
+  } else {
+    options.push_back(concat("--", spec.name, '=', value));
+  }
+}
+
+ChildSettings child_settings(const ClusterPlan& plan, const PlannedProcess& process, const UpCommand& up) {
+  ChildSettings child;
+  child.config = concat("# ", process.name, " of a local cluster. Written by `chainring up` at every start.\n");
+  for (const auto& [id, value] : child_values(plan, process, up.settings, up.given)) child.add(id, value);
   return child;
 }
 

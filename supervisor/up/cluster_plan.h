@@ -9,6 +9,7 @@
 // address [only-routers-are-open]. Thread-safety: pure functions.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -89,12 +90,23 @@ struct ClusterPlan {
 // The value of the setting `coordinators` for all processes of the plan.
 [[nodiscard]] std::string coordinator_list(const ClusterPlan& plan);
 
-// How one process gets its settings: those from the plan, and those given to `up` that its role has. TOML is UTF-8
-// only, but passwords and paths may be any bytes. So values that are not UTF-8 go another way.
+// "c1=[::1]:7301", as an item of that setting.
+[[nodiscard]] std::string coordinator_item(std::string_view name, std::string_view host, int port);
+
+// The settings of one process: those from the plan, and the `given` ones of its parent, as far as its role has them.
+using ChildValues = std::map<Setting, std::string>;
+[[nodiscard]] ChildValues child_values(const ClusterPlan& plan, const PlannedProcess& process, const Settings& parent,
+                                       const std::set<Setting>& given);
+
+// How one process gets its settings. TOML is UTF-8 only, but passwords and paths may be any bytes. So values that are
+// not UTF-8 go another way.
 struct ChildSettings {
   std::string config;                    // the text of its configuration file
   std::vector<std::string> options;      // "--dir=..."
   std::vector<std::string> environment;  // secrets, which `ps` must not show: "CHAINRING_REQUIREPASS=..."
+  std::vector<int> inherited;            // descriptors
+
+  void add(Setting id, std::string_view value);
 };
 [[nodiscard]] ChildSettings child_settings(const ClusterPlan& plan, const PlannedProcess& process, const UpCommand& up);
 

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "io/directory.h"
 #include "io/net/socket.h"
+#include "io/stop_signal.h"
 #include "io/whole_file.h"
 #include "node/disk/log_format.h"
 #include "server/config/environment.h"
@@ -58,21 +59,36 @@ LocalCluster::LocalCluster(ClusterPlan plan, const Settings& settings, bool rest
     : plan_(std::move(plan)),
       settings_(settings),
       output_(output),
+      trouble_([output](std::string_view line) { output.trouble(line); }),
+      has_output_files_(!settings.flag(Setting::container)),
       executable_(io::own_executable()),
       restart_(restart) {
   for (const PlannedProcess& process : plan_.processes) members_.add({process});
 }
+
+LocalCluster::LocalCluster(const Settings& node, Log& log)
+    : settings_(node),
+      output_(node),
+      trouble_([&log](std::string_view line) { log.warning(line); }),
+      has_output_files_(false),
+      executable_("/proc/self/exe"),
+      restart_(true),
+      was_ready_(true) {}
 
 LocalCluster::~LocalCluster() {
   for (const Role role : {kRouterRole, kNodeRole, kCoordinatorRole}) kill_all(role);
 }
 
 Status LocalCluster::check_ports(const PlannedProcess& process) const {
+  return check_free_ports(process, plan_.address(process.role).bind, settings_);
+}
+
+Status check_free_ports(const PlannedProcess& process, const std::string& bind, const Settings& settings) {
   std::vector<int> ports = ports_of(process);
   if (process.sentinel_port != 0) ports.push_back(process.sentinel_port);
   if (process.tls_port != 0) ports.push_back(process.tls_port);
   for (const int port : ports) {
-    const auto listener = io::open_listener({plan_.address(process.role).bind, static_cast<uint16_t>(port)});
+    const auto listener = io::open_listener({bind, static_cast<uint16_t>(port)});
     if (listener) continue;
     const char* const option = port == process.sentinel_port ? "--sentinel-port"
                                : port == process.tls_port    ? "--tls-port"
@@ -80,7 +96,7 @@ Status LocalCluster::check_ports(const PlannedProcess& process) const {
     return Status(listener.status().code(),
                   concat(title_of(process), ": ", listener.status().message(), " with ", option));
   }
-  return process.unixsocket.empty() ? Status() : server::open_client_socket(process.unixsocket, settings_).status();
+  return process.unixsocket.empty() ? Status() : server::open_client_socket(process.unixsocket, settings).status();
 }
 
 Status LocalCluster::prepare(const UpCommand& up) {
@@ -93,21 +109,41 @@ Status LocalCluster::prepare(const UpCommand& up) {
   return {};
 }
 
+// The file is written only when it has to change. So CONFIG REWRITE stays in force, and a full disk prevents no start.
+Status LocalCluster::configure(Member& member, ChildSettings settings) {
+  if (Status made = io::make_directory(member.process.directory); !made.ok()) return made;
+  const std::string path = config_path(member.process);
+  const Result<std::string> present = io::read_file(path);
+  if (!present || (settings.config != *present && settings.config != member.settings.config)) {
+    if (Status written = io::write_file(path, settings.config); !written.ok()) return written;
+  }
+  for (std::string& variable : environment_without_settings()) settings.environment.push_back(std::move(variable));
+  member.settings = std::move(settings);
+  return {};
+}
+
+Status LocalCluster::run(const PlannedProcess& process, ChildSettings settings, Micros now) {
+  for (Member& member : members_) {
+    if (member.process.name == process.name) return configure(member, std::move(settings));
+  }
+  Member member{process};
+  if (Status configured = configure(member, std::move(settings)); !configured.ok()) return configured;
+  start_or_wait(member, now);
+  members_.add(std::move(member));
+  return {};
+}
+
 Status LocalCluster::prepare(Member& member, const UpCommand& up) const {
   const PlannedProcess& process = member.process;
-  if (Status made = io::make_directory(process.directory); !made.ok()) return made;
-  ChildSettings settings = child_settings(plan_, process, up);
-  if (Status written = io::write_file(config_path(process), settings.config); !written.ok()) return written;
-  member.options = std::move(settings.options);
-  member.environment = environment_without_settings();
-  for (std::string& variable : settings.environment) member.environment.push_back(std::move(variable));
+  if (Status configured = configure(member, child_settings(plan_, process, up)); !configured.ok()) return configured;
   if (process.role == kNodeRole) {
     auto ends = server::WorkerChannel::open();
     if (!ends) return ends.status();
     member.crashes = *std::move(ends);
-    member.environment.push_back(concat(server::kCrashVariable, '=', member.crashes.second.fd()));
+    member.settings.inherited.push_back(member.crashes.second.fd());
+    member.settings.environment.push_back(concat(server::kCrashVariable, '=', member.crashes.second.fd()));
   }
-  if (!settings_.flag(Setting::container)) return io::write_file(output_path(process), "");
+  if (has_output_files_) return io::write_file(output_path(process), "");
   Result<OutputPipe> pipe = OutputPipe::open();
   if (!pipe) return pipe.status();
   member.pipe = *std::move(pipe);
@@ -128,13 +164,13 @@ Status LocalCluster::add_node(const PlannedProcess& node, const UpCommand& up, M
     if (other.process.role != kNodeRole) continue;
     const Status written = io::write_file(config_path(other.process), child_settings(plan_, other.process, up).config);
     if (!written.ok())
-      output_.trouble(concat(other.process.name, " would restart with too large a memory-share: ", written.message()));
+      trouble_(concat(other.process.name, " would restart with too large a memory-share: ", written.message()));
   }
   members_.add(std::move(member));
   return {};
 }
 
-void LocalCluster::stop_node(const std::string& name, Micros now) {
+void LocalCluster::stop_child(const std::string& name, Micros now) {
   for (Member& member : members_) {
     if (member.process.name != name || member.child.is_retired()) continue;
     member.kill_at = now + kNodeStopTimeout;
@@ -162,14 +198,12 @@ Status LocalCluster::start(Member& member, Micros now) {
   const PlannedProcess& process = member.process;
   std::vector<std::string> arguments{"chainring", std::string(server::role_name(process.role)), "--config",
                                      config_path(process)};
-  arguments.insert(arguments.end(), member.options.begin(), member.options.end());
-  std::vector<int> inherited;
-  if (member.crashes.second.is_open()) inherited.push_back(member.crashes.second.fd());
+  arguments.insert(arguments.end(), member.settings.options.begin(), member.settings.options.end());
   return member.child.start({.executable = executable_,
                              .arguments = std::move(arguments),
-                             .environment = member.environment,
-                             .output_file = member.pipe ? "" : output_path(process),
-                             .inherited = std::move(inherited),
+                             .environment = member.settings.environment,
+                             .output_file = has_output_files_ ? output_path(process) : "",
+                             .inherited = member.settings.inherited,
                              .output = member.pipe ? member.pipe->writing_end() : -1},
                             now);
 }
@@ -188,15 +222,14 @@ bool LocalCluster::start_or_wait(Member& member, Micros now) {
 
 void LocalCluster::start_later(Member& member, std::string_view why, Micros now) {
   const Micros delay = member.child.schedule_restart(now);
-  output_.trouble(
-      concat(title_of(member.process), " will be started again in ", delay / kMicrosPerMilli, " ms; ", why));
+  trouble_(concat(title_of(member.process), " will be started again in ", delay / kMicrosPerMilli, " ms; ", why));
 }
 
 // The file is for the operator. While it cannot be written, check_child() tries again.
 void LocalCluster::note_pid(Member& member) {
   const Status noted = io::write_file(pid_path(member.process), concat(member.child.pid(), '\n'));
   const bool was_told = std::exchange(member.lacks_pid_file, !noted.ok());
-  if (!noted.ok() && !was_told) output_.trouble(concat(noted.message(), "; retrying"));
+  if (!noted.ok() && !was_told) trouble_(concat(noted.message(), "; retrying"));
 }
 
 // Returns what the operator has to know if the node, or one of its workers, has crashed at a record of its append-only
@@ -260,12 +293,12 @@ Status LocalCluster::check_child(Member& member, Micros now) {
     clean_up_after(member);
     if (member.child.is_retired()) return {};
     if (process.role == kNodeRole) ++node_exits_;
-    output_.trouble(concat(title_of(process), " (pid ", pid, ") ", end->text()));
+    trouble_(concat(title_of(process), " (pid ", pid, ") ", end->text()));
     return on_child_exit(member, *end, now);
   }
   if (member.child.restart_at() > now) return {};
   if (start_or_wait(member, now)) {
-    output_.trouble(concat(title_of(process), " was started again, pid ", member.child.pid()));
+    trouble_(concat(title_of(process), " was started again, pid ", member.child.pid()));
   }
   return {};
 }
@@ -276,13 +309,14 @@ Status LocalCluster::on_child_exit(Member& member, const ChildExit& end, Micros 
         ErrorCode::unavailable,
         concat(member.process.name, " could not start: ", member.pipe ? kSeeAbove : output_tail(member.process)));
   }
-  if (const std::string crash = was_ready_ ? take_crash_at_record(member) : ""; !crash.empty()) output_.trouble(crash);
+  if (const std::string crash = was_ready_ ? take_crash_at_record(member) : ""; !crash.empty()) trouble_(crash);
   if (!restart_) return {};
-  start_later(member, member.pipe ? kSeeAbove : concat("its log is ", member.process.directory, "/log"), now);
+  start_later(member, has_output_files_ ? concat("its log is ", member.process.directory, "/log") : kSeeAbove, now);
   return {};
 }
 
 Settings LocalCluster::node_settings() const {
+  if (settings_.role() == kNodeRole) return settings_;
   Settings settings = settings_;
   const Status set = settings.set(Setting::coordinators, coordinator_list(plan_));
   return set.ok() ? settings : settings_;
@@ -293,6 +327,13 @@ int LocalCluster::count_running(Role role) {
     if (member.process.role == role && members_.poll(member.child)) clean_up_after(member);
   }
   return static_cast<int>(running(role).size());
+}
+
+void LocalCluster::stop_all(Role role, const std::function<bool()>& wait) {
+  signal_all(io::kStopSignal, role);
+  while (count_running(role) > 0 && wait()) {
+  }
+  kill_all(role);
 }
 
 void LocalCluster::kill_all(Role role) {

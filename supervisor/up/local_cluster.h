@@ -1,4 +1,4 @@
-// The child processes of `chainring up`: started, watched, started again, and ended.
+// The child processes of `chainring up` or `chainring host`: started, watched, started again, and ended.
 //
 // Thread-safety: none; used only on the thread that created it, which is the children's parent. The destructor kills
 // the remaining children.
@@ -21,10 +21,16 @@
 
 namespace chainring::supervisor {
 
+// Returns an error if one of the ports of this process is in use.
+[[nodiscard]] Status check_free_ports(const PlannedProcess& process, const std::string& bind, const Settings& settings);
+
 class LocalCluster {
  public:
   // `settings` are those of `up`, and outlive it.
   LocalCluster(ClusterPlan plan, const Settings& settings, bool restart, UpOutput output);
+  // For a host, which adds its children with run(). They share its output and its program file, and they are always
+  // restarted. `node` has the settings of its node. Both arguments outlive it.
+  LocalCluster(const Settings& node, Log& log);
   ~LocalCluster();
   LocalCluster(const LocalCluster&) = delete;
   LocalCluster& operator=(const LocalCluster&) = delete;
@@ -37,10 +43,12 @@ class LocalCluster {
   [[nodiscard]] Status prepare(const UpCommand& up);
   void start_all(Micros now);
 
+  // Starts a child of a host. If the host has that child already, the settings count from its next start on.
+  [[nodiscard]] Status run(const PlannedProcess& process, ChildSettings settings, Micros now);
   // Starts one more node, or says why that cannot be done now.
   [[nodiscard]] Status add_node(const PlannedProcess& node, const UpCommand& up, Micros now);
-  // Asks a node to end, and kills it when it does not end in time. Once it has ended it is no longer in the plan.
-  void stop_node(const std::string& name, Micros now);
+  // Asks a child to end, and kills it when it does not end in time. Once it has ended it is no longer in the plan.
+  void stop_child(const std::string& name, Micros now);
   [[nodiscard]] bool has(const std::string& name) const { return members_.has(name); }
 
   // Notices children that have ended, and restarts them after a delay. So it does with those that the system could not
@@ -62,12 +70,14 @@ class LocalCluster {
   void signal_all(int number) { members_.signal(number); }
   // How many children of this role run. Children that have ended are noticed, and nothing is printed about them.
   [[nodiscard]] int count_running(Role role);
-  void kill_all(Role role);  // and waits until they have ended
+  // Asks the children of this role to stop, and calls `wait` until they have exited. It kills them when that returns
+  // false.
+  void stop_all(Role role, const std::function<bool()>& wait);
 
   // The next three describe the children as of the last call that noticed exits.
   [[nodiscard]] std::set<std::string> running(Role role) const { return members_.running(role); }  // their names
-  // The nodes that do not run and whose last process failed or was killed. The values are ChildExit::text().
-  [[nodiscard]] std::map<std::string, std::string> failed_nodes() const { return members_.failed(kNodeRole); }
+  // Those that do not run and whose last process failed or was killed. The values are ChildExit::text().
+  [[nodiscard]] std::map<std::string, std::string> failed(Role role) const { return members_.failed(role); }
   [[nodiscard]] uint64_t node_exits() const { return node_exits_; }  // that nobody asked for
 
  private:
@@ -75,17 +85,17 @@ class LocalCluster {
 
   struct Member {
     PlannedProcess process;
-    // Beside its configuration file; see ChildSettings.
-    std::vector<std::string> options = {};
-    std::vector<std::string> environment = {};
+    ChildSettings settings = {};
     SupervisedChild child{kRestarts, process.role, process.name};
-    Micros kill_at = kNever;              // set while stop_node() waits for its end
+    Micros kill_at = kNever;              // set while stop_child() waits for its end
     bool lacks_pid_file = false;          // it could not be written, and the operator was told
     std::optional<OutputPipe> pipe = {};  // in a container, in place of the output file
     std::pair<server::WorkerChannel, server::WorkerChannel> crashes =
         {};  // of a node: our end and its end (kCrashVariable)
   };
 
+  [[nodiscard]] static Status configure(Member& member, ChildSettings settings);
+  void kill_all(Role role);  // and waits until they have ended
   [[nodiscard]] Status prepare(Member& member, const UpCommand& up) const;
   [[nodiscard]] Status start(Member& member, Micros now);
   bool start_or_wait(Member& member, Micros now);  // whether it runs
@@ -102,7 +112,9 @@ class LocalCluster {
   ClusterPlan plan_;
   const Settings& settings_;  // the secrets in it may change
   const UpOutput output_;
-  // Where the program lies. After it was built again, or upgraded, the new one is there.
+  const std::function<void(std::string_view)> trouble_;  // tells the operator
+  const bool has_output_files_;
+  // For `up`, this is the path of the program, where a new build may have replaced it.
   const std::string executable_;
   const bool restart_;
   bool was_ready_ = false;

@@ -167,7 +167,7 @@ void NodeManager::check_leaving_nodes(Micros now) {
     if (Status saved = save_shape(shape_without({name})); !saved.ok()) {
       output_.progress(concat("node ", name, " will be started again the next time: ", saved.message()));
     }
-    cluster_.stop_node(name, now);
+    cluster_.stop_child(name, now);
     stopping_.insert(name);
   }
 }

@@ -23,7 +23,7 @@ struct StopFacts {
   bool forced = false;        // a second Ctrl-C killed the nodes
   // The leader's status when the shutdown began, and after the last node had exited.
   std::optional<client::StatusReport> before = {}, after = {};
-  std::map<std::string, std::string> failed_nodes = {};  // see LocalCluster::failed_nodes()
+  std::map<std::string, std::string> failed_nodes = {};  // see LocalCluster::failed()
   // What the running nodes knew just before they were asked to stop. They are asked only when no leader answers.
   std::vector<protocol::TableStatement> statements = {};
 };

@@ -15,7 +15,6 @@
 #include "io/fatal_log.h"
 #include "io/real_clock.h"
 #include "io/showable_path.h"
-#include "io/stop_signal.h"
 #include "io/whole_file.h"
 #include "protocol/founding_lists.h"
 #include "server/config/environment.h"
@@ -24,6 +23,7 @@
 #include "server/host/own_address.h"
 #include "server/host/redis_leftovers.h"
 #include "server/host/service_manager.h"
+#include "supervisor/parent_service.h"
 #include "supervisor/signals.h"
 #include "supervisor/up/local_cluster.h"
 #include "supervisor/up/loss_notice.h"
@@ -41,9 +41,6 @@ constexpr Micros kStopPoll = 20 * kMicrosPerMilli;
 constexpr Micros kReadyTimeout = 120 * kMicrosPerSecond;
 constexpr Micros kProgressEvery = kMicrosPerSecond;
 constexpr Micros kStopTimeout = 5 * kMicrosPerSecond;  // for processes that have nothing left to save
-
-// `up` and all its children hold this lock, so it is free only when the last of them has exited.
-constexpr char kChildrenLockName[] = ".children.lock";
 
 // In a container, the routers listen on all addresses unless `bind` is given.
 Status open_routers_of_container(UpCommand& up) {
@@ -301,7 +298,7 @@ class ClusterRun {
     // A node that may still have to save is never killed for being slow. It has time limits of its own.
     end(kNodeRole, stop.confirmed || !is_meant_to_keep(stop) ? kStopTimeout : kNever);
     stop.forced = signals_.forced();
-    stop.failed_nodes = cluster_.failed_nodes();
+    stop.failed_nodes = cluster_.failed(kNodeRole);
     stop.after = leader_status();
     if (stop.after && stop.after->stop.state == client::StopState::saved) tell(stop.after->stop.text, false);
     end(kCoordinatorRole, kStopTimeout);  // last, because stopping nodes and routers still send them messages
@@ -310,22 +307,22 @@ class ClusterRun {
 
   // Asks processes to stop, and waits until they have exited. It kills them after `timeout`, or at a second Ctrl-C.
   void end(Role role, Micros timeout) {
-    cluster_.signal_all(io::kStopSignal, role);
     const Micros began_at = io::read_mono();
     Micros ask_at = role == kNodeRole ? began_at + kProgressEvery : kNever;
-    while (cluster_.count_running(role) > 0 && !signals_.forced()) {
+    cluster_.stop_all(role, [&] {
+      if (signals_.forced()) return false;
       if (io::read_mono() - began_at >= timeout) {
         output_.trouble(concat("killing ", join_with(", ", cluster_.running(role)), ": still running after ",
                                timeout / kMicrosPerSecond, " s"));
-        break;
+        return false;
       }
       if (io::read_mono() >= ask_at) {
         tell_saving();
         ask_at = io::read_mono() + kProgressEvery;
       }
       wait(kStopPoll);
-    }
-    cluster_.kill_all(role);
+      return true;
+    });
   }
 
   void tell_saving() {

@@ -6,7 +6,6 @@
 #include "base/quantity.h"
 #include "base/release.h"
 #include "base/text.h"
-#include "io/directory_lock.h"
 #include "io/logger.h"
 #include "io/real_clock.h"
 #include "server/config/machine.h"
@@ -15,26 +14,23 @@
 #include "server/host/own_address.h"
 #include "server/host/process_log.h"
 #include "server/host/redis_leftovers.h"
-#include "server/host/service_manager.h"
-#include "server/parent/parent_link.h"
-#include "supervisor/signals.h"
+#include "server/parent/under_host.h"
+#include "supervisor/parent_service.h"
 #include "supervisor/workers/takeover.h"
 #include "supervisor/workers/worker_pool.h"
 
 namespace chainring::supervisor {
 namespace {
 
-constexpr Micros kParentCheckInterval = kMicrosPerSecond;  // for notices that the service manager has not taken
-constexpr Micros kEarlierWorkersPoll = 100 * kMicrosPerMilli;
-
 class WorkerParent {
  public:
   WorkerParent(const Settings& settings, const std::vector<std::string>& arguments, io::Logger& log)
-      : log_(log), service_socket_(server::take_service_socket()), pool_(settings, arguments, log) {}
+      : log_(log), host_(server::inherit_host_link(settings)), pool_(settings, arguments, log) {}
 
   Status run(std::vector<server::PlannedWorker> plan) {
     const bool is_node = pool_.settings().role() == kNodeRole;
-    if (Status locked = is_node ? lock_directory() : Status(); !locked.ok() || signals_.stop_asked()) return locked;
+    if (Status locked = is_node ? lock_directory() : Status(); !locked.ok() || service_.signals().stop_asked())
+      return locked;
     const auto workers = static_cast<int>(plan.size());
     if (!is_node) {
       if (Status opened = pool_.open_board(static_cast<uint32_t>(workers), io::read_mono()); !opened.ok())
@@ -50,34 +46,22 @@ class WorkerParent {
   }
 
  private:
-  // The workers of a parent that was killed may still be saving, and they hold the second lock [one-shutdown]. A node
-  // also serves when it cannot write in its directory, so only a lock that another process holds is an obstacle.
+  // A node also serves when it cannot write in its directory, so only a lock that another process holds is an obstacle.
   Status lock_directory() {
     const std::string directory(pool_.settings().text(Setting::dir));
     const std::string_view name = pool_.settings().text(Setting::name);
-    Result<io::DirectoryLock> own = io::DirectoryLock::take(directory, concat('.', name, ".lock"));
-    if (!own) return own.status().code() == ErrorCode::already_exists ? own.status() : Status();
-    locks_.push_back(*std::move(own));
-    const Status waiting(ErrorCode::unavailable, "the workers of an earlier process are still shutting down");
-    for (bool is_first = true; !signals_.stop_asked(); is_first = false) {
-      Result<io::DirectoryLock> shared = io::DirectoryLock::take(directory, workers_lock_name(name));
-      if (shared) {
-        locks_.emplace_back(*std::move(shared)).share_with_children();
-        break;
-      }
-      if (shared.status().code() != ErrorCode::already_exists) break;
-      if (is_first) log_.info(concat("waiting: ", waiting.message()));
-      notify(waiting);
-      signals_.wait(kEarlierWorkersPoll);
-    }
-    return {};
+    const Status locked = service_.lock(directory, concat('.', name, ".lock"), workers_lock_name(name), "workers");
+    return !locked.ok() && locked.code() == ErrorCode::already_exists ? locked : Status();
   }
 
   Status serve() {
-    for (bool has_served = false; !signals_.stop_asked();) {
+    for (bool has_served = false; !service_.signals().stop_asked();) {
       pool_.set_taking_over(takeover_ && !takeover_->is_complete());
       if (Status checked = pool_.check(io::read_mono()); !checked.ok()) return checked;
-      if (pool_.is_stopping()) break;
+      if (pool_.is_stopping()) {
+        if (host_) host_->report_restart();
+        break;
+      }
       if (takeover_) takeover_->advance(io::read_mono());
       const Status health = pool_.health();
       if (health.ok() && !std::exchange(has_served, true)) log_.info("all workers are serving");
@@ -95,7 +79,7 @@ class WorkerParent {
       const Status checked = pool_.check(io::read_mono());
       ASSERT(checked.ok(), "no worker is started any more");
       if (!pool_.any_runs()) return pool_.outcome();
-      if (signals_.repeated()) break;
+      if (service_.signals().repeated()) break;
       notify(Status(ErrorCode::unavailable, "the workers are stopping"));
       wait(kNever);
     }
@@ -105,26 +89,20 @@ class WorkerParent {
   }
 
   void wait(Micros until) {
-    const Micros left = std::clamp<Micros>(until - io::read_mono(), 0, kParentCheckInterval);
-    signals_.wait(left + kMicrosPerMilli - 1, pool_.poll_fds());  // rounded up, for it waits whole milliseconds
+    if (service_.wait(until, pool_.poll_fds())) pool_.signal(SIGHUP);
     log_.set_min_level(io::log_level(pool_.settings().text(Setting::loglevel)));
-    if (!signals_.take_hangup()) return;
-    log_.reopen("");
-    pool_.signal(SIGHUP);
   }
 
   void notify(const Status& health) {
-    if (service_socket_.empty()) return;
-    const auto send = [&](std::string_view text) { return server::tell_service_manager(service_socket_, text); };
-    service_.update(health, io::read_mono(), send);
-    service_.extend_stop(pool_.stop_progress(), send);
+    service_.notify(health, pool_.stop_progress());
+    if (!host_) return;
+    host_->report(health, health, pool_.stop_progress());
+    host_->report_secrets(pool_.settings());
   }
 
   io::Logger& log_;
-  Signals signals_{Signals::ClosedTerminal::is_hangup};
-  const std::string service_socket_;  // empty: no service manager waits for this process
-  server::ServiceReport service_{io::read_mono()};
-  std::vector<io::DirectoryLock> locks_;
+  ParentService service_{log_};
+  const std::unique_ptr<server::ParentLink> host_;  // nullptr unless `chainring host` has started this process
   WorkerPool pool_;
   std::optional<Takeover> takeover_;  // of a node
 };

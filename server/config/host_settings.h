@@ -1,0 +1,35 @@
+// The settings of `chainring host`. They are those of `up`, with other defaults, a few exceptions, and the key `hosts`.
+// Thread-safety: pure functions.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.h"
+#include "base/settings/settings.h"
+
+namespace chainring::server {
+
+inline constexpr std::string_view kHostsKey = "hosts";
+inline constexpr size_t kHostsMax = 64;             // as many as the setting `coordinators` takes
+inline constexpr int kCoordinatorPortOffset = -78;  // from the port of the router, also under `up`
+
+struct HostDefault {
+  Setting id;
+  std::string_view value;
+};
+inline constexpr HostDefault kHostDefaults[] = {{Setting::dir, "/var/lib/chainring"},
+                                                {Setting::maxmemory, "auto"},
+                                                {Setting::outage_reply, "loading"},
+                                                {Setting::join, "yes"},
+                                                {Setting::readmit_coordinator, "yes"}};
+[[nodiscard]] Settings default_host_settings();
+
+// Returns an empty text if `host` takes the setting.
+[[nodiscard]] std::string_view why_host_refuses(const SettingSpec& spec);
+
+// Parses a comma-separated list of host names and IP addresses. The results are in lower case, without brackets.
+[[nodiscard]] Result<std::vector<std::string>> parse_hosts(std::string_view list);
+
+}  // namespace chainring::server

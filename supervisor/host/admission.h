@@ -1,0 +1,40 @@
+// Decides whether a new host waits, bootstraps a cluster, or joins one [one-cluster].
+//
+// A new host runs only a router, which cannot bootstrap anything. That router's setting `coordinators` is the host's
+// *proposal*: the whole list of hosts, under names that no member uses. The other hosts read it with INFO.
+//
+// Thread-safety: value types and pure functions.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "supervisor/host/host_list.h"
+
+namespace chainring::supervisor {
+
+inline constexpr size_t kHostCoordinators = 3;
+
+struct HostAnswer {
+  std::string host;
+  std::string coordinators = {};  // that it knows, as in the setting; empty: it has not answered
+  bool has_map = false;           // they are those of a cluster map
+  std::string trouble = {};       // why it has not answered
+};
+
+struct Admission {
+  enum class Step : uint8_t { wait, conflict, bootstrap, join };
+  Step step = Step::wait;
+  std::string text = {};  // for `join`, the coordinators; otherwise what the host waits for
+};
+
+// These are values of the setting `coordinators`. `port` is that of the coordinators.
+[[nodiscard]] std::string proposal_of(const HostList& list, int port);
+[[nodiscard]] std::string founders_of(const HostList& list, int port);
+// Returns nothing if the value is malformed.
+[[nodiscard]] std::vector<Settings::NamedAddress> coordinators_in(std::string_view value);
+
+// REQUIRES: `answers` has one entry for each host of the list, including this one.
+[[nodiscard]] Admission admit_host(const HostList& list, const std::vector<HostAnswer>& answers);
+
+}  // namespace chainring::supervisor

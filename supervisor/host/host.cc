@@ -1,0 +1,247 @@
+#include "supervisor/host/host.h"
+
+#include <csignal>
+
+#include "base/release.h"
+#include "base/settings/loopback.h"
+#include "base/text.h"
+#include "protocol/command/words.h"
+#include "protocol/founding_lists.h"
+#include "server/config/machine.h"
+#include "server/config/mistyped_variables.h"
+#include "server/host/process_log.h"
+#include "supervisor/host/host_children.h"
+#include "supervisor/host/survey.h"
+#include "supervisor/parent_service.h"
+
+namespace chainring::supervisor {
+namespace {
+
+constexpr Micros kHostCheckInterval = 200 * kMicrosPerMilli;
+constexpr Micros kNewHostSurveyInterval = 200 * kMicrosPerMilli;
+constexpr Micros kMemberSurveyInterval = 5 * kMicrosPerSecond;
+
+class HostRun {
+ public:
+  HostRun(server::RoleCommand command, io::Logger& log) : command_(std::move(command)), log_(log) {}
+
+  // The error is invalid_argument if another start with the same settings would fail too.
+  Status run() {
+    Status status = service_.lock(directory_, io::kLockFileName, kChildrenLockName, "children");
+    if (!status.ok() || service_.signals().stop_asked()) return status;
+    status = prepare();
+    if (!status.ok()) return status;
+    status = apply_plan();
+    while (status.ok() && !service_.signals().stop_asked() && !children_.is_restart_ordered()) {
+      children_.check();
+      status = advance_survey();
+      const Status health = state_.identity ? children_.health() : Status(ErrorCode::unavailable, awaited_);
+      if (health.ok() && !std::exchange(has_served_, true)) log_.info("all processes of this host are serving");
+      service_.notify(health, 0);
+      wait();
+    }
+    const Status stopped = shut_down();
+    return status.ok() ? stopped : status;
+  }
+
+ private:
+  Status prepare() {
+    const Result<std::optional<HostIdentity>> stored = load_host_identity(directory_);
+    if (!stored) return stored.status();
+    Result<HostList> list = locate_host(command_, server::read_machine_network());
+    // A member was in the list before, so its address may only be late after a boot.
+    if (!list && list.status().code() == ErrorCode::not_found && !*stored)
+      return {ErrorCode::invalid_argument, std::string(list.status().message())};
+    if (!list) return list.status();
+    const auto identity = *stored ? stored : identity_of_units(command_, list->own_host());
+    if (!identity) return identity.status();
+    state_ = {*std::move(list), *identity};
+    if (Status possible = check_start(); !possible.ok()) return possible;
+    if (!state_.identity) return {};
+    for (const auto& [role, unit] : state_.identity->units)
+      log_.info(concat("the ", server::role_name(role), " keeps the settings in ", unit.path));
+    return *stored ? Status() : save_host_identity(directory_, *state_.identity);
+  }
+
+  // A new host checks the children that it will have later, so that it does not fail when the others rely on it.
+  [[nodiscard]] Status check_start() const {
+    Status valid = state_.identity ? check_member_list(state_.list, *state_.identity)
+                                   : protocol::check_founding_lists(command_.settings);
+    if (!valid.ok()) return valid;
+    const std::string founders = founders_of(state_.list, host_coordinator_port(command_.settings));
+    const auto plan =
+        plan_host(command_, {state_.list, state_.identity.value_or(joining_identity(state_.list, founders))});
+    if (!plan) return plan.status();
+    for (const HostChild& child : *plan) {
+      const Status free =
+          check_free_ports(child.process, std::string(child.settings.text(Setting::bind)), child.settings);
+      if (!free.ok())
+        return {ErrorCode::unavailable,
+                concat(free.message(), "; if separate units of Chainring run here, stop them first")};
+    }
+    return {};
+  }
+
+  Status apply_plan() {
+    const Result<std::vector<HostChild>> plan = plan_host(command_, state_);
+    if (!plan) return plan.status();
+    router_ = plan->back().settings;
+    return children_.run(*plan);
+  }
+
+  // A new host asks all hosts. A member asks only itself, to remember the coordinators for its next start.
+  void begin_survey() {
+    client::RedisEndpoint login = client::parent_login(router_);
+    if (!router_.text(Setting::peer_secret).empty()) login.password.clear();  // a mistyped host must not get it
+    for (std::string host : state_.list.hosts) {
+      if (host == state_.list.own_host()) {
+        host = router_.text(Setting::bind);
+        if (is_wildcard_host(host)) host = host == "::" ? "::1" : "127.0.0.1";
+      } else if (state_.identity) {
+        continue;
+      }
+      survey_.ask(login.at(host, router_.number(Setting::port)), host_coordinator_port(command_.settings));
+    }
+  }
+
+  Status advance_survey() {
+    if (!survey_.is_running() && io::read_mono() >= survey_at_) begin_survey();
+    const std::optional<std::vector<HostAnswer>> answers = survey_.take();
+    if (!answers) return {};
+    survey_at_ = io::read_mono() + (state_.identity ? kMemberSurveyInterval : kNewHostSurveyInterval);
+    if (!state_.identity) return follow(admit_host(state_.list, *answers));
+    const HostAnswer& own = answers->front();
+    if (!own.has_map || own.coordinators == state_.identity->coordinators || coordinators_in(own.coordinators).empty())
+      return {};
+    HostIdentity next = *state_.identity;
+    next.coordinators = own.coordinators;
+    const Status saved = save_host_identity(directory_, next);
+    if (saved.ok()) state_.identity = std::move(next);
+    warn_unless_kept(saved.ok() ? apply_plan() : saved);
+    return {};
+  }
+
+  Status follow(const Admission& admission) {
+    using Step = Admission::Step;
+    if (admission.step == Step::join) return join(admission.text);
+    const bool is_news = std::exchange(awaited_, admission.text) != admission.text;
+    if (admission.step == Step::conflict) {
+      if (is_news) log_.error(concat("the lists of hosts conflict: ", awaited_));
+      state_.bootstraps = false;
+      discard(kCoordinatorRole);
+      return {};
+    }
+    if (is_news) log_.info(concat("waiting: ", awaited_));
+    return admission.step == Step::bootstrap && !std::exchange(state_.bootstraps, true) ? apply_plan() : Status();
+  }
+
+  // The identity is on disk before the node starts, so a host with data never counts as new [one-cluster].
+  Status join(const std::string& coordinators) {
+    const HostIdentity identity = joining_identity(state_.list, coordinators);
+    if (Status fits = check_member_list(state_.list, identity); !fits.ok()) return fits;
+    if (Status saved = save_host_identity(directory_, identity); !saved.ok()) return saved;
+    log_.info(concat("joining the cluster with the coordinators ", coordinators));
+    discard(kRouterRole);
+    if (std::ranges::count(coordinators_in(coordinators), name_on_host(kCoordinatorRole, identity.host),
+                           &Settings::NamedAddress::name) == 0)
+      discard(kCoordinatorRole);  // it has tried to bootstrap another group
+    state_.identity = identity;
+    return apply_plan();
+  }
+
+  // The child of a new host has nothing to save.
+  void discard(Role role) {
+    static_cast<void>(children_.stop(role, [] { return false; }));
+  }
+
+  void wait() {
+    if (service_.wait(io::read_mono() + kHostCheckInterval, children_.poll_fds())) children_.signal(SIGHUP);
+    const server::SettingList secrets = children_.receive();
+    for (size_t i = 0; i + 1 < secrets.size(); i += 2) {
+      const SettingSpec* const spec = find_setting(secrets[i]);
+      ASSERT(spec != nullptr, "the child is the same program");
+      if (command_.settings.set(spec->id, secrets[i + 1]).ok()) command_.given.insert(spec->id);
+    }
+    if (!secrets.empty() && !is_stopping_) warn_unless_kept(apply_plan());
+  }
+
+  void warn_unless_kept(const Status& status) {
+    if (!status.ok())
+      log_.warning(concat("a process of this host would restart with outdated settings: ", status.message()));
+  }
+
+  // The router needs the node until it has drained, and the node needs the coordinators. No child is killed for being
+  // slow, because it may be saving. It has time limits of its own.
+  Status shut_down() {
+    is_stopping_ = true;
+    if (children_.is_restart_ordered()) log_.info("exiting for a restart that an operator has ordered");
+    log_.info("stopping all processes: a second SIGTERM or Ctrl-C would kill them at once, without saving anything");
+    children_.signal(SIGCONT);
+    Status outcome;
+    for (const Role role : {kRouterRole, kNodeRole, kCoordinatorRole}) {
+      const Status stopping(ErrorCode::unavailable, concat("the ", server::role_name(role), " is stopping"));
+      Status stopped = children_.stop(role, [&] {
+        if (service_.signals().repeated()) return false;
+        service_.notify(stopping, children_.stop_progress());
+        wait();
+        return true;
+      });
+      if (outcome.ok()) outcome = std::move(stopped);
+    }
+    return outcome;
+  }
+
+  server::RoleCommand command_;  // the secrets in it may change
+  const std::string directory_{command_.settings.text(Setting::dir)};
+  io::Logger& log_;
+  ParentService service_{log_};
+  HostState state_;
+  HostChildren children_{command_, log_};
+  Settings router_{kRouterRole};  // as last planned
+  HostSurvey survey_;
+  Micros survey_at_ = io::read_mono() + kNewHostSurveyInterval;
+  std::string awaited_ = "it is asking the other hosts";  // while the host is new
+  bool has_served_ = false;
+  bool is_stopping_ = false;
+};
+
+int run_host(const HostCommand& command) {
+  const auto fail = [&](const Status& error, Log* log) {
+    server::log_fatal_error(command.settings,
+                            {error.code(), join_with("; ", protocol::split_words(error.message(), '\n'))}, log);
+    return error.code() == ErrorCode::invalid_argument ? console::kUsedWrongly : console::kFailed;
+  };
+  const auto logger = server::open_process_log(command.settings);
+  if (!logger) return fail(logger.status(), nullptr);
+  io::Logger& log = **logger;
+  log.info(concat("chainring ", kChainringVersion, ": one of the hosts ", join_with(", ", command.hosts)));
+  for (const std::string& warning : command.warnings) log.warning(warning);
+  for (const std::string& warning : server::mistyped_variable_warnings()) log.warning(warning);
+  if (const Status outcome = HostRun(command, log).run(); !outcome.ok()) return fail(outcome, &log);
+  log.info("graceful shutdown complete");
+  return console::kDone;
+}
+
+Result<console::Invocation> host_invocation(server::RoleCommand command) {
+  if (command.hosts.empty()) {
+    return console::wrong_usage(
+        "host", "hosts: is missing; list all hosts in the file, or as in --hosts 10.0.0.1,10.0.0.2,10.0.0.3");
+  }
+  // With `workers auto`, the node and the router get half of the cores each.
+  Status set = command.settings.set(Setting::workers, concat(server::worker_count(command.settings, 2)));
+  if (set.ok()) set = command.settings.set(Setting::name, "host");  // for its log
+  if (!set.ok()) return set;
+  return console::Invocation(HostCommand{std::move(command)}, run_host);
+}
+
+}  // namespace
+
+console::CommandParser define_host(console::CommandBuilder app) {
+  app.description("Run this machine's part of a cluster of several hosts.");
+  app.footer(
+      "Give every host the same list and the same secrets. Each runs a router at --port, and a node 22 above it. The\n"
+      "first three hosts of a new cluster also run a coordinator, 78 below it. See docs/operations/install.md.");
+  return server::parser_of_settings(app, kUpCommand, host_invocation, true);
+}
+
+}  // namespace chainring::supervisor

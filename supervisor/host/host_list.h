@@ -1,0 +1,31 @@
+// The list of hosts, and this machine's place in it. Thread-safety: pure functions, apart from the given look-ups.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "server/config/setting_options.h"
+#include "server/host/own_address.h"
+
+namespace chainring::supervisor {
+
+struct HostList {
+  std::vector<std::string> hosts;      // as the operator has written them
+  std::vector<std::string> addresses;  // of each host; its name if that does not resolve
+  size_t own = 0;                      // an index into both
+  std::string bind = {};               // where this host listens
+
+  [[nodiscard]] const std::string& own_host() const { return hosts[own]; }
+  // The index of the host with this name or address, or else the size of the list.
+  [[nodiscard]] size_t find(std::string_view host) const;
+  [[nodiscard]] bool has(std::string_view host) const { return find(host) < hosts.size(); }
+};
+
+// Finds this machine by announce-host, or else by bind, or else by its addresses. The error is `not_found` if the list
+// lacks it, and `unavailable` if it may be one of the names that do not resolve.
+[[nodiscard]] Result<HostList> locate_host(const server::RoleCommand& command, const server::MachineNetwork& network);
+
+// The name of a process on a new host, such as n-10.0.0.1. It does not depend on the order of the list.
+[[nodiscard]] std::string name_on_host(Role role, std::string_view host);
+
+}  // namespace chainring::supervisor

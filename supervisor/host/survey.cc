@@ -1,0 +1,36 @@
+#include "supervisor/host/survey.h"
+
+#include <algorithm>
+
+#include "client/coordinator_survey.h"
+
+namespace chainring::supervisor {
+namespace {
+
+// A coordinator without a cluster map may be bootstrapping, so its list proves nothing.
+HostAnswer ask_host(const client::RedisEndpoint& router, int coordinator_port) {
+  client::SurveyedCoordinator asked = client::ask_coordinator(router.at(router.host, coordinator_port));
+  if (!asked.has_cluster || asked.state == client::ReplicaState::removed) asked = client::ask_coordinator(router);
+  return {router.host, asked.group, asked.has_cluster, asked.trouble.substr(0, asked.trouble.find('\n'))};
+}
+
+}  // namespace
+
+// If the system has no thread to spare, the question is deferred to take().
+void HostSurvey::ask(const client::RedisEndpoint& router, int coordinator_port) {
+  answers_.push_back(std::async(std::launch::async | std::launch::deferred, ask_host, router, coordinator_port));
+}
+
+std::optional<std::vector<HostAnswer>> HostSurvey::take() {
+  const auto is_awaited = [](const std::future<HostAnswer>& answer) {
+    return answer.wait_for(std::chrono::seconds(0)) == std::future_status::timeout;
+  };
+  if (answers_.empty() || std::ranges::any_of(answers_, is_awaited)) return std::nullopt;
+  std::vector<HostAnswer> answers;
+  answers.reserve(answers_.size());
+  for (std::future<HostAnswer>& answer : answers_) answers.push_back(answer.get());
+  answers_.clear();
+  return answers;
+}
+
+}  // namespace chainring::supervisor

@@ -1,0 +1,162 @@
+#include "supervisor/host/host_plan.h"
+
+#include "base/settings/process_name.h"
+#include "base/text.h"
+#include "cli/command_line.h"
+#include "supervisor/host/host.h"
+#include "tests/support/fixtures.h"
+
+namespace chainring::supervisor {
+namespace {
+
+using Step = Admission::Step;
+constexpr char kGroupOfHosts[] = "c-a=a:7301,c-b=b:7301,c-c=c:7301";
+
+HostCommand host_command(const std::string& hosts, std::vector<std::string> options = {}) {
+  options.insert(options.begin(), {"host", "--hosts", hosts, "--requirepass", "word", "--peer-secret", "secret"});
+  const Result<console::Invocation> invocation = cli::parse_command_line(options);
+  INFO(invocation.status().message());
+  REQUIRE(invocation.ok());
+  return *invocation->options<HostCommand>();
+}
+
+// The machine has the addresses 10.0.0.1 and fd00::1. The names a, b and so on stand for 10.0.0.1, 10.0.0.2 and so on.
+Result<HostList> located(const std::string& hosts, const std::vector<std::string>& options = {}) {
+  const auto look_up = [](const std::string& host) -> std::optional<std::string> {
+    if (host == "debian") return "127.0.1.1";
+    if (host.size() == 1) return concat("10.0.0.", host[0] - 'a' + 1);
+    return is_ip_address(host) ? std::optional(host) : std::nullopt;
+  };
+  return locate_host(host_command(hosts, options), {{"10.0.0.1", "fd00::1"}, "a", look_up, {}});
+}
+
+HostList list_at(const std::string& own, const std::string& hosts) { return *located(hosts, {"--bind", own}); }
+HostState member_at(const std::string& own, const std::string& hosts) {
+  return {list_at(own, hosts), joining_identity(list_at(own, hosts), kGroupOfHosts)};
+}
+
+std::vector<HostChild> children_in(const HostState& state, const std::vector<std::string>& options = {}) {
+  auto plan = plan_host(host_command("a", options), state);
+  INFO(plan.status().message());
+  REQUIRE(plan.ok());
+  return *std::move(plan);
+}
+
+std::string child_names(const HostState& state) {
+  std::string names;
+  for (const HostChild& child : children_in(state)) append_listed(names, child.process.name);
+  return names;
+}
+
+std::vector<HostAnswer> all_new(const HostList& list) {
+  std::vector<HostAnswer> answers;
+  answers.reserve(list.hosts.size());
+  for (const std::string& host : list.hosts) answers.push_back({host, proposal_of(list, 7301)});
+  return answers;
+}
+
+TEST_CASE("locate_host: finds the own entry by an address, a name, bind or announce-host") {
+  const auto place = [](const Result<HostList>& list) {
+    return list ? concat(list->own_host(), " at ", list->bind) : std::string(list.status().message());
+  };
+  CHECK(place(located("b,A,unknown")) == "a at 10.0.0.1");
+  CHECK(place(located("fd00::2,[FD00:0::1]")) == "fd00::1 at fd00::1");
+  CHECK(place(located("b,debian")) == "debian at 0.0.0.0");
+  CHECK(place(located("b,c", {"--announce-host", "10.0.0.3"})) == "c at 0.0.0.0");
+  CHECK(place(located("a,b", {"--bind", "0.0.0.0"})) == "a at 0.0.0.0");
+  CHECK(place(located("127.0.0.1,127.0.0.2", {"--bind", "127.0.0.2"})) == "127.0.0.2 at 127.0.0.2");
+  CHECK(contains(place(located("127.0.0.1,127.0.0.2")), "choose one entry with --bind"));
+  CHECK(contains(place(located("a,b,10.0.0.2")), "b and 10.0.0.2 are the same host"));
+  CHECK(contains(place(located("b,c")), "(10.0.0.1, fd00::1) is not in the list"));
+  CHECK(located("b,unknown").status().code() == ErrorCode::unavailable);
+}
+
+TEST_CASE("define_host: refuses malformed lists and the settings that it derives") {
+  for (const char* list : {"", "a:7379", "10.0.0.256", "0.0.0.0", "c1=a"})
+    CHECK(contains(cli::parse_command_line({"host", "--hosts", list}).status().message(), "hosts: "));
+  for (const char* option : {"--name", "--coordinators", "--founding", "--container"})
+    CHECK(contains(cli::parse_command_line({"host", "--hosts", "a", option, "x"}).status().message(),
+                   "`host` does not take"));
+}
+
+TEST_CASE("name_on_host: every host gives a valid name of its own") {
+  CHECK(name_on_host(kNodeRole, "fd00::1") == "n-fd00__1");
+  const std::string stem(100, 'x');
+  CHECK(is_name(name_on_host(kNodeRole, stem) + "-256"));
+  CHECK(name_on_host(kNodeRole, stem + "1") != name_on_host(kNodeRole, stem + "2"));
+}
+
+TEST_CASE("admit_host: a bootstrap needs the same list in the same order", "[one-cluster]") {
+  const HostList list = list_at("a", "a,b,fd00::3");
+  std::vector<HostAnswer> answers = all_new(list);
+  CHECK(admit_host(list, answers).step == Step::bootstrap);
+  for (const char* other : {"b,a,fd00::3", "a,b", "a,b,fd00::3,d"}) {
+    answers[1].coordinators = proposal_of(list_at("b", other), 7301);
+    CHECK(admit_host(list, answers).step == Step::conflict);
+  }
+}
+
+TEST_CASE("admit_host: new hosts before those of a cluster wait for them, and then join", "[one-cluster]") {
+  const HostList list = list_at("d", "d,e,f,a,b,c");
+  std::vector<HostAnswer> answers = all_new(list);
+  for (size_t i = 3; i < answers.size(); ++i) answers[i].coordinators.clear();
+  CHECK(admit_host(list, answers).step == Step::wait);
+  answers[4].coordinators = kGroupOfHosts;
+  CHECK(admit_host(list, answers).step == Step::join);
+  CHECK(admit_host(list, answers).text == kGroupOfHosts);
+  answers[5].coordinators = "c-x=x:7301";
+  CHECK(admit_host(list, answers).step == Step::conflict);
+}
+
+TEST_CASE("plan_host: only the coordinator of a new host can bootstrap", "[one-cluster]") {
+  CHECK(child_names({list_at("a", "a,b,c,d")}) == "r-a");
+  CHECK(child_names({list_at("a", "a,b,c,d"), {}, true}) == "c-a, r-a");
+  CHECK(child_names({list_at("d", "a,b,c,d"), {}, true}) == "r-d");
+  const Settings member = children_in(member_at("a", "a,x,y")).front().settings;
+  CHECK(member.text(Setting::founding) == "recover");
+  CHECK(member.text(Setting::coordinators) == kGroupOfHosts);
+}
+
+TEST_CASE("plan_host: the order of the list moves no coordinator, but a vacancy is filled") {
+  CHECK(child_names(member_at("a", "d,c,b,a")) == "c-a, n-a, r-a");
+  CHECK(child_names(member_at("d", "d,c,b,a")) == "n-d, r-d");
+  CHECK(child_names(member_at("d", "a,b,d,e")) == "c-d, n-d, r-d");
+  CHECK(child_names(member_at("e", "a,b,d,e")) == "n-e, r-e");
+  CHECK(joining_identity(list_at("b", "a,b"), "c1=10.0.0.1:7301,c2=10.0.0.2:7301").coordinator == "c2");
+}
+
+TEST_CASE("plan_host: the children share the memory, and no secret is in their files") {
+  const std::vector<HostChild> plan = children_in(member_at("a", "a,b,c"), {"--memory-limit", "1gb"});
+  const Settings &node = plan[1].settings, &router = plan[2].settings;
+  CHECK(plan[0].settings.number(Setting::initial_nodes) == 3);
+  CHECK(node.text(Setting::maxmemory) == "auto");
+  CHECK(node.text(Setting::dir) == "/var/lib/chainring/n-a/data");
+  CHECK(node.number(Setting::memory_share) == 85);
+  CHECK(router.number(Setting::memory_share) == 12);
+  CHECK(router.text(Setting::outage_reply) == "loading");
+  for (const HostChild& child : plan) CHECK(!contains(child_settings(child).config, "secret"));
+}
+
+TEST_CASE("plan_host: a former unit changes only in what the host is given") {
+  HostState state = member_at("a", "a,b,c");
+  state.identity->units[kNodeRole].values = {
+      {Setting::name, "old"}, {Setting::dir, "/old"}, {Setting::weight, "7"}, {Setting::timeout, "1"}};
+  state.identity->units[kRouterRole].values = {{Setting::name, "old"}};
+  CHECK(child_names(state) == "c-a, old, old.router");
+  const Settings node = children_in(state, {"--dir", "/new", "--timeout", "2"})[1].settings;
+  CHECK(node.text(Setting::dir) == "/old");
+  CHECK(node.number(Setting::weight) == 7);
+  CHECK(node.number(Setting::timeout) == 2);
+  CHECK(node.text(Setting::maxmemory) == "0");
+}
+
+TEST_CASE("check_member_list: refuses a list without the cluster, and another host's directory", "[one-cluster]") {
+  const HostIdentity a{"a", "c-a", kGroupOfHosts}, d{"d", "c-d", kGroupOfHosts};
+  CHECK(check_member_list(list_at("a", "d,c,b,a"), a).ok());
+  CHECK(!check_member_list(list_at("a", "a"), a).ok());
+  CHECK(!check_member_list(list_at("d", "d,e,f"), d).ok());
+  CHECK(!check_member_list(list_at("b", "a,b,c"), a).ok());
+}
+
+}  // namespace
+}  // namespace chainring::supervisor
