@@ -14,12 +14,20 @@ function(unit name title)
   cmake_parse_arguments(PARSE_ARGV 2 arg "" "ROLE;CONFIG;OOM_SCORE" "ORDER")
   set(role ${arg_ROLE})
   set(config ${arg_CONFIG})
+  set(state chainring)
+  if(NOT role STREQUAL "host")
+    string(APPEND state /${config})
+    list(PREPEND arg_ORDER
+      "# Units stop in the reverse order: routers, nodes, coordinators."
+      "# No unit can name all nodes, so each names the others.")
+  endif()
   list(JOIN arg_ORDER "\n" order)
   set(oom_score ${arg_OOM_SCORE})
   configure_file(${source}/chainring.service.in ${made}/units/${name} @ONLY)
   file(INSTALL ${made}/units/${name} DESTINATION ${CMAKE_INSTALL_PREFIX}/lib/systemd/system
     PERMISSIONS OWNER_READ OWNER_WRITE GROUP_READ WORLD_READ)
 endfunction()
+unit(chainring-host.service host ROLE host CONFIG host OOM_SCORE 0)
 unit(chainring-coordinator.service coordinator ROLE coordinator CONFIG coordinator OOM_SCORE -500
   ORDER Before=chainring-router.service)
 unit(chainring-node@.service "node %i" ROLE node CONFIG node-%i OOM_SCORE 0
@@ -33,6 +41,7 @@ function(setting_file name)
     file(INSTALL ${source}/etc/${name} DESTINATION ${confdir} PERMISSIONS ${ARGN})
   endif()
 endfunction()
+setting_file(host.toml OWNER_READ OWNER_WRITE GROUP_READ WORLD_READ)
 setting_file(coordinator.toml OWNER_READ OWNER_WRITE GROUP_READ WORLD_READ)
 setting_file(node-n1.toml OWNER_READ OWNER_WRITE GROUP_READ WORLD_READ)
 setting_file(router.toml OWNER_READ OWNER_WRITE GROUP_READ WORLD_READ)

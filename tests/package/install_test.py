@@ -2,6 +2,7 @@
 FOLDER PREFIX. Runs in namespaces of its own, so the usual ports are free."""
 
 import os
+import pathlib
 import re
 import shlex
 import signal
@@ -11,7 +12,7 @@ import sys
 import unittest
 
 os.environ.setdefault("CHAINRING_BINARY", "chainring")
-from harness import Client, RedisError, wait_for  # noqa: E402  (it wants to know the program)
+from harness import Client, Process, RedisError, wait_for  # noqa: E402  (it wants to know the program)
 
 DEBIAN, PREFIX = sys.argv[1:]
 ROUTER_PORT = 7379
@@ -72,23 +73,51 @@ class ServiceManager:
 class Service:
     """What a unit starts, started as systemd would."""
 
-    def __init__(self, unit):
+    def __init__(self, unit, machine=None):
         settings = unit_settings(unit)
-        self.manager = ServiceManager(unit)
+        self.manager = ServiceManager(machine.address if machine else unit)
+        enter = machine.enter if machine else []
         folder = f"/var/lib/{settings['StateDirectory']}"
-        os.makedirs(in_debian(folder))
-        inside("chown", "-R", f"{settings['User']}:{settings['Group']}", folder)
+        owner = ["-o", settings["User"], "-g", settings["Group"]]
+        subprocess.run([*enter, "chroot", DEBIAN, "install", "-d", *owner, folder], check=True)
         assert settings["Type"] == "notify"
         with open(in_debian(settings["EnvironmentFile"]), encoding="utf-8") as file:
             environment = dict(re.findall(r"^(\w+)=(.*)$", file.read(), re.MULTILINE))
         environment.update({"PATH": PATH, "NOTIFY_SOCKET": self.manager.path})
         user = f"--userspec={settings['User']}:{settings['Group']}"
-        self.process = subprocess.Popen(["chroot", user, DEBIAN, *shlex.split(settings["ExecStart"])], env=environment)
+        self.process = Process([*enter, "chroot", user, DEBIAN, *shlex.split(settings["ExecStart"])], env=environment)
 
     def stop(self):
         self.manager.close()
         self.process.send_signal(signal.SIGTERM)
         return self.process.wait(60)
+
+
+class Machine:
+    """A host on the bridge, with a network and an empty /var/lib of its own."""
+
+    def __init__(self, address):
+        self.address = address
+        self.holder = Process(["unshare", "--net", "--mount", "sh", "-c", "echo && exec cat"], stdin=subprocess.PIPE,
+                              stdout=subprocess.PIPE)
+        self.holder.stdout.readline()
+        pid = self.holder.pid
+        self.enter = ["nsenter", f"--target={pid}", "--net", "--mount"]
+        shell(f"ip link add host{pid} type veth peer name eth0 netns {pid}; ip link set host{pid} master hosts up")
+        shell(f"ip link set lo up; ip address add {address}/24 dev eth0; ip link set eth0 up;"
+              f"mount -t tmpfs tmpfs {shlex.quote(in_debian('/var/lib'))}", *self.enter)
+
+    def run(self, script):
+        return shell(script, *self.enter, "chroot", DEBIAN, "env", f"PATH={PATH}")
+
+    def unplug(self):
+        shell(f"ip link delete host{self.holder.pid}")
+        self.holder.communicate()
+
+
+def shell(script, *before):
+    return subprocess.run([*before, "sh", "-ec", script], check=True, text=True, stdout=subprocess.PIPE,
+                          timeout=120).stdout
 
 
 class Installed(unittest.TestCase):
@@ -133,7 +162,7 @@ class Installed(unittest.TestCase):
                 self.assertGreater(os.path.getsize(in_debian(f"{prefix}/share/chainring/{name}")), 0)
 
     def test_3_systemd_finds_nothing_wrong_with_the_units(self):
-        self.assertEqual(inside("systemd-analyze", "verify", "--man=no", *UNITS), "")
+        self.assertEqual(inside("systemd-analyze", "verify", "--man=no", "chainring-host.service", *UNITS), "")
 
     def test_3_routers_stop_before_nodes_and_nodes_before_coordinators(self):
         told = inside("env", "SYSTEMD_LOG_LEVEL=debug", "systemd-analyze", "verify", "--man=no", *UNITS)
@@ -155,6 +184,41 @@ class Installed(unittest.TestCase):
         finally:
             ends = [service.stop() for service in reversed(services)]
         self.assertEqual(ends, [0, 0, 0])
+
+    def test_4_three_hosts_follow_the_manual_and_lose_one(self):
+        page = (pathlib.Path(__file__).parents[2] / "docs/operations/install.md").read_text(encoding="utf-8")
+        files = dict(re.findall(r"^Write \w+ to `(/etc/\S+)`.*?```\w+\n(.*?)```", page, re.MULTILINE | re.DOTALL))
+        for path, text in files.items():
+            pathlib.Path(in_debian(path)).write_text(text, encoding="utf-8")
+        unit = re.search(r"^systemctl enable --now (\S+)$", page, re.MULTILINE)[1] + ".service"
+        checks = "\n".join(re.findall(r"^chainring .*$", page, re.MULTILINE))
+        whole = re.search(r"`(slots: .*?)`", page)[1]
+        password = re.search(r"REDISCLI_AUTH=(\S+)", page)[1]
+        shell("ip link add hosts type bridge; ip address add 10.0.0.254/24 dev hosts; ip link set hosts up")
+        machines = [Machine(address) for address in re.findall(r'"([\d.]+)"', files["/etc/chainring/host.toml"])]
+        services = [Service(unit, machine) for machine in machines]
+        for service in services:
+            self.addCleanup(service.process.end)
+            wait_for("the host to be ready", service.manager.knows_that_it_serves)
+        self.assertIn(whole, machines[0].run(checks))
+        with Client(ROUTER_PORT, host=machines[0].address, password=password) as client:
+            client.call("SET", "hello", "world")
+
+        machines[0].unplug()
+        services[0].process.end()
+        services[0].manager.close()
+        with Client(ROUTER_PORT, host=machines[1].address, password=password) as client:
+            self.assertEqual(client.call("APPEND", "hello", "!"), 6)
+
+        machines[0] = Machine(machines[0].address)
+        services[0] = Service(unit, machines[0])
+        self.addCleanup(services[0].process.end)
+        wait_for("the new host to be ready", services[0].manager.knows_that_it_serves)
+        self.assertIn(whole, machines[0].run(checks))
+        self.assertIn("world!", machines[0].run("chainring ask GET hello; chainring ask RING SHUTDOWN"))
+        self.assertEqual([service.stop() for service in services], [0, 0, 0])
+        for machine in machines:
+            machine.unplug()
 
     def test_5_a_purge_leaves_nothing_but_the_user(self):
         inside("dpkg", "--purge", "chainring")
