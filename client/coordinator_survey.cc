@@ -7,6 +7,7 @@
 #include "base/text_table.h"
 #include "io/real_clock.h"
 #include "protocol/command/words.h"
+#include "server/config/host_settings.h"
 
 namespace chainring::client {
 namespace {
@@ -147,6 +148,11 @@ void ask_coordinators(std::vector<SurveyedCoordinator>& coordinators) {
 std::string survey_coordinators(const RedisEndpoint& asked) {
   SurveyedCoordinator first{{}, asked, {}, {}};
   fill_in(first, kFirstSurveyTimeout);
+  if (first.group.starts_with(server::kProposedPrefix)) {
+    return "This host has no cluster yet. A new cluster starts when all listed hosts run with the same list. The log "
+           "of "
+           "`chainring host` says what it waits for.\n";
+  }
   std::vector<SurveyedCoordinator> found = parse_coordinators(first.group, asked);
   ask_coordinators(found);
   return survey_text(found);

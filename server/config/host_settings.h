@@ -15,6 +15,9 @@ inline constexpr std::string_view kHostsKey = "hosts";
 inline constexpr size_t kHostsMax = 64;             // as many as the setting `coordinators` takes
 inline constexpr int kCoordinatorPortOffset = -78;  // from the port of the router, also under `up`
 
+// Begins the names in the setting `coordinators` of a host that has no cluster yet (supervisor/host/admission.h).
+inline constexpr std::string_view kProposedPrefix = "new-host.";
+
 struct HostDefault {
   Setting id;
   std::string_view value;

@@ -3,12 +3,13 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "server/config/host_settings.h"
 #include "supervisor/up/cluster_plan.h"
 
 namespace chainring::supervisor {
 namespace {
 
-constexpr std::string_view kProposedPrefix = "new-host.";
+using server::kProposedPrefix;
 
 std::vector<std::string> hosts_in(const HostAnswer& answer) {
   std::vector<std::string> hosts;

@@ -176,9 +176,9 @@ TEST_CASE("child_settings: what is not UTF-8 goes beside the file, and no secret
     CHECK(is_utf8(child.config));
     CHECK(contains(child.config, "peer-secret = \"plain\""));
     CHECK(child.environment == std::vector<std::string>{"CHAINRING_REQUIREPASS=\xff\xfe"});
-    CHECK(child.options == std::vector<std::string>{"--dir=/caf\xe9/" + process.name + "/data",
-                                                    "--logfile=/caf\xe9/" + process.name + "/log",
-                                                    "--lock-prefixes=l\xe9:"});
+    CHECK(child.options ==
+          std::vector<std::string>{"--dir=/caf\xe9/" + process.name + "/data",
+                                   "--lock-prefixes=l\xe9:", "--logfile=/caf\xe9/" + process.name + "/log"});
   }
 }
 
