@@ -24,8 +24,6 @@ std::string_view why_host_refuses(const SettingSpec& spec) {
     case Setting::coordinators:
     case Setting::initial_nodes:
       return "it follows from the list in hosts";
-    case Setting::founding:
-      return "only new hosts bootstrap a cluster, and the coordinators of all others wait for `chainring recover`";
     case Setting::announce_port:
       return "all hosts must reach each other at the same ports";
     case Setting::container:

@@ -74,7 +74,7 @@ TEST_CASE("locate_host: finds the own entry by an address, a name, bind or annou
 TEST_CASE("define_host: refuses malformed lists and the settings that it derives") {
   for (const char* list : {"", "a:7379", "10.0.0.256", "0.0.0.0", "c1=a"})
     CHECK(contains(cli::parse_command_line({"host", "--hosts", list}).status().message(), "hosts: "));
-  for (const char* option : {"--name", "--coordinators", "--founding", "--container"})
+  for (const char* option : {"--name", "--coordinators", "--initial-nodes", "--container"})
     CHECK(contains(cli::parse_command_line({"host", "--hosts", "a", option, "x"}).status().message(),
                    "`host` does not take"));
 }
@@ -112,7 +112,7 @@ TEST_CASE("plan_host: only the coordinator of a new host can bootstrap", "[one-c
   CHECK(child_names({list_at("a", "a,b,c,d")}) == "r-a");
   CHECK(child_names({list_at("a", "a,b,c,d"), {}, true}) == "c-a, r-a");
   CHECK(child_names({list_at("d", "a,b,c,d"), {}, true}) == "r-d");
-  const Settings member = children_in(member_at("a", "a,x,y")).front().settings;
+  const Settings member = children_in(member_at("a", "a,x,y"), {"--founding", "new"}).front().settings;
   CHECK(member.text(Setting::founding) == "recover");
   CHECK(member.text(Setting::coordinators) == kGroupOfHosts);
 }
