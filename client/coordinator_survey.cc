@@ -150,8 +150,7 @@ std::string survey_coordinators(const RedisEndpoint& asked) {
   fill_in(first, kFirstSurveyTimeout);
   if (first.group.starts_with(server::kProposedPrefix)) {
     return "This host has no cluster yet. A new cluster starts when all listed hosts run with the same list. The log "
-           "of "
-           "`chainring host` says what it waits for.\n";
+           "of `chainring host` says what it waits for.\n";
   }
   std::vector<SurveyedCoordinator> found = parse_coordinators(first.group, asked);
   ask_coordinators(found);
