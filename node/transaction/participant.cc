@@ -26,6 +26,8 @@ void Participant::on_frame(ConnId via, FrameType type, std::string_view payload)
     open_[id] = {std::make_shared<Branch>(view_, lease_, store_, random_, messenger_, tasks_, via, id), view_.now.mono};
   }
   Open& open = open_.at(id);
+  // The leader has got another link to this node during the attempt, and would wait for a vote on each [late-is-void].
+  if (open.branch->via() != via) return messenger_.send(via, FrameType::vote, encode(protocol::Vote{id, kMoved}));
   open.branch->enqueue(type, payload);
   if (open.task != 0) return;
   const auto work = [&open](PacedFiber& fiber) {

@@ -38,7 +38,8 @@ add_executable(write_hops EXCLUDE_FROM_ALL write_hops.cc)
 target_link_libraries(write_hops PRIVATE cluster_world)
 target_link_options(write_hops PRIVATE -static-libstdc++ -static-libgcc -Wl,--wrap=malloc,--wrap=memcpy,--wrap=memmove)
 # Few seeds, side by side. `./dev test long seeds` runs many more. A seed that has found a fault stays, unless a
-# directed test takes its place. For example, seed 106 has found a pipeline that ran out of order.
+# directed test takes its place. For example, seed 106 has found a pipeline that ran out of order, and seed
+# 182 a transaction that waited for a vote on a second link.
 foreach(FIRST 1 51 101 151)
   add_test(NAME "cluster simulation from ${FIRST}" COMMAND cluster_sim --seeds 50 --first ${FIRST})
   set_tests_properties("cluster simulation from ${FIRST}" PROPERTIES TIMEOUT 600 COST 50)

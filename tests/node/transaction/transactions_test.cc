@@ -119,6 +119,15 @@ TEST_CASE("Participant: what comes late, or behind a gap, does not count", "[lat
   CHECK(part.step(4, {"SET", "b", "1"}) == "moved");
 }
 
+TEST_CASE("Participant: an attempt that goes on by a second link gets an answer there", "[late-is-void]") {
+  Part part;
+  CHECK(part.step(1, {"SET", "a", "1"}) == "+OK\r\n");
+  part.home = part.scene.net.accept("n3:1");
+  part.scene.dial(part.home, {kCluster, peer::PeerRole::node, "n3", kThirdIncarnation});
+  part.sent.clear();
+  CHECK(part.step(1, {"SET", "b", "1"}) == "moved");
+}
+
 TEST_CASE("Participant: a step waits in line only if it may, and writers behind it", "[key-queue][no-deadlock]") {
   Part part;
   CHECK(part.vote(1, {"SET", "a", "1"}) == "+OK\r\nyes");
