@@ -61,7 +61,7 @@ endif()
 
 # g++ need not collect its garbage in the first gigabyte. Beyond that it collects often, so that large units fit into
 # memory. It also need not compile calls of std::move and std::forward.
-if(CHAINRING_TUNE AND CMAKE_CXX_COMPILER_ID STREQUAL GNU AND NOT CHAINRING_PROFILE)
+if(CHAINRING_TUNE AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   add_compile_options(--param=ggc-min-heapsize=819200 --param=ggc-min-expand=40 -ffold-simple-inlines)
 endif()
 

@@ -38,6 +38,10 @@ chainring_unit(warm_role node/disk node/limits node/moving node/coordinator_clie
 chainring_unit(warm_role coordinator coordinator/requests/grants.cc coordinator/requests/replies.cc)
 chainring_unit(cold coordinator/status coordinator/requests coordinator/make_coordinator.cc)
 chainring_unit(cold coordinator/report)
+if(CHAINRING_PROFILE)  # This build optimizes everything, so the two largest units would need too much memory.
+  chainring_unit(hot node/transaction node/keys)
+  chainring_unit(hot coordinator/locks coordinator/group)
+endif()
 
 chainring_unit(cold console)
 chainring_unit(cold server)
