@@ -37,7 +37,8 @@ inline constexpr Millis kClockStepFrom = kMillisPerSecond;
 struct Now {
   Micros mono = 0;
   Millis wall = 0;
-  Micros worked = 0;  // how long the last turn took, until the loop waited again; 0: not known
+  Micros worked = 0;         // how long the last turn took, until the loop waited again; 0: not known
+  bool is_repeated = false;  // the role has had a turn in this iteration already [node-turns-first]
 };
 
 }  // namespace chainring

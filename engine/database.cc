@@ -542,5 +542,9 @@ uint64_t Database::strings_compressed() const { return state_->store.reshaper().
 
 const Database::Statistics& Database::statistics() const { return state_->statistics; }
 void Database::reset_statistics() { state_->statistics = {}; }
+void Database::take_back_lookups(uint64_t hits, uint64_t misses) {
+  state_->statistics.hits = hits;
+  state_->statistics.misses = misses;
+}
 
 }  // namespace chainring::engine

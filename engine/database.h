@@ -312,7 +312,8 @@ class Database {
   };
   [[nodiscard]] const Statistics& statistics() const;
   void reset_statistics();
-  [[nodiscard]] uint64_t strings_compressed() const;  // since construction
+  void take_back_lookups(uint64_t hits, uint64_t misses);  // sets these two counts to their earlier values
+  [[nodiscard]] uint64_t strings_compressed() const;       // since construction
   // For INFO: the scripts that were run lately, and the memory of Lua, which memory_bytes() does not count.
   struct ScriptFigures {
     uint64_t scripts = 0;

@@ -36,8 +36,8 @@ Node::~Node() {
   if (sessions_.facts().leaves_keys_to_exit && store_.database() != nullptr) store_.database()->leave_keys_to_exit();
 }
 
-std::unique_ptr<Process> make_node(Settings settings, Transport& transport, Random& random, Log& log,
-                                   session::RoleFacts facts) {
+std::unique_ptr<NodeProcess> make_node(Settings settings, Transport& transport, Random& random, Log& log,
+                                       session::RoleFacts facts) {
   return std::make_unique<Node>(std::move(settings), transport, random, log, std::move(facts));
 }
 

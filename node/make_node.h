@@ -10,11 +10,14 @@
 #include "base/world/process.h"
 #include "base/world/transport.h"
 #include "session/client/role_facts.h"
+#include "session/sender/local_node.h"
 
 namespace chainring::node {
 
+class NodeProcess : public Process, public session::LocalNode {};
+
 // REQUIRES: settings.validate() was ok.
-[[nodiscard]] std::unique_ptr<Process> make_node(Settings settings, Transport& transport, Random& random, Log& log,
-                                                 session::RoleFacts facts);
+[[nodiscard]] std::unique_ptr<NodeProcess> make_node(Settings settings, Transport& transport, Random& random, Log& log,
+                                                     session::RoleFacts facts);
 
 }  // namespace chainring::node

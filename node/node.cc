@@ -59,7 +59,7 @@ void Node::turn(Now now, std::span<const NetEvent> events) {
   if (std::exchange(was_serving_, view_.serving()) != view_.serving()) agenda_.wake_all();
   view_.quarantine.begin_turn(now.mono);
   store_.chains().note_time(now.mono);
-  store_.statistics.begin_turn(now.worked);
+  if (!now.is_repeated) store_.statistics.begin_turn(now.worked);
   if (store_.memory.evicts()) store_.memory.set_may_evict(may_change_values());
   if (store_.memory.evicts() && store_.database() != nullptr) store_.database()->note_time(view_.key_time());
   ++view_.turn;
@@ -291,7 +291,7 @@ void Node::on_coordinator_frame(const protocol::Frame& frame) {
         return end(Status(ErrorCode::unavailable, why_gone()));
       log_.info("exiting for a restart that an operator has ordered");
       sessions_.facts().on_restart();
-      return request_stop(view_.now);
+      return sessions_.facts().stop_pair ? sessions_.facts().stop_pair() : request_stop(view_.now);
     case protocol::FrameType::level:
       if (const auto level = frame.read<protocol::Level>()) store_.chains().membership().on_level(*level);
       break;

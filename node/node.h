@@ -16,12 +16,13 @@
 #include "node/deduplication/receipts.h"
 #include "node/limits/copy_pace.h"
 #include "node/limits/copy_rate.h"
+#include "node/make_node.h"
 #include "node/node_metrics.h"
 #include "session/diagnostics/overload_watch.h"
 
 namespace chainring::node {
 
-class Node final : public Process, private PeerFrameHandler {
+class Node final : public NodeProcess, private PeerFrameHandler {
  public:
   // These two are in make_node.cc.
   Node(Settings settings, Transport& transport, Random& random, Log& log, session::RoleFacts facts = {});
@@ -43,6 +44,12 @@ class Node final : public Process, private PeerFrameHandler {
   void ask_status(StatusKind kind) override {
     coordinator_link_.link().send(protocol::FrameType::status_wanted, protocol::StatusHead{kind});
   }
+
+  // ---- session::LocalNode, in node_local_reads.cc
+  [[nodiscard]] bool begin_reads(const Reader& reader) override;
+  void look_ahead(std::span<session::ReadKey> keys) override;
+  [[nodiscard]] Outcome read(const session::LocalRead& read, std::string& out) override;
+  void end_reads() override;
 
   // For simulations, whose values are small: changes go in pieces of this size [short-records].
   void set_piece_bytes(size_t bytes) { store_.prepared.set_piece_bytes(bytes); }

@@ -60,6 +60,7 @@ void Diagnostics::metrics(MetricsWriter& out) const {
   out.value(Metric::router_parked_bytes, dispatcher_.parked_bytes());
   out.value(Metric::router_reads, dispatcher_.reads().at_heads, {"head"});
   out.value(Metric::router_reads, dispatcher_.reads().at_others, {"other"});
+  out.value(Metric::router_local_reads, dispatcher_.reads().local);
   out.value(Metric::router_reads_referred, dispatcher_.reads().referred);
   out.value(Metric::cross_zone_bytes, links_.cross_zone_bytes());
   out.value(Metric::router_retries, dispatcher_.retries());

@@ -106,9 +106,11 @@ void Requests::start_operations() {
     if (request.is_placed) places[count++] = request.slot = placing().place_of(request.args[1]);
   }
   if (count > 1) dispatcher_.look_ahead({places.data(), count});
+  if (local_reads_.has_node()) local_reads_.look_ahead(requests);
 }
 
 [[gnu::flatten]] void Requests::request(const session::ClientRequest& request) {
+  if (is_answered_locally(request)) return;
   backpressure_.throttle(request.ticket.client, [&] {
     if (!request.is_placed || request.tracks || !request.guard.empty() ||
         lines_.has_transactions(request.ticket.client) || outages_.any())
@@ -340,6 +342,7 @@ Place Requests::served_slot() const {
 // ---- transactions: to one place as one request, or led by the head of one of their slots
 
 void Requests::transaction(const session::ClientTransaction& transaction) {
+  if (is_answered_locally(transaction)) return;
   const session::ClientId client = transaction.ticket.client;
   uint16_t flags = protocol::request_flags(transaction.resp, transaction.writes) | protocol::kRequestTransaction;
   if (transaction.tracks) flags |= protocol::kRequestTracks;

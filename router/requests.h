@@ -14,6 +14,7 @@
 #include "router/export/expiry_holds.h"
 #include "router/export/exports.h"
 #include "router/flow/request_flow.h"
+#include "router/local_reads.h"
 #include "router/order/client_lines.h"
 #include "router/peer/other_routers.h"
 #include "router/script/eval_texts.h"
@@ -40,6 +41,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   void start_operations();
   [[nodiscard]] bool has_operations() const { return operations_.need_ticks() || !lines_.empty() || outages_.any(); }
   [[nodiscard]] ClientLines& lines() { return lines_; }
+  [[nodiscard]] LocalReads& local_reads() { return local_reads_; }
   [[nodiscard]] RequestFlow& flow() { return flow_; }
   [[nodiscard]] PublishingScripts& publishing_scripts() { return publishing_scripts_; }
   // When a request was last sent again because of new placement rules.
@@ -112,6 +114,10 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   [[nodiscard]] bool takes_visitors(Place home) const override;
 
   [[nodiscard]] bool has_groups() const { return clients_.env().transport.version().current() >= kGroupsVersion; }
+  [[nodiscard]] bool is_answered_locally(const auto& request) {
+    return local_reads_.has_node() && !lines_.has_transactions(request.ticket.client) &&
+           !outages_.is_failing(request.ticket.client) && local_reads_.try_read(request);
+  }
   [[nodiscard]] Micros deadline() const { return now_.mono + timeout_; }
   void forward(const session::ClientRequest& request, Place place, std::string_view bytes, Micros deadline,
                bool is_publishing_script = false);
@@ -170,6 +176,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   LockReplies lock_replies_{dispatcher_};
   Micros timeout_ = 0;  // request-timeout-ms
   std::vector<std::string> lock_prefixes_;
+  LocalReads local_reads_{clients_, links_, dispatcher_, table_, placing()};
   Plan plan_;
   protocol::RequestParser parser_;  // for requests that are routed again
   SpanningScripts spanning_scripts_;

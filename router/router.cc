@@ -56,6 +56,7 @@ Status Router::start(Now now) {
   if (Status listens = sentinel_port_.listen(); !listens.ok()) return listens;
   sentinel_.start(settings_.announced_port(port_), sentinel_port_.clients());
   requests_.exports().start(now);
+  requests_.local_reads().start(clients_.facts().local_node, identity_.incarnation);
   leader_.start(identity_.incarnation, settings_.announced_port(port_), now.mono);
   links_.tick(now.mono, identity_);
   agenda_.review();
@@ -72,6 +73,7 @@ void Router::turn(Now now, std::span<const NetEvent> events) {
   for (const NetEvent& event : events) on_event(event);
   wake_parts_with_work();
   if (agenda_.work()) wake_parts_with_work();
+  requests_.local_reads().end_reads();
   agenda_.wake_by(kLinks, links_.end_turn(now.mono));
   agenda_.end_turn();
 }
@@ -373,6 +375,7 @@ void Router::apply_table(const protocol::Frame& frame) {
                            message->lock_prefixes != present.lock_prefixes;
   if (other_rules || is_new_generation) dispatcher_.joint_reads().return_legs(now_.mono);
   table_ = *std::move(table);
+  requests_.local_reads().end_reads();
   identity_.cluster_id = message->cluster_id;
   requests_.set_lock_prefixes(message->lock_prefixes);
   clients_.overrides().adopt_lock_prefixes(message->lock_prefixes, settings_, log_);

@@ -28,7 +28,8 @@ Result<std::unique_ptr<Process>> make_server(RoleParts parts) {
   }
   parts.facts.allocator = program_allocator();
   parts.facts.leaves_keys_to_exit = parts.facts.allocator != nullptr;  // a sanitizer would report them as leaks
-  return make_role(parts.settings, parts.transport, parts.random, parts.log, std::move(parts.facts));
+  return std::unique_ptr<Process>(
+      make_role(parts.settings, parts.transport, parts.random, parts.log, std::move(parts.facts)));
 }
 
 // A coordinator together with its directory, the two threads that write there, and one that reads the count file.

@@ -168,6 +168,8 @@ METRIC(router_parked_bytes, "chainring_router_parked_bytes", gauge, kRouter,
     .doc = "Memory used by queued requests. At parked-bytes-max, the router stops reading from clients.")
 METRIC(router_reads, "chainring_router_reads_total", counter, kRouter, .labels = "member",
     .doc = "Read-only requests, by the replica that they were sent to: head, other.")
+METRIC(router_local_reads, "chainring_router_local_reads_total", counter, kRouter,
+    .doc = "Read-only requests that the node in the same process answered at once: see router-inside.")
 METRIC(router_reads_referred, "chainring_router_reads_referred_total", counter, kRouter,
     .doc = "Reads that a replica returned because the head has to answer them.")
 METRIC(cross_zone_bytes, "chainring_cross_zone_bytes_total", counter, kNode | kRouter,

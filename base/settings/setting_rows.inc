@@ -25,6 +25,9 @@ SETTING(workers, "workers", count_or_auto, cluster, .roles = kDataPath, .initial
     .greatest = kWorkersMax, .everyday = true,
     .doc = "The number of processes of a node or router, each of which uses one core. auto is one for each core. The "
            "workers of a router share its port, and those of a node take the ports from port on.")
+SETTING(router_inside, "router-inside", boolean, cluster, .roles = kUpCommand, .initial = "no",
+    .doc = "Runs each router inside the process of a node, which halves the CPU time of reads. The exit of that node "
+           "then closes the connections of its router. It requires one worker, and is the default of host with one.")
 SETTING(replica_port_offset, "replica-port-offset", integer, network, .roles = kNode, .initial = "0", .greatest = 65534,
     .doc = "Makes a node also listen on port + this offset, which CLUSTER SLOTS lists as its replica. It is for "
            "clients that read only from replicas. Use the same value on all nodes; 0 disables it.")
@@ -300,9 +303,8 @@ SETTING(read_from, "read-from", choice, clients, .roles = kRouter, .initial = "a
            "chain. Reads are linearizable either way.")
 SETTING(read_locality, "read-locality", integer, clients, .roles = kRouter, .initial = "64", .greatest = 1000000,
     .live = true,
-    .doc = "With read-from any, a router prefers the head until it has this many more requests in flight than another "
-           "replica. With 0, reads are spread at any load. Reads of a slot with several requests in flight are always "
-           "spread. This applies among the nearest replicas: see failure-zone.")
+    .doc = "With read-from any, a router keeps reading from one of the nearest replicas until that is slow, or has "
+           "this many requests in flight. With 0, reads are spread at any load. See also failure-zone.")
 SETTING(lock_count_max, "lock-count-max", integer, cluster, .roles = kCoordinator, .initial = "1000000", .least = 1,
     .greatest = 100000000, .doc = "The maximum number of locks. Use the same value on all coordinators.")
 SETTING(loglevel, "loglevel", choice, logging, .initial = "info", .choices = "debug|info|warning|error|verbose|notice",

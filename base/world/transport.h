@@ -73,6 +73,7 @@ class Transport {
 
   // From now on new connections are refused. Those that are there stay.
   virtual void stop_listening() = 0;
+  virtual void stop_listening_at(uint16_t port) = 0;  // the same for one port
 
   // Always returns an id. The outcome arrives as an event, `connected` or `closed`.
   virtual ConnId connect(const Address& address) = 0;

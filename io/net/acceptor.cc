@@ -24,7 +24,8 @@ void Acceptor::add(Fd listener, uint16_t port) {
   if (first_receive_bytes_ != 0) io::set_first_receive_buffer(fd, first_receive_bytes_);
   Socket& socket = sockets_.emplace_back();
   socket.fd = std::move(listener);
-  socket.watch.emplace(poller_, fd, [this, &socket, port](int) { accept_pending(socket, port); }).set(EV_READ);
+  socket.port = port;
+  socket.watch.emplace(poller_, fd, [this, &socket](int) { accept_pending(socket); }).set(EV_READ);
 }
 
 void Acceptor::add_file(Listener listener, uint16_t port, std::string_view path) {
@@ -38,7 +39,7 @@ void Acceptor::set_first_receive_buffer(size_t bytes) {
   for (const Socket& socket : sockets_) io::set_first_receive_buffer(socket.fd.number(), bytes);
 }
 
-void Acceptor::accept_pending(const Socket& socket, uint16_t port) {
+void Acceptor::accept_pending(const Socket& socket) {
   int surplus = 0;
   for (int i = 0; i < kAcceptedPerTurnMax && surplus < kSurplusPerTurnMax; ++i) {
     std::optional<Accepted> accepted = accept_one(socket.fd.number(), keepalive_seconds_);
@@ -47,7 +48,7 @@ void Acceptor::accept_pending(const Socket& socket, uint16_t port) {
       if (lacks_resources(errno)) return pause(errno);
       continue;  // an error of the new connection, which is gone (accept(2), "Error handling")
     }
-    accepted->listener_port = port;
+    accepted->listener_port = socket.port;
     if (!socket.peer.empty()) accepted->peer = socket.peer;
     if (take_(*std::move(accepted))) ++surplus;
     if (socket.is_common) return;  // or else the process that wakes first would take all waiting clients

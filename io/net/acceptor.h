@@ -25,6 +25,9 @@ class Acceptor {
   // The same for a Unix socket at `path`. As in Redis, its clients have the address "path:0".
   void add_file(Listener listener, uint16_t port, std::string_view path);
   void clear() { sockets_.clear(); }
+  void remove(uint16_t port) {
+    sockets_.remove_if([port](const Socket& socket) { return socket.port == port; });
+  }
   // For all listeners, including later ones; see io::set_first_receive_buffer().
   void set_first_receive_buffer(size_t bytes);
 
@@ -35,12 +38,13 @@ class Acceptor {
  private:
   struct Socket {
     Fd fd;
+    uint16_t port = 0;
     std::optional<Watch> watch;
     std::string peer;        // the address of all its clients; empty: each has its own
     bool is_common = false;  // other processes accept from the same socket
   };
 
-  void accept_pending(const Socket& socket, uint16_t port);
+  void accept_pending(const Socket& socket);
   void pause(int error);
 
   Poller& poller_;

@@ -107,6 +107,7 @@ class Network final : public Transport {
 
   [[nodiscard]] Result<uint16_t> listen(const Address& address) override;
   void stop_listening() override { acceptor_.clear(); }
+  void stop_listening_at(uint16_t port) override { acceptor_.remove(port); }
   ConnId connect(const Address& address) override;
   [[nodiscard]] std::string_view input(ConnId conn) const override;
   void consume(ConnId conn, size_t bytes) override;

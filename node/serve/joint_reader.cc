@@ -11,36 +11,73 @@ namespace chainring::node {
 
 JointReader::Answer JointReader::read(const protocol::SlotsRequest& head, std::string_view body, Incarnation sender) {
   answer_ = {{}, protocol::CommandId::count_, true};
-  // Only heads know whether moved keys are still served, and only the scheduler looks requests up in the quarantine.
-  if (!view_.serving() || store_.rules().placement.changing() || !view_.quarantine.empty()) return answer_;
+  if (!begin_reads(sender)) return answer_;
   std::string_view payload;
   joint_.slots.clear();
-  if (store_.database() == nullptr || !protocol::split_payload(body, joint_, payload) ||
-      joint_.slots.size() > protocol::kJointReadSlotsMax || payload.size() > protocol::kJointReadBytesMax ||
-      head.db >= engine::kDatabaseCount) {
+  if (!protocol::split_payload(body, joint_, payload) || joint_.slots.size() > protocol::kJointReadSlotsMax ||
+      payload.size() > protocol::kJointReadBytesMax || head.db >= engine::kDatabaseCount) {
     return answer_;
   }
-  // All keys are judged by one time, which is not before the expiry of a key that a record has removed.
-  context_ = store_.context_for({});
-  context_.now = view_.key_time();
+  Millis now = key_time_;
   for (const OfSlot& of : joint_.slots) {
     if (of.slot >= kSlotCount) return answer_;
-    context_.now = store_.chains().execution_time(of.slot, context_.now);
+    now = store_.chains().execution_time(of.slot, now);
   }
-  context_.pacer = this;
-  context_.scratch = &scratch_;
-  expiring_until_ = context_.now + view_.settings.number(Setting::drift_margin_ms);
-  flags_ = head.flags;
-  sender_ = sender;
-  elements_ = 0;
-  if (std::exchange(turn_, view_.turn) != view_.turn) turn_elements_ = 0;
-  body_.clear();
+  reply_.clear();
+  begin_read(head.flags, now, reply_);
   (flags_ & protocol::kRequestTransaction) != 0 ? read_snapshot(payload, head.db) : read_legs(payload, head.db);
-  for (std::string* const kept : {&reply_, &scratch_}) {
-    if (kept->capacity() > kRepliesBytesMax) std::string().swap(*kept);
-  }
+  if (reply_.capacity() > kRepliesBytesMax) std::string().swap(reply_);
   answer_.body = body_;
   return answer_;
+}
+
+bool JointReader::begin_reads(Incarnation sender) {
+  // Only heads know whether moved keys are still served, and only the scheduler looks requests up in the quarantine.
+  if (!view_.serving() || store_.rules().placement.changing() || !view_.quarantine.empty()) return false;
+  context_ = store_.context_for({});
+  context_.pacer = this;
+  context_.scratch = &scratch_;
+  key_time_ = view_.key_time();
+  drift_margin_ = view_.settings.number(Setting::drift_margin_ms);
+  sender_ = sender;
+  body_.clear();
+  if (std::exchange(turn_, view_.turn) != view_.turn) turn_elements_ = 0;
+  return store_.database() != nullptr;
+}
+
+// All keys are judged by one time. REQUIRES: it is not before the expiry of a key that a record has removed.
+void JointReader::begin_read(uint16_t flags, Millis now, std::string& out) {
+  context_.now = now;
+  expiring_until_ = now + drift_margin_;
+  flags_ = flags;
+  elements_ = 0;
+  out_ = &out;
+  out_begin_ = out.size();
+}
+
+void JointReader::look_ahead(std::span<Key> keys) const {
+  std::array<engine::KeyPlace, engine::kLookedAheadMax> places;
+  while (!keys.empty()) {
+    const size_t count = std::min(keys.size(), places.size());
+    for (size_t i = 0; i < count; ++i) {
+      store_.chains().load_slot(keys[i].of.slot);
+      keys[i].hash = store_.database()->hash_of(keys[i].name);
+      places[i] = {keys[i].hash, keys[i].of.slot, keys[i].db};
+    }
+    store_.database()->look_ahead({places.data(), count});
+    keys = keys.subspan(count);
+  }
+}
+
+[[gnu::flatten]] session::LocalNode::Outcome JointReader::read(const session::LocalRead& read, std::string& out) {
+  using enum session::LocalNode::Outcome;
+  Millis now = key_time_;
+  for (const Key& key : read.keys) now = store_.chains().execution_time(key.of.slot, now);
+  begin_read(read.flags, now, out);
+  if (!std::ranges::all_of(read.keys, [this](const Key& key) { return is_settled(key); })) return declined;
+  if (run_all(read)) return context_.at_head ? read_at_head : read_at_member;
+  out.resize(out_begin_);
+  return declined;
 }
 
 void JointReader::pace(size_t elements) {
@@ -76,7 +113,7 @@ void JointReader::read_leg(const session::ParsedRequest& leg, const OfSlot& of) 
   const Activity activity(subject);
   keys_.clear();
   reply_.clear();
-  if (find_keys(leg, {&of, 1}) && run(*leg.command, leg.args, leg.db, keys_)) {
+  if (find_keys(leg, {&of, 1}) && run(*leg.command, leg.args, keys_)) {
     answer_.command = leg.command->id;
     store_.statistics.note(of.slot, leg.command->id, leg.bytes.size(), reply_.size());
   } else {
@@ -93,8 +130,8 @@ void JointReader::read_snapshot(std::string_view payload, uint8_t db) {
   const Result<protocol::Transaction> parsed = protocol::parse_transaction(payload, db);
   if (!parsed.ok() || !parsed->marks.empty() || parsed->commands.empty()) return;
   keys_.clear();
-  std::vector<size_t> ends;  // of each command's keys
-  ends.reserve(parsed->commands.size());
+  std::vector<session::ReadCommand> commands;
+  commands.reserve(parsed->commands.size());
   std::array<session::ParsedRequest, session::RequestBatch::kRequestsMax> batch;
   for (std::span<const protocol::QueuedCommand> rest = parsed->commands; !rest.empty();) {
     const std::span requests = std::span(batch).first(std::min(rest.size(), batch.size()));
@@ -102,48 +139,41 @@ void JointReader::read_snapshot(std::string_view payload, uint8_t db) {
     if (std::ranges::any_of(requests, [](const auto& one) { return one.db >= engine::kDatabaseCount; })) return;
     store_.look_ahead_at(requests);
     for (const session::ParsedRequest& request : requests) {
+      const size_t before = keys_.size();
       if (!find_keys(request, joint_.slots)) return;
-      ends.push_back(keys_.size());
+      commands.push_back({request.command, request.args, keys_.size() - before});
     }
     rest = rest.subspan(requests.size());
   }
-  reply_.clear();
-  const bool is_single = (flags_ & protocol::kRequestSingle) != 0;
-  if (!is_single) protocol::ReplyWriter(reply_, protocol::resp_of(flags_)).array(ends.size());
-  for (size_t i = 0, begin = 0; i < ends.size(); begin = ends[i++]) {
-    const protocol::QueuedCommand& command = parsed->commands[i];
-    const std::span<const Key> keys = std::span(keys_).subspan(begin, ends[i] - begin);
-    const bool splits =
-        command.spec->id == protocol::CommandId::mget || command.spec->id == protocol::CommandId::exists;
-    if (!(splits ? run_key_by_key(command, keys) : run(*command.spec, command.args, command.db, keys))) return;
-  }
-  answer_ = {{}, is_single ? parsed->commands.front().spec->id : protocol::CommandId::exec, false};
-  store_.statistics.note(keys_.front().slot, answer_.command, payload.size(), reply_.size());
+  const session::LocalRead read{commands, keys_, flags_, payload.size()};
+  if (!run_all(read)) return;
+  answer_ = {{}, command_of(read), false};
   body_.swap(reply_);
 }
 
 bool JointReader::find_keys(const session::ParsedRequest& request, std::span<const OfSlot> slots) {
   const protocol::CommandSpec* const command = request.command;
-  if (command == nullptr || !protocol::reads_jointly(*command) || !engine::Database::runs(command->id) ||
+  if (command == nullptr || !protocol::reads_jointly(*command) ||
       !protocol::arity_fits(*command, request.args.size()) || request.db >= engine::kDatabaseCount) {
     return false;
   }
-  if (request.key_hash) return add_key({request.args[1], *request.key_hash, request.slot}, slots, request.db);
+  if (request.key_hash) return add_key({request.args[1], {request.slot}, request.db, *request.key_hash}, slots);
   positions_.clear();
   protocol::key_positions(*command, request.args, positions_);
   const protocol::Placement& placement = store_.rules().placement;
   for (const size_t position : positions_) {
     const std::string_view name = request.args[position];
-    const Key key{name, store_.database()->hash_of(name), placement.slot_of(name)};
-    if (placement.makes_lock(name) || !add_key(key, slots, request.db)) return false;
+    const Key key{name, {placement.slot_of(name)}, request.db, store_.database()->hash_of(name)};
+    if (placement.makes_lock(name) || !add_key(key, slots)) return false;
   }
   return !positions_.empty();
 }
 
-bool JointReader::add_key(const Key& key, std::span<const OfSlot> slots, uint8_t db) {
-  const auto of = std::ranges::lower_bound(slots, key.slot, {}, &OfSlot::slot);
-  if (of == slots.end() || of->slot != key.slot) return false;  // [agreed-slot]
-  if (!serves(*of) || !is_settled(key, *of, db)) return false;
+bool JointReader::add_key(Key key, std::span<const OfSlot> slots) {
+  const auto of = std::ranges::lower_bound(slots, key.of.slot, {}, &OfSlot::slot);
+  if (of == slots.end() || of->slot != key.of.slot) return false;  // [agreed-slot]
+  key.of = *of;
+  if (!is_settled(key)) return false;
   keys_.push_back(key);
   return true;
 }
@@ -155,70 +185,98 @@ bool JointReader::serves(const OfSlot& of) const {
 }
 
 // Whether this member's copy of the key is its committed value at this moment [snapshot-read].
-bool JointReader::is_settled(const Key& key, const OfSlot& of, uint8_t db) {
+bool JointReader::is_settled(const Key& key) {
+  if (!serves(key.of)) return false;
   const std::span<const uint64_t> hash(&key.hash, 1);
-  if (TransactionLocks& locks = store_.locks(); locks.any(key.slot)) {
-    locks.hide_expired(key.slot, context_.now);
-    if (!locks.is_free(key.slot, hash, TransactionLocks::Use::read)) return false;
+  if (TransactionLocks& locks = store_.locks(); locks.any(key.of.slot)) {
+    locks.hide_expired(key.of.slot, context_.now);
+    if (!locks.is_free(key.of.slot, hash, TransactionLocks::Use::read)) return false;
   }
   Chains& chains = store_.chains();
-  Sequence pending = chains.rests_on(key.slot, hash);
-  if (pending != 0 && chains.learn_answered(key.slot, sender_, of.answered_below)) {
-    pending = chains.rests_on(key.slot, hash);
+  Sequence pending = chains.rests_on(key.of.slot, hash);
+  if (pending != 0 && chains.learn_answered(key.of.slot, sender_, key.of.answered_below)) {
+    pending = chains.rests_on(key.of.slot, hash);
   }
   if (pending != 0) {
-    chains.want_commit(key.slot, pending);  // the acknowledgement travels while the router asks again [lazy-acks]
+    chains.want_commit(key.of.slot, pending);  // the acknowledgement travels while the router asks again [lazy-acks]
     return false;
   }
   const engine::Database& database = *store_.database();
   return database.earliest_deadline() > expiring_until_ ||
-         database.deadline_of(key.slot, key.name, db) > expiring_until_;
+         database.deadline_of(key.of.slot, key.name, key.db) > expiring_until_;
 }
 
-bool JointReader::run(const protocol::CommandSpec& command, Args args, uint8_t db, std::span<const Key> keys) {
-  if (body_.size() + reply_.size() > kRepliesBytesMax || elements_ > kElementsMax) return false;
+// A read that has to be repeated elsewhere counts neither as a hit nor as a miss.
+bool JointReader::run_all(const session::LocalRead& read) {
+  const bool is_single = (flags_ & protocol::kRequestSingle) != 0;
+  const uint64_t hits = store_.database()->statistics().hits, misses = store_.database()->statistics().misses;
+  if (!is_single) protocol::ReplyWriter(*out_, protocol::resp_of(flags_)).array(read.commands.size());
+  bool splits = false;
+  for (std::span<const Key> rest = read.keys; const session::ReadCommand& command : read.commands) {
+    const std::span<const Key> keys = rest.first(command.key_count);
+    rest = rest.subspan(keys.size());
+    splits = command.spec->id == protocol::CommandId::mget || command.spec->id == protocol::CommandId::exists;
+    if (splits ? run_key_by_key(command, keys, is_single) : run(*command.spec, command.args, keys)) continue;
+    store_.database()->take_back_lookups(hits, misses);
+    return false;
+  }
+  if (!is_single || !splits)
+    store_.statistics.note(read.keys.front().of.slot, command_of(read), read.bytes, out_->size() - out_begin_);
+  return true;
+}
+
+bool JointReader::run(const protocol::CommandSpec& command, Args args, std::span<const Key> keys) {
+  if (body_.size() + out_->size() - out_begin_ > kRepliesBytesMax || elements_ > kElementsMax) return false;
+  if (!engine::Database::runs(command.id)) return false;
   const Key& first = keys.front();
-  context_.db = db;
-  context_.slot = first.slot;
+  context_.db = first.db;
+  context_.slot = first.of.slot;
   context_.key_hash = command.first_key == 1 ? std::optional(first.hash) : std::nullopt;
-  context_.at_head = store_.chains().heads(first.slot, 0);
-  if (std::ranges::any_of(keys, [&](const Key& key) { return key.slot != first.slot; })) {
+  context_.at_head = store_.chains().heads(first.of.slot, 0);
+  if (std::ranges::any_of(keys, [&](const Key& key) { return key.of.slot != first.of.slot; })) {
     // The engine knows no placement rules.
-    if (std::ranges::any_of(keys, [](const Key& key) { return key.slot != protocol::slot_of(key.name); })) return false;
+    if (std::ranges::any_of(keys, [](const Key& key) { return key.of.slot != protocol::slot_of(key.name); }))
+      return false;
     context_.slot.reset();
   }
-  protocol::ReplyWriter writer(reply_, protocol::resp_of(flags_));
+  protocol::ReplyWriter writer(*out_, protocol::resp_of(flags_));
   try {
     if (command.routing == protocol::Routing::slot && command.has(protocol::kLongRunning)) pace(cost_of());
     store_.database()->execute(command, args, context_, writer, ops_);
   } catch (const engine::GivenUp&) {
+    std::string().swap(scratch_);
     return false;
   }
   ASSERT(ops_.empty(), "a read of keys that have not expired changes nothing");
   if (!context_.at_head) store_.count_member_read();
   if (!store_.memory.evicts()) return true;
   for (const Key& key : keys) {
-    if (!store_.chains().heads(key.slot, 0)) store_.eviction.note_member_read(key.slot, {&key.hash, 1});
+    if (!store_.chains().heads(key.of.slot, 0)) store_.eviction.note_member_read(key.of.slot, {&key.hash, 1});
   }
   return true;
 }
 
-bool JointReader::run_key_by_key(const protocol::QueuedCommand& command, std::span<const Key> keys) {
+// Outside a transaction, each key counts for its own slot, as the legs of a split command do.
+bool JointReader::run_key_by_key(const session::ReadCommand& command, std::span<const Key> keys, bool is_single) {
   const bool counts = command.spec->id == protocol::CommandId::exists;
-  protocol::ReplyWriter writer(reply_, protocol::resp_of(flags_));
+  const protocol::CommandSpec& for_one = counts ? *command.spec : protocol::command(protocol::CommandId::get);
+  protocol::ReplyWriter writer(*out_, protocol::resp_of(flags_));
   if (!counts) writer.array(keys.size());
-  int64_t sum = 0;
+  int64_t found = 0;
   for (const Key& key : keys) {
-    const size_t begin = reply_.size();
-    const std::array args = {command.args[0], key.name};
-    if (!run(*command.spec, args, command.db, {&key, 1})) return false;
-    std::string_view value = std::string_view(reply_).substr(begin);
-    const std::optional<int64_t> number = protocol::take_number(counts ? ':' : '*', value);
-    if (!number) return false;
-    sum += *number;
-    reply_.erase(begin, reply_.size() - begin - value.size());
+    const size_t begin = out_->size();
+    if (!run(for_one, std::array{command.args[0], key.name}, {&key, 1})) return false;
+    const std::string_view reply = std::string_view(*out_).substr(begin);
+    if (is_single) store_.statistics.note(key.of.slot, command.spec->id, key.name.size(), reply.size());
+    if (counts) {
+      found += reply.starts_with(":1") ? 1 : 0;
+      out_->resize(begin);
+    } else if (reply.starts_with('-')) {  // the value is no string
+      out_->resize(begin);
+      writer.null();
+    }
   }
-  if (counts) writer.integer(sum);
+  if (counts) writer.integer(found);
   return true;
 }
 

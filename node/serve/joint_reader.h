@@ -1,5 +1,6 @@
 // Answers a router's read of several slots in one step, without locks [joint-read, snapshot-read]. It never waits. It
-// declines what it cannot answer at once, and the router then asks in the ordinary way.
+// declines what it cannot answer at once, and the router then asks in the ordinary way. The same checks
+// decide about the reads of a router inside this process [local-read].
 //
 // Limits: the constants below, and those of protocol/wire/joint_read.h [short-turns].
 // Thread-safety: none; one owner. The arguments of the constructor outlive it.
@@ -8,8 +9,14 @@
 #include "node/member/node_view.h"
 #include "node/store/store.h"
 #include "protocol/wire/joint_read.h"
+#include "session/sender/local_node.h"
 
 namespace chainring::node {
+
+// The command under which the read is counted.
+[[nodiscard]] inline protocol::CommandId command_of(const session::LocalRead& read) {
+  return (read.flags & protocol::kRequestSingle) != 0 ? read.commands.front().spec->id : protocol::CommandId::exec;
+}
 
 class JointReader final : private engine::Pacer {
  public:
@@ -30,34 +37,39 @@ class JointReader final : private engine::Pacer {
   // `body` follows `head` in its frame, and may be malformed.
   [[nodiscard]] Answer read(const protocol::SlotsRequest& head, std::string_view body, Incarnation sender);
 
+  // Returns whether reads can be answered now. The next two REQUIRE that, and are as in session::LocalNode.
+  [[nodiscard]] bool begin_reads(Incarnation sender);
+  void look_ahead(std::span<session::ReadKey> keys) const;
+  [[nodiscard]] session::LocalNode::Outcome read(const session::LocalRead& read, std::string& out);
+
  private:
   using Args = std::span<const std::string_view>;
   using OfSlot = protocol::JointRead::OfSlot;
-  struct Key {
-    std::string_view name;
-    uint64_t hash;
-    Slot slot;
-  };
+  using Key = session::ReadKey;
 
   void pace(size_t elements) override;
 
+  void begin_read(uint16_t flags, Millis now, std::string& out);
   void read_legs(std::string_view requests, uint8_t db);
   void read_leg(const session::ParsedRequest& leg, const OfSlot& of);
   void read_snapshot(std::string_view payload, uint8_t db);
 
   // Adds the command's keys to keys_. Returns whether all of them are in `slots`, and can be read now.
   [[nodiscard]] bool find_keys(const session::ParsedRequest& request, std::span<const OfSlot> slots);
-  [[nodiscard]] bool add_key(const Key& key, std::span<const OfSlot> slots, uint8_t db);
+  [[nodiscard]] bool add_key(Key key, std::span<const OfSlot> slots);
   [[nodiscard]] bool serves(const OfSlot& of) const;
-  [[nodiscard]] bool is_settled(const Key& key, const OfSlot& of, uint8_t db);
-  // These append the reply to reply_. They return false if the command takes too long, or cannot run here.
-  [[nodiscard]] bool run(const protocol::CommandSpec& command, Args args, uint8_t db, std::span<const Key> keys);
-  [[nodiscard]] bool run_key_by_key(const protocol::QueuedCommand& command, std::span<const Key> keys);
+  [[nodiscard]] bool is_settled(const Key& key);
+  // These append the reply to *out_. They return false if a command takes too long, or cannot run here.
+  [[nodiscard]] bool run_all(const session::LocalRead& read);
+  [[nodiscard]] bool run(const protocol::CommandSpec& command, Args args, std::span<const Key> keys);
+  [[nodiscard]] bool run_key_by_key(const session::ReadCommand& command, std::span<const Key> keys, bool is_single);
 
   const NodeView& view_;
   Store& store_;
   uint64_t turn_ = 0;
   size_t turn_elements_ = 0;
+  Millis key_time_ = 0;  // as of begin_reads(), like the next one
+  Millis drift_margin_ = 0;
   // Of the present read.
   protocol::JointRead joint_;
   uint16_t flags_ = 0;
@@ -65,6 +77,8 @@ class JointReader final : private engine::Pacer {
   engine::ExecContext context_;
   Millis expiring_until_ = 0;  // only its head may read a key that expires by then [head-expires]
   size_t elements_ = 0;
+  std::string* out_ = nullptr;
+  size_t out_begin_ = 0;
   Answer answer_;
   std::vector<Key> keys_;
   std::string reply_;

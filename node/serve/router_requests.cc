@@ -321,10 +321,7 @@ void RouterRequests::read_jointly(ConnId link, const protocol::SlotsRequest& hea
   const bool is_limited = store_.memory.budget().in_flight != MemoryBudget::kUnlimited;
   if (read.has_declined && is_limited && read.body.size() > kOutputLowWater) read.body = {};
   if (read.has_declined) ++counts_.referred;
-  if (read.command != CommandId::count_) {
-    ++counts_.requests[static_cast<size_t>(read.command)];
-    request_took(0);
-  }
+  if (read.command != CommandId::count_) count_answered_at_once(read.command);
   reply_frames_.send(link, protocol::FrameType::slots_reply, protocol::SlotsReply{head.id, {}}, read.body);
 }
 

@@ -85,6 +85,12 @@ class RouterRequests final : private RequestSource, private AnswerSink {
   void on_slots_request(ConnId link, std::string_view payload, bool is_abandoned = false);
   void on_stop_waiting(ConnId link, std::string_view payload);
 
+  [[nodiscard]] JointReader& joint_reader() { return joint_reader_; }
+  void count_answered_at_once(protocol::CommandId command) {
+    ++counts_.requests[static_cast<size_t>(command)];
+    counts_.durations.add(0);
+  }
+
   [[nodiscard]] RequestScheduler& scheduler() { return requests_; }
   // New requests have just filled this link again. One parked request may still run, so that these do not starve.
   void give_turn_to_parked(ConnId link) { turn_of_parked_ = link; }

@@ -62,6 +62,7 @@ class Links final : public session::Lanes {
   // Sends the requests of this turn, in one batch for each node. It visits only the lanes that were used, and returns
   // when these need tick().
   [[nodiscard]] Micros end_turn(Micros now);
+  [[nodiscard]] protocol::Cut cut() const { return cut_; }
   [[nodiscard]] uint64_t cross_zone_bytes() const { return cross_zone_bytes_; }
   [[nodiscard]] Micros next_tick() const;
 

@@ -19,6 +19,7 @@
 
 namespace chainring::session {
 
+class LocalNode;
 class WorkerBoard;
 
 // Figures that only the system knows and that change. The owner of the event loop keeps them up to date.
@@ -83,6 +84,10 @@ struct RoleFacts {
   std::function<void(std::string_view, Micros)> on_status = [](std::string_view, Micros) {};
   // Called before the role begins to stop because the leader has ordered a restart [restart-in-order].
   std::function<void()> on_restart = [] {};
+  // A node with a router inside then calls this instead of stopping itself [router-drains-first]. It is empty
+  // otherwise.
+  std::function<void()> stop_pair;
+  LocalNode* local_node = nullptr;  // not owned; nullptr unless the role is a router inside a node's process
   // Returns random bits that are fit for passwords. It is nullptr in the simulator.
   uint64_t (*read_entropy)() = nullptr;
   Micros started_at = 0;  // monotonic

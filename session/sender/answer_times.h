@@ -20,9 +20,13 @@ class AnswerTimes {
 
   void add(bool write, Micros took) {
     all_[index(write)].add(took);
-    if (!write) last_read_ = took;
+    if (write) return;
+    last_read_ = took;
+    quickest_read_ = std::min(quickest_read_, took);
   }
   [[nodiscard]] Micros last_read() const { return last_read_; }
+  // How much longer the last read took than the quickest one, which shows the distance alone.
+  [[nodiscard]] Micros last_wait() const { return last_read_ - quickest_read_; }
   void begin_period() {
     before_last_ = last_;
     last_ = all_;
@@ -50,6 +54,7 @@ class AnswerTimes {
   OfBoth last_;  // all_, when the present period began
   OfBoth before_last_;
   Micros last_read_ = 0;
+  Micros quickest_read_ = kNever;
 };
 
 }  // namespace chainring::session

@@ -13,7 +13,7 @@
 namespace chainring::session {
 namespace {
 
-// A slot with so many requests under way at once is hot: the whole chain shares its reads.
+// A slot with so many requests under way at once is hot, so its reads do not prefer the head.
 constexpr uint32_t kHotFrom = 4;
 
 // Whether a parked place has to wait for requests that are in flight. A head that serves may hold a blocking command
@@ -249,7 +249,7 @@ Lane* Dispatcher::reader_for(const SlotQueue& queue, Outstanding& read, const La
   const SlotQueue::OrderConstraint order_constraint = queue.order_constraint(read);
   if (order_constraint.kind == SlotQueue::OrderConstraint::Kind::none) {
     const bool hot = queue.out() + queue.replica_reads() >= kHotFrom;
-    return choose_reader(chain, hot ? 0 : read_locality_, but, random_);
+    return choose_reader(chain, read_locality_, but, random_, !hot);
   }
   return order_constraint.kind == SlotQueue::OrderConstraint::Kind::member && order_constraint.lane != but
              ? order_constraint.lane

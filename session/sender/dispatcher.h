@@ -21,6 +21,7 @@
 
 #include "base/random.h"
 #include "base/time.h"
+#include "protocol/wire/joint_read.h"
 #include "protocol/wire/messages.h"
 #include "session/quarantine/quarantine.h"
 #include "session/sender/lanes.h"
@@ -96,7 +97,7 @@ class Dispatcher {
 
   [[nodiscard]] JointReads& joint_reads() { return *joint_reads_; }
 
-  // How strongly reads prefer heads from now on, see choose_reader(). Reads of a hot slot never prefer the head.
+  // See choose_reader().
   void set_read_locality(size_t answers) { read_locality_ = answers; }
   void set_reads_anywhere(bool allowed) { reads_anywhere_ = allowed; }  // otherwise they all go to heads
   [[nodiscard]] bool reads_anywhere() const { return reads_anywhere_; }
@@ -118,6 +119,24 @@ class Dispatcher {
     const std::span<Lane* const> chain = lanes_.chain(place);
     return any_member && chain.size() > 1 ? choose_reader(chain, read_locality_, nullptr, random_) : lanes_.lane(place);
   }
+  // Joint reads and local reads bypass the queues of their slots. These two say when they may.
+  // While there is a quarantine, every request has to pass the checks of its own slot [crash-once].
+  [[nodiscard]] bool allows_bypass() const { return quarantine_.empty() && misplaced_ == 0; }
+  // A write with an unknown outcome is settled only by a request in the order of its slot [run-once].
+  [[nodiscard]] bool may_bypass(Place slot, ClientId client, bool alone) {
+    const SlotQueue& queue = queues_[slot];
+    if (queue.parked() || queue.has_unknown_outcome()) return false;
+    return alone || !(queue.may_have_request_of(client) || order_.defers(client, slot));
+  }
+  void load_queue(Place slot) { load_ahead(&queues_[slot]); }  // into the cache
+  [[nodiscard]] protocol::JointRead::OfSlot knowledge_of(Place slot) {
+    return {slot, queues_[slot].epoch(), queues_[slot].committed_below()};
+  }
+  void count_local_read(bool at_head) {
+    ++reads_.local;
+    ++(at_head ? reads_.at_heads : reads_.at_others);
+  }
+
   // When the write of that number came; nullopt once it is answered.
   [[nodiscard]] std::optional<Micros> came_at(Place place, uint64_t number) { return queues_[place].came_at(number); }
   // No write to the place with a lower number will be sent again.
@@ -178,6 +197,7 @@ class Dispatcher {
   struct ReadCounts {
     uint64_t at_heads = 0;   // requests that write nothing and were sent to heads
     uint64_t at_others = 0;  // the same, sent to other members of chains
+    uint64_t local = 0;      // of these two, the calls of the node in this process
     uint64_t referred = 0;   // came back, because only the head may answer
   };
   [[nodiscard]] const ReadCounts& reads() const { return reads_; }

@@ -37,24 +37,16 @@ JointReads::Submission JointReads::Read::leg(const Part& part) const {
 
 // ---- taking reads
 
-// While there is a quarantine, every request has to pass the checks of its own slot [crash-once].
 bool JointReads::admits(const Submission& request) const {
   return request.client == 0 && request.bytes.size() <= protocol::kJointReadBytesMax && kept_bytes_ < kKeptBytesMax &&
-         dispatcher_.quarantine_.empty() && dispatcher_.misplaced_ == 0 &&
-         dispatcher_.lanes_.leader().version() >= kGroupsVersion;
-}
-
-bool JointReads::is_behind_request(const Submission& leg) const {
-  const ClientId client = leg.to.ticket.client;
-  return !leg.alone &&
-         (dispatcher_.queues_[leg.place].may_have_request_of(client) || dispatcher_.order_.defers(client, leg.place));
+         dispatcher_.allows_bypass() && dispatcher_.lanes_.leader().version() >= kGroupsVersion;
 }
 
 [[gnu::noinline]] bool JointReads::take_leg(const Submission& request, Micros now) {
   if (newest_ != nullptr && !is_same_ticket(newest_->request.to.ticket, request.to.ticket)) newest_ = nullptr;
   const bool is_marked = (request.flags & Dispatcher::kJointLeg) == Dispatcher::kJointLeg;
-  if (is_marked && is_slot(request.place) && admits(request) && !dispatcher_.queues_[request.place].parked() &&
-      !is_behind_request(request)) {
+  if (is_marked && is_slot(request.place) && admits(request) &&
+      dispatcher_.may_bypass(request.place, request.to.ticket.client, request.alone)) {
     add_leg(request, now);
     return true;
   }
@@ -215,7 +207,8 @@ Lane* JointReads::common_reader(const Read& read, Lane* last) {
     }
     needed = std::max(needed, nearest);
   }
-  Lane* const chosen = choose_reader({common.data(), common.size()}, 0, nullptr, dispatcher_.random_);
+  Lane* const chosen =
+      choose_reader({common.data(), common.size()}, dispatcher_.read_locality_, nullptr, dispatcher_.random_, false);
   if (chosen == nullptr) return nullptr;
   if (has_lane(common, last) && (read.is_snapshot() || is_as_good(*last, *chosen))) return last;
   return read.is_snapshot() || chosen->distance() <= needed ? chosen : nullptr;
@@ -253,10 +246,8 @@ void JointReads::send(Read& read, Lane& lane, Micros now) {
   joint.slots.reserve(read.parts.size());
   for (Part& part : read.parts) {
     if (part.reader != &lane) continue;
-    const SlotQueue& queue = dispatcher_.queues_[part.slot];
     part.call = &call;
-    part.epoch = queue.epoch();
-    joint.slots.push_back({part.slot, part.epoch, queue.committed_below()});
+    part.epoch = joint.slots.emplace_back(dispatcher_.knowledge_of(part.slot)).epoch;
   }
   body_.clear();
   ByteWriter{body_}(joint);

@@ -43,6 +43,7 @@ class JointReads {
   // no slots. The client's earlier snapshots have then fallen back. REQUIRES: request.alone or has_snapshots().
   [[nodiscard]] bool take_snapshot(const Submission& request, std::span<const Place> slots, Micros now);
   [[nodiscard]] bool has_snapshots(ClientId client) const;
+  [[nodiscard]] bool has_reads(ClientId client) const { return size_ != 0 && clients_.contains(client); }
 
   // REQUIRES: the call has been taken from its lane. on_reply() may destroy it.
   void on_reply(Call& call, std::string_view body, Micros now);
@@ -93,7 +94,6 @@ class JointReads {
   };
 
   [[nodiscard]] bool admits(const Submission& request) const;
-  [[nodiscard]] bool is_behind_request(const Submission& leg) const;
   Read& begin_read(const Submission& request, Micros now);
   void add_leg(const Submission& leg, Micros now);
   void note_change(ClientId client);

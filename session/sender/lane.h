@@ -39,6 +39,9 @@ class Lane : public boost::intrusive::list_base_hook<boost::intrusive::link_mode
 
   [[nodiscard]] MemberId member() const { return member_; }
   [[nodiscard]] Distance distance() const { return distance_; }
+  // Whether reads stay with this member [stay-with-one].
+  [[nodiscard]] bool is_preferred() const { return is_preferred_; }
+  void set_preferred(bool is_preferred) { is_preferred_ = is_preferred; }
   [[nodiscard]] WireVersion version() const { return transport_.version().current(); }  // of the cluster
   void note_use() {
     if (!is_linked() && used_ != nullptr) used_->push_back(*this);
@@ -154,6 +157,7 @@ class Lane : public boost::intrusive::list_base_hook<boost::intrusive::link_mode
   Transport& transport_;
   const MemberId member_;
   const Distance distance_;
+  bool is_preferred_ = false;
   List* const used_;
   size_t sent_bytes_ = 0;
   ConnId conn_ = kNoConn;

@@ -1,5 +1,7 @@
 #include "session/sender/reader.h"
 
+#include <climits>
+
 namespace chainring::session {
 
 namespace {
@@ -40,14 +42,24 @@ bool can_be_asked(const Lane* lane, const Lane* but) { return lane != but && lan
 
 }  // namespace
 
-Lane* choose_reader(std::span<Lane* const> chain, size_t locality, const Lane* but, Random& random) {
+Lane* choose_reader(std::span<Lane* const> chain, size_t locality, const Lane* but, Random& random, bool prefers_head) {
+  const auto rank = [](const Lane* lane) {
+    return 2 * static_cast<int>(lane->distance()) + (lane->is_preferred() ? 0 : 1);
+  };
   Lane* near = nullptr;
-  for (Lane* const lane : chain) {
-    if ((near == nullptr || lane->distance() < near->distance()) && can_be_asked(lane, but)) near = lane;
-    if (near != nullptr && near->distance() == Lane::Distance::host) break;
+  for (int best = INT_MAX; Lane* const lane : chain) {
+    if (rank(lane) >= best || !can_be_asked(lane, but)) continue;
+    near = lane;
+    best = rank(lane);
+    if (best == 0) break;
   }
   if (near == nullptr) return nullptr;
-  if (near->unanswered() >= locality) near = choose_by_load(chain, near->distance(), locality, but, random);
+  const bool is_busy = near->times().last_wait() > kBusyFrom && near->unanswered() != 0;
+  if (is_busy || near->unanswered() >= locality)
+    near = choose_by_load(chain, near->distance(), prefers_head ? locality : 0, but, random);
+  if (!near->is_preferred()) {
+    for (Lane* const lane : chain) lane->set_preferred(lane == near);
+  }
   return near->times().last_read() > kOverloadedFrom ? avoid_overload(chain, near, but) : near;
 }
 

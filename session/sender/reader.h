@@ -1,6 +1,6 @@
 // Chooses the member of a chain to which a read goes.
 //
-// Thread-safety: pure function over the caller's values.
+// Thread-safety: none. The choice is remembered in the lanes.
 #pragma once
 
 #include <cstddef>
@@ -18,13 +18,18 @@ inline constexpr Micros kOverloadedFrom = 10 * kMicrosPerMilli;
 // Reads leave a silent member only in chains of this length, so that one member has not run them.
 inline constexpr size_t kSparesOneFrom = 3;
 
-// Among members that are equally near, it draws two and takes the one with less load, measured by the answers that it
-// owes this router (Mitzenmacher, "The power of two choices in randomized load balancing", 2001). That is as good as
-// looking at all members, and a slow member gets fewer reads. The head is preferred while it owes fewer answers than
-// that member plus `locality`. The ring gives all heads about the same load. While that holds, each node reads its own
-// slots, and not the memory of every slot of which it has a copy.
+// A member is busy while it owes answers, and its last read has waited this long [stay-with-one].
+inline constexpr Micros kBusyFrom = kMicrosPerMilli;
+
+// Among members that are equally near, it stays with its last choice, so that reads wake only one process
+// [stay-with-one]. It chooses again when that member is busy, or owes `locality` answers.
+//
+// It then draws two and takes the one that owes this router fewer answers (Mitzenmacher, "The power of two choices in
+// randomized load balancing", 2001). With `prefers_head`, it takes the head while that owes fewer than this member plus
+// `locality`. So under full load each node reads its own slots, and not the memory of all its copies.
 //
 // Members that cannot be reached, are silent or are `but` are left out. nullptr when no member is left.
-[[nodiscard]] Lane* choose_reader(std::span<Lane* const> chain, size_t locality, const Lane* but, Random& random);
+[[nodiscard]] Lane* choose_reader(std::span<Lane* const> chain, size_t locality, const Lane* but, Random& random,
+                                  bool prefers_head = true);
 
 }  // namespace chainring::session

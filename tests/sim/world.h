@@ -63,6 +63,7 @@ class SimTransport final : public Transport {
   SimTransport(World& world, HostId host, uint64_t life) : world_(world), host_(host), life_(life) {}
   Result<uint16_t> listen(const Address& address) override;
   void stop_listening() override;
+  void stop_listening_at(uint16_t /*port*/) override { stop_listening(); }
   ConnId connect(const Address& address) override;
   std::string_view input(ConnId conn) const override;
   void consume(ConnId conn, size_t bytes) override;

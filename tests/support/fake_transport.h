@@ -67,6 +67,9 @@ class FakeTransport final : public Transport {
   [[nodiscard]] Result<uint16_t> listen(const Address& address) override;
   [[nodiscard]] ConnOrigin origin(ConnId /*conn*/) const override { return origin_of_all; }
   void stop_listening() override { listeners_.clear(); }
+  void stop_listening_at(uint16_t port) override {
+    std::erase_if(listeners_, [port](const Address& one) { return one.port == port; });
+  }
   ConnId connect(const Address& address) override;
   [[nodiscard]] std::string_view input(ConnId conn) const override;
   void consume(ConnId conn, size_t bytes) override;

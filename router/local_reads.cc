@@ -1,0 +1,120 @@
+#include "router/local_reads.h"
+
+#include "router/transaction/split_commands.h"
+#include "session/client/room.h"
+#include "session/diagnostics/slow_log.h"
+#include "session/sender/joint_reads.h"
+
+namespace chainring::router {
+
+bool LocalReads::is_open() {
+  if (!is_open_.has_value()) {
+    is_open_ = node_->begin_reads(
+        {incarnation_, table_.message().generation, table_.version(), clients_.users().list().revision, links_.cut()});
+  }
+  return *is_open_;
+}
+
+[[gnu::noinline]] void LocalReads::look_ahead(std::span<session::ParsedRequest> requests) {
+  const auto is_read = [](const session::ParsedRequest& request) {
+    return request.is_placed && request.command->has(protocol::kReadonly) && is_slot(request.slot);
+  };
+  keys_.clear();
+  for (const session::ParsedRequest& request : requests) {
+    if (!is_read(request)) continue;
+    dispatcher_.load_queue(request.slot);
+    keys_.push_back({request.args[1], {request.slot}, request.db});
+  }
+  if (keys_.empty() || !is_open()) return;
+  node_->look_ahead(keys_);
+  for (size_t next = 0; session::ParsedRequest & request : requests) {
+    if (is_read(request)) request.key_hash = keys_[next++].hash;
+  }
+}
+
+// Only heads tell a client that tracks keys of their changes. A link can hold replies back when memory is short, which
+// a call cannot [work-needs-room].
+bool LocalReads::admits(const auto& request, size_t bytes) {
+  if (request.names_client || bytes > protocol::kJointReadBytesMax || !dispatcher_.allows_bypass()) return false;
+  if (!request.alone && dispatcher_.joint_reads().has_reads(request.ticket.client)) return false;  // [local-order]
+  return !clients_.room().is_flooded() && !clients_.room().is_half_full() && is_open();
+}
+
+// It also adds what the router knows about the slots.
+bool LocalReads::keeps_order(std::span<session::ReadKey> keys, session::ClientId client, bool alone) {
+  for (session::ReadKey& key : keys) {
+    if (!dispatcher_.may_bypass(key.of.slot, client, alone)) return false;  // [local-order]
+    key.of = dispatcher_.knowledge_of(key.of.slot);
+  }
+  return true;
+}
+
+bool LocalReads::answer(const auto& request, session::LocalRead read, Args logged) {
+  using Outcome = session::LocalNode::Outcome;
+  read.flags |= protocol::request_flags(request.resp, false);
+  if (dispatcher_.reads_anywhere()) read.flags |= protocol::kRequestAnyMember;
+  std::string* const output = clients_.reply_output(request.ticket);
+  reply_.clear();
+  std::string& out = output != nullptr ? *output : reply_;
+  const size_t begin = out.size();
+  const Outcome outcome = node_->read(read, out);
+  if (outcome == Outcome::declined) return false;
+  dispatcher_.count_local_read(outcome == Outcome::read_at_head);
+  output != nullptr ? clients_.complete_in_output(request.ticket, out, begin) : clients_.complete(request.ticket, out);
+  clients_.slow_log().note_answered_at_once(request.ticket.client, logged);
+  return true;
+}
+
+[[gnu::noinline, gnu::flatten]] bool LocalReads::try_read(const session::ClientRequest& request) {
+  if (!protocol::reads_jointly(*request.command) || !admits(request, request.bytes.size())) return false;
+  if (!request.key_hash) return try_several_keys(request);
+  const session::ReadCommand command{request.command, request.args, 1};
+  session::ReadKey key{request.args[1], {request.slot}, request.db, *request.key_hash};
+  return keeps_order({&key, 1}, request.ticket.client, request.alone) &&
+         answer(request, {{&command, 1}, {&key, 1}, protocol::kRequestSingle, request.bytes.size()}, request.args);
+}
+
+// A command that would become a transaction follows all earlier requests of its client.
+[[gnu::noinline]] bool LocalReads::try_several_keys(const session::ClientRequest& request) {
+  const protocol::CommandSpec& command = *request.command;
+  const std::string_view split = clients_.env().settings.text(Setting::split_commands);
+  if (!request.alone && (!can_be_split(command) || must_be_atomic(command, split, 0, 0))) return false;
+  commands_.clear();
+  keys_.clear();
+  if (!add_command(command, request.args, request.db)) return false;
+  node_->look_ahead(keys_);
+  return keeps_order(keys_, request.ticket.client, request.alone) &&
+         answer(request, {commands_, keys_, protocol::kRequestSingle, request.bytes.size()}, request.args);
+}
+
+[[gnu::noinline]] bool LocalReads::try_read(const session::ClientTransaction& transaction) {
+  constexpr std::array<std::string_view, 1> kExec = {"EXEC"};
+  if (transaction.writes || !transaction.alone || !admits(transaction, transaction.payload.size())) return false;
+  const Result<protocol::Transaction> parsed = protocol::parse_transaction(transaction.payload, transaction.db);
+  if (!parsed.ok() || !parsed->marks.empty() || parsed->commands.empty()) return false;
+  commands_.clear();
+  keys_.clear();
+  for (const protocol::QueuedCommand& queued : parsed->commands) {
+    if (!protocol::reads_jointly(*queued.spec) || !add_command(*queued.spec, queued.args, queued.db)) return false;
+  }
+  node_->look_ahead(keys_);
+  return keeps_order(keys_, transaction.ticket.client, true) &&
+         answer(transaction, {commands_, keys_, 0, transaction.payload.size()}, kExec);
+}
+
+// Returns false if the command names a Raft lock or no key, or if there are too many keys.
+bool LocalReads::add_command(const protocol::CommandSpec& command, Args args, uint8_t db) {
+  positions_.clear();
+  protocol::key_positions(command, args, positions_);
+  if (positions_.empty() || keys_.size() + positions_.size() > protocol::kJointReadSlotsMax) return false;
+  for (const size_t position : positions_) {
+    const Place place = placing_.place_of(args[position]);
+    if (!is_slot(place)) return false;
+    dispatcher_.load_queue(place);
+    keys_.push_back({args[position], {place}, db});
+  }
+  commands_.push_back({&command, args, positions_.size()});
+  return true;
+}
+
+}  // namespace chainring::router

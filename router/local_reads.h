@@ -1,0 +1,64 @@
+// Offers reads to the node in this router's process, which answers at once or declines [local-read, local-order].
+//
+// Limits: those of protocol/wire/joint_read.h.
+// Thread-safety: none. What the constructor gets is not owned and outlives it. It need not be constructed yet.
+#pragma once
+
+#include <optional>
+
+#include "router/route/links.h"
+#include "session/clients.h"
+#include "session/sender/dispatcher.h"
+#include "session/sender/local_node.h"
+
+namespace chainring::router {
+
+class LocalReads {
+ public:
+  LocalReads(session::Clients& clients, const Links& links, session::Dispatcher& dispatcher, const ring::Table& table,
+             Placing placing)
+      : clients_(clients), links_(links), dispatcher_(dispatcher), table_(table), placing_(placing) {}
+
+  // `node` is nullptr for a router that has a process of its own.
+  void start(session::LocalNode* node, Incarnation router) {
+    node_ = node;
+    incarnation_ = router;
+  }
+  [[nodiscard]] bool has_node() const { return node_ != nullptr; }
+  // Call it at the end of each turn, and when the router has applied another map.
+  void end_reads() {
+    if (std::exchange(is_open_, std::nullopt).value_or(false)) node_->end_reads();
+  }
+
+  // The rest REQUIRES has_node(). This loads the keys of the reads among the placed requests.
+  void look_ahead(std::span<session::ParsedRequest> requests);
+  // These return whether the client has its reply. REQUIRES: no earlier request waits in the client's line.
+  [[nodiscard]] bool try_read(const session::ClientRequest& request);
+  [[nodiscard]] bool try_read(const session::ClientTransaction& transaction);
+
+ private:
+  using Args = std::span<const std::string_view>;
+
+  [[nodiscard]] bool is_open();
+  [[nodiscard]] bool admits(const auto& request, size_t bytes);
+  [[nodiscard]] bool try_several_keys(const session::ClientRequest& request);
+  [[nodiscard]] bool add_command(const protocol::CommandSpec& command, Args args, uint8_t db);
+  [[nodiscard]] bool keeps_order(std::span<session::ReadKey> keys, session::ClientId client, bool alone);
+  [[nodiscard]] bool answer(const auto& request, session::LocalRead read, Args logged);
+
+  session::Clients& clients_;
+  const Links& links_;
+  session::Dispatcher& dispatcher_;
+  const ring::Table& table_;
+  const Placing placing_;
+  session::LocalNode* node_ = nullptr;
+  Incarnation incarnation_ = 0;
+  std::optional<bool> is_open_;  // as the node has said in this turn
+  // Scratch memory.
+  std::vector<session::ReadCommand> commands_;
+  std::vector<session::ReadKey> keys_;
+  std::vector<size_t> positions_;
+  std::string reply_;
+};
+
+}  // namespace chainring::router
