@@ -197,11 +197,23 @@ def print_logs(directory, pattern):
         print(f"---- {log}", *log.read_text(encoding="utf-8", errors="replace").splitlines()[-40:], sep="\n")
 
 
+def inner_router_environment(path, options):
+    """Writes the options of a router, which are names and values in turn, as a configuration file. Returns the variable
+    that makes `chainring node` run that router inside its process."""
+    lines = [f"{name[2:]} = {json.dumps(str(value))}\n" for name, value in zip(options[::2], options[1::2])]
+    pathlib.Path(path).write_text("".join(lines), encoding="utf-8")
+    return {"CHAINRING_INNER_ROUTER": str(path)}
+
+
 class Cluster:
     """`chainring up` and what it prints. Use as a context manager."""
 
-    def __init__(self, *options, directory=None, port=None, environment=None, run_by=(), stored_secret=None):
-        """`stored_secret` is the peer secret that an earlier `up` has left in the directory."""
+    def __init__(self, *options, directory=None, port=None, environment=None, run_by=(), stored_secret=None,
+                 router_inside=False):
+        """`stored_secret` is the peer secret that an earlier `up` has left in the directory. With `router_inside`,
+        there are three routers unless `options` say otherwise, and router i has the pid of node i."""
+        if router_inside:
+            options = ("--router-inside", "yes", *(() if "--routers" in options else ("--routers", 3)), *options)
         self.environment = {**os.environ, **(environment or {})}
         self.port = port or free_base_port()
         self.own_directory = directory is None

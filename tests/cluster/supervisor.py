@@ -10,7 +10,7 @@ import subprocess
 import tempfile
 import threading
 
-from harness import BINARY, Client, RedisError, free_base_port, wait_for
+from harness import BINARY, Client, RedisError, free_base_port, inner_router_environment, wait_for
 
 NODES = ("n1", "n2", "n3")
 ROLES = {"c": "coordinator", "n": "node", "r": "router"}
@@ -19,7 +19,10 @@ ROLES = {"c": "coordinator", "n": "node", "r": "router"}
 class Supervisor:
     """Coordinators from c1 on, the nodes n1 to n3, and routers from r1 on. Use it as a context manager."""
 
-    def __init__(self, coordinators=3, node_options=(), router_options=(), port=None, routers=1):
+    def __init__(self, coordinators=3, node_options=(), router_options=(), port=None, routers=1, router_inside=False):
+        """With `router_inside`, r1 to r3 run inside n1 to n3. Only the nodes are then in `running` and `exits`."""
+        self.inner = {name: "r" + name[1:] for name in NODES} if router_inside else {}
+        routers = max(routers, len(self.inner))
         port = port or free_base_port()
         self.coordinators = [f"c{number + 1}" for number in range(coordinators)]
         self.ports = {name: port - 78 + number for number, name in enumerate(self.coordinators)}
@@ -32,7 +35,8 @@ class Supervisor:
         self.environment = None  # of the processes and the commands, if it is not that of the test
         self.directory = pathlib.Path(tempfile.mkdtemp(prefix="chainring-test-"))
         self.running = {}
-        self.exits = {name: [] for name in self.ports}  # the statuses of the processes that have exited by themselves
+        # The statuses of the processes that have exited by themselves.
+        self.exits = {name: [] for name in self.ports if name not in self.inner.values()}
         self.left_down = set()
         self.restart_delay = 0.01
         self.lock = threading.Lock()
@@ -40,7 +44,7 @@ class Supervisor:
         self.watcher = threading.Thread(target=self._watch, daemon=True)
 
     def __enter__(self):
-        self.start(*self.ports)
+        self.start(*(name for name in self.ports if name not in self.inner.values()))
         self.watcher.start()
         return self
 
@@ -63,13 +67,19 @@ class Supervisor:
                     if name not in self.left_down:
                         self._start(name)
 
+    def _options(self, name, host):
+        own_host = ("--failure-host", f"host-{host}") if host in NODES else ()
+        return ("--name", name, "--port", self.ports[name], "--http-port", "none", "--coordinators",
+                self.coordinator_list(), "--dir", self.directory / name, "--logfile", self.directory / f"{name}.log",
+                *own_host, *self.times, *self.options[name[0]])
+
     def _start(self, name):
-        own_host = ("--failure-host", f"host-{name}") if name in NODES else ()
-        words = (self.programs.get(name, BINARY), ROLES[name[0]], "--name", name, "--port", self.ports[name],
-                 "--http-port", "none", "--coordinators", self.coordinator_list(), "--dir", self.directory / name,
-                 "--logfile", self.directory / f"{name}.log", *own_host, *self.times, *self.options[name[0]])
-        self.running[name] = subprocess.Popen([str(word) for word in words], start_new_session=True,
-                                              env=self.environment)
+        environment = self.environment
+        if router := self.inner.get(name):
+            environment = {**(environment or os.environ),
+                           **inner_router_environment(self.directory / f"{router}.toml", self._options(router, name))}
+        words = (self.programs.get(name, BINARY), ROLES[name[0]], *self._options(name, name))
+        self.running[name] = subprocess.Popen([str(word) for word in words], start_new_session=True, env=environment)
 
     def start(self, *names):
         with self.lock:
