@@ -4,12 +4,12 @@
   mixed      Three copies on each side, with 10 % writes in batches of 16.
   unbatched  The same without batches.
   writes     Three copies on each side, with only writes in batches of 16.
+  serial     Three copies on each side, with one request at a time. This shows the latency.
   node       A lone node beside one process of the peer, with 10 % writes in batches of 16.
   full       The same servers, with SETs into a full cache.
 
 These parts run only if you name them:
 
-  serial     Three copies on each side, with one request at a time. This shows the latency.
   kilobyte   The loads of `mixed` and `full`, with values of 1 KiB.
   router     Three copies behind a router, beside a peer without replicas.
   commands   A lone node, with commands on each type of value.
@@ -43,7 +43,8 @@ from harness import BINARY, Client  # servers.py has put it on the path
 from shipped import enter_private_network
 
 TWIN, BEFORE, NO_URING = "the same program", "the earlier program", " without io_uring"
-SECONDS_MIN, SECONDS_PER_ROW = 210, 13
+APART = " with a separate router"
+SECONDS_MIN, SECONDS_PER_ROW = 210, 15
 
 
 @dataclasses.dataclass(frozen=True)
@@ -77,12 +78,12 @@ DEFAULT_PARTS = {
     "mixed": [Row(COPIES, "10 % writes, batches of 16", Load(10))],
     "unbatched": [Row(COPIES, "10 % writes, no batches", Load(10, batch=1))],
     "writes": [Row(COPIES, "only writes, batches of 16", Load())],
+    "serial": [Row(COPIES, f"one {name} at a time", Load(percent, batch=1, connections=1))
+               for name, percent in (("GET", 0), ("SET", 100))],
     "node": [Row(NODE, "10 % writes, batches of 16", Load(10))],
     "full": [Row(FULL, "SET into a full cache, batches of 16", Load(keys=3_000_000))],
 }
 PARTS = DEFAULT_PARTS | EVERYDAY_PARTS | {
-    "serial": [Row(COPIES, f"one {name} at a time", Load(percent, batch=1, connections=1))
-               for name, percent in (("GET", 0), ("SET", 100))],
     "kilobyte": [Row(COPIES, "10 % writes of 1 KiB, batches of 16", Load(10, keys=100_000, value_bytes=1024)),
                  Row(FULL, "SET of 1 KiB into a full cache, batches of 16", Load(keys=300_000, value_bytes=1024))],
     "router": [Row(UNEQUAL, f"{name}, batches of {batch}", Load(percent, batch))
@@ -94,11 +95,16 @@ PARTS = DEFAULT_PARTS | EVERYDAY_PARTS | {
 
 
 def sides_of(layout: Layout, peers: Sequence[Peer], options: argparse.Namespace) -> Iterator[Side]:
-    for name, program in ((OURS, BINARY), (TWIN, BINARY), (BEFORE, options.before)):
+    """The earlier program has a separate router, because it may know no other layout."""
+    ring = ("--io-uring", options.io_uring or "yes")
+    inside = ("--router-inside", "yes") if layout.nodes > 1 else ()
+    for name, program, router in ((OURS, BINARY, inside), (TWIN, BINARY, inside), (BEFORE, options.before, ())):
         if program:
-            yield Chainring(layout.nodes, "--io-uring", options.io_uring or "yes", name=name, program=program)
+            yield Chainring(layout.nodes, *ring, *router, name=name, program=program)
         if program and name != TWIN and not options.io_uring:
-            yield Chainring(layout.nodes, "--io-uring", "no", name=name + NO_URING, program=program)
+            yield Chainring(layout.nodes, "--io-uring", "no", *router, name=name + NO_URING, program=program)
+    if inside:
+        yield Chainring(layout.nodes, *ring, name=OURS + APART)
     yield from (Replicated(peer, layout.replicas) if layout.replicas else peer for peer in peers)
 
 
@@ -141,7 +147,8 @@ def table(results: Sequence[tuple[Row, Rounds]], others: Sequence[str], variants
     lines = []
     for (row, rounds), other in itertools.product(results, others):
         setup = "" if other in (BEFORE, TWIN) else ", two replicas, `WAIT 2`" if row.layout.replicas else ", alone"
-        ratios = [rounds.ratio(figure, OURS + variant, other + variant if other == BEFORE else other)
+        ratios = [rounds.ratio(figure, OURS + variant, other + variant if other + variant in rounds[0] else other)
+                  if OURS + variant in rounds[0] else ""
                   for variant in variants for figure in ("rate", "cpu")]
         lines.append([str(row), number(rounds.median("rate", OURS)), number(rounds.median("cpu", OURS)), other + setup,
                       *map(str, ratios), f"{100 * rounds.noise(OURS, TWIN):.1f} %"])
@@ -155,6 +162,7 @@ def legend(results: Sequence[tuple[Row, Rounds]], conditions: str) -> str:
     verdict = (f"**The time ran out before the noise was within {limit} for {noisy} of {len(results)} loads.**"
                if noisy else f"It is within {limit} for all loads.")
     return (
+        "The router runs inside a node, as under `chainring host`, unless the column says otherwise. "
         "A ratio is Chainring's figure divided by the peer's, with its 95 % interval. CPU time is that of all server "
         f"processes. *Noise* is how far from 1 the intervals reach when Chainring is compared with itself. {verdict} "
         f"{conditions}")
@@ -191,7 +199,7 @@ def main() -> None:
                   + servers.describe_build())
     rows = [row for part in parts for row in PARTS[part]]
     results = list(zip(rows, measure(rows, peers, options), strict=True))
-    text = table(results, others or [TWIN], [""] if options.io_uring else ["", NO_URING])
+    text = table(results, others or [TWIN], ["", APART] if options.io_uring else ["", APART, NO_URING])
     text = with_legend(text, legend(results, conditions))
     print(text, end="")
     if options.write:

@@ -17,18 +17,19 @@ EVERYDAY_REQUESTS_PER_KEY = 4
 
 
 def main():
-    with Cluster("--nodes", 3, "--copies", 3) as cluster, Cluster("--nodes", 1, "--copies", 1) as alone:
-        for port in (cluster.port, alone.endpoints()["n1"][1]):
+    with (Cluster("--nodes", 3, "--copies", 3) as cluster, Cluster("--nodes", 1, "--copies", 1) as alone,
+          Cluster("--nodes", 3, "--copies", 3, "--router-inside", "yes") as inside):
+        for port in (cluster.port, inside.port, alone.endpoints()["n1"][1]):
             with Client(port) as client:
                 client.call("RPUSH", "hundreds", *["xxx"] * 1000)
             for name in COMMANDS:
                 for pipeline in (1, 16):
                     benchmark(port, words_of(name), REQUESTS if pipeline > 1 else REQUESTS // 4, pipeline)
-        server = Server(cluster.port, [])
-        for load in (with_few_keys(load) for _, load in EVERYDAY.values()):
-            prepare(server, load)
-            send(server, load, requests=EVERYDAY_REQUESTS_PER_KEY * load.keys)
-        for one in (cluster, alone):
+        for server in (Server(cluster.port, []), Server(inside.port, [])):
+            for load in (with_few_keys(load) for _, load in EVERYDAY.values()):
+                prepare(server, load)
+                send(server, load, requests=EVERYDAY_REQUESTS_PER_KEY * load.keys)
+        for one in (cluster, inside, alone):
             if one.stop() != 0:
                 sys.exit("training: the processes did not end in order, so their notes are missing")
 
