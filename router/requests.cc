@@ -343,6 +343,7 @@ Place Requests::served_slot() const {
 
 void Requests::transaction(const session::ClientTransaction& transaction) {
   if (is_answered_locally(transaction)) return;
+  if (transaction.spans) clients_.note_unusual();
   const session::ClientId client = transaction.ticket.client;
   uint16_t flags = protocol::request_flags(transaction.resp, transaction.writes) | protocol::kRequestTransaction;
   if (transaction.tracks) flags |= protocol::kRequestTracks;

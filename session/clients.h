@@ -98,6 +98,7 @@ class Clients {
   // have done more than send plain commands (protocol::kPlain), so that any part of the role may have work.
   [[nodiscard]] bool has_work() const;
   [[nodiscard]] bool take_unusual() { return std::exchange(is_unusual_, false); }
+  void note_unusual() { is_unusual_ = true; }
 
   // Backpressure from the Backend [memory-backpressure, read-fallback]: while a client is held, none of its bytes are
   // parsed or read. Each hold() needs a release() of its own. Clients that are gone are ignored. They never call the

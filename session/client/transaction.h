@@ -67,8 +67,9 @@ class Transaction {
   using Fits = std::function<bool(const protocol::CommandSpec& command, std::span<const std::string_view> args)>;
   [[nodiscard]] bool any_command(const Fits& fits) const;
   [[nodiscard]] bool runs_scripts() const { return runs_scripts_; }
-  // Whether it causes no other work than routine commands do (protocol::is_routine).
-  [[nodiscard]] bool is_routine() const { return !has_unusual_command_ && !spans_ && watched_ == 0; }
+  // Whether it causes no other work than routine commands do (protocol::is_routine). A read of several slots
+  // may cause more, and the Backend then calls Clients::note_unusual().
+  [[nodiscard]] bool is_routine() const { return !has_unusual_command_ && !(spans_ && writes_) && watched_ == 0; }
   // Whether the session answers some of the commands, and whether a request to the cluster is needed at all.
   [[nodiscard]] bool has_own() const { return own_ > 0; }
   [[nodiscard]] bool asks_place() const { return own_ < commands_.size() || !marks_.empty(); }

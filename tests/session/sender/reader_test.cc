@@ -50,9 +50,22 @@ TEST_CASE("choose_reader: of two that are drawn, the one that owes less") {
   CHECK(std::abs(counts[2] - 1000) < 120);
 }
 
+TEST_CASE("choose_reader: stays with a member in all chains, until that is busy", "[stay-with-one]") {
+  ThreeLanes three({3, 0, 0});
+  auto& [first, second, third] = three.lanes;
+  const std::array<Lane*, 3> its_chain{&first, &second, &third}, other_chain{&second, &third, &first};
+  first.times().add(false, 5 * kBusyFrom);  // it is distant
+  CHECK(choose_reader(its_chain, 4, nullptr, three.random) == &first);
+  CHECK(choose_reader(other_chain, 4, nullptr, three.random) == &first);
+  const bool has_queue = GENERATE(false, true);
+  if (has_queue) first.times().add(false, 7 * kBusyFrom);
+  CHECK(choose_reader(other_chain, has_queue ? 4 : 3, nullptr, three.random) == &second);
+  CHECK(choose_reader(its_chain, 4, nullptr, three.random) == &second);
+}
+
 TEST_CASE("choose_reader: the head, while it owes less than the lesser-loaded of the others and the locality") {
-  CHECK(ThreeLanes({4, 1, 1}).draw(nullptr, 4) == std::array<int, 3>{3000, 0, 0});
-  const std::array<int, 3> counts = ThreeLanes({5, 1, 1}).draw(nullptr, 4);
+  CHECK(ThreeLanes({7, 4, 4}).draw(nullptr, 4) == std::array<int, 3>{3000, 0, 0});
+  const std::array<int, 3> counts = ThreeLanes({8, 4, 4}).draw(nullptr, 4);
   CHECK(counts[0] == 0);
   CHECK(std::abs(counts[1] - 1500) < 120);
   ThreeLanes lanes({0, 1, 1});
