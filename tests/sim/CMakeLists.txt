@@ -103,4 +103,5 @@ chainring_test(sim_tests LINK cluster_world EXTENDED
   history/lock_history_test.cc history/queue_history_test.cc final_save_test.cc stop_test.cc world_test.cc
   moving_keys_test.cc deadline_test.cc pipeline_test.cc kept_copies_test.cc users/rights_history_test.cc
   clients/calls_test.cc handover_test.cc problems_test.cc)
+chainring_test(router_inside_test LINK cluster_world EXTENDED SOURCES router_inside_test.cc)
 chainring_test(extremes_test LINK cluster_world EXTENDED SOURCES extremes_test.cc)

@@ -65,6 +65,14 @@ bool is_pair(const std::string& key) {
   return std::find(all.begin(), all.end(), key) != all.end();
 }
 
+// Some clusters keep a separate router, like one that changes its layout host by host. Where each node is a failure
+// domain, a router sends even the declined reads to its own node.
+void put_routers_inside(Shape& shape, Random& random) {
+  shape.routers = 3;
+  shape.inner_routers = random.percent(25) ? 2 : 3;
+  if (shape.nodes_per_host == 0 && random.percent(50)) shape.nodes_per_host = 1;
+}
+
 // Mostly the smallest cluster that survives the loss of a node and a coordinator.
 Shape draw_shape(Random& random, const ClusterPlan& plan) {
   Shape shape;
@@ -109,6 +117,7 @@ Shape draw_shape(Random& random, const ClusterPlan& plan) {
   if (has_usual_load && shape.queue_clients > 0 && !shape.logs) shape.scripting_clients = 2;
   if (shape.evicts && plan.seed % 2 == 1)
     shape.evictable_prefixes = {"key1", "key2", "count0", "brief0", "bull:queue:a", "{key1}long0"};
+  if (plan.router_inside) put_routers_inside(shape, random);
   return shape;
 }
 
@@ -175,6 +184,7 @@ Cluster::Cluster(const ClusterPlan& plan)
   };
   world_.before_kill = [this](HostId host) {
     if (hosts_.is_coordinator(host)) invariants_.coordinator_killed(host);
+    local_reads_ += hosts_.local_reads(host);
     parent_.on_exit(host);
   };
   world_.on_end = [this](HostId host) {
@@ -237,15 +247,20 @@ void Cluster::found() {
     notebook_.memory_is_short = false;
   }
   parent_.begin();
-  for (const HostId host : hosts_.coordinators()) world_.start(host);
-  for (const HostId host : hosts_.nodes()) world_.start(host);
-  for (const HostId host : hosts_.routers()) world_.start(host);
+  for (const HostId host : hosts_.servers()) world_.start(host);
   wait(kFoundedWithin, "the cluster did not come up", [this] { return all_served(); });
   duties_.check_begun_slots();
   notebook_.lost_slots.clear();  // the first beginning is no loss
 }
 
 RunReport Cluster::run() {
+  RunReport report = play();
+  report.local_reads = local_reads_;
+  for (const HostId host : hosts_.nodes()) report.local_reads += hosts_.local_reads(host);
+  return report;
+}
+
+RunReport Cluster::play() {
   std::optional<Upgrades> upgrades;
   if (plan_.scenario == Scenario::upgrade) upgrades.emplace(*this);
   found();
@@ -348,6 +363,7 @@ void Cluster::finish_with_clients() {
     run_for(kKnownWithin);  // so that the heads know of it
   }
   notebook_.at_rest_from = world_.now();
+  notebook_.failing_router = 0;
   notebook_.no_errors_from = std::min(notebook_.no_errors_from, notebook_.at_rest_from);
   run_for(kGoesOnFor);
   for (const HostId host : hosts_.clients()) hosts_.client(host)->stop_calling();
@@ -405,7 +421,11 @@ void Cluster::restart_twice() {
 
 // The operator may change the number of copies until the node's lease ends.
 void Cluster::fail_a_node() {
-  wait(plan_.faults_for, "no node could be made to fail", [this] { return fault_injector_.fail_a_node(); });
+  wait(plan_.faults_for, "no node could be made to fail", [this] {
+    const std::optional<HostId> failed = fault_injector_.fail_a_node();
+    if (failed) notebook_.failing_router = hosts_.inner_router_port(*failed);
+    return failed.has_value();
+  });
   for (const Micros failed_at = world_.now(); world_.now() < failed_at + kFailureWaitMost; run_for(kLookEvery)) {
     if (hosts_.leader() == nullptr || invariants_.lapsed_between(failed_at, world_.now()) > 0) break;
     const coordinator::RingState& ring = hosts_.leader()->state().ring();
@@ -453,6 +473,7 @@ void Cluster::judge_waits(RunReport& report) {
   for (const Operation& operation : notebook_.operations) {
     const bool at_a_router = operation.client <= hosts_.clients().size();
     if (!at_a_router || operation.called < everybody_knows_at_) continue;
+    if (notebook_.at_failing_router.contains({operation.client, operation.called})) continue;
     const bool is_judged = operation.called >= notebook_.no_errors_from;
     if (operation.returned == kNever && !is_judged) continue;
     const auto forgotten = notebook_.forgotten_at.find(operation.place);

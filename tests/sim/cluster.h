@@ -42,8 +42,9 @@ struct ClusterPlan {
   Scenario scenario = Scenario::all_faults;
   Micros faults_for = 6 * kMicrosPerSecond;
   bool verbose = false;
-  bool moves_keys = false;  // placement rules move keys, whatever the seed is
-  bool logs = false;        // nodes have append-only logs in any scenario, and the run ends with a power cut
+  bool moves_keys = false;     // placement rules move keys, whatever the seed is
+  bool logs = false;           // nodes have append-only logs in any scenario, and the run ends with a power cut
+  bool router_inside = false;  // routers run inside nodes, in any scenario
   // For Scenario::power. The seed decides what is not given.
   std::optional<Episode> episode = std::nullopt;
   size_t nodes = 0;
@@ -69,6 +70,7 @@ struct RunReport {
   uint64_t revocations = 0;       // that were acknowledged
   uint64_t limited_calls_done = 0;
   uint64_t limited_calls_refused = 0;
+  uint64_t local_reads = 0;  // [local-read]
   FaultCounts faults;
   Micros served_after = 0;  // from the end of the faults until every slot was served again
   Micros longest_wait = 0;  // of a router's client, for the answer to one request
@@ -91,6 +93,7 @@ class Cluster {
   // Runs until `done()`. It is a violation when that takes longer than `most`.
   void wait(Micros most, std::string_view violation, const std::function<bool()>& done);
   void run_for(Micros length);
+  [[nodiscard]] RunReport play();
   void found();
   void go_through(Scenario scenario);
   void go_through_all_faults();
@@ -123,6 +126,7 @@ class Cluster {
   Micros world_time_ = 0;
   Micros everybody_knows_at_ = 0;        // when all processes knew the first table
   bool failed_with_two_copies_ = false;  // a chain had only two of its three copies [second-copy]
+  uint64_t local_reads_ = 0;             // of the pairs that have exited
   Hosts hosts_;
   Invariants invariants_;
   LockInvariants lock_invariants_{hosts_, invariants_, notebook_};

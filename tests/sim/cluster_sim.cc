@@ -12,6 +12,7 @@
 // With --upgrade the processes go back and forth between two releases, and then the upgrade is finished.
 // In the other courses, the nodes have logs in every hundredth seed, or in all seeds with --logs.
 // Placement rules move keys in some seeds of every course, or in all seeds with --moves.
+// With --router-inside the routers of any course run inside nodes, and many reads have to be local.
 // Exit status: 0 all held, 1 a violation (its seed is printed), 2 used wrongly.
 //
 // It finds by itself when these are broken:
@@ -23,7 +24,7 @@
 // [crash-kept] [log-passes] [logged-before-joining] [log-of-the-chain] [log-behind] [log-lengths] [one-cut]
 // [memory-before-disk] [logs-together]
 // [ok-means-everywhere] [clients-follow] [requests-state-revision] [admin-needs-contact] [users-before-service]
-// [ready-with-copies] [stop-in-time] [messages-arrive]
+// [ready-with-copies] [stop-in-time] [messages-arrive] [inside-is-a-link] [local-read] [local-order]
 
 #include <algorithm>
 #include <cmath>
@@ -46,7 +47,8 @@ using chainring::concat;
 using chainring::parse_uint;
 namespace sim = chainring::sim;
 
-constexpr uint64_t kLogsEvery = 100;  // seeds
+constexpr uint64_t kLogsEvery = 100;       // seeds
+constexpr uint64_t kLocalReadsLeast = 20;  // of a seed, on average
 constexpr uint64_t kNodesLeast = 3, kNodesMost = 20;
 
 struct Options {
@@ -70,6 +72,13 @@ std::optional<sim::Scenario> scenario_named(std::string_view option) {
   return std::nullopt;
 }
 
+// The options that can be added to any course.
+bool* flag_named(std::string_view option, sim::ClusterPlan& plan) {
+  if (option == "--logs") return &plan.logs;
+  if (option == "--moves") return &plan.moves_keys;
+  return option == "--router-inside" ? &plan.router_inside : nullptr;
+}
+
 std::optional<Options> parse(int argc, char** argv) {
   Options options;
   for (int i = 1; i < argc; ++i) {
@@ -78,10 +87,10 @@ std::optional<Options> parse(int argc, char** argv) {
       options.plan.verbose = true;
       continue;
     }
-    if (const auto scenario = scenario_named(name); scenario || name == "--logs" || name == "--moves") {
+    bool* const flag = flag_named(name, options.plan);
+    if (const auto scenario = scenario_named(name); scenario || flag != nullptr) {
       options.plan.scenario = scenario.value_or(options.plan.scenario);
-      options.plan.logs = options.plan.logs || name == "--logs";
-      options.plan.moves_keys = options.plan.moves_keys || name == "--moves";
+      if (flag != nullptr) *flag = true;
       append_text(options.course, " ", name);
       continue;
     }
@@ -133,6 +142,7 @@ struct Total {
     runs.revocations += run.revocations;
     runs.limited_calls_done += run.limited_calls_done;
     runs.limited_calls_refused += run.limited_calls_refused;
+    runs.local_reads += run.local_reads;
     runs.faults.add(run.faults);
     cpu.push_back(millis);
     served_after.push_back(run.served_after);
@@ -152,15 +162,15 @@ std::string summary(const Total& total) {
   const size_t middle = total.cpu.size() / 2;
   std::string text = concat(
       total.cpu.size(), " seeds: ", runs.operations, " operations, ", runs.answered, " answers, ", runs.errors,
-      " errors, ", runs.grants, " locks granted, ", runs.guarded_writes, " guarded writes, ", runs.spanning,
-      " transactions over slots, ", runs.on_expiring_keys, " calls on expiring keys, ", runs.taken,
-      " elements of queues, ", runs.given_up, " keys given up, ", runs.waiters_in_order, " pairs of waiting clients, ",
-      runs.ring_changes.of_the_ring, " changes of the ring, ", runs.ring_changes.of_placement_rules,
-      " of placement rules, ", runs.ring_changes.of_duty, " after losses, ", runs.loads_compared,
-      " slots from logs compared, ", runs.writes_undone, " writes undone, ", runs.revocations, " revocations, ",
-      runs.limited_calls_done, " calls of limited users done and ", runs.limited_calls_refused, " refused, ",
-      runs.unjudged_keys, " keys unjudged; milliseconds of CPU: median ", std::llround(total.cpu[middle]), ", most ",
-      std::llround(total.cpu.back()), "; served again after: median ",
+      " errors, ", runs.local_reads, " local reads, ", runs.grants, " locks granted, ", runs.guarded_writes,
+      " guarded writes, ", runs.spanning, " transactions over slots, ", runs.on_expiring_keys,
+      " calls on expiring keys, ", runs.taken, " elements of queues, ", runs.given_up, " keys given up, ",
+      runs.waiters_in_order, " pairs of waiting clients, ", runs.ring_changes.of_the_ring, " changes of the ring, ",
+      runs.ring_changes.of_placement_rules, " of placement rules, ", runs.ring_changes.of_duty, " after losses, ",
+      runs.loads_compared, " slots from logs compared, ", runs.writes_undone, " writes undone, ", runs.revocations,
+      " revocations, ", runs.limited_calls_done, " calls of limited users done and ", runs.limited_calls_refused,
+      " refused, ", runs.unjudged_keys, " keys unjudged; milliseconds of CPU: median ", std::llround(total.cpu[middle]),
+      ", most ", std::llround(total.cpu.back()), "; served again after: median ",
       total.served_after[middle] / chainring::kMicrosPerMilli, " ms, most ",
       total.served_after.back() / chainring::kMicrosPerMilli, " ms; longest wait of a client: median ",
       total.longest_waits[middle] / chainring::kMicrosPerMilli, " ms, most ",
@@ -176,10 +186,11 @@ std::string summary(const Total& total) {
 int main(int argc, char** argv) {
   const auto options = parse(argc, argv);
   if (!options) {
-    std::fprintf(stderr,
-                 "usage: cluster_sim --seeds N [--first S] | --seed S [--verbose] [--logs] [--moves]\n"
-                 "  [--calm | --failure | --greedy | --restart | --rolling | --sick | --upgrade | --users |\n"
-                 "   --zones | --power [--episode NAME] [--nodes N]]\n");
+    std::fprintf(
+        stderr,
+        "usage: cluster_sim --seeds N [--first S] | --seed S [--verbose] [--logs] [--moves] [--router-inside]\n"
+        "  [--calm | --failure | --greedy | --restart | --rolling | --sick | --upgrade | --users |\n"
+        "   --zones | --power [--episode NAME] [--nodes N]]\n");
     return 2;
   }
   Total total;
@@ -203,6 +214,10 @@ int main(int argc, char** argv) {
   }
   if (too_much_unjudged(total)) {
     std::printf("%s keys could not be judged\n", concat(total.runs.unjudged_keys).c_str());
+    return 1;
+  }
+  if (options->plan.router_inside && total.runs.local_reads < kLocalReadsLeast * options->seeds) {
+    std::printf("only %s reads were local\n", concat(total.runs.local_reads).c_str());
     return 1;
   }
   return 0;

@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/settings/worker_name.h"
 #include "base/text.h"
+#include "base/world/role_pair.h"
 #include "coordinator/coordinator.h"
 #include "node/node.h"
 #include "peer/exit_notifier.h"
@@ -84,8 +85,7 @@ Hosts::Hosts(World& world, const Shape& shape, Notebook& notebook, const Micros&
                                      .count = shape.nodes,
                                      .has_own_clock = true,
                                      .workers = shape.are_workers ? shape.nodes_per_host : 1});
-  routers_ = add_processes(
-      kRouterRole, {.prefix = "r", .first_port = router_port(0), .count = shape.routers, .has_own_clock = true});
+  add_routers();
   clients_ = add_clients<Client>({.prefix = "client", .first_port = kClientPorts, .count = shape.clients},
                                  {.routers = addresses_from(router_port(0), shape.routers),
                                   .long_per_mille = shape.long_per_mille,
@@ -137,7 +137,8 @@ uint16_t Hosts::router_port(size_t router) const {
 size_t Hosts::machine_of(HostId host) const {
   if (is_coordinator(host)) return host;
   if (is_node(host)) return (host - nodes_.front()) / shape_.nodes_per_host;
-  return !routers_.empty() && host <= routers_.back() ? host - routers_.front() : kNoMachine;
+  const auto found = std::ranges::find(routers_, host);
+  return found == routers_.end() ? kNoMachine : static_cast<size_t>(found - routers_.begin());
 }
 
 std::vector<HostId> Hosts::on_machine(size_t machine) const {
@@ -153,9 +154,16 @@ std::vector<HostId> Hosts::in_zone(size_t zone) const {
 }
 
 std::vector<HostId> Hosts::servers() const {
-  std::vector<HostId> hosts(coordinators_.size() + nodes_.size() + routers_.size());
+  std::vector<HostId> hosts(coordinators_.size() + nodes_.size() + routers_.size() - shape_.inner_routers);
   std::iota(hosts.begin(), hosts.end(), HostId{0});
   return hosts;
+}
+
+std::vector<Endpoint> Hosts::endpoints() const {
+  std::vector<Endpoint> all;
+  for (HostId host = 0; host <= nodes_.back(); ++host) all.push_back({host, name(host), world_.port(host)});
+  for (size_t i = 0; i < routers_.size(); ++i) all.push_back({routers_[i], concat("r", i + 1), router_port(i)});
+  return all;
 }
 
 void Hosts::cut_power(size_t machine) {
@@ -203,7 +211,9 @@ Settings Hosts::settings(Role role, const std::string& name, uint16_t port) cons
     if (shape_.zones > 0) must(settings.set(Setting::failure_zone, concat("zone", machine % shape_.zones)));
   };
   if (role == kNodeRole && shape_.nodes_per_host > 0) place_on((port - kNodePorts) / shape_.nodes_per_host);
-  if (role == kRouterRole && (shape_.zones > 0 || shape_.are_workers)) place_on(port - router_port(0));
+  const bool has_placed_pairs = shape_.inner_routers > 0 && shape_.nodes_per_host > 0;
+  if (role == kRouterRole && (shape_.zones > 0 || shape_.are_workers || has_placed_pairs))
+    place_on(port - router_port(0));
   return settings;
 }
 
@@ -242,20 +252,62 @@ void Hosts::add_coordinators(const Shape& shape) {
 
 std::vector<HostId> Hosts::add_processes(Role role, const Row& row) {
   return add(row, [&](size_t, const std::string& name, uint16_t port) {
-    const DiskPace* const pace = &disk_paces_[disks_.size()];
-    Disk* const disk = disks_.emplace_back(std::make_unique<testing::SimDisk>()).get();
-    return [&world = world_, disk, pace, own = settings(role, name, port), shape = shape_](
-               Transport& transport, Random& random, Log& log) -> std::unique_ptr<Process> {
-      session::RoleFacts facts;
-      if (shape.saves) facts.disk = std::make_shared<SlowDisk>(world, *disk, *pace);
-      if (shape.adapt_facts) shape.adapt_facts(own.text(Setting::name), facts);
-      if (own.role() == kRouterRole) return router::make_router(own, transport, random, log, std::move(facts));
-      auto process = std::make_unique<node::Node>(own, transport, random, log, std::move(facts));
-      if (shape.piece_bytes != 0) process->set_piece_bytes(shape.piece_bytes);
-      process->set_log_waiting_bytes(kLogWaitingBytes);
-      return process;
+    const HostId host = disks_.size();
+    disks_.push_back(std::make_unique<testing::SimDisk>());
+    return [this, host, own = settings(role, name, port)](Transport& transport, Random& random,
+                                                          Log& log) -> std::unique_ptr<Process> {
+      if (is_pair(host)) return make_pair(host, own, transport, random, log);
+      if (is_node(host)) return make_node(own, transport, random, log, facts_of(host, own));
+      return router::make_router(own, transport, random, log, facts_of(host, own));
     };
   });
+}
+
+void Hosts::add_routers() {
+  const size_t inner = shape_.inner_routers;
+  inner_ports_.resize(disks_.size());
+  for (size_t i = 0; i < inner; ++i) {
+    const HostId host = routers_.emplace_back(nodes_.at(i * std::max<size_t>(shape_.nodes_per_host, 1)));
+    inner_ports_[host] = router_port(i);
+    world_.add_port(host, router_port(i));
+  }
+  const std::vector<HostId> separate = add_processes(kRouterRole, {.prefix = "r",
+                                                                   .first_number = inner + 1,
+                                                                   .first_port = router_port(inner),
+                                                                   .count = shape_.routers - inner,
+                                                                   .has_own_clock = true});
+  routers_.insert(routers_.end(), separate.begin(), separate.end());
+}
+
+session::RoleFacts Hosts::facts_of(HostId host, const Settings& own) const {
+  session::RoleFacts facts;
+  if (shape_.saves) facts.disk = std::make_shared<SlowDisk>(world_, disk_of(host), disk_paces_[host]);
+  if (shape_.adapt_facts) shape_.adapt_facts(own.text(Setting::name), facts);
+  return facts;
+}
+
+std::unique_ptr<node::Node> Hosts::make_node(const Settings& own, Transport& transport, Random& random, Log& log,
+                                             session::RoleFacts facts) const {
+  auto process = std::make_unique<node::Node>(own, transport, random, log, std::move(facts));
+  if (shape_.piece_bytes != 0) process->set_piece_bytes(shape_.piece_bytes);
+  process->set_log_waiting_bytes(kLogWaitingBytes);
+  return process;
+}
+
+std::unique_ptr<Process> Hosts::make_pair(HostId host, const Settings& of_node, Transport& transport, Random& random,
+                                          Log& log) const {
+  auto both = std::make_unique<RolePair>(transport, Address{"127.0.0.1", 0});
+  session::RoleFacts node_facts = facts_of(host, of_node);
+  node_facts.stop_pair = [stopped = both.get()] { stopped->stop_after_turn(); };
+  auto outer = make_node(of_node, both->sides().node(), random, log, std::move(node_facts));
+
+  const std::string router_name = concat("r", inner_ports_[host] - router_port(0) + 1);
+  const Settings of_router = settings(kRouterRole, router_name, inner_ports_[host]);
+  session::RoleFacts router_facts = facts_of(host, of_router);
+  router_facts.local_node = outer.get();
+  both->set_roles(std::move(outer), router::make_router(of_router, both->sides().router(), random,
+                                                        world_.log_of(router_name), std::move(router_facts)));
+  return both;
 }
 
 template <class Runs>
@@ -312,7 +364,16 @@ HostId Hosts::add_parent() {
 
 // The kind of a host's process is known from its creation. These functions are called at every turn, so they cast
 // without a check.
-const node::Node* Hosts::node(HostId host) const { return static_cast<const node::Node*>(world_.process(host)); }
+const node::Node* Hosts::node(HostId host) const {
+  const bool runs_pair = is_pair(host) && world_.running(host);
+  return static_cast<const node::Node*>(runs_pair ? &pair(host)->node() : world_.process(host));
+}
+
+const Process* Hosts::router(HostId host) const {
+  return is_pair(host) && world_.running(host) ? &pair(host)->router() : world_.process(host);
+}
+
+RolePair* Hosts::pair(HostId host) const { return static_cast<RolePair*>(world_.process(host)); }
 
 const coordinator::Coordinator* Hosts::coordinator(HostId host) const {
   return static_cast<const coordinator::Coordinator*>(world_.process(host));
@@ -339,6 +400,22 @@ std::vector<RouterClient*> Hosts::router_clients() const {
 }
 
 Operator* Hosts::the_operator() const { return static_cast<Operator*>(world_.process(operator_)); }
+
+WireVersion Hosts::cluster_version(HostId host) const {
+  if (!is_pair(host)) return world_.version(host).current();
+  DividedTransport& sides = pair(host)->sides();
+  return std::min(sides.node().version().current(), sides.router().version().current());
+}
+
+uint64_t Hosts::local_reads(HostId host) const {
+  if (!is_pair(host) || !world_.running(host)) return 0;
+  constexpr std::string_view kSample = "\nchainring_router_local_reads_total ";
+  MetricsWriter metrics;
+  router(host)->metrics(world_.local_now(host), metrics);
+  std::string_view text = metrics.text();
+  text.remove_prefix(text.find(kSample) + kSample.size());
+  return parse_uint(text.substr(0, text.find('\n'))).value_or(0);
+}
 
 const node::Node* Hosts::node_of(MemberId member) const {
   for (const HostId host : nodes_) {

@@ -23,6 +23,9 @@
 #include "tests/support/sim_disk.h"
 
 // The headers of the roles compile slowly, so only the files that look into a role include them.
+namespace chainring {
+class RolePair;
+}
 namespace chainring::coordinator {
 class Coordinator;
 class RingState;
@@ -41,6 +44,7 @@ struct Shape {
   size_t zones = 0;           // machine m is in zone m % zones; 0: there are none
   size_t coordinators = 3;
   size_t routers = 2;
+  size_t inner_routers = 0;  // so many of them run inside nodes: router i in the first node of machine i
   size_t clients = 4;
   size_t node_clients = 2;       // clients that are connected to nodes
   size_t spanning_clients = 2;   // clients of routers whose transactions are over several slots
@@ -85,6 +89,13 @@ struct DiskPace {
   Micros stalled_until = 0;
 };
 
+// A coordinator, a node or a router, as its clients see it.
+struct Endpoint {
+  HostId host = 0;
+  std::string name;
+  uint16_t port = 0;
+};
+
 class Hosts {
  public:
   Hosts(World& world, const Shape& shape, Notebook& notebook, const Micros& world_time);
@@ -92,6 +103,7 @@ class Hosts {
   [[nodiscard]] const Shape& shape() const { return shape_; }
   [[nodiscard]] const std::vector<HostId>& coordinators() const { return coordinators_; }
   [[nodiscard]] const std::vector<HostId>& nodes() const { return nodes_; }
+  // The host of a router inside a node is that of the node.
   [[nodiscard]] const std::vector<HostId>& routers() const { return routers_; }
   [[nodiscard]] const std::vector<HostId>& clients() const { return clients_; }
   [[nodiscard]] const std::vector<HostId>& node_clients() const { return node_clients_; }
@@ -121,6 +133,9 @@ class Hosts {
     return !nodes_.empty() && nodes_[0] <= host && host <= nodes_.back();
   }
   [[nodiscard]] bool is_coordinator(HostId host) const { return host <= coordinators_.back(); }
+  // Whether the host runs a node with a router inside.
+  [[nodiscard]] bool is_pair(HostId host) const { return host < inner_ports_.size() && inner_ports_[host] != 0; }
+  [[nodiscard]] uint16_t inner_router_port(HostId host) const { return is_pair(host) ? inner_ports_[host] : 0; }
 
   // Machines and zones count from 0. Machine m has Shape::nodes_per_host nodes, and the coordinator and the router with
   // the index m if these exist. Clients are on no machine. REQUIRES: Shape::nodes_per_host > 0.
@@ -128,7 +143,8 @@ class Hosts {
   [[nodiscard]] size_t machine_of(HostId host) const;
   [[nodiscard]] std::vector<HostId> on_machine(size_t machine) const;
   [[nodiscard]] std::vector<HostId> in_zone(size_t zone) const;  // REQUIRES: Shape::zones > 0
-  [[nodiscard]] std::vector<HostId> servers() const;             // all coordinators, nodes and routers
+  [[nodiscard]] std::vector<HostId> servers() const;             // of all coordinators, nodes and routers
+  [[nodiscard]] std::vector<Endpoint> endpoints() const;         // in this order; a pair has two
   // Kills the processes of a machine. Nobody gets a reset from it until the paths are healed.
   void cut_power(size_t machine);
 
@@ -138,10 +154,17 @@ class Hosts {
   // The process on this host; nullptr while none runs. REQUIRES: the host is of that kind.
   [[nodiscard]] const node::Node* node(HostId host) const;
   [[nodiscard]] const coordinator::Coordinator* coordinator(HostId host) const;
+  [[nodiscard]] const Process* router(HostId host) const;
+  [[nodiscard]] RolePair* pair(HostId host) const;
   [[nodiscard]] Client* client(HostId host) const;
   [[nodiscard]] NodeClient* node_client(HostId host) const;
   [[nodiscard]] ListeningClient* listening_client(HostId host) const;
   [[nodiscard]] Operator* the_operator() const;
+
+  // The lowest cluster version that a role on this host knows. REQUIRES: its process runs.
+  [[nodiscard]] WireVersion cluster_version(HostId host) const;
+  // The reads that the present process has answered by a call [local-read]. It is 0 unless a pair runs on the host.
+  [[nodiscard]] uint64_t local_reads(HostId host) const;
 
   [[nodiscard]] const node::Node* node_of(MemberId member) const;  // nullptr when the node is down
   [[nodiscard]] const coordinator::Coordinator* leader() const;    // nullptr while no coordinator leads
@@ -170,6 +193,12 @@ class Hosts {
   std::vector<HostId> add(const Row& row, FactoryOf&& factory_of);
   void add_coordinators(const Shape& shape);
   std::vector<HostId> add_processes(Role role, const Row& row);
+  void add_routers();
+  [[nodiscard]] session::RoleFacts facts_of(HostId host, const Settings& own) const;
+  [[nodiscard]] std::unique_ptr<node::Node> make_node(const Settings& own, Transport& transport, Random& random,
+                                                      Log& log, session::RoleFacts facts) const;
+  [[nodiscard]] std::unique_ptr<Process> make_pair(HostId host, const Settings& of_node, Transport& transport,
+                                                   Random& random, Log& log) const;
   template <class Runs>
   std::vector<HostId> add_clients(const Row& row, typename Runs::Plan plan, Notebook& notebook,
                                   const Micros& world_time);
@@ -187,6 +216,7 @@ class Hosts {
   std::string founding_ = "new";
   std::vector<std::unique_ptr<testing::SimDisk>> disks_;  // by host
   std::vector<DiskPace> disk_paces_;                      // by host
+  std::vector<uint16_t> inner_ports_;                     // by host: the port of the router inside, or 0
   std::string coordinator_list_;
 };
 

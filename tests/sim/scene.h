@@ -30,9 +30,7 @@ class Scene {
   // Starts all processes.
   explicit Scene(const Shape& shape, uint64_t seed = 7) : world_(seed, false), hosts_(world_, shape, notebook_, time_) {
     caller_ = add_caller("caller", 8000);
-    for (const auto* kind : {&hosts_.coordinators(), &hosts_.nodes(), &hosts_.routers()}) {
-      for (const HostId host : *kind) world_.start(host);
-    }
+    for (const HostId host : hosts_.servers()) world_.start(host);
     world_.start(caller_);
   }
 
@@ -46,7 +44,7 @@ class Scene {
     wait([&] { return caller.reply() || caller.closed(); });
     return caller.reply();
   }
-  // The same by another client, which is not waited for. REQUIRES: once in a scene.
+  // The same by a new client, which is not waited for.
   const PipelineCaller& begin(size_t router, const std::vector<Command>& commands) {
     const HostId other = add_caller("other caller", 8001);
     world_.start(other);

@@ -25,12 +25,21 @@ constexpr size_t kInputKeptBytesMax = 16 * 1024;  // of the buffer of an end tha
 
 }  // namespace
 
-Result<uint16_t> SimTransport::listen(const Address&) {
-  world_.hosts_[host_].listening = true;
-  return world_.hosts_[host_].port;
+Result<uint16_t> SimTransport::listen(const Address& address) {
+  World::Host& host = world_.hosts_[host_];
+  const uint16_t port = host.has_port(address.port) ? address.port : host.port;
+  host.listening.insert(port);
+  return port;
 }
 
-void SimTransport::stop_listening() { world_.hosts_[host_].listening = false; }
+void SimTransport::stop_listening() { world_.hosts_[host_].listening.clear(); }
+
+void SimTransport::stop_listening_at(uint16_t port) { world_.hosts_[host_].listening.erase(port); }
+
+uint16_t SimTransport::accepted_at(ConnId conn) const {
+  const World::End* end = world_.end_of(conn, host_, life_);
+  return end == nullptr ? 0 : end->accepted_at;
+}
 
 ConnId SimTransport::connect(const Address& address) {
   const uint64_t stream = world_.next_stream_++;
@@ -166,7 +175,7 @@ void World::start(HostId id) {
   ASSERT(host.process == nullptr, "a host runs one process at a time");
   sweep();
   ++host.life;
-  host.listening = false;
+  host.listening.clear();
   host.paused_until = host.stall = 0;
   host.turn_scheduled = kNever;
   host.events.clear();
@@ -190,7 +199,7 @@ void World::kill(HostId id) {
   if (before_kill) before_kill(id);
   const uint64_t life = host.life;
   host.process.reset();
-  host.listening = false;
+  host.listening.clear();
   host.events.clear();
   for (const uint64_t stream : stream_ids()) {
     for (int side = 0; side < 2; ++side) {
@@ -290,7 +299,7 @@ World::End* World::end_of(ConnId conn, HostId host, uint64_t life) {
 }
 
 HostId World::host_at(uint16_t port) const {
-  const auto found = std::ranges::find(hosts_, port, &Host::port);
+  const auto found = std::ranges::find_if(hosts_, [port](const Host& host) { return host.has_port(port); });
   ASSERT(found != hosts_.end(), "every address of a simulated world has a host");
   return static_cast<HostId>(found - hosts_.begin());
 }
@@ -302,10 +311,11 @@ void World::dial(uint64_t stream, HostId from, uint64_t life, uint16_t port) {
   if (is_cut(from, to) || is_cut(to, from)) {
     return at(now_ + kDialAgain, [=, this] { dial(stream, from, life, port); });
   }
-  if (target->process == nullptr || !target->listening) return deliver_end(stream, 0);  // refused
+  if (target->process == nullptr || !target->listening.contains(port)) return deliver_end(stream, 0);  // refused
   End& end = streams_[stream].ends[1];
   end.host = to;
   end.life = target->life;
+  end.accepted_at = port;
   end.open = true;
   sweep();
   event(to, {NetEvent::Kind::accepted, conn_of(stream, 1)});

@@ -19,6 +19,7 @@
 #include <map>
 #include <memory>
 #include <queue>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -63,7 +64,8 @@ class SimTransport final : public Transport {
   SimTransport(World& world, HostId host, uint64_t life) : world_(world), host_(host), life_(life) {}
   Result<uint16_t> listen(const Address& address) override;
   void stop_listening() override;
-  void stop_listening_at(uint16_t /*port*/) override { stop_listening(); }
+  void stop_listening_at(uint16_t port) override;
+  uint16_t accepted_at(ConnId conn) const override;
   ConnId connect(const Address& address) override;
   std::string_view input(ConnId conn) const override;
   void consume(ConnId conn, size_t bytes) override;
@@ -102,6 +104,8 @@ class World {
 
   // A host runs one process at a time. `clock_ppm` is the drift of its monotonic clock against true time.
   HostId add_host(std::string name, uint16_t port, Factory factory, int32_t clock_ppm);
+  // For a second role in the host's process. A process that asks for any other port gets the first one.
+  void add_port(HostId host, uint16_t port) { hosts_[host].other_ports.push_back(port); }
   void install(HostId host, const Release& release) { hosts_[host].release = release; }  // for its next start
   void start(HostId host);
   void kill(HostId host);                   // like kill -9: sent bytes are still delivered, then the streams end
@@ -128,6 +132,9 @@ class World {
   [[nodiscard]] Buffered buffered(HostId host) const;
   // Whether no host is paused or stalled, and both ends of every ended stream know of its end.
   [[nodiscard]] bool at_rest() const;
+
+  // A log for a second role of a process. Lifetime: that of the world.
+  [[nodiscard]] Log& log_of(const std::string& role) { return role_logs_.try_emplace(role, *this, role).first->second; }
 
   [[nodiscard]] bool running(HostId host) const { return hosts_[host].process != nullptr; }
   [[nodiscard]] Process* process(HostId host) const { return hosts_[host].process.get(); }
@@ -173,6 +180,7 @@ class World {
   struct End {
     HostId host = 0;
     uint64_t life = 0;  // the host's life that this end belongs to; ends of earlier lives are dead
+    uint16_t accepted_at = 0;
     bool open = false;
     bool reading = true;
     bool flushing = false;             // after close_after_flush(): closes when the turn's output has left
@@ -199,6 +207,7 @@ class World {
   struct Host {
     std::string name;
     uint16_t port = 0;
+    std::vector<uint16_t> other_ports;
     Factory factory;
     Release release;
     int32_t clock_ppm = 0;
@@ -208,7 +217,7 @@ class World {
     uint32_t slowed = 1;
     Micros stall = 0;  // duration of the next turn
     uint64_t life = 0;
-    bool listening = false;
+    std::set<uint16_t> listening;
     Micros paused_until = 0;
     Micros wake_scheduled = kNever;
     Micros turn_scheduled = kNever;
@@ -218,6 +227,8 @@ class World {
     std::unique_ptr<Random> random;
     std::unique_ptr<QuietLog> log;
     std::unique_ptr<Process> process;
+
+    [[nodiscard]] bool has_port(uint16_t one) const { return one == port || std::ranges::count(other_ports, one) != 0; }
   };
   struct Path {
     bool is_cut = false;
@@ -271,6 +282,7 @@ class World {
   size_t socket_bytes_ = 0;
   NetworkFaults faults_;
   FaultCounts counts_;
+  std::map<std::string, QuietLog> role_logs_;
   std::vector<Host> hosts_;
   std::unordered_map<uint64_t, Stream> streams_;  // walked by stream_ids(), so that a seed always plays the same
   size_t swept_size_ = 0;                         // of streams_, after the last sweep

@@ -105,7 +105,11 @@ struct Notebook {
   };
   std::map<uint64_t, Publication> publications;  // by the number of the call
   bool subscribers_stay = false;                 // a router must not close one, although other calls may fail
-  bool mixes_messages = true;                    // the cluster version keeps a channel in order across slots
+  // The port of the router whose process is being killed, stopped, frozen or cut off with its node, or 0. Its clients
+  // may wait and lose their connections. [only-a-pause] holds for those of all other routers.
+  uint16_t failing_router = 0;
+  std::set<std::pair<size_t, Micros>> at_failing_router;  // the calls that were open there: by whom, and since when
+  bool mixes_messages = true;                             // the cluster version keeps a channel in order across slots
   std::vector<SlotLoss> lost_slots;
   std::vector<Loss> lost_locks;
   std::vector<std::string> complaints;  // replies that no client should ever see

@@ -103,6 +103,9 @@ bool Client::may_call() const {
 }
 
 void Client::turn(Now now, std::span<const NetEvent> events) {
+  if (is_at_failing_router()) {
+    for (const Open& open : open_) notebook_.at_failing_router.emplace(plan_.id, open.called);
+  }
   for (const NetEvent& event : events) {
     if (event.conn != conn_) continue;
     if (event.kind == NetEvent::Kind::connected) up_ = true;
@@ -140,7 +143,7 @@ void Client::take_replies(Now now) {
 
 // The connection is lost: open operations may have happened or not.
 void Client::lost() {
-  if (world_time_ >= notebook_.no_errors_from) complain("its router", "hung up");
+  if (world_time_ >= notebook_.no_errors_from && !is_at_failing_router()) complain("its router", "hung up");
   open_.clear();
   watching_.reset();
   same_key_.reset();

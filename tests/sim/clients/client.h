@@ -72,6 +72,7 @@ class Client final : public Process {
     Grant lock = {};  // the lock of the call; without a token while the lock is requested
   };
   void dial(Now now, size_t router);
+  [[nodiscard]] bool is_at_failing_router() const { return plan_.routers[router_].port == notebook_.failing_router; }
   void dial_any(Now now) { dial(now, random_.below(plan_.routers.size())); }
   void lost();
   [[nodiscard]] bool may_call() const;

@@ -39,7 +39,8 @@ void ListeningClient::opened() {
 }
 
 void ListeningClient::lost() {
-  if (subscribed_at_ != kNever && (notebook_.subscribers_stay || world_time_ >= notebook_.no_errors_from))
+  const bool must_stay = notebook_.subscribers_stay || world_time_ >= notebook_.no_errors_from;
+  if (subscribed_at_ != kNever && must_stay && !is_at_failing_router())
     notebook_.complaints.push_back(concat("subscriber ", plan_.id, " was closed at ", world_time_));
   subscribed_at_ = kNever;
   heard_.clear();

@@ -61,7 +61,10 @@ void RouterClient::turn(Now now, std::span<const NetEvent> events) {
     }
   }
   if (asked_ || (now.mono < call_at_ && last_calls_ == 0)) return;
-  if (conn_ == kNoConn) conn_ = transport_.connect(plan_.routers[random_.below(plan_.routers.size())]);
+  if (conn_ == kNoConn) {
+    router_ = random_.below(plan_.routers.size());
+    conn_ = transport_.connect(plan_.routers[router_]);
+  }
   if (!up_) return;
   if (last_calls_ > 0) return last_call(--last_calls_);
   if (calling_) call();

@@ -67,6 +67,7 @@ class RouterClient : public Process {
   }
 
   [[nodiscard]] ConnId conn() const { return conn_; }
+  [[nodiscard]] bool is_at_failing_router() const { return plan_.routers[router_].port == notebook_.failing_router; }
 
   const Plan plan_;
   Notebook& notebook_;
@@ -79,6 +80,7 @@ class RouterClient : public Process {
   void end(Micros now);
 
   ConnId conn_ = kNoConn;
+  size_t router_ = 0;  // that it has dialled last
   bool up_ = false;
   bool calling_ = true;
   bool asked_ = false;

@@ -100,22 +100,22 @@ void FaultInjector::cause(Fault fault) {
   if (on_ && (this->*kind->inject)()) world_.counts().add(fault);
 }
 
-bool FaultInjector::fail_a_node() {
+std::optional<HostId> FaultInjector::fail_a_node() {
   const HostId node = any(hosts_.nodes());
-  if (!world_.running(node) || !may_lose(node)) return false;
+  if (!world_.running(node) || !may_lose(node)) return std::nullopt;
   switch (world_.random().below(3)) {
     case 0:
       kill(node);
       world_.counts().add(Fault::node_killed);
-      return true;
+      return node;
     case 1:
       disturb(node, kFaultMost);
       world_.pause(node, kFaultMost);
       world_.counts().add(Fault::node_paused);
-      return true;
+      return node;
     default:
       world_.counts().add(Fault::host_isolated);
-      return isolate(node, kFaultMost);
+      return isolate(node, kFaultMost) ? std::optional(node) : std::nullopt;
   }
 }
 
@@ -432,9 +432,7 @@ void FaultInjector::cut_for(HostId from, HostId to, bool both, Micros length) {
 
 template <bool both>
 bool FaultInjector::cut_link() {
-  std::vector<HostId> hosts = hosts_.coordinators();
-  hosts.insert(hosts.end(), hosts_.nodes().begin(), hosts_.nodes().end());
-  hosts.insert(hosts.end(), hosts_.routers().begin(), hosts_.routers().end());
+  const std::vector<HostId> hosts = hosts_.servers();
   const HostId from = any(hosts), to = any(hosts);
   if (from == to || !may_disturb_all({from, to})) return false;
   const Micros length = up_to(kFaultMost);
@@ -471,18 +469,29 @@ bool FaultInjector::cut_neighbours() {
   return true;
 }
 
+bool FaultInjector::disturb_router(HostId router, Micros length) {
+  if (!may_disturb_all({router})) return false;
+  disturb(router, length);
+  return true;
+}
+
+bool FaultInjector::cut_router(HostId router, HostId to, bool both, Micros length) {
+  if (router == to || !disturb_router(router, length)) return false;
+  cut_for(router, to, both, length);
+  return true;
+}
+
 bool FaultInjector::cut_router_from_leader() {
   const std::optional<HostId> leader = leader_host();
   if (!leader) return false;
-  cut_for(any(hosts_.routers()), *leader, world_.random().percent(70), up_to(2 * kFaultMost));
-  return true;
+  return cut_router(any(hosts_.routers()), *leader, world_.random().percent(70), up_to(2 * kFaultMost));
 }
 
 bool FaultInjector::cut_router_from_node() {
   const HostId node = any(hosts_.nodes());
   if (!may_disturb(node)) return false;
   const Micros length = up_to(2 * kFaultMost);
-  cut_for(any(hosts_.routers()), node, world_.random().percent(70), length);
+  if (!cut_router(any(hosts_.routers()), node, world_.random().percent(70), length)) return false;
   disturb(node, length);  // the node is set aside when the router cannot reach it any other way
   return true;
 }
@@ -492,7 +501,9 @@ bool FaultInjector::cut_replies() {
   const HostId mute = any(world_.random().percent(70) ? hosts_.nodes() : hosts_.coordinators());
   if (!may_disturb_all({mute})) return false;
   const Micros length = up_to(kFaultMost);
-  cut_for(mute, any(hosts_.routers()), false, length);
+  const HostId router = any(hosts_.routers());
+  if (router == mute || !disturb_router(router, length)) return false;
+  cut_for(mute, router, false, length);
   disturb(mute, length);
   return true;
 }
@@ -500,28 +511,25 @@ bool FaultInjector::cut_replies() {
 bool FaultInjector::cut_router_from_coordinators() {
   const HostId router = any(hosts_.routers());
   const Micros length = up_to(2 * kFaultMost);
+  if (!disturb_router(router, length)) return false;
   for (const HostId coordinator : hosts_.coordinators()) cut_for(router, coordinator, true, length);
   return true;
 }
 
-void FaultInjector::cut_from_peers(HostId host, Micros length) {
-  for (HostId other = 0; other <= hosts_.routers().back(); ++other) {
+bool FaultInjector::cut_from_peers(HostId host, Micros length) {
+  if (!may_disturb_all({host})) return false;
+  for (const HostId other : hosts_.servers()) {
     if (other != host) cut_for(host, other, true, length);
   }
-}
-
-bool FaultInjector::isolate_router() {
-  cut_from_peers(any(hosts_.routers()), up_to(2 * kFaultMost));
+  disturb(host, length);
   return true;
 }
+
+bool FaultInjector::isolate_router() { return cut_from_peers(any(hosts_.routers()), up_to(2 * kFaultMost)); }
 
 bool FaultInjector::cut_server_from_peers() {
   const HostId server = any(world_.random().percent(50) ? hosts_.coordinators() : hosts_.nodes());
-  if (!may_disturb_all({server})) return false;
-  const Micros length = up_to(2 * kFaultMost);
-  cut_from_peers(server, length);
-  disturb(server, length);
-  return true;
+  return may_disturb_all({server}) && cut_from_peers(server, up_to(2 * kFaultMost));
 }
 
 bool FaultInjector::isolate_host() {
@@ -625,13 +633,16 @@ bool FaultInjector::drift_clock() {
 
 bool FaultInjector::kill_router() {
   const HostId victim = any(hosts_.routers());
-  if (!world_.running(victim)) return false;
+  if (!world_.running(victim) || (hosts_.is_pair(victim) && !may_lose(victim))) return false;
   world_.kill(victim);
-  restart_later(victim);
+  hosts_.is_pair(victim) ? on_node_end(victim) : restart_later(victim);
   return true;
 }
 
-bool FaultInjector::pause_router() { return pause(any(hosts_.routers())); }
+bool FaultInjector::pause_router() {
+  const HostId router = any(hosts_.routers());
+  return disturb_router(router, kFaultMost) && pause(router);
+}
 
 bool FaultInjector::kill_client() {
   const HostId victim = any(hosts_.clients());

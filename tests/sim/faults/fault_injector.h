@@ -30,8 +30,8 @@ class FaultInjector {
   // Injects this fault now, if it is possible and the faults have begun and not ended.
   void cause(Fault fault);
   // For one single fault, instead of begin(): kills a node, pauses it for longer than its lease, or cuts it off.
-  // Returns false when no node can be spared now.
-  [[nodiscard]] bool fail_a_node();
+  // Returns that node, or nullopt when none can be spared now.
+  [[nodiscard]] std::optional<HostId> fail_a_node();
   // Ends all cuts and restarts all processes. Stalls and slow hosts end by themselves within a few seconds.
   void end();
 
@@ -90,7 +90,7 @@ class FaultInjector {
   [[nodiscard]] bool cut_router_from_coordinators();
   [[nodiscard]] bool isolate_router();
   [[nodiscard]] bool cut_server_from_peers();
-  void cut_from_peers(HostId host, Micros length);
+  [[nodiscard]] bool cut_from_peers(HostId host, Micros length);
   [[nodiscard]] bool isolate_host();
   [[nodiscard]] bool isolate(HostId host, Micros length);
   [[nodiscard]] bool part_network();
@@ -108,6 +108,9 @@ class FaultInjector {
 
   void cut_for(HostId from, HostId to, bool both, Micros length);
   [[nodiscard]] std::optional<HostId> disturb_a_node(Micros length);  // nullopt: that may lose something
+  // A fault of a router also hits the node in its process. These two return false if that may lose something.
+  [[nodiscard]] bool disturb_router(HostId router, Micros length);
+  [[nodiscard]] bool cut_router(HostId router, HostId to, bool both, Micros length);
   void disturb(HostId host, Micros length);
   [[nodiscard]] Micros up_to(Micros most);
   [[nodiscard]] HostId any(const std::vector<HostId>& hosts);

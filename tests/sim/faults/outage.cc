@@ -239,7 +239,7 @@ void Outage::check_routers() {
     const size_t router = hosts_.machine_of(host);
     const bool is_healthy = !affected_.contains(router);
     if (!world_.running(host) || !(is_healthy || are_cut_off)) continue;
-    if (world_.process(host)->readiness(world_.local_now(host)).ok() != is_healthy)
+    if (hosts_.router(host)->readiness(world_.local_now(host)).ok() != is_healthy)
       cluster_.violate(concat(world_.name(host), is_healthy ? " is healthy and not ready" : " is cut off and ready"));
     if (!are_cut_off) continue;
     const protocol::ReplyValue master = ask(router, {{"SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster"}});

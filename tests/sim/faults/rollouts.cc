@@ -63,6 +63,7 @@ void Rollouts::run() {
   };
   cluster_.notebook_.subscribers_stay = true;
   for (const HostId node : hosts_.nodes()) {
+    cluster_.notebook_.failing_router = hosts_.inner_router_port(node);
     restart({node});
     if (is_careful) {
       wait(kRolloutStepWithin, "a node was restarted, and some node does not become ready", all_are_ready);
@@ -145,7 +146,8 @@ void Rollouts::note_complete_members(HostId coordinator) {
 }
 
 void Rollouts::check_readiness(HostId node) {
-  if (hosts_.node(node) == nullptr || complete_.contains(hosts_.node(node)->self()) || !is_ready(node)) return;
+  if (hosts_.node(node) == nullptr || complete_.contains(hosts_.node(node)->self())) return;
+  if (!hosts_.node(node)->readiness(world_.local_now(node)).ok()) return;
   cluster_.violate(concat(world_.name(node), " says that it is ready, and has never had all its copies"));
 }
 

@@ -51,8 +51,7 @@ Upgrades::Upgrades(Cluster& cluster)
       old_ops_(frozen_op_codes(old_.newest)) {
   cluster.notebook_.mixes_messages = old_.newest >= kDeliveryVersion;
   if (is_made_up_) old_ops_.reset(static_cast<size_t>(kMadeUpOp));
-  for (const auto* kind : {&hosts_.coordinators(), &hosts_.nodes(), &hosts_.routers()})
-    servers_.insert(servers_.end(), kind->begin(), kind->end());
+  servers_ = hosts_.servers();
   for (const HostId host : servers_)
     world_.install(host, host != servers_[0] && world_.random().percent(30) ? new_ : old_);
   caller_ = world_.add_host(
@@ -166,7 +165,7 @@ void Upgrades::finish() {
   cluster_.wait(kUpgradeStepWithin, "all are new, and the upgrade cannot be finished",
                 [this] { return ask({{"RING", "UPGRADE", "FINISH"}}) == "OK"; });
   cluster_.wait(kUpgradeStepWithin, "[version-spreads] some process does not learn the new version", [this] {
-    return std::ranges::all_of(servers_, [this](HostId host) { return world_.version(host).current() == new_.newest; });
+    return std::ranges::all_of(servers_, [this](HostId host) { return hosts_.cluster_version(host) == new_.newest; });
   });
 }
 

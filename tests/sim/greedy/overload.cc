@@ -22,16 +22,16 @@ constexpr Micros kUsualWaitMost = 80 * kMicrosPerMilli;
 constexpr Micros kOverloadedWaitMost = 3 * kMicrosPerSecond;  // request-timeout-ms
 
 std::vector<HostId> nodes_and_routers(const Hosts& hosts) {
-  std::vector<HostId> all = hosts.nodes();
-  all.insert(all.end(), hosts.routers().begin(), hosts.routers().end());
+  std::vector<HostId> all = hosts.servers();
+  std::erase_if(all, [&](HostId host) { return hosts.is_coordinator(host); });
   return all;
 }
 
 // What is left if the node is full of data. A quarter of that is for the kernel and for free pages, which are not
 // measured here.
-int64_t bytes_for_load(bool is_node) {
-  const int64_t spare = is_node ? kSmallNodeBytes - kNodeBaseBytes - automatic_maxmemory(kSmallNodeBytes)
-                                : kSmallRouterBytes - kOtherProcessBaseBytes;
+int64_t bytes_for_load(const Hosts& hosts, HostId host) {
+  int64_t spare = hosts.is_node(host) ? kSmallNodeBytes - kNodeBaseBytes - automatic_maxmemory(kSmallNodeBytes) : 0;
+  if (std::ranges::count(hosts.routers(), host) != 0) spare += kSmallRouterBytes - kOtherProcessBaseBytes;
   return spare / 4 * 3;
 }
 
@@ -77,7 +77,7 @@ RunReport Overload::run() {
   heaps_at_rest_ = heaps_.read();
   std::ranges::fill(peaks_, 0);
   world_.on_close = [this](HostId host, HostId other) {
-    if (std::max(host, other) > hosts_.routers().back()) return;
+    if (std::max(host, other) > metered_.back()) return;
     // A link through a follower, which relays it to the leader, lasts only for a limited time.
     const HostId lower = std::min(host, other);
     const bool is_within_group = hosts_.is_coordinator(std::max(host, other));
@@ -160,7 +160,7 @@ void Overload::watch_for(Micros length) {
 void Overload::check_memory() {
   const std::vector<int64_t> heaps = heaps_.read();
   for (size_t i = 0; i < metered_.size(); ++i) {
-    const int64_t heap = heaps[i] - heaps_at_rest_[i], allowed = bytes_for_load(hosts_.is_node(metered_[i]));
+    const int64_t heap = heaps[i] - heaps_at_rest_[i], allowed = bytes_for_load(hosts_, metered_[i]);
     const auto [input, output] = world_.buffered(metered_[i]);
     peaks_[i] = std::max(peaks_[i], heap + static_cast<int64_t>(input + output));
     if (peaks_[i] <= allowed) continue;

@@ -123,7 +123,7 @@ RunReport PowerCuts::report() const {
 
 void PowerCuts::cut_at_rest() {
   cluster_.duties_.leave_lost_slots(true);
-  for (HostId client = hosts_.routers().back() + 1; client < hosts_.end(); ++client) world_.kill(client);
+  for (HostId client = servers().back() + 1; client < hosts_.end(); ++client) world_.kill(client);
   try {
     wait(kWholeWithin, "all is quiet, and a log does not count", [this] { return all_logs_are(LogState::counts); });
     run_for(up_to(2 * kSecond));
@@ -559,11 +559,7 @@ bool PowerCuts::is_whole() const {
          all_logs_are(LogState::counts);
 }
 
-std::vector<HostId> PowerCuts::servers() const {
-  std::vector<HostId> servers;
-  for (HostId host = 0; host <= hosts_.routers().back(); ++host) servers.push_back(host);
-  return servers;
-}
+std::vector<HostId> PowerCuts::servers() const { return hosts_.servers(); }
 
 HostId PowerCuts::any_member() {
   const Slot slot = protocol::slot_of(ledgers_[random_.below(ledgers_.size())].key(0));

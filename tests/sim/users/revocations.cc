@@ -59,13 +59,12 @@ Revocations::Revocations(Cluster& cluster)
   world_.before_kill = [this](HostId host) {
     before_kill_(host);
     history_.deaths.push_back({world_.port(host), world_.now()});
+    if (hosts_.is_pair(host)) history_.deaths.push_back({hosts_.inner_router_port(host), world_.now()});
   };
   world_.on_log = [this](std::string_view who, std::string_view what) {
     if (what.find("subscribers that may have missed messages") == std::string_view::npos) return;
-    for (const auto* const servers : {&hosts_.nodes(), &hosts_.routers()}) {
-      for (const HostId server : *servers) {
-        if (world_.name(server) == who) history_.gaps.push_back({world_.port(server), world_.now()});
-      }
+    for (const Endpoint& server : hosts_.endpoints()) {
+      if (server.name == who) history_.gaps.push_back({server.port, world_.now()});
     }
   };
 }
@@ -118,27 +117,26 @@ uint64_t Revocations::acknowledged() const {
 void Revocations::add_account(Account::Kind kind, std::string prefix) {
   Account& account = accounts_.emplace_back(Account{.kind = kind, .prefix = std::move(prefix)});
   UsersOperator::Plan plan = {.ports = {}, .before_revocation = [this](Micros at) { aim_faults(at); }};
-  for (const auto* const servers : {&hosts_.coordinators(), &hosts_.nodes(), &hosts_.routers()}) {
-    for (const HostId server : *servers) {
-      plan.ports.push_back(world_.port(server));
-      add_client(account, server, kind == Account::Kind::stranger ? Habit::calls : Habit::administers);
-    }
+  const std::vector<Endpoint> servers = hosts_.endpoints();
+  for (const Endpoint& server : servers) {
+    plan.ports.push_back(server.port);
+    add_client(account, server, kind == Account::Kind::stranger ? Habit::calls : Habit::administers);
   }
   start(concat("operator of ", account.prefix), [this, plan, &account](Transport& transport, Random& random, Log&) {
     return std::make_unique<UsersOperator>(plan, account, history_, world_, transport, random);
   });
   if (kind == Account::Kind::stranger) return;
   for (const Habit habit : {Habit::calls, Habit::waits, Habit::listens}) {
-    for (const HostId router : hosts_.routers()) add_client(account, router, habit);
-    add_client(account, any(hosts_.nodes()), habit);
+    for (const Endpoint& router : std::span(servers).last(hosts_.routers().size())) add_client(account, router, habit);
+    add_client(account, servers[any(hosts_.nodes())], habit);
   }
-  add_client(account, any(hosts_.nodes()), Habit::calls);
-  add_client(account, any(hosts_.coordinators()), Habit::calls);
+  add_client(account, servers[any(hosts_.nodes())], Habit::calls);
+  add_client(account, servers[any(hosts_.coordinators())], Habit::calls);
 }
 
-void Revocations::add_client(const Account& account, HostId server, Habit habit) {
-  const LimitedClient::Plan plan = {.port = world_.port(server), .habit = habit};
-  start(concat(account.prefix, " at ", world_.name(server)),
+void Revocations::add_client(const Account& account, const Endpoint& server, Habit habit) {
+  const LimitedClient::Plan plan = {.port = server.port, .habit = habit};
+  start(concat(account.prefix, " at ", server.name),
         [this, plan, &account](Transport& transport, Random& random, Log&) {
           return std::make_unique<LimitedClient>(plan, account, history_, world_, transport, random);
         });

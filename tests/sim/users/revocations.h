@@ -30,7 +30,7 @@ class Revocations {
   using Habit = LimitedClient::Habit;
 
   void add_account(Account::Kind kind, std::string prefix);
-  void add_client(const Account& account, HostId server, Habit habit);
+  void add_client(const Account& account, const Endpoint& server, Habit habit);
   void start(const std::string& name, World::Factory factory);
   void aim_faults(Micros revocation_at);
   void note_writes(HostId node, bool are_final);
