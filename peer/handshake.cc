@@ -261,6 +261,11 @@ Result<PeerIdentity> parse_peer_request(std::span<const std::string_view> args) 
 
 std::string peer_challenge(std::string_view nonce) { return concat("+PEER ", kWireVersion, ' ', nonce, "\r\n"); }
 
+bool has_proved_itself(const PeerSecrets& secrets, std::span<const std::string> words) {
+  return words.size() > kNonceWord &&
+         proved_secret(secrets, words.first(kNonceWord + 1), words.subspan(kNonceWord + 1));
+}
+
 Result<std::string> accept_peer(const PeerIdentity& ours, std::span<const std::string> words) {
   const std::vector<std::string_view> views(words.begin(), words.end());
   const Result<PeerIdentity> theirs = parse_peer_request(views);

@@ -109,6 +109,8 @@ class DialHandshake {
 // The answer to a well-formed first request.
 [[nodiscard]] std::string peer_challenge(std::string_view nonce);
 
+// Checks only the proof, whatever the target is. `words` are as for accept_peer().
+[[nodiscard]] bool has_proved_itself(const PeerSecrets& secrets, std::span<const std::string> words);
 // Checks a handshake: proof, target, cluster [cluster-identity]. `words` are those of the first request, then the nonce
 // of the answer, then the proofs. Returns the line that accepts the dialler. The error is the text to answer behind
 // "-".

@@ -50,7 +50,17 @@ std::vector<Settings::NamedAddress> coordinators_in(std::string_view value) {
   return settings.addresses(Setting::coordinators);
 }
 
-Admission admit_host(const HostList& list, const std::vector<HostAnswer>& answers) {
+// A listed coordinator may be in the midst of a bootstrap, which needs this host.
+std::string claim_of(const peer::Caller& caller, const HostList& list) {
+  const auto is_caller = [&](const std::string& host) { return name_on_host(kCoordinatorRole, host) == caller.who.id; };
+  if (std::ranges::any_of(list.hosts, is_caller)) return {};
+  return concat("a running cluster still counts on this host, because its ", peer::role_name(caller.who.role), ' ',
+                caller.who.id, caller.host.empty() ? "" : " at ", caller.host,
+                " calls here; list the hosts of that cluster, and restart this host. For a separate cluster, use "
+                "another peer-secret");
+}
+
+Admission admit_host(const HostList& list, const std::vector<HostAnswer>& answers, std::string_view claim) {
   using enum Admission::Step;
   const HostAnswer* member = nullptr;
   for (const HostAnswer& answer : answers) {
@@ -62,6 +72,7 @@ Admission admit_host(const HostList& list, const std::vector<HostAnswer>& answer
     if (member == nullptr || (answer.has_map && !member->has_map)) member = &answer;
   }
   if (member != nullptr) return {join, member->coordinators};
+  if (!claim.empty()) return {conflict, std::string(claim)};
   std::string silent;
   for (const HostAnswer& answer : answers) {
     if (answer.coordinators.empty()) {

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "peer/call_listener.h"
 #include "supervisor/host/host_list.h"
 
 namespace chainring::supervisor {
@@ -34,7 +35,12 @@ struct Admission {
 // Returns nothing if the value is malformed.
 [[nodiscard]] std::vector<Settings::NamedAddress> coordinators_in(std::string_view value);
 
-// REQUIRES: `answers` has one entry for each host of the list, including this one.
-[[nodiscard]] Admission admit_host(const HostList& list, const std::vector<HostAnswer>& answers);
+// Why a new host that this process has dialled must make no proposal. It is empty if the survey asks the caller anyway.
+[[nodiscard]] std::string claim_of(const peer::Caller& caller, const HostList& list);
+
+// With a `claim`, the host can only join. REQUIRES: `answers` has one entry for each host of the list, including this
+// one.
+[[nodiscard]] Admission admit_host(const HostList& list, const std::vector<HostAnswer>& answers,
+                                   std::string_view claim = {});
 
 }  // namespace chainring::supervisor

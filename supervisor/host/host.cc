@@ -1,5 +1,7 @@
 #include "supervisor/host/host.h"
 
+#include <unistd.h>
+
 #include <csignal>
 
 #include "base/release.h"
@@ -31,8 +33,10 @@ class HostRun {
     if (!status.ok() || service_.signals().stop_asked()) return status;
     status = prepare();
     if (!status.ok()) return status;
+    follow_coordinator_switch();
     status = apply_plan();
     while (status.ok() && !service_.signals().stop_asked() && !children_.is_restart_ordered()) {
+      follow_coordinator_switch();
       children_.check();
       status = advance_survey();
       const Status health = state_.identity ? children_.health() : Status(ErrorCode::unavailable, awaited_);
@@ -57,10 +61,18 @@ class HostRun {
     if (!identity) return identity.status();
     state_ = {*std::move(list), *identity};
     if (Status possible = check_start(); !possible.ok()) return possible;
-    if (!state_.identity) return {};
+    if (!state_.identity) return listen_for_cluster();
     for (const auto& [role, unit] : state_.identity->units)
       log_.info(concat("the ", server::role_name(role), " keeps the settings in ", unit.path));
     return *stored ? Status() : save_host_identity(directory_, *state_.identity);
+  }
+
+  // This comes before the proposal, because other new hosts would bootstrap as soon as they see that [one-cluster].
+  Status listen_for_cluster() {
+    const Result<std::string> claim = listen_for_claim(command_.settings, state_.list, log_);
+    if (claim) claim_ = *claim;
+    survey_at_ = io::read_mono() + kNewHostSurveyInterval;
+    return claim.status();
   }
 
   // A new host checks the children that it will have later, so that it does not fail when the others rely on it.
@@ -83,10 +95,23 @@ class HostRun {
   }
 
   Status apply_plan() {
-    const Result<std::vector<HostChild>> plan = plan_host(command_, state_);
+    Result<std::vector<HostChild>> plan = plan_host(command_, state_);
     if (!plan) return plan.status();
     router_ = plan->back().settings;
+    if (!state_.identity && !claim_.empty()) return {};
+    if (is_coordinator_off_)
+      std::erase_if(*plan, [](const HostChild& child) { return child.process.role == kCoordinatorRole; });
     return children_.run(*plan);
+  }
+
+  // The file lets an operator replace the coordinator's directory while the node keeps its data in memory.
+  void follow_coordinator_switch() {
+    const std::string path = concat(directory_, "/coordinator-off");
+    const bool is_off = ::access(path.c_str(), F_OK) == 0;
+    if (std::exchange(is_coordinator_off_, is_off) == is_off) return;
+    if (!is_off) return warn_unless_kept(apply_plan());
+    discard(kCoordinatorRole);
+    log_.warning(concat("this host runs no coordinator while this file exists: ", path));
   }
 
   // A new host asks all hosts. A member asks only itself, to remember the coordinators for its next start.
@@ -109,7 +134,7 @@ class HostRun {
     const std::optional<std::vector<HostAnswer>> answers = survey_.take();
     if (!answers) return {};
     survey_at_ = io::read_mono() + (state_.identity ? kMemberSurveyInterval : kNewHostSurveyInterval);
-    if (!state_.identity) return follow(admit_host(state_.list, *answers));
+    if (!state_.identity) return follow(admit_host(state_.list, *answers, claim_));
     const HostAnswer& own = answers->front();
     if (!own.has_map || own.coordinators == state_.identity->coordinators || coordinators_in(own.coordinators).empty())
       return {};
@@ -149,7 +174,7 @@ class HostRun {
     return apply_plan();
   }
 
-  // The child of a new host has nothing to save.
+  // The child of a new host has nothing to save, and a coordinator has all its state on disk.
   void discard(Role role) {
     static_cast<void>(children_.stop(role, [] { return false; }));
   }
@@ -201,6 +226,8 @@ class HostRun {
   HostSurvey survey_;
   Micros survey_at_ = io::read_mono() + kNewHostSurveyInterval;
   std::string awaited_ = "it is asking the other hosts";  // while the host is new
+  std::string claim_;                                     // see claim_of()
+  bool is_coordinator_off_ = false;
   bool has_served_ = false;
   bool is_stopping_ = false;
 };

@@ -3,6 +3,10 @@
 #include <algorithm>
 
 #include "client/coordinator_survey.h"
+#include "io/entropy.h"
+#include "io/loop.h"
+#include "server/host/tls_settings.h"
+#include "supervisor/host/host_plan.h"
 
 namespace chainring::supervisor {
 namespace {
@@ -15,6 +19,21 @@ HostAnswer ask_host(const client::RedisEndpoint& router, int coordinator_port) {
 }
 
 }  // namespace
+
+Result<std::string> listen_for_claim(const Settings& host, const HostList& list, Log& log) {
+  io::TlsCredentials tls(log);
+  server::follow_peer_settings(tls, host);
+  io::NetworkOptions options;
+  options.tls = &tls;
+  options.ring = false;
+  options.local_sockets = false;
+  io::Loop loop(log, options);
+  SeededRandom random(io::read_entropy());
+  peer::CallListener listener({list.bind, static_cast<uint16_t>(host_coordinator_port(host))}, host, loop.transport(),
+                              random);
+  if (Status ran = loop.run(listener); !ran.ok()) return ran;
+  return listener.caller() ? claim_of(*listener.caller(), list) : std::string();
+}
 
 // If the system has no thread to spare, the question is deferred to take().
 void HostSurvey::ask(const client::RedisEndpoint& router, int coordinator_port) {

@@ -12,6 +12,10 @@
 
 namespace chainring::supervisor {
 
+// Runs a peer::CallListener at the port of the host's coordinator, and blocks meanwhile. Returns claim_of() its caller,
+// or an empty text.
+[[nodiscard]] Result<std::string> listen_for_claim(const Settings& host, const HostList& list, Log& log);
+
 class HostSurvey {
  public:
   void ask(const client::RedisEndpoint& router, int coordinator_port);

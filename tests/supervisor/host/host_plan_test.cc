@@ -86,6 +86,16 @@ TEST_CASE("name_on_host: every host gives a valid name of its own") {
   CHECK(name_on_host(kNodeRole, stem + "1") != name_on_host(kNodeRole, stem + "2"));
 }
 
+TEST_CASE("admit_host: a host that an unlisted cluster calls can only join", "[one-cluster]") {
+  const HostList list = list_at("c", "c,d");
+  const auto claim = [&](const char* name) { return claim_of({{1, peer::PeerRole::coordinator, name}, "a"}, list); };
+  std::vector<HostAnswer> answers = all_new(list);
+  CHECK(admit_host(list, answers, claim("c-d")).step == Step::bootstrap);
+  CHECK(admit_host(list, answers, claim("c-a")).step == Step::conflict);
+  answers.back().coordinators = kGroupOfHosts;
+  CHECK(admit_host(list, answers, claim("c-a")).step == Step::join);
+}
+
 TEST_CASE("admit_host: a bootstrap needs the same list in the same order", "[one-cluster]") {
   const HostList list = list_at("a", "a,b,fd00::3");
   std::vector<HostAnswer> answers = all_new(list);
