@@ -32,6 +32,7 @@ Coordinator::Coordinator(Settings settings, Transport& transport, raft::ReplicaD
                          chainring::Log& log, session::RoleFacts facts)
     : env_{std::move(settings), transport, disks.directory, disks.log, disks.snapshots, random, log},
       clients_(env_.settings, transport, random, log, *this, coordinator_facts(std::move(facts))) {
+  env_.is_under_host = clients_.facts().is_under_host;
   fill_agenda();
 }
 
@@ -149,9 +150,11 @@ void Coordinator::order_restart() {
   exit_for_restart();
 }
 
+// A host stops its coordinator last, because its node may need it to hand the slots over.
 void Coordinator::exit_for_restart() {
   env_.log.info("exiting for a restart that an operator has ordered");
-  request_stop(env_.now);
+  clients_.facts().on_restart();
+  if (!env_.is_under_host || state_.ring().stopped()) request_stop(env_.now);
 }
 
 // Nodes that end need a majority to save their slots [orderly-stop].

@@ -61,7 +61,7 @@ class Node final : public NodeProcess, private PeerFrameHandler {
   [[nodiscard]] const Store& store() const { return store_; }
   [[nodiscard]] const NodeLease& lease() const { return view_.lease; }
   [[nodiscard]] MemberId self() const { return view_.self; }
-  [[nodiscard]] Incarnation incarnation() const { return view_.identity.incarnation; }
+  [[nodiscard]] Incarnation incarnation() const override { return view_.identity.incarnation; }
   [[nodiscard]] uint16_t port() const { return view_.port; }
   [[nodiscard]] const ring::Table& table() const { return view_.table; }
   [[nodiscard]] size_t bytes_in_flight() const {

@@ -3,6 +3,7 @@
 #include "base/hex_id.h"
 #include "base/settings/stop_deadline.h"
 #include "base/text.h"
+#include "peer/inner_router.h"
 #include "peer/name_taken.h"
 #include "protocol/error_kind.h"
 #include "ring/table_change.h"
@@ -33,7 +34,9 @@ Router::Router(Settings settings, Transport& transport, Random& random, Log& log
     : settings_(std::move(settings)),
       transport_(transport),
       log_(log),
-      identity_(peer::own_identity(peer::PeerRole::router, settings_, random)),
+      identity_(
+          peer::own_identity(peer::PeerRole::router, settings_, random,
+                             facts.local_node == nullptr ? 0 : peer::router_inside(facts.local_node->incarnation()))),
       requests_(clients_, links_, dispatcher_, table_, settings_, now_, operations_, backpressure_, eval_texts_,
                 waiting_keys_, lock_waits_, channels_, other_routers_, diagnostics_, sentinel_),
       clients_(settings_, transport, random, log, requests_,
@@ -108,6 +111,7 @@ void Router::request_stop(Now now) {
   const Micros timeout = settings_.number(Setting::drain_timeout_ms) * kMicrosPerMilli;
   stop_by_ = std::min(now.mono + timeout, stop_deadline(settings_, now.mono));  // [stop-in-time]
   const Micros limit = stop_by_ - now.mono;
+  leader_.note_stop();
   requests_.exports().request_stop(now.mono);
   hand_over_.begin(now.mono, links_.lease(), limit / 2);  // the rest is for the requests in flight
   sentinel_.tick(now.mono);
@@ -388,10 +392,15 @@ void Router::apply_table(const protocol::Frame& frame) {
   log_.debug(concat("applied cluster map ", table_.version()));
 }
 
-// A router that has a table is known by its name already.
+// A router that has a table is known by its name already. A router inside a node keeps asking for its name, because its
+// exit would stop the node [name-spares-node].
 void Router::on_name_taken(const protocol::Frame& frame) {
   const auto taken = frame.read<protocol::NameTaken>();
-  if (taken && table_.version() == 0) fail(peer::name_taken(identity_, {taken->host, taken->port}));
+  if (!taken || table_.version() != 0) return;
+  const Status why = peer::name_taken(identity_, {taken->host, taken->port});
+  if (clients_.facts().local_node == nullptr) return fail(why);
+  if (!std::exchange(has_logged_name_taken_, true))
+    log_.error(concat("this router serves nothing until its name is free, but its node goes on: ", why.message()));
 }
 
 void Router::fail(Status why) {

@@ -102,6 +102,7 @@ class Router final : public Process, private Links::Handler {
   Agenda agenda_;
   bool monitors_latency_ = false;  // as of the last turn that woke all parts
   Status outcome_;
+  bool has_logged_name_taken_ = false;
   FreePages free_pages_;
   ring::Table table_;
   session::Quarantine quarantine_;

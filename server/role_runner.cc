@@ -420,6 +420,7 @@ int run_role(const RoleCommand& command, const RoleFactory& make) {
   if (parent) facts.board = parent->board();
   if (parent) share_settings(*parent, loop, facts);
   if (supervisor != nullptr) facts.on_restart = [&] { supervisor->report_restart(); };
+  facts.is_under_host = host != nullptr;
   Pages pages(std::string(role_name(settings.role())), name);
   facts.on_status = [&](std::string_view payload, Micros now) { pages.on_status(payload, now); };
   const auto role =

@@ -45,7 +45,7 @@ std::vector<RunningService> rolling_order(const client::StatusReport& report) {
   const auto found = std::ranges::find(services, leader, &RunningService::title);
   const std::string last_host = found == services.end() ? "" : found->host;
   std::ranges::stable_sort(services, {}, [&](const RunningService& one) {
-    return std::tuple(one.host == last_host, one.host, one.title == leader);
+    return std::tuple(one.host == last_host, one.host, one.title == leader, one.title.starts_with("node "));
   });
   return services;
 }

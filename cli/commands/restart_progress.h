@@ -27,7 +27,7 @@ struct RunningService {
                                                         const std::vector<RunningService>& now);
 
 // The running services, host by host. The leader's host comes last, and the leader is the last one on it, so that the
-// leadership changes only once.
+// leadership changes only once. Routers come before nodes, so that `chainring host` drains its router first.
 [[nodiscard]] std::vector<RunningService> rolling_order(const client::StatusReport& report);
 
 // What a process says about itself in INFO.

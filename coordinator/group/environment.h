@@ -22,7 +22,8 @@ struct Environment {
   BackgroundDisk& snapshot_disk;
   Random& random;
   Log& log;
-  Now now = {};  // the turn's reading
+  Now now = {};                // the turn's reading
+  bool is_under_host = false;  // `chainring host` then stops it, and keeps its setting `coordinators` up to date
 
   [[nodiscard]] ClusterVersion& version() const { return transport.version(); }
   // REQUIRES: the setting is in milliseconds.

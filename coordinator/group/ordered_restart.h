@@ -5,6 +5,8 @@
 // Thread-safety: none; one owner. Times are monotonic. Only the leader's memory has the order.
 #pragma once
 
+#include <vector>
+
 #include "base/settings/worker_name.h"
 #include "base/time.h"
 #include "peer/handshake.h"
@@ -16,18 +18,23 @@ class OrderedRestart {
   static constexpr Micros kKeptFor = 600 * kMicrosPerSecond;
 
   void begin(const peer::PeerIdentity& who, Micros now) {
-    who_ = who;
+    awaited_ = {who};
     until_ = now + kKeptFor;
   }
+  // For the other role of a pair [pair-restarts-once].
+  void also_await(const peer::PeerIdentity& who) { awaited_.push_back(who); }
   // A coordinator has linked, or a node or router has become ready.
   void on_arrival(const peer::PeerIdentity& who) {
-    if (who.role == who_.role && who.incarnation != who_.incarnation && parent_of(who.id) == parent_of(who_.id)) end();
+    std::erase_if(awaited_, [&](const peer::PeerIdentity& old) {
+      return who.role == old.role && who.incarnation != old.incarnation && parent_of(who.id) == parent_of(old.id);
+    });
   }
-  void end() { until_ = INT64_MIN; }
+  void end() { awaited_.clear(); }
 
   // Its role and name, as in "router r1".
   [[nodiscard]] std::optional<std::string> awaited(Micros now) const {
-    return now < until_ ? std::optional(concat(peer::role_name(who_.role), ' ', who_.id)) : std::nullopt;
+    if (awaited_.empty() || now >= until_) return std::nullopt;
+    return concat(peer::role_name(awaited_.front().role), ' ', awaited_.front().id);
   }
 
  private:
@@ -36,7 +43,7 @@ class OrderedRestart {
     return parse_worker_name(name).value_or(WorkerName{name}).parent;
   }
 
-  peer::PeerIdentity who_;
+  std::vector<peer::PeerIdentity> awaited_;
   Micros until_ = INT64_MIN;
 };
 

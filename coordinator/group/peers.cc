@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "peer/inner_router.h"
 
 namespace chainring::coordinator {
 
@@ -74,6 +75,17 @@ ConnId Peers::link_of(Incarnation incarnation) const {
     latest = at->second;
   }
   return latest;
+}
+
+const Peer* Peers::partner_of(const Peer& peer) const {
+  if (peer.who.role == PeerRole::router) {
+    const auto node = peers_.find(link_of(peer::node_around(peer.who.incarnation)));
+    return node == peers_.end() ? nullptr : &node->second;
+  }
+  for (const auto& [conn, other] : peers_) {
+    if (other.who.incarnation == peer::router_inside(peer.who.incarnation) && other.tables.wanted()) return &other;
+  }
+  return nullptr;
 }
 
 const peer::PeerIdentity* Peers::coordinator_named(std::string_view name) const {

@@ -46,6 +46,7 @@ struct Peer {
 
   std::optional<protocol::ScriptsVersion> kept_scripts;  // that a node has, or was sent; nullopt: it has not said
   bool is_ready = false;                                 // of a node or a router: the verdict in its last grant
+  bool is_stopping = false;                              // of a router; the node of its host may be the next to stop
   bool is_asked_for_statement = false;
   std::vector<protocol::ClusterFiles> other_clusters;  // in a node's directory [data-never-hidden]
 
@@ -81,6 +82,8 @@ class Peers {
   [[nodiscard]] bool is_heard(const Peer& peer) const {
     return env_.now.mono - peer.heard_at <= env_.micros(Setting::lease_ms);
   }
+  // The other role in the process of a node with a router inside, or nullptr.
+  [[nodiscard]] const Peer* partner_of(const Peer& peer) const;
   [[nodiscard]] OrderedRestart& ordered_restart() { return ordered_restart_; }
   [[nodiscard]] std::optional<std::string> restarting() const { return ordered_restart_.awaited(env_.now.mono); }
   [[nodiscard]] Strangers& strangers() { return strangers_; }

@@ -423,7 +423,7 @@ void RaftGroup::check_configured_list() {
     if (same == configured_.end()) add("it lacks ", where);
     if (same != configured_.end() && same->port != one.port) add("it has another port for ", where);
   }
-  if (differences.empty()) return;
+  if (differences.empty() || env_.is_under_host) return;
   env_.log.warning(concat("the setting `coordinators` does not match the group: ", differences,
                           ". Correct it at every process: new coordinators would wait for all that it lists"));
 }

@@ -157,7 +157,8 @@ struct StatusSummary {
     int64_t last_heard_ms = 0;
     std::optional<std::string> worker_of = {};  // the name of its router, if that runs as several workers
     std::optional<std::string> incarnation = {};
-    std::optional<bool> ready = {};  // as for a member
+    std::optional<bool> ready = {};          // as for a member
+    std::optional<std::string> inside = {};  // the name of the node in whose process it runs
   };
   // A slot may count in several of these states.
   struct SlotCounts {

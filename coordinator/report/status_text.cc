@@ -165,9 +165,14 @@ std::string workers_text(const StatusReport& report) {
 }
 
 std::string routers_text(const StatusReport& report) {
-  TextTable table({"ROUTER", "ADDRESS", "MAP", "HEARD"});
+  const bool has_pairs = std::ranges::any_of(report.routers, [](const auto& one) { return one.inside.has_value(); });
+  std::vector<std::string> row = {"ROUTER", "ADDRESS", "MAP", "HEARD"};
+  if (has_pairs) row.emplace_back("INSIDE");
+  TextTable table(row);
   for (const auto& one : report.routers) {
-    table.add({one.name, address(one.host, one.port), concat(one.version), ago(one.last_heard_ms)});
+    row = {one.name, address(one.host, one.port), concat(one.version), ago(one.last_heard_ms)};
+    if (has_pairs) row.push_back(one.inside.value_or("-"));
+    table.add(row);
   }
   return table.text();
 }

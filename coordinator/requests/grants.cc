@@ -83,6 +83,7 @@ void Grants::on_subscribe(ConnId conn, Peer& peer, const protocol::Frame& frame)
   peer.secrets = subscribe->secrets;
   peer.tls = subscribe->tls;
   peer.load.overload = subscribe->overload;
+  peer.is_stopping = frame.version >= kDeliveryVersion ? subscribe->stops : !subscribe->serves;
   if (subscribe->tells_times) peer.times = subscribe->times;
   protocol::Readiness readiness{protocol::Readiness::State::undecided};
   if (peers_.may_subscribe(conn, peer, subscribe->version)) {

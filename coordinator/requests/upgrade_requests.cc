@@ -51,16 +51,18 @@ bool UpgradeRequests::order_restart(std::string_view incarnation) {
   restarts_.own_is_due |= is_found;
   if (is_found) peers_.ordered_restart().begin(group_.self(), env_.now.mono);
   const auto order = [&](const peer::PeerIdentity& who, ConnId link) {
-    if (hex(who.incarnation) != incarnation) return;
+    if (hex(who.incarnation) != incarnation) return false;
     env_.send(link, FrameType::restart, protocol::RestartOrder{});
     peers_.ordered_restart().begin(who, env_.now.mono);
     is_found = true;
+    return true;
   };
   for (const auto& other : group_.links().others()) {
     if (other->link->up()) order(other->link->theirs(), other->link->conn());
   }
   for (const auto& [conn, peer] : peers_.all()) {
-    if (peer.who.role == PeerRole::node || peer.who.role == PeerRole::router) order(peer.who, conn);
+    if ((peer.who.role != PeerRole::node && peer.who.role != PeerRole::router) || !order(peer.who, conn)) continue;
+    if (const Peer* const partner = peers_.partner_of(peer)) peers_.ordered_restart().also_await(partner->who);
   }
   return is_found;
 }

@@ -97,15 +97,24 @@ void warn_of_overload(const StatusFacts& facts, Findings& found) {
               concat(process, " has been overloaded for ", overload.seconds, " s: ", overload.text(), detail),
               concat(advice, overload.waiting_clients > 0 ? "; more memory lets it serve more clients at once" : ""));
   };
+  std::map<std::string, protocol::Overload> routers = facts.overloaded_routers;
   for (const auto& [name, load] : facts.overloaded_nodes) {
+    std::string process = concat("node ", name);
+    protocol::Overload overload = load.overload;
+    std::string_view remedy = "reduce the load, or add a node (chainring reshard add)";
+    // Both roles of a pair report the same event loop.
+    const auto inner = std::ranges::find(facts.routers, std::optional(name), &StatusReport::Router::inside);
+    if (inner != facts.routers.end()) {
+      process = concat("the process of node ", name, " and router ", inner->name);
+      if (const auto own = routers.extract(inner->name)) overload.waiting_clients += own.mapped().waiting_clients;
+      remedy = "spread the clients over all routers, or use more cores with router-inside no or with workers";
+    }
     const protocol::HotSlot hottest = load.hot_slots.empty() ? protocol::HotSlot() : load.hot_slots.front();
-    warn(concat("node ", name), load.overload,
-         hottest.busy_us < kMicrosPerSecond / 100 ? "" : concat("; ", hottest.text()),
-         concat("find the cause with SLOWLOG GET, chainring top and the logs of the routers; then ",
-                hottest.busy_us > load.busy_us / 2 ? "make the commands of that slot cheaper, or spread its keys"
-                                                   : "reduce the load, or add a node (chainring reshard add)"));
+    if (hottest.busy_us > load.busy_us / 2) remedy = "make the commands of that slot cheaper, or spread its keys";
+    warn(process, overload, hottest.busy_us < kMicrosPerSecond / 100 ? "" : concat("; ", hottest.text()),
+         concat("find the cause with SLOWLOG GET, chainring top and the logs of the routers; then ", remedy));
   }
-  for (const auto& [name, overload] : facts.overloaded_routers)
+  for (const auto& [name, overload] : routers)
     warn(concat("router ", name), overload, "",
          "its log names the busiest client; reduce the load, or add routers or workers");
 }

@@ -252,7 +252,8 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
     for (const protocol::NodeTimes& times : peer.times) facts.times[times.member].add(times);
     facts.routers.push_back({peer.who.id, peer.host, peer.port, peer.tables.has(), age_ms(peer.heard_at)});
     facts.routers.back().incarnation = hex(peer.who.incarnation);
-    if (peer.is_ready && peers_.is_heard(peer)) facts.routers.back().ready = true;
+    if (peer.is_ready && !peer.is_stopping && peers_.is_heard(peer)) facts.routers.back().ready = true;
+    if (const Peer* const node = peers_.partner_of(peer)) facts.routers.back().inside = node->who.id;
   }
   std::ranges::sort(facts.routers, {}, &StatusReport::Router::name);
   mark_router_workers(facts.routers);

@@ -226,11 +226,13 @@ struct Subscribe {
   std::vector<MemberId> unlinked_members = {};  // of the chains in that table [ready-router]
   std::vector<Assignment> assignments = {};     // that the router proposes or renews
   Overload overload = {};
+  bool stops = false;  // its graceful stop has begun, although it may still serve [pair-restarts-once]
 
   void fields(auto& a) {
     a(name, incarnation, host, port, version, shared_revision, silent_members, tells_times, times, secrets);
     a(sentinel_port, serves, sent_at, tls, unlinked_members, assignments);
     if (a.version() >= kGroupsVersion) a(overload);
+    if (a.version() >= kDeliveryVersion) a(stops);
   }
 };
 

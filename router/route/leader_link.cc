@@ -76,6 +76,7 @@ void LeaderLink::subscribe(Micros now) {
   message.port = port_;
   message.sentinel_port = static_cast<uint16_t>(settings_.number(Setting::sentinel_port));
   message.serves = !draining_ && serves(now);
+  message.stops = stops_;
   if (proposals_) message.assignments = proposals_();
   message.sent_at = now;
   message.overload = overload_;

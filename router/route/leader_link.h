@@ -30,6 +30,7 @@ class LeaderLink {
   // Each heartbeat carries the assignments that this function returns.
   using Proposals = std::function<std::vector<protocol::Assignment>()>;
   void set_proposals(Proposals proposals) { proposals_ = std::move(proposals); }
+  void note_stop() { stops_ = true; }  // for the next heartbeats
   // Tells the leader at once that no more clients should be sent to this router.
   void begin_draining(Micros now) {
     draining_ = true;
@@ -74,6 +75,7 @@ class LeaderLink {
   RouterReadiness readiness_;
   Incarnation incarnation_ = 0;
   uint16_t port_ = 0;
+  bool stops_ = false;
   bool draining_ = false;
   protocol::Overload overload_;
   protocol::KeptSettings shared_;

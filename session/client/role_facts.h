@@ -54,6 +54,7 @@ struct RoleFacts {
   RoleTraits role;
   std::string run_id;           // 40 hex digits
   Incarnation incarnation = 0;  // of a node; 0: the node draws one
+  bool is_under_host = false;   // of a coordinator: `chainring host` has started it
   // Ids of clients are greater. Each process has others, so that CLIENT UNBLOCK at one router meets no client of
   // another.
   uint64_t client_ids_from = 0;

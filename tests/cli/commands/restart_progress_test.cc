@@ -33,6 +33,14 @@ TEST_CASE("not_restarted: a service is back when it runs, and none of its old pr
   CHECK(titles_of(not_restarted(before, now)) == "coordinator c2;node n2;router r1;");
 }
 
+TEST_CASE("rolling_order: a host's router comes before its node, and the leader comes last") {
+  CHECK(titles_of(rolling_order(*client::parse_status(R"({"leader": "c1",
+    "coordinators": [{"name": "c1", "host": "a", "incarnation": "1"}, {"name": "c2", "host": "b", "incarnation": "2"}],
+    "members": [{"name": "n1", "host": "a", "incarnation": "3", "renewed": true, "lease_ms": 9}],
+    "routers": [{"name": "r1", "host": "a", "incarnation": "4"}]})"))) ==
+        "coordinator c2;router r1;node n1;coordinator c1;");
+}
+
 TEST_CASE("why_not_back: tells a dead process, an old one and another wire version apart") {
   const auto why = [](const Result<ProcessInfo>& answer, int64_t leader_wire_version = 30) {
     return why_not_back({"node n1", "h", 1}, answer, "old", leader_wire_version);

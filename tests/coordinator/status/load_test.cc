@@ -25,6 +25,12 @@ TEST_CASE("warn_of_overload: each process is named with advice, and none is a pr
   CHECK_THAT(report.warnings[0].next, Catch::Contains("spread its keys"));
   CHECK_THAT(report.warnings[1].next, Catch::Contains("add a node"));
   CHECK_THAT(report.warnings[2].what, Catch::StartsWith("router r1") && Catch::Contains("300 clients waiting"));
+
+  facts.routers.push_back({.name = "r1", .host = "h", .inside = "n2"});
+  const StatusReport paired = status_report(f.ring, facts);
+  REQUIRE(paired.warnings.size() == 2);
+  CHECK_THAT(paired.warnings[1].what, Catch::Contains("node n2 and router r1") && Catch::Contains("300 clients"));
+  CHECK_THAT(paired.warnings[1].next, Catch::Contains("router-inside no"));
 }
 
 }  // namespace chainring::coordinator
