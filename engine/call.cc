@@ -63,6 +63,7 @@ void Call::keep_room() {
 }
 
 void Call::append_paced(std::string& out, std::string_view text) {
+  if (text.size() > kBytesPerPace) context.pacer->expect_elements(text.size() / kBytesPerElement);
   step(append_in_parts(out, text, [this] { give_way(kElementsPerPace); }));
 }
 

@@ -22,6 +22,7 @@ Node::Outcome Node::read(const session::LocalRead& read, std::string& out) {
 
 // A read can learn of a commit or ask for one, publish a key miss, and leave a hint for eviction [always-woken].
 void Node::end_reads() {
+  router_requests_.joint_reader().end_reads();
   if (store_.chains().has_messages()) member_links_.send_messages();
   wake_parts_with_work();
   agenda_.wake_by(kAcks, store_.chains().next_message_at());

@@ -18,12 +18,17 @@ inline constexpr uint64_t kExactNumberEnd = uint64_t{1} << 53;
 // A number as Redis prints doubles: the fewest digits that read back, and integers up to 2^62 without an exponent.
 void append_number(std::string& out, double value);
 
+class LentStrings;  // protocol/split_reply.h
+
 class ReplyWriter {
  public:
-  ReplyWriter(std::string& out, RespVersion version) : out_(out), version_(version) {}
+  // With `lent`, which is not owned, a command may leave long strings out and add them there.
+  ReplyWriter(std::string& out, RespVersion version, LentStrings* lent = nullptr)
+      : out_(out), lent_(lent), version_(version) {}
 
   [[nodiscard]] RespVersion version() const { return version_; }
   [[nodiscard]] std::string& out() { return out_; }
+  [[nodiscard]] LentStrings* lent() const { return lent_; }
 
   void ok() { out_.append("+OK\r\n"); }
   void simple(std::string_view text);
@@ -48,6 +53,7 @@ class ReplyWriter {
  private:
   void header(char type, int64_t value);
   std::string& out_;
+  LentStrings* lent_;
   RespVersion version_;
 };
 

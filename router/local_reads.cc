@@ -54,15 +54,23 @@ bool LocalReads::answer(const auto& request, session::LocalRead read, Args logge
   read.flags |= protocol::request_flags(request.resp, false);
   if (dispatcher_.reads_anywhere()) read.flags |= protocol::kRequestAnyMember;
   std::string* const output = clients_.reply_output(request.ticket);
-  reply_.clear();
+  read.lent = &lent_;
   std::string& out = output != nullptr ? *output : reply_;
   const size_t begin = out.size();
   const Outcome outcome = node_->read(read, out);
   if (outcome == Outcome::declined) return false;
   dispatcher_.count_local_read(outcome == Outcome::read_at_head);
-  output != nullptr ? clients_.complete_in_output(request.ticket, out, begin) : clients_.complete(request.ticket, out);
+  output != nullptr&& lent_.empty() ? clients_.complete_in_output(request.ticket, out, begin)
+                                    : complete_apart(request.ticket, out, begin);
   clients_.slow_log().note_answered_at_once(request.ticket.client, logged);
   return true;
+}
+
+// For a reply that is not, or not wholly, in the client's output.
+[[gnu::noinline]] void LocalReads::complete_apart(session::Ticket ticket, std::string& out, size_t begin) {
+  lent_.empty() ? clients_.complete(ticket, out) : clients_.complete_split(ticket, lent_.take(out, begin));
+  reply_.clear();
+  if (reply_.capacity() > kOutputLowWater) reply_.shrink_to_fit();
 }
 
 [[gnu::noinline, gnu::flatten]] bool LocalReads::try_read(const session::ClientRequest& request) {

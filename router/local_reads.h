@@ -45,6 +45,7 @@ class LocalReads {
   [[nodiscard]] bool add_command(const protocol::CommandSpec& command, Args args, uint8_t db);
   [[nodiscard]] bool keeps_order(std::span<session::ReadKey> keys, session::ClientId client, bool alone);
   [[nodiscard]] bool answer(const auto& request, session::LocalRead read, Args logged);
+  void complete_apart(session::Ticket ticket, std::string& out, size_t begin);
 
   session::Clients& clients_;
   const Links& links_;
@@ -59,6 +60,7 @@ class LocalReads {
   std::vector<session::ReadKey> keys_;
   std::vector<size_t> positions_;
   std::string reply_;
+  protocol::LentStrings lent_;
 };
 
 }  // namespace chainring::router

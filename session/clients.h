@@ -12,6 +12,7 @@
 
 #include "base/random.h"
 #include "base/world/process.h"
+#include "protocol/split_reply.h"
 #include "protocol/wire/channel_messages.h"
 #include "protocol/wire/messages.h"
 #include "session/client/backend.h"
@@ -74,6 +75,8 @@ class Clients {
   // was appended there from `begin` on. REQUIRES: nothing else is called between the two.
   [[nodiscard]] std::string* reply_output(Ticket ticket);
   void complete_in_output(Ticket ticket, std::string& out, size_t begin);
+  // As complete(). The long strings are copied only if the reply cannot leave now [sent-from-storage].
+  void complete_split(Ticket ticket, const protocol::SplitReply& reply);
   // Sends the client something that answers none of its requests, as RESP in its version. It comes behind all replies
   // that were completed before. Clients that are gone are ignored. It never calls the Backend.
   void push(ClientId client, std::string_view bytes);

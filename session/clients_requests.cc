@@ -385,6 +385,12 @@ void Clients::complete_in_output(Ticket ticket, std::string& out, size_t begin) 
   connections_->complete(client, ticket.position, reply, &out);
 }
 
+[[gnu::noinline]] void Clients::complete_split(Ticket ticket, const protocol::SplitReply& reply) {
+  if (tracking_->tracks(ticket.client) || reply_output(ticket) == nullptr)
+    return complete(ticket, *offer(reply.joined()));
+  connections_->complete_split(*connections_->find(ticket.client), ticket.position, reply);
+}
+
 [[gnu::flatten]] void Clients::complete(Ticket ticket, std::string_view reply) {
   Client* const client = connections_->find_alive(ticket.client);
   if (client == nullptr) return;

@@ -12,6 +12,7 @@
 #include "engine/stream/changes.h"
 #include "engine/string/events.h"
 #include "engine/type_events.h"
+#include "protocol/split_reply.h"
 
 namespace chainring::engine {
 namespace {
@@ -254,9 +255,12 @@ void run_observed(Call& call, Handler handler) {
   const Observation& observation = call.store.observation();
   if (observation.samples) call.sample_weight = observation.observer->draw_command();
   if (call.sample_weight == 0) return run_with_events(call, handler);
-  const size_t before = call.reply.out().size();
+  const auto reply_bytes = [&reply = call.reply] {
+    return reply.out().size() + (reply.lent() != nullptr ? reply.lent()->bytes() : 0);
+  };
+  const size_t before = reply_bytes();
   run_with_events(call, handler);
-  observation.observer->on_sampled_command(call, std::max(before, call.reply.out().size()) - before);
+  observation.observer->on_sampled_command(call, std::max(before, reply_bytes()) - before);
 }
 
 }  // namespace chainring::engine

@@ -32,9 +32,6 @@ size_t integer_bytes(int64_t value) {
 
 CompressedValue* compressed_value(const Entry& entry) { return static_cast<CompressedValue*>(entry.value().data); }
 
-// Mapped memory is not rounded up to the allocator's size classes.
-uint64_t long_string_bytes(size_t bytes) { return bytes >= kMappedBytes ? bytes : allocated_bytes(bytes); }
-
 }  // namespace
 
 size_t Entry::allocation_bytes(const Shape& shape) {
@@ -63,30 +60,6 @@ Entry* Entry::allocate(std::string_view key, const Shape& shape, Millis deadline
 }
 
 [[gnu::flatten]] void Entry::deallocate(Entry* entry) { free_block(entry, allocation_bytes(entry->shape())); }
-
-Entry::LongString* Entry::LongString::with_capacity(LongString* old, size_t capacity) {
-  ASSERT(capacity <= kNoteBytesMax, "a string longer than the limit");
-  const size_t old_bytes = old == nullptr ? 0 : old->allocation_bytes();
-  auto* made = static_cast<LongString*>(resize_long(old, old_bytes, sizeof(LongString) + capacity));
-  made->capacity = static_cast<uint32_t>(capacity);
-  return made;
-}
-
-Entry::LongString* Entry::LongString::make(std::string_view text, size_t capacity) {
-  ASSERT(text.size() <= capacity, "a string longer than its room");
-  LongString* made = with_capacity(nullptr, capacity);
-  made->size = static_cast<uint32_t>(text.size());
-  put_bytes(made->bytes, text);
-  return made;
-}
-
-bool Entry::LongString::replace(std::string_view text) {
-  const uint64_t needed = long_string_bytes(sizeof(LongString) + text.size());
-  if (text.size() > capacity || needed != long_string_bytes(allocation_bytes())) return false;
-  size = static_cast<uint32_t>(text.size());
-  put_bytes(bytes, text);
-  return true;
-}
 
 Entry::Shape Entry::shape_of_characters(size_t key_size, size_t text_size, bool timed) {
   if (text_size > kPackedBytesMax) return {key_size, timed, ValueType::string, Encoding::raw, 0};
@@ -173,7 +146,7 @@ Entry* Entry::make_copy(const ValueContext& context, std::string_view key, const
 
 void Entry::release_value() {
   if (encoding() == Encoding::raw) {
-    free_long(long_string(), long_string()->allocation_bytes());
+    LongString::destroy(long_string());
   } else if (encoding() == Encoding::compressed) {
     dictionary()->release(compressed_sizes().saved_bytes());
   } else if (has_compressed_elements()) {
@@ -255,7 +228,7 @@ std::string_view Entry::text(TextScratch& scratch) const {
       break;
   }
   ASSERT(encoding() == Encoding::raw, "only strings have a text");
-  return {long_string()->bytes, long_string()->size};
+  return long_string()->text();
 }
 
 std::string_view Entry::text_part(size_t offset, size_t size, TextScratch& scratch) const {
@@ -304,7 +277,7 @@ void Entry::take_value(const Entry& from, const Shape& shape) {
 [[gnu::flatten]] uint64_t Entry::memory_bytes() const {
   uint64_t bytes = block_bytes(allocation_bytes(shape()));
   if (encoding() == Encoding::raw) {
-    bytes += long_string_bytes(long_string()->allocation_bytes());
+    bytes += LongString::memory_bytes(long_string()->capacity());
   } else if (type() != ValueType::string) {
     bytes += has_compressed_elements() ? compressed_value(*this)->memory_bytes() : type_ops(type()).bytes(value());
   }
@@ -323,7 +296,7 @@ uint64_t Entry::plain_bytes() const {
 
 uint64_t Entry::string_memory_bytes(size_t key_size, size_t text_size, bool timed) {
   const Shape shape = shape_of_characters(key_size, text_size, timed);
-  const size_t apart = shape.encoding == Encoding::raw ? long_string_bytes(sizeof(LongString) + text_size) : 0;
+  const size_t apart = shape.encoding == Encoding::raw ? LongString::memory_bytes(text_size) : 0;
   return block_bytes(allocation_bytes(shape)) + apart;
 }
 
@@ -394,10 +367,9 @@ Entry* Entry::made_timed(Entry* entry) {
 
 Entry* Entry::repacked(Entry* entry, Allocator& allocator) {
   const Encoding encoding = entry->encoding();
-  const bool is_one_block = encoding == Encoding::raw
-                                ? entry->long_string()->allocation_bytes() < kMappedBytes
-                                : encoding == Encoding::listpack || encoding == Encoding::listpackex ||
-                                      encoding == Encoding::intset || encoding == Encoding::compressed_listpack;
+  if (encoding == Encoding::raw) entry->set_pointer(LongString::repacked(entry->long_string(), allocator));
+  const bool is_one_block = encoding == Encoding::listpack || encoding == Encoding::listpackex ||
+                            encoding == Encoding::intset || encoding == Encoding::compressed_listpack;
   if (is_one_block) entry->set_pointer(allocator.repack(entry->pointer()));
   return static_cast<Entry*>(repack_block(entry, allocation_bytes(entry->shape()), allocator));
 }
@@ -410,24 +382,17 @@ Entry* Entry::with_overwritten(Entry* entry, size_t offset, std::string_view tex
   const size_t size = std::max(entry->text_size(), offset + text.size());
   const size_t spare = text.empty() ? 0 : std::min(size, kLongGrowthStepMax);  // without a text it is told its length
   const size_t roomy = std::max(size, std::min<size_t>(size + spare, kStringBytesMax));
-  const size_t old_capacity = entry->encoding() == Encoding::raw ? entry->long_string()->capacity : 0;
-  if (entry->encoding() != Encoding::raw) {
-    entry = made_raw(entry, roomy);
-  } else if (entry->long_string()->capacity < size) {
-    entry->set_pointer(LongString::with_capacity(entry->long_string(), roomy));
-  }
-  LongString* value = entry->long_string();
-  // Memory that was just mapped has zeros already, so that a long gap takes no time.
-  const size_t gap_end = value->allocation_bytes() >= kMappedBytes ? std::min(offset, old_capacity) : offset;
-  if (gap_end > value->size) std::memset(value->bytes + value->size, 0, gap_end - value->size);
-  put_bytes(value->bytes + offset, text);
-  value->size = static_cast<uint32_t>(size);
+  ASSERT(roomy <= kNoteBytesMax, "a string longer than the limit");
+  // A string that has to grow is mapped only by overwritten(), which then need not fill a gap.
+  if (entry->encoding() != Encoding::raw)
+    entry = made_raw(entry, size > entry->text_size() ? entry->text_size() : roomy);
+  entry->set_pointer(LongString::overwritten(entry->long_string(), offset, text, roomy));
   return entry;
 }
 
 void Entry::truncate(Entry* entry, size_t size) {
-  ASSERT(entry->encoding() == Encoding::raw && size <= entry->long_string()->size, "only raw strings are cut");
-  entry->long_string()->size = static_cast<uint32_t>(size);
+  ASSERT(entry->encoding() == Encoding::raw, "only raw strings are cut");
+  entry->long_string()->truncate(size);
 }
 
 Entry* Entry::made_raw(Entry* entry, size_t capacity) {

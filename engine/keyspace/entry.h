@@ -23,6 +23,7 @@
 #include "base/time.h"
 #include "base/world/allocator.h"
 #include "engine/compression/dictionary.h"
+#include "engine/keyspace/long_string.h"
 #include "engine/value.h"
 #include "engine/value_type.h"
 
@@ -125,6 +126,10 @@ class Entry {
   // Up to `size` bytes of the text, and none beyond its end. Only the pieces that have them are decompressed.
   [[nodiscard]] std::string_view text_part(size_t offset, size_t size, TextScratch& scratch) const;
   [[nodiscard]] size_t text_size() const;
+  // Keeps text() alive and unchanged, whatever happens to the entry. Returns nullptr if the text has to be copied.
+  [[nodiscard]] std::shared_ptr<const OfferedMemory> lend_text() const {
+    return encoding() == Encoding::raw ? long_string()->lend() : nullptr;
+  }
   // REQUIRES: encoding() == Encoding::integer.
   [[nodiscard]] int64_t integer() const;
 
@@ -146,7 +151,7 @@ class Entry {
   }
   void load_long_string() const {
     constexpr size_t kLoadedBytesMax = 2048;  // the processor foresees the rest of a longer copy by itself
-    const size_t bytes = sizeof(LongString) + std::min<size_t>(long_string()->size, kLoadedBytesMax);
+    const size_t bytes = sizeof(LongString) + std::min<size_t>(long_string()->text().size(), kLoadedBytesMax);
     load_ahead(static_cast<const char*>(pointer()) + bytes - 1);  // it may be in the next page
     load_lines_ahead(pointer(), bytes / kCacheLineBytes + 1);
   }
@@ -172,18 +177,6 @@ class Entry {
   static void truncate(Entry* entry, size_t size);
 
  private:
-  struct LongString {
-    uint32_t size;
-    uint32_t capacity;
-    char bytes[];
-
-    [[nodiscard]] static LongString* make(std::string_view text, size_t capacity);
-    // Moves the string to an allocation for `capacity` bytes. For nullptr it makes one whose size is not set.
-    [[nodiscard]] static LongString* with_capacity(LongString* old, size_t capacity);
-    // Puts the text in the place of the string. Returns false if it does not fit, or if it would waste memory here.
-    [[nodiscard]] bool replace(std::string_view text);
-    [[nodiscard]] size_t allocation_bytes() const { return sizeof(LongString) + capacity; }
-  };
   struct Shape {
     size_t key_size;
     bool timed;

@@ -8,6 +8,7 @@
 #include "engine/string/comparison.h"
 #include "engine/string/lcs.h"
 #include "engine/string/set_options.h"
+#include "protocol/split_reply.h"
 
 namespace chainring::engine {
 namespace {
@@ -17,10 +18,19 @@ using Condition = SetOptions::Condition;
 using Lifetime = SetOptions::Lifetime;
 
 // REQUIRES: a string or nullptr.
+// [sent-from-storage]
+[[gnu::noinline]] void reply_long_text(Call& call, const Entry& entry, std::string_view text) {
+  std::shared_ptr<const OfferedMemory> loan = call.reply.lent() != nullptr ? entry.lend_text() : nullptr;
+  if (loan == nullptr) return call.bulk(text);
+  call.reply.lent()->add(call.reply.out(), text, std::move(loan));
+  call.step();
+}
+
 void reply_text(Call& call, const Entry* entry) {
   if (entry == nullptr) return call.reply.null();
   TextScratch scratch;
-  call.bulk(entry->text(scratch));
+  const std::string_view text = entry->text(scratch);
+  text.size() > kUnsharedBytesMax ? reply_long_text(call, *entry, text) : call.bulk(text);
 }
 
 bool has_text(const Entry& entry, std::string_view text) {

@@ -100,8 +100,9 @@ void Connection::append_common(const SharedBytes& bytes) {
   }
 }
 
-[[gnu::noinline]] size_t Connection::memory_beside_common() const {
-  return unsent() + (sealed_[0].is_common() ? sent : 0) - common_bytes_ + sealed_.size() * kQueuedShareBytes;
+// A part stays alive as a whole until its last byte has left.
+[[gnu::noinline]] size_t Connection::memory_of_parts() const {
+  return unsent() + sent - common_bytes_ + sealed_.size() * kQueuedShareBytes;
 }
 
 void Connection::copy_borrowed() {

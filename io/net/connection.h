@@ -58,10 +58,11 @@ class Connection {
   [[nodiscard]] std::string_view next_output() const { return tls == nullptr ? next_text() : tls->unsent_records(); }
   // Whether the next send takes all waiting output, if the system has room.
   [[nodiscard]] bool sends_all_at_once() const;
+  [[nodiscard]] bool has_sealed_parts() const { return sealed_bytes_ != 0; }
   // Puts the bytes behind all waiting output.
   void append_shared(SharedBytes bytes);
   void append_common(const SharedBytes& bytes);  // see Transport::write_common()
-  [[nodiscard]] size_t output_memory() const { return common_bytes_ == 0 ? unsent() : memory_beside_common(); }
+  [[nodiscard]] size_t output_memory() const { return has_sealed_parts() ? memory_of_parts() : unsent(); }
   // Copies the waiting output that keeps much other memory alive, unless it is too large to be copied.
   void copy_borrowed();
   // How much the next receive() is likely to find.
@@ -136,7 +137,7 @@ class Connection {
   [[nodiscard]] std::string_view next_text() const;
   void drop_text(size_t bytes);
   void drop_sealed();
-  [[nodiscard]] size_t memory_beside_common() const;
+  [[nodiscard]] size_t memory_of_parts() const;
   [[nodiscard]] size_t encrypted_ahead_max() const;
   [[nodiscard]] ssize_t send_next(bool more) const;
   [[nodiscard]] ssize_t send_parts(int flags) const;

@@ -106,6 +106,11 @@ class ReplyReceiver {
   // The reply is in `out` from `begin` on. Unless it `leaves`, it is removed from the buffer again.
   virtual void end_reply(const RequestContext& /*requested*/, std::string& /*out*/, size_t /*begin*/, bool /*leaves*/) {
   }
+  // Sends the reply to a read of committed keys, without a copy of its long strings [sent-from-storage]. Returns false,
+  // and does nothing, if this receiver cannot.
+  [[nodiscard]] virtual bool send_split(const RequestContext& /*requested*/, const protocol::SplitReply& /*reply*/) {
+    return false;
+  }
 };
 
 // One command. Views live until execute() returns.

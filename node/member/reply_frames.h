@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "peer/pieces.h"
+#include "protocol/split_reply.h"
 #include "protocol/wire/delivery_messages.h"
 
 namespace chainring::node {
@@ -28,6 +29,17 @@ class ReplyFrames {
     if (body.size() <= kCopiedBytesMax) return protocol::send_frame(transport_, link, type, message, body);
     if (transport_.output(link) == nullptr) return;
     links_[link].add(peer::PieceSender::kUnordered, type, encode(message), body);
+  }
+  // The long strings of the body are copied only if it leaves in pieces [sent-from-storage].
+  template <class Message>
+  void send_split(ConnId link, protocol::FrameType type, const Message& message, const protocol::SplitReply& body) {
+    if (body.size() > kCopiedBytesMax) return send(link, type, message, *offer(body.joined()));
+    std::string* const out = transport_.output(link);
+    if (out == nullptr) return;
+    const size_t begin = out->size();
+    protocol::append_frame(*out, protocol::label(type, transport_), message, std::string_view());
+    protocol::end_frame(*out, begin, body.size());
+    body.write(transport_, link);
   }
   // For a reply to a request in `slot`.
   template <class Message>

@@ -108,6 +108,10 @@ class DirectClients final : private session::Backend, private RequestSource {
   void end_reply(const RequestContext& requested, std::string& out, size_t begin, bool leaves) override {
     leaves ? clients_.complete_in_output(requested.to.ticket, out, begin) : out.resize(begin);
   }
+  [[nodiscard]] bool send_split(const RequestContext& requested, const protocol::SplitReply& reply) override {
+    clients_.complete_split(requested.to.ticket, reply);
+    return true;
+  }
   void end_hold(const Request& request, session::HoldReason reason) override {
     clients_.release(request.to.ticket.client, reason);
   }

@@ -5,6 +5,7 @@
 
 #include "base/activity.h"
 #include "base/bytes.h"
+#include "engine/call.h"
 #include "node/execution/paced_fiber.h"
 
 namespace chainring::node {
@@ -24,9 +25,9 @@ JointReader::Answer JointReader::read(const protocol::SlotsRequest& head, std::s
     now = store_.chains().execution_time(of.slot, now);
   }
   reply_.clear();
-  begin_read(head.flags, now, reply_);
+  begin_read(head.flags, now, reply_, &reply_lent_);
   (flags_ & protocol::kRequestTransaction) != 0 ? read_snapshot(payload, head.db) : read_legs(payload, head.db);
-  if (reply_.capacity() > kRepliesBytesMax) std::string().swap(reply_);
+  if (!body_lent_.empty()) answer_.split = &split_body_.emplace(body_lent_.take(body_, 0));
   answer_.body = body_;
   return answer_;
 }
@@ -45,14 +46,30 @@ bool JointReader::begin_reads(Incarnation sender) {
   return store_.database() != nullptr;
 }
 
+void JointReader::end_reads() {
+  split_body_.reset();
+  for (std::string* const buffer : {&reply_, &body_, &scratch_}) {
+    if (buffer->capacity() > kRepliesBytesMax) std::string().swap(*buffer);
+  }
+}
+
 // All keys are judged by one time. REQUIRES: it is not before the expiry of a key that a record has removed.
-void JointReader::begin_read(uint16_t flags, Millis now, std::string& out) {
+void JointReader::begin_read(uint16_t flags, Millis now, std::string& out, protocol::LentStrings* lent) {
   context_.now = now;
   expiring_until_ = now + drift_margin_;
   flags_ = flags;
   elements_ = 0;
   out_ = &out;
   out_begin_ = out.size();
+  lent_ = lent;
+  lent_bytes_ = replies_bytes_ = 0;
+}
+
+// The output of a slow client must not keep the capacity of a reply that it does not get.
+[[gnu::noinline]] void JointReader::take_back_reply() {
+  out_->resize(out_begin_);
+  if (out_->capacity() > 2 * out_begin_ + kOutputLowWater) out_->shrink_to_fit();
+  if (lent_ != nullptr) lent_->clear();
 }
 
 void JointReader::look_ahead(std::span<Key> keys) const {
@@ -73,10 +90,10 @@ void JointReader::look_ahead(std::span<Key> keys) const {
   using enum session::LocalNode::Outcome;
   Millis now = key_time_;
   for (const Key& key : read.keys) now = store_.chains().execution_time(key.of.slot, now);
-  begin_read(read.flags, now, out);
+  begin_read(read.flags, now, out, read.lent);
   if (!std::ranges::all_of(read.keys, [this](const Key& key) { return is_settled(key); })) return declined;
   if (run_all(read)) return context_.at_head ? read_at_head : read_at_member;
-  out.resize(out_begin_);
+  take_back_reply();
   return declined;
 }
 
@@ -84,6 +101,30 @@ void JointReader::pace(size_t elements) {
   elements_ += elements;
   turn_elements_ += std::min(elements, kElementsMax);
   if (elements_ > kElementsMax || turn_elements_ > kTurnElementsMax) throw engine::GivenUp();
+  if (elements >= engine::kElementsPerPace) expect_announced_elements();
+}
+
+void JointReader::expect_elements(size_t elements) {
+  if (elements_ + elements > kElementsMax || turn_elements_ + elements > kTurnElementsMax) throw engine::GivenUp();
+}
+
+// The reply with a collection begins with its length. An element may have two items there, such as a field and a value.
+[[gnu::noinline]] void JointReader::expect_announced_elements() {
+  std::string_view reply = std::string_view(*out_).substr(command_begin_);
+  if (!reply.starts_with('*') && !reply.starts_with('%') && !reply.starts_with('~')) return;
+  if (std::cmp_greater(protocol::take_number(reply.front(), reply).value_or(0), 2 * kElementsMax))
+    throw engine::GivenUp();
+}
+
+// A separate router has to receive the strings, so they count as copies. Otherwise only the socket copies them.
+[[gnu::noinline]] void JointReader::pace_lent() {
+  constexpr size_t kLocalBytesPerElement = 4 * engine::kBytesPerElement;
+  const size_t bytes = lent_->bytes() - std::exchange(lent_bytes_, lent_->bytes());
+  const bool is_local = lent_ != &reply_lent_;
+  if (!is_local || store_.memory.budget().is_strict) replies_bytes_ += bytes;
+  const size_t elements = bytes / (is_local ? kLocalBytesPerElement : engine::kBytesPerElement);
+  expect_elements(elements);
+  pace(elements);
 }
 
 void JointReader::read_legs(std::string_view requests, uint8_t db) {
@@ -113,14 +154,17 @@ void JointReader::read_leg(const session::ParsedRequest& leg, const OfSlot& of) 
   const Activity activity(subject);
   keys_.clear();
   reply_.clear();
+  lent_bytes_ = 0;
   if (find_keys(leg, {&of, 1}) && run(*leg.command, leg.args, keys_)) {
     answer_.command = leg.command->id;
-    store_.statistics.note(of.slot, leg.command->id, leg.bytes.size(), reply_.size());
+    store_.statistics.note(of.slot, leg.command->id, leg.bytes.size(), reply_.size() + lent_bytes_);
   } else {
     answer_.has_declined = true;
-    reply_.clear();
+    take_back_reply();
   }
-  ByteWriter{body_}(reply_);
+  if (reply_lent_.empty()) return ByteWriter{body_}(reply_);
+  ByteWriter{body_}.varint(reply_.size() + lent_bytes_);
+  body_lent_.add(body_, reply_lent_.take(reply_, 0));
 }
 
 // All keys are checked before the first is read, so that a declined transaction counts no hits.
@@ -146,9 +190,10 @@ void JointReader::read_snapshot(std::string_view payload, uint8_t db) {
     rest = rest.subspan(requests.size());
   }
   const session::LocalRead read{commands, keys_, flags_, payload.size()};
-  if (!run_all(read)) return;
+  if (!run_all(read)) return take_back_reply();
   answer_ = {{}, command_of(read), false};
   body_.swap(reply_);
+  std::swap(body_lent_, reply_lent_);
 }
 
 bool JointReader::find_keys(const session::ParsedRequest& request, std::span<const OfSlot> slots) {
@@ -221,12 +266,14 @@ bool JointReader::run_all(const session::LocalRead& read) {
     return false;
   }
   if (!is_single || !splits)
-    store_.statistics.note(read.keys.front().of.slot, command_of(read), read.bytes, out_->size() - out_begin_);
+    store_.statistics.note(read.keys.front().of.slot, command_of(read), read.bytes,
+                           out_->size() - out_begin_ + lent_bytes_);
   return true;
 }
 
 bool JointReader::run(const protocol::CommandSpec& command, Args args, std::span<const Key> keys) {
-  if (body_.size() + out_->size() - out_begin_ > kRepliesBytesMax || elements_ > kElementsMax) return false;
+  if (replies_bytes_ + body_.size() + out_->size() - out_begin_ > kRepliesBytesMax || elements_ > kElementsMax)
+    return false;
   if (!engine::Database::runs(command.id)) return false;
   const Key& first = keys.front();
   context_.db = first.db;
@@ -239,10 +286,12 @@ bool JointReader::run(const protocol::CommandSpec& command, Args args, std::span
       return false;
     context_.slot.reset();
   }
-  protocol::ReplyWriter writer(*out_, protocol::resp_of(flags_));
+  protocol::ReplyWriter writer(*out_, protocol::resp_of(flags_), lent_);
+  command_begin_ = out_->size();
   try {
     if (command.routing == protocol::Routing::slot && command.has(protocol::kLongRunning)) pace(cost_of());
     store_.database()->execute(command, args, context_, writer, ops_);
+    if (lent_ != nullptr && !lent_->empty()) pace_lent();
   } catch (const engine::GivenUp&) {
     std::string().swap(scratch_);
     return false;
@@ -264,10 +313,11 @@ bool JointReader::run_key_by_key(const session::ReadCommand& command, std::span<
   if (!counts) writer.array(keys.size());
   int64_t found = 0;
   for (const Key& key : keys) {
-    const size_t begin = out_->size();
+    const size_t begin = out_->size(), lent_before = lent_bytes_;
     if (!run(for_one, std::array{command.args[0], key.name}, {&key, 1})) return false;
     const std::string_view reply = std::string_view(*out_).substr(begin);
-    if (is_single) store_.statistics.note(key.of.slot, command.spec->id, key.name.size(), reply.size());
+    if (is_single)
+      store_.statistics.note(key.of.slot, command.spec->id, key.name.size(), reply.size() + lent_bytes_ - lent_before);
     if (counts) {
       found += reply.starts_with(":1") ? 1 : 0;
       out_->resize(begin);

@@ -27,9 +27,10 @@ class JointReader final : private engine::Pacer {
   static constexpr size_t kRepliesBytesMax = size_t{1} << 20;
 
   struct Answer {
-    std::string_view body;                                      // of the SlotsReply; it lives until the next read()
+    std::string_view body;                                      // of the SlotsReply; it lives until end_reads()
     protocol::CommandId command = protocol::CommandId::count_;  // count_: nothing was answered
     bool has_declined = false;
+    const protocol::SplitReply* split = nullptr;  // if it is set, it stands for `body`
   };
 
   JointReader(const NodeView& view, Store& store) : view_(view), store_(store) {}
@@ -41,6 +42,8 @@ class JointReader final : private engine::Pacer {
   [[nodiscard]] bool begin_reads(Incarnation sender);
   void look_ahead(std::span<session::ReadKey> keys) const;
   [[nodiscard]] session::LocalNode::Outcome read(const session::LocalRead& read, std::string& out);
+  // Frees what is lent or large. Call it after each Answer, and after the local reads of a turn.
+  void end_reads();
 
  private:
   using Args = std::span<const std::string_view>;
@@ -48,8 +51,12 @@ class JointReader final : private engine::Pacer {
   using Key = session::ReadKey;
 
   void pace(size_t elements) override;
+  void expect_elements(size_t elements) override;
+  void expect_announced_elements();
+  void pace_lent();
 
-  void begin_read(uint16_t flags, Millis now, std::string& out);
+  void begin_read(uint16_t flags, Millis now, std::string& out, protocol::LentStrings* lent);
+  void take_back_reply();
   void read_legs(std::string_view requests, uint8_t db);
   void read_leg(const session::ParsedRequest& leg, const OfSlot& of);
   void read_snapshot(std::string_view payload, uint8_t db);
@@ -79,10 +86,17 @@ class JointReader final : private engine::Pacer {
   size_t elements_ = 0;
   std::string* out_ = nullptr;
   size_t out_begin_ = 0;
+  size_t command_begin_ = 0;               // in *out_
+  protocol::LentStrings* lent_ = nullptr;  // of *out_; it may be nullptr
+  size_t lent_bytes_ = 0;                  // of those strings, as of the last command
+  size_t replies_bytes_ = 0;               // that count for kRepliesBytesMax, beside body_ and *out_
   Answer answer_;
   std::vector<Key> keys_;
   std::string reply_;
+  protocol::LentStrings reply_lent_;
   std::string body_;
+  protocol::LentStrings body_lent_;
+  std::optional<protocol::SplitReply> split_body_;
   // Scratch memory.
   session::RequestBatch batch_;
   std::vector<size_t> positions_;

@@ -319,10 +319,15 @@ void RouterRequests::read_jointly(ConnId link, const protocol::SlotsRequest& hea
   }
   // The router would keep these replies until the other legs have come, behind the requests of all other clients.
   const bool is_limited = store_.memory.budget().in_flight != MemoryBudget::kUnlimited;
-  if (read.has_declined && is_limited && read.body.size() > kOutputLowWater) read.body = {};
+  const size_t bytes = read.split ? read.split->size() : read.body.size();
+  if (read.has_declined && is_limited && bytes > kOutputLowWater) read = {{}, read.command, true};
   if (read.has_declined) ++counts_.referred;
   if (read.command != CommandId::count_) count_answered_at_once(read.command);
-  reply_frames_.send(link, protocol::FrameType::slots_reply, protocol::SlotsReply{head.id, {}}, read.body);
+  constexpr auto kType = protocol::FrameType::slots_reply;
+  const protocol::SlotsReply reply{head.id, {}};
+  read.split ? reply_frames_.send_split(link, kType, reply, *read.split)
+             : reply_frames_.send(link, kType, reply, read.body);
+  joint_reader_.end_reads();
 }
 
 // Each leg gets an error, because the router would send a declined one again.
@@ -397,6 +402,14 @@ void RouterRequests::request_took(Micros took) {
   protocol::end_frame(out, frame_begin_);
   if (out.size() - frame_begin_ > kUnsharedBytesMax) transport_.seal_output(requested.to.link);
   request_took(view_.now.mono - requested.to.came_at);
+}
+
+bool RouterRequests::send_split(const RequestContext& requested, const protocol::SplitReply& reply) {
+  if (reply.size() > kCopiedBytesMax) return false;
+  const protocol::Reply head{requested.to.request, store_.chains().epoch(requested.slot), ReplyStatus::done};
+  reply_frames_.send_split(requested.to.link, protocol::FrameType::reply, head, reply);
+  request_took(view_.now.mono - requested.to.came_at);
+  return true;
 }
 
 void RouterRequests::release(Slot slot, const Destination& to, std::string_view reply) {

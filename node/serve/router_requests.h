@@ -130,6 +130,7 @@ class RouterRequests final : private RequestSource, private AnswerSink {
   [[nodiscard]] std::optional<Wait> after_try(Request& request, bool taken) override;
   [[nodiscard]] std::string* begin_reply(const RequestContext& requested) override;
   void end_reply(const RequestContext& requested, std::string& out, size_t begin, bool leaves) override;
+  [[nodiscard]] bool send_split(const RequestContext& requested, const protocol::SplitReply& reply) override;
   void send_back(const Request& request, protocol::ReplyStatus status) override {
     send_back(request.slot, request.to, status);
   }

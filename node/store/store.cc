@@ -340,7 +340,8 @@ bool Store::reads_small_value(const Execution& execution) const {
   if (reads_string && database_->is_long_string(execution.slot, execution.args[1], execution.db)) return true;
   return (is_long(*execution.command, execution.args) && !reads_small_value(execution)) ||
          execution.bytes > kShortRequestBytesMax ||
-         (database_->may_have_long_elements(execution.slot, execution.db) && !key_positions_.empty());
+         (database_->may_have_long_elements(execution.slot, execution.db) && !key_positions_.empty() &&
+          execution.command->id != protocol::CommandId::get);
 }
 
 [[gnu::noinline]] bool Store::has_refused_name(const protocol::CommandSpec& command,
@@ -403,16 +404,20 @@ bool Store::has_turn(const Execution& execution) {
 }
 
 // A read writes its reply into its connection's output, unless that may become too large to be copied out again.
+// GET and MGET leave long strings where they are stored, in either case.
 [[gnu::always_inline]] inline bool Store::run_and_reply(const Execution& execution,
                                                         const engine::ExecContext& context) {
-  const bool at_once = execution.command->has(protocol::kReadonly) && execution.number == 0 && execution.waiter == 0 &&
-                       !execution.tracks && database_->slot_bytes(execution.slot, execution.db) <= kCopiedBytesMax;
+  const bool is_plain = execution.command->has(protocol::kReadonly) && execution.number == 0 && execution.waiter == 0 &&
+                        !execution.tracks;
+  const bool at_once = is_plain && (execution.command->id == protocol::CommandId::get ||
+                                    database_->slot_bytes(execution.slot, execution.db) <= kCopiedBytesMax);
   std::string* const out = at_once ? execution.to.receiver->begin_reply(execution) : nullptr;
   reply_.clear();
   ops_.clear();
-  protocol::ReplyWriter writer(out != nullptr ? *out : reply_, execution.resp);
+  protocol::ReplyWriter writer(out != nullptr ? *out : reply_, execution.resp, is_plain ? &lent_ : nullptr);
   const size_t begin = writer.out().size();
   database_->execute(*execution.command, execution.args, context, writer, ops_);
+  if (!lent_.empty()) return reply_split(execution, out, begin);
   const size_t bytes = writer.out().size() - begin;
   statistics.note(execution.slot, execution.command->id, execution.bytes, bytes);
   if (out == nullptr) return false;
@@ -420,6 +425,18 @@ bool Store::has_turn(const Execution& execution) {
   if (!leaves) reply_.assign(*out, begin);
   execution.to.receiver->end_reply(execution, *out, begin, leaves);
   return leaves;
+}
+
+// [sent-from-storage]
+[[gnu::noinline]] bool Store::reply_split(const Execution& execution, std::string* out, size_t begin) {
+  const protocol::SplitReply reply = lent_.take(out != nullptr ? *out : reply_, begin);
+  if (out != nullptr) execution.to.receiver->end_reply(execution, *out, begin, false);
+  statistics.note(execution.slot, execution.command->id, execution.bytes, reply.size());
+  if (reply_.capacity() > kCopiedBytesMax) reply_.shrink_to_fit();
+  const bool must_wait = !ops_.empty() || chains_.rests_on(execution.slot, key_hashes_) != 0;  // [reply-waits]
+  if (!must_wait && execution.to.receiver->send_split(execution, reply)) return true;
+  reply_ = reply.joined();
+  return false;
 }
 
 // Only a head knows whether a key with two slots is served, and in which of them [heads-read-moving-keys].

@@ -172,6 +172,8 @@ class Store final : private ChainObserver {
                                       Slot slot, uint8_t db);
   // Returns whether the reply has left. Else it is in reply_, and the ops are in ops_.
   [[nodiscard]] bool run_and_reply(const Execution& execution, const engine::ExecContext& context);
+  // The rest of that, for a reply with lent strings. Its outline is in `out`, or else in reply_, from `begin` on.
+  [[nodiscard]] bool reply_split(const Execution& execution, std::string* out, size_t begin);
   void watch(const Execution& execution);
   // Removes expired keys of the slot. Returns false when there were too many to remove them all.
   bool expire_slot(Slot slot, Millis now);
@@ -190,6 +192,7 @@ class Store final : private ChainObserver {
   int64_t warned_maxmemory_ = -1;  // the value of the last warning
   // Scratch memory.
   std::string reply_;
+  protocol::LentStrings lent_;
   engine::Ops ops_;
   std::vector<uint64_t> key_hashes_;
   std::vector<size_t> key_positions_;

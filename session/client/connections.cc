@@ -67,13 +67,30 @@ Awaited Connections::take_awaited(Client& client) {
   return *std::exchange(client.awaited, std::nullopt);
 }
 
+[[gnu::always_inline]] inline void Connections::count_reply(Client& client, size_t bytes) {
+  ++client.completed;
+  pipelines_.note_ended(1);
+  client.share.add_reply(bytes);
+  if (client.window.takes_note_of(bytes)) note_long_reply(client, bytes);
+}
+
+[[gnu::always_inline]] inline void Connections::count_output(Client& client, size_t bytes) {
+  client.memory.output_bytes += bytes;
+  client.memory.written_bytes += bytes;
+  add_memory(client, bytes);
+  counters_.net_output_bytes += bytes;
+}
+
+[[gnu::always_inline]] inline void Connections::after_reply(Client& client) {
+  check_output(client);
+  if (client.state.closing) remove_if_done(client);
+  if (client.state.stalled && client.holds.any()) release_for_backlog(client);
+}
+
 void Connections::complete(Client& client, uint64_t position, std::string_view reply, std::string* written,
                            const std::function<void()>* behind) {
   if (may_have_errors(reply)) reply = handle_errors(client, position, reply);
-  ++client.completed;
-  pipelines_.note_ended(1);
-  client.share.add_reply(reply.size());
-  if (client.window.takes_note_of(reply.size())) note_long_reply(client, reply.size());
+  count_reply(client, reply.size());
   if (!client.replies.is_first(position)) {
     client.replies.keep(position, reply);
     add_memory(client, reply.size());
@@ -81,9 +98,16 @@ void Connections::complete(Client& client, uint64_t position, std::string_view r
     return;  // the connection is gone, and its `closed` event is about to come
   }
   if (behind != nullptr) (*behind)();
-  check_output(client);
-  if (client.state.closing) remove_if_done(client);
-  if (client.state.stalled && client.holds.any()) release_for_backlog(client);
+  after_reply(client);
+}
+
+// The outline has all errors of the reply.
+void Connections::complete_split(Client& client, uint64_t position, const protocol::SplitReply& reply) {
+  if (may_have_errors(reply.outline())) count_errors(client, position, reply.outline());
+  count_reply(client, reply.size());
+  reply.write(env_.transport, client.conn);
+  count_output(client, reply.size() - reply.outline().size());
+  if (send_replies(client, position, reply.outline(), env_.transport.output(client.conn))) after_reply(client);
 }
 
 [[gnu::noinline]] void Connections::note_long_reply(Client& client, size_t bytes) {
@@ -159,10 +183,7 @@ void Connections::count_errors(Client& client, uint64_t position, std::string_vi
   } else {
     end_delay(client);
   }
-  client.memory.output_bytes += added;
-  client.memory.written_bytes += added;
-  add_memory(client, added);
-  counters_.net_output_bytes += added;
+  count_output(client, added);
   return true;
 }
 

@@ -8,6 +8,7 @@
 #include <boost/unordered/unordered_flat_map.hpp>
 #include <utility>
 
+#include "protocol/split_reply.h"
 #include "session/client/client.h"
 #include "session/client/latency_events.h"
 #include "session/client/message_store.h"
@@ -79,6 +80,8 @@ class Connections {
   // `written`: the client's output, when that has the reply already. `behind` pushes what has to follow the reply.
   void complete(Client& client, uint64_t position, std::string_view reply, std::string* written = nullptr,
                 const std::function<void()>* behind = nullptr);
+  // REQUIRES: the reply can leave now (Clients::reply_output()).
+  void complete_split(Client& client, uint64_t position, const protocol::SplitReply& reply);
   // See Clients::push(). With `behind`, the bytes follow the reply of that open position.
   void push(ClientId id, std::string_view bytes, std::optional<uint64_t> behind = {});
   void push(ClientId id, CommonMessage& message, std::optional<uint64_t> behind = {});  // [stored-once]
@@ -163,6 +166,9 @@ class Connections {
   [[nodiscard]] WatchCounts& watch_counts() { return watch_counts_; }
 
  private:
+  void count_reply(Client& client, size_t bytes);
+  void count_output(Client& client, size_t bytes);
+  void after_reply(Client& client);
   [[nodiscard]] bool send_replies(Client& client, uint64_t position, std::string_view reply, std::string* written);
   // These two return the reply that the client gets.
   [[nodiscard]] std::string_view handle_errors(Client& client, uint64_t position, std::string_view reply);

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "protocol/split_reply.h"
 #include "protocol/wire/joint_read.h"
 
 namespace chainring::session {
@@ -31,6 +32,8 @@ struct LocalRead {
   std::span<const ReadKey> keys;  // of one command after the other
   uint16_t flags = 0;             // of protocol::RequestFlag; kRequestSingle unless the reply is that of EXEC
   size_t bytes = 0;               // of the request
+  // If it is set, it gets the long strings, and the reply is only an outline. Not owned. REQUIRES: it is empty.
+  protocol::LentStrings* lent = nullptr;
 };
 
 class LocalNode {

@@ -2,7 +2,7 @@
 # run the modules that they name.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 foreach(name up shared coordinators failure secrets reshard moves recover routers upgrade long_elements cache memory
-             locks protected kept_keys compressed script_users workers expiry_hold restart moving_keys
+             locks stored_replies protected kept_keys compressed script_users workers expiry_hold restart moving_keys
              other_cluster recover_from_logs recover_users user_commands presence probes scaling info top advice
              cache_backup messages)
   add_test(NAME "cluster: ${name}" COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
@@ -59,7 +59,7 @@ endforeach()
 
 foreach(name coordinators secrets moves recover upgrade long_elements memory protected script_users expiry_hold
              recover_from_logs recover_users user_commands presence probes scaling connecting transfer_rights
-             kept_keys compressed other_cluster environment container crash assertions advice moving_keys
+             kept_keys compressed stored_replies other_cluster environment container crash assertions advice moving_keys
              cache_backup)
   chainring_test_needs("cluster: ${name}" EXTENDED)
 endforeach()

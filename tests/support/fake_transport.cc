@@ -112,6 +112,11 @@ std::string* FakeTransport::output(ConnId conn) {
   return connection == nullptr ? nullptr : &connection->output;
 }
 
+void FakeTransport::write(ConnId conn, std::string_view bytes) {
+  if (OfferedMemory::owner_of(bytes) != nullptr) offered_bytes += bytes.size();
+  Transport::write(conn, bytes);
+}
+
 void FakeTransport::write_common(ConnId conn, const SharedBytes& bytes) {
   Connection* const connection = alive(conn);
   if (connection == nullptr) return;

@@ -74,6 +74,7 @@ class FakeTransport final : public Transport {
   [[nodiscard]] std::string_view input(ConnId conn) const override;
   void consume(ConnId conn, size_t bytes) override;
   [[nodiscard]] std::string* output(ConnId conn) override;
+  void write(ConnId conn, std::string_view bytes) override;
   void write_common(ConnId conn, const SharedBytes& bytes) override;
   [[nodiscard]] size_t output_memory(ConnId conn) const override;
   void delay_output(ConnId conn, size_t /*bytes*/) override { delayed_.insert(conn); }
@@ -90,6 +91,7 @@ class FakeTransport final : public Transport {
   [[nodiscard]] std::string peer_name(ConnId conn) const override;
 
   ConnOrigin origin_of_all;
+  size_t offered_bytes = 0;  // that write() could have shared
 
  private:
   struct Connection {

@@ -217,7 +217,8 @@ TEST_CASE("Network.write: large bytes are shared until they have left, in their 
   const std::string all = "first" + *large + other + other + "last";
   CHECK(world.net().unsent(conn) == all.size() - 4);
   world.loop.turn(world.process, 0);
-  CHECK(world.net().output(conn)->empty());  // so appending copies nothing that waits
+  CHECK(world.net().output(conn)->empty());                                    // so appending copies nothing that waits
+  CHECK(world.net().output_memory(conn) >= large->size() + 2 * other.size());  // also what has left of `large`
   world.net().output(conn)->append("last");
   REQUIRE(world.until([&, &c = client] { return c.receive(), c.received.size() == all.size(); }));
   CHECK((client.received == all));
