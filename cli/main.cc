@@ -13,7 +13,7 @@ namespace {
 
 int run_server(const server::RoleCommand& role, const std::vector<std::string>& arguments) {
   return supervisor::needs_workers(role.settings) ? supervisor::run_workers(role, server::without_secrets(arguments))
-                                                  : run_role(role, server::factory_of(role.settings.role()));
+                                                  : run_role(role, server::factory_of);
 }
 
 int run(const std::vector<std::string>& arguments) {

@@ -45,6 +45,7 @@ endif()
 
 chainring_unit(cold console)
 chainring_unit(cold server)
+chainring_unit(hot server/measured_process.cc)
 chainring_unit(cold client)
 chainring_unit(cold supervisor)
 chainring_unit(warm transfer)

@@ -35,9 +35,7 @@ Loop::Loop(Log& log, const NetworkOptions& options)
 Loop::~Loop() = default;
 
 Result<uint16_t> Loop::serve_http(const Address& address, HttpServer::Pages pages) {
-  ASSERT(http_ == nullptr, "HTTP is served at one address");
-  http_ = std::make_unique<HttpEndpoint>(poller_, log_, http_options_, std::move(pages));
-  return http_->network.listen(address);
+  return http_.emplace_back(poller_, log_, http_options_, std::move(pages)).network.listen(address);
 }
 
 void Loop::watch_signals() {
@@ -86,7 +84,8 @@ Status Loop::run(Process& process) {
 void Loop::turn(Process& process, Micros wait_max) {
   Micros deadline = std::min(process.next_wake(), network_->next_deadline());
   deadline = std::min(deadline, log_.next_tick());
-  if (http_) deadline = std::min({deadline, http_->network.next_deadline(), http_->server.next_tick()});
+  for (const HttpEndpoint& http : http_)
+    deadline = std::min(deadline, std::min(http.network.next_deadline(), http.server.next_tick()));
   wait(deadline, wait_max);
 
   Now now = read_clocks();
@@ -103,14 +102,14 @@ void Loop::turn(Process& process, Micros wait_max) {
     process.turn(now, events);
   }
   network_->finish_turn();
-  if (http_) turn_http(now);
+  for (HttpEndpoint& http : http_) http.turn(now);
 }
 
-void Loop::turn_http(Now now) {
-  const bool due = now.mono >= std::min(http_->network.next_deadline(), http_->server.next_tick());
-  if (!due && !http_->server.awaits_pages() && !http_->network.has_events()) return;
-  http_->server.turn(now, http_->network.begin_turn(now.mono));
-  http_->network.finish_turn();
+void Loop::HttpEndpoint::turn(Now now) {
+  const bool due = now.mono >= std::min(network.next_deadline(), server.next_tick());
+  if (!due && !server.awaits_pages() && !network.has_events()) return;
+  server.turn(now, network.begin_turn(now.mono));
+  network.finish_turn();
 }
 
 [[gnu::always_inline]] inline void Loop::wait(Micros deadline, Micros wait_max) {

@@ -29,7 +29,7 @@ class Loop {
   [[nodiscard]] Network& transport() { return *network_; }
 
   // Serves HTTP at this address between turns, on connections that the process does not see. Returns the port that was
-  // bound. REQUIRES: called at most once.
+  // bound. Each role of the process may call it once.
   [[nodiscard]] Result<uint16_t> serve_http(const Address& address, HttpServer::Pages pages);
 
   // From now on the first SIGTERM or SIGINT asks the process to stop, and a second one ends run() at once.
@@ -59,19 +59,20 @@ class Loop {
   // Monitoring has a Network of its own, so that it does not mix with the process' connections or use their memory.
   struct HttpEndpoint {
     HttpEndpoint(Poller& poller, Log& log, const NetworkOptions& options, HttpServer::Pages pages);
+    void turn(Now now);
+
     Network network;
     HttpServer server;
   };
 
   void on_stop_signal(int signal);
   void wait(Micros deadline, Micros wait_max);
-  void turn_http(Now now);
 
   Poller poller_;
   Log& log_;
   const NetworkOptions http_options_;
   std::unique_ptr<Network> network_;
-  std::unique_ptr<HttpEndpoint> http_;  // nullptr: HTTP is off
+  std::list<HttpEndpoint> http_;
   std::list<Watch> signals_;
   std::optional<Watch> readable_watch_;
   Micros turned_at_ = 0;         // when the turn began that has not ended yet; 0: there is none

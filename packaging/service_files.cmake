@@ -27,7 +27,7 @@ function(unit name title)
   file(INSTALL ${made}/units/${name} DESTINATION ${CMAKE_INSTALL_PREFIX}/lib/systemd/system
     PERMISSIONS OWNER_READ OWNER_WRITE GROUP_READ WORLD_READ)
 endfunction()
-unit(chainring-host.service host ROLE host CONFIG host OOM_SCORE 0)
+unit(chainring-host.service host ROLE host CONFIG host OOM_SCORE -500)  # its node and router return to 0
 unit(chainring-coordinator.service coordinator ROLE coordinator CONFIG coordinator OOM_SCORE -500
   ORDER Before=chainring-router.service)
 unit(chainring-node@.service "node %i" ROLE node CONFIG node-%i OOM_SCORE 0

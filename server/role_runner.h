@@ -1,4 +1,4 @@
-// Runs one role with its log, event loop and signals. It knows roles only through the interface Process.
+// Runs one role, or a node with a router inside, on an event loop. It knows roles only through the interface Process.
 #pragma once
 
 #include <functional>
@@ -25,9 +25,10 @@ struct RoleParts {
 };
 
 using RoleFactory = std::function<Result<std::unique_ptr<Process>>(RoleParts parts)>;
+using FactoryOf = RoleFactory (*)(Role role);
 
 // Runs until the process has stopped, in order or because of a fault. A fault is written to the log and to standard
 // error. Returns the exit status. REQUIRES: command.settings.validate().ok().
-[[nodiscard]] int run_role(const RoleCommand& command, const RoleFactory& make);
+[[nodiscard]] int run_role(const RoleCommand& command, FactoryOf factory_of);
 
 }  // namespace chainring::server

@@ -58,7 +58,7 @@ void Clients::metrics(Now now, MetricsWriter& out) const {
   out.value(Metric::wire_version, kWireVersion);
   out.seconds(Metric::uptime, now.mono - facts_.started_at);
   out.seconds(Metric::longest_turn, connections_->counters().longest_turn);
-  if (facts_.figures != nullptr) {
+  if (facts_.figures != nullptr && facts_.local_node == nullptr) {  // [inside-counts-once]
     out.seconds(Metric::process_cpu, facts_.figures->cpu_user, {"user"});
     out.seconds(Metric::process_cpu, facts_.figures->cpu_system, {"system"});
     out.value(Metric::process_memory, static_cast<uint64_t>(facts_.figures->rss_bytes));

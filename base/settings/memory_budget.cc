@@ -28,6 +28,11 @@ MemoryBudget router_budget(int64_t limit) {
           true};
 }
 
+int64_t inner_router_share(int64_t system_bytes, int64_t node_share, int64_t router_share) {
+  const int64_t needed = 3 * kOtherProcessBaseBytes / 2 / (system_bytes / 100 + 1) + 1;
+  return std::min(router_share, std::max(100 - node_share, std::clamp(needed, kRoutersShare, 2 * kRoutersShare)));
+}
+
 // Watching the free pages takes time, and pays only where the kernel would kill the process for them.
 MemoryBudget lenient_budget(MemoryBudget automatic, int64_t data, bool is_cgroup_limit) {
   automatic.data = data;

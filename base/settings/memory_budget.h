@@ -11,11 +11,14 @@ namespace chainring {
 struct SystemMemory {
   int64_t bytes = 0;  // 0: unknown, as in the simulator
   bool is_cgroup_limit = false;
+  int64_t inner_router_share = 0;  // the percentage for the router in a node's process; 0: the process has one role
 };
 
 // A process without data: its code, its stacks, the structures of all slots, and the buffers of its links.
 inline constexpr int64_t kNodeBaseBytes = 48 << 20;
 inline constexpr int64_t kOtherProcessBaseBytes = 24 << 20;
+// The percentage of the memory for the routers that share it with nodes, unless that is too little for them to work.
+inline constexpr int64_t kRoutersShare = 12;
 
 struct MemoryBudget {
   static constexpr int64_t kUnlimited = INT64_MAX;
@@ -38,6 +41,8 @@ struct MemoryBudget {
 // For a node with `data` as maxmemory, and for a router. REQUIRES: limit > 0.
 [[nodiscard]] MemoryBudget node_budget(int64_t limit, int64_t data);
 [[nodiscard]] MemoryBudget router_budget(int64_t limit);
+// The percentage of `system_bytes` for a router inside a node, from the memory-share of each [inside-has-budget].
+[[nodiscard]] int64_t inner_router_share(int64_t system_bytes, int64_t node_share, int64_t router_share);
 // The budget for a maxmemory in bytes, or 0. It makes clients wait as `automatic` does, but it refuses nothing.
 [[nodiscard]] MemoryBudget lenient_budget(MemoryBudget automatic, int64_t data, bool is_cgroup_limit);
 

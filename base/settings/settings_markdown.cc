@@ -26,6 +26,10 @@ The file may also be [a redis.conf](#settings-of-redis-server). `chainring up --
 as in Kubernetes. `chainring up` takes the settings of all roles, and passes them on to the processes that it starts.
 It [assigns a few](#settings-that-up-assigns) itself.
 
+[`chainring host`](operations/install.md) takes the settings of `up`, except `container` and `announce-port`. It also
+takes `hosts` and `logfile`. Its defaults differ in `dir` (`/var/lib/chainring`), `maxmemory` (`auto`), `outage-reply`
+(`loading`), `join` and `readmit-coordinator` (`yes`), and `router-inside` (`yes` with one worker).
+
 ## The environment
 
 The name of a variable is `CHAINRING_` and the name of the setting in upper case, with `_` in place of `-`.

@@ -79,7 +79,13 @@ class Network final : public Transport {
   // With 0, as at first, there is no limit.
   void set_buffer_budget(size_t bytes);
 
-  // Opens a further port, which accepts only TLS. REQUIRES: the options have credentials; called at most once.
+  // Connections that are accepted at other ports than this one become surplus `files` descriptors earlier.
+  void reserve_files(uint16_t port, int files) {
+    favoured_port_ = port;
+    others_below_ = options_.accepts_below - files;
+  }
+
+  // Opens a further port, which accepts only TLS. REQUIRES: the options have credentials.
   [[nodiscard]] Result<uint16_t> listen_for_tls(const Address& address);
   // Also accepts clients at the Unix socket `path`, as if they had come to `port`. REQUIRES: port != 0.
   void listen_at_file(Listener listener, uint16_t port, std::string_view path) {
@@ -255,6 +261,8 @@ class Network final : public Transport {
   Micros now_;
   uint64_t turn_ = 1;
 
+  uint16_t favoured_port_ = 0;  // see reserve_files()
+  int others_below_ = options_.accepts_below;
   Acceptor acceptor_;
   HostCache hosts_;
   Resolver resolver_;
@@ -297,8 +305,8 @@ class Network final : public Transport {
 
   HandshakeLane peer_lane_;
   HandshakeLane client_lane_;
-  uint16_t tls_port_ = 0;      // see listen_for_tls()
-  uint64_t tls_revision_ = 0;  // of the credentials, when the open connections were last checked
+  std::vector<uint16_t> tls_ports_;  // see listen_for_tls()
+  uint64_t tls_revision_ = 0;        // of the credentials, when the open connections were last checked
 };
 
 }  // namespace chainring::io

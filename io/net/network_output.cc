@@ -91,7 +91,9 @@ uint64_t Network::backlog_sent(ConnId conn) const {
 }
 
 bool Network::is_surplus(const Connection& connection) const {
-  return connection.fd.number() >= options_.accepts_below;
+  if (connection.fd.number() < others_below_) return false;
+  return connection.fd.number() >= options_.accepts_below ||
+         (connection.accepted_at != 0 && connection.accepted_at != favoured_port_);
 }
 
 bool Network::is_surplus(ConnId conn) const {

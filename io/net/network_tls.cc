@@ -39,18 +39,18 @@ void send_alert(int socket, char alert) {
 // ---- before the handshake
 
 Result<uint16_t> Network::listen_for_tls(const Address& address) {
-  ASSERT(options_.tls != nullptr && tls_port_ == 0, "a Network with credentials has one port for TLS alone");
+  ASSERT(options_.tls != nullptr, "only a Network with credentials has a port for TLS alone");
   Result<Listener> listener = options_.open_listener(address);
   if (!listener) return listener.status();
-  tls_port_ = listener->port;
-  acceptor_.add(std::move(listener->fd), tls_port_);
-  return tls_port_;
+  tls_ports_.push_back(listener->port);
+  acceptor_.add(std::move(listener->fd), listener->port);
+  return listener->port;
 }
 
 void Network::expect_tls(Connection& connection) {
   connection.tls = std::make_unique<TlsLayer>(Stage::first_byte);
-  connection.tls->may_be_plain =
-      !connection.is_tcp || (options_.tls->accepts_plain() && connection.accepted_at != tls_port_);
+  connection.tls->may_be_plain = !connection.is_tcp || (options_.tls->accepts_plain() &&
+                                                        std::ranges::count(tls_ports_, connection.accepted_at) == 0);
 }
 
 [[gnu::noinline]] void Network::receive_records(Connection& connection) {

@@ -20,7 +20,7 @@ constexpr std::string_view kVariablePrefix = "CHAINRING_";
 constexpr std::string_view kOtherVariables[] = {
     "CACERT", "CERT",       "CHILD_INCARNATION", "FROM_PASSWORD", "FROM_USER", "HOST", "KEY",
     "LOCK",   "LOCK_OWNER", "LOCK_TOKEN",        "PORT",          "SNI",       "TLS",  "USER",
-    "WORKER", "HOSTS",      "UNDER_HOST"};
+    "WORKER", "HOSTS",      "UNDER_HOST",        "INNER_ROUTER"};
 
 constexpr std::pair<std::string_view, std::string_view> kOptionsOfUp[] = {
     {"NODES", "--nodes"}, {"ROUTERS", "--routers"}, {"NO_RESTART", "--no-restart"}};

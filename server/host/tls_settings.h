@@ -12,7 +12,9 @@
 namespace chainring::server {
 
 // Sets the peers' keys, and which connections must be encrypted.
-void follow_peer_settings(io::TlsCredentials& credentials, const Settings& settings);
+// The peer secrets of another role in the process are accepted too.
+void follow_peer_settings(io::TlsCredentials& credentials, const Settings& settings,
+                          const Settings* other_role = nullptr);
 
 // `pairs` are the names and values of a CONFIG SET. It reads the certificates again if it names one of their settings,
 // even with the same value.

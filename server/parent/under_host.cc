@@ -3,6 +3,8 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <fstream>
 #include <sstream>
 
 #include "base/text.h"
@@ -27,6 +29,15 @@ std::optional<UnderHost> read_under_host() {
   if (host.channel <= STDERR_FILENO || host.origins.size() != kSettingCount) return std::nullopt;
   std::getline(text.ignore(), host.config_file, '\0');
   return host;
+}
+
+// The unit of a host lowers the OOM score for the parent and the coordinator. A process needs no privilege to raise its
+// own score again.
+void give_up_oom_protection() {
+  constexpr char kPath[] = "/proc/self/oom_score_adj";
+  constexpr int kProtection = 500;
+  int score = 0;
+  if (std::ifstream(kPath) >> score && score < 0) std::ofstream(kPath) << std::min(score + kProtection, 0);
 }
 
 }  // namespace
@@ -55,6 +66,7 @@ std::unique_ptr<ParentLink> inherit_host_link(const Settings& settings) {
   const std::optional<UnderHost> host = read_under_host();
   if (!host || is_worker_process()) return nullptr;
   ::prctl(PR_SET_NAME, "chainring");  // it was started as /proc/self/exe
+  if (settings.role() != kCoordinatorRole) give_up_oom_protection();
   return std::make_unique<ParentLink>(WorkerChannel(io::Fd(host->channel)), settings);
 }
 

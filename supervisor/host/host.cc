@@ -12,9 +12,11 @@
 #include "server/config/machine.h"
 #include "server/config/mistyped_variables.h"
 #include "server/host/process_log.h"
+#include "server/parent/inner_router.h"
 #include "supervisor/host/host_children.h"
 #include "supervisor/host/survey.h"
 #include "supervisor/parent_service.h"
+#include "supervisor/workers/parent.h"
 
 namespace chainring::supervisor {
 namespace {
@@ -76,7 +78,7 @@ class HostRun {
   }
 
   // A new host checks the children that it will have later, so that it does not fail when the others rely on it.
-  [[nodiscard]] Status check_start() const {
+  Status check_start() {
     Status valid = state_.identity ? check_member_list(state_.list, *state_.identity)
                                    : protocol::check_founding_lists(command_.settings);
     if (!valid.ok()) return valid;
@@ -84,6 +86,7 @@ class HostRun {
     const auto plan =
         plan_host(command_, {state_.list, state_.identity.value_or(joining_identity(state_.list, founders))});
     if (!plan) return plan.status();
+    if (Status placed = place_router(*plan); !placed.ok()) return placed;
     for (const HostChild& child : *plan) {
       const Status free =
           check_free_ports(child.process, std::string(child.settings.text(Setting::bind)), child.settings);
@@ -91,6 +94,21 @@ class HostRun {
         return {ErrorCode::unavailable,
                 concat(free.message(), "; if separate units of Chainring run here, stop them first")};
     }
+    return {};
+  }
+
+  // Unless the operator has chosen, the router runs inside the node wherever it can.
+  Status place_router(const std::vector<HostChild>& plan) {
+    const bool is_chosen = command_.given.contains(Setting::router_inside);
+    if (is_chosen && !command_.settings.flag(Setting::router_inside)) return {};
+    const Settings& node = plan.at(plan.size() - 2).settings;
+    std::string obstacle = server::why_roles_stay_apart(node, plan.back().settings);
+    if (obstacle.empty() && needs_workers(node)) obstacle = "the node still has the files of several workers";
+    state_.router_inside = obstacle.empty();
+    if (state_.router_inside) return {};
+    const std::string text = concat("the router needs a process of its own, because ", obstacle);
+    if (is_chosen) return {ErrorCode::invalid_argument, concat("router-inside: ", text, "; remove this setting")};
+    log_.info(text);
     return {};
   }
 

@@ -7,7 +7,13 @@
 namespace chainring::supervisor {
 
 Status HostChildren::run(const std::vector<HostChild>& plan) {
+  // An inner router reports on the link of its node, and its file must exist when that starts.
+  if (const HostChild& router = plan.back(); !router.process.inside.empty()) {
+    if (Status added = processes_.run(router.process, child_settings(router), io::read_mono()); !added.ok())
+      return added;
+  }
   for (const HostChild& child : plan) {
+    if (!child.process.inside.empty()) continue;
     const Role role = child.process.role;
     if (!links_.contains(role)) {
       auto ends = server::WorkerChannel::open();

@@ -120,6 +120,8 @@ Result<std::vector<HostChild>> plan_host(const server::RoleCommand& command, con
     Result<HostChild> child = host_child(process.role, values, directory);
     if (!child) return child.status();
     make_distinct(child->process, children);
+    if (process.role == kRouterRole && state.router_inside && state.identity)
+      child->process.inside = children.back().process.name;
     children.push_back(*std::move(child));
   }
   return children;

@@ -14,6 +14,7 @@ struct HostState {
   HostList list;
   std::optional<HostIdentity> identity = {};  // nullopt: the host is new
   bool bootstraps = false;                    // it is new, and so are all others
+  bool router_inside = false;                 // once the host has a node
 };
 
 struct HostChild {

@@ -211,6 +211,11 @@ Result<ClusterShape> resolve_shape(const UpCommand& up, const std::optional<Clus
     field.set(shape, *asked);
   }
   if (!conflicts.empty()) return Status(ErrorCode::invalid_argument, conflicts);
+  if (!remembered && up.settings.flag(Setting::router_inside) && shape.routers > std::ssize(shape.nodes)) {
+    return Status(ErrorCode::invalid_argument,
+                  concat("router-inside: each router needs a node of its own; lower --routers to ", shape.nodes.size(),
+                         ", or raise --nodes to ", shape.routers));
+  }
   return shape;
 }
 
@@ -292,12 +297,26 @@ Result<ClusterPlan> plan_cluster(const ClusterShape& shape, const Settings& up, 
   return plan;
 }
 
+Status put_routers_inside(ClusterPlan& plan) {
+  if (plan.workers > 1) {
+    return {ErrorCode::invalid_argument,
+            concat("router-inside: it requires one worker, but workers is ", plan.workers, "; change one of the two")};
+  }
+  int number = 0;
+  for (PlannedProcess& process : plan.processes) {
+    if (process.role != kRouterRole) continue;
+    if (std::ranges::count(plan.shape.nodes, ++number) > 0) process.inside = node_name(number);
+  }
+  return {};
+}
+
 // Coordinators and `up` itself get what they need when idle, and the routers an eighth of the memory or more.
 int64_t memory_share(const ClusterPlan& plan, Role role, const Settings& settings) {
   const int64_t percent = server::own_system_memory(settings).bytes / 100 + 1;
   const auto count = [&](Role of) { return std::max<int64_t>(std::ssize(plan.with_role(of)), 1); };
   const int64_t others = (count(kCoordinatorRole) + 1) * kOtherProcessBaseBytes / 2 / percent + 1;
-  const int64_t router = std::max(12 / count(kRouterRole), plan.workers * 3 * kOtherProcessBaseBytes / 2 / percent + 1);
+  const int64_t router =
+      std::max(kRoutersShare / count(kRouterRole), plan.workers * 3 * kOtherProcessBaseBytes / 2 / percent + 1);
   const int64_t node = (100 - others - router * count(kRouterRole)) / count(kNodeRole);
   return std::clamp<int64_t>(role == kRouterRole ? router : node, 1, 100);
 }

@@ -53,6 +53,7 @@ struct PlannedProcess {
   uint16_t tls_port = 0;        // of a router, beside `port`; 0: it has none
   uint16_t announce_port = 0;   // of a router behind a port mapping; 0: it announces `port`
   std::string unixsocket = {};  // of a router; empty: it has none
+  std::string inside = {};      // of a router: the node in whose process it runs; empty: it has a process of its own
 };
 [[nodiscard]] std::vector<int> ports_of(const PlannedProcess& process);  // with those for HTTP; they may exceed 65535
 // The name of the process of `up` that runs this member of the ring: "n1" for n1, and for its worker n1-2.
@@ -86,6 +87,9 @@ struct ClusterPlan {
 // `directory` is that of the cluster. Fails when the processes would need overlapping or invalid ports.
 [[nodiscard]] Result<ClusterPlan> plan_cluster(const ClusterShape& shape, const Settings& up,
                                                const std::string& directory);
+
+// For `up` with router-inside: puts the router rK into the node nK. A router without that node keeps its own process.
+[[nodiscard]] Status put_routers_inside(ClusterPlan& plan);
 
 // The value of the setting `coordinators` for all processes of the plan.
 [[nodiscard]] std::string coordinator_list(const ClusterPlan& plan);

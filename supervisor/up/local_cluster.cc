@@ -16,6 +16,7 @@
 #include "server/config/environment.h"
 #include "server/config/mistyped_variables.h"
 #include "server/host/client_socket.h"
+#include "server/parent/inner_router.h"
 
 namespace chainring::supervisor {
 namespace {
@@ -48,6 +49,7 @@ std::vector<std::string> environment_without_settings() {
   for (char** variable = environ; *variable != nullptr; ++variable) {
     const std::string_view text = *variable;
     const std::string_view name = text.substr(0, text.find('='));
+    if (name == server::kInnerRouterVariable) continue;
     if (!server::is_setting_variable(name) && !server::is_mistyped_variable(name)) kept.emplace_back(text);
   }
   return kept;
@@ -111,6 +113,11 @@ Status LocalCluster::prepare(const UpCommand& up) {
 
 // The file is written only when it has to change. So CONFIG REWRITE stays in force, and a full disk prevents no start.
 Status LocalCluster::configure(Member& member, ChildSettings settings) {
+  if (!member.process.inside.empty() && !settings.options.empty()) {
+    const std::string& option = settings.options.front();
+    return {ErrorCode::invalid_argument,
+            concat("router-inside: the value of ", option.substr(0, option.find('=')), " must be UTF-8")};
+  }
   if (Status made = io::make_directory(member.process.directory); !made.ok()) return made;
   const std::string path = config_path(member.process);
   const Result<std::string> present = io::read_file(path);
@@ -194,14 +201,24 @@ void LocalCluster::start_again(Role role, Micros now) {
   }
 }
 
+const PlannedProcess* LocalCluster::router_inside(const Member& node) const {
+  for (const Member& member : members_) {
+    if (member.process.inside == node.process.name) return &member.process;
+  }
+  return nullptr;
+}
+
 Status LocalCluster::start(Member& member, Micros now) {
   const PlannedProcess& process = member.process;
   std::vector<std::string> arguments{"chainring", std::string(server::role_name(process.role)), "--config",
                                      config_path(process)};
   arguments.insert(arguments.end(), member.settings.options.begin(), member.settings.options.end());
+  std::vector<std::string> environment = member.settings.environment;
+  if (const PlannedProcess* const router = router_inside(member))
+    environment.push_back(concat(server::kInnerRouterVariable, '=', config_path(*router)));
   return member.child.start({.executable = executable_,
                              .arguments = std::move(arguments),
-                             .environment = member.settings.environment,
+                             .environment = std::move(environment),
                              .output_file = has_output_files_ ? output_path(process) : "",
                              .inherited = member.settings.inherited,
                              .output = member.pipe ? member.pipe->writing_end() : -1},
@@ -211,6 +228,7 @@ Status LocalCluster::start(Member& member, Micros now) {
 // The program may be missing while it is built again, and the system may lack processes or space on the disk. The
 // other children serve on, so this one waits.
 bool LocalCluster::start_or_wait(Member& member, Micros now) {
+  if (!member.process.inside.empty()) return false;
   const Status started = start(member, now);
   if (started.ok()) {
     note_pid(member);
@@ -227,7 +245,10 @@ void LocalCluster::start_later(Member& member, std::string_view why, Micros now)
 
 // The file is for the operator. While it cannot be written, check_child() tries again.
 void LocalCluster::note_pid(Member& member) {
-  const Status noted = io::write_file(pid_path(member.process), concat(member.child.pid(), '\n'));
+  const std::string line = concat(member.child.pid(), '\n');
+  const PlannedProcess* const router = router_inside(member);
+  Status noted = io::write_file(pid_path(member.process), line);
+  if (noted.ok() && router != nullptr) noted = io::write_file(pid_path(*router), line);
   const bool was_told = std::exchange(member.lacks_pid_file, !noted.ok());
   if (!noted.ok() && !was_told) trouble_(concat(noted.message(), "; retrying"));
 }
@@ -267,6 +288,7 @@ void LocalCluster::relay_output() {
 void LocalCluster::clean_up_after(Member& member) const {
   if (member.pipe) member.pipe->read_rest(relay_of(member));
   ::unlink(pid_path(member.process).c_str());
+  if (const PlannedProcess* const router = router_inside(member)) ::unlink(pid_path(*router).c_str());
 }
 
 Status LocalCluster::check_children(Micros now) {
@@ -277,6 +299,13 @@ Status LocalCluster::check_children(Micros now) {
     if (Status status = check_child(member, now); !status.ok()) return status;
   }
   remove_stopped_members();
+  for (Member& member : members_) {
+    PlannedProcess& router = member.process;
+    if (router.inside.empty() || has(router.inside)) continue;
+    trouble_(concat(title_of(router), " gets a process of its own, because ", router.inside, " was removed"));
+    router.inside.clear();
+    start_or_wait(member, now);
+  }
   return {};
 }
 

@@ -1,4 +1,5 @@
 // The child processes of `chainring up` or `chainring host`: started, watched, started again, and ended.
+// A router inside a node is a member that has files, but is never started itself.
 //
 // Thread-safety: none; used only on the thread that created it, which is the children's parent. The destructor kills
 // the remaining children.
@@ -44,6 +45,7 @@ class LocalCluster {
   void start_all(Micros now);
 
   // Starts a child of a host. If the host has that child already, the settings count from its next start on.
+  // REQUIRES: an inner router comes before its node.
   [[nodiscard]] Status run(const PlannedProcess& process, ChildSettings settings, Micros now);
   // Starts one more node, or says why that cannot be done now.
   [[nodiscard]] Status add_node(const PlannedProcess& node, const UpCommand& up, Micros now);
@@ -100,6 +102,7 @@ class LocalCluster {
   [[nodiscard]] Status start(Member& member, Micros now);
   bool start_or_wait(Member& member, Micros now);  // whether it runs
   void start_later(Member& member, std::string_view why, Micros now);
+  [[nodiscard]] const PlannedProcess* router_inside(const Member& node) const;  // nullptr: it has none
   void note_pid(Member& member);
   [[nodiscard]] Status check_child(Member& member, Micros now);
   [[nodiscard]] std::string take_crash_at_record(Member& member) const;

@@ -31,6 +31,7 @@
 #include "supervisor/up/probe.h"
 #include "supervisor/up/stop_outcome.h"
 #include "supervisor/up/up_output.h"
+#include "supervisor/workers/parent.h"
 
 namespace chainring::supervisor {
 namespace {
@@ -117,6 +118,21 @@ void keep_logs_on(UpCommand& up, const ClusterPlan& plan, const UpOutput& output
   up.given.insert(Setting::appendonly);
 }
 
+Status place_routers(ClusterPlan& plan, const Settings& up) {
+  if (!up.flag(Setting::router_inside)) return {};
+  if (Status put = put_routers_inside(plan); !put.ok()) return put;
+  for (const PlannedProcess& process : plan.with_role(kNodeRole)) {
+    Settings node(kNodeRole);
+    if (node.set(Setting::name, process.name).ok() && node.set(Setting::dir, data_directory(process)).ok() &&
+        needs_workers(node)) {
+      return {ErrorCode::invalid_argument,
+              concat("router-inside: ", process.name,
+                     " still has the files of several workers; start the cluster without router-inside")};
+    }
+  }
+  return {};
+}
+
 // Words in capitals stand for what `up` cannot know.
 std::string try_it_line(const std::string& host, int64_t port, const Settings& settings,
                         const Result<ClientLogin>& needs) {
@@ -136,6 +152,7 @@ void print_endpoints(const ClusterPlan& plan, const Settings& settings, const Up
     for (const PlannedProcess& process : plan.with_role(role)) output.announce(endpoint_line(plan, process));
   }
   for (const PlannedProcess& process : plan.processes) {
+    if (!process.inside.empty()) output.progress(concat(process.name, " runs inside the process of ", process.inside));
     if (!process.unixsocket.empty()) output.progress(concat("Unix socket of ", process.name, ": ", process.unixsocket));
   }
   const std::string& host = plan.routers.host;
@@ -410,6 +427,7 @@ int run_up(UpCommand command) {
   if (Status made = make_tls_paths_absolute(command.settings); !made.ok()) return usage(made);
   auto plan = plan_cluster(*shape, command.settings, directory);
   if (!plan) return usage(plan.status());
+  if (Status placed = place_routers(*plan, command.settings); !placed.ok()) return usage(placed);
 
   for (const std::string& warning : command.warnings) output.warning(warning);
   if (Status chosen = choose_peer_secret(command, directory); !chosen.ok()) return fail(chosen);
