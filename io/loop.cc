@@ -38,6 +38,10 @@ Result<uint16_t> Loop::serve_http(const Address& address, HttpServer::Pages page
   return http_.emplace_back(poller_, log_, http_options_, std::move(pages)).network.listen(address);
 }
 
+void Loop::close_http_port(uint16_t port) {
+  for (HttpEndpoint& http : http_) http.network.stop_listening_at(port);
+}
+
 void Loop::watch_signals() {
   std::signal(SIGPIPE, SIG_IGN);  // the log may go into a pipe whose reader has ended
   std::signal(SIGXFSZ, SIG_IGN);  // a limit on the size of files fails the write, as a full disk does
@@ -52,8 +56,8 @@ void Loop::on_stop_signal(int signal) {
   log_.info("graceful shutdown: a second SIGTERM or Ctrl-C would end this process at once, without saving anything");
 }
 
-void Loop::watch_hangup(std::function<void()> on_hangup) {
-  signals_.emplace_back(poller_, SIGHUP, [call = std::move(on_hangup)](int) { call(); }).set(EV_SIGNAL);
+void Loop::watch_signal(int signal, std::function<void()> on_signal) {
+  signals_.emplace_back(poller_, signal, [call = std::move(on_signal)](int) { call(); }).set(EV_SIGNAL);
 }
 
 void Loop::watch_readable(int fd, std::function<bool()> on_readable) {

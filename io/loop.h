@@ -31,13 +31,14 @@ class Loop {
   // Serves HTTP at this address between turns, on connections that the process does not see. Returns the port that was
   // bound. Each role of the process may call it once.
   [[nodiscard]] Result<uint16_t> serve_http(const Address& address, HttpServer::Pages pages);
+  void close_http_port(uint16_t port);
 
   // From now on the first SIGTERM or SIGINT asks the process to stop, and a second one ends run() at once.
   // kStopSignal (io/stop_signal.h) also asks it to stop, but is not counted. Only one Loop of a program may watch
   // signals.
   void watch_signals();
-  // From now on SIGHUP calls this, between turns, and does nothing else. REQUIRES: called at most once.
-  void watch_hangup(std::function<void()> on_hangup);
+  // From now on the signal calls this, between turns, and does nothing else. REQUIRES: it is not watched yet.
+  void watch_signal(int signal, std::function<void()> on_signal);
 
   // From now on this is called between turns while the descriptor is readable, until it returns false. The descriptor
   // outlives the Loop. REQUIRES: called at most once.

@@ -8,12 +8,15 @@
 namespace chainring::io {
 
 inline constexpr int kStopSignal = SIGUSR2;
+// `up` sends this one to a node with a router inside. Only the router stops, and it then frees all its ports.
+inline constexpr int kStopRouterSignal = SIGUSR1;
 
 // For a process that is about to exit. The signal may come again, and must not kill it before its log is written.
 inline void block_stop_signal() {
   sigset_t stop;
   sigemptyset(&stop);
   sigaddset(&stop, kStopSignal);
+  sigaddset(&stop, kStopRouterSignal);
   pthread_sigmask(SIG_BLOCK, &stop, nullptr);
 }
 

@@ -167,7 +167,7 @@ class ProcessRun {
     if (settings.role() == kCoordinatorRole && !loop_.transport().has_ring())
       loop_.time_short_waits();  // [gathered-entry]
     loop_.watch_signals();
-    loop_.watch_hangup([this] { std::ranges::for_each(roles_, &RunningRole::reopen_log); });
+    loop_.watch_signal(SIGHUP, [this] { std::ranges::for_each(roles_, &RunningRole::reopen_log); });
     for (RunningRole& role : roles_) role.introduce(parent_ != nullptr);
     if (router_ != nullptr) {
       router_->log().info(concat("this router runs inside the node ", settings.text(Setting::name),
@@ -211,6 +211,7 @@ class ProcessRun {
     }
     if (router_ != nullptr) role.share_settings_with(&role == router_ ? first_ : *router_, facts);
     if (supervisor() != nullptr) facts.on_restart = [this] { supervisor()->report_restart(); };
+    facts.is_under_host = host_ != nullptr;
     return facts;
   }
 
@@ -244,6 +245,10 @@ class ProcessRun {
     auto router = make_role(*router_, pair->sides().router(), std::move(of_router));
     if (!router) return router;
     pair->set_roles(*std::move(node), *std::move(router));
+    loop_.watch_signal(io::kStopRouterSignal, [this] {
+      pair_->stop_only_router();
+      router_->close_ports_at_end(loop_);
+    });
     return std::unique_ptr<Process>(std::move(pair));
   }
 

@@ -176,6 +176,7 @@ Status RunningRole::open_http_port(io::Loop& loop) {
       loop.serve_http({std::string(settings_.text(Setting::bind)), *wanted},
                       [this](std::string_view target, Now now) { return pages_.get(target, *shown_, now); });
   if (!port) return Status(port.status().code(), concat(port.status().message(), " with --http-port"));
+  http_port_ = *port;
   log_->info(concat("HTTP (/metrics, /healthz) at port ", *port));
   return {};
 }
@@ -183,6 +184,10 @@ Status RunningRole::open_http_port(io::Loop& loop) {
 void RunningRole::tick(Now now) {
   log_->begin_turn(now.mono);  // the Loop knows only the log of the first role
   pages_.ask_leader(*shown_, now.mono);
+  if (closing_loop_ != nullptr && role_->finished()) {
+    socket_file_.reset();
+    std::exchange(closing_loop_, nullptr)->close_http_port(http_port_);
+  }
   if (serves_ || !role_->health(now).ok()) return;
   serves_ = true;
   log_->info("serving");

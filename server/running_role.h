@@ -54,6 +54,8 @@ class RunningRole {
   // nullptr.
   [[nodiscard]] Status open_ports(io::Loop& loop, ParentLink* parent);
   [[nodiscard]] uint16_t tls_port() const { return tls_port_; }  // that open_ports() has opened, or 0
+  // Makes tick() close them once the role has finished, so that another process can take them.
+  void close_ports_at_end(io::Loop& loop) { closing_loop_ = &loop; }
 
   // Call it right after a turn, by next_tick() at the latest.
   void tick(Now now);
@@ -72,6 +74,8 @@ class RunningRole {
   Process* role_ = nullptr;
   std::unique_ptr<Process> shown_;
   uint16_t tls_port_ = 0;
+  uint16_t http_port_ = 0;
+  io::Loop* closing_loop_ = nullptr;  // see close_ports_at_end()
   std::optional<io::SocketFile> socket_file_;
   bool serves_ = false;
 

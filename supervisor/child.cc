@@ -24,7 +24,8 @@ void exec_child(const ChildCommand& child, char* const* arguments, char* const* 
   sigemptyset(&none);
   sigprocmask(SIG_SETMASK, &none, nullptr);
   ::signal(SIGPIPE, SIG_DFL);
-  ::signal(io::kStopSignal, SIG_DFL);  // ends a child that is too young to handle it, and so holds no data
+  ::signal(io::kStopSignal, SIG_DFL);        // ends a child that is too young to handle it, and so holds no data
+  ::signal(io::kStopRouterSignal, SIG_IGN);  // until the child has a router
   if (child.own_group) ::setpgid(0, 0);
   ::prctl(PR_SET_PDEATHSIG, io::kStopSignal);
   if (::getppid() != parent) ::_exit(1);  // the parent died before prctl()

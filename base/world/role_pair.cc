@@ -38,11 +38,12 @@ void RolePair::turn(Now now, std::span<const NetEvent> events) {
   now.is_repeated = true;
   if (node_.side.has_events()) node_.turn(now);
   if (router_.side.has_events()) router_.turn(now);
-  if (is_stopping_ || !node_.runs || !router_.runs) continue_stop(now);
+  if (is_stopping_ || keeps_node_ || !node_.runs || !router_.runs) continue_stop(now);
 }
 
 Micros RolePair::next_wake() const {
-  const bool begins_stop = is_stopping_ && router_.runs && !router_.was_asked_to_stop;
+  const bool begins_stop = router_.runs ? (is_stopping_ || keeps_node_) && !router_.was_asked_to_stop
+                                        : is_stopping_ && node_.runs && !node_.was_asked_to_stop;
   return sides_.has_events() || begins_stop ? 0 : std::min(node_.next_wake(), router_.next_wake());
 }
 
@@ -56,7 +57,7 @@ void RolePair::request_stop(Now /*now*/) { stop_after_turn(); }
 // [router-drains-first]
 void RolePair::continue_stop(Now now) {
   router_.stop(now);
-  if (!router_.runs) node_.stop(now);
+  if (!router_.runs && (is_stopping_ || !keeps_node_)) node_.stop(now);
 }
 
 Status RolePair::outcome() const { return node().outcome().ok() ? router().outcome() : node().outcome(); }

@@ -26,6 +26,8 @@ class RolePair final : public Process {
   [[nodiscard]] Process& router() const { return *router_.process; }
   // As request_stop(), for a role that is in the midst of its turn.
   void stop_after_turn() { is_stopping_ = true; }
+  // Drains the router, and lets the node run on until it is stopped too.
+  void stop_only_router() { keeps_node_ = true; }
 
   [[nodiscard]] Status start(Now now) override;
   void turn(Now now, std::span<const NetEvent> events) override;
@@ -57,6 +59,7 @@ class RolePair final : public Process {
   Member node_{sides_.node()};
   Member router_{sides_.router()};  // it is destroyed first, because it points to the node
   bool is_stopping_ = false;
+  bool keeps_node_ = false;  // see stop_only_router()
 };
 
 }  // namespace chainring

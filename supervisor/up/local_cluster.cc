@@ -197,7 +197,9 @@ void LocalCluster::start_all(Micros now) {
 
 void LocalCluster::start_again(Role role, Micros now) {
   for (Member& member : members_) {
-    if (!member.child.runs() && member.process.role == role) start_or_wait(member, now);
+    if (member.child.runs() || member.process.role != role) continue;
+    member.process.inside.clear();
+    start_or_wait(member, now);
   }
 }
 
@@ -363,6 +365,19 @@ void LocalCluster::stop_all(Role role, const std::function<bool()>& wait) {
   while (count_running(role) > 0 && wait()) {
   }
   kill_all(role);
+}
+
+void LocalCluster::stop_inner_routers() const {
+  for (const Member& member : members_) {
+    if (router_inside(member) != nullptr) member.child.signal(io::kStopRouterSignal);
+  }
+}
+
+// A router keeps its HTTP port until it has drained.
+bool LocalCluster::have_inner_routers_stopped() const {
+  return std::ranges::all_of(members_, [this](const Member& member) {
+    return member.process.inside.empty() || check_ports(member.process).ok();
+  });
 }
 
 void LocalCluster::kill_all(Role role) {

@@ -66,7 +66,7 @@ class LocalCluster {
   // Reaps exited processes that this one has inherited, such as the workers of a node that was killed.
   void reap_orphans() const { members_.reap_orphans(); }
 
-  // For those whose end count_running() has noticed.
+  // For those whose end count_running() has noticed. An inner router gets a process of its own.
   void start_again(Role role, Micros now);
   void signal_all(int number, Role role) { members_.signal(number, role); }
   void signal_all(int number) { members_.signal(number); }
@@ -75,6 +75,9 @@ class LocalCluster {
   // Asks the children of this role to stop, and calls `wait` until they have exited. It kills them when that returns
   // false.
   void stop_all(Role role, const std::function<bool()>& wait);
+  // Asks the routers inside nodes to stop. Their nodes run on.
+  void stop_inner_routers() const;
+  [[nodiscard]] bool have_inner_routers_stopped() const;
 
   // The next three describe the children as of the last call that noticed exits.
   [[nodiscard]] std::set<std::string> running(Role role) const { return members_.running(role); }  // their names

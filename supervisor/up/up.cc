@@ -288,7 +288,7 @@ class ClusterRun {
                    .may_hold_data = may_hold_data_};
     stop.before = leader_status();
     if (was_ready) nodes_.save_for_next_start();
-    end(kRouterRole, std::min(kStopTimeout, step));  // first, so that the requests in flight are answered
+    end_routers(std::min(kStopTimeout, step));  // first, so that the requests in flight are answered
     while (was_ready && !signals_.forced()) {
       const Shutdown shutdown = announce_shutdown(cluster_.plan(), login(), give_up_at);
       if (!shutdown.text.empty()) tell(shutdown.text, false);
@@ -340,6 +340,15 @@ class ClusterRun {
       wait(kStopPoll);
       return true;
     });
+  }
+
+  // An inner router that is too slow ends with its node.
+  void end_routers(Micros timeout) {
+    const Micros give_up_at = io::read_mono() + timeout;
+    cluster_.stop_inner_routers();
+    end(kRouterRole, timeout);
+    while (!cluster_.have_inner_routers_stopped() && !signals_.forced() && io::read_mono() < give_up_at)
+      wait(kStopPoll);
   }
 
   void tell_saving() {

@@ -146,11 +146,11 @@ TEST_CASE("Loop.run: SIGTERM asks the process to stop") {
   CHECK(world.process.stop_requests == 1);
 }
 
-TEST_CASE("Loop.watch_hangup: SIGHUP calls the function, and the process runs on") {
+TEST_CASE("Loop.watch_signal: SIGHUP calls the function, and the process runs on") {
   World world;
   int hangups = 0;
   world.loop.watch_signals();
-  world.loop.watch_hangup([&] { ++hangups; });
+  world.loop.watch_signal(SIGHUP, [&] { ++hangups; });
   ::raise(SIGHUP);
   REQUIRE(world.until([&] { return hangups == 1; }));
   CHECK(world.process.stop_requests == 0);
