@@ -18,7 +18,7 @@ chainring_test_needs("cluster: scripts" PACKAGES python3-redis)
 set_tests_properties("cluster: scripts" PROPERTIES TIMEOUT 900 COST 15
   ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONDONTWRITEBYTECODE=1")
 
-foreach(name connecting transfer_rights host)
+foreach(name connecting transfer_rights host router_inside)
   add_test(NAME "cluster: ${name}" COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
   chainring_test_needs("cluster: ${name}" PACKAGES python3-cryptography python3-redis)
   set_tests_properties("cluster: ${name}" PROPERTIES TIMEOUT 900 COST 15
@@ -66,7 +66,7 @@ endforeach()
 foreach(name locks workers reshard advice moving_keys
              up coordinators secrets recover routers upgrade script_users expiry_hold restart recover_from_logs
              recover_users user_commands presence probes scaling connecting transfer_rights environment container
-             other_cluster tls assertions host)
+             other_cluster tls assertions host router_inside)
   chainring_test_needs("cluster: ${name}" WAITS)
 endforeach()
 
@@ -80,6 +80,7 @@ chainring_main_cases("cluster: cache" 10 cache_test.FullCache.test_a_lowered_lim
 chainring_main_cases("cluster: tls" 5 tls_test.LoneRouter.test_every_port_takes_tls_and_tls_port_takes_nothing_else
   tls_test.Clusters.test_links_are_encrypted_process_by_process_and_the_previous_secret_still_works)
 chainring_main_cases("cluster: host" 10 host_test.Life.test_three_hosts_keep_their_keys_through_a_crash_and_a_stop)
+chainring_main_cases("cluster: router_inside" 5 router_inside_test.Reads)
 chainring_main_cases("cluster: top" 5
   top_test.Top.test_it_shows_keys_prefixes_commands_and_locks_only_to_who_may_read_all_keys)
 chainring_main_cases("cluster: workers" 5 workers_test.UnderUp)
