@@ -23,6 +23,15 @@ add_test(NAME "torture: greedy clients" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.
   --greedy --kinds "readers,burst" --mbit 2000 --rounds 1 --seed 1)
 set_tests_properties("torture: greedy clients" PROPERTIES TIMEOUT 600 COST 15 ENVIRONMENT "${environment}")
 chainring_test_needs("torture: greedy clients" EXTENDED PACKAGES iproute2)
+add_test(NAME "torture: routers inside" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh --router-inside --rounds 1 --seed 1
+  --keys 5000 --kinds "kill node,freeze node,drain node,lose node,cut host,cut link,reshard and kill,cut coordinators")
+# It runs alone for the same reason as the test "torture".
+set_tests_properties("torture: routers inside" PROPERTIES TIMEOUT 600 RUN_SERIAL ON ENVIRONMENT "${environment}")
+chainring_test_needs("torture: routers inside" EXTENDED PACKAGES iproute2 iptables)
+add_test(NAME "torture: greedy clients of a pair" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh
+  --router-inside --greedy --kinds "readers,burst" --mbit 2000 --rounds 1 --seed 1)
+set_tests_properties("torture: greedy clients of a pair" PROPERTIES TIMEOUT 600 COST 15 ENVIRONMENT "${environment}")
+chainring_test_needs("torture: greedy clients of a pair" EXTENDED PACKAGES iproute2)
 add_test(NAME "torture: the checks" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/self_test.py)
 set_tests_properties("torture: the checks" PROPERTIES
   ENVIRONMENT "${environment};PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/cluster")

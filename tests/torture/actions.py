@@ -32,7 +32,7 @@ def sigterm(run):
 
 
 def coordinators_first(run):
-    stop_and_start(run, run.coordinators, [*run.nodes, run.router])
+    stop_and_start(run, run.coordinators, [*run.nodes, *run.separate_routers])
 
 
 def abandoned_shutdown(run):
@@ -41,7 +41,7 @@ def abandoned_shutdown(run):
 
 def rolling_restart(run):
     leader_last = sorted(run.coordinators, key=lambda one: one.name == run.healthy["leader"])
-    for member in (*run.nodes, *leader_last, run.router):
+    for member in (*run.nodes, *leader_last, *run.separate_routers):
         run.stop([member])
         run.start([member])
         run.wait_until_healthy()
@@ -102,7 +102,8 @@ def reshard(run):
             one["name"] for one in status["members"] if run.is_current(one)})
         run.command("reshard", "add", node.name)
     else:
-        node = run.nodes.pop(run.random.randrange(len(run.nodes)))
+        node = run.random.choice([node for node in run.nodes if node.inner is not run.router])
+        run.nodes.remove(node)
         run.size_disks()
         run.command("reshard", "remove", node.name)
         run.stop([node])
@@ -156,7 +157,7 @@ def recover_after_crash(run):
     run.wait_until_durable()
     run.kill(run.everybody())
     run.replace_teller()  # `serve-older` does not promise whole transactions.
-    run.start([*run.nodes, run.router])
+    run.start([*run.nodes, *run.separate_routers])
     for worker in run.workers().values():
         run.wait_until_none(f"{worker.name} to listen", lambda: Client(worker.port, host=worker.host.address).close())
     plan = replace_coordinators(run)

@@ -21,6 +21,13 @@ class Window:
     whole_after: float = 0  # seconds
     ended: int = 1 << 62
     told: int = 0           # of its errors
+    # The hosts of the routers that have exited with their nodes, and of those that were frozen or cut off with them.
+    exited: set = dataclasses.field(default_factory=set)
+    stalled: set = dataclasses.field(default_factory=set)
+
+    def has_ended(self, host):
+        """Whether the incident may have ended the router of this host."""
+        return host in self.exited if self.exited else self.kind == "kill router"
 
 
 @dataclasses.dataclass
@@ -88,9 +95,14 @@ class Board:
 
     def errors_by_window(self):
         """Replies that were errors, and connections that the router closed without having died."""
-        closed = [(called, returned, "the router closed the connection") for called, returned in self.lost
-                  if all(self.windows[at].kind != "kill router" for at in self.windows_of(called, returned))]
-        return self.by_window([*self.errors, *closed])
+        closed = [(called, returned, "the router closed the connection") for called, returned, host in self.lost
+                  if not any(self.windows[at].has_ended(host) for at in self.windows_of(called, returned))]
+        return self.by_window([*(error[:3] for error in self.errors if not self.is_of_stalled_router(error)), *closed])
+
+    def is_of_stalled_router(self, error):
+        """For a router that is frozen or cut off with its node, the incident is one of those that are `apart`."""
+        called, returned, _, host = error
+        return host in self.windows[self.window_of(called, returned)].stalled
 
     def by_window(self, errors):
         found = [[] for _ in self.windows]
@@ -140,7 +152,7 @@ class Board:
         return "\n".join(lines)
 
     def progress(self):
-        apart = self.count_errors(single=False)
+        apart = self.count_errors(single=False) + sum(map(self.is_of_stalled_router, self.errors))
         return (f"[{self.clock()}] {len(self.windows) - 1} incidents, {self.operations} operations, "
                 f"{self.judged_operations} judged ({self.judged_keys} keys, {self.unjudged_keys} given up, "
                 f"{self.grants} grants of locks), {self.queue_elements} elements of queues, "

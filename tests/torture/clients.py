@@ -137,17 +137,17 @@ class Teller:
     def reset(self):
         self.news = {"operations": 0, "errors": [], "slow": [], "lost": [], "node_errors": []}
 
-    def note(self, called, returned, commands, replies):
+    def note(self, called, returned, commands, replies, host):
         with self.lock:
             self.news["operations"] += len(replies)
             if returned - called >= SLOW_MICROS:
                 self.news["slow"].append([called, returned])
-            self.news["errors"] += [[called, returned, f"{reply} ({' '.join(map(str, words[:2]))})"]
+            self.news["errors"] += [[called, returned, f"{reply} ({' '.join(map(str, words[:2]))})", host]
                                     for words, reply in zip(commands, replies) if isinstance(reply, RedisError)]
 
-    def note_lost(self, called, returned):
+    def note_lost(self, called, returned, host):
         with self.lock:
-            self.news["lost"].append([called, returned])
+            self.news["lost"].append([called, returned, host])
 
     def note_at_node(self, called, returned, error):
         """`error` is None, or says what a client at a node got instead of an answer."""
@@ -302,14 +302,14 @@ class RouterCaller(Caller):
                 call = waiting.popleft()
                 call.answered(called, returned, replies)
                 began = called if self.waits_since is None else self.waits_since
-                self.teller.note(began, returned, call.commands, replies)
+                self.teller.note(began, returned, call.commands, replies, self.address[0])
                 self.waits_since = None
         except OSError as error:
             if isinstance(error, TimeoutError):
                 self.complain(f"no answer from the router within {ANSWER_SECONDS} s")
             for call in waiting:
                 call.lost(called)
-            self.teller.note_lost(called, self.now())
+            self.teller.note_lost(called, self.now(), self.address[0])
             self.waits_since = called if self.waits_since is None else self.waits_since
             self.drop()
             return False

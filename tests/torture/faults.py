@@ -31,6 +31,7 @@ class Incident:
     seconds: float = 0.0  # before it is undone
     undo: object = lambda: None
     wrong: object = None  # a text: what was seen to be wrong, known when it is undone
+    stalled: tuple = ()  # the processes that it freezes, slows down or cuts off
 
 
 class World:
@@ -62,7 +63,7 @@ class World:
         def thaw():
             for member in members:
                 member.signal(signal.SIGCONT)
-        return Incident(f"{what} {' '.join(member.name for member in members)}", seconds, thaw)
+        return Incident(f"{what} {' '.join(member.name for member in members)}", seconds, thaw, stalled=tuple(members))
 
     def slow_down(self, member, seconds, rhythm=((ASLEEP_SECONDS, AWAKE_SECONDS),)):
         """Repeats the pairs of seconds asleep and awake. By default the member runs for a hundredth of the time."""
@@ -80,7 +81,7 @@ class World:
         def undo():
             over.set()
             alternating.join()
-        return Incident(f"slow {member.name}", seconds, undo)
+        return Incident(f"slow {member.name}", seconds, undo, stalled=(member,))
 
     def between(self, a, b, wire, both=True):
         self.network.set({(a, b): wire} | ({(b, a): wire} if both else {}))
@@ -210,7 +211,8 @@ def cut_host(world):
     host = world.random.choice(world.hosts[1:3])
     way = world.random.choice(("cut off", "deaf", "mute"))
     world.network.around(host, Wire(cut=True), inward=way != "mute", outward=way != "deaf")
-    return Incident(f"{host.name} {way}", world.seconds(0.5, 4), world.network.heal)
+    return Incident(f"{host.name} {way}", world.seconds(0.5, 4), world.network.heal,
+                    stalled=tuple(node for node in world.cluster.role("node") if node.host is host))
 
 
 def cut_router_host(world):

@@ -21,7 +21,7 @@ from harness import Client, wait_for
 from network import GATEWAY, Network
 from processes import PASSWORD, Cluster
 
-LIMIT_MB = 256  # of each node and router
+LIMIT_MB = 256  # of each process of a node, a router or both
 # A busy machine must not cost a lease. request-timeout-ms keeps its default.
 SETTINGS = ("--lease-ms", "1900", "--election-ms", "500")
 BALLAST_KEYS, PAGES = 40, 12  # of a megabyte each
@@ -195,17 +195,20 @@ def look_at(member):
 
 
 class Overload:
-    """Three hosts with a slow link have a node and a coordinator each. A fourth has the router."""
+    """Three hosts with a slow link have a node and a coordinator each. A fourth has the router, if it is separate."""
 
     def __init__(self, options, directory):
         self.options = options
         self.network = Network(4)
-        self.cluster = Cluster(self.network.hosts, directory, routers=self.network.hosts[3:], settings=SETTINGS)
+        routers = () if options.router_inside else self.network.hosts[3:]
+        self.cluster = Cluster(self.network.hosts, directory, routers=routers, settings=SETTINGS)
         del self.cluster.members[faults.SPARE]
         self.limited = self.cluster.role("node") + self.cluster.role("router")
-        for member in self.limited:
+        if options.router_inside:
+            self.cluster.put_routers_inside()
+        for member in self.cluster.role("node") + self.cluster.role("router"):
             member.limit_memory(LIMIT_MB)
-        self.router = self.cluster.members["r1"]
+        self.router = self.cluster.role("router")[0]
         self.stopping = threading.Event()
         self.incidents, self.violations = 0, []
 

@@ -45,8 +45,11 @@ class Operator:
         hosts = Network(HOSTS).hosts
         self.cluster = Cluster(hosts, directory, routers=hosts[3:], initial_nodes=HOSTS, settings=SETTINGS,
                                group=("--copies", str(COPIES), "--slow-host-ms", "0"))
+        if options.router_inside:
+            self.cluster.put_routers_inside()
         self.nodes = self.cluster.role("node")  # those in the ring
-        self.coordinators, self.router = self.cluster.role("coordinator"), self.cluster.members["r1"]
+        self.coordinators, self.router = self.cluster.role("coordinator"), self.cluster.role("router")[0]
+        self.separate_routers = [] if options.router_inside else [self.router]
         self.cluster.disks = {host.name: Disk(os.path.join(directory, host.name)) for host in hosts}
         for member in (*self.nodes, *self.coordinators):
             os.rmdir(member.directory)
@@ -108,7 +111,7 @@ class Operator:
     # Processes
 
     def everybody(self):
-        return [*self.coordinators, *self.nodes, self.router]
+        return [*self.coordinators, *self.nodes, *self.separate_routers]
 
     def workers(self, nodes=None):
         return {worker.name: worker for worker in self.cluster.workers(nodes or self.nodes)}

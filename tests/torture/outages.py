@@ -13,9 +13,9 @@ from audit import BATCH, PATIENCE_SECONDS, pipeline, told_by_nodes
 from faults import Incident
 from harness import RedisError, wait_for
 from network import Wire
+from processes import HTTP_PORT
 
 NODES, ZONES, WORKERS = 6, 3, 2
-HTTP_PORT = 8379  # of the routers
 REPAIR_AFTER_SECONDS = 45  # longer than all outages but the loss of a zone
 HANDLED_SECONDS = 15
 RETURN_SECONDS = 10
@@ -58,10 +58,10 @@ def node_name(worker):
     return worker.partition("-")[0]
 
 
-def nodes_out(status):
+def nodes_out(status, workers=WORKERS):
     """The nodes that have a worker without slots."""
     serving = [node_name(one["name"]) for one in status["members"] if one["slots"]]
-    return {f"n{number}" for number in range(1, NODES + 1) if serving.count(f"n{number}") < WORKERS}
+    return {f"n{number}" for number in range(1, NODES + 1) if serving.count(f"n{number}") < workers}
 
 
 def named_faults(status):
@@ -174,7 +174,8 @@ class Outage:
     def check(self, out_max, needs_reason=False):
         """A node that cannot reach the leader is absent, which needs no other reason in the status."""
         status = self.status()
-        out, affected = nodes_out(status), {member.name for member in self.members_on(self.affected)}
+        out = nodes_out(status, self.cluster.workers_each)
+        affected = {member.name for member in self.members_on(self.affected)}
         reasons = named_faults(status)
         if len(out) > out_max or out - affected:
             self.violate(f"more nodes are out of their chains than the fault requires: {sorted(out)}")
@@ -212,7 +213,7 @@ def bad_link(outage, wire):
 
 def other_end_dies(outage):
     outage.break_link(Wire(cut=True))
-    out = [outage.cluster.members[name].host for name in nodes_out(outage.status())]
+    out = [outage.cluster.members[name].host for name in nodes_out(outage.status(), outage.cluster.workers_each)]
     outage.cut_power([min(outage.affected, key=out.count)])
     outage.watch(RETURN_SECONDS, copies_min=1)
     outage.check(out_max=1)

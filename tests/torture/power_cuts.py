@@ -87,6 +87,8 @@ class PowerCuts:
         hosts = Network(HOSTS).hosts
         self.cluster = Cluster(hosts, directory, routers=(hosts[0], hosts[3]), small_disks=True, initial_nodes=HOSTS,
                                settings=SETTINGS)
+        if options.router_inside:
+            self.cluster.put_routers_inside()
         for node in self.cluster.role("node"):
             self.cluster.disks[node.name] = Disk(node.directory, NODE_DISK_BYTES)
         self.tellers = [Teller(f"teller{number}") for number in range(TELLERS)]

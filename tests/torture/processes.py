@@ -2,21 +2,24 @@
 
 import contextlib
 import copy
+import http.client
 import json
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
 import time
 
-from harness import BINARY, Client, Process, RedisError, clean_up, wait_for
+from harness import BINARY, Client, Process, RedisError, clean_up, inner_router_environment, wait_for
 from network import run
 from shipped import PacketDrops, budget_options, chart_megabytes
 
 PASSWORD = "torture-password"
 SECRETS = {"CHAINRING_REQUIREPASS": PASSWORD, "CHAINRING_PEER_SECRET": "torture-peers"}
 PORTS = {"coordinator": 7301, "node": 7401, "router": 7379}
+HTTP_PORT = 8379  # of the routers that have one
 RESTART_SECONDS = 1.0
 DISK_BYTES = 64 << 20  # of a coordinator
 ANSWER_SECONDS = 2.0
@@ -109,6 +112,7 @@ class Member(Server):
 
     def __init__(self, name, role, host, directory, options):
         self.role, port = role, PORTS[role]
+        self.inner = None  # the InnerRouter of a node
         super().__init__(name, host, port, directory, lambda own: [
             BINARY, role, "--name", name, "--bind", host.address, "--port", str(port), "--dir", own, *options])
 
@@ -128,10 +132,34 @@ class Member(Server):
             self.set_option(name, value)
 
     def start(self, **more):
-        super().start(env={**os.environ, **SECRETS}, **more)
+        super().start(env={**os.environ, **SECRETS, **(self.inner.environment() if self.inner else {})}, **more)
 
     def client(self, timeout=ANSWER_SECONDS):
         return Client(self.port, timeout, self.host.address, password=PASSWORD)
+
+
+class InnerRouter(Member):
+    """A router in the process of a node. It starts with that node, and its faults hit both."""
+
+    def __init__(self, name, node, directory, options):
+        super().__init__(name, "router", node.host, directory, options)
+        self.node = node
+        self.set_option("--http-port", HTTP_PORT)
+
+    def environment(self):
+        return inner_router_environment(self.directory + ".toml", self.command[self.command.index("--name"):])
+
+    def signal(self, number):
+        self.node.signal(number)
+
+    def kill(self, down_seconds):
+        self.node.kill(down_seconds)
+
+    def local_reads(self):
+        """Since its last start."""
+        with contextlib.closing(http.client.HTTPConnection(self.host.address, HTTP_PORT, 10 * ANSWER_SECONDS)) as page:
+            page.request("GET", "/metrics")
+            return int(re.findall(rb"\nchainring_router_local_reads_total (\d+)", page.getresponse().read())[0])
 
 
 class LogPipe:
@@ -219,13 +247,13 @@ class Cluster:
         self.directory, self.workers_each = directory, workers_each
         coordinators = ",".join(f"c{i}={hosts[i - 1].address}:{PORTS['coordinator']}" for i in (1, 2, 3))
         # Faults part processes by their ports, also those of one host.
-        common = ["--coordinators", coordinators, "--http-port", "none", "--local-sockets", "no", *settings]
+        self.common = ["--coordinators", coordinators, "--http-port", "none", "--local-sockets", "no", *settings]
         group = ["--copies", "3", "--initial-nodes", str(initial_nodes), *group]
         self.members, self.disks = {}, {}
         self.seen = {}  # name of a node -> (which of its lives, its incarnation)
 
         def add(name, role, host, *options):
-            self.members[name] = Member(name, role, host, directory, [*common, *options])
+            self.members[name] = Member(name, role, host, directory, [*self.common, *options])
         for number, host in enumerate(hosts[:3], start=1):
             if small_disks:
                 self.disks[f"c{number}"] = Disk(os.path.join(directory, f"c{number}"))
@@ -234,6 +262,18 @@ class Cluster:
             add(f"n{number}", "node", host, "--workers", str(workers_each))
         for number, host in enumerate(routers, start=1):
             add(f"r{number}", "router", host)
+
+    def put_routers_inside(self):
+        """Gives each node a router, which replaces that of its host. `members` keeps only what has a process."""
+        names = {router.host: router.name for router in self.role("router")}
+        for node in self.role("node"):
+            name = names.setdefault(node.host, f"r{len(names) + 1}")
+            self.members.pop(name, None)
+            node.inner = InnerRouter(name, node, self.directory, self.common)
+
+    def pairs(self):
+        """The nodes that have a router inside."""
+        return [member for member in self.members.values() if member.inner]
 
     def start(self, names):
         for name in names:
@@ -245,7 +285,10 @@ class Cluster:
             disk.end()
 
     def role(self, role):
-        return [member for member in self.members.values() if member.role == role]
+        found = [member for member in self.members.values() if member.role == role]
+        if role == "router":
+            return sorted(found + [node.inner for node in self.pairs()], key=lambda router: router.name)
+        return found
 
     def workers(self, nodes=None):
         """The processes that hold the data of these nodes, or of all. They serve only to be named and connected to."""

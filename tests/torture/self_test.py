@@ -507,20 +507,32 @@ class Windows(Fixture):
             self.board.open(kind, kind, begun * SECOND)
 
     def test_an_error_belongs_to_the_incident_in_which_its_call_waited_longest(self):
-        self.board.errors += [[18 * SECOND, 21 * SECOND, "TIMEOUT"], [19 * SECOND, 22 * SECOND, "TIMEOUT"]]
+        self.board.errors += [[18 * SECOND, 21 * SECOND, "TIMEOUT", "h1"], [19 * SECOND, 22 * SECOND, "TIMEOUT", "h1"]]
         self.assertEqual([len(errors) for errors in self.board.errors_by_window()], [0, 1, 1, 0])
         self.assertEqual((self.board.count_errors(single=True), self.board.count_errors(single=False)), (1, 1))
 
     def test_a_closed_connection_is_an_error_unless_the_router_died(self):
-        self.board.lost += [[11 * SECOND, 12 * SECOND], [21 * SECOND, 22 * SECOND]]
+        self.board.lost += [[11 * SECOND, 12 * SECOND, "h1"], [21 * SECOND, 22 * SECOND, "h1"]]
         self.assertEqual([len(errors) for errors in self.board.errors_by_window()], [0, 1, 0, 0])
 
+    def test_the_exit_of_a_node_excuses_only_the_closed_connections_of_its_own_router(self):
+        self.board.windows[1].exited = {"h1"}
+        self.board.lost += [[11 * SECOND, 12 * SECOND, host] for host in ("h1", "h2")]
+        self.board.errors += [[11 * SECOND, 12 * SECOND, "TIMEOUT", "h1"]]
+        self.assertEqual(self.board.errors_by_window()[1], ["TIMEOUT", "the router closed the connection"])
+
+    def test_a_frozen_node_excuses_only_the_errors_of_its_own_router(self):
+        self.board.windows[1].stalled = {"h1"}
+        self.board.lost += [[11 * SECOND, 12 * SECOND, "h1"]]
+        self.board.errors += [[11 * SECOND, 12 * SECOND, f"TIMEOUT at {host}", host] for host in ("h1", "h2")]
+        self.assertEqual(self.board.errors_by_window()[1], ["TIMEOUT at h2", "the router closed the connection"])
+
     def test_a_call_that_had_begun_before_the_router_died_is_lost_by_that(self):
-        self.board.lost += [[18 * SECOND, 20 * SECOND + 1000]]
+        self.board.lost += [[18 * SECOND, 20 * SECOND + 1000, "h1"]]
         self.assertEqual(sum(len(errors) for errors in self.board.errors_by_window()), 0)
 
     def test_an_error_that_comes_in_late_is_told_once(self):
-        self.board.errors += [[11 * SECOND, 12 * SECOND, "TIMEOUT"], [21 * SECOND, 22 * SECOND, "TIMEOUT"]]
+        self.board.errors += [[11 * SECOND, 12 * SECOND, "TIMEOUT", "h1"], [21 * SECOND, 22 * SECOND, "TIMEOUT", "h1"]]
         self.assertRegex(self.board.late_errors(), "1 more errors in kill node .*\n +TIMEOUT")
         self.assertEqual(self.board.late_errors(), "")
 
@@ -531,7 +543,7 @@ class Windows(Fixture):
 
     def test_errors_at_routers_and_at_nodes_are_told_apart(self):
         early, late = (11 * SECOND, 12 * SECOND), (21 * SECOND, 22 * SECOND)
-        self.board.add_news({"operations": 1234, "errors": [[*late, "TIMEOUT"]], "slow": [], "lost": [],
+        self.board.add_news({"operations": 1234, "errors": [[*late, "TIMEOUT", "h1"]], "slow": [], "lost": [],
                              "node_errors": [[*early, "no answer"], [*late, "MOVED"]]})
         lines = self.board.markdown().splitlines()
         self.assertIn("3 incidents, 1,234 operations", lines[0])

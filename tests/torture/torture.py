@@ -32,7 +32,7 @@ from clients import Plan
 from harness import wait_for
 from network import HERE, Network
 from places import REPAIR_AFTER_MS, Places
-from processes import Cluster, LogPipe
+from processes import HTTP_PORT, Cluster, LogPipe
 
 CLIENTS_EACH = 4  # on routers; one more goes to nodes itself
 WAITING_CLIENTS_MOST = 10  # of waiters.py
@@ -93,6 +93,8 @@ class Torture:
         self.random = random.Random(options.seed)
         self.network = Network(self.HOSTS)
         self.cluster = self.make_cluster(self.network.hosts)
+        if options.router_inside:
+            self.cluster.put_routers_inside()
         self.ballast = {}
         self.clients = []
         self.world = faults.World(self.network, self.cluster, self.random, self.clients)
@@ -183,7 +185,9 @@ class Torture:
         self.board.open(kind, kind, self.board.now())
         window = self.board.windows[-1]
         self.places.open({faults.SPARE} if kind in faults.RESHAPING else ())
+        lives = {node: node.lives for node in self.cluster.pairs()}
         incident = self.begin(kind)
+        window.stalled = {node.host.address for node in lives if node in incident.stalled}
         window.what = incident.what
         self.stopping.wait(incident.seconds)
         incident.undo()
@@ -193,6 +197,7 @@ class Torture:
         if incident.wrong:
             self.board.violate(incident.wrong)
         whole = self.wait_until_whole(window)
+        window.exited = {node.host.address for node in lives if node.lives != lives[node]}
         window.whole_after = time.monotonic() - undone
         self.stopping.wait(max(SETTLED_SECONDS, self.options.pause - (time.monotonic() - begun)))
         print(self.board.last_line(), flush=True)
@@ -301,17 +306,16 @@ class Zones(Torture):
         super().__init__(options, directory)
         self.cache = outages.Cache(self.cluster)
         self.places.always = [node.name for node in self.cluster.role("node")]
+        for member in self.cluster.role("node") + self.cluster.role("router")[1:]:
+            member.set_option("--failure-zone", f"z{self.network.hosts.index(member.host) % outages.ZONES + 1}")
+        for router in self.cluster.role("router"):
+            router.set_option("--http-port", HTTP_PORT)
 
     def make_cluster(self, hosts):
         """The checks ask the first router, so it has a host of its own that never fails."""
-        cluster = Cluster(hosts, self.directory, routers=(hosts[-1], *hosts[:outages.ZONES]), small_disks=True,
-                          group=("--repair-after-ms", str(1000 * outages.REPAIR_AFTER_SECONDS)),
-                          initial_nodes=outages.NODES, workers_each=outages.WORKERS)
-        for member in cluster.role("node") + cluster.role("router")[1:]:
-            member.set_option("--failure-zone", f"z{hosts.index(member.host) % outages.ZONES + 1}")
-        for router in cluster.role("router"):
-            router.set_option("--http-port", outages.HTTP_PORT)
-        return cluster
+        return Cluster(hosts, self.directory, routers=(hosts[-1], *hosts[:outages.ZONES]), small_disks=True,
+                       group=("--repair-after-ms", str(1000 * outages.REPAIR_AFTER_SECONDS)),
+                       initial_nodes=outages.NODES, workers_each=1 if self.options.router_inside else outages.WORKERS)
 
     def start(self):
         super().start()
@@ -345,6 +349,7 @@ def parse_options():
                       help=f"overload a healthy cluster; the kinds are: {', '.join(greedy.KINDS)}")
     parser.add_argument("--kinds", help=f"kinds of incidents, separated by commas; all are: {', '.join(faults.ALL)}; "
                                         f"with --power-cuts they say when the cut comes: {', '.join(power_cuts.KINDS)}")
+    parser.add_argument("--router-inside", action="store_true", help="run a router inside each node, in any mode")
     parser.add_argument("--keys", type=int, default=50_000, help="how many keys are there from the beginning")
     parser.add_argument("--pause", type=float, default=0, metavar="SECONDS", help="least time between two incidents")
     parser.add_argument("--markdown", metavar="FILE", type=argparse.FileType("w"),
@@ -371,6 +376,10 @@ def parse_options():
                            (greedy.Overload, greedy.KINDS) if options.greedy else
                            (Zones, outages.KINDS) if options.zones else
                            (SickHosts, sickness.KINDS) if options.sick else (Torture, faults.ALL))
+    if options.router_inside:
+        if options.workers > 1 or "workers" in (options.kinds or "").split(","):
+            parser.error("--router-inside needs nodes with one worker")
+        known = [kind for kind in known if kind != "workers"]
     options.kinds = list(known) if options.kinds is None else options.kinds.split(",")
     unknown = [kind for kind in options.kinds if kind not in known]
     if unknown:
@@ -380,6 +389,13 @@ def parse_options():
     if options.seed is None:
         options.seed = random.SystemRandom().randrange(1, 1 << 31)
     return options
+
+
+def check_local_reads(cluster):
+    """Returns the exit status. A run without local reads has not tested the pairs."""
+    count = sum(node.inner.local_reads() for node in cluster.pairs() if node.is_running())
+    print(f"{'' if count else 'VIOLATION: '}{count} local reads since the last start of each node", flush=True)
+    return 0 if count else 1
 
 
 def main():
@@ -395,7 +411,7 @@ def main():
     print(f"seed {options.seed}, {length}, logs and histories in {directory}", flush=True)
     torture, status = options.mode(options, directory), 1
     try:
-        status = torture.run()
+        status = torture.run() or (check_local_reads(torture.cluster) if options.router_inside else 0)
     except KeyboardInterrupt:
         print("interrupted")
         torture.tell_all()

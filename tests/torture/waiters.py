@@ -85,10 +85,10 @@ class Taker(RouterCaller):
             if isinstance(error, TimeoutError):
                 self.complain(f"no answer to {words[0]} within {ANSWER_SECONDS} s")
             blind()
-            self.teller.note_lost(called, self.now())
+            self.teller.note_lost(called, self.now(), self.address[0])
             self.drop()
             return
-        self.teller.note(self.now(), self.now(), [words], [reply])
+        self.teller.note(self.now(), self.now(), [words], [reply], self.address[0])
         outcome = self.outcome(reply)
         if outcome == "unknown":
             blind()
@@ -188,10 +188,10 @@ class Cacher(RouterCaller):
             while isinstance(reply := self.connection.read(), Push):
                 self.forget(reply)
         except OSError:
-            self.teller.note_lost(called, self.now())
+            self.teller.note_lost(called, self.now(), self.address[0])
             self.drop()
             return RedisError("lost")
-        self.teller.note(called, self.now(), [words], [reply])
+        self.teller.note(called, self.now(), [words], [reply], self.address[0])
         return reply
 
     def forget(self, push):
