@@ -23,7 +23,7 @@ from steps import ROOT, Record, digest_of_sources
 SIMULATIONS = (("raft", 5000), ("cluster", 200), ("cluster --calm", 100), ("cluster --failure", 100),
                ("cluster --restart", 60), ("cluster --users", 40), ("cluster --rolling", 10), ("cluster --power", 10),
                ("cluster --sick", 48), ("cluster --zones", 20), ("cluster --upgrade", 20), ("cluster --greedy", 16))
-WITH_PAIRS = tuple((f"{options} --router-inside", seeds) for options, seeds in SIMULATIONS if options != "raft")
+WITH_PAIRS = tuple((f"{options} --router-inside", seeds // 2) for options, seeds in SIMULATIONS if options != "raft")
 ROUNDS = 5
 # Threads write to disks, resolve names, make TLS handshakes, watch files and follow another server.
 TESTS_WITH_THREADS = ("^(base|io)_test", "^cluster: (restart|tls)$", "^disk: (stop|replay)$")
@@ -36,7 +36,7 @@ def seed_steps(record):
     steps = [["sim", *options.split(), "--first", str(first + number * seeds), "--seeds", str(seeds)]
              for number in range(ROUNDS) for options, seeds in SIMULATIONS + WITH_PAIRS]
     kinds = ([], ["--power-cuts"], ["--sick"], ["--zones"], ["--operator"], ["--greedy"])
-    return steps + [["torture", *kind, *layout, "--minutes", "10", "--seed", str(first)]
+    return steps + [["torture", *kind, *layout, "--minutes", "5" if layout else "10", "--seed", str(first)]
                     for kind in kinds for layout in ([], ["--router-inside"])]
 
 

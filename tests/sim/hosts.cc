@@ -294,15 +294,18 @@ std::unique_ptr<node::Node> Hosts::make_node(const Settings& own, Transport& tra
   return process;
 }
 
-std::unique_ptr<Process> Hosts::make_pair(HostId host, const Settings& of_node, Transport& transport, Random& random,
+std::unique_ptr<Process> Hosts::make_pair(HostId host, Settings of_node, Transport& transport, Random& random,
                                           Log& log) const {
+  const std::string router_name = concat("r", inner_ports_[host] - router_port(0) + 1);
+  Settings of_router = settings(kRouterRole, router_name, inner_ports_[host]);
+  if (shape_.stop_within > 1) {  // the roles stop one after the other, so they share that time
+    must(of_router.set(Setting::stop_within, "1"));
+    must(of_node.set(Setting::stop_within, concat(shape_.stop_within - 1)));
+  }
   auto both = std::make_unique<RolePair>(transport, Address{"127.0.0.1", 0});
   session::RoleFacts node_facts = facts_of(host, of_node);
   node_facts.stop_pair = [stopped = both.get()] { stopped->stop_after_turn(); };
   auto outer = make_node(of_node, both->sides().node(), random, log, std::move(node_facts));
-
-  const std::string router_name = concat("r", inner_ports_[host] - router_port(0) + 1);
-  const Settings of_router = settings(kRouterRole, router_name, inner_ports_[host]);
   session::RoleFacts router_facts = facts_of(host, of_router);
   router_facts.local_node = outer.get();
   both->set_roles(std::move(outer), router::make_router(of_router, both->sides().router(), random,

@@ -197,8 +197,8 @@ class Hosts {
   [[nodiscard]] session::RoleFacts facts_of(HostId host, const Settings& own) const;
   [[nodiscard]] std::unique_ptr<node::Node> make_node(const Settings& own, Transport& transport, Random& random,
                                                       Log& log, session::RoleFacts facts) const;
-  [[nodiscard]] std::unique_ptr<Process> make_pair(HostId host, const Settings& of_node, Transport& transport,
-                                                   Random& random, Log& log) const;
+  [[nodiscard]] std::unique_ptr<Process> make_pair(HostId host, Settings of_node, Transport& transport, Random& random,
+                                                   Log& log) const;
   template <class Runs>
   std::vector<HostId> add_clients(const Row& row, typename Runs::Plan plan, Notebook& notebook,
                                   const Micros& world_time);
