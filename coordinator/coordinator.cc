@@ -31,7 +31,7 @@ session::RoleFacts coordinator_facts(session::RoleFacts facts) {
 Coordinator::Coordinator(Settings settings, Transport& transport, raft::ReplicaDisks disks, Random& random,
                          chainring::Log& log, session::RoleFacts facts)
     : env_{std::move(settings), transport, disks.directory, disks.log, disks.snapshots, random, log},
-      clients_(env_.settings, transport, random, log, *this, coordinator_facts(std::move(facts))) {
+      clients_(env_.settings, transport, random, log, *this, quarantine_, coordinator_facts(std::move(facts))) {
   env_.is_under_host = clients_.facts().is_under_host;
   fill_agenda();
 }

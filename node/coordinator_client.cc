@@ -113,10 +113,11 @@ void CoordinatorClient::on_shared(const protocol::Shared& said) {
   store_.expiry_stop.follow(said.expiry_stops_at, view_.serving() ? view_.key_time() : 0);
 }
 
-void CoordinatorClient::on_crash_report(std::string_view payload) {
-  if (!view_.quarantine.add(payload)) return;
+bool CoordinatorClient::on_crash_report(std::string_view payload) {
+  if (!view_.quarantine.add(payload)) return false;
   send_soon();  // the report goes to the leader with the heartbeat
   abort_quarantined();
+  return true;
 }
 
 // An identical request may be running here already, such as a long read that its router has sent to a second member. It

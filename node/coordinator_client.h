@@ -55,7 +55,8 @@ class CoordinatorClient {
   void heard() { heard_at_ = view_.now.mono; }
   void on_grant(const protocol::Frame& frame);
   void on_shared(const protocol::Shared& said);
-  void on_crash_report(std::string_view payload);  // of any process that is dying [crash-once]
+  // Takes the report of any process that is dying [crash-once]. Returns whether it is new.
+  bool on_crash_report(std::string_view payload);
   // Puts a cluster map into the view. Returns false if it is outdated, malformed or from another cluster.
   [[nodiscard]] bool adopt_table(const protocol::TableMessage& message);
   void confirm_table();  // when all components have applied that map

@@ -204,7 +204,8 @@ void Node::on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId v
     return;
   }
   if (ChannelBroker::handles(frame.type)) return channels_.on_frame(peer.incarnation, via, frame);
-  if (frame.type == protocol::FrameType::crashed) return coordinator_.on_crash_report(frame.payload);
+  if (frame.type == protocol::FrameType::crashed && coordinator_.on_crash_report(frame.payload))
+    accepted_links_.tell_crash(frame.payload);
   // Frames of later versions are ignored.
 }
 
@@ -269,7 +270,8 @@ void Node::on_coordinator_frame(const protocol::Frame& frame) {
       }
       break;
     case protocol::FrameType::crashed:
-      return coordinator_.on_crash_report(frame.payload);
+      coordinator_.on_crash_report(frame.payload);
+      break;
     case protocol::FrameType::kept_scripts:
       if (auto kept = frame.read<protocol::KeptScripts>()) view_.kept_scripts = *std::move(kept);
       break;

@@ -101,6 +101,7 @@ void Requests::start_operations() {
   std::array<Place, session::RequestBatch::kRequestsMax> places{};
   size_t count = 0;
   for (session::ParsedRequest& request : requests) {
+    clients_.blame(request);
     request.is_placed =
         request.command != nullptr && request.command->has(protocol::kOneKey) && request.args.size() > 1;
     if (request.is_placed) places[count++] = request.slot = placing().place_of(request.args[1]);

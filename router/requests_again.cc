@@ -31,6 +31,7 @@ void Requests::find_misplaced() {
   spanning_scripts_.forget();
   for (const auto& [id, client] : clients_.connections().by_id()) client->transaction.distrust_place();
   dispatcher_.find_misplaced([this](const Outstanding& request) {
+    const Activity activity(request);
     if (request.misplaced && !runs_alone(request.to)) lines_.keep_order_until(request.to.ticket);
     const bool misplaced = request.misplaced || is_misplaced(request);
     if (misplaced) backpressure_.hold(request.to.ticket.client, session::HoldReason::placement);

@@ -39,11 +39,11 @@ Router::Router(Settings settings, Transport& transport, Random& random, Log& log
                              facts.local_node == nullptr ? 0 : peer::router_inside(facts.local_node->incarnation()))),
       requests_(clients_, links_, dispatcher_, table_, settings_, now_, operations_, backpressure_, eval_texts_,
                 waiting_keys_, lock_waits_, channels_, other_routers_, diagnostics_, sentinel_),
-      clients_(settings_, transport, random, log, requests_,
+      clients_(settings_, transport, random, log, requests_, quarantine_,
                router_facts(std::move(facts), random, [this] { sentinel_port_.clients().settings_changed(); })),
       links_(transport, random, log, settings_, *this),
       dispatcher_(links_, requests_, quarantine_, random),
-      sentinel_port_(sentinel_, settings_, transport, random, log),
+      sentinel_port_(sentinel_, quarantine_, settings_, transport, random, log),
       operations_({links_, dispatcher_, table_, random, clients_, requests_.lines()}, now_) {
   requests_.settings_changed();
   fill_agenda();

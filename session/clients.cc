@@ -28,8 +28,9 @@ bool must_stay_connected(const Client& client) {
 
 }  // namespace
 
-Clients::Clients(Settings& settings, Transport& transport, Random& random, Log& log, Backend& backend, RoleFacts facts)
-    : env_{settings, transport, log, backend, now_, facts.role, users_},
+Clients::Clients(Settings& settings, Transport& transport, Random& random, Log& log, Backend& backend,
+                 const Quarantine& quarantine, RoleFacts facts)
+    : env_{settings, transport, log, backend, now_, facts.role, users_, quarantine},
       random_(random),
       facts_(std::move(facts)),
       port_(static_cast<uint16_t>(settings.number(Setting::port))),
@@ -195,16 +196,32 @@ void Clients::begin_turn(Now now) {
   connections_->counters().longest_turn = std::max(connections_->counters().longest_turn, now.worked);
   if (now.worked >= kMicrosPerMilli) latency_events_->note("execution", {}, now.worked);
   ++turn_;
-  if (!waiting_for_turn_.empty()) end_turn_holds();
+  turn_line_.begin_turn();
 }
 
-[[gnu::noinline]] void Clients::end_turn_holds() {
-  for (const ClientId id : std::exchange(waiting_for_turn_, {})) {
-    if (Client* const client = connections_->find(id)) connections_->release(*client, HoldReason::turn);
-  }
+// Returns false for a peer in its handshake, because only on_event() can hand its connection to the role.
+[[gnu::noinline]] bool Clients::wait_for_turn(Client& client) {
+  if (client.peer_words != nullptr) return false;
+  if (!client.state.asked) client.state.waited_for_room = true;  // so it cannot become a peer any more
+  connections_->hold(client, HoldReason::turn);
+  turn_line_.join(client.id);
+  return true;
 }
 
+void Clients::resume(Client& client) {
+  if (client.state.dead || client.state.closing || client.holds.any()) return;
+  client.state.stalled = false;
+  client.resumed_at = now_.mono;
+  const Outcome outcome = serve(client);
+  ASSERT(outcome == Outcome::handled, "no peer is held back");
+  if (!client.state.stalled && !client.state.dead && !client.state.closing)
+    env_.transport.set_reading(client.conn, true);
+}
+
+// A pipeline that is called may find the turn used up. It keeps its call until it has had a turn [short-backlog].
 void Clients::resume_all() {
+  const bool calls_pipelines = turn_line_.has_passed_mark();
+  if (calls_pipelines) connections_->call_pipelines();
   for (const ClientId id : connections_->take_resuming()) {
     Client* client = connections_->find(id);
     if (client == nullptr) continue;
@@ -212,14 +229,13 @@ void Clients::resume_all() {
     if (client->replies.is_cut_off()) blocked_->unblock(id);  // nobody would get what its blocking command takes
     while (!client->state.dead && client->awaited && client->awaited->reply) transactions_->continue_exec(*client);
     client->state.resuming = false;
-    if (client->state.dead || client->state.closing || client->holds.any()) continue;
-    client->state.stalled = false;
-    client->resumed_at = now_.mono;
-    const Outcome outcome = serve(*client);
-    ASSERT(outcome == Outcome::handled, "nobody is held back before its first request");
-    if (!client->state.stalled && !client->state.dead && !client->state.closing)
-      env_.transport.set_reading(client->conn, true);
+    resume(*client);
   }
+  if (calls_pipelines && turn_line_.is_used_up()) turn_line_.set_mark();
+  turn_line_.call([this](ClientId id) {
+    Client* const client = connections_->find(id);
+    if (client != nullptr && client->holds.remove(HoldReason::turn)) resume(*client);
+  });
 }
 
 void Clients::flush(Now now) {
@@ -239,7 +255,6 @@ void Clients::flush(Now now) {
   room_->follow_settings();
   room_->tick();
   read_ahead_->tick();
-  connections_->call_pipelines();
   resume_all();
   revocations_->review_logins();
   limits_->check_timeouts();
@@ -252,12 +267,12 @@ void Clients::flush(Now now) {
 }
 
 bool Clients::has_work() const {
-  return connections_->next_tick() != kNever || !waiting_for_turn_.empty() || limits_->has_too_much_memory() ||
+  return connections_->next_tick() != kNever || !turn_line_.empty() || limits_->has_too_much_memory() ||
          room_->is_tight();
 }
 
 Micros Clients::next_tick() const {
-  if (!waiting_for_turn_.empty() || (end_by_ != kNever && !winding_up_)) return 0;
+  if (!turn_line_.empty() || (end_by_ != kNever && !winding_up_)) return 0;
   return std::min({connections_->next_tick(), limits_->next_tick(subscriptions_->clients() > 0), pauses_->next_tick(),
                    logins_->next_tick(), judge_->next_tick(), blocked_->next_tick(), sleepers_->next_tick(),
                    statistics_->next_tick(), room_->next_tick(), read_ahead_->next_tick(), end_by_});

@@ -2,8 +2,8 @@
 // answers all commands of Routing::session itself (HELLO, AUTH, CLIENT, CONFIG, COMMAND, PING, ECHO, SELECT, RESET,
 // QUIT, TIME, ROLE, WAIT, INFO ...). All other requests go to the role's Backend.
 //
-// Thread-safety: none; one owner. Settings, Transport, Random, Log and Backend are not owned and outlive it.
-// Re-entrancy: the Backend may call complete(), hold() and release() from within request().
+// Thread-safety: none; one owner. Settings, Transport, Random, Log, Backend and Quarantine are not owned and outlive
+// it. Re-entrancy: the Backend may call complete(), hold() and release() from within request().
 #pragma once
 
 #include <functional>
@@ -17,6 +17,8 @@
 #include "protocol/wire/messages.h"
 #include "session/client/backend.h"
 #include "session/client/holds.h"
+#include "session/client/running_request.h"
+#include "session/client/turn_line.h"
 
 namespace chainring::session {
 
@@ -44,7 +46,8 @@ class Transactions;
 
 class Clients {
  public:
-  Clients(Settings& settings, Transport& transport, Random& random, Log& log, Backend& backend, RoleFacts facts);
+  Clients(Settings& settings, Transport& transport, Random& random, Log& log, Backend& backend,
+          const Quarantine& quarantine, RoleFacts facts);
   ~Clients();
 
   // Call it at the beginning of each turn, before anything else. Durations are counted from turn to turn.
@@ -66,6 +69,9 @@ class Clients {
   enum class Outcome { handled, became_peer };
   Outcome on_event(const NetEvent& event, Now now);
   [[nodiscard]] std::span<const std::string> peer_args() const { return peer_args_; }
+
+  // A crash is now blamed on this request [router-crash-once]. REQUIRES: Backend::look_ahead() has got it, and runs.
+  void blame(const ParsedRequest& request) { running_.request = &request; }
 
   // The reply to a ticket, as RESP in the client's version. It is sent when all earlier replies of the client have
   // been. Tickets of clients that are gone are ignored. May be called from within Backend::request(). It never calls
@@ -170,6 +176,10 @@ class Clients {
   [[nodiscard]] std::optional<Verdict> screen(Client& client, const ParsedRequest& request);
   [[nodiscard]] std::optional<Verdict> screen_heavy(Client& client, const ParsedRequest& request);
   [[nodiscard]] std::optional<Verdict> check_rights(Client& client, const ParsedRequest& request);
+  [[nodiscard]] std::optional<Verdict> screen_first(Client& client, const ParsedRequest& request);
+  [[nodiscard]] bool refuse_quarantined(Client& client, const ParsedRequest& request);
+  [[nodiscard]] bool wait_for_turn(Client& client);
+  void spend_on(Client& client, const protocol::CommandSpec& command);
   Verdict postpone(Client& client, HoldReason reason);
   Verdict refuse(Client& client, const ParsedRequest& request, const std::string& error);
   Verdict shake_hands(Client& client, std::span<const std::string_view> args);
@@ -180,7 +190,7 @@ class Clients {
   void ask_backend(Client& client, const ParsedRequest& request);
   void hand_over(Client& client, const ParsedRequest& request, std::string_view bytes);
   void complete_awaited(Client& client, std::string_view reply);
-  void end_turn_holds();
+  void resume(Client& client);
   void resume_all();
   void wind_up();
   void forget(Client& client);
@@ -213,7 +223,8 @@ class Clients {
   const std::unique_ptr<PortStatistics> statistics_;
   uint64_t turn_ = 0;
   bool is_unusual_ = false;
-  std::vector<ClientId> waiting_for_turn_;
+  TurnLine turn_line_;
+  RunningRequest running_;
   std::vector<std::string> peer_args_;
   Micros end_by_ = kNever;   // of end_by()
   bool winding_up_ = false;  // nothing more is read

@@ -13,6 +13,7 @@
 #include "session/commands/commands.h"
 #include "session/commands/debug_commands.h"
 #include "session/commands/transactions.h"
+#include "session/quarantine/quarantine.h"
 #include "session/users/judge.h"
 #include "session/users/revocations.h"
 #include "session/users/user_changes.h"
@@ -107,12 +108,13 @@ Handler find_handler(protocol::CommandId id) {
 
 // Returns the requests at the front of `input`: a batch, or else one, or none.
 std::span<const ParsedRequest> Clients::parse(Client& client, std::string_view input) {
+  running_.request = nullptr;
   batch_.clear();
   for (std::string_view rest = input; client.login.authenticated && !rest.empty();) {  // others have lower limits
     if (!batch_.add(rest, client.options.db)) break;
   }
   if (!batch_.requests().empty()) {
-    env_.backend.look_ahead(batch_.requests());
+    if (env_.quarantine.empty()) env_.backend.look_ahead(batch_.requests());  // they have not been looked up yet
     return batch_.requests();
   }
   if (input.empty()) client.parser.next();  // a connection that has failed has lost the part that was parsed
@@ -138,18 +140,18 @@ Clients::Outcome Clients::serve(Client& client) {
   connections_->recent().input_buffer.see(input.size(), now_.mono);
   client.memory.output_bytes = env_.transport.unsent(client.conn);
   client.share.begin(turn_);
+  if (turn_line_.is_used_up() && client.state.asked) client.share.use_up();  // [clients-yield]
+  running_.transaction = &client.transaction;
+  const Activity activity(running_);
   auto verdict = Verdict::executed;
   size_t taken = 0;
+  size_t words = 0;
   std::span<const ParsedRequest> parsed;  // the next requests; those of a held client are parsed again
   while (verdict == Verdict::executed) {
     if (!client.state.stalled) connections_->hold_for_backlog(client);
     if (client.state.dead || client.state.closing || client.state.stalled) break;
     if (taken == input.size() && !client.state.ended && !winding_up_) break;
-    if (client.share.used_up() && taken < input.size()) {
-      connections_->hold(client, HoldReason::turn);
-      waiting_for_turn_.push_back(client.id);
-      break;
-    }
+    if (client.share.used_up() && taken < input.size() && wait_for_turn(client)) break;
     if (parsed.empty() || !client.login.authenticated) {
       parsed = parse(client, input.substr(taken));
       if (parsed.empty()) break;
@@ -162,10 +164,14 @@ Clients::Outcome Clients::serve(Client& client) {
     parsed = parsed.subspan(1);
     const size_t size = request.bytes.size();
     client.share.add_request(size);
+    words += request.args.size() + 1;
+    blame(request);
     if (!request.args.empty()) verdict = execute(client, request);
     client.parser.next();
     if (verdict != Verdict::postponed) taken += size;
   }
+  running_.request = nullptr;
+  turn_line_.spend(words * TurnLine::kWordBytes + client.share.bytes());
   connections_->counters().net_input_bytes += taken;
   if (taken > 0) env_.transport.consume(client.conn, taken);
   if (const size_t pending = client.replies.pending(); pending > 0)
@@ -202,11 +208,9 @@ std::optional<Clients::Verdict> Clients::screen(Client& client, const ParsedRequ
   const auto args = request.args;
   if (client.peer_words != nullptr) return shake_hands(client, args);
   if (!client.state.asked) {
-    client.state.asked = is_unusual_ = true;
-    if (command != nullptr && command->id == CommandId::peer && !client.state.waited_for_room)
-      return shake_hands(client, args);
-    if (!is_admitted(client)) return Verdict::executed;
+    if (const std::optional<Verdict> verdict = screen_first(client, request)) return verdict;
   }
+  if (!env_.quarantine.empty() && refuse_quarantined(client, request)) return Verdict::executed;
   if (const Refused why = why_refused(env_, client, command, args.size()); why != Refused::no)
     return refuse(client, request, refusal_text(why, command, args));
   if (const ClusterVersion& version = env_.transport.version(); version.is_behind()) [[unlikely]] {
@@ -224,6 +228,31 @@ std::optional<Clients::Verdict> Clients::screen(Client& client, const ParsedRequ
   if (room_->is_tight() && !room_->admits(client, *command)) return Verdict::postponed;
   if (is_heavy(client, request)) return screen_heavy(client, request);
   return std::nullopt;
+}
+
+// Only its first request shows whether a connection is a peer's, which must not wait behind clients.
+[[gnu::noinline]] std::optional<Clients::Verdict> Clients::screen_first(Client& client, const ParsedRequest& request) {
+  client.state.asked = is_unusual_ = true;
+  if (request.command != nullptr && request.command->id == CommandId::peer && !client.state.waited_for_room)
+    return shake_hands(client, request.args);
+  if (!is_admitted(client)) return Verdict::executed;
+  if (turn_line_.is_used_up() && wait_for_turn(client)) return Verdict::postponed;
+  return std::nullopt;
+}
+
+// [router-crash-once]. A client that has not logged in runs nothing, and must not learn what others have sent.
+[[gnu::noinline]] bool Clients::refuse_quarantined(Client& client, const ParsedRequest& request) {
+  if (connections_->must_log_in(client) || !env_.quarantine.has_command(running_.command())) return false;
+  const Quarantine::Entry* const crash = env_.quarantine.find(running_.digest());
+  if (crash == nullptr) return false;
+  const CommandId id = request.command->id;
+  client.transaction.fail();
+  if (id == CommandId::watch) client.transaction.lose_watch();
+  if (id == CommandId::exec) client.transaction = {};
+  client.options.skip_this = std::exchange(client.options.skip_next, false);
+  ++connections_->counters().rejected[static_cast<size_t>(id)];
+  connections_->answer_error(client, env_.quarantine.refusal(*crash));
+  return true;
 }
 
 [[gnu::noinline]] std::optional<Clients::Verdict> Clients::screen_heavy(Client& client, const ParsedRequest& request) {
@@ -290,11 +319,21 @@ std::optional<Clients::Verdict> Clients::screen(Client& client, const ParsedRequ
   return Verdict::executed;
 }
 
+// Counts the work that the size of a request does not show [clients-yield].
+void Clients::spend_on(Client& client, const CommandSpec& command) {
+  const Transaction& queued = client.transaction;
+  turn_line_.spend(command.id == CommandId::exec
+                       ? queued.own_cost() + queued.count() * TurnLine::kWordBytes + queued.parsed_bytes()
+                       : TurnLine::cost_of_report(command, count()));
+  if (turn_line_.is_used_up()) client.share.use_up();
+}
+
 [[gnu::noinline]] void Clients::dispatch(Client& client, const ParsedRequest& request) {
   const CommandSpec& command = *request.command;
   const auto args = request.args;
   is_unusual_ |= monitors_->active() || !is_routine_for(client.transaction, command);
   if (monitors_->active()) monitors_->show(command, args, client.options.db, env_.transport.peer_name(client.conn));
+  if (command.routing == protocol::Routing::session) spend_on(client, command);
   if (command.id == CommandId::exec) return transactions_->exec(client);
   if (protocol::changes_users(command)) return change_users(client, request);
   if (client.transaction.open() && !acts_at_once(command.id)) return transactions_->queue(client, command, args);

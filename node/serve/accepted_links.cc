@@ -112,8 +112,9 @@ void AcceptedLinks::on_peer_event(const NetEvent& event, Peer& peer) {
       if (!peer.is_blocked) return;
       break;
     case NetEvent::Kind::input:
-      if (peer.waits_for_turn) return;  // it goes on behind the others
-      break;
+      if (!peer.waits_for_turn) break;
+      if (peer.is_router()) scan_ahead(event.conn, peer, transport_.input(event.conn), 0);
+      return;  // it goes on behind the others
     default:
       return;
   }
@@ -200,6 +201,8 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
     peer.scanned += frame.size;
     if (frame.type == FrameType::large_ping) peer::send_padded(transport_, conn, FrameType::large_pong);
     if (frame.type == FrameType::receipt) handler_.on_peer_frame(peer.who, kNoMember, conn, frame);  // it frees memory
+    // The link closes after this frame, and what waits in it is then dropped [report-before-retry].
+    if (frame.type == FrameType::crashed) handler_.on_peer_frame(peer.who, kNoMember, conn, frame);
     if (frame.type != FrameType::hold_requests || !peer.is_router()) continue;
     const auto wishes = frame.read<protocol::HoldRequests>();
     if (!wishes) continue;
@@ -361,6 +364,14 @@ void AcceptedLinks::on_frame(ConnId conn, Peer& peer, const protocol::Frame& fra
       [[fallthrough]];
     default:
       return handler_.on_peer_frame(peer.who, from, conn, frame);
+  }
+}
+
+void AcceptedLinks::tell_crash(std::string_view report) {
+  const auto crash = decode<protocol::CrashReport>(report);
+  if (!crash) return;
+  for (const auto& [conn, peer] : peers_) {
+    if (peer.is_router()) reply_frames_.send(conn, FrameType::crashed, *crash);
   }
 }
 

@@ -65,6 +65,8 @@ class AcceptedLinks {
   // A right has been revoked. Sends the list to routers and to nodes that listen to channels, now and on their later
   // links, ahead of all further replies and messages [requests-state-revision].
   void tell_users(std::shared_ptr<const protocol::Users> users);
+  // Passes a crash report on to all routers, because they have no links with each other [report-before-retry].
+  void tell_crash(std::string_view report);
   // Tells routers that this node is alive while it does not read their pings, and whether its chains are moving.
   // Also tells each peer whose link brings nothing [one-way-silence]. Call it in every heartbeat interval.
   void confirm_alive();

@@ -49,7 +49,7 @@ DirectClients::DirectClients(const NodeView& view, Settings& settings, Store& st
       info_(std::move(info)),
       log_(log),
       channels_(channels),
-      clients_(settings, transport, random, log, *this, std::move(facts)),
+      clients_(settings, transport, random, log, *this, view.quarantine, std::move(facts)),
       leader_(view, store, channels, log, clients_, transport, random),
       cluster_(view, store, clients_) {}
 

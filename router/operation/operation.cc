@@ -10,6 +10,25 @@
 
 namespace chainring::router {
 
+Operation::Operation(Services& services, const session::ClientRequest& request, Micros deadline, Reach reach)
+    : wide(reach != Reach::some_places),
+      reaches_cluster(reach == Reach::cluster),
+      services_(services),
+      ticket_(request.ticket),
+      db_(request.db),
+      resp_(request.resp),
+      deadline_(deadline),
+      alone_(request.alone),
+      tracks_(request.tracks),
+      own_client_(request.names_client ? request.ticket.client : 0) {
+  // Split commands are frequent, and copying their keys is much cheaper than hashing them.
+  if (!wide && request.bytes.size() <= kUnsharedBytesMax) {
+    short_request_ = request.bytes;
+  } else {
+    digest_ = Activity::request();
+  }
+}
+
 void Operation::forget_calls() {
   for (SlotsCall& call : calls_) {
     if (call.lane != nullptr) call.lane->forget(call, true);
@@ -19,6 +38,7 @@ void Operation::forget_calls() {
 void Operation::end_leg(uint32_t leg, Ending ending, std::string_view reply, Micros now) {
   ASSERT(open_legs_ > 0, "each leg ends once");
   --open_legs_;
+  const Activity activity(*this);
   if (!answered_) leg_ended(leg, ending, reply, now);
 }
 
@@ -84,7 +104,10 @@ void Operations::begin(std::unique_ptr<Operation> operation, bool held) {
   List& list = operation->wide ? wide_ : splits_;
   operation->index = list.size();
   Operation& begun = *list.emplace_back(std::move(operation));
-  begun.start(now_.mono);
+  {
+    const Activity activity(begun);
+    begun.start(now_.mono);
+  }
   const session::ClientId client = begun.ticket().client;
   if (begun.wide && !held && !begun.answered()) services_.clients.hold(client, session::HoldReason::execution);
   retire_if_finished(begun);

@@ -63,17 +63,8 @@ class Operation : public session::LegOwner {
  public:
   // `alone`: some places, and none of its client's other requests is under way with it.
   enum class Reach : uint8_t { some_places, alone, cluster };
-  Operation(Services& services, const session::ClientRequest& request, Micros deadline, Reach reach = Reach::cluster)
-      : wide(reach != Reach::some_places),
-        reaches_cluster(reach == Reach::cluster),
-        services_(services),
-        ticket_(request.ticket),
-        db_(request.db),
-        resp_(request.resp),
-        deadline_(deadline),
-        alone_(request.alone),
-        tracks_(request.tracks),
-        own_client_(request.names_client ? request.ticket.client : 0) {}
+  // REQUIRES: an Activity names the request of the client.
+  Operation(Services& services, const session::ClientRequest& request, Micros deadline, Reach reach = Reach::cluster);
   virtual ~Operation() { forget_calls(); }
   Operation(const Operation&) = delete;
   Operation& operator=(const Operation&) = delete;
@@ -85,22 +76,31 @@ class Operation : public session::LegOwner {
   void end_leg(uint32_t leg, Ending ending, std::string_view reply, Micros now);
   // A call was answered, for the slots that the reply names; or the call's link broke.
   void answer_call(SlotsCall& call, const protocol::SlotsReply& reply, std::string_view body, Micros now) {
+    const Activity activity(*this);
     if (!answered_) call_answered(call, reply, body, now);
   }
   void lose_call(SlotsCall& call, Micros now) {
+    const Activity activity(*this);
     if (!answered_) call_lost(call, now);
   }
   // The table has changed or a lane has opened.
   void retry(Micros now) {
+    const Activity activity(*this);
     if (!answered_) try_again(now);
   }
   void tick(Micros now) {
     if (next_tick() > now) return;
+    const Activity activity(*this);
     refusal_.empty() ? time_passed(now) : answer_error(refusal_);
   }
   [[nodiscard]] Micros next_tick() const {
     if (answered_) return kNever;
     return refusal_.empty() ? next_attempt() : 0;
+  }
+
+  // For an Activity: the digest of the client's whole request [router-crash-once].
+  [[nodiscard]] RequestDigest digest() const {
+    return short_request_.empty() ? digest_ : session::RawRequest{short_request_}.digest();
   }
 
   [[nodiscard]] bool answered() const { return answered_; }
@@ -162,6 +162,8 @@ class Operation : public session::LegOwner {
 
   std::list<SlotsCall> calls_;  // their addresses stay
   std::string refusal_;         // of a call to which the user has lost the right; the next tick answers with it
+  std::string short_request_;   // one of these two is empty
+  RequestDigest digest_;
   uint32_t open_legs_ = 0;
   bool answered_ = false;
 };

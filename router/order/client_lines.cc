@@ -142,7 +142,9 @@ bool ClientLines::send_on(LineEntry entry) {
     operations_.begin(std::move(entry.operation), true);
     return false;
   }
-  Dispatcher::Submission request = entry.submission();
+  const Dispatcher::Submission waited = entry.submission();
+  const Activity activity(waited);
+  Dispatcher::Submission request = waited;
   request.deadline = outages_.renewed_deadline();
   if (entry.must_split) request.bytes = only_command_of(request.bytes);
   if (entry.needs == Needs::earlier_sent) return owner_.send_ordinary(request, entry.must_split);

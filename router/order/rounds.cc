@@ -50,6 +50,8 @@ Round Rounds::send(ClientLine& line, bool takes_visitors, Micros now) {
   const bool writes = std::ranges::any_of(round.members, &LineEntry::writes, &Round::Member::entry);
   for (uint32_t index = 0; index < round.members.size(); ++index) {
     Dispatcher::Submission request = round.members[index].entry.submission();
+    const session::RawRequest raw = request.raw();
+    const Activity activity(raw);
     round.bytes += request.bytes.size();
     if (request.place != home) round.visited.push_back(request.place);
     std::string wrapped;

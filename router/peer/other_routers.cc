@@ -47,8 +47,30 @@ std::string OtherRouters::execute(std::string_view request) {
   const bool fits =
       command != nullptr && protocol::arity_fits(*command, parser.args().size()) && command->has(protocol::kAllRouters);
   if (!fits) return protocol::error_reply("ERR unsupported request from a router of another version");
+  const session::RawRequest raw{request};
+  const session::Quarantine& quarantine = clients_.env().quarantine;
+  if (const auto* const crash = quarantine.find(raw)) return protocol::error_reply(quarantine.refusal(*crash));
+  const Activity activity(raw);
+  spent_ += session::TurnLine::cost_of_report(*command, clients_.count());
   std::string reply = clients_.run(0, parser.args(), protocol::RespVersion::resp2);
   return reply.size() <= kAnswerBytesMax ? reply : protocol::error_reply("ERR the answer is too long");
+}
+
+void OtherRouters::on_call(Lane& lane, const BetweenRouters& header, std::string_view request) {
+  if (waiting_.empty() && spent_ < session::TurnLine::kBudgetBytes)
+    return send(&lane, Kind::answer, header.from, header.call, execute(request));
+  if (waiting_bytes_ >= kWaitingBytesMax) return;
+  waiting_bytes_ += sizeof(WaitingCall) + request.size();
+  waiting_.push_back({header, std::string(request)});
+}
+
+void OtherRouters::answer_waiting() {
+  for (; !waiting_.empty() && spent_ < session::TurnLine::kBudgetBytes; waiting_.pop_front()) {
+    const auto& [header, request] = waiting_.front();
+    waiting_bytes_ -= sizeof(WaitingCall) + request.size();
+    send(any_node(), Kind::answer, header.from, header.call, execute(request));
+  }
+  spent_ = 0;
 }
 
 OtherRouters::Caller* OtherRouters::on_frame(Lane& lane, std::string_view payload, Micros now) {
@@ -57,7 +79,7 @@ OtherRouters::Caller* OtherRouters::on_frame(Lane& lane, std::string_view payloa
   if (!protocol::split_payload(payload, header, tail)) return nullptr;
   switch (header.kind) {
     case Kind::call:
-      send(&lane, Kind::answer, header.from, header.call, execute(tail));
+      on_call(lane, header, tail);
       return nullptr;
     case Kind::redirected: {
       const auto redirected = decode<protocol::Redirected>(tail);
@@ -74,6 +96,7 @@ OtherRouters::Caller* OtherRouters::on_frame(Lane& lane, std::string_view payloa
         return nullptr;
       }
       Caller* const caller = at->second;  // it may forget the call
+      const Activity activity(*caller);
       header.kind == Kind::passed ? caller->asked(header.routers) : caller->replied(tail);
       return caller;
     }
@@ -103,6 +126,7 @@ void OtherRouters::send_redirected(Micros now) {
 }
 
 void OtherRouters::tick(Micros now) {
+  answer_waiting();
   send_redirected(now);
   if (!monitoring_.empty()) {
     const std::string lines = clients_.monitors().take_lines();

@@ -8,6 +8,7 @@
 // Thread-safety: none; one owner. What the constructor gets is not owned and outlives it.
 #pragma once
 
+#include <deque>
 #include <map>
 
 #include "base/ids.h"
@@ -40,23 +41,36 @@ class OtherRouters {
   // Call it at the end of each turn: it passes on what MONITOR shows, and changes of cached keys.
   void tick(Micros now);
   [[nodiscard]] Micros next_tick() const {
+    if (!waiting_.empty()) return 0;
     return std::min(messages_.next_tick(), monitors_told_at_ == 0 ? kNever : monitors_told_at_ + kTellEvery);
   }
 
  private:
   static constexpr Micros kTellEvery = kMicrosPerSecond;
   static constexpr Micros kMonitorsFor = 3 * kTellEvery;
+  static constexpr size_t kWaitingBytesMax = size_t{1} << 20;  // further calls get no answer
+
+  // A call of another router that waits for a later turn [clients-yield].
+  struct WaitingCall {
+    protocol::BetweenRouters header;
+    std::string request;
+  };
 
   // `to`: 0 for all routers. Without a node the message is lost.
   void send(Lane* node, protocol::BetweenRouters::Kind kind, Incarnation to, uint64_t call, std::string_view tail);
   [[nodiscard]] Lane* any_node();
   [[nodiscard]] std::string execute(std::string_view request);
+  void on_call(Lane& lane, const protocol::BetweenRouters& header, std::string_view request);
+  void answer_waiting();
   void send_redirected(Micros now);
 
   Links& links_;
   session::Clients& clients_;
   const Incarnation self_;
   std::map<uint64_t, Caller*> calls_;
+  std::deque<WaitingCall> waiting_;
+  size_t waiting_bytes_ = 0;
+  size_t spent_ = 0;  // on calls in this turn, as a session::TurnLine counts
   uint64_t last_call_ = 0;
   size_t next_node_ = 0;
   RedirectedMessages messages_;

@@ -22,8 +22,9 @@ bool asks_for_section(std::span<const std::string_view> sections, std::string_vi
 
 }  // namespace
 
-SentinelPort::SentinelPort(Sentinel& sentinel, Settings& settings, Transport& transport, Random& random, Log& log)
-    : sentinel_(sentinel), clients_(settings, transport, random, log, *this, sentinel_facts()) {}
+SentinelPort::SentinelPort(Sentinel& sentinel, const session::Quarantine& quarantine, Settings& settings,
+                           Transport& transport, Random& random, Log& log)
+    : sentinel_(sentinel), clients_(settings, transport, random, log, *this, quarantine, sentinel_facts()) {}
 
 Status SentinelPort::listen() {
   const session::Environment& env = clients_.env();

@@ -12,7 +12,8 @@ namespace chainring::router {
 
 class SentinelPort final : private session::Backend {
  public:
-  SentinelPort(Sentinel& sentinel, Settings& settings, Transport& transport, Random& random, Log& log);
+  SentinelPort(Sentinel& sentinel, const session::Quarantine& quarantine, Settings& settings, Transport& transport,
+               Random& random, Log& log);
 
   // Does nothing without the setting.
   [[nodiscard]] Status listen();

@@ -21,6 +21,7 @@ namespace chainring::session {
 
 struct Client;
 class Connections;
+class Quarantine;
 
 using ClientId = uint64_t;  // CLIENT ID: grows with every connection
 
@@ -105,7 +106,8 @@ class Backend {
   virtual ~Backend() = default;
   // Must lead to exactly one Clients::complete() for the ticket, now or later, unless client_gone() comes first.
   virtual void request(const ClientRequest& request) = 0;
-  // These requests come next, unless their client is held. The Backend may load what they need.
+  // These requests come next, unless their client is held. The Backend may load what they need. It calls
+  // Clients::blame() before it works on one of them.
   virtual void look_ahead(std::span<ParsedRequest> /*requests*/) {}
   // Where the command would run as part of a transaction, and whether it may be part of one. Called when the command is
   // queued, and for the keys of WATCH.
@@ -165,6 +167,7 @@ struct Environment {
   const Now& now;  // of the present turn
   RoleTraits role;
   const KnownUsers& users;
+  const Quarantine& quarantine;
 
   // Whether this is a Sentinel port that answers everybody, whatever the users are.
   [[nodiscard]] bool is_open_to_all() const { return role.is_sentinel && !settings.flag(Setting::sentinel_auth); }

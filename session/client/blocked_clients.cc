@@ -4,6 +4,7 @@
 #include <map>
 
 #include "session/client/connections.h"
+#include "session/quarantine/quarantine.h"
 
 namespace chainring::session {
 namespace {
@@ -30,6 +31,7 @@ BlockedClients::Blocked& BlockedClients::add(Client& client, const protocol::Com
   const auto [at, added] = clients_.try_emplace(client.id);
   ASSERT(added, "a client waits in one command at most");
   at->second.command = &command;
+  at->second.request = digest_of(args);
   at->second.args.assign(args.begin(), args.end());
   connections_.wait_for_reply(client, {connections_.open_position(client), Awaited::For::blocking});
   return at->second;
@@ -69,6 +71,8 @@ void BlockedClients::forget(ClientId client) {
 
 void BlockedClients::send_try(Client& client, Blocked& blocked) {
   ASSERT(!blocked.under_way, "one request at a time");
+  const RequestDigest blamed = blocked.request;  // a reply may destroy `blocked`
+  const Activity activity(blamed);
   blocked.under_way = true;
   blocked.woken = false;
   set_timer(client.id, blocked, blocked.until);
@@ -119,6 +123,8 @@ bool BlockedClients::learn_id(Blocked& blocked, std::string_view reply) {
 void BlockedClients::on_reply(Client& client, std::string_view reply) {
   Blocked& blocked = clients_.at(client.id);
   ASSERT(blocked.under_way, "a reply answers a request");
+  const RequestDigest blamed = blocked.request;
+  const Activity activity(blamed);
   blocked.under_way = false;
   if (blocked.waits_for_lock()) {
     client.arrivals.restart(client.awaited->position, env_.now.mono);  // waiting is no work
@@ -202,7 +208,9 @@ void BlockedClients::tick(bool writes_paused) {
     Blocked& blocked = clients_.at(id);
     blocked.woken = true;
     if (blocked.under_way) continue;  // it may have been named twice
-    if (writes_paused && protocol::may_write(*blocked.command)) {
+    if (const Quarantine::Entry* const crash = env_.quarantine.find(blocked.request)) {
+      unblock(id, env_.quarantine.refusal(*crash));
+    } else if (writes_paused && protocol::may_write(*blocked.command)) {
       set_timer(id, blocked, std::min(blocked.until, env_.now.mono + kLastPoll));
       watch_for_end(*client);
     } else {

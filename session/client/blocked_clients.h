@@ -15,6 +15,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "base/activity.h"
 #include "protocol/command/blocking.h"
 #include "session/client/backend.h"
 
@@ -48,6 +49,7 @@ class BlockedClients {
   struct Blocked {
     const protocol::CommandSpec* command;
     std::vector<std::string> args;
+    RequestDigest request;  // as the client has sent it [router-crash-once]
     protocol::BlockingCall call;
     std::vector<size_t> unknown_ids;  // arguments that are still "$"
     Micros until = kNever;

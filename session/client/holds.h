@@ -14,7 +14,7 @@ namespace chainring::session {
 
 enum class HoldReason : uint8_t {
   // In every role.
-  turn,       // its share of this turn is used up
+  turn,       // its share of this turn is used up, or that of all clients
   pipeline,   // its window is full
   output,     // it does not read its replies
   order,      // its earlier requests have to be answered first

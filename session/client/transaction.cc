@@ -7,6 +7,7 @@
 #include "base/shared_bytes.h"
 #include "base/text.h"
 #include "protocol/resp.h"
+#include "session/quarantine/request_digest.h"
 
 namespace chainring::session {
 namespace {
@@ -101,6 +102,15 @@ std::vector<CommandId> Transaction::command_ids() const {
   ids.reserve(commands_.size());
   for (const Command& command : commands_) ids.push_back(command.spec->id);
   return ids;
+}
+
+std::string_view Transaction::command() const {
+  if (commands_.empty() || head_bytes_ == 0) return {};
+  return name_in_digest(commands_.size() == 1 ? *commands_.front().spec : protocol::command(CommandId::exec));
+}
+
+RequestDigest Transaction::digest() const {
+  return command().empty() ? RequestDigest() : digest_of_requests(std::string_view(bytes_).substr(head_bytes_));
 }
 
 bool Transaction::any_command(const Fits& fits) const {

@@ -16,6 +16,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/activity.h"
 #include "protocol/command/command.h"
 #include "protocol/wire/request_size.h"
 #include "protocol/wire/transaction.h"
@@ -59,6 +60,13 @@ class Transaction {
 
   [[nodiscard]] size_t count() const { return commands_.size(); }
   [[nodiscard]] std::vector<protocol::CommandId> command_ids() const;
+  // The digest of all queued commands, and its command [router-crash-once]. Both are empty if the queue is, or if
+  // take_payload() has moved it. They are async-signal-safe.
+  [[nodiscard]] RequestDigest digest() const;
+  [[nodiscard]] std::string_view command() const;
+  // The sum of TurnLine::cost_of_report() for the commands that the session answers.
+  [[nodiscard]] size_t own_cost() const { return own_cost_; }
+  void add_own_cost(size_t cost) { own_cost_ += cost; }
   [[nodiscard]] size_t bytes() const { return memory_bytes_; }         // the memory of the queue
   [[nodiscard]] size_t parsed_bytes() const { return parsed_bytes_; }  // [parsed-size-counts]
   [[nodiscard]] bool writes() const { return writes_; }
@@ -121,6 +129,7 @@ class Transaction {
   size_t memory_bytes_ = 0;
   size_t parsed_bytes_ = 0;
   size_t own_ = 0;  // wide ones included
+  size_t own_cost_ = 0;
   struct Extent {
     size_t begin, size;
   };

@@ -26,6 +26,8 @@ class TurnShare {
     bytes_ += bytes;
   }
   void add_reply(size_t bytes) { bytes_ += bytes; }
+  void use_up() { requests_ = kTurnRequestsMax; }
+  [[nodiscard]] size_t bytes() const { return bytes_; }
   [[nodiscard]] bool used_up() const { return requests_ >= kTurnRequestsMax || bytes_ >= kTurnBytesMax; }
 
  private:

@@ -3,6 +3,7 @@
 #include "base/bytes.h"
 #include "protocol/command/backup.h"
 #include "session/commands/commands.h"
+#include "session/quarantine/quarantine.h"
 
 namespace chainring::session {
 namespace {
@@ -14,6 +15,8 @@ using protocol::ReplyWriter;
 constexpr std::string_view kAborted = "EXECABORT Transaction discarded because of previous errors.";
 constexpr std::string_view kAbortedBecause = "EXECABORT Transaction discarded because of: ";
 constexpr std::string_view kNotAllowed = "ERR Command not allowed inside a transaction";
+constexpr std::string_view kTooManyReports =
+    "ERR too many administrative commands in one transaction; send them outside MULTI";
 
 // Whether the Backend answers one of the session's commands for the whole cluster, also in a transaction.
 bool asks_cluster(const RoleTraits& role, const CommandSpec& command) {
@@ -103,6 +106,10 @@ void Transactions::queue(Client& client, const CommandSpec& command, std::span<c
   if (wide) {
     if (const std::string refusal = transaction.refuse_wide(command); !refusal.empty()) return refuse(refusal);
   }
+  if (const size_t cost = own ? TurnLine::cost_of_report(command, connections_.by_id().size()) : 0; cost > 0) {
+    if (transaction.own_cost() >= TurnLine::kBudgetBytes) return refuse(kTooManyReports);  // [clients-yield]
+    transaction.add_own_cost(cost);
+  }
   CommandPlacement where;
   if (!own && !wide) where = env_.backend.placement(command, args);
   if (!own && !wide && !where.place) return refuse(where.refusal);
@@ -153,6 +160,7 @@ void Transactions::ask_wide(Client& client, uint64_t position) {
 }
 
 void Transactions::continue_exec(Client& client) {
+  const Activity activity(client.transaction);
   const Awaited awaited = connections_.take_awaited(client);
   if (awaited.what == Awaited::For::exec) return finish_exec(client, awaited.position, *awaited.reply);
   client.transaction.answer_wide(*awaited.reply);
@@ -167,6 +175,11 @@ void Transactions::run_queued(Client& client, uint64_t position) {
 
   const auto owner = offer(transaction.take_payload(client.options.db, env_.settings.number(Setting::databases)));
   const std::string_view payload = *owner;
+  // From here on the transaction lacks the session's own commands, so it may have another digest [router-crash-once].
+  const RawRequest raw{payload, true};
+  if (const Quarantine::Entry* const crash = env_.quarantine.find(raw))
+    return finish_exec(client, position, protocol::error_reply(env_.quarantine.refusal(*crash)));
+  const Activity activity(raw);
   client.window.add_requests(payload.size(), position + 1);
   client.memory.exceeds_budget = false;
   const bool tracks = tracking_.tracks(client.id);

@@ -72,11 +72,12 @@ const Quarantine::Entry* Quarantine::find(const RequestDigest& digest) const {
 }
 
 [[gnu::noinline]] const Quarantine::Entry* Quarantine::hash_and_find(const RawRequest& request) const {
-  const std::string_view command = request.command();
-  const auto has_command = [command](const Entry& entry) {
-    return entry.report.command == command && !entry.report.lifted;
-  };
-  return std::ranges::any_of(entries_, has_command) ? find(request.digest()) : nullptr;
+  return has_command(request.command()) ? find(request.digest()) : nullptr;
+}
+
+bool Quarantine::has_command(std::string_view command) const {
+  return std::ranges::any_of(
+      entries_, [command](const Entry& entry) { return entry.report.command == command && !entry.report.lifted; });
 }
 
 std::string Quarantine::refusal(const Entry& entry) const {

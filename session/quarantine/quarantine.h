@@ -1,4 +1,4 @@
-// The requests that this process refuses because an equal request crashed a node or a coordinator [crash-once].
+// The requests that this process refuses because an equal request crashed a process [crash-once].
 //
 // A process learns of a crash from the dying process itself, or from the coordinators' leader, which replicates the
 // list (coordinator/state/crash_list.h). A report from the dying process takes effect at once. It is *unconfirmed*
@@ -48,6 +48,7 @@ class Quarantine {
     return entries_.empty() ? nullptr : hash_and_find(request);
   }
   [[nodiscard]] const Entry* find(const RequestDigest& digest) const;
+  [[nodiscard]] bool has_command(std::string_view command) const;  // as in a digest
 
   // The error for a request that was not executed because of this entry.
   [[nodiscard]] std::string refusal(const Entry& entry) const;

@@ -64,6 +64,10 @@ class RequestCursor {
   uint32_t commands_ = 1;
 };
 
+bool is_form_of_eval(const protocol::CommandSpec& command) {
+  return protocol::runs_script(command) && !protocol::is_function(command);
+}
+
 // The first two arguments of a command, which decide its row in the command table.
 struct CommandStart {
   template <class Next>
@@ -72,13 +76,8 @@ struct CommandStart {
     if (count > 0) spec = protocol::find_command(std::span(args).first(std::min(count, args.size())));
   }
 
-  [[nodiscard]] bool is_eval() const {
-    return spec != nullptr && protocol::runs_script(*spec) && !protocol::is_function(*spec);
-  }
-  [[nodiscard]] std::string_view name() const {
-    if (spec == nullptr) return {};
-    return is_eval() ? protocol::command(protocol::CommandId::eval).name : spec->name;
-  }
+  [[nodiscard]] bool is_eval() const { return spec != nullptr && is_form_of_eval(*spec); }
+  [[nodiscard]] std::string_view name() const { return spec == nullptr ? std::string_view() : name_in_digest(*spec); }
 
   std::array<std::string_view, 2> args;
   const protocol::CommandSpec* spec = nullptr;
@@ -202,6 +201,17 @@ RequestDigest digest_of(std::span<const protocol::QueuedCommand> commands) {
   RequestHasher hasher;
   for (const protocol::QueuedCommand& command : commands) hasher.add_command(command.args);
   return hasher.digest();
+}
+
+RequestDigest digest_of_requests(std::string_view bytes) {
+  RequestCursor cursor(RawRequest{bytes});
+  RequestHasher hasher;
+  while (!cursor.at_end()) hasher.add_command(cursor.next_command(), [&] { return cursor.next_argument(); });
+  return hasher.digest();
+}
+
+std::string_view name_in_digest(const protocol::CommandSpec& command) {
+  return is_form_of_eval(command) ? protocol::command(protocol::CommandId::eval).name : command.name;
 }
 
 RequestSnapshot::RequestSnapshot(std::span<const std::string_view> args) : args_(args) { add(args); }

@@ -37,6 +37,11 @@ struct RawRequest {
 [[nodiscard]] RequestDigest digest_of(std::span<const std::string_view> args);
 [[nodiscard]] RequestDigest digest_of(std::span<const protocol::QueuedCommand> commands);
 
+// The same digest for RESP requests that follow each other.
+[[nodiscard]] RequestDigest digest_of_requests(std::string_view bytes);
+// The command in the digest of a single request.
+[[nodiscard]] std::string_view name_in_digest(const protocol::CommandSpec& command);
+
 // A copy of a request, as the subject of an Activity while a script runs. A bug in the interpreter can overwrite much
 // of the heap, and the request with it, before the process crashes. Copying is much cheaper than hashing the script. A
 // request beyond kBytesMax is not copied. REQUIRES: it is a local variable, and the request outlives it.

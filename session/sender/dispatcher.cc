@@ -111,7 +111,7 @@ void Dispatcher::look_ahead(Lane& lane, uint64_t id) {
 }
 
 [[gnu::noinline]] bool Dispatcher::refuse_at_once(const Submission& submission) {
-  const RawRequest raw{submission.bytes, (submission.flags & protocol::kRequestTransaction) != 0};
+  const RawRequest raw = submission.raw();
   std::string error;
   if (const Quarantine::Entry* const crash = quarantine_.find(raw)) {
     error = quarantine_.refusal(*crash);
@@ -165,6 +165,7 @@ void Dispatcher::enqueue(Outstanding& request, Micros now) {
 
 // What may have happened to the request while it was deferred is handled as for a parked one.
 void Dispatcher::release(Outstanding& request, Micros now) {
+  const Activity activity(request);
   if (const std::string_view error = receiver_.has_waited(request); !error.empty()) {
     park_deferred(request, now);
     parked_bytes_ -= request.cost();
@@ -280,6 +281,7 @@ void Dispatcher::send_waiting(SlotQueue& queue, Lane& lane, Micros now) {
 
 [[gnu::flatten]] void Dispatcher::on_reply(Outstanding& request, const protocol::Reply& reply, std::string_view body,
                                            Micros now) {
+  const Activity activity(request);
   SlotQueue& queue = queues_[request.place];
   const bool is_outdated = is_slot(request.place) && reply.epoch < queue.epoch();  // [lease-check]
   const bool overtakes = !request.replica_read && !request.is_write() && queue.would_overtake(request);
@@ -502,6 +504,8 @@ void Dispatcher::give_back(SlotQueue& queue, Outstanding& request, Take&& take) 
   anew.user = &user;
   Outstanding* const freed = queue.freed_by(request);
   discard(queue, request);
+  pool_.recycle(request);
+  const Activity activity(anew);
   take(anew);
   answer_held(queue, freed);
 }
@@ -516,10 +520,10 @@ void Dispatcher::hand_over(SlotQueue& queue, Outstanding& request, Take&& take, 
 
 void Dispatcher::finish(SlotQueue& queue, Outstanding& request, Ending ending, std::string_view reply) {
   if (now_ - request.came_at >= slow_after_) receiver_.took_long(request, now_ - request.came_at);
-  const Recipient to = request.to;
   Outstanding* const freed = queue.freed_by(request);
   discard(queue, request);
-  receiver_.answered(to, ending, reply);
+  receiver_.answered(request.to, ending, reply);
+  pool_.recycle(request);
   if (freed != nullptr) answer_held(queue, freed);
 }
 
@@ -528,10 +532,11 @@ void Dispatcher::finish(SlotQueue& queue, Outstanding& request, Ending ending, s
   while (freed != nullptr) {
     Outstanding& read = *freed;
     freed = queue.freed_by(read);
-    const Recipient reader = read.to;
+    const Activity activity(read);
     const SharedBytes answer = release_held(queue, read);
     discard(queue, read);
-    receiver_.answered(reader, Ending::replied, answer);
+    receiver_.answered(read.to, Ending::replied, answer);
+    pool_.recycle(read);
   }
 }
 
@@ -553,6 +558,7 @@ void Dispatcher::give_up(Outstanding& request, Micros now) {
 
 // Answers the request with the error that says why it was abandoned. REQUIRES: it is neither in flight nor parked.
 void Dispatcher::finish_unanswered(SlotQueue& queue, Outstanding& request) {
+  const Activity activity(request);
   if (request.is_write() && request.may_have_run) queue.note_unknown_outcome();
   const bool unknown = request.is_write() && request.may_have_run && !request.is_numbered_read();
   const Quarantine::Entry* const crash = quarantine_.find(request.raw());

@@ -56,6 +56,9 @@ class Dispatcher {
     std::string_view key = {};  // its first key, if the caller knows it
     // Of a request that begins again: Outstanding::user, which outlasts its client. Not owned.
     const protocol::UserRef* user = nullptr;
+
+    [[nodiscard]] RawRequest raw() const { return {bytes, (flags & protocol::kRequestTransaction) != 0}; }
+    [[nodiscard]] RequestDigest digest() const { return raw().digest(); }  // for an Activity
   };
 
   // Why a request goes back to the Receiver without having run.
@@ -231,7 +234,7 @@ class Dispatcher {
   void on_refusal(SlotQueue& queue, Outstanding& request, const protocol::Reply& reply, std::string_view body,
                   Micros now);
   Outstanding& keep(const Submission& submission);
-  void discard(SlotQueue& queue, Outstanding& request);
+  void discard(SlotQueue& queue, Outstanding& request);  // the caller then recycles it
   void send(SlotQueue& queue, Outstanding& request, Lane& lane);
   void queue_for_head(SlotQueue& queue, Outstanding& request, Micros now);
   [[nodiscard]] bool try_replica_read(SlotQueue& queue, Outstanding& read);

@@ -70,6 +70,7 @@ void Dispatcher::drop_unsent_reads(const std::function<bool(ClientId)>& is_gone,
 }
 
 void Dispatcher::on_lost(Outstanding& request, const Lane& lane, Micros now) {
+  const Activity activity(request);
   SlotQueue& queue = queues_[request.place];
   const bool was_replica_read = request.replica_read;
   const bool may_be_replica_read = !request.was_lost() && lanes_.lane(request.place) == &lane;

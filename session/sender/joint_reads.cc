@@ -170,6 +170,7 @@ void JointReads::send_new(OfClient& client, Micros now) {
   auto read = client.reads.end();
   while (read != client.reads.begin() && !std::prev(read)->is_sent) --read;
   for (; read != client.reads.end(); ++read) {
+    const Activity activity(*read);
     read->is_sent = true;
     const Read* const before = read == client.reads.begin() ? nullptr : &*std::prev(read);
     Lane* const last = before == nullptr || before->calls.empty() ? nullptr : before->calls.front().lane;
@@ -333,6 +334,7 @@ void JointReads::settle(ClientId id, Micros now) {
 bool JointReads::is_current(const Part& part) const { return part.epoch == dispatcher_.queues_[part.slot].epoch(); }
 
 void JointReads::settle_legs(OfClient& client, Read& read, Micros now) {
+  const Activity activity(read);
   for (Part& part : read.parts) {
     if (part.call == nullptr) continue;
     ByteReader reader(part.call->unread);
@@ -352,6 +354,7 @@ void JointReads::settle_legs(OfClient& client, Read& read, Micros now) {
 
 bool JointReads::settle_snapshot(Read& read, Micros now) {
   if (read.calls.empty()) return false;
+  const Activity activity(read);
   const bool is_usable = std::ranges::all_of(read.parts, [this](const Part& part) { return is_current(part); });
   Submission whole = read.request;
   whole.bytes = read.bytes;
@@ -405,6 +408,7 @@ void JointReads::fall_back(OfClient& client, Part& part, Micros now) {
 
 void JointReads::fall_back_snapshots(OfClient& client) {
   for (Read& read : std::exchange(client.reads, {})) {
+    const Activity activity(read);
     forget(read);
     read.request.bytes = read.bytes;
     if (read.is_snapshot()) dispatcher_.receiver_.returned(read.request, Dispatcher::Return::declined);

@@ -84,6 +84,8 @@ class JointReads {
 
     [[nodiscard]] bool is_snapshot() const { return (request.flags & protocol::kRequestTransaction) != 0; }
     [[nodiscard]] Submission leg(const Part& part) const;
+    // For an Activity. The first leg stands for a split command, because no read is joint during a quarantine.
+    [[nodiscard]] RequestDigest digest() const { return RawRequest{bytes, is_snapshot()}.digest(); }
     [[nodiscard]] size_t cost() const { return sizeof(Read) + bytes.size() + parts.size() * sizeof(Part); }
   };
   struct OfClient {

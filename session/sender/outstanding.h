@@ -128,6 +128,7 @@ struct Outstanding : InFlight {
   [[nodiscard]] bool is_numbered_read() const { return number != 0 && (flags & protocol::kRequestWrite) == 0; }
   [[nodiscard]] bool may_be_replica_read() const { return (flags & protocol::kRequestAnyMember) != 0 && number == 0; }
   [[nodiscard]] RawRequest raw() const { return {bytes, (flags & protocol::kRequestTransaction) != 0}; }
+  [[nodiscard]] RequestDigest digest() const { return raw().digest(); }  // for an Activity
   // What it adds to the limit on parked bytes.
   [[nodiscard]] size_t cost() const { return bytes.size() + sizeof(Outstanding); }
 };
@@ -153,8 +154,9 @@ class RequestPool {
     by_deadline_.erase(by_deadline_.iterator_to(request));
     insert(request, std::max(request.deadline, deadline));
   }
-  void remove(Outstanding& request) {
-    by_deadline_.erase(by_deadline_.iterator_to(request));
+  // The request keeps its bytes until recycle(), so that a crash over its reply can be blamed on it.
+  void remove(Outstanding& request) { by_deadline_.erase(by_deadline_.iterator_to(request)); }
+  void recycle(Outstanding& request) {
     request.bytes.clear();
     request.user.reset();
     free_.push_back(&request);

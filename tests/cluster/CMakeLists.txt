@@ -47,7 +47,11 @@ add_executable(chainring_crashing crashing_commands.cc
 add_dependencies(chainring_crashing chainring)
 target_link_libraries(chainring_crashing
   PRIVATE chainring_cli chainring_node chainring_router chainring_coordinator chainring_allocator)
+set(command_and_args RKNS0_11CommandSpecESt4spanIKSt17basic_string_viewIcSt11char_traitsIcEELm18446744073709551615EE)
 target_link_options(chainring_crashing PRIVATE
+  LINKER:--wrap=_ZN9chainring8protocol13key_positionsE${command_and_args}RSt6vectorImSaImEE
+  LINKER:--wrap=_ZN9chainring8protocol14answer_commandE${command_and_args}RNS0_11ReplyWriterE
+  LINKER:--wrap=_ZN9chainring7session7Clients8completeENS0_6TicketESt17basic_string_viewIcSt11char_traitsIcEE
   LINKER:--wrap=_ZN9chainring6engine24register_string_commandsERNS0_8DispatchE
   LINKER:--wrap=_ZN9chainring6engine8Database5applyEtSt17basic_string_viewIcSt11char_traitsIcEE)
 foreach(name crash assertions)

@@ -2,6 +2,8 @@
 commands on strings crash for certain keys (crashing_commands.cc).
 
 [crash-once]
+[router-crash-once]
+[report-before-retry]
 [early-failover]"""
 
 import binascii
@@ -187,6 +189,51 @@ class Nodes(CrashCase):
         wait_for("the next head", lambda: self.chain("a")[0] == tail and self.ask("GET", "{a}1", at=tail) is None)
         self.assert_refused(self.ask(*request, at=tail), digest)
         self.assert_one_more_crash()
+
+
+class Routers(CrashCase):
+    """A client whose connection breaks sends its request to the next router at once."""
+
+    def crash_first_router(self, commands, command):
+        with self.cluster.client("r1", timeout=60) as first, self.cluster.client("r2", timeout=60) as second:
+            self.assertEqual(second.pipeline([("PING",)]), ["PONG"])
+            with self.assertRaises(ConnectionError):
+                first.pipeline(commands)
+            replies = second.pipeline(commands)
+        told = re.search(rf"QUARANTINED .*\(command {re.escape(command)}, digest (\w+)\)", str(replies))
+        self.assertTrue(told, replies)
+        with self.cluster.client("r3", timeout=60) as third:
+            self.assertIn(f"RING LIFT {told.group(1)}", str(third.pipeline(commands)))
+        self.assertEqual(self.ask("MGET", *KEYS, at="r3"), [key.encode() for key in KEYS])
+        self.assertEqual(len(set(self.crashes())), 1, self.crashes())
+        self.assertEqual(self.ask("RING", "LIFT", told.group(1), at="r2"), 1)
+
+    def check(self, inside, cases):
+        for command, commands in cases:
+            with self.subTest(inside=inside, commands=commands):
+                self.start("--routers", 3, "--router-inside", inside, "--no-restart")
+                self.assertEqual(self.ask("SET", "value", "crash-answer"), "OK")
+                for router in ("r1", "r2", "r3"):
+                    self.assertEqual(self.ask("DBSIZE", at=router), len(KEYS) + 1)  # so it has all of its links
+                self.crash_first_router(commands, command)
+            self.doCleanups()
+
+    def test_a_bug_in_the_router_costs_one_process(self):
+        for inside in ("yes", "no"):
+            self.check(inside, [("del", [("DEL", "a", "crash-router")]),
+                                ("del", [("MULTI",), ("INCR", "b"), ("DEL", "a", "crash-router"), ("EXEC",)]),
+                                ("command|getkeys", [("COMMAND", "GETKEYS", "GET", "crash-router")])])
+
+    def test_a_bug_in_a_later_reply_costs_one_process(self):
+        for inside in ("yes", "no"):
+            self.check(inside, [("getex", [("GETEX", "value", "PERSIST")]),
+                                ("mget", [("MGET", "a", "value", "lock:a")]),
+                                ("exec", [("MULTI",), ("INCR", "a"), ("PING",), ("GET", "value"), ("EXEC",)])])
+
+    def test_a_bug_in_the_engine_under_a_local_read_costs_one_process(self):
+        self.check("yes", [("get", [("GET", "a"), ("GET", "crash-segv"), ("GET", "b")]),
+                           ("mget", [("MGET", "a", "crash-assert", "b")]),
+                           ("exec", [("MULTI",), ("GET", "a"), ("GET", "crash-stack"), ("EXEC",)])])
 
 
 class LastWords(CrashCase):

@@ -1,8 +1,10 @@
-// Makes the program chainring_crashing crash on purpose, for crash_test.py. The linker's option --wrap sends two calls
+// Makes the program chainring_crashing crash on purpose, for crash_test.py. The linker's option --wrap sends some calls
 // of the product through this file (CMakeLists.txt).
 //
 // A command on strings crashes when its key ends with "crash-" and the name of a fault, as in GET {a}crash-segv.
 // A replica crashes when it applies a record that contains "crash-replica".
+// A router crashes when it routes a command of several keys, or answers COMMAND, whose last argument is "crash-router".
+// It also crashes when it passes on a reply that contains "crash-answer".
 #include <array>
 #include <csignal>
 #include <cstdint>
@@ -14,8 +16,11 @@
 #include "base/check.h"
 #include "engine/database.h"
 #include "engine/dispatch.h"
+#include "session/clients.h"
 
 namespace chainring::engine {
+
+using Words = std::span<const std::string_view>;
 
 // The compiler does not know the names that the linker uses for the two sides of a wrapped call.
 void real_register(Dispatch& dispatch) asm("__real__ZN9chainring6engine24register_string_commandsERNS0_8DispatchE");
@@ -24,6 +29,22 @@ Status real_apply(Database* database, Slot slot, std::string_view ops) asm(
     "__real__ZN9chainring6engine8Database5applyEtSt17basic_string_viewIcSt11char_traitsIcEE");
 Status wrap_apply(Database* database, Slot slot, std::string_view ops) asm(
     "__wrap__ZN9chainring6engine8Database5applyEtSt17basic_string_viewIcSt11char_traitsIcEE");
+bool real_positions(const protocol::CommandSpec& command, Words args, std::vector<size_t>& out) asm(
+    "__real__ZN9chainring8protocol13key_positionsERKNS0_11CommandSpecESt4spanIKSt17basic_string_viewIc"
+    "St11char_traitsIcEELm18446744073709551615EERSt6vectorImSaImEE");
+bool wrap_positions(const protocol::CommandSpec& command, Words args, std::vector<size_t>& out) asm(
+    "__wrap__ZN9chainring8protocol13key_positionsERKNS0_11CommandSpecESt4spanIKSt17basic_string_viewIc"
+    "St11char_traitsIcEELm18446744073709551615EERSt6vectorImSaImEE");
+void real_answer(const protocol::CommandSpec& command, Words args, protocol::ReplyWriter& reply) asm(
+    "__real__ZN9chainring8protocol14answer_commandERKNS0_11CommandSpecESt4spanIKSt17basic_string_viewI"
+    "cSt11char_traitsIcEELm18446744073709551615EERNS0_11ReplyWriterE");
+void wrap_answer(const protocol::CommandSpec& command, Words args, protocol::ReplyWriter& reply) asm(
+    "__wrap__ZN9chainring8protocol14answer_commandERKNS0_11CommandSpecESt4spanIKSt17basic_string_viewI"
+    "cSt11char_traitsIcEELm18446744073709551615EERNS0_11ReplyWriterE");
+void real_complete(session::Clients* clients, session::Ticket ticket, std::string_view reply) asm(
+    "__real__ZN9chainring7session7Clients8completeENS0_6TicketESt17basic_string_viewIcSt11char_traitsIcEE");
+void wrap_complete(session::Clients* clients, session::Ticket ticket, std::string_view reply) asm(
+    "__wrap__ZN9chainring7session7Clients8completeENS0_6TicketESt17basic_string_viewIcSt11char_traitsIcEE");
 
 namespace {
 
@@ -69,6 +90,21 @@ void wrap_register(Dispatch& dispatch) {
 Status wrap_apply(Database* database, Slot slot, std::string_view ops) {
   if (ops.find("crash-replica") != std::string_view::npos) write_to_protected_page();
   return real_apply(database, slot, ops);
+}
+
+bool wrap_positions(const protocol::CommandSpec& command, Words args, std::vector<size_t>& out) {
+  if (args.back() == "crash-router") write_to_protected_page();
+  return real_positions(command, args, out);
+}
+
+void wrap_answer(const protocol::CommandSpec& command, Words args, protocol::ReplyWriter& reply) {
+  if (args.back() == "crash-router") write_to_protected_page();
+  real_answer(command, args, reply);
+}
+
+void wrap_complete(session::Clients* clients, session::Ticket ticket, std::string_view reply) {
+  if (reply.find("crash-answer") != std::string_view::npos) write_to_protected_page();
+  real_complete(clients, ticket, reply);
 }
 
 }  // namespace chainring::engine

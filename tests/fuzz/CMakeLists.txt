@@ -1,14 +1,14 @@
 add_library(fuzz_targets STATIC)
 chainring_compile_together(fuzz_targets warm
-  SOURCES engine_fuzz.cc frame_fuzz.cc reply_fuzz.cc resp_fuzz.cc rules_fuzz.cc script_fuzz.cc)
-target_link_libraries(fuzz_targets PUBLIC engine_session chainring_protocol)
+  SOURCES client_fuzz.cc engine_fuzz.cc frame_fuzz.cc reply_fuzz.cc resp_fuzz.cc rules_fuzz.cc script_fuzz.cc)
+target_link_libraries(fuzz_targets PUBLIC engine_session fake_transport chainring_io chainring_router)
 
 chainring_test(fuzz_test LINK fuzz_targets SOURCES fuzz_test.cc
-  SLOW "fuzz_rdb_file:*" "fuzz_commands:*" "fuzz_restore:*" "fuzz_resp:*")
+  SLOW "fuzz_rdb_file:*" "fuzz_commands:*" "fuzz_restore:*" "fuzz_resp:*" "fuzz_batch:*" "fuzz_router:*")
 
 option(CHAINRING_FUZZ "build the fuzz targets for libFuzzer; needs clang and its sanitizers (tests/fuzz/README.md)" OFF)
 if(CHAINRING_FUZZ)
-  foreach(target resp reply frame rules commands restore rdb_file script)
+  foreach(target resp reply frame rules batch router http commands restore rdb_file script)
     add_executable(${target}_fuzz fuzz_main.cc)
     target_compile_definitions(${target}_fuzz PRIVATE CHAINRING_FUZZ_TARGET=fuzz_${target})
     target_link_libraries(${target}_fuzz PRIVATE fuzz_targets)

@@ -23,6 +23,7 @@ constexpr uint64_t kSeed = 20240607;
 constexpr int kMutations = 200'000;
 constexpr int kCommandMutations = 20'000;  // each makes databases
 constexpr int kScriptMutations = 3000;     // each makes a Lua state, too
+constexpr int kRouterMutations = 5000;     // each makes a router
 constexpr size_t kInputBytesMax = 4096;
 
 std::vector<std::string> corpus(const std::string& name) {
@@ -90,6 +91,11 @@ TEST_CASE("fuzz_frame: holds for the corpus and its mutations") { CHECK(run_all(
 TEST_CASE("fuzz_rules: holds for the corpus and its mutations") {
   CHECK(run_all("rules", fuzz_rules, kCommandMutations) > kCommandMutations);
 }
+TEST_CASE("fuzz_batch: holds for the corpus and its mutations") { CHECK(run_all("batch", fuzz_batch) > kMutations); }
+TEST_CASE("fuzz_router: holds for the corpus and its mutations") {
+  CHECK(run_all("router", fuzz_router, kRouterMutations) > kRouterMutations);
+}
+TEST_CASE("fuzz_http: holds for the corpus and its mutations") { CHECK(run_all("http", fuzz_http) > kMutations); }
 TEST_CASE("fuzz_commands: holds for the corpus and its mutations") {
   CHECK(run_all("commands", fuzz_commands, kCommandMutations) > kCommandMutations);
 }

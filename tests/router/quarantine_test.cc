@@ -1,4 +1,4 @@
-// Requests that have crashed a node or the coordinators' leader.
+// Requests that have crashed a process.
 #include <string>
 #include <vector>
 
@@ -99,6 +99,34 @@ TEST_CASE("Router: a read at a silent member is not sent to the only other copy"
   cluster.rig.request(cluster.client, {"GET", "a"});
   cluster.rig.advance(300);
   CHECK(cluster.asked().size() == 1);
+}
+
+TEST_CASE("Router: a crash over a later reply or a timeout blames the client's whole request", "[router-crash-once]") {
+  using Words = TwoCopies::Words;
+  test::Rig rig;
+  rig.publish(rig.table({1}));
+  const std::string long_key(kUnsharedBytesMax, 'k');
+  const Words words =
+      GENERATE(Words{"GET", "a"}, Words{"INCR", "a"}, Words{"EXISTS", "a", "b"}, Words{"DBSIZE"},
+               Words{"TOUCH", "a", "long"}, Words{"RENAMENX", "a", "b"}, Words{"EVAL", "return 1", "0"});
+  Words sent = words;
+  std::ranges::replace(sent, std::string_view("long"), std::string_view(long_key));
+  const bool times_out = GENERATE(false, true);
+  CAPTURE(words, times_out);
+  const ConnId client = rig.connect();
+  rig.request(client, sent);
+  RequestDigest blamed;
+  rig.transport.on_output = [&](ConnId conn) {
+    if (conn == client) blamed = Activity::request();
+  };
+  if (times_out) {
+    rig.advance(20'000);
+  } else {
+    for (const test::Arrived& one : rig.requests(1)) rig.reply(1, one.header.id, ":1\r\n");
+    for (const test::ArrivedCall& call : rig.calls(1)) rig.answer(1, call, ":1\r\n");
+  }
+  rig.transport.on_output = nullptr;
+  CHECK(blamed == session::digest_of(sent));
 }
 
 }  // namespace chainring::router

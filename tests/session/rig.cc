@@ -80,7 +80,8 @@ void FakeBackend::info(std::string_view section, InfoWriter& out) {
 }
 
 Rig::Rig(const RoleTraits& role, std::function<Status(const Settings&)> rewrite_config)
-    : clients(settings, transport, random, log, backend, facts_of(role, figures, std::move(rewrite_config))) {
+    : clients(settings, transport, random, log, backend, quarantine,
+              facts_of(role, figures, std::move(rewrite_config))) {
   backend.clients = &clients;
 }
 

@@ -13,6 +13,7 @@
 #include "base/world/process.h"
 #include "protocol/wire/transaction.h"
 #include "session/clients.h"
+#include "session/quarantine/quarantine.h"
 #include "tests/support/fake_transport.h"
 #include "tests/support/listed_log.h"
 
@@ -96,6 +97,7 @@ struct Rig {
   FakeBackend backend;
   ProcessFigures figures{
       .rss_bytes = 3 << 20, .system_memory_bytes = int64_t{8} << 30, .cpu_user = 1'500'000, .cpu_system = 250'000};
+  Quarantine quarantine;
   Clients clients;
   Now now{.mono = 5 * kMicrosPerSecond, .wall = 1'700'000'000'123};
   std::vector<ConnId> peers;  // connections that became peers

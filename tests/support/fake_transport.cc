@@ -108,6 +108,7 @@ void FakeTransport::consume(ConnId conn, size_t bytes) {
 }
 
 std::string* FakeTransport::output(ConnId conn) {
+  if (on_output) on_output(conn);
   Connection* connection = alive(conn);
   return connection == nullptr ? nullptr : &connection->output;
 }

@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <set>
 #include <span>
@@ -41,7 +42,8 @@ class FakeTransport final : public Transport {
   // The other end closes its sending side: queues `ended` after all input, or `closed` when that is not allowed.
   void end_input(ConnId conn);
 
-  bool is_full = false;  // whoever connects is surplus
+  bool is_full = false;                   // whoever connects is surplus
+  std::function<void(ConnId)> on_output;  // called before the process writes; may be empty
 
   // The events since the last call, for the process's next turn.
   [[nodiscard]] std::vector<NetEvent> take_events();

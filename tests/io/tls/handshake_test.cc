@@ -3,6 +3,7 @@
 #include <list>
 
 #include "base/hex_bytes.h"
+#include "base/random.h"
 #include "base/text.h"
 #include "io/tls/client.h"
 #include "tests/io/tls/support.h"
@@ -105,6 +106,35 @@ TEST_CASE("Network with TLS: bad handshakes are refused, counted and explained",
   }
   CHECK(tls.failures("protocol") == 3);
   CHECK(tls.world.process.counts[NetEvent::Kind::input] == 0);
+}
+
+TEST_CASE("Network with TLS: a damaged first record costs only its own connection", "[one-port]") {
+  constexpr int kRecords = 200;
+  TlsWorld tls;
+  tls.load_certificate();
+  World recorder;
+  const uint16_t port = *recorder.net().listen({"127.0.0.1", 0});
+  const bool is_peer = GENERATE(false, true);
+  const auto honest = is_peer ? std::make_unique<SecureClient>(port, "secret") : std::make_unique<SecureClient>(port);
+  honest->say_hello();
+  const auto& accepted = recorder.process.accepted;
+  REQUIRE(recorder.until([&] { return !accepted.empty() && !recorder.net().input(accepted[0]).empty(); }));
+  SeededRandom random(Catch::rngSeed());
+  for (int i = 0; i < kRecords; ++i) {
+    std::string record(recorder.net().input(accepted[0]));
+    const size_t range = random.percent(30) ? 12 : record.size();  // the lengths are at the beginning
+    for (uint64_t left = 1 + random.below(3); left > 0; --left)
+      record[random.below(range)] = static_cast<char>(random.next());
+    if (random.percent(20)) record.resize(1 + random.below(2 * record.size()));
+    auto connection = tls.world.accept(tls.port);
+    const size_t cut = random.below(record.size());
+    for (const std::string& piece : {record.substr(0, cut), record.substr(cut)}) {
+      connection.first.send(piece);
+      tls.world.loop.turn(tls.world.process, 0);
+    }
+  }
+  CHECK(tls.net().origin(tls.accept_peer().second).has_peer_key);
+  CHECK(tls.failures("protocol") > 0);
 }
 
 TEST_CASE("Network with TLS: clients beyond the limit wait for a place, and peers and plain clients pass them",

@@ -44,4 +44,22 @@ TEST_CASE("Node: a report stops an equal request that is running, and goes to th
   CHECK(scene.frames(scene.coordinator).at(0).type == protocol::FrameType::crashed);
 }
 
+TEST_CASE("Node: the report of a router passes its requests, and goes to the other routers", "[report-before-retry]") {
+  using protocol::FrameType;
+  Scene scene;
+  scene.serve({kSelf});
+  const ConnId dying = scene.router();
+  const ConnId other = scene.router(kRouter + 1);
+  static_cast<void>(scene.frames(other));
+  std::string backlog;
+  for (size_t left = GENERATE(0, 1000); left > 0; --left)
+    protocol::append_frame(backlog, {FrameType::ping}, protocol::Ping{}, {});
+  if (!backlog.empty()) scene.net.receive(dying, backlog);
+  scene.turn();
+  scene.send(dying, FrameType::crashed, crash_of({"CLIENT", "LIST"}));
+  CHECK(std::ranges::count(scene.frames(other), FrameType::crashed, &Frame::type) == 1);
+  scene.send(dying, FrameType::exited, protocol::ExitNotice{kSuccessor});  // of the node in the router's process
+  CHECK(scene.say(scene.client(), "CLIENT LIST").starts_with("-QUARANTINED"));
+}
+
 }  // namespace chainring::node::test

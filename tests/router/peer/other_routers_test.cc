@@ -123,6 +123,30 @@ TEST_CASE("Router: a client that is here is not looked for elsewhere, nor is any
   CHECK(rig.said(1).empty());
 }
 
+TEST_CASE("Router: it does not execute a quarantined command for another router", "[router-crash-once]") {
+  Routers rig;
+  const std::vector<std::string_view> args = {"CLIENT", "LIST"};
+  rig.report_crash(1, {7, "router r3", "client|list", session::digest_of(args).hash, protocol::kQuarantineMs});
+  rig.say(1, {.kind = Kind::call, .from = kOtherRouter, .call = 5}, request_bytes(args));
+  CHECK(rig.said(1).at(0).tail.starts_with("-QUARANTINED"));
+}
+
+TEST_CASE("Router: many calls of other routers are answered over several turns", "[clients-yield]") {
+  constexpr size_t kCalls = 600;
+  Routers rig;
+  std::string frames;
+  for (uint64_t call = 1; call <= kCalls; ++call) {
+    protocol::append_frame(frames, {protocol::FrameType::between_routers},
+                           protocol::BetweenRouters{.kind = Kind::call, .from = kOtherRouter, .call = call},
+                           "SLOWLOG LEN\r\n");
+  }
+  rig.transport.receive(rig.link(1), frames);
+  rig.router->turn({rig.now()}, rig.transport.take_events());
+  CHECK(rig.router->next_wake() <= rig.now());
+  rig.turn();
+  CHECK(rig.said(1).size() == kCalls);
+}
+
 TEST_CASE("Router: it executes what concerns its clients for others, and nothing else") {
   Routers rig;
   const auto ask = [&](const std::vector<std::string_view>& args) {
