@@ -27,7 +27,8 @@ from manual import add_write_option, write_parts
 from servers import Peer, Server
 from tables import markdown, number, with_legend
 
-from harness import BINARY, Client, RedisError, free_base_port, wait_for  # servers.py has put it on the path
+# servers.py has put these on the path.
+from harness import BINARY, Client, RedisError, free_base_port, inner_router_environment, wait_for
 from shipped import PacketDrops, budget_options, chart_megabytes, enter_private_network
 
 PLAIN = {f"{name}-{shape}": Load(percent, batch, connections=1, in_order=True)
@@ -126,16 +127,16 @@ class Processes(contextlib.ExitStack):
         self.folder = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory(prefix="chainring-bench-")))
         self.roles: dict[subprocess.Popen[bytes], str] = {}
 
-    def start(self, role: str | None, *command: object) -> None:
+    def start(self, role: str | None, *command: object, **variables: str) -> None:
         """A process without a role is not counted."""
         with open(self.folder / "log", "ab") as log:
             process = subprocess.Popen([*(self.tool if role else ()), *map(str, command)], cwd=self.folder, stdout=log,
-                                       stderr=log)
+                                       stderr=log, env={**os.environ, **variables})
         self.callback(self.enter_context(process).kill)
         if role:
             self.roles[process] = role
 
-    def start_chainring(self, nodes: int, *settings: str) -> None:
+    def start_chainring(self, nodes: int, *settings: str, inside: bool = False) -> None:
         def command(kind: str, name: str, offset: int) -> list[object]:
             return [pathlib.Path(BINARY).resolve(), kind, "--name", name, "--port", self.port + offset, "--dir", name,
                     "--http-port", "none", "--coordinators", f"c1=127.0.0.1:{self.port - 1}", *settings,
@@ -145,10 +146,13 @@ class Processes(contextlib.ExitStack):
             budgets = {role: [] for role in budgets}
         self.callback(PacketDrops().check)
         self.start(None, *command("coordinator", "c1", -1), "--initial-nodes", nodes)
-        self.start(f"router of {nodes} nodes", *command("router", "r1", 0), *NO_SLOW_LOG, *budgets["router"])
+        router = [*command("router", "r1", 0), *NO_SLOW_LOG, *budgets["router"]]
+        if not inside:
+            self.start(f"router of {nodes} nodes", *router)
         for index in range(1, nodes + 1):
+            inner = inner_router_environment(self.folder / "r1.toml", router[2:]) if inside and index == 1 else {}
             self.start(f"{nodes} nodes", *command("node", f"n{index}", 21 + index), *NO_SLOW_LOG,
-                       "--activedefrag", "no", *budgets["node"])
+                       "--activedefrag", "no", *budgets["node"], **inner)
 
     def start_peer(self, peer: Peer) -> None:
         program = self.folder / "redis-server"  # Debian's program acts as a server only under this name.
@@ -209,6 +213,8 @@ def main() -> None:
     parser.add_argument("--connections", type=servers.positive, help="instead of the number that the load has")
     parser.add_argument("--io-uring", choices=("yes", "no"), default="yes",
                         help="default: yes; instructions are always counted without it")
+    parser.add_argument("--router-inside", dest="inside", action="store_true",
+                        help="run the router inside a node, and count it with the nodes")
     parser.add_argument("--keep", metavar="DIR", type=pathlib.Path, help="keep the profiles for callgrind_annotate")
     add_write_option(parser)
     servers.add_peer_option(parser, "redis")
@@ -228,7 +234,7 @@ def main() -> None:
                     side.start_peer(kind)
                 else:
                     side.start_chainring(kind, "--io-uring", "no" if name == "instructions" else options.io_uring,
-                                         "--local-sockets", "no" if name == "packets" else "yes")
+                                         "--local-sockets", "no" if name == "packets" else "yes", inside=options.inside)
                 for counter in PASSES[name].values():
                     for row, value in side.count(counter, loads, options.requests):
                         rows.setdefault(row, []).append(number(value) if value >= 1 else f"{value:.3f}")
