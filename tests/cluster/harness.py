@@ -200,7 +200,9 @@ def print_logs(directory, pattern):
 def inner_router_environment(path, options):
     """Writes the options of a router, which are names and values in turn, as a configuration file. Returns the variable
     that makes `chainring node` run that router inside its process."""
-    lines = [f"{name[2:]} = {json.dumps(str(value))}\n" for name, value in zip(options[::2], options[1::2])]
+    def typed(text):
+        return int(text) if text.isdigit() else {"yes": True, "no": False}.get(text, text)
+    lines = [f"{name[2:]} = {json.dumps(typed(str(value)))}\n" for name, value in zip(options[::2], options[1::2])]
     pathlib.Path(path).write_text("".join(lines), encoding="utf-8")
     return {"CHAINRING_INNER_ROUTER": str(path)}
 
