@@ -355,7 +355,7 @@ void Settings::update_budget() {
   budget_ = {.data = bytes};
   if (limit == 0) return;
   const bool is_percentage = given < 0 && !is_automatic;
-  // [inside-has-budget]: an inner router is always strict. If the shares overlap, the node has less for its buffers.
+  // [inside-has-budget]: both roles of a pair are strict. If the shares overlap, the node has less for its buffers.
   const int64_t of_router = system_memory_.bytes / 100 * system_memory_.inner_router_share;
   if (role_ == kRouterRole && of_router != 0) {
     budget_ = router_budget(std::min(limit, of_router));
@@ -365,7 +365,9 @@ void Settings::update_budget() {
   const int64_t data = is_percentage ? limit / 100 * -given : automatic_maxmemory(limit);
   budget_ =
       role_ == kNodeRole ? node_budget(std::min(limit, system_memory_.bytes - of_router), data) : router_budget(limit);
-  if (!is_automatic && !is_percentage) budget_ = lenient_budget(budget_, bytes, system_memory_.is_cgroup_limit);
+  if (is_automatic || is_percentage) return;
+  budget_.data = bytes;
+  if (of_router == 0) budget_ = lenient_budget(budget_, bytes, system_memory_.is_cgroup_limit);
 }
 
 uint64_t Settings::data_capacity() const {

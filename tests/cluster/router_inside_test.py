@@ -47,6 +47,13 @@ def file_of(cluster, name, file):
     return pathlib.Path(cluster.directory, name, file).read_text(encoding="utf-8")
 
 
+def has_on_disk(cluster, name, text):
+    with contextlib.suppress(FileNotFoundError):
+        files = pathlib.Path(cluster.directory, name, "data").rglob("*")
+        return any(file.is_file() and text in file.read_bytes() for file in files)
+    return False
+
+
 def info(client, section, field):
     return int(re.search(rf"^{field}:(\d+)", client.call("INFO", section).decode(), re.M)[1])
 
@@ -165,7 +172,7 @@ class Usage(unittest.TestCase):
     def test_keys_that_are_read_locally_show_in_top_and_survive_eviction(self):
         with pairs("--maxmemory", "8mb", "--maxmemory-policy", "allkeys-lru") as cluster, cluster.client() as client:
             used = [f"used:{number}" for number in range(100)]
-            client.pipeline([("SET", key, "v" * 2000) for key in used])
+            client.pipeline([("SET", key, os.urandom(2000)) for key in used])
 
             def top():
                 with subprocess.Popen([BINARY, "top", "--dir", cluster.directory, "--seconds", "2"],
@@ -175,7 +182,7 @@ class Usage(unittest.TestCase):
                     return process.communicate()[0]
             wait_for("the hot key", lambda: "absent:7" in top(), 60)
             for batch in range(300):
-                client.pipeline([("SET", f"idle:{batch}:{number}", "v" * 2000) for number in range(50)])
+                client.pipeline([("SET", f"idle:{batch}:{number}", os.urandom(2000)) for number in range(50)])
                 read_locally(cluster, client, *[("STRLEN", key) for key in used])
             self.assertGreater(info(client, "stats", "evicted_keys"), 10000)
             self.assertGreaterEqual(client.call("EXISTS", *used), 90)
@@ -204,7 +211,10 @@ class Faults(unittest.TestCase):
             self.assertEqual(cluster.new_pid("r1", before), cluster.pid("n1"))
             self.assertEqual(await_value(cluster, "r1", "count"), b"2")
             wait_for("all copies", lambda: (cluster.status() or {}).get("slots", {}).get("short") == 0, 60, 0.3)
-            self.assertEqual(other.pipeline([("INCR", "count"), ("WAITAOF", 1, 2, 0)]), [3, [1, 2]])
+            other.call("INCR", "count")
+            for mark in (b"the first mark", b"the second mark"):  # the second one follows the commit of the first
+                other.call("SET", "{count}mark", mark)
+                wait_for("the logs", lambda: all(has_on_disk(cluster, name, mark) for name in ("n1", "n2", "n3")))
             pids = [cluster.pid(name) for name in ROUTERS]
             for number in (signal.SIGSTOP, signal.SIGKILL):
                 for pid in pids:

@@ -27,7 +27,7 @@ TEST_CASE("fit_pair: the roles divide one limit, and the node keeps its capacity
     pair.set(Setting::memory_share, "100", "100");
     const MemoryBudget &node = pair.node.memory_budget(), &router = pair.router.memory_budget();
     CHECK(pair.node.data_capacity() == alone.data_capacity());
-    CHECK(node.clients < alone.memory_budget().clients);
+    CHECK(node.one_client() < alone.memory_budget().clients);
     CHECK(router.one_client() == router_budget(memory.bytes / 100 * kRoutersShare).clients);
     CHECK(router.free_pages == MemoryBudget::kUnlimited);
   }
