@@ -51,14 +51,15 @@ void MeasuredProcess::turn(Now now, std::span<const NetEvent> events) {
   serves_ = serves_ || health.ok();
 }
 
-inline bool MeasuredProcess::has_told_all() const {
+inline bool MeasuredProcess::may_skip_refresh() const {
+  if (parts_.inner_router != nullptr && parts_.inner_router->has_ports_to_close()) return false;
   return serves_ && (parts_.parent == nullptr || parts_.parent->has_reported(stop_progress())) &&
          (service_socket_.empty() || (service_.told_ready() && service_.told_progress(stop_progress())));
 }
 
 Micros MeasuredProcess::next_wake() const {
   const Micros next = std::min(parts_.process.next_wake(), next_tick_of_roles());
-  return next <= refresh_at_ || has_told_all() ? next : refresh_at_;
+  return next <= refresh_at_ || may_skip_refresh() ? next : refresh_at_;
 }
 
 void MeasuredProcess::request_stop(Now now) {

@@ -35,7 +35,7 @@ class MeasuredProcess final : public Process {
 
  private:
   [[nodiscard]] Micros next_tick_of_roles() const;
-  [[nodiscard]] bool has_told_all() const;
+  [[nodiscard]] bool may_skip_refresh() const;
   void tick(Now now);
 
   const Parts parts_;

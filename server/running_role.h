@@ -56,6 +56,7 @@ class RunningRole {
   [[nodiscard]] uint16_t tls_port() const { return tls_port_; }  // that open_ports() has opened, or 0
   // Makes tick() close them once the role has finished, so that another process can take them.
   void close_ports_at_end(io::Loop& loop) { closing_loop_ = &loop; }
+  [[nodiscard]] bool has_ports_to_close() const { return closing_loop_ != nullptr; }
 
   // Call it right after a turn, by next_tick() at the latest.
   void tick(Now now);

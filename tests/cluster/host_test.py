@@ -250,6 +250,21 @@ class Changes(Hosts):
         self.settle()
         self.check_keys(3)
 
+    def test_one_host_moves_its_router_out_of_the_node_and_back(self):
+        self.begin()
+        for value in ("no", "yes"):
+            self.stop(2)
+            self.options = ["--router-inside", value]
+            self.start(2)
+            self.settle()
+            self.assertEqual(self.pid("r", 2) == self.pid("n", 2), value == "yes")
+            self.check_keys(2)
+        self.stop(2)
+        self.options += ["--workers", 2]
+        self.start(2)
+        self.assertEqual(self.running[2].wait(30), 2)
+        self.assertIn("there are several workers", self.log(2))
+
     def test_separate_units_change_host_by_host(self):
         group = ",".join(f"c{host}={address(host)}:{PORT - 78}" for host in THREE)
         for host in THREE:

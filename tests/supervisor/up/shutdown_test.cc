@@ -204,6 +204,22 @@ TEST_CASE_METHOD(SteeredUp, "chainring up: a refused shutdown serves on only if 
   CHECK(contains(last_line(), "LOST (some slots are NOT saved: n1 has trouble)"));
 }
 
+TEST_CASE_METHOD(SteeredUp, "chainring up: an inner router drains first, and returns after a refused shutdown",
+                 "[router-drains-first]") {
+  put("more-status", kOneRange);
+  answer_shutdown("-ERR in any words: n1 has trouble");
+  start({"--router-inside", "yes"});
+  remove("r1/data/started");
+  up->signal(SIGINT);
+  REQUIRE(says("not stopped"));
+  CHECK(has("r1/data/asked-to-stop"));
+  CHECK(eventually([&] { return has("r1/data/started"); }));
+  CHECK(!has("n1/data/asked-to-stop"));
+  up->signal(SIGINT);
+  CHECK(up->wait() == 1);
+  CHECK(!contains(up->err, "will be started again"));
+}
+
 TEST_CASE_METHOD(SteeredUp, "chainring up: a start names its own loss and the backups, and no earlier loss",
                  "[loss-is-reported]") {
   const auto lose = [&](int slots, int last_member) {
