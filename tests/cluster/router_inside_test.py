@@ -1,4 +1,6 @@
-"""Routers that run inside the processes of their nodes (docs/design/router-inside.md)."""
+"""Routers that run inside the processes of their nodes (docs/design/router-inside.md).
+
+[inside-counts-once] [inside-has-budget] [inside-one-tls] [local-read] [node-turns-first] [router-drains-first]"""
 
 import contextlib
 import http.client
