@@ -78,7 +78,9 @@ std::string_view Connection::next_text() const {
   sealed_bytes_ += output.size();
   const bool is_full = output.size() > kUnsharedBytesMax && output.size() >= output.capacity() / 2;
   if (is_full || output.size() > kCopiedBytesMax) {
-    return sealed_.push_back(SharedBytes(*offer(std::exchange(output, {}))));
+    std::string full;
+    full.swap(output);
+    return sealed_.push_back(SharedBytes(*offer(std::move(full))));
   }
   sealed_.push_back(SharedBytes(output));
   output.clear();

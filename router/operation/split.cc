@@ -81,7 +81,7 @@ void Split::leg_ended(uint32_t leg, Ending ending, std::string_view reply, Micro
   merge_.add(leg, ending, reply);
   if (!merge_.complete()) return;
   std::string merged = merge_.take();
-  if (merged.size() <= kUnsharedBytesMax) return answer(merged);
+  if (merged.capacity() <= kUnsharedBytesMax) return answer(merged);
   answer(*offer(std::move(merged)));  // the client's output shares it
 }
 

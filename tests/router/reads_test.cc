@@ -147,22 +147,23 @@ TEST_CASE("Router reads: a member that keeps its answers gets fewer of them") {
   CHECK(chain.rig.router->outstanding() <= 3);
 }
 
-TEST_CASE("Router reads: keep to the heads while these owe hardly more than others") {
+TEST_CASE("Router reads: go to one member until it owes read-locality answers", "[stay-with-one]") {
   Chain chain({.settings = {{Setting::read_locality, "16"}}});
   Slot slot = 0;
-  const auto ask = [&] { chain.rig.request(chain.rig.connect(), {"GET", key_in(slot++)}); };
-  for (int i = 0; i < 16; ++i) ask();
-  CHECK(chain.rig.requests(kHead).size() == 16);
-  for (int i = 0; i < 20; ++i) ask();
-  const std::vector<At> more = chain.arrived();
-  REQUIRE(more.size() == 20);
-  const auto at_head = std::count_if(more.begin(), more.end(), [](const At& at) { return at.member == kHead; });
-  CHECK(at_head > 0);   // as much more as the others carry
-  CHECK(at_head < 10);  // who have the most of it
+  const auto readers_of_16 = [&] {
+    for (int i = 0; i < 16; ++i) chain.rig.request(chain.rig.connect(), {"GET", key_in(slot++)});
+    std::set<MemberId> readers;
+    for (const At& at : chain.arrived()) readers.insert(at.member);
+    return readers;
+  };
+  CHECK(readers_of_16() == std::set{kHead});
+  const std::set<MemberId> next = readers_of_16();
+  CHECK(next.size() == 1);
+  CHECK_FALSE(next.contains(kHead));
 }
 
-TEST_CASE("Router reads: those of one hot slot go to all of its members, however little the head owes") {
-  Chain chain({.settings = {{Setting::read_locality, "1000"}}});
+TEST_CASE("Router reads: those of one hot slot go to all of its members once these are busy") {
+  Chain chain({.settings = {{Setting::read_locality, "6"}}});
   std::map<MemberId, int> counts;
   for (int i = 0; i < 24; ++i) chain.rig.request(chain.rig.connect(), {"GET", kReadKey});
   for (const At& at : chain.arrived()) ++counts[at.member];
