@@ -47,7 +47,9 @@ Micros RolePair::next_wake() const {
   return sides_.has_events() || begins_stop ? 0 : std::min(node_.next_wake(), router_.next_wake());
 }
 
+// One role makes room on the link after the turn of the other. An event says so in the next turn, which comes at once.
 std::string_view RolePair::overslept() const {
+  if (sides_.has_events()) return {};
   const std::string_view part = node_.runs ? node().overslept() : std::string_view();
   return part.empty() && router_.runs ? router().overslept() : part;
 }
