@@ -354,6 +354,15 @@ RunReport Cluster::play() {
 void Cluster::finish_with_clients() {
   wait(kAnsweredWithin, "faults stopped, and their effects do not end", [this] { return world_.at_rest(); });
   run_for(kKnownWithin);  // so that the routers know that all is well
+  // A node may learn only now that it was replaced. Its router then exits with it.
+  const auto is_away = [this](HostId host) {
+    return hosts_.is_pair(host) && !(world_.running(host) && hosts_.router(host)->health(world_.local_now(host)).ok());
+  };
+  if (std::ranges::any_of(hosts_.nodes(), is_away)) {
+    wait(kInPlaceWithin, "faults stopped, and a pair does not come back",
+         [&] { return std::ranges::none_of(hosts_.nodes(), is_away) && all_in_place(); });
+    run_for(kKnownWithin);
+  }
   const auto is_short = [this](HostId host) {
     return hosts_.node(host) != nullptr && hosts_.node(host)->store().memory.max() != 0;
   };

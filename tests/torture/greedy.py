@@ -21,7 +21,7 @@ from harness import Client, wait_for
 from network import GATEWAY, Network
 from processes import PASSWORD, Cluster
 
-LIMIT_MB = 256  # of each process of a node, a router or both
+LIMIT_MB = 256  # of each node and router
 # A busy machine must not cost a lease. request-timeout-ms keeps its default.
 SETTINGS = ("--lease-ms", "1900", "--election-ms", "500")
 BALLAST_KEYS, PAGES = 40, 12  # of a megabyte each
@@ -206,8 +206,9 @@ class Overload:
         self.limited = self.cluster.role("node") + self.cluster.role("router")
         if options.router_inside:
             self.cluster.put_routers_inside()
+        self.limit_mb = 2 * LIMIT_MB if options.router_inside else LIMIT_MB  # of a process
         for member in self.cluster.role("node") + self.cluster.role("router"):
-            member.limit_memory(LIMIT_MB)
+            member.limit_memory(self.limit_mb)
         self.router = self.cluster.role("router")[0]
         self.stopping = threading.Event()
         self.incidents, self.violations = 0, []
@@ -269,8 +270,8 @@ class Overload:
     def judge_processes(self, kind, before, peaks):
         after, again = self.look(), self.look()  # One listing can miss a socket while others close.
         for name, (_, links) in before.items():
-            if peaks[name] > LIMIT_MB:
-                self.violate(f"{kind}: {name} took {peaks[name]} MiB, and has a limit of {LIMIT_MB}")
+            if peaks[name] > self.limit_mb:
+                self.violate(f"{kind}: {name} took {peaks[name]} MiB, and has a limit of {self.limit_mb}")
             if name not in again:
                 self.violate(f"{kind}: {name} has exited: {self.cluster.members[name].last_words()}")
             elif dropped := links - after[name][1] - again[name][1]:
