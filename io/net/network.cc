@@ -90,7 +90,8 @@ std::span<const NetEvent> Network::begin_turn(Micros now) {
     if (connection->tls != nullptr && !prepare_tls_output(*connection)) continue;
     // What is to follow a send, beyond the next turn, is not left to the ring: wait() would not return because of it.
     const bool by_ring = ring_ != nullptr && connection->state == Connection::State::open &&
-                         !connection->waits_for_writable && !connection->awaits_drained && connection->unsent() > 0 &&
+                         !connection->waits_for_writable && !connection->awaits_drained &&
+                         !connection->has_sealed_parts() && connection->unsent() > 0 &&
                          connection->unsent() <= std::min(kOutputLowWater, connection->send_bytes_max);
     if (by_ring && (connection->tls == nullptr || connection->encrypt_output())) {
       leaving_.push_back({connection, 0});

@@ -11,6 +11,14 @@ constexpr size_t kSpareOutputsMax = 64;
 constexpr size_t kSpareOutputBytesMax = 64 * 1024;
 const size_t kInlineCapacity = std::string().capacity();
 
+// Whether a copy costs more than a system call. A stored string fills its memory, and is seldom in the processor's
+// cache.
+bool is_costly_to_copy(std::string_view bytes) {
+  if (bytes.size() <= 2 * kUnsharedBytesMax) return false;
+  const std::shared_ptr<const OfferedMemory> owner = OfferedMemory::owner_of(bytes);
+  return owner != nullptr && bytes.size() >= owner->offered_bytes() / 2;
+}
+
 }  // namespace
 
 [[gnu::flatten]] std::string* Network::output(ConnId conn) {
@@ -35,9 +43,11 @@ const size_t kInlineCapacity = std::string().capacity();
   out->append(bytes);
 }
 
-// Output of up to kOutputLowWater bytes stays in one buffer, because the ring sends only one.
+// Short output stays in one buffer, because the ring sends only one, and TLS makes a record of each.
 [[gnu::noinline]] void Network::write_long(Connection& connection, std::string_view bytes) {
-  if (connection.unsent() + bytes.size() <= kOutputLowWater) return static_cast<void>(connection.output.append(bytes));
+  const bool is_short = connection.unsent() + bytes.size() <= kOutputLowWater;
+  if (is_short && (connection.tls != nullptr || !is_costly_to_copy(bytes)))
+    return static_cast<void>(connection.output.append(bytes));
   if (connection.waits_for_writable) return connection.append_shared(SharedBytes(bytes));
   // The bytes are likely to leave in this turn, so they can be sent from the buffer in which they have arrived.
   connection.append_shared(SharedBytes::borrow(bytes));

@@ -226,6 +226,20 @@ TEST_CASE("Network.write: large bytes are shared until they have left, in their 
   CHECK(world.net().unsent(conn) == 0);
 }
 
+TEST_CASE("Network.write: a whole offered string is shared in short output too", "[sent-from-storage]") {
+  World world;
+  auto [client, conn] = world.accept(world.listen());
+  const auto text = offer(pattern(40'000));
+  world.net().write(conn, "first");
+  world.net().write(conn, *text);
+  world.net().write(conn, "last");
+  CHECK(text.use_count() == 2);
+  const std::string all = "first" + *text + "last";
+  REQUIRE(world.until([&, &c = client] { return c.receive(), c.received.size() == all.size(); }));
+  CHECK((client.received == all));
+  CHECK(text.use_count() == 1);
+}
+
 TEST_CASE("Network.write: long bytes are borrowed for one turn, so a slow reader keeps no larger buffer alive") {
   World world;
   auto [client, conn] = world.accept(world.listen());

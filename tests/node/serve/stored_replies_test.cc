@@ -49,7 +49,11 @@ TEST_CASE("Stored replies: clients and routers get the stored bytes, in a slot o
 
 TEST_CASE("Stored replies: they count in full, and CLIENT REPLY drops them") {
   LongValueScene scene;
-  CHECK((scene.say(scene.conn, "CLIENT REPLY SKIP\r\nGET k\r\nGET k\r\nPING") == scene.value + "+PONG\r\n"));
+  scene.net.receive(scene.conn, "CLIENT REPLY SKIP\r\nGET k\r\nGET k\r\nPING\r\n");
+  for (const std::string& of_turn : {std::string(), scene.value, std::string("+PONG\r\n")}) {
+    scene.turn();  // each long reply uses up the client's share of the turn
+    REQUIRE((scene.net.take_output(scene.conn) == of_turn));
+  }
   const size_t bytes = scene.value.size() + std::string_view(":100000\r\n+PONG\r\n").size();
   CHECK_THAT(scene.say(scene.conn, "INFO stats"), Catch::Contains(concat("total_net_output_bytes:", bytes, "\r\n")));
 }
