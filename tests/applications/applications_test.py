@@ -10,25 +10,12 @@ import tempfile
 import unittest
 
 from harness import BINARY, wait_for
+from programs import PROGRAMS, Program
 from shipped import ShippedCluster, enter_private_network
 
 enter_private_network()
 
-FOLDER = os.path.dirname(os.path.abspath(__file__))
 CLUSTER = ShippedCluster("--routers", 2)
-PYTHON = "/usr/bin/python3"  # Debian's, which has Debian's libraries
-PROGRAMS = {
-    "caches of node": ("node", "caches.js"),
-    "caches of python": (PYTHON, "caches.py"),
-    "cache of laravel": ("php", "caches.php"),
-    "queues": ("node", "queues.js"),
-    "web server": ("node", "web.js"),
-    "sockets": ("node", "sockets.js"),
-    "redis-py": (PYTHON, "channels.py"),
-    "celery and rq": (PYTHON, "workers.py"),
-    "sessions of php": ("php", "sessions.php"),
-    "sidekiq": ("ruby", "jobs.rb"),
-}
 
 
 def setUpModule():  # pylint: disable=invalid-name  # unittest's name
@@ -37,40 +24,6 @@ def setUpModule():  # pylint: disable=invalid-name  # unittest's name
 
 def tearDownModule():  # pylint: disable=invalid-name
     CLUSTER.__exit__(None, None, None)
-
-
-class Program:
-    """A running program. It prints "round" after each round, and plays others while the file `go_on` is there."""
-
-    def __init__(self, name, go_on="/none"):
-        self.name = name
-        interpreter, file = PROGRAMS[name]
-        ports = [str(CLUSTER.endpoints()[router][1]) for router in ("r1", "r2")]
-        environment = dict(os.environ, ROUTER_PORT=ports[0], OTHER_ROUTER_PORT=ports[1], GO_ON_FILE=go_on)
-        with tempfile.NamedTemporaryFile("w", dir=CLUSTER.directory, prefix="output-", delete=False) as output:
-            self.output_file = output.name
-            self.process = subprocess.Popen([interpreter, os.path.join(FOLDER, file)], stdout=output,
-                                            stderr=subprocess.STDOUT, env=environment, start_new_session=True)
-
-    def output(self):
-        with open(self.output_file, encoding="utf-8", errors="replace") as file:
-            return file.read()
-
-    def rounds(self):
-        return self.output().splitlines().count("round")
-
-    def play_on(self, rounds, within=60):
-        """Waits until it has played so many rounds in all, and is still at work."""
-        wait_for(f"the end of round {rounds} of '{self.name}'",
-                 lambda: self.rounds() >= rounds or self.process.poll() is not None, within)
-        if self.process.poll() is not None:
-            raise AssertionError(f"{self.name} has ended too early:\n{self.output()}")
-
-    def kill(self):
-        """With the workers that it has started, if it has not ended."""
-        if self.process.poll() is None:
-            os.killpg(self.process.pid, signal.SIGKILL)
-        self.process.wait()
 
 
 def commands():
@@ -93,17 +46,9 @@ def status():
 
 
 class Applications(unittest.TestCase):
-    def check(self, program, within=120):
-        """A program's output ends with "done"."""
-        try:
-            program.process.wait(within)
-        except subprocess.TimeoutExpired:
-            self.fail(f"{program.name} takes too long:\n{program.output()}")
-        output = program.output()
-        self.assertEqual((program.process.returncode, output.splitlines()[-1:]), (0, ["done"]), output)
-
-    def begin(self, *arguments):
-        program = Program(*arguments)
+    def begin(self, name, *go_on):
+        routers = [f"redis://127.0.0.1:{CLUSTER.endpoints()[router][1]}" for router in ("r1", "r2")]
+        program = Program(name, routers, CLUSTER.directory, *go_on)
         self.addCleanup(program.kill)
         return program
 
@@ -114,7 +59,7 @@ class Applications(unittest.TestCase):
     def test_1_alone(self):
         for name in PROGRAMS:
             with self.subTest(name):
-                self.check(self.begin(name))
+                self.begin(name).check()
 
     def test_2_together_while_the_ring_changes(self):
         with tempfile.NamedTemporaryFile(dir=CLUSTER.directory, prefix="go-on-") as go_on:
@@ -127,7 +72,7 @@ class Applications(unittest.TestCase):
                 program.play_on(played + 1)
         for program in programs:
             with self.subTest(program.name):
-                self.check(program)
+                program.check()
 
     def lose_a_node(self):
         victim = next(member["id"] for member in status()["members"] if member["name"] == "n2")

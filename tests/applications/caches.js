@@ -8,7 +8,7 @@ const { createCache } = require('cache-manager');
 const { Keyv } = require('keyv');
 const KeyvRedis = require('@keyv/redis').default;
 
-const url = `redis://127.0.0.1:${process.env.ROUTER_PORT}`;
+const url = process.env.ROUTER_URL;
 const keys = Array.from({ length: 50 }, (_, i) => `entry ${i}`);
 
 async function playKeyv() {

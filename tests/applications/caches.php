@@ -2,10 +2,11 @@
 // Laravel's cache with phpredis: putMany is a transaction over many slots.
 require_once '/usr/share/php/Illuminate/autoload.php';
 
-$port = (int) getenv('ROUTER_PORT');
+$router = parse_url(getenv('ROUTER_URL'));
 $app = new Illuminate\Container\Container();
 $redis = new Illuminate\Redis\RedisManager($app, 'phpredis', [
-    'default' => ['host' => '127.0.0.1', 'port' => $port, 'database' => 0],
+    'default' => ['host' => $router['host'], 'port' => $router['port'], 'password' => $router['pass'] ?? null,
+                  'database' => 0],
 ]);
 $store = new Illuminate\Cache\RedisStore($redis, 'laravel', 'default');
 $entries = [];

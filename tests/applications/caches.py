@@ -7,12 +7,12 @@ import redis
 from django.conf import settings
 from dogpile.cache import make_region
 
-PORT = int(os.environ["ROUTER_PORT"])
+URL = os.environ["ROUTER_URL"]
 ENTRIES = {f"entry {i}": i for i in range(50)}
 
 
 def play_redis_py():
-    client = redis.Redis(port=PORT, decode_responses=True)
+    client = redis.from_url(URL, decode_responses=True)
     pipeline = client.pipeline()  # MULTI and EXEC, unless somebody says otherwise
     for key, value in ENTRIES.items():
         pipeline.set(key, value)
@@ -32,14 +32,14 @@ def play_django():
 
 def play_dogpile():
     region = make_region().configure("dogpile.cache.redis", expiration_time=60,
-                                     arguments={"host": "127.0.0.1", "port": PORT, "redis_expiration_time": 60})
+                                     arguments={"url": URL, "redis_expiration_time": 60})
     region.set_multi(ENTRIES)
     assert region.get_multi(list(ENTRIES)) == list(ENTRIES.values())
     region.delete_multi(list(ENTRIES))
 
 
 settings.configure(CACHES={"default": {"BACKEND": "django_redis.cache.RedisCache",
-                                       "LOCATION": f"redis://127.0.0.1:{PORT}/1"}})
+                                       "LOCATION": f"{URL}/1"}})
 django.setup()
 while True:
     play_redis_py()

@@ -5,8 +5,7 @@ import threading
 
 import redis
 
-ONE, OTHER = (redis.Redis(port=int(os.environ[name]), decode_responses=True)
-              for name in ("ROUTER_PORT", "OTHER_ROUTER_PORT"))
+ONE, OTHER = (redis.from_url(os.environ[name], decode_responses=True) for name in ("ROUTER_URL", "OTHER_ROUTER_URL"))
 
 
 def play_lock():

@@ -2,12 +2,12 @@
 require 'sidekiq'
 
 works = ENV['WORKS'] == 'yes'
-port = ENV.fetch(works ? 'OTHER_ROUTER_PORT' : 'ROUTER_PORT')
+router = ENV.fetch(works ? 'OTHER_ROUTER_URL' : 'ROUTER_URL')
 Sidekiq.configure_server do |config|
-  config.redis = { url: "redis://127.0.0.1:#{port}/3" }
+  config.redis = { url: "#{router}/3" }
   config.average_scheduled_poll_interval = 1
 end
-Sidekiq.configure_client { |config| config.redis = { url: "redis://127.0.0.1:#{port}/3" } }
+Sidekiq.configure_client { |config| config.redis = { url: "#{router}/3" } }
 
 class Count
   include Sidekiq::Worker

@@ -5,9 +5,10 @@ const assert = require('node:assert');
 const { existsSync } = require('node:fs');
 const { FlowProducer, Queue, QueueEvents, Worker } = require('bullmq');
 
-const ports = [process.env.ROUTER_PORT, process.env.OTHER_ROUTER_PORT].map(Number);
-const connection = { host: '127.0.0.1', port: ports[0], maxRetriesPerRequest: null };
-const elsewhere = { ...connection, port: ports[1] };
+const [connection, elsewhere] = [process.env.ROUTER_URL, process.env.OTHER_ROUTER_URL].map((url) => {
+  const { hostname, port, password } = new URL(url);
+  return { host: hostname, port: Number(port), password, maxRetriesPerRequest: null };
+});
 // By default, QueueEvents misses the events that come before its first XREAD, which a failover can delay.
 const lastEventId = '0-0';
 

@@ -1,8 +1,9 @@
 <?php
 // PHP's sessions in Redis, with locks: requests of one session run one after the other.
-$port = (int) getenv('ROUTER_PORT');
+$router = parse_url(getenv('ROUTER_URL'));
+$login = isset($router['pass']) ? "&auth=$router[pass]" : '';
 ini_set('session.save_handler', 'redis');
-ini_set('session.save_path', "tcp://127.0.0.1:$port?prefix=php:");
+ini_set('session.save_path', "tcp://$router[host]:$router[port]?prefix=php:$login");
 ini_set('redis.session.locking_enabled', '1');
 ini_set('redis.session.lock_retries', '-1');
 ini_set('redis.session.lock_wait_time', '2000');

@@ -10,7 +10,7 @@ const { io: connect } = require('socket.io-client');
 const { createAdapter } = require('@socket.io/redis-adapter');
 const { createAdapter: createStreamsAdapter } = require('@socket.io/redis-streams-adapter');
 
-const ports = [process.env.ROUTER_PORT, process.env.OTHER_ROUTER_PORT].map(Number);
+const routers = [process.env.ROUTER_URL, process.env.OTHER_ROUTER_URL];
 
 async function until(holds) {
   const end = Date.now() + 10000;
@@ -23,9 +23,9 @@ async function until(holds) {
 async function play(adapterFor, inRounds) {
   const servers = [];
   const clients = [];
-  for (const port of ports) {
-    const server = new Server({ adapter: adapterFor(port) });
-    server.on('connection', (socket) => socket.join(['all', `at ${port}`]));
+  for (const router of routers) {
+    const server = new Server({ adapter: adapterFor(router) });
+    server.on('connection', (socket) => socket.join(['all', `at ${router}`]));
     server.listen(0);
     servers.push(server);
     const client = connect(`http://127.0.0.1:${server.httpServer.address().port}`);
@@ -41,7 +41,7 @@ async function play(adapterFor, inRounds) {
     assert.deepStrictEqual(await Promise.all(heard), [['from one'], ['from one']]);
     assert.deepStrictEqual(await servers[0].serverSideEmitWithAck('question', 'well'), ['well!']);
     const alone = once(clients[1], 'alone');
-    servers[0].to(`at ${ports[1]}`).emit('alone', 2);
+    servers[0].to(`at ${routers[1]}`).emit('alone', 2);
     assert.deepStrictEqual(await alone, [2]);
     if (inRounds) console.log('round');
   } while (inRounds && existsSync(process.env.GO_ON_FILE));
@@ -51,8 +51,8 @@ async function play(adapterFor, inRounds) {
 
 async function main() {
   // A message on a channel may be lost with the node that carries it, one in a stream may not.
-  await play((port) => createAdapter(new Redis(port), new Redis(port)), false);
-  await play((port) => createStreamsAdapter(new Redis(port)), true);
+  await play((router) => createAdapter(new Redis(router), new Redis(router)), false);
+  await play((router) => createStreamsAdapter(new Redis(router)), true);
 }
 
 main().then(() => {

@@ -10,10 +10,10 @@ const { createClient } = require('redis');
 const { RedisStore } = require('connect-redis');
 const { RateLimiterRedis } = require('rate-limiter-flexible');
 
-const port = Number(process.env.ROUTER_PORT);
+const router = process.env.ROUTER_URL;
 
 async function playSessions() {
-  const client = await createClient({ url: `redis://127.0.0.1:${port}` }).connect();
+  const client = await createClient({ url: router }).connect();
   const store = new RedisStore({ client });
   const app = express();
   app.use(session({ store, secret: 'a secret', resave: false, saveUninitialized: false }));
@@ -37,8 +37,8 @@ async function playSessions() {
 }
 
 async function playLimits() {
-  const ioredis = new Redis(port);
-  const nodeRedis = await createClient({ url: `redis://127.0.0.1:${port}` }).connect();
+  const ioredis = new Redis(router);
+  const nodeRedis = await createClient({ url: router }).connect();
   const clients = [{ storeClient: ioredis }, { storeClient: nodeRedis, useRedisPackage: true }];
   for (const [i, client] of clients.entries()) {
     const limiter = new RateLimiterRedis({ ...client, keyPrefix: `limit ${i}`, points: 3, duration: 30 });

@@ -12,9 +12,9 @@ import redis
 import rq
 from celery import Celery, chord, group
 
-PORTS = [int(os.environ[name]) for name in ("ROUTER_PORT", "OTHER_ROUTER_PORT")]
+ROUTERS = [os.environ[name] for name in ("ROUTER_URL", "OTHER_ROUTER_URL")]
 IS_WORKER = os.environ.get("WORKS") == "yes"
-URL = f"redis://127.0.0.1:{PORTS[IS_WORKER]}/2"
+URL = f"{ROUTERS[IS_WORKER]}/2"
 
 celery = Celery("workers", broker=URL, backend=URL)
 
@@ -37,12 +37,12 @@ def works_at_last(task):
 
 
 def play_rq():
-    connection = redis.Redis(port=PORTS[0])
+    connection = redis.from_url(ROUTERS[0])
     queue = rq.Queue("numbers", connection=connection)
     jobs = [queue.enqueue(pow, i, 2) for i in range(10)]
     last = queue.enqueue(sum, [1, 2], depends_on=jobs)
-    worker = rq.SimpleWorker([rq.Queue("numbers", connection=redis.Redis(port=PORTS[1]))],
-                             connection=redis.Redis(port=PORTS[1]))
+    worker = rq.SimpleWorker([rq.Queue("numbers", connection=redis.from_url(ROUTERS[1]))],
+                             connection=redis.from_url(ROUTERS[1]))
     worker.work(burst=True)
     assert [job.result for job in jobs] == [i * i for i in range(10)]
     assert last.result == 3

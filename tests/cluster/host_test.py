@@ -12,6 +12,7 @@ import tempfile
 import unittest
 
 from harness import BINARY, Client, Process, RedisError, alive, clean_up, free_base_port, print_logs, wait_for
+from upgrade_load import Stepper
 
 THREE = (1, 2, 3)
 KEYS = [f"key{number}" for number in range(200)]
@@ -24,6 +25,16 @@ def address(host):
 
 def named(letter, *hosts):
     return {f"{letter}-{address(host)}" for host in hosts}
+
+
+class Roamer(Stepper):
+    """A client that checks every answer, and goes to the next host when its connection closes."""
+
+    def use(self, router):
+        with contextlib.suppress(ConnectionError), self.cluster.client(router) as client:
+            while not self.stopping.wait(0.02):
+                self.step(client, self.steps + 1)
+                self.steps += 1
 
 
 class Hosts(unittest.TestCase):
@@ -44,9 +55,9 @@ class Hosts(unittest.TestCase):
         folder.mkdir(exist_ok=True)
         return folder
 
-    def launch(self, key, *words):
+    def launch(self, key, *words, program=BINARY):
         with open(self.directory / f"{key}.log", "wb") as log:
-            line = [BINARY, *words, "--lease-ms", 3000, "--request-timeout-ms", 20000, *self.options]
+            line = [program, *words, "--lease-ms", 3000, "--request-timeout-ms", 20000, *self.options]
             self.running[key] = Process(list(map(str, line)), stderr=log, env=self.environment)
 
     def start(self, *hosts, listed=THREE):
@@ -119,15 +130,33 @@ class Hosts(unittest.TestCase):
                 return client.call("MGET", *KEYS)
         self.assertEqual(wait_for("the router to serve", read, 60, 0.2), [key.encode() for key in KEYS])
 
+    @contextlib.contextmanager
+    def load(self):
+        roamers = [Roamer(self, f"client{host}", (host % 3 + 1, host), 0) for host in THREE]
+        try:
+            wait_for("the load", lambda: all(one.steps or one.failure for one in roamers), 60)
+            yield
+        finally:
+            for one in roamers:
+                one.stopping.set()
+                one.join()
+        with self.client() as client:
+            for one in roamers:
+                self.assertIsNone(one.failure)
+                one.verify(client)
+
+    def status(self):
+        return json.loads(self.command("status", "--json"))
+
 
 class Life(Hosts):
     def test_three_hosts_keep_their_keys_through_a_crash_and_a_stop(self):
         self.begin()
-        others = [self.pid("c", 1), self.pid("r", 1)]
+        coordinator = self.pid("c", 1)
         os.kill(self.pid("n", 1), signal.SIGKILL)
         self.await_log(1, "was started again")
         self.settle()
-        self.assertTrue(all(map(alive, others)))
+        self.assertTrue(alive(coordinator))
         self.assertIn("so its lease ends early", "".join(map(self.log, THREE)))  # [early-failover]
         self.stop(*THREE)
         self.assertEqual(re.findall(r" (\w)\S*: graceful shutdown complete", self.log(1)), ["r", "n", "c", "h"])
@@ -145,12 +174,50 @@ class Life(Hosts):
             for host in THREE:
                 if self.running[host].poll() is not None:
                     exits.append((host, self.running[host].returncode))
+                    self.assertNotIn("was started again", self.log(host))
+                    if options:
+                        stopped = re.findall(r" (\w)\S*: graceful shutdown complete", self.log(host))
+                        self.assertRegex("".join(stopped), "^r*n+ch$")
                     self.start(host)
             return command.poll() is not None
         wait_for("the restart", is_done, 240)
         self.assertEqual((command.returncode, sorted(exits)), (0, [(host, 0) for host in THREE]))
         self.settle()
         self.check_keys()
+
+    def test_each_pair_restarts_once_and_clients_get_no_error(self):
+        """[pair-restarts-once]"""
+        self.begin()
+        with self.load():
+            self.restart("--rolling")
+        self.restart()
+
+    def test_no_restart_is_ordered_while_a_router_drains(self):
+        """[pair-restarts-once]: The leader has ordered nothing here, like one that is elected after an order."""
+        self.options = ["--drain-timeout-ms", 600000]
+        self.begin()
+        with self.client(1) as operator, self.client(2) as worker, self.client(2) as busy:
+            def answer():
+                busy.call("INCR", "finished")  # the router waits for a worker that is busy
+                return str(operator.pipeline([("RING", "RESTART", "nobody")])[0])
+            worker.call("BLPOP", "jobs", "0.01")
+            wait_for("all to be ready", lambda: answer() == "0")
+            self.running[2].terminate()
+            wait_for("a refusal", lambda: answer().startswith(f"TRYAGAIN router r-{address(2)} is not ready"))
+
+    def test_a_router_whose_name_is_taken_leaves_its_node_running(self):
+        """[name-spares-node]"""
+        self.begin()
+        self.stop(2)
+        self.launch("other", "router", "--name", f"r-{address(2)}", "--bind", address(4), "--port", PORT,
+                    "--coordinators", f"c-{address(1)}={address(1)}:{PORT - 78}")
+        self.check_keys(4)
+        self.start(2)
+        self.await_log(2, "until its name is free")
+        self.settle()
+        self.stop("other")
+        self.check_keys(2)
+        self.assertNotIn("started again", self.log(2))
 
     def test_both_restarts_replace_the_parents_with_workers_and_only_tls(self):
         from certificates import Authority  # the main case does without its library
@@ -170,7 +237,7 @@ class Life(Hosts):
             client.call("CONFIG", "SET", "timeout", 777)
             wait_for("the disk", lambda: client.pipeline([("CONFIG", "REWRITE")]) == ["OK"])
         self.assertTrue((self.folder(1) / "host.toml").read_text().endswith(f"port = {PORT}\ntimeout = 777\n"))
-        os.kill(self.pid("r", 1), signal.SIGKILL)
+        os.kill(self.pid("n", 1), signal.SIGKILL)
         self.await_log(1, "was started again")
         self.check_keys()
         with self.client() as client:
@@ -206,8 +273,9 @@ class Changes(Hosts):
         self.command("reshard", "remove", f"n-{address(3)}")
         self.start(5, listed=(1, 2, 4, 5))
         self.settle(named("n", 1, 2, 4, 5), named("c", 1, 2, 4))
-        self.assertEqual(len(self.running[5].pids()), 3)
+        self.assertEqual(len(self.running[5].pids()), 2)
         self.check_keys(5)
+        self.assertNotIn("does not match the group", self.log(1))
         wait_for("the new coordinator on disk", lambda: address(4) in (self.folder(1) / "identity.toml").read_text())
 
     def test_wrong_lists_start_no_second_cluster(self):
@@ -233,14 +301,33 @@ class Changes(Hosts):
         self.check_keys(4)
         self.assertEqual(list(self.directory.glob("[456]/c-*")), [])
 
+    def test_a_wiped_host_that_the_cluster_calls_starts_no_second_one(self):
+        """[one-cluster]"""
+        self.options = ["--tls-cluster", "yes"]
+        self.start(*THREE)
+        self.settle()
+        self.lose(3)
+        for listed in ([3], [4, 3]):
+            self.start(*listed, listed=listed)
+            self.await_log(3, "a running cluster still counts on this host")
+            self.stop(*listed)
+        self.assertEqual(list(self.directory.glob("[34]/[cn]-*")), [])
+        self.start(3)
+        self.settle()
+
     def test_empty_coordinators_wait_for_a_recovery(self):
         """[one-cluster]"""
         self.begin()
         self.lose(2, 3)
-        os.kill(self.pid("c", 1), signal.SIGSTOP)
-        shutil.rmtree(self.folder(1) / f"c-{address(1)}" / "data")
-        os.kill(self.pid("c", 1), signal.SIGKILL)
-        self.start(2, 3)
+        self.start(2)  # its coordinator learns of the old group
+        self.await_log(2, "for RING COORDINATOR ADD")
+        for host in (1, 2):
+            (self.folder(host) / "coordinator-off").touch()
+            self.await_log(host, "runs no coordinator")
+            shutil.rmtree(self.folder(host) / f"c-{address(host)}" / "data")
+        for host in (1, 2):
+            (self.folder(host) / "coordinator-off").unlink()
+        self.start(3)
         group = ",".join(f"c-{address(host)}={address(host)}:{PORT - 78}" for host in THREE)
 
         def recovers():
@@ -266,6 +353,8 @@ class Changes(Hosts):
         self.assertIn("there are several workers", self.log(2))
 
     def test_separate_units_change_host_by_host(self):
+        """With CHAINRING_PREVIOUS_BINARY, the units run that program."""
+        program = os.environ.get("CHAINRING_PREVIOUS_BINARY", BINARY)
         group = ",".join(f"c{host}={address(host)}:{PORT - 78}" for host in THREE)
         for host in THREE:
             for role, offset, more in (("coordinator", -78, "initial-nodes = 3"), ("node", 23, ""),
@@ -275,7 +364,7 @@ class Changes(Hosts):
                 data.mkdir()
                 data.with_suffix(".toml").write_text(f'name = "{name}"\nbind = "{address(host)}"\ndir = "{data}"\n'
                                                      f'port = {PORT + offset}\ncoordinators = "{group}"\n{more}\n')
-                self.launch(name, role, "--config", data.with_suffix(".toml"))
+                self.launch(name, role, "--config", data.with_suffix(".toml"), program=program)
         names = {"n1", "n2", "n3"}, {"c1", "c2", "c3"}
         self.settle(*names)
         self.fill()
@@ -284,11 +373,14 @@ class Changes(Hosts):
         self.running[1].wait(30)
         self.launch(1, "host", "--hosts", address(1), "--port", PORT, "--dir", self.folder(1))
         self.assertEqual(self.running[1].wait(30), 2)
-        for host in THREE:
-            for letter in "rnc":
-                self.stop(f"{letter}{host}")
-            self.start(host)
-            self.settle(*names)
+        with self.load():
+            for host in THREE:
+                for letter in "rnc":
+                    self.stop(f"{letter}{host}")
+                self.start(host)
+                self.settle(*names)
+            self.assertEqual([one.get("inside") for one in self.status()["routers"]], ["n1", "n2", "n3"])
+            self.command("upgrade", "finish", "--yes")
         self.stop(*THREE)
         self.start(*THREE)
         self.settle(*names)

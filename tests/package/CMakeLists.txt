@@ -9,12 +9,15 @@ set_tests_properties("package: completion" PROPERTIES
   ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;\
 CHAINRING_COMPLETION=${PROJECT_BINARY_DIR}/packaging/completion.bash")
 add_test(NAME "package: install" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh)
-set_tests_properties("package: install" PROPERTIES TIMEOUT 1200 COST 120
-  ENVIRONMENT "CHAINRING_BUILD=${PROJECT_BINARY_DIR};PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/cluster")
+set_tests_properties("package: install" PROPERTIES TIMEOUT 1200 COST 200 FIXTURES_REQUIRED client_libraries
+  ENVIRONMENT "CHAINRING_BUILD=${PROJECT_BINARY_DIR};NODE_PATH=${PROJECT_SOURCE_DIR}/build/clients/node_modules;\
+PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/cluster:${PROJECT_SOURCE_DIR}/tests/applications;PYTHONDONTWRITEBYTECODE=1")
 chainring_test_needs("package: alarms" EXTENDED PACKAGES prometheus)
 chainring_test_needs("package: chart")
 chainring_test_needs("package: completion")
-chainring_test_needs("package: install" EXTENDED TARGETS chainring PACKAGES mmdebstrap dpkg-dev file iproute2)
+chainring_test_needs("package: install" EXTENDED TARGETS chainring PACKAGES mmdebstrap dpkg-dev file iproute2
+  python3-redis python3-django-redis python3-dogpile.cache python3-celery python3-rq php-cli php-redis
+  php-laravel-framework ruby-sidekiq)
 
 add_test(NAME "package: systems" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/systems_test.py)
 chainring_test_needs("package: systems")

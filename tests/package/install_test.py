@@ -1,6 +1,7 @@
 """What users of an installation do, on a bare Debian in a folder (run.sh has installed both there): install_test.py
 FOLDER PREFIX. Runs in namespaces of its own, so the usual ports are free."""
 
+import json
 import os
 import pathlib
 import re
@@ -9,10 +10,14 @@ import signal
 import socket
 import subprocess
 import sys
+import tempfile
 import unittest
+
+import redis
 
 os.environ.setdefault("CHAINRING_BINARY", "chainring")
 from harness import Client, Process, RedisError, wait_for  # noqa: E402  (it wants to know the program)
+from programs import PROGRAMS, Program  # noqa: E402
 
 DEBIAN, PREFIX = sys.argv[1:]
 ROUTER_PORT = 7379
@@ -120,6 +125,58 @@ def shell(script, *before):
                           timeout=120).stdout
 
 
+def manual_page(name):
+    return (pathlib.Path(__file__).parents[2] / "docs/operations" / name).read_text(encoding="utf-8")
+
+
+class HostsOfTheManual:
+    """Three machines, whose files and commands are taken from the page on installing."""
+
+    def __init__(self, test):
+        self.test = test
+        self.page = manual_page("install.md")
+        files = dict(re.findall(r"^Write \w+ to `(/etc/\S+)`.*?```\w+\n(.*?)```", self.page, re.MULTILINE | re.DOTALL))
+        for path, text in files.items():
+            pathlib.Path(in_debian(path)).write_text(text, encoding="utf-8")
+        self.password = re.search(r"REDISCLI_AUTH=(\S+)", self.page)[1]
+        self.machines, self.services = {}, {}
+        shell("ip link add hosts type bridge; ip address add 10.0.0.254/24 dev hosts")
+        # Otherwise the bridge would have the hardware address of one of its ports, and lose it with that host.
+        shell("ip link set hosts address 02:00:00:00:00:01 up")
+        self.start(*re.findall(r'"([\d.]+)"', files["/etc/chainring/host.toml"]))
+
+    def start(self, *addresses):
+        unit = re.search(r"^systemctl enable --now (\S+)$", self.page, re.MULTILINE)[1] + ".service"
+        for address in addresses:
+            self.machines[address] = Machine(address)
+            self.services[address] = Service(unit, self.machines[address])
+            self.test.addCleanup(self.services[address].process.end)
+        for address in addresses:
+            wait_for("the host to be ready", self.services[address].manager.knows_that_it_serves, 90)
+        checks = "\n".join(re.findall(r"^chainring .*$", self.page, re.MULTILINE))
+        self.test.assertIn(re.search(r"`(slots: .*?)`", self.page)[1], self.machines[addresses[0]].run(checks))
+
+    def run(self, script):
+        return next(iter(self.machines.values())).run(script)
+
+    def status(self):
+        return json.loads(self.run("chainring status --json"))
+
+    def lose(self, address):
+        """The cable goes first, so that nobody hears a connection close."""
+        self.machines.pop(address).unplug()
+        service = self.services.pop(address)
+        for pid in service.process.pids():
+            os.kill(pid, signal.SIGKILL)
+        service.manager.close()
+
+    def stop(self):
+        self.run("chainring ask RING SHUTDOWN")
+        self.test.assertEqual([service.stop() for service in self.services.values()], [0, 0, 0])
+        for machine in self.machines.values():
+            machine.unplug()
+
+
 class Installed(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -185,40 +242,50 @@ class Installed(unittest.TestCase):
             ends = [service.stop() for service in reversed(services)]
         self.assertEqual(ends, [0, 0, 0])
 
-    def test_4_three_hosts_follow_the_manual_and_lose_one(self):
-        page = (pathlib.Path(__file__).parents[2] / "docs/operations/install.md").read_text(encoding="utf-8")
-        files = dict(re.findall(r"^Write \w+ to `(/etc/\S+)`.*?```\w+\n(.*?)```", page, re.MULTILINE | re.DOTALL))
-        for path, text in files.items():
-            pathlib.Path(in_debian(path)).write_text(text, encoding="utf-8")
-        unit = re.search(r"^systemctl enable --now (\S+)$", page, re.MULTILINE)[1] + ".service"
-        checks = "\n".join(re.findall(r"^chainring .*$", page, re.MULTILINE))
-        whole = re.search(r"`(slots: .*?)`", page)[1]
-        password = re.search(r"REDISCLI_AUTH=(\S+)", page)[1]
-        shell("ip link add hosts type bridge; ip address add 10.0.0.254/24 dev hosts; ip link set hosts up")
-        machines = [Machine(address) for address in re.findall(r'"([\d.]+)"', files["/etc/chainring/host.toml"])]
-        services = [Service(unit, machine) for machine in machines]
-        for service in services:
-            self.addCleanup(service.process.end)
-            wait_for("the host to be ready", service.manager.knows_that_it_serves)
-        self.assertIn(whole, machines[0].run(checks))
-        with Client(ROUTER_PORT, host=machines[0].address, password=password) as client:
-            client.call("SET", "hello", "world")
+    def test_4_three_hosts_follow_the_manual_and_serve_applications_through_the_loss_of_one(self):
+        hosts = HostsOfTheManual(self)
+        self.assertEqual([one.get("inside") for one in hosts.status()["routers"]],
+                         [f"n-{address}" for address in hosts.machines])
+        example = {"PASSWORD": hosts.password}
+        exec(re.search(r"```python\n(.*?)```", manual_page("routers.md"), re.DOTALL)[1], example)
+        cache = example["cache"]
+        cache.set("hello", "world")
 
-        machines[0].unplug()
-        services[0].process.end()
-        services[0].manager.close()
-        with Client(ROUTER_PORT, host=machines[1].address, password=password) as client:
-            self.assertEqual(client.call("APPEND", "hello", "!"), 6)
+        def sentinel_client_reads():
+            try:
+                return cache.get("hello") == b"world"
+            except (redis.ConnectionError, redis.TimeoutError):
+                return False
+        its_host = example["sentinels"].discover_master("mymaster")[0]
+        hosts.lose(its_host)
+        wait_for("the Sentinel client to reach another host", sentinel_client_reads, 60)
+        self.assertEqual(cache.append("hello", "!"), 6)
+        hosts.start(its_host)
+        wait_for("three voters", lambda: [one.get("ready") for one in hosts.status()["coordinators"]] == [True] * 3, 90)
 
-        machines[0] = Machine(machines[0].address)
-        services[0] = Service(unit, machines[0])
-        self.addCleanup(services[0].process.end)
-        wait_for("the new host to be ready", services[0].manager.knows_that_it_serves)
-        self.assertIn(whole, machines[0].run(checks))
-        self.assertIn("world!", machines[0].run("chainring ask GET hello; chainring ask RING SHUTDOWN"))
-        self.assertEqual([service.stop() for service in services], [0, 0, 0])
-        for machine in machines:
-            machine.unplug()
+        self.replace_under_applications(hosts, hosts.status()["leader"].removeprefix("c-"))
+        self.assertIn("world!", hosts.run("chainring ask GET hello"))
+        hosts.stop()
+
+    def replace_under_applications(self, hosts, victim):
+        """The applications use the two other hosts. Any error ends a program."""
+        routers = [f"redis://:{hosts.password}@{one}:{ROUTER_PORT}" for one in hosts.machines if one != victim]
+        directory = self.enterContext(tempfile.TemporaryDirectory())
+
+        def play(rounds):
+            for program, played in [(program, program.rounds()) for program in programs]:
+                program.play_on(played + rounds, 120)
+        with tempfile.NamedTemporaryFile(dir=directory) as go_on:
+            programs = [Program(name, routers, directory, go_on.name) for name in PROGRAMS]
+            for program in programs:
+                self.addCleanup(program.kill)
+            play(1)
+            hosts.lose(victim)
+            play(2)
+            hosts.start(victim)
+            play(1)
+        for program in programs:
+            program.check()
 
     def test_5_a_purge_leaves_nothing_but_the_user(self):
         inside("dpkg", "--purge", "chainring")

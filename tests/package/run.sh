@@ -9,7 +9,7 @@ readonly HERE ROOT
 readonly BARE=$ROOT/build/bare-debian FOLDER=$ROOT/build/package-test PREFIX=/usr/local
 
 if [[ $(id -u) -ne 0 ]]; then  # with this user's compiler cache, which root only reads
-  exec sudo --preserve-env=CHAINRING_BUILD,PYTHONPATH CCACHE_READONLY=1 \
+  exec sudo --preserve-env=CHAINRING_BUILD,PYTHONPATH,PYTHONDONTWRITEBYTECODE,NODE_PATH CCACHE_READONLY=1 \
     "CCACHE_DIR=$(ccache --get-config cache_dir)" "$0" "$@"
 fi
 
@@ -66,7 +66,7 @@ main() {
   cp -a "$BARE" "$FOLDER/debian"
   install_package
   install_clone
-  "$ROOT/tests/torture/in_namespaces.sh" python3 -B "$HERE/install_test.py" "$FOLDER/debian" "$PREFIX"
+  "$ROOT/tests/torture/in_namespaces.sh" /usr/bin/python3 -B "$HERE/install_test.py" "$FOLDER/debian" "$PREFIX"
 }
 
 main
