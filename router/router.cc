@@ -113,7 +113,10 @@ void Router::request_stop(Now now) {
   const Micros limit = stop_by_ - now.mono;
   leader_.note_stop();
   requests_.exports().request_stop(now.mono);
-  hand_over_.begin(now.mono, links_.lease(), limit / 2);  // the rest is for the requests in flight
+  // A stopped cluster serves nothing until the node that waits for this router has restarted.
+  const bool delays_node = clients_.facts().local_node != nullptr || clients_.facts().is_under_host;
+  const bool hurries = delays_node && table_.message().stopped;
+  hand_over_.begin(now.mono, links_.lease(), hurries ? 0 : limit / 2);  // the rest is for the requests in flight
   sentinel_.tick(now.mono);
   if (!hand_over_.in_progress()) return close_ports();
   log_.info("stopping: giving clients time to finish their work and move to other routers");

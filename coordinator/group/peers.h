@@ -46,7 +46,7 @@ struct Peer {
 
   std::optional<protocol::ScriptsVersion> kept_scripts;  // that a node has, or was sent; nullopt: it has not said
   bool is_ready = false;                                 // of a node or a router: the verdict in its last grant
-  bool is_stopping = false;                              // of a router; the node of its host may be the next to stop
+  bool is_stopping = false;                              // of a router, or of the router inside a node
   bool is_asked_for_statement = false;
   std::vector<protocol::ClusterFiles> other_clusters;  // in a node's directory [data-never-hidden]
 

@@ -271,7 +271,7 @@ BOOST_DESCRIBE_STRUCT(StatusSummary::Member, (),
                       (id, name, incarnation, host, port, state, lease_ms, renewed, head_slots, slots, weight, placed,
                        failure_host, zone, load, reads, writes, worker_of, workers, log, log_trouble, outside, ready))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Router, (),
-                      (name, host, port, version, last_heard_ms, worker_of, incarnation, ready))
+                      (name, host, port, version, last_heard_ms, worker_of, incarnation, ready, inside))
 BOOST_DESCRIBE_STRUCT(StatusSummary::SlotCounts, (), (assigned, served, changing, lost, standing, short_of))
 BOOST_DESCRIBE_STRUCT(StatusSummary::HotSlot, (), (slot, busy_us_per_s, head))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Locks, (), (count, token, waiters, without_ttl, protected_keys))

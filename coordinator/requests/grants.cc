@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "base/utf8.h"
+#include "peer/inner_router.h"
 
 namespace chainring::coordinator {
 namespace {
@@ -51,7 +52,7 @@ void Grants::on_heartbeat(ConnId conn, Peer& peer, const protocol::Frame& frame)
   if (member->gone() && !heartbeat->leaving && heartbeat->applied == ring_.version())
     return env_.send(conn, FrameType::restart, protocol::RestartOrder{});
   group_.clock().on_node_reading(member->listed.id, heartbeat->wall_ms, env_.now.mono);
-  if (heartbeat->leaving) start_draining(*member);
+  if (heartbeat->leaving && !awaits_other_pairs(*heartbeat)) start_draining(*member);
   leader_.on_health_report(member->listed.id, *heartbeat);
   leader_.on_room_report(member->listed.id, heartbeat->room);
   leader_.on_load_report(member->listed.id, heartbeat->load);
@@ -84,6 +85,8 @@ void Grants::on_subscribe(ConnId conn, Peer& peer, const protocol::Frame& frame)
   peer.tls = subscribe->tls;
   peer.load.overload = subscribe->overload;
   peer.is_stopping = frame.version >= kDeliveryVersion ? subscribe->stops : !subscribe->serves;
+  if (Peer* const node = peers_.find(peers_.link_of(peer::node_around(peer.who.incarnation))))
+    node->is_stopping = subscribe->stops;
   if (subscribe->tells_times) peer.times = subscribe->times;
   protocol::Readiness readiness{protocol::Readiness::State::undecided};
   if (peers_.may_subscribe(conn, peer, subscribe->version)) {
@@ -249,6 +252,16 @@ bool Grants::may_register(ConnId conn, const protocol::Heartbeat& newcomer) {
   const Micros renewed_at = is_linked ? leases_.renewed_at(holder->listed.id) : 0;
   peers_.claim_name(conn, {holder->listed.host, holder->listed.port}, renewed_at);
   return false;
+}
+
+// Routers need different times to drain. The first nodes keep their copies, so that all save them
+// [pairs-stop-together].
+bool Grants::awaits_other_pairs(const protocol::Heartbeat& leaving) const {
+  if (ring_.stopped() || !leaving.disk.saves || leaving.disk.ending == protocol::Ending::saving) return false;
+  return std::ranges::all_of(ring_.members(), [&](const Member& member) {
+    const Peer* const node = peers_.find(peers_.link_of(member.listed.incarnation));
+    return !member.is_there() || (node != nullptr && node->is_stopping);
+  });
 }
 
 // A node that was asked to end hands its slots to others first.

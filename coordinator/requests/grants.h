@@ -63,6 +63,7 @@ class Grants {
   void check_generation(std::string_view peer, TableVersion applied);
   [[nodiscard]] bool refuse_newer_map(ConnId conn, Peer& peer, const protocol::Heartbeat& heartbeat);
   void register_member(ConnId conn, const protocol::Heartbeat& heartbeat);
+  [[nodiscard]] bool awaits_other_pairs(const protocol::Heartbeat& leaving) const;
   void start_draining(const Member& member);
   [[nodiscard]] const Member* name_holder(const protocol::Heartbeat& newcomer) const;
   [[nodiscard]] bool is_registering(const protocol::Heartbeat& newcomer) const;

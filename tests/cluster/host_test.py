@@ -150,6 +150,12 @@ class Hosts(unittest.TestCase):
 
 
 class Life(Hosts):
+    def check_order_of_stop(self, host):
+        """Each role has its own writer of the log, so only the times of the lines have an order."""
+        steps = (r"r\S+ stopping: finishing", r"n\S+ stopping: ", r"c\S+ shutting down", "host: graceful shutdown")
+        times = [re.search(rf"(\S+) info {step}", self.log(host))[1] for step in steps]
+        self.assertEqual(times, sorted(times))
+
     def test_three_hosts_keep_their_keys_through_a_crash_and_a_stop(self):
         self.begin()
         coordinator = self.pid("c", 1)
@@ -159,7 +165,7 @@ class Life(Hosts):
         self.assertTrue(alive(coordinator))
         self.assertIn("so its lease ends early", "".join(map(self.log, THREE)))  # [early-failover]
         self.stop(*THREE)
-        self.assertEqual(re.findall(r" (\w)\S*: graceful shutdown complete", self.log(1)), ["r", "n", "c", "h"])
+        self.check_order_of_stop(1)
         self.start(*THREE, listed=(4, 3, 2, 1))
         self.settle()
         self.check_keys()
@@ -176,8 +182,7 @@ class Life(Hosts):
                     exits.append((host, self.running[host].returncode))
                     self.assertNotIn("was started again", self.log(host))
                     if options:
-                        stopped = re.findall(r" (\w)\S*: graceful shutdown complete", self.log(host))
-                        self.assertRegex("".join(stopped), "^r*n+ch$")
+                        self.check_order_of_stop(host)
                     self.start(host)
             return command.poll() is not None
         wait_for("the restart", is_done, 240)
@@ -204,6 +209,19 @@ class Life(Hosts):
             wait_for("all to be ready", lambda: answer() == "0")
             self.running[2].terminate()
             wait_for("a refusal", lambda: answer().startswith(f"TRYAGAIN router r-{address(2)} is not ready"))
+
+    def test_all_copies_are_saved_although_one_router_drains_for_longer(self):
+        """[pairs-stop-together]"""
+        self.options = ["--drain-timeout-ms", 48000]  # a quarter of it is for busy workers
+        self.begin()
+        with self.client(2) as worker, self.client(2) as busy, contextlib.suppress(ConnectionError):
+            worker.call("BLPOP", "jobs", "0.01")
+            for host in THREE:
+                self.running[host].terminate()
+            wait_for("the router to close the connection", lambda: not busy.call("INCR", "finished"), 90)
+        for host in THREE:
+            self.assertEqual(self.running[host].wait(90), 0)
+            self.assertIn("saved 16384 slots", self.log(host))
 
     def test_a_router_whose_name_is_taken_leaves_its_node_running(self):
         """[name-spares-node]"""
