@@ -34,7 +34,7 @@ class Program:
         with tempfile.NamedTemporaryFile("w", dir=directory, prefix="output-", delete=False) as output:
             self.output_file = output.name
             self.process = subprocess.Popen([interpreter, os.path.join(FOLDER, file)], stdout=output,
-                                            stderr=subprocess.STDOUT, env=environment, start_new_session=True)
+                                            stderr=subprocess.STDOUT, env=environment, process_group=0)
 
     def output(self):
         with open(self.output_file, encoding="utf-8", errors="replace") as file:

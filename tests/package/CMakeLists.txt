@@ -9,7 +9,8 @@ set_tests_properties("package: completion" PROPERTIES
   ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;\
 CHAINRING_COMPLETION=${PROJECT_BINARY_DIR}/packaging/completion.bash")
 add_test(NAME "package: install" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh)
-set_tests_properties("package: install" PROPERTIES TIMEOUT 1200 COST 200 FIXTURES_REQUIRED client_libraries
+# It runs alone, because its hosts have the short leases of a real installation.
+set_tests_properties("package: install" PROPERTIES TIMEOUT 1200 RUN_SERIAL ON FIXTURES_REQUIRED client_libraries
   ENVIRONMENT "CHAINRING_BUILD=${PROJECT_BINARY_DIR};NODE_PATH=${PROJECT_SOURCE_DIR}/build/clients/node_modules;\
 PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/cluster:${PROJECT_SOURCE_DIR}/tests/applications;PYTHONDONTWRITEBYTECODE=1")
 chainring_test_needs("package: alarms" EXTENDED PACKAGES prometheus)
