@@ -1,4 +1,6 @@
-"""`chainring host`, on several loopback addresses. Host number N has the address 127.0.0.N."""
+"""`chainring host`, on several loopback addresses. Host number N has the address 127.0.0.N.
+
+[one-cluster] [pair-restarts-once] [pairs-stop-together] [name-spares-node]"""
 
 import contextlib
 import json
