@@ -172,6 +172,8 @@ Cluster::Cluster(const ClusterPlan& plan)
     if (hosts_.is_node(host)) {
       if (const node::Node* const node = hosts_.node(host)) note_map(notebook_, node->table().message(), world_time_);
       fault_injector_.note_turn(host);
+      if (hosts_.is_pair(host) && hosts_.router(host)->health(world_.local_now(host)).message().ends_with("stopping"))
+        notebook_.drained_until[hosts_.inner_router_port(host)] = world_time_;
     }
     invariants_.after_turn(host);
     if (!invariants_.violation().empty()) violate(invariants_.violation());

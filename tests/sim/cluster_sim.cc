@@ -216,7 +216,8 @@ int main(int argc, char** argv) {
     std::printf("%s keys could not be judged\n", concat(total.runs.unjudged_keys).c_str());
     return 1;
   }
-  if (options->plan.router_inside && total.runs.local_reads < kLocalReadsLeast * options->seeds) {
+  // One seed alone may have hardly any, for example if its keys move all the time.
+  if (options->plan.router_inside && options->seeds > 1 && total.runs.local_reads < kLocalReadsLeast * options->seeds) {
     std::printf("only %s reads were local\n", concat(total.runs.local_reads).c_str());
     return 1;
   }

@@ -71,6 +71,32 @@ class SlowDisk final : public BackgroundDisk, public std::enable_shared_from_thi
   Micros free_at_ = 0;
 };
 
+// An inner router is left out of the iterations in which it has nothing to do, while its sockets go on sending. So
+// [always-woken] is checked after each of its own turns, as for a separate router.
+class CheckedAfterTurn final : public Process {
+ public:
+  explicit CheckedAfterTurn(std::unique_ptr<Process> role) : role_(std::move(role)) {}
+
+  void turn(Now now, std::span<const NetEvent> events) override {
+    role_->turn(now, events);
+    if (overslept_.empty()) overslept_ = role_->overslept();
+  }
+  [[nodiscard]] std::string_view overslept() const override { return overslept_; }
+
+  [[nodiscard]] Status start(Now now) override { return role_->start(now); }
+  [[nodiscard]] Micros next_wake() const override { return role_->next_wake(); }
+  void request_stop(Now now) override { role_->request_stop(now); }
+  [[nodiscard]] bool finished() const override { return role_->finished(); }
+  [[nodiscard]] Status outcome() const override { return role_->outcome(); }
+  void metrics(Now now, MetricsWriter& out) const override { role_->metrics(now, out); }
+  [[nodiscard]] Status health(Now now) const override { return role_->health(now); }
+  [[nodiscard]] Status readiness(Now now) const override { return role_->readiness(now); }
+
+ private:
+  const std::unique_ptr<Process> role_;
+  std::string_view overslept_;
+};
+
 }  // namespace
 
 Hosts::Hosts(World& world, const Shape& shape, Notebook& notebook, const Micros& world_time)
@@ -308,8 +334,9 @@ std::unique_ptr<Process> Hosts::make_pair(HostId host, Settings of_node, Transpo
   auto outer = make_node(of_node, both->sides().node(), random, log, std::move(node_facts));
   session::RoleFacts router_facts = facts_of(host, of_router);
   router_facts.local_node = outer.get();
-  both->set_roles(std::move(outer), router::make_router(of_router, both->sides().router(), random,
-                                                        world_.log_of(router_name), std::move(router_facts)));
+  auto inner = router::make_router(of_router, both->sides().router(), random, world_.log_of(router_name),
+                                   std::move(router_facts));
+  both->set_roles(std::move(outer), std::make_unique<CheckedAfterTurn>(std::move(inner)));
   return both;
 }
 

@@ -30,7 +30,9 @@ set_tests_properties("torture: routers inside" PROPERTIES TIMEOUT 600 RUN_SERIAL
 chainring_test_needs("torture: routers inside" EXTENDED PACKAGES iproute2 iptables)
 add_test(NAME "torture: greedy clients of a pair" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh
   --router-inside --greedy --kinds "readers,burst" --mbit 2000 --rounds 1 --seed 1)
-set_tests_properties("torture: greedy clients of a pair" PROPERTIES TIMEOUT 600 COST 15 ENVIRONMENT "${environment}")
+# It runs alone because the leader takes a pair out of its chains if that is short of CPU time.
+set_tests_properties("torture: greedy clients of a pair" PROPERTIES
+  TIMEOUT 600 RUN_SERIAL ON ENVIRONMENT "${environment}")
 chainring_test_needs("torture: greedy clients of a pair" EXTENDED PACKAGES iproute2)
 add_test(NAME "torture: the checks" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/self_test.py)
 set_tests_properties("torture: the checks" PROPERTIES

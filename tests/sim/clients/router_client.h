@@ -68,6 +68,8 @@ class RouterClient : public Process {
 
   [[nodiscard]] ConnId conn() const { return conn_; }
   [[nodiscard]] bool is_at_failing_router() const { return plan_.routers[router_].port == notebook_.failing_router; }
+  // A router that stops gracefully answers a waiting call as if its time were up.
+  [[nodiscard]] bool has_met_drain() const { return notebook_.drained_until[plan_.routers[router_].port] >= asked_at_; }
 
   const Plan plan_;
   Notebook& notebook_;

@@ -134,7 +134,8 @@ void WaitingClient::take_reply(const protocol::ReplyValue& reply) {
 
 void WaitingClient::take_acquired(const protocol::ReplyValue& reply) {
   if (reply.kind == Kind::null) {
-    if (world_time_ - asked_at_ < claim_.wait - claim_.wait / 20) complain("was told no before its time was up");
+    if (world_time_ - asked_at_ < claim_.wait - claim_.wait / 20 && !has_met_drain())
+      complain("was told no before its time was up");
     if (!claim_.is_unsure) notebook_.locks.denied.insert(claim_.grant.owner);
     claim_ = {};
     return;

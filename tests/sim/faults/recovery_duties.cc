@@ -22,11 +22,19 @@ std::vector<std::string> RecoveryDuties::next() {
 }
 
 // When no node is left that may stay, the leaving nodes cannot hand over their slots. So one of them is added again.
+// Lost slots also need a node that is not shutting down.
 std::vector<std::string> RecoveryDuties::add_node() const {
   const coordinator::RingState& ring = hosts_.leader()->state().ring();
-  if (ring.ranges().empty() || ring.members().placed_count() != 0) return {};
+  const auto stays = [](const coordinator::Member& member) {
+    return member.placed && !member.dropped_from_target && !member.gone() && !member.draining;
+  };
+  if (ring.ranges().empty() || std::ranges::any_of(ring.members(), stays)) return {};
+  if (ring.members().placed_count() != 0 && (leaves_lost_slots_ || orphans().none())) return {};
   for (const HostId host : hosts_.nodes()) {
-    if (hosts_.node(host) != nullptr) return {"RING", "ADD", hosts_.name(host)};
+    if (hosts_.node(host) == nullptr) continue;
+    const coordinator::Member* const member = ring.member(hosts_.node(host)->self());
+    if (member == nullptr || !member->draining || ring.members().placed_count() == 0)
+      return {"RING", "ADD", hosts_.name(host)};
   }
   return {};
 }
