@@ -321,10 +321,18 @@ std::optional<Clients::Verdict> Clients::screen(Client& client, const ParsedRequ
 
 // Counts the work that the size of a request does not show [clients-yield].
 void Clients::spend_on(Client& client, const CommandSpec& command) {
+  // Reports weigh more here than in the limit of a transaction, because waiting for a turn refuses nothing.
+  constexpr size_t kReportWeight = 8;
+  // A command for all slots takes each node about a millisecond. A router must not send them faster than nodes run
+  // them.
+  constexpr size_t kAllSlotsBytes = TurnLine::kBudgetBytes / 4;
   const Transaction& queued = client.transaction;
-  turn_line_.spend(command.id == CommandId::exec
-                       ? queued.own_cost() + queued.count() * TurnLine::kWordBytes + queued.parsed_bytes()
-                       : TurnLine::cost_of_report(command, count()));
+  if (command.id == CommandId::exec) {
+    turn_line_.spend(kReportWeight * queued.own_cost() + queued.count() * TurnLine::kWordBytes + queued.parsed_bytes());
+  } else {
+    turn_line_.spend(kReportWeight * TurnLine::cost_of_report(command, count()));
+    if (command.has(protocol::kAllNodes) || protocol::covers_keyspace(command)) turn_line_.spend(kAllSlotsBytes);
+  }
   if (turn_line_.is_used_up()) client.share.use_up();
 }
 
@@ -333,7 +341,7 @@ void Clients::spend_on(Client& client, const CommandSpec& command) {
   const auto args = request.args;
   is_unusual_ |= monitors_->active() || !is_routine_for(client.transaction, command);
   if (monitors_->active()) monitors_->show(command, args, client.options.db, env_.transport.peer_name(client.conn));
-  if (command.routing == protocol::Routing::session) spend_on(client, command);
+  if (command.routing == protocol::Routing::session || protocol::covers_keyspace(command)) spend_on(client, command);
   if (command.id == CommandId::exec) return transactions_->exec(client);
   if (protocol::changes_users(command)) return change_users(client, request);
   if (client.transaction.open() && !acts_at_once(command.id)) return transactions_->queue(client, command, args);

@@ -122,7 +122,9 @@ TEST_CASE("Router: a crash over a later reply or a timeout blames the client's w
   if (times_out) {
     rig.advance(20'000);
   } else {
-    for (const test::Arrived& one : rig.requests(1)) rig.reply(1, one.header.id, ":1\r\n");
+    for (const MemberId member : {MemberId{1}, kNoMember}) {
+      for (const test::Arrived& one : rig.requests(member)) rig.reply(member, one.header.id, ":1\r\n");
+    }
     for (const test::ArrivedCall& call : rig.calls(1)) rig.answer(1, call, ":1\r\n");
   }
   rig.transport.on_output = nullptr;

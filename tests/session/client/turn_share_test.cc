@@ -99,15 +99,17 @@ TEST_CASE("Clients: ordinary loads fit into one turn", "[clients-yield]") {
   CHECK(rig.backend.seen.size() == 50 * requests);
 }
 
-TEST_CASE("Clients: commands that visit all clients use up a turn, but a peer does not wait", "[clients-yield]") {
+TEST_CASE("Clients: commands that visit all clients or slots use up a turn, but a peer does not wait",
+          "[clients-yield]") {
   Rig rig;
   const std::vector<ConnId> conns = connect_many(rig, 300);
   const ConnId peer = rig.connect();
-  for (const ConnId conn : conns) rig.transport.receive(conn, request("CLIENT KILL USER default MAXAGE 1000"));
+  const std::string costly = request(GENERATE("CLIENT KILL MAXAGE 1000", "INFO clients", "DBSIZE"));
+  for (const ConnId conn : conns) rig.transport.receive(conn, costly);
   rig.transport.receive(peer, request("PEER x"));
   const auto is_answered = [&](ConnId conn) { return rig.transport.unsent(conn) > 0; };
   rig.one_turn();
-  CHECK(std::ranges::count_if(conns, is_answered) < 100);
+  CHECK(std::ranges::count_if(conns, is_answered) <= 10);
   CHECK(rig.peers.size() == 1);
   rig.turn();
   CHECK(std::ranges::all_of(conns, is_answered));
