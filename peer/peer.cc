@@ -52,12 +52,12 @@ std::string host_of(const std::string& address) { return address.substr(0, addre
 
 [[gnu::flatten]] bool consume_until(Transport& transport, ConnId conn,
                                     const std::function<void(const protocol::Frame&)>& on_frame, PieceReceiver* pieces,
-                                    bool is_version_trusted, const auto& is_closed) {
+                                    bool is_version_trusted, const auto& is_closed, const bool& is_paused) {
   // The input is read once. Bytes that arrive later come with a later event, so a peer cannot keep this turn going for
   // ever.
   const std::string_view input = transport.input(conn);
   std::string_view rest = input;
-  for (protocol::Frame frame; !rest.empty(); rest.remove_prefix(frame.size)) {
+  for (protocol::Frame frame; !rest.empty() && !is_paused; rest.remove_prefix(frame.size)) {
     const protocol::FrameState state = protocol::parse_frame(rest, frame);
     if (state == protocol::FrameState::error) return false;
     if (state == protocol::FrameState::need_more) break;
@@ -121,8 +121,8 @@ void send_pong(Transport& transport, ConnId conn, protocol::FrameType type) {
 
 bool consume_frames(Transport& transport, ConnId conn, const std::function<void(const protocol::Frame&)>& on_frame,
                     PieceReceiver* pieces, bool is_version_trusted) {
-  return consume_until(transport, conn, on_frame, pieces, is_version_trusted,
-                       [&] { return transport.input(conn).empty(); });
+  return consume_until(
+      transport, conn, on_frame, pieces, is_version_trusted, [&] { return transport.input(conn).empty(); }, false);
 }
 
 Micros BackOff::next(Random& random) {
@@ -367,7 +367,9 @@ void PeerLink::update_relay_history(Micros now) {
 
 bool PeerLink::frames(Micros now, const std::function<void(const protocol::Frame&)>& on_frame) {
   if (!up_) return true;
-  if (consume_until(transport_, conn_, on_frame, &pieces_, theirs().is_version_trusted, [this] { return !up_; }))
+  is_paused_ = false;
+  if (consume_until(
+          transport_, conn_, on_frame, &pieces_, theirs().is_version_trusted, [this] { return !up_; }, is_paused_))
     return true;
   fail("the other end sent a malformed frame", now);
   return false;

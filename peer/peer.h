@@ -154,6 +154,7 @@ class PeerLink {
   // now. A frame that came in pieces takes the place of its last one; the others are shown, too, as signs of progress.
   // REQUIRES: `on_frame` does not destroy this link. It may drop or redial it.
   bool frames(Micros now, const std::function<void(const protocol::Frame&)>& on_frame);
+  void pause_frames() { is_paused_ = true; }  // for `on_frame`: the further frames stay for the next call
 
   [[nodiscard]] ConnId conn() const { return conn_; }  // kNoConn while waiting
   [[nodiscard]] bool up() const { return up_; }
@@ -189,6 +190,7 @@ class PeerLink {
   Address via_;  // without a host the link is direct
   ConnId conn_ = kNoConn;
   bool up_ = false;
+  bool is_paused_ = false;
   DialHandshake handshake_;
   PieceReceiver pieces_;
   bool asks_relay_ = false;  // the present handshake is the relay's, not yet the other end's

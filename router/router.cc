@@ -150,7 +150,10 @@ void Router::on_frame(Lane& lane, const protocol::Frame& frame) {
   if (frame.type == protocol::FrameType::reply) return on_reply(lane, frame.payload);
   if (frame.type == protocol::FrameType::write_reply) return on_write_replies(frame.payload);
   if (frame.type == protocol::FrameType::slots_reply) return on_slots_reply(lane, frame.payload);
+  const uint64_t before = clients_.connections().message_cost();
   on_other_frame(lane, frame);
+  if (const uint64_t cost = clients_.connections().message_cost() - before; cost != 0)
+    links_.spend(lane, cost, now_.mono);
 }
 
 [[gnu::noinline]] void Router::on_other_frame(Lane& lane, const protocol::Frame& frame) {

@@ -179,6 +179,7 @@ class Clients {
   [[nodiscard]] std::optional<Verdict> screen_first(Client& client, const ParsedRequest& request);
   [[nodiscard]] bool refuse_quarantined(Client& client, const ParsedRequest& request);
   [[nodiscard]] bool wait_for_turn(Client& client);
+  void spend(Client& client, size_t cost);
   void spend_on(Client& client, const protocol::CommandSpec& command);
   Verdict postpone(Client& client, HoldReason reason);
   Verdict refuse(Client& client, const ParsedRequest& request, const std::string& error);

@@ -313,7 +313,9 @@ std::optional<Clients::Verdict> Clients::screen(Client& client, const ParsedRequ
     hand_over(client, request, request.bytes);
     if (!backend_logs_slow(env_.role, client)) slow_log_->note_answered_at_once(client.id, request.args);
   } else {
+    const uint64_t before = connections.message_cost();
     dispatch(client, request);
+    if (connections.message_cost() != before) spend(client, connections.message_cost() - before);  // [fan-out-yields]
   }
   connections.set_running(CommandId::count_);
   return Verdict::executed;
@@ -327,12 +329,15 @@ void Clients::spend_on(Client& client, const CommandSpec& command) {
   // them.
   constexpr size_t kAllSlotsBytes = TurnLine::kBudgetBytes / 4;
   const Transaction& queued = client.transaction;
-  if (command.id == CommandId::exec) {
-    turn_line_.spend(kReportWeight * queued.own_cost() + queued.count() * TurnLine::kWordBytes + queued.parsed_bytes());
-  } else {
-    turn_line_.spend(kReportWeight * TurnLine::cost_of_report(command, count()));
-    if (command.has(protocol::kAllNodes) || protocol::covers_keyspace(command)) turn_line_.spend(kAllSlotsBytes);
-  }
+  if (command.id == CommandId::exec)
+    return spend(client,
+                 kReportWeight * queued.own_cost() + queued.count() * TurnLine::kWordBytes + queued.parsed_bytes());
+  const bool asks_all_slots = command.has(protocol::kAllNodes) || protocol::covers_keyspace(command);
+  spend(client, kReportWeight * TurnLine::cost_of_report(command, count()) + (asks_all_slots ? kAllSlotsBytes : 0));
+}
+
+void Clients::spend(Client& client, size_t cost) {
+  turn_line_.spend(cost);
   if (turn_line_.is_used_up()) client.share.use_up();
 }
 

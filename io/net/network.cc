@@ -66,7 +66,7 @@ std::span<const NetEvent> Network::begin_turn(Micros now) {
       close_with_event(*connection);
     }
   }
-  ends_in_turn_ = 0;
+  ends_in_turn_ = sent_in_turn_ = 0;
   if (!put_off_ends_.empty()) resume_ends();
   turn_events_.clear();
   turn_events_.swap(pending_events_);
@@ -84,6 +84,11 @@ std::span<const NetEvent> Network::begin_turn(Micros now) {
       to_flush_[delayed++] = connection;
       continue;
     }
+    if (must_send_later(*connection)) {
+      first_delay_ends_ = now_;
+      to_flush_[delayed++] = connection;
+      continue;
+    }
     connection->delayed_until = 0;
     connection->in_flush_list = false;
     if (connection->output.size() > kCopiedBytesMax) connection->seal_output();
@@ -95,12 +100,14 @@ std::span<const NetEvent> Network::begin_turn(Micros now) {
                          connection->unsent() <= std::min(kOutputLowWater, connection->send_bytes_max);
     if (by_ring && (connection->tls == nullptr || connection->encrypt_output())) {
       leaving_.push_back({connection, 0});
+      sent_in_turn_ += connection->unsent();
       note_traffic(*connection, connection->unsent());
     } else if (connection->state != Connection::State::closed) {
       flush(*connection);
     }
   }
   to_flush_.resize(delayed);
+  sent_in_turn_ = 0;
   if (!borrowers_.empty()) end_borrowing();
   for (Connection* connection : emptied_) {
     connection->in_emptied_list = false;

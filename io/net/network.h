@@ -41,6 +41,9 @@ struct NetworkOptions {
   // The ends of so many accepted connections are noticed in one turn, and further ones in the next turns. Closing takes
   // 20 to 40 us, so 10,000 clients that leave at once would cost a node its lease.
   size_t ends_per_turn_max = 128;
+  // When the system has copied so much output in one turn, that of further clients leaves in the next ones. One long
+  // message to thousands of subscribers would otherwise cost a node its lease [fan-out-yields].
+  size_t sent_per_turn_bytes_max = size_t{32} << 20;
   // A process has so long to use the input of a connection that is broken [sent-requests-run].
   Micros broken_timeout = 60 * kMicrosPerSecond;
   // After how many silent seconds a connection is probed (TCP keep-alive); 0: never.
@@ -232,6 +235,10 @@ class Network final : public Transport {
   std::string* begin_output(Connection& connection);
   void write_long(Connection& connection, std::string_view bytes);
   void end_borrowing();
+  [[nodiscard]] bool must_send_later(const Connection& connection) const {
+    return sent_in_turn_ >= options_.sent_per_turn_bytes_max && connection.state == Connection::State::open &&
+           !connection.is_link();
+  }
   void flush(Connection& connection);
   void on_sent(Connection& connection, size_t unsent_before, Connection::Sent sent);
   void on_send_failed(Connection& connection);
@@ -279,6 +286,7 @@ class Network final : public Transport {
   std::vector<Connection*> to_flush_;  // between turns, it has the connections whose output is delayed
   Micros first_delay_ends_ = kNever;
   size_t ends_in_turn_ = 0;
+  size_t sent_in_turn_ = 0;  // in bytes; what is sent during a wait counts apart
   Fifo<ConnId> put_off_ends_;
   std::vector<ConnId> borrowers_;  // their output may keep a larger buffer alive, until the end of the turn
   std::vector<Connection*> emptied_;

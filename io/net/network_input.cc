@@ -25,7 +25,7 @@ bool has_failed(int socket) {
   if (connection.state == Connection::State::closed || !connection.waits_for_writable || (events & EV_WRITE) == 0)
     return;
   watch_writable(connection, false);
-  flush(connection);
+  must_send_later(connection) ? schedule_flush(connection) : flush(connection);
 }
 
 void Network::receive(Connection& connection) {

@@ -125,6 +125,7 @@ void Network::flush(Connection& connection) {
   const bool shutdown_follows = connection.state == Connection::State::flushing && !connection.peer_ended &&
                                 !is_surplus(connection) && connection.sends_all_at_once();
   const Connection::Sent sent = connection.send(shutdown_follows);
+  sent_in_turn_ += unsent - connection.unsent();
   note_traffic(connection, unsent - connection.unsent());
   on_sent(connection, unsent, sent);
 }

@@ -222,11 +222,15 @@ void ChannelBroker::script_ran(const Destination& to, protocol::ScriptRan&& ran)
   reply_frames_.send(to.link, FrameType::script_ran, ran);
 }
 
+// A router can pause between two frames, and may have to tell each key to thousands of clients [fan-out-yields].
 void ChannelBroker::tell_invalidations() {
+  constexpr size_t kFrameKeysMax = 128;
   for (const auto& [link, told] : invalidations_.take()) {
     protocol::Invalidated message;
     message.all = told.all;
     for (const Invalidations::Told::Key& key : told.keys) {
+      if (link != kNoConn && message.keys.size() == kFrameKeysMax)
+        reply_frames_.send_behind_replies(link, FrameType::invalidated, std::exchange(message, {}));
       if (!told.all) message.keys.push_back({key.key, key.by});
     }
     if (link == kNoConn) {

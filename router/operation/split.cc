@@ -44,7 +44,8 @@ Split::Split(Services& services, const session::ClientRequest& request, const Pl
       merge_(merge_of(*request.command), kind_ == Leg::write, keys_by_leg(plan), gathered_bytes_max(services)) {
   set_rank(session::rank_of(*request.command));
   const auto step = static_cast<size_t>(request.command->step);  // a key and its value, if it has one
-  requests_.reserve(request.bytes.size() + kUsualLegs * (request.args[0].size() + 16));
+  requests_.reserve(request.bytes.size() +
+                    std::min<size_t>(plan.keys.size(), session::kPlaceCount) * (request.args[0].size() + 16));
   boost::container::small_vector<std::string_view, 8> args;
   for_each_place(plan, [&](std::span<const Plan::Key> keys) {
     args.assign(1, request.args[0]);

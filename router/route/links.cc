@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "session/client/turn_line.h"
 
 namespace chainring::router {
 namespace {
@@ -198,13 +199,31 @@ bool Links::on_event(const NetEvent& event, Micros now, const peer::PeerIdentity
   NodeLink& node = *found->second;
   node.link.on_event(event, now, ours);
   if (event.kind != NetEvent::Kind::input || !node.lane.open()) update_connection(node, now);
-  if (node.lane.open() && !node.link.frames(now, node.on_frame)) update_connection(node, now);
+  if (node.lane.open() && !node.lane.is_behind() && !node.link.frames(now, node.on_frame)) update_connection(node, now);
   const bool may_have_more = std::exchange(node.lane.last_frame_bytes, SIZE_MAX) > kBulkBytesMin;
   if (may_have_more && event.kind == NetEvent::Kind::input && transport_.input(event.conn).size() > kBulkBytesMin)
     node.lane.note_busy(now);
   node.lane.note_use();
   if (!node.lane.open()) handler_.on_change();
   return true;
+}
+
+// Each link of a usual cluster has a whole budget, and those of a larger one divide as much.
+void Links::spend(Lane& lane, size_t cost, Micros now) {
+  constexpr size_t kBudgets = 3;
+  const auto found = nodes_.find(lane.member());
+  if (found == nodes_.end()) return;
+  NodeLink& node = *found->second;
+  node.spent = cost + (std::exchange(node.spent_at, now) == now ? node.spent : 0);
+  if (node.spent < kBudgets * session::TurnLine::kBudgetBytes / std::max(kBudgets, nodes_.size())) return;
+  node.link.pause_frames();
+  lane.set_resumes_at(now + 1);
+  lane.note_busy(now);  // [queue-is-no-failure]
+}
+
+void Links::resume_frames(NodeLink& node, Micros now) {
+  if (node.link.frames(now, node.on_frame) && node.lane.resumes_at() <= now) node.lane.set_resumes_at(kNever);
+  node.lane.note_use();
 }
 
 void Links::tick(Micros now, const peer::PeerIdentity& ours) {
@@ -216,7 +235,8 @@ void Links::tick(Micros now, const peer::PeerIdentity& ours) {
   for (const auto& [id, node] : nodes_) {
     if (node->gone) continue;
     node->link.set_keepalive(lease_);
-    if (!node->lane.is_reading()) node->link.excuse_silence(now);
+    if (!node->lane.is_reading() || node->lane.is_behind()) node->link.excuse_silence(now);
+    if (node->lane.resumes_at() <= now) resume_frames(*node, now);
     node->link.tick(now, ours);
     update_connection(*node, now);
     node->lane.send_pieces();
@@ -273,7 +293,8 @@ Micros Links::next_tick() const {
   Micros next = coordinators_.next_tick();
   for (const auto& [id, node] : nodes_) {
     if (node->lane.has_pieces_due()) return 0;
-    if (!node->gone) next = std::min({next, node->link.next_tick(), node->lane.next_silence_check()});
+    if (!node->gone)
+      next = std::min({next, node->link.next_tick(), node->lane.next_silence_check(), node->lane.resumes_at()});
   }
   return next;
 }

@@ -75,6 +75,9 @@ class Links final : public session::Lanes {
   // zone. A link that the other end has closed does not count, because that node is lost to all routers
   // [cut-off-router].
   [[nodiscard]] bool has_lost_half() const;
+  // For on_frame(): the frame has cost so much, as a session::TurnLine counts. When a link has used up its share of the
+  // turn, its further frames wait [fan-out-yields].
+  void spend(Lane& lane, size_t cost, Micros now);
   // The node of this lane has sent `unheard` [one-way-silence].
   void on_unheard(const Lane& lane, const protocol::Frame& frame, Micros now);
   // The leader knows no router that does better than this one did at that time. If this one reached no node then, it
@@ -126,14 +129,17 @@ class Links final : public session::Lanes {
     NodeLane lane;
     ConnId indexed = kNoConn;   // its key in by_conn_
     unsigned relays_tried = 0;  // members that were tried as relays since it was last dialled directly
-    size_t first_relay = 0;     // drawn
-    bool gone = false;          // for good: at its address listens nobody, or another incarnation
+    size_t spent = 0;           // in the turn at spent_at
+    Micros spent_at = 0;
+    size_t first_relay = 0;  // drawn
+    bool gone = false;       // for good: at its address listens nobody, or another incarnation
     std::function<void(const protocol::Frame&)> on_frame;
   };
 
   NodeLink& add_node(const protocol::TableMember& member);
   void index_chains(const ring::Table& table);
   void update_connection(NodeLink& node, Micros now);
+  void resume_frames(NodeLink& node, Micros now);
   void choose_relay(NodeLink& node);
   void on_cut(const protocol::Frame& frame);
   void send_cut(Lane& lane) const;

@@ -1,6 +1,7 @@
 #include "router/route/route.h"
 
 #include <algorithm>
+#include <numeric>
 #include <utility>
 
 #include "base/text.h"
@@ -32,6 +33,7 @@ bool place_keys(const CommandSpec& command, Args args, const Placing& placing, P
   plan.positions.clear();
   plan.keys.clear();
   protocol::key_positions(command, args, plan.positions);
+  plan.keys.reserve(plan.positions.size());
   bool together = true;
   for (const size_t position : plan.positions) {
     const Place place = placing.place_of(args[position]);
@@ -56,6 +58,18 @@ bool leads_elsewhere(std::string_view pattern, const Placing& placing, Place pla
   const size_t close = open == std::string_view::npos ? open : pattern.find('}', open);
   const bool tagged = close != std::string_view::npos && close > open + 1 && close < pattern.find('*');
   return !tagged || placing.place_of(pattern) != place;
+}
+
+// Comparing a million keys would take a large part of a lease [short-turns].
+void sort_by_place(std::vector<Plan::Key>& keys) {
+  if (keys.size() < kPlaceCount / 16) {
+    std::ranges::sort(keys, {}, [](const Plan::Key& key) { return uint64_t{key.place} << 32 | key.order; });
+    return;
+  }
+  std::vector<uint32_t> next(kPlaceCount + 1);
+  for (const Plan::Key& key : keys) ++next[key.place + 1];
+  std::partial_sum(next.begin(), next.end(), next.begin());
+  for (const Plan::Key& key : std::vector(keys)) keys[next[key.place]++] = key;
 }
 
 void route_by_keys(const CommandSpec& command, Args args, const Placing& placing, Plan& plan) {
@@ -83,9 +97,7 @@ void route_by_keys(const CommandSpec& command, Args args, const Placing& placing
   if (rest % static_cast<size_t>(command.step) != 0) {  // MSET with a key that has no value
     return refuse(protocol::errors::wrong_arity(command.name), plan);
   }
-  std::sort(plan.keys.begin(), plan.keys.end(), [](const Plan::Key& a, const Plan::Key& b) {
-    return std::pair(a.place, a.order) < std::pair(b.place, b.order);
-  });
+  sort_by_place(plan.keys);
   plan.kind = Plan::Kind::split;
 }
 

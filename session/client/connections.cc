@@ -220,6 +220,7 @@ void Connections::push_to(Client& client, const auto& bytes, std::optional<uint6
   std::string* const out = env_.transport.output(client.conn);
   if (out == nullptr) return;  // the connection is gone, and its `closed` event is about to come
   ReplyOutput output{env_.transport, client.conn, out};
+  count_deliveries(1, bytes.size());
   behind ? client.replies.push_behind(*behind, bytes) : client.replies.push(bytes, output);
   end_delay(client);
   client.memory.output_bytes += output.added;

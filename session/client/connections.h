@@ -161,6 +161,9 @@ class Connections {
   // The part of `bytes` that exceeds what all clients take when they are idle.
   [[nodiscard]] size_t beyond_idle(size_t bytes) const { return bytes - std::min(bytes, by_id_.size() * kClientBytes); }
   [[nodiscard]] uint64_t replied_bytes() const { return replied_bytes_; }  // ever; an early reply counts twice
+  // The work for all messages so far, as a TurnLine counts it [fan-out-yields].
+  [[nodiscard]] uint64_t message_cost() const { return message_cost_; }
+  void count_deliveries(size_t count, size_t bytes) { message_cost_ += count * (64 + std::min<size_t>(bytes, 4096)); }
   [[nodiscard]] Counters& counters() { return counters_; }
   [[nodiscard]] RecentLoad& recent() { return recent_; }
   [[nodiscard]] WatchCounts& watch_counts() { return watch_counts_; }
@@ -207,6 +210,7 @@ class Connections {
   size_t promised_bytes_ = 0;
   PipelineQueue pipelines_;
   uint64_t replied_bytes_ = 0;
+  uint64_t message_cost_ = 0;
   bool has_surprise_ = false;
   Counters counters_;
   RecentLoad recent_;

@@ -173,6 +173,7 @@ void Subscriptions::for_each_match(const protocol::Published& published, const a
   const std::string_view event = published.kind == Kind::shard ? "smessage" : "message";
   if (const auto at = channels.find(channel); at != channels.end()) visit(at->second, {event, channel}, body);
   if (published.kind != Kind::channel) return;
+  connections_.count_deliveries(listeners_[static_cast<size_t>(Kind::pattern)].size(), channel.size());
   for (auto& [pattern, listened] : listeners_[static_cast<size_t>(Kind::pattern)]) {
     if (listened.glob->matches(channel)) visit(listened, {"pmessage", pattern, channel}, body);
   }

@@ -21,6 +21,7 @@ std::vector<InFlight*> Lane::close() {
   window_.clear();
   conn_ = kNoConn;
   is_reading_ = true;
+  resumes_at_ = kNever;
   held_.clear();
   busy_at_ = 0;
   batch_.end(nullptr, 0);

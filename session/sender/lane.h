@@ -92,8 +92,15 @@ class Lane : public boost::intrusive::list_base_hook<boost::intrusive::link_mode
   [[nodiscard]] bool was_busy(Micros now) const { return busy_at_ != 0 && now - busy_at_ < 4 * kSilentAfter; }
   // This end may be the reason why no replies come. It can stop reading, or ask the node to hold requests by their ids.
   void set_reading(bool reading) {
-    if (std::exchange(is_reading_, reading) != reading) transport_.set_reading(conn_, reading);
+    if (std::exchange(is_reading_, reading) != reading) transport_.set_reading(conn_, reading && !is_behind());
   }
+  // Frames that have arrived wait until this time, and nothing more is read [fan-out-yields]. kNever ends that.
+  void set_resumes_at(Micros at) {
+    resumes_at_ = at;
+    transport_.set_reading(conn_, is_reading_ && !is_behind());
+  }
+  [[nodiscard]] Micros resumes_at() const { return is_reading_ ? resumes_at_ : kNever; }
+  [[nodiscard]] bool is_behind() const { return resumes_at_ != kNever; }
   [[nodiscard]] bool is_reading() const { return is_reading_; }
   void set_held(std::vector<uint64_t> ids) { held_ = std::move(ids); }
   [[nodiscard]] const std::vector<uint64_t>& held() const { return held_; }
@@ -178,6 +185,7 @@ class Lane : public boost::intrusive::list_base_hook<boost::intrusive::link_mode
   bool is_reading_ = true;
   std::vector<uint64_t> held_;
   Micros busy_at_ = 0;
+  Micros resumes_at_ = kNever;
 };
 
 inline InFlight* Lane::take(uint64_t id) {

@@ -9,6 +9,8 @@
 
 #include "tests/io/support.h"
 
+#include "io/real_clock.h"
+
 namespace chainring::io {
 namespace {
 
@@ -153,6 +155,20 @@ TEST_CASE("Network: clients that leave at once are noticed a few in each turn, a
   REQUIRE(world.until([&] { return world.process.counts[NetEvent::Kind::closed] == 200 && closed_before_input >= 0; }));
   CHECK(closed_before_input < 30);
   for (const auto& [turn, ends] : ends_by_turn) CHECK(ends <= 4);
+}
+
+TEST_CASE("Network: the output of many clients leaves over several turns", "[fan-out-yields]") {
+  World world({.sent_per_turn_bytes_max = 1000, .ring = false});
+  const uint16_t port = world.listen();
+  const std::array clients = {world.accept(port), world.accept(port), world.accept(port)};
+  Network& network = world.loop.transport();
+  for (const auto& client : clients) network.write(client.second, std::string(1000, 'x'));
+  for (const int waiting : {2, 1, 0}) {
+    world.loop.turn(world.process, 0);
+    CHECK(std::ranges::count_if(clients, [&](const auto& client) { return network.unsent(client.second) != 0; }) ==
+          waiting);
+    if (waiting != 0) CHECK(network.next_deadline() <= read_mono());
+  }
 }
 
 }  // namespace chainring::io

@@ -48,9 +48,11 @@ TEST_CASE("route: one key goes to its slot, a lock key to the lock keyspace") {
 }
 
 TEST_CASE("route: what splits is split by place, each group in the request's order") {
-  const Plan plan = plan_of({"MGET", "b", "a", "{b}1", "lock:x", "a"});
+  std::vector<std::string> words = {"MGET", "b", "a", "{b}1", "lock:x", "a"};
+  for (int more = GENERATE(0, 5000); more > 0; --more) words.push_back(concat(more));
+  const Plan plan = plan_of(words);
   REQUIRE(plan.kind == Plan::Kind::split);
-  REQUIRE(plan.keys.size() == 5);
+  REQUIRE(plan.keys.size() == words.size() - 1);
   CHECK(plan.keys.back().place == kLockPlace);
   for (size_t i = 1; i < plan.keys.size(); ++i) {
     const Plan::Key& before = plan.keys[i - 1];

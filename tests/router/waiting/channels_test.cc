@@ -82,4 +82,31 @@ TEST_CASE("Router: a message does not pass an earlier one that is on its way thr
   CHECK(rig.read(rig.client) == ":1\r\n:1\r\n:1\r\n:1\r\n");
 }
 
+TEST_CASE("Router: many messages for many subscribers arrive over several turns", "[fan-out-yields]") {
+  ChannelRig rig;
+  for (int i = 0; i < 100; ++i) rig.request(rig.connect(), {"SUBSCRIBE", "a"});
+  rig.know_listeners(1);
+  rig.request(rig.client, {"PUBLISH", "a", "x"});
+  rig.answer(rig.requests(1).at(0), true);
+  CHECK(rig.read(rig.listener) == kHeard);
+
+  const bool comes_from_node = GENERATE(false, true);
+  std::string expected;
+  for (int i = 0; i < 60; ++i) {
+    const std::string text = concat(10 + i, std::string(4094, 'x'));
+    append_text(expected, "*3\r\n$7\r\nmessage\r\n$1\r\na\r\n$4096\r\n", text, "\r\n");
+    std::string frame;
+    protocol::append_frame(frame, {protocol::FrameType::published},
+                           protocol::Published{protocol::ChannelKind::channel, "a", text}, {});
+    comes_from_node ? rig.transport.receive(rig.link(1), frame)
+                    : rig.transport.receive(rig.transport.accept(), concat("PUBLISH a ", text, "\r\n"));
+  }
+  rig.router->turn({rig.now()}, rig.transport.take_events());
+  CHECK(rig.transport.unsent(rig.listener) < expected.size() / 2);
+  CHECK(rig.transport.reading(rig.link(1)) == !comes_from_node);
+  rig.advance(1);
+  CHECK((rig.read(rig.listener) == expected));
+  CHECK(rig.transport.reading(rig.link(1)));
+}
+
 }  // namespace chainring::router
