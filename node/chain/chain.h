@@ -106,7 +106,7 @@ class Chains {
   [[nodiscard]] bool takes_value_apart(Slot slot) const {
     return applier_.writing_log() == nullptr && !copies_.copies(slot) && !backlog_.records(slot);
   }
-  void load_slot(Slot slot) const { load_whole(slots_[slot]); }  // into the cache
+  void load_slot(Slot slot) const { load_ahead(&slots_[slot]); }  // the cache line that a read needs
   [[nodiscard]] Sequence committed(Slot slot) const { return slots_[slot].committed; }
   [[nodiscard]] Sequence applied(Slot slot) const { return slots_[slot].applied; }
   // Whether this member is in the slot's chain, or has a complete copy of the slot.

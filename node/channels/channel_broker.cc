@@ -224,7 +224,7 @@ void ChannelBroker::script_ran(const Destination& to, protocol::ScriptRan&& ran)
 
 // A router can pause between two frames, and may have to tell each key to thousands of clients [fan-out-yields].
 void ChannelBroker::tell_invalidations() {
-  constexpr size_t kFrameKeysMax = 128;
+  constexpr size_t kFrameKeysMax = 32;
   for (const auto& [link, told] : invalidations_.take()) {
     protocol::Invalidated message;
     message.all = told.all;

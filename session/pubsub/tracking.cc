@@ -238,6 +238,7 @@ bool Tracking::tells_behind(ClientId client, std::optional<std::string_view> key
 
 // One message for each key, as Redis does, or in BCAST mode for all keys with one prefix.
 void Tracking::tell_changes(ClientId client, std::vector<std::string> keys) {
+  connections_.count_deliveries(keys.size(), 0);
   const Mode& mode = clients_.at(client).mode;
   if (!mode.broadcasts) {
     for (std::string& key : keys) {
