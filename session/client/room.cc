@@ -70,7 +70,9 @@ bool Room::must_read_first(const Client& client) const {
   client.window.limit(half_ / kWindowParts);
   const bool is_receiving = received != 0 && !client.state.stalled && !client.state.closing && !client.state.dead;
   const size_t needed = is_receiving ? std::max(client.parser.bytes_needed(), received) : 0;
-  if ((needed + client.transaction.bytes()) / 2 > half_ && !client.awaited && env_.settings.memory_budget().is_strict) {
+  // A shorter request is read, and then fails its transaction without closing the connection.
+  const bool never_fits = needed > half_ && (needed + client.transaction.bytes()) / 2 > half_;
+  if (never_fits && !client.awaited && env_.settings.memory_budget().is_strict) {
     client.transaction = {};
     connections_.close_after_replies(client);
     connections_.answer_error(client, kNeverFits);

@@ -118,9 +118,16 @@ void Transactions::queue(Client& client, const CommandSpec& command, std::span<c
   const bool grows = command.has(protocol::kDenyOom);
   if (grows && where.place && env_.backend.is_out_of_memory(*where.place))
     return refuse(protocol::errors::kOutOfMemory);
-  const std::string too_large = protocol::size_refusal(
-      transaction.size_with(command, args), env_.settings.memory_budget().clients, env_.transport.version().current());
+  const protocol::RequestSize size = transaction.size_with(command, args);
+  const MemoryBudget& budget = env_.settings.memory_budget();
+  const std::string too_large = protocol::size_refusal(size, budget.clients, env_.transport.version().current());
   if (!too_large.empty()) return refuse(too_large);
+  if (std::cmp_greater(size.bytes, budget.one_client())) {
+    transaction = {};
+    transaction.open_queue();
+    return refuse(concat("OOM the transaction is larger than the ", budget.clients,
+                         " bytes that this process has for its clients; split it, or give the process more memory"));
+  }
   // A failed transaction will not run, so its commands need not be kept.
   if (!transaction.failed() && wide) transaction.queue_wide(command, args);
   if (!transaction.failed() && !wide) transaction.queue(command, args, own, where.place, where.spans);

@@ -158,13 +158,14 @@ TEST_CASE("Network: clients that leave at once are noticed a few in each turn, a
 }
 
 TEST_CASE("Network: the output of many clients leaves over several turns", "[fan-out-yields]") {
-  World world({.sent_per_turn_bytes_max = 1000, .ring = false});
+  World world({.sent_per_turn_bytes_max = 1000});
   const uint16_t port = world.listen();
   const std::array clients = {world.accept(port), world.accept(port), world.accept(port)};
   Network& network = world.loop.transport();
   for (const auto& client : clients) network.write(client.second, std::string(1000, 'x'));
   for (const int waiting : {2, 1, 0}) {
     world.loop.turn(world.process, 0);
+    network.wait(0);  // the ring sends here
     CHECK(std::ranges::count_if(clients, [&](const auto& client) { return network.unsent(client.second) != 0; }) ==
           waiting);
     if (waiting != 0) CHECK(network.next_deadline() <= read_mono());

@@ -274,6 +274,19 @@ TEST_CASE_METHOD(RoomRig, "Room: a request that can never fit gets an error befo
   CHECK_THAT(send(connect(), "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$5000000\r\n"), Catch::StartsWith("-OOM the request is"));
 }
 
+// A client that reconnects would run the rest of its commands outside the transaction.
+TEST_CASE_METHOD(RoomRig, "Room: a transaction that can never fit keeps its connection", "[work-needs-room]") {
+  const ConnId client = connect();
+  CHECK(ask(client, "MULTI") == "+OK\r\n");
+  const std::string command = "*2\r\n$4\r\nECHO\r\n" + bulk(std::string(1'000'000, 'v'));
+  for (int i = 0; i < 6; ++i) {
+    std::string_view bytes = command;
+    feed(client, bytes);
+  }
+  CHECK_THAT(transport.take_output(client), Catch::Contains("-OOM the transaction is larger"));
+  CHECK_THAT(ask(client, "EXEC"), Catch::StartsWith("-EXECABORT"));
+}
+
 TEST_CASE_METHOD(RoomRig, "Room: no reply is made while unread ones fill the budget", "[work-needs-room]") {
   backend.answer = [](const ClientRequest&) { return bulk(std::string(1'000'000, 'v')); };
   std::vector<ConnId> readers(20);
