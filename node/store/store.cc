@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "node/keys/long_names.h"
 #include "node/limits/encoding_limits.h"
+#include "node/store/read_hints.h"
 #include "node/store/reply_estimate.h"
 #include "node/usage/usage.h"
 
@@ -472,7 +473,7 @@ bool Store::read(const Execution& execution, Millis margin) {
   const bool replied = run_and_reply(execution, context);
   ASSERT(ops_.empty(), "a read of keys that have not expired changes nothing");
   ++member_reads_;
-  if (memory.evicts()) eviction.note_member_read(execution.slot, key_hashes_);
+  if (memory.evicts() && counts_as_use(*execution.command)) eviction.note_member_read(execution.slot, key_hashes_);
   if (!replied) committer.reply_when(execution.slot, committer.rests_on(execution, key_hashes_), execution.to, reply_);
   return true;
 }
