@@ -9,7 +9,7 @@ namespace {
 // A bug that corrupts memory can blame an innocent request, so some commands must never be refused.
 bool may_be_refused(const protocol::CommandSpec& command) {
   switch (command.id) {
-    case protocol::CommandId::ping:       // pools and probes would give up all connections
+    case protocol::CommandId::ping:       // pools and probes would close all connections
     case protocol::CommandId::ring_lift:  // it ends a quarantine
     case protocol::CommandId::select:     // without these three, the rest of a pipeline would have another meaning
     case protocol::CommandId::multi:

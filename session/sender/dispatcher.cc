@@ -13,7 +13,7 @@
 namespace chainring::session {
 namespace {
 
-// A slot with so many requests under way at once is hot, so its reads do not prefer the head.
+// A slot with so many requests in flight is hot, so its reads do not prefer the head.
 constexpr uint32_t kHotFrom = 4;
 
 // Whether a parked place has to wait for requests that are in flight. A head that serves may hold a blocking command
