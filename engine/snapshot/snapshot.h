@@ -1,0 +1,89 @@
+// The keys of some slots as they were at one cut, read as RDB records while the slots keep changing [old-state-first].
+//
+// Each change of a key has a cut number (KeyStore::set_cut). A change is *late* if its number is at least that of the
+// snapshot. Before the first late change of a key that has not been read, the snapshot saves the key. A short value is
+// saved as its record. Of a long value, only the elements that change are saved [long-values-stream]. A long value that
+// is deleted, and the keys of a slot that is flushed or dropped, stay in memory until they are read.
+//
+// A slot is *unsettled* while it may still get changes with lower numbers. These belong to a transaction that was
+// decided before the cut, or to an undo log that was open at the cut and will be rolled back. They save nothing, and
+// never concern a key between its late changes unless they are rolled back. Of an unsettled slot, the snapshot reads
+// only the keys that get late changes. A late change of a whole database settles its slot.
+//
+// Thread-safety: none. Lifetime: it must not outlive the store. A store may have several snapshots. Memory: see
+// held_bytes(). No call takes time in proportion to the number of keys, or to the length of a value.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+
+#include "base/ids.h"
+#include "base/time.h"
+#include "protocol/slot.h"
+
+namespace chainring::engine {
+
+class KeyStore;
+
+class Snapshot {
+ public:
+  struct Start {
+    uint64_t cut = 0;
+    std::span<const protocol::SlotRange> slots;
+    std::span<const Slot> unsettled;  // among `slots`
+    Millis expired_by = 0;            // keys and hash fields that have expired by this time of keys are left out
+  };
+
+  // Both strings select their own databases, so other records may stand between two pieces.
+  struct Piece {
+    std::string records;  // whole keys
+    // The next bytes of one long key. Until its end, nothing else may follow them in the file.
+    std::string long_part;
+    uint64_t keys = 0;  // that are complete with this piece
+    uint64_t hashes_with_deadlines = 0;
+  };
+
+  enum class Fault : uint8_t {
+    none,
+    too_large,     // held_bytes() has exceeded the limit
+    early_change,  // a settled slot with unread keys got a change from before the cut
+  };
+
+  // REQUIRES: the store has made no late change.
+  Snapshot(KeyStore& store, const Start& start);
+  ~Snapshot();  // leaves what it holds to KeyStore::free_some()
+  Snapshot(const Snapshot&) = delete;
+  Snapshot& operator=(const Snapshot&) = delete;
+
+  // Does nothing if the slot is settled.
+  void settle(Slot slot);
+
+  // Moves about `bytes` of the records that late changes have saved into the piece.
+  void take_saved(size_t bytes, Piece& piece);
+  // Reads further keys, for about the time that copying `bytes` of short strings takes, and at most about so many
+  // bytes. It begins with those that only the snapshot keeps in memory. A key that is too long for a piece waits for
+  // read_long().
+  void read(size_t bytes, Piece& piece);
+  // Begins or continues one long key, within the same limits. REQUIRES: has_long().
+  void read_long(size_t bytes, Piece& piece);
+
+  [[nodiscard]] bool has_long() const;        // a long key is waiting or has begun
+  [[nodiscard]] bool is_within_long() const;  // one has begun
+  [[nodiscard]] bool is_done() const;         // all slots are settled, and all keys have been given out
+
+  // The memory that would be free without the snapshot. It is no part of KeyStore::memory_bytes().
+  [[nodiscard]] uint64_t held_bytes() const;
+  // The snapshot fails as soon as the store's memory_bytes() and held_bytes() together exceed `total`, unless it holds
+  // at most `least`. At first there is no limit.
+  void set_limit(uint64_t total, uint64_t least);
+  // After a fault, the snapshot saves and holds nothing, and must not be read.
+  [[nodiscard]] Fault fault() const;
+
+ private:
+  class State;
+  std::unique_ptr<State> state_;
+};
+
+}  // namespace chainring::engine
