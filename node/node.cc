@@ -197,6 +197,7 @@ void Node::on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId v
   agenda_.wake_all();
   if (frame.type == protocol::FrameType::cut) return on_cut(frame);
   if (frame.type == protocol::FrameType::users) return apply_users(frame);
+  if (frame.type == FrameType::backup_request) return on_backup_request(via, frame);
   if (TraceKeeper::handles(frame.type) && from != kNoMember) return traces_.on_frame(via, frame.type, frame.payload);
   if (frame.type == FrameType::receipt) {
     if (const auto receipt = frame.read<protocol::Receipt>()) receipts_.on_receipt(peer.incarnation, *receipt);
@@ -219,6 +220,15 @@ void Node::spread_cut() {
   append_log_.write_mark();
   member_links_.send_cut();
   coordinator_.send_cut();
+  backups_.on_cut();
+}
+
+// Without logs, only a backup lets the number rise. It rises no faster than for logs, whose rules count the marks.
+void Node::on_backup_request(ConnId via, const protocol::Frame& frame) {
+  const auto request = frame.read<protocol::BackupRequest>();
+  if (!request) return;
+  if (backups_.waits_for_cut(*request) && view_.cut.tick(view_.key_time(), view_.now.mono)) spread_cut();
+  backups_.on_request(via, *request);
 }
 
 void Node::work_on_files() {
@@ -488,6 +498,7 @@ void Node::continue_transactions() {
   for (const ConnId link : member_links_.take_closed()) {
     transactions_.link_closed(link);
     channels_.link_closed(link);
+    backups_.link_closed(link);
   }
   for (const ConnId link : member_links_.take_silent()) transactions_.link_closed(link);
   transactions_.use_leader_link(coordinator_link_.up() ? coordinator_link_.link().conn() : kNoConn);

@@ -105,6 +105,7 @@ class Node final : public NodeProcess, private PeerFrameHandler {
   void on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId via, const protocol::Frame& frame) override;
   void on_cut(const protocol::Frame& frame);
   void spread_cut();
+  void on_backup_request(ConnId via, const protocol::Frame& frame);
   void work_on_files();
   void work_on_log();
   void continue_executions();
@@ -151,8 +152,9 @@ class Node final : public NodeProcess, private PeerFrameHandler {
   MemberLinks member_links_{view_, store_, *this, transport_, random_};
   session::Clients& sessions_ = direct_clients_.sessions();
   ChannelBroker channels_{view_, store_, transport_, reply_frames_, member_links_, sessions_};
-  TransactionManager transactions_{view_,         view_.lease, store_,
-                                   member_links_, transport_,  {view_.table, random_, channels_, sessions_}};
+  Backups backups_{view_, store_, transport_};
+  TransactionManager transactions_{
+      view_, view_.lease, store_, backups_, member_links_, transport_, {view_.table, random_, channels_, sessions_}};
   RequestScheduler requests_{view_, store_, transactions_.leader(), channels_, sessions_};
   RouterRequests router_requests_{view_, store_, requests_, member_links_, reply_frames_, sessions_, info_, transport_};
   AcceptedLinks accepted_links_{view_, store_, member_links_, router_requests_, reply_frames_, *this, transport_, log_};

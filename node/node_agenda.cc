@@ -62,6 +62,7 @@ void Node::add_background_parts() {
   const auto tend_links = [this] {
     member_links_.update();
     accepted_links_.tick();
+    backups_.drop_abandoned();
     copy_to_learners();
     check_rules();
   };
@@ -71,7 +72,7 @@ void Node::add_background_parts() {
     return moved_keys_check_.has_work()
                ? now
                : std::min({member_links_.next_tick(), accepted_links_.next_tick(), copy_at, key_mover_.next_tick(),
-                           move_walk_.next_tick(), traces_.next_tick()});
+                           move_walk_.next_tick(), traces_.next_tick(), backups_.next_tick()});
   };
   agenda_.add(kLinks, {"links", all, tend_links, links_due});
 

@@ -162,6 +162,10 @@ void Router::on_frame(Lane& lane, const protocol::Frame& frame) {
   switch (frame.type) {
     case protocol::FrameType::lock_wait_reply:
       return lock_waits_.on_reply(frame.payload, now_.mono);
+    case protocol::FrameType::backup_reply:
+      if (const auto reply = frame.read<protocol::BackupReply>())
+        operations_.for_each_wide([&](Operation& operation) { operation.answer_backup(lane, *reply, now_.mono); });
+      return;
     case protocol::FrameType::receipt_wanted:
       return send_receipt(lane, frame, dispatcher_, settings_);
     case protocol::FrameType::try_again:

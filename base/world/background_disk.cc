@@ -1,5 +1,7 @@
 #include "base/world/background_disk.h"
 
+#include <algorithm>
+
 #include "base/text.h"
 
 namespace chainring {
@@ -9,6 +11,11 @@ std::shared_ptr<const BackgroundDisk::Job> BackgroundDisk::submit(std::function<
   job->work = std::move(work);
   enqueue(job);
   return job;
+}
+
+// The least is two segments of a Raft log. Larger clusters tend to have more locks.
+uint64_t coordinators_reserve(uint64_t data_bytes) {
+  return std::clamp(data_bytes / 8, uint64_t{16} << 20, uint64_t{256} << 20);
 }
 
 Status check_room(const Disk& disk, uint64_t bytes) {

@@ -50,6 +50,8 @@ class ImmediateDisk final : public BackgroundDisk {
   Disk& disk_;
 };
 
+// How much of a disk is left free beside so many bytes of data, because a coordinator may share it [disk-budget].
+[[nodiscard]] uint64_t coordinators_reserve(uint64_t data_bytes);
 // Fails unless the disk has so many free bytes.
 [[nodiscard]] Status check_room(const Disk& disk, uint64_t bytes);
 

@@ -28,8 +28,7 @@ void DiskBudget::measure() {
 
 uint64_t DiskBudget::data() const { return store_.memory.plain_bytes(); }
 
-// The least is two segments of a Raft log. Larger clusters tend to have more locks.
-uint64_t DiskBudget::reserve() const { return std::clamp(data() / 8, uint64_t{16} << 20, uint64_t{256} << 20); }
+uint64_t DiskBudget::reserve() const { return coordinators_reserve(data()); }
 
 uint64_t DiskBudget::room() const {
   const auto workers = static_cast<uint64_t>(std::max<int64_t>(1, view_.settings.number(Setting::workers)));

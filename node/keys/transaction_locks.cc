@@ -215,6 +215,15 @@ bool TransactionLocks::is_held(Slot slot, const TransactionId& id) const {
   return is_recorded(slot, id) || (any(slot) && find_lock(find(slot)->claims, id) != nullptr);
 }
 
+std::vector<protocol::TransactionId> TransactionLocks::holders(Slot slot) const {
+  std::vector<TransactionId> ids;
+  if (const State* const state = find(slot)) {
+    for (const Claim& claim : state->claims) ids.push_back(claim.id);
+    for (const Recorded& lock : state->recorded) ids.push_back(lock.id);
+  }
+  return ids;
+}
+
 bool TransactionLocks::hides(Slot slot, std::span<const uint64_t> keys) const {
   const std::span<const Recorded> locks = recorded(slot);
   return std::any_of(locks.begin(), locks.end(), [&](const Recorded& lock) { return overlap(lock.keys, keys); });

@@ -96,6 +96,7 @@ class TransactionLocks {
   [[nodiscard]] std::span<const Recorded> recorded(Slot slot) const;
   [[nodiscard]] bool is_recorded(Slot slot, const TransactionId& id) const;
   [[nodiscard]] bool is_held(Slot slot, const TransactionId& id) const;  // recorded or claimed
+  [[nodiscard]] std::vector<TransactionId> holders(Slot slot) const;     // all for which is_held() is true
   // Whether one of these keys has a recorded lock.
   [[nodiscard]] bool hides(Slot slot, std::span<const uint64_t> keys) const;
 

@@ -12,7 +12,7 @@ namespace chainring::node {
 
 class CutClock {
  public:
-  // 0 until a node of the cluster has had a log.
+  // 0 until a node of the cluster has had a log or a backup.
   [[nodiscard]] protocol::Cut number() const { return number_; }
   [[nodiscard]] Micros rises_at() const { return rises_at_; }
 

@@ -1,5 +1,6 @@
 #include "node/store/long_executions.h"
 
+#include "engine/keyspace/key_store.h"
 #include "node/limits/reply_limit.h"
 #include "protocol/wire/runs.h"
 
@@ -45,6 +46,11 @@ bool LongExecutions::any_ready() const {
 bool LongExecutions::is_noting(const protocol::TransactionId& id) const {
   const ResumableExecution* const run = run_of(id.home);
   return run != nullptr && run->ending.noted == id;
+}
+
+bool LongExecutions::has_changes_before(Slot slot, protocol::Cut cut) const {
+  const ResumableExecution* const run = run_of(slot);
+  return run != nullptr && run->first_cut() < cut;
 }
 
 std::vector<std::pair<Slot, Destination>> LongExecutions::suspended() const {
@@ -154,7 +160,9 @@ bool LongExecutions::wind_up(ResumableExecution& run) {
   if (ending.undone) return run.wind_up({}, budget_for_one());
   if (!run.undoable() || run.ops.empty()) return true;
   const std::span<const std::string> ops(&run.ops.slots().front().bytes, 1);
-  if (!prepared_.needs_pieces(ops, run.ops.borrowed().size())) return true;
+  // A backup has not saved the old values of a change that began before its cut [backup-decided].
+  const bool spans_cut = run.was_suspended && around_.database->store().has_snapshot_after(run.first_cut());
+  if (!spans_cut && !prepared_.needs_pieces(ops, run.ops.borrowed().size())) return true;
   run.ops.copy_borrowed();
   const Slot slot = run.requested.slot;
   constexpr uint64_t kBeyondAttempts = uint64_t{1} << 63;

@@ -75,6 +75,8 @@ class LongExecutions {
   [[nodiscard]] std::string_view busy_error(Slot slot, Micros came_by) const;
   // Whether an execution of one slot notes its change under this id at present.
   [[nodiscard]] bool is_noting(const protocol::TransactionId& id) const;
+  // Whether a suspended execution in the slot has changes from before this cut.
+  [[nodiscard]] bool has_changes_before(Slot slot, protocol::Cut cut) const;
 
   // The memory of their ops and undo logs, and whether some is being freed.
   [[nodiscard]] uint64_t bytes() const;

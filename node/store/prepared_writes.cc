@@ -6,6 +6,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "engine/change/pieces.h"
+#include "engine/keyspace/key_store.h"
 
 namespace chainring::node {
 namespace {
@@ -52,8 +53,12 @@ std::vector<uint64_t> PreparedWrites::changed_keys(std::string_view ops) {
   return keys;
 }
 
-Sequence PreparedWrites::change(Slot slot, Millis now, std::string_view ops) {
+Sequence PreparedWrites::change(Slot slot, Millis now, std::string_view ops, protocol::Cut cut) {
+  engine::KeyStore& keys = database_->store();
+  const protocol::Cut present = keys.cut();
+  keys.set_cut(std::min(present, cut));
   apply_own(slot, ops);
+  keys.set_cut(present);
   return committer_.append(slot, now, ops, changed_keys(ops));
 }
 
@@ -109,7 +114,8 @@ void PartRecorder::note(Slot slot, std::vector<uint64_t> keys, std::span<const s
 //
 // The marks differ from `committed` only when this slot or home has gone back in time. The record that removes the
 // first piece marks which way the slot has taken, and the record that ends the lock removes the marks.
-void PartRecorder::end(Slot slot, bool committed) {
+void PartRecorder::end(Slot slot, bool committed, protocol::Cut cut) {
+  cut_ = cut;
   if (!locks_.is_recorded(slot, id_)) return rest_on(slot, {});
   const Epoch epoch = chains_.epoch(slot);
   std::vector<std::string> pieces = piece_note_names(*database_, slot, id_);
@@ -149,7 +155,7 @@ void PartRecorder::record(Slot slot, Epoch epoch, std::string_view ops, size_t c
       [&] { return (prepared_.is_leased() && !prepared_.waits_for_disk()) || !chains_.heads_under(slot, epoch); });
   if (!chains_.heads_under(slot, epoch)) fiber_.give_up();
   cost += kElementsPerRecord;
-  await(slot, prepared_.change(slot, now_, ops), cost);
+  await(slot, prepared_.change(slot, now_, ops, cut_), cost);
   fiber_.pace(cost);
   wait_for_room(kUncommittedElementsMax);
 }

@@ -24,6 +24,10 @@ class PreparedWrites {
   // iterators: until a note changes.
   using DecisionsBySlot = boost::unordered_flat_map<Slot, std::vector<Decision>>;
   [[nodiscard]] const DecisionsBySlot& decisions() const { return decisions_; }
+  [[nodiscard]] std::span<const Decision> decisions(Slot home) const {
+    const auto kept = decisions_.find(home);
+    return kept == decisions_.end() ? std::span<const Decision>() : kept->second;
+  }
   // Reads decisions and recorded locks anew, if ops have changed a note.
   void refresh_notes(Slot slot);
   void read_notes_of(Slot slot);  // also when those of other slots have changed with them
@@ -42,8 +46,9 @@ class PreparedWrites {
 
   // `now`: the time of its records. REQUIRES for this and the next two: this member heads the slots.
   [[nodiscard]] PartRecorder recorder(PacedFiber& fiber, const protocol::TransactionId& id, Millis now);
-  // Applies these ops and makes a record of them. REQUIRES: they fit the present state.
-  Sequence change(Slot slot, Millis now, std::string_view ops);
+  // Applies these ops and makes a record of them. The change belongs to the backups whose cut is above `cut`
+  // [backup-decided]. REQUIRES: they fit the present state.
+  Sequence change(Slot slot, Millis now, std::string_view ops, protocol::Cut cut = protocol::kNoCut);
   // Commits an attempt, by one record with the decision, home's own ops and the replies [decision-record, run-once].
   void decide(const Decision& decision, Millis now, std::string_view ops, std::span<const Committer::Answered> answers);
   // The slots in which that has happened since the last call.
@@ -86,7 +91,8 @@ class PartRecorder {
   void note(Slot slot, std::vector<uint64_t> keys, std::span<const std::string> ops);
   // Ends the slot's recorded lock, if it has one. A change in pieces is never left half done: one that was begun is
   // finished, and one that lacks pieces rolls back, whatever `committed` says [begun-is-finished].
-  void end(Slot slot, bool committed);
+  // `cut` is the cut number of the outcome.
+  void end(Slot slot, bool committed, protocol::Cut cut);
 
   // wait_for_commits() also waits for the present records of these keys (none: of the slot).
   void rest_on(Slot slot, std::span<const uint64_t> keys);
@@ -111,6 +117,7 @@ class PartRecorder {
   PacedFiber& fiber_;
   const protocol::TransactionId id_;
   const Millis now_;
+  protocol::Cut cut_ = protocol::kNoCut;
   std::deque<Uncommitted> uncommitted_;
   size_t cost_ = 0;  // of uncommitted_, in elements
 };

@@ -49,6 +49,7 @@ class ResumableExecution final : private engine::Pacer {
 
   [[nodiscard]] PacedFiber& fiber() { return fiber_; }
   [[nodiscard]] bool undoable() const { return undoable_; }
+  [[nodiscard]] uint64_t first_cut() const { return undo_.cut(); }  // of the changes that can be undone
   // After the end: whether it holds little memory, and `ending` is as new.
   [[nodiscard]] bool is_reusable() const;
   [[nodiscard]] bool winds_up() const { return winds_up_; }

@@ -433,6 +433,7 @@ protocol::StepResult Branch::execute(const Step& step, const engine::ParsedStep&
 
   engine::Ops ops;
   engine::Undo undo;
+  undo.follow(change.undo);
   StepPacer pacer(*fiber_, database, undo, [&] {
     if (result.reply.size() > reply_bytes_max(store_.memory.budget())) give_up(Verdict::refused, kReplyNeverFits);
   });

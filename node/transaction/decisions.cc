@@ -21,9 +21,7 @@ bool home_goes_first(const NodeView& view, const Store& store, const protocol::T
 }  // namespace
 
 bool Decisions::is_committed(const TransactionId& id) const {
-  const auto kept = store_.prepared.decisions().find(id.home);
-  return kept != store_.prepared.decisions().end() &&
-         std::any_of(kept->second.begin(), kept->second.end(), [&](const Decision& one) { return one.id == id; });
+  return std::ranges::any_of(store_.prepared.decisions(id.home), [&](const Decision& one) { return one.id == id; });
 }
 
 // [decision-kept]: the decision is kept until every slot has carried it out.
@@ -52,7 +50,12 @@ void Decisions::on_ask(ConnId via, const protocol::AskOutcome& ask) {
 void Decisions::send(ConnId link, const protocol::Outcome& outcome) {
   const Slot home = outcome.id.home;
   const Destination to{.receiver = this, .link = link, .is_message = true};
-  store_.committer.send_when(home, store_.chains().rests_on(home, {}), to, encode(outcome));
+  std::string message = encode(outcome);
+  const bool is_for_keys = outcome.committed && !outcome.slots.empty() && outcome.slots.front() != protocol::kLockPart;
+  if (const protocol::Cut cut = backups_.cut_of(outcome.id);
+      cut != 0 && is_for_keys && view_.version.current() >= kDeliveryVersion)
+    ByteWriter{message}(protocol::CutNumber{cut});
+  store_.committer.send_when(home, store_.chains().rests_on(home, {}), to, message);
 }
 
 void Decisions::tell(const TransactionId& id, Told& told) {
@@ -67,9 +70,8 @@ void Decisions::tell(const TransactionId& id, Told& told) {
 }
 
 void Decisions::adopt(Slot home) {
-  const auto kept = store_.prepared.decisions().find(home);
-  if (kept == store_.prepared.decisions().end() || !store_.chains().heads(home, 0)) return;
-  for (const Decision& decision : kept->second) {
+  if (!store_.chains().heads(home, 0)) return;
+  for (const Decision& decision : store_.prepared.decisions(home)) {
     const auto [told, is_new] = told_.try_emplace(decision.id);
     if (!is_new) continue;
     told->second.slots.insert(decision.slots.begin(), decision.slots.end());

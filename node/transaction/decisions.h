@@ -7,6 +7,7 @@
 #include <map>
 #include <set>
 
+#include "node/backup/backups.h"
 #include "node/member/node_view.h"
 #include "node/store/store.h"
 #include "node/transaction/messenger.h"
@@ -16,8 +17,8 @@ namespace chainring::node {
 
 class Decisions final : private ReplyReceiver {
  public:
-  Decisions(const NodeView& view, Store& store, Messenger& messenger)
-      : view_(view), store_(store), messenger_(messenger) {}
+  Decisions(const NodeView& view, Store& store, Messenger& messenger, const Backups& backups)
+      : view_(view), store_(store), messenger_(messenger), backups_(backups) {}
 
   void on_finished(const protocol::Finished& finished);
   // REQUIRES: the attempt is not under way.
@@ -44,6 +45,7 @@ class Decisions final : private ReplyReceiver {
   const NodeView& view_;
   Store& store_;
   Messenger& messenger_;
+  const Backups& backups_;
   std::map<TransactionId, Told> told_;
   Micros check_at_ = 0;
 };

@@ -62,19 +62,23 @@ void Participant::end(const TransactionId& id) {
 }
 
 // An outcome that is left out comes again: home tells it until it is carried out, and slots ask.
-void Participant::on_outcome(ConnId via, const protocol::Outcome& outcome) {
+void Participant::on_outcome(ConnId via, std::string_view payload) {
+  protocol::Outcome outcome;
+  std::string_view rest;
+  if (!protocol::split_payload(payload, outcome, rest)) return;
+  const protocol::Cut cut = decode<protocol::CutNumber>(rest).value_or(protocol::CutNumber{}).number;
   end(outcome.id);
   if (outcome.slots.empty() || !carried_out_.insert(outcome.id).second) return;
-  tasks_.start([this, via, outcome](PacedFiber& fiber) { carry_out(fiber, via, outcome); },
+  tasks_.start([this, via, outcome, cut](PacedFiber& fiber) { carry_out(fiber, via, outcome, cut); },
                [this, id = outcome.id] { carried_out_.erase(id); });
 }
 
-void Participant::carry_out(PacedFiber& fiber, ConnId via, const protocol::Outcome& outcome) {
+void Participant::carry_out(PacedFiber& fiber, ConnId via, const protocol::Outcome& outcome, protocol::Cut cut) {
   PartRecorder recorder = store_.prepared.recorder(fiber, outcome.id, view_.key_time());
   protocol::Finished finished{outcome.id, {}};
   for (const Slot slot : outcome.slots) {
     if (slot >= kSlotCount || !view_.serving() || !store_.chains().heads(slot, 0)) continue;
-    recorder.end(slot, outcome.committed);
+    recorder.end(slot, outcome.committed, cut);
     finished.slots.push_back(slot);
   }
   if (!outcome.committed || finished.slots.empty()) return;

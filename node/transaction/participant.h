@@ -33,7 +33,7 @@ class Participant {
 
   // `steps` or `prepare`.
   void on_frame(ConnId via, protocol::FrameType type, std::string_view payload);
-  void on_outcome(ConnId via, const protocol::Outcome& outcome);
+  void on_outcome(ConnId via, std::string_view payload);
 
   // See Branch; nullptr when that was lost.
   [[nodiscard]] const std::string* own_ops(const TransactionId& id) const;
@@ -61,7 +61,7 @@ class Participant {
 
   void fail(const TransactionId& id, protocol::Vote::Verdict verdict, std::string_view error = {});
   void fail_if(const std::function<bool(const Branch&)>& concerned);
-  void carry_out(PacedFiber& fiber, ConnId via, const protocol::Outcome& outcome);
+  void carry_out(PacedFiber& fiber, ConnId via, const protocol::Outcome& outcome, protocol::Cut cut);
 
   const NodeView& view_;
   NodeLease& lease_;

@@ -55,7 +55,7 @@ void TransactionManager::on_frame(ConnId via, FrameType type, std::string_view p
     case FrameType::vote:
       return take(protocol::Vote{}, [&](const auto& vote) { leader_.on_vote(via, vote); });
     case FrameType::outcome:
-      return take(protocol::Outcome{}, [&](const auto& outcome) { participant_.on_outcome(via, outcome); });
+      return participant_.on_outcome(via, payload);
     case FrameType::finished:
       return take(protocol::Finished{}, [&](const auto& finished) { decisions_.on_finished(finished); });
     case FrameType::ask_outcome:

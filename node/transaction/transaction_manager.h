@@ -19,15 +19,15 @@ namespace chainring::node {
 
 class TransactionManager final : private Messenger {
  public:
-  TransactionManager(const NodeView& view, NodeLease& lease, Store& store, MemberLinks& links, Transport& transport,
-                     const PlanInputs& inputs)
+  TransactionManager(const NodeView& view, NodeLease& lease, Store& store, const Backups& backups, MemberLinks& links,
+                     Transport& transport, const PlanInputs& inputs)
       : view_(view),
         store_(store),
         transport_(transport),
         links_(links),
         participant_(view, lease, store, inputs.random, *this, tasks_),
         leader_(view, store, inputs, participant_, *this, tasks_),
-        decisions_(view, store, *this) {}
+        decisions_(view, store, *this, backups) {}
   ~TransactionManager() override { tasks_.cancel_all(); }
 
   [[nodiscard]] static bool handles(protocol::FrameType type);

@@ -66,7 +66,7 @@ enum class FrameType : uint16_t {
   // Between heads of slots: protocol/wire/transaction_messages.h.
   prepare = 41,       // home -> part: Prepare
   vote = 42,          // the other way: Vote
-  outcome = 43,       // home -> part: Outcome
+  outcome = 43,       // home -> part: Outcome, then perhaps a CutNumber
   finished = 44,      // the other way: Finished
   ask_outcome = 45,   // part -> home: AskOutcome
   steps = 46,         // home -> part: Steps, then each Step
@@ -119,6 +119,9 @@ enum class FrameType : uint16_t {
   large_ping = 86,  // node, router -> node: Ping, then padding
   large_pong = 87,  // the other way: Ping, then padding
   unheard = 88,     // node -> the side that connected: Unheard
+  // From wire version 35 on: protocol/wire/backup_messages.h.
+  backup_request = 89,  // router -> node: BackupRequest
+  backup_reply = 90,    // the other way: BackupReply
 };
 
 // Header: payload length u32, type u16, wire version u16; little-endian.

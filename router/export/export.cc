@@ -16,7 +16,7 @@ constexpr size_t kStillRoundBytes = size_t{512} << 10;
 constexpr size_t kRestFromBytes = 2048;
 constexpr Micros kRestMax = 2 * kMicrosPerMilli;
 constexpr Micros kWaitForMoveMax = 600 * kMicrosPerSecond;
-constexpr Micros kLookAtMoveEvery = 50 * kMicrosPerMilli;
+constexpr Micros kNextAttemptAfter = 50 * kMicrosPerMilli;
 constexpr Micros kRepeatAfter = 5 * kMicrosPerMilli;
 
 std::string subject_of(const ExportRead& read) {
@@ -34,11 +34,7 @@ std::string_view error_text(std::string_view reply) {
 
 Export::Export(Services& services, const session::ClientRequest& request, Micros deadline, const ExportOptions& options,
                ExportsState& state)
-    : Operation(services, request, deadline),
-      command_(request.command->id),
-      still_(options.still),
-      state_(state),
-      walk_(options, services.random.next(), services.clients.env().transport.version().current()) {}
+    : Operation(services, request, deadline), command_(request.command->id), options_(options), state_(state) {}
 
 // A still export stops everybody's writes, as CLIENT PAUSE does [export-rights].
 std::optional<protocol::Denial> Export::missing_right(const session::Client& client) const {
@@ -46,7 +42,7 @@ std::optional<protocol::Denial> Export::missing_right(const session::Client& cli
   const protocol::Rights& rights = client.login.user->rights();
   constexpr std::string_view kSync[] = {"SYNC"}, kPause[] = {"CLIENT", "PAUSE", "1", "WRITE"};
   std::optional<protocol::Denial> denial = rights.judge(protocol::command(protocol::CommandId::sync), kSync);
-  if (!denial && still_) denial = rights.judge(protocol::command(protocol::CommandId::client_pause), kPause);
+  if (!denial && is_still()) denial = rights.judge(protocol::command(protocol::CommandId::client_pause), kPause);
   return denial;
 }
 
@@ -77,57 +73,94 @@ void Export::start(Micros now) {
     sink_ = std::make_unique<FileSink>(clients, state_.history);
   }
   if (command_ == protocol::CommandId::bgsave) detach("+Background saving started\r\n");
-  if (still_) pause_.emplace(clients.pauses(), clients.env().settings.number(Setting::lease_ms));
+  if (state_.running == 0) CutReader::remove_old_files(clients);
   ++state_.running;
   started_at_ = now;
+  keep_alive_at_ = now + kMicrosPerSecond;
   note_progress(now);
-  clients.env().log.info(concat("an export to ", sink_->name(), " begins", still_ ? "; all writes wait for it" : ""));
+  clients.env().log.info(
+      concat("an export to ", sink_->name(), " begins", is_still() ? "; all writes wait for it" : ""));
   try_again(now);
 }
 
-void Export::try_again(Micros now) {
+void Export::try_again(Micros /*now*/) {
   // A router that stops waits for clients only, and for what its disk has been given.
   if (state_.stopping && command_ == protocol::CommandId::bgsave && stage_ != Stage::finished) {
     return fail("this router is stopping");
   }
-  if (!services_.table.has_ranges() || stage_ != Stage::reading || waits_for_move()) return;
+  if (!rules_ || stage_ > Stage::reading) return;
   const protocol::TableMessage& table = services_.table.message();
-  if (!rules_) {
-    rules_ = table.rules;
-    generation_ = table.generation;
-    era_ = table.move.era;
-    version_ = table.version;
-    walk_.set_origin({table.cluster_id, table.version, table.last_loss});
-    engine::BackupConfig config{.is_point_in_time = still_, .lock_prefixes = table.lock_prefixes};
-    config.add_map_rules(table.rules);
-    walk_.add_config(config);
+  // A key that was read, deleted, and made again under other rules could be read again in another slot.
+  if (stage_ == Stage::reading && !cut_ && (table.rules != *rules_ || table.move.era != era_))
+    return fail("the placement rules changed during the export; export again");
+  if (table.generation != generation_)
+    return fail("the cluster was recovered during the export; check it, and export again");
+  // The file could replace a backup that has the keys [backup-kept].
+  if (table.last_loss > version_) fail("slots lost their keys during the export; check the cluster, and export again");
+}
+
+void Export::begin_attempt(Micros now) {
+  step_at_ = now + kNextAttemptAfter;
+  if (!services_.table.has_ranges()) return;
+  if (waits_for_move()) {
+    if (now < started_at_ + kWaitForMoveMax) return note_progress(now);
+    return fail("keys are still moving to other slots; see RING RULES STATUS");
+  }
+  const protocol::TableMessage& table = services_.table.message();
+  rules_ = table.rules;
+  generation_ = table.generation;
+  era_ = table.move.era;
+  version_ = table.version;
+  step_at_ = now;
+  if (version_of_cluster() >= kDeliveryVersion && !options_.functions_only) {
+    // Bytes that such a client has got cannot be taken back [backup-begins-again].
+    cut_ = std::make_unique<CutReader>(services_, command_ == protocol::CommandId::sync && !options_.retries);
+    stage_ = Stage::cutting;
+  } else {
+    const session::Clients& clients = services_.clients;
+    if (is_still()) pause_.emplace(clients.pauses(), clients.env().settings.number(Setting::lease_ms));
+    stage_ = Stage::reading;
+    note_progress(now);
     delay_visit(now);
   }
-  // A key that was read, deleted, and made again under other rules could be read again in another slot.
-  if (table.rules != *rules_ || table.move.era != era_)
-    return fail("the placement rules changed during the export; export again");
-  if (table.generation != generation_) return fail("the cluster was recovered during the export; export again");
-  // The file would claim to be from before the loss, and would replace a backup that has the keys [backup-kept].
-  if (table.last_loss > version_) fail("slots lost their keys during the export; export again");
+  walk_ = std::make_unique<ExportWalk>(options_, services_.random.next(), version_of_cluster());
+  walk_->set_origin({table.cluster_id, table.version, table.last_loss});
+  engine::BackupConfig config{.is_point_in_time = cut_ || pause_, .lock_prefixes = table.lock_prefixes};
+  config.add_map_rules(table.rules);
+  walk_->add_config(config);
+}
+
+// [backup-begins-again]. An attempt that gets no cut costs little, so only the deadline limits those.
+void Export::lose_attempt(const Status& why, Micros now) {
+  obstacle_ = why.message();
+  if (cut_->has_cut()) {
+    if (++lost_cuts_ == kCutsMax) return fail(concat(obstacle_, "; that was attempt ", kCutsMax));
+    if (!sink_->begin_again()) return fail(concat(obstacle_, "; export again"));
+    services_.clients.env().log.info(concat("the export to ", sink_->name(), " begins again: ", obstacle_));
+    note_progress(now);
+  }
+  std::exchange(cut_, nullptr)->abandon();
+  stage_ = Stage::waiting;
+  step_at_ = round_.missing > 0 ? deadline_ : now + kNextAttemptAfter;
+  try_again(now);
+}
+
+void Export::backup_answered(const Lane& lane, const protocol::BackupReply& reply, Micros now) {
+  if (!cut_ || !cut_->on_reply(lane, reply, now)) return;
+  const bool has_keys = !reply.records.empty() || !reply.long_part.empty();
+  if (has_keys && stage_ == Stage::cutting) note_progress(now);
 }
 
 void Export::note_progress(Micros now) {
   const Micros timeout = services_.clients.env().settings.number(Setting::request_timeout_ms) * kMicrosPerMilli;
   deadline_ = now + kPatience * timeout;
-  sink_deadline_ = still_ && stage_ == Stage::reading ? now + timeout : deadline_;
+  sink_deadline_ = pause_ && stage_ == Stage::reading ? now + timeout : deadline_;
 }
 
 // [move-waits-for-visits]. A key that moves could be missed, or be in the file twice.
 bool Export::waits_for_move() const {
   const protocol::Placement& placement = services_.table.placement();
-  return !rules_ && placement.changing() && !placement.holds_keys_back();
-}
-
-void Export::check_wait(Micros now) {
-  if (const Result<bool> ready = sink_->ready(); !ready.ok()) return end(ready.status());
-  if (now >= started_at_ + kWaitForMoveMax) return fail("keys are still moving to other slots; see RING RULES STATUS");
-  note_progress(now);
-  step_at_ = now + kLookAtMoveEvery;
+  return placement.changing() && !placement.holds_keys_back();
 }
 
 // [move-waits-for-visits]. A head holds moves back for request-timeout-ms after each read. So an export that reads no
@@ -137,11 +170,14 @@ void Export::delay_visit(Micros now) {
 }
 
 Micros Export::next_attempt() const {
-  return std::min({step_at_, visit_at_, pause_ && !waits_for_move() ? pause_->next_tick() : kNever});
+  return std::min({step_at_, visit_at_, pause_ ? pause_->next_tick() : kNever, cut_ ? cut_->next_work() : kNever});
 }
 
 void Export::time_passed(Micros now) {
-  if (waits_for_move()) return check_wait(now);
+  if (cut_ && now >= cut_->next_work()) {
+    if (const Status works = cut_->work(now); !works.ok()) return lose_attempt(works, now);
+    if (stage_ != Stage::reading) step_at_ = now;
+  }
   if (pause_) {
     if (const Status lasts = pause_->check(now); !lasts.ok()) return end(lasts);
     if (now >= pause_->next_request()) submit_leg(kPauseLeg, kRingPlace, Leg::write, pause_->request(now), now);
@@ -166,17 +202,24 @@ void Export::step(Micros now) {
     step_at_ = now + BackgroundDisk::kPollInterval;
     return;
   }
-  if (walk_.has_bytes()) {
-    sink_->append(walk_.take_bytes());
+  if (stage_ < Stage::reading) return await_cut(now);
+  if (stage_ == Stage::copying && !walk_->has_bytes()) copy_keys();
+  if (walk_->has_bytes()) {
+    sink_->append(walk_->take_bytes());
     note_progress(now);
-    if (walk_.has_bytes()) return;
+    if (walk_->has_bytes()) return;
   }
   switch (stage_) {
+    case Stage::waiting:
+    case Stage::cutting:
+    case Stage::copying:
+      if (now >= deadline_) fail("timed out waiting for the nodes to send their keys; see RING STATUS");
+      return;
     case Stage::reading:
       return begin_round(now);
     case Stage::read:
       stage_ = Stage::ended;
-      return walk_.finish();
+      return walk_->finish();
     case Stage::ended:
       stage_ = Stage::finished;
       return sink_->finish();
@@ -185,10 +228,35 @@ void Export::step(Micros now) {
   }
 }
 
+void Export::await_cut(Micros now) {
+  if (now >= keep_alive_at_) {
+    keep_alive_at_ = now + kMicrosPerSecond;
+    sink_->keep_alive();
+  }
+  if (now >= deadline_) return fail(concat(obstacle_, "; see RING STATUS"));
+  if (stage_ == Stage::waiting) return begin_attempt(now);
+  step_at_ = deadline_;  // each work() of the cut brings the next step
+  if (!cut_->has_cut() || cut_->reads_ahead()) return;
+  stage_ = Stage::reading;
+  step_at_ = now;
+  note_progress(now);
+}
+
+void Export::copy_keys() {
+  if (std::optional<std::string> records = cut_->take()) return walk_->add_records(*std::move(records));
+  if (!cut_->is_taken()) {
+    step_at_ = deadline_;
+    return;
+  }
+  walk_->count_keys(cut_->keys(), cut_->hashes_with_deadlines());
+  cut_.reset();
+  stage_ = Stage::read;
+}
+
 void Export::begin_round(Micros now) {
-  round_ = {.reads = walk_.next_round(round_reads_), .began_at = now};
+  round_ = {.reads = walk_->next_round(round_reads_), .began_at = now};
   if (round_.reads.empty()) {
-    stage_ = Stage::read;
+    stage_ = cut_ ? Stage::copying : Stage::read;
     visit_at_ = kNever;
     if (pause_) pause_->release();
     return;
@@ -212,11 +280,11 @@ void Export::leg_ended(uint32_t leg, Ending /*ending*/, std::string_view reply, 
   const bool passes = reply.starts_with("-TRYAGAIN ") || reply.starts_with("-BUSY ");
   if (passes && now + 2 * kRepeatAfter < deadline_) {
     round_.repeats = true;
-    walk_.repeat(std::move(read));
-  } else if (walk_.take(read, reply)) {
+    walk_->repeat(std::move(read));
+  } else if (walk_->take(read, reply)) {
     // A router that has just started knows the settings by the time that the leader has answered it.
     if (read.kind == ExportRead::Kind::tokens)
-      walk_.add_config({.settings = services_.clients.overrides().cluster_wide()});
+      walk_->add_config({.settings = services_.clients.overrides().cluster_wide()});
     note_progress(now);
   } else {
     return fail(concat(subject_of(read), " could not be read: ", error_text(reply)));
@@ -227,12 +295,12 @@ void Export::leg_ended(uint32_t leg, Ending /*ending*/, std::string_view reply, 
 
 // It rests as long as the round took, so it slows down when the cluster is busy.
 void Export::end_round(Micros now) {
-  const size_t fitting = round_.reads.size() * (still_ ? kStillRoundBytes : kRoundBytes) / (round_.reply_bytes + 1);
+  const size_t fitting = round_.reads.size() * (pause_ ? kStillRoundBytes : kRoundBytes) / (round_.reply_bytes + 1);
   round_reads_ = std::clamp<size_t>(fitting, 1, std::min(2 * round_reads_, kRoundReadsMax));
   step_at_ = now;
   if (round_.repeats) {
     step_at_ += kRepeatAfter;
-  } else if (!still_ && round_.reply_bytes >= kRestFromBytes) {
+  } else if (!pause_ && round_.reply_bytes >= kRestFromBytes) {
     step_at_ += std::min(now - round_.began_at, kRestMax);
   }
 }
@@ -240,15 +308,16 @@ void Export::end_round(Micros now) {
 void Export::end(const Status& outcome) {
   const session::Environment& env = services_.clients.env();
   if (outcome.ok()) {
-    const auto hashes = walk_.hashes_with_deadlines();
+    const auto hashes = walk_->hashes_with_deadlines();
     const std::string caveat =
         hashes == 0 ? "" : concat(", including ", hashes, " with hash field TTLs, which Redis will not load");
     env.log.info(concat("the export to ", sink_->name(), " finished after ",
-                        (env.now.mono - started_at_) / kMicrosPerMilli, " ms: ", quantity_text(walk_.keys(), "key"),
+                        (env.now.mono - started_at_) / kMicrosPerMilli, " ms: ", quantity_text(walk_->keys(), "key"),
                         caveat));
   } else {
     env.log.warning(concat("the export to ", sink_->name(), " has failed: ", outcome.message()));
   }
+  if (cut_) std::exchange(cut_, nullptr)->abandon();
   --state_.running;
   // The sink goes now: while legs are still out, the next save may make a file of the same name.
   answer(std::exchange(sink_, nullptr)->close(outcome));

@@ -1,5 +1,5 @@
-// One export: sends the reads of an ExportWalk, and gives its bytes to a sink. They are ordinary reads, so a fail-over
-// or a slot that moves is only a pause.
+// One export (docs/design/backups.md). A CutReader gets the keys, an ExportWalk reads the rest and makes the file, and
+// a sink takes that. Before cluster version 35 there is no cut, and the walk reads the slots too.
 //
 // A round begins when the sink has taken the last one, which bounds memory. Rounds are small, with a rest behind each,
 // so that other requests wait behind little. Where slots are nearly empty, rounds have many reads.
@@ -7,6 +7,7 @@
 // Thread-safety: none. The ExportsState is not owned and outlives it.
 #pragma once
 
+#include "router/export/cut_reader.h"
 #include "router/export/sinks.h"
 #include "router/export/walk.h"
 #include "router/export/write_pause.h"
@@ -25,7 +26,8 @@ class Export final : public Operation {
   static constexpr size_t kRunningMax = 4;
   static constexpr size_t kRoundReadsMax = 32;
   // It fails when it has not got on for so many times request-timeout-ms. While writes wait, a sink gets it once.
-  static constexpr Micros kPatience = 10;
+  static constexpr Micros kPatience = protocol::kBackupPatience;
+  static constexpr unsigned kCutsMax = 8;  // it fails when it has lost so many [backup-begins-again]
 
   // REQUIRES: the request is SYNC, SAVE or BGSAVE, in RESP2.
   Export(Services& services, const session::ClientRequest& request, Micros deadline, const ExportOptions& options,
@@ -34,9 +36,18 @@ class Export final : public Operation {
   void start(Micros now) override;
 
  private:
-  enum class Stage : uint8_t { reading, read, ended, finished };  // ended: the file; finished: the sink
+  enum class Stage : uint8_t {
+    waiting,  // for a cluster map, the end of a move, or the next attempt
+    cutting,  // the sink gets nothing yet
+    reading,  // by the walk
+    copying,  // the keys of the cut
+    read,
+    ended,     // the file
+    finished,  // the sink
+  };
 
   void leg_ended(uint32_t leg, Ending ending, std::string_view reply, Micros now) override;
+  void backup_answered(const Lane& lane, const protocol::BackupReply& reply, Micros now) override;
   void try_again(Micros now) override;
   void time_passed(Micros now) override;
   [[nodiscard]] Micros next_attempt() const override;
@@ -45,7 +56,12 @@ class Export final : public Operation {
   [[nodiscard]] std::optional<protocol::Denial> missing_right(const session::Client& client) const;  // for the SYNC
   [[nodiscard]] std::string refusal() const;
   [[nodiscard]] bool waits_for_move() const;
-  void check_wait(Micros now);
+  void begin_attempt(Micros now);
+  void lose_attempt(const Status& why, Micros now);
+  void await_cut(Micros now);
+  void copy_keys();
+  [[nodiscard]] bool is_still() const { return options_.still && version_of_cluster() < kDeliveryVersion; }
+  [[nodiscard]] WireVersion version_of_cluster() const { return services_.links.transport().version().current(); }
   void delay_visit(Micros now);
   void step(Micros now);
   void begin_round(Micros now);
@@ -55,17 +71,21 @@ class Export final : public Operation {
   void end(const Status& outcome);
 
   const protocol::CommandId command_;
-  const bool still_;
+  const ExportOptions options_;
   ExportsState& state_;
-  ExportWalk walk_;
+  std::unique_ptr<ExportWalk> walk_;  // of the present attempt
+  std::unique_ptr<CutReader> cut_;    // the same, if it has a cut
+  unsigned lost_cuts_ = 0;
+  std::string obstacle_ = "timed out waiting for the cluster";  // why the last attempt has failed
   std::unique_ptr<ExportSink> sink_;
   std::optional<WritePause> pause_;
-  Stage stage_ = Stage::reading;
+  Stage stage_ = Stage::waiting;
   Micros started_at_ = 0;
   Micros step_at_ = 0;
   Micros sink_deadline_ = 0;
+  Micros keep_alive_at_ = 0;
   Micros visit_at_ = kNever;  // unless a slot is read before
-  // Of the first table.
+  // Of the table with which the attempt began.
   std::optional<std::vector<std::string>> rules_;
   uint64_t generation_ = 0;
   uint64_t era_ = 0;

@@ -39,20 +39,33 @@ FileSink::FileSink(session::Clients& clients, SaveHistory& history)
       name_(clients.env().settings.text(Setting::dbfilename)),
       router_(clients.env().settings.text(Setting::name)),
       unfinished_name_(concat(name_, '.', router_, ".tmp")),
-      file_(*clients.facts().disk, name_, unfinished_name_) {
+      disk_(*clients.facts().disk),
+      file_(std::make_unique<FileWriter>(disk_, name_, unfinished_name_)) {
   history_.running_since = now_.mono;
   ++history_.saves;
 }
 
 Result<bool> FileSink::ready() {
-  const bool is_ready = finished_ ? file_.idle() : file_.has_room();
-  if (!file_.status().ok()) return file_.status();
+  const bool is_ready = finished_ ? file_->idle() : file_->has_room();
+  if (!file_->status().ok()) return file_->status();
   return is_ready;
+}
+
+void FileSink::append(std::string bytes) {
+  size_ += bytes.size();
+  file_->append(std::move(bytes), coordinators_reserve(size_));  // [disk-budget]
+}
+
+bool FileSink::begin_again() {
+  if (std::exchange(size_, 0) == 0) return true;
+  file_.reset();  // the old file has to go before the new one gets its name
+  file_ = std::make_unique<FileWriter>(disk_, name_, unfinished_name_);
+  return true;
 }
 
 void FileSink::finish() {
   finished_ = true;
-  file_.finish([name = name_, fresh = unfinished_name_, router = router_, kept = kept_](Disk& disk) {
+  file_->finish([name = name_, fresh = unfinished_name_, router = router_, kept = kept_](Disk& disk) {
     const Result<std::string> renamed = engine::keep_old_backup(disk, name, fresh, router);
     if (renamed) *kept = *renamed;
     return renamed.status();
@@ -63,7 +76,7 @@ std::string FileSink::close(const Status& outcome) {
   history_.last_seconds = (now_.mono - history_.running_since.value_or(now_.mono)) / kMicrosPerSecond;
   history_.running_since.reset();
   history_.last_failed = !outcome.ok();
-  if (file_.idle() && !kept_->empty()) {
+  if (file_->idle() && !kept_->empty()) {
     log_.warning(
         concat("the previous ", name_, " may hold keys that this cluster does not have; it was kept as ", *kept_));
   }

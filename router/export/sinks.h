@@ -18,6 +18,10 @@ class ExportSink {
   [[nodiscard]] virtual Result<bool> ready() = 0;
   virtual void append(std::string bytes) = 0;
   virtual void finish() = 0;
+  // Discards what was appended. Returns false if that is too late.
+  [[nodiscard]] virtual bool begin_again() = 0;
+  // Shows the receiver that the export is still at work. REQUIRES: nothing was appended.
+  virtual void keep_alive() {}
   // The last call. Returns what the client gets as its reply. After an error nothing is left that looks whole.
   [[nodiscard]] virtual std::string close(const Status& outcome) = 0;
 };
@@ -35,6 +39,8 @@ class ClientSink final : public ExportSink {
   [[nodiscard]] Result<bool> ready() override;
   void append(std::string bytes) override;
   void finish() override {}
+  [[nodiscard]] bool begin_again() override { return !begun_; }
+  void keep_alive() override { clients_.push(client_, "\n"); }
   [[nodiscard]] std::string close(const Status& outcome) override;
 
  private:
@@ -61,7 +67,8 @@ class FileSink final : public ExportSink {
 
   [[nodiscard]] std::string name() const override { return name_; }
   [[nodiscard]] Result<bool> ready() override;
-  void append(std::string bytes) override { file_.append(std::move(bytes)); }
+  void append(std::string bytes) override;
+  [[nodiscard]] bool begin_again() override;
   void finish() override;
   [[nodiscard]] std::string close(const Status& outcome) override;
 
@@ -72,7 +79,9 @@ class FileSink final : public ExportSink {
   const std::string name_;
   const std::string router_;
   const std::string unfinished_name_;
-  FileWriter file_;
+  BackgroundDisk& disk_;
+  std::unique_ptr<FileWriter> file_;
+  uint64_t size_ = 0;
   // The new name of the old file, if it was kept. The disk's last job writes it; read it only when the file is idle.
   const std::shared_ptr<std::string> kept_ = std::make_shared<std::string>();
   bool finished_ = false;

@@ -66,7 +66,7 @@ void ExportWalk::add_config(const engine::BackupConfig& part) {
 // Each kind of read ends before the next begins: no slot is read while a transaction of another may still change it.
 void ExportWalk::plan_round(size_t reads_max) {
   const auto add_slots = [&](ExportRead::Kind kind, Place& next) {
-    if (!due_.empty() && due_.front().kind != kind) return;
+    if (!reads_slots_ || (!due_.empty() && due_.front().kind != kind)) return;
     for (; next < kSlotCount && due_.size() < reads_max; ++next) due_.push_back({kind, next, 0, "0"});
   };
   if (options_.still) add_slots(ExportRead::Kind::settle, next_unsettled_);

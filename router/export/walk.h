@@ -1,5 +1,6 @@
 // What an export reads, and the RDB file that the replies make: the functions, every slot, the locks of every database.
-// Reads are made in rounds. No key is in the file twice, since redis-server would refuse it.
+// From cluster version 35 on, it reads no slots, and gets their keys from a cut. Reads are made in rounds. No key is in
+// the file twice, since redis-server would refuse it.
 //
 // Pure. Thread-safety: none. Memory: the replies of one round, and a hash for each lock of one database.
 #pragma once
@@ -19,7 +20,7 @@
 namespace chainring::router {
 
 struct ExportOptions {
-  bool still = false;  // one moment of all keys and locks [still-export]
+  bool still = false;  // it only matters before cluster version 35 [still-export]
   bool functions_only = false;
 };
 
@@ -37,7 +38,10 @@ class ExportWalk {
  public:
   // `version` is the cluster version. Before version 34, the leader cannot list its scripts.
   ExportWalk(const ExportOptions& options, uint64_t hash_seed, WireVersion version)
-      : options_(options), hash_seed_(hash_seed), reads_scripts_(version >= kGroupsVersion) {}
+      : options_(options),
+        hash_seed_(hash_seed),
+        reads_scripts_(version >= kGroupsVersion),
+        reads_slots_(version < kDeliveryVersion) {}
 
   // A file with keys begins with its origin, so it has no bytes before this call. REQUIRES: called at most once.
   void set_origin(const engine::BackupOrigin& origin);
@@ -49,6 +53,12 @@ class ExportWalk {
   // `reply`: in RESP2. Returns false when it makes no sense.
   [[nodiscard]] bool take(const ExportRead& read, std::string_view reply);
   void repeat(ExportRead read) { due_.push_back(std::move(read)); }
+  // These add the keys of a cut. REQUIRES: all is read.
+  void add_records(std::string records) { records_.emplace_back(*offer(std::move(records))); }
+  void count_keys(uint64_t keys, uint64_t hashes_with_deadlines) {
+    keys_ += static_cast<int64_t>(keys);
+    hashes_with_deadlines_ += static_cast<int64_t>(hashes_with_deadlines);
+  }
   // Ends the file. REQUIRES: all is read.
   void finish();
 
@@ -71,6 +81,7 @@ class ExportWalk {
   const ExportOptions options_;
   const uint64_t hash_seed_;
   const bool reads_scripts_;
+  const bool reads_slots_;
   std::deque<ExportRead> due_{ExportRead{}};
   bool begun_ = false;  // the functions have come
   bool lacks_origin_ = !options_.functions_only;

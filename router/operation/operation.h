@@ -16,6 +16,7 @@
 #include "base/random.h"
 #include "base/time.h"
 #include "protocol/reply.h"
+#include "protocol/wire/backup_messages.h"
 #include "ring/table.h"
 #include "router/route/links.h"
 #include "session/clients.h"
@@ -83,6 +84,11 @@ class Operation : public session::LegOwner {
     const Activity activity(*this);
     if (!answered_) call_lost(call, now);
   }
+  // A node has answered the request of some backup.
+  void answer_backup(const Lane& lane, const protocol::BackupReply& reply, Micros now) {
+    const Activity activity(*this);
+    if (!answered_) backup_answered(lane, reply, now);
+  }
   // The table has changed or a lane has opened.
   void retry(Micros now) {
     const Activity activity(*this);
@@ -125,6 +131,7 @@ class Operation : public session::LegOwner {
   virtual void leg_ended(uint32_t, Ending, std::string_view, Micros) {}
   virtual void call_answered(SlotsCall&, const protocol::SlotsReply&, std::string_view, Micros) {}
   virtual void call_lost(SlotsCall&, Micros) {}
+  virtual void backup_answered(const Lane&, const protocol::BackupReply&, Micros) {}
   virtual void try_again(Micros) {}    // after a change of the table or the links
   virtual void time_passed(Micros) {}  // next_attempt() has come
   [[nodiscard]] virtual Micros next_attempt() const { return kNever; }

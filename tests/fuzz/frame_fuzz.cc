@@ -1,5 +1,6 @@
 #include "base/bytes.h"
 #include "base/check.h"
+#include "protocol/wire/backup_messages.h"
 #include "protocol/wire/chain_messages.h"
 #include "protocol/wire/delivery_messages.h"
 #include "protocol/wire/flow_messages.h"
@@ -139,6 +140,10 @@ void check_payload(protocol::FrameType type, std::string_view payload) {
       return check_message<protocol::StepResults>(payload);
     case step_time:
       return check_message<protocol::StepTime>(payload);
+    case backup_request:
+      return check_message<protocol::BackupRequest>(payload);
+    case backup_reply:
+      return check_message<protocol::BackupReply>(payload);
     case trace_query:
       return check_message<protocol::TraceQuery>(payload);
     case trace_answer:

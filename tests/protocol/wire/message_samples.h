@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/text.h"
+#include "protocol/wire/backup_messages.h"
 #include "protocol/wire/chain_messages.h"
 #include "protocol/wire/delivery_messages.h"
 #include "protocol/wire/flow_messages.h"
@@ -102,6 +103,8 @@ void for_each_message(Visit visit, WireVersion version = kWireVersion) {
   if (version < kDeliveryVersion) return;
   visit("TraceQuery", FrameType::trace_query, TraceQuery{});
   visit("TraceAnswer", FrameType::trace_answer, TraceAnswer{});
+  visit("BackupRequest", FrameType::backup_request, BackupRequest{});
+  visit("BackupReply", FrameType::backup_reply, BackupReply{});
   visit("SlotMessage", FrameType::records, SlotMessage{});
   visit("Delivery", FrameType::delivery, Delivery{});
   visit("DeliveredWanted", FrameType::delivered_wanted, DeliveredWanted{});

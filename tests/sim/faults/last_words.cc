@@ -21,8 +21,8 @@ bool has_frame(std::string_view output, FrameType type) {
   for (; protocol::parse_frame(output, frame) == protocol::FrameState::ready; output.remove_prefix(frame.size)) {
     if (frame.type != type) continue;
     if (type != FrameType::outcome) return true;
-    const auto outcome = frame.read<protocol::Outcome>();
-    if (outcome && outcome->committed) return true;
+    protocol::Outcome outcome;
+    if (std::string_view cut; frame.split(outcome, cut) && outcome.committed) return true;
   }
   return false;
 }

@@ -1,0 +1,63 @@
+// The backups that routers take from this node (docs/design/backups.md). It answers their requests, and limits the
+// memory of their snapshots [backup-yields]. An attempt ends with the link on which it was armed.
+//
+// Thread-safety: none; one owner. The arguments of the constructor outlive it. Limits: kAttemptsMax at once.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+
+#include "node/backup/slots_at_cut.h"
+#include "node/member/node_view.h"
+#include "protocol/wire/backup_messages.h"
+
+namespace chainring::node {
+
+class Backups {
+ public:
+  static constexpr size_t kAttemptsMax = 16;
+
+  Backups(const NodeView& view, Store& store, Transport& transport)
+      : view_(view), store_(store), transport_(transport) {}
+
+  // The owner lets the cut number rise before it passes on a request for which this is true.
+  [[nodiscard]] bool waits_for_cut(const protocol::BackupRequest& request) const;
+  void on_request(ConnId via, const protocol::BackupRequest& request);
+  // Call it when the cut number has risen, before anything else runs.
+  void on_cut();
+  // The cut number for the outcome of a transaction that this node has committed [backup-decided].
+  [[nodiscard]] protocol::Cut cut_of(const protocol::TransactionId& id) const;
+
+  void link_closed(ConnId link);
+  void drop_abandoned();
+  [[nodiscard]] Micros next_tick() const;
+
+ private:
+  struct Attempt {
+    ConnId via = kNoConn;
+    protocol::Cut cut = 0;
+    std::string map = {};
+    Micros abandoned_at = 0;
+    std::string_view refusal = {};                // at the cut; a constant
+    std::unique_ptr<SlotsAtCut> taken = nullptr;  // from the cut on
+    uint64_t bytes_at_cut = 0;                    // of the database
+  };
+
+  // These return why the attempt has failed, or nothing.
+  [[nodiscard]] std::string_view arm(ConnId via, const protocol::BackupRequest& request);
+  [[nodiscard]] std::string_view refusal_at_cut(const Attempt& attempt) const;
+  [[nodiscard]] std::string_view advance(Attempt& attempt, const protocol::BackupRequest& request,
+                                         protocol::BackupReply& reply);
+  void read(engine::Snapshot& snapshot, const protocol::BackupRequest& request, protocol::BackupReply& reply);
+  [[nodiscard]] uint64_t share() const;
+  void limit_memory();
+
+  const NodeView& view_;
+  Store& store_;
+  Transport& transport_;
+  std::map<uint64_t, Attempt> attempts_;
+  engine::Snapshot::Piece piece_;  // the reply refers to it
+};
+
+}  // namespace chainring::node

@@ -1,0 +1,88 @@
+// One attempt to get the keys of all slots as of one cut (docs/design/backups.md). It lets the heads take snapshots,
+// checks that these fit together, and reads them into two spools. One has whole keys, and the other has the long keys,
+// which come in parts and from one node at a time.
+//
+// Thread-safety: none. The services are not owned and outlive it. Memory: that of the spools, and one reply of each
+// head.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "protocol/wire/backup_messages.h"
+#include "router/export/spool.h"
+#include "router/operation/operation.h"
+
+namespace chainring::router {
+
+class CutReader {
+ public:
+  // With `reads_ahead` it reads as much as the spools take, although nobody calls take(). REQUIRES: the table has
+  // ranges.
+  CutReader(Services& services, bool reads_ahead);
+
+  // Removes the spools that an earlier process of this router has left. REQUIRES: there is no CutReader.
+  static void remove_old_files(session::Clients& clients);
+
+  // Returns whether the reply belongs to this attempt.
+  bool on_reply(const Lane& lane, const protocol::BackupReply& reply, Micros now);
+  // Sends the requests that are due. After an error, the attempt is over.
+  [[nodiscard]] Status work(Micros now);
+  [[nodiscard]] Micros next_work() const { return work_at_; }
+  // Lets the nodes free their snapshots.
+  void abandon();
+
+  // The next RDB records. Nothing else may stand between them in the file.
+  [[nodiscard]] std::optional<std::string> take();
+
+  [[nodiscard]] bool has_cut() const { return step_ >= Step::read; }
+  [[nodiscard]] bool reads_ahead() const { return reads_ahead_; }  // it ends when all is read, or a spool is full
+  [[nodiscard]] bool is_taken() const { return step_ == Step::end && records_.empty() && long_keys_.empty(); }
+  [[nodiscard]] uint64_t keys() const { return keys_; }
+  [[nodiscard]] uint64_t hashes_with_deadlines() const { return hashes_with_deadlines_; }
+
+ private:
+  using Step = protocol::BackupRequest::Step;
+  struct Head {
+    MemberId member = kNoMember;
+    std::string name = {};
+    ConnId conn = kNoConn;
+    std::optional<Micros> asked_at = {};  // while a request is in flight
+    Micros answered_at = 0;
+    Micros ask_at = 0;
+    bool is_complete = false;  // the present step
+    bool is_urgent = false;
+    bool has_long = false;
+  };
+
+  [[nodiscard]] Lane* lane_of(const Head& head) const;  // nullptr if the link has broken
+  void fail(const Head& head, std::string_view why);
+  void take_keys(Head& head, const protocol::BackupReply& reply);
+  void next_step();
+  void ask(Head& head, Micros now);
+  [[nodiscard]] uint32_t wanted(const Head& head, const Spool& spool) const;
+  [[nodiscard]] bool has_long_turn(const Head& head) const;
+  [[nodiscard]] uint32_t reply_bytes_max() const;
+
+  Services& services_;
+  const uint64_t attempt_;
+  const protocol::Cut cut_;
+  const std::string map_;
+  const size_t spool_memory_;
+  bool reads_ahead_;
+  Step step_ = Step::arm;
+  std::vector<Head> heads_;
+  std::vector<protocol::SlotRange> covered_;
+  Spool records_;
+  Spool long_keys_;
+  MemberId sends_long_ = kNoMember;  // it is within a long key, or was asked for one
+  bool pushed_within_long_ = false;
+  bool taken_within_long_ = false;
+  uint64_t keys_ = 0;
+  uint64_t hashes_with_deadlines_ = 0;
+  Micros work_at_ = 0;
+  Status failure_;
+};
+
+}  // namespace chainring::router
