@@ -40,7 +40,7 @@ std::vector<std::string> parse_args(std::string_view bytes) {
 
 }  // namespace
 
-Rig::Rig(const RigOptions& options) : random(options.seed) {
+Rig::Rig(const RigOptions& options) : random(options.seed), cluster_version_(options.cluster_version) {
   session::RoleFacts facts;
   facts.disk = options.disk;
   Settings settings = settings_of(options);
@@ -282,7 +282,7 @@ void Rig::take_frames(Peer& peer) {
 template <class Message>
 void Rig::send_frame(ConnId conn, protocol::FrameType type, const Message& message, std::string_view tail) {
   std::string bytes;
-  protocol::append_frame(bytes, {type, kWireVersion}, message, tail);
+  protocol::append_frame(bytes, {type, cluster_version_}, message, tail);
   transport.receive(conn, bytes);
 }
 
@@ -422,7 +422,7 @@ void Rig::commit(MemberId head, const std::vector<Arrived>& writes, std::string_
     answers.add(protocol::WriteReply{head, one.header.id, one.header.slot, one.header.number, 1}, body);
   }
   std::string frame;
-  answers.end(&frame, kWireVersion);
+  answers.end(&frame, cluster_version_);
   send(link(head), frame);
 }
 

@@ -60,6 +60,7 @@ struct RigOptions {
   bool linked = true;  // the coordinators can be reached from the beginning
   std::shared_ptr<BackgroundDisk> disk = nullptr;
   int64_t memory_bytes = 0;  // of its cgroup
+  WireVersion cluster_version = kWireVersion;
 };
 
 class Rig {
@@ -188,6 +189,7 @@ class Rig {
   [[nodiscard]] const Peer* find(MemberId member) const;
   [[nodiscard]] Incarnation incarnation(MemberId member) const;
 
+  const WireVersion cluster_version_;
   Now now_{1'000'000, 1'700'000'000'000};
   size_t dials_seen_ = 0;
   size_t forwarded_crashes_ = 0;

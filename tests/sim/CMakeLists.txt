@@ -10,6 +10,7 @@ chainring_compile_together(sim_world hot SOURCES world.cc world_sockets.cc)
 target_link_libraries(sim_world PUBLIC chainring_base)
 add_library(cluster_world STATIC)
 chainring_compile_together(cluster_world warm_role SOURCES
+  backups/backup_client.cc backups/backup_history.cc backups/backups.cc backups/restored_backup.cc
   clients/calls.cc clients/client.cc clients/container_calls.cc clients/listening_client.cc clients/memory_client.cc
   clients/node_client.cc clients/operator.cc clients/queue_client.cc clients/recovery_operator.cc
   clients/expiry_client.cc clients/router_client.cc clients/spanning_client.cc clients/waiting_client.cc
@@ -52,6 +53,8 @@ set_tests_properties("cluster simulation: calm" "cluster simulation: failure" "c
   PROPERTIES TIMEOUT 600 COST 30)
 chainring_test_needs("cluster simulation: calm" "cluster simulation: failure" "cluster simulation: restart"
   TARGETS cluster_sim EXTENDED)
+add_test(NAME "cluster simulation: backups with logs" COMMAND cluster_sim --seeds 2 --logs --backups)
+chainring_test_needs("cluster simulation: backups with logs" TARGETS cluster_sim EXTENDED)
 add_test(NAME "cluster simulation: users" COMMAND cluster_sim --seeds 15 --users)
 set_tests_properties("cluster simulation: users" PROPERTIES TIMEOUT 600 COST 30)
 chainring_test_needs("cluster simulation: users" TARGETS cluster_sim EXTENDED)
@@ -116,4 +119,5 @@ chainring_test(sim_tests LINK cluster_world EXTENDED
   moving_keys_test.cc deadline_test.cc pipeline_test.cc kept_copies_test.cc users/rights_history_test.cc
   clients/calls_test.cc handover_test.cc problems_test.cc)
 chainring_test(router_inside_test LINK cluster_world EXTENDED SOURCES router_inside_test.cc)
+chainring_test(backup_test LINK cluster_world EXTENDED SOURCES backups/backup_test.cc)
 chainring_test(extremes_test LINK cluster_world EXTENDED SOURCES extremes_test.cc)

@@ -49,6 +49,7 @@ constexpr Micros kLookEvery = 10 * kMicrosPerMilli;
 constexpr Millis kRepairLate = 10'000;  // longer than any node is away
 constexpr size_t kJudgeStatesMax = 2'000'000;
 constexpr uint64_t kUnjudgedKeysMost = 3;  // of a run
+constexpr size_t kBackupSocketBytes = size_t{256} << 10;
 constexpr int64_t kGreedyLinkBytesPerUs = 25;
 
 bool has_greedy_client(const ClusterPlan& plan) {
@@ -58,6 +59,18 @@ bool has_greedy_client(const ClusterPlan& plan) {
 // Some scenarios choose their kind of fault by a remainder of the seed. Every seventh seed meets all of these kinds.
 bool moves_keys(const ClusterPlan& plan) {
   return plan.moves_keys || plan.seed % (plan.scenario == Scenario::all_faults ? 4 : 7) == 2;
+}
+
+// The courses `power` and `greedy` keep no history against which a backup could be checked.
+bool takes_backups(const ClusterPlan& plan) {
+  return (plan.backups || plan.seed % 3 == 0) && plan.scenario != Scenario::power && plan.scenario != Scenario::greedy;
+}
+
+// A router notices a slow reader only if sockets are finite and the file is long.
+void prepare_for_backups(Shape& shape, Scenario scenario, Random& random) {
+  shape.router_disks = random.percent(70);
+  if (scenario == Scenario::all_faults && shape.long_per_mille > 0 && shape.socket_bytes == 0)
+    shape.socket_bytes = kBackupSocketBytes;
 }
 
 bool is_pair(const std::string& key) {
@@ -118,6 +131,7 @@ Shape draw_shape(Random& random, const ClusterPlan& plan) {
   if (shape.evicts && plan.seed % 2 == 1)
     shape.evictable_prefixes = {"key1", "key2", "count0", "brief0", "bull:queue:a", "{key1}long0"};
   if (plan.router_inside) put_routers_inside(shape, random);
+  if (takes_backups(plan)) prepare_for_backups(shape, plan.scenario, random);
   return shape;
 }
 
@@ -282,6 +296,7 @@ RunReport Cluster::play() {
   hosts_.the_operator()->follow(duties_);
   if (plan_.scenario != Scenario::all_faults) hosts_.the_operator()->leave_the_rules();
   hosts_.the_operator()->move_keys(notebook_.keys_move);
+  if (takes_backups(plan_)) backups_.emplace(world_, hosts_, notebook_, world_time_);
   everybody_knows_at_ = world_.now() + kKnownWithin;
   RunReport report;
   if (plan_.scenario == Scenario::users) {
@@ -329,6 +344,7 @@ RunReport Cluster::play() {
   if (keeps_all && !notebook_.lost_slots.empty()) violate("nothing failed, and slots count as lost");
   if (violation_.empty() && !notebook_.complaints.empty()) violate(notebook_.complaints.front());
   if (violation_.empty()) judge_waits(report);
+  if (violation_.empty()) judge_backups(report);
   if (violation_.empty()) judge_histories(report);
   if (violation_.empty()) judge_spanning(report);
   if (violation_.empty()) judge_expiry(report);
@@ -377,6 +393,8 @@ void Cluster::finish_with_clients() {
   notebook_.failing_router = 0;
   notebook_.no_errors_from = std::min(notebook_.no_errors_from, notebook_.at_rest_from);
   run_for(kGoesOnFor);
+  wait(kAnsweredWithin, "faults stopped, and a backup does not end",
+       [this] { return !backups_ || backups_->have_ended(); });
   for (const HostId host : hosts_.clients()) hosts_.client(host)->stop_calling();
   for (const HostId host : hosts_.node_clients()) hosts_.node_client(host)->stop_calling();
   for (RouterClient* const client : hosts_.router_clients()) client->stop_calling();
@@ -660,6 +678,9 @@ void Cluster::judge_histories(RunReport& report) {
   if (const std::string key = ordered_keys().front(); !began_anew(key)) {
     if (const auto wrong = judge_order(notebook_.ordered_reads, by_key[key])) return violate(*wrong);
   }
+  if (backups_) {
+    for (const Operation& read : backups_->history().reads()) by_key[read.key].push_back(read);
+  }
   for (auto& [key, operations] : by_key) {
     for (const Loss& loss : losses_of(key, notebook_)) add_loss(key, loss, operations);
     const Verdict verdict = judge(std::move(operations), kJudgeStatesMax, may_be_evicted(key, hosts_.shape()));
@@ -669,6 +690,13 @@ void Cluster::judge_histories(RunReport& report) {
   if (report.unjudged_keys > kUnjudgedKeysMost) {
     violate(concat(report.unjudged_keys, " keys could not be judged within ", kJudgeStatesMax, " states each"));
   }
+}
+
+void Cluster::judge_backups(RunReport& report) {
+  if (!backups_) return;
+  violate(backups_->history().violation());
+  report.backups = backups_->history().size();
+  report.failed_backups = backups_->failed();
 }
 
 // Where a slot began anew because all its copies were lost, a transaction may be there by half.

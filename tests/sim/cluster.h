@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 
+#include "tests/sim/backups/backups.h"
 #include "tests/sim/clients/client.h"
 #include "tests/sim/faults/fault_injector.h"
 #include "tests/sim/faults/parent.h"
@@ -45,6 +46,7 @@ struct ClusterPlan {
   bool moves_keys = false;     // placement rules move keys, whatever the seed is
   bool logs = false;           // nodes have append-only logs in any scenario, and the run ends with a power cut
   bool router_inside = false;  // routers run inside nodes, in any scenario
+  bool backups = false;        // clients take backups, whatever the seed is
   // For Scenario::power. The seed decides what is not given.
   std::optional<Episode> episode = std::nullopt;
   size_t nodes = 0;
@@ -71,6 +73,8 @@ struct RunReport {
   uint64_t limited_calls_done = 0;
   uint64_t limited_calls_refused = 0;
   uint64_t local_reads = 0;  // [local-read]
+  uint64_t backups = 0;      // that are complete
+  uint64_t failed_backups = 0;
   FaultCounts faults;
   Micros served_after = 0;  // from the end of the faults until every slot was served again
   Micros longest_wait = 0;  // of a router's client, for the answer to one request
@@ -112,6 +116,7 @@ class Cluster {
   [[nodiscard]] bool all_answered() const;
   void coordinators_lost();
   void judge_histories(RunReport& report);
+  void judge_backups(RunReport& report);
   void judge_spanning(RunReport& report);
   void judge_expiry(RunReport& report);
   void judge_queues_of_workers(RunReport& report);
@@ -135,6 +140,7 @@ class Cluster {
   FaultInjector fault_injector_;
   Parent parent_{world_, hosts_};
   Restarts restarts_{world_, hosts_};
+  std::optional<Backups> backups_;
   HostId recovery_operator_;
   std::string violation_;
 };

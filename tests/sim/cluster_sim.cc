@@ -12,6 +12,7 @@
 // With --upgrade the processes go back and forth between two releases, and then the upgrade is finished.
 // In the other courses, the nodes have logs in every hundredth seed, or in all seeds with --logs.
 // Placement rules move keys in some seeds of every course, or in all seeds with --moves.
+// Clients take backups in every third seed, or in all seeds with --backups. --power and --greedy have none.
 // With --router-inside the routers of any course run inside nodes, and many reads have to be local.
 // Exit status: 0 all held, 1 a violation (its seed is printed), 2 used wrongly.
 //
@@ -24,7 +25,7 @@
 // [crash-kept] [log-passes] [logged-before-joining] [log-of-the-chain] [log-behind] [log-lengths] [one-cut]
 // [memory-before-disk] [logs-together]
 // [ok-means-everywhere] [clients-follow] [requests-state-revision] [admin-needs-contact] [users-before-service]
-// [ready-with-copies] [stop-in-time] [messages-arrive] [inside-is-a-link] [local-read] [local-order]
+// [ready-with-copies] [stop-in-time] [messages-arrive] [inside-is-a-link] [local-read] [local-order] [backup-cut]
 
 #include <algorithm>
 #include <cmath>
@@ -75,6 +76,7 @@ std::optional<sim::Scenario> scenario_named(std::string_view option) {
 // The options that can be added to any course.
 bool* flag_named(std::string_view option, sim::ClusterPlan& plan) {
   if (option == "--logs") return &plan.logs;
+  if (option == "--backups") return &plan.backups;
   if (option == "--moves") return &plan.moves_keys;
   return option == "--router-inside" ? &plan.router_inside : nullptr;
 }
@@ -143,6 +145,8 @@ struct Total {
     runs.limited_calls_done += run.limited_calls_done;
     runs.limited_calls_refused += run.limited_calls_refused;
     runs.local_reads += run.local_reads;
+    runs.backups += run.backups;
+    runs.failed_backups += run.failed_backups;
     runs.faults.add(run.faults);
     cpu.push_back(millis);
     served_after.push_back(run.served_after);
@@ -169,8 +173,9 @@ std::string summary(const Total& total) {
       runs.ring_changes.of_placement_rules, " of placement rules, ", runs.ring_changes.of_duty, " after losses, ",
       runs.loads_compared, " slots from logs compared, ", runs.writes_undone, " writes undone, ", runs.revocations,
       " revocations, ", runs.limited_calls_done, " calls of limited users done and ", runs.limited_calls_refused,
-      " refused, ", runs.unjudged_keys, " keys unjudged; milliseconds of CPU: median ", std::llround(total.cpu[middle]),
-      ", most ", std::llround(total.cpu.back()), "; served again after: median ",
+      " refused, ", runs.backups, " backups complete and ", runs.failed_backups, " failed, ", runs.unjudged_keys,
+      " keys unjudged; milliseconds of CPU: median ", std::llround(total.cpu[middle]), ", most ",
+      std::llround(total.cpu.back()), "; served again after: median ",
       total.served_after[middle] / chainring::kMicrosPerMilli, " ms, most ",
       total.served_after.back() / chainring::kMicrosPerMilli, " ms; longest wait of a client: median ",
       total.longest_waits[middle] / chainring::kMicrosPerMilli, " ms, most ",
@@ -186,11 +191,11 @@ std::string summary(const Total& total) {
 int main(int argc, char** argv) {
   const auto options = parse(argc, argv);
   if (!options) {
-    std::fprintf(
-        stderr,
-        "usage: cluster_sim --seeds N [--first S] | --seed S [--verbose] [--logs] [--moves] [--router-inside]\n"
-        "  [--calm | --failure | --greedy | --restart | --rolling | --sick | --upgrade | --users |\n"
-        "   --zones | --power [--episode NAME] [--nodes N]]\n");
+    std::fprintf(stderr,
+                 "usage: cluster_sim --seeds N [--first S] | --seed S [--verbose] [--backups] [--logs] [--moves] "
+                 "[--router-inside]\n"
+                 "  [--calm | --failure | --greedy | --restart | --rolling | --sick | --upgrade | --users |\n"
+                 "   --zones | --power [--episode NAME] [--nodes N]]\n");
     return 2;
   }
   Total total;

@@ -307,7 +307,8 @@ void Hosts::add_routers() {
 
 session::RoleFacts Hosts::facts_of(HostId host, const Settings& own) const {
   session::RoleFacts facts;
-  if (shape_.saves) facts.disk = std::make_shared<SlowDisk>(world_, disk_of(host), disk_paces_[host]);
+  if (shape_.saves || (shape_.router_disks && own.role() == kRouterRole))
+    facts.disk = std::make_shared<SlowDisk>(world_, disk_of(host), disk_paces_[host]);
   if (shape_.adapt_facts) shape_.adapt_facts(own.text(Setting::name), facts);
   return facts;
 }

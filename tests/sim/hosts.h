@@ -66,6 +66,7 @@ struct Shape {
   uint64_t maxmemory = 0;        // of each node; 0: no limit
   bool saves = false;            // nodes have disks
   bool logs = false;             // nodes write append-only logs; REQUIRES: saves
+  bool router_disks = false;     // routers have disks even without `saves`
   bool empty_on_loss = false;
   Millis lease = 0;              // 0: the default
   bool has_peer_secret = false;  // without one, there can be no users

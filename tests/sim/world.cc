@@ -445,6 +445,8 @@ void World::deliver_end(uint64_t stream, int side) {
   if (runs && std::any_of(waiting.begin(), waiting.end(), [conn](const NetEvent& e) { return e.conn == conn; })) {
     return at(now_ + kTurnDelayMost, [this, stream, side] { deliver_end(stream, side); });
   }
+  if (runs && host.reads_to_end && !end.unread.empty())
+    return at(now_ + kMicrosPerMilli, [this, stream, side] { deliver_end(stream, side); });
   end.open = false;
   if (host.life == end.life) event(end.host, {NetEvent::Kind::closed, conn});
 }

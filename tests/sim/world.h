@@ -125,6 +125,8 @@ class World {
   // Each direction of a stream then holds about `bytes` that the receiver has not read, and the rest waits at the
   // sender. With 0, as at first, it holds any amount. REQUIRES: no stream exists yet.
   void limit_sockets(size_t bytes) { socket_bytes_ = bytes; }
+  // The host then learns of the orderly end of a stream only when it has read all bytes. Others lose the unread ones.
+  void let_read_to_end(HostId host) { hosts_[host].reads_to_end = true; }
   struct Buffered {
     size_t input = 0;   // bytes that the process has read and not consumed
     size_t output = 0;  // bytes for which its limited sockets have no room yet
@@ -215,6 +217,7 @@ class World {
     Micros clock_then = 0;
     Millis wall_ahead = 0;
     uint32_t slowed = 1;
+    bool reads_to_end = false;
     Micros stall = 0;  // duration of the next turn
     uint64_t life = 0;
     std::set<uint16_t> listening;

@@ -1,4 +1,5 @@
 // SYNC, SAVE and BGSAVE at a router. The test plays one node and the coordinators' leader.
+// The cluster has the version in which the router walks over the slots. tests/sim/backups has the backups of one cut.
 #include "router/export/export.h"
 
 #include "engine/generic/cursor.h"
@@ -15,6 +16,8 @@ namespace {
 using Catch::Contains;
 using Catch::StartsWith;
 
+constexpr WireVersion kWalkVersion = kDeliveryVersion - 1;
+
 std::string as_bulk(std::string_view text) { return concat('$', text.size(), "\r\n", text, "\r\n"); }
 
 // The router does not look into records, so any text stands for them.
@@ -30,7 +33,7 @@ struct Exporting {
   ConnId sync_as_user(std::string_view rules, std::string_view options) {
     rig.tell(kNoMember, session::user_list(1, {concat("backup on >pw +replconf +sync %R~* ", rules)}));
     std::string valid;
-    protocol::append_frame(valid, {protocol::FrameType::users_valid, kWireVersion},
+    protocol::append_frame(valid, {protocol::FrameType::users_valid, kWalkVersion},
                            protocol::UsersValid{rig.now(), 60 * kMicrosPerSecond}, {});
     rig.transport.receive(rig.link(kNoMember), valid);
     rig.share({.revision = revision = 2});
@@ -99,7 +102,8 @@ struct Exporting {
 
   testing::SimDisk disk;
   std::shared_ptr<testing::SimBackgroundDisk> background = std::make_shared<testing::SimBackgroundDisk>(disk);
-  test::Rig rig{{.settings = {{Setting::request_timeout_ms, "500"}}, .disk = background}};
+  test::Rig rig{
+      {.settings = {{Setting::request_timeout_ms, "500"}}, .disk = background, .cluster_version = kWalkVersion}};
   std::map<std::string, std::string> replies;  // by request; an empty one is not sent
   std::set<std::string> seen;
   MemberId head = 1;  // also the epoch
