@@ -3,6 +3,10 @@
 #include <array>
 #include <cstring>
 
+#ifdef __x86_64__
+#include <wmmintrin.h>
+#endif
+
 namespace chainring::engine {
 namespace {
 
@@ -27,9 +31,7 @@ constexpr Tables make_tables() {
 }
 constexpr Tables kTables = make_tables();
 
-}  // namespace
-
-uint64_t crc64(std::string_view bytes, uint64_t crc) {
+uint64_t crc_by_tables(std::string_view bytes, uint64_t crc) {
   for (; bytes.size() >= 8; bytes.remove_prefix(8)) {
     uint64_t word;
     std::memcpy(&word, bytes.data(), sizeof word);
@@ -41,6 +43,50 @@ uint64_t crc64(std::string_view bytes, uint64_t crc) {
   }
   for (const char byte : bytes) crc = kTables[0][(crc ^ static_cast<uint8_t>(byte)) & 0xff] ^ (crc >> 8);
   return crc;
+}
+
+#ifdef __x86_64__
+constexpr size_t kCrcLanes = 4;
+constexpr size_t kCrcBlockBytes = kCrcLanes * sizeof(__m128i);
+
+// x to this power, modulo the polynomial, with reflected bits.
+consteval int64_t power_of_x(size_t exponent) {
+  uint64_t power = uint64_t{1} << 63;
+  for (; exponent > 0; --exponent) power = (power >> 1) ^ ((power & 1) != 0 ? kPolynomial : 0);
+  return static_cast<int64_t>(power);
+}
+
+// Folds each block into the next one by carry-less multiplication, which leaves the checksum as it is. The tables take
+// the last block. REQUIRES: at least one block of bytes.
+[[gnu::target("pclmul")]] uint64_t crc_by_folding(std::string_view bytes, uint64_t crc) {
+  // A product of reflected numbers has an extra factor x, so both exponents are one less than the distance in bits.
+  const __m128i factors = _mm_set_epi64x(power_of_x(8 * kCrcBlockBytes - 1), power_of_x(8 * kCrcBlockBytes + 63));
+  __m128i lanes[kCrcLanes];
+  std::memcpy(lanes, bytes.data(), kCrcBlockBytes);
+  lanes[0] ^= _mm_set_epi64x(0, static_cast<int64_t>(crc));
+  size_t at = kCrcBlockBytes;
+  while (at + kCrcBlockBytes <= bytes.size()) {
+#pragma GCC unroll 4
+    for (__m128i& lane : lanes) {
+      __m128i next;
+      std::memcpy(&next, &bytes[at], sizeof next);
+      at += sizeof next;
+      lane = next ^ _mm_clmulepi64_si128(lane, factors, 0x00) ^ _mm_clmulepi64_si128(lane, factors, 0x11);
+    }
+  }
+  char last[kCrcBlockBytes];
+  std::memcpy(last, lanes, sizeof last);
+  return crc_by_tables(bytes.substr(at), crc_by_tables({last, sizeof last}, 0));
+}
+#endif
+
+}  // namespace
+
+uint64_t crc64(std::string_view bytes, uint64_t crc) {
+#ifdef __x86_64__
+  if (bytes.size() >= 2 * kCrcBlockBytes && __builtin_cpu_supports("pclmul")) return crc_by_folding(bytes, crc);
+#endif
+  return crc_by_tables(bytes, crc);
 }
 
 uint64_t crc64(std::string_view bytes, uint64_t crc, RdbSteps& steps) {
