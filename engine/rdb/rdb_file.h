@@ -66,8 +66,8 @@ struct RdbRecord {
 };
 
 struct RdbReadOptions {
-  // A record ends when its elements take about so much memory. Never cut are an element, a compressed string, a
-  // listpack, and a stream's group.
+  // A record ends when its elements take about so much memory. Never cut are an element, a compressed string of up
+  // to 1 MiB, a listpack, and a stream's group.
   size_t piece_bytes = size_t{256} << 10;
   bool payloads = false;
   bool keeps_packed = false;  // listpacks that the keyspace can take as they are, are not taken apart

@@ -17,36 +17,10 @@ enum : uint64_t { kInt8 = 0, kInt16 = 1, kInt32 = 2, kLzf = 3 };
 
 constexpr std::string_view kLongerThanAllowed = "a string is longer than allowed";
 
-// Decompresses LZF. Returns false unless the result has exactly `size` bytes. We do not use liblzf, because it cannot
-// yield to the event loop within a long string, and because we need only this small decoder.
-bool inflate_lzf(std::string_view compressed, size_t size, std::string& out, RdbSteps& steps) {
-  constexpr size_t kLiteralsMax = 32;  // a smaller control byte counts literals
-  // A reference takes three bytes and gives 264 at most. So no room is made for what cannot come.
-  if (size / 264 > compressed.size()) return false;
-  out.clear();
-  out.reserve(size);
-  for (size_t at = 0; at < compressed.size(); steps.step()) {
-    const size_t control = static_cast<uint8_t>(compressed[at++]);
-    if (control < kLiteralsMax) {
-      const size_t literals = control + 1;
-      if (literals > compressed.size() - at || literals > size - out.size()) return false;
-      out.append(compressed.substr(at, literals));
-      at += literals;
-      continue;
-    }
-    size_t length = control >> 5;
-    if (length == 7) {
-      if (at == compressed.size()) return false;
-      length += static_cast<uint8_t>(compressed[at++]);
-    }
-    length += 2;
-    if (at == compressed.size()) return false;
-    const size_t distance = ((control & 0x1f) << 8) + static_cast<uint8_t>(compressed[at++]) + 1;
-    if (distance > out.size() || length > size - out.size()) return false;
-    for (size_t from = out.size() - distance; length > 0; --length) out.push_back(out[from++]);  // may overlap
-  }
-  return out.size() == size;
-}
+constexpr size_t kLzfLiteralsMax = 32;  // a smaller control byte counts literals
+constexpr size_t kLzfWindowBytes = 8192;
+constexpr size_t kLzfRatioMax = 88;  // a reference takes three bytes and gives 264 at most
+constexpr size_t kLzfUncutBytesMax = size_t{1} << 20;
 
 }  // namespace
 
@@ -157,19 +131,65 @@ uint64_t RdbReader::length() {
   return failed() ? 0 : length.value;
 }
 
-void RdbReader::inflate(std::string& out, size_t bytes_max) {
+uint64_t RdbReader::begin_inflating(std::string& out, size_t bytes_max) {
   const uint64_t compressed_size = length();
   const uint64_t size = length();
   if (size > std::min<uint64_t>(bytes_max, inflated_max_ - inflated_)) {
     too_long_ = true;
-    return fail(kLongerThanAllowed);
+    fail(kLongerThanAllowed);
+    return 0;
   }
-  std::string compressed;
-  if (compressed_size <= 2 * size) append_raw(compressed_size, compressed);  // each byte a literal of its own
   inflated_ += size;
-  if (compressed.size() == compressed_size && inflate_lzf(compressed, size, out, steps_)) return;
-  out.clear();
-  fail("a compressed string is malformed");
+  lzf_ = {compressed_size, size};
+  if (size > kLzfUncutBytesMax) return size;
+  inflate(size, out);
+  return 0;
+}
+
+// Decompresses LZF. We do not use liblzf, because it can neither yield to the event loop nor stop within a long string.
+void RdbReader::inflate(uint64_t size, std::string& out) {
+  out = lzf_.window;
+  const size_t begin = out.size();
+  out.reserve(begin + std::min<uint64_t>(size, rest_.size() * kLzfRatioMax));  // a wrong size costs little memory
+  bool well_formed = true;
+  for (; well_formed && out.size() - begin < size; steps_.step()) well_formed = inflate_token(out);
+  if (!well_formed || (lzf_.output_left == 0 && lzf_.input_left > 0)) {
+    out.clear();
+    lzf_ = {};
+    return fail("a compressed string is malformed");
+  }
+  if (lzf_.output_left > 0) lzf_.window = out.substr(out.size() - std::min(out.size(), kLzfWindowBytes));
+  out.erase(0, begin);
+}
+
+bool RdbReader::inflate_token(std::string& out) {
+  const auto take = [this](uint64_t input, uint64_t output) {
+    if (failed() || input > lzf_.input_left || output > lzf_.output_left) return false;
+    lzf_.input_left -= input;
+    lzf_.output_left -= output;
+    return true;
+  };
+  const size_t control = byte();
+  if (control < kLzfLiteralsMax) {
+    if (!take(control + 2, control + 1)) return false;
+    out.append(raw(control + 1));
+    return !failed();
+  }
+  const bool is_long = control >> 5 == 7;
+  size_t count = (control >> 5) + 2 + (is_long ? byte() : 0);
+  const size_t distance = ((control & 0x1f) << 8) + byte() + 1;
+  if (distance > out.size() || !take(is_long ? 3 : 2, count)) return false;
+  for (size_t from = out.size() - distance; count > 0; --count) out.push_back(out[from++]);  // may overlap
+  return true;
+}
+
+uint64_t RdbReader::continue_string(uint64_t size, std::string& out) {
+  if (lzf_.output_left == 0) {
+    append_raw(size, out);
+    return size;
+  }
+  inflate(size, out);
+  return out.size();
 }
 
 uint64_t RdbReader::begin_string(std::string& out, size_t bytes_max) {
@@ -190,8 +210,7 @@ uint64_t RdbReader::begin_string(std::string& out, size_t bytes_max) {
       append_text(out, static_cast<int32_t>(little_endian(4)));
       break;
     case kLzf:
-      inflate(out, bytes_max);
-      break;
+      return begin_inflating(out, bytes_max);
     default:
       fail();
   }

@@ -63,9 +63,14 @@ class RdbReader {
   void append_raw(uint64_t size, std::string& out);
   uint64_t little_endian(size_t size);  // REQUIRES: size <= 8
   uint64_t length();
-  // Puts an encoded string into `out`. For a plain one it empties `out`, and returns how many raw bytes follow.
+  // Puts a short encoded string into `out`. For any other it empties `out`, and returns the string's size.
   uint64_t begin_string(std::string& out, size_t bytes_max = kStringBytesMax);
-  void string(std::string& out, size_t bytes_max = kStringBytesMax) { append_raw(begin_string(out, bytes_max), out); }
+  // Reads the next `size` bytes of that string, or up to 263 more of a compressed one. Returns how many.
+  // REQUIRES: so many are left, and `out` is empty unless `size` is 0.
+  uint64_t continue_string(uint64_t size, std::string& out);
+  void string(std::string& out, size_t bytes_max = kStringBytesMax) {
+    continue_string(begin_string(out, bytes_max), out);
+  }
   std::string string(size_t bytes_max = kStringBytesMax);
   void skip_string();  // of any length; it takes no memory, and a compressed string is not checked
   // Reads these few bytes if they come next. It looks no further than to the first byte that differs.
@@ -79,7 +84,9 @@ class RdbReader {
     bool encoded = false;  // the value tells how a string is encoded
   };
   Length any_length();
-  void inflate(std::string& out, size_t bytes_max);
+  uint64_t begin_inflating(std::string& out, size_t bytes_max);
+  void inflate(uint64_t size, std::string& out);
+  [[nodiscard]] bool inflate_token(std::string& out);
   void skip_raw(uint64_t size);
   uint64_t big_endian(size_t size);
   bool fetch(size_t bytes);
@@ -97,6 +104,12 @@ class RdbReader {
   size_t captured_ = 0;  // the same for capture_
   uint64_t inflated_ = 0;
   uint64_t inflated_max_ = UINT64_MAX;
+  // The compressed string that is being read.
+  struct Inflation {
+    uint64_t input_left = 0;
+    uint64_t output_left = 0;
+    std::string window = {};  // the end of the earlier pieces
+  } lzf_;
   RdbSteps steps_;
   Status status_;
   bool too_long_ = false;

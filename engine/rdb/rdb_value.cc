@@ -104,8 +104,8 @@ void RdbValueReader::read(RdbValue& piece, size_t bytes) {
   if (!std::exchange(begun_, true)) begin(piece);
   if (in_.form == RdbForm::string) {
     const uint64_t part = std::min<uint64_t>(in_.left, std::max<size_t>(bytes, 1));
-    in_.left -= part;
-    return in_.reader.append_raw(part, piece.text);
+    in_.left -= in_.reader.continue_string(part, piece.text);
+    return;
   }
   if (type_ == nullptr) return;  // the form is unknown, and the reader has failed
   const auto used = [&] {

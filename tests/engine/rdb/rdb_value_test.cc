@@ -117,6 +117,38 @@ std::string packed_value(uint8_t form, std::string_view bytes) {
 TEST_CASE("crc64: of a known text, and of any length") {
   CHECK(crc64("123456789") == 0xe9c6d914c4b8d9ca);
   CHECK(crc64("") == 0);
+  std::string bytes;
+  for (uint64_t bytewise = 77; bytes.size() < 700;) {
+    bytes.push_back(static_cast<char>(bytewise >> 20));
+    bytewise = crc64(bytes.substr(bytes.size() - 1), bytewise);
+    REQUIRE(crc64(bytes, 77) == bytewise);
+  }
+}
+
+TEST_CASE("RdbValueReader: a long compressed string comes in short pieces") {
+  std::string compressed, text;
+  while (text.size() < 3'000'000) {
+    const auto literal = static_cast<char>(text.size() % 251);
+    compressed += {'\0', literal};
+    text += literal;
+    if (text.size() < 8192) continue;
+    compressed += "\xff\xff\xff";  // the longest reference, from as far back as possible
+    text += text.substr(text.size() - 8192, 264);
+  }
+  const bool is_damaged = GENERATE(false, true);
+  std::string bytes = "\xc3", read;
+  RdbWriter writer(bytes);
+  writer.length(compressed.size());
+  writer.length(text.size() + (is_damaged ? 1 : 0));
+  writer.raw(compressed);
+  RdbReader reader(bytes, kStringBytesMax);
+  RdbValueReader pieces(reader, RdbForm::string, RdbDialect::redis);
+  for (RdbValue piece; !pieces.done(); read += piece.text) {
+    pieces.read(piece, 5000);
+    REQUIRE(piece.text.size() < 6000);
+  }
+  CHECK(reader.failed() == is_damaged);
+  CHECK((is_damaged || read == text));
 }
 
 TEST_CASE("read_payload: values that redis-server has dumped") {
