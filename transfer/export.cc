@@ -15,10 +15,10 @@
 #include "console/print.h"
 #include "console/progress_display.h"
 #include "engine/rdb/backup_file.h"
-#include "engine/rdb/file_conversion.h"
 #include "io/entropy.h"
 #include "io/real_clock.h"
 #include "io/real_disk.h"
+#include "transfer/file_conversion.h"
 #include "transfer/router_client.h"
 #include "transfer/sync_stream.h"
 
@@ -27,6 +27,12 @@ namespace {
 
 constexpr Millis kInterruptCheckEvery = 100;
 constexpr engine::RdbVersion kRoutersFormat;
+constexpr int kExportAttemptsMax = 5;
+constexpr Micros kReconnectEvery = 250 * kMicrosPerMilli;
+constexpr Micros kReconnectForMax = 15 * kMicrosPerSecond;
+// A sync of a coordinator on the same disk may have to wait for all that is unsynced.
+constexpr size_t kUnsyncedExportBytesMax = size_t{16} << 20;
+constexpr std::string_view kExportAgain = "; export again";
 
 // Where the file is to be: a symbolic link stays, and nothing but a file is replaced.
 Result<std::filesystem::path> export_target(const std::string& file) {
@@ -43,18 +49,34 @@ Result<std::filesystem::path> export_target(const std::string& file) {
   return path;
 }
 
-Result<client::RedisClient> connect_for_sync(const ExportCommand& command) {
+Status prepare_sync(client::RedisClient& router, const ExportCommand& command) {
+  std::vector<std::string> words = {"REPLCONF", "capa", "eof", "rdb-only", "1"};
+  if (command.file != "-") words.insert(words.end(), {"capa", "retry"});
+  if (command.still) words.insert(words.end(), {"still", "1"});
+  return router.command(words).status();
+}
+
+// A router cannot see that this process fails to store the file [backup-failure-shown].
+void report_own_failure(const ExportCommand& command, const Status& failure) {
   Result<client::RedisClient> router = connect_to_router(command);
-  Status status = router ? router->command({"REPLCONF", "capa", "eof"}).status() : router.status();
-  if (status.ok()) status = router->command({"REPLCONF", "rdb-only", "1"}).status();
-  if (status.ok() && command.still) status = router->command({"REPLCONF", "still", "1"}).status();
-  return status.ok() ? std::move(router) : status;
+  if (router) static_cast<void>(router->command({"REPLCONF", "backup-failed", std::string(failure.message())}));
+}
+
+// Whether an error comes from the router or the connection, and not from this process.
+bool is_remote(const Status& failure) {
+  return failure.code() == ErrorCode::unavailable || failure.code() == ErrorCode::outcome_unknown;
+}
+
+// [backup-begins-again]
+bool is_worth_another_attempt(const Status& failure) {
+  return failure.code() == ErrorCode::outcome_unknown || failure.message().ends_with(kExportAgain) ||
+         failure.message().ends_with("this router is stopping");
 }
 
 // Returns the next bytes of the file that a router sends in answer to SYNC, or none at the end. While it waits, it
 // gives `write` no bytes every kInterruptCheckEvery.
 Result<std::string> receive_piece(client::RedisClient& router, std::string_view& unsent, SyncStream& stream,
-                                  const engine::RdbSink& write) {
+                                  const RdbSink& write) {
   Micros heard_at = io::read_mono();
   for (std::string input; !stream.whole(); input.clear()) {
     if (Status goes_on = write(""); !goes_on.ok()) return goes_on;
@@ -69,20 +91,16 @@ Result<std::string> receive_piece(client::RedisClient& router, std::string_view&
   return std::string();
 }
 
-Status pass_unchanged(const engine::RdbSource& source, const engine::RdbSink& sink) {
-  for (;;) {
-    const Result<std::string> piece = source();
-    if (!piece || piece->empty()) return piece.status();
-    if (Status written = sink(*piece); !written.ok()) return written;
-  }
-}
-
 // Gives `write` the next bytes of the file, or none, at least every kInterruptCheckEvery. Returns the file's size.
-Result<int64_t> receive_file(client::RedisClient router, SyncStream& stream, engine::RdbVersion format,
-                             const engine::RdbSink& write) {
+Result<int64_t> receive_file(client::RedisClient router, SyncStream& stream, const ExportCommand& command,
+                             const RdbSink& write) {
+  if (const Status prepared = prepare_sync(router, command); !prepared.ok()) {
+    return is_remote(prepared) ? prepared : Status(ErrorCode::unavailable, std::string(prepared.message()));
+  }
+  const engine::RdbVersion format = command.format;
   console::ProgressDisplay display(console::ProgressDisplay::Start::delayed);
   int64_t size = 0;
-  const engine::RdbSink sink = [&](std::string_view piece) {
+  const RdbSink sink = [&](std::string_view piece) {
     size += static_cast<int64_t>(piece.size());
     const Micros now = io::read_mono();
     if (size > 0 && display.due(now)) display.show(concat("exporting  ", bytes_text(size)), now);
@@ -90,7 +108,7 @@ Result<int64_t> receive_file(client::RedisClient router, SyncStream& stream, eng
   };
   std::string_view unsent = "*1\r\n$4\r\nSYNC\r\n";
   const engine::RdbSource source = [&] { return receive_piece(router, unsent, stream, sink); };
-  Status status = format == kRoutersFormat ? pass_unchanged(source, sink) : engine::convert_file(source, format, sink);
+  Status status = format == kRoutersFormat ? pass_unchanged(source, sink) : convert_file(source, format, sink);
   if (!status.ok()) return status;
   return size;
 }
@@ -122,33 +140,88 @@ Status publish_file(Disk& disk, const std::string& unfinished, const std::filesy
   return disk.rename(unfinished, name);
 }
 
+class FileExport {
+ public:
+  FileExport(const ExportCommand& command, Disk& disk) : command_(command), disk_(disk) {}
+
+  Status run(client::RedisClient router, const std::filesystem::path& path) {
+    Result<std::string> report = attempt(std::move(router));
+    for (int made = 1; !report && made < kExportAttemptsMax && is_worth_another_attempt(report.status()); ++made) {
+      std::string_view why = report.status().message();
+      if (why.ends_with(kExportAgain)) why.remove_suffix(kExportAgain.size());
+      console::print_error("export",
+                           concat(why, "; starting again (attempt ", made + 1, " of ", kExportAttemptsMax, ")"));
+      Result<client::RedisClient> next = reconnect();
+      if (!next) return abandon({ErrorCode::unavailable, concat(why, "; ", next.status().message())});
+      report = attempt(*std::move(next));
+    }
+    Status status = report ? publish_file(disk_, unfinished_, path) : report.status();
+    if (!status.ok()) return abandon(status);
+    status = disk_.sync_directory();
+    if (status.ok()) console::print_now(*report);
+    return status;
+  }
+
+ private:
+  static Status interrupted() { return {ErrorCode::unavailable, "interrupted"}; }
+
+  // Writes and syncs the unfinished file from its beginning. Returns the report.
+  Result<std::string> attempt(client::RedisClient router) {
+    const auto opened = disk_.open(unfinished_);
+    if (!opened) return opened.status();
+    DiskFile& file = **opened;
+    if (Status emptied = file.truncate(0); !emptied.ok()) return emptied;
+    SyncStream stream;
+    size_t unsynced = 0;
+    const Result<int64_t> size = receive_file(std::move(router), stream, command_, [&](std::string_view piece) {
+      if (!interrupts_.wait(0)) return interrupted();
+      Status appended = file.append(piece);
+      unsynced += piece.size();
+      if (!appended.ok() || unsynced < kUnsyncedExportBytesMax) return appended;
+      unsynced = 0;
+      return file.sync();
+    });
+    if (!size) return size.status();
+    if (Status synced = file.sync(); !synced.ok()) return synced;
+    return export_report(stream, command_, *size, io::read_mono() - begun_);
+  }
+
+  Result<client::RedisClient> reconnect() {
+    for (const Micros until = io::read_mono() + kReconnectForMax; interrupts_.wait(kReconnectEvery);) {
+      Result<client::RedisClient> router = connect_to_router(command_);
+      if (router || io::read_mono() >= until) return router;
+      if (Result<client::RedisClient> spare = spares_.connect()) return spare;
+    }
+    return interrupted();
+  }
+
+  Status abandon(const Status& why) {
+    static_cast<void>(disk_.remove(unfinished_));  // the first fault is the one to tell
+    return {why.code(), concat(why.message(), "; ", command_.file, " was not written")};
+  }
+
+  const ExportCommand& command_;
+  Disk& disk_;
+  const Micros begun_ = io::read_mono();
+  const std::string unfinished_ = concat("chainring-export-", hex(io::read_entropy()), ".part");
+  const SpareRouters spares_{command_};
+  console::Interrupts interrupts_;
+};
+
+// The failure counts as remote whatever its cause, because there is no router to report it to.
+Result<client::RedisClient> connect_for_export(const ExportCommand& command) {
+  Result<client::RedisClient> router = connect_to_router(command);
+  if (!router) return Status(ErrorCode::unavailable, std::string(router.status().message()));
+  return router;
+}
+
 Status export_file(const ExportCommand& command) {
-  const Micros begun = io::read_mono();
   const Result<std::filesystem::path> path = export_target(command.file);
   if (!path) return path.status();
-  const auto opened = io::RealDisk::open_shared(path->parent_path().string());
-  if (!opened) return opened.status();
-  Disk& disk = **opened;
-  Result<client::RedisClient> router = connect_for_sync(command);
-  if (!router) return router.status();
-
-  console::Interrupts interrupts;
-  const std::string unfinished = concat("chainring-export-", hex(io::read_entropy()), ".part");
-  const auto file = disk.open(unfinished);
-  if (!file) return file.status();
-  SyncStream stream;
-  const Result<int64_t> size = receive_file(*std::move(router), stream, command.format, [&](std::string_view piece) {
-    return interrupts.wait(0) ? (*file)->append(piece) : Status(ErrorCode::unavailable, "interrupted");
-  });
-  Status status = size ? (*file)->sync() : size.status();
-  if (status.ok()) status = publish_file(disk, unfinished, *path);
-  if (!status.ok()) {
-    static_cast<void>(disk.remove(unfinished));  // the first fault is the one to tell
-    return {status.code(), concat(status.message(), "; ", command.file, " was not written")};
-  }
-  status = disk.sync_directory();
-  if (status.ok()) console::print_now(export_report(stream, command, *size, io::read_mono() - begun));
-  return status;
+  const auto disk = io::RealDisk::open_shared(path->parent_path().string());
+  if (!disk) return disk.status();
+  Result<client::RedisClient> router = connect_for_export(command);
+  return router ? FileExport(command, **disk).run(*std::move(router), *path) : router.status();
 }
 
 Status export_to_standard_output(const ExportCommand& command) {
@@ -156,14 +229,13 @@ Status export_to_standard_output(const ExportCommand& command) {
   if (::isatty(STDOUT_FILENO) == 1) {
     return {ErrorCode::invalid_argument, "standard output is a terminal; redirect it, or give the name of a file"};
   }
-  Result<client::RedisClient> router = connect_for_sync(command);
+  Result<client::RedisClient> router = connect_for_export(command);
   if (!router) return router.status();
   SyncStream stream;
-  const Result<int64_t> size =
-      receive_file(*std::move(router), stream, command.format, [](std::string_view piece) -> Status {
-        if (std::fwrite(piece.data(), 1, piece.size(), stdout) == piece.size() && std::fflush(stdout) == 0) return {};
-        return {ErrorCode::io_error, concat("cannot write to standard output: ", std::strerror(errno))};
-      });
+  const Result<int64_t> size = receive_file(*std::move(router), stream, command, [](std::string_view piece) -> Status {
+    if (std::fwrite(piece.data(), 1, piece.size(), stdout) == piece.size() && std::fflush(stdout) == 0) return {};
+    return {ErrorCode::io_error, concat("cannot write to standard output: ", std::strerror(errno))};
+  });
   if (!size) return {size.status().code(), concat(size.status().message(), "; the output is incomplete")};
   std::fputs(export_report(stream, command, *size, io::read_mono() - begun).c_str(), stderr);
   return {};
@@ -171,6 +243,8 @@ Status export_to_standard_output(const ExportCommand& command) {
 
 int run_export(const ExportCommand& command) {
   const Status status = command.file == "-" ? export_to_standard_output(command) : export_file(command);
+  const bool is_wrong_usage = status.code() == ErrorCode::invalid_argument;
+  if (!status.ok() && !is_remote(status) && !is_wrong_usage) report_own_failure(command, status);
   return status.ok() ? console::kDone : console::fail_command("export", status.message());
 }
 
@@ -201,14 +275,16 @@ console::CommandParser define_export(console::CommandBuilder app) {
       .type_name("FILE")
       .required();
   client::add_cluster_options(app, given->command);
-  app.add_flag("--still", given->command.still, "Pause all writes during the export, to get a point-in-time backup.");
+  app.add_flag("--still", given->command.still,
+               "Has no effect, unless the cluster still works as release 0.5.0. There it pauses all writes, to get a "
+               "point-in-time backup.");
   app.add_option("--format", given->format,
                  "The oldest server that must load the file: redis-7.0, redis-7.4 or valkey-9. The last two keep the "
                  "TTLs of hash fields there. [redis-7.0]")
       .type_name("NAME");
   app.footer(
-      "The cluster keeps serving during the export. Without --still, the file may contain only a part of a\n"
-      "transaction that spans several slots. `chainring import` can load the file in every format.");
+      "The file shows one point in time, and the cluster keeps serving meanwhile. If a node or the router fails, an\n"
+      "export to a file starts again by itself. `chainring import` can load the file in every format.");
   return console::parser_for(given, export_invocation);
 }
 

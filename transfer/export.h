@@ -12,7 +12,7 @@ namespace chainring::transfer {
 
 struct ExportCommand : client::ClusterOptions {
   std::string file;    // "-" for standard output
-  bool still = false;  // writes pause meanwhile
+  bool still = false;  // writes pause meanwhile, if the cluster version is below 35
   engine::RdbVersion format;
 };
 

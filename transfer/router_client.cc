@@ -44,6 +44,26 @@ Result<client::RedisClient> connect_to_router(const client::ClusterOptions& opti
   return Status(ErrorCode::unavailable, concat("no router of the cluster at ", ring.where(), " answers; start one"));
 }
 
+SpareRouters::SpareRouters(const client::ClusterOptions& options) {
+  if (!options.user.empty()) return;
+  const Result<client::FoundCluster> found = client::find_cluster(options);
+  if (!found) return;
+  const Result<client::StatusReport> status = client::RingConnection(found->endpoint).status();
+  if (!status) return;
+  cluster_id_ = status->cluster_id;
+  for (const client::StatusReport::Router& router : status->routers)
+    endpoints_.push_back(found->endpoint.at(router.host, router.port));
+}
+
+Result<client::RedisClient> SpareRouters::connect() const {
+  for (const client::RedisEndpoint& endpoint : endpoints_) {
+    const Result<client::StatusReport> status = client::RingConnection(endpoint).status();
+    if (status && status->cluster_id == cluster_id_)
+      return client::RedisClient::connect(endpoint, kRouterCommandTimeout);
+  }
+  return Status(ErrorCode::unavailable, "no other router answers");
+}
+
 Result<uint64_t> info_sum(client::RedisClient& router, const std::string& section, std::string_view label) {
   const Result<client::RedisReply> info = router.command({"INFO", section});
   if (!info) return info.status();

@@ -1,6 +1,7 @@
 #include "transfer/sync_stream.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/text.h"
 #include "base/utf8.h"
@@ -50,8 +51,8 @@ Result<std::string> SyncStream::feed(std::string_view bytes) {
   if (mark_.empty()) return std::string();
   const bool ends = tail_.ends_with(mark_);
   const size_t before_tail = tail_.size() - std::min(tail_.size(), kSyncTailBytes);
-  std::string piece = tail_.substr(0, ends ? tail_.size() - kSyncMarkBytes : before_tail);
-  tail_.erase(0, before_tail);
+  std::string piece = std::exchange(tail_, tail_.substr(before_tail));
+  piece.resize(ends ? piece.size() - kSyncMarkBytes : before_tail);
   if (sender_ == Sender::router) crc_ = engine::crc64(piece, crc_);
   // Bytes that end with their own CRC have the CRC 0.
   if (ends && (crc_ != 0 || piece.empty())) return Status(ErrorCode::corrupt, "the file came with a wrong checksum");

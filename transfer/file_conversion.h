@@ -11,13 +11,20 @@
 #include "engine/rdb/rdb_format.h"
 #include "engine/rdb/rdb_reader.h"
 
-namespace chainring::engine {
+namespace chainring::transfer {
 
 // Takes the next bytes of a file.
 using RdbSink = std::function<Status(std::string_view)>;
 
-// It keeps one hash in memory at a time. After an error, the sink has not received the end of the file.
-// REQUIRES: `version` is kRdbFieldDeadlinesVersion of Redis, or kRdbValkeyVersion of Valkey.
-[[nodiscard]] Status convert_file(const RdbSource& source, RdbVersion version, const RdbSink& sink);
+inline constexpr size_t kConversionBytes = size_t{8} << 20;
 
-}  // namespace chainring::engine
+// It needs a few times `memory_bytes`, and a few copies of the longest element. A larger hash waits in temporary files.
+// After an error, the sink has not received the end of the file.
+// REQUIRES: `version` is kRdbFieldDeadlinesVersion of Redis, or kRdbValkeyVersion of Valkey.
+[[nodiscard]] Status convert_file(const engine::RdbSource& source, engine::RdbVersion version, const RdbSink& sink,
+                                  size_t memory_bytes = kConversionBytes);
+
+// Gives the sink all bytes of the source.
+[[nodiscard]] Status pass_unchanged(const engine::RdbSource& source, const RdbSink& sink);
+
+}  // namespace chainring::transfer
