@@ -58,7 +58,7 @@ Status Router::start(Now now) {
   clients_.set_port(port_);
   if (Status listens = sentinel_port_.listen(); !listens.ok()) return listens;
   sentinel_.start(settings_.announced_port(port_), sentinel_port_.clients());
-  requests_.exports().start(now);
+  requests_.exports().start(leader_, now);
   requests_.local_reads().start(clients_.facts().local_node, identity_.incarnation);
   leader_.start(identity_.incarnation, settings_.announced_port(port_), now.mono);
   links_.tick(now.mono, identity_);

@@ -195,7 +195,7 @@ SETTING(appendonly_stop_at, "appendonly-stop-at", text, persistence, .roles = kN
     "Comma-separated places in append-only logs, as a node prints them when it cannot load a record. The slot of "
     "such a record is loaded up to it.")
 SETTING(dbfilename, "dbfilename", text, persistence, .roles = kRouter, .initial = "dump.rdb",
-    .doc = "The file in a router's dir that SAVE and BGSAVE write.")
+    .doc = "The file in a router's dir that SAVE and BGSAVE write. With none, they are refused.")
 SETTING(copy_rate, "copy-rate", bytes, cluster, .roles = kDataPath, .initial = "0", .live = true, .shared = true,
     .doc = "The bytes per second at which a node copies slots to other nodes. 0 means no limit.")
 SETTING(maxclients, "maxclients", integer, clients, .initial = "10000", .least = 1, .greatest = 1000000, .live = true,

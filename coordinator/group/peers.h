@@ -88,6 +88,8 @@ class Peers {
   [[nodiscard]] std::optional<std::string> restarting() const { return ordered_restart_.awaited(env_.now.mono); }
   [[nodiscard]] Strangers& strangers() { return strangers_; }
   [[nodiscard]] const Strangers& strangers() const { return strangers_; }
+  [[nodiscard]] protocol::BackupNews& backups() { return backups_; }
+  [[nodiscard]] const protocol::BackupNews& backups() const { return backups_; }
   [[nodiscard]] peer::Relays& relays() { return relays_; }
   [[nodiscard]] Micros next_tick() const { return relays_.next_tick(); }
   [[nodiscard]] const NameClaims& name_claims() const { return name_claims_; }
@@ -122,6 +124,7 @@ class Peers {
   peer::LoggedRefusals logged_refusals_;
   NameClaims name_claims_{env_.micros(Setting::lease_ms)};
   OrderedRestart ordered_restart_;
+  protocol::BackupNews backups_;
   TableHistory tables_;
   std::vector<ConnId> tables_due_;         // links that may need the newest table, although it is not new in this turn
   std::vector<ConnId> tables_in_transit_;  // links whose table may still wait to leave

@@ -97,11 +97,28 @@ void Grants::on_subscribe(ConnId conn, Peer& peer, const protocol::Frame& frame)
     routers_.on_assignments(subscribe->assignments, env_.now.mono);
   }
   leader_.on_router_report(*subscribe);
+  take_backup_news(*subscribe);
   peer.shared_revision = known_revision(subscribe->shared_revision);
   user_feed_.send(conn);
   if (peer.shared_revision != state_.shared_revision()) shared_.send(conn);
   // A router has no lease. This grant only tells it that a leader is there and responds.
-  send_grant(conn, kNoMember, subscribe->sent_at, readiness);
+  send_grant(conn, kNoMember, subscribe->sent_at, readiness, subscribe->backups != peers_.backups());
+}
+
+void Grants::take_backup_news(const protocol::Subscribe& report) {
+  protocol::BackupNews& known = peers_.backups();
+  if (report.backups.begun > known.begun || report.incarnation == known.begun.incarnation)
+    backup_heard_at_ = env_.now.mono;
+  known.merge(report.backups);
+}
+
+// A dead router cannot report its failure [backup-failure-shown]. This event has the time at which the backup began, so
+// the real outcome replaces it if the router was only cut off.
+void Grants::check_running_backup() {
+  protocol::BackupNews& known = peers_.backups();
+  if (!known.is_running() || env_.now.mono - backup_heard_at_ <= 2 * leases_.lease_us()) return;
+  known.ended = known.begun;
+  known.ended.failure = "the router exited or was cut off during the backup";
 }
 
 void Grants::push_router_list() {
@@ -157,6 +174,7 @@ Micros Grants::next_round() const {
 void Grants::begin_round() {
   Round round{{}, locks_.take_round(), env_.now.mono};
   if (round.requests == 0 && env_.now.mono < next_round()) return;
+  check_running_backup();
   round.grants = std::exchange(pending_grants_, {});
   next_round_at_ = env_.now.mono + env_.micros(Setting::heartbeat_ms) / kRoundsPerHeartbeatMax;
   if (const auto context = group_.begin_read()) {
@@ -191,7 +209,8 @@ void Grants::grant(ConnId conn, const protocol::Heartbeat& heartbeat) {
   shared_.send_kept_scripts(conn);
 }
 
-void Grants::send_grant(ConnId conn, MemberId member, Micros sent_at, const protocol::Readiness& readiness) {
+void Grants::send_grant(ConnId conn, MemberId member, Micros sent_at, const protocol::Readiness& readiness,
+                        bool with_backups) {
   using enum protocol::Readiness::State;
   if (Peer* const peer = peers_.find(conn)) {
     const bool is_ready = readiness.state == ready || (readiness.state == outside && readiness.missing == 0);
@@ -201,7 +220,8 @@ void Grants::send_grant(ConnId conn, MemberId member, Micros sent_at, const prot
   env_.send(
       conn, FrameType::grant,
       protocol::Grant{member, sent_at, leases_.lease_us(), time, ring_.generation(),
-                      leader_.start_planner().wants_logs(), readiness, leader_.log_book().makes_room_first(member)});
+                      leader_.start_planner().wants_logs(), readiness, leader_.log_book().makes_room_first(member),
+                      with_backups ? std::optional(peers_.backups()) : std::nullopt});
 }
 
 void Grants::register_member(ConnId conn, const protocol::Heartbeat& heartbeat) {

@@ -193,6 +193,7 @@ void Reporter::add_credentials(StatusFacts& facts) const {
 
 StatusReport Reporter::report_after_login(Millis lock_time) const {
   StatusFacts facts = status_facts(lock_time);
+  if (facts.failed_backup) facts.failed_backup->cause = printable(peers_.backups().ended.failure);
   facts.has_weak_secret = peer::has_weak_secret(env_.settings, state_.user_list().lines);
   for (const auto& [conn, peer] : peers_.all()) {
     // A process may have another requirepass than the leader.
@@ -272,6 +273,8 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
       facts.pins = {locks_.lasting_pins().size(), age_ms(since), lock == nullptr ? 0 : lock->token};
   }
   facts.sees_redlock = redlock_.applies();
+  if (const protocol::BackupEvent& last = peers_.backups().ended; !last.failure.empty())
+    facts.failed_backup = {printable(last.router), std::max<Millis>(0, env_.now.wall - last.time)};
   facts.settings = state_.shared_settings().settings();
   const auto agreed = std::ranges::find(facts.settings, kEvictOnlyOfNodes, &protocol::SharedSetting::name);
   if (agreed != facts.settings.end()) {

@@ -75,6 +75,12 @@ struct StatusFacts {
   Millis pause_ms = 0;                            // what is left of CLIENT PAUSE
   bool expiry_held = false;
   std::vector<protocol::CrashReport> quarantined;  // one for each request that is refused [crash-once]
+  struct FailedBackup {
+    std::string router;
+    Millis age_ms = 0;
+    std::string cause = {};  // empty for HTTP, because it may name a key [page-is-public]
+  };
+  std::optional<FailedBackup> failed_backup;
   OtherClusters other_clusters;
   bool are_all_users_off = false;
   StopStatus stop;

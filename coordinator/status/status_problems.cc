@@ -353,6 +353,16 @@ void find_quarantined_requests(const StatusFacts& facts, Findings& found) {
   }
 }
 
+// [backup-failure-shown]
+void find_failed_backup(const StatusFacts& facts, Findings& found) {
+  if (!facts.failed_backup) return;
+  const auto& [router, age_ms, cause] = *facts.failed_backup;
+  found.add(Problem::backup_failed,
+            concat("the last backup failed at router ", router, ", ", age_ms / kMillisPerSecond, " s ago",
+                   cause.empty() ? "; chainring status shows the cause" : ": ", cause),
+            "remove the cause, and make another backup with chainring export FILE or BGSAVE");
+}
+
 void find_missing_coordinators(const StatusFacts& facts, Findings& found) {
   const auto is_missing = [](const CoordinatorStatus& one) {
     return one.voter && one.state == CoordinatorState::unreachable;
@@ -421,6 +431,7 @@ Findings find_problems(const RingState& ring, const StatusFacts& facts) {
   find_empty_start(ring, facts, found);
   find_unwritable_dirs(ring, facts, found);
   find_quarantined_requests(facts, found);
+  find_failed_backup(facts, found);
   find_memory_problems(ring, facts, found);
   find_logs_behind(ring, facts, found);
   find_mixed_logs(ring, found);

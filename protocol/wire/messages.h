@@ -18,6 +18,7 @@
 #include "base/time.h"
 #include "base/world/tls_state.h"
 #include "protocol/resp.h"
+#include "protocol/wire/backup_news.h"
 #include "protocol/wire/crash_messages.h"
 #include "protocol/wire/eviction_messages.h"
 #include "protocol/wire/health_messages.h"
@@ -158,7 +159,11 @@ struct Grant {
   bool wants_logs = false;  // the node is to survey the logs of earlier processes, and to report them
   Readiness readiness = {};
   bool makes_room_first = false;  // the node may remove its outdated logs, if they fill its disk [superseded-logs-go]
-  void fields(auto& a) { a(member, sent_at, lease_us, wall_ms, generation, wants_logs, readiness, makes_room_first); }
+  std::optional<BackupNews> backups = {};  // only for a router that knows less
+  void fields(auto& a) {
+    a(member, sent_at, lease_us, wall_ms, generation, wants_logs, readiness, makes_room_first);
+    if (a.version() >= kDeliveryVersion) a(backups);
+  }
 };
 
 // The newest table that a node has applied. Recovery founds the cluster's next generation from these statements
@@ -227,12 +232,13 @@ struct Subscribe {
   std::vector<Assignment> assignments = {};     // that the router proposes or renews
   Overload overload = {};
   bool stops = false;  // its graceful stop has begun, although it may still serve [pair-restarts-once]
+  BackupNews backups = {};
 
   void fields(auto& a) {
     a(name, incarnation, host, port, version, shared_revision, silent_members, tells_times, times, secrets);
     a(sentinel_port, serves, sent_at, tls, unlinked_members, assignments);
     if (a.version() >= kGroupsVersion) a(overload);
-    if (a.version() >= kDeliveryVersion) a(stops);
+    if (a.version() >= kDeliveryVersion) a(stops, backups);
   }
 };
 

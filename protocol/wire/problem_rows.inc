@@ -41,6 +41,8 @@ PROBLEM(one_copy_left, critical,
 
 PROBLEM(request_quarantined, warning,
     "A request crashed a process, and [equal requests are refused](#quarantined-requests).")
+PROBLEM(backup_failed, warning,
+    "[The last backup has failed](operations/backup.md#when-a-backup-fails). The entry stays until a backup succeeds.")
 PROBLEM(writes_refused, warning,
     "A node has reached `maxmemory`, so its slots refuse writes that need memory.")
 PROBLEM(log_behind, warning,

@@ -56,10 +56,8 @@ std::string Export::refusal() const {
     services_.clients.refusal_log().note(*client, *denial);
     return denial->error(client->login.name());
   }
-  if (command_ != protocol::CommandId::sync) {
-    if (state_.history.running_since) return "ERR Background save already in progress";
-    if (services_.clients.facts().disk == nullptr) return "ERR this router cannot write to its dir; its log says why";
-  }
+  if (command_ != protocol::CommandId::sync && state_.history.running_since)
+    return "ERR Background save already in progress";
   if (state_.running < kRunningMax) return {};
   return concat("ERR ", kRunningMax, " exports are already running on this router; try again later");
 }
@@ -75,6 +73,7 @@ void Export::start(Micros now) {
   if (command_ == protocol::CommandId::bgsave) detach("+Background saving started\r\n");
   if (state_.running == 0) CutReader::remove_old_files(clients);
   ++state_.running;
+  if (!options_.functions_only) state_.on_begun();
   started_at_ = now;
   keep_alive_at_ = now + kMicrosPerSecond;
   note_progress(now);
@@ -319,6 +318,7 @@ void Export::end(const Status& outcome) {
   }
   if (cut_) std::exchange(cut_, nullptr)->abandon();
   --state_.running;
+  if (!options_.functions_only) state_.on_ended(outcome);
   // The sink goes now: while legs are still out, the next save may make a file of the same name.
   answer(std::exchange(sink_, nullptr)->close(outcome));
 }

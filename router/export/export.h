@@ -19,6 +19,9 @@ struct ExportsState {
   size_t running = 0;
   SaveHistory history;
   bool stopping = false;  // the router
+  // Each export of keys calls both once [backup-failure-shown].
+  std::function<void()> on_begun;
+  std::function<void(const Status&)> on_ended;
 };
 
 class Export final : public Operation {

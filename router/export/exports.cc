@@ -1,5 +1,6 @@
 #include "router/export/exports.h"
 
+#include "router/route/leader_link.h"
 #include "session/client/connections.h"
 #include "session/diagnostics/monitors.h"
 #include "session/pubsub/tracking.h"
@@ -12,6 +13,20 @@ constexpr std::string_view kNoReplicas =
     "redis-cli --rdb FILE or chainring export FILE";
 
 }  // namespace
+
+void Exports::start(LeaderLink& leader, Now now) {
+  leader_ = &leader;
+  state_.history.saved_at = now.wall;
+  state_.on_begun = [this] { leader_->report_backup_begun(clients_.env().now); };
+  state_.on_ended = [this](const Status& outcome) { report_end(outcome); };
+}
+
+// The first cause stays. A client may report its full disk before the export notices that the connection has closed.
+void Exports::report_end(const Status& outcome) {
+  const protocol::BackupNews& known = leader_->backups();
+  const bool has_cause = known.ended.time > known.begun.time && !known.ended.failure.empty();
+  if (outcome.ok() || !has_cause) leader_->report_backup_ended(outcome.message(), clients_.env().now);
+}
 
 void Exports::request_stop(Micros now) {
   state_.stopping = true;
@@ -35,6 +50,9 @@ void Exports::request(const session::ClientRequest& request, Micros deadline) {
     const std::string_view error = sync_refusal(request.ticket.client);
     if (!error.empty()) return answer(protocol::error_reply(error));
     options = configured_.at(request.ticket.client).options;
+  } else if (const std::string_view why = save_refusal(); !why.empty()) {
+    leader_->report_backup_ended(why, clients_.env().now);
+    return answer(protocol::error_reply(concat("ERR ", why)));
   }
   session::ClientRequest plain = request;
   plain.resp = protocol::RespVersion::resp2;
@@ -50,6 +68,10 @@ std::string Exports::configure(const session::ClientRequest& request) {
     const std::string_view value = request.args[i + 1];
     if (is("capa")) {
       said.knows_end_mark = said.knows_end_mark || equals_ignoring_case(value, "eof");
+      said.options.retries = said.options.retries || equals_ignoring_case(value, "retry");
+    } else if (is("backup-failed")) {  // the client could not store its file
+      leader_->report_backup_ended(
+          concat("its client reports: ", value.substr(0, protocol::BackupEvent::kFailureBytesMax)), clients_.env().now);
     } else if (is("rdb-only") || is("still")) {
       if (value != "0" && value != "1") return "ERR value is out of range, must be 0 or 1";
       (is("still") ? said.options.still : said.rdb_only) = value == "1";
@@ -74,6 +96,12 @@ std::string_view Exports::sync_refusal(session::ClientId id) const {
   const bool is_muted = client.options.replies_off || client.options.skip_this;
   if (!gets_pushes && !is_muted) return {};
   return "ERR SYNC needs a connection without SUBSCRIBE, MONITOR, CLIENT TRACKING and CLIENT REPLY";
+}
+
+std::string_view Exports::save_refusal() const {
+  if (clients_.env().settings.text(Setting::dbfilename) == "none")
+    return "this router saves no file, because dbfilename is none; use chainring export";
+  return clients_.facts().disk == nullptr ? "this router cannot write to its dir; its log says why" : "";
 }
 
 void Exports::info(session::InfoWriter& out) const {

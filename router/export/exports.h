@@ -9,12 +9,14 @@
 
 namespace chainring::router {
 
+class LeaderLink;
+
 class Exports {
  public:
   Exports(session::Clients& clients, Operations& operations) : clients_(clients), operations_(operations) {}
 
-  void start(Now now) { state_.history.saved_at = now.wall; }
-  void request_stop(Micros now);  // gives up a BGSAVE, as Redis does
+  void start(LeaderLink& leader, Now now);  // `leader` is not owned, and outlives the operations
+  void request_stop(Micros now);            // gives up a BGSAVE, as Redis does
   // REQUIRES: protocol::is_backup(request.command->id).
   void request(const session::ClientRequest& request, Micros deadline);
   void forget(session::ClientId client) { configured_.erase(client); }
@@ -32,10 +34,13 @@ class Exports {
   // These return the text of an error, or nothing.
   [[nodiscard]] std::string configure(const session::ClientRequest& request);
   [[nodiscard]] std::string_view sync_refusal(session::ClientId id) const;
+  [[nodiscard]] std::string_view save_refusal() const;  // without "ERR"
+  void report_end(const Status& outcome);
   [[nodiscard]] int64_t last_save_seconds() const { return state_.history.saved_at / kMillisPerSecond; }
 
   session::Clients& clients_;
   Operations& operations_;
+  LeaderLink* leader_ = nullptr;
   std::unordered_map<session::ClientId, Configured> configured_;
   ExportsState state_;
 };

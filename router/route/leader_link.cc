@@ -23,7 +23,19 @@ void LeaderLink::tick(Micros now) {
 void LeaderLink::on_grant(const protocol::Grant& grant, Micros now) {
   links_.on_grant(grant.lease_us, now);
   readiness_.on_grant(grant, now);
+  if (grant.backups) backups_.merge(*grant.backups);
   if (grant.readiness.state == protocol::Readiness::State::ready) links_.on_no_better_router(grant.sent_at);
+}
+
+void LeaderLink::report_backup_begun(Now now) { report_backup(backups_.begun, {}, now); }
+
+void LeaderLink::report_backup_ended(std::string_view failure, Now now) { report_backup(backups_.ended, failure, now); }
+
+void LeaderLink::report_backup(protocol::BackupEvent& event, std::string_view failure, Now now) {
+  if (links_.transport().version().current() < kDeliveryVersion) return;
+  event = {backups_.next_time(now.wall), std::string(settings_.text(Setting::name)), incarnation_,
+           std::string(failure.substr(0, protocol::BackupEvent::kFailureBytesMax))};
+  if (links_.leader().open()) subscribe(now.mono);
 }
 
 bool LeaderLink::serves(Micros now) const {
@@ -80,6 +92,7 @@ void LeaderLink::subscribe(Micros now) {
   if (proposals_) message.assignments = proposals_();
   message.sent_at = now;
   message.overload = overload_;
+  message.backups = backups_;
   message.version = table_.version();
   message.secrets = secret_marks_.of(settings_);
   message.tls = links_.transport().tls_state();

@@ -37,6 +37,10 @@ class LeaderLink {
     subscribe(now);
   }
   void set_overload(const protocol::Overload& overload) { overload_ = overload; }  // for the next heartbeats
+  // These tell the leader about a backup at once [backup-failure-shown]. `failure` is empty after a success.
+  void report_backup_begun(Now now);
+  void report_backup_ended(std::string_view failure, Now now);
+  [[nodiscard]] const protocol::BackupNews& backups() const { return backups_; }
   void on_grant(const protocol::Grant& grant, Micros now);
   // Whether clients should be sent to this router [sentinel-health]. It says nothing about a stop.
   [[nodiscard]] bool serves(Micros now) const;
@@ -63,6 +67,7 @@ class LeaderLink {
 
   [[nodiscard]] Micros heartbeat() const { return settings_.number(Setting::heartbeat_ms) * kMicrosPerMilli; }
   void log_outage(Micros now);
+  void report_backup(protocol::BackupEvent& event, std::string_view failure, Now now);
   void report_times(protocol::Subscribe& message, Micros now);
 
   Links& links_;
@@ -78,6 +83,7 @@ class LeaderLink {
   bool stops_ = false;
   bool draining_ = false;
   protocol::Overload overload_;
+  protocol::BackupNews backups_;
   protocol::KeptSettings shared_;
   uint64_t users_revision_ = 0;
   peer::SecretMarksCache secret_marks_;

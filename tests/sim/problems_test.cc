@@ -311,6 +311,29 @@ TEST_CASE("Advice: a pin ends when its slot is served again", "[advice-works]") 
   CHECK(scene.say({"GET", "k0"}) == "guarded");
 }
 
+TEST_CASE("Advice: a failed backup is shown by every leader until another one succeeds",
+          "[advice-works][backup-failure-shown]") {
+  ProblemScene scene;
+  scene.type("REPLCONF backup-failed no-space");
+  scene.await(Problem::backup_failed);
+  scene.restart_in_turn(scene.hosts().routers());
+  scene.replace_leader();
+  scene.follow(Problem::backup_failed, "make another backup", [&] {
+    CHECK(scene.say({"RING", "STATUS"}).find("no-space") != std::string::npos);
+    scene.type("SAVE");
+  });
+}
+
+TEST_CASE("Advice: a backup whose router has died is made again", "[advice-works][backup-failure-shown]") {
+  ProblemScene scene;
+  for (const HostId node : scene.hosts().nodes()) scene.world().cut(scene.hosts().routers()[0], node, true);
+  REQUIRE(scene.say({"BGSAVE"}) == "Background saving started");
+  scene.run_for(100);
+  scene.crash(scene.hosts().routers());
+  for (const HostId node : scene.hosts().nodes()) scene.world().cut(scene.hosts().routers()[0], node, false);
+  scene.follow(Problem::backup_failed, "make another backup", [&] { scene.type("SAVE"); });
+}
+
 TEST_CASE("Advice: a Redlock client gets one address", "[advice-works]") {
   ProblemScene scene({.nodes = 3, .routers = 2, .lease = 5000});
   const auto acquire_at = [&](size_t routers) {
