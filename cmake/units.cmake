@@ -21,7 +21,7 @@ chainring_unit(cold protocol/command/command_docs.cc protocol/command/command_ma
   protocol/wire/stop_messages.cc)
 chainring_unit(hottest engine)
 chainring_unit(hot engine/string engine/generic engine/hash engine/list engine/rdb engine/set)
-chainring_unit(hot engine/script engine/stream engine/zset)
+chainring_unit(hot engine/script engine/snapshot engine/stream engine/zset engine/keyspace/snapshots.cc)
 chainring_unit(warm ring)
 chainring_unit(hottest session session/commands/transactions.cc session/users/judge.cc session/users/revocations.cc)
 chainring_unit(warm_role session/commands session/users session/clients_handshake.cc session/clients_settings.cc

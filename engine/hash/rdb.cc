@@ -1,11 +1,14 @@
 // Hashes in Redis' RDB format.
 #include <algorithm>
 #include <any>
+#include <list>
 
 #include "base/text.h"
+#include "engine/hash/hash_ops.h"
 #include "engine/hash/hash_value.h"
 #include "engine/rdb/hash_templates.h"
 #include "engine/rdb/type_rdb.h"
+#include "engine/snapshot/frozen_table.h"
 
 namespace chainring::engine {
 namespace {
@@ -168,6 +171,79 @@ void write_hash(RdbWriting& out, const Value& value) {
   deadlines.flush();
 }
 
+void each_changed_field(const Entry&, const ValueChange& change, const NameVisitor& visit) {
+  ByteReader reader(change.payload);
+  Millis deadline = 0;
+  if (change.code == kHashSetUntil || change.code == kHashExpireAt) reader(deadline);
+  for (std::string_view field, value; !reader.rest().empty() && !reader.failed();) {
+    reader(field);
+    if (change.code != kHashRemove && change.code != kHashExpireAt) reader(value);
+    visit(field);
+  }
+}
+
+// It makes the same passes as write_hash(): for the number of live fields, for the fields, and for their deadlines.
+class FrozenHash final : public FrozenValue {
+ public:
+  FrozenHash(const RdbWriting& out, QueuedTexts& texts) : clock_(out.clock), aux_writer_(aux_.writer(texts)) {
+    const auto& fields = *static_cast<const HashFields*>(out.entry.value().data);
+    const auto add_pass = [&](auto write) { passes_.emplace_back(fields.table, texts, each_changed_field, write); };
+    if (fields.deadlines.earliest() > clock_.now) {
+      out.writer.length(fields.table.size());
+    } else {
+      add_pass(
+          [this, left = fields.table.size(), live = uint64_t{0}](RdbWriter& writer, const HashField& field) mutable {
+            if (is_live(field)) ++live;
+            if (--left == 0) writer.length(live);
+          });
+    }
+    add_pass([this](RdbWriter& writer, const HashField& field) {
+      if (!is_live(field)) return;
+      writer.string(field.key());
+      writer.string(field.value());
+    });
+    if (fields.deadlines.size() > 0) add_pass([this](RdbWriter&, const HashField& field) { write_deadline(field); });
+  }
+
+  void before_change(const Entry& entry, const ValueChange& change) override {
+    for (FrozenValue& pass : passes_) pass.before_change(entry, change);
+  }
+  bool read(const Entry& entry, size_t work, RdbQueue& out) override {
+    if (!passes_.front().read(entry, work, out)) passes_.pop_front();
+    if (passes_.empty()) deadlines_.flush();
+    if (passes_.size() <= 1) out.append(aux_);
+    return !passes_.empty();
+  }
+  [[nodiscard]] uint64_t held_bytes() const override {
+    uint64_t bytes = aux_.held_bytes();
+    for (const FrozenValue& pass : passes_) bytes += pass.held_bytes();
+    return bytes;
+  }
+  [[nodiscard]] bool has_written_deadlines() const override { return has_deadlines_; }
+  bool free_some() override { return aux_.free_some() || std::ranges::any_of(passes_, &FrozenValue::free_some); }
+
+ private:
+  [[nodiscard]] bool is_live(const HashField& field) const { return field.deadline() > clock_.now; }
+  void write_deadline(const HashField& field) {
+    if (!field.timed() || !is_live(field)) return;
+    has_deadlines_ = true;
+    deadlines_.add({field.key()}, field.deadline() + clock_.wall_ahead);
+  }
+
+  const FieldClock clock_;
+  std::list<FrozenTable<HashField>> passes_;  // that have not ended
+  RdbQueue aux_;
+  RdbWriter aux_writer_;
+  AuxItems deadlines_{aux_writer_, kAuxFieldDeadlines};
+  bool has_deadlines_ = false;
+};
+
+std::unique_ptr<FrozenValue> freeze_hash(RdbWriting& out, QueuedTexts& texts) {
+  if (out.entry.encoding() != Encoding::hashtable) return nullptr;
+  out.begin(RdbForm::hash);
+  return std::make_unique<FrozenHash>(out, texts);
+}
+
 }  // namespace
 
 extern constexpr TypeRdb kHashRdb = {
@@ -180,6 +256,7 @@ extern constexpr TypeRdb kHashRdb = {
     .add_deadlines = add_field_deadlines,
     .finish = nullptr,
     .write = write_hash,
+    .freeze = freeze_hash,
     .append_command = "HSET",
     .length_command = "HLEN",
     .read_request = "HGETALL key",

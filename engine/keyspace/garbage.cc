@@ -4,11 +4,13 @@
 #include <vector>
 
 #include "base/load_ahead.h"
+#include "engine/keyspace/snapshots.h"
 
 namespace chainring::engine {
 namespace {
 
 constexpr uint64_t kElementsFreedAtOnceMax = 256;  // of one value
+constexpr size_t kElementsPerFreedPart = 4;
 
 }  // namespace
 
@@ -21,6 +23,7 @@ Garbage::~Garbage() {
 }
 
 void Garbage::add(Entry* entry) {
+  if (snapshots_ != nullptr && snapshots_->take_if_pinned(entry)) return;
   if (entry->elements() <= kElementsFreedAtOnceMax) return Entry::destroy(entry);
   items_.push_back({nullptr, entry, entry->memory_bytes()});
   bytes_ += items_.back().bytes;
@@ -32,11 +35,21 @@ void Garbage::add(HashTable<Entry>& table, uint64_t hash_seed, uint64_t bytes) {
   bytes_ += bytes;
 }
 
+void Garbage::add(std::function<bool()> free_part, uint64_t bytes) {
+  items_.push_back({nullptr, nullptr, bytes, std::move(free_part)});
+  bytes_ += bytes;
+}
+
 bool Garbage::free_some(size_t elements_max) {
   for (size_t freed = 0; freed < elements_max && !items_.empty();) {
     Item& first = items_.front();
     const size_t left = elements_max - freed;
-    freed += first.entry != nullptr ? Entry::free_some(first.entry, left) : free_some_of_table(first, left);
+    if (first.free_part) {
+      freed += kElementsPerFreedPart;
+      if (first.free_part()) continue;
+    } else {
+      freed += first.entry != nullptr ? Entry::free_some(first.entry, left) : free_some_of_table(first, left);
+    }
     if (first.entry != nullptr || (first.table != nullptr && first.table->size() != 0)) continue;
     bytes_ -= first.bytes;
     items_.pop_front();
@@ -51,7 +64,8 @@ size_t Garbage::free_some_of_table(Item& item, size_t elements_max) {
   size_t freed = 0;
   for (Entry* entry : entries) {
     freed += std::min(entry->elements(), kElementsFreedAtOnceMax);
-    if (entry->elements() > kElementsFreedAtOnceMax) {  // it becomes an item of its own
+    const bool is_pinned = snapshots_ != nullptr && snapshots_->is_pinned(entry);
+    if (is_pinned || entry->elements() > kElementsFreedAtOnceMax) {  // it is counted on its own from now on
       item.bytes -= entry->memory_bytes();
       bytes_ -= entry->memory_bytes();
     }

@@ -6,12 +6,15 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 
 #include "engine/keyspace/entry.h"
 #include "engine/table/hash_table.h"
 
 namespace chainring::engine {
+
+class Snapshots;  // engine/keyspace/snapshots.h
 
 class Garbage {
  public:
@@ -23,6 +26,10 @@ class Garbage {
   void add(Entry* entry);  // an entry with few elements is freed at once
   // Takes all entries out of `table`. `bytes` is their memory together with that of the table.
   void add(HashTable<Entry>& table, uint64_t hash_seed, uint64_t bytes);
+  // Takes other memory. Each call of `free_part` frees a little of it, until one returns false.
+  void add(std::function<bool()> free_part, uint64_t bytes);
+  // These get the entries that they have pinned. It may be nullptr.
+  void set_snapshots(Snapshots* snapshots) { snapshots_ = snapshots; }
   // Frees about `elements_max` keys and elements. Returns whether there are more.
   bool free_some(size_t elements_max);
 
@@ -33,15 +40,17 @@ class Garbage {
 
  private:
   struct Item {
-    std::unique_ptr<HashTable<Entry>> table;  // either this or the entry is set
+    std::unique_ptr<HashTable<Entry>> table;  // either this, the entry or free_part is set
     Entry* entry = nullptr;
     uint64_t bytes = 0;
+    std::function<bool()> free_part = {};
   };
 
   size_t free_some_of_table(Item& item, size_t elements_max);  // returns how many it has freed
 
   std::deque<Item> items_;
   uint64_t bytes_ = 0;
+  Snapshots* snapshots_ = nullptr;
 };
 
 }  // namespace chainring::engine

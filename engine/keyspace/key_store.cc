@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "engine/keyspace/keyspace_change.h"
+#include "engine/keyspace/snapshots.h"
 #include "engine/table/hash_table_impl.h"
 #include "protocol/slot.h"
 
@@ -51,7 +52,30 @@ void Keyspace::move_to(Keyspace& empty) {
 
 KeyStore::KeyStore(uint64_t hash_seed) : slots_(kSlotCount), counts_(kSlotCount) { context_.hash_seed = hash_seed; }
 
-KeyStore::~KeyStore() = default;
+KeyStore::~KeyStore() { ASSERT(snapshots_ == nullptr, "a snapshot does not outlive its store"); }
+
+void KeyStore::set_snapshots(std::unique_ptr<Snapshots> snapshots) {
+  snapshots_ = std::move(snapshots);
+  garbage_.set_snapshots(snapshots_.get());
+  record(undo_);
+}
+
+bool KeyStore::has_snapshot_after(uint64_t cut) const {
+  return snapshots_ != nullptr && snapshots_->has_one_after(cut);
+}
+
+bool KeyStore::is_pinned(const Entry* entry) const { return snapshots_ != nullptr && snapshots_->is_pinned(entry); }
+
+void KeyStore::before_change(const Key& key) {
+  if (snapshots_ != nullptr) [[unlikely]]
+    snapshots_->before_key_change(key);
+}
+
+Entry* KeyStore::moved(const Entry* from, Entry* to) {
+  if (snapshots_ != nullptr) [[unlikely]]
+    snapshots_->on_moved(from, to);
+  return to;
+}
 
 Key KeyStore::key(std::string_view text, uint8_t db) const { return key_in(protocol::slot_of(text), text, db); }
 
@@ -86,6 +110,7 @@ void KeyStore::release_if_empty(Slot slot, uint8_t db) {
   std::unique_ptr<OtherKeyspaces>& others = slots_[slot]->others;
   std::unique_ptr<Keyspace>& place = (*others)[db - 1];
   if (place->table.size() > 0) return;
+  if (snapshots_ != nullptr) snapshots_->take_if_unread(slot, *place);
   recount_kept(slot, db);
   std::unique_ptr<Keyspace> empty = std::move(place);
   const uint64_t bytes = empty->memory_bytes();
@@ -219,11 +244,28 @@ void KeyStore::install(const Key& key, Entry* entry) {
 
 // A string that takes the place of one of its size changes no figure of its keyspace.
 [[gnu::flatten, gnu::noinline]] void KeyStore::set(const Key& key, std::string_view text, Millis deadline) {
+  if (keeps_old_state_) [[unlikely]]
+    return set_keeping_old_state(key, text, deadline);
   Keyspace& keys = keyspace_for_writing(key.slot, key.db);
   HashedPointer<Entry>* const place = keys.table.place(key.hash, key.text);
-  if (place != nullptr && undo_ == nullptr && deadline == kNoDeadline && (*place)->replace_short_text(text))
+  if (place != nullptr && deadline == kNoDeadline && (*place)->replace_short_text(text))
     return note_access(*place, key.db);
   set_at(keys, place, key, text, deadline);
+}
+
+[[gnu::noinline]] void KeyStore::set_keeping_old_state(const Key& key, std::string_view text, Millis deadline) {
+  before_change(key);
+  Keyspace& keys = keyspace_for_writing(key.slot, key.db);
+  HashedPointer<Entry>* const place = keys.table.place(key.hash, key.text);
+  const bool may_replace = place != nullptr && undo_ == nullptr && deadline == kNoDeadline && !is_pinned(*place);
+  if (may_replace && (*place)->replace_short_text(text)) return note_access(*place, key.db);
+  set_at(keys, place, key, text, deadline);
+}
+
+// For an undo log, a short string is copied and a long one is kept. Freeing a new copy later touches no cold page.
+[[gnu::noinline]] bool KeyStore::prepare_replacing(const Key& key, const Entry& entry) {
+  if (is_pinned(&entry)) return false;
+  return undo_ == nullptr || (entry.encoding() < Encoding::raw && keep_copy(key, entry));
 }
 
 [[gnu::noinline]] void KeyStore::set_at(Keyspace& keys, HashedPointer<Entry>* place, const Key& key,
@@ -231,9 +273,8 @@ void KeyStore::install(const Key& key, Entry* entry) {
   if (reshaper_.compresses_new() && (place == nullptr || reshaper_.compresses_successor(**place))) {
     if (Entry* const compressed = reshaper_.make_compressed(key, text, deadline)) return install(key, compressed);
   }
-  // For an undo log, a short string is copied and a long one is kept. Freeing a new copy later touches no cold page.
   const bool in_place = place != nullptr && (*place)->type() == ValueType::string &&
-                        (undo_ == nullptr || ((*place)->encoding() < Encoding::raw && keep_copy(key, **place)));
+                        (!keeps_old_state_ || prepare_replacing(key, **place));
   if (!in_place) return install(key, Entry::make_string(key.text, text, deadline));
   Change change(*this, key, keys);
   change.forget(*place);
@@ -243,17 +284,19 @@ void KeyStore::install(const Key& key, Entry* entry) {
 }
 
 void KeyStore::put(const Key& key, ValueType type, Value value, Millis deadline) {
+  before_change(key);
   install(key, Entry::make_value(key.text, type, value, deadline));
 }
 
 void KeyStore::set_deadline(const Key& key, Millis deadline) {
+  before_change(key);
   Keyspace& keys = keyspace_for_writing(key.slot, key.db);
   HashedPointer<Entry>* const place = keys.table.place(key.hash, key.text);
   ASSERT(place != nullptr, "a key that is there");
   if (undo_ != nullptr) add_step(Undo::Step::Kind::deadline, key).number = (*place)->deadline();
   Change change(*this, key, keys);
   change.forget(*place);
-  *place = Entry::with_deadline(*place, deadline);
+  *place = moved(*place, Entry::with_deadline(*place, deadline));
   change.learn(*place);
 }
 
@@ -261,6 +304,7 @@ void KeyStore::set_protected(const Key& key, bool is) {
   Entry* const entry = find(key);
   ASSERT(entry != nullptr, "a key that is there");
   if (entry->is_protected() == is) return;
+  before_change(key);
   if (undo_ != nullptr) add_step(Undo::Step::Kind::unprotect, key);
   Change change(*this, key, keyspace_for_writing(key.slot, key.db));
   change.forget(entry);
@@ -269,6 +313,8 @@ void KeyStore::set_protected(const Key& key, bool is) {
 }
 
 void KeyStore::overwrite(const Key& key, size_t offset, std::string_view text) {
+  if (snapshots_ != nullptr) [[unlikely]]
+    snapshots_->before_value_change(key, {kStringWrite, text, offset});
   Keyspace& keys = keyspace_for_writing(key.slot, key.db);
   HashedPointer<Entry>* const place = keys.table.place(key.hash, key.text);
   ASSERT(place != nullptr, "a key that is there");
@@ -282,12 +328,14 @@ void KeyStore::overwrite(const Key& key, size_t offset, std::string_view text) {
   }
   Change change(*this, key, keys);
   change.forget(*place);
-  *place = Entry::with_overwritten(*place, offset, text);
+  *place = moved(*place, Entry::with_overwritten(*place, offset, text));
   note_access(*place, key.db);
   change.learn(*place);
 }
 
 Status KeyStore::change(const Key& key, OpCode code, std::string_view payload) {
+  if (snapshots_ != nullptr) [[unlikely]]
+    snapshots_->before_value_change(key, {code, payload});
   return change_value(key, code, payload, nullptr);
 }
 
@@ -327,7 +375,7 @@ Status KeyStore::change_value(const Key& key, OpCode code, std::string_view payl
   if (due_after == due_before) return status;
   if (!entry->timed()) {
     change.forget(entry);
-    *place = Entry::made_timed(entry);
+    *place = moved(entry, Entry::made_timed(entry));
     change.learn(*place);
   }
   change.move_deadline(due_before, due_after);
@@ -345,6 +393,7 @@ Entry* KeyStore::extract(const Key& key) {
 }
 
 void KeyStore::remove(const Key& key) {
+  before_change(key);
   Entry* const old = extract(key);
   undo_ != nullptr ? keep(key, old) : garbage_.add(old);
   release_if_empty(key.slot, key.db);
@@ -363,6 +412,8 @@ std::string_view KeyStore::unstage(const Key& note) {
 
 void KeyStore::rename(const Key& from, const Key& to) {
   ASSERT(from.slot == to.slot, "a slot is the unit of ordering");
+  before_change(from);
+  before_change(to);
   if (find(to) != nullptr) remove(to);
   Entry* entry = find(from);
   ASSERT(entry != nullptr, "a key that is there");
@@ -373,7 +424,7 @@ void KeyStore::rename(const Key& from, const Key& to) {
     change.forget(entry);
     keys.table.extract(from.hash, entry);
   }
-  entry = Entry::with_key(entry, to.text);
+  entry = moved(entry, Entry::with_key(entry, to.text));
   note_access(entry, to.db);
   insert(to, entry);
   if (holds_traces(from.db) || holds_traces(to.db)) release_if_empty(from.slot, from.db);
@@ -381,6 +432,7 @@ void KeyStore::rename(const Key& from, const Key& to) {
 
 void KeyStore::copy(const Key& from, const Key& to) {
   ASSERT(from.slot == to.slot, "a slot is the unit of ordering");
+  before_change(to);
   const Entry* source = find(from);
   ASSERT(source != nullptr, "a key that is there");
   // The result must not depend on the old target, which a learner may lack [protected-keys].
@@ -391,6 +443,7 @@ void KeyStore::copy(const Key& from, const Key& to) {
 void KeyStore::clear(Slot slot, uint8_t db) {
   Keyspace* keys = keyspace(slot, db);
   if (keys == nullptr) return;
+  if (snapshots_ != nullptr) snapshots_->before_database_change(slot, db);
   const Key place{{}, 0, slot, db};
   Change change(*this, place, *keys);
   if (db == kNotesDatabase) ++note_changes_;
@@ -400,14 +453,17 @@ void KeyStore::clear(Slot slot, uint8_t db) {
     Undo::Step& step = add_step(Undo::Step::Kind::fill, place);
     step.keyspace = std::make_unique<Keyspace>(context_.hash_seed);
     keys->move_to(*step.keyspace);
+    if (snapshots_ != nullptr) snapshots_->on_swapped(slot, *keys, *step.keyspace);
     garbage_.count_kept(bytes);
     return recount_kept(slot, db);
   }
+  if (snapshots_ != nullptr) snapshots_->take_if_unread(slot, *keys);
   keys->deadlines.clear();
   keys->expiring = 0;
   keys->with_expiring_elements = 0;
   keys->protected_keys = {};
-  if (keys->table.size() > kFreedAtOnceMax || keys->entry_bytes > kBytesFreedAtOnceMax) {
+  const bool may_have_pins = snapshots_ != nullptr && keys->table.size() > 0;
+  if (may_have_pins || keys->table.size() > kFreedAtOnceMax || keys->entry_bytes > kBytesFreedAtOnceMax) {
     garbage_.add(keys->table, context_.hash_seed, bytes);
   } else {
     keys->table.clear();
@@ -436,6 +492,7 @@ void KeyStore::clear(Slot slot) {
 }
 
 void KeyStore::swap_databases(Slot slot, uint8_t first, uint8_t second) {
+  if (snapshots_ != nullptr) snapshots_->before_database_change(slot, first);
   Keyspace& one = keyspace_for_writing(slot, first);
   Keyspace& other = keyspace_for_writing(slot, second);
   const uint64_t before = one.memory_bytes() + other.memory_bytes();
@@ -443,6 +500,7 @@ void KeyStore::swap_databases(Slot slot, uint8_t first, uint8_t second) {
   one.move_to(between);
   other.move_to(one);
   between.move_to(other);
+  if (snapshots_ != nullptr) snapshots_->on_swapped(slot, one, other);
   memory_bytes_ += one.memory_bytes() + other.memory_bytes() - before;
   for (const uint8_t db : {first, second}) {
     recount_kept(slot, db);

@@ -125,7 +125,10 @@ class KeyStore {
   void free_later(ValueType type, Value value) { garbage_.add(Entry::make_value({}, type, value, kNoDeadline)); }
 
   // From now on changes are added to `undo`, which the caller owns; nullptr: no more. See engine/keyspace/undo.h.
-  void record(Undo* undo) { undo_ = undo; }
+  void record(Undo* undo) {
+    undo_ = undo;
+    keeps_old_state_ = undo != nullptr || snapshots_ != nullptr;
+  }
   [[nodiscard]] Undo* recording() const { return undo_; }
   // Undoes the changes, the latest first, and empties `undo`. REQUIRES: their slots have not been changed otherwise.
   void roll_back(Undo& undo) { roll_back_some(undo, SIZE_MAX); }
@@ -135,6 +138,12 @@ class KeyStore {
   bool roll_back_some(Undo& undo, size_t steps);
   bool forget_some(Undo& undo, size_t steps);
   void forget_guests(Undo& undo);
+
+  // The cut number of the changes from now on (engine/snapshot/snapshot.h). An undo log may lower it: see Undo::cut().
+  void set_cut(uint64_t cut) { cut_ = cut; }
+  [[nodiscard]] uint64_t cut() const { return cut_; }
+  // Whether a snapshot with a higher number exists.
+  [[nodiscard]] bool has_snapshot_after(uint64_t cut) const;
 
   [[nodiscard]] Reshaper& reshaper() { return reshaper_; }
   [[nodiscard]] const Reshaper& reshaper() const { return reshaper_; }
@@ -205,9 +214,18 @@ class KeyStore {
     std::unique_ptr<OtherKeyspaces> others;  // the same
   };
   friend class Reshaper;
+  friend class Snapshots;
   class Change;  // engine/keyspace/keyspace_change.h
 
   [[nodiscard]] Keyspace& keyspace_for_writing(Slot slot, uint8_t db);
+  void set_snapshots(std::unique_ptr<Snapshots> snapshots);
+  // These two tell the snapshots, if there are any. The second one returns `to`.
+  void before_change(const Key& key);
+  Entry* moved(const Entry* from, Entry* to);
+  [[nodiscard]] bool is_pinned(const Entry* entry) const;
+  // Whether a string may be replaced in its entry. If so, an undo log has got a copy.
+  [[nodiscard]] bool prepare_replacing(const Key& key, const Entry& entry);
+  void set_keeping_old_state(const Key& key, std::string_view text, Millis deadline);
   void set_at(Keyspace& keys, HashedPointer<Entry>* place, const Key& key, std::string_view text, Millis deadline);
   [[nodiscard, gnu::noinline]] Keyspace& make_keyspace(Slot slot, uint8_t db);
   void release_if_empty(Slot slot, uint8_t db);  // REQUIRES: the keyspace exists
@@ -247,6 +265,9 @@ class KeyStore {
   uint64_t memory_bytes_ = 0;  // without garbage_
   Garbage garbage_;
   Undo* undo_ = nullptr;
+  std::unique_ptr<Snapshots> snapshots_;  // nullptr while there are none
+  bool keeps_old_state_ = false;          // one of these two is set
+  uint64_t cut_ = 0;
   SharedBytes unstaged_;
   struct {
     uint64_t keys = 0;

@@ -90,6 +90,7 @@ uint64_t Reshaper::compress(const Key& key, Compressor::Source source) {
   ASSERT(store_.recording() == nullptr, "an undone change would bring back the entry that was there");
   Entry* const entry = store_.find(key);
   ASSERT(entry != nullptr && is_compressible(*entry), "the key has a value that can be compressed");
+  if (store_.is_pinned(entry)) return 0;
   if (entry->type() != ValueType::string) return compress_elements(key, *entry, source);
   TextScratch scratch;
   Entry* const compressed = make_compressed(key, entry->text(scratch), entry->deadline(), source);
@@ -134,7 +135,7 @@ bool Reshaper::expands_one() {
 void Reshaper::after_reading(const Key& key) {
   if (!expands_one()) return;
   const Entry* const entry = store_.find(key);
-  if (entry == nullptr || entry->encoding() != Encoding::compressed) return;
+  if (entry == nullptr || entry->encoding() != Encoding::compressed || store_.is_pinned(entry)) return;
   TextScratch scratch;
   reshape(key, Entry::make_string(key.text, entry->text(scratch), entry->deadline()));
 }
@@ -143,7 +144,7 @@ size_t Reshaper::repack(Slot slot, CopyCursor& cursor, size_t keys_max, Allocato
   size_t looked_at = 0;
   const auto move = [&](Entry* entry) {
     ++looked_at;
-    return Entry::repacked(entry, allocator);
+    return store_.is_pinned(entry) ? entry : Entry::repacked(entry, allocator);
   };
   while (cursor.db < kDatabaseCount && looked_at < keys_max) {
     Keyspace* const keys = store_.keyspace(slot, cursor.db);

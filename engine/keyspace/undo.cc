@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "engine/keyspace/key_store.h"
 #include "engine/keyspace/keyspace_change.h"
+#include "engine/keyspace/snapshots.h"
 
 namespace chainring::engine {
 namespace {
@@ -28,6 +29,7 @@ void Undo::append(Undo& later) {
   bytes_ += std::exchange(later.bytes_, 0);
   covered_bytes_ += std::exchange(later.covered_bytes_, 0);
   later.spare_bytes_ = 0;
+  cut_ = std::min(cut_, std::exchange(later.cut_, UINT64_MAX));
 }
 
 size_t Undo::Step::gather_some() {
@@ -47,10 +49,12 @@ size_t Undo::pop(Steps& steps) {
   covered_bytes_ -= last.covered_bytes;
   spare_bytes_ = 0;
   steps.pop_back();
+  if (empty()) cut_ = UINT64_MAX;
   return weight;
 }
 
 Undo::Step& KeyStore::add_step(Undo::Step::Kind kind, const Key& key, std::string text) {
+  if (undo_->empty()) undo_->cut_ = std::min(undo_->cut_, cut_);
   Undo::Step& step = undo_->steps_of(key.db).emplace_back();
   step.kind = kind;
   step.slot = key.slot;
@@ -112,6 +116,7 @@ void KeyStore::undo_step(Undo::Step& step) {
     case Kind::restore:
       if (step.kept == nullptr) return remove(key);
       garbage_.uncount_kept(step.kept->memory_bytes());
+      before_change(key);
       return install(key, step.kept);
     case Kind::deadline:
       return set_deadline(key, step.number);
@@ -136,14 +141,20 @@ void KeyStore::undo_step(Undo::Step& step) {
       return;
     }
     case Kind::put_back:
+      before_change(key);
       return static_cast<void>(change_value(key, {}, {}, step.removed.get()));
     case Kind::swap:
       return swap_databases(step.slot, step.db, static_cast<uint8_t>(step.number));
     case Kind::fill: {
+      if (snapshots_ != nullptr) snapshots_->before_database_change(step.slot, step.db);
       Keyspace& keys = keyspace_for_writing(step.slot, step.db);
       ASSERT(keys.table.size() == 0, "keys that came after were removed by later steps");
       const Change change(*this, key, keys);
       garbage_.uncount_kept(step.keyspace->entry_bytes + step.keyspace->table.memory_bytes());
+      if (snapshots_ != nullptr) {
+        snapshots_->take_if_unread(step.slot, keys);
+        snapshots_->on_swapped(step.slot, keys, *step.keyspace);
+      }
       step.keyspace->move_to(keys);
       recount_kept(step.slot, step.db);
       protected_ += keys.protected_keys;
@@ -154,6 +165,7 @@ void KeyStore::undo_step(Undo::Step& step) {
 
 bool KeyStore::roll_back_some(Undo& undo, size_t steps) {
   ASSERT(undo_ == nullptr, "taking a change back is not recorded");
+  const uint64_t own_cut = std::exchange(cut_, std::min(cut_, undo.cut_));
   for (size_t done = 0; done < steps && !undo.empty();) {
     Undo::Steps& left = undo.steps_.empty() ? undo.guest_steps_ : undo.steps_;
     if (const size_t copied = left.back().gather_some(); copied > 0) {
@@ -163,6 +175,8 @@ bool KeyStore::roll_back_some(Undo& undo, size_t steps) {
     undo_step(left.back());
     done += undo.pop(left);
   }
+  cut_ = own_cut;
+  if (undo.empty()) undo.cut_ = UINT64_MAX;  // it may have followed another log without getting a step
   return !undo.empty();
 }
 
@@ -175,6 +189,7 @@ void KeyStore::forget_step(Undo::Step& step) {
   if (step.keyspace != nullptr) {
     const uint64_t bytes = step.keyspace->entry_bytes + step.keyspace->table.memory_bytes();
     garbage_.uncount_kept(bytes);
+    if (snapshots_ != nullptr && snapshots_->take_if_unread(step.slot, *step.keyspace)) return;
     garbage_.add(step.keyspace->table, context_.hash_seed, bytes);
   }
 }
@@ -182,6 +197,7 @@ void KeyStore::forget_step(Undo::Step& step) {
 bool KeyStore::forget_some(Undo& undo, size_t steps) {
   forget_guests(undo);
   for (size_t done = 0; done < steps && !undo.empty(); done += undo.pop(undo.steps_)) forget_step(undo.steps_.back());
+  if (undo.empty()) undo.cut_ = UINT64_MAX;
   return !undo.empty();
 }
 

@@ -30,8 +30,13 @@ class Undo {
   // About its memory, without the entries and tables that it keeps: the store counts those. It also counts what
   // only takes the place of removed elements [deletes-fit].
   [[nodiscard]] uint64_t bytes() const { return bytes_ - covered_bytes_; }
-  // Takes the steps of `later`, which were recorded after these, in O(1).
+  // Takes the steps of `later`, which were recorded after these, in O(1). The lower cut number stays.
   void append(Undo& later);
+  // The store's cut number at the first step, until the log is empty again; otherwise UINT64_MAX. The changes that are
+  // recorded here, and their rollback, have at most this number.
+  [[nodiscard]] uint64_t cut() const { return cut_; }
+  // Gives this log the number of one whose work it continues. REQUIRES: empty().
+  void follow(const Undo& earlier) { cut_ = earlier.cut_; }
 
  private:
   friend class KeyStore;
@@ -80,6 +85,7 @@ class Undo {
 
   Steps steps_;
   Steps guest_steps_;
+  uint64_t cut_ = UINT64_MAX;
   uint64_t bytes_ = 0;
   uint64_t covered_bytes_ = 0;  // of all steps
   int64_t spare_bytes_ = 0;     // by how much the values have shrunk beyond that; negative if they have grown

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "engine/long_texts.h"
 #include "engine/rdb/rdb_format.h"
 #include "engine/rdb/rdb_steps.h"
 
@@ -16,14 +17,17 @@ namespace chainring::engine {
 class RdbWriter {
  public:
   // `drain` empties `out` whenever that has about kBytesPerPace, also within a string.
-  explicit RdbWriter(std::string& out, Pacer* pacer = nullptr, std::function<void()> drain = {})
-      : out_(out), steps_(pacer), drain_(std::move(drain)) {}
+  // `share` is offered each long text. If it returns true, it has taken the text, which is then not copied.
+  explicit RdbWriter(std::string& out, Pacer* pacer = nullptr, std::function<void()> drain = {},
+                     std::function<bool(std::string_view)> share = {})
+      : out_(out), steps_(pacer), drain_(std::move(drain)), share_(std::move(share)) {}
 
   [[nodiscard]] RdbSteps& steps() { return steps_; }
   void byte(uint8_t value) { out_.push_back(static_cast<char>(value)); }
   void form(RdbForm value) { byte(static_cast<uint8_t>(value)); }
   void opcode(RdbOpcode value) { byte(static_cast<uint8_t>(value)); }
   void raw(std::string_view bytes) {
+    if (is_long_text(bytes.size()) && share_ && share_(bytes)) return;
     while (out_.size() + bytes.size() > kBytesPerPace && drain_) {
       const size_t room = out_.size() < kBytesPerPace ? kBytesPerPace - out_.size() : 0;
       out_.append(bytes.substr(0, room));
@@ -57,6 +61,7 @@ class RdbWriter {
   std::string& out_;
   RdbSteps steps_;
   std::function<void()> drain_;
+  std::function<bool(std::string_view)> share_;
 };
 
 }  // namespace chainring::engine

@@ -20,6 +20,9 @@
 
 namespace chainring::engine {
 
+class FrozenValue;  // engine/snapshot/frozen_value.h
+class QueuedTexts;  // engine/keyspace/snapshots.h
+
 // One value that is being built. Each step may throw, so `value` must be up to date before it.
 struct RdbBuilding {
   const ValueContext& context;
@@ -80,6 +83,9 @@ struct TypeRdb {
   // Gives a built value its final encoding. It is nullptr if the value has that already.
   Stated<Value (*)(const ValueContext& context, Value value)> finish;
   void (&write)(RdbWriting& out, const Value& value);
+  // Begins the record of a file, and returns what writes the rest in steps. For a listpack or an intset, it writes
+  // nothing and returns nullptr.
+  std::unique_ptr<FrozenValue> (&freeze)(RdbWriting& out, QueuedTexts& texts);
   // An import appends the pieces of a long value with the first command, and checks its length with the second.
   Stated<const char*> append_command;
   Stated<const char*> length_command;
@@ -136,6 +142,7 @@ class AuxItems {
   AuxItems(RdbWriter& writer, std::string_view name) : writer_(writer), name_(name) {}
 
   void add(std::initializer_list<std::string_view> names, Millis time) {
+    if (names.size() == 1 && is_long_text(names.begin()->size())) return add_long(*names.begin(), time);
     for (const std::string_view name : names) {
       ByteWriter{text_}.varint(name.size());
       writer_.steps().append(text_, name);
@@ -150,6 +157,19 @@ class AuxItems {
 
  private:
   static constexpr size_t kFieldBytes = size_t{32} << 10;
+
+  // The item gets a field of its own, so that the writer can share the name.
+  void add_long(std::string_view name, Millis time) {
+    std::string size;
+    ByteWriter{size}.varint(name.size());
+    const std::string end = encode(time);
+    writer_.opcode(RdbOpcode::aux);
+    writer_.string(name_);
+    writer_.length(size.size() + name.size() + end.size());
+    writer_.raw(size);
+    writer_.raw(name);
+    writer_.raw(end);
+  }
 
   RdbWriter& writer_;
   std::string_view name_;

@@ -127,6 +127,7 @@ void Run::execute(lua_CFunction body) {
   KeyStore& store = call_.store;
   Undo& undo = interpreter_.room.undo;
   Undo* const outer_undo = store.recording();
+  if (outer_undo != nullptr) undo.follow(*outer_undo);
   const Ops::Sizes ops_before = call_.ops.sizes();
   ops_bytes_before_ = ops_bytes();
   if (executor_ == nullptr) store.record(&undo);  // an executor suspends the script, and others go on meanwhile

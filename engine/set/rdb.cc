@@ -4,6 +4,7 @@
 #include "engine/rdb/type_rdb.h"
 #include "engine/set/intset.h"
 #include "engine/set/set_value.h"
+#include "engine/snapshot/frozen_table.h"
 
 namespace chainring::engine {
 namespace {
@@ -45,6 +46,23 @@ void write_set(RdbWriting& out, const Value& value) {
   for (std::string_view member; all.next(member); out.writer.steps().step()) out.writer.string(member);
 }
 
+void each_changed_set_member(const Entry&, const ValueChange& change, const NameVisitor& visit) {
+  for (ByteReader reader(change.payload); !reader.rest().empty() && !reader.failed();) {
+    std::string_view member;
+    reader(member);
+    visit(member);
+  }
+}
+
+std::unique_ptr<FrozenValue> freeze_set(RdbWriting& out, QueuedTexts& texts) {
+  if (out.entry.encoding() != Encoding::hashtable) return nullptr;
+  out.begin(RdbForm::set);
+  out.writer.length(out.entry.elements());
+  const auto write = [](RdbWriter& writer, const SetMember& member) { writer.string(member.key()); };
+  const auto& table = static_cast<const SetTable*>(out.entry.value().data)->members;
+  return std::make_unique<FrozenTable<SetMember>>(table, texts, each_changed_set_member, write);
+}
+
 }  // namespace
 
 extern constexpr TypeRdb kSetRdb = {
@@ -57,6 +75,7 @@ extern constexpr TypeRdb kSetRdb = {
     .add_deadlines = nullptr,
     .finish = nullptr,
     .write = write_set,
+    .freeze = freeze_set,
     .append_command = "SADD",
     .length_command = "SCARD",
     .read_request = "SMEMBERS key",

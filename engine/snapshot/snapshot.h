@@ -11,7 +11,8 @@
 // only the keys that get late changes. A late change of a whole database settles its slot.
 //
 // Thread-safety: none. Lifetime: it must not outlive the store. A store may have several snapshots. Memory: see
-// held_bytes(). No call takes time in proportion to the number of keys, or to the length of a value.
+// held_bytes(). No call takes time in proportion to the number of keys, or to the length of a value. Only these are
+// copied in one step: the name of a key, a listpack or intset, and the names of a stream's groups and consumers.
 #pragma once
 
 #include <cstdint>
@@ -34,6 +35,9 @@ class Snapshot {
     std::span<const protocol::SlotRange> slots;
     std::span<const Slot> unsettled;  // among `slots`
     Millis expired_by = 0;            // keys and hash fields that have expired by this time of keys are left out
+    // A late change copies a key of up to this size at once. REQUIRES: it is from 1 to whole_bytes_max.
+    size_t copied_bytes_max = size_t{16} << 10;
+    size_t whole_bytes_max = size_t{256} << 10;  // a larger key is given out by read_long()
   };
 
   // Both strings select their own databases, so other records may stand between two pieces.
@@ -66,7 +70,7 @@ class Snapshot {
   // bytes. It begins with those that only the snapshot keeps in memory. A key that is too long for a piece waits for
   // read_long().
   void read(size_t bytes, Piece& piece);
-  // Begins or continues one long key, within the same limits. REQUIRES: has_long().
+  // Begins or continues one long key, within the same limits. A call may add no bytes. REQUIRES: has_long().
   void read_long(size_t bytes, Piece& piece);
 
   [[nodiscard]] bool has_long() const;        // a long key is waiting or has begun
@@ -76,7 +80,7 @@ class Snapshot {
   // The memory that would be free without the snapshot. It is no part of KeyStore::memory_bytes().
   [[nodiscard]] uint64_t held_bytes() const;
   // The snapshot fails as soon as the store's memory_bytes() and held_bytes() together exceed `total`, unless it holds
-  // at most `least`. At first there is no limit.
+  // at most `least`. At first there is no limit. This call and each change of a key check it; reading never fails.
   void set_limit(uint64_t total, uint64_t least);
   // After a fault, the snapshot saves and holds nothing, and must not be read.
   [[nodiscard]] Fault fault() const;

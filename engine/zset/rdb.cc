@@ -3,6 +3,7 @@
 #include <memory>
 
 #include "engine/rdb/type_rdb.h"
+#include "engine/snapshot/frozen_table.h"
 #include "engine/zset/score.h"
 #include "engine/zset/zset.h"
 
@@ -46,6 +47,12 @@ Value finish_zset(const ValueContext& context, Value value) {
   return make_zset_value(context, std::unique_ptr<LargeZset>(static_cast<LargeZset*>(value.data)));
 }
 
+void write_zset_member(RdbWriter& writer, std::string_view member, double score) {
+  writer.string(member);
+  writer.binary_double(score);
+  writer.steps().step();
+}
+
 void write_zset(RdbWriting& out, const Value& value) {
   if (out.in_file && value.encoding == Encoding::listpack) {
     out.begin(RdbForm::zset_listpack);
@@ -53,11 +60,42 @@ void write_zset(RdbWriting& out, const Value& value) {
   }
   out.begin(RdbForm::zset);
   out.writer.length(out.entry.elements());
-  Zset(value).visit_all([&](std::string_view member, double score) {
-    out.writer.string(member);
-    out.writer.binary_double(score);
-    out.writer.steps().step();
-  });
+  Zset(value).visit_all([&](std::string_view member, double score) { write_zset_member(out.writer, member, score); });
+}
+
+void each_changed_zset_member(const Entry& entry, const ValueChange& change, const NameVisitor& visit) {
+  ASSERT(change.code != kZsetPack, "a set is not frozen between its growth and the rollback of that");
+  ByteReader reader(change.payload);
+  const auto read_member = [&] {
+    uint64_t bits = 0;
+    std::string_view member;
+    change.code == kZsetRemove ? reader(member) : reader(bits, member);
+    return std::pair(std::bit_cast<double>(bits), member);
+  };
+  if (change.code != kZsetRemoveRange) {
+    while (!reader.rest().empty() && !reader.failed()) visit(read_member().second);
+    return;
+  }
+  const auto lowest = read_member();
+  const auto highest = read_member();
+  const Zset zset(&entry);
+  const ScoreTree& tree = zset.large()->in_order();
+  const uint64_t first =
+      tree.count_while([&](const auto& one) { return std::pair(one.score, one.item->key()) < lowest; });
+  const uint64_t end =
+      tree.count_while([&](const auto& one) { return std::pair(one.score, one.item->key()) <= highest; });
+  if (end > first) zset.visit({first, end - first}, false, [&](std::string_view member, double) { visit(member); });
+}
+
+std::unique_ptr<FrozenValue> freeze_zset(RdbWriting& out, QueuedTexts& texts) {
+  if (out.entry.encoding() != Encoding::skiplist) return nullptr;
+  out.begin(RdbForm::zset);
+  out.writer.length(out.entry.elements());
+  const auto write = [](RdbWriter& writer, const ZsetItem& item) {
+    write_zset_member(writer, item.key(), item.score());
+  };
+  return std::make_unique<FrozenTable<ZsetItem>>(Zset(&out.entry).large()->table(), texts, each_changed_zset_member,
+                                                 write);
 }
 
 }  // namespace
@@ -72,6 +110,7 @@ extern constexpr TypeRdb kZsetRdb = {
     .add_deadlines = nullptr,
     .finish = finish_zset,
     .write = write_zset,
+    .freeze = freeze_zset,
     .append_command = "ZADD",
     .length_command = "ZCARD",
     .read_request = "ZRANGE key 0 -1 WITHSCORES",
