@@ -4,12 +4,20 @@
 
 namespace chainring::peer {
 
-CallListener::CallListener(Address address, const Settings& settings, Transport& transport, Random& random)
-    : address_(std::move(address)), secrets_(settings), transport_(transport), random_(random) {}
+CallListener::CallListener(std::vector<Address> addresses, Micros duration, const Settings& settings,
+                           Transport& transport, Random& random)
+    : addresses_(std::move(addresses)),
+      duration_(duration),
+      secrets_(settings),
+      transport_(transport),
+      random_(random) {}
 
 Status CallListener::start(Now now) {
-  ends_at_ = now.mono + kListensFor;
-  return transport_.listen(address_).status();
+  ends_at_ = now.mono + duration_;
+  for (const Address& address : addresses_) {
+    if (const Result<uint16_t> port = transport_.listen(address); !port) return port.status();
+  }
+  return {};
 }
 
 void CallListener::turn(Now now, std::span<const NetEvent> events) {

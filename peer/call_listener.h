@@ -1,12 +1,13 @@
-// Listens in the place of a coordinator, to learn whether a running cluster still dials that address [one-cluster].
+// Listens in the place of lost processes, to learn whether a running cluster still dials their addresses [one-cluster].
 //
 // A caller counts if it proves the peer secret and has a cluster id. The listener completes no handshake, and closes
-// each connection. It finishes with the first caller, or after kListensFor.
+// each connection. It finishes with the first caller, or when its time is over.
 //
 // Thread-safety: none; one owner. What the constructor takes by reference outlives it. Limits: kCallsMax connections.
 #pragma once
 
 #include <map>
+#include <vector>
 
 #include "base/world/process.h"
 #include "peer/handshake.h"
@@ -20,12 +21,13 @@ struct Caller {
 
 class CallListener final : public Process {
  public:
-  // A coordinator dials a missing one at least twice in this time, even if its attempts have been timing out.
+  // A process dials a missing one at least twice in this time, even if its attempts have been timing out.
   static constexpr Micros kListensFor = 3 * kMicrosPerSecond;
   static constexpr size_t kCallsMax = 256;
 
   // It uses only the secrets of `settings`.
-  CallListener(Address address, const Settings& settings, Transport& transport, Random& random);
+  CallListener(std::vector<Address> addresses, Micros duration, const Settings& settings, Transport& transport,
+               Random& random);
 
   [[nodiscard]] const std::optional<Caller>& caller() const { return caller_; }
 
@@ -39,7 +41,8 @@ class CallListener final : public Process {
  private:
   [[nodiscard]] bool continue_call(ConnId conn, std::vector<std::string>& words);
 
-  const Address address_;
+  const std::vector<Address> addresses_;
+  const Micros duration_;
   const PeerSecrets secrets_;
   Transport& transport_;
   Random& random_;

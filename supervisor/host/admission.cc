@@ -1,6 +1,7 @@
 #include "supervisor/host/admission.h"
 
 #include <algorithm>
+#include <array>
 
 #include "base/text.h"
 #include "server/config/host_settings.h"
@@ -50,9 +51,12 @@ std::vector<Settings::NamedAddress> coordinators_in(std::string_view value) {
   return settings.addresses(Setting::coordinators);
 }
 
-// A listed coordinator may be in the midst of a bootstrap, which needs this host.
+// A listed host may be in the midst of a bootstrap, which needs this host.
 std::string claim_of(const peer::Caller& caller, const HostList& list) {
-  const auto is_caller = [&](const std::string& host) { return name_on_host(kCoordinatorRole, host) == caller.who.id; };
+  const auto is_caller = [&](const std::string& host) {
+    return std::ranges::any_of(std::array{kCoordinatorRole, kNodeRole, kRouterRole},
+                               [&](Role role) { return name_on_host(role, host) == caller.who.id; });
+  };
   if (std::ranges::any_of(list.hosts, is_caller)) return {};
   return concat("a running cluster still counts on this host, because its ", peer::role_name(caller.who.role), ' ',
                 caller.who.id, caller.host.empty() ? "" : " at ", caller.host,

@@ -23,6 +23,7 @@ namespace {
 
 constexpr Micros kHostCheckInterval = 200 * kMicrosPerMilli;
 constexpr Micros kNewHostSurveyInterval = 200 * kMicrosPerMilli;
+constexpr Micros kWaitingHostListensFor = 600 * kMicrosPerMilli;  // longer than the pause between two dials
 constexpr Micros kMemberSurveyInterval = 5 * kMicrosPerSecond;
 
 class HostRun {
@@ -37,6 +38,7 @@ class HostRun {
     if (!status.ok()) return status;
     follow_coordinator_switch();
     status = apply_plan();
+    survey_at_ = io::read_mono() + kNewHostSurveyInterval;
     while (status.ok() && !service_.signals().stop_asked() && !children_.is_restart_ordered()) {
       follow_coordinator_switch();
       children_.check();
@@ -44,6 +46,7 @@ class HostRun {
       const Status health = state_.identity ? children_.health() : Status(ErrorCode::unavailable, awaited_);
       if (health.ok() && !std::exchange(has_served_, true)) log_.info("all processes of this host are serving");
       service_.notify(health, 0);
+      if (status.ok() && waits_for_hosts()) status = listen_for_cluster(kWaitingHostListensFor);
       wait();
     }
     const Status stopped = shut_down();
@@ -63,18 +66,23 @@ class HostRun {
     if (!identity) return identity.status();
     state_ = {*std::move(list), *identity};
     if (Status possible = check_start(); !possible.ok()) return possible;
-    if (!state_.identity) return listen_for_cluster();
+    if (!state_.identity) return listen_for_cluster(peer::CallListener::kListensFor);
     for (const auto& [role, unit] : state_.identity->units)
       log_.info(concat("the ", server::role_name(role), " keeps the settings in ", unit.path));
     return *stored ? Status() : save_host_identity(directory_, *state_.identity);
   }
 
-  // This comes before the proposal, because other new hosts would bootstrap as soon as they see that [one-cluster].
-  Status listen_for_cluster() {
-    const Result<std::string> claim = listen_for_claim(command_.settings, state_.list, log_);
+  // The first call comes before the proposal, because other new hosts would bootstrap as soon as they see that. A later
+  // caller makes the host withdraw its proposal [one-cluster].
+  Status listen_for_cluster(Micros duration) {
+    const Result<std::string> claim = listen_for_claim(command_.settings, state_.list, node_port_, duration, log_);
     if (claim) claim_ = *claim;
-    survey_at_ = io::read_mono() + kNewHostSurveyInterval;
+    if (!claim_.empty()) discard(kRouterRole);
     return claim.status();
+  }
+
+  [[nodiscard]] bool waits_for_hosts() const {
+    return has_surveyed_ && !state_.identity && !state_.bootstraps && claim_.empty();
   }
 
   // A new host checks the children that it will have later, so that it does not fail when the others rely on it.
@@ -88,6 +96,7 @@ class HostRun {
     if (!plan) return plan.status();
     if (Status placed = place_router(*plan); !placed.ok()) return placed;
     for (const HostChild& child : *plan) {
+      if (child.process.role == kNodeRole) node_port_ = child.process.port;
       const Status free =
           check_free_ports(child.process, std::string(child.settings.text(Setting::bind)), child.settings);
       if (!free.ok())
@@ -151,6 +160,7 @@ class HostRun {
     if (!survey_.is_running() && io::read_mono() >= survey_at_) begin_survey();
     const std::optional<std::vector<HostAnswer>> answers = survey_.take();
     if (!answers) return {};
+    has_surveyed_ = true;
     survey_at_ = io::read_mono() + (state_.identity ? kMemberSurveyInterval : kNewHostSurveyInterval);
     if (!state_.identity) return follow(admit_host(state_.list, *answers, claim_));
     const HostAnswer& own = answers->front();
@@ -242,10 +252,12 @@ class HostRun {
   HostChildren children_{command_, log_};
   Settings router_{kRouterRole};  // as last planned
   HostSurvey survey_;
-  Micros survey_at_ = io::read_mono() + kNewHostSurveyInterval;
+  Micros survey_at_ = 0;
+  uint16_t node_port_ = 0;                                // of its first worker
   std::string awaited_ = "it is asking the other hosts";  // while the host is new
   std::string claim_;                                     // see claim_of()
   bool is_coordinator_off_ = false;
+  bool has_surveyed_ = false;
   bool has_served_ = false;
   bool is_stopping_ = false;
 };

@@ -20,7 +20,8 @@ HostAnswer ask_host(const client::RedisEndpoint& router, int coordinator_port) {
 
 }  // namespace
 
-Result<std::string> listen_for_claim(const Settings& host, const HostList& list, Log& log) {
+Result<std::string> listen_for_claim(const Settings& host, const HostList& list, uint16_t node_port, Micros duration,
+                                     Log& log) {
   io::TlsCredentials tls(log);
   server::follow_peer_settings(tls, host);
   io::NetworkOptions options;
@@ -29,8 +30,8 @@ Result<std::string> listen_for_claim(const Settings& host, const HostList& list,
   options.local_sockets = false;
   io::Loop loop(log, options);
   SeededRandom random(io::read_entropy());
-  peer::CallListener listener({list.bind, static_cast<uint16_t>(host_coordinator_port(host))}, host, loop.transport(),
-                              random);
+  const Address coordinator{list.bind, static_cast<uint16_t>(host_coordinator_port(host))}, node{list.bind, node_port};
+  peer::CallListener listener({coordinator, node}, duration, host, loop.transport(), random);
   if (Status ran = loop.run(listener); !ran.ok()) return ran;
   return listener.caller() ? claim_of(*listener.caller(), list) : std::string();
 }

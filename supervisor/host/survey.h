@@ -12,9 +12,10 @@
 
 namespace chainring::supervisor {
 
-// Runs a peer::CallListener at the port of the host's coordinator, and blocks meanwhile. Returns claim_of() its caller,
-// or an empty text.
-[[nodiscard]] Result<std::string> listen_for_claim(const Settings& host, const HostList& list, Log& log);
+// Runs a peer::CallListener at the ports of the host's coordinator and node, and blocks for up to `duration`. Returns
+// claim_of() its caller, or an empty text.
+[[nodiscard]] Result<std::string> listen_for_claim(const Settings& host, const HostList& list, uint16_t node_port,
+                                                   Micros duration, Log& log);
 
 class HostSurvey {
  public:

@@ -335,6 +335,23 @@ class Changes(Hosts):
         self.start(3)
         self.settle()
 
+    def test_a_late_call_for_its_node_keeps_a_wiped_host_from_starting_a_cluster(self):
+        """[one-cluster]: Host 2 has had no coordinator, but the only copy of some slots."""
+        self.options = ["--copies", 1]
+        self.start(1, listed=[1])
+        self.start(2, listed=[1, 2])
+        self.settle(named("n", 1, 2), named("c", 1))
+        self.lose(2)
+        old = self.running[1].pids()[1:]
+        for pid in old:
+            os.kill(pid, signal.SIGSTOP)
+        self.start(2, listed=[2, 3])
+        self.await_log(2, f"do not answer: {address(3)}")
+        for pid in old:
+            os.kill(pid, signal.SIGCONT)
+        self.await_log(2, "a running cluster still counts on this host")
+        self.assertEqual(self.running[2].pids()[1:], [])  # so no router shows the list to host 3
+
     def test_empty_coordinators_wait_for_a_recovery(self):
         """[one-cluster]"""
         self.begin()

@@ -14,7 +14,7 @@ TEST_CASE("CallListener: only a member of a cluster that proves the secret count
   REQUIRE(theirs.set(Setting::peer_secret, has_secret ? "one" : "another").ok());
   test::FakeTransport transport;
   SeededRandom random(1);
-  CallListener listener({"host", 7301}, ours, transport, random);
+  CallListener listener({Address{"host", 7301}}, CallListener::kListensFor, ours, transport, random);
   Now now{};
   REQUIRE(listener.start(now).ok());
   const auto say = [&](ConnId conn, std::string_view request) {
