@@ -250,6 +250,7 @@ std::string CoordinatorClient::last_attempt() const {
 
 // Counting walks the slots that this node heads, so it is done only once for each cluster map.
 uint64_t CoordinatorClient::count_headed_keys() {
+  if (view_.table.headed_by(view_.self).empty()) return 0;  // keys that are being loaded would pass for own writes
   if (key_count_.table != view_.table.version() || saver_.is_at_work()) {
     key_count_ = {saver_.is_at_work() ? 0 : view_.table.version(), store_.keys_by_own_writes(),
                   store_.count_keys(store_.chains().headed(view_.table.headed_by(view_.self)))};
@@ -272,6 +273,8 @@ const protocol::NodeLoad& CoordinatorClient::load() {
         !store_.memory.evicts() || store_.memory.keeps() || store_.database()->spares_small_protected_keys();
     load_.curve = store_.usage->curve().report(view_.key_time());
     load_.keys = count_headed_keys();
+  } else if (load_.keys == 0 && store_.database() != nullptr && store_.database()->counts().keys > 0) {
+    load_.keys = count_headed_keys();  // after a restart, an outdated 0 would look like a loss of data
   }
   load_.overload = view_.overload;
   load_.memory = store_.memory.used_bytes();

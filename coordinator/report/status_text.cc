@@ -50,6 +50,12 @@ std::string kept_bytes_text(const Figures& load) {
                 load.memory_max == 0 ? "" : concat(" (", percent_text(share), ')'));
 }
 
+// A restarted node heads no slot until it has loaded its keys. A 0 would look like a loss of data in that time.
+std::string member_keys_text(const StatusReport::Member& member, const StatusReport& report) {
+  const bool may_be_loading = member.head_slots == 0 && report.slots.served < report.slots.assigned;
+  return member.load && !may_be_loading ? concat(member.load->keys) : "-";
+}
+
 std::string cache_text(const Figures& load) {
   std::string out;
   if (load.kept_bytes > 0)
@@ -93,7 +99,7 @@ std::string members_text(const StatusReport& report) {
                                     concat(one.slots),
                                     concat(one.weight),
                                     one.zone.empty() ? one.failure_host : concat(one.zone, '/', one.failure_host),
-                                    one.load ? concat(one.load->keys) : "-",
+                                    member_keys_text(one, report),
                                     one.load ? memory_text(*one.load) : "-"};
     if (report.load.kept_bytes > 0) row.push_back(one.load ? kept_bytes_text(*one.load) : "-");
     if (has_logs)

@@ -16,8 +16,8 @@ int idle_for(Scene& scene, Micros time) {
   return turns;
 }
 
-protocol::Heartbeat heartbeat_after_idling(Scene& scene) {
-  static_cast<void>(idle_for(scene, 2 * kSecond));
+protocol::Heartbeat heartbeat_after_idling(Scene& scene, Micros time = 2 * kSecond) {
+  static_cast<void>(idle_for(scene, time));
   std::optional<protocol::Heartbeat> last;
   for (const Frame& frame : scene.frames(scene.coordinator)) {
     if (frame.type == protocol::FrameType::heartbeat) last = decode<protocol::Heartbeat>(frame.payload, kWireVersion);
@@ -40,6 +40,14 @@ TEST_CASE("Node.next_wake: an idle node wakes only for its heartbeats, and still
   CHECK(scene.node.store().database()->counts().keys == 2);
   CHECK(idle_for(scene, kSecond) <= 11);
   CHECK(scene.node.store().database()->counts().keys == 1);
+}
+
+TEST_CASE("Node: no heartbeat reports 0 keys once the node serves some") {
+  Scene scene;
+  scene.serve({kSelf});
+  REQUIRE(heartbeat_after_idling(scene, kSecond / 4).load.keys == 0);
+  REQUIRE(scene.say(scene.client(), "SET a 1") == "+OK\r\n");
+  CHECK(heartbeat_after_idling(scene, kSecond / 4).load.keys == 1);
 }
 
 TEST_CASE("Node: heartbeats follow changes of the keys, the cluster map and the secrets") {

@@ -96,6 +96,14 @@ TEST_CASE("parse_status: other versions' answers are read as far as they go, oth
   }
 }
 
+TEST_CASE("to_text: a node that waits for unserved slots has no number of keys yet") {
+  client::StatusReport report = example();
+  report.members[0].head_slots = 0;
+  CHECK(to_text(report).find(" 70000 ") == std::string::npos);
+  report.slots.served = report.slots.assigned;
+  CHECK(to_text(report).find(" 70000 ") != std::string::npos);
+}
+
 TEST_CASE("to_text: the tables are those of testdata/status.txt") {
   CHECK(to_text(example()) == testdata("status.txt"));
 }
