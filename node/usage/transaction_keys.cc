@@ -40,6 +40,10 @@ std::string pattern_without_ids(std::string_view text) {
   return pattern + literal_pattern(text.substr(copied));
 }
 
+bool word_ends_at(std::string_view name, size_t position) {
+  return name.size() == position || protocol::is_separator(name[position]);
+}
+
 // The separator that all names have at this position, unless they end there. It is empty if they differ.
 std::string_view separator_at(std::span<const std::string_view> names, size_t position) {
   std::string_view found;
@@ -114,13 +118,14 @@ TransactionKeys::Stem TransactionKeys::stem() const {
   if (shared_bytes_ == 0 || names_.empty()) return {};
   const std::vector<std::string_view> keys = names();
   // A word has to end in only one of the keys, as with Sidekiq's `queues` and `queue:default`.
-  const auto ending = std::ranges::find_if(keys, [this](std::string_view key) {
-    return key.size() == shared_bytes_ || protocol::is_separator(key[shared_bytes_]);
-  });
+  const auto ending =
+      std::ranges::find_if(keys, [this](std::string_view key) { return word_ends_at(key, shared_bytes_); });
   const std::string_view model = ending != keys.end() ? *ending : keys.front();
   for (protocol::NameParts parts = protocol::parts_of_name(model); !parts.empty(); parts.pop_back()) {
     const protocol::NamePart last = parts.back();
     if (last.end > shared_bytes_) continue;
+    // For m0 and m1, the rule (m)** would also take every unrelated key that begins with that letter.
+    if (!word_ends_at(model, last.end)) continue;
     std::string_view separator = separator_at(keys, last.end);
     if (last.is_id && separator.empty()) continue;  // job:12 and job:123 have different ids
     const std::string_view text = model.substr(0, last.end);

@@ -104,12 +104,12 @@ TEST_CASE("LostTime: one rule puts each transaction of a library into one slot",
   }
 }
 
-TEST_CASE("LostTime: suggests no rule that would not help") {
+TEST_CASE("LostTime: suggests no rule that would not help", "[rules-by-lost-time]") {
   std::string many;
   for (int i = 0; i < 50; ++i) append_text(many, "shop:#:", std::string(50, 'x'), i, ' ');
-  for (const std::string& keys : std::vector<std::string>{"cart:# total:#", "pending processing", "shop:#:{a} shop:#:b",
-                                                          "shop:#:a shop:#:" + std::string(3000, 'b'),
-                                                          "\x01z:a \x01z:b", many + std::string(99, 's')})
+  for (const std::string& keys : std::vector<std::string>{
+           "cart:# total:#", "pending processing", "m0 m1 m2", "key1 key12", "shop:#:{a} shop:#:b",
+           "shop:#:a shop:#:" + std::string(3000, 'b'), "\x01z:a \x01z:b", many + std::string(99, 's')})
     CHECK(SpanningLoad().run(keys).suggested().empty());
 }
 
@@ -135,6 +135,7 @@ TEST_CASE("LostTime: only a queue may put much of the data into one slot", "[no-
   CHECK(SpanningLoad().fill("SET cache:#").run("cache:# cache:index").suggested() == "too large");
   CHECK(SpanningLoad().fill("SET page:#").run("user:1 user:12").suggested() == "(user):**");
   CHECK(SpanningLoad().fill("SET shop:#:a").run("shop:#:a shop:#:b").suggested() == "shop:(*):**");
+  CHECK(SpanningLoad().fill("SET page:#").run("cart:#:item1 cart:#:item2").suggested() == "cart:(*):**");
   CHECK(SpanningLoad().fill("SET app:page:#").run("app:mail:wait app:mail:#").suggested() == "(app:mail):**");
 
   SpanningLoad queue;
