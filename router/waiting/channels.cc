@@ -58,20 +58,24 @@ bool Channels::publish_here(const session::ClientRequest& request, Micros now) {
 // A head that is lost, or does not head a slot any more, tells nobody of its changes [invalidate-once]. When this
 // router has missed an epoch, another head may have served the slot meanwhile.
 void Channels::forget_keys_of_lost_heads(const Placing& placing) {
-  std::vector<SlotHead> heads(kSlotCount);
-  for (Place slot = 0; slot < kSlotCount; ++slot) {
+  const auto link_of = [this](Place slot) {
     const Lane* const lane = links_.lane(slot);
-    heads[slot].link = lane == nullptr ? kNoConn : lane->conn();
-    if (table_.has_ranges()) heads[slot].epoch = table_.range(static_cast<Slot>(slot)).epoch;
-  }
+    return lane == nullptr ? kNoConn : lane->conn();
+  };
   if (clients_.tracking().keys() > 0) {
     clients_.tracking().forget_keys([&](std::string_view key) {
       const Place place = placing.place_of(key);
       if (!is_slot(place)) return leader_link_ != links_.leader().conn();
-      return heads[place].link != heads_[place].link || heads[place].epoch > heads_[place].epoch + 1;
+      return link_of(place) != heads_[place].link ||
+             (table_.has_ranges() && table_.range(static_cast<Slot>(place)).epoch > heads_[place].epoch + 1);
     });
   }
-  heads_ = std::move(heads);
+  for (const protocol::TableRange& range : table_.message().ranges) {
+    for (Place slot = range.first; slot <= range.last; ++slot) {
+      heads_[slot].link = link_of(slot);
+      heads_[slot].epoch = range.epoch;
+    }
+  }
   leader_link_ = links_.leader().conn();
 }
 
