@@ -128,15 +128,20 @@ function(chainring_compile_together target level)
 endfunction()
 
 # Many units have a copy of the same template or inline function, and the linker keeps the first one that it sees. This
-# puts the hot units first, so that no request runs a copy from a unit that is optimized less.
+# puts the hot units first and the warm ones next, so that no code runs a copy from a unit that is optimized less.
 function(chainring_link_hot_units_first program)
-  foreach(folder node router session engine protocol base ring peer coordinator raft ${ARGN})
-    chainring_link_hot_units_of(${program} chainring_${folder})
-  endforeach()
+  set(libraries node router session engine protocol base ring peer coordinator raft ${ARGN})
+  list(TRANSFORM libraries PREPEND chainring_)
+  chainring_link_hot_units_of(${program} ${libraries})
 endfunction()
 
-function(chainring_link_hot_units_of program library)
-  target_sources(${program} PRIVATE "$<FILTER:$<TARGET_OBJECTS:${library}>,INCLUDE,[.]hot(test)?[.]cc>")
+# chainring_link_hot_units_of(<program> <libraries>)
+function(chainring_link_hot_units_of program)
+  foreach(level "hot(test)?" "warm(_role)?")
+    foreach(library ${ARGN})
+      target_sources(${program} PRIVATE "$<FILTER:$<TARGET_OBJECTS:${library}>,INCLUDE,[.]${level}[.]cc>")
+    endforeach()
+  endforeach()
 endfunction()
 
 function(chainring_library folder)

@@ -86,9 +86,10 @@ function(chainring_test name)
   foreach(library ${arg_LINK})  # the code under test should not run the tests' unoptimized copies of templates
     if(library STREQUAL cluster_world)
       chainring_link_hot_units_first(${name})
+      chainring_link_hot_units_of(${name} sim_world cluster_world histories raft_simulation)
+      target_link_libraries(${name} PRIVATE chainring_allocator)  # its large pages make a process cheap to start
     elseif(library MATCHES "^chainring_(node|router|engine|ring|coordinator)$")
-      chainring_link_hot_units_of(${name} ${library})
-      chainring_link_hot_units_of(${name} chainring_base)
+      chainring_link_hot_units_of(${name} ${library} chainring_base)
     endif()
   endforeach()
   chainring_compile_together(${name} test SOURCES ${arg_SOURCES} EXCEPT ${arg_EXCEPT})

@@ -24,6 +24,8 @@ foreach(name connecting transfer_rights host router_inside)
   set_tests_properties("cluster: ${name}" PROPERTIES TIMEOUT 900 COST 15
     ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONDONTWRITEBYTECODE=1")
 endforeach()
+set_tests_properties("cluster: host" PROPERTIES COST 280)
+set_tests_properties("cluster: kept_keys" "cluster: compressed" PROPERTIES COST 80)
 add_test(NAME "cluster: environment" COMMAND ${PROJECT_SOURCE_DIR}/tests/torture/in_namespaces.sh
   ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/environment_test.py)
 chainring_test_needs("cluster: environment" PACKAGES iproute2)

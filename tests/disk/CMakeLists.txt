@@ -6,6 +6,8 @@ foreach(name stop deadline loss released export import restore replay sources st
     ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/cluster")
   chainring_test_needs("disk: ${name}")
 endforeach()
+set_tests_properties("disk: released" PROPERTIES COST 300)
+set_tests_properties("disk: stop" "disk: loss" PROPERTIES COST 60)
 if(CHAINRING_SANITIZE)
   # A node needs seconds to begin all slots, and an import has to keep up with the writer of the old server.
   set_property(TEST "disk: stop" APPEND PROPERTY ENVIRONMENT

@@ -15,6 +15,7 @@ TOKEN = re.compile(
       | [A-Za-z_]\w* | \d(?:[\w.]|'\w)* | :: | -> | [^\s\w]""",
     re.VERBOSE | re.DOTALL | re.MULTILINE,
 )
+SKIPPED = re.compile(r"//|/\*|[ \t]*#|alignas\(")
 OPENING = {"(": ")", "{": "}", "[": "]"}
 SCOPES = ("class", "struct", "union", "enum")
 
@@ -30,7 +31,7 @@ class Source:
     """The tokens of a file without comments and directives, and the functions that it defines."""
 
     def __init__(self, text):
-        found = [match for match in TOKEN.finditer(text) if not re.match(r"//|/\*|[ \t]*#|alignas\(", match[0])]
+        found = [match for match in TOKEN.finditer(text) if not SKIPPED.match(match[0])]
         self.text = text
         self.tokens = [match[0] for match in found]
         self.spans = [match.span() for match in found]

@@ -122,16 +122,19 @@ class Code:
     def __init__(self, texts):
         self.texts = texts
         self.parsed = {}
+        self.paths_by_name = collections.defaultdict(list)  # where a parenthesis follows the name
+        for path, text in texts.items():
+            for name in set(re.findall(r"\b(\w+)\s*\(", text)):
+                self.paths_by_name[name].append(path)
 
     def place(self, name, function, before):
         """The one place of this code in such functions: the path, the body's span, and its own. Raises BadMutation."""
-        last = re.compile(re.escape(function.split("::")[-1]) + r"\s*\(")
         places = []
-        for path, text in self.texts.items():
-            if path not in self.parsed and last.search(text):
-                self.parsed[path] = functions.Source(text)
-            source = self.parsed.get(path)
-            for each in source.functions if source else ():
+        for path in self.paths_by_name[function.split("::")[-1]]:
+            if path not in self.parsed:
+                self.parsed[path] = functions.Source(self.texts[path])
+            source = self.parsed[path]
+            for each in source.functions:
                 if each.name == function:
                     places += [(path, source.body_of(each), span) for span in source.find(each, before)]
         if len(places) != 1:

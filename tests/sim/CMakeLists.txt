@@ -104,6 +104,7 @@ foreach(COURSE faults:50 calm:10 failure:20 restart:6 users:6 rolling:2 upgrade:
   set_tests_properties("${NAME}" PROPERTIES TIMEOUT 600 COST 20)
   chainring_test_needs("${NAME}" TARGETS cluster_sim EXTENDED)
 endforeach()
+set_tests_properties("cluster simulation with routers inside: faults" PROPERTIES COST 120)
 add_test(NAME "cluster simulation with routers inside" COMMAND cluster_sim --router-inside --seeds 4 --first 201)
 set_tests_properties("cluster simulation with routers inside" PROPERTIES TIMEOUT 600 COST 10)
 chainring_test_needs("cluster simulation with routers inside" TARGETS cluster_sim)

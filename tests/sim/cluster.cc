@@ -142,6 +142,11 @@ bool may_be_evicted(const std::string& key, const Shape& shape) {
          (shape.evictable_prefixes.empty() || std::ranges::any_of(shape.evictable_prefixes, matches));
 }
 
+// It runs after every turn, so it avoids health(), which visits all slots.
+bool is_draining(const Process& router, Now now) {
+  return router.readiness(now).message() == "this router is stopping";
+}
+
 void note_map(Notebook& notebook, const protocol::TableMessage& map, Micros now) {
   if (map.version <= notebook.newest_map) return;
   notebook.newest_map = map.version;
@@ -186,7 +191,7 @@ Cluster::Cluster(const ClusterPlan& plan)
     if (hosts_.is_node(host)) {
       if (const node::Node* const node = hosts_.node(host)) note_map(notebook_, node->table().message(), world_time_);
       fault_injector_.note_turn(host);
-      if (hosts_.is_pair(host) && hosts_.router(host)->health(world_.local_now(host)).message().ends_with("stopping"))
+      if (hosts_.is_pair(host) && is_draining(*hosts_.router(host), world_.local_now(host)))
         notebook_.drained_until[hosts_.inner_router_port(host)] = world_time_;
     }
     invariants_.after_turn(host);

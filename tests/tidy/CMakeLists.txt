@@ -10,6 +10,9 @@ foreach(rule ${TIDY_RULES})
 endforeach()
 
 set(flags -std=c++20)
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+  list(APPEND flags --param=ggc-min-heapsize=819200)  # as in the build, g++ need not collect its garbage early
+endif()
 if(Catch2_VERSION VERSION_GREATER_EQUAL 3)
   list(APPEND flags -isystem${PROJECT_SOURCE_DIR}/tests/support/catch3)
 endif()
@@ -25,6 +28,6 @@ add_test(NAME "tidy: the rules themselves"
   COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/self_test.py)
 add_test(NAME "tidy: every rule is a test"
   COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/tidy.py --expect-rules ${TIDY_RULES})
-set_tests_properties("tidy: headers compile alone" PROPERTIES COST 250)
+set_tests_properties("tidy: headers compile alone" PROPERTIES COST 150)
 chainring_test_needs("tidy: headers compile alone" "tidy: the rules themselves" "tidy: every rule is a test")
 chainring_test_needs("tidy: headers compile alone" EXTENDED)
