@@ -56,8 +56,11 @@ size_t SocketBudget::client_receive_size(const SocketUse& use, const ReceiveWind
       std::max({share(), is_read ? 4 * window.packet_bytes : 0, std::min(2 * reading_bytes, kUsualBufferBytes)});
   if (use.resends_by > now) {
     // A sender doubles its pause after each dropped packet. It recovers when the next one finds room.
-    const size_t spare = (exhausted_from() - std::min(queued_, exhausted_from())) / busy_;
-    return std::max(wanted, use.queues.received + (is_read ? kUsualBufferBytes : spare));
+    // That room must not exhaust the budget again, or be taken back, because either would drop further packets.
+    const size_t limit = total_ / 4 * 5;
+    const size_t spare = (limit - std::min(queued_, limit)) / busy_;
+    const size_t size = std::max(wanted, use.queues.received + (is_read ? kUsualBufferBytes : spare));
+    return is_exhausted() ? size : std::max(size, without_loss(size, use, window));
   }
   if (is_exhausted()) return wanted;
   const bool is_quiet_since_cut = use.cut_at != kNever && use.queues.received == 0;
