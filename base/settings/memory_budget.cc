@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/settings/router_memory.h"
+
 namespace chainring {
 namespace {
 
@@ -28,8 +30,20 @@ MemoryBudget router_budget(int64_t limit) {
           true};
 }
 
+// The node's budget has the code, the free pages and the unassigned part of the process, so the clients get more.
+MemoryBudget inner_router_budget(int64_t limit) {
+  MemoryBudget budget = router_budget(limit + kOtherProcessBaseBytes / 2);
+  budget.clients *= 2;
+  budget.free_pages = MemoryBudget::kUnlimited;
+  return budget;
+}
+
+int64_t router_share_min(int64_t system_bytes, int64_t workers) {
+  return workers * 3 * kOtherProcessBaseBytes / 2 / (system_bytes / 100 + 1) + 1;
+}
+
 int64_t inner_router_share(int64_t system_bytes, int64_t node_share, int64_t router_share) {
-  const int64_t needed = 3 * kOtherProcessBaseBytes / 2 / (system_bytes / 100 + 1) + 1;
+  const int64_t needed = router_share_min(system_bytes, 1);
   return std::min(router_share, std::max(100 - node_share, std::clamp(needed, kRoutersShare, 2 * kRoutersShare)));
 }
 

@@ -9,6 +9,7 @@
 #include "base/settings/output_limits.h"
 #include "base/settings/percentiles.h"
 #include "base/settings/process_name.h"
+#include "base/settings/router_memory.h"
 #include "base/settings/shown_value.h"
 #include "base/settings/size.h"
 #include "base/settings/typed_list.h"
@@ -358,8 +359,7 @@ void Settings::update_budget() {
   // [inside-has-budget]: both roles of a pair are strict. If the shares overlap, the node has less for its buffers.
   const int64_t of_router = system_memory_.bytes / 100 * system_memory_.inner_router_share;
   if (role_ == kRouterRole && of_router != 0) {
-    budget_ = router_budget(std::min(limit, of_router));
-    budget_.free_pages = MemoryBudget::kUnlimited;  // the node watches the allocator
+    budget_ = inner_router_budget(std::min(limit, of_router));
     return;
   }
   const int64_t data = is_percentage ? limit / 100 * -given : automatic_maxmemory(limit);

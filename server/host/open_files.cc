@@ -35,9 +35,9 @@ Status fit_clients(Settings& settings, Settings* inner_router, uint64_t files, L
   int64_t first = possible;
   if (inner_router != nullptr) {
     first = std::max((possible + 3) / 4, std::min(settings.number(Setting::maxclients), possible - of_router));
-    limit(*inner_router, possible - first, " for the router");
+    limit(*inner_router, possible - first, " for the router, which shares these files with its node");
   }
-  limit(settings, first, "");
+  limit(settings, first, inner_router == nullptr ? "" : " for the node, which shares these files with its router");
   return {};
 }
 

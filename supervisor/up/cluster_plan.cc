@@ -4,6 +4,7 @@
 #include <numeric>
 
 #include "base/settings/loopback.h"
+#include "base/settings/router_memory.h"
 #include "base/settings/worker_name.h"
 #include "base/text.h"
 #include "base/utf8.h"
@@ -312,11 +313,11 @@ Status put_routers_inside(ClusterPlan& plan) {
 
 // Coordinators and `up` itself get what they need when idle, and the routers an eighth of the memory or more.
 int64_t memory_share(const ClusterPlan& plan, Role role, const Settings& settings) {
-  const int64_t percent = server::own_system_memory(settings).bytes / 100 + 1;
+  const int64_t bytes = server::own_system_memory(settings).bytes;
+  const int64_t percent = bytes / 100 + 1;
   const auto count = [&](Role of) { return std::max<int64_t>(std::ssize(plan.with_role(of)), 1); };
   const int64_t others = (count(kCoordinatorRole) + 1) * kOtherProcessBaseBytes / 2 / percent + 1;
-  const int64_t router =
-      std::max(kRoutersShare / count(kRouterRole), plan.workers * 3 * kOtherProcessBaseBytes / 2 / percent + 1);
+  const int64_t router = std::max(kRoutersShare / count(kRouterRole), router_share_min(bytes, plan.workers));
   const int64_t node = (100 - others - router * count(kRouterRole)) / count(kNodeRole);
   return std::clamp<int64_t>(role == kRouterRole ? router : node, 1, 100);
 }

@@ -209,8 +209,6 @@ class Overload:
         self.limit_mb = 2 * LIMIT_MB if options.router_inside else LIMIT_MB  # of a process
         for member in self.cluster.role("node") + self.cluster.role("router"):
             member.limit_memory(self.limit_mb)
-            if options.router_inside:
-                member.set_option("--memory-share", 50)
         self.router = self.cluster.role("router")[0]
         self.stopping = threading.Event()
         self.incidents, self.violations = 0, []

@@ -2,6 +2,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "base/settings/router_memory.h"
 #include "server/host/open_files.h"
 
 namespace chainring::server {
@@ -28,9 +29,10 @@ TEST_CASE("fit_pair: the roles divide one limit, and the node keeps its capacity
     const MemoryBudget &node = pair.node.memory_budget(), &router = pair.router.memory_budget();
     CHECK(pair.node.data_capacity() == alone.data_capacity());
     CHECK(node.one_client() < alone.memory_budget().clients);
-    CHECK(router.one_client() == router_budget(memory.bytes / 100 * kRoutersShare).clients);
+    CHECK(router.one_client() == inner_router_budget(memory.bytes / 100 * kRoutersShare).clients);
     CHECK(router.free_pages == MemoryBudget::kUnlimited);
   }
+  CHECK(inner_router_budget(memory.bytes / 100 * kRoutersShare).clients > memory.bytes / 20);
   CHECK(inner_router_share(memory.bytes, 28, 4) == 4);
   CHECK(inner_router_share(memory.bytes, 60, 100) == 40);
 }
