@@ -210,16 +210,12 @@ std::vector<ClientId> Tracking::take(std::string_view key, Readers& readers, Cli
   return told;
 }
 
-// Who has the key or is reading it, and has to read it again to be told again; and who has a prefix of it.
+// Returns the clients that have the key or are reading it. They have to read it again to be told again.
 std::vector<ClientId> Tracking::take_interested(std::string_view key, ClientId spared) {
   std::vector<ClientId> told;
   if (const auto at = keys_.find(key); at != keys_.end()) {
     told = take(key, at->second, spared);
     if (at->second.empty()) keys_.erase(at);
-  }
-  const auto fits = [key](const std::string& prefix) { return key.starts_with(prefix); };
-  for (const auto& [id, client] : clients_) {
-    if (id != spared && std::ranges::any_of(client.mode.prefixes, fits)) told.push_back(id);
   }
   return told;
 }
@@ -314,11 +310,35 @@ void Tracking::invalidate(const protocol::Invalidated& invalidated) {
     return;
   }
   std::map<ClientId, std::vector<std::string>> told;
+  std::set<ClientId> writers;
+  std::set<std::string_view> sorted;
   for (const protocol::Invalidated::Key& changed : invalidated.keys) {
     const ClientId spared = ignores_own_changes(changed.by) ? changed.by : 0;
     for (const ClientId client : take_interested(changed.key, spared)) {
       if (client == changed.by && tells_behind(client, changed.key)) continue;
       told[client].emplace_back(changed.key);
+    }
+    writers.insert(changed.by);
+    sorted.insert(changed.key);
+  }
+  // Thousands of clients may track one prefix, so its keys are collected once for all but the writers [fan-out-yields].
+  std::map<std::string_view, std::vector<std::string>> keys_of_prefix;
+  for (const auto& [client, tracker] : clients_) {
+    for (const std::string& prefix : tracker.mode.prefixes) {
+      if (writers.contains(client)) {
+        for (const auto& [key, by] : invalidated.keys) {
+          if (key.starts_with(prefix) && (by != client || !(ignores_own_changes(by) || tells_behind(by, key))))
+            told[client].emplace_back(key);
+        }
+        continue;
+      }
+      const auto fits = [&prefix](std::string_view key) { return key.starts_with(prefix); };
+      const auto first = sorted.lower_bound(prefix);
+      if (first == sorted.end() || !fits(*first)) continue;
+      std::vector<std::string>& keys = keys_of_prefix[prefix];
+      if (keys.empty()) keys.assign(first, std::find_if_not(first, sorted.end(), fits));
+      connections_.count_deliveries(keys.size(), 0);
+      tell_to_forget(client, &keys);
     }
   }
   for (const auto& [client, keys] : told) tell_changes(client, keys);
