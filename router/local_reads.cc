@@ -15,21 +15,29 @@ bool LocalReads::is_open() {
   return *is_open_;
 }
 
+// The keys are loaded together, so a crash is blamed on the last of these reads. Any quarantine ends this loading, so
+// the other reads cannot repeat the crash [router-crash-once]. EXEC loads the keys of a transaction.
 [[gnu::noinline]] void LocalReads::look_ahead(std::span<session::ParsedRequest> requests) {
-  const auto is_read = [](const session::ParsedRequest& request) {
-    return request.is_placed && request.command->has(protocol::kReadonly) && is_slot(request.slot);
+  std::array<session::ParsedRequest*, session::RequestBatch::kRequestsMax> reads;
+  size_t count = 0;
+  const auto is = [](protocol::CommandId id) {
+    return [id](const session::ParsedRequest& one) { return one.command != nullptr && one.command->id == id; };
   };
   keys_.clear();
-  for (const session::ParsedRequest& request : requests) {
-    if (!is_read(request)) continue;
-    dispatcher_.load_queue(request.slot);
-    keys_.push_back({request.args[1], {request.slot}, request.db});
+  for (auto at = requests.begin(); at != requests.end(); ++at) {
+    if (!at->is_placed) {
+      if (is(protocol::CommandId::multi)(*at)) at = std::find_if(at, requests.end() - 1, is(protocol::CommandId::exec));
+    } else if (at->command->has(protocol::kReadonly) && is_slot(at->slot)) {
+      reads[count++] = &*at;
+      dispatcher_.load_queue(at->slot);
+      keys_.push_back({at->args[1], {at->slot}, at->db});
+    }
   }
-  if (keys_.empty() || !is_open()) return;
+  if (count == 0) return;
+  clients_.blame(*reads[count - 1]);
+  if (!is_open()) return;
   node_->look_ahead(keys_);
-  for (size_t next = 0; session::ParsedRequest & request : requests) {
-    if (is_read(request)) request.key_hash = keys_[next++].hash;
-  }
+  for (size_t i = 0; i < count; ++i) reads[i]->key_hash = keys_[i].hash;
 }
 
 // Only heads tell a client that tracks keys of their changes. A link can hold replies back when memory is short, which

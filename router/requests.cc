@@ -7,6 +7,7 @@
 #include "router/operation/fanout.h"
 #include "router/operation/flush.h"
 #include "router/operation/guarded_write.h"
+#include "router/operation/long_split.h"
 #include "router/operation/scan.h"
 #include "router/operation/settings_command.h"
 #include "router/operation/snapshot.h"
@@ -140,7 +141,10 @@ void Requests::start_operations() {
     auto setting = operations_.make<SettingsCommand>(request, deadline);
     return setting->stays_here() ? operations_.begin(std::move(setting)) : operations_.begin_alone(std::move(setting));
   }
-  route(command, request.args, placing(), plan_);
+  const bool is_long = is_long_split(command, request.args.size(), request.bytes.size()) && is_new(request) &&
+                       !request.tracks && (request.guard.empty() || !protocol::may_write(command));
+  if (is_long) plan_.kind = Plan::Kind::all_slots;  // its places are not known yet
+  if (!is_long) route(command, request.args, placing(), plan_);
   if (outages_.is_failing(request.ticket.client) && plan_.kind != Plan::Kind::refused &&
       plan_.kind != Plan::Kind::info && !session::LockWaits::takes(request) &&
       fails_now(request.ticket, plan_.places(), deadline))
@@ -151,6 +155,7 @@ void Requests::start_operations() {
   }
   if (dispatcher_.joint_reads().has_snapshots(request.ticket.client)) return start_spanning(request, deadline);
   if (is_new(request) && protocol::may_write(command)) note_places(plan_, *request.written);
+  if (is_long) return begin_alone<LongSplit>(request, deadline, placing());
   if (plan_.kind == Plan::Kind::split) make_atomic(request);
   if (request.tracks && plan_.kind == Plan::Kind::one_place && plan_.place == kLockPlace) {
     clients_.tracking().track_locks(request.ticket, command, clients_.env().transport.version().current());
@@ -433,6 +438,7 @@ bool Requests::may_follow(const session::Client& client, const session::ParsedRe
   if (queued.open() || command.id == Id::multi || command.id == Id::select || command.id == Id::ping)
     return command.id != Id::reset;
   if (!command.has(protocol::kPlain) && !protocol::runs_script(command)) return false;
+  if (is_long_split(command, request.args.size(), request.bytes.size())) return false;
   route(command, request.args, placing(), plan_);
   if (plan_.kind == Plan::Kind::spans) return true;
   const auto in_slot = [](const Plan::Key& key) { return is_slot(key.place); };

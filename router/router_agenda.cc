@@ -21,7 +21,7 @@ void Router::fill_agenda() {
                            [this] { return reply_flow_.next_tick(); }});
 
   const auto continue_operations = [this] {
-    operations_.for_each_wide([&](Operation& operation) { operation.tick(now_.mono); });
+    operations_.tick();
     backpressure_.tick();
     requests_.flow().tick(now_.mono);
   };

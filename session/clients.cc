@@ -102,8 +102,8 @@ Clients::Outcome Clients::on_event(const NetEvent& event, Now now) {
   auto outcome = Outcome::handled;
   switch (event.kind) {
     case NetEvent::Kind::input:
-      if (client.state.stalled && !client.state.watched_for_end && !client.state.leaving &&
-          !read_ahead_->on_input(client))
+      if (client.state.stalled && !room_->discard_refused(client) && !client.state.watched_for_end &&
+          !client.state.leaving && !read_ahead_->on_input(client))
         env_.transport.set_reading(client.conn, false);
       if (client.state.watched_for_end) blocked_->watch_for_end(client);
       if (!client.state.stalled) outcome = serve(client);
@@ -113,6 +113,7 @@ Clients::Outcome Clients::on_event(const NetEvent& event, Now now) {
       client.state.has_timed_out = now.mono > std::max(last_active_at, client.resumed_at) + kHalfCloseWithin;
       connections_->note_surprise(client);
       if (client.state.watched_for_end) connections_->kill(client);
+      room_->discard_refused(client);
       if (!client.state.stalled) outcome = serve(client);
       break;
     case NetEvent::Kind::broken:  // [sent-requests-run]
@@ -140,6 +141,7 @@ void Clients::forget(Client& client) {
   limits_->withdraw(client);
   monitors_->remove(id);
   blocked_->forget(id);
+  room_->forget(id);
   tracking_->stop(client);
   subscriptions_->forget(client);
   connections_->erase(client);

@@ -80,6 +80,15 @@ bool is_heavy(const Client& client, const ParsedRequest& request) {
 // [abandoned-reads]. The output of this client is discarded.
 [[gnu::noinline]] void skip_read(Connections& connections, Client& client) { connections.answer(client, "$-1\r\n"); }
 
+// The reply to a long ECHO or PING is the end of its request, which the output can share [short-turns]. This is empty
+// for any other request.
+std::string_view echoed_part(const Client& client, const ParsedRequest& request) {
+  if (request.args.size() != 2 || request.args[1].size() <= kCopiedBytesMax) return {};  // so it is no inline command
+  const bool gets_array = client.listens && client.options.resp == protocol::RespVersion::resp2;
+  if (request.command->id != CommandId::echo && (request.command->id != CommandId::ping || gets_array)) return {};
+  return request.bytes.substr(request.bytes.find('$', request.bytes.find('$') + 1));
+}
+
 HandlerTable make_table() {
   HandlerTable table{};
   add_acl_commands(table);
@@ -370,8 +379,9 @@ void Clients::spend(Client& client, size_t cost) {
   scratch_.clear();
   protocol::ReplyWriter reply(scratch_, client.options.resp);
   CommandContext call{*this, client, args, reply};
-  handler(call);
-  connections_->answer(client, scratch_);
+  const std::string_view echoed = echoed_part(client, request);
+  if (echoed.empty()) handler(call);
+  connections_->answer(client, echoed.empty() ? scratch_ : echoed);
   if (scratch_.capacity() > kKeptScratchBytesMax) std::string().swap(scratch_);
   slow_log_->note_answered_at_once(client.id, args);
 }

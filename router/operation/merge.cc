@@ -7,7 +7,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/text.h"
-#include "protocol/split_replies.h"
+#include "protocol/resp.h"
 
 namespace chainring::router {
 namespace {
@@ -30,14 +30,15 @@ bool is_null(std::string_view reply) { return reply == "_\r\n" || reply == "$-1\
 
 }  // namespace
 
-SplitMerge::SplitMerge(Kind kind, bool write, std::vector<Keys> keys_of_leg, size_t reply_bytes_max)
+SplitMerge::SplitMerge(Kind kind, bool write, size_t keys, size_t reply_bytes_max)
     : kind_(kind),
       write_(write),
-      keys_of_leg_(std::move(keys_of_leg)),
       reply_bytes_max_(reply_bytes_max),
+      leg_of_key_(keys, kNoLeg),
       kept_(kUsualRepliesBytes),
-      replies_(kind == Kind::values || kind == Kind::marks ? keys_of_leg_.size() : 0),
-      missing_(keys_of_leg_.size()) {}
+      missing_(keys) {
+  legs_.reserve(std::min<size_t>(keys, kPlaceCount));
+}
 
 void SplitMerge::fail(std::string_view error) {
   if (error_.empty()) error_ = error;
@@ -46,19 +47,21 @@ void SplitMerge::fail(std::string_view error) {
 void SplitMerge::keep(uint32_t leg, std::string_view values) {
   if (!error_.empty()) return;
   reply_bytes_ += values.size();
-  if (reply_bytes_ <= reply_bytes_max_) {
+  if (reply_bytes_ > reply_bytes_max_) {
+    shared_.clear();
+    kept_.release();
+    fail(too_long(reply_bytes_max_));
+  } else if (values.size() > kCopiedBytesMax) {
+    legs_[leg].reply = shared_.emplace_back(values).view();
+  } else {
     auto* const copy = static_cast<char*>(kept_.allocate(values.size(), 1));
-    replies_[leg] = {copy, values.copy(copy, values.size())};
-    return;
+    legs_[leg].reply = {copy, values.copy(copy, values.size())};
   }
-  replies_.clear();
-  kept_.release();
-  fail(too_long(reply_bytes_max_));
 }
 
 void SplitMerge::add(uint32_t leg, Ending ending, std::string_view reply) {
-  ASSERT(missing_ > 0, "each leg ends once");
-  --missing_;
+  ASSERT(missing_ >= legs_[leg].keys, "each leg ends once");
+  missing_ -= legs_[leg].keys;
   if (ending != Ending::replied || is_error(reply)) {
     // MISCONF [log-brakes], NOPERM and TRYAGAIN say that nothing was executed, like the error for a leg that was given
     // up.
@@ -70,6 +73,8 @@ void SplitMerge::add(uint32_t leg, Ending ending, std::string_view reply) {
   executed_ = true;
   if (kind_ == Kind::values) {
     keep(leg, reply);
+    if (error_.empty() && protocol::take_number('*', legs_[leg].reply) != static_cast<int64_t>(legs_[leg].keys))
+      fail(kSenseless);
   } else if (kind_ == Kind::sum) {
     const std::optional<int64_t> count = protocol::take_number(':', reply);
     if (!count) return fail(kSenseless);
@@ -81,8 +86,27 @@ void SplitMerge::add(uint32_t leg, Ending ending, std::string_view reply) {
   }
 }
 
-std::string SplitMerge::take() {
+bool SplitMerge::merge(WorkShare share) {
   ASSERT(complete(), "all legs have ended");
+  if (kind_ != Kind::values || !error_.empty()) return true;
+  if (merged_.empty()) {
+    merged_.reserve(reply_bytes_);  // the headers of the legs leave room for that of the result
+    protocol::ReplyWriter(merged_, protocol::RespVersion::resp2).array(leg_of_key_.size());
+  }
+  for (share.copy(uncopied_, merged_); !share.is_used_up(); share.copy(uncopied_, merged_)) {
+    if (next_key_ == leg_of_key_.size()) return true;
+    const std::optional<std::string_view> value = protocol::take_reply(legs_[leg_of_key_[next_key_++]].reply);
+    if (!value) {
+      fail(kSenseless);
+      return true;
+    }
+    uncopied_ = *value;
+    share.spend(WorkShare::kKeyBytes);
+  }
+  return false;
+}
+
+std::string SplitMerge::take() {
   std::string out;
   protocol::ReplyWriter writer(out, protocol::RespVersion::resp2);  // these replies are the same in both versions
   if (!error_.empty()) {
@@ -92,11 +116,14 @@ std::string SplitMerge::take() {
   }
   if (kind_ == Kind::ok) writer.ok();
   if (kind_ == Kind::sum) writer.integer(sum_);
-  if (kind_ == Kind::marks) writer.bulk(encode(replies_));
+  if (kind_ == Kind::marks) {
+    std::vector<std::string_view> marks(legs_.size());
+    std::ranges::transform(legs_, marks.begin(), &Leg::reply);
+    writer.bulk(encode(marks));
+  }
   if (kind_ != Kind::values) return out;
-  std::optional<std::string> merged = protocol::merge_values(std::exchange(replies_, {}), keys_of_leg_);
   kept_.release();
-  return merged ? *std::move(merged) : std::string(kSenseless);
+  return std::move(merged_);
 }
 
 bool WideMerge::fail(std::string_view error) {

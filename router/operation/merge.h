@@ -12,11 +12,11 @@
 #include <string_view>
 #include <vector>
 
-#include <boost/container/small_vector.hpp>
-
 #include "base/random.h"
+#include "base/shared_bytes.h"
 #include "protocol/reply.h"
 #include "protocol/slot_figures.h"
+#include "router/operation/work_share.h"
 #include "router/route/route.h"
 #include "session/sender/outstanding.h"
 
@@ -28,31 +28,52 @@ using session::Ending;
 class SplitMerge {
  public:
   enum class Kind : uint8_t { sum, values, ok, marks };
-  using Keys = boost::container::small_vector<uint32_t, 2>;
 
-  // `keys_of_leg[i]`: which of the request's keys leg i carries, in the leg's order. When the values are longer than
-  // `reply_bytes_max`, they are dropped and the whole reply is an error.
-  SplitMerge(Kind kind, bool write, std::vector<Keys> keys_of_leg, size_t reply_bytes_max = protocol::kReplyBytesMax);
+  // When the values are longer than `reply_bytes_max`, they are dropped and the whole reply is an error.
+  SplitMerge(Kind kind, bool write, size_t keys, size_t reply_bytes_max = protocol::kReplyBytesMax);
+
+  // Returns the number of a new leg. Each of its `keys` has its index among the request's keys in `order`.
+  // REQUIRES: these ascend, and no other leg has one of them.
+  uint32_t add_leg(const auto& keys) {
+    const auto leg = static_cast<uint32_t>(legs_.size());
+    for (const auto& key : keys) leg_of_key_[key.order] = leg;
+    legs_.push_back({keys.size(), {}});
+    return leg;
+  }
+  [[nodiscard]] bool has_leg(uint32_t order) const { return leg_of_key_[order] != kNoLeg; }
 
   // REQUIRES: called once for each leg.
   void add(uint32_t leg, Ending ending, std::string_view reply);
   [[nodiscard]] bool complete() const { return missing_ == 0; }
+  // Does a part of the merge, and returns whether the reply is ready. REQUIRES: complete().
+  [[nodiscard]] bool merge(WorkShare share);
   // The reply. If any leg failed, it is the first error that came. When a leg of a write was given up and another leg
-  // was executed, or may have been, the error says "outcome unknown" instead of "not executed". REQUIRES: complete().
+  // was executed, or may have been, the error says "outcome unknown" instead of "not executed".
+  // REQUIRES: merge() has returned true.
   [[nodiscard]] std::string take();
 
  private:
+  static constexpr uint32_t kNoLeg = UINT32_MAX;
+  struct Leg {
+    size_t keys;
+    std::string_view reply;  // its mark, or its values that are not merged yet
+  };
+
   void fail(std::string_view error);
   void keep(uint32_t leg, std::string_view values);
 
   const Kind kind_;
   const bool write_;
-  const std::vector<Keys> keys_of_leg_;
   const size_t reply_bytes_max_;
-  std::pmr::monotonic_buffer_resource kept_;  // the memory of replies_
-  std::vector<std::string_view> replies_;
+  std::vector<uint32_t> leg_of_key_;
+  std::vector<Leg> legs_;
+  std::pmr::monotonic_buffer_resource kept_;  // the memory of short replies
+  std::vector<SharedBytes> shared_;           // and of long ones
+  std::string merged_;
+  size_t next_key_ = 0;
+  std::string_view uncopied_;  // the rest of the value before that key
   size_t reply_bytes_ = 0;
-  size_t missing_;
+  size_t missing_;         // keys
   bool executed_ = false;  // some leg was
   bool given_up_ = false;  // a leg was given up without having been executed
   bool unknown_ = false;   // it is not known whether some leg was executed

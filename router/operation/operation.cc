@@ -22,8 +22,8 @@ Operation::Operation(Services& services, const session::ClientRequest& request, 
       tracks_(request.tracks),
       own_client_(request.names_client ? request.ticket.client : 0) {
   // Split commands are frequent, and copying their keys is much cheaper than hashing them.
-  if (!wide && request.bytes.size() <= kUnsharedBytesMax) {
-    short_request_ = request.bytes;
+  if (reach == Reach::many_keys || (!wide && request.bytes.size() <= kUnsharedBytesMax)) {
+    kept_request_.assign(request.bytes);
   } else {
     digest_ = Activity::request();
   }
@@ -99,11 +99,26 @@ void Operation::send_call(Lane& lane, uint32_t tag, std::vector<protocol::SlotRa
   lane.send(*call, protocol::FrameType::slots_request, header, bytes);
 }
 
+void Operations::add(std::unique_ptr<Operation> operation, bool gets_ticks) {
+  List& list = gets_ticks ? wide_ : splits_;
+  operation->gets_ticks = gets_ticks;
+  operation->index = list.size();
+  list.push_back(std::move(operation));
+}
+
+std::unique_ptr<Operation> Operations::remove(Operation& operation) {
+  List& list = operation.gets_ticks ? wide_ : splits_;
+  list.back()->index = operation.index;
+  std::swap(list[operation.index], list.back());
+  std::unique_ptr<Operation> removed = std::move(list.back());
+  list.pop_back();
+  return removed;
+}
+
 void Operations::begin(std::unique_ptr<Operation> operation, bool held) {
   if (operation->reaches_cluster) ++cluster_wide_;
-  List& list = operation->wide ? wide_ : splits_;
-  operation->index = list.size();
-  Operation& begun = *list.emplace_back(std::move(operation));
+  Operation& begun = *operation;
+  add(std::move(operation), begun.wide);
   {
     const Activity activity(begun);
     begun.start(now_.mono);
@@ -120,12 +135,18 @@ void Operations::extend(const std::function<bool(session::Ticket)>& waits, Micro
 }
 
 void Operations::retire_if_finished(Operation& operation) {
-  if (!operation.finished()) return;
-  if (operation.reaches_cluster) --cluster_wide_;
-  List& list = operation.wide ? wide_ : splits_;
-  list.back()->index = operation.index;
-  std::swap(list[operation.index], list.back());
-  list.pop_back();
+  if (operation.finished()) {
+    if (operation.reaches_cluster) --cluster_wide_;
+    remove(operation);
+  } else if (!operation.gets_ticks && operation.next_tick() != kNever) {
+    add(remove(operation), true);
+  }
+}
+
+void Operations::tick() {
+  const auto due = std::ranges::count_if(wide_, [this](const auto& one) { return one->next_tick() <= now_.mono; });
+  services_.share = WorkShare(std::max<size_t>(static_cast<size_t>(due), 1));
+  for_each_wide([this](Operation& operation) { operation.tick(now_.mono); });
 }
 
 Micros Operations::next_tick() const {

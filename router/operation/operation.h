@@ -18,6 +18,7 @@
 #include "protocol/reply.h"
 #include "protocol/wire/backup_messages.h"
 #include "ring/table.h"
+#include "router/operation/work_share.h"
 #include "router/route/links.h"
 #include "session/clients.h"
 #include "session/sender/dispatcher.h"
@@ -49,6 +50,7 @@ struct Services {
   Random& random;
   session::Clients& clients;
   OperationOrder& order;
+  WorkShare share = WorkShare();  // of each operation that gets a tick in this iteration
 };
 
 // A command for many slots at one head [slot-coverage]. Owned by its operation, at an address that does not change.
@@ -63,7 +65,8 @@ struct SlotsCall : InFlight {
 class Operation : public session::LegOwner {
  public:
   // `alone`: some places, and none of its client's other requests is under way with it.
-  enum class Reach : uint8_t { some_places, alone, cluster };
+  // `many_keys` is the same for an operation that works through its kept_request().
+  enum class Reach : uint8_t { some_places, alone, many_keys, cluster };
   // REQUIRES: an Activity names the request of the client.
   Operation(Services& services, const session::ClientRequest& request, Micros deadline, Reach reach = Reach::cluster);
   virtual ~Operation() { forget_calls(); }
@@ -106,7 +109,7 @@ class Operation : public session::LegOwner {
 
   // For an Activity: the digest of the client's whole request [router-crash-once].
   [[nodiscard]] RequestDigest digest() const {
-    return short_request_.empty() ? digest_ : session::RawRequest{short_request_}.digest();
+    return kept_request_.size() == 0 ? digest_ : session::RawRequest{kept_request_.view()}.digest();
   }
 
   [[nodiscard]] bool answered() const { return answered_; }
@@ -119,6 +122,7 @@ class Operation : public session::LegOwner {
   void wait_until(Micros deadline) { deadline_ = std::max(deadline_, deadline); }
   // Its position in the owner's list.
   size_t index = 0;
+  bool gets_ticks = false;    // which says what list that is
   std::vector<Place> places;  // that it needs, while it waits in a line; none stands for all slots
   bool has_spanned = false;   // its script has begun again as a transaction over several slots
   // Whether it concerns several slots at once. Then none of its client's other requests is under way with it: each
@@ -136,6 +140,7 @@ class Operation : public session::LegOwner {
   virtual void time_passed(Micros) {}  // next_attempt() has come
   [[nodiscard]] virtual Micros next_attempt() const { return kNever; }
 
+  [[nodiscard]] std::string_view kept_request() const { return kept_request_; }
   [[nodiscard]] uint16_t flags(bool write) const;  // of protocol::RequestFlag
 
   // Answers the client and forgets the calls. REQUIRES: !answered().
@@ -169,7 +174,7 @@ class Operation : public session::LegOwner {
 
   std::list<SlotsCall> calls_;  // their addresses stay
   std::string refusal_;         // of a call to which the user has lost the right; the next tick answers with it
-  std::string short_request_;   // one of these two is empty
+  SharedBytes kept_request_;    // one of these two is empty
   RequestDigest digest_;
   uint32_t open_legs_ = 0;
   bool answered_ = false;
@@ -198,7 +203,8 @@ class Operations {
   void extend(const std::function<bool(session::Ticket)>& waits, Micros deadline);  // see Dispatcher::extend()
   // Call it after each event of the operation. It may be destroyed.
   void retire_if_finished(Operation& operation);
-  // Calls visit(operation) for each wide one, and retires those that are finished then.
+  void tick();
+  // Calls visit(operation) for each one that gets ticks, and retires those that are finished then.
   template <class Visit>
   void for_each_wide(Visit&& visit) {
     for (size_t i = wide_.size(); i-- > 0;) {
@@ -214,10 +220,13 @@ class Operations {
  private:
   using List = std::vector<std::unique_ptr<Operation>>;
 
+  void add(std::unique_ptr<Operation> operation, bool gets_ticks);
+  std::unique_ptr<Operation> remove(Operation& operation);
+
   Services services_;
   const Now& now_;
-  List splits_;  // their legs have deadlines, so they need no timer themselves
-  List wide_;
+  List splits_;              // their legs have deadlines, so they need no timer themselves
+  List wide_;                // and the splits that merge a long reply
   size_t cluster_wide_ = 0;  // of wide_, those that reach the whole cluster
 };
 

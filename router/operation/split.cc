@@ -25,24 +25,36 @@ SplitMerge::Kind merge_of(const protocol::CommandSpec& command) {
   return SplitMerge::Kind::ok;
 }
 
-std::vector<SplitMerge::Keys> keys_by_leg(const Plan& plan) {
-  std::vector<SplitMerge::Keys> keys_of_leg;
-  keys_of_leg.reserve(std::min<size_t>(plan.keys.size(), session::kPlaceCount));
-  for_each_place(plan, [&](std::span<const Plan::Key> keys) {
-    SplitMerge::Keys& leg = keys_of_leg.emplace_back();
-    for (const Plan::Key& key : keys) leg.push_back(key.order);
-  });
-  return keys_of_leg;
+}  // namespace
+
+SplitOperation::SplitOperation(Services& services, const session::ClientRequest& request, Micros deadline, Reach reach,
+                               size_t keys, bool allow_replica_reads)
+    : Operation(services, request, deadline, reach),
+      leg_flags_(flags_of_legs(*request.command, allow_replica_reads)),
+      merge_(merge_of(*request.command), protocol::may_write(*request.command), keys, gathered_bytes_max(services)) {
+  set_rank(session::rank_of(*request.command));
 }
 
-}  // namespace
+uint16_t SplitOperation::flags_of_legs(const protocol::CommandSpec& command, bool allow_replica_reads) const {
+  if (protocol::may_write(command)) return flags(true);
+  return allow_replica_reads && any_member_answers(command) ? flags(false) | Dispatcher::kJointLeg : flags(false);
+}
+
+void SplitOperation::leg_ended(uint32_t leg, Ending ending, std::string_view reply, Micros) {
+  merge_.add(leg, ending, reply);
+  if (merge_.complete()) continue_merge(WorkShare());
+}
+
+void SplitOperation::continue_merge(WorkShare share) {
+  if (!merge_.merge(share)) return;
+  std::string merged = merge_.take();
+  if (merged.capacity() <= kUnsharedBytesMax) return answer(merged);
+  answer(*offer(std::move(merged)));  // the client's output shares it
+}
 
 Split::Split(Services& services, const session::ClientRequest& request, const Plan& plan, Micros deadline,
              bool allow_replica_reads)
-    : Operation(services, request, deadline, Reach::some_places),
-      kind_(kind_of(*request.command, allow_replica_reads)),
-      merge_(merge_of(*request.command), kind_ == Leg::write, keys_by_leg(plan), gathered_bytes_max(services)) {
-  set_rank(session::rank_of(*request.command));
+    : SplitOperation(services, request, deadline, Reach::some_places, plan.keys.size(), allow_replica_reads) {
   const auto step = static_cast<size_t>(request.command->step);  // a key and its value, if it has one
   requests_.reserve(request.bytes.size() +
                     std::min<size_t>(plan.keys.size(), session::kPlaceCount) * (request.args[0].size() + 16));
@@ -53,37 +65,23 @@ Split::Split(Services& services, const session::ClientRequest& request, const Pl
       for (size_t i = 0; i < step; ++i) args.push_back(request.args[key.argument + i]);
     }
     protocol::append_request(requests_, {args.data(), args.size()});
+    merge_.add_leg(keys);
     places_.push_back(keys.front().place);
     ends_.push_back(requests_.size());
   });
-}
-
-Operation::Leg Split::kind_of(const protocol::CommandSpec& command, bool allow_replica_reads) {
-  if (protocol::may_write(command)) return Leg::write;
-  return allow_replica_reads && any_member_answers(command) ? Leg::read_anywhere : Leg::read;
 }
 
 void Split::start(Micros now) {
   const auto leg_places = std::exchange(places_, {});
   const auto ends = std::exchange(ends_, {});
   const std::string requests = std::exchange(requests_, {});
-  uint16_t leg_flags = flags(kind_ == Leg::write);
-  if (kind_ == Leg::read_anywhere) leg_flags |= Dispatcher::kJointLeg;
   size_t begin = 0;
   for (uint32_t leg = 0; leg < leg_places.size(); begin = ends[leg++]) {
     if (leg % kUsualLegs == 0) {
       services_.dispatcher.look_ahead({&leg_places[leg], std::min(kUsualLegs, leg_places.size() - leg)});
     }
-    submit_leg(leg, leg_places[leg], leg_flags, std::string_view(requests).substr(begin, ends[leg] - begin), now);
+    submit_leg(leg, leg_places[leg], leg_flags_, std::string_view(requests).substr(begin, ends[leg] - begin), now);
   }
-}
-
-void Split::leg_ended(uint32_t leg, Ending ending, std::string_view reply, Micros) {
-  merge_.add(leg, ending, reply);
-  if (!merge_.complete()) return;
-  std::string merged = merge_.take();
-  if (merged.capacity() <= kUnsharedBytesMax) return answer(merged);
-  answer(*offer(std::move(merged)));  // the client's output shares it
 }
 
 }  // namespace chainring::router

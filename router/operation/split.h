@@ -6,12 +6,32 @@
 // Thread-safety: none.
 #pragma once
 
+#include <boost/container/small_vector.hpp>
+
 #include "router/operation/merge.h"
 #include "router/operation/operation.h"
 
 namespace chainring::router {
 
-class Split final : public Operation {
+// Merges the replies to the legs that a derived class sends. A long reply takes several iterations.
+class SplitOperation : public Operation {
+ protected:
+  SplitOperation(Services& services, const session::ClientRequest& request, Micros deadline, Reach reach, size_t keys,
+                 bool allow_replica_reads);
+
+  void leg_ended(uint32_t leg, Ending ending, std::string_view reply, Micros now) override;
+  void time_passed(Micros /*now*/) override { continue_merge(services_.share); }
+  [[nodiscard]] Micros next_attempt() const override { return merge_.complete() ? 0 : kNever; }
+
+  const uint16_t leg_flags_;
+  SplitMerge merge_;
+
+ private:
+  [[nodiscard]] uint16_t flags_of_legs(const protocol::CommandSpec& command, bool allow_replica_reads) const;
+  void continue_merge(WorkShare share);
+};
+
+class Split final : public SplitOperation {
  public:
   // `request` and `plan` may be destroyed after the constructor. `allow_replica_reads`: its reads may go to any member.
   // REQUIRES: plan.kind is split, and request.command is one that splits.
@@ -23,16 +43,10 @@ class Split final : public Operation {
  private:
   static constexpr size_t kUsualLegs = 32;
 
-  void leg_ended(uint32_t leg, Ending ending, std::string_view reply, Micros now) override;
-
-  [[nodiscard]] static Leg kind_of(const protocol::CommandSpec& command, bool allow_replica_reads);
-
-  const Leg kind_;
   // The requests of all legs, one after the other, and the place and the end of each. They are empty after start().
   std::string requests_;
   boost::container::small_vector<Place, kUsualLegs> places_;
   boost::container::small_vector<size_t, kUsualLegs> ends_;
-  SplitMerge merge_;
 };
 
 }  // namespace chainring::router

@@ -23,6 +23,14 @@ inline constexpr size_t kAtomicKeysMax = 65'536;
   return can_be_split(command) && reply.starts_with('-') && reply.substr(1).starts_with(protocol::kNeedsTooMuchMemory);
 }
 
+// Whether the command has too many keys or bytes to be routed in one event-loop iteration [splits-yield].
+[[nodiscard]] inline bool is_long_split(const protocol::CommandSpec& command, size_t args, size_t bytes) {
+  if (!can_be_split(command)) return false;
+  const auto step = static_cast<size_t>(command.step);
+  const size_t keys_max = bytes > protocol::kTransactionBytesMax ? 1 : kAtomicKeysMax;
+  return args - 1 > keys_max * step && (args - 1) % step == 0;
+}
+
 // `listed` is the setting split-commands, in which no name is part of another. A command with too many keys or bytes
 // is split, whatever the setting says.
 [[nodiscard]] inline bool must_be_atomic(const protocol::CommandSpec& command, std::string_view listed, size_t keys,

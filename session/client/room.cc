@@ -70,16 +70,50 @@ bool Room::must_read_first(const Client& client) const {
   client.window.limit(half_ / kWindowParts);
   const bool is_receiving = received != 0 && !client.state.stalled && !client.state.closing && !client.state.dead;
   const size_t needed = is_receiving ? std::max(client.parser.bytes_needed(), received) : 0;
-  // A shorter request is read, and then fails its transaction without closing the connection.
+  // A shorter request is read, and then fails its transaction when it is queued.
   const bool never_fits = needed > half_ && (needed + client.transaction.bytes()) / 2 > half_;
   if (never_fits && !client.awaited && env_.settings.memory_budget().is_strict) {
-    client.transaction = {};
-    connections_.close_after_replies(client);
-    connections_.answer_error(client, kNeverFits);
+    refuse(client);
   } else if (needed > std::max(memory.reserved_bytes, kShareBytesMin) && take(client, needed - received)) {
     memory.reserved_bytes = needed;
   }
   connections_.promise(client, received);
+}
+
+// A client that reconnects would run the rest of its commands outside the transaction [refusal-keeps-multi].
+void Room::refuse(Client& client) {
+  const bool is_queuing = client.transaction.open();
+  client.transaction = {};
+  client.memory.reserved_bytes = 0;
+  client.memory.exceeds_budget = false;
+  if (!is_queuing) connections_.close_after_replies(client);
+  connections_.answer_error(client, kNeverFits);
+  if (!is_queuing) return;
+  client.transaction.open_queue();
+  client.transaction.fail();
+  client.parser.next();
+  connections_.hold(client, HoldReason::execution);
+  env_.transport.set_reading(client.conn, true);
+  refused_.try_emplace(client.id);
+  discard_refused(client);
+}
+
+[[gnu::noinline]] bool Room::discard_refused(Client& client) {
+  using State = protocol::RequestSkipper::State;
+  const auto found = refused_.find(client.id);
+  if (found == refused_.end()) return false;
+  std::string_view rest = env_.transport.input(client.conn);
+  const size_t received = rest.size();
+  const State state = found->second.skip(rest);
+  connections_.counters().net_input_bytes += received - rest.size();
+  env_.transport.consume(client.conn, received - rest.size());
+  connections_.account(client);
+  if (state == State::need_more && !client.state.ended) return true;
+  refused_.erase(found);
+  if (state != State::ready) connections_.close_after_replies(client);
+  connections_.release(client, HoldReason::execution);
+  connections_.remove_if_done(client);
+  return true;
 }
 
 // Returns whether the client may have so many bytes more, and its next reply. Otherwise it waits for them.

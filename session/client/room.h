@@ -8,9 +8,11 @@
 #pragma once
 
 #include <deque>
+#include <map>
 #include <set>
 #include <vector>
 
+#include "protocol/request_skipper.h"
 #include "session/client/connections.h"
 
 namespace chainring::session {
@@ -34,6 +36,10 @@ class Room {
   // Call it when a client has been served. It makes room for the rest of an unfinished request, or holds the client.
   // REQUIRES: is_limited().
   void after_serving(Client& client, bool has_begun_requests);
+  // Call it when the input of a held client has grown or ended. Returns whether that input was the rest of a refused
+  // request, which is discarded [refusal-keeps-multi].
+  bool discard_refused(Client& client);
+  void forget(ClientId client) { refused_.erase(client); }
 
   // Whether replies fill the whole budget. The role must then make or read no further ones.
   [[nodiscard]] bool is_flooded() { return is_tight() && look_for_flood(); }
@@ -80,6 +86,7 @@ class Room {
   [[nodiscard]] bool is_stalled(const Client& client) const;
   [[nodiscard]] bool may_exceed_budget() const;
   void wait(Client& client, size_t bytes);
+  void refuse(Client& client);
   void recount();
   void close_stalled();
   void close_furthest_behind();
@@ -93,6 +100,7 @@ class Room {
   size_t half_ = SIZE_MAX;        // of the budget
   size_t tight_from_ = SIZE_MAX;  // 0 while clients wait
   std::deque<Waiter> line_;
+  std::map<ClientId, protocol::RequestSkipper> refused_;
   std::set<ClientId> senders_;
   std::vector<ClientId> readers_;     // they wait until they have read their own replies
   std::vector<ClientId> publishers_;  // they wait until subscribers have read

@@ -8,7 +8,7 @@ chainring_test(fuzz_test LINK fuzz_targets SOURCES fuzz_test.cc
 
 option(CHAINRING_FUZZ "build the fuzz targets for libFuzzer; needs clang and its sanitizers (tests/fuzz/README.md)" OFF)
 if(CHAINRING_FUZZ)
-  foreach(target resp reply frame rules batch router http commands restore rdb_file script)
+  foreach(target resp reply frame rules batch router delivery http commands restore rdb_file script)
     add_executable(${target}_fuzz fuzz_main.cc)
     target_compile_definitions(${target}_fuzz PRIVATE CHAINRING_FUZZ_TARGET=fuzz_${target})
     target_link_libraries(${target}_fuzz PRIVATE fuzz_targets)

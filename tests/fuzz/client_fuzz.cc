@@ -1,4 +1,4 @@
-// The code that a client reaches before its request can be blamed for a crash [router-crash-once].
+// The code that clients reach while no request can be blamed for a crash [router-crash-once].
 #include <algorithm>
 #include <string>
 #include <vector>
@@ -6,10 +6,15 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "io/http_server.h"
+#include "protocol/request_skipper.h"
 #include "protocol/resp.h"
 #include "router/make_router.h"
 #include "router/route/route.h"
 #include "session/client/request_batch.h"
+#include "session/clients.h"
+#include "session/pubsub/subscriptions.h"
+#include "session/pubsub/tracking.h"
+#include "session/quarantine/quarantine.h"
 #include "session/quarantine/request_digest.h"
 #include "tests/fuzz/targets.h"
 #include "tests/support/fake_transport.h"
@@ -20,6 +25,58 @@ namespace {
 class UnreadLog final : public Log {
  public:
   void write(LogLevel /*level*/, std::string_view /*line*/) override {}
+};
+
+class UnusedBackend final : public session::Backend {
+ public:
+  void request(const session::ClientRequest& /*request*/) override {}
+  [[nodiscard]] session::CommandPlacement placement(const protocol::CommandSpec& /*command*/,
+                                                    std::span<const std::string_view> /*args*/) const override {
+    return {};
+  }
+  void transaction(const session::ClientTransaction& /*transaction*/) override {}
+  void client_gone(session::ClientId /*client*/) override {}
+  void info(std::string_view /*section*/, session::InfoWriter& /*out*/) override {}
+  [[nodiscard]] int64_t replicas(std::span<const session::Place> /*written*/) const override { return 0; }
+};
+
+// The clients of a router, which only receive messages.
+struct Audience {
+  void add(std::string requests, const std::vector<std::string_view>& last) {
+    protocol::append_request(requests, last);
+    conns.push_back(transport.accept());
+    transport.receive(conns.back(), requests);
+    clients.begin_turn({});
+    clients.accepted(conns.back(), {});
+    static_cast<void>(clients.on_event({NetEvent::Kind::input, conns.back()}, {}));
+    if (const auto changes = clients.subscriptions().take_changes()) clients.subscriptions().known(changes->version);
+    transport.take_output(conns.back());
+  }
+  // Counts the messages that have come, each of which has to end with `text`.
+  int64_t take(std::string_view text) {
+    int64_t count = 0;
+    for (const ConnId conn : conns) {
+      const std::string output = transport.take_output(conn);
+      for (std::string_view rest = output; !rest.empty(); ++count) {
+        const auto message = protocol::take_reply(rest);
+        ASSERT(message && message->ends_with(concat('$', text.size(), "\r\n", text, "\r\n")), "a message is intact");
+      }
+    }
+    return count;
+  }
+
+  Settings settings{kRouterRole};
+  test::FakeTransport transport;
+  SeededRandom random{1};
+  UnreadLog log;
+  UnusedBackend backend;
+  session::Quarantine quarantine;
+  session::Clients clients{settings, transport, random, log, backend, quarantine, [] {
+                             session::RoleFacts facts;
+                             facts.role = session::kRouterTraits;
+                             return facts;
+                           }()};
+  std::vector<ConnId> conns;
 };
 
 void check_places(const protocol::CommandSpec& command, std::span<const std::string_view> args) {
@@ -71,7 +128,11 @@ void fuzz_batch(std::string_view input) {
     const bool is_batched = batch.add(rest, 0);
     const bool is_parsed = parser.parse(input) == protocol::RequestParser::State::ready;
     ASSERT(is_parsed || !is_batched, "a batch takes only what the parser takes");
+    std::string_view unskipped = input;
+    const bool is_skipped = protocol::RequestSkipper().skip(unskipped) == protocol::RequestParser::State::ready;
     if (!is_parsed) return;
+    ASSERT(is_skipped ? unskipped.size() == input.size() - parser.size() : !is_batched,
+           "a discarded request ends where the parser ends it");
     input.remove_prefix(parser.size());
     const auto args = parser.args();
     const protocol::CommandSpec* const command = args.empty() ? nullptr : protocol::find_command(args);
@@ -112,6 +173,30 @@ void fuzz_router(std::string_view input) {
   for (int timeouts = 0; timeouts < 3; ++timeouts) {  // no node answers
     now.mono += 60 * kMicrosPerSecond;
     turn();
+  }
+}
+
+void fuzz_delivery(std::string_view input) {
+  constexpr size_t kNamesMax = 6;
+  std::vector<std::string_view> names;
+  Audience audience;
+  for (std::string_view rest = input; !rest.empty() && names.size() < kNamesMax;) {
+    const std::string_view name = names.emplace_back(rest.substr(0, rest.find('\n')));
+    rest.remove_prefix(std::min(name.size() + 1, rest.size()));
+    for (const char* command : {"SUBSCRIBE", "PSUBSCRIBE"})
+      audience.add(names.size() % 2 == 0 ? "HELLO 3\r\n" : "", {command, name});
+    audience.add("HELLO 3\r\n", {"CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", name});
+  }
+  for (const std::string_view name : names) {
+    const int64_t subscribers = std::ranges::count(names, name) +
+                                std::ranges::count_if(names, [&](auto one) { return protocol::glob_match(one, name); });
+    const protocol::Published message{protocol::ChannelKind::channel, name, input};
+    audience.clients.subscriptions().deliver(message);
+    audience.clients.subscriptions().deliver_kept(message, UINT64_MAX, false);
+    ASSERT(audience.take(input) == 2 * subscribers, "a message reaches its subscribers");
+    audience.clients.tracking().invalidate({false, {{name}}});
+    ASSERT(audience.take(name) == std::ranges::count_if(names, [&](auto one) { return name.starts_with(one); }),
+           "an invalidation reaches the clients that track a prefix of its key");
   }
 }
 

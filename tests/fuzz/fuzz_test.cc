@@ -95,6 +95,9 @@ TEST_CASE("fuzz_batch: holds for the corpus and its mutations") { CHECK(run_all(
 TEST_CASE("fuzz_router: holds for the corpus and its mutations") {
   CHECK(run_all("router", fuzz_router, kRouterMutations) > kRouterMutations);
 }
+TEST_CASE("fuzz_delivery: holds for the corpus and its mutations") {
+  CHECK(run_all("delivery", fuzz_delivery, kRouterMutations) > kRouterMutations);
+}
 TEST_CASE("fuzz_http: holds for the corpus and its mutations") { CHECK(run_all("http", fuzz_http) > kMutations); }
 TEST_CASE("fuzz_commands: holds for the corpus and its mutations") {
   CHECK(run_all("commands", fuzz_commands, kCommandMutations) > kCommandMutations);

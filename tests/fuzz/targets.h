@@ -12,9 +12,10 @@ void fuzz_reply(std::string_view input);  // replies: scanner and tree
 void fuzz_frame(std::string_view input);  // frames and the messages in them
 void fuzz_rules(std::string_view input);  // the rules of users, and the judgement of requests
 
-void fuzz_batch(std::string_view input);   // requests: batches against the parser, places of keys, digests
-void fuzz_router(std::string_view input);  // a connection to a router without a cluster: handshakes, session commands
-void fuzz_http(std::string_view input);    // a connection to the port for monitoring
+void fuzz_batch(std::string_view input);     // requests: batches against the parser, places of keys, digests
+void fuzz_router(std::string_view input);    // a client of a router without a cluster: handshakes, session commands
+void fuzz_delivery(std::string_view input);  // messages and invalidations, on their way to clients
+void fuzz_http(std::string_view input);      // a connection to the port for monitoring
 
 void fuzz_commands(std::string_view input);  // requests to the engine
 void fuzz_restore(std::string_view input);   // payloads of DUMP

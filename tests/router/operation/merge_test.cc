@@ -12,72 +12,96 @@ const std::string kUnknownOutcome = concat('-', protocol::errors::kOutcomeUnknow
 const std::string kNotServed = concat('-', protocol::errors::kClusterDown, "\r\n");
 constexpr auto kResp2 = protocol::RespVersion::resp2;
 
+struct MergeOfLegs : SplitMerge {
+  using Legs = std::vector<std::vector<uint32_t>>;  // all have equally many keys
+  MergeOfLegs(Kind kind, bool write, const Legs& legs, size_t bytes_max = protocol::kReplyBytesMax)
+      : SplitMerge(kind, write, legs.size() * legs[0].size(), bytes_max) {
+    for (const auto& orders : legs) {
+      std::vector<Plan::Key> keys(orders.size());
+      for (size_t i = 0; i < keys.size(); ++i) keys[i].order = orders[i];
+      add_leg(keys);
+    }
+  }
+  std::string reply() {
+    REQUIRE(merge(WorkShare()));
+    return take();
+  }
+};
+
+TEST_CASE("SplitMerge.merge: copies a long value in parts", "[splits-yield]") {
+  const std::string value = concat("$100000\r\n", std::string(100'000, 'v'), "\r\n");
+  MergeOfLegs merge(SplitMerge::Kind::values, false, {{0}, {1}});
+  for (const uint32_t leg : {0U, 1U}) merge.add(leg, Ending::replied, "*1\r\n" + value);
+  for (int part = 0; part < 20; ++part) REQUIRE_FALSE(merge.merge(WorkShare(1000)));
+  CHECK(merge.reply() == "*2\r\n" + value + value);
+}
+
 TEST_CASE("SplitMerge.values: stand in the order of the keys, of any RESP type") {
-  SplitMerge merge(SplitMerge::Kind::values, false, {{2, 0}, {1, 3}});
+  MergeOfLegs merge(SplitMerge::Kind::values, false, {{0, 2}, {1, 3}});
   merge.add(1, Ending::replied, "*2\r\n$-1\r\n$1\r\nd\r\n");
   CHECK_FALSE(merge.complete());
-  merge.add(0, Ending::replied, "*2\r\n$2\r\ncc\r\n_\r\n");
+  merge.add(0, Ending::replied, "*2\r\n_\r\n$2\r\ncc\r\n");
   REQUIRE(merge.complete());
-  CHECK(merge.take() == "*4\r\n_\r\n$-1\r\n$2\r\ncc\r\n$1\r\nd\r\n");
+  CHECK(merge.reply() == "*4\r\n_\r\n$-1\r\n$2\r\ncc\r\n$1\r\nd\r\n");
 }
 
 TEST_CASE("SplitMerge.sum: adds up") {
-  SplitMerge merge(SplitMerge::Kind::sum, true, {{0}, {1}, {2}});
+  MergeOfLegs merge(SplitMerge::Kind::sum, true, {{0}, {1}, {2}});
   merge.add(0, Ending::replied, ":1\r\n");
   merge.add(1, Ending::replied, ":0\r\n");
   merge.add(2, Ending::replied, ":41\r\n");
-  CHECK(merge.take() == ":42\r\n");
+  CHECK(merge.reply() == ":42\r\n");
 }
 
 TEST_CASE("SplitMerge.take: a leg that fails makes the whole reply its error") {
-  SplitMerge merge(SplitMerge::Kind::ok, true, {{0}, {1}});
+  MergeOfLegs merge(SplitMerge::Kind::ok, true, {{0}, {1}});
   merge.add(1, Ending::replied, "-OOM no\r\n");
   merge.add(0, Ending::replied, "+OK\r\n");
-  CHECK(merge.take() == "-OOM no\r\n");
+  CHECK(merge.reply() == "-OOM no\r\n");
 }
 
 TEST_CASE("SplitMerge.take: a write that ran in part is never called not executed") {
-  SplitMerge in_part(SplitMerge::Kind::ok, true, {{0}, {1}});
+  MergeOfLegs in_part(SplitMerge::Kind::ok, true, {{0}, {1}});
   in_part.add(0, Ending::not_run, kNotServed);
   in_part.add(1, Ending::replied, "+OK\r\n");
-  CHECK(in_part.take() == kUnknownOutcome);
+  CHECK(in_part.reply() == kUnknownOutcome);
 
-  SplitMerge one_has_no_log(SplitMerge::Kind::ok, true, {{0}, {1}});
+  MergeOfLegs one_has_no_log(SplitMerge::Kind::ok, true, {{0}, {1}});
   one_has_no_log.add(0, Ending::replied, protocol::error_reply(protocol::errors::kLogsBehind));
   one_has_no_log.add(1, Ending::replied, "+OK\r\n");
-  CHECK(one_has_no_log.take() == kUnknownOutcome);
+  CHECK(one_has_no_log.reply() == kUnknownOutcome);
 
-  SplitMerge one_is_locked(SplitMerge::Kind::ok, true, {{0}, {1}});
+  MergeOfLegs one_is_locked(SplitMerge::Kind::ok, true, {{0}, {1}});
   one_is_locked.add(0, Ending::replied, protocol::error_reply(protocol::errors::kKeysInUse));
   one_is_locked.add(1, Ending::replied, "+OK\r\n");
-  CHECK(one_is_locked.take() == kUnknownOutcome);
+  CHECK(one_is_locked.reply() == kUnknownOutcome);
 
-  SplitMerge not_at_all(SplitMerge::Kind::ok, true, {{0}, {1}});
+  MergeOfLegs not_at_all(SplitMerge::Kind::ok, true, {{0}, {1}});
   not_at_all.add(0, Ending::not_run, kNotServed);
   not_at_all.add(1, Ending::not_run, kNotServed);
-  CHECK(not_at_all.take() == kNotServed);
+  CHECK(not_at_all.reply() == kNotServed);
 
-  SplitMerge lost(SplitMerge::Kind::ok, true, {{0}, {1}});
+  MergeOfLegs lost(SplitMerge::Kind::ok, true, {{0}, {1}});
   lost.add(0, Ending::unknown, kUnknownOutcome);
   lost.add(1, Ending::replied, "+OK\r\n");
-  CHECK(lost.take() == kUnknownOutcome);
+  CHECK(lost.reply() == kUnknownOutcome);
 
-  SplitMerge lost_in_part(SplitMerge::Kind::ok, true, {{0}, {1}});
+  MergeOfLegs lost_in_part(SplitMerge::Kind::ok, true, {{0}, {1}});
   lost_in_part.add(0, Ending::not_run, kNotServed);
   lost_in_part.add(1, Ending::unknown, kUnknownOutcome);
-  CHECK(lost_in_part.take() == kUnknownOutcome);
+  CHECK(lost_in_part.reply() == kUnknownOutcome);
 
-  SplitMerge of_reads(SplitMerge::Kind::values, false, {{0}, {1}});
+  MergeOfLegs of_reads(SplitMerge::Kind::values, false, {{0}, {1}});
   of_reads.add(0, Ending::not_run, kNotServed);
   of_reads.add(1, Ending::replied, "*1\r\n$1\r\na\r\n");
-  CHECK(of_reads.take() == kNotServed);
+  CHECK(of_reads.reply() == kNotServed);
 }
 
 TEST_CASE("SplitMerge.take: replies that do not fit are an error, not a shifted answer") {
   for (const std::string_view reply : {"*1\r\n$1\r\na\r\n", "*2\r\n$1\r\na\r\n", "+OK\r\n", "", "*x\r\n", "*2"}) {
-    SplitMerge merge(SplitMerge::Kind::values, false, {{0, 1}});
+    MergeOfLegs merge(SplitMerge::Kind::values, false, {{0, 1}});
     merge.add(0, Ending::replied, reply);
-    CHECK(merge.take().starts_with("-ERR "));
+    CHECK(merge.reply().starts_with("-ERR "));
   }
 }
 
@@ -96,12 +120,12 @@ TEST_CASE("WideMerge: sums, concatenates, says OK") {
 }
 
 TEST_CASE("SplitMerge.values: of more than a reply may have nothing is kept, and the reply is an error") {
-  SplitMerge merge(SplitMerge::Kind::values, false, {{0}, {1}, {2}}, 30);
+  MergeOfLegs merge(SplitMerge::Kind::values, false, {{0}, {1}, {2}}, 30);
   merge.add(0, Ending::replied, "*1\r\n$6\r\n123456\r\n");
   merge.add(1, Ending::replied, "*1\r\n$6\r\n123456\r\n");
   merge.add(2, Ending::replied, "*1\r\n$-1\r\n");
   REQUIRE(merge.complete());
-  CHECK(merge.take().starts_with("-OOM the reply is larger"));
+  CHECK(merge.reply().starts_with("-OOM the reply is larger"));
 }
 
 TEST_CASE("WideMerge: ends with an error when it becomes longer than a reply may be") {

@@ -2,6 +2,7 @@
 #include "base/text.h"
 #include "protocol/reply.h"
 #include "protocol/resp.h"
+#include "protocol/slot.h"
 #include "tests/router/rig.h"
 
 #include <catch2/catch.hpp>
@@ -136,13 +137,13 @@ TEST_CASE("Router: a client that goes while its legs are out leaves nothing behi
   CHECK(rig.router->outstanding() == 0);
 }
 
-TEST_CASE("Router.MGET: 20,000 keys over all slots") {
+TEST_CASE("Router.MGET: many keys over all slots", "[splits-yield]") {
   Rig rig;
   rig.publish(rig.table({1, 2}));
   const ConnId client = rig.connect();
-  constexpr int kKeys = 20'000;
+  const int keys = GENERATE(40'000, 70'000);  // merged in parts, and also routed in parts
   std::vector<std::string> words = {"MGET"};
-  for (int i = 0; i < kKeys; ++i) words.push_back(concat(i));
+  for (int i = 0; i < keys; ++i) words.push_back(concat(i));
   rig.request(client, {words.begin(), words.end()});
   for (const MemberId node : {1u, 2u}) {
     for (const Arrived& one : rig.requests(node)) {
@@ -151,9 +152,62 @@ TEST_CASE("Router.MGET: 20,000 keys over all slots") {
       rig.reply(node, one.header.id, body);
     }
   }
-  std::string expected = concat('*', kKeys, "\r\n");
-  for (int i = 0; i < kKeys; ++i) append_text(expected, '+', i, "\r\n");
+  std::string expected = concat('*', keys, "\r\n");
+  for (int i = 0; i < keys; ++i) append_text(expected, '+', i, "\r\n");
   CHECK(rig.read(client) == expected);
+}
+
+// A DEL of 70,000 keys in 100 slots.
+struct LongDel {
+  LongDel() {
+    rig.publish(rig.table({1}));
+    client = rig.connect();
+    for (int i = 0; i < 70'000; ++i) words.push_back(concat("bull:q:", i % 100));
+  }
+  // Runs single iterations until the first leg has left.
+  void begin() {
+    rig.transport.receive(client,
+                          request_bytes(std::vector<std::string_view>(words.begin(), words.end())) + "GET k\r\n");
+    for (int turns = 0; rig.router->outstanding() == 0; ++turns) {
+      REQUIRE(turns < 100);
+      rig.router->turn({rig.now(), 0}, rig.transport.take_events());
+    }
+  }
+  void finish(const std::vector<Arrived>& legs) {
+    for (const Arrived& leg : legs) rig.reply(1, leg.header.id, concat(':', leg.args.size() - 1, "\r\n"));
+    CHECK(rig.read(client) == ":70000\r\n");
+    CHECK(rig.requests(1).at(0).args[0] == "GET");
+  }
+
+  Rig rig;
+  ConnId client;
+  std::vector<std::string> words = {"DEL"};
+};
+
+TEST_CASE_METHOD(LongDel, "LongSplit: sends one leg to each slot, over several iterations", "[splits-yield]") {
+  begin();
+  CHECK(rig.router->outstanding() < 50);
+  rig.turn();
+  const auto legs = rig.requests(1);
+  CHECK(legs.size() == 100);
+  finish(legs);
+}
+
+TEST_CASE_METHOD(LongDel, "LongSplit: new rules apply to the keys that are not sent yet", "[agreed-slot]") {
+  begin();
+  protocol::TableMessage table = rig.table({1});
+  table.rules = {"bull:(*):**"};
+  rig.publish(std::move(table));
+  const auto legs = rig.requests(1);
+  CHECK(legs.back().header.slot == protocol::slot_of("q"));
+  finish(legs);
+}
+
+TEST_CASE_METHOD(LongDel, "LongSplit: too many locks are refused before anything runs") {
+  words.insert(words.end(), protocol::kLockKeysMax + 1, "lock:a");
+  rig.request(client, {words.begin(), words.end()});
+  CHECK(rig.read(client) == protocol::error_reply(protocol::too_many_lock_keys()));
+  CHECK(rig.requests(1).empty());
 }
 
 }  // namespace

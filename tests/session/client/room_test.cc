@@ -287,6 +287,31 @@ TEST_CASE_METHOD(RoomRig, "Room: a transaction that can never fit keeps its conn
   CHECK_THAT(ask(client, "EXEC"), Catch::StartsWith("-EXECABORT"));
 }
 
+TEST_CASE_METHOD(RoomRig, "Room: a queued command that can never fit is discarded", "[refusal-keeps-multi]") {
+  const ConnId client = connect();
+  CHECK(ask(client, "MULTI") == "+OK\r\n");
+  const std::string command = request({"SET", "k", std::string(2 * kBudget, 'v'), "NX"});
+  std::string_view bytes = std::string_view(command).substr(0, command.rfind("2\r\nNX"));
+  feed(client, bytes);
+  CHECK(clients.bytes_in_flight() < kBudget / 8);
+  CHECK_THAT(transport.take_output(client), Catch::StartsWith("-OOM the request is"));
+  SECTION("the transaction fails") {
+    CHECK_THAT(send(client, "2\r\nNX\r\nSET k v\r\nEXEC\r\n"), Catch::StartsWith("+QUEUED\r\n-EXECABORT"));
+    CHECK(ask(client, "PING") == "+PONG\r\n");
+  }
+  SECTION("a malformed rest closes the connection") {
+    send(client, "1\r\nNX\r\nDISCARD\r\nSET k v\r\n");
+    CHECK(clients.count() == 0);
+  }
+  CHECK(backend.seen.empty());
+}
+
+TEST_CASE("Clients: a long ECHO or PING returns its argument", "[short-turns]") {
+  Rig rig;
+  const std::string text(kCopiedBytesMax + 1, '$');
+  for (const char* name : {"ECHO", "PING"}) CHECK((rig.send(rig.connect(), request({name, text})) == bulk(text)));
+}
+
 TEST_CASE_METHOD(RoomRig, "Room: no reply is made while unread ones fill the budget", "[work-needs-room]") {
   backend.answer = [](const ClientRequest&) { return bulk(std::string(1'000'000, 'v')); };
   std::vector<ConnId> readers(20);
