@@ -57,10 +57,12 @@ size_t SocketBudget::client_receive_size(const SocketUse& use, const ReceiveWind
   if (use.resends_by > now) {
     // A sender doubles its pause after each dropped packet. It recovers when the next one finds room.
     // That room must not exhaust the budget again, or be taken back, because either would drop further packets.
-    const size_t limit = total_ / 4 * 5;
+    // Thousands of senders need all the room that there is, and their windows do not fit.
+    const bool are_few = busy_ * kUsualBufferBytes <= total_;
+    const size_t limit = are_few ? total_ / 4 * 5 : exhausted_from();
     const size_t spare = (limit - std::min(queued_, limit)) / busy_;
     const size_t size = std::max(wanted, use.queues.received + (is_read ? kUsualBufferBytes : spare));
-    return is_exhausted() ? size : std::max(size, without_loss(size, use, window));
+    return is_exhausted() || !are_few ? size : std::max(size, without_loss(size, use, window));
   }
   if (is_exhausted()) return wanted;
   const bool is_quiet_since_cut = use.cut_at != kNever && use.queues.received == 0;

@@ -54,7 +54,7 @@ TEST_CASE("SocketBudget: a window that was announced is honoured until the budge
   use.resends_by = 1;
   CHECK(budget.client_receive_size(use, open, 1, 0) > kUsualBufferBytes);
   // A sender that recovers keeps its window, and gets no room that would exhaust the budget again.
-  budget.note_measurement(kTestedBudget / 8 * 11, 10);
+  budget.note_measurement(kTestedBudget / 8 * 11, 2);
   CHECK(budget.client_receive_size(use, open, 0, 0) == 100'000);
   CHECK(budget.client_receive_size(use, closed, 0, 0) == use.queues.received);
   budget.note_measurement(0, 0);
