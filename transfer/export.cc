@@ -243,9 +243,10 @@ Status export_to_standard_output(const ExportCommand& command) {
 
 int run_export(const ExportCommand& command) {
   const Status status = command.file == "-" ? export_to_standard_output(command) : export_file(command);
+  if (status.ok()) return console::kDone;
   const bool is_wrong_usage = status.code() == ErrorCode::invalid_argument;
-  if (!status.ok() && !is_remote(status) && !is_wrong_usage) report_own_failure(command, status);
-  return status.ok() ? console::kDone : console::fail_command("export", status.message());
+  if (!is_remote(status) && !is_wrong_usage) report_own_failure(command, status);
+  return console::fail_command("export", status.message());
 }
 
 struct ExportArguments {
