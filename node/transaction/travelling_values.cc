@@ -47,6 +47,7 @@ std::vector<engine::KeyLook> look_at(const PlannedCommand& command, const std::v
   for (const Location& key : keys) tickets.push_back(command.attempt.send(step_on(command, Kind::look, key)));
   std::vector<engine::KeyLook> looks;
   for (const Attempt::Ticket ticket : tickets) {
+    command.attempt.fiber().pace(1);
     looks.push_back(decode_reply<engine::KeyLook>(command.attempt, command.attempt.take(ticket).reply));
   }
   return looks;
@@ -157,6 +158,7 @@ class Guests {
     host_ = command_.attempt.id().home;
     std::map<Slot, uint64_t> bytes;
     for (size_t at = 0; at < homes.size(); ++at) {
+      command_.attempt.fiber().pace(1);
       if (homes[at].slot == protocol::kLockPart) continue;
       const uint64_t there = bytes[homes[at].slot] += 1 + (keys.at(homes[at].key) ? looks[at].bytes : 0);
       if (there > bytes[*host_]) host_ = homes[at].slot;
@@ -238,12 +240,15 @@ std::string run_with_guests(const PlannedCommand& command) {
   std::map<std::string_view, bool> keys;
   // A pattern of SORT may name its target.
   const bool reads_all = protocol::uses_key_patterns(command.spec, command.args);
-  for (const PlannedCommand::Key& key : command.keys) keys[key.name] |= reads_all || !is_target(command, key);
+  for (const PlannedCommand::Key& key : command.keys) {
+    command.attempt.fiber().pace(1);
+    keys[key.name] |= reads_all || !is_target(command, key);
+  }
   Guests guests(command);
   protocol::StepResult result;
   while (!keys.empty()) {
     guests.invite(keys);
-    keys.clear();
+    for (; !keys.empty(); keys.erase(keys.begin())) command.attempt.fiber().pace(1);
     result = command.attempt.call(command.step(Kind::run, guests.host()));
     for (const std::string& name : result.lacking) keys.emplace_hint(keys.end(), name, true);
   }
