@@ -12,7 +12,10 @@ RdbWriter RdbQueue::writer(QueuedTexts& texts) {
     chunks_.push_back({{}, std::move(shared), text});
     return true;
   };
-  const auto drain = [this] { close_tail(); };
+  const auto drain = [this] {
+    tail_.shrink_to_fit();
+    close_tail();
+  };
   return RdbWriter(tail_, nullptr, drain, share);
 }
 

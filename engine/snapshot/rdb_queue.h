@@ -16,6 +16,10 @@ namespace chainring::engine {
 
 class RdbQueue {
  public:
+  RdbQueue() = default;
+  RdbQueue(RdbQueue&&) = default;  // a copy would refer to the chunks of the original
+  RdbQueue& operator=(RdbQueue&&) = default;
+
   // The writer appends to the queue. Lifetime: until the queue is moved.
   [[nodiscard]] RdbWriter writer(QueuedTexts& texts);
   // Moves all bytes of `later` to the end of this queue. It copies at most a few kB.
