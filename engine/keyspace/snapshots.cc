@@ -50,7 +50,23 @@ void Snapshots::unpin(Pin& pin) {
   if (!found->second.pins.empty()) return;
   Entry* const dropped = found->second.dropped;
   pinned_.erase(found);
-  if (dropped != nullptr) garbage().add(dropped);
+  if (dropped == nullptr) return;
+  const auto garbage = std::make_shared<Garbage>();
+  garbage->add(dropped);
+  free_later(garbage);
+}
+
+void Snapshots::free_later(std::function<bool()> free_part) {
+  store_.garbage_.add(std::move(free_part), 1);  // the byte shows that there is work
+}
+
+void Snapshots::free_later(const std::shared_ptr<Garbage>& dropped) {
+  if (dropped->bytes() == 0) return;
+  free_later([dropped, &store = store_] {
+    constexpr size_t kElementsAtOnce = 4;
+    dropped->set_snapshots(store.snapshots_.get());  // a table may have pinned entries
+    return dropped->free_some(kElementsAtOnce);
+  });
 }
 
 bool Snapshots::has_one_after(uint64_t cut) const {
@@ -111,7 +127,9 @@ bool Snapshots::take_if_unread(Slot slot, Keyspace& keys) {
     if (!reader->reads(slot, keys)) continue;
     if (keys.table.size() > 0) {
       kept.reset(new Keyspace(seed), [this, seed](Keyspace* read) {
-        garbage().add(read->table, seed, read->entry_bytes + read->table.memory_bytes());
+        const auto garbage = std::make_shared<Garbage>();
+        garbage->add(read->table, seed, read->memory_bytes());
+        free_later(garbage);
         delete read;
       });
       keys.move_to(*kept);

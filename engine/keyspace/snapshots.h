@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <unordered_map>
@@ -71,7 +72,9 @@ class Snapshots {
   void pin(Pin& pin, const Entry& entry);
   void unpin(Pin& pin);  // does nothing if it has no entry
   [[nodiscard]] QueuedTexts& texts() { return texts_; }
-  [[nodiscard]] Garbage& garbage() { return store_.garbage_; }
+  // KeyStore::free_some() calls `free_part` until that returns false. The store does not count the memory meanwhile,
+  // because it would refuse writes for it [backup-yields].
+  void free_later(std::function<bool()> free_part);
 
   // ---- For the store
 
@@ -92,6 +95,7 @@ class Snapshots {
     std::vector<Pin*> pins;
     Entry* dropped = nullptr;
   };
+  void free_later(const std::shared_ptr<Garbage>& dropped);
   [[nodiscard]] bool is_late_for(const Reader& reader) const;
 
   KeyStore& store_;

@@ -146,10 +146,8 @@ void SavedKeys::clear() {
   if (empty()) return;
   whole_.splice(whole_.end(), long_);
   is_within_long_ = false;
-  for (FrozenKey& key : whole_) {
-    held_bytes_ -= key.dropped_bytes;
-    snapshots_.unpin(key);
-  }
+  for (FrozenKey& key : whole_) snapshots_.unpin(key);
+  held_bytes_ = 0;
   const auto batches = std::make_shared<std::list<Batch>>(std::exchange(batches_, {}));
   const auto keys = std::make_shared<std::list<FrozenKey>>(std::exchange(whole_, {}));
   const auto free_some = [batches, keys] {
@@ -157,7 +155,7 @@ void SavedKeys::clear() {
     FrozenKey& key = keys->back();
     return key.written.free_some() || (key.value != nullptr && key.value->free_some()) || erase_last(*keys);
   };
-  snapshots_.garbage().add(free_some, std::exchange(held_bytes_, 0));
+  snapshots_.free_later(free_some);
 }
 
 }  // namespace chainring::engine

@@ -39,7 +39,7 @@ class SavedKeys {
 
   size_t take_whole(size_t work_max, Snapshot::Piece& piece);  // returns its work
   void take_long(size_t work_max, Snapshot::Piece& piece);     // REQUIRES: has_long()
-  void clear();                                                // leaves the memory to the store's garbage
+  void clear();                                                // leaves the memory to KeyStore::free_some()
 
   [[nodiscard]] bool has_long() const { return !long_.empty(); }
   [[nodiscard]] bool is_within_long() const { return is_within_long_; }

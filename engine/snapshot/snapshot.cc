@@ -190,8 +190,7 @@ class Snapshot::State final : public Snapshots::Reader {
     if (progress == nullptr) return;
     while (!progress->walks.empty()) end_last_walk(progress->walks);
     progress_bytes_ -= sizeof(Progress) + progress->name_bytes;
-    if (!progress->names.empty())
-      snapshots_.garbage().add([progress] { return erase_last(progress->names); }, progress->name_bytes);
+    if (!progress->names.empty()) snapshots_.free_later([progress] { return erase_last(progress->names); });
   }
 
   void release() {

@@ -346,7 +346,7 @@ TEST_CASE("Snapshot: only an unsettled slot may get a change from before the cut
   unsettled.finish();
 }
 
-TEST_CASE("Snapshot: it fails at its limit, and gives all memory back") {
+TEST_CASE("Snapshot: it fails at its limit, and gives all memory back", "[backup-yields]") {
   Session session;
   const auto set_all = [&] {
     for (int i = 0; i < 300; ++i) session.Run({"set", concat(i), std::string(i % 100 == 0 ? 300'000 : 1000, 'v')});
@@ -360,6 +360,7 @@ TEST_CASE("Snapshot: it fails at its limit, and gives all memory back") {
   set_all();
   CHECK(limited.fault() == Snapshot::Fault::too_large);
   CHECK(limited.held_bytes() == 0);
+  CHECK(session.database.memory_bytes() < bytes + 100);
   REQUIRE(granted.fault() == Snapshot::Fault::none);
   free_all_garbage(session.database);
   CHECK(session.database.memory_bytes() == bytes);
