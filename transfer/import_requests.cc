@@ -37,8 +37,6 @@ constexpr size_t kGatheredKeyBytesMax = 1024;           // of its name and its v
 constexpr size_t kGatheredBytesMax = size_t{32} << 20;  // in memory, and in the file since the oldest
 constexpr std::string_view kLargeLocks = "keys with the name of a lock that are too large for a lock";
 
-std::string stream_id_text(const engine::RdbStreamId& id) { return concat(id.ms, '-', id.sequence); }
-
 std::string shortest_text(double score) {
   char digits[32];
   return {digits, std::to_chars(digits, digits + sizeof digits, score).ptr};
@@ -273,29 +271,18 @@ void ImportRequests::write_elements(const engine::RdbValue& value) {
   length_ += count / type.texts_per_element;
 }
 
-// The groups come first, in a stream without entries: XCLAIM could not make a deleted entry pending. So does the
-// greatest deleted id, which XSETID could not set above the last id.
 void ImportRequests::write_entries(const RdbRecord& record, const ImportFile& file) {
   if (record.first) {
-    engine::RdbValue empty;
-    empty.type = ValueType::stream;
-    if (const auto whole = file.long_streams.find(record.offset); whole != file.long_streams.end()) {
-      empty.stream = whole->second;
-      empty.stream.last = {};
-      empty.stream.entries_added = 0;
-    }
-    send_value(Words{"RESTORE", name_, "0", engine::write_payload(empty)});
+    static const engine::RdbStream unplanned;  // the file has changed, so read_planned() will fail
+    const auto whole = file.long_streams.find(record.offset);
+    stream_.emplace(name_, whole == file.long_streams.end() ? unplanned : whole->second,
+                    [this](std::span<const std::string_view> words) { send_value(words); });
+    stream_->create();
   }
-  const engine::RdbStream& stream = record.value.stream;
-  for (const engine::RdbStream::Entry& entry : stream.entries) {
-    const std::string id = stream_id_text(entry.id);
-    words_ = {engine::type_ops(ValueType::stream).rdb.append_command.value, name_, id};
-    words_.insert(words_.end(), entry.fields.begin(), entry.fields.end());
-    send_words(words_);
-  }
-  length_ += stream.entries.size();
-  if (!record.last) return;
-  send({"XSETID", name_, stream_id_text(stream.last), "ENTRIESADDED", concat(stream.entries_added)});
+  ASSERT(stream_.has_value(), "the first piece of a stream comes first");
+  stream_->add(record.value.stream.entries);
+  length_ += record.value.stream.entries.size();
+  if (record.last) stream_->finish();
 }
 
 // Of the elements, each `stride`th is a field.

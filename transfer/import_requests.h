@@ -24,6 +24,7 @@
 #include "transfer/import_locks.h"
 #include "transfer/import_plan.h"
 #include "transfer/import_totals.h"
+#include "transfer/stream_requests.h"
 
 namespace chainring::transfer {
 
@@ -126,6 +127,7 @@ class ImportRequests {
   bool fields_expire_ = false;
   uint64_t length_ = 0;                    // of its pieces so far
   std::optional<engine::RdbRecord> lock_;  // waits for the deadlines of its fields
+  std::optional<StreamRequests> stream_;
 };
 
 }  // namespace chainring::transfer

@@ -64,6 +64,25 @@ class StreamsTest(SharedCluster):
             claimed = redis.call("XAUTOCLAIM", "released", "group", "other", 10**12, 0, "JUSTID")[1]
             self.assertEqual(claimed, [b"1-0", b"2-0", b"3-0"])
 
+    def test_very_many_pending_entries_are_imported_in_short_requests(self):
+        def state():
+            info = self.ours.call("XINFO", "STREAM", "s", "FULL", "COUNT", 0)
+            return info[:2], info[6:-1], [group[:-1] for group in info[-1]]  # without radix trees and consumers
+
+        self.ours.pipeline([("XADD", "s", number, "f", "v") for number in range(1, 10_100)])
+        for group in range(10):
+            self.ours.call("XGROUP", "CREATE", "s", group, group)
+            self.ours.call("EVAL", "for i = 1, 7 do redis.call('XREADGROUP', 'GROUP', ARGV[1], i % 2, 'COUNT', 1500,"
+                           " 'STREAMS', KEYS[1], '>') end", 1, "s", group)
+        for command in ("XCLAIM s 1 other 0 7 5000 RETRYCOUNT 9", "XNACK s 2 FAIL IDS 2 6000 30", "XACK s 3 40 7000",
+                        "XTRIM s MINID 2000", "XDEL s 3000 3001 10099"):
+            self.ours.call(*command.split())
+        before = state()
+        self.chainring("export", self.file)
+        self.chainring("import", self.file, "--flush")
+        self.assertTrue(state() == before)
+        self.assertRegex(self.ours.call("INFO", "commandstats"), rb"cmdstat_xclaim:calls=\d\d")
+
     def test_a_long_stream_whose_last_id_was_set_back_is_imported(self):
         # No entries, the last id 0-0, and the greatest deleted id 9000-0. Only Redis 7.0 has commands that do this.
         stream = bytes([0, 0, 0, 0, 0, 0, 0x40 | 9000 >> 8, 9000 & 0xff, 0, 1, 0])
