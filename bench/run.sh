@@ -19,6 +19,7 @@
 # ./dev bench cache [TABLE...] [--before PROGRAM]: memory, compression and kept keys of a full cache; see --help.
 # ./dev bench large [KIND...]: what others wait for a value of ten million elements, or for one element of 100 MB.
 # ./dev bench disk [--keys N]: import, backup under load, orderly stop and start, beside redis-server.
+# ./dev bench backup [--megabytes N]: what a backup costs in throughput, latency, memory and CPU time, beside BGSAVE.
 # ./dev bench persistence [PART...]: writes, rewrites and the start after a crash with appendonly yes, beside Valkey.
 # ./dev bench security [PART...] [--before PROGRAM]: what users and TLS cost, beside what they cost in Valkey.
 # ./dev bench reconnects [--clients N]: whether a node keeps its lease while 10,000 TLS clients connect at once.
@@ -99,6 +100,6 @@ if [[ ${1:-} == count && -z ${COPIED_BYTES_LIBRARY:-} ]]; then
   export COPIED_BYTES_LIBRARY=$PWD/build/release/bench/load/libcopied_bytes.so
 fi
 case ${1:-} in
-  count | nodes | reads | disk | persistence) exec python3 "bench/$1.py" "${@:2}" ;;
+  count | nodes | reads | disk | backup | persistence) exec python3 "bench/$1.py" "${@:2}" ;;
 esac
 exec python3 bench/speed.py "$@"

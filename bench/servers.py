@@ -74,7 +74,8 @@ class Side:
 class Chainring(Side):
     """Each key has three copies, or one on each node. Clients connect to the router, or directly to a lone node."""
 
-    def __init__(self, nodes: int, *settings: str, name: str = OURS, program: str = BINARY) -> None:
+    def __init__(self, nodes: int, *settings: str, name: str = OURS, program: str = BINARY, scale: int = 1) -> None:
+        self.scale = scale  # of the chart's memory limits
         self.name = name
         self.program = program
         self.nodes = nodes
@@ -84,7 +85,8 @@ class Chainring(Side):
     def start(self, *settings: str) -> Iterator[Server]:
         # The long lease keeps a busy machine from causing a failover.
         cluster = ShippedCluster("--nodes", self.nodes, "--copies", min(self.nodes, 3), "--coordinators", 1,
-                                 "--lease-ms", 2000, "--save-on-stop", "no", *self.settings, *settings, port=self.port)
+                                 "--lease-ms", 2000, "--save-on-stop", "no", *self.settings, *settings, port=self.port,
+                                 scale=self.scale)
         cluster.program = self.program
         with cluster:
             nodes = [Process(port, cluster.pid(name))
