@@ -127,7 +127,8 @@ backup:
   suspend: false
   # The number of backups that stay. The last one before a data loss stays in addition.
   keep: 7
-  # Whether writes are paused during a backup, so that it shows one point in time.
+  # Every backup shows one point in time. This matters only until an upgrade from 0.5.0 is finished, where it pauses
+  # writes to get that.
   still: false
   # A backup that takes longer, with all its retries, is aborted.
   timeoutSeconds: 7200

@@ -106,8 +106,9 @@ def _settings(role, values):
         "maxmemory": "auto", "maxmemory-policy": "noeviction", "appendonly": "no", "tls-cluster": "no",
         "heartbeat-ms": 200, "election-ms": 500, "lease-ms": values.lease_ms,
         "request-timeout-ms": values.request_timeout_ms}
+    saving = {"dir": "/backups"} if values.routers_save else {"dbfilename": "none"}
     return common | {
         "coordinator": {"initial-nodes": 3, "copies": 3, "node-count-file": "/etc/chainring-size/nodes",
                         "readmit-coordinator": "yes" if values.readmit else "no"},
         "node": {"workers": values.workers, "join": "yes", "failure-host": Field("spec.nodeName")},
-        "router": {"workers": 1, "dir": "/backups", "failure-host": Field("spec.nodeName")}}[role]
+        "router": {"workers": 1, **saving, "failure-host": Field("spec.nodeName")}}[role]

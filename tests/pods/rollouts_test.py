@@ -179,7 +179,7 @@ class Restore(Scene):
             os.utime(volume / old, (0, 0))
         with self.client() as client:
             client.call("ACL", "SETUSER", "shop", "on", ">password of the shop", "~*", "+@read")
-            self.assertRaisesRegex(RedisError, "cannot write to its dir", client.call, "SAVE")
+            self.assertRaisesRegex(RedisError, "dbfilename is none", client.call, "SAVE")
         good = self.back_up()
         self.assertCountEqual(os.listdir(volume), [f"{good}.rdb", f"{good}.acl", "latest.rdb", "my.rdb"])
 

@@ -39,8 +39,7 @@ Nothing here may depend on the number of nodes or routers, or scaling would rest
 {{- if eq .role "node" -}}
   {{- $_ := set $fixed "CHAINRING_JOIN" true -}}
 {{- end -}}
-{{- if eq .role "router" -}}
-  {{- /* Without a volume there, SAVE fails, instead of writing a file that vanishes with the pod. */ -}}
+{{- if and (eq .role "router") ($values.backup).mountInRouters -}}
   {{- $_ := set $fixed "CHAINRING_DIR" "/backups" -}}
 {{- end -}}
 {{- if ne .role "coordinator" -}}
@@ -73,6 +72,11 @@ Nothing here may depend on the number of nodes or routers, or scaling would rest
     {{- end -}}
     {{- $_ := set $free $variable $value -}}
   {{- end -}}
+{{- end -}}
+
+{{- if and (eq .role "router") (not ($values.backup).mountInRouters) -}}
+  {{- /* The router spools backups in /data. SAVE fails, instead of writing a file that vanishes with the pod. */ -}}
+  {{- $_ := set $free "CHAINRING_DBFILENAME" "none" -}}
 {{- end -}}
 
 {{- range $variable, $path := $fields }}
