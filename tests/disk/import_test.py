@@ -26,9 +26,9 @@ NUMBERED = [word for number, element in enumerate(ELEMENTS) for word in (number 
 
 @contextlib.contextmanager
 def cut_after(port, limit):
-    """The port of a relay for one connection, which it cuts when so many bytes have gone one way."""
-    def relay():
-        with listener.accept()[0] as near, socket.create_connection(("127.0.0.1", port)) as far:
+    """The port of a relay, which cuts each connection when so many bytes have gone one way."""
+    def relay(near):
+        with near, socket.create_connection(("127.0.0.1", port)) as far:
             left = {near: limit, far: limit}
             while all(left.values()):
                 for source in select.select([near, far], [], [])[0]:
@@ -36,9 +36,15 @@ def cut_after(port, limit):
                     (far if source is near else near).sendall(data)
                     left[source] = left[source] - len(data) if data else 0
 
+    def accept():
+        with contextlib.suppress(OSError):  # the listener was shut down
+            while True:
+                threading.Thread(target=relay, args=listener.accept()[:1], daemon=True).start()
+
     with socket.create_server(("127.0.0.1", 0)) as listener:
-        threading.Thread(target=relay, daemon=True).start()
+        threading.Thread(target=accept, daemon=True).start()
         yield listener.getsockname()[1]
+        listener.shutdown(socket.SHUT_RDWR)
 
 
 def stream_state(client, key):
@@ -323,7 +329,8 @@ class Export(Transfer):
         self.ours.call("SET", "random", os.urandom(500_000))
         self.file.write_bytes(b"old")
         with cut_after(self.port, 100_000) as port:
-            self.assertIn("backup.rdb was not written", self.chainring("export", self.file, status=1, port=port))
+            self.assertRegex(self.chainring("export", self.file, status=1, port=port),
+                             r"attempt 5 of 5\)\n.*backup.rdb was not written")
         self.assertIn("not a regular file", self.chainring("export", self.file.parent, status=1))
         self.assertIn("there is no directory", self.chainring("export", self.file.parent / "no" / "a.rdb", status=1))
         self.assertIn("not a Chainring process", self.chainring("export", self.file, status=1, port=self.server.port))

@@ -48,7 +48,7 @@ class Restore(Transfer):
         self.assertEqual(sorted(self.ours.call("LOCK", "LIST")), [b"job:1", b"mutex:1"])
         self.assertEqual(self.ours.call("EVALSHA", script, 0), 42)
         told = self.chainring("import", "-", "--flush", stdin=saved)
-        self.assertIn("does not show one point in time", told)
+        self.assertIn("backup shows one point in time", told)
         self.assertNotRegex(told, "added|removed|changed")
 
     def test_keys_in_the_way_of_a_pattern_stop_the_import_before_its_first_key(self):

@@ -71,7 +71,7 @@ class Recommended(WithUsers):
         self.run_as("backup", "export", file)
         self.assertIn(b"exported", file.read_bytes())
         for user, *words in (("app", "status"), ("monitoring", "reshard", "pause"), ("reader", "export", file),
-                             ("backup", "export", file, "--still"), ("backup", "import", file, "--flush")):
+                             ("backup", "import", file, "--flush")):
             with self.subTest(user=user, words=words):
                 self.assertRegex(self.run_as(user, *words, status=1), "NOPERM|no permissions")
         self.run_as("operator", "import", file, "--flush")
