@@ -65,6 +65,13 @@ def peak_bytes(pid):
     return int(pathlib.Path(f"/proc/{pid}/status").read_text().split("VmHWM:")[1].split()[0]) * 1024
 
 
+class SmallProcesses(Processes):
+    def start(self, program, name):
+        budget = [] if name.startswith("c") else budget_options(f"{self.directory}/{name}.cgroup", 256)
+        self.options = ("--request-timeout-ms", "30000", *budget)
+        super().start(program, name)
+
+
 class Backups(unittest.TestCase):
     def setUp(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -137,8 +144,7 @@ class Backups(unittest.TestCase):
             wait_for("no failed backup", lambda: "backup_failed" not in str(cluster.status()))
 
     def test_a_large_key_goes_out_and_in_with_little_memory(self):
-        cluster = Processes()
-        cluster.options = ("--request-timeout-ms", "30000", *budget_options(self.folder, 256))
+        cluster = SmallProcesses()
         port, size = cluster.ports["r1"], 80 * MB
         with cluster:
             wait_for("the cluster", cluster.is_whole)
