@@ -140,8 +140,8 @@ def main() -> None:
     columns = {}
     with tempfile.TemporaryDirectory(prefix="chainring-bench-") as directory:
         with servers.Chainring(3, scale=8).start() as server:
-            back_up: Backup = bgsave if options.bgsave else functools.partial(export, directory)
-            columns[OURS] = measure(server, back_up, options.megabytes, options.seconds)
+            to_file: Backup = functools.partial(export, directory)
+            columns[OURS] = measure(server, bgsave if options.bgsave else to_file, options.megabytes, options.seconds)
     for peer in peers:
         with peer.start() as server:
             columns[peer.name] = measure(server, bgsave, options.megabytes, options.seconds)
