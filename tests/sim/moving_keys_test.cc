@@ -196,20 +196,6 @@ TEST_CASE("Move: it waits for an export, and no key escapes a FLUSHALL", "[move-
   CHECK(scene.keys() == 0);
 }
 
-TEST_CASE("Move: it waits for an export that stalls", "[move-waits-for-visits]") {
-  MoveScene scene(Shape{.nodes = 3, .routers = 1, .saves = true});
-  scene.add_long_values("long:", 40, 250'000);
-  constexpr Micros kStall = 10 * kMicrosPerSecond;
-  scene.stall_disk(scene.hosts().routers().front(), kStall);
-  const Micros began = scene.world().now();
-  const PipelineCaller& saver = scene.begin(0, {{"SAVE"}});
-  scene.pass_ms(6000);
-  scene.begin_move();
-  CHECK(scene.world().now() > began + kStall);
-  scene.wait([&] { return saver.reply().has_value(); });
-  CHECK(saver.reply()->text == "OK");
-}
-
 TEST_CASE("Move: it begins only when the nodes' disks show it", "[move-on-disk]") {
   MoveScene scene(true);
   scene.pass_ms(8000);

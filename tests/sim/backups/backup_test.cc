@@ -14,8 +14,14 @@ class BackupScene : public Scene {
   static constexpr size_t kBulkKeys = 600;
   static constexpr size_t kBulkValueBytes = 40'000;
 
-  explicit BackupScene(const Shape& shape = {.nodes = 3})
+  explicit BackupScene(const Shape& shape = {.nodes = 3}, const Release& release = {})
       : Scene(shape), client(BackupClient::add_to(world(), hosts())) {
+    for (const HostId host : hosts().servers()) {
+      world().kill(host);
+      hosts().disk_of(host).wipe();
+      world().install(host, release);
+      world().start(host);
+    }
     wait([this] { return is_whole("a") && is_whole("b") && is_whole("c"); });
     write({{"MSET", "a", "old", "b", "old", "c", "old"}});
     pass_ms(200);
@@ -76,7 +82,7 @@ class BackupScene : public Scene {
   }
 
   // Runs the commands once for each of `count` backups, whose cuts fall from before their start to after their end.
-  // `reset` restores the keys. Returns what the backups have shown.
+  // `reset` restores the keys. Returns what the backups have shown, and why any of them began again.
   std::set<std::string> cut_through(const std::vector<Command>& commands, const std::vector<Command>& reset,
                                     int count) {
     constexpr Micros kLead = 15 * kMicrosPerMilli;
@@ -84,8 +90,12 @@ class BackupScene : public Scene {
     write(commands);
     const Micros span = kLead + (world().now() - began) * 5 / 4;
     std::set<std::string> shown;
+    world().on_log = [&](std::string_view, std::string_view line) {
+      if (line.find("begins again") != std::string_view::npos) shown.emplace(line);
+    };
     for (int step = 0; step < count; ++step) {
       write(reset);
+      pass_ms(1010);  // a cut number rises only once a second
       const Micros cut_at = world().now() + span * step / (count - 1);
       world().at(cut_at, [this] { client.begin(BackupWay::sync, 0); });
       world().run_until(world().now() + kLead);
@@ -93,6 +103,7 @@ class BackupScene : public Scene {
       wait([&] { return world().now() > cut_at; });
       shown.insert(finish());
     }
+    world().on_log = nullptr;
     return shown;
   }
 
@@ -209,6 +220,40 @@ TEST_CASE("Backup: it keeps its cut when slots move away from a source", "[old-s
   scene.wait([&] { return !scene.is_resharding(); });
   scene.write_bulk("new");
   CHECK(scene.finish() == kAllOld + " 600*old");
+}
+
+TEST_CASE("Backup: it keeps its cut while a placement rule moves the keys", "[old-state-first]") {
+  BackupScene scene(with_small_sockets(false));
+  scene.write_bulk("old");
+  scene.begin_stalled(BackupWay::sync);
+  scene.write({{"RING", "RULES", "ADD", "(bulk)1**", "MOVE"}});
+  scene.wait([&] { return !scene.hosts().leader()->state().ring().is_moving_keys(); });
+  CHECK(scene.finish() == kAllOld + " 600*old");
+}
+
+TEST_CASE("Backup: beside release 0.5.0, a move of keys waits for one that stalls", "[move-waits-for-visits]") {
+  BackupScene scene(with_small_sockets(false), {"0.5.0", kDeliveryVersion - 1, {}});
+  scene.write_bulk("old");
+  scene.begin_stalled(BackupWay::sync);
+  scene.pass_ms(6000);
+  const auto has_begun = [&] {
+    return scene.ask(1, {{"RING", "RULES", "ADD", "(bulk)1**", "MOVE"}}).value().integer == 1;
+  };
+  CHECK_FALSE(has_begun());
+  CHECK(scene.finish() == kAllOld + " 600*old");
+  scene.wait(has_begun);
+}
+
+TEST_CASE("Backup: a key that becomes a lock after the cut is there once", "[backup-begins-again]") {
+  BackupScene scene(with_small_sockets(true));
+  scene.write_bulk("old");
+  scene.write({{"SET", "job:1", "key"}});
+  scene.world().delay_path(scene.member("a", 0), scene.router(0), 50 * kMicrosPerMilli);
+  scene.begin_stalled(BackupWay::sync);
+  scene.write({{"DEL", "job:1"}});
+  scene.write({{"RING", "LOCKS", "ADD", "job:**"}});
+  scene.write({{"SET", "job:1", "lock"}});
+  CHECK(scene.finish() == kAllOld + " job:1=lock 600*old");
 }
 
 TEST_CASE("Backup: a stalled receiver costs full nodes no write", "[backup-spool][backup-yields]") {
