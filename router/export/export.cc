@@ -1,5 +1,7 @@
 #include "router/export/export.h"
 
+#include <algorithm>
+
 #include "base/hex_id.h"
 #include "base/quantity.h"
 #include "session/client/connections.h"
@@ -28,6 +30,12 @@ std::string subject_of(const ExportRead& read) {
 
 std::string_view error_text(std::string_view reply) {
   return reply.starts_with('-') ? reply.substr(1, reply.find('\r') - 1) : "unexpected reply";
+}
+
+bool has_new_lock_pattern(const std::vector<std::string>& rules, const std::vector<std::string>& earlier) {
+  return std::ranges::any_of(rules, [&](const std::string& rule) {
+    return protocol::is_lock_rule(rule) && std::ranges::count(earlier, rule) == 0;
+  });
 }
 
 }  // namespace
@@ -202,6 +210,9 @@ void Export::step(Micros now) {
     return;
   }
   if (stage_ < Stage::reading) return await_cut(now);
+  // The locks are read after the cut, so a key that has become a lock since then would be in the file twice.
+  if (stage_ == Stage::reading && cut_ && rules_ && has_new_lock_pattern(services_.table.message().rules, *rules_))
+    return lose_attempt({ErrorCode::unavailable, "a lock pattern was added during the export"}, now);
   if (stage_ == Stage::copying && !walk_->has_bytes()) copy_keys();
   if (walk_->has_bytes()) {
     sink_->append(walk_->take_bytes());
