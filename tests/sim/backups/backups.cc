@@ -10,6 +10,7 @@ namespace {
 
 // The pause of a client grows with each backup, so that long courses do not take many more than short ones.
 constexpr Millis kBackupPauseStep = 400;
+constexpr Micros kPauseAfterWalk = 30 * kMicrosPerSecond;  // at cluster version 34, a backup asks each slot
 constexpr Micros kBackupLedgerThinksMost = 10 * kMicrosPerMilli;
 
 }  // namespace
@@ -90,6 +91,7 @@ void Backups::judge(Taker& taker) {
     if (must_succeed(taker)) notebook_.complaints.push_back(text);
   }
   taker.next_at = world_.now() + world_.between(0, kBackupPauseStep * static_cast<Millis>(history_.size() + 1));
+  if (backup.error.empty() && !taker.must_be_one_cut) taker.next_at += kPauseAfterWalk;
 }
 
 }  // namespace chainring::sim
