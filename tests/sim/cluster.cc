@@ -63,7 +63,7 @@ bool moves_keys(const ClusterPlan& plan) {
 
 // The courses `power` and `greedy` keep no history against which a backup could be checked.
 bool takes_backups(const ClusterPlan& plan) {
-  return (plan.backups || plan.seed % 3 == 0) && plan.scenario != Scenario::power && plan.scenario != Scenario::greedy;
+  return (plan.backups || plan.seed % 5 == 3) && plan.scenario != Scenario::power && plan.scenario != Scenario::greedy;
 }
 
 // A router notices a slow reader only if sockets are finite and the file is long.

@@ -12,7 +12,7 @@
 // With --upgrade the processes go back and forth between two releases, and then the upgrade is finished.
 // In the other courses, the nodes have logs in every hundredth seed, or in all seeds with --logs.
 // Placement rules move keys in some seeds of every course, or in all seeds with --moves.
-// Clients take backups in every third seed, or in all seeds with --backups. --power and --greedy have none.
+// Clients take backups in every fifth seed, or in all seeds with --backups. --power and --greedy have none.
 // With --router-inside the routers of any course run inside nodes, and many reads have to be local.
 // Exit status: 0 all held, 1 a violation (its seed is printed), 2 used wrongly.
 //
