@@ -126,7 +126,7 @@ void Run::report_failed_calls() {
 void Run::execute(lua_CFunction body) {
   KeyStore& store = call_.store;
   Undo& undo = interpreter_.room.undo;
-  Undo* const outer_undo = store.recording();
+  Undo* const outer_undo = outer_undo_ = store.recording();
   if (outer_undo != nullptr) undo.follow(*outer_undo);
   const Ops::Sizes ops_before = call_.ops.sizes();
   ops_bytes_before_ = ops_bytes();
@@ -424,6 +424,8 @@ bool Run::spend(size_t instructions) {
 // Others may change other slots meanwhile, and that is not to be undone with this script.
 bool Run::give_way(size_t elements) {
   Undo* const undo = call_.store.recording();
+  // A backup asks the outer log whether a suspended script has changes from before its cut [backup-decided].
+  if (undo != nullptr && outer_undo_ != nullptr && outer_undo_->empty()) outer_undo_->follow(*undo);
   call_.store.record(nullptr);
   try {
     call_.context.pacer->pace(elements);

@@ -97,6 +97,7 @@ class Run final : public Activity, private Pacer {
   std::optional<uint64_t> microseconds_;  // once the script has asked for the time
   size_t instructions_ = 0;               // with the work of commands
   bool compiled_ = true;
+  Undo* outer_undo_ = nullptr;  // gets the steps of the script at its end; may be null
   std::exception_ptr given_up_;
 };
 
