@@ -140,16 +140,23 @@ TEST_CASE("Backup: a transaction on whole databases is whole or absent", "[backu
       {{Command{"FLUSHALL"}, "b=new"}, {Command{"SWAPDB", "0", "1"}, "b=new 1/a=new 1/b=old 1/c=old"}}));
   const std::vector<Command> reset = {
       {"MSET", "a", "old", "b", "old", "c", "old"}, {"SELECT", "1"}, {"DEL", "a", "b", "c"}};
-  CHECK(scene.cut_through({{"MULTI"}, {"SET", "a", "new"}, command, {"SET", "b", "new"}, {"EXEC"}}, reset, 8) ==
+  CHECK(scene.cut_through({{"MULTI"}, {"SET", "a", "new"}, command, {"SET", "b", "new"}, {"EXEC"}}, reset, 6) ==
         std::set<std::string>{kAllOld, after});
 }
 
-TEST_CASE("Backup: a suspended script is whole or absent", "[backup-cut]") {
+TEST_CASE("Backup: a suspended script is whole or absent", "[backup-cut][backup-decided]") {
   BackupScene scene;
   scene.world().slow(scene.member("a", 0), 60);
   const std::string script = "redis.call('append', 'a', 1) for i = 1, 2e6 do end redis.call('set', '{a}2', 'new')";
   CHECK(scene.cut_through({{"EVAL", script, "1", "a"}}, {{"SET", "a", "old"}, {"DEL", "{a}2"}}, 10) ==
         std::set<std::string>{kAllOld, "a=old1 b=old c=old {a}2=new"});
+  // A script that ends after the cut is left out, because nothing waits for the commit of its record.
+  scene.pass_ms(1010);
+  scene.begin(1, {{"EVAL", script, "1", "a"}});
+  const node::Store& head = scene.hosts().node(scene.member("a", 0))->store();
+  scene.wait([&] { return !head.executions.suspended().empty(); });
+  scene.client.begin(BackupWay::sync, 0);
+  CHECK(scene.finish() == "a=old1 b=old c=old {a}2=new");
 }
 
 TEST_CASE("Backup: it lacks the changes of a script that is killed after the cut", "[backup-decided]") {
@@ -160,7 +167,7 @@ TEST_CASE("Backup: it lacks the changes of a script that is killed after the cut
   scene.pass_ms(50);
   scene.client.begin(BackupWay::sync, 0);
   scene.pass_ms(200);
-  scene.write({{"SCRIPT", "KILL"}});
+  scene.wait([&] { return scene.ask(1, {{"SCRIPT", "KILL"}}).value().text == "OK"; });
   CHECK(scene.finish() == kAllOld);
 }
 
@@ -259,8 +266,9 @@ TEST_CASE("Backup: a key that becomes a lock after the cut is there once", "[bac
 TEST_CASE("Backup: a stalled receiver costs full nodes no write", "[backup-spool][backup-yields]") {
   const bool has_disk = GENERATE(true, false);
   Shape shape = with_small_sockets(has_disk);
-  shape.maxmemory = uint64_t{28} << 20;
+  shape.node_memory = shape.router_memory = 64 << 20;
   BackupScene scene(shape);
+  scene.write({{"CONFIG", "SET", "maxmemory", "28mb"}});
   scene.write_bulk("old");
   scene.begin_stalled(BackupWay::retrying_sync);
   scene.write_bulk("new");
