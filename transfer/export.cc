@@ -276,9 +276,9 @@ console::CommandParser define_export(console::CommandBuilder app) {
       .type_name("FILE")
       .required();
   client::add_cluster_options(app, given->command);
-  app.add_flag("--still", given->command.still,
-               "Has no effect, unless the cluster still works as release 0.5.0. There it pauses all writes, to get a "
-               "point-in-time backup.");
+  app.add_flag(
+      "--still", given->command.still,
+      "Pause all writes for a few seconds, so that the Raft locks are from the same point in time as the keys.");
   app.add_option("--format", given->format,
                  "The oldest server that must load the file: redis-7.0, redis-7.4 or valkey-9. The last two keep the "
                  "TTLs of hash fields there. [redis-7.0]")

@@ -127,8 +127,8 @@ backup:
   suspend: false
   # The number of backups that stay. The last one before a data loss stays in addition.
   keep: 7
-  # Every backup shows one point in time. This matters only until an upgrade from 0.5.0 is finished, where it pauses
-  # writes to get that.
+  # Every backup shows one point in time. With true, writes pause for a few seconds, so that the Raft locks are from
+  # that point too.
   still: false
   # A backup that takes longer, with all its retries, is aborted.
   timeoutSeconds: 7200

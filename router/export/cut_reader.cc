@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "router/export/router_spools.h"
 
 namespace chainring::router {
 namespace {
@@ -14,17 +15,6 @@ constexpr uint32_t kUsualReplyBytes = 128 << 10;
 constexpr Micros kRestAfterReplyMax = 2 * kMicrosPerMilli;
 // A head that has nothing to send is asked so often, because writes may give it old values at any time.
 constexpr Micros kAskIdleHeadEvery = 10 * kMicrosPerMilli;
-constexpr int64_t kSpoolMemoryMax = 32 << 20;
-
-// Routers may share a directory.
-std::string spool_prefix(const session::Clients& clients) {
-  return concat("backup-spool+", clients.env().settings.text(Setting::name), '+');
-}
-
-size_t spool_memory(const Settings& settings) {
-  return static_cast<size_t>(
-      std::clamp<int64_t>(settings.memory_budget().in_flight / 4, Spool::kMemoryMin, kSpoolMemoryMax));
-}
 
 bool covers_each_slot_once(std::vector<protocol::SlotRange> ranges) {
   std::ranges::sort(ranges, {}, &protocol::SlotRange::first);
@@ -37,17 +27,13 @@ bool covers_each_slot_once(std::vector<protocol::SlotRange> ranges) {
 
 }  // namespace
 
-CutReader::CutReader(Services& services, bool reads_ahead)
+CutReader::CutReader(Services& services)
     : services_(services),
       attempt_(services.random.next()),
       cut_(services.links.cut() + 1),
       map_(protocol::backup_map(services.table.message())),
-      spool_memory_(spool_memory(services.clients.env().settings)),
-      reads_ahead_(reads_ahead),
-      records_(services.clients.facts().disk.get(), concat(spool_prefix(services.clients), hex(attempt_), "-short-"),
-               spool_memory_),
-      long_keys_(services.clients.facts().disk.get(), concat(spool_prefix(services.clients), hex(attempt_), "-long-"),
-                 spool_memory_) {
+      records_(make_spool(services.clients, concat(hex(attempt_), "-short"))),
+      long_keys_(make_spool(services.clients, concat(hex(attempt_), "-long"))) {
   std::set<MemberId> members;
   for (const protocol::TableRange& range : services.table.message().ranges) {
     if (!range.chain.empty()) members.insert(range.chain.front());
@@ -56,10 +42,6 @@ CutReader::CutReader(Services& services, bool reads_ahead)
     const Lane* const lane = services.links.member_lane(member);
     heads_.push_back({member, services.table.member(member)->name, lane == nullptr ? kNoConn : lane->conn()});
   }
-}
-
-void CutReader::remove_old_files(session::Clients& clients) {
-  if (clients.facts().disk != nullptr) Spool::remove_files(*clients.facts().disk, spool_prefix(clients));
 }
 
 Lane* CutReader::lane_of(const Head& head) const {
@@ -78,17 +60,17 @@ void CutReader::abandon() {
 void CutReader::fail(const Head& head, std::string_view why) {
   if (!failure_.ok()) return;
   std::string text = concat("node ", head.name, ' ', why);
-  if (const Spool& spool = records_.is_full() ? records_ : long_keys_; spool.is_full())
+  if (const Spool& spool = records_->is_full() ? *records_ : *long_keys_; spool.is_full())
     append_text(text, " (the receiver is behind, and the router's spool is full: ", spool.refusal().message(), ')');
   failure_ = {ErrorCode::unavailable, std::move(text)};
 }
 
 // A head rests as long as its reply took, so the backup slows down when the cluster is busy.
-bool CutReader::on_reply(const Lane& lane, const protocol::BackupReply& reply, Micros now) {
+void CutReader::on_reply(const Lane& lane, const protocol::BackupReply& reply, Micros now) {
   const auto head = std::ranges::find(heads_, lane.member(), &Head::member);
-  if (reply.attempt != attempt_ || head == heads_.end()) return false;
+  if (reply.attempt != attempt_ || head == heads_.end()) return;
   const std::optional<Micros> asked_at = std::exchange(head->asked_at, std::nullopt);
-  if (!asked_at) return false;
+  if (!asked_at) return;
   if (!reply.error.empty()) fail(*head, reply.error);
   head->is_complete = reply.is_complete;
   head->is_urgent = reply.is_urgent;
@@ -97,18 +79,17 @@ bool CutReader::on_reply(const Lane& lane, const protocol::BackupReply& reply, M
   if (step_ == Step::cut) covered_.insert(covered_.end(), reply.slots.begin(), reply.slots.end());
   if (step_ == Step::read) take_keys(*head, reply);
   if (reply.records.empty() && reply.long_part.empty()) head->ask_at = now + kRestAfterReplyMax;
-  return true;
 }
 
 void CutReader::take_keys(Head& head, const protocol::BackupReply& reply) {
   head.has_long = reply.has_long;
   keys_ += reply.keys;
   hashes_with_deadlines_ += reply.hashes_with_deadlines;
-  if (!reply.records.empty()) records_.push(reply.records, false);
+  if (!reply.records.empty()) records_->push(reply.records, false);
   if (sends_long_ != head.member) return;
   const bool was_within = std::exchange(pushed_within_long_, reply.is_within_long);
   if (!reply.long_part.empty() || was_within != reply.is_within_long)
-    long_keys_.push(reply.long_part, reply.is_within_long);
+    long_keys_->push(reply.long_part, reply.is_within_long);
   if (!reply.is_within_long) sends_long_ = kNoMember;
 }
 
@@ -116,12 +97,11 @@ Status CutReader::work(Micros now) {
   for (const Head& head : heads_) {
     if (lane_of(head) == nullptr && !(has_cut() && head.is_complete)) fail(head, "has no link to the router");
   }
-  if (failure_.ok()) failure_ = records_.work();
-  if (failure_.ok()) failure_ = long_keys_.work();
+  if (failure_.ok()) failure_ = records_->work();
+  if (failure_.ok()) failure_ = long_keys_->work();
   if (failure_.ok() && step_ != Step::end && std::ranges::all_of(heads_, &Head::is_complete)) next_step();
   if (!failure_.ok()) return failure_;
-  if (step_ == Step::end || records_.is_full() || long_keys_.is_full()) reads_ahead_ = false;
-  const bool waits_for_disk = records_.waits_for_disk() || long_keys_.waits_for_disk();
+  const bool waits_for_disk = records_->waits_for_disk() || long_keys_->waits_for_disk();
   work_at_ = now + (waits_for_disk ? BackgroundDisk::kPollInterval : kAskIdleHeadEvery);
   for (Head& head : heads_) {
     if (!head.is_complete && !head.asked_at) ask(head, now);
@@ -148,9 +128,9 @@ void CutReader::ask(Head& head, Micros now) {
     request.cut = cut_;
     request.map = map_;
   } else if (step_ == Step::read) {
-    request.saved_bytes = records_.has_room() ? reply_bytes_max() : 0;
-    request.read_bytes = wanted(head, records_);
-    request.long_bytes = has_long_turn(head) ? wanted(head, long_keys_) : 0;
+    request.saved_bytes = records_->has_room() ? reply_bytes_max() : 0;
+    request.read_bytes = wanted(head, *records_);
+    request.long_bytes = has_long_turn(head) ? wanted(head, *long_keys_) : 0;
   }
   const bool is_idle = step_ != Step::arm && request.read_bytes + request.long_bytes == 0;
   if (const Micros due = is_idle ? head.answered_at + kAskIdleHeadEvery : head.ask_at; now < due) {
@@ -166,9 +146,9 @@ void CutReader::ask(Head& head, Micros now) {
 uint32_t CutReader::wanted(const Head& head, const Spool& spool) const {
   if (!spool.has_room()) return 0;
   // The long key of one head may hold up that of another.
-  const bool is_urgent = &spool == &records_ ? head.is_urgent : std::ranges::any_of(heads_, &Head::is_urgent);
+  const bool is_urgent = &spool == records_.get() ? head.is_urgent : std::ranges::any_of(heads_, &Head::is_urgent);
   if (is_urgent) return reply_bytes_max();
-  return reads_ahead_ || spool.bytes() < Spool::kChunkBytes ? kUsualReplyBytes : 0;
+  return spool.bytes() < Spool::kChunkBytes ? kUsualReplyBytes : 0;
 }
 
 bool CutReader::has_long_turn(const Head& head) const {
@@ -179,12 +159,12 @@ bool CutReader::has_long_turn(const Head& head) const {
 
 uint32_t CutReader::reply_bytes_max() const {
   return static_cast<uint32_t>(
-      std::clamp<size_t>(spool_memory_ / heads_.size(), kUsualReplyBytes, protocol::BackupRequest::kBytesMax));
+      std::clamp<size_t>(records_->memory_max() / heads_.size(), kUsualReplyBytes, protocol::BackupRequest::kBytesMax));
 }
 
 std::optional<std::string> CutReader::take() {
-  const bool takes_long = taken_within_long_ || records_.empty() || long_keys_.bytes() > records_.bytes();
-  std::optional<Spool::Chunk> chunk = (takes_long ? long_keys_ : records_).pop();
+  const bool takes_long = taken_within_long_ || records_->empty() || long_keys_->bytes() > records_->bytes();
+  std::optional<Spool::Chunk> chunk = (takes_long ? long_keys_ : records_)->pop();
   if (!chunk) return std::nullopt;
   taken_within_long_ = chunk->continues;
   work_at_ = 0;

@@ -6,6 +6,7 @@
 // head.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -18,15 +19,10 @@ namespace chainring::router {
 
 class CutReader {
  public:
-  // With `reads_ahead` it reads as much as the spools take, although nobody calls take(). REQUIRES: the table has
-  // ranges.
-  CutReader(Services& services, bool reads_ahead);
+  explicit CutReader(Services& services);  // REQUIRES: the table has ranges
 
-  // Removes the spools that an earlier process of this router has left. REQUIRES: there is no CutReader.
-  static void remove_old_files(session::Clients& clients);
-
-  // Returns whether the reply belongs to this attempt.
-  bool on_reply(const Lane& lane, const protocol::BackupReply& reply, Micros now);
+  // It ignores the replies of other attempts.
+  void on_reply(const Lane& lane, const protocol::BackupReply& reply, Micros now);
   // Sends the requests that are due. After an error, the attempt is over.
   [[nodiscard]] Status work(Micros now);
   [[nodiscard]] Micros next_work() const { return work_at_; }
@@ -37,8 +33,7 @@ class CutReader {
   [[nodiscard]] std::optional<std::string> take();
 
   [[nodiscard]] bool has_cut() const { return step_ >= Step::read; }
-  [[nodiscard]] bool reads_ahead() const { return reads_ahead_; }  // it ends when all is read, or a spool is full
-  [[nodiscard]] bool is_taken() const { return step_ == Step::end && records_.empty() && long_keys_.empty(); }
+  [[nodiscard]] bool is_taken() const { return step_ == Step::end && records_->empty() && long_keys_->empty(); }
   [[nodiscard]] uint64_t keys() const { return keys_; }
   [[nodiscard]] uint64_t hashes_with_deadlines() const { return hashes_with_deadlines_; }
 
@@ -69,13 +64,11 @@ class CutReader {
   const uint64_t attempt_;
   const protocol::Cut cut_;
   const std::string map_;
-  const size_t spool_memory_;
-  bool reads_ahead_;
   Step step_ = Step::arm;
   std::vector<Head> heads_;
   std::vector<protocol::SlotRange> covered_;
-  Spool records_;
-  Spool long_keys_;
+  const std::unique_ptr<Spool> records_;
+  const std::unique_ptr<Spool> long_keys_;
   MemberId sends_long_ = kNoMember;  // it is within a long key, or was asked for one
   bool pushed_within_long_ = false;
   bool taken_within_long_ = false;

@@ -4,6 +4,7 @@
 
 #include "base/hex_id.h"
 #include "base/quantity.h"
+#include "router/export/router_spools.h"
 #include "session/client/connections.h"
 #include "session/settings/setting_overrides.h"
 #include "session/users/refusal_log.h"
@@ -11,7 +12,7 @@
 namespace chainring::router {
 namespace {
 
-constexpr uint32_t kPauseLeg = UINT32_MAX, kVisitLeg = UINT32_MAX - 1;
+constexpr uint32_t kVisitLeg = UINT32_MAX;
 // What a round aims at. While writes wait for the export, it hurries.
 constexpr size_t kRoundBytes = size_t{16} << 10;
 constexpr size_t kStillRoundBytes = size_t{512} << 10;
@@ -50,7 +51,7 @@ std::optional<protocol::Denial> Export::missing_right(const session::Client& cli
   const protocol::Rights& rights = client.login.user->rights();
   constexpr std::string_view kSync[] = {"SYNC"}, kPause[] = {"CLIENT", "PAUSE", "1", "WRITE"};
   std::optional<protocol::Denial> denial = rights.judge(protocol::command(protocol::CommandId::sync), kSync);
-  if (!denial && is_still()) denial = rights.judge(protocol::command(protocol::CommandId::client_pause), kPause);
+  if (!denial && options_.still) denial = rights.judge(protocol::command(protocol::CommandId::client_pause), kPause);
   return denial;
 }
 
@@ -79,14 +80,13 @@ void Export::start(Micros now) {
     sink_ = std::make_unique<FileSink>(clients, state_.history);
   }
   if (command_ == protocol::CommandId::bgsave) detach("+Background saving started\r\n");
-  if (state_.running == 0) CutReader::remove_old_files(clients);
+  if (state_.running == 0) remove_old_spools(clients);
   ++state_.running;
   if (!options_.functions_only) state_.on_begun();
   started_at_ = now;
-  keep_alive_at_ = now + kMicrosPerSecond;
   note_progress(now);
   clients.env().log.info(
-      concat("an export to ", sink_->name(), " begins", is_still() ? "; all writes wait for it" : ""));
+      concat("an export to ", sink_->name(), " begins", options_.still ? "; all writes wait for it" : ""));
   try_again(now);
 }
 
@@ -119,22 +119,27 @@ void Export::begin_attempt(Micros now) {
   era_ = table.move.era;
   version_ = table.version;
   step_at_ = now;
-  if (version_of_cluster() >= kDeliveryVersion && !options_.functions_only) {
-    // Bytes that such a client has got cannot be taken back [backup-begins-again].
-    cut_ = std::make_unique<CutReader>(services_, command_ == protocol::CommandId::sync && !options_.retries);
-    stage_ = Stage::cutting;
+  needs_cut_ = version_of_cluster() >= kDeliveryVersion && !options_.functions_only;
+  if (needs_cut_ && !options_.retries) sink_->hold_back();  // [backup-begins-again]
+  if (needs_cut_ && !options_.still) {
+    begin_cut();
   } else {
     const session::Clients& clients = services_.clients;
-    if (is_still()) pause_.emplace(clients.pauses(), clients.env().settings.number(Setting::lease_ms));
+    if (options_.still) pause_.emplace(clients.pauses(), clients.env().settings.number(Setting::lease_ms));
     stage_ = Stage::reading;
     note_progress(now);
     delay_visit(now);
   }
   walk_ = std::make_unique<ExportWalk>(options_, services_.random.next(), version_of_cluster());
   walk_->set_origin({table.cluster_id, table.version, table.last_loss});
-  engine::BackupConfig config{.is_point_in_time = cut_ || pause_, .lock_prefixes = table.lock_prefixes};
+  engine::BackupConfig config{.is_point_in_time = needs_cut_ || pause_, .lock_prefixes = table.lock_prefixes};
   config.add_map_rules(table.rules);
   walk_->add_config(config);
+}
+
+void Export::begin_cut() {
+  cut_ = std::make_unique<CutReader>(services_);
+  stage_ = Stage::cutting;
 }
 
 // [backup-begins-again]. An attempt that gets no cut costs little, so only the deadline limits those.
@@ -145,17 +150,18 @@ void Export::lose_attempt(const Status& why, Micros now) {
     if (!sink_->begin_again()) return fail(concat(obstacle_, "; export again"));
     services_.clients.env().log.info(concat("the export to ", sink_->name(), " begins again: ", obstacle_));
     note_progress(now);
+    pause_.reset();
+    --pause_leg_;
   }
+  if (now >= deadline_) return fail(concat(obstacle_, "; see RING STATUS"));
   std::exchange(cut_, nullptr)->abandon();
-  stage_ = Stage::waiting;
+  stage_ = pause_ ? Stage::reading : Stage::waiting;  // what the walk has read stays true during the pause
   step_at_ = round_.missing > 0 ? deadline_ : now + kNextAttemptAfter;
   try_again(now);
 }
 
 void Export::backup_answered(const Lane& lane, const protocol::BackupReply& reply, Micros now) {
-  if (!cut_ || !cut_->on_reply(lane, reply, now)) return;
-  const bool has_keys = !reply.records.empty() || !reply.long_part.empty();
-  if (has_keys && stage_ == Stage::cutting) note_progress(now);
+  if (cut_) cut_->on_reply(lane, reply, now);
 }
 
 void Export::note_progress(Micros now) {
@@ -187,7 +193,7 @@ void Export::time_passed(Micros now) {
   }
   if (pause_) {
     if (const Status lasts = pause_->check(now); !lasts.ok()) return end(lasts);
-    if (now >= pause_->next_request()) submit_leg(kPauseLeg, kRingPlace, Leg::write, pause_->request(now), now);
+    if (now >= pause_->next_request()) submit_leg(pause_leg_, kRingPlace, Leg::write, pause_->request(now), now);
   }
   if (now >= visit_at_) {
     delay_visit(now);
@@ -204,6 +210,7 @@ void Export::step(Micros now) {
   if (round_.missing > 0) return fail("timed out waiting for the cluster; see RING STATUS");
   const Result<bool> ready = sink_->ready();
   if (!ready.ok()) return end(ready.status());
+  if (sink_->passed_on_at() == now) note_progress(now);
   if (!*ready && now >= sink_deadline_) return fail(concat(sink_->name(), " has accepted no data for too long"));
   if (!*ready || (pause_ && pause_->pending())) {
     step_at_ = now + BackgroundDisk::kPollInterval;
@@ -239,14 +246,10 @@ void Export::step(Micros now) {
 }
 
 void Export::await_cut(Micros now) {
-  if (now >= keep_alive_at_) {
-    keep_alive_at_ = now + kMicrosPerSecond;
-    sink_->keep_alive();
-  }
   if (now >= deadline_) return fail(concat(obstacle_, "; see RING STATUS"));
   if (stage_ == Stage::waiting) return begin_attempt(now);
   step_at_ = deadline_;  // each work() of the cut brings the next step
-  if (!cut_->has_cut() || cut_->reads_ahead()) return;
+  if (!cut_->has_cut()) return;
   stage_ = Stage::reading;
   step_at_ = now;
   note_progress(now);
@@ -266,6 +269,7 @@ void Export::copy_keys() {
 void Export::begin_round(Micros now) {
   round_ = {.reads = walk_->next_round(round_reads_), .began_at = now};
   if (round_.reads.empty()) {
+    if (needs_cut_ && !cut_) return begin_cut();  // [still-export]
     stage_ = cut_ ? Stage::copying : Stage::read;
     visit_at_ = kNever;
     if (pause_) pause_->release();
@@ -280,8 +284,8 @@ void Export::begin_round(Micros now) {
 }
 
 void Export::leg_ended(uint32_t leg, Ending /*ending*/, std::string_view reply, Micros now) {
-  if (leg == kVisitLeg) return;
-  if (pause_ && leg == kPauseLeg) {
+  if (leg > pause_leg_) return;  // a visit, or the pause of an earlier attempt
+  if (pause_ && leg == pause_leg_) {
     if (const Status lasts = pause_->check(now); !lasts.ok()) return end(lasts);
     if (!reply.starts_with('+')) return fail(concat("writes could not be paused: ", error_text(reply)));
     return pause_->granted();

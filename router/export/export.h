@@ -41,7 +41,7 @@ class Export final : public Operation {
  private:
   enum class Stage : uint8_t {
     waiting,  // for a cluster map, the end of a move, or the next attempt
-    cutting,  // the sink gets nothing yet
+    cutting,  // in a still export, it follows the walk
     reading,  // by the walk
     copying,  // the keys of the cut
     read,
@@ -61,9 +61,9 @@ class Export final : public Operation {
   [[nodiscard]] bool waits_for_move() const;
   void begin_attempt(Micros now);
   void lose_attempt(const Status& why, Micros now);
+  void begin_cut();
   void await_cut(Micros now);
   void copy_keys();
-  [[nodiscard]] bool is_still() const { return options_.still && version_of_cluster() < kDeliveryVersion; }
   [[nodiscard]] WireVersion version_of_cluster() const { return services_.links.transport().version().current(); }
   void delay_visit(Micros now);
   void step(Micros now);
@@ -78,15 +78,16 @@ class Export final : public Operation {
   ExportsState& state_;
   std::unique_ptr<ExportWalk> walk_;  // of the present attempt
   std::unique_ptr<CutReader> cut_;    // the same, if it has a cut
+  bool needs_cut_ = false;            // the present attempt does
   unsigned lost_cuts_ = 0;
   std::string obstacle_ = "timed out waiting for the cluster";  // why the last attempt has failed
   std::unique_ptr<ExportSink> sink_;
   std::optional<WritePause> pause_;
+  uint32_t pause_leg_ = UINT32_MAX - 1;  // each pause has a lower one
   Stage stage_ = Stage::waiting;
   Micros started_at_ = 0;
   Micros step_at_ = 0;
   Micros sink_deadline_ = 0;
-  Micros keep_alive_at_ = 0;
   Micros visit_at_ = kNever;  // unless a slot is read before
   // Of the table with which the attempt began.
   std::optional<std::vector<std::string>> rules_;

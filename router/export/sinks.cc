@@ -2,6 +2,7 @@
 
 #include "base/text.h"
 #include "engine/rdb/backup_file.h"
+#include "router/export/router_spools.h"
 #include "session/client/connections.h"
 
 namespace chainring::router {
@@ -16,10 +17,34 @@ std::string ClientSink::name() const { return concat("client ", client_); }
 Result<bool> ClientSink::ready() {
   const session::Client* const client = clients_.connections().find_alive(client_);
   if (client == nullptr) return Status(ErrorCode::unavailable, "the connection was closed");
-  return clients_.env().transport.unsent(client->conn) < kUnsentBytesMax;
+  const bool has_room = clients_.env().transport.unsent(client->conn) < kUnsentBytesMax;
+  if (const Micros now = clients_.env().now.mono; !begun_ && now >= keep_alive_at_) {
+    keep_alive_at_ = now + kMicrosPerSecond;
+    clients_.push(client_, "\n");  // as Redis does while it prepares the file
+  }
+  if (held_ == nullptr) return has_room;
+  if (const auto chunk = has_room && !holds_back_ ? held_->pop() : std::nullopt) send(chunk->bytes);
+  if (Status works = held_->work(); !works.ok()) return works;
+  if (held_->is_full()) holds_back_ = false;
+  if (holds_back_) return held_->has_room();
+  if (held_->empty()) held_.reset();
+  return held_ == nullptr;
 }
 
-void ClientSink::append(std::string bytes) {
+void ClientSink::hold_back() {
+  held_ = make_spool(clients_, concat("client-", client_));
+  holds_back_ = true;
+}
+
+bool ClientSink::begin_again() {
+  held_.reset();
+  return !begun_;
+}
+
+void ClientSink::append(std::string bytes) { held_ != nullptr ? held_->push(bytes, false) : send(bytes); }
+
+void ClientSink::send(std::string_view bytes) {
+  sent_at_ = clients_.env().now.mono;
   if (!std::exchange(begun_, true)) clients_.push(client_, concat("$EOF:", mark_, "\r\n"));
   clients_.push(client_, bytes);
 }

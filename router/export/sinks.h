@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "router/export/spool.h"
 #include "session/clients.h"
 
 namespace chainring::router {
@@ -20,8 +21,10 @@ class ExportSink {
   virtual void finish() = 0;
   // Discards what was appended. Returns false if that is too late.
   [[nodiscard]] virtual bool begin_again() = 0;
-  // Shows the receiver that the export is still at work. REQUIRES: nothing was appended.
-  virtual void keep_alive() {}
+  // Lets begin_again() succeed for as long as possible. REQUIRES: nothing was appended since the beginning.
+  virtual void hold_back() {}
+  // When ready() has last passed on bytes that were held back.
+  [[nodiscard]] virtual Micros passed_on_at() const { return 0; }
   // The last call. Returns what the client gets as its reply. After an error nothing is left that looks whole.
   [[nodiscard]] virtual std::string close(const Status& outcome) = 0;
 };
@@ -33,21 +36,28 @@ class ClientSink final : public ExportSink {
   static constexpr size_t kUnsentBytesMax = size_t{1} << 20;
 
   ClientSink(session::Clients& clients, session::ClientId client, std::string mark)
-      : clients_(clients), client_(client), mark_(std::move(mark)) {}
+      : clients_(clients), client_(client), mark_(std::move(mark)), sent_at_(clients.env().now.mono) {}
 
   [[nodiscard]] std::string name() const override;
   [[nodiscard]] Result<bool> ready() override;
   void append(std::string bytes) override;
-  void finish() override {}
-  [[nodiscard]] bool begin_again() override { return !begun_; }
-  void keep_alive() override { clients_.push(client_, "\n"); }
+  void finish() override { holds_back_ = false; }
+  [[nodiscard]] bool begin_again() override;
+  void hold_back() override;
+  [[nodiscard]] Micros passed_on_at() const override { return sent_at_; }
   [[nodiscard]] std::string close(const Status& outcome) override;
 
  private:
+  void send(std::string_view bytes);
+
   session::Clients& clients_;
   const session::ClientId client_;
   const std::string mark_;
+  Micros sent_at_;
+  Micros keep_alive_at_ = sent_at_ + kMicrosPerSecond;
   bool begun_ = false;
+  bool holds_back_ = false;      // until the file is complete, or the spool is full
+  std::unique_ptr<Spool> held_;  // until its bytes are sent
 };
 
 // Of SAVE and BGSAVE at this router.

@@ -42,6 +42,7 @@ class Spool {
 
   [[nodiscard]] bool empty() const { return front_.empty() && files_.empty() && back_.empty(); }
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
+  [[nodiscard]] size_t memory_max() const { return memory_max_; }
   [[nodiscard]] bool has_room() const { return memory_bytes_ < memory_max_; }
   [[nodiscard]] bool is_full() const { return !has_room() && job_ == nullptr; }  // as of work(), until the next pop()
   [[nodiscard]] bool waits_for_disk() const { return job_ != nullptr; }

@@ -66,11 +66,11 @@ void ExportWalk::add_config(const engine::BackupConfig& part) {
 // Each kind of read ends before the next begins: no slot is read while a transaction of another may still change it.
 void ExportWalk::plan_round(size_t reads_max) {
   const auto add_slots = [&](ExportRead::Kind kind, Place& next) {
-    if (!reads_slots_ || (!due_.empty() && due_.front().kind != kind)) return;
+    if (!due_.empty() && due_.front().kind != kind) return;
     for (; next < kSlotCount && due_.size() < reads_max; ++next) due_.push_back({kind, next, 0, "0"});
   };
   if (options_.still) add_slots(ExportRead::Kind::settle, next_unsettled_);
-  add_slots(ExportRead::Kind::keys, next_slot_);
+  if (reads_slots_) add_slots(ExportRead::Kind::keys, next_slot_);
   if (!due_.empty() || next_db_ == engine::kDatabaseCount) return;
   listed_locks_.clear();
   due_.push_back({ExportRead::Kind::count_locks, kLockPlace, next_db_++});

@@ -20,7 +20,7 @@
 namespace chainring::router {
 
 struct ExportOptions {
-  bool still = false;  // it only matters before cluster version 35 [still-export]
+  bool still = false;  // one moment of all keys and locks [still-export]
   bool functions_only = false;
   bool retries = false;  // the client of SYNC reconnects when the backup has to begin again
 };

@@ -40,12 +40,13 @@ class Transfers(Commands):
         client.pipeline([("SET", f"{'ab'[number % 2]}:{number}", number) for number in range(KEYS)])
         client.call("SET", "a:large", os.urandom(3_000_000))  # many records of TLS
 
-    def test_the_backup_user_exports_if_it_may_read_all_keys(self):
+    def test_the_backup_user_exports_but_cannot_stop_the_writes(self):
         self.fill(self.client)
+        self.fails(self.as_user(BACKUP, "export", "--still", self.file), "NOPERM", "'client|pause'")
         self.fails(self.as_user([*BACKUP[:-1], "%R~a:*"], "export", self.file), "NOPERM")
         self.assertFalse(os.path.exists(self.file))
         self.assertIn(f"exported {KEYS + 1} keys", self.output(self.as_user(BACKUP, "export", self.file)))
-        self.output(self.as_user(BACKUP, "export", "--still", self.file))
+        self.output(self.as_user([*BACKUP, "+client|pause"], "export", "--still", self.file))
 
     def test_an_import_stops_at_a_missing_right_and_goes_on_with_it(self):
         self.fill(self.client)

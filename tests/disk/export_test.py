@@ -1,11 +1,17 @@
-"""Backups of a real cluster, as a real redis-server loads them."""
+"""Backups of a real cluster, as a real redis-server loads them.
+
+[still-export]"""
 
 import contextlib
 import os
+import random
+import signal
+import threading
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from dump_test import KEY, VALUES, contents
-from harness import Client, RedisError, RedisServer, SharedCluster, run_cli
+from harness import Client, RedisError, RedisServer, SharedCluster, run_cli, wait_for
 
 LIBRARY = "#!lua name=lib\nredis.register_function('seven', function() return 7 end)"
 
@@ -28,8 +34,26 @@ class ExportTest(SharedCluster):
 
     def setUp(self):
         self.client = self.enterContext(self.cluster.client())
-        self.client.pipeline([("FLUSHALL",), ("LOCK", "FLUSH"), ("FUNCTION", "FLUSH")])
+        self.client.pipeline([("CLIENT", "UNPAUSE"), ("FLUSHALL",), ("LOCK", "FLUSH"), ("FUNCTION", "FLUSH")])
         self.path = os.path.join(self.cluster.directory, "backup.rdb")
+
+    def sync(self, *options, meanwhile=lambda: None):
+        with self.cluster.client() as client:
+            client.call("REPLCONF", "capa", "eof", "rdb-only", 1, *options)
+            client.send(b"SYNC\r\n")
+            mark = next(line for line in client.file if line != b"\n")[5:-2]
+            meanwhile()
+            sent = client.file.read()
+        if not sent.endswith(mark):
+            raise RedisError(sent[-200:])
+        with open(self.path, "wb") as file:
+            file.write(sent[:-len(mark)])
+
+    def fill(self):
+        """More than sockets hold, so an export lasts until it is read."""
+        values = {f"key:{i}": os.urandom(20000) for i in range(1500)}
+        self.client.pipeline([("SET", *pair) for pair in values.items()])
+        return values
 
     def test_redis_has_the_same_data(self):
         ours = self.client
@@ -59,6 +83,36 @@ class ExportTest(SharedCluster):
             with self.cluster.client(name) as client:
                 for reply in client.pipeline([(word,) for word in ("SAVE", "BGSAVE", "LASTSAVE", "REPLCONF", "SYNC")]):
                     self.assertIn("ask a router", str(reply))
+
+    def test_still_has_whole_transfers(self):
+        accounts = [f"account:{i}" for i in range(30)] + ["lock:account"]
+        ended = threading.Event()
+
+        def transfer(seed):
+            draw = random.Random(seed)
+            with self.cluster.client() as client:
+                while not ended.is_set():
+                    source, target = draw.sample(accounts, 2)
+                    amount = draw.randrange(10**6)
+                    client.pipeline([("MULTI",), ("DECRBY", source, amount), ("INCRBY", target, amount), ("EXEC",)])
+
+        with ThreadPoolExecutor(4) as pool:
+            transfers = pool.map(transfer, range(4))
+            try:
+                wait_for("transfers", lambda: all(self.client.call("MGET", *accounts)))
+                self.sync("still", 1)
+            finally:
+                ended.set()
+            list(transfers)  # they go on by themselves
+        with loaded(self.path) as redis:
+            self.assertEqual(sum(map(int, redis.call("MGET", *accounts))), 0)
+
+    def test_when_a_node_dies_meanwhile(self):
+        values = self.fill()
+        self.sync(meanwhile=lambda: os.kill(self.cluster.pid("n2"), signal.SIGKILL))
+        with loaded(self.path) as redis:
+            self.assertEqual(redis.call("DBSIZE"), len(values))
+            self.assertTrue(redis.call("MGET", *values) == list(values.values()))
 
 
 if __name__ == "__main__":
