@@ -83,9 +83,11 @@ std::string_view Backups::advance(Attempt& attempt, const protocol::BackupReques
   engine::Snapshot& snapshot = taken.snapshot();
   if (snapshot.fault() == engine::Snapshot::Fault::too_large)
     return "has no memory for the old values of the keys that were changed meanwhile";
-  if (snapshot.fault() != engine::Snapshot::Fault::none || !taken.settle()) return kHeadsOtherSlots;
+  if (snapshot.fault() == engine::Snapshot::Fault::early_change) return "got a change from before the cut too late";
+  if (!taken.settle()) return kHeadsOtherSlots;
   if (request.step == BackupStep::read) read(snapshot, request, reply);
   reply.is_urgent = snapshot.held_bytes() > share() / 4;
+  reply.requests_us = store_.statistics.cpu_ns() / 1000;
   if (request.step == BackupStep::cut) {
     reply.slots = taken.slots();
     reply.is_complete = true;

@@ -48,6 +48,7 @@ struct BackupReply {
   bool is_complete = false;  // the step
   std::vector<SlotRange> slots = {};  // of the snapshot, when `cut` is complete
   bool is_urgent = false;             // the node holds many old values
+  uint64_t requests_us = 0;           // the time that it has spent on requests of clients since its start
   // These are as in engine::Snapshot.
   bool has_long = false;
   bool is_within_long = false;
@@ -57,8 +58,8 @@ struct BackupReply {
   std::string_view long_part = {};
 
   void fields(auto& a) {
-    a(attempt, error, is_complete, slots, is_urgent, has_long, is_within_long, keys, hashes_with_deadlines, records,
-      long_part);
+    a(attempt, error, is_complete, slots, is_urgent, requests_us, has_long, is_within_long, keys, hashes_with_deadlines,
+      records, long_part);
   }
 };
 

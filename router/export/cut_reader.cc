@@ -11,10 +11,19 @@ namespace chainring::router {
 namespace {
 
 // A node takes some tenths of a millisecond for a usual reply.
-constexpr uint32_t kUsualReplyBytes = 128 << 10;
-constexpr Micros kRestAfterReplyMax = 2 * kMicrosPerMilli;
+constexpr uint32_t kUsualReplyBytes = 256 << 10;
+// A reply that took longer has mostly waited for the network.
+constexpr Micros kReplyWorkMax = 3 * kMicrosPerMilli;
 // A head that has nothing to send is asked so often, because writes may give it old values at any time.
 constexpr Micros kAskIdleHeadEvery = 10 * kMicrosPerMilli;
+
+// The head has served clients for `busy` of the last `period`. An idle head rests as long as its reply took. One that
+// is busy for a tenth of its time rests ten times as long.
+Micros rest_after_reply(Micros took, uint64_t busy, Micros period) {
+  constexpr uint64_t kRestsMax = 10;
+  const uint64_t percent = 100 * busy / static_cast<uint64_t>(std::max<Micros>(period, 1));
+  return std::min(took, kReplyWorkMax) * static_cast<Micros>(std::clamp<uint64_t>(percent, 1, kRestsMax));
+}
 
 bool covers_each_slot_once(std::vector<protocol::SlotRange> ranges) {
   std::ranges::sort(ranges, {}, &protocol::SlotRange::first);
@@ -65,7 +74,6 @@ void CutReader::fail(const Head& head, std::string_view why) {
   failure_ = {ErrorCode::unavailable, std::move(text)};
 }
 
-// A head rests as long as its reply took, so the backup slows down when the cluster is busy.
 void CutReader::on_reply(const Lane& lane, const protocol::BackupReply& reply, Micros now) {
   const auto head = std::ranges::find(heads_, lane.member(), &Head::member);
   if (reply.attempt != attempt_ || head == heads_.end()) return;
@@ -74,11 +82,12 @@ void CutReader::on_reply(const Lane& lane, const protocol::BackupReply& reply, M
   if (!reply.error.empty()) fail(*head, reply.error);
   head->is_complete = reply.is_complete;
   head->is_urgent = reply.is_urgent;
+  const uint64_t busy = reply.requests_us - std::exchange(head->requests_us, reply.requests_us);
+  head->ask_at = now + (reply.is_urgent ? 0 : rest_after_reply(now - *asked_at, busy, now - head->answered_at));
   head->answered_at = work_at_ = now;
-  head->ask_at = now + (reply.is_urgent ? 0 : std::min(now - *asked_at, kRestAfterReplyMax));
   if (step_ == Step::cut) covered_.insert(covered_.end(), reply.slots.begin(), reply.slots.end());
   if (step_ == Step::read) take_keys(*head, reply);
-  if (reply.records.empty() && reply.long_part.empty()) head->ask_at = now + kRestAfterReplyMax;
+  if (reply.records.empty() && reply.long_part.empty()) head->ask_at = now + kReplyWorkMax;
 }
 
 void CutReader::take_keys(Head& head, const protocol::BackupReply& reply) {

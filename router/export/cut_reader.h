@@ -46,6 +46,7 @@ class CutReader {
     std::optional<Micros> asked_at = {};  // while a request is in flight
     Micros answered_at = 0;
     Micros ask_at = 0;
+    uint64_t requests_us = 0;  // as of answered_at
     bool is_complete = false;  // the present step
     bool is_urgent = false;
     bool has_long = false;
