@@ -189,8 +189,10 @@ class FileExport {
   Result<client::RedisClient> reconnect() {
     for (const Micros until = io::read_mono() + kReconnectForMax; interrupts_.wait(kReconnectEvery);) {
       Result<client::RedisClient> router = connect_to_router(command_);
-      if (router || io::read_mono() >= until) return router;
+      if (router) return router;
+      // A frozen router may have used up all the time.
       if (Result<client::RedisClient> spare = spares_.connect()) return spare;
+      if (io::read_mono() >= until) return router;
     }
     return interrupted();
   }
