@@ -90,6 +90,7 @@ void Snapshots::before_value_change(const Key& key, const ValueChange& change) {
   if (pinned_.empty()) return;
   const auto found = pinned_.find(store_.find(key));
   if (found == pinned_.end()) return;
+  texts_.begin_op();
   for (Pin* pin : found->second.pins) pin->before_value_change(change);
   for (Reader* reader : readers_) reader->check_limit();
 }

@@ -7,6 +7,7 @@
 // Thread-safety: none. Ownership: of the pinned entries that the store has dropped.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -26,7 +27,8 @@ struct ValueChange {
   size_t offset = 0;
 };
 
-// Knows which long texts the RdbQueues of all snapshots of a store share. The queues may outlive it.
+// Knows which long texts the RdbQueues of all snapshots of a store share, and limits what they copy for one op. The
+// queues may outlive it.
 class QueuedTexts {
  public:
   // Returns nullptr if the text is not in offered memory.
@@ -34,9 +36,22 @@ class QueuedTexts {
   // The memory of the texts that only queues keep alive.
   [[nodiscard]] uint64_t held_bytes();
 
+  // One op may remove most of a long value. Its frozen readers count what they copy, so that they stop before they have
+  // outgrown the memory or made the turn long [backup-yields].
+  struct NoRoom {};
+  static constexpr uint64_t kCopiedPerOpMax = uint64_t{64} << 20;
+  void begin_op() { copied_ = 0; }
+  void set_room(uint64_t bytes) { room_ = std::min(bytes, kCopiedPerOpMax); }  // of the next reader
+  void count_copy(uint64_t bytes) {
+    copied_ += bytes;
+    if (copied_ > room_) throw NoRoom();
+  }
+
  private:
   using Share = std::shared_ptr<const OfferedMemory>;  // all queues have one together
   std::map<const OfferedMemory*, std::weak_ptr<Share>> shares_;
+  uint64_t copied_ = 0;
+  uint64_t room_ = 0;
 };
 
 class Snapshots {

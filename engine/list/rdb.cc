@@ -185,7 +185,9 @@ class FrozenList final : public FrozenValue {
   void save(Run& run, ListReader reader, uint64_t count) {
     held_bytes_ -= run.saved.held_bytes();
     RdbWriter writer = run.saved.writer(texts_);
-    for (run.unread -= count; count > 0; --count) write_next_element(writer, reader);
+    texts_.count_copy(sizeof(Run));
+    for (run.unread -= count; count > 0; --count)
+      texts_.count_copy(kItemWorkBytes / 4 + bytes_in_place(write_next_element(writer, reader)));
     held_bytes_ += run.saved.held_bytes();
   }
 

@@ -24,6 +24,7 @@ class FrozenTable final : public FrozenValue {
 
   FrozenTable(const HashTable<Item>& table, QueuedTexts& texts, EachChanged each_changed, Write write)
       : table_(table),
+        texts_(texts),
         unread_(table.size()),
         writer_(written_.writer(texts)),
         each_changed_(each_changed),
@@ -31,7 +32,10 @@ class FrozenTable final : public FrozenValue {
 
   void before_change(const Entry& entry, const ValueChange& change) override {
     each_changed_(entry, change, [this](std::string_view name) {
-      unread_.visit_cell(table_, table_.hash_of(name), [this](const Item& item) { write_(writer_, item); });
+      unread_.visit_cell(table_, table_.hash_of(name), [this](const Item& item) {
+        texts_.count_copy(bytes_in_place(item.memory_bytes()));
+        write_(writer_, item);
+      });
     });
   }
   bool read(const Entry&, size_t work, RdbQueue& out) override {
@@ -45,6 +49,7 @@ class FrozenTable final : public FrozenValue {
 
  private:
   const HashTable<Item>& table_;
+  QueuedTexts& texts_;
   UnreadItems unread_;
   RdbQueue written_;
   RdbWriter writer_;

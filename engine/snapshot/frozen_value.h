@@ -26,7 +26,8 @@ class FrozenValue {
   FrozenValue(const FrozenValue&) = delete;
   FrozenValue& operator=(const FrozenValue&) = delete;
 
-  // In both, `entry` is where the value is now.
+  // In both, `entry` is where the value is now. The first reports its copies to QueuedTexts::count_copy(), which may
+  // throw. Only free_some() may follow then.
   virtual void before_change(const Entry& entry, const ValueChange& change) = 0;
   // Does about `work`, and appends the next bytes, if any. Returns whether it has more to do. REQUIRES: work > 0.
   virtual bool read(const Entry& entry, size_t work, RdbQueue& out) = 0;

@@ -13,8 +13,12 @@ RdbWriter RdbQueue::writer(QueuedTexts& texts) {
     return true;
   };
   const auto drain = [this] {
+    // With its terminator, a full chunk would take the allocator's next size, which is a quarter larger.
+    std::string rest = tail_.substr(kBytesPerPace - 1);
+    tail_.resize(kBytesPerPace - 1);
     tail_.shrink_to_fit();
     close_tail();
+    tail_ = std::move(rest);
   };
   return RdbWriter(tail_, nullptr, drain, share);
 }

@@ -22,7 +22,12 @@ size_t record_bytes(const Entry& entry) {
 }  // namespace
 
 void SavedKeys::FrozenKey::before_value_change(const ValueChange& change) {
-  value->before_change(*entry, change);
+  owner.snapshots_.texts().set_room(owner.room_);
+  try {
+    value->before_change(*entry, change);
+  } catch (const QueuedTexts::NoRoom&) {
+    owner.has_lacked_room_ = true;
+  }
   recount();
   owner.prefer(*this);
 }

@@ -41,6 +41,10 @@ class SavedKeys {
   void take_long(size_t work_max, Snapshot::Piece& piece);     // REQUIRES: has_long()
   void clear();                                                // leaves the memory to KeyStore::free_some()
 
+  // Limits what the next op may make it copy. When an op has needed more, only clear() may follow.
+  void set_room(uint64_t bytes) { room_ = bytes; }
+  [[nodiscard]] bool has_lacked_room() const { return has_lacked_room_; }
+
   [[nodiscard]] bool has_long() const { return !long_.empty(); }
   [[nodiscard]] bool is_within_long() const { return is_within_long_; }
   [[nodiscard]] bool empty() const { return batches_.empty() && whole_.empty() && long_.empty(); }
@@ -81,6 +85,8 @@ class SavedKeys {
   std::list<FrozenKey> whole_;
   std::list<FrozenKey> long_;
   bool is_within_long_ = false;
+  bool has_lacked_room_ = false;
+  uint64_t room_ = 0;
   uint64_t held_bytes_ = 0;
 };
 

@@ -104,8 +104,12 @@ class Snapshot::State final : public Snapshots::Reader {
   }
 
   void check_limit() override {
+    if (fault_ != Fault::none) return;
     const uint64_t held = held_bytes();
-    if (held > granted_bytes_ && held + store_.memory_bytes() > total_bytes_max_) fail(Fault::too_large);
+    const uint64_t limit =
+        std::max(granted_bytes_, total_bytes_max_ - std::min(total_bytes_max_, store_.memory_bytes()));
+    if (held > limit || saved_.has_lacked_room()) return fail(Fault::too_large);
+    saved_.set_room(limit - held);
   }
 
  private:

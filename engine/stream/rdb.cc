@@ -233,6 +233,7 @@ class FrozenIds {
       write(writer, *item);
     }
     held_bytes_ += kChangedBytes + old.held_bytes();
+    texts_.count_copy(kChangedBytes + old.held_bytes());
     return item;
   }
 

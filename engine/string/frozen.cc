@@ -16,6 +16,7 @@ class FrozenString final : public FrozenValue {
     const size_t first = std::max(read_, change.offset / kPageBytes * kPageBytes);
     const size_t end = page_end(change.offset + change.payload.size());
     if (first >= end) return;
+    texts_.count_copy((end - first) / kPageBytes * (kPageBytes + kMapNodeBytes));
     TextScratch scratch;
     const std::string_view old = entry.text_part(first, end - first, scratch);
     for (size_t at = first; at < end; at += kPageBytes) pages_.try_emplace(at, old.substr(at - first, kPageBytes));

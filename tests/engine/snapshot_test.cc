@@ -369,6 +369,21 @@ TEST_CASE("Snapshot: it fails at its limit, and gives all memory back", "[backup
   CHECK(piece.keys == 300);
 }
 
+TEST_CASE("Snapshot: the copies for one op count together, before the op has freed anything", "[backup-yields]") {
+  using Words = std::pair<std::string_view, std::string_view>;
+  const auto [adding, removing] =
+      GENERATE(Words{"rpush k ", "ltrim k 0 0"}, Words{"zadd k 1 ", "zremrangebyrank k 1 -1"},
+               Words{"xadd k * f ", "xtrim k maxlen 1"});
+  Session session;
+  for (int i = 0; i < 100; ++i) session.Line(concat(adding, i, std::string(1000, 'v')));
+  Snapshot first(session.database.store(), at_next_cut(session, {}));
+  Snapshot second(session.database.store(), at_next_cut(session, {}));
+  for (Snapshot* snapshot : {&first, &second}) snapshot->set_limit(0, 150'000);
+  session.Line(std::string(removing));
+  CHECK(first.fault() == Snapshot::Fault::none);
+  CHECK(second.fault() == Snapshot::Fault::too_large);
+}
+
 TEST_CASE("Undo.cut: a log has the number of its first step until it is empty") {
   Session session;
   KeyStore& store = session.database.store();
