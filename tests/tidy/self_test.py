@@ -264,8 +264,9 @@ class Headers(unittest.TestCase):
             for name, includes in (("bad.h", ""), ("good.h", "#include <string>\n")):
                 with open(os.path.join(root, name), "w", encoding="utf-8") as file:
                     file.write(includes + "std::string f();\n")
-            self.assertIn("std", headers.compile_alone(root, ["-std=c++20"], "g++", "bad.h"))
-            self.assertEqual(headers.compile_alone(root, ["-std=c++20"], "g++", "good.h"), "")
+            errors = dict(headers.compile_group(["g++", "-std=c++20", "-I", root], None, ["bad.h", "good.h"]))
+            self.assertIn("std", errors["bad.h"])
+            self.assertEqual(errors["good.h"], "")
 
     def test_a_digest_changes_with_what_is_included(self):
         before = {"a.h": '#include "b.h"\n', "b.h": '#include "c.h"\n', "c.h": "int x;\n"}
