@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/text.h"
 #include "io/http_server.h"
 #include "protocol/request_skipper.h"
 #include "protocol/resp.h"
