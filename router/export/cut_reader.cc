@@ -49,7 +49,8 @@ CutReader::CutReader(Services& services)
   }
   for (const MemberId member : members) {
     const Lane* const lane = services.links.member_lane(member);
-    heads_.push_back({member, services.table.member(member)->name, lane == nullptr ? kNoConn : lane->conn()});
+    heads_.push_back({member, services.table.member(member)->name, lane == nullptr ? kNoConn : lane->conn(),
+                      services.links.keep_link(member)});
   }
 }
 

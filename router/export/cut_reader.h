@@ -43,6 +43,7 @@ class CutReader {
     MemberId member = kNoMember;
     std::string name = {};
     ConnId conn = kNoConn;
+    std::shared_ptr<const void> kept_link = nullptr;
     std::optional<Micros> asked_at = {};  // while a request is in flight
     Micros answered_at = 0;
     Micros ask_at = 0;

@@ -147,7 +147,10 @@ void Links::apply_table(const ring::Table& table, Micros now) {
   coordinators_.set_generation(table.message().generation);
   coordinators_.follow(table.message().coordinators, now);
   update_leader_lane();
-  const std::set<MemberId> wanted = members_in_chains(table);
+  std::set<MemberId> wanted = members_in_chains(table);
+  for (const auto& [id, node] : nodes_) {
+    if (node->keepers.use_count() > 1 && node->lane.open() && table.member(id) != nullptr) wanted.insert(id);
+  }
   for (const MemberId id : wanted) {
     const protocol::TableMember& member = *table.member(id);
     const auto found = nodes_.find(id);
@@ -174,6 +177,11 @@ void Links::apply_table(const ring::Table& table, Micros now) {
     last_found_ = nullptr;
     return true;
   });
+}
+
+std::shared_ptr<const void> Links::keep_link(MemberId member) const {
+  const auto found = nodes_.find(member);
+  return found == nodes_.end() ? nullptr : found->second->keepers;
 }
 
 void Links::on_exit(Incarnation exited, Micros now) {

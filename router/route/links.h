@@ -53,6 +53,10 @@ class Links final : public session::Lanes {
   // incarnation at its address takes each link for the only one from this router, and would close the earlier one.
   void apply_table(const ring::Table& table, Micros now);
 
+  // While the result lives, apply_table() keeps the member's link although it is in no chain, unless that link has
+  // closed. A backup still reads the keys that have left a node [old-state-first].
+  [[nodiscard]] std::shared_ptr<const void> keep_link(MemberId member) const;
+
   // The leader says that this process has exited [early-failover]. Its link counts as broken from now on.
   void on_exit(Incarnation exited, Micros now);
 
@@ -134,6 +138,7 @@ class Links final : public session::Lanes {
     size_t first_relay = 0;  // drawn
     bool gone = false;       // for good: at its address listens nobody, or another incarnation
     std::function<void(const protocol::Frame&)> on_frame;
+    const std::shared_ptr<const bool> keepers = std::make_shared<bool>();  // only its use count matters
   };
 
   NodeLink& add_node(const protocol::TableMember& member);
