@@ -134,6 +134,28 @@ TEST_CASE("Backup: a transaction is whole or absent, wherever the cut falls", "[
   }
 }
 
+TEST_CASE("Backup: it has a transaction whose outcome is sent again after the cut", "[backup-decided]") {
+  BackupScene scene;
+  const HostId leader = scene.member("a", 0);
+  REQUIRE((scene.member("b", 0) != leader || scene.member("c", 0) != leader));
+  size_t lost = 0;
+  scene.world().on_send = [&](HostId, HostId, std::string_view bytes) {
+    bool has_outcome = false;
+    for (protocol::Frame frame; protocol::parse_frame(bytes, frame) == protocol::FrameState::ready;
+         bytes.remove_prefix(frame.size))
+      has_outcome |= frame.type == protocol::FrameType::outcome;
+    lost += has_outcome ? 1 : 0;
+    scene.world().faults().breaks_per_100k = has_outcome ? 100'000 : 0;
+  };
+  scene.begin(1, {{"MSET", "a", "new", "b", "new", "c", "new"}});
+  scene.wait([&] { return lost > 0; });
+  scene.client.begin(BackupWay::sync, 0);
+  scene.pass_ms(60);
+  scene.world().on_send = nullptr;
+  scene.world().faults().breaks_per_100k = 0;
+  CHECK(scene.finish() == "a=new b=new c=new");
+}
+
 TEST_CASE("Backup: a transaction on whole databases is whole or absent", "[backup-decided]") {
   BackupScene scene;
   const auto [command, after] = GENERATE(table<Command, std::string>(
