@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/release.h"
 #include "base/time.h"
 #include "protocol/wire/log_messages.h"
 
@@ -126,9 +127,12 @@ struct DiskReport {
   TableVersion loaded_for = 0;        // the LogStart for which it has loaded all that it could
   bool is_stalled = false;            // see kDiskStallsAfter
   std::vector<KeptMap> maps = {};     // one for each cluster; only until it is registered
+  // The node loads its old log to catch up from it, so it asks for no slot yet [own-disk-first].
+  bool reloads = false;
   void fields(auto& a) {
     a(saves, lacks_room, ending, loading, slots_done, slots_total, left_ms, saved, copies, trouble, searched);
     a(has_surveyed, loaded_for, is_stalled, maps);
+    if (a.version() >= kDeliveryVersion) a(reloads);
   }
   friend bool operator==(const DiskReport&, const DiskReport&) = default;
 };
