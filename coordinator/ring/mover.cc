@@ -5,12 +5,16 @@
 #include <utility>
 
 #include "base/text.h"
+#include "coordinator/ring/next_chain.h"
+#include "coordinator/ring/range_merger.h"
 #include "ring/table.h"
 
 namespace chainring::coordinator {
 namespace {
 
 using Chain = std::vector<MemberId>;
+
+static_assert(kSlotsPerBlock <= Mover::kSlotsPerBarrier);
 
 bool is_planned(const protocol::TableRange& range) { return range.next_epoch != 0 && range.goal == range.next_chain; }
 
@@ -73,24 +77,6 @@ bool leaves_last_log(const RingState& ring, const Chain& chain, const Chain& wan
   return logs.all_behind(wanted) && std::ranges::any_of(chain, keeps_log);
 }
 
-// The chain that the range can get next, on its way to `target`. A member of the target that is away holds up only the
-// copies that it is to get [repair-first]: if other members can give the range more copies meanwhile, they do so, and
-// the present members stay in the places of those that are away.
-Chain reachable_target(const RingState& ring, const LeaseBook& leases, Micros now, const protocol::TableRange& range,
-                       const Chain& target, const WorkerCounts& workers) {
-  const auto is_available = [&](MemberId id) { return is_staying(ring, leases, id, now); };
-  Chain reachable;
-  std::ranges::copy_if(target, std::back_inserter(reachable), is_available);
-  for (const MemberId id : range.chain) {
-    if (reachable.size() == target.size() || !is_available(id) || ring::contains(reachable, id)) continue;
-    reachable.push_back(id);
-    if (shared_hosts(ring, reachable) > shared_hosts(ring, target) || shares_node(ring, workers, reachable))
-      reachable.pop_back();  // [copies-apart]
-  }
-  const auto copies = static_cast<size_t>(std::ranges::count_if(range.chain, is_available));
-  return reachable.size() > copies ? reachable : target;
-}
-
 }  // namespace
 
 // An earlier leader may have withdrawn goals.
@@ -133,6 +119,10 @@ bool Mover::on_room_report(MemberId member, protocol::CopyRoom room) {
   return std::exchange(known->second, room) != room || is_new;
 }
 
+bool Mover::on_reload_report(MemberId member, bool reloads) {
+  return reloads ? reloading_.insert(member).second : reloading_.erase(member) != 0;
+}
+
 // By now the proposed entry has been applied or lost. A lost entry took nothing back, so earlier statements of learners
 // still count; the table may not change for long.
 void Mover::check_withdrawn_goals(const RingState& ring) {
@@ -148,6 +138,7 @@ Mover::Plan Mover::plan(const RingState& ring, const LeaseBook& leases, Micros n
   next_check_ = kNever;
   statements_wait_until_ = now + static_cast<Micros>(ring.ranges().size()) * kStatementWaitPerRange;
   check_withdrawn_goals(ring);
+  std::erase_if(reloading_, [&](MemberId id) { return ring.member(id) == nullptr; });
   Plan plan;
   if (ring.ranges().empty() || ring.stopped()) return plan;
   // The requests that have waited for a failover run before a planned barrier pauses their slots again [only-a-pause].
@@ -161,12 +152,13 @@ Mover::Plan Mover::plan(const RingState& ring, const LeaseBook& leases, Micros n
   plan.intention = withdrawal(ring, leases, now);
   plan.withdraws = plan.intention.has_value();
   const Work work = collect_work(ring, leases, now);
+  single_copies_since_ = work.has_single_copies ? std::min(single_copies_since_, now) : kNever;
   update_progress(ring, work);
   // The keys of slots that move could not be looked through for new placement rules.
   if (plan.intention || ring.reshard().paused() || ring.holds_keys_back()) return plan;
 
-  if (!work.to_forget.empty()) {
-    plan.goals = GoalsEntry{work.to_forget, ring.ranges_version()};
+  if (!work.to_revise.empty()) {
+    plan.goals = GoalsEntry{work.to_revise, ring.ranges_version()};
     forgetting_since_ = ring.ranges_version();
     return plan;
   }
@@ -197,8 +189,21 @@ Mover::Plan Mover::plan(const RingState& ring, const LeaseBook& leases, Micros n
   const uint32_t busy = work.learning_slots - work.settling_slots + work.ready_slots;
   if (!work.to_begin.empty() && busy + kSlotsPerBarrier <= kSlotsLearning) {
     plan.goals = GoalsEntry{first_slots(work.to_begin, kSlotsLearning - busy), ring.ranges_version()};
+    std::ranges::sort(plan.goals->runs, {}, &IntendedRun::first);
+  } else if (work.changing_slots == 0) {
+    plan.intention = merge(ring, leases, now);
   }
   return plan;
+}
+
+// The entry is not marked as planned, because a rollback would lead to the same chains [small-map].
+std::optional<IntentionEntry> Mover::merge(const RingState& ring, const LeaseBook& leases, Micros now) {
+  const auto is_healthy = [&](MemberId id) { return is_staying(ring, leases, id, now); };
+  std::vector<IntendedRun> runs = slots_to_merge(ring, progress_.learning > 0, is_healthy);
+  if (runs.empty() || !targets_.has_heard_all(ring, leases, now)) return std::nullopt;
+  if (now >= retry_at_) return IntentionEntry{.runs = std::move(runs), .planned_on = ring.ranges_version()};
+  check_at(retry_at_);
+  return std::nullopt;
 }
 
 // Whether a cancelled change has waited for memory, and for nothing else, for too long [cancel-ends].
@@ -206,7 +211,8 @@ bool Mover::is_rollback_stuck(const RingState& ring, const LeaseBook& leases, co
   const RingChange& change = ring.reshard().change();
   const auto is_awaited = [&](const Member& member) {
     const MemberId id = member.listed.id;
-    return !is_staying(ring, leases, id, now) && (member.in_target() || ring.in_any_chain(id));
+    return (!is_staying(ring, leases, id, now) || reloading_.contains(id)) &&
+           (member.in_target() || ring.in_any_chain(id));
   };
   const bool is_stalled = !change.text.empty() && change.undo_copies == 0 && !progress_.trouble.empty() &&
                           !work.without_room.empty() && std::ranges::none_of(ring.members(), is_awaited);
@@ -278,33 +284,93 @@ Mover::Work Mover::collect_work(const RingState& ring, const LeaseBook& leases, 
   work.rescues = std::any_of(ring.ranges().begin(), ring.ranges().end(),
                              [&](const protocol::TableRange& range) { return needs_rescue(ring, range); });
   work.own_left = allowances(ring);
+  for (const protocol::TableRange& range : ring.ranges()) work.learning_ranges += range.goal.empty() ? 0 : 1;
   for_each_part(ring.ranges(), ring.target(),
                 [&](Slot first, Slot last, const protocol::TableRange& range, const IntendedRun& run) {
                   if (range.next_epoch != 0) return classify(ring, leases, now, first, last, range, run.chain, work);
                   if (range.chain == run.chain && range.goal.empty()) return;
-                  const Chain target = reachable_target(ring, leases, now, range, run.chain, targets_.workers());
-                  for (uint32_t at = first; at <= last;) {
-                    Chain wanted;
-                    const auto from = static_cast<Slot>(at);
-                    const Slot through = chain_with_room(ring, range, target, from, last, wanted, work);
-                    classify(ring, leases, now, from, through, range, wanted, work);
-                    at = through + 1u;
-                  }
+                  collect_part(ring, leases, now, range, {first, last, run.chain}, work);
                 });
-  // Slots with few copies first.
-  std::stable_sort(work.to_begin.begin(), work.to_begin.end(), [&](const IntendedRun& a, const IntendedRun& b) {
-    const auto copies = [&](const IntendedRun& run) { return ring.range_of(run.first).chain.size(); };
-    return copies(a) < copies(b);
-  });
-  work.to_begin = first_slots(work.to_begin, kSlotsLearning);
-  std::sort(work.to_begin.begin(), work.to_begin.end(),
-            [](const IntendedRun& a, const IntendedRun& b) { return a.first < b.first; });
+  choose_goals(ring, now, work);
   // Another order of the same members gives no slot a copy, so it comes last.
   if (work.to_begin.empty() && work.learning_slots == 0 && work.ready_slots == 0) {
     work.ready = std::move(work.reorders);
     work.ready_slots = slot_count(work.ready);
   }
   return work;
+}
+
+// Finds the next chain for the slots of `target`, which lie within the range.
+void Mover::collect_part(const RingState& ring, const LeaseBook& leases, Micros now, const protocol::TableRange& range,
+                         const IntendedRun& target, Work& work) const {
+  const auto is_available = [&](MemberId id) {
+    return is_staying(ring, leases, id, now) && (!reloading_.contains(id) || ring::contains(range.chain, id));
+  };
+  const Chain reachable =
+      reachable_target(ring, targets_.workers(), range.chain, target.chain, std::cref(is_available));
+  const bool has_one_copy = range.chain.size() == 1 && is_available(range.chain.front());
+  for (uint32_t at = target.first; at <= target.last;) {
+    Chain wanted;
+    const Slot through = chain_with_room(ring, range, reachable, static_cast<Slot>(at), target.last, wanted, work);
+    if (wanted.size() < target.chain.size()) keep_tail(range.chain, wanted);  // [tail-stays]
+    const bool gets_second = has_one_copy && wanted.size() > 1 && std::ranges::all_of(wanted, is_available);
+    work.has_single_copies |= gets_second;
+    while (at <= through) {
+      const auto first = static_cast<Slot>(at);
+      Slot last = through;
+      const Chain next = gets_second ? with_second_copy(ring, range, wanted, first, last, work) : wanted;
+      classify(ring, leases, now, first, last, range, next, work);
+      at = last + 1u;
+    }
+  }
+}
+
+// The next chain of slot `first`, which has one copy [second-before-third]. Lowers `last` to the last slot for which it
+// is the same.
+Chain Mover::with_second_copy(const RingState& ring, const protocol::TableRange& range, const Chain& wanted, Slot first,
+                              Slot& last, Work& work) const {
+  const MemberId holder = range.chain.front();
+  const Chain newcomers = newcomers_of(wanted, range.chain);
+  const Chain seconds = second_holders(ring, holder, wanted);
+  if (newcomers.size() < 2 || seconds.empty()) return wanted;
+  const auto is_learner = [&](MemberId id) { return ring::contains(range.goal, id); };
+  if (std::ranges::none_of(seconds, is_learner)) {  // the candidates take turns, so that all of them work
+    last = std::min(last, static_cast<Slot>(first | (kSlotsPerBlock - 1)));
+    return {seconds[first / kSlotsPerBlock % seconds.size()], holder};
+  }
+  const auto has = [&](MemberId id, Runs which) { return has_learned(id, which, range.epoch, first, last); };
+  const auto ready =
+      std::ranges::find_if(seconds, [&](MemberId id) { return is_learner(id) && has(id, &Learner::runs); });
+  if (std::ranges::all_of(newcomers, is_learner)) {
+    const auto still_copies = [&](MemberId id) {
+      const auto learner = learners_.find(id);
+      return learner != learners_.end() && learner->second.applied >= min_statement_version_ &&
+             !has(id, &Learner::copied);
+    };
+    if (ready == seconds.end() || std::ranges::none_of(newcomers, still_copies)) return wanted;
+  }
+  if (ready != seconds.end()) return {*ready, holder};
+  const MemberId second = *std::ranges::find_if(seconds, is_learner);
+  if (has(second, &Learner::copied) && !leaves_last_log(ring, range.chain, wanted))
+    append_run(work.to_widen, first, last, wanted);
+  return {second, holder};
+}
+
+// Leaves the slots in `to_begin` that may get goals now, and puts those with the fewest copies first.
+void Mover::choose_goals(const RingState& ring, Micros now, Work& work) const {
+  const auto copies = [&](const IntendedRun& run) {
+    const protocol::TableRange& range = ring.range_of(run.first);
+    return std::max(range.chain.size(), range.goal.size());
+  };
+  std::vector<IntendedRun> chosen;
+  const auto choose = [&](Slot first, Slot last, const protocol::TableRange& range, const IntendedRun& run) {
+    IntendedRun part{first, last, run.chain};
+    if (copies(part) == 1 || !work.sole_holders.contains(range.chain.back())) chosen.push_back(std::move(part));
+  };
+  for_each_part(ring.ranges(), work.to_begin, choose);
+  if (single_copies_since_ > now - kQuickRepair) for_each_part(ring.ranges(), work.to_widen, choose);
+  if (!std::ranges::is_sorted(chosen, {}, copies)) std::ranges::stable_sort(chosen, {}, copies);
+  work.to_begin = std::move(chosen);
 }
 
 // Whether a member that is to join the range's chain has room for a copy of slot `first`. Lowers `last` to the last
@@ -366,33 +432,56 @@ void Mover::classify(const RingState& ring, const LeaseBook& leases, Micros now,
     return;
   }
   if (range.chain == wanted) {
-    if (!range.goal.empty()) append_run(work.to_forget, first, last, {});
+    if (!range.goal.empty()) append_run(work.to_revise, first, last, {});
     return;
   }
   if (range.chain.empty() || ring.lost(range)) return;
+  if (!can_move(ring, leases, now, range, wanted, work)) {
+    if (!range.goal.empty()) append_run(work.to_revise, first, last, {});
+    return;
+  }
+  const Chain learners = newcomers_of(wanted, range.chain);
+  if (!range.goal.empty() && range.goal != wanted) {
+    // A learner drops its copy as soon as one map has no goal for it [goals-carry-over].
+    const bool carries_over = std::ranges::find_first_of(learners, range.goal) != learners.end();
+    return append_run(work.to_revise, first, last, carries_over ? wanted : Chain{});
+  }
+  if (!learners.empty() && range.goal.empty()) {
+    if (range.chain.size() == 1) work.sole_holders.insert(range.chain.front());
+    return append_run(work.to_begin, first, last, wanted);
+  }
+  if (learners.empty() && wanted.size() == range.chain.size()) return append_run(work.reorders, first, last, wanted);
+  classify_copies(first, last, range, wanted, work);
+}
+
+// Whether the range can move to the wanted chain now. Notes what it waits for otherwise.
+bool Mover::can_move(const RingState& ring, const LeaseBook& leases, Micros now, const protocol::TableRange& range,
+                     const Chain& wanted, Work& work) const {
   bool can_go = !leaves_last_log(ring, range.chain, wanted);
   if (!can_go) work.awaited.insert(concat("the append-only log of ", describe_member(ring, wanted.front())));
   for (const Chain* chain : {&range.chain, &wanted}) {
     for (const MemberId id : *chain) {
       const Member* member = ring.member(id);
       const bool is_leaving = chain == &wanted && member != nullptr && member->draining;
-      if (!leases.lapsed(id, now) && !is_leaving && !leases.is_excluded(id, now)) continue;
+      const bool is_away = leases.lapsed(id, now) || is_leaving || leases.is_excluded(id, now);
+      if (!is_away && (!reloading_.contains(id) || ring::contains(range.chain, id))) continue;
       can_go = false;
-      work.awaited.insert(describe_member(ring, id));
+      work.awaited.insert(concat(describe_member(ring, id), is_away ? "" : " to load its log"));
     }
   }
-  if (!can_go || (!range.goal.empty() && range.goal != wanted)) {
-    if (!range.goal.empty()) append_run(work.to_forget, first, last, {});
-    return;
-  }
-  const bool has_learners =
-      std::any_of(wanted.begin(), wanted.end(), [&](MemberId id) { return !ring::contains(range.chain, id); });
-  if (has_learners && range.goal.empty()) return append_run(work.to_begin, first, last, wanted);
-  if (!has_learners && wanted.size() == range.chain.size()) return append_run(work.reorders, first, last, wanted);
+  return can_go;
+}
+
+// Sorts the slots by how far their learners are.
+void Mover::classify_copies(Slot first, Slot last, const protocol::TableRange& range, const Chain& wanted,
+                            Work& work) const {
   for (uint32_t at = first; at <= last;) {
     bool learned = true;
     Slot through = learned_through(range, wanted, &Learner::runs, static_cast<Slot>(at), last, learned);
-    if (learned) {
+    const bool splits_range = learned && !range.goal.empty() && at > range.first && through < range.last;
+    if (splits_range && ++work.learning_ranges > kRangesLearningMax) {
+      work.learning_slots += through - at + 1u;
+    } else if (learned) {
       append_run(work.ready, static_cast<Slot>(at), through, wanted);
       work.ready_slots += through - at + 1u;
     } else {
@@ -400,6 +489,7 @@ void Mover::classify(const RingState& ring, const LeaseBook& leases, Micros now,
       through = learned_through(range, wanted, &Learner::copied, static_cast<Slot>(at), through, copied);
       work.learning_slots += through - at + 1u;
       if (copied) work.settling_slots += through - at + 1u;
+      if (!copied && range.chain.size() == 1 && wanted.size() <= 2) work.sole_holders.insert(range.chain.front());
     }
     at = through + 1u;
   }
@@ -411,12 +501,11 @@ bool Mover::has_learned(MemberId member, Runs which, Epoch epoch, Slot first, Sl
   const auto learner = learners_.find(member);
   if (learner == learners_.end()) return false;
   const std::vector<protocol::LearnedRun>& runs = learner->second.*which;
-  const auto next =
-      std::find_if(runs.begin(), runs.end(), [&](const auto& run) { return run.last >= first && run.epoch == epoch; });
+  const auto next = std::ranges::lower_bound(runs, first, {}, &protocol::LearnedRun::last);
   if (next == runs.end() || next->first > last) return false;
-  const bool learned = next->first <= first;
-  last = learned ? std::min(last, next->last) : static_cast<Slot>(next->first - 1);
-  return learned;
+  const bool is_within = next->first <= first;
+  last = is_within ? std::min(last, next->last) : static_cast<Slot>(next->first - 1);
+  return is_within && next->epoch == epoch;
 }
 
 // Sets `learned` to whether all new members have copied slot `first`. Returns the last slot for which the answer is the

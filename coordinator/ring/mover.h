@@ -30,6 +30,11 @@ class Mover {
   static constexpr Micros kPatienceMax = 2 * kMicrosPerSecond;
   // How long slots that are ready wait for others that are being copied.
   static constexpr Micros kReadyWait = 250 * kMicrosPerMilli;
+  // Second copies that are complete this soon after a repair began are cheap. The third ones are then made while they
+  // settle, and join together with them [second-before-third].
+  static constexpr Micros kQuickRepair = 3 * kMicrosPerSecond;
+  // While this many ranges have goals, no barrier cuts slots out of the middle of one [small-map].
+  static constexpr uint32_t kRangesLearningMax = 32;
   // A plan looks at every range, and learners report often. So their statements wait this long for each range after a
   // plan, and share the next one.
   static constexpr Micros kStatementWaitPerRange = 10;
@@ -65,6 +70,8 @@ class Mover {
   void on_learned(const protocol::Learned& statement);
   // A member's heartbeat says for which copies of further slots it has room. Returns whether that has changed.
   bool on_room_report(MemberId member, protocol::CopyRoom room);
+  // The same heartbeat says whether it is loading its old log [repair-first]. Returns whether that has changed.
+  bool on_reload_report(MemberId member, bool reloads);
   // The same heartbeat has its memory and its number of workers. Returns whether a plan is due.
   bool on_load(MemberId member, const protocol::NodeLoad& load) { return targets_.on_load(member, load); }
   // The next proposal: at most one of the three. REQUIRES: everything proposed from earlier plans has been applied or
@@ -82,7 +89,11 @@ class Mover {
     std::vector<IntendedRun> ready;      // copied by all new members
     std::vector<IntendedRun> reorders;   // need only another order of the same members
     std::vector<IntendedRun> to_begin;   // could get goals
-    std::vector<IntendedRun> to_forget;  // have goals that cannot be reached or are obsolete
+    std::vector<IntendedRun> to_widen;   // have a second copy that settles, and could get further learners
+    std::vector<IntendedRun> to_revise;  // have goals that are to be replaced by these, which may be empty
+    std::set<MemberId> sole_holders;     // members that have yet to send a second copy
+    bool has_single_copies = false;      // some slots are on their way to a second copy
+    uint32_t learning_ranges = 0;        // ranges that have goals once the ready slots have moved, at most
     uint32_t ready_slots = 0;
     uint32_t learning_slots = 0;
     uint32_t settling_slots = 0;  // among learning_slots: they are copied, and wait for logs [logged-before-joining]
@@ -105,6 +116,17 @@ class Mover {
   [[nodiscard]] SlotsByMember allowances(const RingState& ring) const;
   [[nodiscard]] std::optional<IntentionEntry> withdrawal(const RingState& ring, const LeaseBook& leases, Micros now);
   [[nodiscard]] Work collect_work(const RingState& ring, const LeaseBook& leases, Micros now) const;
+  void collect_part(const RingState& ring, const LeaseBook& leases, Micros now, const protocol::TableRange& range,
+                    const IntendedRun& target, Work& work) const;
+  void choose_goals(const RingState& ring, Micros now, Work& work) const;
+  [[nodiscard]] std::optional<IntentionEntry> merge(const RingState& ring, const LeaseBook& leases, Micros now);
+  [[nodiscard]] std::vector<MemberId> with_second_copy(const RingState& ring, const protocol::TableRange& range,
+                                                       const std::vector<MemberId>& wanted, Slot first, Slot& last,
+                                                       Work& work) const;
+  [[nodiscard]] bool can_move(const RingState& ring, const LeaseBook& leases, Micros now,
+                              const protocol::TableRange& range, const std::vector<MemberId>& wanted, Work& work) const;
+  void classify_copies(Slot first, Slot last, const protocol::TableRange& range, const std::vector<MemberId>& wanted,
+                       Work& work) const;
   void classify(const RingState& ring, const LeaseBook& leases, Micros now, Slot first, Slot last,
                 const protocol::TableRange& range, const std::vector<MemberId>& wanted, Work& work) const;
   [[nodiscard]] Slot chain_with_room(const RingState& ring, const protocol::TableRange& range,
@@ -124,13 +146,15 @@ class Mover {
   std::map<MemberId, Learner> learners_;
   MemberId newest_at_begin_ = kNoMember;  // members up to this id may have copied slots under an earlier leader
   std::map<MemberId, protocol::CopyRoom> short_of_room_;  // members that have not room for every copy
-  TableVersion min_statement_version_ = 0;                // statements made under older tables are ignored
+  std::set<MemberId> reloading_;
+  TableVersion min_statement_version_ = 0;  // statements made under older tables are ignored
   // The ranges_version() at which the last plan proposed to take goals back; nullopt: it did not.
   std::optional<TableVersion> forgetting_since_;
   std::map<Epoch, Micros> open_since_;  // of planned changes: since when their barrier has been open
   Micros patience_ = kPatience;
   Micros retry_at_ = 0;  // after a withdrawal
   Micros ready_since_ = kNever;
+  Micros single_copies_since_ = kNever;
   Micros stalled_since_ = kNever;  // of a rollback
   Micros statements_wait_until_ = 0;
   Micros next_check_ = kNever;

@@ -42,6 +42,7 @@ class RingLeader {
     if (ring_.ranges().empty()) plan_due_ |= planner_.note_workers(member, workers);
   }
   void on_disk_report(MemberId member, const protocol::DiskReport& report) {
+    plan_due_ |= mover_.on_reload_report(member, report.reloads);
     plan_due_ |= seal_planner_.on_report(member, report, env_.now.mono);
   }
   void on_log_report(MemberId member, const protocol::LogReport& report) { log_book_.on_report(member, report); }

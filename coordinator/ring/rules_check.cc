@@ -24,6 +24,21 @@ std::string shown_key(std::string_view key) {
   return text;
 }
 
+// How many slots of the range the runs name under its epoch. There may be thousands of both ranges and runs.
+uint32_t count_checked(const protocol::TableRange& range, const std::vector<protocol::LearnedRun>& runs) {
+  uint32_t slots = 0;
+  uint32_t next = range.first;
+  auto run = std::ranges::lower_bound(runs, range.first, {}, &protocol::LearnedRun::last);
+  for (; run != runs.end() && run->first <= range.last; ++run) {
+    const uint32_t first = std::max<uint32_t>(next, run->first);
+    const uint32_t end = std::min(run->last, range.last) + 1u;
+    if (run->epoch != range.epoch || first >= end) continue;
+    slots += end - first;
+    next = end;
+  }
+  return slots;
+}
+
 }  // namespace
 
 std::string without_names_of_keys(std::string_view refusal) {
@@ -46,11 +61,7 @@ void RulesCheck::on_statement(const protocol::RulesChecked& statement) { stateme
 bool RulesCheck::has_checked_keys(const protocol::TableRange& range, TableVersion change) const {
   const auto head = statements_.find(range.chain.front());
   if (head == statements_.end() || head->second.change != change) return false;
-  uint32_t next = range.first;
-  for (const protocol::LearnedRun& run : head->second.runs) {
-    if (run.epoch == range.epoch && run.first <= next && next <= run.last) next = run.last + 1u;
-  }
-  return next > range.last;
+  return count_checked(range, head->second.runs) == slot_count(range);
 }
 
 // Why a move that is being prepared may not begin yet [move-waits-for-visits, move-on-disk]; empty if it may.
@@ -78,10 +89,7 @@ RulesCheck::Progress RulesCheck::progress(const RingState& ring) const {
     const auto head = range.chain.empty() ? statements_.end() : statements_.find(range.chain.front());
     if (head == statements_.end() || head->second.change != ring.rules_change().since) continue;
     if (progress.obstacle.empty()) progress.obstacle = head->second.move.obstacle;
-    for (const protocol::LearnedRun& run : head->second.runs) {
-      const int shared = std::min(run.last, range.last) - std::max(run.first, range.first) + 1;
-      if (run.epoch == range.epoch && shared > 0) progress.slots_left -= static_cast<uint32_t>(shared);
-    }
+    progress.slots_left -= count_checked(range, head->second.runs);
   }
   if (const std::string_view why = why_move_waits(ring); !why.empty()) progress.obstacle = why;
   if (std::ranges::any_of(ring.ranges(), [&](const auto& range) { return ring.lost(range); }))

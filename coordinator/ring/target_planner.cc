@@ -49,25 +49,73 @@ bool target_has_member(const RingState& ring, const auto& matches) {
   });
 }
 
-// Nodes that were started again get the slots that their earlier incarnations had by the last target. These fit into as
-// much memory, while any others might not.
-void add_those_who_are_back(const RingState& ring, std::vector<ring::Chain>& chains) {
-  std::map<MemberId, MemberId> again;
-  for (const Member& member : ring.members()) {
-    const Member* const newest = ring.members().newest(member.listed.name);
-    if (newest != nullptr && newest != &member && newest->in_target()) again[member.listed.id] = newest->listed.id;
+// The newest process with the name of this member, or the member itself if there is none.
+MemberId heir_of(const RingState& ring, MemberId id) {
+  const Member* const newest = ring.member(id) ? ring.members().newest(ring.member(id)->listed.name) : nullptr;
+  return newest == nullptr ? id : newest->listed.id;
+}
+
+ring::Chain heirs_of(const RingState& ring, const ring::Chain& chain) {
+  ring::Chain heirs;
+  for (const MemberId id : chain) {
+    if (const MemberId heir = heir_of(ring, id); !ring::contains(heirs, heir)) heirs.push_back(heir);
   }
-  if (again.empty()) return;
-  for (const IntendedRun& run : ring.target()) {
-    for (const MemberId id : run.chain) {
-      const auto back = again.find(id);
-      if (back == again.end()) continue;
-      for (uint32_t slot = run.first; slot <= run.last; ++slot) {
-        const bool lacks_a_copy = chains[slot].size() < ring.copies() && !ring::contains(chains[slot], back->second);
-        if (lacks_a_copy) chains[slot].push_back(back->second);
-      }
+  return heirs;
+}
+
+// The candidates that keep the copies which the last target has promised them. If a node has come that this target
+// lacks, it should fill the gaps in the chains. Members that only stand in for a lost node then have no claim on them.
+std::set<MemberId> claimants(const RingState& ring, const std::vector<ring::Candidate>& members) {
+  const SlotsByMember promised = slots_by_member(ring.target());
+  SlotsByMember inherited;
+  for (const auto& [id, slots] : promised) inherited[heir_of(ring, id)] += slots;
+  const bool knows_all = std::ranges::all_of(members, [&](const auto& one) { return inherited.contains(one.id); });
+  std::set<MemberId> found;
+  for (const ring::Candidate& one : members) {
+    const bool stands_in = promised.contains(one.id) && inherited[one.id] > ring.place_sizes().of(one.name);
+    if (knows_all || !stands_in) found.insert(one.id);
+  }
+  return found;
+}
+
+// The chains in force as they will be when restarted and absent nodes have their slots again [same-slots-back]. No
+// chain grows beyond `copies`.
+std::vector<ring::Chain> restored_chains(const RingState& ring, const std::vector<ring::Candidate>& members,
+                                         size_t copies) {
+  std::vector<ring::Chain> chains = chains_in_force(ring);
+  const std::set<MemberId> claims = claimants(ring, members);
+  const auto restore = [&](Slot first, Slot last, const protocol::TableRange& range, const IntendedRun& run) {
+    ring::Chain chain = heirs_of(ring, basis(range));
+    const ring::Chain promised = heirs_of(ring, run.chain);
+    for (const MemberId id : promised) {
+      if (chain.size() < copies && claims.contains(id) && !ring::contains(chain, id)) chain.push_back(id);
     }
-  }
+    if (chain == basis(range)) return;
+    if (std::ranges::is_permutation(chain, promised)) chain = promised;
+    std::fill(chains.begin() + first, chains.begin() + last + 1, chain);
+  };
+  for_each_part(ring.ranges(), ring.target(), restore);
+  return chains;
+}
+
+// A node that was stopped gracefully keeps its slots in the target while other nodes restart [same-slots-back]. Returns
+// that target. It is empty if there is no such node, or if more has happened than restarts.
+TargetPlanner::Runs target_with_stopped_nodes(const RingState& ring, const WorkerCounts& workers) {
+  std::vector<ring::Candidate> members = all_candidates(ring, workers);
+  std::erase_if(members, [&](const ring::Candidate& one) {
+    const Member& member = *ring.member(one.id);
+    const bool ended_with_cluster = one.id <= ring.stopped_before() && !member.is_there();
+    return !member.placed || member.dropped_from_target || (member.evacuated && !ended_with_cluster);
+  });
+  std::set<MemberId> before, now;
+  for (const auto& [id, slots] : slots_by_member(ring.target())) before.insert(heir_of(ring, id));
+  for (const ring::Candidate& one : members) now.insert(one.id);
+  const bool any_stopped = std::ranges::any_of(now, [&](MemberId id) { return ring.member(id)->draining; });
+  if (!any_stopped || before != now || !ring.reshard().change().text.empty()) return {};
+  TargetPlanner::Runs runs =
+      runs_of_chains(ring::target_table(members, ring.copies(), restored_chains(ring, members, ring.copies())));
+  if (count_copies(runs) != count_copies(ring.target())) runs.clear();  // [spare-copies]
+  return runs;
 }
 
 // How many copies the hosts or zones that are left account for. That is all of them, unless chains can no longer be
@@ -128,15 +176,15 @@ bool TargetPlanner::on_load(MemberId member, const protocol::NodeLoad& load) {
 }
 
 TargetPlanner::Choices TargetPlanner::choices_for(const RingState& ring) const {
+  if (Runs runs = target_with_stopped_nodes(ring, workers_); !runs.empty()) return {std::move(runs), {}};
   const std::vector<ring::Candidate> members = placed_candidates(ring, workers_);
-  std::vector<ring::Chain> in_force = chains_in_force(ring);
-  add_those_who_are_back(ring, in_force);
-  if (members.empty()) return {runs_of_chains(in_force), {}};
+  if (members.empty()) return {runs_of_chains(chains_in_force(ring)), {}};
+  const std::vector<ring::Chain> in_force = restored_chains(ring, members, ring.copies());
   std::vector<ring::Chain> target = ring::target_table(members, ring.copies(), in_force);
   Choices choices{runs_of_chains(target), {}};
   if (!has_limits() || lost_nodes(ring).empty()) return choices;
   if (const size_t copies = copies_without_stand_ins(ring); copies < target.front().size()) {
-    target = ring::target_table(members, static_cast<uint32_t>(copies), in_force);
+    target = ring::target_table(members, static_cast<uint32_t>(copies), restored_chains(ring, members, copies));
   } else {
     omit_copies_on_same_host(ring, in_force, target);
   }
