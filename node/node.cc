@@ -233,6 +233,7 @@ void Node::on_backup_request(ConnId via, const protocol::Frame& frame) {
 
 void Node::work_on_files() {
   disk_copies_.work();
+  recent_records_.work();
   saver_.work();
   if (view_.cut.hear(disk_copies_.last_mark(), view_.now.mono)) spread_cut();
   if (store_.has_keys()) map_file_.note_keys();
@@ -351,6 +352,7 @@ void Node::apply_table(const protocol::TableMessage& message) {
   store_.defragmenter.follow_table(coordinator_.chains_change(), view_.now.mono);
   copy_pace_.set_yields(!has_urgent_copies(view_.table));
   append_log_.follow_table();
+  recent_records_.follow_table();
   member_links_.follow_table();
   if (store_.chains().learner().returns() != was_out) {
     log_.info(was_out
@@ -424,7 +426,8 @@ void Node::evict() {
   if (!view_.table.has_ranges()) return;
   store_.eviction.work(view_.table, may_change, {view_.now.mono, view_.key_time()});
   // Eviction goes on while a log is replayed, and has chosen as if all slots were here [loads-compressed].
-  if (store_.memory.evicts() && disk_copies_.is_loading()) store_.memory.choose_compression_for_arrivals();
+  if (store_.memory.evicts() && (disk_copies_.is_loading() || disk_copies_.is_reloading()))
+    store_.memory.choose_compression_for_arrivals();
 }
 
 // Copies for one turn. The next turn follows at once, unless the links are full or down: then an event tells when to go

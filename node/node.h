@@ -144,6 +144,7 @@ class Node final : public NodeProcess, private PeerFrameHandler {
   const InfoSource info_ = [this](std::string_view section, session::InfoWriter& out) { metrics_.info(section, out); };
   DiskBudget disk_budget_;
   AppendLog append_log_;
+  RecentRecords recent_records_;
   DiskCopies disk_copies_;
   SlotSaver saver_;
   MapFile map_file_;

@@ -77,7 +77,8 @@ void Node::add_background_parts() {
   agenda_.add(kLinks, {"links", all, tend_links, links_due});
 
   const auto files_due = [this] {
-    return std::min({disk_copies_.next_tick(), saver_.next_tick(), map_file_.next_tick(), drain_.next_tick()});
+    return std::min({disk_copies_.next_tick(), recent_records_.next_tick(), saver_.next_tick(), map_file_.next_tick(),
+                     drain_.next_tick()});
   };
   agenda_.add(kFiles, {"files", all, [this] { work_on_files(); }, files_due});
   agenda_.add(kLog, {"log", itself, [this] { work_on_log(); }, [this] { return append_log_.next_tick(); }});

@@ -72,7 +72,8 @@ void NodeLogs::convert(ImportSlots wanted, Millis after, const TakeFile& take) {
     NodeLog& log = found[index];
     size_t logged = 0;
     for (const protocol::CopyRun& run : log.survey.report().slots) logged += size_t{1} + run.last - run.first;
-    slots.resize(std::min<size_t>(slots.size(), 1 + logged / (1 + log.bytes / kImportLogBytesAtOnce)));
+    slots.resize(std::min<size_t>(
+        slots.size(), 1 + logged / (1 + (log.bytes + log.survey.inherited_bytes()) / kImportLogBytesAtOnce)));
     const Result<InputFile> file = write_slot_file(log, slots, cut);
     if (const Status taken = file ? take(*file, log, slots) : file.status(); !taken.ok()) {
       log.survey.withdraw(slots, concat(log.last_file.text(), ": ", taken.message()));

@@ -3,6 +3,21 @@
 #include <algorithm>
 
 namespace chainring::node {
+namespace {
+
+// Whether the chain has gone on without this member, although no move has planned that.
+bool has_dropped_out(MemberId id, const protocol::TableRange& before, const protocol::TableRange& now) {
+  const bool has_moved_out = !before.goal.empty() && !ring::contains(before.goal, id);
+  return !has_moved_out && !ring::contains(now.chain, id);
+}
+
+}  // namespace
+
+bool Backlog::Stretch::passes(protocol::SlotPosition position) const {
+  if (position.sequence <= base.sequence) return position == base;
+  const uint64_t index = position.sequence - base.sequence - 1;
+  return index < records.size() && protocol::position_of(records[index].head) == position;
+}
 
 // Returns whether one more member is away.
 bool Backlog::update_away(const std::vector<protocol::TableRange>& before, const ring::Table& table, MemberId self) {
@@ -14,8 +29,7 @@ bool Backlog::update_away(const std::vector<protocol::TableRange>& before, const
     for (; old != before.end() && old->first <= range.last; ++old) {
       if (!ring::contains(old->chain, self)) continue;
       for (const MemberId id : old->chain) {
-        const bool has_moved_out = !old->goal.empty() && !ring::contains(old->goal, id);
-        if (id != self && !has_moved_out && !ring::contains(range.chain, id)) has_grown |= away_.insert(id).second;
+        if (id != self && has_dropped_out(id, *old, range)) has_grown |= away_.insert(id).second;
       }
     }
   }
@@ -27,20 +41,59 @@ bool Backlog::update_away(const std::vector<protocol::TableRange>& before, const
   return has_grown;
 }
 
-void Backlog::follow(const std::vector<protocol::TableRange>& before, const ring::Table& table, MemberId self) {
-  const bool was_needed = is_needed();
-  const bool has_grown = update_away(before, table, self);
-  if (!was_needed && !is_needed()) return;
+// The next process of a node with a log is another member, and may come at any time. So it is awaited for as long as
+// the chain stays shorter than it was.
+void Backlog::await_restarts(const std::vector<protocol::TableRange>& before, const ring::Table& table, MemberId self) {
   for (const protocol::TableRange& range : table.message().ranges) {
-    const bool is_wanted = protocol::lacks_copies(range, table.message().copies) &&
-                           std::ranges::any_of(away_, [&](MemberId id) { return !ring::contains(range.chain, id); });
-    for (uint32_t number = range.first; number <= range.last; ++number) {
-      const auto slot = static_cast<Slot>(number);
-      if (is_wanted && !is_recording_[slot] && (has_grown || !is_wanted_[slot])) begin(slot);
-      if (!is_wanted && is_recording_[slot]) give_up(slot);
-      is_wanted_[slot] = is_wanted;
+    if (!protocol::lacks_copies(range, table.message().copies) || !ring::contains(range.chain, self)) continue;
+    auto old = std::ranges::lower_bound(before, range.first, {}, &protocol::TableRange::last);
+    for (; old != before.end() && old->first <= range.last; ++old) {
+      for (const MemberId id : old->chain) {
+        const auto writer = writers_.find(id);
+        if (writer == writers_.end() || old->chain.size() <= range.chain.size() || !has_dropped_out(id, *old, range))
+          continue;
+        is_needed_ = true;
+        has_seen_crash_ |= writer->second != protocol::MemberState::leaving;
+        for (uint32_t slot = std::max(old->first, range.first); slot <= std::min(old->last, range.last); ++slot) {
+          former_sizes_[slot] = std::max(former_sizes_[slot], static_cast<uint8_t>(old->chain.size()));
+          is_awaited_[slot] = false;  // so that a backlog that was given up begins again
+        }
+      }
     }
   }
+  writers_.clear();
+  for (const protocol::LogStatus& log : table.message().logs) {
+    const protocol::TableMember* const member = table.member(log.member);
+    if (member != nullptr && log.state != protocol::LogState::off) writers_[log.member] = member->state;
+  }
+  if (version_.current() < kDeliveryVersion) former_sizes_ = {};
+}
+
+void Backlog::follow(const std::vector<protocol::TableRange>& before, const ring::Table& table, MemberId self) {
+  const bool has_grown = update_away(before, table, self);
+  await_restarts(before, table, self);
+  const auto is_source = [&](const protocol::TableRange& range) {
+    return !range.goal.empty() && !range.chain.empty() && range.chain.back() == self;
+  };
+  if (!is_needed_ && away_.empty() && std::ranges::none_of(table.message().ranges, is_source)) return;
+  is_needed_ = true;
+  for (const protocol::TableRange& range : table.message().ranges) {
+    const bool is_short = protocol::lacks_copies(range, table.message().copies);
+    const bool is_any_away = std::ranges::any_of(away_, [&](MemberId id) { return !ring::contains(range.chain, id); });
+    const bool has_learners = is_source(range);
+    for (uint32_t number = range.first; number <= range.last; ++number) {
+      const auto slot = static_cast<Slot>(number);
+      if (!is_short || range.chain.size() >= former_sizes_[slot]) former_sizes_[slot] = 0;
+      const bool is_awaited = is_short && (is_any_away || former_sizes_[slot] != 0);
+      const bool interrupts_learners = has_learners && range.epoch > slots_[slot].epoch;
+      const bool begins = (is_awaited && (has_grown || !is_awaited_[slot])) || interrupts_learners;
+      is_awaited_[slot] = is_awaited;
+      is_wanted_[slot] = is_awaited || has_learners;
+      if (begins && !is_recording_[slot]) begin(slot);
+      if (!is_wanted_[slot] && is_recording_[slot]) give_up(slot);
+    }
+  }
+  is_needed_ = is_wanted_.any();
 }
 
 // Every member of the old chain has the records that were acknowledged [chain-prefix].
@@ -54,7 +107,7 @@ void Backlog::begin(Slot slot) {
 }
 
 [[gnu::noinline]] void Backlog::add(const protocol::RecordHead& head, BodyParts body) {
-  const size_t bytes = body.size() + 2 * sizeof(StoredRecord);  // a vector may be half empty
+  const size_t bytes = bytes_of(body.size());
   if (bytes_ + bytes > bytes_max_) return give_up(head.slot);
   const SlotState& state = slots_[head.slot];
   Missed& missed = missed_[head.slot];
@@ -63,6 +116,24 @@ void Backlog::begin(Slot slot) {
   StoredRecord& record = missed.records.emplace_back(StoredRecord{head, std::string(body.front).append(body.long_ops)});
   if (head.kind == protocol::RecordKind::levelling) record.head.epoch = state.epoch;
   record.head.kind = protocol::RecordKind::ops;
+  missed.bytes += bytes;
+  bytes_ += bytes;
+}
+
+void Backlog::add_earlier(Slot slot, Stretch earlier) {
+  const auto found = missed_.find(slot);
+  const protocol::SlotPosition first = found == missed_.end() ? position(slot) : found->second.base;
+  if (!is_wanted_[slot] || !earlier.passes(first)) return;
+  earlier.records.resize(first.sequence - earlier.base.sequence);
+  size_t bytes = 0;
+  for (const StoredRecord& record : earlier.records) bytes += bytes_of(record.body.size());
+  if (bytes_ + bytes > bytes_max_) return;
+  is_recording_[slot] = true;
+  if (earlier.records.empty()) return;
+  Missed& missed = missed_[slot];
+  missed.base = earlier.base;
+  missed.records.insert(missed.records.begin(), std::make_move_iterator(earlier.records.begin()),
+                        std::make_move_iterator(earlier.records.end()));
   missed.bytes += bytes;
   bytes_ += bytes;
 }
@@ -84,11 +155,7 @@ void Backlog::set_bytes_max(size_t bytes) {
 bool Backlog::continues(Slot slot, protocol::SlotPosition from) const {
   if (from == position(slot)) return true;
   const auto found = missed_.find(slot);
-  if (found == missed_.end()) return false;
-  const Missed& missed = found->second;
-  if (from.sequence <= missed.base.sequence) return from == missed.base;
-  const uint64_t index = from.sequence - missed.base.sequence - 1;
-  return index < missed.records.size() && protocol::position_of(missed.records[index].head) == from;
+  return found != missed_.end() && found->second.passes(from);
 }
 
 std::span<const StoredRecord> Backlog::after(Slot slot, protocol::SlotPosition from) const {

@@ -5,14 +5,19 @@
 // records that were not acknowledged when the chain changed, and has no gap. When the limit is reached, the slot that
 // is being written loses its backlog. So the slots with the most writes tend to go first.
 //
-// Pure. Thread-safety: none; one owner. The slots are not owned and outlive it. Units: bytes.
+// Earlier records can be put in front of it, for a copy that lacks acknowledged ones [recent-records,
+// copies-outlast-barriers].
+//
+// Pure. Thread-safety: none; one owner. The arguments of the constructor outlive it. Units: bytes.
 #pragma once
 
+#include <array>
 #include <bitset>
 #include <map>
 #include <set>
 #include <span>
 
+#include "base/release.h"
 #include "node/chain/slot_state.h"
 #include "ring/table.h"
 
@@ -22,13 +27,33 @@ class Backlog {
  public:
   static constexpr size_t kUsualBytesMax = size_t{128} << 20;
 
-  explicit Backlog(const std::vector<SlotState>& slots) : slots_(slots) {}
+  // Successive records of one slot, each with the epoch in which it was made.
+  struct Stretch {
+    protocol::SlotPosition base;  // of the slot before the first record
+    std::vector<StoredRecord> records;
+
+    [[nodiscard]] bool passes(protocol::SlotPosition position) const;
+  };
+
+  explicit Backlog(const std::vector<SlotState>& slots, const ClusterVersion& version = kOwnVersion)
+      : slots_(slots), version_(version) {}
 
   // Decides which slots need a backlog. `before` are the ranges of the previous cluster map. REQUIRES: the slots have
   // not applied `table` yet.
   void follow(const std::vector<protocol::TableRange>& before, const ring::Table& table, MemberId self);
-  [[nodiscard]] bool is_needed() const { return !away_.empty(); }
+  [[nodiscard]] bool is_needed() const { return is_needed_; }
   void set_bytes_max(size_t bytes);
+  [[nodiscard]] size_t bytes_max() const { return bytes_max_; }
+  // The memory for a record. The vector that has it may be half empty.
+  [[nodiscard]] static size_t bytes_of(size_t body_bytes) { return body_bytes + 2 * sizeof(StoredRecord); }
+
+  // Whether a member with a log may have crashed since the last call. Its log then lacks some acknowledged records.
+  [[nodiscard]] bool take_crash() { return std::exchange(has_seen_crash_, false); }
+  // While the owner looks for such records, a copy that the backlog does not continue is not replaced yet.
+  void set_filling(bool is_filling) { is_filling_ = is_filling; }
+  [[nodiscard]] bool is_filling() const { return is_filling_; }
+  // Lets the slot's backlog begin with these records. It does nothing if they do not lead up to it, or do not fit.
+  void add_earlier(Slot slot, Stretch earlier);
 
   [[nodiscard]] bool records(Slot slot) const { return is_needed() && is_recording_[slot]; }
   // Adds the slot's next record. REQUIRES: records(head.slot).
@@ -44,20 +69,27 @@ class Backlog {
   [[nodiscard]] size_t bytes() const { return bytes_; }
 
  private:
-  struct Missed {
-    protocol::SlotPosition base;  // of the slot before the first record
-    std::vector<StoredRecord> records;
+  struct Missed : Stretch {
     size_t bytes = 0;
   };
 
   [[nodiscard]] bool update_away(const std::vector<protocol::TableRange>& before, const ring::Table& table,
                                  MemberId self);
+  void await_restarts(const std::vector<protocol::TableRange>& before, const ring::Table& table, MemberId self);
   void begin(Slot slot);
   void give_up(Slot slot);
 
   const std::vector<SlotState>& slots_;
-  std::set<MemberId> away_;  // members that may return with copies that they have kept
-  std::bitset<kSlotCount> is_wanted_;
+  const ClusterVersion& version_;
+  bool is_needed_ = false;
+  bool has_seen_crash_ = false;
+  bool is_filling_ = false;
+  std::set<MemberId> away_;                            // members that may return with copies that they have kept
+  std::map<MemberId, protocol::MemberState> writers_;  // the members with logs in the previous cluster map
+  // For each slot whose chain has lost such a member: how long the chain was. Otherwise 0 [own-disk-first].
+  std::array<uint8_t, kSlotCount> former_sizes_{};
+  std::bitset<kSlotCount> is_awaited_;    // a former member may return to the chain
+  std::bitset<kSlotCount> is_wanted_;     // it is awaited, or this member copies it to a learner
   std::bitset<kSlotCount> is_recording_;  // it is wanted, and has not been given up
   std::map<Slot, Missed> missed_;
   size_t bytes_ = 0;

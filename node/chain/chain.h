@@ -13,7 +13,7 @@
 // This class uses no socket and no clock, and reaches the database only through ChainObserver. Cluster maps, records
 // and acknowledgements go in, and messages for other nodes and for the coordinators come out.
 //
-// Thread-safety: none; one owner. The observer is not owned and outlives it.
+// Thread-safety: none; one owner. The arguments of the constructor outlive it.
 #pragma once
 
 #include <array>
@@ -57,7 +57,8 @@ struct LocalRecord {
 
 class Chains {
  public:
-  explicit Chains(ChainObserver& observer) : observer_(observer), slots_(kSlotCount) {}
+  explicit Chains(ChainObserver& observer, const ClusterVersion& version = kOwnVersion)
+      : observer_(observer), version_(version), slots_(kSlotCount) {}
   // Not owned. Call it before the first record.
   void answer_by(AnswerSink& answers) { applier_.answer_by(answers); }
   void use_log(ChainLog& log) { applier_.use_log(log); }
@@ -115,6 +116,7 @@ class Chains {
   }
 
   [[nodiscard]] bool has_kept(Slot slot) const { return slots_[slot].kept; }
+  [[nodiscard]] const SlotState& state(Slot slot) const { return slots_[slot]; }
 
   // Handles a frame of member `from` that concerns chains. `from` is kNoMember while the table does not list the peer:
   // then nothing is accepted. An error means that the bytes are malformed. REQUIRES: handles(type).
@@ -198,13 +200,14 @@ class Chains {
   void send_again(MemberId to, const SlotState& state, Sequence from);
 
   ChainObserver& observer_;
+  const ClusterVersion& version_;
   std::vector<SlotState> slots_;
   DeduplicationTables senders_;
-  Backlog backlog_{slots_};
+  Backlog backlog_{slots_, version_};
   Applier applier_{observer_, senders_, backlog_};
   Acknowledgements acknowledgements_{slots_};
-  CopySource copies_{observer_, backlog_, applier_.mailboxes()};
-  Learner learner_{slots_, senders_, applier_};
+  CopySource copies_{observer_, backlog_, applier_.mailboxes(), version_};
+  Learner learner_{slots_, senders_, applier_, version_};
   Outgoing out_;
   Membership membership_{observer_, slots_, senders_, applier_, acknowledgements_, copies_, learner_, out_};
   struct ReadRecord {

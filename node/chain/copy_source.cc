@@ -11,14 +11,29 @@ namespace chainring::node {
 // The end of a stream fits a frame: each answer is a number, a sequence and the length of its reply beside that.
 static_assert(SlotDeduplication::kFrameRepliesBytesMax / 10 * 12 < protocol::kFramePayloadMax);
 
-void CopySource::begin(Stream& stream) {
+void CopySource::begin(const Key& key, Stream& stream) {
   forget_kept(stream);
-  if (stream.id == 0 || stream.follows) ++unfinished_;
+  unfinished_.erase(stream.id);
   stream.id = ++last_stream_;
+  unfinished_.emplace(stream.id, key);
   stream.next_part = 0;
   stream.follows = false;
   stream.cursor = {};
   stream.caught_up.reset();
+}
+
+void CopySource::finish(const Key& key, Stream& stream) {
+  stream.follows = true;
+  stream.kept_after = backlog_.position(key.first);
+  unfinished_.erase(stream.id);
+}
+
+// [copies-outlast-barriers]
+void CopySource::move_kept_to_backlog(Slot slot, Stream& stream) {
+  backlog_.add_earlier(
+      slot,
+      {stream.kept_after, {std::make_move_iterator(stream.kept.begin()), std::make_move_iterator(stream.kept.end())}});
+  forget_kept(stream);
 }
 
 void CopySource::forget_kept(Stream& stream) {
@@ -28,21 +43,22 @@ void CopySource::forget_kept(Stream& stream) {
 
 CopySource::Streams::iterator CopySource::erase(Streams::iterator at) {
   forget_kept(at->second);
-  if (!at->second.follows) --unfinished_;
+  unfinished_.erase(at->second.id);
   return streams_.erase(at);
 }
 
 void CopySource::set_learners(Slot slot, Epoch epoch, std::span<const MemberId> learners) {
   for (auto at = streams_.lower_bound({slot, 0}); at != streams_.end() && at->first.first == slot;) {
-    const bool wanted =
-        at->second.epoch == epoch && std::find(learners.begin(), learners.end(), at->first.second) != learners.end();
+    const bool still_learns = std::ranges::find(learners, at->first.second) != learners.end();
+    const bool wanted = at->second.epoch == epoch && still_learns;
+    if (!wanted && still_learns && at->second.follows) move_kept_to_backlog(slot, at->second);
     at = wanted ? std::next(at) : erase(at);
   }
   for (const MemberId learner : learners) {
     const auto [at, fresh] = streams_.try_emplace({slot, learner});
     if (!fresh) continue;
     at->second.epoch = epoch;
-    begin(at->second);
+    begin(at->first, at->second);
   }
 }
 
@@ -64,10 +80,12 @@ void CopySource::on_learn(Slot slot, Epoch epoch, MemberId learner, TableVersion
                           std::optional<protocol::SlotPosition> offered) {
   const auto at = streams_.find({slot, learner});
   if (at == streams_.end() || at->second.epoch != epoch) return;
-  at->second.offered = offered;
-  if (!offered && at->second.caught_up) begin(at->second);  // the learner no longer has what the records continue
-  if (since != 0 && at->second.requested_since >= since) return;
-  if (std::exchange(at->second.requested_since, since) != 0) begin(at->second);
+  Stream& stream = at->second;
+  const bool is_repeated = since != 0 && stream.requested_since >= since;
+  // Before kDeliveryVersion, a learner repeats its offer for as long as it has the copy.
+  if (offered || !is_repeated || !resumes_copies()) stream.offered = offered;
+  if (!stream.offered && stream.caught_up) begin(at->first, stream);
+  if (!is_repeated && std::exchange(stream.requested_since, since) != 0) begin(at->first, stream);
 }
 
 [[gnu::noinline]] void CopySource::applied(const protocol::RecordHead& head, const RecordBody& body,
@@ -82,7 +100,7 @@ void CopySource::on_learn(Slot slot, Epoch epoch, MemberId learner, TableVersion
       continue;
     }
     if (stream.kept_bytes + bytes > kKeptBytesMax || kept_bytes_ + bytes > kKeptBytesInAllMax) {
-      begin(stream);
+      begin(at->first, stream);
       continue;
     }
     stream.kept.push_back({head, std::string(body.bytes)});
@@ -95,7 +113,7 @@ void CopySource::on_learn(Slot slot, Epoch epoch, MemberId learner, TableVersion
 // The walk can wait for room on the link. The ops of records cannot, since they have to be sent in their order.
 void CopySource::send_ops(const Key& key, Stream& stream, std::string_view ops) {
   size_t& unpaced_bytes = unpaced_bytes_[key.second];
-  if (unpaced_bytes > kUnpacedBytesMax) return begin(stream);
+  if (unpaced_bytes > kUnpacedBytesMax) return begin(key, stream);
   std::string changes;
   content_.copy_ops(key.first, stream.cursor, ops, changes);
   unpaced_bytes += changes.size();
@@ -110,6 +128,7 @@ void CopySource::acknowledged(Slot slot, Epoch epoch, MemberId from, Sequence ap
     const size_t bytes = stream.kept.front().bytes();
     stream.kept_bytes -= bytes;
     kept_bytes_ -= bytes;
+    stream.kept_after = protocol::position_of(stream.kept.front().head);
     stream.kept.pop_front();
   }
 }
@@ -121,14 +140,25 @@ const Fifo<StoredRecord>* CopySource::kept(Slot slot, MemberId learner) const {
 
 void CopySource::link_up(MemberId learner, const std::function<bool(Slot)>& frozen) {
   for (auto& [key, stream] : streams_) {
-    if (key.second == learner && !frozen(key.first)) begin(stream);
+    if (key.second != learner || frozen(key.first)) continue;
+    if (stream.follows && resumes_copies()) {
+      move_kept_to_backlog(key.first, stream);
+      stream.requested_since = 0;  // the learner says on the new link how far it has got
+    }
+    begin(key, stream);
   }
+}
+
+bool CopySource::may_send(Slot slot, const Stream& stream) const {
+  const bool awaits_backlog =
+      backlog_.is_filling() && stream.next_part == 0 && stream.offered && !backlog_.continues(slot, *stream.offered);
+  return stream.requested_since != 0 && !stream.follows && !awaits_backlog;
 }
 
 void CopySource::work(size_t bytes_max, const std::function<size_t(MemberId)>& room,
                       const std::function<bool(Slot)>& frozen, const std::function<SlotSummary(Slot)>& summary) {
   has_work_ = false;
-  if (unfinished_ == 0) return unpaced_bytes_.clear();
+  if (unfinished_.empty()) return unpaced_bytes_.clear();
   std::erase_if(unpaced_bytes_, [&](const auto& changes) { return room(changes.first) != 0; });
   uint64_t enough = bytes_sent_ + bytes_max;
   std::map<MemberId, uint64_t> full_at;  // by member: the value of bytes_sent_ at which its link is full
@@ -141,16 +171,13 @@ void CopySource::work(size_t bytes_max, const std::function<size_t(MemberId)>& r
     return bytes_sent_ < at->second;
   };
   std::string ops;
-  auto at = streams_.lower_bound(next_);
-  for (size_t looked_at = 0; looked_at < streams_.size() && bytes_sent_ < enough; ++looked_at) {
-    if (at == streams_.end()) at = streams_.begin();
-    auto& [key, stream] = *at;
-    if (frozen(key.first)) {
-      ++at;
-      continue;
-    }
-    while (stream.requested_since != 0 && !stream.follows && bytes_sent_ < enough && has_room(key.second)) {
-      if (stream.next_part == 0 && send_missed(key, stream)) continue;
+  for (auto at = unfinished_.begin(); at != unfinished_.end() && bytes_sent_ < enough;) {
+    const Key key = (at++)->second;
+    if (has_work_ && !has_room(key.second)) continue;
+    if (frozen(key.first)) continue;
+    Stream& stream = streams_.at(key);
+    while (may_send(key.first, stream) && bytes_sent_ < enough && has_room(key.second)) {
+      if (stream.next_part == 0 && send_missed(key, stream, summary)) continue;
       ops.clear();
       const uint32_t keys = content_.copy_out(key.first, stream.cursor, kPartBytes, ops);
       send_parts(key, stream, ops, keys);
@@ -158,19 +185,16 @@ void CopySource::work(size_t bytes_max, const std::function<size_t(MemberId)>& r
       // The elements of a large value may cost the learner much more time than as many bytes of small keys.
       if (!stream.cursor.parts.empty()) enough = bytes_sent_;
     }
-    has_work_ = has_work_ || (stream.requested_since != 0 && !stream.follows);
-    if (!stream.follows && bytes_sent_ >= enough) break;  // the next call goes on here
-    ++at;
+    has_work_ = has_work_ || may_send(key.first, stream);
   }
-  has_work_ = has_work_ || (unfinished_ != 0 && bytes_sent_ >= enough);  // among the streams that were not looked at
-  next_ = at == streams_.end() ? Key{} : at->first;
+  has_work_ = has_work_ || (any() && bytes_sent_ >= enough);  // among the streams that were not looked at
 }
 
 // Sends the next records from the backlog. Returns false when the slot has to be copied instead.
-bool CopySource::send_missed(const Key& key, Stream& stream) {
+bool CopySource::send_missed(const Key& key, Stream& stream, const std::function<SlotSummary(Slot)>& summary) {
   const std::optional<protocol::SlotPosition> from = stream.caught_up ? stream.caught_up : stream.offered;
   if (!from || !backlog_.continues(key.first, *from)) {
-    if (stream.caught_up) begin(stream);
+    if (stream.caught_up) begin(key, stream);
     stream.offered.reset();
     return false;
   }
@@ -185,12 +209,16 @@ bool CopySource::send_missed(const Key& key, Stream& stream) {
     if (missed.front().head.sequence <= stream.last_missed) rated_bytes = records.size();
     stream.caught_up = protocol::position_of(missed.front().head);
   }
-  const std::string front = encode(protocol::CatchUp{key.first, stream.epoch, stream.id, *from, missed.empty()});
-  messages_.push_back({key.second, ChainMessage::Way::dialled, protocol::FrameType::catch_up, front + records});
-  bytes_sent_ += front.size() + records.size();
-  unrated_bytes_ += front.size() + records.size() - rated_bytes;
-  stream.follows = missed.empty();
-  if (stream.follows) --unfinished_;
+  const uint64_t sent_before = bytes_sent_;
+  // A log lacks long replies and pub/sub messages, so the usual end of a copy brings them.
+  const bool ends_here = missed.empty() && !resumes_copies();
+  if (ends_here || !records.empty()) {
+    const std::string front = encode(protocol::CatchUp{key.first, stream.epoch, stream.id, *from, ends_here});
+    messages_.push_back({key.second, ChainMessage::Way::dialled, protocol::FrameType::catch_up, front + records});
+    bytes_sent_ += front.size() + records.size();
+  }
+  if (missed.empty()) ends_here ? finish(key, stream) : send_end(key, stream, summary(key.first));
+  unrated_bytes_ += bytes_sent_ - sent_before - rated_bytes;
   return true;
 }
 
@@ -222,8 +250,7 @@ void CopySource::send_end(const Key& key, Stream& stream, SlotSummary summary) {
   messages_.push_back({key.second, ChainMessage::Way::dialled, protocol::FrameType::copy_end, encode(end)});
   messages_.back().payload.append(mailboxes_.copy(key.first));  // [messages-kept]
   bytes_sent_ += messages_.back().payload.size();
-  stream.follows = true;
-  --unfinished_;
+  finish(key, stream);
 }
 
 std::vector<ChainMessage> CopySource::take_messages() { return std::exchange(messages_, {}); }

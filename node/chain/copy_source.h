@@ -9,7 +9,10 @@
 // the epoch or the tail changes.
 //
 // A learner may have a copy already [kept-copy]. If the backlog continues that copy, the stream consists of the records
-// that the learner has missed.
+// that the learner has missed. That also spares a learner that follows a second copy when its stream is interrupted
+// [copies-outlast-barriers].
+//
+// Streams are served in the order in which they began, so neighbouring slots become complete together.
 //
 // Pure: the keys are behind CopyContent, messages come out. Thread-safety: none; one owner. What the constructor takes
 // is not owned and outlives it.
@@ -55,8 +58,9 @@ class CopySource {
 
   using SlotSummary = protocol::SlotSummary;
 
-  CopySource(CopyContent& content, const Backlog& backlog, const Mailboxes& mailboxes)
-      : content_(content), backlog_(backlog), mailboxes_(mailboxes) {}
+  CopySource(CopyContent& content, Backlog& backlog, const Mailboxes& mailboxes,
+             const ClusterVersion& version = kOwnVersion)
+      : content_(content), backlog_(backlog), mailboxes_(mailboxes), version_(version) {}
 
   // Sets the learners of the slot, of which this member is the tail under `epoch`. Streams to other learners end, and
   // streams to new ones begin.
@@ -93,7 +97,7 @@ class CopySource {
   // Whether work() has more to send, given room on the links.
   [[nodiscard]] bool has_work() const { return has_work_; }
   // Whether a copy is under way, also while its link has no room.
-  [[nodiscard]] bool any() const { return unfinished_ > 0; }
+  [[nodiscard]] bool any() const { return !unfinished_.empty(); }
   [[nodiscard]] std::vector<ChainMessage> take_messages();
 
   [[nodiscard]] uint64_t bytes_sent() const { return bytes_sent_; }
@@ -113,30 +117,35 @@ class CopySource {
     std::optional<protocol::SlotPosition> offered;    // by the learner's last request
     std::optional<protocol::SlotPosition> caught_up;  // by the records that were sent from the backlog
     Sequence last_missed = 0;                         // the slot's last record when the learner began to catch up
-    Fifo<StoredRecord> kept;  // records since the end of the copy that the learner has not acknowledged
+    Fifo<StoredRecord> kept;            // records since the end of the copy that the learner has not acknowledged
+    protocol::SlotPosition kept_after;  // of the slot before those records
     size_t kept_bytes = 0;
   };
   using Key = std::pair<Slot, MemberId>;
   using Streams = std::map<Key, Stream>;
 
-  void begin(Stream& stream);
+  [[nodiscard]] bool resumes_copies() const { return version_.current() >= kDeliveryVersion; }
+  void begin(const Key& key, Stream& stream);
+  void finish(const Key& key, Stream& stream);
+  void move_kept_to_backlog(Slot slot, Stream& stream);
+  [[nodiscard]] bool may_send(Slot slot, const Stream& stream) const;
   void forget_kept(Stream& stream);
   Streams::iterator erase(Streams::iterator at);
-  [[nodiscard]] bool send_missed(const Key& key, Stream& stream);
+  [[nodiscard]] bool send_missed(const Key& key, Stream& stream, const std::function<SlotSummary(Slot)>& summary);
   void send_ops(const Key& key, Stream& stream, std::string_view ops);
   void send_parts(const Key& key, Stream& stream, std::string_view ops, uint32_t keys);
   void send_end(const Key& key, Stream& stream, SlotSummary summary);
   [[nodiscard]] Streams::const_iterator first_of(Slot slot) const { return streams_.lower_bound({slot, 0}); }
 
   CopyContent& content_;
-  const Backlog& backlog_;
+  Backlog& backlog_;
   const Mailboxes& mailboxes_;
+  const ClusterVersion& version_;
   Streams streams_;
   std::vector<ChainMessage> messages_;
   std::map<MemberId, size_t> unpaced_bytes_;  // bytes of records' ops, since the learner's link last had room
-  size_t unfinished_ = 0;                     // streams that have not ended
+  std::map<uint64_t, Key> unfinished_;        // streams that have not ended, by id
   bool has_work_ = false;
-  Key next_{};  // where work() goes on
   uint64_t last_stream_ = 0;
   size_t kept_bytes_ = 0;
   uint64_t bytes_sent_ = 0;

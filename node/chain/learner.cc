@@ -25,9 +25,11 @@ void Learner::follow(const ring::Table& table, MemberId self) {
 void Learner::learn(Slot slot, MemberId source, Epoch epoch) {
   SlotState& state = slots_[slot];
   if (state.learning && state.learning->source == source && state.learning->epoch == epoch) return;
-  pause(slot);
+  const bool was_copied = state.learning && state.learning->was_copied;  // [copies-outlast-barriers]
+  was_copied ? stop_following(slot) : pause(slot);
   ++learning_slots_;
   state.learning = std::make_unique<Learning>();
+  state.learning->was_copied = was_copied;
   state.learning->source = source;
   state.learning->epoch = epoch;
   state.learning->since = table_version_;
@@ -55,8 +57,12 @@ void Learner::keep(Slot slot, Epoch left_in) {
 }
 
 void Learner::pause(Slot slot) {
+  if (!slots_[slot].kept) reset(slot);
+  stop_following(slot);
+}
+
+void Learner::stop_following(Slot slot) {
   SlotState& state = slots_[slot];
-  if (!state.kept) reset(slot);
   outdated_[slot] = state.kept;
   applier_.forget_pending(state);
   state.committed = state.applied;
@@ -73,7 +79,8 @@ std::vector<protocol::LearnedRun> Learner::kept() const {
   std::vector<protocol::LearnedRun> runs;
   for (uint32_t number = 0; number < kSlotCount && returns(); ++number) {
     const auto slot = static_cast<Slot>(number);
-    if (slots_[slot].kept) protocol::append_run(runs, {slot, slot, slots_[slot].left_in});
+    if (slots_[slot].kept && slots_[slot].left_in != kLeftByPredecessor)
+      protocol::append_run(runs, {slot, slot, slots_[slot].left_in});
   }
   return runs;
 }
@@ -99,15 +106,17 @@ void Learner::for_each_slot(Visit&& visit) const {
 // this member has not seen yet.
 void Learner::send(Outgoing& out) {
   if (!std::exchange(asks_, false)) return;
+  const bool offers_all = std::exchange(offers_all_, false) || version_.current() < kDeliveryVersion;
   std::vector<std::pair<MemberId, protocol::Learn>> asking;
   for_each_slot([&](Slot slot, const SlotState& state) {
-    if (!state.follows()) return;
-    const Learning& learning = *state.learning;
+    if (!state.follows() || on_disk_[slot]) return;
+    Learning& learning = *state.learning;
     auto at = std::find_if(asking.begin(), asking.end(), [&](const auto& one) { return one.first == learning.source; });
     if (at == asking.end()) at = asking.insert(at, {learning.source, {}});
-    const TableVersion since = has_room() || learning.copied ? learning.since : 0;
+    const bool starts_over = std::exchange(learning.starts_over, false);
+    const TableVersion since = (has_room() || learning.copied) && !starts_over ? learning.since : 0;
     protocol::append_run(at->second.runs, protocol::LearnRun{slot, slot, learning.epoch, since});
-    if (state.kept) at->second.kept.push_back({slot, state.last_position()});
+    if (state.has_copy() && (offers_all || !learning.copied)) at->second.kept.push_back({slot, state.last_position()});
   });
   for (const auto& [source, learn] : asking) {
     out.add(source, ChainMessage::Way::accepted, protocol::FrameType::learn, learn);
@@ -117,7 +126,8 @@ void Learner::send(Outgoing& out) {
 // Deletes what is here of the slot: it is not a prefix of the copy that is about to come.
 void Learner::reset(Slot slot) {
   SlotState& state = slots_[slot];
-  const bool has_begun = state.learning && state.learning->stream != 0;
+  const bool has_begun =
+      state.learning && (std::exchange(state.learning->was_copied, false) || state.learning->stream != 0);
   if (!std::exchange(state.kept, false) && !has_begun && state.applied == 0) return;
   applier_.forget_pending(state);
   senders_.clear(slot);
@@ -146,7 +156,7 @@ void Learner::set_room(Room room) {
 
 template <class Message>
 SlotState* Learner::state_for(MemberId from, const Message& message) {
-  if (message.slot >= kSlotCount || !applier_.broken().ok() || !has_room()) return nullptr;
+  if (message.slot >= kSlotCount || !applier_.broken().ok() || !has_room() || on_disk_[message.slot]) return nullptr;
   SlotState& state = slots_[message.slot];
   if (!state.follows() || from == kNoMember || from != state.learning->source) return nullptr;
   return message.epoch == state.learning->epoch ? &state : nullptr;
@@ -178,14 +188,24 @@ Status Learner::on_copy_end(MemberId from, std::string_view payload) {
   std::string_view messages;
   if (!protocol::split_payload(payload, end, messages)) return Status(ErrorCode::corrupt, "malformed end of a copy");
   SlotState* const state = state_for(from, end);
-  if (state == nullptr || end.stream != state->learning->stream || end.part != state->learning->next_part) {
+  if (state == nullptr) return Status();
+  Learning& learning = *state->learning;
+  const bool ends_catch_up = end.part == 0;
+  if (ends_catch_up ? end.stream < learning.stream : end.stream != learning.stream || end.part != learning.next_part)
     return Status();
+  if (ends_catch_up) {
+    learning.starts_over =
+        !state->has_copy() || state->last_position() != protocol::SlotPosition{end.written_in, end.summary.sequence};
+    if (learning.starts_over) return Status();
+    learning.stream = end.stream;
+    senders_.clear(end.slot);
+    applier_.mailboxes().forget_slot(end.slot);
   }
   if (!applier_.mailboxes().keep(end.slot, messages)) return Status(ErrorCode::corrupt, "malformed end of a copy");
-  ++state->learning->next_part;
+  learning.next_part = end.part + 1;
   restore(end.slot, end.summary, end.written_in);
   complete(end.slot);
-  ++slots_copied_;
+  ++(ends_catch_up ? slots_caught_up_ : slots_copied_);
   ++unreported_slots_;
   return Status();
 }
@@ -197,7 +217,9 @@ Status Learner::on_catch_up(MemberId from, std::string_view payload) {
   reader(front);
   if (reader.failed()) return Status(ErrorCode::corrupt, "malformed catch-up");
   SlotState* const state = state_for(from, front);
-  if (state == nullptr || !state->kept || front.stream < state->learning->stream) return Status();
+  if (state == nullptr || front.stream < state->learning->stream) return Status();
+  state->learning->starts_over = !state->has_copy();
+  if (!state->has_copy()) return Status();
   state->learning->stream = front.stream;
   if (std::exchange(state->learning->copied, false)) learned_due_ = true;
   learned_bytes_ += reader.rest().size();
@@ -230,18 +252,28 @@ void Learner::restore(Slot slot, const protocol::SlotSummary& summary, Epoch wri
 void Learner::complete(Slot slot) {
   SlotState& state = slots_[slot];
   state.learning->copied = true;
+  state.learning->was_copied = !state.is_loaded() && version_.current() >= kDeliveryVersion;
   state.kept = state.left_in != 0;
   outdated_[slot] = false;
   if (state.kept) state.left_in = state.learning->epoch;
   if (ChainLog* const log = applier_.writing_log()) log->arrived(slot);
 }
 
-void Learner::take_loaded(Slot slot, Epoch epoch, const protocol::SlotSummary& summary) {
+void Learner::take_loaded(Slot slot, Epoch epoch, const protocol::SlotSummary& summary,
+                          std::optional<Epoch> written_in) {
   ASSERT(!slots_[slot].member && !slots_[slot].learning && !slots_[slot].kept, "nobody copies a sealed slot");
   learn(slot, kNoMember, epoch);
-  slots_[slot].learning->stream = 1;  // so that reset() deletes it
-  restore(slot, summary, epoch);      // no record is made in a sealed epoch, so no kept copy has this position
+  slots_[slot].learning->stream = 1;                   // so that reset() deletes it
+  restore(slot, summary, written_in.value_or(epoch));  // no record is made in a sealed epoch
+  on_disk_[slot] = false;
   complete(slot);
+}
+
+void Learner::take_reloaded(Slot slot, const protocol::SlotSummary& summary, Epoch written_in) {
+  ASSERT(on_disk_[slot] && !slots_[slot].member && slots_[slot].left_in == 0, "nothing else has brought the slot");
+  on_disk_[slot] = false;
+  restore(slot, summary, written_in);
+  keep(slot, kLeftByPredecessor);
 }
 
 void Learner::drop_loaded(Slot slot) {

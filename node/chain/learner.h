@@ -18,8 +18,8 @@ namespace chainring::node {
 
 class Learner {
  public:
-  Learner(std::vector<SlotState>& slots, DeduplicationTables& senders, Applier& applier)
-      : slots_(slots), senders_(senders), applier_(applier) {}
+  Learner(std::vector<SlotState>& slots, DeduplicationTables& senders, Applier& applier, const ClusterVersion& version)
+      : slots_(slots), senders_(senders), applier_(applier), version_(version) {}
 
   // The slots of which this member has a complete copy as a learner, for the coordinators.
   [[nodiscard]] protocol::Learned learned() const;
@@ -31,9 +31,10 @@ class Learner {
   // Whether the newest table has slots that only leaving members hold, and this one is not among them.
   [[nodiscard]] bool rescues() const { return rescues_; }
 
-  // Asks the sources for the slots that this member is to learn. Call it with every heartbeat, and when the link to a
-  // source may be new.
+  // Asks the sources for the slots that this member is to learn. Call it with every heartbeat.
   void ask() { asks_ = learns(); }
+  // The same when the link to a source may be new.
+  void ask_on_new_link() { asks_ = offers_all_ = learns(); }
 
   // Sets whether there is memory for the slots that this member is to learn. While there is not enough, the sources are
   // told to wait and the partial copies are deleted, so that copies never bring a member near its limit. Slots in a
@@ -47,13 +48,22 @@ class Learner {
   [[nodiscard]] bool has_room() const { return room_ == Room::enough; }
 
   // The database has the slot from a file. It stays while the table has this sealed epoch.
-  void take_loaded(Slot slot, Epoch epoch, const protocol::SlotSummary& summary);
+  // `written_in` is the epoch of its last record, if the file tells it.
+  void take_loaded(Slot slot, Epoch epoch, const protocol::SlotSummary& summary,
+                   std::optional<Epoch> written_in = std::nullopt);
+  // The slots that may still come from the log of an earlier process. This member does not ask for them, and leaves
+  // their keys alone [own-disk-first]. REQUIRES: a slot is added only before the first cluster map names this member,
+  // and is removed before a chain or an intended chain does.
+  [[nodiscard]] std::bitset<kSlotCount>& on_disk() { return on_disk_; }
+  // The database has such a slot now. It becomes a kept copy.
+  void take_reloaded(Slot slot, const protocol::SlotSummary& summary, Epoch written_in);
   // Deletes what this node has of a sealed slot, so that it can be loaded from a file.
   void drop_loaded(Slot slot);
 
   // Whether this member is to return to some chains.
   [[nodiscard]] bool returns() const { return returning_slots_ > 0; }
-  // The kept copies, for the coordinators. Looks at all slots while returns().
+  // The kept copies, for the coordinators. It leaves out those that are as a log had them, because that log tells their
+  // age better. Looks at all slots while returns().
   [[nodiscard]] std::vector<protocol::LearnedRun> kept() const;
   // Whether some kept copy has not caught up.
   [[nodiscard]] bool has_outdated() const { return returns() && outdated_.any(); }
@@ -88,17 +98,20 @@ class Learner {
   template <class Message>
   [[nodiscard]] SlotState* state_for(MemberId from, const Message& message);
   void reset(Slot slot);
+  void stop_following(Slot slot);
   void restore(Slot slot, const protocol::SlotSummary& summary, Epoch written_in);
   void complete(Slot slot);
 
   std::vector<SlotState>& slots_;
   DeduplicationTables& senders_;
   Applier& applier_;
+  const ClusterVersion& version_;
   std::vector<protocol::SlotRange> ranges_;  // that the newest table gives to this member as a learner
   TableVersion table_version_ = 0;
   size_t learning_slots_ = 0;
   size_t returning_slots_ = 0;
   std::bitset<kSlotCount> outdated_;
+  std::bitset<kSlotCount> on_disk_;
   uint64_t slots_caught_up_ = 0;
   uint64_t slots_copied_ = 0;
   uint64_t learned_keys_ = 0;  // since the start
@@ -107,6 +120,7 @@ class Learner {
   size_t awaited_slots_ = 0;     // that were incomplete then
   bool learned_due_ = false;
   bool asks_ = false;
+  bool offers_all_ = false;
   bool rescues_ = false;
   Room room_ = Room::enough;
 };

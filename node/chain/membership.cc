@@ -96,17 +96,22 @@ void Membership::apply_to_slot(Slot slot, const protocol::TableRange& range, Mem
     state.promise_lease = lease_number_;
     stopped_due_ = true;
   }
+  // Another copy has started the chain, so this one has to catch up [own-disk-first].
+  if (!in_chain && state.is_loaded() && state.learning->epoch != range.epoch && state.has_position() &&
+      state.left_in == 0 && keeps_below_ != 0)
+    learner_.keep(slot, kLeftByPredecessor);
+  // The first chain after a seal may be shorter than the sealed one.
+  const bool may_return = protocol::lacks_copies(range, keeps_below_) || (is_sealed && keeps_below_ != 0);
   if (in_chain) {
     if (range.epoch > state.epoch) activate(slot, range, self);
-  } else if (!range.chain.empty() && state.learning && state.learning->source == kNoMember &&
-             state.learning->epoch == range.epoch) {
+  } else if (!range.chain.empty() && state.is_loaded() && state.learning->epoch == range.epoch) {
     // What was loaded waits for its first chain.
-  } else if (is_sealed && in_next && state.kept) {
+  } else if (is_sealed && in_next && state.kept && state.left_in != kLeftByPredecessor) {
     learner_.take_kept(slot, range.epoch);
   } else if (!range.chain.empty() && (in_next || ring::contains(range.goal, self))) {
     if (state.member) leave(slot, range.epoch, keeps_below_ != 0);
     learner_.learn(slot, range.chain.back(), range.epoch);
-  } else if (state.left_in != 0 && protocol::lacks_copies(range, keeps_below_)) {
+  } else if ((state.left_in != 0 && may_return && !range.chain.empty()) || learner_.on_disk()[slot]) {
     learner_.pause(slot);
   } else if (state.member || state.applied != 0 || state.learning || state.left_in != 0) {
     leave(slot, range.epoch, state.member && protocol::lacks_copies(range, keeps_below_));

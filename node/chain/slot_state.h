@@ -19,8 +19,13 @@ struct Learning {
   TableVersion since = 0;       // the table that made this member a learner
   uint64_t stream = 0;
   uint64_t next_part = 0;
-  bool copied = false;  // the copy is complete, and this member follows the tail
+  bool copied = false;       // the copy is complete, and this member follows the tail
+  bool was_copied = false;   // the copy is complete, but may have to catch up [copies-outlast-barriers]
+  bool starts_over = false;  // the source has continued a copy that this member no longer has
 };
+
+// SlotState::left_in of a copy that comes from the log of an earlier process, until it has caught up [own-disk-first].
+inline constexpr Epoch kLeftByPredecessor = UINT64_MAX;
 
 struct alignas(64) SlotState {
   Epoch epoch = 0;     // in force, as of the table applied
@@ -54,6 +59,12 @@ struct alignas(64) SlotState {
     return sequence > began.sequence ? protocol::SlotPosition{epoch, sequence} : began;
   }
   [[nodiscard]] protocol::SlotPosition last_position() const { return position_at(applied); }
+  // A loaded copy without a position of its own takes the sealed epoch for one. Copies on other nodes may do the same,
+  // so that position names its content only when it has joined the chain [logged-positions].
+  [[nodiscard]] bool has_position() const { return !is_loaded() || began.epoch != learning->epoch; }
+  [[nodiscard]] bool is_loaded() const { return learning && learning->source == kNoMember; }
+  // Whether this member is not in the chain, and has a complete copy, which may be outdated.
+  [[nodiscard]] bool has_copy() const { return kept || (learning && learning->was_copied); }
   void enter(Epoch next) {
     if (next <= epoch) return;
     began = last_position();

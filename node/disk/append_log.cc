@@ -10,8 +10,6 @@ using protocol::LogState;
 // A process that is killed loses what it has not flushed. Each flush costs some microseconds.
 constexpr Micros kFlushWithin = 10 * kMicrosPerMilli;
 constexpr size_t kBatchBytes = size_t{256} << 10;
-// Removing a larger file would keep the disk's thread from the syncs for too long.
-constexpr uint64_t kLogFileBytes = uint64_t{64} << 20;
 constexpr uint64_t kIdleLogBytesMax = uint64_t{64} << 10;  // the marks of about an hour
 constexpr uint64_t kWaitingBytesMin = uint64_t{16} << 20;
 // Copied in one turn, while clients wait for this node's turns, and while they do not.
@@ -118,13 +116,32 @@ void AppendLog::follow_slots() {
       const auto slot = static_cast<Slot>(number);
       if (begins_here || store_.chains().has_whole(slot)) {
         copier_->add(slot);
-      } else if (store_.chains().has_kept(slot)) {
+      } else if (store_.chains().state(slot).has_copy()) {
         copier_->outdate(slot, time_);
       } else {
         copier_->remove(slot);
       }
     }
   }
+}
+
+LogEnd AppendLog::last_records(Millis period) {
+  const LogPosition end = writer_->position();
+  write_rules();  // a reader stops at this item
+  writer_->flush(time_);
+  return {writer_->files_since(view_.now.mono - period * kMicrosPerMilli), time_ - period, end};
+}
+
+void AppendLog::inherit(const Inherited& slot, const LogWriter::InheritedFiles& files) {
+  if (ancestors_.insert(slot.from.writer).second) writer_->inherited_files().insert(files.begin(), files.end());
+  if (pass_) pass_->has_inherited = true;
+  copier_->inherit(slot.slot, slot.from, slot.bytes, slot.marks);
+  if (slot.outdated_since != 0) copier_->outdate(slot.slot, slot.outdated_since);
+}
+
+void AppendLog::forget_ancestors() {
+  ancestors_.clear();
+  writer_->inherited_files().clear();
 }
 
 // The coordinators have to know of the log, or they would take its slots for lost.
@@ -192,6 +209,7 @@ void AppendLog::check_state() {
     change_to(LogState::off);
     if (!is_noted() || !writer_) return;
     if (is_writing()) stop_writing();
+    forget_ancestors();
     return writer_->remove_files(0, UINT64_MAX);
   }
   if (disk_ == nullptr) return change_to(LogState::behind, "dir is not writable");
@@ -242,10 +260,17 @@ uint64_t AppendLog::waiting_max() const {
   return std::min(waiting_bytes_max_, std::max(budget, kWaitingBytesMin));
 }
 
+// The previous release has to read the log for as long as the cluster may go back to it [log-format].
+uint32_t AppendLog::format_to_write() const {
+  return view_.version.current() >= kDeliveryVersion ? kLogFormat : kFirstLogFormat;
+}
+
 void AppendLog::open() {
   if (!writer_)
     writer_.emplace(*disk_, LogFileName{view_.identity.id, view_.identity.cluster_id, view_.identity.incarnation});
   writer_->set_reserve(budget_.reserve());
+  writer_->set_format(format_to_write());
+  forget_ancestors();
   writer_->open(store_.memory.plain_bytes(), view_.now.mono);
   set_writing(true);
   copier_.emplace(store_.chains(), *writer_);
@@ -304,6 +329,11 @@ void AppendLog::write_out() {
   }
   if (writer_->unsynced_bytes() < waiting_max() / kBrakeParts) longest_record_bytes_ = 0;
   if (writer_->file_bytes() >= kLogFileBytes) begin_file();
+  if (writer_->format() < format_to_write()) {
+    writer_->set_format(format_to_write());
+    begin_file();
+    follow_slots();  // writes their positions
+  }
   const bool is_awaited = awaited_ != 0 && writer_->syncing_since() == kNever;
   if (is_awaited || writer_->bytes_since_sync() >= waiting_max() / kSyncParts) sync();
   if (view_.now.mono >= flush_at_ || writer_->unflushed_bytes() >= kBatchBytes) writer_->flush(time_);
@@ -344,6 +374,7 @@ void AppendLog::check_pass() {
   if (pass_) {
     if (!pass_->ended_under || !is_settled(*pass_->ended_under)) return;
     writer_->remove_files(0, pass_->first_file - 1);
+    if (!pass_->has_inherited) forget_ancestors();
     return pass_.reset();
   }
   const auto least = static_cast<uint64_t>(view_.settings.number(Setting::auto_aof_rewrite_min_size));
@@ -351,7 +382,11 @@ void AppendLog::check_pass() {
   // A node that has left the ring must not keep its former values for ever.
   const bool is_void = copier_->base_bytes() == 0 && !copier_->has_work() &&
                        writer_->bytes_in_files() > kIdleLogBytesMax && all_chains_have_logs(view_.table);
-  if ((!has_doubled && !is_void && !budget_.calls_for_pass()) || !copier_->may_begin_pass()) return;
+  // Inherited slots are rewritten when no chain waits for this node any more [log-inherits].
+  const bool outgrows_ancestors =
+      !ancestors_.empty() && !is_joining_ && !is_learning_ && (serves_slots_ || copier_->base_bytes() == 0);
+  if ((!has_doubled && !is_void && !outgrows_ancestors && !budget_.calls_for_pass()) || !copier_->may_begin_pass())
+    return;
   begin_file();
   copier_->begin_pass();
   pass_ = Pass{writer_->file_number(), false, std::nullopt};

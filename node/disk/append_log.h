@@ -53,6 +53,27 @@ class AppendLog final : private ChainLog {
   }
   [[nodiscard]] Micros next_tick() const;
 
+  [[nodiscard]] bool has_begun() const { return has_begun_; }  // it knows whether it is switched on
+  // Whether it is being written, in the format that has positions and inherited copies.
+  [[nodiscard]] bool has_positions() const { return is_writing() && writer_->format() != kFirstLogFormat; }
+  // The next three REQUIRE has_positions().
+  // Later jobs of the disk find all that was written so far in its files, and synced.
+  void sync();
+  // The files with the records of this last period. Later jobs of the disk can read them.
+  [[nodiscard]] LogEnd last_records(Millis period);
+  // A slot that was just loaded from an earlier log [log-inherits].
+  struct Inherited {
+    Slot slot = 0;
+    LogInheritance from;
+    uint64_t bytes = 0;         // of its copy there
+    uint64_t marks = 0;         // marks() before it was loaded
+    Millis outdated_since = 0;  // 0: it is loaded for a start
+  };
+  // `files` are those of that log, and are synced.
+  void inherit(const Inherited& slot, const LogWriter::InheritedFiles& files);
+  // The writers of the logs that have to stay, because this one refers to them.
+  [[nodiscard]] const std::set<Incarnation>& ancestors() const { return ancestors_; }
+
   // The process was asked to stop. Its log keeps the slots that it hands over from now on.
   void keep_files() { keeps_files_ = true; }
   // Whether the log can stand in for a save of these slots [complete-copy].
@@ -94,6 +115,7 @@ class AppendLog final : private ChainLog {
     uint64_t first_file = 0;
     bool follows_gap = false;
     std::optional<uint64_t> ended_under;  // the number of marks before its end
+    bool has_inherited = false;           // a slot was inherited after it began
   };
 
   void applied(const protocol::RecordHead& head, const RecordBody& body) override;
@@ -119,7 +141,8 @@ class AppendLog final : private ChainLog {
   void stop_writing();
   void give_up(std::string why);
   void write_out();
-  void sync();
+  [[nodiscard]] uint32_t format_to_write() const;
+  void forget_ancestors();
   void await_sync();
   void begin_file();
   void write_rules();
@@ -162,6 +185,7 @@ class AppendLog final : private ChainLog {
   LogPosition awaited_ = 0;          // this node joins no chain until that is synced; 0: nothing is awaited
 
   std::optional<Pass> pass_;  // until it has settled
+  std::set<Incarnation> ancestors_;
   CopyPace pace_;
   uint64_t owed_bytes_ = 0;  // of records, for which nothing was copied yet
   uint64_t recorded_bytes_ = 0;

@@ -3,7 +3,6 @@
 #include "base/quantity.h"
 #include "base/text.h"
 #include "engine/rdb/slot_file.h"
-#include "node/disk/log_loading.h"
 #include "protocol/wire/runs.h"
 
 namespace chainring::node {
@@ -11,7 +10,8 @@ namespace chainring::node {
 void DiskCopies::set_wanted(bool wanted) {
   const bool is_tight = budget_.is_tight();
   plan_due_ |= std::exchange(was_tight_, is_tight) != is_tight || (budget_.needs_room_of_old_logs() && has_log());
-  plan_due_ |= view_.now.mono >= update_kept_at_;
+  plan_due_ |= view_.now.mono >= update_kept_at_ || on_disk().any();
+  plan_due_ |= std::exchange(had_ancestors_, !append_log_.ancestors().empty()) && append_log_.ancestors().empty();
   if (std::exchange(is_wanted_, wanted) != wanted && wanted) plan_due_ = report_due_ = true;
 }
 
@@ -36,6 +36,7 @@ void DiskCopies::follow_table() {
   const bool are_to_load =
       std::ranges::all_of(wanted_, [&](const auto& one) { return is_to_load(one.first, one.second.epoch); });
   if (!are_to_load || (task_ == &DiskCopies::load_chosen && table.log_start.id != loading_for_)) cancel();
+  if (on_disk().any()) follow_table_with_reload();
 }
 
 void DiskCopies::add_own(const CopyName& name, uint64_t number) {
@@ -55,12 +56,14 @@ void DiskCopies::cancel() {
   task_ = nullptr;
   wanted_.clear();
   progress_ = {};
+  reading_.reset();
 }
 
 // The copies on a disk that has not answered for a minute are withdrawn, so that an operator can do without them.
 void DiskCopies::advance() {
   if (!fiber_.is_running()) return plan();
-  const Status stuck = fiber_.advance();
+  if (fiber_.is_stalled()) give_up_reload();
+  const Status stuck = fiber_.is_running() ? fiber_.advance() : Status();
   if (stuck.ok()) return;
   log_.error(concat("some slots could not be loaded: ", stuck.message()));
   cancel();
@@ -79,10 +82,8 @@ void DiskCopies::plan() {
   if (!has_looked_) return begin(&DiskCopies::look);
   if (view_.now.mono >= update_kept_at_) return begin(&DiskCopies::update_kept_list);
   const protocol::TableMessage& table = view_.table.message();
-  const auto is_predecessor = [&](MemberId id) { return view_.table.member(id)->name == view_.identity.id; };
   for (const protocol::TableRange& range : table.ranges) {
-    if (view_.seal_of(range) != nullptr && !searched_.contains(range.epoch) &&
-        std::ranges::any_of(range.chain, is_predecessor))
+    if (view_.seal_of(range) != nullptr && !searched_.contains(range.epoch) && has_predecessor(range))
       want(range.first, range.last, {range.epoch});
   }
   if (!wanted_.empty()) return begin(&DiskCopies::search);
@@ -98,6 +99,7 @@ void DiskCopies::plan() {
   budget_.note_old_copies(std::ranges::any_of(copies_, [&](const auto& one) {
     return is_own(one.first) && (may_count(one.first) || is_spare(one.first, one.second));
   }));
+  if (on_disk().any() && plan_reload()) return;
   if (!needless().empty()) begin(&DiskCopies::remove_needless);
 }
 
@@ -120,6 +122,11 @@ void DiskCopies::begin(Task task) {
 }
 
 // ---- describing
+
+bool DiskCopies::has_predecessor(const protocol::TableRange& range) const {
+  return std::ranges::any_of(range.chain,
+                             [&](MemberId id) { return view_.table.member(id)->name == view_.identity.id; });
+}
 
 bool DiskCopies::is_own(const CopyName& name) const {
   return name.node == view_.identity.id && name.is_of_cluster(view_.identity.cluster_id);
@@ -155,6 +162,10 @@ void DiskCopies::list() {
     const auto parsed = CopyName::parse(file);
     if (parsed && parsed->first.id != view_.identity.incarnation) copies_[parsed->first].files.insert(parsed->second);
   }
+  const auto is_old_log = [&](const auto& one) {
+    return one.first.kind == CopyName::Kind::log && one.first.node == view_.identity.id;
+  };
+  if (view_.self == kNoMember && std::ranges::any_of(copies_, is_old_log)) on_disk().set();
   const std::string unfinished = unfinished_save_name(view_.identity.id);
   if (task_ == &DiskCopies::look && present->contains(unfinished))
     static_cast<void>(fiber_.run([unfinished](Disk& disk) { return disk.remove(unfinished); }));
@@ -175,9 +186,27 @@ void DiskCopies::look() {
                       view_.settings.text(Setting::dir)));
 }
 
+void DiskCopies::expect_bytes(uint64_t bytes, size_t slots) {
+  reading_ = {{view_.now.mono, static_cast<uint32_t>(slots)}, bytes_read(), bytes};
+}
+
+SlotProgress DiskCopies::progress() const {
+  if (!reading_) return progress_;
+  SlotProgress progress = reading_->progress;
+  const uint64_t read = std::min(bytes_read() - reading_->read_before, reading_->bytes);
+  progress.done = static_cast<uint32_t>(progress.total * read / (reading_->bytes + 1));
+  return progress;
+}
+
 void DiskCopies::survey() {
+  const auto is_unread = [&](const CopyName& name, const Copy& copy) {
+    return name.kind == CopyName::Kind::log && is_own(name) && !copy.survey;
+  };
+  uint64_t bytes = 0;
+  for (const auto& [name, copy] : copies_) bytes += is_unread(name, copy) ? copy.files.size() * kLogFileBytes : 0;
+  expect_bytes(bytes, kSlotCount);
   for (auto& [name, copy] : copies_) {
-    if (name.kind != CopyName::Kind::log || !is_own(name) || copy.survey) continue;
+    if (!is_unread(name, copy)) continue;
     std::vector<LogFileName> files;
     for (const uint64_t number : copy.files) files.push_back({name.node, name.scope, name.id, number});
     const Micros began_at = view_.now.mono;
@@ -189,6 +218,7 @@ void DiskCopies::survey() {
     log_.info(concat("read the append-only log of process ", hex(name.id), " in ",
                      (view_.now.mono - began_at) / kMicrosPerMilli, " ms"));
   }
+  reading_.reset();
   has_surveyed_ = true;
 }
 
@@ -196,8 +226,9 @@ void DiskCopies::survey() {
 void DiskCopies::add_to(protocol::DiskReport& report) const {
   report.loading = searches();
   report.is_stalled = fiber_.is_stalled();
-  if (view_.self != kNoMember && view_.table.message().seals.empty() && !is_wanted_) return;
-  progress_.add_to(report, view_.now.mono);
+  report.reloads = on_disk().any() && (fiber_.is_running() || plan_due_);
+  if (view_.self != kNoMember && view_.table.message().seals.empty() && !is_wanted_ && !report.reloads) return;
+  progress().add_to(report, view_.now.mono);
   report.trouble = trouble_;
   report.searched.assign(searched_.begin(), searched_.end());
   report.has_surveyed = has_surveyed_;
@@ -323,22 +354,66 @@ void DiskCopies::load_save(const CopyName& name, Copy& copy, uint64_t number, co
 }
 
 void DiskCopies::load_log(LogSurvey& survey, const std::vector<Slot>& slots, protocol::Cut cut) {
-  std::vector<LogLoading::Wanted> wanted;
+  Learner& learner = store_.chains().learner();
   for (const Slot slot : slots) {
     loaded_.erase(slot);
-    store_.chains().learner().drop_loaded(slot);
-    wanted.push_back({slot, wanted_.at(slot).epoch});
+    learner.drop_loaded(slot);
   }
-  const Incarnation writer = survey.report().writer;
-  log_.info(
-      concat("loading ", quantity_text(slots.size(), "slot"), " from the append-only log of process ", hex(writer)));
-  LogLoading loading(view_, store_, fiber_, survey, wanted, cut);
-  loading.run([&](Slot slot) { loaded_[slot] = {wanted_.at(slot).epoch, writer, cut}; });
+  recent_.note_loaded(survey);
+  const std::string trouble = read_slots(survey, {slots, cut}, [&](const LogLoading::Loaded& one) {
+    const Source& source = loaded_[one.slot] = {wanted_.at(one.slot).epoch, survey.report().writer, cut};
+    learner.take_loaded(one.slot, source.epoch, one.summary, one.written_in);
+    return true;
+  });
+  if (!trouble.empty()) trouble_ = trouble;
+}
+
+// Returns why a slot could not be loaded, or an empty text.
+std::string DiskCopies::read_slots(LogSurvey& survey, const LogLoading::Wanted& wanted, const LogLoading::Take& take) {
+  const protocol::DiskCopy& log = survey.report();
+  log_.info(concat("loading ", quantity_text(wanted.slots.size(), "slot"), " from the append-only log of process ",
+                   hex(log.writer)));
+  const std::span<const LogFileName> names = survey.files_from(0);
+  expect_bytes(std::min(log.length, names.size() * kLogFileBytes) + survey.inherited_bytes(), wanted.slots.size());
+  const LogWriter::InheritedFiles files = sync_files(names);
+  const uint64_t marks = append_log_.marks();
+  LogLoading loading(view_, store_, fiber_, survey, wanted);
+  loading.run([&](const LogLoading::Loaded& one) {
+    if (!take(one)) return false;
+    // On a tight disk, the old log has to be free to go before the new one is written [log-inherits].
+    if (!one.span || files.empty() || !append_log_.has_positions() || budget_.is_tight()) return true;
+    const Millis ends_at = std::max<Millis>(1, std::min({log.run_of(one.slot)->until, log.ends_at, wanted.until}));
+    const LogInheritance from{log.writer, names.front().number, names.back().number, *one.span};
+    append_log_.inherit({one.slot, from, one.copy_bytes, marks, wanted.has_other_source ? ends_at : 0}, files);
+    had_ancestors_ = true;
+    return true;
+  });
+  reading_.reset();
   if (const std::string dropped = loading.dropped_keys_text(); !dropped.empty()) log_.warning(dropped);
-  if (loading.failed().empty()) return;
-  trouble_ = loading.trouble();
-  log_.error(trouble_);
-  survey.withdraw(loading.failed(), trouble_);
+  if (loading.failed().empty()) return {};
+  log_.error(loading.trouble());
+  survey.withdraw(loading.failed(), loading.trouble());
+  return loading.trouble();
+}
+
+// A process that was killed leaves the end of its log in the kernel's memory. Returns nothing after a failure.
+LogWriter::InheritedFiles DiskCopies::sync_files(std::span<const LogFileName> files) {
+  if (view_.version.current() < kDeliveryVersion ||
+      files.back().number - files.front().number >= LogInheritance::kFilesMax)
+    return {};
+  const auto sizes = std::make_shared<LogWriter::InheritedFiles>();
+  const Status synced = fiber_.run([sizes, names = std::vector(files.begin(), files.end())](Disk& disk) {
+    for (const LogFileName& name : names) {
+      const Result<std::unique_ptr<DiskFile>> file = disk.open(name.text());
+      const Result<uint64_t> size = file ? (*file)->size() : file.status();
+      if (!size) return size.status();
+      sizes->emplace(name.text(), *size);
+      // The writer has synced each file before it began the next one.
+      if (Status done = name == names.back() ? (*file)->sync() : Status(); !done.ok()) return done;
+    }
+    return disk.sync_directory();
+  });
+  return synced.ok() ? *sizes : LogWriter::InheritedFiles();
 }
 
 }  // namespace chainring::node

@@ -1,5 +1,5 @@
 // The copies of slots in this node's directory, except for the log that this process writes
-// (docs/design/persistence.md). It describes them to the leader, loads sealed slots from them, and removes them when no
+// (docs/design/persistence.md). It describes them to the leader, loads slots from them, and removes them when no
 // chain can need them. It never touches the files of another node or cluster.
 //
 // Thread-safety: none; one owner. The arguments of the constructor outlive it.
@@ -8,15 +8,24 @@
 #include "node/disk/copy_name.h"
 #include "node/disk/disk_budget.h"
 #include "node/disk/disk_fiber.h"
-#include "node/disk/log_survey.h"
+#include "node/disk/log_loading.h"
+#include "node/disk/recent_records.h"
 
 namespace chainring::node {
 
 class DiskCopies {
  public:
   // `disk` may be null.
-  DiskCopies(const NodeView& view, Store& store, DiskBudget& budget, Log& log, BackgroundDisk* disk)
-      : view_(view), store_(store), budget_(budget), log_(log), fiber_(view, disk), has_listed_(disk == nullptr) {}
+  DiskCopies(const NodeView& view, Store& store, DiskBudget& budget, AppendLog& append_log, RecentRecords& recent,
+             Log& log, BackgroundDisk* disk)
+      : view_(view),
+        store_(store),
+        budget_(budget),
+        append_log_(append_log),
+        recent_(recent),
+        log_(log),
+        fiber_(view, disk),
+        has_listed_(disk == nullptr) {}
   ~DiskCopies() { cancel(); }
   DiskCopies(const DiskCopies&) = delete;
   DiskCopies& operator=(const DiskCopies&) = delete;
@@ -39,7 +48,8 @@ class DiskCopies {
   [[nodiscard]] bool has_listed() const { return has_listed_; }  // the report names the copies in the directory
   // Whether it loads complete copies, or has yet to look for them.
   [[nodiscard]] bool searches() const { return !has_looked_ || task_ == &DiskCopies::search; }
-  [[nodiscard]] bool is_loading() const { return !wanted_.empty(); }
+  [[nodiscard]] bool is_loading() const { return !wanted_.empty(); }                // sealed slots
+  [[nodiscard]] bool is_reloading() const { return task_ == &DiskCopies::reload; }  // [own-disk-first]
   [[nodiscard]] bool reads_save() const { return !unverified_.empty(); }
   [[nodiscard]] bool has_log() const;  // of an earlier process, unless it is known to have no slots
   [[nodiscard]] uint64_t bytes_read() const { return fiber_.bytes_read(); }
@@ -74,11 +84,14 @@ class DiskCopies {
   void cancel();
   void want(Slot first, Slot last, const Source& source);
   [[nodiscard]] bool is_to_load(Slot slot, Epoch epoch) const;
+  [[nodiscard]] bool has_predecessor(const protocol::TableRange& range) const;
   [[nodiscard]] bool is_own(const CopyName& name) const;
   [[nodiscard]] bool is_of_chain(const CopyName& name, const protocol::TableRange& range) const;
   [[nodiscard]] bool is_complete(const CopyName& name, const Copy& copy, Slot slot) const;
   [[nodiscard]] std::string why_incomplete() const;
   void end_search();
+  void expect_bytes(uint64_t bytes, size_t slots);
+  [[nodiscard]] SlotProgress progress() const;
 
   // These run on the fiber.
   void list();
@@ -88,10 +101,25 @@ class DiskCopies {
   void load_chosen();
   void load_save(const CopyName& name, Copy& copy, uint64_t number, const std::vector<Slot>& slots);
   void load_log(LogSurvey& survey, const std::vector<Slot>& slots, protocol::Cut cut);
+  [[nodiscard]] std::string read_slots(LogSurvey& survey, const LogLoading::Wanted& wanted,
+                                       const LogLoading::Take& take);
+  [[nodiscard]] LogWriter::InheritedFiles sync_files(std::span<const LogFileName> files);
+
+  // Loading slots whose chains go on without this node, in reloading.cc.
+  enum class Reload : uint8_t { never, later, now };
+  [[nodiscard]] std::bitset<kSlotCount>& on_disk() const { return store_.chains().learner().on_disk(); }
+  [[nodiscard]] LogSurvey* newest_log();
+  [[nodiscard]] const protocol::LogSource* source_of(Slot slot) const;
+  [[nodiscard]] Reload when_to_reload(Slot slot) const;
+  [[nodiscard]] bool plan_reload();
+  void follow_table_with_reload();
+  void give_up_reload();
+  void reload();  // runs on the fiber
 
   // Which copies go, in spare_copies.cc.
   [[nodiscard]] bool may_count(const CopyName& name) const;
   [[nodiscard]] bool is_spare(const CopyName& name, const Copy& copy) const;
+  [[nodiscard]] std::vector<CopyName> not_kept_back() const;
   [[nodiscard]] std::vector<CopyName> needless() const;
   [[nodiscard]] bool may_have_lost_slots(const CopyName& name, const Copy& copy) const;
   void keep_after_loss();
@@ -103,6 +131,8 @@ class DiskCopies {
   const NodeView& view_;
   Store& store_;
   DiskBudget& budget_;
+  AppendLog& append_log_;
+  RecentRecords& recent_;
   Log& log_;
   DiskFiber fiber_;
   bool has_listed_;
@@ -113,11 +143,20 @@ class DiskCopies {
   bool is_wanted_ = false;
   bool is_stopped_ = false;
   bool was_tight_ = false;
+  bool had_ancestors_ = false;
 
   Task task_ = nullptr;
   std::map<Slot, Source> wanted_;  // the slots that the task is to load
   std::vector<Slot> unverified_;   // loaded from a file whose checksum is still to come
+  LogLoading::Wanted reloaded_;    // by the task reload()
   SlotProgress progress_;
+  // While a log is read, its bytes show the progress.
+  struct Reading {
+    SlotProgress progress;
+    uint64_t read_before = 0;
+    uint64_t bytes = 0;
+  };
+  std::optional<Reading> reading_;
 
   std::map<CopyName, Copy> copies_;  // also those of other nodes and clusters
   std::map<Slot, Source> loaded_;    // while they are sealed

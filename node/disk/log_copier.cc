@@ -8,6 +8,7 @@ void LogCopier::add(Slot slot) {
     append_item(writer_.items(), LogItemType::outdated, slot, Millis{0});
     require_sync(slot);
   }
+  if (is_logged_[slot] && !has_position_[slot]) write_position(slot);
   if (is_logged_[slot] || is_due_[slot]) return;
   is_due_[slot] = true;
   ++first_copies_left_;
@@ -16,6 +17,20 @@ void LogCopier::add(Slot slot) {
   } else {
     due_.push_back(slot);
   }
+}
+
+void LogCopier::inherit(Slot slot, const LogInheritance& from, uint64_t bytes, uint64_t marks) {
+  ASSERT(!is_logged_[slot] && !is_open_[slot], "the node had nothing of a slot that it has just loaded");
+  add(slot);
+  append_item(writer_.items(), LogItemType::copy_begin, slot);
+  append_item(writer_.items(), LogItemType::inherited, slot, from);
+  end_copy(slot, bytes, marks);
+}
+
+void LogCopier::write_position(Slot slot) {
+  const SlotState& state = chains_.state(slot);
+  has_position_[slot] = writer_.format() != kFirstLogFormat && state.has_position();
+  if (has_position_[slot]) append_item(writer_.items(), LogItemType::position, slot, state.last_position());
 }
 
 void LogCopier::remove(Slot slot) {
@@ -81,15 +96,21 @@ bool LogCopier::copy_piece(Slot slot, uint64_t marks) {
   chains_.content().copy_out(slot, at->second.cursor, CopySource::kPartBytes, ops_);
   if (!ops_.empty()) append_item(writer_.items(), LogItemType::copy_ops, slot, ops_);
   const bool ends = at->second.cursor.at_end();
-  if (ends) append_item(writer_.items(), LogItemType::copy_end, slot, encode(chains_.summary(slot)));
   at->second.bytes += writer_.position() - begin;
-  if (!ends) return false;
+  if (ends) end_copy(slot, at->second.bytes, marks);
+  return ends;
+}
+
+void LogCopier::end_copy(Slot slot, uint64_t bytes, uint64_t marks) {
+  const LogPosition begin = writer_.position();
+  append_item(writer_.items(), LogItemType::copy_end, slot, encode(chains_.summary(slot)));
+  write_position(slot);
+  bytes += writer_.position() - begin;
   if (is_outdated(slot)) append_item(writer_.items(), LogItemType::outdated, slot, outdated_since_.at(slot));
-  base_bytes_ += at->second.bytes - std::exchange(copy_bytes_[slot], at->second.bytes);
+  base_bytes_ += bytes - std::exchange(copy_bytes_[slot], bytes);
   if (!is_logged_[slot]) first_ends_[slot] = {writer_.position(), marks};
   end_work_on(slot);
   is_logged_[slot] = true;
-  return true;
 }
 
 }  // namespace chainring::node

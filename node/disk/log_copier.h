@@ -29,6 +29,9 @@ class LogCopier {
 
   // The node has the whole slot. It gets a first copy, unless it is logged or about to be.
   void add(Slot slot);
+  // The slot was just loaded from an earlier log, which becomes its first copy [log-inherits]. That copy has `bytes`,
+  // and its records are from before so many `marks`.
+  void inherit(Slot slot, const LogInheritance& from, uint64_t bytes, uint64_t marks);
   void remove(Slot slot);
   // The node keeps the slot, but its chain has gone on since this time of keys [kept-copy]. add() ends that.
   void outdate(Slot slot, Millis since);
@@ -36,7 +39,7 @@ class LogCopier {
   // The node may join the slot's chain only when all that was written so far is synced.
   void require_sync(Slot slot) { first_ends_[slot].position = writer_.position(); }
   void write_record(const protocol::RecordHead& head, const RecordBody& body, uint64_t age) {
-    if (is_logged_[head.slot]) append_record_item(writer_.items(), head, body, age);
+    if (is_logged_[head.slot]) append_record_item(writer_.items(), head, body, age, epochs_of(head));
     if (is_open_[head.slot]) update_copy(head.slot, body.ops);
   }
   // REQUIRES: may_begin_pass().
@@ -59,6 +62,14 @@ class LogCopier {
     uint64_t bytes = 0;
   };
 
+  [[nodiscard]] RecordEpochs epochs_of(const protocol::RecordHead& head) const {
+    if (writer_.format() == kFirstLogFormat) return {};
+    const SlotState& state = chains_.state(head.slot);
+    return {head.kind == protocol::RecordKind::levelling ? state.epoch : head.epoch,
+            state.position_at(head.sequence - 1).epoch};
+  }
+  void write_position(Slot slot);
+  void end_copy(Slot slot, uint64_t bytes, uint64_t marks);
   void update_copy(Slot slot, std::string_view ops);
   [[nodiscard]] bool copy_piece(Slot slot, uint64_t marks);
   void end_work_on(Slot slot);
@@ -66,9 +77,10 @@ class LogCopier {
   Chains& chains_;
   LogWriter& writer_;
   std::bitset<kSlotCount> is_logged_;
-  std::bitset<kSlotCount> is_due_;   // it waits for a copy, or is being copied
-  std::bitset<kSlotCount> is_open_;  // it is in open_
-  std::deque<Slot> due_;             // may also have slots that are due no more
+  std::bitset<kSlotCount> has_position_;  // an item after its latest copy states it
+  std::bitset<kSlotCount> is_due_;        // it waits for a copy, or is being copied
+  std::bitset<kSlotCount> is_open_;       // it is in open_
+  std::deque<Slot> due_;                  // may also have slots that are due no more
   std::map<Slot, OpenCopy> open_;
   std::map<Slot, Millis> outdated_since_;
   size_t first_copies_left_ = 0;

@@ -41,10 +41,15 @@ std::optional<LogFileName> LogFileName::parse(std::string_view name) {
   return parsed;
 }
 
-void append_record_item(std::string& out, const protocol::RecordHead& head, const RecordBody& body, uint64_t age) {
-  ShortBytes<72> numbers;
-  numbers.fixed(LogItemType::record);
+void append_record_item(std::string& out, const protocol::RecordHead& head, const RecordBody& body, uint64_t age,
+                        RecordEpochs epochs) {
+  ShortBytes<96> numbers;
+  numbers.fixed(epochs.own == 0 ? LogItemType::record : LogItemType::dated);
   numbers.fixed(head.slot);
+  if (epochs.own != 0) {
+    numbers.varint(epochs.own);
+    numbers.varint(epochs.own - epochs.previous);
+  }
   numbers.varint(head.sequence);
   numbers.varint(static_cast<uint64_t>(head.time));
   numbers.varint(age);
@@ -63,7 +68,21 @@ bool read_item(ByteReader& reader, LogItem& item) {
   reader(item.type, item.head.slot);
   switch (item.type) {
     case LogItemType::record:
+      item.previous_epoch.reset();
       read_record_item(reader, item);
+      break;
+    case LogItemType::dated:
+      item.type = LogItemType::record;
+      item.head.epoch = reader.varint();
+      item.previous_epoch = item.head.epoch - reader.varint();
+      read_record_item(reader, item);
+      break;
+    case LogItemType::position:
+      reader(item.head.epoch, item.head.sequence);
+      break;
+    case LogItemType::inherited:
+      reader(item.inheritance);
+      if (item.inheritance.last_file - item.inheritance.first_file >= LogInheritance::kFilesMax) return false;
       break;
     case LogItemType::mark:
       reader(item.mark);

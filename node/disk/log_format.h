@@ -20,6 +20,13 @@
 //   9 outdated    the time of keys (i64) at which the slot's chain went on without the node; 0: it has caught up
 //  10 sealed      the id of a seal (u64); the log has all records of the node's slots under that seal
 //
+// Format 2 is written from kDeliveryVersion on, and adds:
+//
+//  11 dated       varints: the epoch in which a record was made, and by how much that of the slot's previous record is
+//                 lower. The fields of type 1 follow [logged-positions].
+//  12 position    the protocol::SlotPosition that the slot has here
+//  13 inherited   a LogInheritance; it stands for all ops of the copy that began last [log-inherits]
+//
 // A *position* counts the bytes of all items since the process began, across files. Bytes that were dropped count too,
 // so a reader sees a gap wherever a file does not begin at the end of the one before. Each file begins with the latest
 // mark and the rules.
@@ -40,7 +47,10 @@ using LogPosition = uint64_t;
 
 inline constexpr uint8_t kLogBatchFrame = 1;
 inline constexpr uint8_t kLogHeadFrame = 2;
-inline constexpr uint32_t kLogFormat = 1;
+inline constexpr uint32_t kFirstLogFormat = 1;
+inline constexpr uint32_t kLogFormat = 2;
+// A file ends at about this size. Removing a larger one would keep the disk's thread from the syncs for too long.
+inline constexpr uint64_t kLogFileBytes = uint64_t{64} << 20;
 
 struct LogFileName {
   std::string node;
@@ -74,6 +84,35 @@ enum class LogItemType : uint8_t {
   closed = 8,
   outdated = 9,
   sealed = 10,
+  dated = 11,  // read_item() returns it as a record
+  position = 12,
+  inherited = 13,
+};
+
+// The items of one slot that a loader applies: those of a copy, and then the records before `stops_at`.
+struct LogSpan {
+  LogPosition copy_begins_at = 0;
+  LogPosition copy_ends_at = 0;  // the position of its last item
+  LogPosition stops_at = 0;
+  void fields(auto& a) { a(copy_begins_at, copy_ends_at, stops_at); }
+};
+
+// Where the log of an earlier process, in the same directory, has the keys of a slot. That copy is not inherited
+// itself.
+struct LogInheritance {
+  static constexpr uint64_t kFilesMax = uint64_t{1} << 16;
+  Incarnation writer = 0;
+  uint64_t first_file = 0;
+  uint64_t last_file = 0;
+  LogSpan span;
+  void fields(auto& a) { a(writer, first_file, last_file, span); }
+};
+
+// The files that have the last records of a log [recent-records].
+struct LogEnd {
+  std::vector<LogFileName> files;
+  Millis since = 0;                   // earlier records are of no interest
+  LogPosition stops_at = UINT64_MAX;  // later items may still be on their way to the disk
 };
 
 struct LogMark {
@@ -94,6 +133,8 @@ struct LogItem {
   std::string_view bytes;  // the ops, the summary or the rules
   LogMark mark;
   uint64_t seal = 0;
+  std::optional<Epoch> previous_epoch;  // only a dated record has this and `head.epoch`
+  LogInheritance inheritance;
 };
 
 // By how much the record's cut number is below this one. Records have only the low bits of theirs.
@@ -101,7 +142,12 @@ struct LogItem {
   return head.cut == 0 ? number : static_cast<uint32_t>(static_cast<uint32_t>(number) - head.cut);
 }
 
-void append_record_item(std::string& out, const protocol::RecordHead& head, const RecordBody& body, uint64_t age);
+struct RecordEpochs {
+  Epoch own = 0;  // 0: the record is not dated
+  Epoch previous = 0;
+};
+void append_record_item(std::string& out, const protocol::RecordHead& head, const RecordBody& body, uint64_t age,
+                        RecordEpochs epochs = {});
 // Appends an item of any other type. `fields` are those that the table above lists.
 template <class... Fields>
 void append_item(std::string& out, LogItemType type, Slot slot, const Fields&... fields) {

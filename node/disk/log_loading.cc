@@ -12,38 +12,50 @@ constexpr size_t kDroppedKeyBytesMax = 128;  // in the warning
 
 }  // namespace
 
-LogLoading::LogLoading(const NodeView& view, Store& store, DiskFiber& fiber, const LogSurvey& survey,
-                       std::vector<Wanted> wanted, protocol::Cut cut)
-    : LogReplay(LogInput::of(fiber), survey, *store.database(), cut),
+LogLoading::LogLoading(const NodeView& view, Store& store, DiskFiber& fiber, const LogSurvey& survey, Wanted wanted)
+    : LogReplay(LogInput::of(fiber), survey, *store.database(), wanted.cut, wanted.until),
       view_(view),
       store_(store),
       fiber_(fiber),
       survey_(survey),
-      wanted_(std::move(wanted)),
-      cut_(survey.cut_for(cut)) {}
+      wanted_(std::move(wanted)) {}
 
 LogLoading::~LogLoading() {
-  for (const Wanted& one : wanted_) {
-    if (has(one.slot)) LogLoading::clear(one.slot);
+  for (const Slot slot : wanted_.slots) {
+    if (has(slot)) LogLoading::clear(slot);
   }
 }
 
-void LogLoading::run(const std::function<void(Slot)>& loaded) {
-  std::vector<Slot> slots(wanted_.size());
-  std::ranges::transform(wanted_, slots.begin(), &Wanted::slot);
-  replay(std::move(slots));
-  const bool has_same_rules = survey_.has_rules_from(cut_, view_.table.stored_rules());
-  for (const Wanted& one : wanted_) {
-    if (!has(one.slot)) continue;
-    if (!has_same_rules) drop_misplaced_keys(one.slot);
-    finish(one);
-    loaded(one.slot);
+void LogLoading::run(const Take& take_slot) {
+  replay(wanted_.slots);
+  const bool has_same_rules = survey_.has_rules_from(survey_.cut_for(wanted_.cut), view_.table.stored_rules());
+  for (const Slot slot : wanted_.slots) {
+    if (!has(slot)) continue;
+    const bool is_changed = !has_same_rules && drop_misplaced_keys(slot);
+    Loaded loaded = finish(slot);
+    if (is_changed) {  // [logged-positions]
+      loaded.written_in.reset();
+      loaded.span.reset();
+    }
+    take_slot(loaded) ? store_.prepared.read_notes_of(slot) : clear(slot);
     fiber_.pacer().pace(cost_of());
   }
 }
 
 void LogLoading::on_copy_begin() {
-  store_.memory.choose_compression(slots_begun_++, static_cast<uint32_t>(wanted_.size()));
+  const auto total = static_cast<uint32_t>(wanted_.slots.size());
+  store_.memory.choose_compression(std::min(slots_begun_++, total - 1), total);
+}
+
+// The highest slots go first, as with other kept copies [kept-copy].
+void LogLoading::after_item() {
+  if (!wanted_.has_other_source || store_.memory.max() == 0) return;
+  for (; !wanted_.slots.empty() && store_.memory.level() > store_.memory.max(); wanted_.slots.pop_back())
+    clear(wanted_.slots.back());
+}
+
+std::vector<LogPosition> LogLoading::refused_in(Incarnation writer) const {
+  return positions_in(view_.settings.text(Setting::appendonly_stop_at), writer);
 }
 
 void LogLoading::on_copy_end(Slot slot, const protocol::SlotSummary& summary) {
@@ -67,7 +79,9 @@ std::string LogLoading::dropped_keys_text() const {
 
 // The rules could change only because these keys had been deleted or moved, later than the log knows.
 // Only a log that does not count can be so old [rules-after-logs].
-void LogLoading::drop_misplaced_keys(Slot slot) {
+// Returns whether it has changed the slot.
+bool LogLoading::drop_misplaced_keys(Slot slot) {
+  const size_t dropped_before = dropped_keys_;
   engine::Database& database = *store_.database();
   const auto is_misplaced = [&](std::string_view key) {
     const protocol::Placement& placement = view_.table.placement();
@@ -100,16 +114,17 @@ void LogLoading::drop_misplaced_keys(Slot slot) {
     ASSERT(applied.ok(), "what is there can be dropped");
     fiber_.pacer().pace(1 + walked);
   }
+  return changes_misplaced || dropped_keys_ != dropped_before;
 }
 
-void LogLoading::finish(const Wanted& wanted) {
-  const Progress progress = take(wanted.slot);
-  protocol::SlotSummary summary = store_.chains().summary(wanted.slot);
-  summary.sequence = progress.sequence;
-  summary.time = progress.time;
-  store_.chains().senders().clear(wanted.slot);
-  store_.chains().learner().take_loaded(wanted.slot, wanted.epoch, summary);
-  store_.prepared.read_notes_of(wanted.slot);
+LogLoading::Loaded LogLoading::finish(Slot slot) {
+  const Progress progress = take(slot);
+  Loaded loaded{slot, store_.chains().summary(slot), progress.written_in, progress.span, progress.copy_bytes};
+  loaded.summary.sequence = progress.sequence;
+  loaded.summary.time = progress.time;
+  if (progress.is_inherited) loaded.span.reset();
+  store_.chains().senders().clear(slot);
+  return loaded;
 }
 
 }  // namespace chainring::node

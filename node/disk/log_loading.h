@@ -1,4 +1,4 @@
-// Loads sealed slots from an append-only log into a node's store [log-loading].
+// Loads slots from an append-only log into a node's store [log-loading].
 //
 // Thread-safety: none; it lives within the work of a DiskFiber, and may throw engine::GivenUp. Its destructor removes
 // the slots that it has not finished. The arguments of the constructor outlive it.
@@ -12,19 +12,28 @@ namespace chainring::node {
 class LogLoading final : public LogReplay {
  public:
   struct Wanted {
-    Slot slot = 0;
-    Epoch epoch = 0;  // of its seal
+    std::vector<Slot> slots;
+    protocol::Cut cut = protocol::kNoCut;
+    Millis until = INT64_MAX;       // later records are left out
+    bool has_other_source = false;  // slots that do not fit into maxmemory are left out
   };
+  struct Loaded {
+    Slot slot = 0;
+    protocol::SlotSummary summary;
+    std::optional<Epoch> written_in;  // see protocol::SlotPosition
+    std::optional<LogSpan> span;      // if these items alone make the slot
+    uint64_t copy_bytes = 0;
+  };
+  // Hands the slot to the chains. If it returns false, the slot is deleted.
+  using Take = std::function<bool(const Loaded&)>;
 
   // REQUIRES: the store has a database, and nothing of the wanted slots.
-  LogLoading(const NodeView& view, Store& store, DiskFiber& fiber, const LogSurvey& survey, std::vector<Wanted> wanted,
-             protocol::Cut cut);
+  LogLoading(const NodeView& view, Store& store, DiskFiber& fiber, const LogSurvey& survey, Wanted wanted);
   ~LogLoading() override;
   LogLoading(const LogLoading&) = delete;
   LogLoading& operator=(const LogLoading&) = delete;
 
-  // Calls `loaded` for each slot as soon as the chains have it.
-  void run(const std::function<void(Slot)>& loaded);
+  void run(const Take& take_slot);
   // After run(): a warning about the keys that the present rules have no place for, or an empty text.
   [[nodiscard]] std::string dropped_keys_text() const;
 
@@ -32,17 +41,18 @@ class LogLoading final : public LogReplay {
   void on_copy_begin() override;
   void on_copy_end(Slot slot, const protocol::SlotSummary& summary) override;
   void on_record(const LogItem& item) override;
+  void after_item() override;
+  [[nodiscard]] std::vector<LogPosition> refused_in(Incarnation writer) const override;
   void clear(Slot slot) override;
   void look_ahead_at(std::span<const engine::KeyPlace> keys) const override { store_.chains().look_ahead(keys); }
-  void drop_misplaced_keys(Slot slot);
-  void finish(const Wanted& wanted);
+  [[nodiscard]] bool drop_misplaced_keys(Slot slot);
+  [[nodiscard]] Loaded finish(Slot slot);
 
   const NodeView& view_;
   Store& store_;
   DiskFiber& fiber_;
   const LogSurvey& survey_;
-  const std::vector<Wanted> wanted_;
-  const protocol::Cut cut_;
+  Wanted wanted_;
   uint32_t slots_begun_ = 0;
   size_t dropped_keys_ = 0;
   std::string dropped_example_;

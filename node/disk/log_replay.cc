@@ -19,18 +19,19 @@ void set_position(std::string& text, LogPosition position) {
 
 }  // namespace
 
-LogReplay::LogReplay(LogInput input, const LogSurvey& survey, engine::Database& database, protocol::Cut cut)
+LogReplay::LogReplay(LogInput input, const LogSurvey& survey, engine::Database& database, protocol::Cut cut,
+                     Millis until)
     : input_(std::move(input)),
       survey_(survey),
       database_(database),
       cut_(survey.cut_for(cut)),
-      slots_(kSlotCount),
-      activity_(concat("a record of the append-only log; to load its slot up to it, start this node with "
-                       "--appendonly-stop-at ",
-                       place_text(survey.report().writer, 0))) {}
+      until_(until),
+      slots_(kSlotCount) {}
 
 void LogReplay::replay(std::vector<Slot> wanted) {
   wanted_ = std::move(wanted);
+  const Incarnation own = survey_.report().writer;
+  std::vector<std::pair<Slot, LogSpan>> heirs;
   LogPosition begins_at = UINT64_MAX;
   for (const Slot slot : wanted_) {
     const std::optional<LogSurvey::Span> span = survey_.span_of(slot, cut_);
@@ -38,14 +39,43 @@ void LogReplay::replay(std::vector<Slot> wanted) {
       fail(slot, "the log does not have it");
       continue;
     }
-    slots_[slot].span = *span;
+    const LogSpan& own_span = *span;
+    slots_[slot] = span->inherited ? Progress{span->inherited->span, span->inherited->writer} : Progress{own_span, own};
+    if (span->inherited) heirs.emplace_back(slot, own_span);
     begins_at = std::min(begins_at, span->copy_begins_at);
-    stops_at_ = std::max(stops_at_, span->stops_at);
   }
-  const LogPosition end = read_log(input_, survey_.files_from(begins_at), *this);
+  for (const auto& [writer, files] : survey_.ancestors()) {
+    if (writer != own) read(writer, files);
+  }
+  for (const auto& [slot, span] : heirs) {
+    Progress& progress = slots_[slot];
+    if (has(slot) && !progress.is_copied) fail(slot, "it refers to a log that cannot be read");
+    if (has(slot)) progress = {.span = span, .writer = own, .is_inherited = true, .sequence = progress.sequence};
+  }
+  read(own, survey_.files_from(begins_at));
+}
+
+// Applies the spans that are in this writer's log.
+void LogReplay::read(Incarnation writer, std::span<const LogFileName> files) {
+  writer_ = writer;
+  stops_at_ = 0;
+  for (const Slot slot : wanted_) {
+    if (slots_[slot].writer == writer) stops_at_ = std::max(stops_at_, slots_[slot].span.stops_at);
+  }
+  if (stops_at_ == 0) return;
+  refused_ = reads_own_log() ? std::vector<LogPosition>() : refused_in(writer);
+  activity_ = concat(
+      "a record of the append-only log; to load its slot up to it, start this node with "
+      "--appendonly-stop-at ",
+      place_text(writer, 0));
+  const LogPosition end = read_log(input_, files, *this);
+  const std::string why =
+      reads_own_log() ? "the log has become shorter"
+                      : concat("it needs the earlier log of process ", hex(writer), ", which is missing or damaged");
   for (const Slot slot : wanted_) {
     const Progress& progress = slots_[slot];
-    if (has(slot) && (!progress.is_copied || end < progress.span.stops_at)) fail(slot, "the log has become shorter");
+    if (has(slot) && progress.writer == writer && (!progress.is_copied || end < progress.span.stops_at))
+      fail(slot, why);
   }
 }
 
@@ -67,29 +97,40 @@ void LogReplay::look_ahead(std::span<const LogItem> items) {
 bool LogReplay::on_item(const LogItem& item, LogPosition position, Millis /*time*/) {
   if (item.type == LogItemType::mark) mark_ = item.mark.number;
   Progress& progress = slots_[item.head.slot];
-  const LogSurvey::Span& span = progress.span;
+  const LogSpan& span = progress.span;
+  const bool is_record = item.type == LogItemType::record;
   const bool is_of_copy =
       item.type == LogItemType::copy_begin || item.type == LogItemType::copy_ops || item.type == LogItemType::copy_end;
-  const bool counts = is_of_copy ? position >= span.copy_begins_at && position <= span.copy_ends_at
-                                 : item.type == LogItemType::record && position > span.copy_ends_at;
-  if (!counts || position >= span.stops_at) return position < stops_at_;
-  if (!is_of_copy && mark_ - std::min(mark_, item.age) >= cut_) {
+  const bool counts = is_of_copy
+                          ? position == span.copy_begins_at || (progress.has_begun && position <= span.copy_ends_at)
+                          : (is_record || item.type == LogItemType::position) && progress.is_copied;
+  if (!counts || progress.writer != writer_ || position >= span.stops_at) return position < stops_at_;
+  if (item.type == LogItemType::position) {
+    if (item.head.sequence == progress.sequence) progress.written_in = item.head.epoch;
+    return true;
+  }
+  if (!refused_.empty() && std::ranges::count(refused_, position) != 0) {
+    fail(item.head.slot, "appendonly-stop-at names an item that later records depend on");
+    return true;
+  }
+  if (is_record && reads_own_log() && (mark_ - std::min(mark_, item.age) >= cut_ || item.head.time > until_)) {
     progress.span.stops_at = position;  // [one-cut]
     return true;
   }
   set_position(activity_, position);
-  const Activity::Change change{activity_.c_str(), {survey_.report().writer, position}};
+  const Activity::Change change{activity_.c_str(), {writer_, position}};
   const Activity activity(change);
   if (const Status applied = apply(item, progress); !applied.ok())
     fail(item.head.slot, concat(applied.message(), ", in ", activity_));
+  after_item();
   input_.pacer.pace(cost_of() + (item.type == LogItemType::copy_begin ? 0 : item.bytes.size() / kBytesPerElement));
   return true;
 }
 
 void LogReplay::on_gap(LogPosition position, std::string_view damage) {
   for (const Slot slot : wanted_) {
-    const LogSurvey::Span& span = slots_[slot].span;
-    if (span.copy_begins_at <= position && position < span.stops_at)
+    const LogSpan& span = slots_[slot].span;
+    if (slots_[slot].writer == writer_ && span.copy_begins_at <= position && position < span.stops_at)
       fail(slot, damage.empty() ? "a file of the log has disappeared" : damage);
   }
 }
@@ -97,24 +138,33 @@ void LogReplay::on_gap(LogPosition position, std::string_view damage) {
 Status LogReplay::apply(const LogItem& item, Progress& progress) {
   const Slot slot = item.head.slot;
   if (item.type == LogItemType::record) return apply_record(item, progress);
-  if (item.type == LogItemType::copy_ops) return database_.apply(slot, item.bytes);
+  if (item.type == LogItemType::copy_ops) {
+    progress.copy_bytes += item.bytes.size();
+    return database_.apply(slot, item.bytes);
+  }
   if (item.type == LogItemType::copy_begin) {
-    on_copy_begin();
+    progress.has_begun = true;
+    if (!progress.is_inherited) on_copy_begin();
     return {};
   }
   const auto summary = decode<protocol::SlotSummary>(item.bytes);
   if (!summary) return {ErrorCode::corrupt, "the end of a copy is malformed"};
-  on_copy_end(slot, *summary);
-  progress = {progress.span, true, summary->sequence, summary->time};
+  if (progress.is_inherited && progress.sequence != summary->sequence)
+    return {ErrorCode::corrupt, "the earlier log does not lead up to this one"};
+  if (reads_own_log()) on_copy_end(slot, *summary);
+  progress.is_copied = true;
+  progress.sequence = summary->sequence;
+  progress.time = summary->time;
   return {};
 }
 
 Status LogReplay::apply_record(const LogItem& item, Progress& progress) {
   const protocol::RecordHead& head = item.head;
-  if (!progress.is_copied || head.sequence != progress.sequence + 1)
+  if (head.sequence != progress.sequence + 1)
     return {ErrorCode::corrupt, concat("record ", head.sequence, " follows record ", progress.sequence)};
   if (Status applied = database_.apply(head.slot, item.bytes); !applied.ok()) return applied;
-  on_record(item);
+  if (reads_own_log()) on_record(item);
+  progress.written_in = item.previous_epoch ? std::optional(head.epoch) : std::nullopt;
   progress.sequence = head.sequence;
   progress.time = head.time;
   return {};

@@ -10,7 +10,9 @@ namespace chainring::node {
 
 class LogReplay : private LogVisitor {
  public:
-  LogReplay(LogInput input, const LogSurvey& survey, engine::Database& database, protocol::Cut cut);
+  // Only the records that were made before the cut, and no later than `until`, are applied.
+  LogReplay(LogInput input, const LogSurvey& survey, engine::Database& database, protocol::Cut cut,
+            Millis until = INT64_MAX);
 
   // Afterwards, each of the slots is in the database, or it is empty and has failed.
   // REQUIRES: it is the first call, and the database has nothing of these slots.
@@ -22,22 +24,32 @@ class LogReplay : private LogVisitor {
 
  protected:
   struct Progress {
-    LogSurvey::Span span;  // zeros: no item is applied, because the slot is not wanted, has failed or was taken
+    LogSpan span;            // zeros: no item is applied, because the slot is not wanted, has failed or was taken
+    Incarnation writer = 0;  // of the log that has the span
+    bool has_begun = false;  // the copy, like the next one
     bool is_copied = false;
+    bool is_inherited = false;  // its keys have come from an earlier log
     Sequence sequence = 0;
     Millis time = 0;
+    std::optional<Epoch> written_in = std::nullopt;  // the last record, if the log tells it
+    uint64_t copy_bytes = 0;
   };
 
   // For what a node keeps of a slot outside its database.
   virtual void on_copy_begin() {}
   virtual void on_copy_end(Slot /*slot*/, const protocol::SlotSummary& /*summary*/) {}
   virtual void on_record(const LogItem& /*item*/) {}
+  virtual void after_item() {}  // it may clear any slot
+  // The items of an earlier log that must not be applied [log-stop-at].
+  [[nodiscard]] virtual std::vector<LogPosition> refused_in(Incarnation /*writer*/) const { return {}; }
   virtual void clear(Slot slot);
   virtual void look_ahead_at(std::span<const engine::KeyPlace> keys) const { database_.look_ahead(keys); }
 
   [[nodiscard]] Progress take(Slot slot) { return std::exchange(slots_[slot], {}); }
 
  private:
+  void read(Incarnation writer, std::span<const LogFileName> files);
+  [[nodiscard]] bool reads_own_log() const { return writer_ == survey_.report().writer; }
   void look_ahead(std::span<const LogItem> items) override;
   bool on_item(const LogItem& item, LogPosition position, Millis time) override;
   void on_gap(LogPosition position, std::string_view damage) override;
@@ -49,8 +61,11 @@ class LogReplay : private LogVisitor {
   const LogSurvey& survey_;
   engine::Database& database_;
   const protocol::Cut cut_;
+  const Millis until_;
   std::vector<Slot> wanted_;
-  protocol::Cut mark_ = 0;  // the last one that was read
+  Incarnation writer_ = 0;            // of the log that is being read
+  std::vector<LogPosition> refused_;  // in that log
+  protocol::Cut mark_ = 0;            // the last one that was read
   std::vector<Progress> slots_;
   LogPosition stops_at_ = 0;
   std::string activity_;  // what a crash handler says about the item that is being applied

@@ -17,7 +17,25 @@ LogSurvey::LogSurvey(const LogInput& input, std::vector<LogFileName> files, std:
   list_slots();
 }
 
-void LogSurvey::on_file(const LogFileHead& head) { heads_.push_back(head); }
+void LogSurvey::on_file(const LogFileHead& head) {
+  heads_.push_back(head);
+  times_before_.push_back(report_.ends_at);
+}
+
+// All slots name the same files of an earlier log.
+void LogSurvey::add_ancestor(const LogInheritance& inherited) {
+  constexpr size_t kAncestorsMax = 16;
+  if (ancestors_.contains(inherited.writer) || ancestors_.size() == kAncestorsMax) return;
+  std::vector<LogFileName>& files = ancestors_[inherited.writer];
+  for (uint64_t i = 0; i <= inherited.last_file - inherited.first_file; ++i)
+    files.push_back({files_.front().node, files_.front().cluster_id, inherited.writer, inherited.first_file + i});
+}
+
+uint64_t LogSurvey::inherited_bytes() const {
+  uint64_t bytes = 0;
+  for (const auto& [writer, files] : ancestors_) bytes += files.size() * kLogFileBytes;
+  return bytes;
+}
 
 bool LogSurvey::on_item(const LogItem& item, LogPosition position, Millis time) {
   report_.ends_at = std::max(report_.ends_at, time);
@@ -30,11 +48,16 @@ bool LogSurvey::on_item(const LogItem& item, LogPosition position, Millis time) 
   }
   if (item.type == LogItemType::copy_begin) {
     history.copying_since = position;
+    history.inheriting.reset();
+  } else if (item.type == LogItemType::inherited) {
+    history.inheriting = item.inheritance;
+    add_ancestor(item.inheritance);
   } else if (item.type == LogItemType::copy_end && history.copying_since != kNowhere) {
-    const Copy copy{std::exchange(history.copying_since, kNowhere), position};
+    const Copy copy{std::exchange(history.copying_since, kNowhere), position, history.inheriting};
     if (history.ends_at != kNowhere) history = {};
     history.copies.push_back(copy);
   } else if (item.type == LogItemType::outdated && history.ends_at == kNowhere) {
+    history.is_outdated = item.head.time != 0;
     history.until = item.head.time == 0 ? protocol::CopyRun::kToTheEnd : item.head.time;
   } else if (item.type == LogItemType::sealed) {
     seals_.push_back(item.seal);
@@ -133,7 +156,22 @@ std::optional<LogSurvey::Span> LogSurvey::span_of(Slot slot, protocol::Cut cut) 
   for (const LogPosition refused : history.refused) {
     if (refused > chosen.ends_at) stops_at = std::min(stops_at, refused);
   }
-  return Span{chosen.begins_at, chosen.ends_at, stops_at};
+  return Span{{chosen.begins_at, chosen.ends_at, stops_at}, chosen.inherited};
+}
+
+// The writer may have died of a record with which it was catching up. A fresh copy of the slot avoids that record.
+bool LogSurvey::may_continue(Slot slot) const {
+  const History& history = slots_[slot];
+  return !history.copies.empty() && heads_.back().format != kFirstLogFormat &&
+         (report_.is_closed || !history.is_outdated);
+}
+
+LogEnd LogSurvey::last_records(Millis period) const {
+  LogEnd end{.files = {}, .since = report_.ends_at - period};
+  for (size_t i = 0; i < heads_.size(); ++i) {
+    if (i + 1 == heads_.size() || times_before_[i + 1] >= end.since) end.files.push_back(heads_[i].name);
+  }
+  return end;
 }
 
 std::span<const LogFileName> LogSurvey::files_from(LogPosition position) const {

@@ -1,7 +1,7 @@
 // What the first reading of an append-only log finds: how far the log goes, and where it has which slots
 // [log-loading].
 //
-// Thread-safety: none; one owner. Memory: about a megabyte.
+// Thread-safety: none; one owner. Memory: a few megabytes.
 #pragma once
 
 #include <deque>
@@ -12,12 +12,9 @@ namespace chainring::node {
 
 class LogSurvey final : private LogVisitor {
  public:
-  // The items of one slot that a loader applies: those of a copy, and then the records before `stops_at`, as far as
-  // they were made before the cut.
-  struct Span {
-    LogPosition copy_begins_at = 0;
-    LogPosition copy_ends_at = 0;  // the position of its last item
-    LogPosition stops_at = 0;
+  // A loader applies the records of the span only as far as they were made before the cut.
+  struct Span : LogSpan {
+    std::optional<LogInheritance> inherited;  // the keys of the copy are there
   };
 
   // Reads the files. `stop_at` has items that must not be applied [log-stop-at].
@@ -43,6 +40,13 @@ class LogSurvey final : private LogVisitor {
   [[nodiscard]] std::optional<Span> span_of(Slot slot, protocol::Cut cut) const;
   // The files that have the items from this position on.
   [[nodiscard]] std::span<const LogFileName> files_from(LogPosition position) const;
+  // The files with the records of this last period.
+  [[nodiscard]] LogEnd last_records(Millis period) const;
+  // The files of earlier logs that this one refers to, by their writers [log-inherits].
+  [[nodiscard]] const std::map<Incarnation, std::vector<LogFileName>>& ancestors() const { return ancestors_; }
+  [[nodiscard]] uint64_t inherited_bytes() const;  // an estimate of the size of those files
+  // Whether a new process should load the slot, to catch up from there [own-disk-first].
+  [[nodiscard]] bool may_continue(Slot slot) const;
   // Whether these encoded placement rules were in force from the cut to the end of the log.
   [[nodiscard]] bool has_rules_from(protocol::Cut cut, std::string_view rules) const {
     return rules_ == rules && rules_since_ < position_of(cut);
@@ -54,6 +58,7 @@ class LogSurvey final : private LogVisitor {
   struct Copy {
     LogPosition begins_at = 0;
     LogPosition ends_at = 0;
+    std::optional<LogInheritance> inherited;
   };
   // The last stretch of the log in which the node had the slot, without a gap.
   struct History {
@@ -61,6 +66,8 @@ class LogSurvey final : private LogVisitor {
     LogPosition ends_at = kNowhere;
     Millis until = protocol::CopyRun::kToTheEnd;
     LogPosition copying_since = kNowhere;
+    std::optional<LogInheritance> inheriting;  // for that copy
+    bool is_outdated = false;
     std::vector<LogPosition> refused;  // records that must not be applied
   };
 
@@ -69,12 +76,15 @@ class LogSurvey final : private LogVisitor {
   void on_gap(LogPosition position, std::string_view damage) override;
   void end_history(History& history, LogPosition position) const;
   [[nodiscard]] LogPosition position_of(protocol::Cut cut) const;
+  void add_ancestor(const LogInheritance& inherited);
   void list_marks();
   void list_slots();
 
   std::vector<LogFileName> files_;
   std::vector<LogPosition> stop_at_;
   std::vector<LogFileHead> heads_;
+  std::vector<Millis> times_before_;  // for each of them, the time at which the earlier files end
+  std::map<Incarnation, std::vector<LogFileName>> ancestors_;
   std::vector<History> slots_;
   std::deque<std::pair<LogMark, LogPosition>> marks_;  // the last ones
   protocol::Cut highest_cut_ = protocol::kNoCut;

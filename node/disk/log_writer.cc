@@ -58,10 +58,11 @@ void LogWriter::begin_file(Micros now) {
 
 void LogWriter::create_file(uint64_t room, Micros now) {
   ++name_.number;
+  if (!files_.empty()) files_.back().ended_at = now;
   files_.push_back({name_.number, 0});
   file_begins_at_ = flushed_;
   Submitted& submitted =
-      submit([head = LogFileHead{kLogFormat, name_, flushed_}, needed = room + reserve_](Disk& disk, Stream& stream) {
+      submit([head = LogFileHead{format_, name_, flushed_}, needed = room + reserve_](Disk& disk, Stream& stream) {
         if (Status fits = check_room(disk, needed); !fits.ok()) return fits;
         Result<std::unique_ptr<DiskFile>> file = disk.open(head.name.text());
         if (!file) return file.status();
@@ -100,18 +101,36 @@ void LogWriter::sync(Millis time, uint64_t marks, Micros now) {
 }
 
 void LogWriter::check_files(size_t count) {
-  for (count = std::min(count, files_.size()); count > 0; --count) {
-    const File& file = files_[checks_++ % files_.size()];
-    if (file.number < first_file_) continue;
-    LogFileName name = name_;
-    name.number = file.number;
-    submit([text = name.text(), bytes = file.bytes](Disk& disk, Stream&) {
-      const Result<std::string> last = disk.read_part(text, bytes, 1);
-      // Other errors, such as a lack of descriptors, say nothing about the file.
-      const bool is_lost = last ? last->empty() : last.status().code() == ErrorCode::not_found;
-      return is_lost ? Status(ErrorCode::corrupt, text + " was removed or shortened") : Status();
-    });
+  const size_t all = files_.size() + inherited_files_.size();
+  for (count = std::min(count, all); count > 0; --count) {
+    const size_t index = checks_++ % all;
+    if (index >= files_.size()) {
+      const auto& [name, size] = *std::next(inherited_files_.begin(), static_cast<ptrdiff_t>(index - files_.size()));
+      if (size != 0) check_file(name, size - 1);
+    } else if (files_[index].number >= first_file_) {
+      LogFileName name = name_;
+      name.number = files_[index].number;
+      check_file(name.text(), files_[index].bytes);
+    }
   }
+}
+
+// Fails the log unless the file has a byte at this offset.
+void LogWriter::check_file(std::string name, uint64_t offset) {
+  submit([text = std::move(name), offset](Disk& disk, Stream&) {
+    const Result<std::string> last = disk.read_part(text, offset, 1);
+    // Other errors, such as a lack of descriptors, say nothing about the file.
+    const bool is_lost = last ? last->empty() : last.status().code() == ErrorCode::not_found;
+    return is_lost ? Status(ErrorCode::corrupt, text + " was removed or shortened") : Status();
+  });
+}
+
+std::vector<LogFileName> LogWriter::files_since(Micros time) const {
+  std::vector<LogFileName> names;
+  for (const File& file : files_) {
+    if (file.ended_at >= time) names.emplace_back(name_).number = file.number;
+  }
+  return names;
 }
 
 void LogWriter::remove_files(uint64_t first, uint64_t last) {

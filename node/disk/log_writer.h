@@ -5,6 +5,7 @@
 #pragma once
 
 #include <deque>
+#include <map>
 
 #include "base/world/background_disk.h"
 #include "node/disk/log_format.h"
@@ -18,6 +19,9 @@ class LogWriter {
 
   // A write fails rather than leave less than this free [disk-budget].
   void set_reserve(uint64_t bytes) { reserve_ = bytes; }
+  // The format of the files that begin from now on.
+  void set_format(uint32_t format) { format_ = format; }
+  [[nodiscard]] uint32_t format() const { return format_; }
   // Begins a file after a gap. It fails unless the disk has `room`. REQUIRES: it is not open.
   void open(uint64_t room, Micros now);
   // Drops the items that were not flushed, and writes nothing more.
@@ -31,6 +35,9 @@ class LogWriter {
   // Fails the log if somebody has removed or shortened one of its files. It looks at `count` of them, in turns.
   // REQUIRES: it is open.
   void check_files(size_t count);
+  // The sizes of the files of earlier logs that this one refers to. check_files() looks at them too [log-inherits].
+  using InheritedFiles = std::map<std::string, uint64_t>;
+  [[nodiscard]] InheritedFiles& inherited_files() { return inherited_files_; }
   // Removes the files with these numbers, one at a time. REQUIRES: none of them is being written.
   void remove_files(uint64_t first, uint64_t last);
   // Looks at what the disk has done. The functions below change only then.
@@ -52,6 +59,8 @@ class LogWriter {
   [[nodiscard]] uint64_t file_number() const { return name_.number; }  // of the latest file
   [[nodiscard]] uint64_t file_bytes() const { return position() - file_begins_at_; }
   [[nodiscard]] uint64_t bytes_in_files() const;  // without the files that are being removed
+  // The files that were written to since this time.
+  [[nodiscard]] std::vector<LogFileName> files_since(Micros time) const;
 
  private:
   static constexpr size_t kBatchHeadBytes = 32;  // the header of the frame, and the time
@@ -66,13 +75,16 @@ class LogWriter {
   struct File {
     uint64_t number = 0;
     uint64_t bytes = 0;
+    Micros ended_at = kNever;
   };
 
   Submitted& submit(std::function<Status(Disk&, Stream&)> work);
   void create_file(uint64_t room, Micros now);
+  void check_file(std::string name, uint64_t offset);
 
   BackgroundDisk& disk_;
   LogFileName name_;
+  uint32_t format_ = kFirstLogFormat;
   uint64_t reserve_ = 0;
   std::shared_ptr<Stream> stream_;  // while it is open
   std::string batch_;               // begins with room for kBatchHeadBytes while it is open
@@ -88,6 +100,7 @@ class LogWriter {
   Micros last_sync_took_ = 0;
 
   std::deque<File> files_;
+  InheritedFiles inherited_files_;
   uint64_t first_file_ = 0;  // since open()
   size_t checks_ = 0;
   std::deque<uint64_t> to_remove_;

@@ -179,7 +179,7 @@ bool DiskCopies::is_spare(const CopyName& name, const Copy& copy) const {
 
 // Until the chains are whole, a spare copy may be all that an operator has after one more failure. So the one with the
 // most slots stays while there is room.
-std::vector<CopyName> DiskCopies::needless() const {
+std::vector<CopyName> DiskCopies::not_kept_back() const {
   std::vector<CopyName> spare;
   for (const auto& [name, copy] : copies_) {
     if (is_spare(name, copy)) spare.push_back(name);
@@ -195,9 +195,25 @@ std::vector<CopyName> DiskCopies::needless() const {
   return spare;
 }
 
+// A log that stays for its own sake needs the logs that it refers to [log-inherits].
+std::vector<CopyName> DiskCopies::needless() const {
+  std::vector<CopyName> names = not_kept_back();
+  std::set<Incarnation> ancestors = append_log_.ancestors();
+  for (const auto& [name, copy] : copies_) {
+    if (!copy.survey || std::ranges::count(names, name) != 0) continue;
+    for (const auto& [writer, files] : copy.survey->ancestors()) ancestors.insert(writer);
+  }
+  std::erase_if(names,
+                [&](const CopyName& name) { return name.kind == CopyName::Kind::log && ancestors.contains(name.id); });
+  return names;
+}
+
 // The oldest file of a log goes first, so what is left never looks like an earlier state of that log.
 void DiskCopies::remove_needless() {
-  if (!budget_.is_tight() && !all_chains_are_whole(view_.table.message())) survey();
+  const bool any_log_stays = std::ranges::any_of(copies_, [&](const auto& one) {
+    return one.first.kind == CopyName::Kind::log && is_own(one.first) && !is_spare(one.first, one.second);
+  });
+  if (any_log_stays || (!budget_.is_tight() && !all_chains_are_whole(view_.table.message()))) survey();
   for (std::vector<CopyName> names = needless(); !names.empty(); names = needless()) {
     const auto copy = copies_.extract(names.front());
     if (copy.mapped().kept != Kept::no)

@@ -26,8 +26,10 @@ constexpr uint64_t kRoundParts = 32;
 constexpr uint64_t kAheadParts = 1024, kAheadBytesMax = 256 << 10;
 // When less than one part in so many is free, new strings are compressed at once.
 constexpr uint64_t kFreePartsUncompressed = 8;
-// The backlog takes at most one part in so many.
+// Keys are evicted for a backlog of at most one part in so many.
 constexpr uint64_t kBacklogParts = 32;
+// In free memory, it may grow to one part in so many of the data. Beyond that, copying the slots is hardly slower.
+constexpr uint64_t kRoomyBacklogParts = 4;
 constexpr size_t kKeptSlotsDroppedPerTurnMax = 1024;
 // A dictionary takes 0.1 MiB, which a small cache has a better use for.
 constexpr uint64_t kCompressedCacheMin = 4 << 20;
@@ -214,11 +216,10 @@ void MemoryLimit::choose_compression(uint32_t slots_here, uint32_t slots_total) 
 
 // Keys are evicted for the backlog, but no write is refused for it [missed-records].
 void MemoryLimit::limit_backlog() {
+  const uint64_t free = max_ == 0 ? UINT64_MAX : target() - std::min(target(), needed_bytes());
   uint64_t most = max_ == 0 ? Backlog::kUsualBytesMax : max_ / kBacklogParts;
-  if (max_ != 0 && !(evicts() && database_->has_evictable_keys())) {
-    most = std::min(most, target() - std::min(target(), needed_bytes()));
-  }
-  chains_.backlog().set_bytes_max(most);
+  if (!(evicts() && database_->has_evictable_keys())) most = std::min(most, free);
+  chains_.backlog().set_bytes_max(std::max(most, std::min(free / 2, plain_bytes() / kRoomyBacklogParts)));
 }
 
 // Outdated copies go before they make this member evict current keys or refuse writes [kept-copy]. A member of a cache

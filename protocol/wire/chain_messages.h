@@ -142,7 +142,9 @@ struct KeptSlot {
 };
 struct Learn {
   std::vector<LearnRun> runs;
-  std::vector<KeptSlot> kept = {};  // those of these slots of which the learner has a copy already; ascending
+  // Those of these slots of which the learner has a copy already; ascending. From kDeliveryVersion on, a copy that
+  // follows the tail is named only in the first request on a link.
+  std::vector<KeptSlot> kept = {};
   void fields(auto& a) { a(runs, kept); }
 };
 
@@ -153,7 +155,7 @@ struct CatchUp {
   Epoch epoch = 0;  // of the chain whose tail sends it
   uint64_t stream = 0;
   SlotPosition after;
-  bool ends = false;  // as with CopyEnd, all later records follow in `records` frames
+  bool ends = false;  // before kDeliveryVersion, this takes the place of a CopyEnd
   void fields(auto& a) { a(slot, epoch, stream, after, ends); }
 };
 
@@ -192,6 +194,7 @@ struct SlotSummary {
 };
 
 // Ends a copy: the learner now holds the slot as of record `sequence`, and the records after it follow.
+// From kDeliveryVersion on, it also ends a catch-up. Its `part` is 0 then.
 struct CopyEnd {
   Slot slot = 0;
   Epoch epoch = 0;

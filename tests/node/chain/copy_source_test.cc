@@ -84,7 +84,7 @@ class ShortSlot final : public CopyContent {
 TEST_CASE("CopySource.has_work: also when what is left comes behind a slot that ended with the turn") {
   ShortSlot content;
   const std::vector<SlotState> slots(kSlotCount);
-  const Backlog backlog(slots);
+  Backlog backlog(slots);
   const Mailboxes mailboxes;
   CopySource source(content, backlog, mailboxes);
   const MemberId learners[] = {kLearner};
