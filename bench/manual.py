@@ -14,6 +14,7 @@ from tables import OURS, aligned, with_legend
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 PAGE, README = ROOT / "docs" / "benchmarks.md", ROOT / "README.md"
+SIZING = ROOT / "docs" / "operations" / "sizing.md"
 PART = re.compile(r"^<!-- bench: (?P<name>[^\n]+) -->\n(?P<text>.*?)^<!-- end -->$", re.M | re.S)
 
 
@@ -130,12 +131,17 @@ def add_write_option(parser: argparse.ArgumentParser) -> None:
                         help="also put the results into docs/benchmarks.md, and update the table of README.md")
 
 
-def write_parts(parts: Mapping[str, str]) -> None:
-    """Exits without changing a page if a part names no release, or lacks a figure that the README shows."""
+def write_parts(parts: Mapping[str, str], sizing: Mapping[str, str] | None = None) -> None:
+    """Exits without changing a page if a part names no release, or lacks a figure that the README shows.
+
+    `sizing` has parts for the page on sizing.
+    """
     try:
         page = replace_parts(PAGE.read_text(encoding="utf-8"), parts)
         tables = [Table(page, name) for name in parts]
         readme = replace_parts(README.read_text(encoding="utf-8"), {"overview": overview(page)})
+        if sizing:
+            SIZING.write_text(replace_parts(SIZING.read_text(encoding="utf-8"), sizing), encoding="utf-8")
     except ValueError as error:
         sys.exit(f"bench: no page was changed: {error}")
     PAGE.write_text(page, encoding="utf-8")

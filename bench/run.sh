@@ -20,7 +20,8 @@
 # ./dev bench large [KIND...]: what others wait for a value of ten million elements, or for one element of 100 MB.
 # ./dev bench disk [--keys N]: import, backup under load, orderly stop and start, beside redis-server.
 # ./dev bench backup [--megabytes N]: what a backup costs in throughput, latency, memory and CPU time, beside BGSAVE.
-# ./dev bench persistence [PART...]: writes, rewrites and the start after a crash with appendonly yes, beside Valkey.
+# ./dev bench persistence [PART...]: writes and rewrites with appendonly yes, beside Valkey.
+# ./dev bench recovery [--megabytes N...] [--program PATH]: restarts, a repair and a crash of all nodes, beside Redis.
 # ./dev bench security [PART...] [--before PROGRAM]: what users and TLS cost, beside what they cost in Valkey.
 # ./dev bench reconnects [--clients N]: whether a node keeps its lease while 10,000 TLS clients connect at once.
 # ./dev bench page: what open pages cost a router, and a cluster of 200 members the browser.
@@ -89,7 +90,7 @@ if [[ ${1:-} == applications ]]; then
   exec /usr/bin/python3 bench/applications.py "${@:2}"
 fi
 case ${1:-} in
-  transactions | several | messages | locks | memory | hits | usage | cache | large)
+  transactions | several | messages | locks | memory | hits | usage | cache | large | recovery)
     exec python3 "bench/$1.py" "${@:2}"
     ;;
 esac

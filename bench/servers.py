@@ -183,18 +183,18 @@ def cache_settings(maxmemory_mb: int, policy: str = "allkeys-lru") -> tuple[str,
     return "--maxmemory", str(maxmemory_mb << 20), "--maxmemory-policy", policy
 
 
-def describe_build() -> str:
-    is_profiled = "profiled" in pathlib.Path(BINARY).parts
+def describe_build(program: str = BINARY) -> str:
+    is_profiled = "profiled" in pathlib.Path(program).parts
     build = "the profile-optimized build of the package" if is_profiled else "built as by `./dev up`"
     return f"Chainring is {build}."
 
 
-def describe(peers: Sequence[Peer]) -> str:
+def describe(peers: Sequence[Peer], program: str = BINARY) -> str:
     """The machine, and the name and version of each server."""
-    version = subprocess.run([BINARY, "--version"], capture_output=True, text=True, check=True).stdout.split()[1]
+    version = subprocess.run([program, "--version"], capture_output=True, text=True, check=True).stdout.split()[1]
     return f"{machine.describe()}; " + ", ".join([f"Chainring {version}", *(peer.name for peer in peers)])
 
 
-def conditions(peers: Sequence[Peer], *others: str) -> str:
+def conditions(peers: Sequence[Peer], *others: str, program: str = BINARY) -> str:
     """The end of a table's legend. Call it before measuring, because it names the machine's load."""
-    return f"Measured on {', '.join([describe(peers), *others])}. {describe_build()}"
+    return f"Measured on {', '.join([describe(peers, program), *others])}. {describe_build(program)}"

@@ -94,8 +94,6 @@ def log(comparisons: Sequence[Comparison], peer: str, conditions: str) -> dict[s
             row("the same with 8 connections and batches of 16, us", "writes cpu", "8", "16"),
             row("p99 without a rewrite, ms", "rewrite", "p99 without a rewrite, us", divisor=1000),
             row("p99 during a rewrite, ms", "rewrite", "p99 during the rewrite, us", divisor=1000),
-            row("duration of that rewrite, s", "rewrite", "duration of the rewrite, s"),
-            row("start after a crash, three processes on each side, s", "start", "three on each side"),
-            row("the same, against the peer's primary alone, s", "start", "the peer's primary alone")]
+            row("duration of that rewrite, s", "rewrite", "duration of the rewrite, s")]
     header = ["measurement", OURS, peer, "ratio", "spread of the rounds"]
     return {"log": with_legend(markdown(header, rows), conditions)}

@@ -88,7 +88,7 @@ def play_round(one):
 class Writers(unittest.TestCase):
     def setUp(self):
         folder = self.enterContext(tempfile.TemporaryDirectory())
-        for name in "PAGE", "README":
+        for name in "PAGE", "README", "SIZING":
             self.patch(f"manual.{name}", new=pathlib.Path(shutil.copy(getattr(manual, name), folder)))
         self.patch("sys.path", new=sys.path + [str(manual.ROOT / "tests" / name) for name in ("cluster", "torture")])
         self.enterContext(mock.patch.dict(os.environ, CHAINRING_BINARY="unused"))
@@ -151,14 +151,21 @@ class Writers(unittest.TestCase):
         self.assertRegex(read(manual.README), r"1,600/s +. etcd 1.2.3: 3,200/s +. loses .* 9.9.9")
 
     def test_the_log_is_written_in_milliseconds(self):
-        self.patch("persistence.pathlib")
-        self.patch("persistence.Server").return_value.keys.return_value = 10 ** 9
-        self.patch("persistence.time").perf_counter.side_effect = range(100)
-        self.run_bench("persistence", "--valkey x", "enter_private_network", "free_base_port", "our_processes",
-                       "peer_processes", "write_distinct_keys", "shutil", "os", Peer=PEER,
+        self.run_bench("persistence", "--valkey x", "enter_private_network", Peer=PEER,
                        take_turns=[(OURS, None), (PEER.name, None)], send={"rate": 1, "cpu": 2},
                        measure_rewrite={"p99": 5000, "p99.9": 1, "quiet": 1, "seconds": 1})
         self.assertEqual(cells("log", "p99 during .*"), ["5.00", "5.00", "1.00", ""])
+
+    def test_recovery_is_written_with_its_seconds_for_each_gigabyte(self):
+        def measure(_peer, _options, megabytes, _evicts):
+            event = {"seconds": 7 + megabytes / 100, "cpu": 6, "sent": 5e6, "wait": 2, "errors": 0}
+            loads = [{"seconds": seconds, "cpu": 3} for seconds in (4, 6)]
+            return importlib.import_module("recovery").Trial(f"{megabytes} MB", megabytes, loads, {"restart": [event]})
+        self.patch("recovery.measure", new=measure)
+        self.run_bench("recovery", "--cache-megabytes 1000", "enter_private_network", "os")
+        self.assertEqual(cells("recovery", "500 MB", "restart"),
+                         ["12.0", "2.50 (2.00 to 3.00)", "6.00", "2.00 (2.00 to 2.00)", "1.00", "2.00", "0"])
+        self.assertIn("| restart | 7 | 10 | 17 |", read(manual.SIZING))
 
     def test_a_move_of_queues_is_written(self):
         self.run_bench("applications_move", "", "enter_namespaces", "Bench", measure=list("abcdefghij"))
