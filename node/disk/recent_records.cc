@@ -28,6 +28,8 @@ class RecordCollector final : public LogVisitor {
   void on_gap(LogPosition /*position*/, std::string_view /*damage*/) override {}  // the positions show what is missing
 
   void add(const LogItem& item, Epoch previous) {
+    // A record that cannot stay must not push those of the other slots out.
+    if (Backlog::bytes_of(item.bytes.size()) > backlog_.bytes_max() / 2) return;
     Found& found = found_.emplace_back(Found{{previous, item.head.sequence - 1}, {item.head, {}}});
     found.record.head.cut = static_cast<uint32_t>(mark_ - std::min(mark_, item.age));
     RecordBody body;
