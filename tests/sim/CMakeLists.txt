@@ -83,7 +83,7 @@ foreach(SEED 1 3 15)
   add_test(NAME "cluster simulation: keys move in overload ${SEED}" COMMAND cluster_sim --seed ${SEED} --greedy --moves)
   chainring_test_needs("cluster simulation: keys move in overload ${SEED}" TARGETS cluster_sim EXTENDED)
 endforeach()
-add_test(NAME "cluster simulation: power" COMMAND cluster_sim --seeds 2 --power)
+add_test(NAME "cluster simulation: power" COMMAND cluster_sim --seeds 2 --power --from-disk)
 set_tests_properties("cluster simulation: power" PROPERTIES TIMEOUT 600 COST 30)
 chainring_test_needs("cluster simulation: power" TARGETS cluster_sim EXTENDED)
 # Each episode of power/episode.h once, with the number of nodes after the colon.
@@ -93,6 +93,16 @@ foreach(SCENE cut:3 cut:7 cut-in-start:5 cut-in-pass:3 cut-in-move:5 cut-in-shut
   string(REPLACE ":" " with " NAME "cluster simulation of the episode ${SCENE} nodes")
   add_test(NAME "${NAME}" COMMAND cluster_sim --seed 1 --power --episode ${OPTIONS})
   set_tests_properties("${NAME}" PROPERTIES TIMEOUT 600 COST 5)
+  chainring_test_needs("${NAME}" TARGETS cluster_sim EXTENDED)
+endforeach()
+# Each other course in which nodes restart, with logs. The first seed and the number of seeds follow the colons.
+foreach(COURSE faults:1:6 failure:1:3 restart:1:2 users:1:2 rolling:1:1 upgrade:2:1 sick:1:2 zones:8:1)
+  string(REGEX REPLACE ":.*" "" NAME ${COURSE})
+  string(PREPEND NAME "cluster simulation with restarts from disk: ")
+  string(REGEX REPLACE "(.*):(.*):(.*)" "--\\1;--first;\\2;--seeds;\\3" OPTIONS ${COURSE})
+  list(REMOVE_ITEM OPTIONS --faults)
+  add_test(NAME "${NAME}" COMMAND cluster_sim --from-disk ${OPTIONS})
+  set_tests_properties("${NAME}" PROPERTIES TIMEOUT 600 COST 10)
   chainring_test_needs("${NAME}" TARGETS cluster_sim EXTENDED)
 endforeach()
 # Each course with routers inside nodes, with the number of seeds after the colon.
@@ -120,5 +130,6 @@ chainring_test(sim_tests LINK cluster_world EXTENDED
   moving_keys_test.cc deadline_test.cc pipeline_test.cc kept_copies_test.cc users/rights_history_test.cc
   clients/calls_test.cc handover_test.cc problems_test.cc)
 chainring_test(router_inside_test LINK cluster_world EXTENDED SOURCES router_inside_test.cc)
+chainring_test(own_disk_test LINK cluster_world EXTENDED SOURCES own_disk_test.cc)
 chainring_test(backup_test LINK cluster_world EXTENDED SOURCES backups/backup_test.cc)
 chainring_test(extremes_test LINK cluster_world EXTENDED SOURCES extremes_test.cc)

@@ -276,6 +276,7 @@ void Cluster::found() {
 
 RunReport Cluster::run() {
   RunReport report = play();
+  report.disk_catch_ups = loads_.caught_up();
   report.local_reads = local_reads_;
   for (const HostId host : hosts_.nodes()) report.local_reads += hosts_.local_reads(host);
   return report;
@@ -476,6 +477,11 @@ void Cluster::go_through_all_faults() {
     greedy = Overload::start_crowd(world_, loads::bursts(hosts_.router_port(0)));
   }
   fault_injector_.begin();
+  if (hosts_.shape().logs) {  // A return from disk takes seconds, and the other faults have to meet all its steps.
+    run_for(plan_.faults_for / 6);
+    fault_injector_.cause(Fault::node_killed);
+    run_for(plan_.faults_for / 3);
+  }
   run_for(plan_.faults_for / 3 * 2);
   duties_.leave_lost_slots(true);
   run_for(plan_.faults_for / 3);

@@ -68,6 +68,7 @@ struct RunReport {
   uint64_t waiters_in_order = 0;  // pairs of clients that waited for the same queue
   uint64_t unjudged_keys = 0;     // keys for which the search for a linearization was cut off
   uint64_t loads_compared = 0;    // slots from logs whose content was compared with that in their writer's memory
+  uint64_t disk_catch_ups = 0;    // see LoadChecker::caught_up()
   uint64_t writes_undone = 0;     // acknowledged writes that power cuts took back
   uint64_t revocations = 0;       // that were acknowledged
   uint64_t limited_calls_done = 0;

@@ -10,7 +10,8 @@
 // With --zones a link or a zone fails, or all machines are starved of CPU.
 // With --greedy nothing fails, and clients ask for more than the links and the memory can take.
 // With --upgrade the processes go back and forth between two releases, and then the upgrade is finished.
-// In the other courses, the nodes have logs in every hundredth seed, or in all seeds with --logs.
+// In the other courses, the nodes have logs in every 25th seed, or in all seeds with --logs.
+// With --from-disk they have logs too, and some restarted node has to catch up from its disk.
 // Placement rules move keys in some seeds of every course, or in all seeds with --moves.
 // Clients take backups in every fifth seed, or in all seeds with --backups. --power and --greedy have none.
 // With --router-inside the routers of any course run inside nodes, and many reads have to be local.
@@ -23,7 +24,7 @@
 // [prepared-hidden] [no-deadlock] [transaction-time]
 // [lock-line] [waiter-leaves] [leader-times-out] [all-names] [shared-locks] [lock-guard] [lock-patterns]
 // [crash-kept] [log-passes] [logged-before-joining] [log-of-the-chain] [log-behind] [log-lengths] [one-cut]
-// [memory-before-disk] [logs-together]
+// [memory-before-disk] [logs-together] [logged-positions]
 // [ok-means-everywhere] [clients-follow] [requests-state-revision] [admin-needs-contact] [users-before-service]
 // [ready-with-copies] [stop-in-time] [messages-arrive] [inside-is-a-link] [local-read] [local-order] [backup-cut]
 
@@ -48,13 +49,14 @@ using chainring::concat;
 using chainring::parse_uint;
 namespace sim = chainring::sim;
 
-constexpr uint64_t kLogsEvery = 100;       // seeds
+constexpr uint64_t kLogsEvery = 25;        // seeds
 constexpr uint64_t kLocalReadsLeast = 20;  // of a seed, on average
 constexpr uint64_t kNodesLeast = 3, kNodesMost = 20;
 
 struct Options {
   uint64_t first = 1;
   uint64_t seeds = 1;
+  bool needs_disk_catch_ups = false;
   sim::ClusterPlan plan;
   std::string course;  // the options that choose what happens, to play a seed again
 };
@@ -75,7 +77,7 @@ std::optional<sim::Scenario> scenario_named(std::string_view option) {
 
 // The options that can be added to any course.
 bool* flag_named(std::string_view option, sim::ClusterPlan& plan) {
-  if (option == "--logs") return &plan.logs;
+  if (option == "--logs" || option == "--from-disk") return &plan.logs;
   if (option == "--backups") return &plan.backups;
   if (option == "--moves") return &plan.moves_keys;
   return option == "--router-inside" ? &plan.router_inside : nullptr;
@@ -93,6 +95,7 @@ std::optional<Options> parse(int argc, char** argv) {
     if (const auto scenario = scenario_named(name); scenario || flag != nullptr) {
       options.plan.scenario = scenario.value_or(options.plan.scenario);
       if (flag != nullptr) *flag = true;
+      options.needs_disk_catch_ups |= name == "--from-disk";
       append_text(options.course, " ", name);
       continue;
     }
@@ -140,6 +143,7 @@ struct Total {
     runs.ring_changes.of_duty += run.ring_changes.of_duty;
     runs.unjudged_keys += run.unjudged_keys;
     runs.loads_compared += run.loads_compared;
+    runs.disk_catch_ups += run.disk_catch_ups;
     runs.writes_undone += run.writes_undone;
     runs.revocations += run.revocations;
     runs.limited_calls_done += run.limited_calls_done;
@@ -164,22 +168,23 @@ bool too_much_unjudged(const Total& total) { return total.runs.unjudged_keys > 3
 std::string summary(const Total& total) {
   const sim::RunReport& runs = total.runs;
   const size_t middle = total.cpu.size() / 2;
-  std::string text = concat(
-      total.cpu.size(), " seeds: ", runs.operations, " operations, ", runs.answered, " answers, ", runs.errors,
-      " errors, ", runs.local_reads, " local reads, ", runs.grants, " locks granted, ", runs.guarded_writes,
-      " guarded writes, ", runs.spanning, " transactions over slots, ", runs.on_expiring_keys,
-      " calls on expiring keys, ", runs.taken, " elements of queues, ", runs.given_up, " keys given up, ",
-      runs.waiters_in_order, " pairs of waiting clients, ", runs.ring_changes.of_the_ring, " changes of the ring, ",
-      runs.ring_changes.of_placement_rules, " of placement rules, ", runs.ring_changes.of_duty, " after losses, ",
-      runs.loads_compared, " slots from logs compared, ", runs.writes_undone, " writes undone, ", runs.revocations,
-      " revocations, ", runs.limited_calls_done, " calls of limited users done and ", runs.limited_calls_refused,
-      " refused, ", runs.backups, " backups complete and ", runs.failed_backups, " failed, ", runs.unjudged_keys,
-      " keys unjudged; milliseconds of CPU: median ", std::llround(total.cpu[middle]), ", most ",
-      std::llround(total.cpu.back()), "; served again after: median ",
-      total.served_after[middle] / chainring::kMicrosPerMilli, " ms, most ",
-      total.served_after.back() / chainring::kMicrosPerMilli, " ms; longest wait of a client: median ",
-      total.longest_waits[middle] / chainring::kMicrosPerMilli, " ms, most ",
-      total.longest_waits.back() / chainring::kMicrosPerMilli, " ms; faults:");
+  std::string text =
+      concat(total.cpu.size(), " seeds: ", runs.operations, " operations, ", runs.answered, " answers, ", runs.errors,
+             " errors, ", runs.local_reads, " local reads, ", runs.grants, " locks granted, ", runs.guarded_writes,
+             " guarded writes, ", runs.spanning, " transactions over slots, ", runs.on_expiring_keys,
+             " calls on expiring keys, ", runs.taken, " elements of queues, ", runs.given_up, " keys given up, ",
+             runs.waiters_in_order, " pairs of waiting clients, ", runs.ring_changes.of_the_ring,
+             " changes of the ring, ", runs.ring_changes.of_placement_rules, " of placement rules, ",
+             runs.ring_changes.of_duty, " after losses, ", runs.loads_compared, " slots from logs compared, ",
+             runs.disk_catch_ups, " catch-ups from disk, ", runs.writes_undone, " writes undone, ", runs.revocations,
+             " revocations, ", runs.limited_calls_done, " calls of limited users done and ", runs.limited_calls_refused,
+             " refused, ", runs.backups, " backups complete and ", runs.failed_backups, " failed, ", runs.unjudged_keys,
+             " keys unjudged; milliseconds of CPU: median ", std::llround(total.cpu[middle]), ", most ",
+             std::llround(total.cpu.back()), "; served again after: median ",
+             total.served_after[middle] / chainring::kMicrosPerMilli, " ms, most ",
+             total.served_after.back() / chainring::kMicrosPerMilli, " ms; longest wait of a client: median ",
+             total.longest_waits[middle] / chainring::kMicrosPerMilli, " ms, most ",
+             total.longest_waits.back() / chainring::kMicrosPerMilli, " ms; faults:");
   for (size_t kind = 0; kind < sim::kFaultKinds; ++kind) {
     append_text(text, kind == 0 ? " " : ", ", runs.faults.of(kind), " ", sim::kFaultNames[kind]);
   }
@@ -193,7 +198,7 @@ int main(int argc, char** argv) {
   if (!options) {
     std::fprintf(stderr,
                  "usage: cluster_sim --seeds N [--first S] | --seed S [--verbose] [--backups] [--logs] [--moves] "
-                 "[--router-inside]\n"
+                 "[--router-inside] [--from-disk]\n"
                  "  [--calm | --failure | --greedy | --restart | --rolling | --sick | --upgrade | --users |\n"
                  "   --zones | --power [--episode NAME] [--nodes N]]\n");
     return 2;
@@ -219,6 +224,10 @@ int main(int argc, char** argv) {
   }
   if (too_much_unjudged(total)) {
     std::printf("%s keys could not be judged\n", concat(total.runs.unjudged_keys).c_str());
+    return 1;
+  }
+  if (options->needs_disk_catch_ups && total.runs.disk_catch_ups == 0) {
+    std::printf("no restarted node has caught up from its disk\n");
     return 1;
   }
   // One seed alone may have hardly any, for example if its keys move all the time.

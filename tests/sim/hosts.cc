@@ -112,6 +112,7 @@ Hosts::Hosts(World& world, const Shape& shape, Notebook& notebook, const Micros&
                                      .has_own_clock = true,
                                      .workers = shape.are_workers ? shape.nodes_per_host : 1});
   add_routers();
+  for (const HostId host : servers()) world.install(host, shape.release);
   clients_ = add_clients<Client>({.prefix = "client", .first_port = kClientPorts, .count = shape.clients},
                                  {.routers = addresses_from(router_port(0), shape.routers),
                                   .long_per_mille = shape.long_per_mille,
@@ -281,7 +282,8 @@ std::vector<HostId> Hosts::add_processes(Role role, const Row& row) {
     const HostId host = disks_.size();
     disks_.push_back(std::make_unique<testing::SimDisk>());
     return [this, host, own = settings(role, name, port)](Transport& transport, Random& random,
-                                                          Log& log) -> std::unique_ptr<Process> {
+                                                          Log& log) mutable -> std::unique_ptr<Process> {
+      if (maxmemories_.contains(host)) must(own.set(Setting::maxmemory, concat(maxmemories_.at(host))));
       if (is_pair(host)) return make_pair(host, own, transport, random, log);
       if (is_node(host)) return make_node(own, transport, random, log, facts_of(host, own));
       return router::make_router(own, transport, random, log, facts_of(host, own));

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -76,6 +77,7 @@ struct Shape {
   int64_t node_memory = 0;       // the limit from which `maxmemory auto` follows; 0: none
   int64_t router_memory = 0;     // the same
   size_t socket_bytes = 0;       // see World::limit_sockets()
+  Release release = {};          // that all servers have at first
   // Changes what the system gives to the node or router of this name, at each of its starts. It may be empty.
   std::function<void(std::string_view name, session::RoleFacts&)> adapt_facts = {};
 };
@@ -174,6 +176,8 @@ class Hosts {
   // Coordinators that start with an empty disk from now on found no group by themselves: they wait for RING RECOVER.
   void let_coordinators_recover() { founding_ = "recover"; }
   [[nodiscard]] testing::SimDisk& disk_of(HostId host) const { return *disks_[host]; }
+  // Replaces Shape::maxmemory for this node, from its next start on.
+  void set_maxmemory(HostId node, uint64_t bytes) { maxmemories_[node] = bytes; }
   // How long each job of the host's disk takes from now on, on average.
   void set_disk_time(HostId host, Micros time = kDiskJobTakes) { disk_paces_[host].job_takes = time; }
   // The jobs that the host's disk gets from now on wait until this time has passed.
@@ -218,6 +222,7 @@ class Hosts {
   std::vector<std::unique_ptr<testing::SimDisk>> disks_;  // by host
   std::vector<DiskPace> disk_paces_;                      // by host
   std::vector<uint16_t> inner_ports_;                     // by host: the port of the router inside, or 0
+  std::map<HostId, uint64_t> maxmemories_;
   std::string coordinator_list_;
 };
 

@@ -90,6 +90,7 @@ class Scene {
            });
   }
 
+  void set_maxmemory(HostId node, uint64_t bytes) { hosts_.set_maxmemory(node, bytes); }
   void set_disk_time(HostId host, Micros time) { hosts_.set_disk_time(host, time); }
   void stall_disk(HostId host, Micros length) { hosts_.stall_disk(host, length); }
 

@@ -102,6 +102,25 @@ TEST_CASE("CopySource.has_work: also when what is left comes behind a slot that 
   CHECK_FALSE(source.has_work());
 }
 
+TEST_CASE("CopySource.work: finishes a slot before it begins the next one, however little the link takes") {
+  LongSlot content;
+  const std::vector<SlotState> slots(kSlotCount);
+  Backlog backlog(slots);
+  const Mailboxes mailboxes;
+  CopySource source(content, backlog, mailboxes);
+  const MemberId learners[] = {kLearner};
+  for (const Slot slot : {Slot{5}, Slot{6}}) {
+    source.set_learners(slot, 1, learners);
+    source.on_learn(slot, 1, kLearner, 1);
+  }
+  for (int turn = 0; turn < 3; ++turn) {
+    source.work(kPieceBytes, [](MemberId) { return size_t{1}; }, is_frozen, standing);
+    protocol::CopyPart part;
+    ByteReader{source.take_messages().at(0).payload}(part);
+    CHECK(part.slot == 5);
+  }
+}
+
 TEST_CASE("CopySource: writes to a slot that is being copied do not pile up for a slow link", "[memory-backpressure]") {
   Source copy;
   REQUIRE(copy.turn(1).size() == 1);

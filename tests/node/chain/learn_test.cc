@@ -78,6 +78,8 @@ TEST_CASE("Learner.take_learned_due: copies are reported in batches, and the las
       protocol::CopyEnd end;
       end.slot = static_cast<Slot>(slot);
       end.epoch = 1;
+      end.stream = end.part = 1;
+      REQUIRE(learner.on_copy_part(2, encode(protocol::CopyPart{end.slot, 1, 1})).ok());
       REQUIRE(learner.on_copy_end(2, encode(end)).ok());
     }
     return learner.slots_copied();
@@ -112,7 +114,7 @@ TEST_CASE("Chains.learned: nothing is sent to who has not asked, and nothing is 
   CHECK(world.member(3).log.applied[5] == Lines{"a"});
 }
 
-TEST_CASE("Chains.learned: a link that broke on the way begins the slots again", "[copy-stream]") {
+TEST_CASE("Chains.learned: a link that broke on the way loses no record", "[copy-stream]") {
   LearnWorld world;
   for (int i = 0; i < 50; ++i) world.execute(1, 5, concat("r", i));
   world.deliver_all();
@@ -125,6 +127,31 @@ TEST_CASE("Chains.learned: a link that broke on the way begins the slots again",
   CHECK(world.member(3).chains.applied(5) == 51);
   CHECK(world.member(3).log.applied[5].back() == "late");
   CHECK(world.member(3).log.applied[5].size() == 51);
+}
+
+TEST_CASE("Learner: a complete copy catches up instead of being copied again", "[copies-outlast-barriers]") {
+  LearnWorld world;
+  world.execute(1, 5, "a");
+  world.deliver_all();
+  world.set_goal();
+  world.settle();
+  world.execute(1, 5, "b");
+  world.deliver_one({1, 2});
+  SECTION("its link breaks") { world.break_link(2, 3); }
+  SECTION("its barrier is rolled back") {
+    world.publish(1, {1, 2}, 2, {1, 2, 3}, {1, 2, 3});
+    world.show_all();
+    world.deliver_all();  // The learner has stopped, so it drops the record.
+    world.publish(1, {1, 2}, 3, {1, 2}, {1, 2, 3});
+    world.show_all();
+    world.publish(3, {1, 2}, 0, {}, {1, 2, 3});
+    world.show_all();
+  }
+  world.execute(1, 5, "c");
+  world.settle();
+  world.take_in(4);
+  CHECK(world.member(3).log.applied[5] == Lines{"a", "b", "c"});
+  CHECK(world.member(3).chains.learner().slots_copied() == kSlotCount);
 }
 
 TEST_CASE("Chains.learned: a member that forgot what it learned is sent all anew, by whatever tables it missed") {

@@ -171,7 +171,8 @@ class LogRig final : private AnswerSink {
   Store store{random};
   DiskBudget budget{view, store, background.get()};
   AppendLog log{view, store, budget, lines, background};
-  DiskCopies copies{view, store, budget, lines, background.get()};
+  RecentRecords recent{view, store.chains().backlog(), log, background.get()};
+  DiskCopies copies{view, store, budget, log, recent, lines, background.get()};
   protocol::TableMessage map;
   MemberId predecessor = kNoMember;
   bool disk_works = true;

@@ -45,8 +45,12 @@ TEST_CASE("MovedKeysCheck.statement: waits until no start from the log can bring
     DiskFiber fiber(next.view, next.background.get());
     fiber.start([&] {
       const LogSurvey survey(fiber, {LogFileName::parse(log_files(disk).at(0)).value()}, {});
-      LogLoading loading(next.view, next.store, fiber, survey, {{1, 10}}, before_removal);
-      loading.run([](Slot) {});
+      LogLoading loading(next.view, next.store, fiber, survey, {{1}, before_removal});
+      loading.run([](const LogLoading::Loaded& slot) {
+        CHECK_FALSE(slot.written_in.has_value());  // [logged-positions]
+        CHECK_FALSE(slot.span.has_value());
+        return true;
+      });
       warning = loading.dropped_keys_text();
     });
     next.run_until([&] { return !fiber.is_running() || !fiber.advance().ok(); });

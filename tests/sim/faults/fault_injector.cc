@@ -33,6 +33,25 @@ constexpr uint64_t kSyncsBeforeFailure = 3;  // at most
 constexpr Millis kWallStepMost = 250;
 constexpr Millis kDay = 24 * 3600 * kMillisPerSecond;
 
+// The next process of a killed node loads what is left of its log [own-disk-first].
+void hurt_disk(HostId node, World& world, Hosts& hosts) {
+  Random& random = world.random();
+  testing::SimDisk& disk = hosts.disk_of(node);
+  if (random.percent(50)) disk.crash(random);
+  if (random.percent(15)) {
+    hosts.stall_disk(node, static_cast<Micros>(random.below(kStallMost)));
+    world.counts().add(Fault::node_disk_stalled);
+  }
+  if (!random.percent(15)) return;
+  testing::SimDisk::Files files = disk.files();
+  std::erase_if(files, [&](const auto& file) { return node::LogFileName::parse(file.first) && random.percent(20); });
+  for (auto& [name, bytes] : files) {
+    if (node::LogFileName::parse(name) && !bytes.empty() && random.percent(50)) bytes[random.below(bytes.size())] ^= 4;
+  }
+  disk.restore(files);
+  world.counts().add(Fault::node_disk_spoilt);
+}
+
 }  // namespace
 
 const std::vector<FaultInjector::Kind>& FaultInjector::kinds() {
@@ -262,6 +281,7 @@ bool FaultInjector::kill_node() {
 
 void FaultInjector::kill(HostId node) {
   world_.kill(node);
+  if (hosts_.shape().logs) hurt_disk(node, world_, hosts_);
   on_node_end(node);
 }
 
@@ -280,8 +300,8 @@ bool FaultInjector::dies_sending(HostId node, const std::vector<std::string_view
 }
 
 bool FaultInjector::end_node() {
-  // Nodes with logs save on stop, so this could shut the whole cluster down. Restarts and PowerCuts play that.
-  if (hosts_.shape().logs) return false;
+  // Nodes with logs save on stop, so several could shut the whole cluster down. Restarts and PowerCuts play that.
+  if (hosts_.shape().logs && !asked_to_end_.empty()) return false;
   const HostId node = any(hosts_.nodes());
   if (!world_.running(node) || !may_lose(node)) return false;
   asked_to_end_.insert(node);

@@ -46,11 +46,16 @@ std::string LoadChecker::after_turn(HostId host) {
   if (!node.table().has_ranges() || node.store().database() == nullptr) return {};
   const node::Chains& chains = node.store().chains();
   std::vector<Past>& pasts = pasts_.try_emplace(node.incarnation(), watched_.size()).first->second;
+  const uint64_t copied = chains.learner().slots_copied();
+  const bool has_copied = std::exchange(slots_copied_[node.incarnation()], copied) != copied;
   const bool is_any_sealed = !node.table().message().seals.empty();
   for (size_t index = 0; index < watched_.size(); ++index) {
     const Slot slot = watched_[index];
     Past& past = pasts[index];
     const bool was_there = std::exchange(past.is_there, chains.has_whole(slot));
+    if (past.contents.empty()) {
+      if (std::string wrong = follow_own_disk(node, slot, past, has_copied); !wrong.empty()) return wrong;
+    }
     if (!past.is_there) continue;
     if (!was_there) past.contents.clear();
     const protocol::LogSource* const source = is_any_sealed ? source_of_first_chain(node, slot) : nullptr;
@@ -62,10 +67,26 @@ std::string LoadChecker::after_turn(HostId host) {
     // Suspended executions, and open transactions at a head, have made changes that are in no record yet.
     if (node.store().busy.contains(slot) || (chains.heads(slot, 0) && node.store().provisional->bytes() != 0)) continue;
     const Sequence applied = chains.applied(slot);
-    if (past.contents.empty() || past.contents.rbegin()->first != applied)
-      past.contents[applied] = content_of(node, slot);
+    if (!past.contents.empty() && past.contents.rbegin()->first == applied) continue;
+    const Content& content = past.contents[applied] = content_of(node, slot);
+    by_position_.try_emplace({slot, chains.backlog().position(slot).epoch, applied}, content);
   }
   return {};
+}
+
+// The process has never had the slot before this turn, so a kept copy can only come from its disk.
+std::string LoadChecker::follow_own_disk(const node::Node& node, Slot slot, Past& past, bool has_copied) {
+  const node::Chains& chains = node.store().chains();
+  const bool was_from_disk = std::exchange(past.is_from_disk, chains.has_kept(slot) && !past.is_there);
+  if (was_from_disk == past.is_from_disk || !chains.has_kept(slot)) return {};
+  const protocol::SlotPosition position = chains.backlog().position(slot);
+  if (was_from_disk && !has_copied && position.sequence != 0) ++caught_up_;
+  const auto known = by_position_.find({slot, position.epoch, position.sequence});
+  if (known == by_position_.end()) return {};
+  ++compared_;
+  if (known->second.digest == content_of(node, slot).digest) return {};
+  return concat("slot ", slot, ": process ", hex(node.incarnation()), " has a copy from its disk at record ",
+                position.sequence, " of epoch ", position.epoch, ", which differs from what others had there");
 }
 
 std::string LoadChecker::check_load(const node::Node& node, size_t index, const protocol::LogSource& source) {
