@@ -21,6 +21,8 @@ inline constexpr size_t kCopyPieceBytes = size_t{1} << 20;
 // The same of elements: in a sorted set of millions the receiver takes some microseconds for each.
 inline constexpr size_t kElementsPieceBytes = size_t{16} << 10;
 
+class SentDictionaries;  // engine/compression/dictionary_exchange.h
+
 struct CopyCursor {
   static constexpr uint8_t kEnd = 20;  // after the last keyspace
 
@@ -45,6 +47,8 @@ struct CopyCursor {
   size_t piece_bytes = kCopyPieceBytes;
   // A long op is sent in pieces, and later ops wait behind it. The fields above count these ops as sent.
   std::list<Queued> queue = {};
+  // Not owned, and used only during copy_out(). With nullptr, compressed values are sent plain [copied-as-stored].
+  SentDictionaries* dictionaries = nullptr;
 
   [[nodiscard]] bool walk_has_ended() const { return db == kEnd && parts.empty(); }
   [[nodiscard]] bool at_end() const { return walk_has_ended() && queue.empty(); }

@@ -64,6 +64,9 @@ enum class OpCode : uint8_t {
   // Payload: the code of that op u8, then the name of the note.
   staged = 12,
   protect = 13,  // eviction spares the key from now on [protected-keys]; no payload
+  // Like `put`, and only in copies of slots [copied-as-stored]. Payload: deadline i64, type u8, Dictionary::id() u64,
+  // the size of the string or listpack as a varint, and then what Dictionary::compress() has made of it.
+  put_compressed = 14,
 };
 inline constexpr uint8_t kOpsPerType = 16;
 static_assert(kOpsPerType * (1 + kValueTypeCount) <= UINT8_MAX + 1, "the code of an op is one byte");

@@ -350,7 +350,7 @@ void Node::apply_table(const protocol::TableMessage& message) {
   if (Status applied = store_.apply_table(view_.table, view_.self, view_.lease.number(view_.now.mono)); !applied.ok())
     return end(std::move(applied));
   store_.defragmenter.follow_table(coordinator_.chains_change(), view_.now.mono);
-  copy_pace_.set_yields(!has_urgent_copies(view_.table));
+  copy_pace_.set_mode(has_urgent_copies(view_.table) ? CopyPace::Mode::urgent : CopyPace::Mode::yielding);
   append_log_.follow_table();
   recent_records_.follow_table();
   member_links_.follow_table();
@@ -425,9 +425,6 @@ void Node::evict() {
   store_.memory.set_may_evict(may_change);
   if (!view_.table.has_ranges()) return;
   store_.eviction.work(view_.table, may_change, {view_.now.mono, view_.key_time()});
-  // Eviction goes on while a log is replayed, and has chosen as if all slots were here [loads-compressed].
-  if (store_.memory.evicts() && (disk_copies_.is_loading() || disk_copies_.is_reloading()))
-    store_.memory.choose_compression_for_arrivals();
 }
 
 // Copies for one turn. The next turn follows at once, unless the links are full or down: then an event tells when to go

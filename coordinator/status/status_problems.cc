@@ -241,12 +241,13 @@ void find_copies_without_room(const RingState& ring, const StatusFacts& facts, F
   const bool was_cache = std::ranges::any_of(
       facts.loads, [](const auto& load) { return !load.second.evicts && load.second.stored.saved() > 0; });
   const auto make_room = [&](std::string_view names) {
-    return concat("raise maxmemory at ", names, " (CONFIG SET maxmemory), delete keys, or ",
-                  has_count ? "raise the count in node-count-file (again, after a scale-down)"
-                            : "add a node (chainring reshard add)",
-                  was_cache ? "; the values were compressed under an earlier maxmemory-policy, and noeviction does "
-                              "not compress new copies, so that policy would make room too"
-                            : "");
+    return concat(
+        "raise maxmemory at ", names, " (CONFIG SET maxmemory), delete keys, or ",
+        has_count ? "raise the count in node-count-file (again, after a scale-down)"
+                  : "add a node (chainring reshard add)",
+        was_cache
+            ? "; the values were compressed under an earlier maxmemory-policy, and that policy would make room too"
+            : "");
   };
   const std::string lost = lost_nodes_text(ring);
   std::set<std::string_view> full;

@@ -3,12 +3,35 @@
 #include "base/bytes.h"
 #include "base/text.h"
 #include "engine/change/staging.h"
+#include "engine/packed/listpack.h"
 
 namespace chainring::engine {
 namespace {
 
 [[nodiscard]] Status corrupt(Slot slot, const Op& op, std::string_view why) {
   return {ErrorCode::corrupt, concat("op ", static_cast<int>(op.code), " in slot ", slot, ": ", why)};
+}
+
+// Whether a compressor could have made this. Entries and the estimates of replies rely on these limits.
+bool has_possible_sizes(ValueType type, const CompressedText& text) {
+  const size_t size = text.plain_size;
+  if (text.bytes.size() >= size) return false;
+  if (type == ValueType::hash || type == ValueType::list) return size <= kCompressedPieceBytes;
+  if (type != ValueType::string || size <= kEmbeddedBytesMax || size > kCompressedTextMax) return false;
+  return size <= kCompressedPieceBytes || text.bytes.size() >= size / kCompressionRatioMax;
+}
+
+// Lets the type check an untrusted listpack, as it does for the op `put`. Returns no data if that fails.
+Value value_of_listpack(const ValueContext& context, const TypeOps& type, std::string_view listpack) {
+  const Value unchecked{Encoding::listpack, Listpack::make(listpack)};
+  if (unchecked.data == nullptr) return {};
+  std::string contents;
+  Place rest;
+  const bool is_exact = Listpack(unchecked.data).bytes() == listpack;
+  type.describe(unchecked, contents, rest);
+  Listpack::free(unchecked.data);
+  Value value;
+  return is_exact && type.make(context, contents, value).ok() ? value : Value();
 }
 
 // An op with the keyspace that it changes. The head decides about the slot of a key: it may know newer placement rules
@@ -33,6 +56,36 @@ struct Application {
     if (Status status = type_ops(type).make(store.context(), reader.rest(), value); !status) return status;
     store.put(key(), type, value, deadline);
     return {};
+  }
+
+  [[nodiscard, gnu::noinline]] Status put_compressed() const {
+    ByteReader reader(op.payload);
+    Millis deadline = 0;
+    auto type = ValueType::string;
+    uint64_t dictionary = 0;
+    reader(deadline, type, dictionary);
+    const uint64_t size = reader.varint();
+    if (reader.failed() || deadline < 0) return fault("no value");
+    if (op.db >= kDatabaseCount || store.recording() != nullptr) return fault("this value cannot be compressed");
+    const CompressedText text{store.reshaper().received().find(dictionary), reader.rest(), size};
+    if (text.dictionary == nullptr) return fault("the dictionary is missing");
+    return put_checked(type, text, deadline) ? Status() : fault("the compressed value is malformed");
+  }
+
+  // The value is decompressed once, because a malformed one would otherwise crash the node when a client reads it.
+  [[nodiscard]] bool put_checked(ValueType type, const CompressedText& text, Millis deadline) const {
+    if (!has_possible_sizes(type, text)) return false;
+    TextScratch scratch;
+    char* const room = scratch.room(text.plain_size);
+    if (!text.dictionary->try_decompress(text.bytes, room, text.plain_size)) return false;
+    const std::string_view plain(room, text.plain_size);
+    if (type == ValueType::string) {
+      store.reshaper().set_received(key(), plain, text, deadline);
+      return true;
+    }
+    const Value value = value_of_listpack(store.context(), type_ops(type), plain);
+    if (value.data != nullptr) store.reshaper().put_received(key(), type, value, text, deadline);
+    return value.data != nullptr;
   }
 
   [[nodiscard]] Status set(std::string_view text, Millis deadline) const {
@@ -117,6 +170,8 @@ struct Application {
     switch (op.code) {
       case OpCode::put:
         return put();
+      case OpCode::put_compressed:
+        return put_compressed();
       case OpCode::clear_database:
         store.clear(slot, op.db);
         return {};

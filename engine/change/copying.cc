@@ -92,8 +92,13 @@ class Copy {
   [[nodiscard]] size_t bytes_made() const { return ops_on(0, {}).size(); }
   void pass(const Op& op) { ops_on(op.db, op.key).add(op.code, op.payload); }
   void put(uint8_t db, const Entry& entry, Part& part) {
+    if (put_compressed(db, entry)) {
+      part = {true, {.end = true}};
+      return;
+    }
     add_beginning(entry, part, cursor_.piece_bytes, ops_on(db, entry.key()), payload_);
   }
+  [[nodiscard]] bool put_compressed(uint8_t db, const Entry& entry);
   void send_piece(uint8_t db, const Entry& entry, Part& part) {
     add_more(entry, part, cursor_.piece_bytes, ops_on(db, entry.key()));
   }
@@ -116,6 +121,22 @@ class Copy {
   std::vector<Entry*> bucket_;
   uint64_t loaded_below_ = 0;  // a position in the database of the cursor
 };
+
+// An op after a long one waits in the cursor, and the receiver might forget its dictionary meanwhile.
+bool Copy::put_compressed(uint8_t db, const Entry& entry) {
+  if (cursor_.dictionaries == nullptr || db >= kDatabaseCount || !long_ops_->placed.empty()) return false;
+  if (store_.version().current() < kDeliveryVersion) return false;
+  const CompressedText text = entry.compressed();
+  if (text.dictionary == nullptr || !cursor_.dictionaries->add(*text.dictionary)) return false;
+  payload_.clear();
+  ByteWriter writer(payload_);
+  writer(entry.deadline(), entry.type(), text.dictionary->id());
+  writer.varint(text.plain_size);
+  append_op_header(out_, OpCode::put_compressed, db, entry.key(), payload_.size() + text.bytes.size());
+  out_.append(payload_).append(text.bytes);
+  if (entry.is_protected()) append_op(out_, {OpCode::protect, db, entry.key(), {}});
+  return true;
+}
 
 void Copy::send_whole(uint8_t db, const Entry& entry) {
   Part part;

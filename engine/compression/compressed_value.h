@@ -1,7 +1,7 @@
 // A small hash or list whose listpack is compressed (Encoding::compressed_listpack).
 //
 // Commands never see this form, because Call::find() expands the value first. Code that only passes values on, such as
-// a copy or an export, reads them through a PlainValue and leaves them compressed.
+// a save or an export, reads them through a PlainValue and leaves them compressed.
 //
 // Thread-safety: none. Ownership: the entry owns the value, and the value holds its dictionary.
 #pragma once
@@ -28,6 +28,7 @@ class CompressedValue {
   [[nodiscard]] uint64_t elements() const { return elements_; }
   [[nodiscard]] uint64_t memory_bytes() const;
   [[nodiscard]] size_t listpack_bytes() const { return plain_bytes_; }
+  [[nodiscard]] CompressedText text() const { return {dictionary_, bytes(), plain_bytes_}; }
 
  private:
   [[nodiscard]] std::string_view bytes() const { return {reinterpret_cast<const char*>(this + 1), compressed_bytes_}; }

@@ -67,7 +67,8 @@ std::string_view Compressor::compress(std::string_view text, size_t bytes_around
 [[gnu::noinline]] void Compressor::begin_learning() {
   until_learning_ = kLearnsAfter;
   if (dictionary_ == nullptr) adopt(Dictionary::make_empty(), 0);
-  if (memory_bytes() > std::max(kDictionarySizesMax * dictionary_bytes_max_, kDictionariesBytesHarmless)) return;
+  const size_t own_bytes = memory_bytes() - totals_->received_bytes;
+  if (own_bytes > std::max(kDictionarySizesMax * dictionary_bytes_max_, kDictionariesBytesHarmless)) return;
   const size_t bytes =
       is_compression_useful(count_ - count_when_learned_, saved_bytes()) ? dictionary_bytes_max_ : kDictionaryBytesMin;
   trainer_ = std::make_unique<DictionaryTrainer>(bytes, dictionary_bytes_);

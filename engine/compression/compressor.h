@@ -46,6 +46,7 @@ class Compressor {
   [[nodiscard]] uint64_t tries() const { return tries_; }
   [[nodiscard]] size_t memory_bytes() const { return totals_->dictionary_bytes; }
   [[nodiscard]] uint64_t saved_bytes() const { return totals_->saved_bytes; }
+  [[nodiscard]] const std::shared_ptr<CompressionTotals>& totals() const { return totals_; }
 
  private:
   void begin_learning();

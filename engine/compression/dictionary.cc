@@ -3,6 +3,7 @@
 
 #include "engine/compression/dictionary.h"
 
+#include <xxhash.h>
 #include <zdict.h>
 #include <zstd.h>
 
@@ -13,6 +14,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "engine/compression/dictionary_trainer.h"
 
 namespace chainring::engine {
 namespace {
@@ -59,12 +61,16 @@ ZSTD_DCtx* decompressing() {
 }  // namespace
 
 Dictionary::Dictionary(std::string_view content)
-    : content_(content), for_decompressing_(ZSTD_createDDict_byReference(content_.data(), content_.size())) {
-  ASSERT(for_decompressing_ != nullptr, "the library has made the content itself");
-}
+    : content_(content),
+      for_decompressing_(ZSTD_createDDict_byReference(content_.data(), content_.size())),
+      id_(id_of(content)) {}
 
 Dictionary::~Dictionary() {
-  if (totals_ != nullptr) totals_->dictionary_bytes -= counted_bytes_;
+  if (totals_ != nullptr) {
+    totals_->dictionary_bytes -= counted_bytes_;
+    if (is_received_) totals_->received_bytes -= counted_bytes_;
+    std::erase(totals_->dictionaries, this);
+  }
   ZSTD_freeDDict(for_decompressing_);
 }
 
@@ -75,7 +81,28 @@ Dictionary::Owner Dictionary::make(std::string_view content, std::string_view sa
   const size_t size = ZDICT_finalizeDictionary(made.data(), made.size(), content.data(), content.size(), samples.data(),
                                                sizes.data(), static_cast<unsigned>(sizes.size()), parameters);
   if (ZDICT_isError(size) != 0) return nullptr;
-  return Owner(new Dictionary(std::string_view(made).substr(0, size)));
+  Owner dictionary(new Dictionary(std::string_view(made).substr(0, size)));
+  ASSERT(dictionary->for_decompressing_ != nullptr, "the library has made the content itself");
+  return dictionary;
+}
+
+Dictionary::Share Dictionary::parse(std::string_view content) {
+  if (content.size() > kDictionaryBytesMax + kEntropyTablesBytesMax) return nullptr;
+  Share dictionary(new Dictionary(content));
+  if (dictionary->for_decompressing_ == nullptr) return nullptr;
+  dictionary->is_received_ = true;
+  return dictionary;
+}
+
+Dictionary::Share Dictionary::share() {
+  ++holders_;
+  return Share(this);
+}
+
+uint64_t Dictionary::id_of(std::string_view content) { return XXH3_64bits(content.data(), content.size()); }
+
+size_t Dictionary::memory_bytes() const {
+  return sizeof *this + content_.size() + ZSTD_sizeof_CDict(for_compressing_) + ZSTD_sizeof_DDict(for_decompressing_);
 }
 
 // The tables grow with the content, so that a small cache does not pay for large ones.
@@ -93,12 +120,13 @@ void Dictionary::build_tables() {
 void Dictionary::count_in(std::shared_ptr<CompressionTotals> totals) {
   totals_ = std::move(totals);
   recount();
+  totals_->dictionaries.push_back(this);
+  if (is_received_) totals_->received_bytes += counted_bytes_;
 }
 
 void Dictionary::recount() {
   if (totals_ == nullptr) return;
-  const size_t bytes =
-      sizeof *this + content_.size() + ZSTD_sizeof_CDict(for_compressing_) + ZSTD_sizeof_DDict(for_decompressing_);
+  const size_t bytes = memory_bytes();
   totals_->dictionary_bytes += bytes - std::exchange(counted_bytes_, bytes);
 }
 
@@ -115,6 +143,10 @@ void Dictionary::retain(size_t saved_bytes) {
 void Dictionary::Retire::operator()(Dictionary* dictionary) const {
   ZSTD_freeCDict(std::exchange(dictionary->for_compressing_, nullptr));
   dictionary->recount();
+  Unshare()(dictionary);
+}
+
+void Dictionary::Unshare::operator()(Dictionary* dictionary) const {
   if (--dictionary->holders_ == 0) delete dictionary;
 }
 
@@ -144,21 +176,28 @@ void Dictionary::append_piece(std::string_view piece, std::string& to) const {
 }
 
 void Dictionary::decompress(std::string_view compressed, char* to, size_t size, size_t begin, size_t end) const {
+  const bool is_restored = try_decompress(compressed, to, size, begin, end);
+  ASSERT(is_restored, "the text comes back as it was");
+}
+
+bool Dictionary::try_decompress(std::string_view compressed, char* to, size_t size, size_t begin, size_t end) const {
   if (size <= kCompressedPieceBytes) return decompress_piece(compressed, to, size);
   for (size_t at = 0; at < std::min(size, end); at += kCompressedPieceBytes) {
     PieceLength length = 0;
+    if (compressed.size() < sizeof length) return false;
     std::memcpy(&length, compressed.data(), sizeof length);
+    if (compressed.size() - sizeof length < length) return false;
     const size_t bytes = std::min(kCompressedPieceBytes, size - at);
-    if (at + bytes > begin) decompress_piece(compressed.substr(sizeof length, length), to + at, bytes);
+    if (at + bytes > begin && !decompress_piece(compressed.substr(sizeof length, length), to + at, bytes)) return false;
     compressed.remove_prefix(sizeof length + length);
   }
+  return true;
 }
 
-void Dictionary::decompress_piece(std::string_view compressed, char* to, size_t size) const {
+bool Dictionary::decompress_piece(std::string_view compressed, char* to, size_t size) const {
   ZSTD_DCtx* const context = decompressing();
   ZSTD_DCtx_refDDict(context, for_decompressing_);
-  const size_t made = ZSTD_decompressDCtx(context, to, size, compressed.data(), compressed.size());
-  ASSERT(made == size, "the text comes back as it was");
+  return ZSTD_decompressDCtx(context, to, size, compressed.data(), compressed.size()) == size;
 }
 
 }  // namespace chainring::engine

@@ -245,6 +245,13 @@ std::string_view Entry::decompressed(size_t offset, size_t size, TextScratch& sc
   return {text + offset, size};
 }
 
+CompressedText Entry::compressed() const {
+  if (has_compressed_elements()) return compressed_value(*this)->text();
+  if (encoding() != Encoding::compressed) return {};
+  const CompressedSizes sizes = compressed_sizes();
+  return {dictionary(), {beside_key() + sizes.stored_bytes(), sizes.compressed}, sizes.text};
+}
+
 size_t Entry::text_size() const {
   if (encoding() == Encoding::compressed) return compressed_sizes().text;
   TextScratch scratch;

@@ -139,6 +139,9 @@ class Entry {
   void set_value(Value value);
   [[nodiscard]] bool has_compressed_elements() const { return encoding() == Encoding::compressed_listpack; }
   [[nodiscard]] uint64_t elements() const;  // of a string 1
+  // The string or the listpack as it is stored. It has no dictionary if the value is not compressed. Lifetime: until
+  // the entry changes.
+  [[nodiscard]] CompressedText compressed() const;
 
   // Its memory with its value, rounded up as allocators do.
   [[nodiscard]] uint64_t memory_bytes() const;

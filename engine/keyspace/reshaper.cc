@@ -118,6 +118,35 @@ uint64_t Reshaper::compress_elements(const Key& key, Entry& entry, Compressor::S
   return before - value->memory_bytes();
 }
 
+bool Reshaper::keeps_as_received(const CompressedText& text) {
+  const bool keeps = received_bytes_max_ && received_.adopt(*text.dictionary, *received_bytes_max_);
+  if (keeps) ++values_received_;
+  return keeps;
+}
+
+void Reshaper::set_received(const Key& key, std::string_view plain, const CompressedText& text, Millis deadline) {
+  Entry* entry = nullptr;
+  if (keeps_as_received(text)) {
+    entry = Entry::make_compressed(key.text, plain.size(), *text.dictionary, text.bytes, deadline);
+  } else if (received_bytes_max_) {
+    entry = make_compressed(key, plain, deadline);
+  }
+  store_.before_change(key);
+  store_.install(key, entry != nullptr ? entry : Entry::make_string(key.text, plain, deadline));
+}
+
+void Reshaper::put_received(const Key& key, ValueType type, Value plain, const CompressedText& text, Millis deadline) {
+  if (keeps_as_received(text)) {
+    const TypeOps& ops = type_ops(type);
+    auto* const value = CompressedValue::make(*text.dictionary, text.bytes, text.plain_size, ops.elements(plain));
+    ops.free_some(plain, SIZE_MAX);
+    store_.put(key, type, {Encoding::compressed_listpack, value}, deadline);
+    return;
+  }
+  store_.put(key, type, plain, deadline);
+  if (received_bytes_max_ && is_compressible(*store_.find(key))) compress(key);
+}
+
 void Reshaper::expand_elements(const Key& key, Entry& entry) {
   auto* const compressed = static_cast<CompressedValue*>(entry.value().data);
   KeyStore::Change change(store_, key, store_.keyspace_for_writing(key.slot, key.db));

@@ -5,10 +5,12 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string_view>
 
 #include "base/ids.h"
 #include "engine/compression/compressor.h"
+#include "engine/compression/dictionary_exchange.h"
 #include "engine/copying_cursor.h"
 #include "engine/keyspace/entry.h"
 
@@ -29,7 +31,8 @@ class Reshaper {
   size_t learn_from(const Entry& entry);
   // The dictionary grows with maxmemory. Call it again when the cluster version has changed.
   void fit_dictionary(uint64_t maxmemory);
-  [[nodiscard]] uint64_t strings_compressed() const { return compressor_.count(); }  // hashes and lists included
+  // This includes hashes and lists, and the values that have arrived compressed.
+  [[nodiscard]] uint64_t strings_compressed() const { return compressor_.count() + values_received_; }
   [[nodiscard]] static bool is_compressible(const Entry& entry);
   // Gives a compressed hash or list its listpack back. The entry stays where it is. REQUIRES: it is the key's.
   void expand_elements(const Key& key, Entry& entry);
@@ -45,6 +48,16 @@ class Reshaper {
   // A string was read that was compressed. What is read often gets back the form that is read fastest, in a new entry.
   void after_reading(const Key& key);
 
+  // These give the key a string, or a hash or list, that another store has compressed [copied-as-stored]. The second
+  // one takes `plain`. REQUIRES: `text` decompresses to `plain`, key.db < kDatabaseCount, and no changes are recorded.
+  void set_received(const Key& key, std::string_view plain, const CompressedText& text, Millis deadline);
+  void put_received(const Key& key, ValueType type, Value plain, const CompressedText& text, Millis deadline);
+  // Such values stay as they are while their dictionaries fit into `bytes`, and the others are compressed again. With
+  // nullopt, which is the default, all are stored plain.
+  void set_received_bytes_max(std::optional<uint64_t> bytes) { received_bytes_max_ = bytes; }
+  [[nodiscard]] uint64_t received_bytes() const { return compressor_.totals()->received_bytes; }
+  [[nodiscard]] ReceivedDictionaries& received() { return received_; }
+
   // Moves entries of the cursor's slot out of sparse pages, about `keys_max` of them, and advances the cursor. Returns
   // how many it has looked at. Notes and guests stay. REQUIRES: nobody holds a pointer into the slot.
   size_t repack(Slot slot, CopyCursor& cursor, size_t keys_max, Allocator& allocator);
@@ -58,6 +71,7 @@ class Reshaper {
   [[nodiscard]] uint64_t saved_bytes() const { return compressor_.saved_bytes(); }
 
  private:
+  [[nodiscard]] bool keeps_as_received(const CompressedText& text);
   [[nodiscard]] uint64_t compress_elements(const Key& key, Entry& entry, Compressor::Source source);
   // Counts a use of a compressed string. Returns true for one use in many, whose string is then expanded.
   [[nodiscard]] bool expands_one();
@@ -69,6 +83,9 @@ class Reshaper {
   bool expands_ = true;
   bool loads_ = false;
   uint32_t compressed_uses_ = 0;
+  ReceivedDictionaries received_{compressor_.totals()};
+  std::optional<uint64_t> received_bytes_max_;
+  uint64_t values_received_ = 0;
 };
 
 }  // namespace chainring::engine

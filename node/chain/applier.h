@@ -26,6 +26,9 @@ class Applier {
   [[nodiscard]] bool apply(SlotState& state, const protocol::RecordHead& head, const RecordBody& body);
   // Applies a part of a copy, in the same way.
   [[nodiscard]] bool apply_copy(Slot slot, std::string_view ops);
+  [[nodiscard]] Status add_dictionary(MemberId source, std::string_view content) {
+    return observer_.add_dictionary(source, content);
+  }
 
   // Keeps the record that was applied last until it is committed.
   RecordQueue::Record& keep(SlotState& state, const protocol::RecordHead& head, BodyParts body);

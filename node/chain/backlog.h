@@ -18,6 +18,7 @@
 #include <span>
 
 #include "base/release.h"
+#include "base/world/cluster_version.h"
 #include "node/chain/slot_state.h"
 #include "ring/table.h"
 

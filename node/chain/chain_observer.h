@@ -42,6 +42,8 @@ class ChainObserver : public CopyContent {
   // Changes the database. After an error this member takes part in no chain any more [ops-never-fail]: Chains::broken()
   // has the error.
   [[nodiscard]] virtual Status apply(Slot slot, std::string_view ops) = 0;
+  // Later copies from this source may need the dictionary, until this member learns no slot [copied-as-stored].
+  [[nodiscard]] virtual Status add_dictionary(MemberId /*source*/, std::string_view /*content*/) { return {}; }
   // The payload of the staged op that was applied last [long-elements].
   [[nodiscard]] virtual std::string_view unstaged() const { return {}; }
   // Records that touch these keys are about to be applied.

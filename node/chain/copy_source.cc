@@ -60,6 +60,7 @@ void CopySource::set_learners(Slot slot, Epoch epoch, std::span<const MemberId> 
     at->second.epoch = epoch;
     begin(at->first, at->second);
   }
+  if (streams_.empty()) receivers_.clear();
 }
 
 bool CopySource::copies(Slot slot) const {
@@ -81,6 +82,7 @@ void CopySource::on_learn(Slot slot, Epoch epoch, MemberId learner, TableVersion
   const auto at = streams_.find({slot, learner});
   if (at == streams_.end() || at->second.epoch != epoch) return;
   Stream& stream = at->second;
+  if (Receiver& receiver = receivers_[learner]; since > receiver.since) receiver = {since, {}};
   const bool is_repeated = since != 0 && stream.requested_since >= since;
   // Before kDeliveryVersion, a learner repeats its offer for as long as it has the copy.
   if (offered || !is_repeated || !resumes_copies()) stream.offered = offered;
@@ -139,6 +141,7 @@ const Fifo<StoredRecord>* CopySource::kept(Slot slot, MemberId learner) const {
 }
 
 void CopySource::link_up(MemberId learner, const std::function<bool(Slot)>& frozen) {
+  if (const auto at = receivers_.find(learner); at != receivers_.end()) at->second.dictionaries = {};
   for (auto& [key, stream] : streams_) {
     if (key.second != learner || frozen(key.first)) continue;
     if (stream.follows && resumes_copies()) {
@@ -173,14 +176,15 @@ void CopySource::work(size_t bytes_max, const std::function<size_t(MemberId)>& r
   std::string ops;
   for (auto at = unfinished_.begin(); at != unfinished_.end() && bytes_sent_ < enough;) {
     const Key key = (at++)->second;
-    if (has_work_ && !has_room(key.second)) continue;
+    if (has_work_ && !has_room(key.second)) {
+      if (std::ranges::none_of(receivers_, [&](const auto& one) { return has_room(one.first); })) break;
+      continue;
+    }
     if (frozen(key.first)) continue;
     Stream& stream = streams_.at(key);
     while (may_send(key.first, stream) && bytes_sent_ < enough && has_room(key.second)) {
       if (stream.next_part == 0 && send_missed(key, stream, summary)) continue;
-      ops.clear();
-      const uint32_t keys = content_.copy_out(key.first, stream.cursor, kPartBytes, ops);
-      send_parts(key, stream, ops, keys);
+      send_keys(key, stream, ops);
       if (stream.cursor.at_end()) send_end(key, stream, summary(key.first));
       // The elements of a large value may cost the learner much more time than as many bytes of small keys.
       if (!stream.cursor.parts.empty()) enough = bytes_sent_;
@@ -220,6 +224,18 @@ bool CopySource::send_missed(const Key& key, Stream& stream, const std::function
   if (missed.empty()) ends_here ? finish(key, stream) : send_end(key, stream, summary(key.first));
   unrated_bytes_ += bytes_sent_ - sent_before - rated_bytes;
   return true;
+}
+
+void CopySource::send_keys(const Key& key, Stream& stream, std::string& scratch) {
+  scratch.clear();
+  stream.cursor.dictionaries = &receivers_.at(key.second).dictionaries;
+  const uint32_t keys = content_.copy_out(key.first, stream.cursor, kPartBytes, scratch);
+  for (const std::string& dictionary : stream.cursor.dictionaries->take_unsent()) {
+    const std::string front = encode(protocol::CopyPart{.stream = protocol::CopyPart::kDictionaryStream});
+    messages_.push_back({key.second, ChainMessage::Way::dialled, protocol::FrameType::copy_part, front + dictionary});
+    bytes_sent_ += front.size() + dictionary.size();
+  }
+  send_parts(key, stream, scratch, keys);
 }
 
 void CopySource::send_parts(const Key& key, Stream& stream, std::string_view ops, uint32_t keys) {

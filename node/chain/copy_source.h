@@ -29,6 +29,7 @@
 #include "base/fifo.h"
 #include "base/ids.h"
 #include "base/time.h"
+#include "engine/compression/dictionary_exchange.h"
 #include "engine/copying_cursor.h"
 #include "node/chain/backlog.h"
 #include "node/chain/mailboxes.h"
@@ -121,6 +122,12 @@ class CopySource {
     protocol::SlotPosition kept_after;  // of the slot before those records
     size_t kept_bytes = 0;
   };
+  // A learner holds dictionaries for as long as it learns any slot. It may have had a pause before it asks under a
+  // later cluster map, so they are sent again then [copied-as-stored].
+  struct Receiver {
+    TableVersion since = 0;
+    engine::SentDictionaries dictionaries;
+  };
   using Key = std::pair<Slot, MemberId>;
   using Streams = std::map<Key, Stream>;
 
@@ -132,6 +139,7 @@ class CopySource {
   void forget_kept(Stream& stream);
   Streams::iterator erase(Streams::iterator at);
   [[nodiscard]] bool send_missed(const Key& key, Stream& stream, const std::function<SlotSummary(Slot)>& summary);
+  void send_keys(const Key& key, Stream& stream, std::string& scratch);
   void send_ops(const Key& key, Stream& stream, std::string_view ops);
   void send_parts(const Key& key, Stream& stream, std::string_view ops, uint32_t keys);
   void send_end(const Key& key, Stream& stream, SlotSummary summary);
@@ -142,6 +150,7 @@ class CopySource {
   const Mailboxes& mailboxes_;
   const ClusterVersion& version_;
   Streams streams_;
+  std::map<MemberId, Receiver> receivers_;  // the learners that have asked for a slot
   std::vector<ChainMessage> messages_;
   std::map<MemberId, size_t> unpaced_bytes_;  // bytes of records' ops, since the learner's link last had room
   std::map<uint64_t, Key> unfinished_;        // streams that have not ended, by id

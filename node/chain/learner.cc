@@ -166,6 +166,8 @@ Status Learner::on_copy_part(MemberId from, std::string_view payload) {
   protocol::CopyPart part;
   std::string_view ops;
   if (!protocol::split_payload(payload, part, ops)) return Status(ErrorCode::corrupt, "malformed part of a copy");
+  if (part.stream == protocol::CopyPart::kDictionaryStream)
+    return learns() && from != kNoMember ? applier_.add_dictionary(from, ops) : Status();
   SlotState* const state = state_for(from, part);
   if (state == nullptr) return Status();
   Learning& learning = *state->learning;

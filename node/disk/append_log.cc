@@ -15,6 +15,7 @@ constexpr uint64_t kWaitingBytesMin = uint64_t{16} << 20;
 // Copied in one turn, while clients wait for this node's turns, and while they do not.
 constexpr size_t kCopiedBytesInService = size_t{8} << 10;
 constexpr size_t kCopiedBytesAtStart = size_t{512} << 10;
+constexpr size_t kCopiedBytesOfLearner = size_t{32} << 10;  // about what arrives in one turn
 // Parts of the limit on waiting bytes. Frequent syncs make these bytes show how slow the disk really is.
 constexpr uint64_t kSyncParts = 16, kCopyParts = 8, kBrakeParts = 4;
 
@@ -86,6 +87,7 @@ void AppendLog::write_mark() {
   store_.chains().note_cut(mark_.number);
   if (!is_writing()) return;
   writer_->set_reserve(budget_.reserve());
+  state_memory();
   append_item(writer_->items(), LogItemType::mark, 0, mark_);
   sync();
   writer_->check_files(1);
@@ -135,6 +137,7 @@ LogEnd AppendLog::last_records(Millis period) {
 void AppendLog::inherit(const Inherited& slot, const LogWriter::InheritedFiles& files) {
   if (ancestors_.insert(slot.from.writer).second) writer_->inherited_files().insert(files.begin(), files.end());
   if (pass_) pass_->has_inherited = true;
+  state_memory();
   copier_->inherit(slot.slot, slot.from, slot.bytes, slot.marks);
   if (slot.outdated_since != 0) copier_->outdate(slot.slot, slot.outdated_since);
 }
@@ -276,8 +279,7 @@ void AppendLog::open() {
   copier_.emplace(store_.chains(), *writer_);
   pass_ = Pass{writer_->file_number(), true, std::nullopt};
   owed_bytes_ = 0;
-  append_item(writer_->items(), LogItemType::mark, 0, mark_);
-  write_rules();
+  write_file_start();
   follow_slots();
 }
 
@@ -313,8 +315,22 @@ void AppendLog::sync() { writer_->sync(time_, marks_, view_.now.mono); }
 void AppendLog::begin_file() {
   sync();
   writer_->begin_file(view_.now.mono);
+  write_file_start();
+}
+
+void AppendLog::write_file_start() {
   append_item(writer_->items(), LogItemType::mark, 0, mark_);
   write_rules();
+  stated_memory_ = kUnstatedMemoryBytes;
+  state_memory();
+}
+
+// The limit is a little too high, so that it seldom has to be raised.
+void AppendLog::state_memory() {
+  const uint64_t bytes = store_.memory.level() + store_.memory.saved_bytes();
+  if (bytes <= stated_memory_ || writer_->format() == kFirstLogFormat) return;
+  stated_memory_ = bytes + bytes / 64;
+  append_item(writer_->items(), LogItemType::memory, 0, stated_memory_);
 }
 
 void AppendLog::write_rules() {
@@ -347,8 +363,11 @@ bool AppendLog::has_room_for_copies() const { return writer_->unsynced_bytes() <
 // What is owed for records is copied even when the disk is the limit, so that a pass ends under any load.
 void AppendLog::copy_some() {
   const Micros now = view_.now.mono;
+  const bool is_awaited = is_learning_ && copier_->lacks_slots();  // [logged-before-joining]
+  pace_.set_mode(is_awaited ? CopyPace::Mode::urgent : CopyPace::Mode::steady);
   const bool goes_ahead = has_room_for_copies() && (!serves_slots_ || pace_.may_copy(now));
-  const size_t own_bytes = serves_slots_ ? kCopiedBytesInService : kCopiedBytesAtStart;
+  const size_t in_service = is_awaited ? kCopiedBytesOfLearner : kCopiedBytesInService;
+  const size_t own_bytes = serves_slots_ ? in_service : kCopiedBytesAtStart;
   const size_t allowed =
       std::max<uint64_t>(goes_ahead ? own_bytes : 0, std::min<uint64_t>(owed_bytes_, kCopiedBytesAtStart));
   const bool lacked_slots = copier_->lacks_slots();
@@ -358,7 +377,8 @@ void AppendLog::copy_some() {
   owed_bytes_ -= std::min<uint64_t>(owed_bytes_, copied);
   const bool goes_on = goes_ahead && copied >= allowed;
   pace_.copied(now, goes_on && copier_->has_work());
-  copy_at_ = goes_on ? now : std::max(pace_.next(now), now + BackgroundDisk::kPollInterval);
+  const bool rests = pace_.next(now) > now;
+  copy_at_ = goes_on ? now : rests ? pace_.next(now) : now + BackgroundDisk::kPollInterval;
   // A learner has to wait for seconds anyway, so only a barrier is worth a sync of its own.
   if (lacked_slots && !copier_->lacks_slots() && is_joining_) await_sync();
 }

@@ -143,6 +143,8 @@ class AppendLog final : private ChainLog {
   void write_out();
   [[nodiscard]] uint32_t format_to_write() const;
   void forget_ancestors();
+  void state_memory();
+  void write_file_start();
   void await_sync();
   void begin_file();
   void write_rules();
@@ -186,6 +188,7 @@ class AppendLog final : private ChainLog {
 
   std::optional<Pass> pass_;  // until it has settled
   std::set<Incarnation> ancestors_;
+  uint64_t stated_memory_ = 0;  // in the latest file
   CopyPace pace_;
   uint64_t owed_bytes_ = 0;  // of records, for which nothing was copied yet
   uint64_t recorded_bytes_ = 0;

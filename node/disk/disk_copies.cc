@@ -254,6 +254,7 @@ void DiskCopies::add_to(protocol::DiskReport& report) const {
 void DiskCopies::search() {
   trouble_.clear();
   progress_ = {view_.now.mono};
+  std::optional<LoadSize> of_saves;
   const auto is_missing = [&](const auto& one) { return !loaded_.contains(one.first); };
   for (auto& [name, copy] : copies_) {
     if (!is_own(name) || std::ranges::none_of(wanted_, is_missing)) continue;
@@ -262,6 +263,11 @@ void DiskCopies::search() {
     for (const auto& [slot, source] : wanted_) {
       const uint64_t number = copy.survey ? 0 : slot - slot % CopyName::kSlotsPerFile;
       if (!loaded_.contains(slot) && is_complete(name, copy, slot)) by_file[number].push_back(slot);
+    }
+    std::optional<MemoryLimit::Loading> loading;
+    if (!copy.survey && !by_file.empty()) {
+      if (!of_saves) of_saves = size_of_saves();
+      loading.emplace(store_.memory, *of_saves);
     }
     for (const auto& [number, slots] : by_file) {
       progress_.total = static_cast<uint32_t>(wanted_.size());
@@ -312,6 +318,34 @@ void DiskCopies::load_chosen() {
   loaded_for_ = loading_for_;
 }
 
+// Of the saved files that have wanted slots. It is unknown if one of them cannot be opened.
+LoadSize DiskCopies::size_of_saves() {
+  if (store_.memory.max() == 0) return {};
+  std::set<std::string> files;
+  for (const auto& [name, copy] : copies_) {
+    if (!is_own(name) || name.kind == CopyName::Kind::log) continue;
+    std::set<uint64_t> numbers;
+    for (const auto& [slot, source] : wanted_) {
+      if (is_complete(name, copy, slot)) numbers.insert(slot - slot % CopyName::kSlotsPerFile);
+    }
+    for (const uint64_t number : numbers) files.insert(name.file(number));
+  }
+  const auto bytes = std::make_shared<uint64_t>();
+  const Status measured = fiber_.run([bytes, files](Disk& disk) {
+    const Result<std::vector<std::string>> present = disk.list();  // open() would create a missing file
+    if (!present) return present.status();
+    for (const std::string& name : *present) {
+      if (!files.contains(name)) continue;
+      const Result<std::unique_ptr<DiskFile>> file = disk.open(name);
+      const Result<uint64_t> size = file ? (*file)->size() : file.status();
+      if (!size) return size.status();
+      *bytes += *size;
+    }
+    return Status();
+  });
+  return measured.ok() ? LoadSize::of_save(*bytes) : LoadSize();
+}
+
 // Loads those of the slots that the file has.
 void DiskCopies::load_save(const CopyName& name, Copy& copy, uint64_t number, const std::vector<Slot>& slots) {
   const std::string file = name.file(number);
@@ -333,7 +367,7 @@ void DiskCopies::load_save(const CopyName& name, Copy& copy, uint64_t number, co
     store_.chains().learner().drop_loaded(slot);  // a kept copy is older
     unverified_.push_back(slot);
     summaries.push_back(*std::move(summary));
-    store_.memory.choose_compression(progress_.done++, progress_.total);
+    ++progress_.done;
     return true;
   };
   const Status outcome =

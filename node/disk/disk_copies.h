@@ -99,6 +99,7 @@ class DiskCopies {
   void survey();
   void search();
   void load_chosen();
+  [[nodiscard]] LoadSize size_of_saves();
   void load_save(const CopyName& name, Copy& copy, uint64_t number, const std::vector<Slot>& slots);
   void load_log(LogSurvey& survey, const std::vector<Slot>& slots, protocol::Cut cut);
   [[nodiscard]] std::string read_slots(LogSurvey& survey, const LogLoading::Wanted& wanted,

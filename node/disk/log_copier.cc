@@ -93,7 +93,11 @@ bool LogCopier::copy_piece(Slot slot, uint64_t marks) {
   is_open_[slot] = true;
   if (is_new) append_item(writer_.items(), LogItemType::copy_begin, slot);
   ops_.clear();
+  if (std::exchange(dictionaries_file_, writer_.file_number()) != writer_.file_number()) dictionaries_ = {};
+  if (writer_.format() != kFirstLogFormat) at->second.cursor.dictionaries = &dictionaries_;
   chains_.content().copy_out(slot, at->second.cursor, CopySource::kPartBytes, ops_);
+  for (const std::string& content : dictionaries_.take_unsent())
+    append_item(writer_.items(), LogItemType::dictionary, 0, content);
   if (!ops_.empty()) append_item(writer_.items(), LogItemType::copy_ops, slot, ops_);
   const bool ends = at->second.cursor.at_end();
   at->second.bytes += writer_.position() - begin;

@@ -88,7 +88,9 @@ class LogCopier {
   std::vector<End> first_ends_;
   std::vector<uint64_t> copy_bytes_;  // of each slot's latest copy
   uint64_t base_bytes_ = 0;
-  std::string ops_;  // scratch memory
+  engine::SentDictionaries dictionaries_;
+  uint64_t dictionaries_file_ = 0;  // the number of the file that has them
+  std::string ops_;                 // scratch memory
 };
 
 }  // namespace chainring::node

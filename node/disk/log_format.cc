@@ -93,6 +93,10 @@ bool read_item(ByteReader& reader, LogItem& item) {
     case LogItemType::outdated:
       reader(item.head.time);
       break;
+    case LogItemType::memory:
+      reader(item.memory_bytes);
+      break;
+    case LogItemType::dictionary:
     case LogItemType::copy_ops:
     case LogItemType::copy_end:
     case LogItemType::rules:

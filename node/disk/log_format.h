@@ -26,6 +26,9 @@
 //                 lower. The fields of type 1 follow [logged-positions].
 //  12 position    the protocol::SlotPosition that the slot has here
 //  13 inherited   a LogInheritance; it stands for all ops of the copy that began last [log-inherits]
+//  14 dictionary  a zstd dictionary, as a string. Later ops in the same file may need it [copied-as-stored].
+//  15 memory      bytes (u64). At the marks that follow in this file, the node's data would take no more without
+//                 compression. Before the first such item, that limit is kUnstatedMemoryBytes [loads-compressed].
 //
 // A *position* counts the bytes of all items since the process began, across files. Bytes that were dropped count too,
 // so a reader sees a gap wherever a file does not begin at the end of the one before. Each file begins with the latest
@@ -51,6 +54,7 @@ inline constexpr uint32_t kFirstLogFormat = 1;
 inline constexpr uint32_t kLogFormat = 2;
 // A file ends at about this size. Removing a larger one would keep the disk's thread from the syncs for too long.
 inline constexpr uint64_t kLogFileBytes = uint64_t{64} << 20;
+inline constexpr uint64_t kUnstatedMemoryBytes = uint64_t{1} << 20;
 
 struct LogFileName {
   std::string node;
@@ -87,6 +91,8 @@ enum class LogItemType : uint8_t {
   dated = 11,  // read_item() returns it as a record
   position = 12,
   inherited = 13,
+  dictionary = 14,
+  memory = 15,
 };
 
 // The items of one slot that a loader applies: those of a copy, and then the records before `stops_at`.
@@ -130,9 +136,10 @@ struct LogItem {
   uint64_t age = 0;
   std::vector<protocol::EarlierAnswer> earlier;
   std::string_view reply;
-  std::string_view bytes;  // the ops, the summary or the rules
+  std::string_view bytes;  // the ops, the summary, the rules or the dictionary
   LogMark mark;
   uint64_t seal = 0;
+  uint64_t memory_bytes = 0;
   std::optional<Epoch> previous_epoch;  // only a dated record has this and `head.epoch`
   LogInheritance inheritance;
 };

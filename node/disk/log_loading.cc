@@ -27,6 +27,7 @@ LogLoading::~LogLoading() {
 }
 
 void LogLoading::run(const Take& take_slot) {
+  const MemoryLimit::Loading loading(store_.memory, survey_.load_size());
   replay(wanted_.slots);
   const bool has_same_rules = survey_.has_rules_from(survey_.cut_for(wanted_.cut), view_.table.stored_rules());
   for (const Slot slot : wanted_.slots) {
@@ -40,11 +41,6 @@ void LogLoading::run(const Take& take_slot) {
     take_slot(loaded) ? store_.prepared.read_notes_of(slot) : clear(slot);
     fiber_.pacer().pace(cost_of());
   }
-}
-
-void LogLoading::on_copy_begin() {
-  const auto total = static_cast<uint32_t>(wanted_.slots.size());
-  store_.memory.choose_compression(std::min(slots_begun_++, total - 1), total);
 }
 
 // The highest slots go first, as with other kept copies [kept-copy].

@@ -38,7 +38,6 @@ class LogLoading final : public LogReplay {
   [[nodiscard]] std::string dropped_keys_text() const;
 
  private:
-  void on_copy_begin() override;
   void on_copy_end(Slot slot, const protocol::SlotSummary& summary) override;
   void on_record(const LogItem& item) override;
   void after_item() override;
@@ -53,7 +52,6 @@ class LogLoading final : public LogReplay {
   DiskFiber& fiber_;
   const LogSurvey& survey_;
   Wanted wanted_;
-  uint32_t slots_begun_ = 0;
   size_t dropped_keys_ = 0;
   std::string dropped_example_;
 };

@@ -35,27 +35,48 @@ class FrameReader {
   }
 
  private:
-  // The unread bytes. There are fewer than `bytes` only at the end of the file.
+  // Some unread bytes. There are fewer than `bytes` only at the end of the file. They are copied only if they span
+  // several parts of the file.
   std::string_view at_least(size_t bytes) {
-    while (buffer_.size() - taken_ < bytes && !has_ended_) {
-      const Result<std::string> more = next_bytes_();
-      if (!more) status_ = more.status();
-      has_ended_ = !more || more->empty();
-      if (!has_ended_) buffer_.erase(0, std::exchange(taken_, 0)).append(*more);
+    if (unread().size() >= bytes) return unread();
+    joined_.erase(0, std::exchange(taken_, 0));
+    while (joined_.size() < bytes && (!rest_.empty() || read_part())) {
+      const std::string_view more = rest_.substr(0, bytes - joined_.size());
+      joined_.append(more);
+      rest_.remove_prefix(more.size());
     }
-    return std::string_view(buffer_).substr(taken_);
+    return joined_;
   }
+  [[nodiscard]] std::string_view unread() const {
+    return taken_ < joined_.size() ? std::string_view(joined_).substr(taken_) : rest_;
+  }
+  bool read_part() {
+    if (has_ended_) return false;
+    Result<std::string> more = next_bytes_();
+    if (!more) status_ = more.status();
+    part_ = more ? *std::move(more) : std::string();
+    rest_ = part_;
+    has_ended_ = part_.empty();
+    return !has_ended_;
+  }
+  // REQUIRES: at_least() has just returned so many.
   void skip(size_t bytes) {
-    taken_ += bytes;
+    if (taken_ < joined_.size()) {
+      taken_ += bytes;
+    } else {
+      rest_.remove_prefix(bytes);
+    }
     place_.position += bytes;
     input_.pacer.pace(1 + bytes / 256);
   }
 
   const LogInput& input_;
   DiskFiber::FileBytes next_bytes_;
-  FramePlace place_;  // of the unread bytes
-  std::string buffer_;
-  size_t taken_ = 0;
+  FramePlace place_;       // of the unread bytes
+  std::string part_;       // the one that was read last
+  std::string_view rest_;  // of that part
+  std::string joined_;     // the bytes before that rest
+  size_t taken_ = 0;       // of joined_
   bool has_ended_ = false;
   Status status_;
 };

@@ -5,6 +5,7 @@
 #include "base/activity.h"
 #include "base/load_ahead.h"
 #include "base/text.h"
+#include "engine/keyspace/key_store.h"
 
 namespace chainring::node {
 namespace {
@@ -27,6 +28,8 @@ LogReplay::LogReplay(LogInput input, const LogSurvey& survey, engine::Database& 
       cut_(survey.cut_for(cut)),
       until_(until),
       slots_(kSlotCount) {}
+
+LogReplay::~LogReplay() { database_.store().reshaper().received().forget_log(); }
 
 void LogReplay::replay(std::vector<Slot> wanted) {
   wanted_ = std::move(wanted);
@@ -96,6 +99,9 @@ void LogReplay::look_ahead(std::span<const LogItem> items) {
 // Records that came during the copy count only as a part of it.
 bool LogReplay::on_item(const LogItem& item, LogPosition position, Millis /*time*/) {
   if (item.type == LogItemType::mark) mark_ = item.mark.number;
+  // A malformed dictionary fails only the slots that need it.
+  if (item.type == LogItemType::dictionary)
+    static_cast<void>(database_.store().reshaper().received().add(engine::ReceivedDictionaries::kLog, item.bytes));
   Progress& progress = slots_[item.head.slot];
   const LogSpan& span = progress.span;
   const bool is_record = item.type == LogItemType::record;
@@ -144,7 +150,6 @@ Status LogReplay::apply(const LogItem& item, Progress& progress) {
   }
   if (item.type == LogItemType::copy_begin) {
     progress.has_begun = true;
-    if (!progress.is_inherited) on_copy_begin();
     return {};
   }
   const auto summary = decode<protocol::SlotSummary>(item.bytes);

@@ -13,6 +13,9 @@ class LogReplay : private LogVisitor {
   // Only the records that were made before the cut, and no later than `until`, are applied.
   LogReplay(LogInput input, const LogSurvey& survey, engine::Database& database, protocol::Cut cut,
             Millis until = INT64_MAX);
+  ~LogReplay() override;
+  LogReplay(const LogReplay&) = delete;
+  LogReplay& operator=(const LogReplay&) = delete;
 
   // Afterwards, each of the slots is in the database, or it is empty and has failed.
   // REQUIRES: it is the first call, and the database has nothing of these slots.
@@ -36,7 +39,6 @@ class LogReplay : private LogVisitor {
   };
 
   // For what a node keeps of a slot outside its database.
-  virtual void on_copy_begin() {}
   virtual void on_copy_end(Slot /*slot*/, const protocol::SlotSummary& /*summary*/) {}
   virtual void on_record(const LogItem& /*item*/) {}
   virtual void after_item() {}  // it may clear any slot

@@ -59,6 +59,8 @@ bool LogSurvey::on_item(const LogItem& item, LogPosition position, Millis time) 
   } else if (item.type == LogItemType::outdated && history.ends_at == kNowhere) {
     history.is_outdated = item.head.time != 0;
     history.until = item.head.time == 0 ? protocol::CopyRun::kToTheEnd : item.head.time;
+  } else if (item.type == LogItemType::memory) {
+    memory_bytes_ = std::max(memory_bytes_, item.memory_bytes);
   } else if (item.type == LogItemType::sealed) {
     seals_.push_back(item.seal);
   } else if (item.type == LogItemType::left) {
@@ -164,6 +166,14 @@ bool LogSurvey::may_continue(Slot slot) const {
   const History& history = slots_[slot];
   return !history.copies.empty() && heads_.back().format != kFirstLogFormat &&
          (report_.is_closed || !history.is_outdated);
+}
+
+// The stated memory is a little too high, and does not cover the items after the last mark.
+LoadSize LogSurvey::load_size() const {
+  if (heads_.empty()) return {};
+  const bool is_stated = heads_.back().format != kFirstLogFormat && !marks_.empty();
+  const LogPosition unstated_from = is_stated ? marks_.back().second : heads_.front().begins_at;
+  return {memory_bytes_ - memory_bytes_ / 16, memory_bytes_ + LoadSize::of_save(report_.length - unstated_from).most};
 }
 
 LogEnd LogSurvey::last_records(Millis period) const {

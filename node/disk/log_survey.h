@@ -7,6 +7,7 @@
 #include <deque>
 
 #include "node/disk/log_reader.h"
+#include "node/limits/compression_choice.h"
 
 namespace chainring::node {
 
@@ -45,6 +46,7 @@ class LogSurvey final : private LogVisitor {
   // The files of earlier logs that this one refers to, by their writers [log-inherits].
   [[nodiscard]] const std::map<Incarnation, std::vector<LogFileName>>& ancestors() const { return ancestors_; }
   [[nodiscard]] uint64_t inherited_bytes() const;  // an estimate of the size of those files
+  [[nodiscard]] LoadSize load_size() const;        // of all slots
   // Whether a new process should load the slot, to catch up from there [own-disk-first].
   [[nodiscard]] bool may_continue(Slot slot) const;
   // Whether these encoded placement rules were in force from the cut to the end of the log.
@@ -89,6 +91,7 @@ class LogSurvey final : private LogVisitor {
   std::deque<std::pair<LogMark, LogPosition>> marks_;  // the last ones
   protocol::Cut highest_cut_ = protocol::kNoCut;
   std::vector<uint64_t> seals_;
+  uint64_t memory_bytes_ = kUnstatedMemoryBytes;  // the highest that was stated
   bool ends_sealed_ = false;
   bool is_damaged_ = false;
   std::string rules_;

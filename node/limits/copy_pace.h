@@ -1,6 +1,6 @@
-// Limits the time that a node spends on copying slots to a third. A node that copied all the time would leave no CPU
-// time to other processes on its host, and writes wait for a turn at each member of a chain. A copy that is not urgent
-// rests for longer when the node has other work during its rests [moves-yield].
+// Limits the time that a node spends on copying slots. A node that copied all the time would leave no CPU time to other
+// processes on its host, and writes wait for a turn at each member of a chain. So a copy rests after each millisecond.
+// It rests for longer when the node has other work during its rests [moves-yield].
 //
 // The duration of a turn is known at the beginning of the next one, which follows at once while there is something to
 // copy. It includes the time that the process waited for a processor. So copying slows down when other processes are
@@ -10,6 +10,7 @@
 #pragma once
 
 #include <algorithm>
+#include <cstdint>
 
 #include "base/time.h"
 
@@ -17,8 +18,13 @@ namespace chainring::node {
 
 class CopyPace {
  public:
-  // Whether the copy yields to other work. At first it does not.
-  void set_yields(bool yields) { yields_ = yields; }
+  // The share of the time that a copy gets.
+  enum class Mode : uint8_t {
+    steady,    // a third
+    yielding,  // from a third in an idle node down to an eighth
+    urgent,    // from four fifths in an idle node down to a third
+  };
+  void set_mode(Mode mode) { mode_ = mode; }
   // Call it at the beginning of a turn: whether this turn may copy.
   [[nodiscard]] bool may_copy(Micros now);
   // Call it in a turn that copied. `at_once`: the next turn follows at once, to go on.
@@ -29,7 +35,7 @@ class CopyPace {
   [[nodiscard]] Micros next(Micros now) const { return std::max(now, rests_until_); }
 
  private:
-  bool yields_ = false;
+  Mode mode_ = Mode::steady;
   bool rest_begins_ = false;   // in this turn, so the turn before it has copied
   Micros copied_at_ = kNever;  // when the last turn began, if it copied and this one follows at once
   Micros worked_ = 0;          // since the last rest

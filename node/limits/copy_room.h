@@ -27,12 +27,14 @@ class CopyRoom {
   static constexpr Micros kFirstWait = kMicrosPerSecond;
   static constexpr Micros kWaitMax = 60 * kMicrosPerSecond;
 
-  // The room when `bytes` of `max` are used. `max` 0 means no limit. `rescues`: see Learner::rescues().
-  protocol::CopyRoom update(uint64_t bytes, uint64_t max, Micros now, bool rescues = false) {
+  // The room when `bytes` of `max` are used. `max` 0 means no limit. `rescues`: see Learner::rescues(). A rescue may
+  // exceed `max` by `allowance`.
+  protocol::CopyRoom update(uint64_t bytes, uint64_t max, Micros now, bool rescues = false, uint64_t allowance = 0) {
     const uint64_t free = max == 0 ? UINT64_MAX : max - std::min(bytes, max);
     const bool for_any = any_.update(free, max / 8, max / 4, now);
     const bool for_own = own_.update(free, kept_free(max), kept_free(max) + margin(max), now);
-    const bool for_rescue = rescues && rescue_.update(free, 1, margin(max) + 1, now);
+    const uint64_t free_for_rescue = max == 0 ? free : max + allowance - std::min(bytes, max + allowance);
+    const bool for_rescue = rescues && rescue_.update(free_for_rescue, 1, margin(max) + 1, now);
     if (for_any) return protocol::CopyRoom::any;
     return for_own || for_rescue ? protocol::CopyRoom::own : protocol::CopyRoom::none;
   }

@@ -71,7 +71,7 @@ void Eviction::work(const ring::Table& table, bool may_change, Now now) {
   if (has_kept_keys_to_walk()) database_->store().kept_keys()->work(kWalkedKeptKeysPerTurnMax);
   // Keys that move into one slot keep it locked, so they have to be compressed as they arrive [loads-compressed].
   const bool gets_keys = table.placement().is_moving() && memory_.evicts() && memory_.saved_bytes() > 0;
-  if (may_change) gets_keys ? memory_.choose_compression_for_arrivals() : memory_.choose_compression_at_rest();
+  if (may_change || memory_.is_loading()) memory_.update_compression(gets_keys);
   compression_goes_on_ = false;
   if (may_change && memory_.wants_compression()) compress(now.mono);
   MemberLevels& levels = memory_.member_levels();

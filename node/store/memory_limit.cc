@@ -24,8 +24,6 @@ constexpr uint64_t kLeastSlackParts = 8;
 constexpr uint64_t kRoundParts = 32;
 // A round evicts a little more than the excess, so that a trickle of small writes does not need a round each.
 constexpr uint64_t kAheadParts = 1024, kAheadBytesMax = 256 << 10;
-// When less than one part in so many is free, new strings are compressed at once.
-constexpr uint64_t kFreePartsUncompressed = 8;
 // Keys are evicted for a backlog of at most one part in so many.
 constexpr uint64_t kBacklogParts = 32;
 // In free memory, it may grow to one part in so many of the data. Beyond that, copying the slots is hardly slower.
@@ -88,6 +86,8 @@ void MemoryLimit::set(uint64_t max, const engine::EvictionSettings& settings, co
 void MemoryLimit::configure_database() {
   database_->set_eviction(eviction_);
   database_->store().set_eviction_scope(scope_);
+  database_->store().reshaper().set_received_bytes_max(
+      allows_compression() ? std::optional(received_dictionaries_bytes_max(max_, evicts())) : std::nullopt);
 }
 
 uint64_t MemoryLimit::kept_bytes() const { return database_ ? database_->store().kept().plain_bytes() : 0; }
@@ -193,25 +193,47 @@ protocol::MemoryLevel MemoryLimit::statement() const {
   return said;
 }
 
+bool MemoryLimit::allows_compression() const { return eviction_.compresses && max_ >= kCompressedCacheMin; }
+
 // A read expands a hash or list that was compressed under another policy, so that has to be compressed again.
 bool MemoryLimit::may_compress() const {
-  return eviction_.compresses && max_ >= kCompressedCacheMin && database_ &&
-         (evicts() || database_->strings_compressed() > 0);
+  return allows_compression() && database_ && (evicts() || database_->strings_compressed() > 0);
 }
 
 bool MemoryLimit::wants_compression() const { return may_compress() && level() > target(); }
 
-void MemoryLimit::choose_compression(uint32_t slots_here, uint32_t slots_total) {
+void MemoryLimit::update_compression(bool gets_moved_keys) {
   if (!database_) return;
-  const bool compresses = evicts() && may_compress();
-  const uint64_t share = (max_ - max_ / kFreePartsUncompressed) / slots_total * slots_here;
-  const bool nearly_full = max_ != 0 && used_bytes() > share;
-  // It was compressed under another policy, or maxmemory was lowered.
-  const bool overflows = slots_here < slots_total && max_ >= kCompressedCacheMin && used_bytes() > share + max_ / 4;
-  const bool gets_slots = slots_here < slots_total || chains_.learner().learns();
-  const bool loads = (compresses && gets_slots) || (eviction_.compresses && overflows);
+  const bool learns = chains_.learner().learns();
+  const bool gets_plain_copies = learns && database_->store().version().current() < kDeliveryVersion;
+  const CompressionChoice choice = choose_compression({.max = max_,
+                                                       .used = used_bytes(),
+                                                       .level = load_ ? level() : 0,
+                                                       .is_allowed = allows_compression(),
+                                                       .evicts = evicts(),
+                                                       .has_compressed = saved_bytes() > 0,
+                                                       .learns = learns,
+                                                       .gets_expanded_values = gets_moved_keys || gets_plain_copies,
+                                                       .load = load_});
   database_->store().reshaper().fit_dictionary(max_);
-  database_->set_compression(loads || (compresses && nearly_full), compresses || !nearly_full, loads);
+  database_->set_compression(choice.compresses_new, choice.expands, choice.compresses_all);
+}
+
+MemoryLimit::Loading::Loading(MemoryLimit& memory, LoadSize size) : memory_(memory) {
+  memory_.load_ = size;
+  memory_.update_compression();
+}
+
+MemoryLimit::Loading::~Loading() {
+  memory_.load_.reset();
+  memory_.update_compression();
+}
+
+// A cache that was switched to noeviction is fuller than that policy lets a member become. A copy of it also needs
+// dictionaries from each of its sources [compressed-repairs].
+uint64_t MemoryLimit::allowance_for_copies() const {
+  if (evicts() || saved_bytes() == 0) return 0;
+  return database_->store().reshaper().memory_bytes() + max_ / kNearLimitParts;
 }
 
 // Keys are evicted for the backlog, but no write is refused for it [missed-records].
@@ -260,10 +282,11 @@ void MemoryLimit::check(Micros now) {
 void MemoryLimit::check_stages(uint64_t bytes, uint64_t garbage, Micros now) {
   Acknowledgements& told = chains_.acknowledgements();
   told.set_near_limit(is_near_limit(bytes, max_, told.near_limit()));
-  const bool rescues =
-      (max_ != 0 && lacks_former_slots(bytes)) || chains_.learner().rescues() || chains_.learner().returns();
+  const uint64_t allowance = max_ == 0 ? 0 : allowance_for_copies();
+  const bool rescues = allowance > 0 || (max_ != 0 && lacks_former_slots(bytes)) || chains_.learner().rescues() ||
+                       chains_.learner().returns();
   const bool can_make_room = chains_.learner().has_outdated();
-  room_ = copy_room_.update(can_make_room ? std::min(bytes, target()) : bytes, max_, now, rescues);
+  room_ = copy_room_.update(can_make_room ? std::min(bytes, target()) : bytes, max_, now, rescues, allowance);
   if (room_ != protocol::CopyRoom::none) return chains_.learner().set_room(Learner::Room::enough);
   // What is deleted now is free a little later.
   const uint64_t kept = bytes - garbage;

@@ -11,6 +11,7 @@
 
 #include "base/settings/eviction_scope.h"
 #include "base/settings/memory_budget.h"
+#include "node/limits/compression_choice.h"
 #include "node/limits/copy_room.h"
 #include "node/limits/member_levels.h"
 #include "node/limits/memory_ceiling.h"
@@ -47,7 +48,7 @@ class MemoryLimit {
   void set_surplus_traces(uint64_t bytes) { surplus_traces_ = bytes; }
   [[nodiscard]] protocol::StoredBytes stored_bytes() const;
   [[nodiscard]] uint64_t saved_bytes() const;  // by compression
-  // What used_bytes() would be without compression. Files and copies of slots take about so much.
+  // What used_bytes() would be without compression. A saved file takes about so much.
   [[nodiscard]] uint64_t plain_bytes() const { return used_bytes() + saved_bytes(); }
 
   // ---- requests
@@ -124,12 +125,21 @@ class MemoryLimit {
   [[nodiscard]] const MemberLevels& member_levels() const { return member_levels_; }
   // Whether this member is above its target, and may compress values to get below it.
   [[nodiscard]] bool wants_compression() const;
-  // A nearly full cache compresses new strings. A cache that loads or copies slots compresses all values, because it
-  // cannot know how much will come [loads-compressed]. REQUIRES: slots_total > 0.
-  void choose_compression(uint32_t slots_here, uint32_t slots_total);
-  // The same for a node that has all its slots, and for one to which values come in an unknown amount.
-  void choose_compression_at_rest() { choose_compression(1, 1); }
-  void choose_compression_for_arrivals() { choose_compression(0, 1); }
+  // Tells the database which arriving values to compress [loads-compressed]. With `gets_moved_keys`, compressed keys
+  // are moving between slots.
+  void update_compression(bool gets_moved_keys = false);
+  // The node loads files while this object exists. REQUIRES: there is one at a time.
+  class Loading {
+   public:
+    Loading(MemoryLimit& memory, LoadSize size);
+    ~Loading();
+    Loading(const Loading&) = delete;
+    Loading& operator=(const Loading&) = delete;
+
+   private:
+    MemoryLimit& memory_;
+  };
+  [[nodiscard]] bool is_loading() const { return load_.has_value(); }
 
   // ---- once in a turn
 
@@ -156,7 +166,9 @@ class MemoryLimit {
   [[nodiscard]] bool is_full() const { return max_ != 0 && used_bytes() > max_ && needed_bytes() > max_; }
   [[nodiscard]] bool is_short(Slot slot) const { return is_full() || chains_.acknowledgements().pressure_behind(slot); }
   [[nodiscard]] bool fits(Slot slot, uint64_t bytes) const;
+  [[nodiscard]] bool allows_compression() const;
   [[nodiscard]] bool may_compress() const;
+  [[nodiscard]] uint64_t allowance_for_copies() const;
   [[nodiscard]] uint64_t capacity() const;
   [[nodiscard]] protocol::MemoryNeed need() const;
   [[nodiscard]] bool lacks_former_slots(uint64_t bytes);
@@ -178,6 +190,7 @@ class MemoryLimit {
   TableVersion counted_at_ = 0;
   uint32_t slots_held_ = 0;       // as of counted_at_
   uint32_t slots_when_full_ = 0;  // the most with which this member was nearly full under the present maxmemory
+  std::optional<LoadSize> load_;
   CopyRoom copy_room_;
   protocol::CopyRoom room_ = protocol::CopyRoom::any;
   MemberLevels member_levels_;

@@ -4,6 +4,7 @@
 
 #include "base/activity.h"
 #include "base/text.h"
+#include "engine/keyspace/key_store.h"
 #include "node/keys/long_names.h"
 #include "node/limits/encoding_limits.h"
 #include "node/store/read_hints.h"
@@ -104,6 +105,7 @@ Status Store::apply_table(const ring::Table& table, MemberId self, uint64_t leas
   fallback_audit.follow(table, self);
   executions.abort_changed(table, self);
   Status applied = chains_.membership().apply_table(table, self, lease_number);
+  if (!chains_.learner().learns()) database_->store().reshaper().received().forget_members();
   for (const Slot slot : blocking.waiters().slots()) {
     if (!chains_.heads(slot, 0)) blocking.waiters().forget_slot(slot);
   }
@@ -562,6 +564,10 @@ Status Store::apply(Slot slot, std::string_view ops) {
   keys_by_others_ += database_->counts().keys - keys;
   prepared.refresh_notes(slot);
   return applied;
+}
+
+Status Store::add_dictionary(MemberId source, std::string_view content) {
+  return database_->store().reshaper().received().add(source, content);
 }
 
 void Store::dropped(Slot slot, bool outlived) {

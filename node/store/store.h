@@ -123,6 +123,7 @@ class Store final : private ChainObserver {
 
   [[nodiscard]] std::string_view unstaged() const override { return database_->unstaged(); }
   void committed(Slot slot, Sequence sequence) override { committer.outbox().committed(slot, sequence); }
+  [[nodiscard]] Status add_dictionary(MemberId source, std::string_view content) override;
   void dropped(Slot slot, bool outlived) override;
   void left(Slot slot, bool outlived) override;
   [[nodiscard]] bool may_copy(Slot slot) const override {

@@ -163,6 +163,9 @@ struct CatchUp {
 // part is followed by ops that recreate keys as they were when the part was sent. Part 0 begins the slot anew: the
 // learner drops all that it holds of the slot.
 struct CopyPart {
+  // From kDeliveryVersion on, a part of this stream is followed by a dictionary for all slots [copied-as-stored].
+  static constexpr uint64_t kDictionaryStream = 0;
+
   Slot slot = 0;
   Epoch epoch = 0;      // of the chain whose tail sends the copy
   uint64_t stream = 0;  // counts up at the sender

@@ -24,6 +24,22 @@ class FullCache(unittest.TestCase):
         self.assertLess(self.cluster.peak_bytes(), BUDGET, event)
         self.documents = left
 
+    def check_repair_without_eviction(self):
+        """[compressed-repairs]"""
+        cluster = self.cluster
+        with cluster.client() as client:
+            client.call("CONFIG", "SET", "maxmemory-policy", "noeviction")
+        documents = cluster.documents()
+        cluster.kill("n2")
+        for log in cluster.directory.rglob("n2-log-*.aof"):
+            log.unlink()
+        cluster.start("n2")
+        wait_for("the new copy", lambda: cluster.settle() and min(figures(cluster, "used_memory")) > MAXMEMORY // 2, 60)
+        self.check("a repair under noeviction")
+        cluster.restart()
+        self.check("a restart under noeviction")
+        self.assertEqual(self.documents, documents)
+
     def test_restarts_and_a_repair_evict_almost_nothing(self):
         self.fill()
         cluster = self.cluster
@@ -35,6 +51,7 @@ class FullCache(unittest.TestCase):
         self.check("a repair")
         cluster.restart("--rolling")
         self.check("a rolling restart")
+        self.check_repair_without_eviction()
 
     def test_a_replay_of_the_logs_evicts_almost_nothing(self):
         self.fill("--appendonly", "yes")
@@ -44,6 +61,7 @@ class FullCache(unittest.TestCase):
         cluster.start(*NODES)
         wait_for("the replay", lambda: "slots were loaded from append-only logs" in cluster.run("status").stdout, 60)
         self.check("a replay")
+        self.check_repair_without_eviction()
 
 
 class MovingKeys(unittest.TestCase):

@@ -245,6 +245,110 @@ TEST_CASE_METHOD(Collections, "Database: a node that loads or copies a slot comp
   CHECK(other.digest(slot) == plain.database.digest(slot));
 }
 
+// The copy of a slot with compressed values of all kinds.
+struct CompressedCopy : Collections {
+  CompressedCopy() {
+    packed.database.set_compression(true, true);
+    packed.Run({"set", "{t}page", documents(kCompressedTextMax), "nx"});
+    packed.Run({"set", "{t}short", documents(500), "ex", "100"});
+    reshaper.set_received_bytes_max(UINT64_MAX);
+  }
+  std::string copy() {
+    std::string ops;
+    for (CopyCursor cursor{.dictionaries = &sent}; !cursor.at_end();)
+      static_cast<void>(packed.database.copy_out(slot, cursor, 1000, ops));
+    return ops;
+  }
+  void send_dictionaries() {
+    for (const std::string& content : sent.take_unsent()) REQUIRE(reshaper.received().add(1, content).ok());
+  }
+  void clear() {
+    other.clear_slot(slot);
+    while (other.free_some(1000)) continue;
+  }
+
+  SentDictionaries sent;
+  Database other{DatabaseOptions{.hash_seed = 7}};
+  Reshaper& reshaper = other.store().reshaper();
+};
+
+TEST_CASE_METHOD(CompressedCopy, "copy_out: compressed values arrive as they are stored", "[copied-as-stored]") {
+  const std::string ops = copy();
+  CHECK(ops.size() < kCompressedTextMax / 2);
+  CHECK_FALSE(other.apply(slot, ops).ok());
+  send_dictionaries();
+  REQUIRE(other.apply(slot, ops).ok());
+  clear();  // a copy that starts again still finds its dictionaries
+  REQUIRE(other.apply(slot, copy()).ok());
+  CHECK(sent.take_unsent().empty());
+  reshaper.received().forget_members();
+  CHECK(other.digest(slot) == packed.database.digest(slot));
+  CHECK(reshaper.saved_bytes() == packed.database.store().reshaper().saved_bytes());
+
+  const uint64_t of_dictionaries = reshaper.memory_bytes();
+  sent = {};
+  CHECK(copy() == ops);
+  send_dictionaries();
+  REQUIRE(other.apply(slot, ops).ok());
+  CHECK(reshaper.memory_bytes() == of_dictionaries);
+  reshaper.received().forget_members();
+  clear();
+  CHECK(reshaper.memory_bytes() == 0);
+}
+
+TEST_CASE_METHOD(CompressedCopy, "apply: a store without room for a dictionary stores its values in its own way",
+                 "[copied-as-stored]") {
+  const bool compresses = GENERATE(false, true);
+  reshaper.set_received_bytes_max(compresses ? std::optional<uint64_t>(1000) : std::nullopt);
+  const std::string ops = copy();
+  send_dictionaries();
+  REQUIRE(other.apply(slot, ops).ok());
+  CHECK(reshaper.received_bytes() == 0);
+  CHECK((reshaper.saved_bytes() > 0) == compresses);
+  CHECK(other.digest(slot) == packed.database.digest(slot));
+}
+
+TEST_CASE_METHOD(CompressedCopy, "copy_out: the previous release gets plain values", "[new-behaviour-waits]") {
+  static constexpr ClusterVersion kPrevious{Release(), kDeliveryVersion - 1};
+  packed.database.follow(kPrevious);
+  CHECK(other.apply(slot, copy()).ok());
+  CHECK(sent.take_unsent().empty());
+}
+
+TEST_CASE_METHOD(CompressedCopy, "apply: a damaged compressed value is refused, or can be read", "[copied-as-stored]") {
+  const std::string ops = copy();
+  send_dictionaries();
+  for_each_op(ops, [&](Op op, std::string_view) {
+    if (op.code != OpCode::put_compressed) return;
+    const std::string_view whole = op.payload;
+    const auto applies = [&](std::string_view payload) {
+      std::string damaged;
+      append_op(damaged, {op.code, op.db, op.key, payload});
+      return other.apply(slot, damaged).ok();
+    };
+    REQUIRE_FALSE(applies(whole.substr(0, packed.random.below(whole.size()))));
+    for (size_t at = 0; at < std::min<size_t>(whole.size(), 64); ++at) {
+      std::string payload(whole);
+      payload[at] = static_cast<char>(packed.random.below(256));
+      if (applies(payload)) static_cast<void>(other.digest(slot));
+    }
+    clear();
+  });
+}
+
+TEST_CASE("ReceivedDictionaries: both sides hold a limited number, and malformed ones are refused") {
+  ReceivedDictionaries received(std::make_shared<CompressionTotals>());
+  SentDictionaries sent;
+  for (size_t i = 0; i <= ReceivedDictionaries::kCountPerSenderMax; ++i) {
+    REQUIRE(received.add(1, document(i)).ok());
+    CHECK(sent.add(*received.find(Dictionary::id_of(document(i)))) == (i < SentDictionaries::kCountMax));
+  }
+  CHECK(received.find(Dictionary::id_of(document(0))) == nullptr);
+  CHECK(received.find(Dictionary::id_of(document(1))) != nullptr);
+  CHECK_FALSE(received.add(1, std::string(2 * kDictionaryBytesMax, 'x')).ok());
+  CHECK_FALSE(received.add(1, "\x37\xa4\x30\xec is zstd's magic number").ok());
+}
+
 TEST_CASE("Compressor: learns anew what strings have in common") {
   Compressor compressor;
   for (int i = 0; i < 1000; ++i) static_cast<void>(compress(compressor, document(i)));

@@ -23,12 +23,15 @@ class LongSlot final : public CopyContent {
  public:
   uint32_t copy_out(Slot, engine::CopyCursor& cursor, size_t, std::string& ops) override {
     Log::append_op(ops, "key");
+    if (dictionary != nullptr) CHECK(cursor.dictionaries->add(*dictionary));
     if (++cursor.position == 1000) cursor.db = engine::CopyCursor::kEnd;
     return 1;
   }
   void copy_ops(Slot, engine::CopyCursor&, std::string_view record_ops, std::string& out) override {
     out.append(record_ops);
   }
+
+  engine::Dictionary::Owner dictionary;  // of its values
 };
 
 struct Source {
@@ -119,6 +122,19 @@ TEST_CASE("CopySource.work: finishes a slot before it begins the next one, howev
     ByteReader{source.take_messages().at(0).payload}(part);
     CHECK(part.slot == 5);
   }
+}
+
+TEST_CASE("CopySource: sends a dictionary again only when the learner may have lost it", "[copied-as-stored]") {
+  Source copy;
+  copy.content.dictionary = engine::Dictionary::make_empty();
+  const auto sends_it = [&] { return copy.turn(1).at(0).stream == protocol::CopyPart::kDictionaryStream; };
+  CHECK(sends_it());
+  copy.source.on_learn(kCopiedSlot, 1, kLearner, 1);
+  CHECK_FALSE(sends_it());
+  copy.source.link_up(kLearner, is_frozen);
+  CHECK(sends_it());
+  copy.source.on_learn(kCopiedSlot, 1, kLearner, 2);
+  CHECK(sends_it());
 }
 
 TEST_CASE("CopySource: writes to a slot that is being copied do not pile up for a slow link", "[memory-backpressure]") {

@@ -57,6 +57,33 @@ TEST_CASE("AppendLog: stays bounded while keys are overwritten, and always has a
   CHECK(digests_after_power_cut(disk) == rig.digests());
 }
 
+TEST_CASE("AppendLog: has compressed values with their dictionaries, and tells whether its data fits",
+          "[copied-as-stored][loads-compressed]") {
+  testing::SimDisk disk;
+  LogRig rig(disk);
+  rig.serve();
+  const bool was_compressed = GENERATE(false, true);
+  rig.store.database()->set_compression(was_compressed, false);
+  for (int i = 0; i < 100; ++i) rig.write({"SET", LogRig::key(0, i), std::string(50'000, 'v')});
+  rig.set(Setting::auto_aof_rewrite_min_size, "0");
+  while (rig.log.figures().passes < 2) {
+    rig.write({"SET", LogRig::key(1), std::string(was_compressed ? 100 : 20'000, 'w')});
+    rig.turn();
+  }
+  rig.set(Setting::auto_aof_rewrite_min_size, "1gb");
+  rig.pass(20 * kSecond);
+  REQUIRE(log_files(disk).size() == 1);
+  CHECK((rig.log.figures().bytes < 1'000'000) == was_compressed);
+
+  const bool fits = GENERATE(false, true);
+  LogRig next(disk, 2);
+  next.store.memory.set(fits ? 6 << 20 : 4 << 20, {engine::EvictionPolicy::noeviction, 5});
+  next.survey();
+  next.load();
+  CHECK(next.digests() == rig.digests());
+  CHECK((next.store.memory.saved_bytes() > 0) == (was_compressed || !fits));
+}
+
 TEST_CASE("AppendLog: a pass ends although records come faster than its own pace", "[log-passes]") {
   testing::SimDisk disk;
   LogRig rig(disk);

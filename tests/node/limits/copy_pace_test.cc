@@ -32,18 +32,18 @@ TEST_CASE("CopyPace: turns that are long for other reasons do not keep a copy fr
   CHECK(copied_part(8 * kMicrosPerMilli) > 0.6);
 }
 
-TEST_CASE("CopyPace: only a copy that is not urgent yields to other work, and never stops", "[moves-yield]") {
+TEST_CASE("CopyPace: a copy yields to other work, an urgent one less so, and none stops", "[moves-yield]") {
   const auto rest = [](bool yields, Micros busy_percent) {
     CopyPace pace;
-    pace.set_yields(yields);
+    pace.set_mode(yields ? CopyPace::Mode::yielding : CopyPace::Mode::urgent);
     pace.copied(0, true);
     Micros now = kMicrosPerMilli;
     for (Micros took = now; now < kMicrosPerSecond && !pace.may_copy(now); now += 100, took = busy_percent)
       pace.note_other_work(took);
     return now - kMicrosPerMilli;
   };
-  CHECK(rest(false, 100) == rest(false, 0));
-  CHECK(rest(true, 0) == rest(false, 0));
+  CHECK(rest(false, 0) < kMicrosPerMilli / 2);
+  CHECK(rest(false, 100) == rest(true, 0));
   CHECK(rest(true, 5) > rest(true, 0));
   CHECK(rest(true, 100) > rest(true, 5));
   CHECK(rest(true, 100) < 10 * kMicrosPerMilli);
