@@ -3,8 +3,8 @@
 import argparse
 import concurrent.futures
 import contextlib
-import glob
 import os
+import pathlib
 import signal
 import sys
 import threading
@@ -14,6 +14,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import lock_load  # noqa: E402
 import machine  # noqa: E402
 from harness import RedisError, wait_for  # noqa: E402
+from raft_files import snapshot_index  # noqa: E402
 from shipped import ShippedCluster  # noqa: E402
 from lock_load import Figures  # noqa: E402
 from results import Results, middle, print_table, spread, total  # noqa: E402
@@ -100,12 +101,11 @@ def applied(cluster: ShippedCluster, name: str) -> int:
 
 
 def wait_for_snapshots(cluster: ShippedCluster) -> None:
-    """Waits until every coordinator has begun and finished a snapshot. A file's name has its last log index."""
+    """Waits until every coordinator has begun and finished a snapshot."""
     now = max(applied(cluster, name) for name in coordinators(cluster))
 
     def has_new_snapshot(name: str) -> bool:
-        files = glob.glob("**/snapshot-*.snap", root_dir=os.path.join(cluster.directory, name), recursive=True)
-        return any(int(file.removesuffix(".snap").rsplit("-", 1)[1], 16) > now for file in files)
+        return snapshot_index(pathlib.Path(cluster.directory, name)) > now
 
     wait_for("a snapshot at every coordinator", lambda: all(map(has_new_snapshot, coordinators(cluster))),
              PATIENCE_SECONDS, every=0.1)

@@ -85,6 +85,7 @@ class Coordinator final : public CoordinatorProcess, private raft::StateMachine,
   // raft::StateMachine, called from within RaftGroup::flush()
   void apply(const raft::Entry& entry) override;
   void begin_snapshot() override;
+  [[nodiscard]] uint64_t snapshot_bytes() const override { return state_.snapshot_bytes(); }
   [[nodiscard]] Piece continue_snapshot(std::string& out) override { return state_.continue_snapshot(out); }
   [[nodiscard]] Status restore(std::string_view snapshot) override;
   void read_ready(uint64_t context) override {

@@ -35,7 +35,9 @@ Result<DirectoryLock> DirectoryLock::take(const std::string& directory, std::str
   }
   const std::string pid = std::to_string(::getpid());
   // The number in the file serves only the message above; the lock is what excludes others.
-  if (::ftruncate(file.number(), 0) != 0 || ::pwrite(file.number(), pid.data(), pid.size(), 0) < 0) {
+  // So a full disk may leave the file empty. The number is written over the old one, whose block is not given up.
+  const ssize_t written = ::pwrite(file.number(), pid.data(), pid.size(), 0);
+  if (::ftruncate(file.number(), written < 0 ? 0 : written) != 0 && errno != ENOSPC && errno != EDQUOT) {
     return directory_error(directory, "write to", errno);
   }
   return DirectoryLock(std::move(file));

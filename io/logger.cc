@@ -89,8 +89,9 @@ class LogSink {
     static_cast<void>(make_directory(std::filesystem::path(options_.file).parent_path(), 0777));
     Fd file(::open(options_.file.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666));
     if (!file.is_open()) {
-      return {ErrorCode::io_error, concat("cannot write the log ", options_.file, ": ", std::strerror(errno),
-                                          "; give a writable file with --logfile")};
+      const ErrorCode code = errno == ENOSPC || errno == EDQUOT ? ErrorCode::resource_exhausted : ErrorCode::io_error;
+      return {code, concat("cannot write the log ", options_.file, ": ", std::strerror(errno),
+                           "; give a writable file with --logfile")};
     }
     file_ = std::move(file);
     has_failed_ = false;
@@ -181,7 +182,10 @@ class QueuedLogger final : public Logger {
 
 Result<std::unique_ptr<Logger>> open_logger(const LoggerOptions& options) {
   const auto sink = std::make_shared<LogSink>(options);
-  if (Status opened = sink->open(); !opened.ok()) return opened;
+  if (Status opened = sink->open(); !opened.ok()) {
+    if (opened.code() != ErrorCode::resource_exhausted) return opened;
+    sink->warn(concat(opened.message(), "; logging to standard error until SIGHUP"));  // a full disk prevents no start
+  }
   return std::unique_ptr<Logger>(new QueuedLogger(options.min_level, sink));
 }
 

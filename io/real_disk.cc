@@ -69,6 +69,27 @@ class RealFile final : public DiskFile {
     }
     return {};
   }
+  Status write_at(uint64_t offset, std::string_view bytes) override {
+    // Linux ignores the offset while the file is open for appending.
+    if (appends_ && ::fcntl(fd_.number(), F_SETFL, 0) != 0) return disk_error("write", path_, errno);
+    appends_ = false;
+    while (!bytes.empty()) {
+      const ssize_t written = ::pwrite(fd_.number(), bytes.data(), bytes.size(), static_cast<off_t>(offset));
+      if (written < 0 && errno == EINTR) continue;
+      if (written < 0) return disk_error("write", path_, errno);
+      bytes.remove_prefix(static_cast<size_t>(written));
+      release_cache(fd_, offset, offset + static_cast<uint64_t>(written));
+      offset += static_cast<uint64_t>(written);
+    }
+    return {};
+  }
+  Status reserve(uint64_t bytes) override {
+    while (::fallocate(fd_.number(), 0, 0, static_cast<off_t>(bytes)) != 0) {
+      if (errno == EOPNOTSUPP || errno == ENOSYS) return fill_with_zeros(bytes);
+      if (errno != EINTR) return disk_error("reserve space for", path_, errno);
+    }
+    return {};
+  }
   Status sync() override {
     const Micros begun = read_mono();
     if (::fdatasync(fd_.number()) != 0) return disk_error("sync", path_, errno);
@@ -87,7 +108,18 @@ class RealFile final : public DiskFile {
   }
 
  private:
+  Status fill_with_zeros(uint64_t end) {
+    const Result<uint64_t> begin = size();
+    if (!begin) return begin.status();
+    const std::string zeros(size_t{64} << 10, '\0');
+    for (uint64_t at = *begin; at < end; at += zeros.size()) {
+      if (Status status = write_at(at, std::string_view(zeros).substr(0, end - at)); !status) return status;
+    }
+    return sync();
+  }
+
   Fd fd_;
+  bool appends_ = true;
   uint64_t appended_ = 0;
   std::string path_;
   std::shared_ptr<RealDisk::SyncDurations> sync_durations_;  // shared with the RealDisk and its other files

@@ -328,7 +328,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Coordinator {{ $labels.instance }} has {{ $value | humanize1024 }}B of disk left
-          description: It exits when it cannot write its Raft log. Free some space, or give it a disk of its own.
+          description: New locks may be refused when it is full. Free some space, or give it a disk of its own.
 
       - alert: ChainringNodeDiskTooSmall
         expr: chainring_node_disk_shortfall_bytes > 0

@@ -122,7 +122,8 @@ void Core::answer_older_term(const Message& m) {
 }
 
 bool Core::has_work() const {
-  if (!syncing_ && (installed_ || hard_state_ != offered_hard_state_ || offered_ < log_.last_index())) return true;
+  const bool has_entries = offered_ < log_.last_index() && !is_deferred_;
+  if (!syncing_ && (installed_ || hard_state_ != offered_hard_state_ || has_entries)) return true;
   if (next_to_apply() != nullptr || std::ranges::any_of(messages_, [this](const Message& m) { return may_leave(m); })) {
     return true;
   }
@@ -132,6 +133,7 @@ bool Core::has_work() const {
 
 Ready Core::take_ready() {
   ASSERT(!syncing_, "one Ready is in flight at a time");
+  is_deferred_ = false;
   Ready ready;
   ready.snapshot = std::exchange(installed_, std::nullopt);
   if (hard_state_ != offered_hard_state_) ready.hard_state = offered_hard_state_ = hard_state_;
@@ -140,6 +142,12 @@ Ready Core::take_ready() {
   if (ready.must_sync()) syncing_ = offered_;
   sync_.began_at = now_;
   return ready;
+}
+
+void Core::defer_from(Index index) {
+  ASSERT(syncing_ && index > stable_ && index <= offered_, "only entries of the Ready in flight are deferred");
+  syncing_ = offered_ = index - 1;
+  is_deferred_ = true;
 }
 
 Micros Core::sync_time() const {
@@ -221,7 +229,9 @@ void Core::applied_to(Index index) {
 Reads Core::take_reads() { return std::exchange(reads_, {}); }
 
 void Core::compact(SnapshotMark snapshot, Index base) {
-  ASSERT(snapshot.index <= std::min(applied_, stable_), "a snapshot holds what was applied and synced");
+  ASSERT(snapshot.index <= applied_, "a snapshot holds what was applied");
+  ASSERT(base <= offered_, "an entry stays until the disk has got it");
+  is_deferred_ = false;
   log_.compact(std::move(snapshot), base);
   if (lead_) lead_->restart_snapshots();
 }

@@ -63,6 +63,8 @@ class Core {
   [[nodiscard]] bool has_work() const;
   // A Ready that must_sync() is in flight until persisted(). REQUIRES: none is.
   [[nodiscard]] Ready take_ready();
+  // The disk has no room for the entries of that Ready from `index` on. The next Ready offers them again.
+  void defer_from(Index index);
   void persisted();
   // Messages of type snapshot have an empty `chunk`: the owner fills in the bytes at `offset`.
   [[nodiscard]] std::vector<Message> take_messages();
@@ -154,6 +156,7 @@ class Core {
   HardState stable_hard_state_;   // the one on disk
   EntryLog log_;
   Index stable_;                  // the last entry on disk
+  bool is_deferred_ = false;      // the entries after offered_ wait for room, so they are no work
   Index offered_;                 // the last entry returned by take_ready()
   std::optional<Index> syncing_;  // while a Ready is in flight: its last entry that has not been replaced since
   struct SyncTimes {

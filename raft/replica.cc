@@ -9,7 +9,8 @@
 #include "base/check.h"
 #include "raft/configuration.h"
 #include "raft/raft.h"
-#include "raft/storage/snapshot_writer.h"
+#include "raft/storage/reservation.h"
+#include "raft/storage/reserved_log.h"
 #include "raft/storage/write_ahead_log.h"
 
 namespace chainring::raft {
@@ -17,9 +18,11 @@ namespace {
 
 // The next snapshot waits while a peer is being sent one, until the log is this many times too long.
 constexpr uint64_t kSnapshotDelayMax = 4;
-// A server whose disk does not finish a snapshot stops listening when its log has so many bytes. So its memory stays
-// bounded, and another server takes over if it leads.
+// A server whose disk does not finish a snapshot, or is full, stops listening when its log has so many bytes. So its
+// memory stays bounded, and another server takes over if it leads.
 constexpr uint64_t kHeldLogBytesMax = 2 * kSnapshotDelayMax * kLogBytesMax;
+// After a snapshot for which the disk had no space.
+constexpr Micros kSnapshotRetryInterval = kMicrosPerSecond;
 
 using Job = std::shared_ptr<const BackgroundDisk::Job>;
 
@@ -36,16 +39,29 @@ struct Replica::State {
   // A snapshot of this server's own state that is being written.
   struct OwnSnapshot {
     enum class Stage : uint8_t { writing, written, finishing };
-    OwnSnapshot(BackgroundDisk& disk, SnapshotMark place)
-        : mark(std::move(place)), file(disk, {mark.index, mark.term, mark.configuration, {}}, kSnapshotTemporaryName) {}
-    const SnapshotMark mark;
-    SnapshotWriter file;
+    SnapshotMark mark;
+    std::unique_ptr<SnapshotWriter> file;
     Stage stage = Stage::writing;
   };
 
-  State(const ReplicaOptions& given, ReplicaDisks its_disks, Random& source, StateMachine& state_machine,
-        WriteAheadLog::Opened opened)
-      : options(given), disks(its_disks), random(source), machine(state_machine), log(std::move(opened.log)) {}
+  // The batch in flight.
+  struct Batch {
+    std::shared_ptr<LogStore::Work> work;
+    BackgroundDisk* thread;
+    Job job = nullptr;    // null while it waits for its next attempt
+    Micros retry_at = 0;  // 0: no attempt has failed
+
+    void submit() {
+      job = thread->submit([shared = work](Disk& disk) { return (*shared)(disk); });
+    }
+  };
+
+  State(const ReplicaOptions& given, ReplicaDisks its_disks, Random& source, StateMachine& state_machine)
+      : options(given),
+        disks(its_disks),
+        random(source),
+        machine(state_machine),
+        reservation(its_disks, given.reserved_unit_bytes) {}
 
   void start_core(const HardState& hard_state, EntryLog entries, Micros start) {
     now = start;
@@ -55,7 +71,13 @@ struct Replica::State {
     applied = core->applied();
   }
 
+  [[nodiscard]] Result<LogStore::Contents> open_log();
+  [[nodiscard]] Status try_repair();
   [[nodiscard]] Status flush();
+  [[nodiscard]] bool cannot_write() const { return repair || (syncing && syncing->retry_at != 0); }
+  [[nodiscard]] uint64_t log_bytes_needed() const;
+  [[nodiscard]] Status move_to_reserved_log(Ready& ready);
+  void put_entries(const Ready& ready);
   [[nodiscard]] bool has_disk_work();
   [[nodiscard]] Status begin_sync();
   [[nodiscard]] Status finish_sync();
@@ -75,13 +97,20 @@ struct Replica::State {
   const ReplicaDisks disks;
   Random& random;
   StateMachine& machine;
-  std::unique_ptr<WriteAheadLog> log;
-  std::optional<Core> core;  // once the disk holds a group
+  std::unique_ptr<LogStore> log;
+  ReservedLog* reserved = nullptr;  // the same object, if it is of this kind
+  Reservation reservation;
+  bool may_reserve = false;
+  LogStore::Work repair;  // until it has succeeded, the server takes no part in its group
+  Micros repair_at = 0;
+  uint64_t awaited_log_bytes = 0;  // the capacity for which the next entry waits; 0: none waits
+  Micros snapshot_retry_at = 0;    // 0: the last snapshot had enough space
+  std::optional<Core> core;        // once the disk holds a group
   Micros now = 0;
   // The last entry in the machine's state. The core is ahead while a leader's snapshot waits for the batch in flight.
   Index applied = 0;
   Leadership reported;
-  Job syncing;  // the batch in flight
+  std::optional<Batch> syncing;
   std::optional<OwnSnapshot> own;
   std::deque<Job> deletions;
   std::vector<Message> messages;
@@ -94,10 +123,12 @@ Replica::~Replica() = default;
 
 Result<std::unique_ptr<Replica>> Replica::open(const ReplicaOptions& options, ReplicaDisks disks, Random& random,
                                                StateMachine& machine, Micros now) {
-  auto opened = WriteAheadLog::open(disks.directory, options.segment_bytes);
+  auto state = std::make_unique<State>(options, disks, random, machine);
+  state->now = now;
+  auto opened = state->open_log();
   if (!opened) return opened.status();
-  WriteAheadLog::Contents contents = std::move(opened->contents);
-  auto state = std::make_unique<State>(options, disks, random, machine, *std::move(opened));
+  if (Status status = state->reservation.measure(); !status) return status;
+  LogStore::Contents contents = *std::move(opened);
   if (contents.founded) {
     if (contents.snapshot.index > 0) {
       if (Status status = machine.restore(contents.snapshot.data); !status) return status;
@@ -107,6 +138,40 @@ Result<std::unique_ptr<Replica>> Replica::open(const ReplicaOptions& options, Re
     state->start_core(contents.hard_state, std::move(entries), now);
   }
   return std::unique_ptr<Replica>(new Replica(std::move(state)));
+}
+
+Result<LogStore::Contents> Replica::State::open_log() {
+  auto opened = ReservedLog::open(disks.directory, random);
+  if (!opened) return opened.status();
+  if (opened->log == nullptr) {
+    auto released = WriteAheadLog::open(disks.directory, options.segment_bytes);
+    if (!released) return released.status();
+    log = std::move(released->log);
+    return std::move(released->contents);
+  }
+  reserved = opened->log.get();
+  log = std::move(opened->log);
+  may_reserve = true;
+  repair = std::move(opened->repair);
+  if (Status status = try_repair(); !status) return status;
+  return std::move(opened->contents);
+}
+
+// It waits for the disk, but nothing depends on this server yet.
+Status Replica::State::try_repair() {
+  Status status = repair(disks.directory);
+  repair_at = now + kNoSpaceRetryInterval;
+  if (status.ok()) repair = nullptr;
+  return lacks_space(status) ? Status() : status;
+}
+
+void Replica::allow_reserved_log() { state_->may_reserve = true; }
+
+DiskSpace Replica::disk_space() const {
+  if (state_->cannot_write()) return {.is_full = true};
+  DiskSpace space = state_->reservation.space();
+  space.is_full = space.is_full || state_->snapshot_retry_at != 0;
+  return space;
 }
 
 bool Replica::founded() const { return state_->core.has_value(); }
@@ -140,16 +205,20 @@ Status Replica::join_blank(Micros now) {
 
 void Replica::tick(Micros now) {
   state_->now = std::max(state_->now, now);
-  if (state_->core) state_->core->tick(now);
+  if (state_->core && !state_->repair) state_->core->tick(now);
 }
 
 Micros Replica::next_tick() const {
   if (!state_->core) return kNever;
-  return state_->has_disk_work() ? state_->now : state_->core->next_tick();
+  if (state_->repair) return state_->repair_at;
+  if (state_->has_disk_work()) return state_->now;
+  const bool retries = state_->cannot_write() || state_->awaited_log_bytes != 0;
+  return std::min(state_->core->next_tick(), retries ? state_->now + kNoSpaceRetryInterval : kNever);
 }
 
 void Replica::step(const Message& message) {
-  if (!state_->core || (state_->own && state_->core->log().bytes() > kHeldLogBytesMax)) return;
+  if (!state_->core || state_->repair) return;
+  if (state_->core->log().bytes() > kHeldLogBytesMax && (state_->own || disk_space().is_full)) return;
   state_->core->step(message);
 }
 
@@ -180,11 +249,14 @@ Status Replica::flush() {
 
 Status Replica::State::flush() {
   if (!core->fault().ok()) return core->fault();
+  if (repair) return now < repair_at ? Status() : try_repair();
+  if (Status status = reservation.collect(now); !status) return status;
   if (Status status = finish_sync(); !status) return status;
   if (reported.leading && !core->leading()) report_leadership();  // before another leader's entries are applied
   if (Status status = begin_sync(); !status) return status;
   if (Status status = collect_messages(); !status) return status;
   apply_committed();
+  if (may_reserve) reservation.grow(machine.snapshot_bytes(), log_bytes_needed(), now);
   if (Status status = continue_snapshot(); !status) return status;
   if (Status status = delete_needless_files(); !status) return status;
   report_leadership();
@@ -194,31 +266,89 @@ Status Replica::State::flush() {
 
 // Whether the disk has done something that the next flush() goes on from.
 bool Replica::State::has_disk_work() {
-  if (syncing && syncing->done) return true;
+  if ((syncing && syncing->job && syncing->job->done) || reservation.has_finished_job()) return true;
   if (!own) return false;
-  if (own->stage == OwnSnapshot::Stage::writing) return own->file.has_room();
-  return own->stage == OwnSnapshot::Stage::finishing && own->file.idle();
+  if (own->stage == OwnSnapshot::Stage::writing) return own->file->has_room();
+  return own->stage == OwnSnapshot::Stage::finishing && own->file->idle();
+}
+
+uint64_t Replica::State::log_bytes_needed() const {
+  if (reserved != nullptr) return awaited_log_bytes;
+  const EntryLog& entries = core->log();
+  const uint64_t records = entries.last_index() - entries.base() + 1;
+  return (kCheckpointHeaderBytes + records * kEntryOverheadBytesMax + entries.bytes()) / 8 * 9;
+}
+
+// Widens `ready` to all that the server has, because the new log begins empty.
+Status Replica::State::move_to_reserved_log(Ready& ready) {
+  const Index snapshot_index = core->log().snapshot().index;
+  if (!ready.snapshot && snapshot_index > 0) {
+    auto snapshot = log->read_snapshot();
+    if (!snapshot) return snapshot.status();
+    ready.snapshot = *std::move(snapshot);
+  }
+  ready.hard_state = HardState{core->term(), core->vote()};
+  ready.entries_first = snapshot_index + 1;
+  auto empty = std::make_unique<ReservedLog>(disks.directory, random);
+  reserved = empty.get();
+  log = std::move(empty);
+  return {};
+}
+
+// An entry that does not fit waits for a larger file or for a snapshot. Votes do not wait with it [owned-space].
+void Replica::State::put_entries(const Ready& ready) {
+  for (Index i = ready.entries_first; i <= ready.entries_last; ++i) {
+    const Entry& entry = core->log().at(i);
+    const uint64_t needed = reserved == nullptr ? 0 : reserved->capacity_for(entry);
+    if (needed > reservation.log_bytes()) {
+      awaited_log_bytes = needed;
+      return core->defer_from(i);
+    }
+    log->put(entry);
+  }
 }
 
 Status Replica::State::begin_sync() {
   if (syncing) return {};
+  awaited_log_bytes = 0;
   Ready ready = core->take_ready();
   if (!ready.must_sync()) return {};
   if (ready.snapshot) {
     if (own && own->stage != OwnSnapshot::Stage::finishing) own.reset();
     if (Status status = machine.restore(ready.snapshot->data); !status) return status;
     applied = ready.snapshot->index;
-    log->put(*std::move(ready.snapshot));
   }
+  const bool is_snapshotting = own && own->stage == OwnSnapshot::Stage::writing;
+  const bool moves =
+      reserved == nullptr && may_reserve && !is_snapshotting && log_bytes_needed() <= reservation.log_bytes();
+  if (Status status = moves ? move_to_reserved_log(ready) : Status(); !status) return status;
+  // Such a batch writes or deletes the files of own snapshots, so it has to run after their jobs.
+  const bool follows_snapshots = moves || (reserved != nullptr && ready.snapshot);
+  if (follows_snapshots) own.reset();
+  if (ready.snapshot) log->put(*std::exchange(ready.snapshot, std::nullopt));
   if (ready.hard_state) log->put(*ready.hard_state);
-  for (Index i = ready.entries_first; i <= ready.entries_last; ++i) log->put(core->log().at(i));
-  syncing = disks.log.submit(log->take_batch());
+  put_entries(ready);
+  if (reserved != nullptr && !reserved->has_batch()) {
+    core->persisted();
+    return {};
+  }
+  if (reserved != nullptr) reserved->set_capacity(reservation.log_bytes());
+  syncing =
+      Batch{std::make_shared<LogStore::Work>(log->take_batch()), follows_snapshots ? &disks.snapshots : &disks.log};
+  syncing->submit();
   return finish_sync();
 }
 
+// To the core, a disk without space looks like a slow one [writes-await-space].
 Status Replica::State::finish_sync() {
-  if (!syncing || !syncing->done) return {};
-  if (!syncing->status.ok()) return syncing->status;
+  if (syncing && !syncing->job && now >= syncing->retry_at) syncing->submit();
+  if (!syncing || !syncing->job || !syncing->job->done) return {};
+  if (lacks_space(syncing->job->status)) {
+    syncing->job.reset();
+    syncing->retry_at = now + kNoSpaceRetryInterval;
+    return {};
+  }
+  if (!syncing->job->status.ok()) return syncing->job->status;
   syncing.reset();
   log->batch_synced();
   core->persisted();
@@ -269,35 +399,51 @@ bool Replica::State::snapshot_is_due() const {
   const uint64_t times = sending_snapshot() ? kSnapshotDelayMax : 1;
   const uint64_t unsaved = core->applied() - core->log().snapshot().index;
   const uint64_t every = options.snapshot_entries;
-  return unsaved > 0 && ((every > 0 && unsaved / times >= every) || log_reaches(times * kLogBytesMax));
+  if (unsaved == 0 || now < snapshot_retry_at) return false;
+  if (reserved != nullptr) {
+    if (!reserved->has_spare_snapshot_file()) return false;
+    if (awaited_log_bytes != 0 && reservation.space().is_full) return true;
+    if (reserved->bytes_through(core->applied()) / times >= reservation.log_bytes_between_snapshots()) return true;
+  }
+  return (every > 0 && unsaved / times >= every) || log_reaches(times * kLogBytesMax);
 }
 
-// The file gets its name only when the log has the snapshot's last entry on disk, so that the log continues it.
+// The file gets its name only when the log has the snapshot's last entry on disk, so that the log continues it. But a
+// full ReservedLog needs the snapshot first, and then skips the entries that it includes.
 Status Replica::State::continue_snapshot() {
   using Stage = OwnSnapshot::Stage;
   if (!own) {
     if (!snapshot_is_due()) return {};
     const Index index = core->applied();
-    own.emplace(disks.snapshots, SnapshotMark{index, *core->log().term_at(index), core->log().configuration_at(index)});
+    const SnapshotMark mark{index, *core->log().term_at(index), core->log().configuration_at(index)};
+    own = OwnSnapshot{mark, log->begin_snapshot(disks.snapshots, {mark.index, mark.term, mark.configuration, {}})};
     machine.begin_snapshot();
   }
-  if (own->stage == Stage::writing && own->file.has_room()) {
+  if (own->stage == Stage::writing && own->file->has_room()) {
     std::string data;
     const StateMachine::Piece piece = machine.continue_snapshot(data);
     if (piece == StateMachine::Piece::abandoned) {
       own.reset();
       return {};
     }
-    own->file.append(std::move(data));
+    own->file->append(std::move(data));
     if (piece == StateMachine::Piece::last) own->stage = Stage::written;
   }
-  if (own->stage == Stage::written && core->stable() >= own->mark.index) {
-    own->file.finish();
+  if (own->stage == Stage::written && (core->stable() >= own->mark.index || awaited_log_bytes != 0)) {
+    own->file->finish();
     own->stage = Stage::finishing;
   }
-  const bool is_idle = own->file.idle();
-  if (!own->file.status().ok()) return own->file.status();
+  const bool is_idle = own->file->idle();
+  if (lacks_space(own->file->status())) {
+    if (own->stage == Stage::writing) return {};  // the machine ends a snapshot only with its last piece
+    snapshot_retry_at = now + kSnapshotRetryInterval;
+    own.reset();
+    return {};
+  }
+  if (!own->file->status().ok()) return own->file->status();
   if (own->stage != Stage::finishing || !is_idle) return {};
+  snapshot_retry_at = 0;
+  log->adopt_snapshot(own->file->written());
   compact(own->mark);
   own.reset();
   return {};
@@ -305,17 +451,17 @@ Status Replica::State::continue_snapshot() {
 
 // Half as many entries as a snapshot covers stay in memory, so that a peer that is slightly behind needs no snapshot.
 void Replica::State::compact(const SnapshotMark& mark) {
-  log->adopt_snapshot(mark.index);
   const EntryLog& entries = core->log();
   if (mark.index <= entries.snapshot().index) return;  // a leader has sent a newer one meanwhile
   const uint64_t kept = log_reaches(kLogBytesMax) ? 0 : std::min(mark.index, options.snapshot_entries / 2);
-  core->compact(mark, std::max(entries.base(), mark.index - kept));
+  core->compact(mark, std::max(entries.base(), std::min(mark.index - kept, core->stable())));
 }
 
 Status Replica::State::delete_needless_files() {
   if (WriteAheadLog::Work work = log->take_deletions()) deletions.push_back(disks.snapshots.submit(std::move(work)));
   for (; !deletions.empty() && deletions.front()->done; deletions.pop_front()) {
-    if (!deletions.front()->status.ok()) return deletions.front()->status;
+    const Status& status = deletions.front()->status;
+    if (!status.ok() && !lacks_space(status)) return status;  // the next start deletes what is left
   }
   return {};
 }

@@ -1,5 +1,5 @@
 // One server of a Raft group. It connects the Raft core (raft/raft.h), which does no I/O, to the log on disk
-// (raft/storage/write_ahead_log.h) and to a state machine. The coordinator and the Raft simulation both use it.
+// (raft/storage/log_store.h) and to a state machine. The coordinator and the Raft simulation both use it.
 //
 // A Replica never blocks on a sync. The Disk writes the log on one background thread, and snapshots on another
 // [sync-beside]. A Replica has no clock and no network either. Its owner passes the time to tick(), delivers incoming
@@ -37,6 +37,8 @@ class StateMachine {
   // Appends its next piece, which takes a millisecond or two. An abandoned snapshot is begun again.
   enum class Piece : uint8_t { more, last, abandoned };
   [[nodiscard]] virtual Piece continue_snapshot(std::string& out) = 0;
+  // About the size that a snapshot would have now. Every flush asks for it.
+  [[nodiscard]] virtual uint64_t snapshot_bytes() const { return 0; }
   // It ends a snapshot that was begun.
   [[nodiscard]] virtual Status restore(std::string_view snapshot) = 0;
   // The read with this context may be answered from the current state (6.4, read-index).
@@ -57,6 +59,15 @@ struct ReplicaOptions {
   uint64_t snapshot_entries = 0;
   Limits limits = {};
   uint64_t segment_bytes = kSegmentBytesDefault;
+  uint64_t reserved_unit_bytes = kReservedUnitBytesDefault;
+};
+
+// What the owner has to know to keep the state within the disk [owned-space].
+struct DiskSpace {
+  bool is_full = false;  // the server cannot count on more space than it owns
+  // StateMachine::snapshot_bytes() should not grow beyond this. There is no limit where none would help: the server
+  // owns no space, or cannot write at all.
+  uint64_t state_bytes_max = UINT64_MAX;
 };
 
 // Three ways to one directory. None is owned, and all outlive the Replica. When a job of one of the two threads is
@@ -82,6 +93,11 @@ class Replica {
   // Starts a server that joins an existing group later. It begins without a log, and the leader's log decides its role.
   [[nodiscard]] Status join_blank(Micros now);
 
+  // From now on the server reserves disk space and moves its log there [owned-space]. Releases up to 0.5.0 cannot open
+  // the directory afterwards.
+  void allow_reserved_log();
+  [[nodiscard]] DiskSpace disk_space() const;
+
   // Sets the time for all calls of a turn: call it first.
   void tick(Micros now);
   [[nodiscard]] Micros next_tick() const;  // when tick() is to be called next
@@ -102,7 +118,7 @@ class Replica {
 
   // Hands all changes to the disk as one batch unless one is in flight (group commit), applies committed entries, and
   // collects messages for take_messages(). Called once at the end of each turn. An error is a failed disk: the process
-  // must end [cluster-identity].
+  // must end [cluster-identity]. A lack of space is no error: the write waits, and is tried again.
   [[nodiscard]] Status flush();
   // Returns the messages to send now, and forgets them. They may be lost, duplicated and reordered.
   [[nodiscard]] std::vector<Message> take_messages();

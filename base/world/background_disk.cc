@@ -13,7 +13,7 @@ std::shared_ptr<const BackgroundDisk::Job> BackgroundDisk::submit(std::function<
   return job;
 }
 
-// The least is two segments of a Raft log. Larger clusters tend to have more locks.
+// The least is what a new coordinator reserves [owned-space]. Larger clusters tend to have more locks.
 uint64_t coordinators_reserve(uint64_t data_bytes) {
   return std::clamp(data_bytes / 8, uint64_t{16} << 20, uint64_t{256} << 20);
 }
@@ -28,7 +28,10 @@ struct FileWriter::File {
   std::string unfinished_name;
   std::unique_ptr<DiskFile> open = nullptr;
   size_t unsynced_bytes = 0;
+  uint64_t size = 0;
   Status status = {};
+
+  [[nodiscard]] bool is_in_place() const { return name == unfinished_name; }
 };
 
 FileWriter::FileWriter(BackgroundDisk& disk, std::string name, std::string unfinished_name)
@@ -37,7 +40,7 @@ FileWriter::FileWriter(BackgroundDisk& disk, std::string name, std::string unfin
     auto opened = on.open(file.unfinished_name);
     if (!opened) return opened.status();
     file.open = *std::move(opened);
-    return file.open->truncate(0);
+    return file.is_in_place() ? Status() : file.open->truncate(0);
   });
 }
 
@@ -51,7 +54,8 @@ void FileWriter::append(std::string bytes, uint64_t reserve) {
   const size_t size = bytes.size();
   submit(size, [owned = std::move(bytes), reserve](Disk& disk, File& file) {
     Status written = reserve == 0 ? Status() : check_room(disk, owned.size() + reserve);
-    if (written.ok()) written = file.open->append(owned);
+    if (written.ok()) written = file.is_in_place() ? file.open->write_at(file.size, owned) : file.open->append(owned);
+    file.size += owned.size();
     file.unsynced_bytes += owned.size();
     if (!written.ok() || file.unsynced_bytes < kBacklogBytesMax) return written;
     file.unsynced_bytes = 0;
@@ -63,6 +67,7 @@ void FileWriter::finish(std::function<Status(Disk&)> before_rename) {
   finished_ = true;
   submit(0, [prepare = std::move(before_rename)](Disk& disk, File& file) {
     Status status = std::exchange(file.open, nullptr)->sync();
+    if (file.is_in_place()) return status;
     if (status.ok() && prepare) status = prepare(disk);
     if (status.ok()) status = disk.rename(file.unfinished_name, file.name);
     return status.ok() ? disk.sync_directory() : status;
@@ -75,7 +80,7 @@ void FileWriter::submit(size_t bytes, std::function<Status(Disk&, File&)> work) 
     file->status = step(disk, *file);
     if (!file->status.ok()) {
       file->open.reset();
-      static_cast<void>(disk.remove(file->unfinished_name));
+      if (!file->is_in_place()) static_cast<void>(disk.remove(file->unfinished_name));
     }
     return file->status;
   };

@@ -50,7 +50,8 @@ class ImmediateDisk final : public BackgroundDisk {
   Disk& disk_;
 };
 
-// How much of a disk is left free beside so many bytes of data, because a coordinator may share it [disk-budget].
+// How much of a disk is left free beside so many bytes of data, so that a coordinator on the same disk can reserve its
+// space, and can enlarge it for more locks [disk-budget].
 [[nodiscard]] uint64_t coordinators_reserve(uint64_t data_bytes);
 // Fails unless the disk has so many free bytes.
 [[nodiscard]] Status check_room(const Disk& disk, uint64_t bytes);
@@ -63,6 +64,11 @@ class FileWriter {
 
   // `unfinished_name` is its name meanwhile.
   FileWriter(BackgroundDisk& disk, std::string name, std::string unfinished_name);
+  // Overwrites the beginning of an existing file instead. The file keeps its name and its space, even after a failure.
+  struct InPlace {
+    std::string_view name;
+  };
+  FileWriter(BackgroundDisk& disk, InPlace file) : FileWriter(disk, std::string(file.name), std::string(file.name)) {}
   ~FileWriter();
   FileWriter(const FileWriter&) = delete;
   FileWriter& operator=(const FileWriter&) = delete;

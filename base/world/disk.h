@@ -16,17 +16,28 @@
 namespace chainring {
 
 // An open file. Closing it (by destruction) does not sync. After a failed sync() the contents on disk are unknown. The
-// process must then end [cluster-identity], because a second sync would report success although pages were lost.
+// process must then end [cluster-identity], because a second sync would report success although pages were lost. Only
+// bytes that are written again become durable by a later sync.
 class DiskFile {
  public:
   virtual ~DiskFile() = default;
   // Appends all of `bytes`, or fails. After a failure the file may end with a part of them.
   [[nodiscard]] virtual Status append(std::string_view bytes) = 0;
-  // Makes all that was appended durable (fdatasync).
+  // Writes in place, and lengthens the file if necessary. REQUIRES: append() is not called on this object afterwards.
+  [[nodiscard]] virtual Status write_at(uint64_t offset, std::string_view bytes) = 0;
+  // Allocates the first `size` bytes, so that write_at() needs no free space there, unless the file system copies on
+  // write. A shorter file is lengthened with zeros.
+  [[nodiscard]] virtual Status reserve(uint64_t size) = 0;
+  // Makes all that was written durable (fdatasync).
   [[nodiscard]] virtual Status sync() = 0;
   [[nodiscard]] virtual Status truncate(uint64_t size) = 0;
   [[nodiscard]] virtual Result<uint64_t> size() const = 0;
 };
+
+// Whether a call has failed for lack of disk space, inodes or file descriptors, so that it may succeed later.
+[[nodiscard]] inline bool lacks_space(const Status& status) {
+  return !status.ok() && status.code() == ErrorCode::resource_exhausted;
+}
 
 class Disk {
  public:

@@ -110,6 +110,7 @@ void GroupLinks::update_from_probe(Other& other, const protocol::Probe& probe, M
   other.server = probe.disk_id;
   other.founded = probe.founded;
   other.ending = probe.ending;
+  other.disk = {probe.is_disk_full, probe.state_bytes_max};
   other.heard_at = now;
   if (probe.host.empty()) return;
   other.announced = {probe.host, probe.port};

@@ -20,6 +20,7 @@
 #include "base/time.h"
 #include "base/world/transport.h"
 #include "coordinator/group/founding.h"
+#include "coordinator/locks/disk_room.h"
 #include "coordinator/state/roster.h"
 #include "peer/peer.h"
 #include "protocol/wire/messages.h"
@@ -38,6 +39,7 @@ class GroupLinks {
     Address announced;                      // as announced by itself; empty host: not yet
     bool founded = false;                   // according to its newest probe
     bool ending = false;                    // the same
+    DiskRoom disk;                          // the same
     bool told_ending = false;
     protocol::SecretMarks told;  // in the last probe that was sent to it
     std::string trouble;         // what answers at its address instead

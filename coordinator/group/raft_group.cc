@@ -17,6 +17,8 @@ namespace {
 constexpr Micros kHeartbeatsHeard = 3;
 // Longer than sync_time() remembers a sync, so that one slow sync is logged once.
 constexpr Micros kSlowSyncWarningInterval = 120 * kMicrosPerSecond;
+constexpr Micros kFullDiskWarningInterval = 120 * kMicrosPerSecond;
+constexpr Micros kIdentityRetryInterval = kMicrosPerSecond;
 // A running node without a leader dials every coordinator several times within this time.
 constexpr Micros kOldNodesDialWithin = 3 * kMicrosPerSecond;
 
@@ -47,6 +49,7 @@ Status RaftGroup::start(raft::StateMachine& machine) {
   Result<Identity> identity = load_identity(env_.disk, env_.random, self_.id);
   if (!identity.ok()) return identity.status();
   identity_ = *std::move(identity);
+  saved_version_ = identity_.wire_version;
   raises_from_ = env_.now.mono + kOldNodesDialWithin;
   // An older version is left to the next leader, so that a running cluster can still refuse this program.
   if (identity_.wire_version >= oldest_spoken(env_.version().release().newest)) {
@@ -103,7 +106,9 @@ protocol::Probe RaftGroup::probe() const {
           env_.transport.tls_state(),
           identity_.founders.empty() && (!has_log || replica_->core()->log().last_index() == 0),
           has_log ? sync_time() : 0,
-          env_.now.mono};
+          env_.now.mono,
+          disk_.is_full,
+          disk_.state_bytes_max};
 }
 
 bool RaftGroup::is_from_member(const protocol::Probe& probe) const {
@@ -166,6 +171,7 @@ void RaftGroup::try_to_found() {
       if (founding_->begins_with(env_.version().release().newest)) begin_with_newest_version();
       if (env_.version().is_known()) identity_.wire_version = env_.version().current();
       done = save_identity(env_.disk, identity_);
+      saved_version_ = identity_.wire_version;
       if (done.ok()) done = found(identity_.founders);
       break;
     case Founding::Decision::join_blank:
@@ -229,17 +235,61 @@ Status RaftGroup::keep_version() {
   if (!version.is_known() || identity_.wire_version == version.current()) return {};
   identity_.wire_version = version.current();
   env_.log.info(concat("the cluster has wire version ", version.current()));
-  return save_identity(env_.disk, identity_);
+  return save_changed_identity();
+}
+
+// The version and the roster are in the Raft log too, and the others tell them. So a full disk may delay their copy.
+Status RaftGroup::save_changed_identity() {
+  Status saved = save_identity(env_.disk, identity_);
+  if (saved.ok()) saved_version_ = identity_.wire_version;
+  saves_identity_at_ = saved.ok() ? kNever : env_.now.mono + kIdentityRetryInterval;
+  return lacks_space(saved) ? Status() : saved;
+}
+
+// The leader has to hear of a full disk before the state outgrows it.
+void RaftGroup::watch_disk() {
+  const raft::DiskSpace space = replica_->disk_space();
+  if (space.is_full != disk_.is_full) links_.probe_soon();
+  disk_ = {space.is_full, space.state_bytes_max};
+  if (!disk_.is_full || env_.now.mono < next_full_disk_warning_) return;
+  next_full_disk_warning_ = env_.now.mono + kFullDiskWarningInterval;
+  env_.log.warning(
+      concat("the disk of this coordinator is full: free some space in ", env_.settings.text(Setting::dir)));
+}
+
+std::vector<std::string> RaftGroup::full_disks() const {
+  std::vector<std::string> names;
+  if (disk_.is_full) names.push_back(self_.id);
+  for (const auto& other : links_.others()) {
+    if (other->disk.is_full && other->link->up()) names.push_back(other->name);
+  }
+  return names;
+}
+
+std::string RaftGroup::refuse_growth(uint64_t state_bytes, const Growth& growth) const {
+  const raft::Core& core = *replica_->core();
+  state_bytes += core.log().bytes_after(core.applied());
+  if (!disk_.admits(state_bytes, growth)) return full_disk_error(self_.id);
+  for (const auto& other : links_.others()) {
+    if (!other->disk.admits(state_bytes, growth) && other->link->up()) return full_disk_error(other->name);
+  }
+  return {};
 }
 
 void RaftGroup::flush() {
   if (env_.version().is_excluded()) end(env_.version().exclusion());
   if (ended_ || !replica_->founded()) return;
   if (Status kept = keep_version(); !kept.ok()) return end(std::move(kept));
+  if (env_.now.mono >= saves_identity_at_) {
+    if (Status saved = save_changed_identity(); !saved.ok()) return end(std::move(saved));
+  }
+  // The saved version keeps an older program from taking the directory for an empty one [misfit-refuses].
+  if (saved_version_ >= kDeliveryVersion) replica_->allow_reserved_log();
   if (Status flushed = replica_->flush(); !flushed.ok()) return end(std::move(flushed));
   if (ended_) return;  // an entry could not be applied
   for (const raft::Message& message : replica_->take_messages()) links_.send(message, env_.transport);
   log_slow_sync();
+  watch_disk();
 }
 
 Micros RaftGroup::sync_time() const { return replica_->founded() ? replica_->core()->sync_time() : 0; }
@@ -379,7 +429,7 @@ GroupView RaftGroup::view() const {
 // waits for this sync, because it happens only when an operator changes the group, and costs an election at worst.
 Status RaftGroup::adopt_roster(const Roster& roster) {
   identity_.roster = roster;
-  if (Status saved = save_identity(env_.disk, identity_); !saved.ok()) return saved;
+  if (Status saved = save_changed_identity(); !saved.ok()) return saved;
   links_.follow(roster, identity_.disk_id, env_.now.mono);
   return {};
 }

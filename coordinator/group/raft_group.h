@@ -98,10 +98,17 @@ class RaftGroup {
   // How long the last sync of the Raft log took, or the one in flight if that is longer. It is 0 after a minute without
   // a sync. The event loop measures it, so it includes a pause of this process during the sync.
   [[nodiscard]] Micros sync_time() const;
+  // The names of the connected coordinators whose disks are full, which may include this one.
+  [[nodiscard]] std::vector<std::string> full_disks() const;
+  // Returns the error for a request that one of their disks cannot hold, or the empty text [growth-refused].
+  // `state_bytes` is the size of the applied state. REQUIRES: leading().
+  [[nodiscard]] std::string refuse_growth(uint64_t state_bytes, const Growth& growth) const;
 
  private:
   [[nodiscard]] Status open_replica(raft::StateMachine& machine);
   [[nodiscard]] Status keep_version();
+  [[nodiscard]] Status save_changed_identity();
+  void watch_disk();
   // Whether the directory has a cluster version that this program no longer speaks [stopped-opens].
   [[nodiscard]] bool must_raise_version() const { return identity_.wire_version != 0 && !env_.version().is_known(); }
   [[nodiscard]] bool waits_for_old_nodes() const { return must_raise_version() && env_.now.mono < raises_from_; }
@@ -136,6 +143,10 @@ class RaftGroup {
   std::optional<GroupRole> logged_role_;
   uint64_t compared_roster_ = 0;  // the version that the setting `coordinators` was last compared with
   Micros next_slow_sync_warning_ = 0;
+  DiskRoom disk_;
+  Micros next_full_disk_warning_ = 0;
+  Micros saves_identity_at_ = kNever;  // the next attempt, after the disk had no space for the file
+  WireVersion saved_version_ = 0;      // in that file
   Micros raises_from_ = 0;
   bool has_logged_old_node_ = false;
   std::optional<Status> ended_;

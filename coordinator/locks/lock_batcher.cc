@@ -55,7 +55,7 @@ bool LockBatcher::may_pass(const RequestTag& tag) const {
 bool LockBatcher::has_room_for(const RequestTag& tag, WireVersion version) {
   if (!tag.numbered() || tag.number <= tag.answered_below) return true;
   size_t room = version >= kDeliveryVersion ? kUnconfirmedBytesMax : kUnconfirmedOldBytesMax;
-  if (logged_.bytes() + unlogged_.bytes() >= DeduplicationTable::kAllAnswerBytesMax / 2)
+  if (is_crowded_ || logged_.bytes() + unlogged_.bytes() >= DeduplicationTable::kAllAnswerBytesMax / 2)
     room = kUnconfirmedCrowdedBytesMax;
   const auto kept_from = [&](uint64_t first) {
     return logged_.bytes_of(tag.sender, first) + unlogged_.bytes_of(tag.sender, first);

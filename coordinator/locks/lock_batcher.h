@@ -58,6 +58,8 @@ class LockBatcher {
   // Whether the answer to a write that has not run yet could be kept until its sender confirms it [run-once]. There is
   // always room for a sender's oldest write, because the sender can confirm nothing until that one is answered.
   [[nodiscard]] bool has_room_for(const RequestTag& tag, WireVersion version);
+  // While the disks have little room for answers, each sender has that of a crowded table [growth-refused].
+  void set_crowded(bool is_crowded) { is_crowded_ = is_crowded; }
   // A result that ends in a conflict or in a line adds only its effect.
   void add(const LeaderRequest& request, LockResult result);
   void add(PendingAnswer answer);
@@ -97,6 +99,7 @@ class LockBatcher {
   std::map<Incarnation, AnswerBytes> answer_bytes_;
   size_t entry_bytes_ = 0;
   size_t reply_bytes_ = 0;
+  bool is_crowded_ = false;
   bool has_changes_ = false;
 };
 

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "coordinator/locks/disk_room.h"
 #include "coordinator/locks/leader_request.h"
 #include "coordinator/locks/lock_space.h"
 #include "engine/script/catalogue.h"
@@ -34,6 +35,8 @@ class LockHost {
   [[nodiscard]] virtual const engine::Catalogue& scripts() const = 0;
   [[nodiscard]] virtual const ClusterVersion& version() const = 0;
   [[nodiscard]] virtual uint64_t lock_count_max() const = 0;
+  // Returns the error for a request that the coordinators' disks cannot hold, or the empty text [growth-refused].
+  [[nodiscard]] virtual std::string refuse_growth(const Growth&) const { return {}; }
   // How many coordinators beside the leader have an entry when it is committed.
   [[nodiscard]] virtual size_t replicas() const = 0;
 

@@ -229,6 +229,7 @@ void LockService::run_batch() {
   context_.has_news = false;
   context_.wanted.clear();
   Pass pass(context_, lines_);
+  batcher_.set_crowded(!context_.host.refuse_growth({.state_bytes = LockBatcher::kUnconfirmedBytesMax}).empty());
   lines_.begin_batch();
   serve_lines(pass);
   auto at = queue_.begin();

@@ -352,6 +352,8 @@ LockTrial::Kept LockTrial::keep() {
     return context_.names.is_leaving(name) && before_unit(db, name).exists;
   });
   int64_t more = 0, more_bytes = 0;
+  Growth on_disk;
+  for (const LockChanges::OfSlot& of_slot : kept.effect.ops) on_disk.entry_bytes += of_slot.ops.size();
   for (auto& [key, lock] : changes) {
     const Changed before = before_unit(key.first, key.second);
     measure(key, lock, kept.effect);
@@ -361,11 +363,14 @@ LockTrial::Kept LockTrial::keep() {
     if (lock.bytes > kLockElementsBytesMax && lock.bytes > before.bytes) {
       throw Stop{Why::refused, lock_value_too_long(kLockElementsBytesMax)};
     }
+    if (before.exists && !(grant && grant->is_new)) on_disk.may_serve_holder = true;
     more += int64_t{lock.exists} - int64_t{before.exists};
     more_bytes += static_cast<int64_t>(lock.bytes) - static_cast<int64_t>(before.bytes);
   }
   std::string refusal =
       space_.refuse_more(growth(more, added_), growth(more_bytes, added_bytes_), context_.host.lock_count_max());
+  on_disk.state_bytes = growth(more_bytes, added_bytes_) + growth(more, added_) * kAddressBytesMax;
+  if (refusal.empty()) refusal = context_.host.refuse_growth(on_disk);
   if (!refusal.empty()) throw Stop{Why::refused, std::move(refusal)};
   added_ += more;
   added_bytes_ += more_bytes;

@@ -23,6 +23,9 @@ class Replies final : public LockHost {
   void error(const Origin& origin, std::string_view text) { done(origin, protocol::error_reply(text)); }
   void outcome_unknown(const Origin& origin) override { error(origin, protocol::errors::kOutcomeUnknown); }
   [[nodiscard]] bool stops_revoked(LeaderRequest& request) override;
+  [[nodiscard]] std::string refuse_growth(const Growth& growth) const override {
+    return group_.refuse_growth(state_.snapshot_bytes(), growth);
+  }
 
  private:
   // The rest of LockHost.

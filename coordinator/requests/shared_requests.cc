@@ -63,6 +63,22 @@ std::string exported_scripts(const LeaderRequest& request, const ScriptSpace& sp
   return body;
 }
 
+// A client may have to load the script with which it releases its lock.
+Growth growth_of(const ScriptsEntry& entry) {
+  const uint64_t bytes = entry.contents.size();
+  return {entry.verb == ScriptsVerb::delete_library ? 0 : bytes, bytes, entry.verb == ScriptsVerb::load_script};
+}
+
+// A right can still be revoked when new locks are refused.
+Growth growth_of(const UsersEntry& entry) {
+  uint64_t bytes = 0;
+  for (const std::string& line : entry.lines) bytes += line.size();
+  return {bytes, bytes, entry.revokes};
+}
+
+// The other entries change only a few bytes of the state.
+Growth growth_of(const auto&) { return {}; }
+
 }  // namespace
 
 bool SharedRequests::takes(const protocol::CommandSpec& command) {
@@ -86,6 +102,9 @@ const protocol::RunningFunction* SharedRequests::longest_function() const {
 // Returns the entry's index, or 0 if the request has been answered instead.
 template <class Entry>
 raft::Index SharedRequests::propose(LeaderRequest request, Result<Entry> entry) {
+  if (std::string refusal = entry.ok() ? replies_.refuse_growth(growth_of(*entry)) : ""; !refusal.empty()) {
+    entry = Status(ErrorCode::resource_exhausted, std::move(refusal));
+  }
   if (!entry.ok()) {
     // The state that refuses a retry may be the result of its first copy, as with FUNCTION LOAD [safe-retry].
     if (const auto before = state_.answered_before(request.tag)) {

@@ -105,9 +105,9 @@ class State {
   // The same in pieces, as raft::StateMachine describes it.
   void begin_snapshot();
   [[nodiscard]] raft::StateMachine::Piece continue_snapshot(std::string& out);
-  // About the size that locks, answers and scripts have in a snapshot. The ring is always short.
+  // About the size that locks, answers, scripts and users have in a snapshot. The ring is always short.
   [[nodiscard]] uint64_t snapshot_bytes() const {
-    return locks_.snapshot_bytes() + answers_.snapshot_bytes() + scripts_.bytes();
+    return locks_.snapshot_bytes() + answers_.snapshot_bytes() + scripts_.bytes() + users_.bytes();
   }
   [[nodiscard]] Status restore(std::string_view snapshot);
 

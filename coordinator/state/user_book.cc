@@ -36,6 +36,7 @@ uint64_t UserBook::revision(uint64_t generation) const {
 }
 
 void UserBook::apply(const UsersEntry& entry, uint64_t generation) {
+  bytes_.reset();
   if (!entry.changes_users()) return;
   ++changes_;
   list_.revision = revision(generation) + 1;
@@ -54,6 +55,7 @@ void UserBook::apply(const UsersEntry& entry, uint64_t generation) {
 }
 
 void UserBook::recover(const std::vector<std::string>& lines, uint64_t generation) {
+  bytes_.reset();
   apply({.lines = lines}, generation);
   list_.revoked_at = list_.revision = (generation << kGenerationShift) + 1;
 }
@@ -153,6 +155,13 @@ Status UserBook::check_limits(const UsersEntry& entry) const {
   }
   if (bytes <= protocol::kUserBytesMax) return {};
   return refused_change(concat("the rules of all users may have at most ", protocol::kUserBytesMax, " bytes"));
+}
+
+uint64_t UserBook::bytes() const {
+  if (bytes_) return *bytes_;
+  uint64_t sum = 0;
+  for (const std::string& line : list_.lines) sum += line.size();
+  return bytes_.emplace(sum);
 }
 
 }  // namespace chainring::coordinator

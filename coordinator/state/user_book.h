@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "coordinator/locks/lock_commands.h"
 #include "coordinator/state/entries/shared_entries.h"
@@ -38,7 +39,12 @@ class UserBook {
     return {revision(generation), list_.revoked_at, list_.lines};
   }
 
-  void fields(auto& a) { a(changes_, list_); }
+  [[nodiscard]] uint64_t bytes() const;  // of all lines
+
+  void fields(auto& a) {
+    a(changes_, list_);
+    bytes_.reset();
+  }
 
  private:
   [[nodiscard]] const std::string* line_of(std::string_view name) const;  // nullptr: there is none
@@ -51,6 +57,7 @@ class UserBook {
 
   uint64_t changes_ = 0;
   protocol::UserList list_;
+  mutable std::optional<uint64_t> bytes_;  // cached, because every iteration of the event loop asks
 };
 
 }  // namespace chainring::coordinator

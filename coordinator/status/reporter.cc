@@ -215,6 +215,7 @@ void Reporter::add_health(StatusFacts& facts) const {
     const Micros slow_from = who.role == PeerRole::node ? kMicrosPerSecond / 2 : env_.micros(Setting::election_ms);
     if (took >= slow_from) facts.slow_disks[concat(peer::role_name(who.role), ' ', who.id)] = took;
   };
+  facts.full_disks = group_.full_disks();
   add_disk(group_.self(), group_.sync_time());
   for (const auto& [conn, peer] : peers_.all()) add_disk(peer.who, peer.sync_time);
   for (const protocol::TableRange& range : ring_.ranges()) {

@@ -91,6 +91,11 @@ void add_sickness(const RingState& ring, const StatusFacts& facts, Findings& fou
               "bring the other nodes back, and stop no further node until they have their copies");
   }
   for (const ShownFault& fault : shown_faults(facts)) found.add(fault.problem, fault.text, fault.advice);
+  for (const std::string& name : facts.full_disks) {
+    found.add(Problem::coordinator_disk_full,
+              concat("the disk of coordinator ", name, " is full, so new locks may be refused"),
+              "free some space on the disk of its directory");
+  }
   for (const auto& [name, took] : facts.slow_disks) {
     found.add(Problem::disk_slow,
               concat("the disk of ", name, " has taken ", took / kMicrosPerMilli, " ms for its last sync"),

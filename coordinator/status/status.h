@@ -91,6 +91,7 @@ struct StatusFacts {
   std::set<MemberId> ready;
   SickHosts::Faults faults;
   std::set<std::string> cut_off_routers;     // their names
+  std::vector<std::string> full_disks;       // the names of coordinators
   std::map<std::string, Micros> slow_disks;  // how long syncs take, by role and name, as in "node n1"
   uint32_t kept_slots = 0;                   // that stand still, and of which a running node has an older copy
   std::map<std::string, protocol::NodeLoad> overloaded_nodes;  // by name, like the next one

@@ -456,10 +456,13 @@ struct Probe {
   bool is_blank = false;  // its directory has never held an entry of a Raft log [readmit-one]
   Micros sync_time = 0;   // how long its disk has taken of late
   Micros asked_at = 0;    // the monotonic clock of the side that asks, which the answer repeats; 0 in wire version 32
+  bool is_disk_full = false;
+  uint64_t state_bytes_max = UINT64_MAX;  // that its disk can hold [growth-refused]
   void fields(auto& a) {
     a(name, disk_id, founded, cluster_id, host, port, list, wall_ms, time_ms, secrets, ending, tls);
     a(is_blank, sync_time);
     if (a.version() >= 33) a(asked_at);
+    if (a.version() >= kDeliveryVersion) a(is_disk_full, state_bytes_max);
   }
 };
 

@@ -58,6 +58,9 @@ PROBLEM(copies_without_room, warning,
     "A node has too little free memory for the copies that it should receive.")
 PROBLEM(kept_keys_crowd_cache, warning,
     "The keys that `evict-only` does not name take 80 % or more of `maxmemory` at the named nodes.")
+PROBLEM(coordinator_disk_full, warning,
+    "The disk of the named coordinator is full. It [goes on in the space that it "
+    "owns](operations/persistence.md#full-disks-of-coordinators), but new locks may be refused.")
 PROBLEM(disk_without_room, warning,
     "A node's disk may be too full to save its data in a graceful shutdown. An append-only log needs room for four "
     "times the data.")

@@ -11,9 +11,11 @@ namespace chainring::raft {
 namespace {
 
 constexpr std::string_view kSegmentMagic = "CRWAL001";
+constexpr std::string_view kCheckpointMagic = "CRWAL002";
 constexpr std::string_view kSnapshotMagic = "CRSNAP02";
 constexpr std::string_view kFirstSnapshotMagic = "CRSNAP01";
 constexpr size_t kChecksumBytes = 8;
+constexpr size_t kRecordTypeOffset = 20;
 constexpr size_t kNumberDigits = 16;
 
 uint64_t checksum(std::string_view bytes, uint64_t seed) {
@@ -55,6 +57,28 @@ std::optional<Index> parse_snapshot_name(std::string_view name) {
   return parse_numbered_name(name, "snapshot-", ".snap");
 }
 
+bool is_temporary_name(std::string_view name) {
+  return name == kSnapshotTemporaryName || name == kReceivedTemporaryName || name == kSegmentTemporaryName;
+}
+
+Status damaged(std::string_view file, std::string_view what) {
+  return {ErrorCode::corrupt,
+          concat(file, ": ", what, "; remove this server and add it again with an empty directory")};
+}
+
+std::string checkpoint_header_bytes(const CheckpointHeader& header) {
+  const std::string covered = concat(kCheckpointMagic, encode(header));
+  return covered + encode(checksum(covered, 0));
+}
+
+std::optional<CheckpointHeader> read_checkpoint_header(std::string_view file) {
+  if (file.size() < kCheckpointHeaderBytes || !file.starts_with(kCheckpointMagic)) return std::nullopt;
+  const std::string_view covered = file.substr(0, kCheckpointHeaderBytes - kChecksumBytes);
+  if (read_u64(file.substr(covered.size())) != checksum(covered, 0)) return std::nullopt;
+  const auto header = decode<CheckpointHeader>(covered.substr(kCheckpointMagic.size()));
+  return header && header->snapshot_side < kSnapshotNames.size() ? header : std::nullopt;
+}
+
 void append_segment_header(std::string& out, const SegmentHeader& header) {
   const size_t start = out.size();
   ByteWriter writer(out);
@@ -89,8 +113,9 @@ std::optional<LogRecord> read_record(std::string_view file, uint64_t number, uin
 
 bool was_synced(std::string_view file, uint64_t number, uint64_t position) {
   for (uint64_t later = position + 1; later + kRecordHeaderBytes <= file.size(); ++later) {
-    const auto record = read_record(file, number, later);
-    if (record && record->synced > position) return true;
+    // Megabytes of zeros and old records may follow, so the cheap tests come before the checksum.
+    if (file[later + kRecordTypeOffset] == 0 || file[later + kRecordTypeOffset + 1] != 0) continue;
+    if (read_u64(file.substr(later + kChecksumBytes)) > position && read_record(file, number, later)) return true;
   }
   return false;
 }
@@ -99,6 +124,10 @@ std::string snapshot_file_head(const Snapshot& snapshot) {
   std::string head(kSnapshotMagic);
   ByteWriter{head}(snapshot.index, snapshot.term, snapshot.configuration);
   return head;
+}
+
+uint64_t snapshot_file_bytes(const Snapshot& snapshot) {
+  return snapshot_file_head(snapshot).size() + snapshot.data.size() + kChecksumBytes;
 }
 
 std::optional<Snapshot> decode_snapshot_file(std::string file) {

@@ -11,11 +11,6 @@
 namespace chainring::raft {
 namespace {
 
-Status damaged(std::string_view file, std::string_view what) {
-  return {ErrorCode::corrupt,
-          concat(file, ": ", what, "; remove this server and add it again with an empty directory")};
-}
-
 // Whether a crash cut the file off here: there is no valid record at `position`, and none was synced there.
 bool is_torn_at(std::string_view file, uint64_t number, uint64_t position) {
   return !read_record(file, number, position) && !was_synced(file, number, position);
@@ -42,7 +37,7 @@ Status WriteAheadLog::Recovery::read_names() {
   for (const std::string& name : *names) {
     if (const auto index = parse_snapshot_name(name)) snapshot_indexes_.push_back(*index);
     if (const auto number = parse_segment_name(name)) segment_numbers_.push_back(*number);
-    if (name != kSnapshotTemporaryName && name != kReceivedTemporaryName && name != kSegmentTemporaryName) continue;
+    if (!is_temporary_name(name)) continue;
     if (Status status = remove(name); !status) return status;
   }
   std::sort(snapshot_indexes_.begin(), snapshot_indexes_.end());
@@ -99,15 +94,14 @@ Status WriteAheadLog::Recovery::load_segment(uint64_t number, bool is_last) {
 }
 
 // The bytes read from the last segment may be in the system's cache only, because the process ended before a sync, or
-// because a sync failed. After a failed sync a second one of the same file proves nothing, so the bytes go to a new
-// file.
+// because a sync failed. After a failed sync a second one of the same file proves nothing, so the bytes are written
+// again. That is done in place, where it needs no free space.
 Status WriteAheadLog::Recovery::rewrite(std::string_view name, std::string_view bytes) {
-  auto file = disk_.open(kSegmentTemporaryName);
+  auto file = disk_.open(name);
   if (!file) return file.status();
-  if (Status status = (*file)->append(bytes); !status) return status;
-  if (Status status = (*file)->sync(); !status) return status;
-  changed_directory_ = true;
-  return disk_.rename(kSegmentTemporaryName, name);
+  if (Status status = (*file)->write_at(0, bytes); !status) return status;
+  if (Status status = (*file)->truncate(bytes.size()); !status) return status;
+  return (*file)->sync();
 }
 
 Status WriteAheadLog::Recovery::begin_segment(const SegmentHeader& header) {

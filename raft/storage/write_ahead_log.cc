@@ -11,26 +11,18 @@
 namespace chainring::raft {
 namespace {
 
-Status write_received(Disk& disk, Snapshot snapshot) {
-  ImmediateDisk at_once(disk);
-  SnapshotWriter writer(at_once, snapshot, kReceivedTemporaryName);
-  writer.append(std::move(snapshot.data));
-  writer.finish();
-  static_cast<void>(writer.idle());
-  return writer.status();
-}
-
-// `file` is null when the segment has no file yet.
-Status append_durably(Disk& disk, uint64_t number, std::unique_ptr<DiskFile>& file, std::string_view bytes) {
-  const bool is_new = file == nullptr;
-  if (is_new) {
+// `file` is null when the segment is not open yet. A failed attempt may have left bytes from `position` on.
+Status append_durably(Disk& disk, uint64_t number, std::unique_ptr<DiskFile>& file, uint64_t position,
+                      std::string_view bytes, bool is_retry) {
+  if (file == nullptr) {
     auto opened = disk.open(segment_name(number));
     if (!opened) return opened.status();
     file = *std::move(opened);
   }
+  if (Status status = is_retry ? file->truncate(position) : Status(); !status) return status;
   if (Status status = file->append(bytes); !status) return status;
   if (Status status = file->sync(); !status) return status;
-  return is_new ? disk.sync_directory() : Status();
+  return position == 0 ? disk.sync_directory() : Status();
 }
 
 }  // namespace
@@ -97,11 +89,13 @@ void WriteAheadLog::put_record(RecordType type, std::string_view payload) {
 
 WriteAheadLog::Work WriteAheadLog::take_batch() {
   return [received = std::exchange(received_, std::nullopt), bytes = std::exchange(batch_, {}), file = file_,
-          number = next_number_ - 1](Disk& disk) mutable {
+          number = next_number_ - 1, position = synced_, is_retry = false](Disk& disk) mutable {
     if (received) {
-      if (Status status = write_received(disk, *std::move(received)); !status) return status;
+      if (Status status = write_snapshot(disk, *received, kReceivedTemporaryName); !status) return status;
+      received.reset();
     }
-    return bytes.empty() ? Status() : append_durably(disk, number, *file, bytes);
+    return bytes.empty() ? Status()
+                         : append_durably(disk, number, *file, position, bytes, std::exchange(is_retry, true));
   };
 }
 
@@ -111,13 +105,8 @@ void WriteAheadLog::batch_synced() {
   durable_snapshot_ = snapshot_index_;
 }
 
-Status WriteAheadLog::sync() {
-  Status status = take_batch()(disk_);
-  if (status.ok()) batch_synced();
-  return status;
-}
-
-void WriteAheadLog::adopt_snapshot(Index index) {
+void WriteAheadLog::adopt_snapshot(const SnapshotFile& file) {
+  const Index index = file.index;
   ASSERT(index != snapshot_index_ && index <= last_index_, "a snapshot of the own state is of an entry of the log");
   if (index < snapshot_index_) return older_snapshots_.push_back(index);
   if (snapshot_index_ != 0) older_snapshots_.push_back(snapshot_index_);
@@ -144,7 +133,7 @@ WriteAheadLog::Work WriteAheadLog::take_deletions() {
 
 Result<Snapshot> WriteAheadLog::read_snapshot() const {
   ASSERT(snapshot_index_ > 0, "there is no snapshot");
-  auto file = disk_.read(snapshot_name(snapshot_index_));
+  auto file = directory().read(snapshot_name(snapshot_index_));
   if (!file) return file.status();
   auto snapshot = decode_snapshot_file(*std::move(file));
   if (!snapshot) return Status(ErrorCode::corrupt, "the snapshot's file is damaged");

@@ -1,4 +1,4 @@
-// A server's durable memory: entries, term and vote in segments of a write-ahead log, and the newest snapshot.
+// The LogStore of releases up to 0.5.0: segments of a write-ahead log, and a snapshot. It needs free disk space.
 // raft/storage/log_format.h has the byte tables.
 //
 // What a crash can leave on disk, and what open() does with it:
@@ -12,9 +12,6 @@
 //   - Bytes can be read although they were never synced, because only the process died: open() writes the last segment
 //     anew and syncs it. No other segment can hold such bytes.
 // Nothing is appended to a segment that open() found: the first write begins a new one.
-//
-// The class decides what is written, and hands it out as work for a disk's thread. So only open(), sync() and
-// read_snapshot() wait for the disk [sync-beside].
 //
 // Thread-safety: none; one owner. Ownership: the disk is not owned and outlives the WriteAheadLog.
 #pragma once
@@ -30,19 +27,13 @@
 #include "base/result.h"
 #include "base/world/disk.h"
 #include "raft/limits.h"
-#include "raft/storage/log_format.h"
+#include "raft/storage/log_store.h"
 #include "raft/types.h"
 
 namespace chainring::raft {
 
-class WriteAheadLog {
+class WriteAheadLog final : public LogStore {
  public:
-  struct Contents {
-    bool founded = false;  // the disk holds a group: put() was called at least once
-    HardState hard_state;
-    Snapshot snapshot;           // index 0: none
-    std::vector<Entry> entries;  // the entries after the snapshot
-  };
   struct Opened {
     std::unique_ptr<WriteAheadLog> log;
     Contents contents;
@@ -50,28 +41,20 @@ class WriteAheadLog {
   // A segment is full once it has `segment_bytes`.
   [[nodiscard]] static Result<Opened> open(Disk& disk, uint64_t segment_bytes = kSegmentBytesDefault);
 
-  using Work = std::function<Status(Disk&)>;  // any thread may run it; after an error the process must end
+  void put(const HardState& hard_state) override;
+  void put(const Entry& entry) override;
+  void put(Snapshot snapshot) override;
+  [[nodiscard]] Work take_batch() override;
+  void batch_synced() override;
 
-  // These add to the next batch. REQUIRES: no batch is in flight.
-  void put(const HardState& hard_state);
-  // It replaces all entries from its index on. REQUIRES: entry.index is at most one above the last one.
-  void put(const Entry& entry);
-  // A snapshot from the leader, which replaces the log. REQUIRES: it comes first in its batch.
-  void put(Snapshot snapshot);
-  // Returns the work that makes the batch durable, with one sync of the file (group commit). The batch is in flight
-  // until the work has succeeded, and batch_synced() is called.
-  [[nodiscard]] Work take_batch();
-  void batch_synced();
-  // Both at once, on the caller's thread.
-  [[nodiscard]] Status sync();
-
-  // A SnapshotWriter has made a snapshot of this server's own state durable. The log continues.
-  // REQUIRES: the entry at `index` is durable, or a newer snapshot was put.
-  void adopt_snapshot(Index index);
-  // Returns the work that deletes the files which snapshots have made needless; nullptr when there are none.
-  [[nodiscard]] Work take_deletions();
-  // The newest snapshot. REQUIRES: there is one.
-  [[nodiscard]] Result<Snapshot> read_snapshot() const;
+  [[nodiscard]] std::unique_ptr<SnapshotWriter> begin_snapshot(BackgroundDisk& disk,
+                                                               const Snapshot& snapshot) const override {
+    return std::make_unique<SnapshotWriter>(disk, snapshot, kSnapshotTemporaryName);
+  }
+  // REQUIRES: the snapshot's last entry is durable, or a newer snapshot was put.
+  void adopt_snapshot(const SnapshotFile& file) override;
+  [[nodiscard]] Work take_deletions() override;
+  [[nodiscard]] Result<Snapshot> read_snapshot() const override;
 
  private:
   struct Segment {
@@ -81,11 +64,10 @@ class WriteAheadLog {
   struct Recovery;
   using OpenFile = std::unique_ptr<DiskFile>;  // null until the first write
 
-  WriteAheadLog(Disk& disk, uint64_t segment_bytes) : disk_(disk), segment_bytes_(segment_bytes) {}
+  WriteAheadLog(Disk& disk, uint64_t segment_bytes) : LogStore(disk), segment_bytes_(segment_bytes) {}
   void begin_batch();
   void put_record(RecordType type, std::string_view payload);
 
-  Disk& disk_;
   const uint64_t segment_bytes_;
   std::vector<Segment> segments_;  // ascending by number
   uint64_t next_number_ = 1;

@@ -20,6 +20,7 @@ import tarfile
 import tempfile
 
 from harness import BINARY, Client, Cluster, RedisError, wait_for
+from raft_files import snapshot_index
 
 HERE = pathlib.Path(__file__).resolve().parent
 PORT = 27379
@@ -119,12 +120,12 @@ def write_at_coordinators(client, name):
 def log_until_snapshot(client, folder):
     """Adds log entries until every coordinator has a snapshot of all that was written before."""
     def snapshots():
-        return [max(folder.glob(f"{name}/**/snapshot-*.snap"), default=None) for name in ("c1", "c2", "c3")]
+        return [snapshot_index(folder / name) for name in ("c1", "c2", "c3")]
 
     def has_new_ones():
         client.call("SET", "lock:filler", "filler")
         client.call("DEL", "lock:filler")
-        return all(now not in (None, earlier) for now, earlier in zip(snapshots(), before))
+        return all(now > earlier for now, earlier in zip(snapshots(), before))
 
     for _ in range(2):  # The first snapshot may have been in progress already.
         before = snapshots()

@@ -12,6 +12,7 @@ import tempfile
 import unittest
 
 from harness import BINARY, Cluster, wait_for
+from raft_files import snapshot_index
 from released_record import HERE, answer, enter_own_network
 
 
@@ -47,9 +48,9 @@ class ReleasedFolder:
                 self.assertGreater(token, self.recorded["last_token"])
                 client.call("SET", "new", 1)
                 # Enough entries that today's program writes the old state into a snapshot of its own.
-                old_snapshots = set(self.folder.glob("cluster/c1/**/*.snap"))
+                old_index = snapshot_index(self.folder / "cluster/c1")
                 wait_for("a new snapshot", lambda: client.call("INCR", "lock:entries")
-                         and set(self.folder.glob("cluster/c1/**/*.snap")) - old_snapshots, 120, every=0)
+                         and snapshot_index(self.folder / "cluster/c1") > old_index, 120, every=0)
             self.assertEqual(cluster.stop(), 0)
             cluster.start()
             self.expect_replies(cluster, replies)

@@ -17,6 +17,20 @@ std::unique_ptr<RealDisk> open_disk(const std::string& directory) {
 
 }  // namespace
 
+TEST_CASE("RealDisk: a file is written in place, within and beyond its reserved space") {
+  const TempDirectory directory;
+  const auto disk = open_disk(directory.path());
+  const Result<std::unique_ptr<DiskFile>> file = disk->open("log");
+  REQUIRE(file.ok());
+  REQUIRE((*file)->append("abc").ok());
+  REQUIRE((*file)->reserve(5).ok());
+  REQUIRE((*file)->write_at(1, "X").ok());
+  CHECK(*disk->read("log") == std::string("aXc\0\0", 5));
+  REQUIRE((*file)->write_at(3, "long").ok());
+  REQUIRE((*file)->reserve(2).ok());
+  CHECK(*disk->read("log") == "aXclong");
+}
+
 TEST_CASE("RealDisk: what is appended and synced is read back, also after opening again") {
   const TempDirectory directory;
   const std::string big = pattern(3 << 20);

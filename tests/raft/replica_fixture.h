@@ -26,6 +26,7 @@ using Calls = std::vector<std::string>;
 
 inline constexpr Micros kHeartbeat = 10'000;
 inline constexpr Micros kElection = 100'000;
+inline constexpr uint64_t kReservedUnitBytes = 4096;
 
 class RecordingMachine final : public StateMachine {
  public:
@@ -88,6 +89,7 @@ struct Server {
     options.election_us = kElection;
     options.snapshot_entries = snapshot_entries;
     options.limits = limits;
+    options.reserved_unit_bytes = kReservedUnitBytes;
     auto opened = Replica::open(options, {disk, log_disk, snapshot_disk}, random, machine, now);
     if (!opened.ok()) return opened.status();
     replica = *std::move(opened);

@@ -67,6 +67,9 @@ void Simulation::draw_plan() {
   options_.limits.uncommitted_entries_max = 20 + random_.below(200);
   options_.limits.snapshot_chunk_bytes = 8 + random_.below(200);
   options_.limits.lag_entries_max = 20;
+  options_.reserved_unit_bytes = 1'000 + random_.below(8'000);
+  if (random_.percent(50)) plan_.reserves_from = static_cast<Micros>(random_.below(2 * kFaultTime));
+  plan_.full_disks = random_.percent(40);
 }
 
 void Simulation::add_servers() {
@@ -200,6 +203,7 @@ void Simulation::schedule_turn(uint32_t place, Micros time) {
 void Simulation::turn(uint32_t place) {
   SimServer& server = *servers_[place];
   ++statistics_.turns;
+  if (now_ >= plan_.reserves_from) server.replica->allow_reserved_log();
   server.replica->tick(now_);
   for (const Message& message : server.inbox) server.replica->step(message);
   server.inbox.clear();

@@ -37,6 +37,8 @@ struct FaultPlan {
   bool crashes = false;      // of the machine: unsynced data is lost or torn
   bool kills = false;        // of the process: written data can still be read
   bool disk_faults = false;  // syncs that fail, power cuts in the middle of a flush
+  Micros reserves_from = 0;  // when the servers may move their logs to reserved space
+  bool full_disks = false;
   bool pauses = false;
   bool changes = false;  // of the group's members
   bool transfers = false;
@@ -105,6 +107,7 @@ class Simulation {
   void crash(SimServer& server, bool power_loss);
   void interrupt_jobs(SimServer& server);
   void restart(uint32_t place);
+  void fill_or_free_disk(SimServer& server);
   void arm_disk_fault(SimServer& server);
   void pause(SimServer& server);
   void change_members();

@@ -4,6 +4,7 @@
 
 #include "raft/configuration.h"
 #include "raft/raft.h"
+#include "raft/storage/log_format.h"
 #include "tests/raft/simulation.h"
 
 namespace chainring::raft::testing {
@@ -22,6 +23,7 @@ void insert_sorted(std::vector<ServerId>& servers, ServerId server) {
 void Simulation::inject_fault() {
   if (!faults_) return;
   SimServer& server = some_server();
+  if (plan_.full_disks && random_.percent(30)) fill_or_free_disk(some_server());
   switch (random_.below(7)) {
     case 0:
     case 1:
@@ -128,6 +130,14 @@ void Simulation::arm_disk_fault(SimServer& server) {
   }
 }
 
+// A server needs space to join, and the files of a WriteAheadLog open only if they can be written in place.
+void Simulation::fill_or_free_disk(SimServer& server) {
+  if (!server.up() || !server.replica->founded()) return;
+  const bool is_reserved = server.disk.list()->front() == kLogNames[0];
+  server.disk.set_full(random_.percent(70));
+  server.disk.set_copy_on_write(is_reserved && random_.percent(20));
+}
+
 void Simulation::pause(SimServer& server) {
   ++statistics_.pauses;
   server.paused_until = now_ + static_cast<Micros>(random_.below(static_cast<uint64_t>(kPauseMax)));
@@ -176,6 +186,7 @@ void Simulation::stop_faults() {
   heal_links();
   for (auto& server : servers_) {
     server->paused_until = 0;
+    server->disk.set_full(false);
     // An armed fault ends the process at some later flush; the machine is sound by then.
     if (server->disk_fault != DiskFault::none && server->up()) crash(*server, true);
   }

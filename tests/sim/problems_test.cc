@@ -369,6 +369,13 @@ TEST_CASE("Advice: a clock is corrected, and a slow disk is replaced", "[advice-
   scene.follow(Problem::disk_slow, "a faster one", [&] { scene.set_disk_time(host, kDiskJobTakes); });
 }
 
+TEST_CASE("Advice: the full disk of a coordinator gets room", "[advice-works][owned-space]") {
+  ProblemScene scene(with_logs());
+  auto& disk = scene.hosts().disk_of(scene.coordinator(GENERATE(false, true)));
+  disk.set_full(true);
+  scene.follow(Problem::coordinator_disk_full, "free some space", [&] { disk.set_full(false); });
+}
+
 TEST_CASE("Advice: a slow network is repaired", "[advice-works]") {
   ProblemScene scene;
   const auto repair = [&] { scene.world().extra_delay = nullptr; };

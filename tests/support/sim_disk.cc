@@ -12,16 +12,26 @@ namespace {
 constexpr uint64_t kBlockBytes = 512;
 
 Status no_power() { return {ErrorCode::io_error, "the simulated disk has no power"}; }
+Status no_space() { return {ErrorCode::resource_exhausted, "the simulated disk is full"}; }
 
 }  // namespace
+
+void SimDisk::Inode::write_back(uint64_t block, uint64_t bytes_max) {
+  const uint64_t offset = block * kBlockBytes;
+  if (!image || offset >= data.size()) return;
+  const std::string_view bytes = std::string_view(data).substr(offset, bytes_max);
+  image->resize(std::max<size_t>(image->size(), offset + bytes.size()));
+  image->replace(offset, bytes.size(), bytes);
+}
 
 class SimDisk::File final : public DiskFile {
  public:
   File(SimDisk& disk, std::shared_ptr<Inode> inode) : disk_(disk), inode_(std::move(inode)), life_(disk.life_) {}
 
   Status append(std::string_view bytes) override {
+    if (inode_->image) return write_at(inode_->data.size(), bytes);
     Status status = usable();
-    if (status.ok() && disk_.is_full_) status = {ErrorCode::io_error, "the simulated disk is full"};
+    if (status.ok() && disk_.is_full_) status = no_space();
     if (!status) {
       if (life_ == disk_.life_) inode_->data += bytes.substr(0, bytes.size() / 2);
       return status;
@@ -30,12 +40,38 @@ class SimDisk::File final : public DiskFile {
     return {};
   }
 
+  Status write_at(uint64_t offset, std::string_view bytes) override {
+    if (life_ != disk_.life_ || disk_.changes_ > disk_.power_cut_) return no_power();
+    Inode& inode = *inode_;
+    Status status = usable();
+    if (status.ok() && disk_.is_full_ && (disk_.copies_on_write_ || offset + bytes.size() > inode.size()))
+      status = no_space();
+    if (!status) bytes = bytes.substr(0, bytes.size() / 2);
+    if (disk_.is_full_) bytes = bytes.substr(0, inode.size() - std::min(inode.size(), offset));
+    if (!inode.image) inode.image = inode.data.substr(0, inode.durable) + inode.durable_cut;
+    const uint64_t end = offset + bytes.size();
+    inode.data.resize(std::max<size_t>(inode.data.size(), end));
+    inode.data.replace(offset, bytes.size(), bytes);
+    for (uint64_t block = offset / kBlockBytes; block * kBlockBytes < end; ++block) inode.dirty_blocks.insert(block);
+    return status;
+  }
+
+  Status reserve(uint64_t size) override {
+    if (Status status = usable(); !status) return status;
+    if (disk_.is_full_ && size > inode_->size()) return no_space();
+    inode_->reserved = std::max(inode_->reserved, size);
+    return {};
+  }
+
   Status sync() override {
     if (Status status = usable(); !status) return status;
     if (disk_.syncs_++ == disk_.failing_sync_) {
       inode_->poisoned = true;
+      inode_->dirty_blocks.clear();
       return {ErrorCode::io_error, "the simulated disk failed to sync"};
     }
+    for (const uint64_t block : std::exchange(inode_->dirty_blocks, {})) inode_->write_back(block, kBlockBytes);
+    if (inode_->image) inode_->image->resize(inode_->data.size());
     if (inode_->poisoned) return {};
     inode_->durable = inode_->data.size();
     inode_->durable_cut.clear();
@@ -55,7 +91,7 @@ class SimDisk::File final : public DiskFile {
 
   Result<uint64_t> size() const override {
     if (life_ != disk_.life_) return no_power();
-    return uint64_t{inode_->data.size()};
+    return inode_->size();
   }
 
  private:
@@ -130,6 +166,17 @@ void SimDisk::crash(Random& random) {
 }
 
 void SimDisk::crash_file(Inode& inode, Random& random) {
+  if (inode.image) {
+    const bool keeps_all = random.percent(25);
+    for (const uint64_t block : inode.dirty_blocks) {
+      const uint64_t kept = keeps_all || random.percent(50) ? kBlockBytes
+                            : random.percent(50)            ? 0
+                                                            : random.below(kBlockBytes);
+      inode.write_back(block, kept);
+      lost_bytes_ += kBlockBytes - kept;
+    }
+    return;
+  }
   const uint64_t unsynced = inode.data.size() - inode.durable;
   if (!inode.durable_cut.empty() && random.percent(50)) {  // the crash undoes the truncation and all later writes
     lost_bytes_ += unsynced;
@@ -152,6 +199,7 @@ void SimDisk::crash_file(Inode& inode, Random& random) {
 void SimDisk::crash_keeping(uint64_t unsynced_bytes) {
   durable_names_ = names_;
   for (auto& [name, inode] : durable_names_) {
+    if (inode->image) continue;
     const uint64_t unsynced = inode->data.size() - inode->durable;
     const uint64_t kept = std::min(unsynced, unsynced_bytes);
     lost_bytes_ += unsynced - kept;
@@ -162,7 +210,7 @@ void SimDisk::crash_keeping(uint64_t unsynced_bytes) {
 
 uint64_t SimDisk::free_bytes() const {
   uint64_t free = changes_ < power_cut_ && !is_full_ ? capacity_ : 0;
-  for (const auto& [name, inode] : names_) free -= std::min<uint64_t>(free, inode->data.size());
+  for (const auto& [name, inode] : names_) free -= std::min<uint64_t>(free, inode->size());
   return free;
 }
 
@@ -175,6 +223,8 @@ void SimDisk::restart() {
   unsynced_names_.clear();
   names_ = durable_names_;
   for (auto& [name, inode] : names_) {
+    if (inode->image) inode->data = *std::exchange(inode->image, std::nullopt);
+    inode->dirty_blocks.clear();
     inode->durable = inode->data.size();
     inode->durable_cut.clear();
     inode->poisoned = false;
@@ -193,7 +243,7 @@ void SimDisk::replace_contents(std::string_view name, std::string bytes) {
   const auto found = names_.find(name);
   ASSERT(found != names_.end(), "tests damage only files that are there");
   Inode& inode = *found->second;
-  inode = Inode{std::move(bytes), 0, {}, false};
+  inode = Inode{std::move(bytes), 0, {}, false, inode.reserved};
   inode.durable = inode.data.size();
 }
 

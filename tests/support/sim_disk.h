@@ -5,12 +5,18 @@
 // A crash keeps the synced bytes of each file. Of the unsynced bytes it keeps a random prefix, possibly with lost
 // blocks. Of the directory's unsynced changes it keeps a random selection. A sync that fails makes nothing durable.
 // Later syncs of that file report success but make nothing durable either, as on Linux with lost pages.
+//
+// A file that is written in place is tracked by blocks. A crash keeps, tears or loses each unsynced block. After a
+// failed sync, a block becomes durable only if it is written again. Reserved space takes no memory, and is not read.
 // Thread-safety: none.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,7 +39,8 @@ class SimDisk final : public Disk {
 
   // The power fails. Open files are unusable from now on, and the disk has only the data that survived.
   void crash(Random& random);
-  // The same, but every name and exactly this many unsynced bytes of each file survive.
+  // The same, but every name and exactly this many unsynced bytes of each file survive. Unsynced writes in place are
+  // lost.
   void crash_keeping(uint64_t unsynced_bytes);
 
   // The disk is replaced by an empty one. Open files are unusable from now on.
@@ -46,9 +53,11 @@ class SimDisk final : public Disk {
   // done.
   void cut_power_after(uint64_t changes) { power_cut_ = changes_ + changes; }
   void disarm() { failing_sync_ = power_cut_ = UINT64_MAX; }
-  // While the disk is full, each append is half done and fails. A crash does not change that.
+  // While the disk is full, each append is half done and fails, and so is a write beyond the space that its file
+  // has. A crash does not change that.
   void set_full(bool is_full) { is_full_ = is_full; }
-  void set_capacity(uint64_t bytes) { capacity_ = bytes; }  // only free_bytes() follows it
+  void set_copy_on_write(bool copies) { copies_on_write_ = copies; }  // then all writes fail while it is full
+  void set_capacity(uint64_t bytes) { capacity_ = bytes; }            // only free_bytes() follows it
 
   // For tests that damage or inspect a file. REQUIRES: the file exists.
   [[nodiscard]] const std::string& contents(std::string_view name) const;
@@ -69,6 +78,13 @@ class SimDisk final : public Disk {
     uint64_t durable = 0;     // this many bytes of `data` are synced ...
     std::string durable_cut;  // ... and these bytes followed them before a truncation that is not synced
     bool poisoned = false;    // a sync failed
+    uint64_t reserved = 0;
+    // From the first write in place, these two replace `durable`, `durable_cut` and `poisoned`.
+    std::optional<std::string> image = {};  // what is on the disk
+    std::set<uint64_t> dirty_blocks = {};
+
+    [[nodiscard]] uint64_t size() const { return std::max<uint64_t>(data.size(), reserved); }
+    void write_back(uint64_t block, uint64_t bytes_max);
   };
   using Names = std::map<std::string, std::shared_ptr<Inode>, std::less<>>;
   struct NameChange {
@@ -94,6 +110,7 @@ class SimDisk final : public Disk {
   uint64_t lost_bytes_ = 0;
   uint64_t capacity_ = UINT64_MAX;
   bool is_full_ = false;
+  bool copies_on_write_ = false;
 };
 
 // Its jobs run when the test says so. The disk outlives it.

@@ -257,7 +257,7 @@ def fill_all_disks(world):
 
 
 def fill_disks(world, coordinators):
-    """They end when they cannot write, and are started again until they can."""
+    """They go on in the space that they have reserved."""
     for coordinator in coordinators:
         world.cluster.disks[coordinator.name].fill()
 

@@ -513,6 +513,33 @@ TEST_CASE("Locks in a group: the leader takes long snapshots and goes on leading
   REQUIRE(group.coordinator(leader)->state().digest() == group.leader()->state().digest());
 }
 
+TEST_CASE("Locks in a group: a full disk refuses new locks, but no renewal or release", "[growth-refused]") {
+  Locking group;
+  REQUIRE(group.ask("SET lock:held me") == "+OK\r\n");
+  const bool are_all_full = GENERATE(false, true);
+  const size_t follower = (group.leader_index() + 1) % 3;
+  for (size_t i = 0; i < 3; ++i) group.disk(i).set_full(are_all_full || i == follower);
+  group.pass(kMicrosPerSecond / 4);
+  const std::string owner(60'000, 'o');
+  const auto set = [&](int lock) { return group.ask(concat("SET lock:", lock, " ", owner)); };
+  int count = 0;
+  while (set(count) == "+OK\r\n") REQUIRE(++count < 60);
+  CHECK(count > 30);
+  CHECK_THAT(set(count), Catch::StartsWith("-OOM") && Catch::Contains("the disk of coordinator"));
+  CHECK_THAT(group.ask(concat("SCRIPT LOAD --", std::string(400'000, 's'))), Catch::StartsWith("-OOM"));
+  CHECK_THAT(group.ask("SCRIPT LOAD return(1)"), Catch::StartsWith("$40"));
+  for (int i = 0; i < 150; ++i) REQUIRE(set(0) == "+OK\r\n");  // they would fill the log twice
+  for (size_t i = 0; i < 3; ++i) group.kill(i);
+  for (size_t i = 0; i < 3; ++i) group.start(i);
+  REQUIRE(group.has_leader());
+  CHECK(group.ask("PEXPIRE lock:held 100000") == ":1\r\n");
+  CHECK(group.ask("DEL lock:0 lock:1") == ":2\r\n");
+  CHECK(set(count) == "+OK\r\n");
+  for (size_t i = 0; i < 3; ++i) group.disk(i).set_full(false);
+  group.pass(kMicrosPerSecond);
+  for (int i = 0; i < 100; ++i) REQUIRE(set(i) == "+OK\r\n");
+}
+
 TEST_CASE("Clients of a coordinator: what it is, who leads, and what it refuses") {
   Locking group;
   group.pass(kMicrosPerSecond);

@@ -1,6 +1,7 @@
 // The log against a twin that keeps everything in plain vectors, over random work, crashes and power cuts.
 #include <optional>
 
+#include "raft/storage/reserved_log.h"
 #include "raft/storage/write_ahead_log.h"
 #include "tests/raft/storage/snapshot_steps.h"
 #include "tests/support/sim_disk.h"
@@ -43,12 +44,24 @@ struct Twin {
 
 class Work {
  public:
-  explicit Work(uint64_t seed) : random_(seed) { open(); }
+  // A ReservedLog does all its work on a full disk.
+  Work(uint64_t seed, bool is_reserved) : random_(seed), is_reserved_(is_reserved) {
+    if (is_reserved_) {
+      for (const FilePair& names : {kLogNames, kSnapshotNames}) {
+        for (const std::string_view name : names) REQUIRE((*disk_.open(name))->reserve(1 << 16).ok());
+      }
+      disk_.set_full(true);
+      REQUIRE(ReservedLog(disk_, random_).sync().ok());
+    }
+    open();
+  }
 
   void run() {
+    runs_out_of_space_ = true;
     for (int step = 0; step < kSteps; ++step) {
       switch (random_.below(12)) {
         case 0:
+          if (is_reserved_) sync();  // it writes the hard state first in a batch, where a Replica puts it too
           put_hard_state();
           break;
         case 1:
@@ -121,8 +134,18 @@ class Work {
     log_->put(pending_.hard_state);
     stages_.push_back(pending_);
   }
+  void set_without_space(bool is_without) {
+    disk_.set_full(is_reserved_ || is_without);
+    disk_.set_copy_on_write(is_without);
+  }
   void sync() {
-    if (!log_->sync().ok()) return reopen(false);
+    const LogStore::Work work = log_->take_batch();
+    set_without_space(runs_out_of_space_ && random_.percent(15));
+    Status status = work(disk_);
+    set_without_space(false);
+    if (lacks_space(status) && random_.percent(70)) status = work(disk_);
+    if (!status.ok()) return reopen(false);
+    log_->batch_synced();
     settle();
     if (!testing::delete_needless_files(*log_, disk_).ok()) reopen(false);
   }
@@ -133,7 +156,7 @@ class Work {
     stages_.push_back(pending_);
     const Snapshot snapshot{index, pending_.snapshot_term, kThree, "state"};
     if (!testing::save_snapshot(*log_, disk_, snapshot).ok()) return reopen(false);
-    settle();
+    if (!is_reserved_) settle();  // otherwise it counts from the next batch on
   }
   void install() {
     const Index index = pending_.snapshot + 1 + random_.below(pending_.entries.size() + 10);
@@ -161,11 +184,25 @@ class Work {
   // The power stays away after a cut until the crash.
   bool power_was_cut() { return !disk_.sync_directory().ok(); }
 
-  void open() {
+  LogStore::Contents open_released() {
     auto opened = WriteAheadLog::open(disk_, 50 + random_.below(600));
     REQUIRE(opened.status().ok());
     log_ = std::move(opened->log);
-    const WriteAheadLog::Contents& contents = opened->contents;
+    return std::move(opened->contents);
+  }
+  LogStore::Contents open_reserved() {
+    for (;; disk_.crash(random_)) {
+      auto opened = ReservedLog::open(disk_, random_);
+      REQUIRE(opened.status().ok());
+      if (random_.percent(20)) disk_.cut_power_after(random_.below(5));
+      if (!opened->repair(disk_).ok()) continue;
+      opened->log->set_capacity(random_.below(3000));
+      log_ = std::move(opened->log);
+      return std::move(opened->contents);
+    }
+  }
+  void open() {
+    const LogStore::Contents contents = is_reserved_ ? open_reserved() : open_released();
     const Twin found{contents.hard_state, contents.snapshot.index, contents.snapshot.term, contents.entries};
     REQUIRE(std::find(stages_.begin(), stages_.end(), found) != stages_.end());
     pending_ = found;
@@ -174,7 +211,9 @@ class Work {
 
   SeededRandom random_;
   SimDisk disk_;
-  std::unique_ptr<WriteAheadLog> log_;
+  const bool is_reserved_;
+  bool runs_out_of_space_ = false;
+  std::unique_ptr<LogStore> log_;
   int restarts_ = 0;
   Twin pending_;                     // with all that was put
   std::vector<Twin> stages_ = {{}};  // every state since the last success
@@ -182,21 +221,23 @@ class Work {
 
 }  // namespace
 
-TEST_CASE("WriteAheadLog: equals its twin after random work and crashes") {
+TEST_CASE("LogStore: equals its twin after random work, crashes and full disks", "[owned-space]") {
+  const bool is_reserved = GENERATE(false, true);
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     INFO("seed " << seed);
-    Work(seed).run();
+    Work(seed, is_reserved).run();
   }
 }
 
-TEST_CASE("WriteAheadLog: equals its twin after a power cut at every change of the disk") {
+TEST_CASE("LogStore: equals its twin after a power cut at every change of the disk") {
+  const bool is_reserved = GENERATE(false, true);
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     uint64_t changes = 0;
     for (bool failed = true; failed; ++changes) {
       INFO("seed " << seed << ", after " << changes << " changes");
-      failed = Work(seed).run_until_power_cut(changes);
+      failed = Work(seed, is_reserved).run_until_power_cut(changes);
     }
-    CHECK(changes > 40);
+    CHECK(changes > (is_reserved ? 30 : 40));
   }
 }
 
