@@ -104,7 +104,7 @@ struct Replica::State {
   LogStore::Work repair;  // until it has succeeded, the server takes no part in its group
   Micros repair_at = 0;
   uint64_t awaited_log_bytes = 0;  // the capacity for which the next entry waits; 0: none waits
-  Micros snapshot_retry_at = 0;    // 0: the last snapshot had enough space
+  Micros snapshot_retry_at = 0;    // 0: no snapshot waits for space
   std::optional<Core> core;        // once the disk holds a group
   Micros now = 0;
   // The last entry in the machine's state. The core is ahead while a leader's snapshot waits for the batch in flight.
@@ -413,7 +413,10 @@ bool Replica::State::snapshot_is_due() const {
 Status Replica::State::continue_snapshot() {
   using Stage = OwnSnapshot::Stage;
   if (!own) {
-    if (!snapshot_is_due()) return {};
+    if (!snapshot_is_due()) {
+      if (now >= snapshot_retry_at) snapshot_retry_at = 0;
+      return {};
+    }
     const Index index = core->applied();
     const SnapshotMark mark{index, *core->log().term_at(index), core->log().configuration_at(index)};
     own = OwnSnapshot{mark, log->begin_snapshot(disks.snapshots, {mark.index, mark.term, mark.configuration, {}})};
