@@ -280,6 +280,8 @@ const protocol::NodeLoad& CoordinatorClient::load() {
   load_.memory = store_.memory.used_bytes();
   load_.memory_max = store_.memory.max();
   load_.stored = store_.memory.stored_bytes();
+  if (store_.database() != nullptr) load_.stored.largest = store_.usage->largest_slots().parts_of(load_.stored);
+  load_.stored.has_kept_copies = store_.chains().learner().returns();
   load_.evicts = store_.memory.evicts();
   load_.evict_only = store_.own_evict_only();
   load_.refuses_writes = store_.memory.refuses_writes();

@@ -239,7 +239,6 @@ class Reshard {
   // Shows the progress until nothing moves, or with a watch until its change has ended.
   End follow(const std::string& label, client::ChangeWatch* watch) {
     console::ProgressDisplay display;
-    RateMeter meter;
     bool pause_reported = false;
     Micros last_answer_at = io::read_mono();
     Micros moved_at = last_answer_at;
@@ -281,8 +280,7 @@ class Reshard {
         display.end();
         print_note("resharding is paused; waiting for `chainring reshard resume` or `chainring reshard cancel`");
       }
-      meter.add(*report, now);
-      display.show(progress_line(label.empty() ? report->change : label, *report, meter), now);
+      display.show(progress_line(label.empty() ? report->change : label, *report), now);
     } while (interrupts_.wait(kAskEvery));
     return end_with_note(display,
                          "the change continues in the background; `chainring reshard status --watch` shows its "

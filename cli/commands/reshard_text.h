@@ -10,8 +10,6 @@
 
 namespace chainring::cli {
 
-using coordinator::RateMeter;
-
 // The totals of a finished change: "8192 slots changed, 41.2 MB copied in 0.8 s".
 [[nodiscard]] std::string totals_text(const client::ReshardReport::Last& totals);
 

@@ -66,9 +66,8 @@ class Wait {
     const Result<client::ReshardReport> moves = ask(*ring_, {"RING", "RESHARD"}, end, client::parse_reshard);
     if (!moves) return on_error(*ring_, moves.status());
     const Micros asked_at = io::read_mono();
-    meter_.add(*moves, asked_at);
     if (moves->state == client::ReshardState::moving) {
-      reason_ = progress_line(moves->change.empty() ? "repair" : printable(moves->change), *moves, meter_);
+      reason_ = progress_line(moves->change.empty() ? "repair" : printable(moves->change), *moves);
       return std::nullopt;
     }
     const Result<client::StatusReport> status = ask(*ring_, {"RING", "STATUS", "JSON"}, end, client::parse_status);
@@ -110,7 +109,6 @@ class Wait {
   const Micros began_at_ = io::read_mono();
   console::Interrupts interrupts_;
   console::ProgressDisplay display_{console::ProgressDisplay::Start::delayed};
-  coordinator::RateMeter meter_;
   std::optional<client::RingConnection> ring_;
   std::string reason_;
 };

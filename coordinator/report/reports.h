@@ -33,13 +33,23 @@ struct ReshardReport {
   std::string trouble;              // why nothing moves
   std::optional<Last> last;         // the totals of the last finished change
   std::optional<bool> paused = {};  // true: an operator has paused resharding, even if nothing is to move
+  // Earlier releases do not have the rest.
+  std::optional<int64_t> percent = {};                        // of the work, which is weighed in bytes
+  std::optional<int64_t> bytes_per_s = {}, slots_per_s = {};  // of late
 
   [[nodiscard]] bool idle() const { return state == ReshardState::idle; }
 };
 BOOST_DESCRIBE_STRUCT(ReshardReport::Last, (), (change, slots, bytes_copied, took_ms))
 BOOST_DESCRIBE_STRUCT(ReshardReport, (),
                       (state, change, slots_total, slots_left, copying, keys_copied, bytes_copied, running_ms, left_ms,
-                       trouble, last, paused))
+                       trouble, last, paused, percent, bytes_per_s, slots_per_s))
+
+// How far a node is with reading its files.
+struct LoadingReport {
+  int64_t percent = 0;
+  int64_t left_ms = -1;  // -1: unknown
+};
+BOOST_DESCRIBE_STRUCT(LoadingReport, (), (percent, left_ms))
 
 // The load of one node, or of the whole cluster.
 struct Figures {
@@ -149,6 +159,7 @@ struct StatusSummary {
     std::optional<std::string> log_trouble = {};  // why its log is behind
     std::optional<std::string> outside = {};      // why it has no place despite `join yes`, and what gives it one
     std::optional<bool> ready = {};               // true: the leader has found it ready
+    std::optional<LoadingReport> loading = {};
   };
   struct Router {
     std::string name, host;
@@ -269,7 +280,8 @@ BOOST_DESCRIBE_STRUCT(StatusSummary::MemberLoad, (Figures),
 BOOST_DESCRIBE_STRUCT(StatusSummary::Latency, (), (count, mean_us, p99_us))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Member, (),
                       (id, name, incarnation, host, port, state, lease_ms, renewed, head_slots, slots, weight, placed,
-                       failure_host, zone, load, reads, writes, worker_of, workers, log, log_trouble, outside, ready))
+                       failure_host, zone, load, reads, writes, worker_of, workers, log, log_trouble, outside, ready,
+                       loading))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Router, (),
                       (name, host, port, version, last_heard_ms, worker_of, incarnation, ready, inside))
 BOOST_DESCRIBE_STRUCT(StatusSummary::SlotCounts, (), (assigned, served, changing, lost, standing, short_of))

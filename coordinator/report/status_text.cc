@@ -110,10 +110,12 @@ std::string members_text(const StatusReport& report) {
 }
 
 // Explains the state of a member that is not "up".
-std::string explain_state(const StatusReport::Member& member, bool lacks_room) {
+std::string explain_state(const StatusReport::Member& member, bool lacks_room, bool is_starting) {
+  if (member.loading) return concat("is loading its files: ", loading_text(*member.loading));
   if (member.state == NodeState::joining) {
     if (member.outside) return printable(*member.outside);
     if (member.slots == 0 && member.placed) return "has a place in the ring, and waits for its slots";
+    if (member.slots == 0 && is_starting) return "has registered, and waits until the slots are loaded from disk";
     return member.slots == 0 ? "has registered and is not in the ring; `chainring reshard add` gives it slots"
                              : "is receiving slots";
   }
@@ -131,11 +133,12 @@ std::string explain_state(const StatusReport::Member& member, bool lacks_room) {
 
 std::string explanations_text(const StatusReport& report) {
   std::string out;
+  const bool is_starting = report.stop.state == StopState::loading || report.stop.state == StopState::waiting;
   const bool lacks_room = report.reshard.idle() && std::ranges::any_of(report.problems, [](const auto& problem) {
                             return is_kind(problem, protocol::Problem::copies_without_room);
                           });
   for (const auto& member : report.members) {
-    const std::string explanation = explain_state(member, lacks_room && !member.placed);
+    const std::string explanation = explain_state(member, lacks_room && !member.placed, is_starting);
     if (!explanation.empty()) append_text(out, "  ", member.name, ' ', explanation, '\n');
   }
   return out;

@@ -1,13 +1,18 @@
-// Measures a change of the ring: how long it has been under way and how much was copied for it. The totals of the last
-// change are kept, because a short one is over before an operator asks for its progress.
+// Measures a change of the ring or a repair: how long it has been under way, how much was copied for it, and how long
+// the rest will take. The totals of the last change are kept, because a short one is over before an operator asks for
+// its progress.
 //
-// Volatile: a leader counts what it has seen itself, and reports nothing of a change that began before it led. Pure:
-// time is an argument. Thread-safety: none; one owner.
+// Volatile: a leader continues from the replicated progress [progress-never-falls], but has no totals of a change that
+// began before it led. Pure: time is an argument. Thread-safety: none; one owner.
 #pragma once
 
+#include <bitset>
 #include <cstdint>
+#include <deque>
+#include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/time.h"
 #include "coordinator/ring/mover.h"
@@ -30,19 +35,16 @@ class ChangeTimer {
   struct Step {
     std::optional<Totals> ended;  // without its bytes
     bool begins = false;
+    bool rolls_back = false;  // the change has just been cancelled
   };
 
   // REQUIRES: it is called for every new cluster map.
   void follow(const RingState& ring, Micros now);
   [[nodiscard]] const Step& last_step() const { return step_; }
 
-  // How long the change that operators asked for has been under way, as far as this coordinator has seen it; 0: none
-  // is.
-  [[nodiscard]] Micros running(Micros now) const { return change_.empty() ? 0 : now - since_; }
-  // The same without the pauses that operators made. A repair counts from its target: before, it waited for a node.
-  [[nodiscard]] Micros moving(Micros now) const {
-    return change_.empty() && !moving_ ? 0 : paused_at_.value_or(now) - since_ - paused_;
-  }
+  // How long slots have been moving, as far as this coordinator has seen it; 0: none do. A repair counts from its
+  // target: before, it waited for a node.
+  [[nodiscard]] Micros running(Micros now) const { return change_.empty() && !moving_ ? 0 : now - since_; }
 
  private:
   std::string change_;   // the change under way; empty: none, though chains may be getting missing copies back
@@ -51,8 +53,7 @@ class ChangeTimer {
   uint32_t slots_left_ = 0;
   uint32_t slots_done_ = 0;
   Micros since_ = 0;
-  Micros paused_ = 0;                // since it began, in pauses that have ended
-  std::optional<Micros> paused_at_;  // set while it is paused
+  bool is_rollback_ = false;
   Step step_;
 };
 
@@ -60,16 +61,56 @@ class ChangeTimer {
 class ChangeMeter {
  public:
   using Totals = ChangeTimer::Totals;
+  static constexpr Micros kSampleEvery = 250 * kMicrosPerMilli;
+  static constexpr Micros kWindow = 10 * kMicrosPerSecond;
+
+  // The averages of the last kWindow in which slots could move.
+  struct Pace {
+    double bytes_per_second = 0;  // on the network
+    double slots_per_second = 0;  // a slot counts for each new copy
+    std::optional<Micros> left;   // nullopt: nothing has advanced
+  };
 
   // REQUIRES: it is called for every new cluster map of the term.
   void follow(const ChangeTimer::Step& step, const Mover::Copied& all);
+  void on_learned(const protocol::Learned& statement);
+  [[nodiscard]] bool is_due(Micros now) const { return now >= sample_at_; }
+  // Weighs the work that is left [time-left-by-bytes]. While slots move, it looks at each slot. `waits` says that none
+  // can move at present.
+  void sample(const RingState& ring, const MemoryByMember& memory, const Mover::Copied& all, bool waits, Micros now);
 
+  [[nodiscard]] const MoveProgress& progress() const { return progress_; }  // as of the last sample
+  [[nodiscard]] std::optional<Pace> pace() const;                           // nullopt: it is too early to tell
   // The part of `all` that was copied since the change began.
   [[nodiscard]] Mover::Copied copied(const Mover::Copied& all) const;
   // The last change that ended; nullopt when this leader has not seen one from its beginning to its end.
   [[nodiscard]] const std::optional<Totals>& last() const { return last_; }
 
  private:
+  struct Backlog {
+    std::vector<double> copies;  // that each slot lacks; a partial copy counts in part
+    double steps = 0;            // members that have yet to join chains, and chains that change otherwise
+    double work = 0;             // both, in bytes
+    double blocked = 0;          // the part of `work` that waits for absent members
+    uint64_t target = 0;         // RingState::target_revision()
+  };
+  struct Sample {
+    Micros at;
+    double work, steps;  // done since the previous sample
+    uint64_t bytes;      // copied so far
+  };
+
+  void start_from_zero(const Mover::Copied& all);
+  [[nodiscard]] Backlog backlog_of(const RingState& ring, const MemoryByMember& memory,
+                                   const std::vector<double>& sizes) const;
+
+  std::map<MemberId, std::bitset<kSlotCount>> complete_;  // the copies of learners
+  std::optional<Backlog> backlog_;
+  std::deque<Sample> samples_;
+  Micros sample_at_ = 0;
+  double share_ = 0;
+  MoveProgress progress_;
+  Mover::Copied sampled_;    // what progress_ has counted
   bool seen_whole_ = false;  // the change began in this term
   Mover::Copied before_;     // what had been copied when it began
   std::optional<Totals> last_;

@@ -15,11 +15,27 @@ struct KeyBytes {
   double all = 0;
   double evictable = 0;
   double kept = 0;
+
+  void add(const KeyBytes& more) {
+    all += more.all;
+    evictable += more.evictable;
+    kept += more.kept;
+  }
+  // Removes as much of the slot as there is, and returns that.
+  KeyBytes take(const protocol::SlotBytes& slot) {
+    const KeyBytes part{std::min(all, static_cast<double>(slot.all)),
+                        std::min(evictable, static_cast<double>(slot.evictable)),
+                        std::min(kept, static_cast<double>(slot.kept))};
+    add({-part.all, -part.evictable, -part.kept});
+    return part;
+  }
 };
 
 struct MemoryAccount {
   MemberMemory now;
-  uint32_t slots = 0;
+  std::map<Slot, KeyBytes> large;
+  KeyBytes ordinary;        // of all other slots
+  uint32_t slots = 0;       // the ordinary ones that it holds
   bool is_learner = false;  // its figures include copies of slots that it does not hold yet
   KeyBytes needed;
   double evicted = 0;
@@ -42,9 +58,34 @@ uint64_t whole_bytes(double bytes) {
   return static_cast<uint64_t>(std::llround(std::clamp(bytes, 0.0, static_cast<double>(kForecastBytesMax))));
 }
 
-MemoryAccounts open_accounts(const Ranges& ranges, const MemoryByMember& memory) {
+const std::vector<MemberId>& holders_of_slot(const Ranges& ranges, Slot slot) {
+  return std::ranges::lower_bound(ranges, slot, {}, &protocol::TableRange::last)->chain;
+}
+
+// The slots that a member of their chain reports as large. Other copies may be incomplete.
+using LargeSlotSizes = std::map<Slot, protocol::SlotBytes>;
+LargeSlotSizes large_slot_sizes(const Ranges& ranges, const MemoryByMember& memory) {
+  LargeSlotSizes sizes;
+  if (ranges.empty()) return sizes;
+  for (const auto& [id, figures] : memory) {
+    for (const protocol::SlotBytes& one : figures.largest) {
+      if (ring::contains(holders_of_slot(ranges, one.slot), id) && one.all >= sizes[one.slot].all)
+        sizes[one.slot] = one;
+    }
+  }
+  return sizes;
+}
+
+MemoryAccounts open_accounts(const Ranges& ranges, const MemoryByMember& memory, const LargeSlotSizes& large) {
   MemoryAccounts accounts;
-  for (const auto& [id, figures] : memory) accounts[id].now = figures;
+  for (const auto& [id, figures] : memory) {
+    MemoryAccount& account = accounts[id];
+    account.now = figures;
+    account.is_learner = figures.has_kept_copies;
+    account.ordinary = {static_cast<double>(figures.stored), static_cast<double>(figures.evictable),
+                        static_cast<double>(figures.kept)};
+    for (const protocol::SlotBytes& one : figures.largest) account.large[one.slot] = account.ordinary.take(one);
+  }
   for (const protocol::TableRange& range : ranges) {
     for (const MemberId id : range.chain) {
       if (memory.contains(id)) accounts[id].slots += slot_count(range);
@@ -53,10 +94,18 @@ MemoryAccounts open_accounts(const Ranges& ranges, const MemoryByMember& memory)
       if (memory.contains(id) && !ring::contains(range.chain, id)) accounts[id].is_learner = true;
     }
   }
+  for (const auto& [slot, size] : large) {
+    for (const MemberId id : holders_of_slot(ranges, slot)) {
+      if (!memory.contains(id)) continue;
+      MemoryAccount& account = accounts[id];
+      --account.slots;
+      if (!account.large.contains(slot)) account.large[slot] = account.ordinary.take(size);
+    }
+  }
   return accounts;
 }
 
-// The size of so many average slots of these members. Learners count only if there are no others.
+// The size of so many ordinary slots of these members. Learners count only if there are no others.
 KeyBytes size_at(const MemoryAccounts& accounts, const std::vector<MemberId>& holders, uint32_t slots) {
   for (const bool of_learners : {false, true}) {
     KeyBytes sum;
@@ -64,14 +113,22 @@ KeyBytes size_at(const MemoryAccounts& accounts, const std::vector<MemberId>& ho
     for (const MemberId id : holders) {
       const auto found = accounts.find(id);
       if (found == accounts.end() || found->second.is_learner != of_learners) continue;
-      sum.all += static_cast<double>(found->second.now.stored);
-      sum.evictable += static_cast<double>(found->second.now.evictable);
-      sum.kept += static_cast<double>(found->second.now.kept);
+      sum.add(found->second.ordinary);
       held += found->second.slots;
     }
     if (held > 0) return {sum.all * slots / held, sum.evictable * slots / held, sum.kept * slots / held};
   }
   return {};
+}
+
+// The greatest size of a large slot at these members of its chain.
+KeyBytes large_size_at(const MemoryAccounts& accounts, const std::vector<MemberId>& holders, Slot slot) {
+  KeyBytes most;
+  for (const MemberId id : holders) {
+    const auto found = accounts.find(id);
+    if (found != accounts.end() && found->second.large.at(slot).all > most.all) most = found->second.large.at(slot);
+  }
+  return most;
 }
 
 // Slots with the same present and future chain.
@@ -81,21 +138,26 @@ struct ForecastPart {
 };
 
 std::vector<ForecastPart> charge_copies(const Ranges& ranges, const std::vector<IntendedRun>& target,
-                                        MemoryAccounts& accounts) {
+                                        const LargeSlotSizes& large, MemoryAccounts& accounts) {
   std::vector<ForecastPart> parts;
   for_each_part(ranges, target, [&](Slot first, Slot last, const protocol::TableRange& range, const IntendedRun& run) {
-    const uint32_t slots = last - first + 1u;
+    const auto size_with = [&](const std::vector<MemberId>& holders) {
+      KeyBytes size;
+      uint32_t ordinary = last - first + 1u;
+      for (auto at = large.lower_bound(first); at != large.end() && at->first <= last; ++at, --ordinary)
+        size.add(large_size_at(accounts, holders, at->first));
+      size.add(size_at(accounts, holders, ordinary));
+      return size;
+    };
     ForecastPart& part = parts.emplace_back();
-    part.size = size_at(accounts, range.chain, slots);
+    part.size = size_with(range.chain);
     for (const MemberId id : run.chain) {
       const auto found = accounts.find(id);
       if (found == accounts.end()) continue;
       MemoryAccount& account = found->second;
       const bool knows_best = ring::contains(range.chain, id) && !account.is_learner;
-      const KeyBytes size = knows_best ? size_at(accounts, {id}, slots) : part.size;
-      account.needed.all += size.all;
-      account.needed.evictable += size.evictable;
-      account.needed.kept += size.kept;
+      const KeyBytes size = knows_best ? size_with({id}) : part.size;
+      account.needed.add(size);
       part.copies.emplace_back(&account, size);
     }
   });
@@ -110,17 +172,35 @@ MemberMemory memory_of(const protocol::NodeLoad& load) {
     stored = {load.memory, load.evicts ? load.memory : 0, load.memory_max};
   }
   const uint64_t all = std::min(stored.all, kForecastBytesMax);
-  return {
-      all,         std::min(stored.evictable, all),          load.memory_max, std::min(stored.usable, load.memory_max),
-      load.evicts, std::min(stored.kept, kForecastBytesMax), stored.kept_max};
+  std::erase_if(stored.largest, [](const protocol::SlotBytes& one) { return one.slot >= kSlotCount; });
+  stored.largest.resize(std::min(stored.largest.size(), protocol::kLargestSlotsMax));
+  return {all,
+          std::min(stored.evictable, all),
+          load.memory_max,
+          std::min(stored.usable, load.memory_max),
+          load.evicts,
+          std::min(stored.kept, kForecastBytesMax),
+          stored.kept_max,
+          std::move(stored.largest),
+          stored.has_kept_copies};
+}
+
+std::vector<double> bytes_by_slot(const Ranges& ranges, const MemoryByMember& memory) {
+  const LargeSlotSizes large = large_slot_sizes(ranges, memory);
+  const MemoryAccounts accounts = open_accounts(ranges, memory, large);
+  std::vector<double> bytes;
+  for (const protocol::TableRange& range : ranges) bytes.resize(range.last + 1u, size_at(accounts, range.chain, 1).all);
+  for (const auto& [slot, size] : large) bytes[slot] = large_size_at(accounts, holders_of_slot(ranges, slot), slot).all;
+  return bytes;
 }
 
 MemoryForecast forecast_memory(const Ranges& ranges, const std::vector<IntendedRun>& target,
                                const MemoryByMember& memory) {
-  MemoryAccounts accounts = open_accounts(ranges, memory);
+  const LargeSlotSizes large = large_slot_sizes(ranges, memory);
+  MemoryAccounts accounts = open_accounts(ranges, memory, large);
   double data = 0, evicted = 0;
   // An evicted key leaves all members of its chain, so the one with the greatest need decides [heads-evict].
-  for (const ForecastPart& part : charge_copies(ranges, target, accounts)) {
+  for (const ForecastPart& part : charge_copies(ranges, target, large, accounts)) {
     double fraction = 0;
     for (const auto& [account, size] : part.copies) fraction = std::max(fraction, account->fraction_to_evict());
     for (const auto& [account, size] : part.copies) account->evicted += fraction * size.evictable;

@@ -1,7 +1,8 @@
 // Predicts each member's memory under another assignment of slots [one-forecast]. The plan of a change, its refusal
 // and repairs all use this one function.
 //
-// It assumes that the slots of a member are equally large, and that compression gains no more than it has so far.
+// Members report their largest slots one by one [unequal-slots]. It assumes that the other slots of a member are
+// equally large, and that compression gains no more than it has so far.
 //
 // Thread-safety: pure functions over the caller's values. Units: bytes.
 #pragma once
@@ -22,6 +23,8 @@ struct MemberMemory {
   bool evicts = false;     // by its policy
   uint64_t kept = 0;       // the keys that evict-only does not name, before compression
   uint64_t kept_max = 0;   // with more of them, it accepts no more copies
+  std::vector<protocol::SlotBytes> largest = {};
+  bool has_kept_copies = false;
 };
 // A member without an entry counts as having no limit, and says nothing about the size of its slots.
 using MemoryByMember = std::map<MemberId, MemberMemory>;
@@ -51,7 +54,11 @@ struct MemoryForecast {
   double fill = 0;                     // of the fullest member
 };
 
-// Takes time in proportion to the number of ranges and runs. REQUIRES: the runs ascend, and do not overlap.
+// The bytes of one copy of each slot, by the same assumptions.
+[[nodiscard]] std::vector<double> bytes_by_slot(const Ranges& ranges, const MemoryByMember& memory);
+
+// Takes time in proportion to the number of ranges, runs and large slots.
+// REQUIRES: the runs ascend, and do not overlap.
 [[nodiscard]] MemoryForecast forecast_memory(const Ranges& ranges, const std::vector<IntendedRun>& target,
                                              const MemoryByMember& memory);
 

@@ -9,6 +9,7 @@ namespace chainring::coordinator {
 // The longest time until a node of a recovered cluster reaches a coordinator: half a second between two attempts, and
 // the handshake.
 constexpr Micros kFoundAgain = kMicrosPerSecond;
+constexpr Micros kRecordProgressEvery = kMicrosPerSecond / 2;
 
 RingLeader::RingLeader(const Environment& env, const RingState& ring, RaftGroup& group, const Peers& peers,
                        RingMemory& memory)
@@ -76,6 +77,7 @@ void RingLeader::on_statement(const Peer& peer, const protocol::Frame& frame) {
   } else if (frame.type == FrameType::learned) {
     const auto learned = statement_of<protocol::Learned>(peer, frame);
     if (learned) mover_.on_learned(*learned);
+    if (learned) change_meter_.on_learned(*learned);
   } else if (frame.type == FrameType::rules_checked) {
     const auto checked = statement_of<protocol::RulesChecked>(peer, frame);
     if (checked) rules_check_.on_statement(*checked);
@@ -109,6 +111,22 @@ void RingLeader::advance(Millis lock_time) {
   if (plan_due_ || env_.now.mono >= next_plan()) propose_plan(lock_time);
   if (barrier_due_ || env_.now.mono >= barrier_.next_repeat()) advance_barrier();
   check_rules_change();
+  measure_progress();
+}
+
+// It needs no timer, because heartbeats bring both the news and the turns.
+void RingLeader::measure_progress() {
+  const Micros now = env_.now.mono;
+  if (!change_meter_.is_due(now) || !mover_.targets().has_heard_all(ring_, leases_, now)) return;
+  const bool waits = ring_.reshard().paused() || !mover_.progress().trouble.empty() || start_planner_.holds_moves();
+  change_meter_.sample(ring_, mover_.targets().memory(), mover_.copied(), waits, now);
+  if (!exists_in<ProgressEntry>(env_.version().current()) || now < record_progress_at_) return;
+  const ProgressEntry entry{ring_.target_revision(), change_meter_.progress()};
+  if (entry.placement_revision != ring_.placement_revision() || entry.progress == ring_.reshard().done().progress)
+    return;
+  if (group_.is_pending(proposed_.progress) || ring_.slots_left() == 0) return;
+  record_progress_at_ = now + kRecordProgressEvery;
+  if (const auto index = group_.propose(entry)) proposed_.progress = *index;
 }
 
 Micros RingLeader::next_tick() const {

@@ -104,6 +104,7 @@ class RingLeader {
     raft::Index rules = 0;  // the outcome of a change of the rules
     raft::Index logs = 0;   // the state of an append-only log
     raft::Index scale = 0;  // also counts as a plan
+    raft::Index progress = 0;
   };
 
   template <class Statement>
@@ -111,6 +112,7 @@ class RingLeader {
   [[nodiscard]] LeaseBook inherited_leases(Micros patience) const;
   void schedule_checks();
   void note_log_reports();
+  void measure_progress();
   void advance_barrier();
   void renew(const std::vector<IntendedRun>& runs);
   void check_rules_change();
@@ -164,6 +166,7 @@ class RingLeader {
   RulesCheck rules_check_{memory_.rules_change, env_.now.mono};
   PatternVerdict pattern_verdict_;
   Proposed proposed_;
+  Micros record_progress_at_ = 0;
   bool majority_ends_ = false;  // as of the last turn
   bool exits_due_ = false;
   bool plan_due_ = false;

@@ -65,6 +65,7 @@ enum class EntryType : uint8_t {
   recover_with_users = 64,
   scale = 65,
   serve_kept = 66,
+  progress = 69,
   recover_with_shared = 72,
   version = 73,
 };

@@ -278,6 +278,7 @@ void Reshard::note_undone(const Member& member, const Members& members) {
 void Reshard::begin_change(const ReshardEntry& entry, uint32_t copies) {
   const std::string text = text_of(entry);
   if (text.empty()) return;
+  if (change_.text.empty()) done_ = {};
   if (change_.text.empty() || change_.undo_copies == 0) {
     change_ = {text, {}, copies};
   } else {
@@ -292,6 +293,7 @@ void Reshard::remember_for_undo(const Member& member) {
 }
 
 void Reshard::undo_change(Members& members, uint32_t& copies) {
+  done_ = {};
   for (const RingChange::Undo& before : change_.undo) {
     Member* const member = members.newest(before.name);
     if (member == nullptr) continue;
@@ -302,6 +304,17 @@ void Reshard::undo_change(Members& members, uint32_t& copies) {
   copies = change_.undo_copies;
   change_ = {concat("undo ", change_.text), {}, 0};
   paused_ = false;
+}
+
+void Reshard::finish() {
+  change_ = {};
+  done_ = {};
+}
+
+void Reshard::record(const MoveProgress& progress) {
+  MoveProgress& known = done_.progress;
+  known = {std::max(known.share, progress.share), std::max(known.keys, progress.keys),
+           std::max(known.bytes, progress.bytes)};
 }
 
 }  // namespace chainring::coordinator

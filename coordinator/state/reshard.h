@@ -3,6 +3,8 @@
 // Replicated, pure and deterministic. Thread-safety: none; one owner.
 #pragma once
 
+#include <algorithm>
+
 #include "base/result.h"
 #include "coordinator/state/holdouts.h"
 #include "coordinator/state/members.h"
@@ -46,14 +48,28 @@ class Reshard {
   [[nodiscard]] bool apply(const ReshardEntry& entry, Members& members, uint32_t& copies);
   // The same for the steps of the leader's own entry. Steps that are not allowed are skipped.
   [[nodiscard]] bool apply(const ScaleEntry& entry, Members& members, uint32_t copies);
-  void finish() { change_ = {}; }  // all slots are at their target
+  void finish();  // all slots are at their target
+
+  // What is done of the present change or repair. A rollback starts from zero [progress-never-falls].
+  struct Done {
+    uint32_t slots = 0;  // that have reached their target; a slot counts each time
+    MoveProgress progress;
+    void fields(auto& a) { a(slots, progress); }
+  };
+  [[nodiscard]] const Done& done() const { return done_; }
+  // REQUIRES for both: the cluster version is at least kDeliveryVersion.
+  void count_done(uint32_t left_before, uint32_t left) { done_.slots += left_before - std::min(left_before, left); }
+  void record(const MoveProgress& progress);
 
   [[nodiscard]] bool paused() const { return paused_; }
   [[nodiscard]] const RingChange& change() const { return change_; }
   [[nodiscard]] const Holdouts& holdouts() const { return holdouts_; }
   [[nodiscard]] Holdouts& holdouts() { return holdouts_; }
   // Without the holdouts, which snapshots have at their end.
-  void fields(auto& a) { a(paused_, change_); }
+  void fields(auto& a) {
+    a(paused_, change_);
+    if (a.version() >= kDeliveryVersion) a(done_);
+  }
 
  private:
   [[nodiscard]] Status check_workers(const ReshardEntry& entry, const Members& members) const;
@@ -66,6 +82,7 @@ class Reshard {
 
   bool paused_ = false;
   RingChange change_;
+  Done done_;
   Holdouts holdouts_;
 };
 

@@ -251,6 +251,7 @@ void RingState::restart_after_stop() {
 
 void RingState::apply(const ActivationEntry& entry) {
   if (entry.epoch == 0) return;
+  const uint32_t left_before = slots_left();
   bool taken_up = false, resumes = false;
   Ranges changed;
   changed.reserve(ranges_.size());
@@ -268,6 +269,7 @@ void RingState::apply(const ActivationEntry& entry) {
   }
   ranges_ = std::move(changed);
   if (!taken_up) return;
+  if (counts_setbacks_) reshard_.count_done(left_before, slots_left());
   if (resumes) ++placement_revision_;  // the target names the members of before the stop
   if (resumes) note_setback({});
   stop_.forget_void_seals(ranges_);

@@ -75,6 +75,9 @@ class RingState {
   void apply(const ScaleEntry& entry);
   void apply(const TargetEntry& entry);
   void apply(const GoalsEntry& entry);
+  void apply(const ProgressEntry& entry) {
+    if (entry.placement_revision == placement_revision_ && slots_left() > 0) reshard_.record(entry.progress);
+  }
   void apply(const ServeEmptyEntry& entry);
   void apply(const ServeKeptEntry& entry);
   void apply(const RulesEntry& entry);
@@ -149,7 +152,7 @@ class RingState {
   // The placement rules in force, in the order in which they were added [agreed-slot].
   [[nodiscard]] const std::vector<std::string>& rules() const { return rules_; }
   [[nodiscard]] const RulesChange& rules_change() const { return rules_change_; }
-  // Call it before each entry from kDeliveryVersion on. Earlier releases count no setbacks of a move.
+  // Call it before each entry from kDeliveryVersion on. Earlier releases count neither setbacks nor done slots.
   void count_setbacks() { counts_setbacks_ = true; }
   [[nodiscard]] const protocol::KeyMove& key_move() const { return key_move_; }
   [[nodiscard]] bool is_moving_keys() const { return key_move_.phase == protocol::RulesPhase::move; }

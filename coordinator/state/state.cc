@@ -98,7 +98,7 @@ Result<Applied> State::apply(uint64_t index, std::string_view entry) {
                         SavedEntry, LogsFoundEntry, CrashSealEntry, QuarantineEntry, FoundWithRulesEntry,
                         ExpiryHoldEntry, RaiseTokensEntry, LogStateEntry, LogLengthsEntry, LogStartEntry,
                         ServeOlderEntry, UsersEntry, RecoverWithUsersEntry, ScaleEntry, ServeKeptEntry,
-                        RecoverWithSharedEntry, VersionEntry>(
+                        RecoverWithSharedEntry, ProgressEntry, VersionEntry>(
                  type, reader, [&](const auto& decoded) { return run(index, decoded, applied); })) {
     return corrupt(index, "it is malformed, or of a type that this program does not know");
   }

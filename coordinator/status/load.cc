@@ -99,16 +99,22 @@ void warn_of_overload(const StatusFacts& facts, Findings& found) {
   };
   std::map<std::string, protocol::Overload> routers = facts.overloaded_routers;
   for (const auto& [name, load] : facts.overloaded_nodes) {
+    const auto inner = std::ranges::find(facts.routers, std::optional(name), &StatusReport::Router::inside);
+    // A node loads and saves as fast as it can [loads-show-progress].
+    if (facts.stop.busy_with_files.contains(name) || (facts.stop.state == StopState::loading && load.keys == 0)) {
+      if (inner != facts.routers.end()) routers.erase(inner->name);
+      continue;
+    }
     std::string process = concat("node ", name);
     protocol::Overload overload = load.overload;
     std::string_view remedy = "reduce the load, or add a node (chainring reshard add)";
     // Both roles of a pair report the same event loop.
-    const auto inner = std::ranges::find(facts.routers, std::optional(name), &StatusReport::Router::inside);
     if (inner != facts.routers.end()) {
       process = concat("the process of node ", name, " and router ", inner->name);
       if (const auto own = routers.extract(inner->name)) overload.waiting_clients += own.mapped().waiting_clients;
       remedy = "spread the clients over all routers, or use more cores with router-inside no or with workers";
     }
+    if (facts.moves.learning > 0) remedy = "wait until the slots that are moving have been copied, or lower copy-rate";
     const protocol::HotSlot hottest = load.hot_slots.empty() ? protocol::HotSlot() : load.hot_slots.front();
     if (hottest.busy_us > load.busy_us / 2) remedy = "make the commands of that slot cheaper, or spread its keys";
     warn(process, overload, hottest.busy_us < kMicrosPerSecond / 100 ? "" : concat("; ", hottest.text()),

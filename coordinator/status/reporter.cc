@@ -32,10 +32,11 @@ void slots_by_state(const RingState& ring, const StatusFacts& facts, MetricsWrit
 }
 
 void reshard(const RingState& ring, const StatusFacts& facts, MetricsWriter& out) {
-  out.value(Metric::coordinator_reshard_slots, std::max(ring.slots_left(), ring.slots_total()), {"total"});
+  const ReshardReport report = reshard_report(ring, facts);
+  out.value(Metric::coordinator_reshard_slots, report.slots_total, {"total"});
   out.value(Metric::coordinator_reshard_slots, ring.slots_left(), {"left"});
   out.value(Metric::coordinator_reshard_slots, facts.moves.learning, {"copying"});
-  out.value(Metric::coordinator_reshard_copied, facts.copied.bytes);
+  out.value(Metric::coordinator_reshard_copied, report.bytes_copied);
 }
 
 void log_slots_by_state(const RingState& ring, const StatusFacts& facts, MetricsWriter& out) {
@@ -298,7 +299,10 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
   facts.moves = leader_.mover().progress();
   facts.copied = leader_.change_meter().copied(leader_.mover().copied());
   facts.change_ms = leader_.change_timer().running(env_.now.mono) / kMicrosPerMilli;
-  facts.moving_ms = leader_.change_timer().moving(env_.now.mono) / kMicrosPerMilli;
+  // Only what is replicated is shown, so that the next leader cannot show less [progress-never-falls].
+  facts.progress = exists_in<ProgressEntry>(env_.version().current()) ? ring_.reshard().done().progress
+                                                                      : leader_.change_meter().progress();
+  facts.pace = leader_.change_meter().pace();
   facts.last_change = leader_.change_meter().last();
   facts.began_empty_slots = leader_.began_empty().slots;
   if (const Micros at = leader_.began_empty().at; at != kNever)

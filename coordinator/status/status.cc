@@ -1,11 +1,12 @@
 #include "coordinator/status/status.h"
 
 #include <algorithm>
+#include <cmath>
 #include <unordered_map>
 
-#include "base/check.h"
 #include "base/settings/worker_name.h"
 #include "base/text.h"
+#include "coordinator/report/progress.h"
 #include "coordinator/status/load.h"
 #include "coordinator/status/rule_suggestions.h"
 #include "coordinator/status/status_problems.h"
@@ -128,6 +129,7 @@ std::vector<StatusReport::Member> member_reports(const RingState& ring, const St
     if (log != protocol::LogState::off) out.log = reported_log_state(log);
     if (const auto known = facts.log_troubles.find(listed.id); known != facts.log_troubles.end())
       out.log_trouble = known->second;
+    if (facts.stop.loading.contains(listed.id)) out.loading = facts.stop.loading.at(listed.id);
     if (facts.scaling && facts.scaling->outside.contains(listed.id)) out.outside = facts.scaling->outside.at(listed.id);
     if (out.placed && out.slots == 0 && member.is_there() && is_on_excluded_host(ring, facts, member))
       out.outside = "is excluded from its chains because of a fault of its host or a link; it returns after the fault";
@@ -149,6 +151,26 @@ ReshardState reshard_state(const RingState& ring, const StatusFacts& facts) {
   if (settled) return ReshardState::idle;
   if (ring.reshard().paused()) return ReshardState::paused;
   return facts.moves.trouble.empty() ? ReshardState::moving : ReshardState::waiting;
+}
+
+void add_progress(const RingState& ring, const StatusFacts& facts, ReshardReport& report) {
+  if (facts.progress) {
+    report.percent = facts.progress->share / (MoveProgress::kWhole / 100);
+    report.keys_copied = static_cast<int64_t>(facts.progress->keys);
+    report.bytes_copied = static_cast<int64_t>(facts.progress->bytes);
+  }
+  if (facts.pace) {
+    report.bytes_per_s = std::llround(facts.pace->bytes_per_second);
+    report.slots_per_s = std::llround(facts.pace->slots_per_second);
+    if (facts.pace->left) report.left_ms = *facts.pace->left / kMicrosPerMilli;
+  }
+  const auto slowest =
+      std::ranges::max_element(facts.stop.loading, {}, [](const auto& one) { return one.second.left_ms; });
+  if (slowest == facts.stop.loading.end()) return;
+  report.left_ms = std::max(report.left_ms, slowest->second.left_ms);
+  if (report.bytes_per_s.value_or(0) > 0 || report.slots_per_s.value_or(0) > 0) return;
+  report.trouble =
+      concat("waiting for node ", name_of(ring, slowest->first), " to load its files: ", loading_text(slowest->second));
 }
 
 StatusSummary status_summary(const RingState& ring, const StatusFacts& facts) {
@@ -255,15 +277,8 @@ SlotCounts count_slots(const RingState& ring, const std::vector<int64_t>& lease_
   return counts;
 }
 
-int64_t time_left_ms(uint32_t slots_total, uint32_t slots_left, int64_t moving_ms) {
-  ASSERT(slots_left <= slots_total, "what is left is a part of all");
-  if (slots_left == 0) return 0;
-  const uint32_t done = slots_total - slots_left;
-  return done == 0 ? -1 : moving_ms * slots_left / done;
-}
-
 ReshardReport reshard_report(const RingState& ring, const StatusFacts& facts) {
-  const uint32_t total = std::max(ring.slots_left(), ring.slots_total());
+  const uint32_t total = std::max(ring.reshard().done().slots + ring.slots_left(), ring.slots_total());
   ReshardReport report;
   report.state = reshard_state(ring, facts);
   if (ring.reshard().paused()) report.paused = true;
@@ -274,8 +289,9 @@ ReshardReport reshard_report(const RingState& ring, const StatusFacts& facts) {
   report.keys_copied = static_cast<int64_t>(facts.copied.keys);
   report.bytes_copied = static_cast<int64_t>(facts.copied.bytes);
   report.running_ms = facts.change_ms;
-  report.left_ms = time_left_ms(total, ring.slots_left(), facts.moving_ms);
+  report.left_ms = report.slots_left == 0 ? 0 : -1;
   report.trouble = facts.moves.trouble;
+  if (!report.idle()) add_progress(ring, facts, report);
   if (facts.stop.logs && !report.trouble.empty()) report.trouble = "some slots have yet to come back from their logs";
   if (const auto& last = facts.last_change) {
     report.last = {last->change, last->slots, last->bytes, last->took / kMicrosPerMilli};

@@ -99,7 +99,8 @@ struct StatusFacts {
   Mover::Progress moves;
   Mover::Copied copied;   // since the moving began
   int64_t change_ms = 0;  // how long the change of the ring has been under way, as far as this leader has seen
-  int64_t moving_ms = 0;  // the same without pauses
+  std::optional<MoveProgress> progress;
+  std::optional<ChangeMeter::Pace> pace;
   std::optional<ChangeMeter::Totals> last_change;
   std::optional<int64_t> began_empty_ms;  // since lost slots last restarted empty by themselves
   uint32_t began_empty_slots = 0;
@@ -107,10 +108,6 @@ struct StatusFacts {
 
 using SlotCounts = StatusReport::SlotCounts;
 [[nodiscard]] SlotCounts count_slots(const RingState& ring, const std::vector<int64_t>& lease_ms);
-
-// How long a change that has moved slots for `moving_ms` still takes at the same pace; -1: unknown, because no slot has
-// moved yet. REQUIRES: left <= total.
-[[nodiscard]] int64_t time_left_ms(uint32_t slots_total, uint32_t slots_left, int64_t moving_ms);
 
 [[nodiscard]] StatusReport status_report(const RingState& ring, const StatusFacts& facts);
 [[nodiscard]] CompactStatus compact_status(const RingState& ring, const StatusFacts& facts);

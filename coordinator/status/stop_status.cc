@@ -6,7 +6,9 @@
 #include "base/quantity.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "coordinator/report/progress.h"
 #include "protocol/wire/runs.h"
+#include "ring/table.h"
 
 namespace chainring::coordinator {
 namespace {
@@ -89,6 +91,40 @@ void add_nodes_without_room(const RingState& ring, const SealPlanner::Reports& r
   }
 }
 
+// Only the members of a sealed chain, and nodes that exit, write saves.
+bool is_writing_save(const RingState& ring, MemberId id, const protocol::DiskReport& report) {
+  if (report.loading || report.reloads || report.slots_done >= report.slots_total) return false;
+  return report.ending != protocol::Ending::no || std::ranges::any_of(ring.ranges(), [&](const auto& range) {
+           return ring::contains(range.chain, id) && ring.stop().seal_of(range) != nullptr;
+         });
+}
+
+void add_busy_nodes(const RingState& ring, const SealPlanner::Reports& reports, StopStatus& status) {
+  for (const auto& [id, report] : reports) {
+    const Member* const member = ring.member(id);
+    const bool has_figures = report.slots_done < report.slots_total;
+    if (member == nullptr || !member->is_there() || !(has_figures || report.reloads)) continue;
+    status.busy_with_files.insert(member->listed.name);
+    if (is_writing_save(ring, id, report)) continue;
+    LoadingReport& loading = status.loading[id];
+    if (has_figures)
+      loading = {int64_t{report.slots_done} * 100 / report.slots_total, report.left_ms > 0 ? report.left_ms : -1};
+  }
+}
+
+// A start from logs waits for its slowest node, but not for those that only load further copies.
+std::optional<LoadingReport> progress_of_start(const RingState& ring, const SealPlanner::Reports& reports,
+                                               const StopStatus& status) {
+  const std::vector<protocol::LogSource>& sources = ring.stop().append_logs.start().sources;
+  std::optional<LoadingReport> slowest;
+  for (const auto& [id, loading] : status.loading) {
+    if (reports.at(id).reloads && std::ranges::count(sources, id, &protocol::LogSource::reader) == 0) continue;
+    const LoadingReport other = slowest.value_or(loading);
+    slowest = {std::min(other.percent, loading.percent), std::max(other.left_ms, loading.left_ms)};
+  }
+  return slowest;
+}
+
 StopStatus status_of_files(const RingState& ring, const SealPlanner::Reports& reports, const Slots& from_logs) {
   StopStatus status;
   add_unsealed_slots(ring, from_logs, status);
@@ -100,11 +136,13 @@ StopStatus status_of_files(const RingState& ring, const SealPlanner::Reports& re
   std::bitset<kSlotCount> loaded;
   for (const auto& [id, report] : reports) {
     if (ring.member(id) == nullptr || !ring.member(id)->is_there()) continue;
-    done += report.slots_done;
-    total += report.slots_total;
-    left_ms = std::max(left_ms, report.left_ms);
+    if (!report.reloads) {
+      done += report.slots_done;
+      total += report.slots_total;
+      left_ms = std::max(left_ms, report.left_ms);
+    }
     loads = loads || report.loading;
-    saves = saves || (!report.loading && report.slots_done < report.slots_total);
+    saves = saves || is_writing_save(ring, id, report);
     for (const protocol::DiskCopy& copy : report.copies) {
       for (const protocol::LearnedRun& run : copy.complete) loaded |= slots_between(run.first, run.last);
     }
@@ -152,9 +190,9 @@ StopStatus status_of_files(const RingState& ring, const SealPlanner::Reports& re
 
   if (saves || loads) {
     status.state = saves ? StopState::saving : StopState::loading;
-    status.text = concat("the nodes are ", saves ? "saving" : "loading",
-                         " their slots: ", total == 0 ? 0 : done * 100 / total, " %");
-    if (left_ms > 0) append_text(status.text, ", about ", left_ms / kMillisPerSecond + 1, " s more");
+    status.text =
+        concat("the nodes are ", saves ? "saving" : "loading",
+               " their slots: ", loading_text({static_cast<int64_t>(total == 0 ? 0 : done * 100 / total), left_ms}));
   } else if (ring.stopped()) {
     status.state = StopState::saved;
     status.text = concat(status.saved, " of ", kSlotCount, " slots are saved: ", quantity_text(status.keys, "key"),
@@ -179,15 +217,16 @@ StopStatus status_of_files(const RingState& ring, const SealPlanner::Reports& re
 
 StopStatus stop_status(const RingState& ring, const StartPlanner& planner) {
   const SealPlanner::Reports& reports = planner.reports();
-  const std::optional<LogWait> logs = log_wait(ring, planner);
+  std::optional<LogWait> logs = log_wait(ring, planner);
   StopStatus status = status_of_files(ring, reports, logs ? logs->from_logs : Slots());
   add_nodes_without_room(ring, reports, status);
-  const bool moves_files = std::ranges::any_of(reports, [&](const auto& one) {
-    const Member* const member = ring.member(one.first);
-    return member != nullptr && member->is_there() && one.second.slots_done < one.second.slots_total;
-  });
+  add_busy_nodes(ring, reports, status);
+  const std::optional<LoadingReport> progress = progress_of_start(ring, reports, status);
+  if (logs && logs->next.empty() && progress) append_text(logs->text, ": ", loading_text(*progress));
+  const bool saves = status.busy_with_files.size() > status.loading.size();
+  const bool loads_other_slots = logs && !logs->next.empty() && progress && status.state == StopState::loading;
   status.logs = logs;
-  if (logs && status.missing == 0 && !moves_files) {
+  if (logs && status.missing == 0 && !saves && !loads_other_slots) {
     status.state = logs->next.empty() ? StopState::loading : StopState::waiting;
     status.text = logs->text;
   }

@@ -3,6 +3,9 @@
 // Thread-safety: pure functions over the caller's values.
 #pragma once
 
+#include <map>
+#include <set>
+
 #include "coordinator/status/log_wait.h"
 
 namespace chainring::coordinator {
@@ -15,6 +18,8 @@ struct StopStatus : StatusReport::Stop {
   bool missing_have_logs = false;    // some missing slots also have append-only logs
   uint32_t unsealed_in_logs = 0;     // of the slots that wait for append-only logs
   std::optional<LogWait> logs;       // the slots without a complete copy
+  std::map<MemberId, LoadingReport> loading;  // the nodes that read their files [loads-show-progress]
+  std::set<std::string> busy_with_files;      // the names of those, and of the nodes that save
 };
 
 [[nodiscard]] StopStatus stop_status(const RingState& ring, const StartPlanner& planner);

@@ -19,6 +19,11 @@ constexpr double kSuggestedShareMax = 0.25;
 constexpr double kShareOfDataMax = 0.1;
 // Beside an empty queue, a few idle keys are most of the data.
 constexpr double kNegligibleBytes = 256 << 10;
+constexpr Micros kWeighSlotsEvery = 3 * kMicrosPerSecond;
+// A listed slot has at least so many bytes, and one of so many parts of the node's data.
+constexpr uint64_t kListedSlotBytesMin = 64 << 10, kListedSlotParts = 256;
+// The list is renewed early if the other slots have changed by one of so many parts.
+constexpr uint64_t kSuddenChangeParts = 16;
 
 void for_each_keyspace(const engine::KeyStore& store, Slot slot, const auto& visit) {
   uint64_t left = store.counts(slot).keys;
@@ -28,6 +33,12 @@ void for_each_keyspace(const engine::KeyStore& store, Slot slot, const auto& vis
     left -= keys->table.size();
     visit(*keys);
   }
+}
+
+uint64_t bytes_with_tables(const engine::KeyStore& store, Slot slot) {
+  uint64_t bytes = 0;
+  for_each_keyspace(store, slot, [&](const engine::Keyspace& keys) { bytes += keys.memory_bytes(); });
+  return bytes;
 }
 
 std::vector<std::pair<Slot, uint64_t>> bytes_of_slots(const engine::KeyStore& store) {
@@ -57,12 +68,50 @@ bool names_job_list(std::string_view key) {
 
 }  // namespace
 
-std::optional<protocol::LargeSlot> find_large_slot(const engine::KeyStore& store, uint64_t capacity) {
+uint64_t LargestSlots::unlisted_bytes() const {
+  uint64_t bytes = store_.memory_bytes();
+  for (const Slot slot : slots_) bytes -= std::min(bytes, bytes_with_tables(store_, slot));
+  return bytes;
+}
+
+void LargestSlots::review(Micros now) {
+  const uint64_t unlisted = unlisted_bytes();
+  const uint64_t change = std::max(unlisted, unlisted_at_review_) - std::min(unlisted, unlisted_at_review_);
+  if (change <= (now < review_at_ ? std::max(kListedSlotBytesMin, unlisted / kSuddenChangeParts) : 0)) return;
+  review_at_ = now + kWeighSlotsEvery;
+  const uint64_t least = std::max(kListedSlotBytesMin, store_.memory_bytes() / kListedSlotParts);
+  std::vector<std::pair<Slot, uint64_t>> sizes;
+  if (store_.memory_bytes() >= least) sizes = bytes_of_slots(store_);
+  std::erase_if(sizes, [&](const auto& one) { return one.second < least; });
+  std::ranges::stable_sort(sizes, std::greater(), [](const auto& one) { return one.second; });
+  sizes.resize(std::min(sizes.size(), protocol::kLargestSlotsMax));
+  slots_.clear();
+  for (const auto& [slot, bytes] : sizes) slots_.push_back(slot);
+  unlisted_at_review_ = unlisted_bytes();
+}
+
+// Of the keys that are not kept, the same share is taken to be evictable in all slots.
+std::vector<protocol::SlotBytes> LargestSlots::parts_of(const protocol::StoredBytes& stored) const {
+  const uint64_t cache = stored.all - std::min(stored.all, store_.kept().bytes);
+  const double share = static_cast<double>(stored.evictable) / static_cast<double>(std::max<uint64_t>(cache, 1));
+  std::vector<protocol::SlotBytes> parts;
+  for (const Slot slot : slots_) {
+    const uint64_t all = bytes_with_tables(store_, slot);
+    if (all < kListedSlotBytesMin) continue;
+    engine::KeptSums kept;
+    for (uint8_t db = 0; db < engine::kDatabaseCount && stored.kept > 0; ++db) kept += store_.kept_keys()->of(slot, db);
+    const double evictable = share * static_cast<double>(all - std::min(all, kept.bytes));
+    parts.push_back({slot, all, static_cast<uint64_t>(evictable), kept.plain_bytes()});
+  }
+  return parts;
+}
+
+std::optional<protocol::LargeSlot> LargestSlots::too_large_for(uint64_t capacity) const {
   std::optional<protocol::LargeSlot> largest;
-  const uint64_t limit = capacity / kLargeSlotParts;
-  if (capacity == 0 || store.memory_bytes() <= limit) return largest;
-  for (const auto& [slot, bytes] : bytes_of_slots(store)) {
-    if (bytes > (largest ? largest->bytes : limit)) largest = {slot, bytes, capacity};
+  if (capacity == 0) return largest;
+  for (const Slot slot : slots_) {
+    const uint64_t bytes = bytes_with_tables(store_, slot);
+    if (bytes > (largest ? largest->bytes : capacity / kLargeSlotParts)) largest = {slot, bytes, capacity};
   }
   return largest;
 }

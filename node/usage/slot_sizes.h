@@ -1,4 +1,4 @@
-// Finds slots that are too large for their node, and rules that would make one [no-crowded-slot].
+// Finds the largest slots of a node, and rules that would make a slot too large [no-crowded-slot].
 //
 // Deterministic. Thread-safety: none. Units: bytes of one copy. Cost: a look at each slot that has keys.
 #pragma once
@@ -13,8 +13,27 @@
 
 namespace chainring::node {
 
-// The largest slot, if it takes more than a third of `capacity`. A capacity of 0 means no limit.
-[[nodiscard]] std::optional<protocol::LargeSlot> find_large_slot(const engine::KeyStore& store, uint64_t capacity);
+// The slots that are far above the average [unequal-slots]. The list is a few seconds old, but the sizes are current.
+// The store is not owned, and outlives it.
+class LargestSlots {
+ public:
+  explicit LargestSlots(const engine::KeyStore& store) : store_(store) {}
+
+  // Renews the list if that is due. Call it about once a second.
+  void review(Micros now);
+  // The parts of the node's figures that these slots take.
+  [[nodiscard]] std::vector<protocol::SlotBytes> parts_of(const protocol::StoredBytes& stored) const;
+  // The largest slot, if it takes more than a third of `capacity`. A capacity of 0 means no limit.
+  [[nodiscard]] std::optional<protocol::LargeSlot> too_large_for(uint64_t capacity) const;
+
+ private:
+  [[nodiscard]] uint64_t unlisted_bytes() const;
+
+  const engine::KeyStore& store_;
+  std::vector<Slot> slots_;
+  uint64_t unlisted_at_review_ = 0;
+  Micros review_at_ = 0;
+};
 
 // The kinds of keys that a queue consists of: those without an id after the stem, and those that a transaction uses
 // together with a list of jobs. All transactions of a queue depend on one node anyway.

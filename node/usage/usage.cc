@@ -15,7 +15,6 @@ constexpr uint64_t kSamplesPerWeighing = 2000;
 constexpr Micros kCensusStepEvery = kMicrosPerMilli;
 // A census is followed by a pause of a second, and of so many times its own duration.
 constexpr Micros kCensusPauseFactor = 4;
-constexpr Micros kWeighSlotsEvery = 3 * kMicrosPerSecond;
 
 }  // namespace
 
@@ -57,11 +56,8 @@ void Usage::on_eviction(std::string_view key) {
 }
 
 void Usage::describe_placement(protocol::NodeLoad& load, uint64_t capacity, Micros now) {
-  if (now >= large_slot_until_) {
-    large_slot_until_ = now + kWeighSlotsEvery;
-    large_slot_ = find_large_slot(store_, capacity);
-  }
-  load.large_slot = large_slot_;
+  largest_slots_.review(now);
+  load.large_slot = largest_slots_.too_large_for(capacity);
   load.rule_candidates = lost_time_.candidates(store_, capacity, LostTime::Names::public_only, now);
 }
 

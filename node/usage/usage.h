@@ -30,6 +30,7 @@ class Usage final : private engine::UsageObserver {
   void set_headed(std::vector<protocol::SlotRange> slots);
   [[nodiscard]] CurveFeed& curve() { return curve_; }
   [[nodiscard]] LostTime& lost_time() { return lost_time_; }
+  [[nodiscard]] const LargestSlots& largest_slots() const { return largest_slots_; }
 
   // Fills in the candidates for rules, and the large slot. `capacity` is Settings::data_capacity(), here and below.
   void describe_placement(protocol::NodeLoad& load, uint64_t capacity, Micros now);
@@ -73,8 +74,7 @@ class Usage final : private engine::UsageObserver {
   const SlotStatistics& statistics_;
   CurveFeed curve_;
   LostTime lost_time_;
-  std::optional<protocol::LargeSlot> large_slot_;
-  Micros large_slot_until_ = 0;
+  LargestSlots largest_slots_{store_};
   std::vector<protocol::SlotRange> headed_;
   std::optional<Top> top_;
   Tracking tracking_;

@@ -101,6 +101,16 @@ struct NodeProblem {
   void fields(auto& a) { a(kind, figure); }
 };
 
+// One slot's part of the StoredBytes with the same names. The copy may be incomplete or outdated.
+struct SlotBytes {
+  Slot slot = 0;
+  uint64_t all = 0;
+  uint64_t evictable = 0;
+  uint64_t kept = 0;
+  void fields(auto& a) { a(slot, all, evictable, kept); }
+};
+inline constexpr size_t kLargestSlotsMax = 64;
+
 // A member's input to the leader's forecast of memory [one-forecast].
 struct StoredBytes {
   uint64_t all = 0;        // of its keys, without what is in flight or about to be freed
@@ -109,9 +119,14 @@ struct StoredBytes {
   uint64_t kept = 0;       // what the keys outside evict-only would take without compression [kept-fits]
   uint64_t plain = 0;      // what `all` would be without compression
   uint64_t kept_max = 0;   // with more kept bytes it accepts no more copies
+  std::vector<SlotBytes> largest = {};  // the slots that are far above the average [unequal-slots]
+  bool has_kept_copies = false;         // the figures may include slots whose chains it has left [kept-copy]
 
   [[nodiscard]] uint64_t saved() const { return plain > all ? plain - all : 0; }  // by compression
-  void fields(auto& a) { a(all, evictable, usable, kept, plain, kept_max); }
+  void fields(auto& a) {
+    a(all, evictable, usable, kept, plain, kept_max);
+    if (a.version() >= kDeliveryVersion) a(largest, has_kept_copies);
+  }
 };
 
 // At most a second old.

@@ -62,7 +62,7 @@ function findProblems(down) {
         `start ${down.length > 1 ? 'them' : 'it'} again${
         placed >= copies ? ', or wait until the others make the missing copies' : ', or add another node'}`,
     },
-    down.length === 0 && placed < copies && ring.counts.missing > 0 && {
+    down.length === 0 && stop.state === 'none' && placed < copies && ring.counts.missing > 0 && {
       what: `${plural(placed, 'node')} cannot hold ${copies} copies`,
       next: `start or add a node (chainring reshard add), or keep fewer: chainring reshard copies ${placed}`,
     },
@@ -110,15 +110,15 @@ function findVerdict(down) {
   return ['good', `All keys are served, with ${plural(status.copies, 'copy', 'copies')}`];
 }
 
-function drawReshard({state, change, slots_total, slots_left, left_ms, bytes_copied, trouble}) {
+function drawReshard({state, change, slots_total, slots_left, left_ms, bytes_copied, trouble, percent}) {
   const done = slots_total - slots_left;
   const outlook = state !== 'moving' ? state : left_ms < 0 ? 'the time left is not known yet' :
     `about ${duration(left_ms)} left`;
-  const awaitsNode = !change && state === 'waiting' && done === 0;  // a problem says so
+  const awaitsNode = !change && state === 'waiting' && done === 0 && left_ms < 0;  // a problem says so
   show(byId('reshard'), state !== 'idle' && slots_total > 0 && !awaitsNode && [
     el('p', {}, el('b', {}, change ? ['Resharding: ', named(change)] : 'Making the missing copies'),
       ` · ${count(done)} of ${count(slots_total)} slots · ${bytes(bytes_copied)} copied · `, trouble || outlook),
-    el('progress', {max: slots_total, value: done, 'aria-label': 'Slots that are done'})]);
+    el('progress', {max: 100, value: percent ?? 100 * done / slots_total, 'aria-label': 'Work that is done'})]);
 }
 
 // What the page shows stays, as it may explain the failure.

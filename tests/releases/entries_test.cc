@@ -126,6 +126,8 @@ std::string sample(EntryType type, WireVersion version) {
       return numbered_entry<ServeOlderEntry>(version);
     case EntryType::serve_kept:
       return numbered_entry<ServeKeptEntry>(version);
+    case EntryType::progress:
+      return exists_in<ProgressEntry>(version) ? numbered_entry<ProgressEntry>(version) : "";
     case EntryType::users:
       return numbered_entry<UsersEntry>(version);
     case EntryType::recover_with_users:

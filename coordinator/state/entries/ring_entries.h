@@ -132,6 +132,23 @@ struct TargetEntry {
   void fields(auto& a) { a(placement_revision, runs); }
 };
 
+// How far the slots are on their way to the target. It is only shown, and decides nothing [progress-never-falls].
+struct MoveProgress {
+  static constexpr uint32_t kWhole = 1'000'000;
+  uint32_t share = 0;  // of the work, in parts of kWhole
+  uint64_t keys = 0;   // copied
+  uint64_t bytes = 0;
+  void fields(auto& a) { a(share, keys, bytes); }
+  friend bool operator==(const MoveProgress&, const MoveProgress&) = default;
+};
+struct ProgressEntry {
+  static constexpr EntryType kType = EntryType::progress;
+  static constexpr WireVersion kSince = kDeliveryVersion;
+  uint64_t placement_revision = 0;  // as a target's
+  MoveProgress progress;
+  void fields(auto& a) { a(placement_revision, progress); }
+};
+
 // Sets goals of slots: their chains copy the data to the members of the goal that are new [one-barrier, copy-stream].
 // An empty chain removes the goal.
 struct GoalsEntry {

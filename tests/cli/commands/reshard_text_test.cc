@@ -15,7 +15,7 @@ client::ReshardReport half_way() {
   report.slots_left = 6144;
   report.keys_copied = 5000;
   report.bytes_copied = 41'200'000;
-  report.running_ms = 2000;
+  report.running_ms = report.left_ms = 2000;
   return report;
 }
 
@@ -23,6 +23,7 @@ client::ReshardReport left(int64_t slots, int64_t bytes) {
   client::ReshardReport report = half_way();
   report.slots_left = slots;
   report.bytes_copied = bytes;
+  report.left_ms = -1;
   return report;
 }
 
@@ -48,61 +49,42 @@ TEST_CASE("duration_text: as coarse as it is long") {
   CHECK(duration_text(7500 * kSecond) == "2 h 5 min");
 }
 
-TEST_CASE("RateMeter: the rate of the last ten seconds, and what is left at that rate") {
-  RateMeter meter;
-  CHECK_FALSE(meter.time_left().has_value());
-  meter.add(left(12000, 1000), 0);
-  CHECK(meter.rates().slots_per_second == Approx(144));  // 288 in its first 2 seconds
-  CHECK(meter.rates().bytes_per_second == Approx(500));
-  meter.add(left(11000, 3000), 1 * kSecond);
-  CHECK(meter.rates().slots_per_second == Approx(1000));
-  CHECK(meter.rates().bytes_per_second == Approx(2000));
-  CHECK(meter.time_left() == 11 * kSecond);
-  for (int i = 1; i <= 20; ++i) meter.add(left(11000 - 100 * i, 3000), (1 + i) * kSecond);
-  CHECK(meter.rates().slots_per_second == Approx(100));
-  CHECK(meter.rates().bytes_per_second == Approx(0));
-  CHECK(meter.time_left() == 90 * kSecond);
-}
-
-TEST_CASE("RateMeter: what stands still has no time left, and another move begins anew") {
-  RateMeter meter;
-  meter.add(left(500, 10), 0);
-  meter.add(left(500, 10), 5 * kSecond);
-  CHECK_FALSE(meter.time_left().has_value());
-  meter.add(left(600, 0), 6 * kSecond);  // more than before: not the same move
-  meter.add(left(300, 900), 7 * kSecond);
-  CHECK(meter.rates().slots_per_second == Approx(300));
-  CHECK(meter.time_left() == 1 * kSecond);
+TEST_CASE("progress_line: shows the leader's figures, and a rate of zero only for a standstill") {
+  client::ReshardReport report = half_way();
+  report.percent = 10;
+  report.bytes_per_s = 3000;
+  report.slots_per_s = 70;
+  CHECK(progress_line("", report) == "[##..................] 10 %  6144 of 12288 slots  41.2 MB  3.0 kB/s  2.0 s left");
+  report.bytes_per_s = 0;
+  CHECK(progress_line("", report).ends_with("MB  70 slots/s  2.0 s left"));
+  report.slots_per_s = 0;
+  report.left_ms = -1;
+  CHECK(progress_line("", report).ends_with("MB  0 B/s"));
 }
 
 TEST_CASE("progress_line: bar, slots, bytes, rate, time left") {
-  RateMeter meter;
-  meter.add(half_way(), 0);
-  CHECK(progress_line("add n4", half_way(), meter) ==
+  CHECK(progress_line("add n4", half_way()) ==
         "add n4 [##########..........] 50 %  6144 of 12288 slots  41.2 MB  20.6 MB/s  2.0 s left");
-  CHECK(progress_line("x", left(12288, 0), RateMeter{}) ==
-        "x [....................] 0 %  0 of 12288 slots  0 B  0 B/s");
-  CHECK(contains(progress_line("x", left(0, 5), RateMeter{}), "[####################] 100 %  12288 of 12288"));
+  CHECK(progress_line("x", left(12288, 0)) == "x [....................] 0 %  0 of 12288 slots  0 B");
+  CHECK(contains(progress_line("x", left(0, 5)), "[####################] 100 %  12288 of 12288"));
 }
 
 TEST_CASE("progress_line: says why nothing moves") {
   client::ReshardReport report = half_way();
   report.state = client::ReshardState::waiting;
   report.trouble = "n4 has lost its lease";
-  CHECK(progress_line("add n4", report, RateMeter{}) ==
+  CHECK(progress_line("add n4", report) ==
         "add n4 [##########..........] 50 %  6144 of 12288 slots  41.2 MB  waiting: n4 has lost its lease");
   report.trouble = "waiting for node n4";
-  CHECK(progress_line("", report, RateMeter{}).ends_with("41.2 MB  waiting for node n4"));
+  CHECK(progress_line("", report).ends_with("41.2 MB  waiting for node n4"));
   report.state = client::ReshardState::paused;
-  CHECK(contains(progress_line("add n4", report, RateMeter{}), "41.2 MB  paused"));
+  CHECK(contains(progress_line("add n4", report), "41.2 MB  paused"));
 }
 
 TEST_CASE("progress_line: before it is known what moves, bytes are those of another change") {
   client::ReshardReport report = half_way();
   report.slots_total = report.slots_left = 0;
-  RateMeter meter;
-  meter.add(report, 0);
-  CHECK(progress_line("add n4", report, meter) == "add n4 [....................] 0 %  0 of 0 slots");
+  CHECK(progress_line("add n4", report) == "add n4 [....................] 0 %  0 of 0 slots");
 }
 
 TEST_CASE("progress_line: numbers that make no sense make no picture that makes none") {
@@ -110,9 +92,7 @@ TEST_CASE("progress_line: numbers that make no sense make no picture that makes 
   for (const auto& [total, remaining] : {std::pair<int64_t, int64_t>{0, 0}, {10, 20}, {-5, 3}, {10, -7}}) {
     report.slots_total = total;
     report.slots_left = remaining;
-    RateMeter meter;
-    meter.add(report, 0);
-    const std::string line = progress_line("x", report, meter);
+    const std::string line = progress_line("x", report);
     INFO(line);
     CHECK(line.find(']') - line.find('[') == 21);
   }

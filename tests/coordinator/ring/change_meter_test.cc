@@ -1,6 +1,7 @@
-// What operators are told of a change of the ring that has ended.
+// What operators are told of a change of the ring.
 #include "coordinator/ring/change_meter.h"
 
+#include "coordinator/status/status.h"
 #include "tests/coordinator/ring/ring_fixture.h"
 
 #include <catch2/catch.hpp>
@@ -77,31 +78,101 @@ TEST_CASE("ChangeMeter.last: a change that another one became part of counts wit
   CHECK(f.meter.last()->slots == 200);
 }
 
-TEST_CASE("ChangeMeter.moving: a pause is no time in which slots move") {
-  MeterFixture f;
-  const auto ask = [&](ReshardVerb verb) {
-    f.ring.apply(ReshardEntry{verb, "", 0});
-    f.follow();
-  };
-  f.wish("n1", 300);
-  f.now += 2 * kMicrosPerSecond;
-  ask(ReshardVerb::pause);
-  f.now += 60 * kMicrosPerSecond;
-  CHECK(f.timer.moving(f.now) == 2 * kMicrosPerSecond);
-  ask(ReshardVerb::resume);
-  f.now += kMicrosPerSecond;
-  CHECK(f.timer.moving(f.now) == 3 * kMicrosPerSecond);
-  CHECK(f.timer.running(f.now) == 63 * kMicrosPerSecond);
+// n1 has the only copy of all slots, and n2 and n3 are to get one.
+struct RepairMeter : MeterFixture {
+  static constexpr uint64_t kData = 1'000'000'000;
+
+  RepairMeter() {
+    ring.count_setbacks();
+    add("n3");
+    activate(intend({{0, kLast, {1}}}));
+    target({{0, kLast, {1, 2, 3}}});
+    memory[1].stored = kData;
+    pass_second();
+  }
+  void pass_second(bool waits = false) {
+    meter.sample(ring, memory, copied, waits, now += kMicrosPerSecond);
+    ring.apply(ProgressEntry{ring.placement_revision(), meter.progress()});
+  }
+  void join(Slot last, const Chain& chain) {
+    activate(intend({{0, last, chain}}));
+    follow();
+  }
+  [[nodiscard]] ReshardReport report() const {
+    StatusFacts facts;
+    facts.progress = ring.reshard().done().progress;
+    facts.pace = meter.pace();
+    return reshard_report(ring, facts);
+  }
+
+  MemoryByMember memory;
+};
+
+TEST_CASE("ChangeMeter.pace: second copies count, with or without bytes, and a wait does not", "[time-left-by-bytes]") {
+  RepairMeter f;
+  const int64_t bytes = GENERATE(0, 5000);
+  for (int i = 0; i < 7; ++i) f.pass_second(true);
+  CHECK_FALSE(f.report().bytes_per_s);
+  f.copied.bytes += static_cast<uint64_t>(bytes);
+  f.join(kLast / 2, {1, 2});
+  f.pass_second();
+  CHECK(f.report().slots_left == kSlotCount);
+  CHECK(f.report().left_ms == Approx(3000).margin(5));
+  CHECK(f.report().bytes_per_s == bytes);
+  CHECK(f.report().slots_per_s == kSlotCount / 2);
+  for (int i = 0; i < 11; ++i) f.pass_second();
+  CHECK(f.report().bytes_per_s == 0);
+  CHECK(f.report().left_ms == -1);
 }
 
-TEST_CASE("ChangeMeter.moving: a repair has a pace, too, without the wait for the node") {
+TEST_CASE("ChangeMeter.pace: follows the copy of a slot that has all data", "[time-left-by-bytes]") {
+  RepairMeter f;
+  f.memory[1].largest = {{kLast, RepairMeter::kData}};
+  f.join(kLast - 1, {1, 2, 3});
+  f.memory[2] = {.stored = RepairMeter::kData / 5, .largest = {{kLast, RepairMeter::kData / 5}}};
+  f.pass_second();
+  CHECK(f.report().percent == 10);
+  CHECK(f.report().left_ms == Approx(9000).epsilon(0.02));
+  f.ring.apply(GoalsEntry{{{kLast, kLast, {1, 2}}}, f.ring.ranges_version()});
+  f.meter.on_learned({.member = 2, .runs = {}, .settling = {{kLast, kLast, f.ring.range_of(kLast).epoch}}});
+  f.pass_second();
+  CHECK(f.report().percent == 50);
+}
+
+TEST_CASE("ChangeMeter.progress: outlasts a restarted node, a new target and a new leader", "[progress-never-falls]") {
+  RepairMeter f;
+  f.copied.bytes += 500;
+  f.join(8199, {1, 2, 3});
+  f.pass_second();
+  f.join(kLast, {1, 2});
+  const MemberId restarted = f.add("n3");
+  f.target({{0, kLast, {1, 2, restarted}}});
+  if (GENERATE(false, true)) {
+    f.meter = ChangeMeter();
+    f.copied = {};
+  }
+  f.pass_second();
+  CHECK(f.report().percent == 50);
+  CHECK(f.report().slots_total - f.report().slots_left == 8200);
+  f.copied.bytes += 100;
+  f.join(8199, {1, 2, restarted});
+  f.pass_second();
+  CHECK(f.report().percent == 75);
+  CHECK(f.report().bytes_copied == 600);
+  f.join(kLast, {1, 2, restarted});
+  f.pass_second();
+  CHECK(f.report().slots_total == 0);
+  CHECK(f.ring.reshard().done().progress == MoveProgress());
+}
+
+TEST_CASE("ChangeTimer.running: a repair counts without the wait for the node") {
   MeterFixture f;
   f.move(0, 99);
   f.now += 60 * kMicrosPerSecond;
   f.add("n2");
   f.target({{0, kLast, {1, 3}}});
   f.now += kMicrosPerSecond;
-  CHECK(f.timer.moving(f.now) == kMicrosPerSecond);
+  CHECK(f.timer.running(f.now) == kMicrosPerSecond);
 }
 
 TEST_CASE("ChangeMeter.last: a leader says nothing of what it cannot know") {

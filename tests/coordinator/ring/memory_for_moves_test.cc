@@ -136,6 +136,21 @@ TEST_CASE("forecast_memory: what a learner has copied or kept counts once", "[on
   CHECK(forecast_memory(f.ring.ranges(), {{0, kSlotCount - 1, {1, 2}}}, memory).members.at(2).needed == 1000);
 }
 
+TEST_CASE("forecast_memory: a large slot counts only where it goes", "[unequal-slots]") {
+  RingFixture f(4);
+  f.place({1, 2});
+  MemoryByMember memory{{3, {.stored = 50, .largest = {{7, 50}}}}, {4, {}}};  // n3 has a part of it
+  memory[1] = memory[2] = {.stored = 1000, .kept = 900, .largest = {{7, 800, 0, 900}}};
+  if (GENERATE(false, true)) memory[2].largest.clear();
+  const MemoryForecast forecast =
+      forecast_memory(f.ring.ranges(), {{0, 8191, {1, 3}}, {8192, kSlotCount - 1, {2, 4}}}, memory);
+  CHECK(forecast.data == 1000);
+  for (const auto& [id, member] : forecast.members) {
+    CHECK(member.needed == (id % 2 == 1 ? 900 : 100));
+    CHECK(member.kept == (id % 2 == 1 ? 900 : 0));
+  }
+}
+
 TEST_CASE("TargetPlanner: workers never share a chain, but nodes with such names do", "[copies-apart]") {
   const uint32_t workers = GENERATE(1U, 2U);
   FillFixture f("aabbcc", "", workers, true);

@@ -65,6 +65,23 @@ TEST_CASE("utc_text: has milliseconds, and takes any number") {
   CHECK(utc_text(INT64_MAX) == "9999-12-31 23:59:59.999 UTC");
 }
 
+TEST_CASE("status_report: a load shows its progress, and advises no new node", "[loads-show-progress]") {
+  LogsInStatus f;
+  MemberId last = 4;
+  const bool reloads = GENERATE(false, true);
+  if (reloads) {
+    f.revive_all();
+  } else {
+    for (const MemberId id : {1, 2, 3, 4}) last = f.restart(id, {f.log_of(id, 50 + id)});
+  }
+  f.reports[last] = {.slots_done = 40, .slots_total = 100, .left_ms = 11'500, .reloads = reloads};
+  f.facts.overloaded_nodes["n4"] = {.overload = {5, 99, 0}};
+  const StatusReport status = f.status();
+  CHECK(status.stop.state == (reloads ? StopState::none : StopState::loading));
+  CHECK_THAT(reloads ? status.reshard.trouble : status.stop.text, Catch::EndsWith(": 40 %, about 12 s more"));
+  CHECK_THAT(to_text(status), Catch::Contains("n4 is loading its files: 40 %") && !Catch::Contains("reshard add"));
+}
+
 TEST_CASE("status_report: follows a start from logs, and then names its moment", "[crash-kept]") {
   LogsInStatus f;
   for (const MemberId id : {1, 2, 3}) f.restart(id, {f.log_of(id, 50 + id)});

@@ -368,12 +368,6 @@ TEST_CASE("count_slots: chains are short of the copies that are wanted, also whe
   REQUIRE(count_slots(f.ring, {1, 1}).short_of == kSlotCount);
 }
 
-TEST_CASE("time_left_ms: at the pace so far, and unknown before anything is done") {
-  REQUIRE(time_left_ms(400, 100, 3000) == 1000);
-  REQUIRE(time_left_ms(400, 400, 3000) == -1);
-  REQUIRE(time_left_ms(400, 0, 3000) == 0);
-}
-
 TEST_CASE("to_text: a line for everybody, and for every change under way") {
   StatusFixture f;
   const std::string text = to_text(status_report(f.ring, f.facts));

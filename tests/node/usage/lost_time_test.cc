@@ -66,6 +66,23 @@ struct SpanningLoad {
 
 }  // namespace
 
+TEST_CASE("LargestSlots: lists only what is far above the average, with its current size", "[unequal-slots]") {
+  SpanningLoad load;
+  LargestSlots largest(load.database.store());
+  load.fill("SET small#");
+  largest.review(0);
+  CHECK(largest.parts_of({}).empty());
+  load.fill("RPUSH queue");
+  largest.review(kMicrosPerSecond);
+  load.fill("RPUSH queue");
+  const std::vector<protocol::SlotBytes> parts = largest.parts_of({});
+  REQUIRE(parts.size() == 1);
+  CHECK(parts[0].slot == protocol::slot_of("queue"));
+  CHECK(parts[0].all == Approx(2'200'000).epsilon(0.2));
+  CHECK(largest.too_large_for(5'000'000));
+  CHECK_FALSE(largest.too_large_for(9'000'000));
+}
+
 TEST_CASE("LostTime: one rule puts each transaction of a library into one slot", "[rules-by-lost-time]") {
   const auto [rule, transactions] = GENERATE(table<std::string, std::vector<std::string>>({
       // BullMQ
