@@ -29,6 +29,16 @@ std::vector<Settings::NamedAddress> others(const Settings& settings) {
   return addresses;
 }
 
+// An answer takes another connection than the probes of its sender, so it may arrive after a newer probe. Therefore
+// only those probes tell the state of the sender's disk [growth-refused].
+protocol::Probe with_known_disk(protocol::Probe answer, const GroupLinks& links) {
+  if (const GroupLinks::Other* const other = links.find(answer.disk_id)) {
+    answer.is_disk_full = other->disk.is_full;
+    answer.state_bytes_max = other->disk.state_bytes_max;
+  }
+  return answer;
+}
+
 }  // namespace
 
 std::string host_and_port(const Address& address) {
@@ -118,7 +128,7 @@ bool RaftGroup::is_from_member(const protocol::Probe& probe) const {
 
 // Clocks are compared by answers, because nothing tells how late another probe is [no-early-expiry].
 void RaftGroup::on_probe_answer(const protocol::Probe& answer, ProbeVersions versions) {
-  on_probe(answer, versions);
+  on_probe(with_known_disk(answer, links_), versions);
   if (!clock_.known() || !is_from_member(answer)) return;
   const Micros round_trip = answer.asked_at > 0 ? env_.now.mono - answer.asked_at : 0;
   const Millis ours = clock_.at(env_.now);
