@@ -18,6 +18,11 @@ chainring_test_needs("cluster: scripts" PACKAGES python3-redis)
 set_tests_properties("cluster: scripts" PROPERTIES TIMEOUT 900 COST 15
   ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONDONTWRITEBYTECODE=1")
 
+add_test(NAME "cluster: own_disk" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/own_disk_test.py)
+chainring_test_needs("cluster: own_disk" PACKAGES iproute2)
+set_tests_properties("cluster: own_disk" PROPERTIES TIMEOUT 900 COST 20
+  ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/disk")
+
 foreach(name connecting transfer_rights host router_inside)
   add_test(NAME "cluster: ${name}" COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
   chainring_test_needs("cluster: ${name}" PACKAGES python3-cryptography python3-redis)
@@ -66,13 +71,13 @@ endforeach()
 foreach(name coordinators secrets moves recover upgrade long_elements memory protected script_users expiry_hold
              recover_from_logs recover_users user_commands presence probes scaling connecting transfer_rights
              kept_keys compressed stored_replies other_cluster environment container crash assertions advice moving_keys
-             cache_backup)
+             cache_backup own_disk)
   chainring_test_needs("cluster: ${name}" EXTENDED)
 endforeach()
 foreach(name locks workers reshard advice moving_keys
              up coordinators secrets recover routers upgrade script_users expiry_hold restart recover_from_logs
              recover_users user_commands presence probes scaling connecting transfer_rights environment container
-             other_cluster tls assertions host router_inside)
+             other_cluster tls assertions host router_inside own_disk)
   chainring_test_needs("cluster: ${name}" WAITS)
 endforeach()
 

@@ -82,11 +82,11 @@ class RecoveringCluster(Supervisor):
     def wait_for_rewrites(self):
         self.wait("the end of all rewrites", lambda: not any(figures(self, "aof_rewrite_in_progress", "persistence")))
 
+    def metric(self, node, name, label=""):
+        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        with direct.open(f"http://127.0.0.1:{self.ports[node] + HTTP_OFFSET}/metrics", timeout=60) as page:
+            return float(re.search(rf"(?m)^chainring_node_{name}\S*{label}\S* (\S+)", page.read().decode())[1])
+
     def copied_bytes(self):
         """What the running nodes have sent to nodes that joined their chains, as copies or as missed records."""
-        total = 0
-        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        for name in self.running.keys() & NODES:
-            with direct.open(f"http://127.0.0.1:{self.ports[name] + HTTP_OFFSET}/metrics", timeout=60) as page:
-                total += float(re.search(rb"(?m)^chainring_node_copy_sent_bytes_total\S* (\S+)", page.read())[1])
-        return total
+        return sum(self.metric(name, "copy_sent_bytes_total") for name in NODES if name in self.running)

@@ -12,7 +12,12 @@ NOTES_DATABASE = 16
 
 
 class ItemType(enum.IntEnum):
-    RECORD, MARK, COPY_BEGIN, COPY_OPS, COPY_END, LEFT, RULES, CLOSED = range(1, 9)
+    RECORD, MARK, COPY_BEGIN, COPY_OPS, COPY_END, LEFT, RULES, CLOSED, OUTDATED, SEALED = range(1, 11)
+    DATED, POSITION, INHERITED, DICTIONARY, MEMORY = range(11, 16)  # A dated record is read as a RECORD.
+
+
+FIXED_BYTES = {ItemType.OUTDATED: 8, ItemType.SEALED: 8, ItemType.POSITION: 16, ItemType.INHERITED: 48,
+               ItemType.MEMORY: 8}
 
 
 @dataclasses.dataclass
@@ -70,14 +75,18 @@ class Reader:
 
     def item(self):
         item = Item(ItemType(self.number(1)), self.number(2))
+        if item.type == ItemType.DATED:
+            item.type, _, _ = ItemType.RECORD, self.varint(), self.varint()
         if item.type == ItemType.RECORD:
             self.skip_to_ops_of_record()
         if item.type in (ItemType.RECORD, ItemType.COPY_OPS):
             item.ops = tuple(self.ops())
         elif item.type == ItemType.MARK:
             item.mark, _ = self.number(8), self.raw(9)
-        elif item.type in (ItemType.COPY_END, ItemType.RULES):
+        elif item.type in (ItemType.COPY_END, ItemType.RULES, ItemType.DICTIONARY):
             self.string()
+        else:
+            self.raw(FIXED_BYTES.get(item.type, 0))
         return item
 
 
@@ -89,6 +98,26 @@ def writer_and_number(path):
 def files_of(directory):
     """The files of all logs below the directory. Those of one log are in their order."""
     return sorted(pathlib.Path(directory).rglob("*.aof"), key=writer_and_number)
+
+
+def writers_in(directory):
+    return {writer_and_number(path)[0] for path in files_of(directory)}
+
+
+def _later_files(directory, old_writers):
+    return [path for path in files_of(directory)
+            for writer, number in [writer_and_number(path)] if writer not in old_writers and number > 1]
+
+
+def has_begun_pass(directory, old_writers):
+    """Whether a new process has begun to rewrite the slots that it has inherited. REQUIRES: its log is small."""
+    return bool(_later_files(directory, old_writers))
+
+
+def undo_pass(directory, old_writers):
+    """Leaves the new logs as if the power had failed just before that. A small pass is too quick to be interrupted."""
+    for path in _later_files(directory, old_writers):
+        path.unlink()
 
 
 def frames_of(data):

@@ -1,11 +1,12 @@
 """Records append-only logs of this program's format, as an archive in testdata/ for log_format_test.py:
 
     CHAINRING_BINARY=build/release/cli/chainring PYTHONPATH=tests/cluster \\
-        python3 -B tests/disk/log_format_record.py log-format-1
+        python3 -B tests/disk/log_format_record.py log-format-2
 
-The archive holds the folder of a cluster of two nodes after a crash, and recorded.json with the replies that the
-cluster gave before it. Each log begins with a pass. After that come records with every op, slots that move, and
-transactions that are open at the cut. One log was closed by a final save, whose files are left out.
+The archive holds the folder of a cluster of two nodes after two crashes, and recorded.json with the replies that the
+cluster gave before them. The first log of each node begins with a pass, which has compressed values. After that come
+records with every op, slots that move, and transactions that are open at the cut. One of these logs was closed by a
+final save, whose files are left out. The second log of each node has inherited all its slots from the first.
 """
 
 import json
@@ -15,8 +16,8 @@ import sys
 import tarfile
 
 from harness import alive, wait_for
-from log_files import NOTES_DATABASE, ItemType, files_of, items_of
-from logged_cluster import PATIENCE_SECONDS, LoggedCluster
+from log_files import NOTES_DATABASE, ItemType, files_of, has_begun_pass, items_of, undo_pass, writers_in
+from logged_cluster import PATIENCE_SECONDS, SLOTS, LoggedCluster
 from loss_test import kill_all
 from released_record import (FAR_FUTURE_MS, HERE, MANY, PORT, SNAPSHOT_ENTRIES, add_placement_rule, answer,
                              enter_own_network, log_until_snapshot, write_keys)
@@ -25,8 +26,11 @@ from transfers import Teller
 DROP = 3
 # The ops of whole keys, and those of strings, lists, sets, sorted sets, hashes and streams. The codes 67, 107 and 108
 # only roll changes back, so no log has them.
-OP_CODES = {*range(1, 14), 16, *range(32, 35), 48, 49, *range(64, 67), *range(80, 85), *range(96, 107), 109}
+OP_CODES = {*range(1, 15), 16, *range(32, 35), 48, 49, *range(64, 67), *range(80, 85), *range(96, 107), 109}
 TELLERS = 8
+DOCUMENTS = 4000
+# The nodes of this cluster write neither of the first two. The reader does not tell the third from a record.
+OTHER_ITEMS = {ItemType.OUTDATED, ItemType.SEALED, ItemType.DATED}
 
 READS = {"string": [("GET",)], "list": [("LRANGE", 0, -1)], "set": [("SMEMBERS",)],
          "zset": [("ZRANGE", 0, -1, "WITHSCORES")],
@@ -81,6 +85,21 @@ def write_every_op(client, tag, databases):
     return [*reads, ("SELECT", first), ("KEYS", "*"), ("SELECT", second), ("KEYS", "*"), ("SELECT", 0)]
 
 
+def write_compressed(client):
+    """Returns the commands that read some of the values. Few values differ, which keeps the archive small."""
+    client.call("CONFIG", "SET", "maxmemory", "8mb", "maxmemory-policy", "allkeys-lru")
+    reads = []
+    for number in range(DOCUMENTS):
+        key, rows = f"document:{number}", [f"row {row} of the order {number % 7}, which is paid" for row in range(120)]
+        kind, *write = (("string", "SET", key, ",".join(rows)), ("list", "RPUSH", key, *rows),
+                        ("hash", "HSET", key, *rows))[number % 3]
+        client.call(*write)
+        command, *arguments = READS[kind][0]
+        reads.append((command, key, *arguments))
+    client.call("CONFIG", "SET", "maxmemory", "256mb")
+    return reads[::50]
+
+
 def make_passes(cluster, client):
     """Returns when the files before the passes are gone."""
     first_files = set(files_of(cluster.folder))
@@ -111,10 +130,11 @@ def open_notes_at_cut(logs):
 
 
 def missing_from(folder):
-    """What the logs in this folder of a cluster should have, but do not."""
+    """What the logs in this folder of a cluster should have after the first crash, but do not."""
     logs = items_by_node(folder)
     items = [item for items in logs for item in items]
-    return [*(kind.name for kind in set(ItemType) - {item.type for item in items}),
+    kinds = set(ItemType) - OTHER_ITEMS - {ItemType.INHERITED}
+    return [*(kind.name for kind in kinds - {item.type for item in items}),
             *(f"op {code}" for code in OP_CODES - {op.code for item in items for op in item.ops}),
             *([] if open_notes_at_cut(logs) else ["an open transaction"])]
 
@@ -138,12 +158,23 @@ def crash_in_transactions(cluster):
     return {teller.name: teller.steps for teller in tellers}
 
 
+def crash_with_inherited_slots(cluster):
+    old_writers = writers_in(cluster.folder)
+    cluster.launch()
+    wait_for("a pass", lambda: has_begun_pass(cluster.folder, old_writers), PATIENCE_SECONDS)
+    cluster.cut_power()
+    undo_pass(cluster.folder, old_writers)
+    if sum(item.type == ItemType.INHERITED for items in items_by_node(cluster.folder) for item in items) < SLOTS:
+        sys.exit("some slots were not inherited")
+
+
 def record(cluster):
     with cluster.client(timeout=PATIENCE_SECONDS) as client, cluster.client() as listener:
         listener.pipeline([("SUBSCRIBE", "channel"), ("SSUBSCRIBE", "{logged}channel")])
         add_placement_rule(client)
+        reads = write_compressed(client)
         client.pipeline([("SET", f"flushed:{number}", number) for number in range(20)])
-        reads = write_every_op(client, "copied", (6, 7))
+        reads += write_every_op(client, "copied", (6, 7))
         make_passes(cluster, client)
         for name in cluster.nodes:  # At a node, FLUSHALL covers only the slots of that node.
             with cluster.client(name) as node:
@@ -169,6 +200,7 @@ def main():
         recorded.write_text(json.dumps(record(cluster), indent=1), encoding="utf-8")
         if missing := missing_from(cluster.folder):
             sys.exit(f"the logs lack {', '.join(missing)}")
+        crash_with_inherited_slots(cluster)
         with tarfile.open(HERE / "testdata" / f"{sys.argv[1]}.tar.xz", "w:xz") as archive:
             archive.add(recorded, recorded.name)
             archive.add(cluster.folder, "cluster",

@@ -14,8 +14,14 @@ from transfers import Teller
 
 class LogFormat(unittest.TestCase):
     def test_the_logs_of_format_1_are_loaded_with_all_ops_and_whole_transactions(self):
+        self.start_from("log-format-1")
+
+    def test_the_logs_of_format_2_are_loaded_with_inherited_slots_and_compressed_values(self):
+        self.start_from("log-format-2")
+
+    def start_from(self, name):
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="chainring-test-")))
-        with tarfile.open(HERE / "testdata/log-format-1.tar.xz") as archive:
+        with tarfile.open(HERE / f"testdata/{name}.tar.xz") as archive:
             archive.extractall(folder)
         recorded = json.loads((folder / "recorded.json").read_text(encoding="utf-8"))
         with Cluster(*recorded["options"], port=recorded["port"], directory=str(folder / "cluster")) as cluster, \

@@ -4,14 +4,17 @@ released_record.py and released_endings_record.py have made them.
 """
 
 import json
+import os
 import pathlib
 import shutil
+import signal
 import subprocess
 import tarfile
 import tempfile
 import unittest
 
 from harness import BINARY, Cluster, wait_for
+from log_files import ItemType, files_of, items_of, writers_in
 from raft_files import snapshot_index
 from released_record import HERE, answer, enter_own_network
 
@@ -152,6 +155,28 @@ class Release3327932Stop(SavedFolder, unittest.TestCase):
 
 class Release3327932Crash(ReleasedFolder, unittest.TestCase):
     RELEASE = "3327932-crash"
+
+    def test_a_log_that_began_in_format_1_is_continued_after_the_upgrade_is_finished(self):
+        """[log-format] [logged-positions] [own-disk-first]"""
+        def is_whole():
+            status = cluster.status()
+            return status and status["slots"]["short"] == 0 and status["reshard"]["state"] == "idle"
+
+        def positions():
+            return {item.slot for path in files_of(node) for item in items_of(path) if item.type == ItemType.POSITION}
+
+        node = self.folder / "cluster/n1"
+        with Cluster(*self.recorded["options"], port=self.recorded["port"], directory=str(node.parent)) as cluster:
+            wait_for("all copies", is_whole, 120, every=0.2)
+            wait_for("the old log to go", lambda: len(writers_in(node)) == 1, 120)
+            self.assertEqual(positions(), set())
+            slots = max(one["slots"] for one in cluster.status()["members"] if one["name"] == "n1")
+            self.assertEqual(cluster.command("upgrade", "finish", "--yes").returncode, 0)
+            wait_for("the positions", lambda: len(positions()) == slots, every=0.2)
+            os.kill(cluster.pid("n1"), signal.SIGKILL)
+            wait_for("the load", lambda: f"taken {slots} slots from its own disk" in (node / "log").read_text(), 120)
+            wait_for("all copies", is_whole, 120, every=0.2)
+            self.expect_replies(cluster, ["keys"])
 
 
 if __name__ == "__main__":
