@@ -331,7 +331,8 @@ Chain Mover::with_second_copy(const RingState& ring, const protocol::TableRange&
                               Slot& last, Work& work) const {
   const MemberId holder = range.chain.front();
   const Chain newcomers = newcomers_of(wanted, range.chain);
-  const Chain seconds = second_holders(ring, holder, wanted);
+  Chain seconds = second_holders(ring, holder, wanted);
+  std::ranges::sort(seconds);
   if (newcomers.size() < 2 || seconds.empty()) return wanted;
   const auto is_learner = [&](MemberId id) { return ring::contains(range.goal, id); };
   if (std::ranges::none_of(seconds, is_learner)) {  // the candidates take turns, so that all of them work
