@@ -1,6 +1,7 @@
 #include "transfer/node_logs.h"
 
 #include "base/text.h"
+#include "engine/keyspace/key_store.h"
 #include "engine/rdb/slot_file.h"
 #include "node/disk/log_replay.h"
 
@@ -88,6 +89,8 @@ Result<InputFile> NodeLogs::write_slot_file(const NodeLog& log, std::span<const 
   const Result<std::shared_ptr<TemporaryFile>> file = TemporaryFile::create();
   if (!file) return file.status();
   engine::Database database({.hash_seed = log.last_file.writer});
+  // The slots were chosen by their size in the log, so compressed values have to stay that small.
+  database.store().reshaper().set_received_bytes_max(UINT64_MAX);
   node::LogReplay replay(input_in(log.directory), log.survey, database, cut);
   replay.replay({slots.begin(), slots.end()});
   if (!replay.failed().empty()) return Status(ErrorCode::corrupt, replay.trouble());

@@ -62,6 +62,12 @@ class FullCache(unittest.TestCase):
         wait_for("the replay", lambda: "slots were loaded from append-only logs" in cluster.run("status").stdout, 60)
         self.check("a replay")
         self.check_repair_without_eviction()
+        # The log of the repaired node consists of compressed values [copied-as-stored].
+        cluster.kill(*NODES)
+        with cache(0) as other, other.client() as client:
+            imported = other.command("import", next(cluster.directory.rglob("n2-log-*.aof")).parent)
+            self.assertEqual(imported.returncode, 0, imported.stderr)
+            self.assertEqual(len(client.call("KEYS", "document:*")), self.documents)
 
 
 class MovingKeys(unittest.TestCase):

@@ -336,6 +336,10 @@ TEST_CASE_METHOD(CompressedCopy, "apply: a damaged compressed value is refused, 
   });
 }
 
+TEST_CASE("Dictionary.id_of: stays what logs contain", "[log-format]") {
+  CHECK(Dictionary::id_of("") == 0x2d06800538d394c2);
+}
+
 TEST_CASE("ReceivedDictionaries: both sides hold a limited number, and malformed ones are refused") {
   ReceivedDictionaries received(std::make_shared<CompressionTotals>());
   SentDictionaries sent;
