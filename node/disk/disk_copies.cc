@@ -414,12 +414,14 @@ std::string DiskCopies::read_slots(LogSurvey& survey, const LogLoading::Wanted& 
   LogLoading loading(view_, store_, fiber_, survey, wanted);
   loading.run([&](const LogLoading::Loaded& one) {
     if (!take(one)) return false;
+    store_.prepared.read_notes_of(one.slot);
     // On a tight disk, the old log has to be free to go before the new one is written [log-inherits].
     if (!one.span || files.empty() || !append_log_.has_positions() || budget_.is_tight()) return true;
     const Millis ends_at = std::max<Millis>(1, std::min({log.run_of(one.slot)->until, log.ends_at, wanted.until}));
     const LogInheritance from{log.writer, names.front().number, names.back().number, *one.span};
     append_log_.inherit({one.slot, from, one.copy_bytes, marks, wanted.has_other_source ? ends_at : 0}, files);
     had_ancestors_ = true;
+    fiber_.await([&] { return !append_log_.brakes(); });  // the remembered replies of all slots may be large
     return true;
   });
   reading_.reset();

@@ -38,7 +38,7 @@ void LogLoading::run(const Take& take_slot) {
       loaded.written_in.reset();
       loaded.span.reset();
     }
-    take_slot(loaded) ? store_.prepared.read_notes_of(slot) : clear(slot);
+    if (!take_slot(loaded)) clear(slot);
     fiber_.pacer().pace(cost_of());
   }
 }
