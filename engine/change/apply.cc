@@ -68,7 +68,8 @@ struct Application {
     if (reader.failed() || deadline < 0) return fault("no value");
     if (op.db >= kDatabaseCount || store.recording() != nullptr) return fault("this value cannot be compressed");
     const CompressedText text{store.reshaper().received().find(dictionary), reader.rest(), size};
-    if (text.dictionary == nullptr) return fault("the dictionary is missing");
+    if (text.dictionary == nullptr)
+      return {ErrorCode::not_found, std::string(fault("the dictionary is missing").message())};
     return put_checked(type, text, deadline) ? Status() : fault("the compressed value is malformed");
   }
 

@@ -47,6 +47,7 @@ bool Applier::apply_changes(SlotState& state, const protocol::RecordHead& head, 
 bool Applier::apply_copy(Slot slot, std::string_view ops) {
   Status applied = observer_.apply(slot, ops);
   if (applied.ok()) return true;
+  if (applied.code() == ErrorCode::not_found) return false;  // a dictionary, which the source can send again
   broken_ = Status(ErrorCode::corrupt, concat("the copy of slot ", slot, " cannot be applied: ", applied.message()));
   return false;
 }

@@ -83,6 +83,7 @@ void CopySource::on_learn(Slot slot, Epoch epoch, MemberId learner, TableVersion
   if (at == streams_.end() || at->second.epoch != epoch) return;
   Stream& stream = at->second;
   if (Receiver& receiver = receivers_[learner]; since > receiver.since) receiver = {since, {}};
+  if (since == 0) receivers_[learner].dictionaries = {};
   const bool is_repeated = since != 0 && stream.requested_since >= since;
   // Before kDeliveryVersion, a learner repeats its offer for as long as it has the copy.
   if (offered || !is_repeated || !resumes_copies()) stream.offered = offered;

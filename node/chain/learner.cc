@@ -181,7 +181,11 @@ Status Learner::on_copy_part(MemberId from, std::string_view payload) {
   ++learning.next_part;
   learned_keys_ += part.keys;
   learned_bytes_ += ops.size();
-  static_cast<void>(applier_.apply_copy(part.slot, ops));  // the owner asks whether this member is broken
+  if (applier_.apply_copy(part.slot, ops) || !applier_.broken().ok()) return Status();  // the owner asks about that
+  // The source has not noticed that this member stopped learning for a while, and has freed its dictionaries.
+  reset(part.slot);
+  learning.next_part = 0;
+  learning.starts_over = true;
   return Status();
 }
 

@@ -31,7 +31,9 @@ class Log final : public ChainObserver, public AnswerSink {
     engine::append_op(out, {engine::OpCode::set, 0, {}, text});
   }
 
+  bool lacks_dictionary = false;  // for the next ops
   Status apply(Slot slot, std::string_view ops) override {
+    if (!ops.empty() && std::exchange(lacks_dictionary, false)) return {ErrorCode::not_found, "no dictionary"};
     if (ops == "poison") return Status(ErrorCode::corrupt, "poison");
     if (!ops.empty() && ops[0] == static_cast<char>(engine::OpCode::set)) return apply_copy(slot, ops);
     applied[slot].emplace_back(ops);

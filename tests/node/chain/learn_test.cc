@@ -67,6 +67,19 @@ TEST_CASE("Chains.learned: a learner gets what was there, follows, and goes on a
   CHECK(world.member(3).chains.view(5).active);
 }
 
+TEST_CASE("Learner.on_copy_part: a copy begins again if it needs a dictionary that was freed", "[copied-as-stored]") {
+  LearnWorld world;
+  world.execute(1, 5, "a");
+  world.deliver_all();
+  world.member(3).log.lacks_dictionary = true;
+  world.set_goal();
+  world.settle();
+  REQUIRE_FALSE(world.member(3).log.lacks_dictionary);
+  CHECK(world.member(3).chains.broken().ok());
+  CHECK(world.learned(1));
+  CHECK(world.member(3).log.applied[5] == Lines{"a"});
+}
+
 TEST_CASE("Learner.take_learned_due: copies are reported in batches, and the last ones at once",
           "[reports-in-batches]") {
   LearnWorld world;
