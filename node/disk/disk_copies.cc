@@ -267,6 +267,7 @@ void DiskCopies::search() {
     std::optional<MemoryLimit::Loading> loading;
     if (!copy.survey && !by_file.empty()) {
       if (!of_saves) of_saves = size_of_saves();
+      if (!reading_ && of_saves->least > 0) expect_bytes(of_saves->least, wanted_.size());
       loading.emplace(store_.memory, *of_saves);
     }
     for (const auto& [number, slots] : by_file) {
@@ -285,6 +286,7 @@ void DiskCopies::end_search() {
     loaded += loaded_.count(slot);
   }
   progress_.done = progress_.total;
+  reading_.reset();
   if (loaded == wanted_.size()) trouble_.clear();
   if (loaded < wanted_.size() && trouble_.empty()) trouble_ = why_incomplete();
   if (last_mark_ != 0 && progress_.total == 0) return;  // after a crash, the leader chooses among the logs
@@ -320,7 +322,6 @@ void DiskCopies::load_chosen() {
 
 // Of the saved files that have wanted slots. It is unknown if one of them cannot be opened.
 LoadSize DiskCopies::size_of_saves() {
-  if (store_.memory.max() == 0) return {};
   std::set<std::string> files;
   for (const auto& [name, copy] : copies_) {
     if (!is_own(name) || name.kind == CopyName::Kind::log) continue;
