@@ -114,7 +114,8 @@ void warn_of_overload(const StatusFacts& facts, Findings& found) {
       if (const auto own = routers.extract(inner->name)) overload.waiting_clients += own.mapped().waiting_clients;
       remedy = "spread the clients over all routers, or use more cores with router-inside no or with workers";
     }
-    if (facts.moves.learning > 0) remedy = "wait until the slots that are moving have been copied, or lower copy-rate";
+    if (facts.moves.learning > 0 || !facts.stop.loading.empty())
+      remedy = "wait until the slots that are moving have been copied, or lower copy-rate";
     const protocol::HotSlot hottest = load.hot_slots.empty() ? protocol::HotSlot() : load.hot_slots.front();
     if (hottest.busy_us > load.busy_us / 2) remedy = "make the commands of that slot cheaper, or spread its keys";
     warn(process, overload, hottest.busy_us < kMicrosPerSecond / 100 ? "" : concat("; ", hottest.text()),

@@ -86,9 +86,13 @@ void add_sickness(const RingState& ring, const StatusFacts& facts, Findings& fou
   std::string holders;
   for (const auto& [name, count] : only_copies(ring)) append_listed(holders, name);
   if (!holders.empty()) {
+    const bool all_run =
+        std::ranges::all_of(ring.members(), [](const Member& one) { return !one.placed || one.is_there(); });
+    const bool is_repaired = all_run && (facts.moves.learning > 0 || !facts.stop.loading.empty());
     found.add(Problem::one_copy_left,
               concat("only one copy is left of ", quantity_text(slots_with_one_copy(ring), "slot"), ", at ", holders),
-              "bring the other nodes back, and stop no further node until they have their copies");
+              is_repaired ? "stop no node until the repair has made the other copies"
+                          : "bring the other nodes back, and stop no further node until they have their copies");
   }
   for (const ShownFault& fault : shown_faults(facts)) found.add(fault.problem, fault.text, fault.advice);
   for (const std::string& name : facts.full_disks) {

@@ -112,13 +112,15 @@ void add_busy_nodes(const RingState& ring, const SealPlanner::Reports& reports, 
   }
 }
 
-// A start from logs waits for its slowest node, but not for those that only load further copies.
+// A start from logs waits for its slowest node, but not for those that only load further copies. Until the logs are
+// chosen, it waits for all nodes.
 std::optional<LoadingReport> progress_of_start(const RingState& ring, const SealPlanner::Reports& reports,
-                                               const StopStatus& status) {
+                                               const StopStatus& status, bool are_chosen) {
   const std::vector<protocol::LogSource>& sources = ring.stop().append_logs.start().sources;
   std::optional<LoadingReport> slowest;
   for (const auto& [id, loading] : status.loading) {
-    if (reports.at(id).reloads && std::ranges::count(sources, id, &protocol::LogSource::reader) == 0) continue;
+    if (are_chosen && reports.at(id).reloads && std::ranges::count(sources, id, &protocol::LogSource::reader) == 0)
+      continue;
     const LoadingReport other = slowest.value_or(loading);
     slowest = {std::min(other.percent, loading.percent), std::max(other.left_ms, loading.left_ms)};
   }
@@ -221,7 +223,8 @@ StopStatus stop_status(const RingState& ring, const StartPlanner& planner) {
   StopStatus status = status_of_files(ring, reports, logs ? logs->from_logs : Slots());
   add_nodes_without_room(ring, reports, status);
   add_busy_nodes(ring, reports, status);
-  const std::optional<LoadingReport> progress = progress_of_start(ring, reports, status);
+  const std::optional<LoadingReport> progress =
+      progress_of_start(ring, reports, status, !logs || logs->state != LogWaitState::reading);
   if (logs && logs->next.empty() && progress) append_text(logs->text, ": ", loading_text(*progress));
   const bool saves = status.busy_with_files.size() > status.loading.size();
   const bool loads_other_slots = logs && !logs->next.empty() && progress && status.state == StopState::loading;

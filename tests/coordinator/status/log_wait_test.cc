@@ -74,7 +74,7 @@ TEST_CASE("status_report: a load shows its progress, and advises no new node", "
   } else {
     for (const MemberId id : {1, 2, 3, 4}) last = f.restart(id, {f.log_of(id, 50 + id)});
   }
-  f.reports[last] = {.slots_done = 40, .slots_total = 100, .left_ms = 11'500, .reloads = reloads};
+  f.reports[last] = {.slots_done = 40, .slots_total = 100, .left_ms = 11'500, .reloads = true};
   f.facts.overloaded_nodes["n4"] = {.overload = {5, 99, 0}};
   const StatusReport status = f.status();
   CHECK(status.stop.state == (reloads ? StopState::none : StopState::loading));
