@@ -12,6 +12,7 @@ namespace {
 constexpr double kStepBytes = 64;
 // After so long without any advance, the pace is reported as zero.
 constexpr Micros kStandstillAfter = 5 * kMicrosPerSecond;
+constexpr Micros kListedAfter = 4 * kMicrosPerSecond;
 constexpr double kSecondsLeftMax = 1e8;
 
 }  // namespace
@@ -143,9 +144,9 @@ std::optional<ChangeMeter::Pace> ChangeMeter::pace() const {
     steps += samples_[i].steps;
   }
   const auto bytes = static_cast<double>(samples_.back().bytes - samples_.front().bytes);
-  // The first part of a large slot arrives before its learner lists the slot.
-  if (work == 0) work = bytes;
   const Micros span = samples_.back().at - samples_.front().at;
+  // The first part of a large slot arrives before its learner lists the slot.
+  if (work == 0 || span < kListedAfter) work = std::max(work, bytes);
   if (work == 0) return span < kStandstillAfter ? std::nullopt : std::optional(Pace());
   const double seconds = static_cast<double>(span) / kMicrosPerSecond;
   const double left = std::min(kSecondsLeftMax, seconds * (backlog_->work - backlog_->blocked) / work);
