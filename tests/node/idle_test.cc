@@ -20,7 +20,7 @@ protocol::Heartbeat heartbeat_after_idling(Scene& scene, Micros time = 2 * kSeco
   static_cast<void>(idle_for(scene, time));
   std::optional<protocol::Heartbeat> last;
   for (const Frame& frame : scene.frames(scene.coordinator)) {
-    if (frame.type == protocol::FrameType::heartbeat) last = decode<protocol::Heartbeat>(frame.payload, kWireVersion);
+    if (frame.type == protocol::FrameType::heartbeat) last = decode<protocol::Heartbeat>(frame.payload, frame.version);
   }
   REQUIRE(last.has_value());
   return last.value_or(protocol::Heartbeat());

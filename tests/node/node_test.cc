@@ -580,7 +580,7 @@ TEST_CASE("Node: accuses a successor that is silent for a lease while it owes an
     std::vector<MemberId> found;
     for (const Frame& frame : scene.frames(scene.coordinator)) {
       if (frame.type == protocol::FrameType::heartbeat)
-        found = decode<protocol::Heartbeat>(frame.payload, kWireVersion)->silent_members;
+        found = decode<protocol::Heartbeat>(frame.payload, frame.version)->silent_members;
     }
     return found;
   };

@@ -48,6 +48,7 @@ inline Settings node_settings() {
 struct Frame {
   protocol::FrameType type;
   std::string payload;
+  WireVersion version = kWireVersion;
 };
 
 class Scene {
@@ -192,7 +193,7 @@ class Scene {
     protocol::Frame frame;
     while (protocol::parse_frame(rest, frame) == protocol::FrameState::ready) {
       if (frame.type != protocol::FrameType::timed_ping && frame.type != protocol::FrameType::unheard)
-        found.push_back({frame.type, std::string(frame.payload)});
+        found.push_back({frame.type, std::string(frame.payload), frame.version});
       rest.remove_prefix(frame.size);
     }
     REQUIRE(rest.empty());
@@ -209,7 +210,7 @@ class Scene {
         if (frame.type == protocol::FrameType::piece && pieces.add(frame, owner) != protocol::FrameState::ready) {
           more = true;
         } else {
-          found.push_back({frame.type, std::string(frame.payload)});
+          found.push_back({frame.type, std::string(frame.payload), frame.version});
         }
       }
       if (more) turn();
@@ -357,6 +358,7 @@ inline protocol::Record record(Slot slot, Sequence sequence, std::string_view ke
 
 inline std::string set_op(std::string_view key, std::string_view text, Millis deadline = engine::kNoDeadline) {
   std::string payload;
+  WireVersion version = kWireVersion;
   ByteWriter writer(payload);
   writer(deadline, engine::ValueType::string);
   writer.raw(text);

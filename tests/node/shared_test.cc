@@ -25,7 +25,7 @@ uint64_t known(Scene& scene) {
   uint64_t revision = 0;
   for (const Frame& frame : scene.frames(scene.coordinator)) {
     if (frame.type == protocol::FrameType::heartbeat)
-      revision = decode<protocol::Heartbeat>(frame.payload, kWireVersion)->shared_revision;
+      revision = decode<protocol::Heartbeat>(frame.payload, frame.version)->shared_revision;
   }
   return revision;
 }

@@ -91,7 +91,7 @@ TEST_CASE("Node: overload is logged once with its slot, and the router learns th
   }));
   CHECK(std::ranges::any_of(scene.frames(scene.coordinator), [](const Frame& frame) {
     return frame.type == FrameType::heartbeat &&
-           decode<protocol::Heartbeat>(frame.payload, kWireVersion)->load.overload.seconds > 0;
+           decode<protocol::Heartbeat>(frame.payload, frame.version)->load.overload.seconds > 0;
   }));
 }
 

@@ -41,7 +41,7 @@ std::vector<std::string> wanted(Scene& scene) {
   std::vector<std::string> names;
   for (const Frame& frame : scene.frames(scene.coordinator)) {
     if (frame.type != protocol::FrameType::heartbeat) continue;
-    const auto heartbeat = decode<protocol::Heartbeat>(frame.payload, kWireVersion);
+    const auto heartbeat = decode<protocol::Heartbeat>(frame.payload, frame.version);
     REQUIRE(heartbeat);
     names = heartbeat->wanted_scripts;
   }

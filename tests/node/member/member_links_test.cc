@@ -13,7 +13,7 @@ struct LinkScene : Scene {
     pass(100'000);
     protocol::Heartbeat last;
     for (const Frame& frame : frames(coordinator)) {
-      if (frame.type == Type::heartbeat) last = *decode<protocol::Heartbeat>(frame.payload, kWireVersion);
+      if (frame.type == Type::heartbeat) last = *decode<protocol::Heartbeat>(frame.payload, frame.version);
     }
     return last;
   }

@@ -61,7 +61,7 @@ TEST_CASE("Node: says with a heartbeat at once when it has no room for copies an
     std::vector<CopyRoom> said;
     for (const Frame& frame : scene.frames(scene.coordinator)) {
       if (frame.type == protocol::FrameType::heartbeat)
-        said.push_back(decode<protocol::Heartbeat>(frame.payload, kWireVersion)->room);
+        said.push_back(decode<protocol::Heartbeat>(frame.payload, frame.version)->room);
     }
     return said;
   };
