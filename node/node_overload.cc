@@ -14,7 +14,9 @@ namespace chainring::node {
     if (slot == hottest.slot) running = to;
   }
   router_requests_.tell_overload(running);
-  if (!overload_.is_log_due()) return;
+  // A load takes all the time that it can get, and no client is to blame for that.
+  const bool loads = disk_copies_.is_loading() || store_.chains().learner().on_disk().any();
+  if (loads || !overload_.is_log_due()) return;
 
   const session::SlowLog& slow_log = sessions_.slow_log();
   std::string client = slow_log.heaviest_client({});
