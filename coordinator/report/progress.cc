@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/ids.h"
 #include "base/quantity.h"
 #include "base/utf8.h"
 
@@ -21,6 +22,13 @@ std::string move_rate_text(const ReshardReport& report) {
   if (report.bytes_per_s) return concat("  ", bytes_text(*report.bytes_per_s), "/s");
   if (report.running_ms <= 0 || report.bytes_copied < report.running_ms) return "";
   return concat("  ", bytes_text(std::min(report.bytes_copied / report.running_ms, INT64_MAX / 1000) * 1000), "/s");
+}
+
+// Returns a negative number if it is unknown. Earlier releases may report only how many slots have moved.
+int64_t move_left_ms(const ReshardReport& report) {
+  if (report.left_ms >= 0 || report.percent || report.running_ms <= 0 || done(report) == 0) return report.left_ms;
+  return std::min(report.running_ms, INT64_MAX / kSlotCount) * std::clamp<int64_t>(report.slots_left, 0, kSlotCount) /
+         done(report);
 }
 
 }  // namespace
@@ -44,7 +52,8 @@ std::string progress_line(std::string_view label, const ReshardReport& report) {
   }
   if (!has_begun) return line;
   line += move_rate_text(report);
-  if (report.left_ms >= 0) append_text(line, "  ", duration_text(reported_duration(report.left_ms)), " left");
+  if (const int64_t left = move_left_ms(report); left >= 0)
+    append_text(line, "  ", duration_text(reported_duration(left)), " left");
   return line;
 }
 
