@@ -95,7 +95,9 @@ void LogSurvey::end_history(History& history, LogPosition position) const {
 // A learner's log may lack records that were committed just before its last mark, so that mark does not count.
 void LogSurvey::list_marks() {
   if (marks_.empty()) return;
-  const bool is_learning = marks_.size() > 1 && marks_.back().first.is_learning && !report_.is_closed;
+  // A log may begin before its writer knows a cut number. Its first real mark then tells its age [own-disk-first].
+  const bool has_earlier_mark = marks_.size() > 1 && marks_[marks_.size() - 2].first.number != 0;
+  const bool is_learning = has_earlier_mark && marks_.back().first.is_learning && !report_.is_closed;
   const LogMark& last = marks_[marks_.size() - (is_learning ? 2 : 1)].first;
   report_.last_mark = last.number;
   report_.marked_at = last.time;
