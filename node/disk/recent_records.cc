@@ -14,7 +14,11 @@ class RecordCollector final : public LogVisitor {
   RecordCollector(const LogEnd& log, const Backlog& backlog, engine::Pacer& pacer)
       : log_(log), backlog_(backlog), pacer_(pacer) {}
 
-  [[nodiscard]] std::deque<Found>& found() { return found_; }
+  // In the order of the log.
+  [[nodiscard]] std::deque<Found>& found() {
+    for (; !spared_.empty(); spared_.pop_back()) found_.push_front(std::move(spared_.back()));
+    return found_;
+  }
 
  private:
   bool on_item(const LogItem& item, LogPosition position, Millis /*time*/) override {
@@ -28,8 +32,6 @@ class RecordCollector final : public LogVisitor {
   void on_gap(LogPosition /*position*/, std::string_view /*damage*/) override {}  // the positions show what is missing
 
   void add(const LogItem& item, Epoch previous) {
-    // A record that cannot stay must not push those of the other slots out.
-    if (Backlog::bytes_of(item.bytes.size()) > backlog_.bytes_max() / 2) return;
     Found& found = found_.emplace_back(Found{{previous, item.head.sequence - 1}, {item.head, {}}});
     found.record.head.cut = static_cast<uint32_t>(mark_ - std::min(mark_, item.age));
     RecordBody body;
@@ -39,17 +41,32 @@ class RecordCollector final : public LogVisitor {
       body.reply = item.reply;
     }
     write_body(found.record.body, {}, body);
-    bytes_ += Backlog::bytes_of(found.record.body.size());
+    const size_t bytes = Backlog::bytes_of(found.record.body.size());
+    bytes_ += bytes;
+    slot_bytes_[item.head.slot] += bytes;
     // The other half is for the records that are still to come.
-    for (; bytes_ > backlog_.bytes_max() / 2; found_.pop_front())
-      bytes_ -= Backlog::bytes_of(found_.front().record.body.size());
+    while (bytes_ > backlog_.bytes_max() / 2) drop_one_for(item.head.slot);
+  }
+
+  // The oldest record goes. But a slot that has most of the bytes does not push the records of the others out.
+  void drop_one_for(Slot written) {
+    const bool has_most = slot_bytes_[written] > bytes_ / 2;
+    for (; has_most && !found_.empty() && found_.front().record.head.slot != written; found_.pop_front())
+      spared_.push_back(std::move(found_.front()));
+    std::deque<Found>& from = spared_.empty() || (has_most && !found_.empty()) ? found_ : spared_;
+    const size_t bytes = Backlog::bytes_of(from.front().record.body.size());
+    bytes_ -= bytes;
+    slot_bytes_[from.front().record.head.slot] -= bytes;
+    from.pop_front();
   }
 
   const LogEnd& log_;
   const Backlog& backlog_;
   engine::Pacer& pacer_;
   protocol::Cut mark_ = 0;
+  std::deque<Found> spared_;  // older than all of found_
   std::deque<Found> found_;
+  std::vector<size_t> slot_bytes_ = std::vector<size_t>(kSlotCount);
   size_t bytes_ = 0;
 };
 
