@@ -241,7 +241,8 @@ void MemoryLimit::limit_backlog() {
   const uint64_t free = max_ == 0 ? UINT64_MAX : target() - std::min(target(), needed_bytes());
   uint64_t most = max_ == 0 ? Backlog::kUsualBytesMax : max_ / kBacklogParts;
   if (!(evicts() && database_->has_evictable_keys())) most = std::min(most, free);
-  chains_.backlog().set_bytes_max(std::max(most, std::min(free / 2, plain_bytes() / kRoomyBacklogParts)));
+  const uint64_t data = plain_bytes() - chains_.backlog().bytes();
+  chains_.backlog().set_bytes_max(std::max(most, std::min(free / 2, data / kRoomyBacklogParts)));
 }
 
 // Outdated copies go before they make this member evict current keys or refuse writes [kept-copy]. A member of a cache
