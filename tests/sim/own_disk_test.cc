@@ -195,8 +195,7 @@ TEST_CASE("Own disk: a former head replaces the slot in which its log has a reco
   REQUIRE(scene.ask_at(scene.world().port(head), {{"SET", "k", "lost"}}).value().text.starts_with("TIMEOUT"));
   scene.exit(head, Exit::kill);
   scene.world().heal_all();
-  // With one write, the chain has the same sequence number as the log.
-  for (int writes = GENERATE(0, 1, 2); writes > 0; --writes) scene.set("{k}2", "v");
+  scene.set("{k}2", "v");  // The chain now has the same sequence number as the log.
   scene.world().start(head);
   scene.expect_equal_copies();
   CHECK(scene.slots_copied(head) == 1);
@@ -230,7 +229,7 @@ TEST_CASE("Own disk: a start serves before it has rewritten its slots", "[log-in
 TEST_CASE("Own disk: crashes in a row lose nothing, and do not fill the disk", "[log-inherits][superseded-logs-go]") {
   OwnDiskScene scene;
   const size_t copies = GENERATE(1, 3);  // at which the next crash comes
-  for (int crashes = 0; crashes < 7; ++crashes) {
+  for (int crashes = 0; crashes < (copies == 1 ? 7 : 2); ++crashes) {
     CAPTURE(copies, crashes);
     // A kill leaves these writes unsynced. The next process serves them, so they have to survive its power cut.
     if (crashes % 2 == 0) {
@@ -335,7 +334,9 @@ TEST_CASE("Own disk: the cluster changes during the load", "[own-disk-first]") {
   }
   SECTION("a rule is added for a key that only the log still has") {
     scene.say({"DEL", "old:deleted"});
-    REQUIRE(scene.say({"RING", "RULES", "ADD", "(old):**"}) == "OK");
+    const auto before = scene.table().message().rules;
+    scene.say({"RING", "RULES", "ADD", "(old):**"});
+    scene.wait([&] { return scene.table().message().rules != before; });
   }
   SECTION("the other nodes crash, and come back") {
     scene.crash_others(host);

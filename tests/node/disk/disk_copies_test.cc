@@ -179,7 +179,8 @@ TEST_CASE("DiskCopies: crashes in a row leave no growing pile of logs", "[supers
     CHECK(next.digests() == f.first.digests());
     next.serve_loaded();
     next.pass(kSecond);
-    CHECK(log_files(f.disk).size() == 2);
+    // Every second process finds a log that has its keys in the one before [log-inherits].
+    CHECK(log_files(f.disk).size() == 2 + id % 2);
   }
 }
 
@@ -206,7 +207,10 @@ TEST_CASE("DiskCopies: the last spare copy goes when room is short, but not one 
   f.second.survey();
   f.second.load();
   const bool serves = GENERATE(false, true);
-  if (serves) f.second.serve_loaded();
+  if (serves) {
+    f.second.serve_loaded();
+    f.second.run_until([&] { return f.second.log.ancestors().empty(); });  // Only then is the old log spare.
+  }
   f.second.pass(2 * kSecond);
   REQUIRE(log_files(f.disk).size() == 2);
   f.second.set(Setting::workers, "4");
