@@ -308,6 +308,13 @@ void Core::become_follower(Term term, ServerId leader) {
 }
 
 void Core::begin_pre_vote() {
+  // A new leader's no-op would wait behind the entries that its disk has no room for. This server has never
+  // acknowledged them, so it may forget them, as it would in a restart [owned-space].
+  if (const Index kept = std::max(offered_, committed_); is_deferred_ && kept < log_.last_index()) {
+    log_.truncate(kept + 1);
+    forget_from(kept + 1);
+    if (!may_campaign()) return;  // one of them had made it a voter
+  }
   role_ = Role::pre_candidate;
   leader_ = kNobody;
   reset_election_timer();

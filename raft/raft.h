@@ -58,12 +58,15 @@ class Core {
   [[nodiscard]] Status read(uint64_t context);
   [[nodiscard]] Status transfer_leadership(ServerId to);
   void set_note(int64_t note);
+  // The entries up to `index` are known to be committed. REQUIRES: log() has them, and role() is not leader.
+  void commit_to(Index index);
 
   // --- outputs, in the order of a turn
   [[nodiscard]] bool has_work() const;
   // A Ready that must_sync() is in flight until persisted(). REQUIRES: none is.
   [[nodiscard]] Ready take_ready();
   // The disk has no room for the entries of that Ready from `index` on. The next Ready offers them again.
+  // A server that begins to campaign forgets the uncommitted ones.
   void defer_from(Index index);
   void persisted();
   // Messages of type snapshot have an empty `chunk`: the owner fills in the bytes at `offset`.
@@ -120,7 +123,6 @@ class Core {
   [[nodiscard]] bool may_leave(const Message& m) const;
   [[nodiscard]] const Message* overdue_acknowledgement() const;
   void forget_from(Index index);
-  void commit_to(Index index);
   void set_fault(std::string_view what);
 
   // --- elections

@@ -48,8 +48,9 @@ struct Replica::State {
   struct Batch {
     std::shared_ptr<LogStore::Work> work;
     BackgroundDisk* thread;
-    Job job = nullptr;    // null while it waits for its next attempt
-    Micros retry_at = 0;  // 0: no attempt has failed
+    bool writes_snapshot;  // the log cannot read its snapshot until the batch is done
+    Job job = nullptr;     // null while it waits for its next attempt
+    Micros retry_at = 0;   // 0: no attempt has failed
 
     void submit() {
       job = thread->submit([shared = work](Disk& disk) { return (*shared)(disk); });
@@ -78,6 +79,8 @@ struct Replica::State {
   [[nodiscard]] uint64_t log_bytes_needed() const;
   [[nodiscard]] Status move_to_reserved_log(Ready& ready);
   void put_entries(const Ready& ready);
+  [[nodiscard]] bool make_room_for_chunk(const Message& m);
+  [[nodiscard]] uint64_t state_bytes_needed() const;
   [[nodiscard]] bool has_disk_work();
   [[nodiscard]] Status begin_sync();
   [[nodiscard]] Status finish_sync();
@@ -115,6 +118,7 @@ struct Replica::State {
   std::deque<Job> deletions;
   std::vector<Message> messages;
   std::optional<Snapshot> outgoing;  // held in memory only while it is being sent to a peer
+  SnapshotFile incoming;             // the snapshot that a leader sent last, up to the end of its latest chunk
   Status failure;
 };
 
@@ -219,7 +223,22 @@ Micros Replica::next_tick() const {
 void Replica::step(const Message& message) {
   if (!state_->core || state_->repair) return;
   if (state_->core->log().bytes() > kHeldLogBytesMax && (state_->own || disk_space().is_full)) return;
+  if (message.type == MessageType::snapshot && !state_->make_room_for_chunk(message)) return;
   state_->core->step(message);
+}
+
+// Returns false while the files are too small, and the leader then repeats the chunk. An installed snapshot that cannot
+// be written would hold back all later votes [owned-space].
+bool Replica::State::make_room_for_chunk(const Message& m) {
+  if (!may_reserve || reservation.log_bytes() == 0) return true;
+  if (m.to != options.id || m.term < core->term() || m.index <= core->committed()) return true;
+  const uint64_t data_bytes = std::min(m.offset + m.chunk.size(), options.limits.snapshot_bytes_max);
+  incoming = {m.index, m.log_term, snapshot_file_bytes({m.index, m.log_term, m.configuration, {}}) + data_bytes};
+  return incoming.bytes <= reservation.snapshot_bytes();
+}
+
+uint64_t Replica::State::state_bytes_needed() const {
+  return std::max(machine.snapshot_bytes(), incoming.index > applied ? incoming.bytes : 0);
 }
 
 namespace {
@@ -256,7 +275,7 @@ Status Replica::State::flush() {
   if (Status status = begin_sync(); !status) return status;
   if (Status status = collect_messages(); !status) return status;
   apply_committed();
-  if (may_reserve) reservation.grow(machine.snapshot_bytes(), log_bytes_needed(), now);
+  if (may_reserve) reservation.grow(state_bytes_needed(), log_bytes_needed(), now);
   if (Status status = continue_snapshot(); !status) return status;
   if (Status status = delete_needless_files(); !status) return status;
   report_leadership();
@@ -297,11 +316,14 @@ Status Replica::State::move_to_reserved_log(Ready& ready) {
 
 // An entry that does not fit waits for a larger file or for a snapshot. Votes do not wait with it [owned-space].
 void Replica::State::put_entries(const Ready& ready) {
+  if (reserved != nullptr) reserved->set_committed(core->committed());
   for (Index i = ready.entries_first; i <= ready.entries_last; ++i) {
     const Entry& entry = core->log().at(i);
     const uint64_t needed = reserved == nullptr ? 0 : reserved->capacity_for(entry);
     if (needed > reservation.log_bytes()) {
       awaited_log_bytes = needed;
+      // After a restart of all servers, the leader cannot tell what is committed until this entry is stored.
+      if (reserved != nullptr && core->role() != Role::leader) core->commit_to(reserved->committed());
       return core->defer_from(i);
     }
     log->put(entry);
@@ -333,8 +355,8 @@ Status Replica::State::begin_sync() {
     return {};
   }
   if (reserved != nullptr) reserved->set_capacity(reservation.log_bytes());
-  syncing =
-      Batch{std::make_shared<LogStore::Work>(log->take_batch()), follows_snapshots ? &disks.snapshots : &disks.log};
+  syncing = Batch{std::make_shared<LogStore::Work>(log->take_batch()),
+                  follows_snapshots ? &disks.snapshots : &disks.log, follows_snapshots};
   syncing->submit();
   return finish_sync();
 }
@@ -359,6 +381,7 @@ Status Replica::State::collect_messages() {
   for (Message& m : core->take_messages()) {
     if (m.type == MessageType::snapshot) {
       if (m.index != core->log().snapshot().index) continue;  // it has waited, and there is a newer snapshot now
+      if (syncing && syncing->writes_snapshot) continue;      // the core repeats a chunk that was lost
       if (Status status = fill_chunk(m); !status) return status;
     }
     messages.push_back(std::move(m));

@@ -281,7 +281,9 @@ std::string RaftGroup::refuse_growth(uint64_t state_bytes, const Growth& growth)
   state_bytes += core.log().bytes_after(core.applied());
   if (!disk_.admits(state_bytes, growth)) return full_disk_error(self_.id);
   for (const auto& other : links_.others()) {
-    if (!other->disk.admits(state_bytes, growth) && other->link->up()) return full_disk_error(other->name);
+    // A coordinator that went down with a full disk must be able to store the state when it returns.
+    const bool counts = other->link->up() || other->disk.is_full;
+    if (counts && !other->disk.admits(state_bytes, growth)) return full_disk_error(other->name);
   }
   return {};
 }

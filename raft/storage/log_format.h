@@ -45,6 +45,9 @@
 //       57     8  checksum of bytes 0..56
 //       65     -  records: the hard state and the entries of the checkpoint, and then later batches
 //
+// There, the payload of an entry's record begins with 8 more bytes: an index, at most that of the entry, up to which
+// the log was known to be committed.
+//
 // Thread-safety: pure functions.
 #pragma once
 

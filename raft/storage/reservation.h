@@ -34,6 +34,7 @@ class Reservation {
 
   // 0 until all four files exist.
   [[nodiscard]] uint64_t log_bytes() const { return snapshots_.bytes == 0 ? 0 : logs_.bytes; }
+  [[nodiscard]] uint64_t snapshot_bytes() const { return snapshots_.bytes; }
   // A snapshot is due when the applied entries have so many bytes.
   [[nodiscard]] uint64_t log_bytes_between_snapshots() const { return logs_.bytes / 2; }
   [[nodiscard]] DiskSpace space() const;

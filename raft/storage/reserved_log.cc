@@ -11,6 +11,16 @@ namespace chainring::raft {
 namespace {
 
 constexpr uint64_t kHardStateRecordBytes = kRecordHeaderBytes + sizeof(Term) + sizeof(ServerId);
+constexpr uint64_t kPageBytes = 4096;
+
+// The kernel reads a page that is not cached before it overwrites a part of it. So a write that begins a page fills the
+// rest of it with zeros, as far as the file goes.
+std::string padded(std::string bytes, uint64_t position, uint64_t capacity) {
+  const uint64_t end = position + bytes.size();
+  const uint64_t page = (end - 1) / kPageBytes * kPageBytes;
+  if (page >= position && end < capacity) bytes.resize(std::min(page + kPageBytes, capacity) - position);
+  return bytes;
+}
 
 std::string_view log_name(uint64_t generation) { return kLogNames[generation % 2]; }
 
@@ -128,12 +138,15 @@ bool ReservedLog::replay(const LogRecord& record, Contents& contents) {
     contents.hard_state = hard_state_ = *state;
     return true;
   }
-  auto entry = decode<Entry>(record.payload);
+  const auto known = decode<Index>(record.payload.substr(0, sizeof(Index)));
+  if (!known) return false;
+  auto entry = decode<Entry>(record.payload.substr(sizeof(Index)));
   if (!entry || entry->index <= snapshot_.index || entry->index > last_index() + 1) return false;
-  if (entry->kind > EntryKind::no_op) return false;
+  if (entry->kind > EntryKind::no_op || *known > entry->index) return false;
   if (entry->kind == EntryKind::configuration && !configuration_of(*entry)) return false;
   contents.entries.resize(entry->index - snapshot_.index - 1);
   if (entry->term < (contents.entries.empty() ? snapshot_.term : contents.entries.back().term)) return false;
+  set_committed(*known);
   put(*entry);
   contents.entries.push_back(*std::move(entry));
   return true;
@@ -162,7 +175,8 @@ void ReservedLog::put(const Entry& entry) {
   ASSERT(entry.index <= last_index() + 1, "a log has no gaps");
   if (entry.index <= snapshot_.index) return;
   entries_.resize(entry.index - snapshot_.index - 1);
-  std::string payload = encode(entry);
+  std::string payload = encode(std::min(committed_, entry.index));
+  ByteWriter{payload}(entry);
   const uint64_t end = (entries_.empty() ? 0 : entries_.back().end) + kRecordHeaderBytes + payload.size();
   entries_.push_back({entry.term, std::move(payload), end});
   unwritten_from_ = std::min(unwritten_from_, entry.index);
@@ -209,7 +223,8 @@ LogStore::Work ReservedLog::take_batch() {
   // Nothing is appended to a log that open() found, because whole records may follow its torn one.
   if (size_ == 0 || !has_spare_snapshot_file() || size_ + more > capacity_) return take_checkpoint();
   const uint64_t position = size_;
-  return [files = files_, generation = header_.generation, position, bytes = take_records(position)](Disk& disk) {
+  return [files = files_, generation = header_.generation, position,
+          bytes = padded(take_records(position), position, capacity_)](Disk& disk) {
     return files->write(disk, generation, position, bytes);
   };
 }
@@ -222,7 +237,7 @@ LogStore::Work ReservedLog::take_checkpoint() {
   std::string records = take_records(0);
   header_.end = size_;
   records.insert(0, checkpoint_header_bytes(header_));
-  return [files = files_, header = header_, bytes = std::move(records),
+  return [files = files_, header = header_, bytes = padded(std::move(records), 0, capacity_),
           received = std::exchange(received_, std::nullopt)](Disk& disk) {
     if (received) {
       const FileWriter::InPlace file{kSnapshotNames[header.snapshot_side]};

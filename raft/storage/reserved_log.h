@@ -18,6 +18,7 @@
 // Thread-safety: none; one owner. Memory: it keeps a copy of the entries after the snapshot.
 #pragma once
 
+#include <algorithm>
 #include <deque>
 #include <optional>
 #include <string>
@@ -42,6 +43,10 @@ class ReservedLog final : public LogStore {
 
   // The size of each log file. A batch goes beyond it only if an entry was put that needs more.
   void set_capacity(uint64_t bytes) { capacity_ = bytes; }
+  // The entries that are put from now on record this commit index, or their own index if that is lower.
+  void set_committed(Index index) { committed_ = std::max(committed_, index); }
+  // The highest commit index that was set, or that open() has found.
+  [[nodiscard]] Index committed() const { return committed_; }
   // The capacity that put(entry) needs. A data entry has to leave some room for the entries of new leaders.
   [[nodiscard]] uint64_t capacity_for(const Entry& entry) const;
   // The bytes of the entries after the snapshot, up to and including `index`.
@@ -84,6 +89,7 @@ class ReservedLog final : public LogStore {
   CheckpointHeader header_;  // of the last checkpoint that was taken or loaded
   uint64_t size_ = 0;        // of the log in its file; 0: this object has not written yet
   HardState hard_state_;
+  Index committed_ = 0;
   SnapshotFile snapshot_;  // the newest
   uint8_t snapshot_side_ = 0;
   uint8_t durable_snapshot_side_ = 0;

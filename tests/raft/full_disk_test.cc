@@ -77,6 +77,68 @@ TEST_CASE("Replica: an entry that is larger than the log waits until the files c
   CHECK(trio.one.machine.state.ends_with('y'));
 }
 
+TEST_CASE("Replica: a new leader does not wait for an entry that it had no room for", "[owned-space]") {
+  FullTrio trio;
+  REQUIRE(trio.one.propose(std::string(3 * kReservedUnitBytes, 'y')).ok());
+  trio.pass(kElection);
+  trio.up = {&trio.two, &trio.three};
+  trio.pass(10 * kElection);
+  CHECK((trio.two.replica->leading() || trio.three.replica->leading()));
+  CHECK(trio.two.machine.state == "xxxx");
+}
+
+TEST_CASE("Replica: followers with full logs compact them after a restart of all servers", "[owned-space]") {
+  FullTrio trio;
+  trio.one.disk.set_full(false);
+  for (Server* server : trio.all) server->snapshot_disk.set_slow(true);
+  trio.add_entries(100);
+  trio.pass(kElection);
+  REQUIRE(trio.one.replica->core()->stable() > trio.two.replica->core()->stable());
+  for (Server* server : trio.all) {
+    server->crash_and_restart();
+    server->snapshot_disk.set_slow(false);
+  }
+  trio.one.pass(2 * kElection);
+  trio.pass(kElection);
+  CHECK(trio.one.replica->leading());
+  CHECK(trio.two.machine.state == std::string(104, 'x'));
+}
+
+TEST_CASE("Replica: a follower without room for a snapshot votes, and takes the snapshot later", "[owned-space]") {
+  FullTrio trio;
+  trio.up = {&trio.one, &trio.two};
+  for (Server* server : trio.up) server->disk.set_full(false);
+  REQUIRE(trio.one.propose(std::string(3 * kReservedUnitBytes, 'y')).ok());
+  trio.pass(kElection);
+  trio.up = trio.all;
+  trio.pass(kElection);
+  CHECK(trio.three.machine.state == "xxxx");
+  trio.up = {&trio.two, &trio.three};
+  trio.pass(10 * kElection);
+  CHECK(trio.two.replica->core()->role() == Role::leader);
+  trio.three.disk.set_full(false);
+  trio.pass(2 * kNoSpaceRetryInterval);
+  CHECK(trio.two.replica->leading());
+  CHECK(trio.three.machine.state.ends_with('y'));
+}
+
+TEST_CASE("Replica: a leader sends no snapshot while it moves that snapshot to reserved space", "[owned-space]") {
+  Trio trio(3);
+  trio.up = {&trio.one, &trio.two};
+  trio.add_entries(10);
+  trio.one.replica->allow_reserved_log();
+  trio.pass(kElection);
+  trio.one.snapshot_disk.set_slow(true);
+  trio.add_entries(1);
+  REQUIRE(trio.one.replica->core()->stable() < trio.two.replica->core()->stable());
+  trio.up = trio.all;
+  trio.pass(kElection);
+  CHECK(trio.three.machine.state.empty());
+  trio.one.snapshot_disk.set_slow(false);
+  trio.pass(kElection);
+  CHECK(trio.three.machine.state == std::string(11, 'x'));
+}
+
 TEST_CASE("Replica: where reserved space does not help, writes and starts wait", "[writes-await-space]") {
   Trio trio(3);
   const bool is_reserved = GENERATE(false, true);

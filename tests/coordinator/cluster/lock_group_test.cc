@@ -526,6 +526,11 @@ TEST_CASE("Locks in a group: a full disk refuses new locks, but no renewal or re
   while (set(count) == "+OK\r\n") REQUIRE(++count < 60);
   CHECK(count > 30);
   CHECK_THAT(set(count), Catch::StartsWith("-OOM") && Catch::Contains("the disk of coordinator"));
+  group.kill(follower);
+  group.pass(kMicrosPerSecond / 4);
+  CHECK_THAT(set(count), Catch::StartsWith("-OOM"));
+  group.start(follower);
+  group.pass(kMicrosPerSecond / 4);
   CHECK_THAT(group.ask(concat("SCRIPT LOAD --", std::string(400'000, 's'))), Catch::StartsWith("-OOM"));
   CHECK_THAT(group.ask("SCRIPT LOAD return(1)"), Catch::StartsWith("$40"));
   for (int i = 0; i < 150; ++i) REQUIRE(set(0) == "+OK\r\n");  // they would fill the log twice
@@ -538,6 +543,16 @@ TEST_CASE("Locks in a group: a full disk refuses new locks, but no renewal or re
   for (size_t i = 0; i < 3; ++i) group.disk(i).set_full(false);
   group.pass(kMicrosPerSecond);
   for (int i = 0; i < 100; ++i) REQUIRE(set(i) == "+OK\r\n");
+}
+
+TEST_CASE("DiskRoom: a large entry needs ample room, also on a disk that is not full", "[growth-refused]") {
+  const Growth large{.state_bytes = 4'000'000, .entry_bytes = 4'000'000};
+  const DiskRoom tight{.state_bytes_max = 4'500'000};
+  const DiskRoom ample{.state_bytes_max = 20'000'000};
+  CHECK_FALSE(tight.admits(0, large));
+  CHECK(tight.admits(4'000'000, {.entry_bytes = DiskRoom::kEntryBytesMax}));
+  CHECK(ample.admits(0, large));
+  CHECK_FALSE(ample.admits(10'000'000, large));
 }
 
 TEST_CASE("Clients of a coordinator: what it is, who leads, and what it refuses") {
