@@ -358,7 +358,6 @@ inline protocol::Record record(Slot slot, Sequence sequence, std::string_view ke
 
 inline std::string set_op(std::string_view key, std::string_view text, Millis deadline = engine::kNoDeadline) {
   std::string payload;
-  WireVersion version = kWireVersion;
   ByteWriter writer(payload);
   writer(deadline, engine::ValueType::string);
   writer.raw(text);
