@@ -25,6 +25,7 @@ from processes import SECRETS, Cluster, Disk
 
 COPIES = 2  # With more nodes than copies, no log has all slots.
 DATA_FACTOR, WRITE_SECONDS, RESERVE_BYTES = 4, 6, 16 << 20  # see "Disk space" in docs/operations/persistence.md
+COORDINATOR_BYTES = 16 << 20  # see "Disks" in docs/operations/sizing.md
 IMBALANCE = 1.03  # A node may get this much more than its fair share of the slots.
 SPREAD_SECONDS = 20  # until all processes have a change of what the cluster shares
 SETTINGS = ("--lease-ms", "3000", "--election-ms", "400", "--request-timeout-ms", "10000")  # for a busy machine
@@ -287,6 +288,7 @@ class Operator:
             share = min(1, IMBALANCE * weight * max(COPIES / total, (COPIES - 1) / (total - most)))
             data = share * (self.options.data_mb << 20)
             size = int(data * (DATA_FACTOR + WRITE_SECONDS / actions.OVERWRITE_SECONDS)) + RESERVE_BYTES
+            size += COORDINATOR_BYTES
             disk = self.cluster.disks[node.host.name]
             usage = shutil.disk_usage(disk.directory)
             if size > usage.total or shrink and usage.used <= 2 * data:
