@@ -103,6 +103,12 @@ void Participant::follow_table(bool all) {
   fail_if([&](const Branch& branch) { return all || !branch.fits(view_.table); });
   for (const auto& [id, open] : open_) tasks_.wake(open.task);  // the keys that it waits for may be in doubt now
   if (store_.database() == nullptr) return;
+  // An outcome may have gone to a slot's previous head, so the new one asks at once, unless it has very many locks.
+  if (!store_.locks().empty() && ask_at_ <= view_.now.mono + kAskInterval) {
+    store_.locks().for_each_recorded(
+        [&](Slot, const TransactionLocks::Recorded& lock) { overdue_.try_emplace(lock.id); });
+    ask_at_ = view_.now.mono;
+  }
   store_.provisional->discard_if(
       [&](Slot slot) { return all || !is_settled(view_.table, slot, store_.chains().epoch(slot)); });
 }
