@@ -403,8 +403,8 @@ void AppendLog::check_pass() {
   const bool is_void = copier_->base_bytes() == 0 && !copier_->has_work() &&
                        writer_->bytes_in_files() > kIdleLogBytesMax && all_chains_have_logs(view_.table);
   // Inherited slots are rewritten when no chain waits for this node any more [log-inherits].
-  const bool outgrows_ancestors =
-      !ancestors_.empty() && !is_joining_ && !is_learning_ && (serves_slots_ || copier_->base_bytes() == 0);
+  const bool outgrows_ancestors = !ancestors_.empty() && !budget_.is_tight() && !is_joining_ && !is_learning_ &&
+                                  (serves_slots_ || copier_->base_bytes() == 0);
   if ((!has_doubled && !is_void && !outgrows_ancestors && !budget_.calls_for_pass()) || !copier_->may_begin_pass())
     return;
   begin_file();

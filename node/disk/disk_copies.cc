@@ -6,6 +6,12 @@
 #include "protocol/wire/runs.h"
 
 namespace chainring::node {
+namespace {
+
+// The survey of a log takes about one part in so many of the time until its slots are loaded.
+constexpr uint32_t kSurveyParts = 5;
+
+}  // namespace
 
 void DiskCopies::set_wanted(bool wanted) {
   const bool is_tight = budget_.is_tight();
@@ -204,7 +210,7 @@ void DiskCopies::survey() {
   };
   uint64_t bytes = 0;
   for (const auto& [name, copy] : copies_) bytes += is_unread(name, copy) ? copy.files.size() * kLogFileBytes : 0;
-  expect_bytes(bytes, kSlotCount);
+  expect_bytes(kSurveyParts * bytes, kSlotCount);
   for (auto& [name, copy] : copies_) {
     if (!is_unread(name, copy)) continue;
     std::vector<LogFileName> files;
@@ -229,6 +235,7 @@ void DiskCopies::add_to(protocol::DiskReport& report) const {
   report.reloads = on_disk().any() && (fiber_.is_running() || plan_due_);
   if (view_.self != kNoMember && view_.table.message().seals.empty() && !is_wanted_ && !report.reloads) return;
   progress().add_to(report, view_.now.mono);
+  if (reading_ && has_surveyed_) report.slots_done += (report.slots_total - report.slots_done) / kSurveyParts;
   report.trouble = trouble_;
   report.searched.assign(searched_.begin(), searched_.end());
   report.has_surveyed = has_surveyed_;
@@ -416,8 +423,9 @@ std::string DiskCopies::read_slots(LogSurvey& survey, const LogLoading::Wanted& 
   loading.run([&](const LogLoading::Loaded& one) {
     if (!take(one)) return false;
     store_.prepared.read_notes_of(one.slot);
-    // On a tight disk, the old log has to be free to go before the new one is written [log-inherits].
-    if (!one.span || files.empty() || !append_log_.has_positions() || budget_.is_tight()) return true;
+    // If other nodes have the slot, the old log has to be free to go from a tight disk [log-inherits].
+    const bool makes_room = wanted.has_other_source && budget_.is_tight();
+    if (!one.span || files.empty() || !append_log_.has_positions() || makes_room) return true;
     const Millis ends_at = std::max<Millis>(1, std::min({log.run_of(one.slot)->until, log.ends_at, wanted.until}));
     const LogInheritance from{log.writer, names.front().number, names.back().number, *one.span};
     append_log_.inherit({one.slot, from, one.copy_bytes, marks, wanted.has_other_source ? ends_at : 0}, files);

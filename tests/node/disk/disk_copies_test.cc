@@ -219,6 +219,20 @@ TEST_CASE("DiskCopies: the last spare copy goes when room is short, but not one 
   CHECK(log_files(f.disk).size() == (serves ? 1 : 2));
 }
 
+TEST_CASE("DiskCopies: a start needs no room for a second copy", "[log-inherits]") {
+  CountedLog f;
+  f.first.write({"SET", LogRig::key(0, 1), std::string(2'000'000, 'v')});
+  f.first.pass(kSecond);
+  f.disk.set_capacity(f.first.budget.reserve() + 3'500'000);
+  f.second.survey();
+  f.second.load();
+  f.second.serve_loaded();
+  f.second.pass(8 * kSecond);
+  REQUIRE(f.second.budget.is_tight());
+  CHECK(f.second.log.figures().times_behind == 0);
+  CHECK(f.second.log.ancestors().size() == 1);
+}
+
 TEST_CASE("DiskCopies: a log is complete only if it was closed, or has the seal", "[complete-copy]") {
   CountedLog f;
   const int end = GENERATE(0, 1, 2, 3);
