@@ -115,6 +115,15 @@ void Simulation::restart(uint32_t place) {
   if (Status status = server.start(options_, now_); !status) {
     return checker_.fail(server.id, "recovery: " + std::string(status.message()));
   }
+  // A server that cannot sync what it has read has not finished its start, and must be silent [writes-await-space].
+  if (server.replica->disk_space().is_full) {
+    server.replica->tick(now_ + kDownTimeMax);
+    if (!server.replica->flush().ok() || !server.replica->take_messages().empty())
+      return checker_.fail(server.id, "recovery: it takes part before its log is synced");
+    server.stop();
+    if (random_.percent(50)) server.disk.crash(random_);
+    return schedule(kDownTimeMax, EventKind::restart, place, server.life);
+  }
   server.machine->notes.clear();
   if (const Core* core = server.replica->core()) checker_.started(server.id, *core);
   schedule_turn(place, now_);
