@@ -115,6 +115,7 @@ TEST_CASE("RequestScheduler: what changes no key is served while the logs are be
 
 TEST_CASE("Participant: expiry and decided transactions go on while the logs are behind", "[log-brakes]") {
   Braked node;
+  node.home_epoch = 2;  // Another node decides the transaction.
   node.note(LogState::counts);
   CHECK(node.ask("SET b 1 PX 100") == "+OK\r\n");
   CHECK(node.vote(1, {"INCR", "a"}) == ":2\r\nyes");

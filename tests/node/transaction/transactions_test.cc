@@ -226,6 +226,7 @@ TEST_CASE("Participant: beyond maxmemory-transactions the youngest gives up, and
 
 TEST_CASE("Participant: keys that a transaction is about to write count for a change of the rules", "[pinned-keys]") {
   Part part;
+  part.home_epoch = 2;  // Another node decides the transaction.
   part.scene.node.set_piece_bytes(GENERATE(size_t{1}, engine::kPieceBytes));
   CHECK(part.vote(1, {"SET", "bull:q:1", "1"}) == "+OK\r\nyes");
   part.scene.next_rules = std::vector<std::string>{"bull:(*):**"};
