@@ -108,7 +108,10 @@ void Router::request_stop(Now now) {
   now_ = now;
   if (stopping()) return;
   agenda_.wake_by(kLinks, 0);
-  const Micros timeout = settings_.number(Setting::drain_timeout_ms) * kMicrosPerMilli;
+  Micros timeout = settings_.number(Setting::drain_timeout_ms) * kMicrosPerMilli;
+  // A router that the cluster refuses can only let its requests time out [misfit-refuses].
+  if (transport_.version().is_excluded())
+    timeout = std::min(timeout, settings_.number(Setting::request_timeout_ms) * kMicrosPerMilli);
   stop_by_ = std::min(now.mono + timeout, stop_deadline(settings_, now.mono));  // [stop-in-time]
   const Micros limit = stop_by_ - now.mono;
   leader_.note_stop();
