@@ -277,8 +277,11 @@ TEST_CASE("Backup: a key that becomes a lock after the cut is there once", "[bac
   BackupScene scene(with_small_sockets(true));
   scene.write_bulk("old");
   scene.write({{"SET", "job:1", "key"}});
-  scene.world().delay_path(scene.member("a", 0), scene.router(0), 50 * kMicrosPerMilli);
-  scene.begin_stalled(BackupWay::sync);
+  // The router needs several round trips to the leader before it reads the locks.
+  for (const HostId host : scene.hosts().coordinators())
+    scene.world().delay_path(host, scene.router(0), 100 * kMicrosPerMilli);
+  scene.client.begin(BackupWay::sync, 0);
+  scene.pass_ms(40);
   scene.write({{"DEL", "job:1"}});
   scene.write({{"RING", "LOCKS", "ADD", "job:**"}});
   scene.write({{"SET", "job:1", "lock"}});
