@@ -150,6 +150,10 @@ Result<PlacementRules> PlacementRules::compile(const std::vector<std::string>& p
   PlacementRules rules;
   for (auto pattern = patterns.begin(); pattern != patterns.end(); ++pattern) {
     if (std::find(patterns.begin(), pattern, *pattern) != pattern) return refused(*pattern, "is there already");
+    if (*pattern == kUnshardedRule) {
+      rules.is_unsharded_ = true;
+      continue;
+    }
     Result<PlacementRule> rule = PlacementRule::compile(*pattern);
     if (!rule) return rule.status();
     for (size_t byte = 0; byte < rules.first_bytes_.size() && !is_lock_rule(*pattern); ++byte) {
@@ -177,6 +181,7 @@ bool PlacementRules::may_fit_lock_rule(std::string_view key) const {
 }
 
 std::string_view PlacementRules::tag_of(std::string_view key) const {
+  if (is_unsharded_) return key.substr(0, 0);
   const std::string_view in_braces = hash_tag(key);
   if (in_braces.size() != key.size()) return in_braces;
   for (const PlacementRule& rule : rules_) {

@@ -9,8 +9,12 @@
 // A lock pattern is a rule of another kind [lock-patterns]. It has no parentheses, and the keys that match it, whole or
 // by their {tag}, are in no slot but at the coordinators. Lists of rules have it with kLockRuleMark in front.
 //
-// Rules and patterns apply to names of at most kPlacementKeyBytesMax. That limit cannot change, because it has decided
-// where stored keys are. A longer name that fits a lock pattern is refused [long-lock-names].
+// kUnshardedRule is the rule of `sharding no` [one-slot]. Wherever it stands in a list, it puts every key that is no
+// lock into kUnshardedSlot, whatever the key's tag or length. The other rules stay in the list, and apply again without
+// it.
+//
+// Other rules and patterns apply to names of at most kPlacementKeyBytesMax. That limit cannot change, because it has
+// decided where stored keys are. A longer name that fits a lock pattern is refused [long-lock-names].
 //
 // Thread-safety: immutable values. Cost: none for a key whose first two bytes begin no rule. A rule with wildcards
 // takes at most kPlacementKeyBytesMax squared steps, and hardly ever more than the key's length.
@@ -34,8 +38,10 @@ namespace chainring::protocol {
 
 inline constexpr size_t kPlacementRulesMax = 64;
 inline constexpr size_t kPlacementPatternBytesMax = 256;
-inline constexpr size_t kPlacementKeyBytesMax = 512;  // longer keys match no rule
-inline constexpr char kLockRuleMark = ')';            // no other rule can begin with it
+inline constexpr size_t kPlacementKeyBytesMax = 512;      // longer keys match no rule
+inline constexpr char kLockRuleMark = ')';                // no other rule can begin with it
+inline constexpr std::string_view kUnshardedRule = "**";  // every other placement rule has parentheses
+inline constexpr Slot kUnshardedSlot = 0;                 // the slot of the empty tag
 inline constexpr std::string_view kTooLongForPattern =
     "ERR a name that matches a lock pattern may have at most 512 bytes; shorten it, or begin it with one of the "
     "lock-prefixes";
@@ -76,12 +82,15 @@ class PlacementRules {
   // Refuses more than kPlacementRulesMax, and the same pattern twice.
   [[nodiscard]] static Result<PlacementRules> compile(const std::vector<std::string>& patterns);
 
-  [[nodiscard]] bool empty() const { return rules_.empty(); }
+  [[nodiscard]] bool empty() const { return rules_.empty() && !is_unsharded_; }
+  [[nodiscard]] bool is_unsharded() const { return is_unsharded_; }
   // The bytes that decide the slot: the {tag}, else the tag of the first rule that matches, else the whole key.
+  // Without sharding, the tag is empty.
   [[nodiscard]] std::string_view tag_of(std::string_view key) const;
   [[nodiscard]] Slot slot_of(std::string_view key) const { return slot_of(key, hash_tag(key)); }
   // REQUIRES: `tag` is hash_tag(key).
   [[nodiscard]] Slot slot_of(std::string_view key, std::string_view tag) const {
+    if (is_unsharded_) return kUnshardedSlot;
     const bool may_match =
         key.size() < 2 || (first_bytes_[static_cast<uint8_t>(key[0])] && second_bytes_[static_cast<uint8_t>(key[1])]);
     return slot_of_tag(may_match ? tag_of(key) : tag);
@@ -100,6 +109,7 @@ class PlacementRules {
 
   std::vector<PlacementRule> rules_;
   std::vector<PlacementRule> lock_rules_;
+  bool is_unsharded_ = false;
   // The bytes with which keys that match rules_ can begin. Nearly every cluster has rules, and few keys match them. The
   // first byte alone would not tell `user:1` from `unacked`.
   std::array<bool, 256> first_bytes_{};
@@ -123,6 +133,10 @@ class Placement {
   // The one way from a key to its slot.
   [[nodiscard]] Slot slot_of(std::string_view key) const { return in_force_.slot_of(key); }
   [[nodiscard]] Slot slot_of(std::string_view key, std::string_view tag) const { return in_force_.slot_of(key, tag); }
+  // Whether all requests for data go to kUnshardedSlot. Keys may still be on their way there.
+  [[nodiscard]] bool is_unsharded() const { return in_force_.is_unsharded(); }
+  // Whether all keys are in kUnshardedSlot, so that the other slots need no visit.
+  [[nodiscard]] bool has_one_slot() const { return is_unsharded() && (!is_moving() || other_.is_unsharded()); }
   [[nodiscard]] bool changing() const { return changing_; }
   [[nodiscard]] bool holds_keys_back() const { return changing_ && phase_ == RulesPhase::check; }
   [[nodiscard]] bool is_moving() const { return phase_ == RulesPhase::move; }
