@@ -143,8 +143,12 @@ bool PlacementRule::may_have(size_t index, char byte) const {
   return false;
 }
 
+bool has_unsharded_rule(const std::vector<std::string>& rules) {
+  return std::ranges::find(rules, kUnshardedRule) != rules.end();
+}
+
 Result<PlacementRules> PlacementRules::compile(const std::vector<std::string>& patterns) {
-  if (patterns.size() > kPlacementRulesMax) {
+  if (patterns.size() > kPlacementRulesMax + (has_unsharded_rule(patterns) ? 1 : 0)) {
     return Status(ErrorCode::invalid_argument, concat("there can be ", kPlacementRulesMax, " rules at most"));
   }
   PlacementRules rules;

@@ -79,7 +79,7 @@ class PlacementRule {
 // A list of rules, in the order in which they were added.
 class PlacementRules {
  public:
-  // Refuses more than kPlacementRulesMax, and the same pattern twice.
+  // Refuses more than kPlacementRulesMax beside kUnshardedRule, and the same pattern twice.
   [[nodiscard]] static Result<PlacementRules> compile(const std::vector<std::string>& patterns);
 
   [[nodiscard]] bool empty() const { return rules_.empty() && !is_unsharded_; }
@@ -169,5 +169,7 @@ class Placement {
   RulesPhase phase_ = RulesPhase::check;
   bool changing_ = false;
 };
+
+[[nodiscard]] bool has_unsharded_rule(const std::vector<std::string>& rules);
 
 }  // namespace chainring::protocol

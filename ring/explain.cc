@@ -12,6 +12,7 @@ namespace {
 
 // What decides the slot.
 std::string reason_of(const Table& table, std::string_view key) {
+  if (table.placement().is_unsharded()) return "sharding no, which keeps all keys in one slot";
   const std::vector<std::string>& patterns = table.message().rules;
   for (size_t count = 1; count <= patterns.size(); ++count) {
     const auto rules =

@@ -22,6 +22,7 @@ void merge_config(engine::BackupConfig& config, const engine::BackupConfig& late
   append_missing(config.lock_prefixes, later.lock_prefixes);
   append_missing(config.lock_patterns, later.lock_patterns);
   append_missing(config.placement_rules, later.placement_rules);
+  std::erase(config.placement_rules, protocol::kUnshardedRule);
   append_missing(config.scripts, later.scripts);
   for (const auto& [name, value] : later.settings) config.settings[name] = value;
 }
@@ -29,6 +30,7 @@ void merge_config(engine::BackupConfig& config, const engine::BackupConfig& late
 engine::BackupConfig restored_rules(const engine::BackupConfig& cluster, const engine::BackupConfig& backup,
                                     bool has_keys) {
   engine::BackupConfig wanted = cluster;
+  std::erase(wanted.placement_rules, protocol::kUnshardedRule);  // rule_changes() leaves it alone
   // The prefixes of a cluster never change, but a pattern makes the same names locks.
   std::vector<std::string> patterns = backup.lock_patterns;
   for (const std::string& prefix : backup.lock_prefixes) {
@@ -42,7 +44,7 @@ engine::BackupConfig restored_rules(const engine::BackupConfig& cluster, const e
     return wanted;
   }
   // Every new cluster has the default rules. Somebody has chosen the others, so they stay.
-  std::vector<std::string> chosen = cluster.placement_rules;
+  std::vector<std::string> chosen = wanted.placement_rules;
   const auto defaults = protocol::parse_placement_rules(Settings(kCoordinatorRole).text(Setting::placement_rules));
   for (const std::string& rule : *defaults) std::erase(chosen, rule);
   wanted.placement_rules = backup.placement_rules;
@@ -62,6 +64,7 @@ std::vector<RuleChange> rule_changes(const std::vector<std::string>& present, co
   std::vector<RuleChange> changes;
   auto next = wanted.begin();  // the first rule that is not in its place yet
   for (const std::string& rule : present) {
+    if (rule == protocol::kUnshardedRule) continue;
     if (next != wanted.end() && rule == *next) ++next;
     if (std::ranges::count(wanted, rule) == 0) changes.push_back({false, rule});
   }

@@ -35,6 +35,8 @@ constexpr size_t kElementsPerRequest = 1024;
 constexpr size_t kStringPieceBytes = size_t{512} << 10;
 constexpr size_t kGatheredKeyBytesMax = 1024;           // of its name and its value
 constexpr size_t kGatheredBytesMax = size_t{32} << 20;  // in memory, and in the file since the oldest
+// A slot with so much fills its requests. If it has all keys, the cluster would be idle while more are gathered.
+constexpr size_t kGatheredSlotBytesMax = size_t{256} << 10;
 constexpr std::string_view kLargeLocks = "keys with the name of a lock that are too large for a lock";
 
 std::string shortest_text(double score) {
@@ -121,7 +123,8 @@ void ImportRequests::begin_key(const RdbRecord& record) {
   const bool is_protected = std::exchange(protects_next_, false);
   if (++keys_seen_ <= options_.from.keys) return;
   while (!gathered_.empty() &&
-         std::max(gathered_bytes_, record.offset - gathered_.front().offset) > kGatheredBytesMax) {
+         (std::max(gathered_bytes_, record.offset - gathered_.front().offset) > kGatheredBytesMax ||
+          by_slot_[gathered_.front().slot].size() > kGatheredSlotBytesMax)) {
     write_oldest_gathered();
   }
   enter_database(record.db);

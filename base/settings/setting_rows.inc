@@ -127,6 +127,9 @@ SETTING(on_loss, "on-loss", choice, cluster, .roles = kCoordinator, .initial = "
            "never saved always restart empty.")
 SETTING(founding, "founding", choice, cluster, .roles = kCoordinator, .initial = "new", .choices = "new|recover",
     .doc = "What coordinators with empty directories do: bootstrap a new cluster, or wait for chainring recover.")
+SETTING(sharding, "sharding", boolean, cluster, .roles = kCoordinator, .initial = "yes",
+    .doc = "Whether a new cluster spreads its keys over the slots. With no, they share one slot. Under chainring host, "
+           "the default is no if every node holds every key. An existing cluster is switched with chainring reshard.")
 SETTING(placement_rules, "placement-rules", text, cluster, .roles = kCoordinator,
     .initial = "bull:(*):**,bq:(*):**,(unacked)**,(dramatiq):**",
     .is_list = true,

@@ -6,6 +6,7 @@
 #include "base/ids.h"
 #include "base/text.h"
 #include "cli/commands/reshard_text.h"
+#include "cli/commands/rules.h"
 #include "client/control_socket.h"
 #include "client/options.h"
 #include "client/ring_connection.h"
@@ -73,6 +74,7 @@ class Reshard {
       case ReshardCommand::Verb::cancel:
         return cancel();
       case ReshardCommand::Verb::status:
+      case ReshardCommand::Verb::none:
         break;
     }
     return status();
@@ -362,6 +364,11 @@ class Reshard {
 };
 
 int run_reshard(const ReshardCommand& command) {
+  if (command.sharding) {
+    return switch_sharding(command, {.to_sharding = command.sharding == "yes",
+                                     .only_plans = command.verb == ReshardCommand::Verb::plan,
+                                     .waits = !command.no_wait});
+  }
   Result<client::FoundCluster> found = client::find_cluster(command);
   return found ? Reshard(command, *std::move(found)).run() : fail(found.status().message());
 }
@@ -372,9 +379,19 @@ Result<console::Invocation> reshard_invocation(ReshardCommand& command) {
   const auto misplaced = [](const char* option) {
     return console::wrong_usage("reshard", concat(option, " cannot be used with this subcommand"));
   };
+  if (command.sharding) {
+    if (command.sharding != "yes" && command.sharding != "no")
+      return console::wrong_usage("reshard", "--sharding takes yes or no");
+    if (command.change || (verb != Verb::none && verb != Verb::plan)) return misplaced("--sharding");
+    if (command.json || command.watch)
+      return console::wrong_usage("reshard", "--json and --watch cannot be used with --sharding");
+  } else if (verb == Verb::none) {
+    return console::wrong_usage("reshard", "a subcommand or --sharding is required");
+  }
   if (command.json && verb != Verb::plan && verb != Verb::status) return misplaced("--json");
   if (command.watch && (verb != Verb::status || command.json)) return misplaced("--watch");
-  if (command.no_wait && verb != Verb::change && verb != Verb::cancel) return misplaced("--no-wait");
+  if (command.no_wait && verb != Verb::change && verb != Verb::cancel && verb != Verb::none)
+    return misplaced("--no-wait");
   return console::Invocation(command, run_reshard);
 }
 
@@ -414,9 +431,13 @@ console::CommandParser define_reshard(console::CommandBuilder app) {
   const auto add_verb = [&](const char* name, Verb verb, const char* doc) {
     return app.add_subcommand(name, doc).fallthrough().callback([command, verb] { command->verb = verb; });
   };
-  app.require_subcommand(1, 1);
+  app.require_subcommand(0, 1);
   app.fallthrough();  // options may also follow the verb
   client::add_cluster_options(app, *command);
+  app.add_option_function(
+         "--sharding", [command](const std::string& value) { command->sharding = value; },
+         "Alone or with plan: spread the keys over all slots, or keep them in one.")
+      .type_name("yes|no");
   app.add_flag("--no-wait", command->no_wait, "Exit as soon as the change has begun, without showing progress.");
   app.add_flag("--watch", command->watch, "With status: keep showing the progress until the change is complete.");
   app.add_flag("--json", command->json, "With plan or status: print JSON (see docs/status.md).");

@@ -10,8 +10,9 @@
 namespace chainring::cli {
 
 struct ReshardCommand : client::ClusterOptions {
-  enum class Verb { change, plan, pause, resume, cancel, status };
-  Verb verb = Verb::status;
+  enum class Verb { change, plan, pause, resume, cancel, status, none };
+  Verb verb = Verb::none;
+  std::optional<std::string> sharding;  // the value of --sharding
   // For `change`, and for a `plan` of a named change. When a node is added without a name, `chainring up` chooses it.
   std::optional<client::RingChange> change;
   bool json = false;

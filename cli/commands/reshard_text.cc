@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "base/text_table.h"
+#include "coordinator/report/sharding.h"
 
 namespace chainring::cli {
 namespace {
@@ -66,6 +67,10 @@ std::string to_text(const client::PlanReport& plan) {
   if (plan.evicted_bytes > 0 && plan.data_bytes > 0) {
     append_text(out, "about ", bytes_text(plan.evicted_bytes), " of ", bytes_text(plan.data_bytes), " of keys",
                 part_text(plan.evicted_bytes, plan.data_bytes), " would be evicted\n");
+  }
+  if (plan.spreading) {
+    append_text(out, "\nThis change switches sharding on before slots move.\n",
+                coordinator::switch_text(true, plan.spreading->keys, plan.spreading->takes_ms * kMicrosPerMilli));
   }
   if (plan.refusal) append_text(out, "this would be refused, because ", printable(*plan.refusal), '\n');
   return out;

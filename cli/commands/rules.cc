@@ -17,8 +17,10 @@
 #include "console/print.h"
 #include "console/progress_display.h"
 #include "console/secret_input.h"
+#include "coordinator/report/sharding.h"
 #include "io/real_clock.h"
 #include "protocol/command/version_gate.h"
+#include "protocol/placement_rules.h"
 #include "protocol/reply.h"
 
 namespace chainring::cli {
@@ -29,7 +31,6 @@ constexpr int kAttemptsMax = 400;              // while the nodes are still chec
 constexpr timespec kPause{0, 250'000'000};
 constexpr Micros kRulesPollEvery = 100 * kMicrosPerMilli;
 constexpr Micros kRulesSilenceMax = 60 * kMicrosPerSecond;
-constexpr std::string_view kHowToWatchMove = "run the command again with --move to see its progress";
 
 std::vector<std::string> request_of(const RulesCommand& command) {
   const char* const kind = command.of_locks ? "LOCKS" : "RULES";
@@ -86,8 +87,13 @@ bool is_too_old_to_move(const Status& error) {
 // Each step returns the exit status.
 class RulesRun {
  public:
-  RulesRun(const RulesCommand& command, const client::FoundCluster& found)
-      : command_(command), endpoint_(found.endpoint), ring_(found.endpoint, found.origin) {}
+  // `name` begins the error messages. `again` says how to run the command in order to watch a move.
+  RulesRun(const RulesCommand& command, const client::FoundCluster& found, const char* name, std::string_view again)
+      : name_(name),
+        how_to_watch_(concat("run the command ", again, " to see its progress")),
+        command_(command),
+        endpoint_(found.endpoint),
+        ring_(found.endpoint, found.origin) {}
 
   static const char* name_of(const RulesCommand& command) { return command.of_locks ? "lock pattern" : "rules"; }
 
@@ -103,11 +109,37 @@ class RulesRun {
     if (step == RulesStep::change_only) return send_without_moving();
     if (step == RulesStep::refuse) return failed(plan.misfit);
     if (step == RulesStep::ask && !console::confirm("Move the keys?")) return failed("nothing was changed");
-    return move_keys();
+    const Result<client::RedisReply> begun = begin_move();
+    const Result<bool> was_moving = begun ? await_move() : begun.status();
+    if (!was_moving) return failed(was_moving.status().message());
+    console::print_now(*was_moving && begun->integer == 0 ? "the keys have moved\n" : outcome_text(command_, *begun));
+    return console::kDone;
+  }
+
+  int run_switch(const ShardingSwitch& wanted) {
+    const Result<client::StatusReport> status = ring_.status();
+    if (!status) return failed(ring_.explain(status.status()));
+    const std::string outcome =
+        wanted.to_sharding ? "the keys are spread over the slots\n" : "all keys are in one slot\n";
+    if (status->sharding != wanted.to_sharding) {
+      if (const Status fits = show_switch_plan(*status); !fits.ok()) return failed(fits.message());
+      if (wanted.only_plans) return console::kDone;
+      if (const auto begun = begin_move(); !begun) return failed(begun.status().message());
+    } else if (!status->keys_moving) {
+      console::print_now(concat("nothing to do: ", outcome));
+      return console::kDone;
+    }
+    if (wanted.only_plans || !wanted.waits) {
+      console::print_now("the keys are moving; `chainring status` says so until they have arrived\n");
+      return console::kDone;
+    }
+    if (const Result<bool> moved = await_move(); !moved) return failed(moved.status().message());
+    console::print_now(outcome);
+    return console::kDone;
   }
 
  private:
-  int failed(std::string_view why) const { return console::fail_command(name_of(command_), why); }
+  int failed(std::string_view why) const { return console::fail_command(name_, why); }
 
   int send_without_moving(std::string_view after_error = {}) const {
     const Result<client::RedisReply> answer = ask(command_, endpoint_);
@@ -116,18 +148,36 @@ class RulesRun {
     return console::kDone;
   }
 
-  int move_keys() {
-    const Result<client::RedisReply> answer =
+  // The error says why the switch would be refused.
+  Status show_switch_plan(const client::StatusReport& status) const {
+    if (status.wire_version < kDeliveryVersion)
+      return {ErrorCode::invalid_argument,
+              "sharding can be switched off only after an upgrade to this release has been finished"};
+    if (status.keys_moving)
+      return {ErrorCode::unavailable, "keys are still moving for an earlier change; try again afterwards"};
+    const Result<client::RedisReply> answer = ask(command_, endpoint_, "PLAN", "counting the keys");
+    if (!answer) return ring_.explained(answer.status());
+    const RulesPlan plan = read_rules_plan(*answer);
+    if (!plan.misfit.empty()) return {ErrorCode::invalid_argument, plan.misfit};
+    console::print_now(sharding_plan_text(plan, !status.sharding, coordinator::all_hold_every_key(status)));
+    return {};
+  }
+
+  Result<client::RedisReply> begin_move() const {
+    Result<client::RedisReply> answer =
         ask(command_, endpoint_, "MOVE", "preparing the move, which waits for running exports");
-    if (!answer) {
-      const bool is_refused = answer.status().code() == ErrorCode::invalid_argument;
-      return failed(concat(ring_.explain(answer.status()),
-                           is_refused ? "" : concat("\nthe move may have begun; ", kHowToWatchMove)));
-    }
+    if (answer) return answer;
+    const bool is_refused = answer.status().code() == ErrorCode::invalid_argument;
+    return Status(
+        answer.status().code(),
+        concat(ring_.explain(answer.status()), is_refused ? "" : concat("\nthe move may have begun; ", how_to_watch_)));
+  }
+
+  Result<bool> await_move() {
     const Result<bool> was_moving = watch_move();
-    if (!was_moving) return failed(concat(was_moving.status().message(), "\nthe move continues; ", kHowToWatchMove));
-    console::print_now(*was_moving && answer->integer == 0 ? "the keys have moved\n" : outcome_text(command_, *answer));
-    return console::kDone;
+    if (was_moving) return *was_moving;
+    return Status(was_moving.status().code(),
+                  concat(was_moving.status().message(), "\nthe move continues; ", how_to_watch_));
   }
 
   // Shows the progress until no keys move. Returns whether it has seen a move.
@@ -153,7 +203,7 @@ class RulesRun {
       }
       if (!progress.obstacle.empty() && progress.obstacle != last.obstacle) {
         display.end();
-        console::print_error("rules", concat("the move waits: ", progress.obstacle));
+        console::print_error(name_, concat("the move waits: ", progress.obstacle));
       }
       display.show(rules_progress_line(progress), now);
       last = std::move(progress);
@@ -161,6 +211,8 @@ class RulesRun {
     return Status(ErrorCode::unavailable, "interrupted");
   }
 
+  const char* const name_;
+  const std::string how_to_watch_;
   const RulesCommand& command_;
   const client::RedisEndpoint endpoint_;
   client::RingConnection ring_;
@@ -177,7 +229,15 @@ Result<console::Invocation> rules_invocation(RulesCommand& command) {
 int run_rules(const RulesCommand& command) {
   const Result<client::FoundCluster> found = client::find_cluster(command);
   if (!found) return console::fail_command(RulesRun::name_of(command), found.status().message());
-  return RulesRun(command, *found).run();
+  return RulesRun(command, *found, RulesRun::name_of(command), "again with --move").run();
+}
+
+int switch_sharding(const client::ClusterOptions& cluster, const ShardingSwitch& wanted) {
+  const Result<client::FoundCluster> found = client::find_cluster(cluster);
+  if (!found) return console::fail_command("reshard", found.status().message());
+  const RulesCommand command{cluster, wanted.to_sharding ? RulesCommand::Verb::remove : RulesCommand::Verb::add,
+                             std::string(protocol::kUnshardedRule)};
+  return RulesRun(command, *found, "reshard", "again").run_switch(wanted);
 }
 
 console::CommandParser define_rules(console::CommandBuilder app) {

@@ -19,6 +19,14 @@ struct RulesCommand : client::ClusterOptions {
 // Returns the exit status.
 [[nodiscard]] int run_rules(const RulesCommand& command);
 
+// `chainring reshard --sharding` is a change of the rules too [one-slot]. Returns the exit status.
+struct ShardingSwitch {
+  bool to_sharding = false;
+  bool only_plans = false;
+  bool waits = true;  // until the keys have moved
+};
+[[nodiscard]] int switch_sharding(const client::ClusterOptions& cluster, const ShardingSwitch& wanted);
+
 [[nodiscard]] console::CommandParser define_rules(console::CommandBuilder app);
 
 // What --help says about each verb of `chainring rules` or `chainring lock pattern`, and about their argument.

@@ -5,6 +5,7 @@
 #include "base/quantity.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "coordinator/report/sharding.h"
 #include "coordinator/report/states.h"
 
 namespace chainring::cli {
@@ -16,6 +17,17 @@ client::RedisReply rules_field(const client::RedisReply& reply, std::string_view
     if (reply.elements[at].text == name) return reply.elements[at + 1];
   }
   return {};
+}
+
+std::string eviction_warning(const RulesPlan& plan) {
+  if (plan.evicted_bytes <= 0) return {};
+  return concat("Warning: a node would evict about ", bytes_text(plan.evicted_bytes), " to make room.\n");
+}
+
+std::string direct_clients_warning(const RulesPlan& plan, std::string_view what_they_do) {
+  if (plan.direct_clients <= 0) return {};
+  return concat("Warning: ", quantity_text(plan.direct_clients, "client is", "clients are"),
+                " connected directly to nodes.\nCluster clients ", what_they_do, ".\n");
 }
 
 }  // namespace
@@ -47,14 +59,17 @@ std::string rules_plan_text(const RulesPlan& plan) {
               plan.largest_slot, ").\n");
   append_text(text, "Requests for a key wait while it moves. The largest key has ", bytes_text(plan.largest_key_bytes),
               ".\n");
-  if (plan.evicted_bytes > 0)
-    append_text(text, "Warning: a node would evict about ", bytes_text(plan.evicted_bytes), " to make room.\n");
-  if (plan.direct_clients > 0) {
-    append_text(text, "Warning: ", quantity_text(plan.direct_clients, "client is", "clients are"),
-                " connected directly to nodes.\n"
-                "Cluster clients do not know the rules, and may fail on keys that match one.\n");
-  }
-  return text;
+  return text + eviction_warning(plan) +
+         direct_clients_warning(plan, "do not know the rules, and may fail on keys that match one");
+}
+
+std::string sharding_plan_text(const RulesPlan& plan, bool to_sharding, bool all_hold_every_key) {
+  std::string text =
+      coordinator::switch_text(to_sharding, plan.keys, coordinator::switch_duration(plan.keys, plan.bytes));
+  text += eviction_warning(plan);
+  if (to_sharding) return text;
+  if (!all_hold_every_key) text += "Warning: one chain will hold all keys, and the other nodes or workers none.\n";
+  return text + direct_clients_warning(plan, "expect keys in the slots of their hashes; see docs/clients.md");
 }
 
 std::string rules_progress_line(const RulesProgress& progress) {

@@ -12,6 +12,7 @@
 #include "console/interrupt.h"
 #include "console/phrases.h"
 #include "console/print.h"
+#include "coordinator/report/sharding.h"
 #include "protocol/usage/usage_replies.h"
 #include "transfer/router_client.h"
 
@@ -48,11 +49,24 @@ Result<protocol::TopReport> ask_top(const TopCommand& command, Result<client::Re
 
 // A suggested command has to reach the cluster that `top` shows. At a terminal it asks before it moves keys.
 TopFormat top_format(const TopCommand& command, bool is_live) {
-  std::string options = is_live ? "" : " --move";
+  std::string options;
   if (command.host) append_text(options, " --host ", console::shell_quoted(*command.host));
   if (command.port) append_text(options, " --port ", *command.port);
   if (command.directory_given) append_text(options, " --dir ", console::shell_quoted(command.directory));
-  return {static_cast<size_t>(command.count), options};
+  return {.count = static_cast<size_t>(command.count), .cluster_options = options, .moves_unasked = !is_live};
+}
+
+// A user who may not read the status is shown the rules.
+TopRemedy ask_remedy(const Result<protocol::TopReport>& report, Result<client::RedisClient>& router) {
+  if (!report || !router || (report->rules.empty() && report->awaited_keys.empty())) return TopRemedy::none;
+  const Result<client::RedisReply> reply = router->command({"RING", "STATUS", "JSON"});
+  if (!reply) {
+    if (!reply.status().is(ErrorKind::no_permission)) router = reply.status();
+    return TopRemedy::rules;
+  }
+  const Result<client::StatusReport> status = client::parse_status(reply->text);
+  if (status && !status->sharding) return TopRemedy::none;
+  return status && coordinator::can_do_without_sharding(*status) ? TopRemedy::no_sharding : TopRemedy::rules;
 }
 
 void draw_top(const Result<protocol::TopReport>& report, TopFormat format) {
@@ -70,17 +84,21 @@ int run_top(const TopCommand& command) {
   Result<protocol::TopReport> report = ask_top(command, router);
   if (!report) return fail(report.status());
   const bool is_live = !command.json && ::isatty(STDOUT_FILENO) == 1;
-  const TopFormat format = top_format(command, is_live);
+  TopFormat format = top_format(command, is_live);
   console::Interrupts interrupts;
   if (is_live) {
-    for (draw_top(report, format); interrupts.wait(kMicrosPerSecond);) draw_top(ask_top(command, router), format);
-    return console::kDone;
+    for (;; report = ask_top(command, router)) {
+      format.remedy = ask_remedy(report, router);
+      draw_top(report, format);
+      if (!interrupts.wait(kMicrosPerSecond)) return console::kDone;
+    }
   }
   for (int left = command.seconds; left > 0; --left) {
     if (!interrupts.wait(kMicrosPerSecond)) return console::fail_command("top", "interrupted");
     report = ask_top(command, router);
   }
   if (!report) return fail(report.status());
+  format.remedy = ask_remedy(report, router);
   console::print_now(command.json ? top_json(*report, format) : top_text(*report, format));
   return console::kDone;
 }

@@ -11,6 +11,7 @@
 #include "cli/commands/top_table.h"
 #include "console/phrases.h"
 #include "coordinator/report/json.h"
+#include "protocol/placement_rules.h"
 #include "protocol/usage/heavy_names.h"
 #include "protocol/usage/rule_choice.h"
 
@@ -139,6 +140,36 @@ std::vector<TopView::Kept> kept_rows(const protocol::TopReport& report, size_t c
   return rows;
 }
 
+std::vector<TopView::Suggestion> suggested_rules(const protocol::TopReport& report, const TopFormat& format) {
+  std::vector<TopView::Suggestion> suggestions;
+  for (const protocol::RuleCandidate& one : report.rules) {
+    if (one.is_too_large) continue;
+    const std::string rule = printable(protocol::pattern_to_add(one));
+    suggestions.push_back({rule,
+                           concat("chainring rules add ", console::shell_quoted(rule),
+                                  format.moves_unasked ? " --move" : "", format.cluster_options),
+                           one.lost_us / kMicrosPerMilli, one.transactions});
+  }
+  return suggestions;
+}
+
+// A transaction counts for each of its keys, so the figures of keys cannot be added up.
+std::vector<TopView::Suggestion> suggested_switch(const protocol::TopReport& report, const TopView& view,
+                                                  const TopFormat& format) {
+  TopView::Suggestion all{std::string(protocol::kUnshardedRule),
+                          concat("chainring reshard --sharding no", format.cluster_options)};
+  for (const protocol::RuleCandidate& one : report.rules) {
+    all.lost_ms += one.lost_us / kMicrosPerMilli;
+    all.transactions += one.transactions;
+  }
+  for (const TopView::Key& key : view.awaited_keys) {
+    all.lost_ms = std::max(all.lost_ms, key.lost_ms.value_or(0));
+    all.transactions = std::max(all.transactions, key.transactions.value_or(0));
+  }
+  if (all.transactions == 0) return {};
+  return {all};
+}
+
 // It has all but the kinds, which the text and the JSON group differently.
 TopView top_view(const protocol::TopReport& report, const TopFormat& format) {
   const size_t count = format.count;
@@ -159,12 +190,8 @@ TopView top_view(const protocol::TopReport& report, const TopFormat& format) {
   for (const protocol::NamedCounts& one : protocol::highest(report.locks, 0, count))
     view.locks.emplace_back(key_row(one)).waiters = one.counts[0];
   view.awaited_keys = awaited_rows(report, count);
-  for (const protocol::RuleCandidate& one : report.rules) {
-    if (one.is_too_large) continue;
-    const std::string rule = printable(protocol::pattern_to_add(one));
-    view.suggestions.push_back({rule, concat("chainring rules add ", console::shell_quoted(rule), format.rule_options),
-                                one.lost_us / kMicrosPerMilli, one.transactions});
-  }
+  if (format.remedy == TopRemedy::rules) view.suggestions = suggested_rules(report, format);
+  if (format.remedy == TopRemedy::no_sharding) view.suggestions = suggested_switch(report, view, format);
   uint64_t all = 0;
   for (const protocol::NamedCounts& one : report.commands) all += one.counts[protocol::kRequests];
   for (const protocol::NamedCounts& one : protocol::highest(report.commands, protocol::kRequests, count)) {
@@ -289,7 +316,7 @@ std::string top_text(const protocol::TopReport& report, const TopFormat& format)
         kind_table(report, std::min(kinds, format.count), format.width),
         key_table({"LOST", "TRANSACTIONS", "DB", "KEYS THAT TRANSACTIONS WAIT FOR"}, view.awaited_keys, keys + 1,
                   format.width) +
-            top_advice(report, view),
+            (format.remedy == TopRemedy::none ? "" : top_advice(report, view)),
         key_table({"REQUESTS/S", "BYTES/S", "DB", "HOTTEST KEYS BY REQUESTS"}, view.hottest_by_requests, keys,
                   format.width),
         key_table({"REQUESTS/S", "BYTES/S", "DB", "HOTTEST KEYS BY BYTES"}, view.hottest_by_bytes, keys, format.width),

@@ -10,10 +10,15 @@
 
 namespace chainring::cli {
 
+// What helps transactions that lose time.
+enum class TopRemedy : uint8_t { rules, no_sharding, none };
+
 struct TopFormat {
   size_t count = 10;                           // the most rows of each list; at least 1
-  std::string rule_options = {};               // what follows the rule in a suggested command
+  std::string cluster_options = {};            // with which a suggested command finds the cluster
   size_t width = SIZE_MAX, height = SIZE_MAX;  // of the terminal; at least 1
+  bool moves_unasked = false;                  // a suggested rule gets --move
+  TopRemedy remedy = TopRemedy::rules;
 };
 
 // The lists get shorter until the text and the cursor fit the terminal. A command wraps, so that it can be copied.

@@ -48,7 +48,8 @@ enum class Remedy : uint8_t {
   needed,      // slots would have too few copies
   no_culprit,  // most hosts would have to go
   unused,      // no chain has both ends
-  hot_slot,    // this and the next two keep a fault from judge_hosts()
+  hot_slot,    // this and the next three keep a fault from judge_hosts()
+  unsharded,   // as hot_slot, where that slot has all keys
   saturated,
   starved,
 };

@@ -14,9 +14,11 @@ constexpr Micros kTrafficComparedOver = 7 * kMicrosPerSecond;
 
 }  // namespace
 
-void LoadExcuses::on_load(MemberId member, const protocol::NodeLoad& load, Micros now) {
+void LoadExcuses::on_load(MemberId member, const protocol::NodeLoad& load, bool is_unsharded, Micros now) {
   const auto overloads = [](const protocol::HotSlot& slot) { return slot.busy_us > kOverloadingSlotTakes; };
-  loads_[member] = {now, load.bytes, std::ranges::any_of(load.hot_slots, overloads)};
+  // The time of a slot leaves out the network and the replication, which are most of the work for small writes.
+  const bool is_busy_head = is_unsharded && load.writes > 0 && load.overload.seconds > 0;
+  loads_[member] = {now, load.bytes, is_busy_head || std::ranges::any_of(load.hot_slots, overloads)};
 }
 
 // A fault of the network never raises the traffic. The nodes' figures leave out the values that a move carries, so a

@@ -51,6 +51,8 @@ std::string remedy_text(FaultKind kind, const JudgedFault& fault) {
       return "no chain depends on it";
     case Remedy::hot_slot:
       return concat(stays, "a hot slot overloads ", is_link ? "one of them" : "it");
+    case Remedy::unsharded:
+      return concat(stays, "the next node would get the same load");
     case Remedy::saturated:
       return concat(stays, "this began with a surge of traffic");
     case Remedy::starved:
@@ -119,7 +121,7 @@ std::optional<Remedy> SickHosts::reason_to_wait(const HostFault::Key& key, const
   if (!is_silence(key.kind)) {
     if (is_starved_) return Remedy::starved;
     if (excuses_.has_hot_slot(key.one, witnesses_) || excuses_.has_hot_slot(key.other, witnesses_))
-      return Remedy::hot_slot;
+      return ring_.is_unsharded() ? Remedy::unsharded : Remedy::hot_slot;
     if (is_slowness(key.kind) && excuses_.is_saturated()) return Remedy::saturated;
     // A host without copies is about to return to its chains, which would be in vain.
     const bool is_out = !ring_.in_any_chain(fault.from) || !ring_.in_any_chain(fault.to);

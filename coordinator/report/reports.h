@@ -270,6 +270,7 @@ struct StatusSummary {
   std::vector<Problem> problems;
   std::vector<Problem> warnings;  // risks that the operator may have accepted
   std::vector<Suggestion> suggestions;
+  bool sharding = true;      // false: all keys are in one slot [one-slot]
   bool keys_moving = false;  // to the slots that new placement rules give them
   bool shut_down = false;    // not in the JSON, so only the text of RING STATUS shows it
 };
@@ -301,7 +302,7 @@ BOOST_DESCRIBE_STRUCT(StatusSummary, (),
                       (cluster_id, generation, version, leader, term, copies, wire_version, coordinators, members,
                        routers, slots, load, hot_slots, reshard, scaling, locks, users, settings, stop, last_loss,
                        log_wait, went_back, pause_ms, expiry_held, quarantine, problems, warnings, suggestions,
-                       keys_moving, upgrade, hit_curve))
+                       keys_moving, sharding, upgrade, hit_curve))
 
 // The reply to RING STATUS.
 struct StatusReport : StatusSummary {
@@ -331,6 +332,9 @@ struct PlanReport {
     // In bytes. They are absent if the leader has not heard the node.
     std::optional<int64_t> memory_before = {}, memory_after = {}, memory_max = {}, evicted_bytes = {};
   };
+  struct Spreading {
+    int64_t keys = 0, takes_ms = 0;
+  };
   int64_t moves = 0;                                        // copies of slots to make
   int64_t slots = 0, heads = 0;                             // slots whose chain changes, and whose head changes
   int64_t least = 0;                                        // a lower bound for `moves`
@@ -339,13 +343,15 @@ struct PlanReport {
   std::vector<Member> members;
   int64_t data_bytes = 0, evicted_bytes = 0;  // each key counts once
   std::optional<std::string> refusal = {};    // why the change does not fit
+  std::optional<Spreading> spreading = {};    // the change switches sharding on [growth-spreads]
 };
+BOOST_DESCRIBE_STRUCT(PlanReport::Spreading, (), (keys, takes_ms))
 BOOST_DESCRIBE_STRUCT(PlanReport::Member, (),
                       (name, weight, slots_before, slots_after, heads_before, heads_after, receives, gives,
                        memory_before, memory_after, memory_max, evicted_bytes))
 BOOST_DESCRIBE_STRUCT(PlanReport, (),
                       (moves, slots, heads, least, copies_before, copies_after, copies_held_before, copies_held_after,
-                       members, data_bytes, evicted_bytes, refusal))
+                       members, data_bytes, evicted_bytes, refusal, spreading))
 
 // The reply to RING LOST.
 struct LostReport {

@@ -199,6 +199,12 @@ std::string slots_text(const StatusReport& report) {
   if (!report.ranges.empty())
     append_text(out, "; ", quantity_text(report.ranges.size(), "range"), ", ", epochs_text(report));
   append_text(out, '\n');
+  if (!report.sharding) {
+    const bool has_head = !report.ranges.empty() && !report.ranges.front().chain.empty();
+    append_text(
+        out, "sharding: no; all keys are in one slot",
+        has_head ? concat(", and ", printable(report.ranges.front().chain.front()), " executes the writes") : "", '\n');
+  }
   if (const int64_t standing = report.slots.standing - (report.log_wait ? report.log_wait->slots : 0); standing > 0) {
     append_text(out, "STANDING: no node is available for ", quantity_text(standing, "slot"),
                 ". Service resumes when one of their nodes returns with its data.\n");

@@ -70,8 +70,15 @@ FoundEntry ClusterFounder::founding_entry() const {
 
 // Only a new cluster gets them. A recovered one has the rules of its cluster map [founding-rules].
 std::vector<std::string> ClusterFounder::founding_rules() const {
-  const auto rules = protocol::parse_placement_rules(env_.settings.text(Setting::placement_rules));
+  auto rules = protocol::parse_placement_rules(env_.settings.text(Setting::placement_rules));
   ASSERT(rules.ok(), "tick() has checked the setting");
+  const bool is_listed = std::erase(*rules, protocol::kUnshardedRule) > 0;
+  if (env_.settings.flag(Setting::sharding) && !is_listed) return *rules;
+  if (env_.version().current() >= kDeliveryVersion) {
+    rules->emplace_back(protocol::kUnshardedRule);
+  } else {  // [new-behaviour-waits]
+    env_.log.warning("the new cluster is sharded, because a coordinator runs an earlier release");
+  }
   return *rules;
 }
 

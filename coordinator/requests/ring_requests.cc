@@ -6,6 +6,7 @@
 #include "coordinator/report/status_text.h"
 #include "coordinator/requests/lost_slots.h"
 #include "coordinator/requests/rules_command.h"
+#include "coordinator/ring/spreading.h"
 #include "coordinator/status/reshard_plan.h"
 #include "protocol/command/version_gate.h"
 #include "protocol/error_kind.h"
@@ -310,6 +311,13 @@ void RingRequests::run_rules(const LeaderRequest& request, std::span<const std::
                           concat("ERR the rule '", printable(entry->pattern), "' contains control characters"));
   }
   if (of_locks) entry->pattern.insert(entry->pattern.begin(), protocol::kLockRuleMark);
+  if (entry->verb == RulesVerb::add && entry->pattern == protocol::kUnshardedRule) {
+    if (env_.version().current() < kDeliveryVersion)
+      return replies_.error(request.origin, protocol::needs_finished_upgrade("sharding no"));
+    if (outgrows_one_chain(ring_, leader_.mover().targets().workers()))
+      return replies_.error(request.origin,
+                            "ERR the ring is growing, which needs sharding; see chainring reshard status");
+  }
   if (Status refused = ring_.check(*entry); !refused.ok()) {
     return replies_.error(request.origin, concat("ERR ", refused.message()));
   }

@@ -164,40 +164,8 @@ std::vector<ForecastPart> charge_copies(const Ranges& ranges, const std::vector<
   return parts;
 }
 
-}  // namespace
-
-MemberMemory memory_of(const protocol::NodeLoad& load) {
-  protocol::StoredBytes stored = load.stored;
-  if (stored.all == 0 && stored.usable == 0) {  // as it is before kGroupsVersion
-    stored = {load.memory, load.evicts ? load.memory : 0, load.memory_max};
-  }
-  const uint64_t all = std::min(stored.all, kForecastBytesMax);
-  std::erase_if(stored.largest, [](const protocol::SlotBytes& one) { return one.slot >= kSlotCount; });
-  stored.largest.resize(std::min(stored.largest.size(), protocol::kLargestSlotsMax));
-  return {all,
-          std::min(stored.evictable, all),
-          load.memory_max,
-          std::min(stored.usable, load.memory_max),
-          load.evicts,
-          std::min(stored.kept, kForecastBytesMax),
-          stored.kept_max,
-          std::move(stored.largest),
-          stored.has_kept_copies};
-}
-
-std::vector<double> bytes_by_slot(const Ranges& ranges, const MemoryByMember& memory) {
-  const LargeSlotSizes large = large_slot_sizes(ranges, memory);
-  const MemoryAccounts accounts = open_accounts(ranges, memory, large);
-  std::vector<double> bytes;
-  for (const protocol::TableRange& range : ranges) bytes.resize(range.last + 1u, size_at(accounts, range.chain, 1).all);
-  for (const auto& [slot, size] : large) bytes[slot] = large_size_at(accounts, holders_of_slot(ranges, slot), slot).all;
-  return bytes;
-}
-
-MemoryForecast forecast_memory(const Ranges& ranges, const std::vector<IntendedRun>& target,
-                               const MemoryByMember& memory) {
-  const LargeSlotSizes large = large_slot_sizes(ranges, memory);
-  MemoryAccounts accounts = open_accounts(ranges, memory, large);
+MemoryForecast settle_accounts(const Ranges& ranges, const std::vector<IntendedRun>& target,
+                               const LargeSlotSizes& large, MemoryAccounts& accounts) {
   double data = 0, evicted = 0;
   // An evicted key leaves all members of its chain, so the one with the greatest need decides [heads-evict].
   for (const ForecastPart& part : charge_copies(ranges, target, large, accounts)) {
@@ -220,6 +188,59 @@ MemoryForecast forecast_memory(const Ranges& ranges, const std::vector<IntendedR
     forecast.members.emplace(id, member);
   }
   return forecast;
+}
+
+}  // namespace
+
+MemberMemory memory_of(const protocol::NodeLoad& load) {
+  protocol::StoredBytes stored = load.stored;
+  if (stored.all == 0 && stored.usable == 0) {  // as it is before kGroupsVersion
+    stored = {load.memory, load.evicts ? load.memory : 0, load.memory_max};
+  }
+  const uint64_t all = std::min(stored.all, kForecastBytesMax);
+  std::erase_if(stored.largest, [](const protocol::SlotBytes& one) { return one.slot >= kSlotCount; });
+  stored.largest.resize(std::min(stored.largest.size(), protocol::kLargestSlotsMax));
+  return {all,
+          std::min(stored.evictable, all),
+          load.memory_max,
+          std::min(stored.usable, load.memory_max),
+          load.evicts,
+          std::min(stored.kept, kForecastBytesMax),
+          stored.kept_max,
+          std::move(stored.largest),
+          stored.has_kept_copies,
+          load.keys};
+}
+
+std::vector<double> bytes_by_slot(const Ranges& ranges, const MemoryByMember& memory) {
+  const LargeSlotSizes large = large_slot_sizes(ranges, memory);
+  const MemoryAccounts accounts = open_accounts(ranges, memory, large);
+  std::vector<double> bytes;
+  for (const protocol::TableRange& range : ranges) bytes.resize(range.last + 1u, size_at(accounts, range.chain, 1).all);
+  for (const auto& [slot, size] : large) bytes[slot] = large_size_at(accounts, holders_of_slot(ranges, slot), slot).all;
+  return bytes;
+}
+
+MemoryForecast forecast_memory(const Ranges& ranges, const std::vector<IntendedRun>& target,
+                               const MemoryByMember& memory) {
+  const LargeSlotSizes large = large_slot_sizes(ranges, memory);
+  MemoryAccounts accounts = open_accounts(ranges, memory, large);
+  return settle_accounts(ranges, target, large, accounts);
+}
+
+MemoryForecast forecast_spread_memory(const Ranges& ranges, const std::vector<IntendedRun>& target,
+                                      const MemoryByMember& memory) {
+  MemberMemory whole;  // the fullest member has all keys
+  for (const auto& [id, figures] : memory) {
+    if (figures.stored > whole.stored) whole = figures;
+  }
+  MemoryAccounts accounts = open_accounts(ranges, memory, {});
+  for (auto& [id, account] : accounts) {
+    const double share = static_cast<double>(account.slots) / kSlotCount;
+    account.ordinary = {share * static_cast<double>(whole.stored), share * static_cast<double>(whole.evictable),
+                        share * static_cast<double>(whole.kept)};
+  }
+  return settle_accounts(ranges, target, {}, accounts);
 }
 
 }  // namespace chainring::coordinator

@@ -25,6 +25,7 @@ struct MemberMemory {
   uint64_t kept_max = 0;   // with more of them, it accepts no more copies
   std::vector<protocol::SlotBytes> largest = {};
   bool has_kept_copies = false;
+  uint64_t headed_keys = 0;
 };
 // A member without an entry counts as having no limit, and says nothing about the size of its slots.
 using MemoryByMember = std::map<MemberId, MemberMemory>;
@@ -61,5 +62,9 @@ struct MemoryForecast {
 // REQUIRES: the runs ascend, and do not overlap.
 [[nodiscard]] MemoryForecast forecast_memory(const Ranges& ranges, const std::vector<IntendedRun>& target,
                                              const MemoryByMember& memory);
+
+// The same for keys that share one slot now, and are spread over all slots first [growth-spreads].
+[[nodiscard]] MemoryForecast forecast_spread_memory(const Ranges& ranges, const std::vector<IntendedRun>& target,
+                                                    const MemoryByMember& memory);
 
 }  // namespace chainring::coordinator

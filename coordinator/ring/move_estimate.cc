@@ -10,10 +10,11 @@ namespace chainring::coordinator {
 namespace {
 
 std::string why_move_exceeds(std::string_view node, const protocol::MoveReport& limits, int64_t gain,
-                             uint64_t largest_key_bytes) {
+                             uint64_t largest_key_bytes, bool switches_sharding) {
   if (std::cmp_greater(gain, limits.free_bytes)) {
     return concat("the keys do not fit: node ", node, " would need ", bytes_text(gain), " more, and has room for ",
-                  bytes_text(static_cast<int64_t>(limits.free_bytes)), "; raise maxmemory, or choose a narrower rule");
+                  bytes_text(static_cast<int64_t>(limits.free_bytes)), "; raise maxmemory, or ",
+                  switches_sharding ? "delete keys" : "choose a narrower rule");
   }
   if (largest_key_bytes <= limits.key_bytes_max) return {};
   return concat("a key of ", bytes_text(static_cast<int64_t>(largest_key_bytes)), " does not fit a transaction: node ",
@@ -25,6 +26,7 @@ std::string why_move_exceeds(std::string_view node, const protocol::MoveReport& 
 
 protocol::MoveEstimate estimate_move(const RingState& ring,
                                      const std::map<MemberId, protocol::RulesChecked>& statements) {
+  const bool switches_sharding = ring.is_unsharded() != protocol::has_unsharded_rule(ring.rules_change().next);
   protocol::MoveEstimate estimate;
   std::map<Slot, uint64_t> slots;
   std::map<MemberId, int64_t> gains;
@@ -46,7 +48,8 @@ protocol::MoveEstimate estimate_move(const RingState& ring,
   for (const auto& [id, statement] : statements) {
     const Member* const member = ring.member(id);
     if (member == nullptr || statement.change != ring.rules_change().since || !estimate.misfit.empty()) continue;
-    estimate.misfit = why_move_exceeds(member->listed.name, statement.move, gains[id], estimate.largest_key_bytes);
+    estimate.misfit =
+        why_move_exceeds(member->listed.name, statement.move, gains[id], estimate.largest_key_bytes, switches_sharding);
     const auto gain = static_cast<uint64_t>(std::max<int64_t>(gains[id], 0));
     estimate.evicted_bytes = std::max(estimate.evicted_bytes, gain - std::min(gain, statement.move.unused_bytes));
   }

@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "coordinator/ring/next_chain.h"
 #include "coordinator/ring/range_merger.h"
+#include "coordinator/ring/spreading.h"
 #include "ring/table.h"
 
 namespace chainring::coordinator {
@@ -149,6 +150,8 @@ Mover::Plan Mover::plan(const RingState& ring, const LeaseBook& leases, Micros n
     stalled_since_ = kNever;
     return plan;
   }
+  plan.target = target_with_same_head(ring);
+  if (plan.target) return plan;
   plan.intention = withdrawal(ring, leases, now);
   plan.withdraws = plan.intention.has_value();
   const Work work = collect_work(ring, leases, now);
@@ -156,6 +159,8 @@ Mover::Plan Mover::plan(const RingState& ring, const LeaseBook& leases, Micros n
   update_progress(ring, work);
   // The keys of slots that move could not be looked through for new placement rules.
   if (plan.intention || ring.reshard().paused() || ring.holds_keys_back()) return plan;
+  plan.spreading = spreading(ring, work, now);
+  if (plan.spreading) return plan;
 
   if (!work.to_revise.empty()) {
     plan.goals = GoalsEntry{work.to_revise, ring.ranges_version()};
@@ -194,6 +199,24 @@ Mover::Plan Mover::plan(const RingState& ring, const LeaseBook& leases, Micros n
     plan.intention = merge(ring, leases, now);
   }
   return plan;
+}
+
+void Mover::on_key_move_decided(std::string refusal, Micros now) {
+  spreading_refusal_ = std::move(refusal);
+  spread_at_ = now + kSpreadAgainAfter;
+}
+
+// [growth-spreads]
+std::optional<RulesEntry> Mover::spreading(const RingState& ring, const Work& work, Micros now) {
+  if (ring.rules_change().since != 0) return std::nullopt;
+  if (!work.awaits_spreading) {
+    spreading_refusal_.clear();
+    return std::nullopt;
+  }
+  if (spreading_refusal_.empty() || now >= spread_at_)
+    return RulesEntry{RulesVerb::remove, std::string(protocol::kUnshardedRule), protocol::RulesPhase::prepare};
+  check_at(spread_at_);
+  return std::nullopt;
 }
 
 // The entry is not marked as planned, because a rollback would lead to the same chains [small-map].
@@ -284,6 +307,7 @@ Mover::Work Mover::collect_work(const RingState& ring, const LeaseBook& leases, 
   work.rescues = std::any_of(ring.ranges().begin(), ring.ranges().end(),
                              [&](const protocol::TableRange& range) { return needs_rescue(ring, range); });
   work.own_left = allowances(ring);
+  work.awaits_spreading = awaits_spreading(ring, targets_.workers());
   for (const protocol::TableRange& range : ring.ranges()) work.learning_ranges += range.goal.empty() ? 0 : 1;
   for_each_part(ring.ranges(), ring.target(),
                 [&](Slot first, Slot last, const protocol::TableRange& range, const IntendedRun& run) {
@@ -306,6 +330,8 @@ void Mover::collect_part(const RingState& ring, const LeaseBook& leases, Micros 
   const auto is_available = [&](MemberId id) {
     return is_staying(ring, leases, id, now) && (!reloading_.contains(id) || ring::contains(range.chain, id));
   };
+  if (work.awaits_spreading && std::ranges::count_if(range.chain, is_available) >= std::ssize(target.chain))
+    return classify(ring, leases, now, target.first, target.last, range, range.chain, work);
   const Chain reachable =
       reachable_target(ring, targets_.workers(), range.chain, target.chain, std::cref(is_available));
   const bool has_one_copy = range.chain.size() == 1 && is_available(range.chain.front());
@@ -534,6 +560,11 @@ void Mover::update_progress(const RingState& ring, const Work& work) {
   progress_.without_room.insert(targets_.withheld().begin(), targets_.withheld().end());
   const bool moving = progress_.learning + work.changing_slots + slot_count(work.to_begin) > 0;
   if (ring.slots_left() == 0 || moving) return;
+  if (work.awaits_spreading) {
+    progress_.awaits_spreading = true;
+    progress_.spreading_refusal = spreading_refusal_;
+    progress_.trouble = "waiting for the keys to be spread over the slots";
+  }
   for (const std::string& who : work.awaited) {
     append_text(progress_.trouble, progress_.trouble.empty() ? "waiting for " : ", ", who);
   }

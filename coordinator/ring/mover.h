@@ -41,11 +41,15 @@ class Mover {
   static constexpr Micros kForecastEvery = kMicrosPerSecond;         // while slots wait for memory
   static constexpr Micros kRollbackPatience = 5 * kMicrosPerSecond;  // how long a cancelled change waits for memory
 
+  // After a refusal to spread the keys. Each attempt makes their head count them.
+  static constexpr Micros kSpreadAgainAfter = 15 * kMicrosPerSecond;
+
   struct Plan {
     std::optional<TargetEntry> target;
     std::optional<GoalsEntry> goals;
     std::optional<IntentionEntry> intention;
-    bool withdraws = false;  // the intention takes back a change that took too long
+    std::optional<RulesEntry> spreading;  // [growth-spreads]
+    bool withdraws = false;               // the intention takes back a change that took too long
   };
 
   // The state of the moves, for operators.
@@ -53,6 +57,8 @@ class Mover {
     uint32_t learning = 0;                      // slots with goals
     std::string trouble;                        // why nothing moves; empty: slots move, or need not
     std::map<MemberId, uint32_t> without_room;  // how many slots wait for room at each member
+    bool awaits_spreading = false;              // nothing moves until the keys are spread over the slots
+    std::string spreading_refusal;              // why the last attempt at that was refused
   };
   // What learners have copied since this leader's first report from them. Only grows.
   struct Copied {
@@ -74,7 +80,9 @@ class Mover {
   bool on_reload_report(MemberId member, bool reloads);
   // The same heartbeat has its memory and its number of workers. Returns whether a plan is due.
   bool on_load(MemberId member, const protocol::NodeLoad& load) { return targets_.on_load(member, load); }
-  // The next proposal: at most one of the three. REQUIRES: everything proposed from earlier plans has been applied or
+  // The leader has decided whether a move of keys may begin. `refusal` is empty if it may.
+  void on_key_move_decided(std::string refusal, Micros now);
+  // The next proposal: at most one entry. REQUIRES: everything proposed from earlier plans has been applied or
   // lost.
   [[nodiscard]] Plan plan(const RingState& ring, const LeaseBook& leases, Micros now);
   // When plan() may return something else although no input has changed; kNever: not by time alone.
@@ -101,6 +109,7 @@ class Mover {
     std::set<std::string> awaited;  // what the remaining slots wait for
     std::map<MemberId, uint32_t> without_room;
     std::map<MemberId, uint32_t> own_left;  // slots that a member may still get although it has room for its own alone
+    bool awaits_spreading = false;          // only repairs go on
     bool rescues = false;  // some slots are about to end with their holders: scarce room is for them alone
   };
   // The reports of one learner.
@@ -113,6 +122,7 @@ class Mover {
   };
 
   [[nodiscard]] bool is_rollback_stuck(const RingState& ring, const LeaseBook& leases, const Work& work, Micros now);
+  [[nodiscard]] std::optional<RulesEntry> spreading(const RingState& ring, const Work& work, Micros now);
   [[nodiscard]] SlotsByMember allowances(const RingState& ring) const;
   [[nodiscard]] std::optional<IntentionEntry> withdrawal(const RingState& ring, const LeaseBook& leases, Micros now);
   [[nodiscard]] Work collect_work(const RingState& ring, const LeaseBook& leases, Micros now) const;
@@ -153,6 +163,8 @@ class Mover {
   std::map<Epoch, Micros> open_since_;  // of planned changes: since when their barrier has been open
   Micros patience_ = kPatience;
   Micros retry_at_ = 0;  // after a withdrawal
+  Micros spread_at_ = 0;
+  std::string spreading_refusal_;
   Micros ready_since_ = kNever;
   Micros single_copies_since_ = kNever;
   Micros stalled_since_ = kNever;  // of a rollback

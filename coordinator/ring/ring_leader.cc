@@ -181,7 +181,10 @@ void RingLeader::check_rules_change() {
   const std::optional<RulesOutcomeEntry> outcome = rules_check_.decide(ring_, leases_, env_.now.mono, pattern_verdict_);
   if (!outcome) return;
   rules_due_ = true;  // an outcome that was not accepted or changed nothing is decided again
-  if (ring_.key_move().phase == protocol::RulesPhase::prepare) sick_hosts_.on_key_move(outcome->estimate.bytes);
+  if (ring_.key_move().phase == protocol::RulesPhase::prepare) {
+    sick_hosts_.on_key_move(outcome->estimate.bytes);
+    mover_.on_key_move_decided(without_names_of_keys(outcome->refusal), env_.now.mono);
+  }
   if (const auto index = group_.propose(*outcome)) proposed_.rules = *index;
 }
 

@@ -50,6 +50,7 @@ void RingLeader::propose_plan(Millis lock_time) {
     propose_part(moves.target);
     propose_part(moves.goals);
     propose_part(moves.intention);
+    propose_part(moves.spreading);
     if (last) log_moves(moves);
   }
   // Absent members may be gone when the states are applied, and lost slots may restart empty after a load.
@@ -142,6 +143,7 @@ std::optional<raft::Index> RingLeader::propose_stop() {
 }
 
 void RingLeader::log_moves(const Mover::Plan& moves) {
+  if (moves.spreading) env_.log.info("the ring grows, so the keys are spread over the slots first");
   if (moves.withdraws) {
     env_.log.warning(
         "a planned change of chains timed out and was rolled back; it will be retried with a longer timeout");

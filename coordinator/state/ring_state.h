@@ -13,6 +13,7 @@
 #include "coordinator/state/reshard.h"
 #include "coordinator/state/roster.h"
 #include "coordinator/state/stop_note.h"
+#include "protocol/placement_rules.h"
 
 namespace chainring::coordinator {
 
@@ -151,6 +152,7 @@ class RingState {
 
   // The placement rules in force, in the order in which they were added [agreed-slot].
   [[nodiscard]] const std::vector<std::string>& rules() const { return rules_; }
+  [[nodiscard]] bool is_unsharded() const { return protocol::has_unsharded_rule(rules_); }  // [one-slot]
   [[nodiscard]] const RulesChange& rules_change() const { return rules_change_; }
   // Call it before each entry from kDeliveryVersion on. Earlier releases count neither setbacks nor done slots.
   void count_setbacks() { counts_setbacks_ = true; }

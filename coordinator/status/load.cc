@@ -90,7 +90,7 @@ HitCurveReport hit_curve(const RingState& ring, const StatusFacts& facts) {
   return report;
 }
 
-void warn_of_overload(const StatusFacts& facts, Findings& found) {
+void warn_of_overload(const RingState& ring, const StatusFacts& facts, Findings& found) {
   const auto warn = [&](std::string_view process, const protocol::Overload& overload, std::string_view detail,
                         std::string_view advice) {
     found.add(Problem::overloaded,
@@ -114,9 +114,12 @@ void warn_of_overload(const StatusFacts& facts, Findings& found) {
       if (const auto own = routers.extract(inner->name)) overload.waiting_clients += own.mapped().waiting_clients;
       remedy = "spread the clients over all routers, or use more cores with router-inside no or with workers";
     }
+    if (ring.is_unsharded() && load.writes > 0)
+      remedy = "reduce the load, or let all nodes execute writes with chainring reshard --sharding yes";
     if (facts.moves.learning > 0 || !facts.stop.loading.empty())
       remedy = "wait until the slots that are moving have been copied, or lower copy-rate";
-    const protocol::HotSlot hottest = load.hot_slots.empty() ? protocol::HotSlot() : load.hot_slots.front();
+    const protocol::HotSlot hottest =
+        load.hot_slots.empty() || ring.is_unsharded() ? protocol::HotSlot() : load.hot_slots.front();
     if (hottest.busy_us > load.busy_us / 2) remedy = "make the commands of that slot cheaper, or spread its keys";
     warn(process, overload, hottest.busy_us < kMicrosPerSecond / 100 ? "" : concat("; ", hottest.text()),
          concat("find the cause with SLOWLOG GET, chainring top and the logs of the routers; then ", remedy));

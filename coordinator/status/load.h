@@ -17,7 +17,7 @@ namespace chainring::coordinator {
 [[nodiscard]] HitCurveReport hit_curve(const RingState& ring, const StatusFacts& facts);
 
 // Adds a warning for each overloaded process. It is not a problem, because a benchmark causes it too [overload-named].
-void warn_of_overload(const StatusFacts& facts, Findings& found);
+void warn_of_overload(const RingState& ring, const StatusFacts& facts, Findings& found);
 
 class LoadHistory {
  public:

@@ -9,6 +9,8 @@
 #include "base/text.h"
 #include "coordinator/report/json.h"
 #include "coordinator/report/reports.h"
+#include "coordinator/report/sharding.h"
+#include "coordinator/ring/spreading.h"
 #include "coordinator/state/refusal.h"
 #include "ring/placement.h"
 #include "ring/table.h"
@@ -98,6 +100,23 @@ TargetPlanner::Runs present_target(const RingState& ring, const TargetPlanner& t
   return is_under_way ? ring.target() : targets.target_for(ring);
 }
 
+MemoryForecast forecast_of_change(const RingState& after, const TargetPlanner::Runs& target,
+                                  const TargetPlanner& targets) {
+  if (awaits_spreading(after, targets.workers()))
+    return forecast_spread_memory(after.ranges(), target, targets.memory());
+  return forecast_memory(after.ranges(), target, targets.memory());
+}
+
+PlanReport::Spreading planned_spreading(const RingState& ring, const MemoryByMember& memory, int64_t bytes) {
+  int64_t keys = 0;
+  for (const auto& [id, figures] : memory) {
+    const Member* const member = ring.member(id);
+    if (member != nullptr && member->is_there())
+      keys += static_cast<int64_t>(std::min<uint64_t>(figures.headed_keys, figures.stored));
+  }
+  return {keys, switch_duration(keys, bytes) / kMicrosPerMilli};
+}
+
 bool adds_node(const ReshardEntry& change) {
   return change.verb == ReshardVerb::add || change.verb == ReshardVerb::add_workers;
 }
@@ -123,8 +142,7 @@ Status judge_fit(const RingState& ring, const ReshardEntry& change, const Target
   const bool overflows = std::ranges::any_of(forecast.members, [](const auto& one) { return one.second.overflows(); });
   // Nearly all missing copies are better than none, so a node that was full to the brim can be replaced.
   if (adds_node(change) && !overflows && fewest_copies(chains_in_force(ring)) < ring.copies()) return {};
-  if (forecast.lacking <= forecast_memory(ring.ranges(), present_target(ring, targets), targets.memory()).lacking)
-    return {};
+  if (forecast.lacking <= forecast_of_change(ring, present_target(ring, targets), targets).lacking) return {};
   const auto lacking = [](const auto& one) { return one.second.lacking; };
   const auto& [id, worst] = *std::ranges::max_element(forecast.members, {}, lacking);
   const auto others = std::ranges::count_if(forecast.members, [&](const auto& one) { return lacking(one) > 0; }) - 1;
@@ -156,7 +174,7 @@ Status check_fit(const RingState& ring, const ReshardEntry& change, const Target
   if (ring.ranges().empty() || !targets.has_limits() || !must_fit(ring, change) || !ring.check(change).ok()) return {};
   RingState after = ring;
   after.apply(change);
-  return judge_fit(ring, change, targets, forecast_memory(ring.ranges(), targets.target_for(after), targets.memory()));
+  return judge_fit(ring, change, targets, forecast_of_change(after, targets.target_for(after), targets));
 }
 
 Result<std::string> plan_json(const RingState& ring, const ReshardEntry* change, const TargetPlanner& targets) {
@@ -170,7 +188,7 @@ Result<std::string> plan_json(const RingState& ring, const ReshardEntry* change,
   const std::vector<ring::Chain> from = chains_in_force(ring);
   const TargetPlanner::Runs target = present_target(after, targets);
   const std::vector<ring::Chain> to = chains_by_slot(target);
-  const MemoryForecast forecast = forecast_memory(ring.ranges(), target, targets.memory());
+  const MemoryForecast forecast = forecast_of_change(after, target, targets);
   const Sums sums = sums_of(after, from, to);
 
   PlanReport plan{.moves = sums.moves,
@@ -187,6 +205,8 @@ Result<std::string> plan_json(const RingState& ring, const ReshardEntry* change,
   for (const auto& [id, share] : sums.members) plan.members.push_back(with_memory(share, id, forecast));
   if (const Status fits = change == nullptr ? Status() : judge_fit(ring, *change, targets, forecast); !fits.ok())
     plan.refusal = fits.message();
+  if (awaits_spreading(after, targets.workers()))
+    plan.spreading = planned_spreading(ring, targets.memory(), plan.data_bytes);
   return json_of(plan);
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/quantity.h"
 #include "base/text.h"
+#include "coordinator/report/sharding.h"
 #include "protocol/usage/rule_choice.h"
 
 namespace chainring::coordinator {
@@ -31,13 +32,29 @@ StatusReport::Suggestion suggestion_for(const protocol::RuleCandidate& candidate
   return suggestion;
 }
 
+std::vector<StatusReport::Suggestion> suggest_sharding(const StatusSummary& status) {
+  if (all_hold_every_key(status) || !status.reshard.idle() || status.slots.served < kSlotCount) return {};
+  return {{"sharding",
+           "some nodes or workers hold no keys, because the cluster is not sharded",
+           "run chainring reshard --sharding yes",
+           {}}};
+}
+
 }  // namespace
 
-std::vector<StatusReport::Suggestion> suggest_rules(const RingState& ring, const StatusFacts& facts) {
+std::vector<StatusReport::Suggestion> suggest_rules(const RingState& ring, const StatusFacts& facts,
+                                                    const StatusSummary& status) {
+  if (!status.sharding) return suggest_sharding(status);
   std::vector<protocol::RuleCandidate> reports;
   for_each_present_load(ring, facts, [&](const std::string&, const protocol::NodeLoad& load) {
     reports.insert(reports.end(), load.rule_candidates.begin(), load.rule_candidates.end());
   });
+  if (can_do_without_sharding(status) && !protocol::choose_rules(reports).empty()) {
+    return {{"no_sharding",
+             "transactions that span slots lose time, although every node holds every key",
+             "keep all keys in one slot with chainring reshard --sharding no",
+             {}}};
+  }
   std::vector<StatusReport::Suggestion> suggestions;
   bool has_unnamed = false;  // further ones would repeat its advice
   for (const protocol::RuleCandidate& candidate : protocol::choose_rules(reports)) {
@@ -48,6 +65,7 @@ std::vector<StatusReport::Suggestion> suggest_rules(const RingState& ring, const
 }
 
 void warn_of_placement(const RingState& ring, const StatusFacts& facts, Findings& found) {
+  if (ring.is_unsharded() || protocol::has_unsharded_rule(ring.key_move().previous_rules)) return;
   uint64_t lost_us = 0;
   std::map<Slot, std::pair<std::string, protocol::LargeSlot>> large;  // with the smallest node that reports it
   for_each_present_load(ring, facts, [&](const std::string& name, const protocol::NodeLoad& load) {
@@ -69,7 +87,7 @@ void warn_of_placement(const RingState& ring, const StatusFacts& facts, Findings
   found.add(Problem::transactions_wait,
             concat("transactions that span slots have waited ", duration_text(static_cast<Micros>(lost_us)),
                    " for one key in the last two minutes"),
-            "run chainring top to see the keys; add the placement rule that it suggests, or give them one hash tag");
+            "run chainring top to see the keys; run the command that it suggests, or give them one hash tag");
 }
 
 }  // namespace chainring::coordinator

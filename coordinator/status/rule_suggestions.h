@@ -11,8 +11,9 @@
 
 namespace chainring::coordinator {
 
-// The suggestion that saves most time comes first.
-[[nodiscard]] std::vector<StatusReport::Suggestion> suggest_rules(const RingState& ring, const StatusFacts& facts);
+// The suggestion that saves most time comes first. `status` is complete but for its suggestions.
+[[nodiscard]] std::vector<StatusReport::Suggestion> suggest_rules(const RingState& ring, const StatusFacts& facts,
+                                                                  const StatusSummary& status);
 
 void warn_of_placement(const RingState& ring, const StatusFacts& facts, Findings& found);
 

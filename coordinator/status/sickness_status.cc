@@ -62,6 +62,7 @@ std::vector<ShownFault> shown_faults(const StatusFacts& facts) {
     one.text = sickness_text(key, fault);
     if (fault.remedy == Remedy::hot_slot)
       one.advice = "find the slot with chainring status, and spread its keys or make its commands cheaper";
+    if (fault.remedy == Remedy::unsharded) one.advice = "send less, or run chainring reshard --sharding yes";
     if (fault.remedy == Remedy::saturated) one.advice = "send less, add nodes, or give the hosts a faster network";
   }
   size_t routers = 0;

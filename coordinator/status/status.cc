@@ -4,6 +4,7 @@
 #include <cmath>
 #include <unordered_map>
 
+#include "base/quantity.h"
 #include "base/settings/worker_name.h"
 #include "base/text.h"
 #include "coordinator/report/progress.h"
@@ -49,6 +50,7 @@ StatusReport::Latency latency_of(const protocol::AnswerTimes& times) {
 // All members of a chain answer reads, so the times of a slot are added up.
 std::vector<StatusReport::HotSlot> hot_slots(const RingState& ring, const StatusFacts& facts) {
   constexpr size_t kShownMax = 10;
+  if (ring.is_unsharded()) return {};
   std::map<Slot, int64_t> busy;
   for (const auto& [member, load] : facts.loads) {
     for (const protocol::HotSlot& hot : load.hot_slots) busy[hot.slot] += hot.busy_us;
@@ -141,6 +143,7 @@ std::vector<StatusReport::Member> member_reports(const RingState& ring, const St
 uint64_t protected_keys(const RingState& ring, const StatusFacts& facts) {
   uint64_t copies = 0, keys = 0;
   for (const protocol::TableRange& range : ring.ranges()) copies += range.chain.size() * slot_count(range);
+  if (ring.is_unsharded() && copies > 0) copies = ring.range_of(protocol::kUnshardedSlot).chain.size() * kSlotCount;
   for (const auto& [member, load] : facts.loads) keys += load.protected_keys;
   return copies == 0 ? 0 : (keys * kSlotCount + copies / 2) / copies;
 }
@@ -171,6 +174,16 @@ void add_progress(const RingState& ring, const StatusFacts& facts, ReshardReport
   if (report.bytes_per_s.value_or(0) > 0 || report.slots_per_s.value_or(0) > 0) return;
   report.trouble =
       concat("waiting for node ", name_of(ring, slowest->first), " to load its files: ", loading_text(slowest->second));
+}
+
+// One slot has all keys, so only their number shows how far the spreading is [growth-spreads].
+void add_spreading(const RingState& ring, const StatusFacts& facts, ReshardReport& report) {
+  const std::string& obstacle =
+      facts.key_move.obstacle.empty() ? facts.moves.spreading_refusal : facts.key_move.obstacle;
+  if (ring.is_moving_keys())
+    append_text(report.trouble, ": ", facts.key_move.keys_moved, " of ", quantity_text(ring.key_move().keys, "key"));
+  if (!obstacle.empty()) append_text(report.trouble, ": ", obstacle);
+  if (obstacle.empty() && report.state == ReshardState::waiting) report.state = ReshardState::moving;
 }
 
 StatusSummary status_summary(const RingState& ring, const StatusFacts& facts) {
@@ -213,8 +226,9 @@ StatusSummary status_summary(const RingState& ring, const StatusFacts& facts) {
   const Findings found = find_problems(ring, facts);
   status.problems = found.problems();
   status.warnings = found.warnings();
-  status.suggestions = suggest_rules(ring, facts);
   status.keys_moving = ring.is_moving_keys();
+  status.sharding = !ring.is_unsharded();
+  status.suggestions = suggest_rules(ring, facts, status);
   status.shut_down = ring.stopped();
   return status;
 }
@@ -291,6 +305,7 @@ ReshardReport reshard_report(const RingState& ring, const StatusFacts& facts) {
   report.running_ms = facts.change_ms;
   report.left_ms = report.slots_left == 0 ? 0 : -1;
   report.trouble = facts.moves.trouble;
+  if (facts.moves.awaits_spreading) add_spreading(ring, facts, report);
   if (!report.idle()) add_progress(ring, facts, report);
   if (facts.stop.logs && !report.trouble.empty()) report.trouble = "some slots have yet to come back from their logs";
   if (const auto& last = facts.last_change) {

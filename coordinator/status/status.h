@@ -19,6 +19,7 @@
 #include "coordinator/report/reports.h"
 #include "coordinator/ring/change_meter.h"
 #include "coordinator/ring/mover.h"
+#include "coordinator/ring/rules_check.h"
 #include "coordinator/state/ring_state.h"
 #include "coordinator/status/other_clusters.h"
 #include "coordinator/status/scaling_status.h"
@@ -97,6 +98,7 @@ struct StatusFacts {
   std::map<std::string, protocol::NodeLoad> overloaded_nodes;  // by name, like the next one
   std::map<std::string, protocol::Overload> overloaded_routers;
   Mover::Progress moves;
+  RulesCheck::Progress key_move;
   Mover::Copied copied;   // since the moving began
   int64_t change_ms = 0;  // how long the change of the ring has been under way, as far as this leader has seen
   std::optional<MoveProgress> progress;

@@ -451,7 +451,7 @@ Findings find_problems(const RingState& ring, const StatusFacts& facts) {
   warn_of_odd_rules(ring.rules(), found);
   warn_of_odd_scope(facts.settings, facts.evict_only_of_nodes, found);
   warn_of_placement(ring, facts, found);
-  warn_of_overload(facts, found);
+  warn_of_overload(ring, facts, found);
   if (facts.upgrade && facts.upgrade->is_under_way())
     found.add(Problem::upgrade_unfinished, facts.upgrade->text, facts.upgrade->next);
   return found;

@@ -217,6 +217,7 @@ monitoring:
   cluster: ""
 
 # Further settings of all roles, by their names in docs/settings.md, such as `log-format: json`.
+# `sharding: false` keeps the keys of a new cluster in one slot until it grows: see docs/operations/resharding.md.
 # A list may be a YAML list, as in `lock-prefixes: ["lock:", "mutex:"]`.
 settings: {}
 

@@ -107,7 +107,8 @@ function findVerdict(down) {
   if (status.problems.length > 0 || status.process.trouble || status.routers.some(isSilent)) {
     return ['warn', 'All keys are served, but something needs attention'];
   }
-  return ['good', `All keys are served, with ${plural(status.copies, 'copy', 'copies')}`];
+  const sharding = status.sharding === false ? ' and without sharding' : '';
+  return ['good', `All keys are served, with ${plural(status.copies, 'copy', 'copies')}${sharding}`];
 }
 
 function drawReshard({state, change, slots_total, slots_left, left_ms, bytes_copied, trouble, percent}) {
@@ -263,6 +264,7 @@ function drawLists() {
   const row = (process, level, state) =>
     [el('b', {}, named(process.name)), ' ', stated(level, state),
       small(address(process), process.worker_of && [' · worker of ', named(process.worker_of)])];
+  byId('hot').parentElement.hidden = status.sharding === false;
   list('hot', status.hot_slots.slice(0, 5), ({slot, head, busy_us_per_s}) =>
     [el('b', {}, `${slot}`), ' at ', named(head), ` · ${micros(busy_us_per_s)} of work/s`]);
   list('coordinators', status.coordinators, one =>

@@ -24,6 +24,11 @@ bool runs_on_host(Role role, const HostState& state) {
          (is_among_first && count_listed(state.list, group) < kHostCoordinators);
 }
 
+bool needs_sharding(const Settings& host, const HostList& list, const ClusterPlan& plan) {
+  const auto has_workers = [](const PlannedProcess& one) { return one.role == kNodeRole && one.workers > 1; };
+  return std::ssize(list.hosts) > host.number(Setting::copies) || std::ranges::any_of(plan.processes, has_workers);
+}
+
 ChildValues derived_values(const server::RoleCommand& command, const HostState& state, const ClusterPlan& plan,
                            PlannedProcess process) {
   process.name = name_on_host(process.role, state.identity ? state.identity->host : state.list.own_host());
@@ -36,6 +41,8 @@ ChildValues derived_values(const server::RoleCommand& command, const HostState& 
   values[Setting::announce_host] = state.list.own_host();  // which is also the default of failure-host
   values[Setting::logfile] = server::worker_log_file(command.settings, process.name);
   if (process.role == kCoordinatorRole) values[Setting::initial_nodes] = concat(state.list.hosts.size());
+  if (process.role == kCoordinatorRole && !given.contains(Setting::sharding))
+    values[Setting::sharding] = needs_sharding(command.settings, state.list, plan) ? "yes" : "no";
   return values;
 }
 

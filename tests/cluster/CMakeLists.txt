@@ -4,7 +4,7 @@ find_package(Python3 REQUIRED COMPONENTS Interpreter)
 foreach(name up shared coordinators failure secrets reshard moves recover routers upgrade long_elements cache memory
              locks stored_replies protected kept_keys compressed script_users workers expiry_hold restart moving_keys
              other_cluster recover_from_logs recover_users user_commands presence probes scaling info top advice
-             cache_backup messages)
+             cache_backup messages unsharded)
   add_test(NAME "cluster: ${name}" COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
   set_tests_properties("cluster: ${name}" PROPERTIES TIMEOUT 900 COST 15
     ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONDONTWRITEBYTECODE=1")
@@ -74,7 +74,7 @@ foreach(name coordinators secrets moves recover upgrade long_elements memory pro
              cache_backup own_disk)
   chainring_test_needs("cluster: ${name}" EXTENDED)
 endforeach()
-foreach(name locks workers reshard advice moving_keys
+foreach(name locks workers reshard advice moving_keys unsharded
              up coordinators secrets recover routers upgrade script_users expiry_hold restart recover_from_logs
              recover_users user_commands presence probes scaling connecting transfer_rights environment container
              other_cluster tls assertions host router_inside own_disk)

@@ -105,6 +105,7 @@ class Top(unittest.TestCase):
                 report = json.loads(top(cluster, "--json"))
                 self.assertEqual([one["key"] for one in report["awaited_keys"]], keys)
                 (suggestion,) = report["suggestions"]
+                self.assertIn("reshard --sharding no", suggestion["command"])
                 subprocess.run([BINARY, *shlex.split(suggestion["command"])[1:]], check=True, capture_output=True)
             wait_for("the suggestion to end", lambda: not status_under_load()["suggestions"])
 

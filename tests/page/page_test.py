@@ -120,7 +120,7 @@ class Page(unittest.TestCase):
             self.assertEqual(self.page.execute_script(UNREADABLE), [])
 
     def test_it_suggests_a_rule_without_a_key_or_a_warning(self):
-        with Cluster("--lease-ms", 2000) as cluster, cluster.client() as client:
+        with Cluster("--lease-ms", 2000, "--nodes", 4) as cluster, cluster.client() as client:
             client.pipeline([("EVAL", "return 1", 2, f"shop:private{i}:a", f"shop:private{i}:b") for i in range(1100)])
             self.page.open(url_of(cluster))
             self.told("#problems", "chainring rules add 'shop:(*):**'", 30)

@@ -228,4 +228,14 @@ TEST_CASE("PlacementRules.slot_of: the look at the first two bytes hides no matc
   }
 }
 
+TEST_CASE("PlacementRules: without sharding, no tag, rule or length matters", "[one-slot]") {
+  std::vector<std::string> patterns = {")mutex:**"};
+  while (patterns.size() < kPlacementRulesMax) patterns.push_back("(a" + std::to_string(patterns.size()) + ")**");
+  patterns.emplace_back(kUnshardedRule);
+  const Result<PlacementRules> rules = PlacementRules::compile(patterns);
+  REQUIRE(rules.ok());
+  for (const std::string& key : std::vector<std::string>{"", "k", "{tag}k", "a1:k", std::string(1000, 'k')})
+    CHECK(rules->slot_of(key) == kUnshardedSlot);
+}
+
 }  // namespace chainring::protocol

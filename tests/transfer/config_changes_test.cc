@@ -68,5 +68,17 @@ TEST_CASE("plan_import: the lock patterns of a backup count for the keys of all 
   CHECK(plan_import({large, backup, invalid}, checks).ok());
 }
 
+TEST_CASE("restored_rules: the cluster keeps its choice of sharding", "[import-restores-config]") {
+  const engine::BackupConfig sharded{.placement_rules = {"(a)**"}}, unsharded{.placement_rules = {"**", "(a)**"}};
+  for (const bool has_keys : {false, true})
+    CHECK(
+        rule_changes(unsharded.placement_rules, restored_rules(unsharded, sharded, has_keys).placement_rules).empty());
+  engine::BackupConfig written, read;
+  written.add_map_rules(unsharded.placement_rules);
+  merge_config(read, unsharded);
+  CHECK(written.placement_rules == sharded.placement_rules);
+  CHECK(read.placement_rules == sharded.placement_rules);
+}
+
 }  // namespace
 }  // namespace chainring::transfer

@@ -39,6 +39,10 @@ TEST_CASE("top_text: all lists fit into 80 by 24, and only names are cut") {
 
   report.rules[0].is_too_large = true;
   CHECK_THAT(top_text(report, {}) + top_json(report, {}), !Catch::Contains("rules add"));
+  CHECK_THAT(
+      top_text(report, {.cluster_options = " --port 7", .moves_unasked = true, .remedy = TopRemedy::no_sharding}),
+      Catch::Contains("chainring reshard --sharding no --port 7\n") && !Catch::Contains("rule"));
+  CHECK_THAT(top_text(report, {.remedy = TopRemedy::none}), !Catch::Contains("{tag}"));
 }
 
 TEST_CASE("fitted_table: a name is cut by its width on the screen") {

@@ -489,5 +489,17 @@ TEST_CASE("LapseJudge: a member that a witness hears late keeps its second copy 
   CHECK(f.leases.lapsed(2, f.now));
 }
 
+TEST_CASE("SickHosts: the overloaded head of all keys stays in its chain", "[load-is-no-fault]") {
+  WitnessFixture f;
+  f.ring.apply(RulesEntry{RulesVerb::add, "**"});
+  f.ring.apply(f.rules_outcome());
+  f.late[2] = 100 * kMicrosPerMilli;
+  f.load[2].overload.seconds = 5;
+  f.load[2].writes = 100'000;
+  CHECK(f.out_after(20 * kMicrosPerSecond).empty());
+  f.load[2].writes = 0;
+  CHECK(f.out_after(10 * kMicrosPerSecond) == Chain{2});
+}
+
 }  // namespace
 }  // namespace chainring::coordinator

@@ -33,6 +33,7 @@ struct MoverFixture : RingFixture {
     Mover::Plan plan = mover.plan(ring, leases, now);
     if (plan.target) ring.apply(*plan.target);
     if (plan.goals) ring.apply(*plan.goals);
+    if (plan.spreading) ring.apply(*plan.spreading);
     if (plan.intention) ring.apply(*plan.intention);
     return plan;
   }

@@ -63,6 +63,14 @@ struct RingFixture {
   void activate(Epoch epoch) { ring.apply(ActivationEntry{epoch}); }
   // Gives all slots this chain, in force.
   void place(const Chain& chain) { activate(intend({{0, kSlotCount - 1, chain}}, true)); }
+  // Ends the present phase of a change of the rules.
+  [[nodiscard]] RulesOutcomeEntry rules_outcome(std::string refusal = {}) const {
+    RulesOutcomeEntry entry;
+    entry.change = ring.rules_change().since;
+    entry.planned_on = ring.ranges_version();
+    entry.refusal = std::move(refusal);
+    return entry;
+  }
   [[nodiscard]] Millis lock_time() const { return now / kMicrosPerMilli; }
   void set_state(MemberId member, protocol::MemberState state) {
     ring.apply(MemberStatesEntry{{{member, state}}, {}, lock_time()});

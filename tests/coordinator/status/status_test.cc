@@ -65,7 +65,7 @@ TEST_CASE("status_report: the documented object, word for word") {
       R"("pause_ms":0,"expiry_held":false,"quarantine":[],"problems":[{"kind":"coordinator_missing",)"
       R"("what":"coordinator c2 at 127.0.0.1:7302 does not answer: 1 of 2 are available, and 2 are needed",)"
       R"("next":"restart it; if its disk is lost, start it with an empty directory","severity":"warning"}],)"
-      R"("warnings":[],"suggestions":[],"keys_moving":false,)"
+      R"("warnings":[],"suggestions":[],"keys_moving":false,"sharding":true,)"
       R"("hit_curve":{"state":"too_few_reads",)"
       R"("text":"There were too few reads to estimate the hit ratio at other sizes.","points":[]},)"
       R"("ranges":[{"first":0,"last":99,"epoch":1,"chain":["n1","n2","n3"],"next_epoch":2,"next_chain":["n1","n2"],)"
@@ -309,6 +309,8 @@ TEST_CASE("status_report: it suggests rules by the time that is lost at all node
   f.facts.loads[1].rule_candidates = {{"", false, 60, 60'000, 1, 1}, {"(all):**", false, 999, 900'000, 2, 2, 0, true}};
   CHECK(status_report(f.ring, f.facts).suggestions.empty());
   f.facts.loads[2].rule_candidates = {{"", false, 100, 2'000'000, 3, 3}, {"shop:(*):**", true, 40, 40'000, 1, 1}};
+  CHECK(status_report(f.ring, f.facts).suggestions.at(0).kind == "no_sharding");
+  f.facts.upgrade.emplace().wire_version = kGroupsVersion;  // which cannot do without sharding
   const StatusReport report = status_report(f.ring, f.facts);
   REQUIRE(report.suggestions.size() == 2);
   CHECK(mentions(report.suggestions[0].next, "run chainring top"));
@@ -317,6 +319,19 @@ TEST_CASE("status_report: it suggests rules by the time that is lost at all node
   CHECK(mentions(to_text(report), "\nSUGGESTION: transactions that span slots have lost 2.0 s"));
   CHECK(mentions(to_text(report), "run chainring rules add '(shop:*):**'.\n"));
   CHECK(report.problems.size() == 1);  // the missing coordinator
+}
+
+TEST_CASE("status_report: the slot that has all keys is neither large nor hot", "[one-slot]") {
+  StatusFixture f;
+  f.facts.loads[1].large_slot = {0, 900, 1000};
+  f.facts.loads[1].hot_slots = {{0, 900'000}};
+  CHECK(mentions(to_text(status_report(f.ring, f.facts)), "slot 0 takes"));
+  f.ring.apply(RulesEntry{RulesVerb::add, "**"});
+  f.ring.apply(f.rules_outcome());
+  const StatusReport report = status_report(f.ring, f.facts);
+  CHECK(mentions(to_text(report), "sharding: no; all keys are in one slot, and n1 executes the writes"));
+  CHECK_FALSE(mentions(to_text(report), "slot 0"));
+  CHECK(report.hot_slots.empty());
 }
 
 TEST_CASE("plan_json: how many copies there will really be") {

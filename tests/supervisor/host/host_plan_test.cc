@@ -168,5 +168,17 @@ TEST_CASE("check_member_list: refuses a list without the cluster, and another ho
   CHECK(!check_member_list(list_at("b", "a,b,c"), a).ok());
 }
 
+TEST_CASE("plan_host: a new cluster is sharded only if a node cannot hold every key") {
+  const auto shards = [](const std::string& hosts, const std::vector<std::string>& options = {}) {
+    return children_in(member_at("a", hosts), options).front().settings.flag(Setting::sharding);
+  };
+  CHECK_FALSE(shards("a,b,c"));
+  CHECK(shards("a,b,c,d"));
+  CHECK(shards("a,b,c", {"--copies", "2"}));
+  CHECK(shards("a,b,c", {"--workers", "2"}));
+  CHECK(shards("a,b,c", {"--sharding", "yes"}));
+  CHECK_FALSE(shards("a,b,c,d", {"--sharding", "no"}));
+}
+
 }  // namespace
 }  // namespace chainring::supervisor

@@ -1,0 +1,45 @@
+#include "coordinator/report/sharding.h"
+
+#include <algorithm>
+
+#include "base/ids.h"
+#include "base/quantity.h"
+#include "base/release.h"
+#include "base/text.h"
+
+namespace chainring::coordinator {
+namespace {
+
+struct KeyMovePace {
+  Micros per_key = 0;
+  int64_t bytes_per_micro = 0;
+};
+constexpr KeyMovePace kKeyMovePace{.per_key = 20, .bytes_per_micro = 100};
+
+}  // namespace
+
+bool all_hold_every_key(const StatusSummary& status) {
+  return std::ranges::all_of(status.members, [](const StatusSummary::Member& member) {
+    return !member.placed || member.state == NodeState::gone || member.slots == kSlotCount;
+  });
+}
+
+bool can_do_without_sharding(const StatusSummary& status) {
+  return status.sharding && !status.keys_moving && status.wire_version >= kDeliveryVersion &&
+         all_hold_every_key(status);
+}
+
+Micros switch_duration(int64_t keys, int64_t bytes) {
+  return std::max(kMicrosPerSecond, keys * kKeyMovePace.per_key + bytes / kKeyMovePace.bytes_per_micro);
+}
+
+std::string switch_text(bool to_sharding, int64_t keys, Micros duration) {
+  return concat(
+      quantity_text(keys, "key"), to_sharding ? " will be spread over the slots" : " will move into one slot",
+      ", which takes about ", duration_text(duration), ". The cluster serves meanwhile.\n",
+      to_sharding ? "Afterwards MULTI, MSET and scripts cost several times more if their keys are in several slots,\n"
+                    "and MGET and DEL are atomic only within a slot. See docs/operations/resharding.md.\n"
+                  : "Afterwards MULTI, MSET and scripts need no two-phase commit, but one node executes all writes.\n");
+}
+
+}  // namespace chainring::coordinator

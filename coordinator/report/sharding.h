@@ -1,0 +1,22 @@
+// What the leader and the operator's commands say about switching sharding on or off [one-slot].
+// Thread-safety: pure functions.
+#pragma once
+
+#include <string>
+
+#include "base/time.h"
+#include "coordinator/report/reports.h"
+
+namespace chainring::coordinator {
+
+// Whether each node of the ring holds all slots. That is never so with several workers.
+[[nodiscard]] bool all_hold_every_key(const StatusSummary& status);
+// Whether sharding is on, adds no memory, and can be switched off.
+[[nodiscard]] bool can_do_without_sharding(const StatusSummary& status);
+
+// About how long a switch takes. `bytes` are those of one copy.
+[[nodiscard]] Micros switch_duration(int64_t keys, int64_t bytes);
+// Whole lines that say what a switch does, and what it costs afterwards.
+[[nodiscard]] std::string switch_text(bool to_sharding, int64_t keys, Micros duration);
+
+}  // namespace chainring::coordinator
