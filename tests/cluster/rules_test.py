@@ -204,7 +204,7 @@ class NewClusters(unittest.TestCase):
                 Cluster("--placement-rules", "bull", directory=directory).start()
 
     def test_the_status_suggests_a_rule_and_shows_no_key(self):
-        with Cluster(*self.PATIENT, "--copies", 2) as cluster, cluster.client() as client:
+        with Cluster(*self.PATIENT, "--copies", 1) as cluster, cluster.client() as client:
             script = "redis.call('get', KEYS[1]) return redis.call('exists', KEYS[2])"
             client.pipeline([("EVAL", script, 2, f"shop:secret{i}:cart", f"shop:secret{i}:sum") for i in range(1100)])
             suggestions = wait_for("a suggestion", lambda: cluster.status()["suggestions"])
