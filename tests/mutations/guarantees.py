@@ -15,7 +15,7 @@ import textwrap
 
 import run
 
-PAGES = ["docs/guarantees.md", *sorted(glob.glob("docs/design/*.md", root_dir=run.ROOT))]
+PAGES = ["docs/guarantees.md", "docs/architecture.md", *sorted(glob.glob("docs/design/*.md", root_dir=run.ROOT))]
 TAG = re.compile(r"\[([a-z]+(?:-[a-z]+)+)\]")
 DEFINITION = re.compile(rf"^- \*\*{TAG.pattern}\*\* (.+(?:\n  +.+)*)", re.MULTILINE)
 FIRST_COMMENT = re.compile(r'(?:(?://|#[ !]).*\n|#\n)*(?s:""".*?""")?')
