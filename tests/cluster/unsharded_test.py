@@ -44,10 +44,10 @@ class Unsharded(unittest.TestCase):
         self.check(sharding=True)
         self.cluster.stop()
         self.cluster.start()
-        self.command("import", backup)
+        self.command("import", backup, "--flush")
         self.check(sharding=True)
         self.assertIn("one node executes all writes", self.command("reshard", "--sharding", "no"))
-        self.command("import", backup)
+        self.command("import", backup, "--flush")
         self.check(sharding=False)
 
     def test_a_fourth_node_gets_its_share_although_the_leader_dies(self):
