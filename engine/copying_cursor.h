@@ -3,6 +3,7 @@
 // Thread-safety: a plain value.
 #pragma once
 
+#include <bitset>
 #include <cstddef>
 #include <cstdint>
 #include <list>
@@ -49,6 +50,7 @@ struct CopyCursor {
   std::list<Queued> queue = {};
   // Not owned, and used only during copy_out(). With nullptr, compressed values are sent plain [copied-as-stored].
   SentDictionaries* dictionaries = nullptr;
+  std::bitset<kEnd> finished = {};  // the keyspaces that the walk has left; after SWAPDB, not always those below `db`
 
   [[nodiscard]] bool walk_has_ended() const { return db == kEnd && parts.empty(); }
   [[nodiscard]] bool at_end() const { return walk_has_ended() && queue.empty(); }

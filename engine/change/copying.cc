@@ -1,6 +1,7 @@
 #include "engine/change/copying.h"
 
 #include <algorithm>
+#include <bit>
 #include <vector>
 
 #include "base/bytes.h"
@@ -71,7 +72,7 @@ class Copy {
   enum class Has { nothing, part, all };
 
   [[nodiscard]] bool walk_passed(uint8_t db, std::string_view key) const {
-    if (db != cursor_.db) return db < cursor_.db;
+    if (db != cursor_.db) return cursor_.finished[db];
     return store_.hash_of(key) >> (64 - kPositionBits) < cursor_.position;
   }
   [[nodiscard]] Has has(uint8_t db, std::string_view name) const {
@@ -168,9 +169,10 @@ void Copy::load_next_entries(const HashTable<Entry>& table) {
 uint32_t Copy::send_bucket() {
   const Keyspace* keyspace = cursor_.db == kGuestDatabase ? nullptr : store_.keyspace(slot_, cursor_.db);
   if (keyspace == nullptr || cursor_.position == kEndPosition || keyspace->table.size() == 0) {
-    ++cursor_.db;
+    cursor_.finished.set(cursor_.db);
+    cursor_.db = static_cast<uint8_t>(std::countr_one(cursor_.finished.to_ulong()));
     cursor_.position = loaded_below_ = 0;
-    std::erase_if(cursor_.sent_early, [&](const CopyCursor::Key& key) { return key.first < cursor_.db; });
+    std::erase_if(cursor_.sent_early, [&](const CopyCursor::Key& key) { return cursor_.finished.test(key.first); });
     return 0;
   }
   if (cursor_.position >= loaded_below_) load_next_entries(keyspace->table);
@@ -263,31 +265,16 @@ void Copy::change_part(const CopyCursor::Key& key, Part& part, const Op& op) {
   }
 }
 
-// When the copy has all of both databases or nothing of both, it can exchange them, too. Otherwise it begins anew.
+// The copy exchanges what it has of the two databases, and the progress of the walk moves with them [half-copied].
 void Copy::swap(const Op& op) {
   const auto other = static_cast<uint8_t>(op.payload[0]);
-  const auto is_of_both = [&](const auto& known) { return known == op.db || known == other; };
-  const bool has_part = std::any_of(cursor_.parts.begin(), cursor_.parts.end(),
-                                    [&](const auto& part) { return is_of_both(part.first.first); }) ||
-                        std::any_of(cursor_.sent_early.begin(), cursor_.sent_early.end(),
-                                    [&](const CopyCursor::Key& key) { return is_of_both(key.first); });
-  const bool has_both = std::max(op.db, other) < cursor_.db;
-  const bool lacks_both = std::min(op.db, other) > cursor_.db;
-  if (!has_part && (has_both || lacks_both)) {
-    append_op(out_, op);
-    return;
-  }
-  append_op(out_, {OpCode::clear_slot, 0, {}, {}});
-  append_op(out_, {OpCode::clear_database, kNotesDatabase, {}, {}});
-  if (store_.version().current() >= kDeliveryVersion) {
-    for (const uint8_t db : {kFallbackDatabase, kArrivalDatabase})
-      append_op(out_, {OpCode::clear_database, db, {}, {}});
-    append_op(out_, {OpCode::clear_slot, 0, {}, {}});  // releases the empty keyspaces
-  }
-  cursor_.db = 0;
-  cursor_.position = 0;
-  cursor_.parts.clear();
-  cursor_.sent_early.clear();
+  const auto swapped = [&](uint8_t db) { return db == op.db ? other : db == other ? op.db : db; };
+  append_op(out_, op);
+  cursor_.db = swapped(cursor_.db);
+  if (cursor_.finished.test(op.db) != cursor_.finished.test(other)) cursor_.finished.flip(op.db).flip(other);
+  for (const auto& [key, part] : std::exchange(cursor_.parts, {}))
+    cursor_.parts[{swapped(key.first), key.second}] = part;
+  for (const auto& [db, name] : std::exchange(cursor_.sent_early, {})) cursor_.sent_early.emplace(swapped(db), name);
 }
 
 void Copy::clear(const Op& op) {

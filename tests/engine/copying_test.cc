@@ -91,6 +91,21 @@ TEST_CASE("copy_out: a copy made while keys are written, renamed and flushed is 
   REQUIRE(f.copy.digest(f.slot) == f.source.database.digest(f.slot));
 }
 
+TEST_CASE("copy_out: ends although databases are swapped all the time", "[half-copied]") {
+  Copying f(1);
+  f.cursor.piece_bytes = 4;
+  for (int i = 0; i < 60; ++i) {
+    f.source.db = static_cast<uint8_t>(i % 3);
+    f.source.Line(concat("set {t}", i / 3, " 0123456789", i));
+  }
+  for (int steps = 0; !f.cursor.at_end(); ++steps) {
+    REQUIRE(steps < 1000);
+    f.walk(1);
+    f.write(concat("swapdb ", f.random.below(4), ' ', f.random.below(4)));
+  }
+  CHECK(f.copy.digest(f.slot) == f.source.database.digest(f.slot));
+}
+
 TEST_CASE("copy_out: the rest of a half-copied key follows under its new name", "[half-copied]") {
   Copying f(1);
   f.cursor.piece_bytes = 4;
