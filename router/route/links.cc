@@ -323,7 +323,8 @@ void Links::update_connection(NodeLink& node, Micros now) {
   const ConnId live = node.link.up() ? node.link.conn() : kNoConn;
   if (node.lane.conn() == live) return;
   if (node.lane.open()) {
-    log_.info(concat("link to member ", node.lane.member(), " lost: ", node.link.trouble()));
+    const std::string_view why = node.link.trouble().empty() ? "a new connection replaces it" : node.link.trouble();
+    log_.info(concat("link to member ", node.lane.member(), " lost: ", why));
     handler_.on_broken(node.lane, node.lane.close());
   }
   if (live == kNoConn) return;
