@@ -182,7 +182,8 @@ void AppendLog::advance() {
   if (writer_) {
     writer_->collect(view_.now.mono);
     report_.synced = writer_->synced();
-    budget_.note_log({writer_->bytes_in_files(), copier_ ? copier_->base_bytes() : 0, recorded_bytes_});
+    budget_.note_log(
+        {writer_->bytes_in_files(), copier_ ? copier_->base_bytes() : 0, recorded_bytes_, writer_->bytes_in_removal()});
   }
   if (has_begun_ && !is_closed_) check_state();
   if (is_writing()) {
@@ -297,13 +298,15 @@ void AppendLog::stop_writing() {
 void AppendLog::give_up(std::string why) {
   const bool was_retry = pass_ && pass_->follows_gap && noted_.state != LogState::counts && !holds_seal_;
   const uint64_t first_file = was_retry ? pass_->first_file : 0;
+  const bool may_have_slots = writer_->synced() != 0 && copier_->has_ended_a_copy();
   stop_writing();
   const bool has_filled_disk = budget_.needs_room_of_old_logs() &&
                                writer_->bytes_in_files() > 2 * store_.memory.plain_bytes() + kIdleLogBytesMax;
   if (was_retry && (all_chains_have_logs(view_.table) || has_filled_disk)) {
-    report_.has_outdated = false;
+    if (std::exchange(report_.has_outdated, false))
+      log_.warning("this node removes its outdated append-only log, to make room for a new one");
     writer_->remove_files(0, UINT64_MAX);
-  } else if (was_retry && (first_file > 1 || writer_->synced() == 0)) {
+  } else if (was_retry && (first_file > 1 || !may_have_slots)) {
     writer_->remove_files(first_file, UINT64_MAX);
   }
   waits_until_ = view_.now.mono + kRetryAfter;

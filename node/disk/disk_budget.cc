@@ -13,6 +13,8 @@ void DiskBudget::measure() {
     measuring_.reset();
     free_ = *measured_;
     in_files_at_free_ = log_at_job_.in_files;
+    in_removal_at_free_ = log_at_job_.in_removal;
+    if (stale_measurements_ > 0) --stale_measurements_;
   }
   if (measuring_ || disk_ == nullptr || view_.now.mono < measure_at_) return;
   measure_at_ = view_.now.mono + kMicrosPerSecond;
@@ -24,6 +26,10 @@ void DiskBudget::measure() {
     *measured = disk.free_bytes();
     return disk.is_writable() ? Status() : Status(ErrorCode::permission_denied, "dir is not writable");
   });
+}
+
+void DiskBudget::note_old_copies(bool exist) {
+  if (std::exchange(has_old_copies_, exist) && !exist) stale_measurements_ = measuring_ ? 2 : 1;
 }
 
 uint64_t DiskBudget::data() const { return store_.memory.plain_bytes(); }
@@ -44,8 +50,11 @@ bool DiskBudget::calls_for_pass() const {
 // A log doubles, a pass adds a third copy, and a crash during that pass a fourth one. Old copies make room in time.
 uint64_t DiskBudget::shortfall() const {
   const bool logs = view_.settings.flag(Setting::appendonly);
-  if (!logs && (!view_.settings.flag(Setting::save_on_stop) || has_old_copies_)) return 0;
-  const uint64_t copies = logs && !has_old_copies_ ? bytes_beyond(4 * data(), log_.in_files) : data();
+  // Removed files count until a measurement shows their space as free.
+  const bool has_old_copies = has_old_copies_ || stale_measurements_ > 0;
+  const uint64_t in_files = std::max(log_.in_files, in_files_at_free_) + in_removal_at_free_;
+  if (!logs && (!view_.settings.flag(Setting::save_on_stop) || has_old_copies)) return 0;
+  const uint64_t copies = logs && !has_old_copies ? bytes_beyond(4 * data(), in_files) : data();
   return bytes_beyond(std::max<uint64_t>(1, copies + while_settling_), room());
 }
 

@@ -15,8 +15,9 @@ class DiskBudget {
   // What the log of this process takes.
   struct LogUse {
     uint64_t in_files = 0;
-    uint64_t in_copies = 0;  // the latest copies of its slots
-    uint64_t recorded = 0;   // in records, since the process began
+    uint64_t in_copies = 0;   // the latest copies of its slots
+    uint64_t recorded = 0;    // in records, since the process began
+    uint64_t in_removal = 0;  // in former files that may still be on the disk
   };
 
   // `disk` may be null.
@@ -25,7 +26,7 @@ class DiskBudget {
 
   void measure();  // call it several times a second
   void note_log(const LogUse& use) { log_ = use; }
-  void note_old_copies(bool exist) { has_old_copies_ = exist; }
+  void note_old_copies(bool exist);
   void set_makes_room_first(bool makes) { makes_room_first_ = makes; }  // as the latest Grant says
 
   // A cautious estimate of the size of one copy of the node's slots.
@@ -56,6 +57,8 @@ class DiskBudget {
   LogUse log_;
   LogUse log_at_job_;
   uint64_t in_files_at_free_ = 0;
+  uint64_t in_removal_at_free_ = 0;
+  int stale_measurements_ = 0;   // so many have to end before free_ has the space of the removed old copies
   uint64_t while_settling_ = 0;  // the records that come until the files before a pass can go
   bool is_writable_ = disk_ != nullptr;
   bool has_old_copies_ = false;

@@ -115,6 +115,7 @@ void LogCopier::end_copy(Slot slot, uint64_t bytes, uint64_t marks) {
   if (!is_logged_[slot]) first_ends_[slot] = {writer_.position(), marks};
   end_work_on(slot);
   is_logged_[slot] = true;
+  has_ended_a_copy_ = true;
 }
 
 }  // namespace chainring::node

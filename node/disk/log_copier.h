@@ -51,6 +51,7 @@ class LogCopier {
   [[nodiscard]] bool lacks_slots() const { return first_copies_left_ > 0; }
   [[nodiscard]] bool is_in_pass() const { return pass_copies_left_ > 0; }
   [[nodiscard]] bool may_begin_pass() const { return open_.empty() && !is_in_pass(); }
+  [[nodiscard]] bool has_ended_a_copy() const { return has_ended_a_copy_; }
   // Returns nullptr when the slot is not logged.
   [[nodiscard]] const End* first_end(Slot slot) const { return is_logged_[slot] ? &first_ends_[slot] : nullptr; }
   // The size of the latest copies of all logged slots.
@@ -88,6 +89,7 @@ class LogCopier {
   std::vector<End> first_ends_;
   std::vector<uint64_t> copy_bytes_;  // of each slot's latest copy
   uint64_t base_bytes_ = 0;
+  bool has_ended_a_copy_ = false;
   engine::SentDictionaries dictionaries_;
   uint64_t dictionaries_file_ = 0;  // the number of the file that has them
   std::string ops_;                 // scratch memory

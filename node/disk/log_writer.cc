@@ -136,8 +136,10 @@ std::vector<LogFileName> LogWriter::files_since(Micros time) const {
 void LogWriter::remove_files(uint64_t first, uint64_t last) {
   std::erase_if(files_, [&](const File& file) {
     const bool goes = file.number >= first && file.number <= last;
-    if (goes) to_remove_.push_back(file.number);
-    return goes;
+    if (!goes) return false;
+    to_remove_.push_back(file.number);
+    bytes_in_removal_ += file.bytes;
+    return true;
   });
 }
 
@@ -153,6 +155,7 @@ void LogWriter::collect(Micros now) {
     last_sync_took_ = now - done.at;
   }
   if (removal_ && removal_->done) removal_.reset();
+  if (!removal_ && to_remove_.empty()) bytes_in_removal_ = 0;
   if (removal_ || to_remove_.empty()) return;
   LogFileName name = name_;
   name.number = to_remove_.front();

@@ -54,6 +54,7 @@ class LogWriter {
   [[nodiscard]] Micros last_sync_took() const { return last_sync_took_; }  // as seen by collect()
   [[nodiscard]] const Status& status() const { return status_; }           // the first failure since open()
   [[nodiscard]] bool is_idle() const { return jobs_.empty(); }
+  [[nodiscard]] uint64_t bytes_in_removal() const { return bytes_in_removal_; }  // until the last file has gone
   [[nodiscard]] bool is_removing() const { return removal_ != nullptr || !to_remove_.empty(); }
 
   [[nodiscard]] uint64_t file_number() const { return name_.number; }  // of the latest file
@@ -103,6 +104,7 @@ class LogWriter {
   InheritedFiles inherited_files_;
   uint64_t first_file_ = 0;  // since open()
   size_t checks_ = 0;
+  uint64_t bytes_in_removal_ = 0;
   std::deque<uint64_t> to_remove_;
   std::shared_ptr<const BackgroundDisk::Job> removal_;
 };

@@ -222,6 +222,9 @@ void DiskCopies::remove_needless() {
         !view_.settings.flag(Setting::appendonly))
       log_.warning(
           "appendonly is off, so the append-only logs of earlier processes are removed, and no new one is written");
+    if (copy.key().kind == CopyName::Kind::log && budget_.is_tight())
+      log_.info(
+          concat("the disk is nearly full, so the old append-only log of process ", hex(copy.key().id), " is removed"));
     for (const uint64_t number : copy.mapped().files) {
       const Status removed = fiber_.run([file = copy.key().file(number)](Disk& disk) { return disk.remove(file); });
       if (!removed.ok() && removed.code() != ErrorCode::not_found)
