@@ -430,15 +430,18 @@ void Node::evict() {
 // Copies for one turn. The next turn follows at once, unless the links are full or down: then an event tells when to go
 // on.
 void Node::copy_to_learners() {
-  if (!copy_pace_.may_copy(view_.now.mono)) return copy_pace_.note_other_work(view_.now.worked);
   Chains& chains = store_.chains();
+  const bool is_resting = !copy_pace_.may_copy(view_.now.mono);
+  if (is_resting) copy_pace_.note_other_work(view_.now.worked);
+  if (is_resting && chains.copies().owed_bytes() == 0) return;
   const uint64_t before = chains.copies().bytes_sent();
   const uint64_t rated_before = chains.copies().rated_bytes_sent();
   const auto rate = static_cast<uint64_t>(view_.settings.number(Setting::copy_rate));
   const uint64_t allowed = copy_rate_.allowed(rate, view_.now.mono);
-  chains.copy([&](MemberId member) { return std::min<uint64_t>(member_links_.room(member), allowed); });
+  chains.copy([&](MemberId member) { return std::min<uint64_t>(member_links_.room(member, is_resting), allowed); });
   const uint64_t sent = chains.copies().bytes_sent() - before;
   copy_rate_.consume(chains.copies().rated_bytes_sent() - rated_before);
+  if (is_resting) return;
   copying_goes_on_ = chains.copies().has_work() && (sent != 0 || allowed == 0);
   const bool at_once = copying_goes_on_ && copy_rate_.next(view_.now.mono) <= view_.now.mono;
   copy_pace_.copied(view_.now.mono, at_once);

@@ -195,6 +195,7 @@ uint64_t SlotFileWriter::add(Slot slot, std::string_view state) {
           if (entry->is_protected()) write_aux(writer, kAuxProtected, {}, {});
           write_record(writer, *entry, {});
           ++count;
+          entry_bytes_ += entry->memory_bytes();
         }
       }
     }

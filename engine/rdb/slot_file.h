@@ -30,9 +30,12 @@ class SlotFileWriter {
   // not by compression either.
   uint64_t add(Slot slot, std::string_view state);
   void finish();
+  // The memory of the keys and values that were added so far. The sink may ask for it.
+  [[nodiscard]] uint64_t entry_bytes() const { return entry_bytes_; }
 
  private:
   struct State;
+  uint64_t entry_bytes_ = 0;
   std::unique_ptr<State> state_;
 };
 

@@ -13,12 +13,6 @@ bool has_dropped_out(MemberId id, const protocol::TableRange& before, const prot
 
 }  // namespace
 
-bool Backlog::Stretch::passes(protocol::SlotPosition position) const {
-  if (position.sequence <= base.sequence) return position == base;
-  const uint64_t index = position.sequence - base.sequence - 1;
-  return index < records.size() && protocol::position_of(records[index].head) == position;
-}
-
 // Returns whether one more member is away.
 bool Backlog::update_away(const std::vector<protocol::TableRange>& before, const ring::Table& table, MemberId self) {
   bool is_any_short = false, has_grown = false;
@@ -107,39 +101,48 @@ void Backlog::begin(Slot slot) {
 }
 
 [[gnu::noinline]] void Backlog::add(const protocol::RecordHead& head, BodyParts body) {
-  const size_t bytes = bytes_of(body.size());
-  if (bytes_ + bytes > bytes_max_) return give_up(head.slot);
+  if (body.size() > bytes_max_) return give_up(head.slot);
   const SlotState& state = slots_[head.slot];
-  Missed& missed = missed_[head.slot];
-  if (missed.records.empty()) missed.base = state.position_at(head.sequence - 1);
-  ASSERT(head.sequence == missed.base.sequence + missed.records.size() + 1, "a backlog has no gap");
-  StoredRecord& record = missed.records.emplace_back(StoredRecord{head, std::string(body.front).append(body.long_ops)});
-  if (head.kind == protocol::RecordKind::levelling) record.head.epoch = state.epoch;
-  record.head.kind = protocol::RecordKind::ops;
-  missed.bytes += bytes;
-  bytes_ += bytes;
+  RecordStretch& missed = missed_[head.slot].records;
+  if (missed.empty()) missed = RecordStretch(state.position_at(head.sequence - 1));
+  protocol::RecordHead as_made = head;
+  if (head.kind == protocol::RecordKind::levelling) as_made.epoch = state.epoch;
+  as_made.kind = protocol::RecordKind::ops;
+  bytes_ -= missed.bytes();
+  missed.push_back(as_made, body);
+  bytes_ += missed.bytes();
+  while (bytes_ > bytes_max_) shrink(head.slot);
 }
 
-void Backlog::add_earlier(Slot slot, Stretch earlier) {
+void Backlog::add_earlier(Slot slot, RecordStretch earlier) {
   const auto found = missed_.find(slot);
-  const protocol::SlotPosition first = found == missed_.end() ? position(slot) : found->second.base;
+  const protocol::SlotPosition first = found == missed_.end() ? position(slot) : found->second.records.base();
   if (!is_wanted_[slot] || !earlier.passes(first)) return;
-  earlier.records.resize(first.sequence - earlier.base.sequence);
-  size_t bytes = 0;
-  for (const StoredRecord& record : earlier.records) bytes += bytes_of(record.body.size());
-  if (bytes_ + bytes > bytes_max_) return;
+  earlier.end_at(first);
+  if (bytes_ + earlier.bytes() > bytes_max_) return;
   is_recording_[slot] = true;
-  if (earlier.records.empty()) return;
-  Missed& missed = missed_[slot];
-  missed.base = earlier.base;
-  missed.records.insert(missed.records.begin(), std::make_move_iterator(earlier.records.begin()),
-                        std::make_move_iterator(earlier.records.end()));
-  missed.bytes += bytes;
-  bytes_ += bytes;
+  if (earlier.empty()) return;
+  bytes_ += earlier.bytes();
+  if (found != missed_.end()) earlier.append(std::move(found->second.records));
+  missed_[slot].records = std::move(earlier);
+  release(slot, first.sequence);
+}
+
+void Backlog::release(Slot slot, Sequence through) {
+  const auto found = missed_.find(slot);
+  if (found != missed_.end()) found->second.spare_through = std::max(found->second.spare_through, through);
+}
+
+// [backlog-slides]
+void Backlog::shrink(Slot slot) {
+  Missed& missed = missed_.at(slot);
+  const size_t before = missed.records.bytes();
+  if (!missed.records.drop_oldest(missed.spare_through)) return give_up(slot);
+  bytes_ -= before - missed.records.bytes();
 }
 
 void Backlog::forget(Slot slot) {
-  if (const auto missed = missed_.extract(slot)) bytes_ -= missed.mapped().bytes;
+  if (const auto missed = missed_.extract(slot)) bytes_ -= missed.mapped().records.bytes();
 }
 
 void Backlog::give_up(Slot slot) {
@@ -149,19 +152,17 @@ void Backlog::give_up(Slot slot) {
 
 void Backlog::set_bytes_max(size_t bytes) {
   bytes_max_ = bytes;
-  while (bytes_ > bytes_max_) give_up(missed_.rbegin()->first);
+  while (bytes_ > bytes_max_) shrink(missed_.rbegin()->first);
 }
 
 bool Backlog::continues(Slot slot, protocol::SlotPosition from) const {
   if (from == position(slot)) return true;
   const auto found = missed_.find(slot);
-  return found != missed_.end() && found->second.passes(from);
+  return found != missed_.end() && found->second.records.passes(from);
 }
 
-std::span<const StoredRecord> Backlog::after(Slot slot, protocol::SlotPosition from) const {
-  if (from.sequence == slots_[slot].applied) return {};
-  const Missed& missed = missed_.at(slot);
-  return std::span(missed.records).subspan(from.sequence - missed.base.sequence);
+void Backlog::for_each_after(Slot slot, protocol::SlotPosition from, const RecordStretch::Visit& visit) const {
+  if (from.sequence != slots_[slot].applied) missed_.at(slot).records.for_each_after(from.sequence, visit);
 }
 
 }  // namespace chainring::node

@@ -3,7 +3,8 @@
 //
 // Every remaining member has a backlog, because any of them may be the tail by then. A slot's backlog begins with the
 // records that were not acknowledged when the chain changed, and has no gap. When the limit is reached, the slot that
-// is being written loses its backlog. So the slots with the most writes tend to go first.
+// is being written loses its spare records [backlog-slides], or else its whole backlog. So the slots with the most
+// writes tend to go first.
 //
 // Earlier records can be put in front of it, for a copy that lacks acknowledged ones [recent-records,
 // copies-outlast-barriers].
@@ -15,10 +16,10 @@
 #include <bitset>
 #include <map>
 #include <set>
-#include <span>
 
 #include "base/release.h"
 #include "base/world/cluster_version.h"
+#include "node/chain/record_stretch.h"
 #include "node/chain/slot_state.h"
 #include "ring/table.h"
 
@@ -27,14 +28,6 @@ namespace chainring::node {
 class Backlog {
  public:
   static constexpr size_t kUsualBytesMax = size_t{128} << 20;
-
-  // Successive records of one slot, each with the epoch in which it was made.
-  struct Stretch {
-    protocol::SlotPosition base;  // of the slot before the first record
-    std::vector<StoredRecord> records;
-
-    [[nodiscard]] bool passes(protocol::SlotPosition position) const;
-  };
 
   explicit Backlog(const std::vector<SlotState>& slots, const ClusterVersion& version = kOwnVersion)
       : slots_(slots), version_(version) {}
@@ -45,8 +38,6 @@ class Backlog {
   [[nodiscard]] bool is_needed() const { return is_needed_; }
   void set_bytes_max(size_t bytes);
   [[nodiscard]] size_t bytes_max() const { return bytes_max_; }
-  // The memory for a record. The vector that has it may be half empty.
-  [[nodiscard]] static size_t bytes_of(size_t body_bytes) { return body_bytes + 2 * sizeof(StoredRecord); }
 
   // Whether a member with a log may have crashed since the last call. Its log then lacks some acknowledged records.
   [[nodiscard]] bool take_crash() { return std::exchange(has_seen_crash_, false); }
@@ -54,7 +45,10 @@ class Backlog {
   void set_filling(bool is_filling) { is_filling_ = is_filling; }
   [[nodiscard]] bool is_filling() const { return is_filling_; }
   // Lets the slot's backlog begin with these records. It does nothing if they do not lead up to it, or do not fit.
-  void add_earlier(Slot slot, Stretch earlier);
+  // They are spare.
+  void add_earlier(Slot slot, RecordStretch earlier);
+  // A learner has got the records up to this one, so they are spare.
+  void release(Slot slot, Sequence through);
 
   [[nodiscard]] bool records(Slot slot) const { return is_needed() && is_recording_[slot]; }
   // Adds the slot's next record. REQUIRES: records(head.slot).
@@ -64,20 +58,22 @@ class Backlog {
   [[nodiscard]] protocol::SlotPosition position(Slot slot) const { return slots_[slot].last_position(); }
   // Whether the slot has passed through this position, and all later records are here.
   [[nodiscard]] bool continues(Slot slot, protocol::SlotPosition from) const;
-  // Those records, each with the epoch in which it was made. Lifetime: until the next change. REQUIRES: continues().
-  [[nodiscard]] std::span<const StoredRecord> after(Slot slot, protocol::SlotPosition from) const;
+  // Visits those records, each with the epoch in which it was made. REQUIRES: continues().
+  void for_each_after(Slot slot, protocol::SlotPosition from, const RecordStretch::Visit& visit) const;
 
   [[nodiscard]] size_t bytes() const { return bytes_; }
 
  private:
-  struct Missed : Stretch {
-    size_t bytes = 0;
+  struct Missed {
+    RecordStretch records;
+    Sequence spare_through = 0;
   };
 
   [[nodiscard]] bool update_away(const std::vector<protocol::TableRange>& before, const ring::Table& table,
                                  MemberId self);
   void await_restarts(const std::vector<protocol::TableRange>& before, const ring::Table& table, MemberId self);
   void begin(Slot slot);
+  void shrink(Slot slot);
   void give_up(Slot slot);
 
   const std::vector<SlotState>& slots_;

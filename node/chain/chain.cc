@@ -135,9 +135,10 @@ bool Chains::learn_answered(Slot slot, Incarnation sender, uint64_t answered_bel
   SlotState& state = slots_[slot];
   if (!state.active()) return false;
   const Sequence before = state.committed;
-  for (const auto* record = state.pending.first(); record != nullptr; record = record->next) {
-    const bool answered = record->head.sender == sender && record->head.number < answered_below;
-    if (answered) state.committed = std::max(state.committed, record->head.sequence);
+  for (const auto* record = state.pending.first_after(before); record != nullptr; record = record->next) {
+    if (record->head.sender != sender) continue;
+    if (record->head.number >= answered_below) break;  // its later records hardly ever have lower numbers
+    state.committed = record->head.sequence;
   }
   if (state.committed == before) return false;
   observer_.committed(slot, state.committed);
@@ -426,7 +427,7 @@ Status Chains::on_learn(MemberId from, std::string_view payload) {
 
 void Chains::copy(const std::function<size_t(MemberId)>& room) {
   const auto frozen = [this](Slot slot) { return !slots_[slot].active() || !observer_.may_copy(slot); };
-  copies_.work(kCopyBytesPerTurn, room, frozen,
+  copies_.work(std::max(kCopyBytesPerTurn, copies_.owed_bytes()), room, frozen,
                [this](Slot slot) { return summary(slot, SlotDeduplication::kFrameRepliesBytesMax); });
 }
 

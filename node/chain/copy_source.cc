@@ -17,6 +17,7 @@ void CopySource::begin(const Key& key, Stream& stream) {
   stream.id = ++last_stream_;
   unfinished_.emplace(stream.id, key);
   stream.next_part = 0;
+  stream.walked_bytes = 0;
   stream.follows = false;
   stream.cursor = {};
   stream.caught_up.reset();
@@ -25,14 +26,16 @@ void CopySource::begin(const Key& key, Stream& stream) {
 void CopySource::finish(const Key& key, Stream& stream) {
   stream.follows = true;
   stream.kept_after = backlog_.position(key.first);
+  receivers_.at(key.second).owed_bytes = 0;
   unfinished_.erase(stream.id);
 }
 
 // [copies-outlast-barriers]
 void CopySource::move_kept_to_backlog(Slot slot, Stream& stream) {
-  backlog_.add_earlier(
-      slot,
-      {stream.kept_after, {std::make_move_iterator(stream.kept.begin()), std::make_move_iterator(stream.kept.end())}});
+  RecordStretch records(stream.kept_after);
+  for (; !stream.kept.empty(); stream.kept.pop_front())
+    records.push_back(stream.kept.front().head, {stream.kept.front().body});
+  backlog_.add_earlier(slot, std::move(records));
   forget_kept(stream);
 }
 
@@ -98,11 +101,14 @@ void CopySource::on_learn(Slot slot, Epoch epoch, MemberId learner, TableVersion
   for (auto at = streams_.lower_bound({slot, 0}); at != streams_.end() && at->first.first == slot; ++at) {
     Stream& stream = at->second;
     if (!stream.follows) {
-      if (stream.next_part != 0)
-        send_ops(at->first, stream, body.ops);  // before the first part there is nothing to update
+      // A catch-up has to send this record too, so it gains only by the second half.
+      if (stream.caught_up) owe(at->first.second, 2 * bytes);
+      if (stream.next_part == 0) continue;  // before the first part there is nothing to update
+      owe(at->first.second, body.ops.size());
+      send_ops(at->first, stream, body.ops);
       continue;
     }
-    if (stream.kept_bytes + bytes > kKeptBytesMax || kept_bytes_ + bytes > kKeptBytesInAllMax) {
+    if (stream.kept_bytes + bytes > lag_bytes_max() || kept_bytes_ + bytes > kKeptBytesInAllMax) {
       begin(at->first, stream);
       continue;
     }
@@ -113,20 +119,48 @@ void CopySource::on_learn(Slot slot, Epoch epoch, MemberId learner, TableVersion
   }
 }
 
+// A learner that lags by more than its copy has cost is better served by a new copy.
+size_t CopySource::lag_bytes_max(size_t copy_bytes) const {
+  return std::clamp(std::min(copy_bytes, backlog_.bytes_max()), kLagBytesMin, kKeptBytesInAllMax);
+}
+
+void CopySource::owe(MemberId learner, size_t bytes) {
+  size_t& owed = receivers_.at(learner).owed_bytes;
+  owed = std::min(owed + bytes, kOwedBytesMax);
+}
+
+// Only whole parts count, because work() sends no less.
+size_t CopySource::owed_bytes(MemberId learner) const {
+  const auto at = receivers_.find(learner);
+  return at == receivers_.end() ? 0 : at->second.owed_bytes / kPartBytes * kPartBytes;
+}
+
+size_t CopySource::owed_bytes() const {
+  size_t bytes = 0;
+  for (const auto& [learner, receiver] : receivers_) bytes += owed_bytes(learner);
+  return bytes;
+}
+
 // The walk can wait for room on the link. The ops of records cannot, since they have to be sent in their order.
 void CopySource::send_ops(const Key& key, Stream& stream, std::string_view ops) {
   size_t& unpaced_bytes = unpaced_bytes_[key.second];
-  if (unpaced_bytes > kUnpacedBytesMax) return begin(key, stream);
+  if (unpaced_bytes > lag_bytes_max(stream.walked_bytes)) return begin(key, stream);
   std::string changes;
   content_.copy_ops(key.first, stream.cursor, ops, changes);
   unpaced_bytes += changes.size();
-  send_parts(key, stream, changes, 0);
+  // A frame for each record would cost the learner more than the batches of a chain cost its members.
+  std::string* const unsent =
+      stream.last_message < messages_taken_ ? nullptr : &messages_[stream.last_message - messages_taken_].payload;
+  if (unsent == nullptr || unsent->size() + changes.size() > kPartBytes) return send_parts(key, stream, changes, 0);
+  unsent->append(changes);
+  bytes_sent_ += changes.size();
 }
 
 void CopySource::acknowledged(Slot slot, Epoch epoch, MemberId from, Sequence applied) {
   const auto at = streams_.find({slot, from});
   if (at == streams_.end() || at->second.epoch != epoch) return;
   Stream& stream = at->second;
+  backlog_.release(slot, applied);
   while (!stream.kept.empty() && stream.kept.front().head.sequence <= applied) {
     const size_t bytes = stream.kept.front().bytes();
     stream.kept_bytes -= bytes;
@@ -184,15 +218,24 @@ void CopySource::work(size_t bytes_max, const std::function<size_t(MemberId)>& r
     if (frozen(key.first)) continue;
     Stream& stream = streams_.at(key);
     while (may_send(key.first, stream) && bytes_sent_ < enough && has_room(key.second)) {
-      if (stream.next_part == 0 && send_missed(key, stream, summary)) continue;
-      send_keys(key, stream, ops);
-      if (stream.cursor.at_end()) send_end(key, stream, summary(key.first));
+      send_next(key, stream, summary, ops);
       // The elements of a large value may cost the learner much more time than as many bytes of small keys.
       if (!stream.cursor.parts.empty()) enough = bytes_sent_;
     }
     has_work_ = has_work_ || may_send(key.first, stream);
   }
   has_work_ = has_work_ || (any() && bytes_sent_ >= enough);  // among the streams that were not looked at
+}
+
+void CopySource::send_next(const Key& key, Stream& stream, const std::function<SlotSummary(Slot)>& summary,
+                           std::string& scratch) {
+  const uint64_t sent_before = bytes_sent_;
+  if (stream.next_part != 0 || !send_missed(key, stream, summary)) {
+    send_keys(key, stream, scratch);
+    if (stream.cursor.at_end()) send_end(key, stream, summary(key.first));
+  }
+  size_t& owed = receivers_.at(key.second).owed_bytes;
+  owed -= std::min<uint64_t>(owed, bytes_sent_ - sent_before);
 }
 
 // Sends the next records from the backlog. Returns false when the slot has to be copied instead.
@@ -203,26 +246,29 @@ bool CopySource::send_missed(const Key& key, Stream& stream, const std::function
     stream.offered.reset();
     return false;
   }
-  std::span<const StoredRecord> missed = backlog_.after(key.first, *from);
   if (!stream.caught_up) stream.last_missed = backlog_.position(key.first).sequence;
-  stream.caught_up = from;
+  protocol::SlotPosition reached = *from;
   std::string records;
   size_t rated_bytes = 0;
-  for (; !missed.empty() && records.size() < kPartBytes; missed = missed.subspan(1)) {
-    ByteWriter{records}(missed.front().head);
-    records.append(missed.front().body);
-    if (missed.front().head.sequence <= stream.last_missed) rated_bytes = records.size();
-    stream.caught_up = protocol::position_of(missed.front().head);
-  }
+  backlog_.for_each_after(key.first, *from, [&](const protocol::RecordHead& head, std::string_view body) {
+    ByteWriter{records}(head);
+    records.append(body);
+    if (head.sequence <= stream.last_missed) rated_bytes = records.size();
+    reached = protocol::position_of(head);
+    return records.size() < kPartBytes;
+  });
+  stream.caught_up = reached;
+  backlog_.release(key.first, reached.sequence);
+  const bool has_all = reached.sequence == backlog_.position(key.first).sequence;
   const uint64_t sent_before = bytes_sent_;
   // A log lacks long replies and pub/sub messages, so the usual end of a copy brings them.
-  const bool ends_here = missed.empty() && !resumes_copies();
+  const bool ends_here = has_all && !resumes_copies();
   if (ends_here || !records.empty()) {
     const std::string front = encode(protocol::CatchUp{key.first, stream.epoch, stream.id, *from, ends_here});
     messages_.push_back({key.second, ChainMessage::Way::dialled, protocol::FrameType::catch_up, front + records});
     bytes_sent_ += front.size() + records.size();
   }
-  if (missed.empty()) ends_here ? finish(key, stream) : send_end(key, stream, summary(key.first));
+  if (has_all) ends_here ? finish(key, stream) : send_end(key, stream, summary(key.first));
   unrated_bytes_ += bytes_sent_ - sent_before - rated_bytes;
   return true;
 }
@@ -236,6 +282,7 @@ void CopySource::send_keys(const Key& key, Stream& stream, std::string& scratch)
     messages_.push_back({key.second, ChainMessage::Way::dialled, protocol::FrameType::copy_part, front + dictionary});
     bytes_sent_ += front.size() + dictionary.size();
   }
+  stream.walked_bytes += scratch.size();
   send_parts(key, stream, scratch, keys);
 }
 
@@ -245,6 +292,7 @@ void CopySource::send_parts(const Key& key, Stream& stream, std::string_view ops
     const size_t size = engine::whole_ops(ops, engine::kCopyPieceBytes);
     protocol::CopyPart part{key.first, stream.epoch, stream.id, stream.next_part++, keys};
     keys = 0;
+    stream.last_message = messages_taken_ + messages_.size();
     ChainMessage& message = messages_.emplace_back();
     message.to = key.second;
     message.type = protocol::FrameType::copy_part;
@@ -270,6 +318,9 @@ void CopySource::send_end(const Key& key, Stream& stream, SlotSummary summary) {
   finish(key, stream);
 }
 
-std::vector<ChainMessage> CopySource::take_messages() { return std::exchange(messages_, {}); }
+std::vector<ChainMessage> CopySource::take_messages() {
+  messages_taken_ += messages_.size();
+  return std::exchange(messages_, {});
+}
 
 }  // namespace chainring::node

@@ -48,13 +48,12 @@ class CopyContent {
 
 class CopySource {
  public:
-  // Records that are kept for one learner of a slot. Beyond this the stream begins again.
-  static constexpr size_t kKeptBytesMax = size_t{16} << 20;
-  // The same for all learners together.
+  // A learner may lag by so many bytes of a slot's records, or by as many as the backlog may hold. Beyond that, the
+  // stream begins again.
+  static constexpr size_t kLagBytesMin = size_t{16} << 20;
+  // The limit for all learners together.
   static constexpr size_t kKeptBytesInAllMax = size_t{256} << 20;
-  // Ops of records that are sent to one learner while its link is too full for more keys. Beyond this its streams
-  // begin again, and so wait until the link has room.
-  static constexpr size_t kUnpacedBytesMax = size_t{16} << 20;
+  static constexpr size_t kOwedBytesMax = size_t{1} << 20;  // to one learner; this keeps a turn short
   static constexpr size_t kPartBytes = size_t{16} << 10;
 
   using SlotSummary = protocol::SlotSummary;
@@ -95,6 +94,9 @@ class CopySource {
   // arrive in a barrier, and new streams begin behind it.
   void work(size_t bytes_max, const std::function<size_t(MemberId)>& room, const std::function<bool(Slot)>& frozen,
             const std::function<SlotSummary(Slot)>& summary);
+  // How many bytes work() should send now, whatever the usual pace is [copies-outrun-writes].
+  [[nodiscard]] size_t owed_bytes(MemberId learner) const;
+  [[nodiscard]] size_t owed_bytes() const;  // to all learners
   // Whether work() has more to send, given room on the links.
   [[nodiscard]] bool has_work() const { return has_work_; }
   // Whether a copy is under way, also while its link has no room.
@@ -113,6 +115,8 @@ class CopySource {
     TableVersion requested_since = 0;  // 0: not asked for yet
     uint64_t id = 0;
     uint64_t next_part = 0;
+    uint64_t last_message = 0;  // how many messages came before its latest part
+    size_t walked_bytes = 0;
     bool follows = false;  // its end has been sent
     engine::CopyCursor cursor;
     std::optional<protocol::SlotPosition> offered;    // by the learner's last request
@@ -127,11 +131,15 @@ class CopySource {
   struct Receiver {
     TableVersion since = 0;
     engine::SentDictionaries dictionaries;
+    size_t owed_bytes = 0;
   };
   using Key = std::pair<Slot, MemberId>;
   using Streams = std::map<Key, Stream>;
 
   [[nodiscard]] bool resumes_copies() const { return version_.current() >= kDeliveryVersion; }
+  [[nodiscard]] size_t lag_bytes_max(size_t copy_bytes = SIZE_MAX) const;
+  void owe(MemberId learner, size_t bytes);
+  void send_next(const Key& key, Stream& stream, const std::function<SlotSummary(Slot)>& summary, std::string& scratch);
   void begin(const Key& key, Stream& stream);
   void finish(const Key& key, Stream& stream);
   void move_kept_to_backlog(Slot slot, Stream& stream);
@@ -152,6 +160,7 @@ class CopySource {
   Streams streams_;
   std::map<MemberId, Receiver> receivers_;  // the learners that have asked for a slot
   std::vector<ChainMessage> messages_;
+  uint64_t messages_taken_ = 0;
   std::map<MemberId, size_t> unpaced_bytes_;  // bytes of records' ops, since the learner's link last had room
   std::map<uint64_t, Key> unfinished_;        // streams that have not ended, by id
   bool has_work_ = false;

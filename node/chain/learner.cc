@@ -11,6 +11,7 @@ void Learner::follow(const ring::Table& table, MemberId self) {
   learned_due_ = learned_due_ || learns();  // learned() names the table
   ranges_.clear();
   rescues_ = false;
+  has_one_slot_ = table.placement().has_one_slot();
   const auto leaves = [&](MemberId id) {
     const protocol::TableMember* const member = table.member(id);
     return id != self && member != nullptr && member->state == protocol::MemberState::leaving;
@@ -86,9 +87,13 @@ std::vector<protocol::LearnedRun> Learner::kept() const {
 }
 
 // The leader repairs the lowest slots first.
-void Learner::drop_one_outdated() {
+Slot Learner::last_outdated() const {
   Slot slot = kSlotCount - 1;
   while (!outdated_.test(slot)) --slot;
+  return slot;
+}
+
+void Learner::drop_outdated(Slot slot) {
   reset(slot);
   if (!slots_[slot].learning) stop(slot);
   ask();

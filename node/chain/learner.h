@@ -30,6 +30,8 @@ class Learner {
   [[nodiscard]] bool learns() const { return learning_slots_ > 0; }
   // Whether the newest table has slots that only leaving members hold, and this one is not among them.
   [[nodiscard]] bool rescues() const { return rescues_; }
+  // Whether it learns the slot that has all keys of the cluster [one-slot].
+  [[nodiscard]] bool learns_all_keys() const { return has_one_slot_ && slots_[protocol::kUnshardedSlot].learning; }
 
   // Asks the sources for the slots that this member is to learn. Call it with every heartbeat.
   void ask() { asks_ = learns(); }
@@ -67,8 +69,10 @@ class Learner {
   [[nodiscard]] std::vector<protocol::LearnedRun> kept() const;
   // Whether some kept copy has not caught up.
   [[nodiscard]] bool has_outdated() const { return returns() && outdated_.any(); }
-  // Deletes one such copy, to free its memory. REQUIRES: has_outdated().
-  void drop_one_outdated();
+  // The one of them that is needed last. REQUIRES: has_outdated().
+  [[nodiscard]] Slot last_outdated() const;
+  // Deletes such a copy, to free its memory.
+  void drop_outdated(Slot slot);
   // How many slots have caught up from a backlog, and how many were copied, since the start.
   [[nodiscard]] uint64_t slots_caught_up() const { return slots_caught_up_; }
   [[nodiscard]] uint64_t slots_copied() const { return slots_copied_; }
@@ -122,6 +126,7 @@ class Learner {
   bool asks_ = false;
   bool offers_all_ = false;
   bool rescues_ = false;
+  bool has_one_slot_ = false;
   Room room_ = Room::enough;
 };
 

@@ -64,7 +64,7 @@ RecordQueue::Record& RecordQueue::push_back(const protocol::RecordHead& head, Bo
 }
 
 [[gnu::noinline]] void RecordQueue::add_to_index(const Record& record) {
-  for_each_hash(hashes_of(record), [&](uint64_t hash) { (*index_)[hash] = record.head.sequence; });
+  for_each_hash(hashes_of(record), [&](uint64_t hash) { index_->by_key[hash] = record.head.sequence; });
 }
 
 void RecordQueue::pop_front() {
@@ -72,9 +72,10 @@ void RecordQueue::pop_front() {
   Record* const record = first_;
   const std::string_view hashes = hashes_of(*record);
   if (index_) {
+    if (index_->skipped == record) index_->skipped = nullptr;
     for_each_hash(hashes, [&](uint64_t hash) {
-      const auto at = index_->find(hash);
-      if (at != index_->end() && at->second == record->head.sequence) index_->erase(at);
+      const auto at = index_->by_key.find(hash);
+      if (at != index_->by_key.end() && at->second == record->head.sequence) index_->by_key.erase(at);
     });
   }
   keys_ -= hashes.size() / sizeof(uint64_t);
@@ -89,10 +90,19 @@ void RecordQueue::clear() {
   while (!empty()) pop_front();
 }
 
+const RecordQueue::Record* RecordQueue::first_after(Sequence sequence) {
+  const bool resumes = index_ && index_->skipped != nullptr && index_->skipped->head.sequence <= sequence;
+  const Record* record = resumes ? index_->skipped : first_;
+  for (; record != nullptr && record->head.sequence <= sequence; record = record->next) {
+    if (index_) index_->skipped = record;
+  }
+  return record;
+}
+
 Sequence RecordQueue::last_touching(uint64_t key_hash) const {
   if (index_) {
-    const auto at = index_->find(key_hash);
-    return at == index_->end() ? 0 : at->second;
+    const auto at = index_->by_key.find(key_hash);
+    return at == index_->by_key.end() ? 0 : at->second;
   }
   Sequence last = 0;
   for (const Record* record = first_; record != nullptr; record = record->next) {

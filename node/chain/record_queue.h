@@ -63,6 +63,8 @@ class RecordQueue {
   // nullptr when it is empty. The others follow by Record::next.
   [[nodiscard]] Record* first() { return first_; }
   [[nodiscard]] const Record* first() const { return first_; }
+  // nullptr for none. It takes amortised constant time while `sequence` does not fall.
+  [[nodiscard]] const Record* first_after(Sequence sequence);
   // REQUIRES: !empty().
   [[nodiscard]] const Record& last() const { return *last_; }
 
@@ -74,7 +76,10 @@ class RecordQueue {
   [[nodiscard]] Sequence last_touching(uint64_t key_hash) const;
 
  private:
-  using Index = boost::unordered_flat_map<uint64_t, Sequence>;
+  struct Index {
+    boost::unordered_flat_map<uint64_t, Sequence> by_key;
+    const Record* skipped = nullptr;  // the last record that first_after() has passed
+  };
 
   void add_to_index(const Record& record);
 

@@ -46,7 +46,8 @@ void LogLoading::run(const Take& take_slot) {
 // The highest slots go first, as with other kept copies [kept-copy].
 void LogLoading::after_item() {
   if (!wanted_.has_other_source || store_.memory.max() == 0) return;
-  for (; !wanted_.slots.empty() && store_.memory.level() > store_.memory.max(); wanted_.slots.pop_back())
+  for (; !wanted_.slots.empty() && store_.memory.must_drop(wanted_.slots.back(), store_.memory.max());
+       wanted_.slots.pop_back())
     clear(wanted_.slots.back());
 }
 

@@ -9,6 +9,9 @@ class RecordCollector final : public LogVisitor {
   struct Found {
     protocol::SlotPosition after;
     StoredRecord record;
+
+    // The record takes no more than about this, both here and in the backlog.
+    [[nodiscard]] size_t bytes() const { return record.body.size() + 2 * sizeof(StoredRecord); }
   };
 
   RecordCollector(const LogEnd& log, const Backlog& backlog, engine::Pacer& pacer)
@@ -41,7 +44,7 @@ class RecordCollector final : public LogVisitor {
       body.reply = item.reply;
     }
     write_body(found.record.body, {}, body);
-    const size_t bytes = Backlog::bytes_of(found.record.body.size());
+    const size_t bytes = found.bytes();
     bytes_ += bytes;
     slot_bytes_[item.head.slot] += bytes;
     // The other half is for the records that are still to come.
@@ -54,7 +57,7 @@ class RecordCollector final : public LogVisitor {
     for (; has_most && !found_.empty() && found_.front().record.head.slot != written; found_.pop_front())
       spared_.push_back(std::move(found_.front()));
     std::deque<Found>& from = spared_.empty() || (has_most && !found_.empty()) ? found_ : spared_;
-    const size_t bytes = Backlog::bytes_of(from.front().record.body.size());
+    const size_t bytes = from.front().bytes();
     bytes_ -= bytes;
     slot_bytes_[from.front().record.head.slot] -= bytes;
     from.pop_front();
@@ -104,16 +107,16 @@ void RecentRecords::work() {
 void RecentRecords::read(const LogEnd& log) {
   RecordCollector collector(log, backlog_, fiber_.pacer());
   read_log(LogInput::of(fiber_), log.files, collector);
-  std::map<Slot, Backlog::Stretch> stretches;
+  std::map<Slot, RecordStretch> stretches;
   for (auto& found = collector.found(); !found.empty(); found.pop_front()) {
-    auto& [after, record] = found.front();
-    Backlog::Stretch& stretch = stretches[record.head.slot];
-    if (stretch.records.empty() || protocol::position_of(stretch.records.back().head) != after) stretch = {after, {}};
-    stretch.records.push_back(std::move(record));
-    fiber_.pacer().pace(1);
+    const auto& [after, record] = found.front();
+    RecordStretch& stretch = stretches[record.head.slot];
+    if (stretch.last() != after) stretch = RecordStretch(after);
+    stretch.push_back(record.head, {record.body});
+    fiber_.pacer().pace(cost_of(record.body.size()));
   }
   for (auto& [slot, stretch] : stretches) {
-    fiber_.pacer().pace(stretch.records.size());
+    fiber_.pacer().pace(cost_of());
     backlog_.add_earlier(slot, std::move(stretch));
   }
 }

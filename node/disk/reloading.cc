@@ -6,8 +6,8 @@
 namespace chainring::node {
 namespace {
 
-// After a crash of all nodes, the chosen log may lack records that were in flight. A copy that had one of them could
-// not catch up, so the other nodes stop loading this much earlier.
+// The log of a crashed node may end with records that were in flight, and that the chain or the chosen log lacks. A
+// copy that had one of them could not catch up, so the loading stops this much earlier [reload-stops-early].
 constexpr Millis kInFlightMs = 100;
 
 }  // namespace
@@ -57,6 +57,7 @@ bool DiskCopies::plan_reload() {
     return false;
   }
   reloaded_ = {.slots = {}, .cut = LogSurvey::kAllRecords, .has_other_source = true};
+  if (!log->report().is_closed) reloaded_.until = log->report().ends_at - kInFlightMs;
   for (Slot slot = 0; slot < kSlotCount; ++slot) {
     const Reload when = on_disk()[slot] && log->may_continue(slot) ? when_to_reload(slot) : Reload::never;
     on_disk()[slot] = when != Reload::never;

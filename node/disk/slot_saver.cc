@@ -11,6 +11,7 @@ namespace chainring::node {
 namespace {
 
 constexpr size_t kUnsyncedFilesMax = 4;
+constexpr uint64_t kEmptySlotBytes = 64;  // its weight in the progress of a save
 
 Status not_saved(std::string_view why) { return {ErrorCode::io_error, concat("the slots could not be saved: ", why)}; }
 
@@ -146,6 +147,12 @@ Status SlotSaver::write_files(const CopyName& name, const protocol::Seal& seal) 
   Status outcome;
   std::vector<std::string> files;
   const uint64_t reserve = uses_reserve_ ? 0 : budget_.reserve();
+  uint64_t all_bytes = 1, passed_bytes = 0;
+  for (const Slot slot : slots_) all_bytes += kEmptySlotBytes + store_.memory.entry_bytes(slot);
+  const auto note_progress = [&](const engine::SlotFileWriter& file) {  // [loads-show-progress]
+    const uint64_t bytes = std::min(passed_bytes + file.entry_bytes(), all_bytes - 1);
+    progress_.done = static_cast<uint32_t>(progress_.total * bytes / all_bytes);
+  };
   const auto settle = [&](size_t left) {
     for (; writers.size() > left; writers.pop_front()) {
       fiber_.await([&] { return writers.front().idle(); });
@@ -161,6 +168,7 @@ Status SlotSaver::write_files(const CopyName& name, const protocol::Seal& seal) 
     engine::SlotFileWriter out(*store_.database(), fiber_.pacer(), head, [&](std::string bytes) {
       saving_.bytes += bytes.size();
       bytes_saved_ += bytes.size();
+      note_progress(out);
       writer.append(std::move(bytes), reserve);
       fiber_.await([&] { return writer.has_room(); });
     });
@@ -171,10 +179,11 @@ Status SlotSaver::write_files(const CopyName& name, const protocol::Seal& seal) 
       store_.provisional->hide({slot, slot});
       const uint64_t keys = out.add(slot, encode(store_.chains().summary(slot)));
       if (!is_final_ && view_.table.range(slot).chain.front() == view_.self) saving_.keys += keys;
-      ++progress_.done;
+      passed_bytes += kEmptySlotBytes;
       fiber_.pacer().pace(cost_of());
     }
     out.finish();
+    passed_bytes += out.entry_bytes();
     writer.finish();
   }
   settle(0);  // [saved-is-synced]

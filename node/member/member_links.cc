@@ -225,13 +225,16 @@ bool MemberLinks::on_event(const NetEvent& event) {
   return true;
 }
 
-size_t MemberLinks::room(MemberId member) const {
+size_t MemberLinks::room(MemberId member, bool is_resting) const {
   const auto at = links_.find(member);
   if (at == links_.end() || !at->second->up() || store_.memory.member_levels().waits(member)) return 0;
   const size_t unsent = transport_.unsent(at->second->conn());
+  if (unsent >= kCopyBacklogMax) return 0;
+  const size_t owed = store_.chains().copies().owed_bytes(member);
+  if (is_resting) return owed;
   const auto copies = copies_.find(member);
   const size_t window = copies == copies_.end() ? CopyWindow().room() : copies->second.room();
-  return std::min(window, kCopyBacklogMax - std::min(unsent, kCopyBacklogMax));
+  return std::max(owed, std::min(window, kCopyBacklogMax - unsent));
 }
 
 ConnId MemberLinks::link_for(const ChainMessage& message) const {

@@ -65,8 +65,8 @@ class MemberLinks {
   void send_messages();
 
   // How many bytes of copies the link to a learner can take. Records go first: they are small, and clients wait for
-  // them.
-  [[nodiscard]] size_t room(MemberId member) const;
+  // them. While copying rests, there is room only for what writes have made due [copies-outrun-writes].
+  [[nodiscard]] size_t room(MemberId member, bool is_resting) const;
   // Members that do not answer while something waits for them [gray-failure], or whose links drop large packets. Each
   // stays accused, and is dialled, until its link works again [accusation-lasts].
   [[nodiscard]] std::vector<MemberId> silent_members();

@@ -33,6 +33,8 @@ constexpr size_t kKeptSlotsDroppedPerTurnMax = 1024;
 constexpr uint64_t kCompressedCacheMin = 4 << 20;
 // Freeing a very large value has pauses, which leave processor time to other processes on the host.
 constexpr size_t kFreedKeysPerTurnMax = 400;
+// In each turn, an outdated copy has to lose more keys than its replacement brings.
+constexpr size_t kFreedKeysOfLearnerMax = 4000;
 constexpr Micros kFreeInterval = kMicrosPerMilli / 2;
 
 // The part that is free near the limit is for writes that are on their way. The member is not near any more when twice
@@ -230,9 +232,9 @@ MemoryLimit::Loading::~Loading() {
 }
 
 // A cache that was switched to noeviction is fuller than that policy lets a member become. A copy of it also needs
-// dictionaries from each of its sources [compressed-repairs].
+// dictionaries from each of its sources [compressed-repairs]. A chain of one member fills all of maxmemory too.
 uint64_t MemoryLimit::allowance_for_copies() const {
-  if (evicts() || saved_bytes() == 0) return 0;
+  if (evicts() || (saved_bytes() == 0 && !chains_.learner().learns_all_keys())) return 0;
   return database_->store().reshaper().memory_bytes() + max_ / kNearLimitParts;
 }
 
@@ -245,6 +247,18 @@ void MemoryLimit::limit_backlog() {
   chains_.backlog().set_bytes_max(std::max(most, std::min(free / 2, data / kRoomyBacklogParts)));
 }
 
+uint64_t MemoryLimit::entry_bytes(Slot slot) const {
+  uint64_t bytes = 0;
+  for (uint8_t db = 0; db < engine::kDatabaseCount; ++db) {
+    if (const engine::Keyspace* const keys = database_->store().keyspace(slot, db)) bytes += keys->entry_bytes;
+  }
+  return bytes;
+}
+
+bool MemoryLimit::must_drop(Slot slot, uint64_t most) const {
+  return level() > most && level() - most > entry_bytes(slot) / kNearLimitParts;
+}
+
 // Outdated copies go before they make this member evict current keys or refuse writes [kept-copy]. A member of a cache
 // that was full already may stay as full as it was.
 void MemoryLimit::limit_kept_copies() {
@@ -252,7 +266,10 @@ void MemoryLimit::limit_kept_copies() {
   const uint64_t most = evicts() ? max_ : std::clamp(level_when_left_, max_ - 3 * (max_ / kNearLimitParts), max_);
   Learner& learner = chains_.learner();
   for (size_t left = kKeptSlotsDroppedPerTurnMax; left > 0 && level() > most && learner.has_outdated(); --left) {
-    learner.drop_one_outdated();
+    const Slot slot = learner.last_outdated();
+    // Nothing is evicted for the excess until the copy has caught up, so no request may wait for that.
+    if (!must_drop(slot, most)) return ceiling_.reset();
+    learner.drop_outdated(slot);
   }
 }
 
@@ -285,9 +302,11 @@ void MemoryLimit::check_stages(uint64_t bytes, uint64_t garbage, Micros now) {
   told.set_near_limit(is_near_limit(bytes, max_, told.near_limit()));
   const uint64_t allowance = max_ == 0 ? 0 : allowance_for_copies();
   const bool rescues = allowance > 0 || (max_ != 0 && lacks_former_slots(bytes)) || chains_.learner().rescues() ||
-                       chains_.learner().returns();
+                       chains_.learner().returns() || chains_.learner().learns_all_keys();
   const bool can_make_room = chains_.learner().has_outdated();
   room_ = copy_room_.update(can_make_room ? std::min(bytes, target()) : bytes, max_, now, rescues, allowance);
+  // There are no other keys for whose writes the leader would have to keep memory free [whole-copy-fits].
+  if (room_ == protocol::CopyRoom::own && chains_.learner().learns_all_keys()) room_ = protocol::CopyRoom::any;
   if (room_ != protocol::CopyRoom::none) return chains_.learner().set_room(Learner::Room::enough);
   // What is deleted now is free a little later.
   const uint64_t kept = bytes - garbage;
@@ -313,7 +332,9 @@ void MemoryLimit::check_evicting(Micros now) {
 void MemoryLimit::free_some(Micros now) {
   const bool in_haste = is_full();
   if (now < free_at_ && !in_haste) return;
-  freeing_goes_on_ = database_ && database_->free_some(kFreedKeysPerTurnMax);
+  const bool makes_room_for_copy = in_haste && chains_.learner().learns();
+  freeing_goes_on_ =
+      database_ && database_->free_some(makes_room_for_copy ? kFreedKeysOfLearnerMax : kFreedKeysPerTurnMax);
   free_at_ = now + (freeing_goes_on_ && !in_haste ? kFreeInterval : 0);
 }
 

@@ -47,6 +47,9 @@ class MemoryLimit {
   // The traces of moved keys exceed their share of the memory by so much, which counts like data [traces-bounded].
   void set_surplus_traces(uint64_t bytes) { surplus_traces_ = bytes; }
   [[nodiscard]] protocol::StoredBytes stored_bytes() const;
+  [[nodiscard]] uint64_t entry_bytes(Slot slot) const;  // of its keys and values. REQUIRES: there is a database.
+  // Whether the level is so far above `most` that this slot's outdated copy has to go [whole-copy-fits].
+  [[nodiscard]] bool must_drop(Slot slot, uint64_t most) const;
   [[nodiscard]] uint64_t saved_bytes() const;  // by compression
   // What used_bytes() would be without compression. A saved file takes about so much.
   [[nodiscard]] uint64_t plain_bytes() const { return used_bytes() + saved_bytes(); }

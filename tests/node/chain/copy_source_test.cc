@@ -145,8 +145,8 @@ TEST_CASE("CopySource: writes to a slot that is being copied do not pile up for 
     copy.write();
     copy.turn(0);
   }
-  CHECK(copy.bytes > CopySource::kUnpacedBytesMax);
-  CHECK(copy.bytes < CopySource::kUnpacedBytesMax + 2 * kPieceBytes);
+  CHECK(copy.bytes > CopySource::kLagBytesMin);
+  CHECK(copy.bytes < CopySource::kLagBytesMin + 2 * kPieceBytes);
   CHECK(copy.source.has_work());
   const auto anew = copy.turn(kPieceBytes);
   REQUIRE_FALSE(anew.empty());
@@ -162,6 +162,21 @@ TEST_CASE("CopySource: writes to a slot that is being copied go on while the lin
     for (const protocol::CopyPart& part : copy.turn(1)) CHECK(part.stream == 1);
   }
   CHECK(copy.bytes > 100 * kPieceBytes);
+}
+
+TEST_CASE("CopySource: the writes of a turn share a part, and make as many bytes of keys due",
+          "[copies-outrun-writes]") {
+  Source copy;
+  REQUIRE(copy.turn(1).size() == 1);
+  copy.bytes = 0;
+  copy.piece.clear();
+  Log::append_op(copy.piece, std::string(CopySource::kPartBytes / 100, 'x'));
+  for (int i = 0; i < 100; ++i) copy.write();
+  CHECK(copy.turn(0).size() == 2);
+  CHECK(copy.bytes == 100 * copy.piece.size());
+  CHECK(copy.source.owed_bytes() == CopySource::kPartBytes);
+  copy.turn(CopySource::kPartBytes);
+  CHECK(copy.source.owed_bytes() == 0);
 }
 
 }  // namespace chainring::node::chain_tests

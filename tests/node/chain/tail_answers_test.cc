@@ -159,6 +159,20 @@ TEST_CASE("Chains.learn_answered: what a router got replies to is committed, and
   CHECK(world.member(1).chains.uncommitted_bytes() == 0);
 }
 
+TEST_CASE("RecordQueue.first_after: finds its place in a long queue while records leave") {
+  RecordQueue queue;
+  for (Sequence sequence = 1; sequence <= 100; ++sequence) {
+    std::string bytes;
+    RecordBody body;
+    write_body(bytes, {&sequence, 1}, body);
+    queue.push_back({.sequence = sequence}, {body.bytes});
+  }
+  for (const Sequence after : {20u, 20u, 50u, 10u}) CHECK(queue.first_after(after)->head.sequence == after + 1);
+  for (int i = 0; i < 30; ++i) queue.pop_front();
+  CHECK(queue.first_after(20) == queue.first());
+  CHECK(queue.first_after(100) == nullptr);
+}
+
 TEST_CASE("RecordQueue.last_touching: the newest record of the key, with and without an index") {
   RecordQueue queue;
   std::string bytes;

@@ -51,6 +51,7 @@ struct KilledWriter {
 TEST_CASE("Reloading: a node asks for its slots only when it can offer their true positions",
           "[own-disk-first][logged-positions]") {
   KilledWriter f;
+  f.first.pass(2 * kSecond);
   KilledWriter::begin_return(f.second);
   Chains& chains = f.second.store.chains();
   CHECK(f.second.report().reloads);
@@ -67,6 +68,48 @@ TEST_CASE("Reloading: a node asks for its slots only when it can offer their tru
   }
   CHECK(f.second.digests() == f.first.digests());
   CHECK_FALSE(f.second.report().reloads);
+}
+
+TEST_CASE("Reloading: leaves out the records that may have been in flight at a crash", "[reload-stops-early]") {
+  KilledWriter f;
+  f.first.pass(kSecond);
+  const protocol::SlotPosition replicated = f.first.store.chains().state(0).last_position();
+  const std::vector<uint64_t> digests = f.first.digests();
+  f.first.write({"SET", LogRig::key(0), "in flight"});
+  f.first.pass(kSecond / 20);
+  KilledWriter::begin_return(f.second);
+  f.second.run_until([&] { return !f.second.report().reloads; });
+  CHECK(f.second.store.chains().state(0).last_position() == replicated);
+  CHECK(f.second.digests() == digests);
+}
+
+TEST_CASE("Reloading: a slot with all keys stays at a slight excess of memory", "[whole-copy-fits]") {
+  KilledWriter f;
+  for (int i = 0; i < 100; ++i) f.first.write({"SET", LogRig::key(0, i), std::string(20'000, 'v')});
+  f.first.pass(2 * kSecond);
+  const bool is_slight = GENERATE(true, false);
+  const MemoryLimit& full = f.first.store.memory;
+  f.second.store.memory.set(full.level() - full.entry_bytes(0) / (is_slight ? 100 : 10), {});
+  KilledWriter::begin_return(f.second);
+  f.second.run_until([&] { return !f.second.report().reloads; });
+  f.second.store.memory.check(f.second.view.now.mono);
+  CHECK(f.second.store.chains().has_kept(0) == is_slight);
+}
+
+TEST_CASE("MemoryLimit: the copy of a cluster without sharding may use all memory", "[whole-copy-fits]") {
+  testing::SimDisk disk;
+  LogRig rig(disk);
+  const bool is_sharded = GENERATE(true, false);
+  if (!is_sharded) rig.map.rules.emplace_back(protocol::kUnshardedRule);
+  rig.range().goal = {rig.view.self};
+  rig.apply_map();
+  std::string part = encode(protocol::CopyPart{0, 1, 1});
+  engine::append_op(part, {engine::OpCode::set, 0, LogRig::key(0), std::string(500'000, 'v')});
+  REQUIRE(rig.store.chains().on_frame(LogRig::kPeer, protocol::FrameType::copy_part, part).ok());
+  MemoryLimit& memory = rig.store.memory;
+  memory.set(memory.level(), {});
+  memory.check(rig.view.now.mono);
+  CHECK(memory.copy_room() == (is_sharded ? protocol::CopyRoom::none : protocol::CopyRoom::any));
 }
 
 TEST_CASE("Reloading: after a death before the catch-up, the next process loads nothing", "[own-disk-first]") {
