@@ -15,8 +15,6 @@ namespace {
 
 using StepKind = protocol::Step::Kind;
 
-constexpr size_t kTravellingPieceBytes = size_t{256} << 10;
-
 // A put with its deadline moved by so much: locks have a time of their own.
 std::string with_later_deadline(std::string_view put, Millis by) {
   ByteReader reader(put);
@@ -35,27 +33,12 @@ struct TravellingKey {
   Slot slot;
   uint8_t db;
   std::string_view name;
+  size_t plain_piece_bytes;
 
   [[nodiscard]] auto giving_way() const {
     return [this] {
       if (context.pacer != nullptr) context.pacer->pace(kElementsPerPace);
     };
-  }
-
-  // The ops for this key, whichever they were made for.
-  [[nodiscard]] std::optional<std::string> adopted(std::string_view piece, Millis later_by) const {
-    std::string ops;
-    for (ByteReader reader(piece); !reader.complete();) {
-      Op op;
-      reader(op);
-      if (reader.failed()) return std::nullopt;
-      const bool shifts = op.code == OpCode::put && later_by != 0;
-      const std::string shifted = shifts ? with_later_deadline(op.payload, later_by) : std::string();
-      const std::string_view payload = shifts ? shifted : op.payload;
-      append_op_header(ops, op.code, db, name, payload.size());
-      append_in_parts(ops, payload, giving_way());
-    }
-    return ops;
   }
 
   [[nodiscard]] KeyLook look() const {
@@ -104,7 +87,7 @@ struct TravellingKey {
   [[nodiscard]] size_t piece_bytes() const {
     const KeyStore& store = database.store();
     const bool is_compressed = store.find(store.key_in(slot, name, db))->encoding() == Encoding::compressed;
-    return is_compressed ? kCompressedTextMax : kTravellingPieceBytes;
+    return is_compressed ? kCompressedTextMax : plain_piece_bytes;
   }
 
   [[nodiscard]] Status read(std::string_view position, std::string& reply) const {
@@ -119,7 +102,7 @@ struct TravellingKey {
           piece, 0, [&](std::string_view encoded) { append_in_parts(ops, encoded, giving_way()); },
           [&](const LongOp& op) { append_op_in_parts(ops, op, giving_way()); });
       if (!part.place.end) ByteWriter{next}(part.place.at, part.place.minor);
-      if (context.wall_ahead != 0) ops = *adopted(ops, context.wall_ahead);
+      if (context.wall_ahead != 0) ops = *ops_for_key(ops, db, name, context.pacer, context.wall_ahead);
     }
     reply = encode(next);  // a ValuePiece
     ByteWriter{reply}.varint(ops.size());
@@ -128,11 +111,11 @@ struct TravellingKey {
   }
 
   [[nodiscard]] Status write(std::string_view piece, Ops& ops) const {
-    std::optional<std::string> own = adopted(piece, -context.wall_ahead);
+    std::optional<std::string> own = ops_for_key(piece, db, name, context.pacer, -context.wall_ahead);
     if (piece.empty() && look().exists) append_op(*own, {OpCode::drop, db, name, {}});
     const auto shareable = own ? offer(*std::move(own)) : nullptr;
     if (!shareable || !database.apply(slot, *shareable).ok()) {
-      return {ErrorCode::corrupt, "ERR a peer sent a malformed value"};
+      return {ErrorCode::corrupt, std::string(kMalformedValue)};
     }
     if (!shareable->empty()) append_in_parts(ops.bytes_of(slot), *shareable, giving_way());
     return check_clock();
@@ -156,11 +139,85 @@ Status run_trace_step(const TravellingKey& key, const protocol::Step& step, std:
   const std::string name = trace.name();
   if (step.kind == StepKind::note_arrival)
     return apply_and_add(key.database, key.slot, {OpCode::set, kArrivalDatabase, name, {}}, ops);
-  const TravellingKey fallback{key.database, key.context, key.slot, kFallbackDatabase, name};
+  const TravellingKey fallback{key.database, key.context, key.slot, kFallbackDatabase, name, key.plain_piece_bytes};
   // No claim keeps a fallback from being dropped, and a part of a value must never arrive.
   if (!step.args[1].empty() && !fallback.look().exists)
     return {ErrorCode::unavailable, "TRYAGAIN the move of a key was interrupted; nothing was executed"};
   return fallback.read(step.args[1], reply);
+}
+
+// The databases in which the slot has keys. Few are in use.
+std::vector<uint8_t> databases_in_use(const Database& database, Slot slot) {
+  std::vector<uint8_t> used;
+  for (uint8_t db = 0; db < kDatabaseCount; ++db) {
+    if (database.slot_bytes(slot, db) != 0) used.push_back(db);
+  }
+  return used;
+}
+
+Status apply_and_add_all(Database& database, Slot slot, std::string_view changes, Ops& ops) {
+  if (!database.apply(slot, changes).ok()) return {ErrorCode::corrupt, std::string(kMalformedValue)};
+  if (!changes.empty()) ops.bytes_of(slot).append(changes);
+  return {};
+}
+
+// [sweeps-by-slot]. A key stays if it is larger than a piece, or if the step has done the work of a few pieces already.
+Status leave_slot(Database& database, const protocol::Step& step, size_t piece_bytes, std::string& reply, Ops& ops) {
+  const KeyStore& store = database.store();
+  const std::vector<uint8_t> used = databases_in_use(database, step.slot);
+  ByteWriter writer(reply);
+  writer.varint(step.args.size());
+  std::string value, removals;
+  std::vector<uint8_t> holders;
+  uint64_t carried_bytes = 0;
+  for (size_t at = 0; at < step.args.size(); ++at, value.clear(), holders.clear()) {
+    const std::string_view name = step.args[at];
+    uint64_t bytes = 0;
+    for (const uint8_t db : used) {
+      const Entry* const entry = store.find(store.key_in(step.slot, name, db));
+      if (entry == nullptr) continue;
+      holders.push_back(db);
+      bytes += entry->plain_bytes();
+    }
+    if (bytes > piece_bytes || carried_bytes > kTravellingPieceBytes) holders.clear();
+    if (!holders.empty()) carried_bytes += bytes;
+    for (const uint8_t db : holders) {
+      database.copy_key(step.slot, name, db, value);
+      if ((step.last & protocol::Step::kLeavesTraces) == 0) {
+        append_op_header(removals, OpCode::drop, db, name, 0);
+      } else {
+        append_op(removals, {OpCode::rename, db, name, rename_payload({step.hashes[at], db, name})});
+      }
+    }
+    writer(value);
+  }
+  return apply_and_add_all(database, step.slot, removals, ops);
+}
+
+// After a slot has gone back in time, this one may have a later value, or the note of a key that was deleted here.
+Status arrive_in_slot(Database& database, const protocol::Step& step, Ops& ops) {
+  const KeyStore& store = database.store();
+  const auto has = [&](std::string_view name, uint8_t db) {
+    return store.find(store.key_in(step.slot, name, db)) != nullptr;
+  };
+  const bool leaves_traces = (step.last & protocol::Step::kLeavesTraces) != 0;
+  const bool has_notes = database.slot_bytes(step.slot, kArrivalDatabase) != 0;
+  std::string changes;
+  for (size_t at = 0; at < step.hashes.size(); ++at) {
+    const std::string_view name = step.args[2 * at];
+    const std::string note =
+        leaves_traces || has_notes ? MoveTrace{step.hashes[at], kArrivalDatabase, name}.name() : std::string();
+    if (has_notes && has(note, kArrivalDatabase)) continue;
+    for (ByteReader reader(step.args[2 * at + 1]); !reader.complete();) {
+      Op op;
+      reader(op);
+      if (reader.failed() || op.db >= kDatabaseCount || op.key != name)
+        return {ErrorCode::corrupt, std::string(kMalformedValue)};
+      if (!has(name, op.db)) append_op(changes, op);
+    }
+    if (leaves_traces) append_op_header(changes, OpCode::set, kArrivalDatabase, note, 0);
+  }
+  return apply_and_add_all(database, step.slot, changes, ops);
 }
 
 // Gives the slot's fallbacks of one database, or of all, to another database. Without `to`, it drops them.
@@ -214,12 +271,41 @@ std::optional<ParsedStep> parse_command_step(const protocol::Step& step) {
   std::vector<size_t> positions;
   if (protocol::takes_keys(*command)) protocol::key_positions(*command, step.args, positions);
   for (const size_t position : positions) parsed.keys.push_back(step.args[position]);
+  if (step.kind == StepKind::peek && (parsed.keys.size() != 1 || protocol::may_write(*command))) return std::nullopt;
+  return parsed;
+}
+
+std::optional<ParsedStep> parse_sweep_step(const protocol::Step& step) {
+  const size_t args_per_key = step.kind == StepKind::leave ? 1 : 2;
+  if (step.args.empty() || step.args.size() != args_per_key * step.hashes.size()) return std::nullopt;
+  ParsedStep parsed;
+  for (size_t at = 0; at < step.args.size(); at += args_per_key) parsed.keys.push_back(step.args[at]);
   return parsed;
 }
 
 }  // namespace
 
+std::optional<std::string> ops_for_key(std::string_view piece, uint8_t db, std::string_view key, Pacer* pacer,
+                                       Millis later_by) {
+  std::string ops;
+  for (ByteReader reader(piece); !reader.complete();) {
+    Op op;
+    reader(op);
+    if (reader.failed()) return std::nullopt;
+    const bool shifts = op.code == OpCode::put && later_by != 0;
+    const std::string shifted = shifts ? with_later_deadline(op.payload, later_by) : std::string();
+    const std::string_view payload = shifts ? shifted : op.payload;
+    append_op_header(ops, op.code, db, key, payload.size());
+    append_in_parts(ops, payload, [pacer] {
+      if (pacer != nullptr) pacer->pace(kElementsPerPace);
+    });
+  }
+  return ops;
+}
+
 std::optional<ParsedStep> parse_step(const protocol::Step& step) {
+  if (step.kind >= StepKind::keep_fallback && step.slot >= kSlotCount) return std::nullopt;  // locks never move
+
   const bool travels = step.kind == StepKind::read || step.kind == StepKind::write;
   if (step.db >= kDatabaseCount && !(travels && step.db == kGuestDatabase)) return std::nullopt;
   switch (step.kind) {
@@ -230,14 +316,22 @@ std::optional<ParsedStep> parse_step(const protocol::Step& step) {
     case StepKind::run:
     case StepKind::rehearse:
     case StepKind::walk:
+    case StepKind::peek:
       return parse_command_step(step);
+    case StepKind::leave:
+    case StepKind::arrive:
+      return parse_sweep_step(step);
+    case StepKind::draft:
+    case StepKind::adopt:
+      if (step.args.size() != (step.kind == StepKind::draft ? 3 : 2)) break;
+      return ParsedStep{nullptr, {step.args[0]}};
     case StepKind::arguments:
     case StepKind::guard:
       break;
     case StepKind::keep_fallback:
     case StepKind::read_fallback:
     case StepKind::note_arrival:
-      if (step.slot >= kSlotCount || step.args.size() != 2 || step.hashes.size() != 1) break;
+      if (step.args.size() != 2 || step.hashes.size() != 1) break;
       return ParsedStep{nullptr, {step.args[0]}};
     case StepKind::find:
     case StepKind::look:
@@ -249,11 +343,19 @@ std::optional<ParsedStep> parse_step(const protocol::Step& step) {
 }
 
 Status run_step(Database& database, const protocol::Step& step, const ParsedStep& parsed, ExecContext context,
-                std::string& reply, Ops& ops) {
+                std::string& reply, Ops& ops, size_t piece_bytes) {
   context.db = step.db;
   if (parsed.command == nullptr) {
     const std::string_view name = step.args[0];
-    const TravellingKey key{database, context, context.slot ? *context.slot : protocol::slot_of(name), step.db, name};
+    const TravellingKey key{database, context, context.slot ? *context.slot : protocol::slot_of(name),
+                            step.db,  name,    piece_bytes};
+    if (step.kind == StepKind::leave) return leave_slot(database, step, piece_bytes, reply, ops);
+    if (step.kind == StepKind::arrive) return arrive_in_slot(database, step, ops);
+    if (step.kind == StepKind::adopt) {
+      return apply_and_add(database, key.slot,
+                           {OpCode::rename, kArrivalDatabase, step.args[1], concat(static_cast<char>(step.db), name)},
+                           ops);
+    }
     if (uses_trace(step.kind)) return run_trace_step(key, step, reply, ops);
     if (step.kind == StepKind::read) return key.read(step.args[1], reply);
     if (step.kind == StepKind::write) return key.write(step.args[1], ops);

@@ -63,18 +63,32 @@ struct DatabaseFigures {
   return kind >= protocol::Step::Kind::keep_fallback && kind <= protocol::Step::Kind::note_arrival;
 }
 
+// Whether the step reads or writes a value as it is stored.
+[[nodiscard]] constexpr bool carries_value(protocol::Step::Kind kind) {
+  using enum protocol::Step::Kind;
+  return kind == read || kind == write || kind == draft || kind == adopt;
+}
+
+inline constexpr size_t kTravellingPieceBytes = size_t{256} << 10;
+inline constexpr std::string_view kMalformedValue = "ERR a peer sent a malformed value";
+
+// The ops of a ValuePiece for another key. Returns nullopt if they are malformed. Throws what the pacer throws.
+[[nodiscard]] std::optional<std::string> ops_for_key(std::string_view piece, uint8_t db, std::string_view key,
+                                                     Pacer* pacer, Millis later_by = 0);
+
 // What a step names. Lifetime of the views: the step's.
 struct ParsedStep {
-  const protocol::CommandSpec* command = nullptr;  // of run, rehearse and walk; never a script
+  const protocol::CommandSpec* command = nullptr;  // of run, rehearse, walk and peek; never a script
   std::vector<std::string_view> keys;
 };
 // nullopt when the step is malformed.
 [[nodiscard]] std::optional<ParsedStep> parse_step(const protocol::Step& step);
 
-// Carries out a step of any kind but lock, lock_all and dismiss, and adds its changes to `ops`. The step sets
+// Carries out a step of any kind but lock, lock_all, dismiss and draft, and adds its changes to `ops`. The step sets
 // context.db. An error is the text for the client; the caller undoes the whole attempt then. Throws what the pacer
 // throws.
 [[nodiscard]] Status run_step(Database& database, const protocol::Step& step, const ParsedStep& parsed,
-                              ExecContext context, std::string& reply, Ops& ops);
+                              ExecContext context, std::string& reply, Ops& ops,
+                              size_t piece_bytes = kTravellingPieceBytes);
 
 }  // namespace chainring::engine

@@ -56,6 +56,8 @@ class ScriptHost {
   // it did is undone, and the error's message is the reply. The host may note which slot the key is in, and let the
   // script run there. A key that is admitted is in ExecContext::slot, if there is one.
   [[nodiscard]] virtual Status admit(std::string_view key, uint8_t db) = 0;
+  // The same for a MOVE or COPY, which may use any database.
+  [[nodiscard]] virtual Status admit_anywhere(std::string_view key, uint8_t db) { return admit(key, db); }
   // The script is about to call KEYS, INFO or their like. Returns true when it is to end, undone, since the host lets
   // it begin again as a transaction over several slots.
   [[nodiscard]] virtual bool leaves_for_all_slots() { return false; }

@@ -351,7 +351,9 @@ bool Run::may_touch_keys(const protocol::CommandSpec& command) {
       refuse(kOtherSlot);
       return false;
     }
-    if (const Status admitted = host_->admit(key, context_.db); !admitted.ok()) {
+    const Status admitted =
+        protocol::may_name_database(command) ? host_->admit_anywhere(key, context_.db) : host_->admit(key, context_.db);
+    if (!admitted.ok()) {
       refuse(admitted.message());
       return false;
     }

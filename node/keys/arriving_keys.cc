@@ -18,6 +18,7 @@ void ArrivingKeys::follow(uint64_t era) {
   if (std::exchange(era_, era) == era) return;
   recent_ = decltype(recent_)();
   older_ = decltype(older_)();
+  large_.clear();
   wanted_.clear();
   has_news_ = false;
 }
@@ -28,6 +29,12 @@ uint64_t ArrivingKeys::under_epoch(Slot slot, uint64_t hash) const { return hash
 void ArrivingKeys::note_arrival(Slot slot, uint64_t hash) const {
   if (recent_.size() >= kKnownKeysMax) older_ = std::exchange(recent_, {});
   recent_.insert(under_epoch(slot, hash));
+  large_.erase(under_epoch(slot, hash));
+}
+
+void ArrivingKeys::note_large(Slot slot, uint64_t hash) {
+  if (large_.size() >= kKnownKeysMax) large_.clear();
+  has_news_ |= large_.insert(under_epoch(slot, hash)).second;
 }
 
 bool ArrivingKeys::has_arrived(Slot slot, std::string_view key) const {

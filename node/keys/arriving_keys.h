@@ -46,6 +46,11 @@ class ArrivingKeys {
   // not have to if one of its keys belongs to another slot.
   bool want_keys(Slot slot, const protocol::CommandSpec& command, std::span<const std::string_view> args);
 
+  // A transaction has found that the key has not arrived, and that it takes long to copy [reads-pass-copies].
+  void note_large(Slot slot, uint64_t hash);
+  [[nodiscard]] bool is_large(Slot slot, uint64_t hash) const { return large_.contains(under_epoch(slot, hash)); }
+  [[nodiscard]] bool any_large() const { return !large_.empty(); }
+
   // The caller removes the keys that it fetches.
   [[nodiscard]] Wanted& take_news() {
     has_news_ = false;
@@ -64,6 +69,7 @@ class ArrivingKeys {
   const KeyRules& rules_;
   uint64_t era_ = 0;
   mutable boost::unordered_flat_set<uint64_t> recent_, older_;  // a cache of under_epoch()
+  mutable boost::unordered_flat_set<uint64_t> large_;           // the same
   Wanted wanted_;
   bool has_news_ = false;
 };

@@ -52,6 +52,11 @@ void ProvisionalChanges::count_guests(Change& change, uint64_t bytes) {
   bytes_ += bytes;
 }
 
+void ProvisionalChanges::count_drafts(Slot slot, const TransactionId& id, uint64_t bytes) {
+  changes_[{slot, id}].draft_bytes += bytes;
+  bytes_ += bytes;
+}
+
 bool ProvisionalChanges::is_guest(Slot slot, const TransactionId& id, std::string_view key) const {
   const auto at = changes_.find({slot, id});
   return at != changes_.end() && at->second.guests.contains(key);
@@ -81,7 +86,7 @@ void ProvisionalChanges::take_back(Slot slot, Change& change) {
 std::vector<std::string> ProvisionalChanges::remove(Changes::iterator at) {
   take_back(at->first.first, at->second);
   dismiss_guests(at->first.first, at->second);
-  bytes_ -= at->second.bytes;
+  bytes_ -= at->second.bytes + at->second.draft_bytes;
   return std::move(changes_.extract(at).mapped().ops);
 }
 

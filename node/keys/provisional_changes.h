@@ -34,6 +34,7 @@ class ProvisionalChanges {
     std::set<std::string, std::less<>> guests;  // keys of other slots, in engine::kGuestDatabase
     uint64_t bytes = 0;                         // of its ops and undo log
     uint64_t guest_bytes = 0;
+    uint64_t draft_bytes = 0;
   };
 
   ProvisionalChanges(engine::Database& database, KeyWaiters& waiters) : database_(database), waiters_(waiters) {}
@@ -43,7 +44,7 @@ class ProvisionalChanges {
   ProvisionalChanges(const ProvisionalChanges&) = delete;
   ProvisionalChanges& operator=(const ProvisionalChanges&) = delete;
 
-  [[nodiscard]] uint64_t bytes() const { return bytes_; }  // of ops, undo logs and guests
+  [[nodiscard]] uint64_t bytes() const { return bytes_; }  // of ops, undo logs, guests and drafts
   // The changes in these slots for which hide() would take long. Who can, waits for their outcome instead.
   [[nodiscard]] std::vector<std::pair<Slot, TransactionId>> large(protocol::SlotRange slots) const;
 
@@ -52,7 +53,8 @@ class ProvisionalChanges {
   // A step has made these ops, and the undo log has grown by so much.
   void add(Change& change, std::string ops, uint64_t undo_bytes);
   [[nodiscard]] bool is_guest(Slot slot, const TransactionId& id, std::string_view key) const;
-  void count_guests(Change& change, uint64_t bytes);  // they have grown by so much
+  void count_guests(Change& change, uint64_t bytes);                      // they have grown by so much
+  void count_drafts(Slot slot, const TransactionId& id, uint64_t bytes);  // the same
   void dismiss_guests(Slot slot, Change& change);
   // Takes the change back for good, and returns its ops.
   std::vector<std::string> end(Slot slot, const TransactionId& id, engine::Pacer& pacer);

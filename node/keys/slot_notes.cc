@@ -7,6 +7,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/short_bytes.h"
+#include "engine/change/move_trace.h"
 #include "engine/change/staging.h"
 #include "engine/keyspace/entry.h"
 #include "engine/ops.h"
@@ -17,6 +18,7 @@ namespace {
 constexpr char kLock = 'l';
 constexpr char kDecision = 'd';
 constexpr char kPiece = 'p';
+constexpr uint64_t kEraOfDrafts = UINT64_MAX;
 
 using NoteName = ShortBytes<1 + sizeof(protocol::TransactionId) + sizeof(uint64_t)>;
 
@@ -30,6 +32,33 @@ NoteName name_of(char kind, const protocol::TransactionId& id) {
 }
 
 }  // namespace
+
+std::string LockNote::text() const {
+  std::string encoded = encode(*this);
+  if (databases != kEveryDatabase) ByteWriter{encoded}(databases);
+  return encoded;
+}
+
+LockNote LockNote::of(std::string_view text) {
+  LockNote note;
+  ByteReader reader(text);
+  reader(note);
+  if (!reader.complete()) reader(note.databases);
+  ASSERT(reader.complete(), "a lock's note has its keys and ops");
+  return note;
+}
+
+std::string draft_name(const protocol::TransactionId& id, uint64_t number) {
+  return engine::MoveTrace{kEraOfDrafts, engine::kArrivalDatabase, encode(id) + encode(number)}.name();
+}
+
+std::optional<protocol::TransactionId> author_of_draft(std::string_view name) {
+  const std::optional<engine::MoveTrace> trace = engine::MoveTrace::named(name);
+  if (!trace || trace->era != kEraOfDrafts) return std::nullopt;
+  protocol::TransactionId id;
+  ByteReader{trace->key}(id);
+  return id;
+}
 
 std::string lock_note_name(const protocol::TransactionId& id) { return std::string(name_of(kLock, id).bytes()); }
 std::string decision_note_name(const protocol::TransactionId& id) {
@@ -85,9 +114,8 @@ void for_each_locked_key(const engine::Database& database, Slot slot,
                          const std::function<void(std::string_view)>& visit) {
   database.for_each_note(slot, [&](std::string_view name, std::string_view text) {
     if (name.front() == kDecision || name.front() == engine::kStagedNotePrefix) return;
-    const auto lock = name.front() == kPiece ? LockNote{{}, text} : decode<LockNote>(text);
-    ASSERT(lock.has_value(), "a lock's note has its ops");
-    engine::for_each_op(lock->ops, [&](const engine::Op& op, std::string_view) {
+    const std::string_view ops = name.front() == kPiece ? text : LockNote::of(text).ops;
+    engine::for_each_op(ops, [&](const engine::Op& op, std::string_view) {
       if (engine::is_message(engine::effective_code(op)) || engine::changes_whole_slot(op.code)) return;
       if (op.db == engine::kNotesDatabase) return;
       engine::for_each_changed_key(op, [&](uint8_t db, std::string_view key) {
@@ -105,9 +133,8 @@ SlotNotes read_notes(const engine::Database& database, Slot slot) {
     const auto id = decode<protocol::TransactionId>(name.substr(1));
     ASSERT(id.has_value(), "a note's name is a transaction's");
     if (name.front() == kLock) {
-      auto lock = decode<LockNote>(text);
-      ASSERT(lock.has_value(), "a lock's note has its keys");
-      notes.locks.push_back({*id, std::move(lock->keys)});
+      LockNote lock = LockNote::of(text);
+      notes.locks.push_back({*id, std::move(lock.keys), lock.databases});
     } else {
       auto slots = decode<std::vector<Slot>>(text);
       ASSERT(slots.has_value(), "a decision's note has its slots");

@@ -16,9 +16,13 @@ namespace chainring::node {
 
 // Of a slot that has voted yes: what it will do when the transaction is committed [durable-vote].
 struct LockNote {
-  std::vector<uint64_t> keys;  // hashes, ascending; none: the whole slot
-  std::string_view ops;        // empty when they are in pieces, each in a note of its own [short-records]
+  std::vector<uint64_t> keys;              // hashes, ascending; none: the whole slot
+  std::string_view ops;                    // empty when they are in pieces, each in a note of its own [short-records]
+  DatabaseSet databases = kEveryDatabase;  // any other set follows the fields, from wire version 35 on
   void fields(auto& a) { a(keys, ops); }
+
+  [[nodiscard]] std::string text() const;
+  [[nodiscard]] static LockNote of(std::string_view text);  // REQUIRES: text() has made it
 };
 
 // Of home: the transaction is committed, and these slots have not all carried it out yet [decision-kept].
@@ -42,6 +46,11 @@ inline constexpr uint64_t kBegunPiece = UINT64_MAX;
 // Of the pieces that the slot has now, in their order. These two come last.
 [[nodiscard]] std::vector<std::string> piece_note_names(const engine::Database& database, Slot slot,
                                                         const protocol::TransactionId& id);
+
+// A draft is a long value that an attempt builds in engine::kArrivalDatabase [drafts]. Its name is that of a trace of
+// no era. `number` tells the drafts of one attempt apart.
+[[nodiscard]] std::string draft_name(const protocol::TransactionId& id, uint64_t number);
+[[nodiscard]] std::optional<protocol::TransactionId> author_of_draft(std::string_view name);  // nullopt for a trace
 
 // Ops that make and remove notes. Appended to `ops`.
 void add_note(std::string& ops, std::string_view name, std::string_view text);

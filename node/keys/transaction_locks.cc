@@ -11,6 +11,7 @@ namespace {
 constexpr uint64_t kBehindAll = UINT64_MAX;
 
 constexpr size_t kMetKeysMax = 16;
+constexpr Micros kCopyingNotedEvery = 50 * kMicrosPerMilli;
 constexpr size_t kSpareStatesMax = 1024;
 constexpr size_t kLocksOfSpareStateMax = 4;
 
@@ -19,6 +20,8 @@ auto* find_lock(Locks&& locks, const protocol::TransactionId& id) {
   const auto at = std::find_if(locks.begin(), locks.end(), [&](const auto& lock) { return lock.id == id; });
   return at == locks.end() ? nullptr : &*at;
 }
+
+bool stops(DatabaseSet locked, DatabaseSet used) { return locked == kEveryDatabase || (locked & used) != 0; }
 
 bool overlap(std::span<const uint64_t> ascending, std::span<const uint64_t> others) {
   return ascending.empty() || others.empty() || std::any_of(others.begin(), others.end(), [&](uint64_t key) {
@@ -41,10 +44,13 @@ TransactionLocks::State& TransactionLocks::find_or_add(Slot slot) {
   return state;
 }
 
-bool TransactionLocks::is_locked(const State& state, std::span<const uint64_t> keys, Use use, const Claim* own) {
-  const auto records = [&](const Recorded& lock) { return overlap(lock.keys, keys); };
+bool TransactionLocks::is_locked(const State& state, std::span<const uint64_t> keys, Use use, DatabaseSet databases,
+                                 const Claim* own) {
+  const auto records = [&](const Recorded& lock) {
+    return stops(lock.databases, databases) && overlap(lock.keys, keys);
+  };
   const auto claims = [&](const Claim& claim) {
-    if (&claim == own || (use == Use::read && !claim.hides)) return false;
+    if (&claim == own || (use == Use::read && !claim.hides) || !stops(claim.databases, databases)) return false;
     return keys.empty() || std::any_of(keys.begin(), keys.end(), [&](uint64_t key) { return claim.has(key); });
   };
   return std::any_of(state.recorded.begin(), state.recorded.end(), records) ||
@@ -52,8 +58,9 @@ bool TransactionLocks::is_locked(const State& state, std::span<const uint64_t> k
 }
 
 // Reads pass those in line. Writes pass reads, but transactions do not: they would hide the keys again and again.
-bool TransactionLocks::is_free(const State& state, std::span<const uint64_t> keys, Use use, uint64_t ticket) {
-  if (is_locked(state, keys, use)) return false;
+bool TransactionLocks::is_free(const State& state, std::span<const uint64_t> keys, Use use, DatabaseSet databases,
+                               uint64_t ticket) {
+  if (is_locked(state, keys, use, databases)) return false;
   if (use == Use::read) return true;
   return !state.writers.has_before(ticket, keys) && (use != Use::lock || !state.readers.has_before(ticket, keys));
 }
@@ -65,14 +72,36 @@ void TransactionLocks::wake_next(const State& state, std::span<const uint64_t> k
   });
 }
 
-bool TransactionLocks::is_free(Slot slot, std::span<const uint64_t> keys, Use use) const {
+bool TransactionLocks::is_free(Slot slot, std::span<const uint64_t> keys, Use use, DatabaseSet databases) const {
   const State* state = find(slot);
-  return state == nullptr || is_free(*state, keys, use, kBehindAll);
+  return state == nullptr || is_free(*state, keys, use, databases, kBehindAll);
 }
 
-uint64_t TransactionLocks::join(Slot slot, std::span<const uint64_t> keys, Use use, std::function<void()> wake) {
+bool TransactionLocks::is_being_flushed(Slot slot, DatabaseSet databases) const {
+  const State* const state = find(slot);
+  const auto flushes = [&](const auto& lock) {
+    return lock.databases != kEveryDatabase && stops(lock.databases, databases);
+  };
+  return state != nullptr &&
+         (std::ranges::any_of(state->claims, flushes) || std::ranges::any_of(state->recorded, flushes));
+}
+
+void TransactionLocks::note_copying(Slot slot, Micros now) {
+  State& state = *slots_.at(slot);
+  if (now < state.copied_at + kCopyingNotedEvery) return;
+  state.copied_at = now;
+  ++changes_;
+  for (const auto& [ticket, waiter] : state.waiters) {
+    if (waiter.wake) waiter.wake();
+  }
+}
+
+Micros TransactionLocks::copied_at(Slot slot) const { return any(slot) ? find(slot)->copied_at : 0; }
+
+uint64_t TransactionLocks::join(Slot slot, std::span<const uint64_t> keys, Use use, std::function<void()> wake,
+                                DatabaseSet databases) {
   State& state = find_or_add(slot);
-  state.waiters[++last_ticket_] = {Hashes(keys.begin(), keys.end()), use, std::move(wake)};
+  state.waiters[++last_ticket_] = {Hashes(keys.begin(), keys.end()), use, std::move(wake), databases};
   state.line_for(use).add(last_ticket_, keys);
   return last_ticket_;
 }
@@ -82,13 +111,14 @@ bool TransactionLocks::may_go(Slot slot, uint64_t ticket) const {
   const State* state = find(slot);
   if (state == nullptr) return true;
   const auto waiter = state->waiters.find(ticket);
-  return waiter == state->waiters.end() || is_free(*state, waiter->second.keys, waiter->second.use, ticket);
+  return waiter == state->waiters.end() ||
+         is_free(*state, waiter->second.keys, waiter->second.use, waiter->second.databases, ticket);
 }
 
 bool TransactionLocks::is_locked(Slot slot, uint64_t ticket) const {
   const State& state = *slots_.at(slot);
   const Waiter& waiter = state.waiters.at(ticket);
-  return is_locked(state, waiter.keys, waiter.use);
+  return is_locked(state, waiter.keys, waiter.use, waiter.databases);
 }
 
 void TransactionLocks::leave(Slot slot, uint64_t ticket) {
@@ -107,9 +137,9 @@ size_t TransactionLocks::waiting() const {
   return count;
 }
 
-bool TransactionLocks::admits_found(Slot slot, uint64_t key) {
+bool TransactionLocks::admits_found(Slot slot, uint64_t key, DatabaseSet databases) {
   State* const state = find(slot);
-  if (state == nullptr || !is_locked(*state, {&key, 1}, Use::write)) return true;
+  if (state == nullptr || !is_locked(*state, {&key, 1}, Use::write, databases)) return true;
   Hashes& met = state->met;
   if (met.size() == kMetKeysMax) met.erase(met.begin());
   met.push_back(key);
@@ -121,21 +151,26 @@ std::span<const uint64_t> TransactionLocks::met(Slot slot) const {
   return state == nullptr ? std::span<const uint64_t>() : state->met;
 }
 
-bool TransactionLocks::may_claim(Slot slot, const TransactionId& id, std::span<const uint64_t> keys) const {
+bool TransactionLocks::may_claim(Slot slot, const TransactionId& id, std::span<const uint64_t> keys,
+                                 DatabaseSet databases) const {
   const State* state = find(slot);
   const Claim* own = state == nullptr ? nullptr : find_lock(state->claims, id);
-  if (own == nullptr) return is_free(slot, keys, Use::lock);
+  if (own == nullptr) return is_free(slot, keys, Use::lock, databases);
+  if (own->databases != kEveryDatabase) return true;
+  if (is_being_flushed(slot, databases)) return false;
   const bool has_all =
       !keys.empty() && std::all_of(keys.begin(), keys.end(), [&](uint64_t key) { return own->has(key); });
-  return has_all || !is_locked(*state, keys, Use::lock, own);
+  return has_all || !is_locked(*state, keys, Use::lock, databases, own);
 }
 
-bool TransactionLocks::claim(Slot slot, const TransactionId& id, std::span<const uint64_t> keys, Millis now) {
+bool TransactionLocks::claim(Slot slot, const TransactionId& id, std::span<const uint64_t> keys, Millis now,
+                             DatabaseSet databases) {
   std::vector<Claim>& claims = find_or_add(slot).claims;
   Claim* own = find_lock(claims, id);
   if (own == nullptr) own = &claims.emplace_back(Claim{id});
   if (own->whole_slot) return false;
   if (keys.empty()) own->whole_slot = now;
+  own->databases = databases;
   const size_t before = own->keys.size();
   for (const uint64_t key : keys) own->keys.try_emplace(key, now);
   return keys.empty() || own->keys.size() > before;
@@ -224,9 +259,11 @@ std::vector<protocol::TransactionId> TransactionLocks::holders(Slot slot) const 
   return ids;
 }
 
-bool TransactionLocks::hides(Slot slot, std::span<const uint64_t> keys) const {
+bool TransactionLocks::hides(Slot slot, std::span<const uint64_t> keys, DatabaseSet databases) const {
   const std::span<const Recorded> locks = recorded(slot);
-  return std::any_of(locks.begin(), locks.end(), [&](const Recorded& lock) { return overlap(lock.keys, keys); });
+  return std::any_of(locks.begin(), locks.end(), [&](const Recorded& lock) {
+    return stops(lock.databases, databases) && overlap(lock.keys, keys);
+  });
 }
 
 void TransactionLocks::forget(Slot slot) {
@@ -244,6 +281,7 @@ void TransactionLocks::changed(Slot slot, State& state) {
   if (!state.claims.empty() || !state.recorded.empty() || !state.waiters.empty()) return;
   const auto at = slots_.find(slot);
   state.met.clear();
+  state.copied_at = 0;
   const bool is_small = std::max(state.claims.capacity(), state.voted.capacity()) <= kLocksOfSpareStateMax;
   if (is_small && spare_.size() < kSpareStatesMax) spare_.push_back(std::move(at->second));
   slots_.erase(at);

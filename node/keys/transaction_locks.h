@@ -9,6 +9,9 @@
 // Keys are named by their slot and hash; an empty list of hashes stands for all keys of the slot. Nearly all slots have
 // neither locks nor waiters, and any() says so from one bit.
 //
+// A lock covers its keys in every database. Only the lock of a flush covers all keys of some databases. It stops only
+// those whose argument `databases` has one of them, so other locks can come beside it [flush-locks-its-databases].
+//
 // Pure. Thread-safety: none; one owner.
 #pragma once
 
@@ -23,6 +26,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "node/execution/slot_set.h"
+#include "node/keys/database_set.h"
 #include "node/keys/ticket_line.h"
 #include "protocol/wire/messages.h"
 #include "protocol/wire/transaction_messages.h"
@@ -37,6 +41,7 @@ class TransactionLocks {
   struct Recorded {
     TransactionId id;
     Hashes keys;  // ascending
+    DatabaseSet databases = kEveryDatabase;
   };
 
   // Whether a key of the slot is locked, or somebody waits for one.
@@ -50,14 +55,22 @@ class TransactionLocks {
   // read, call this with the time at which the read would be executed.
   void hide_expired(Slot slot, Millis now);
   // Whether these keys can be used now, without passing anybody in line.
-  [[nodiscard]] bool is_free(Slot slot, std::span<const uint64_t> keys, Use use) const;
+  [[nodiscard]] bool is_free(Slot slot, std::span<const uint64_t> keys, Use use,
+                             DatabaseSet databases = kEveryDatabase) const;
+  // Whether a flush has locked one of these databases, and not all.
+  [[nodiscard]] bool is_being_flushed(Slot slot, DatabaseSet databases) const;
 
   // ---- the line -----------------------------------------------------------------------------------------------------
 
   // Waits for these keys. Returns the ticket in line, which is never 0; tickets ascend in the order of arrival.
   // `wake` is called whenever may_go() may have become true, and only for the next in line for a key [wake-next].
   // REQUIRES: `wake` is given only with Use::lock, and does not call this object.
-  uint64_t join(Slot slot, std::span<const uint64_t> keys, Use use, std::function<void()> wake = {});
+  uint64_t join(Slot slot, std::span<const uint64_t> keys, Use use, std::function<void()> wake = {},
+                DatabaseSet databases = kEveryDatabase);
+  // A long value is being copied from or to the slot. Waits for its keys have their full time again
+  // [copies-renew-waits]. This wakes all in line, a few times a second. REQUIRES: any(slot).
+  void note_copying(Slot slot, Micros now);
+  [[nodiscard]] Micros copied_at(Slot slot) const;  // 0 if none is
   // Whether the one with this ticket can use its keys now. True when the slot has forgotten its line.
   [[nodiscard]] bool may_go(Slot slot, uint64_t ticket) const;
   // Whether a lock stops the one with this ticket, and not only the line. REQUIRES: it is in line.
@@ -71,15 +84,18 @@ class TransactionLocks {
 
   // A script of one slot has come to a key that it did not name. Returns false when that is locked. Then it is among
   // met(), for which scripts of the slot wait in line at their next try.
-  [[nodiscard]] bool admits_found(Slot slot, uint64_t key);
+  [[nodiscard]] bool admits_found(Slot slot, uint64_t key, DatabaseSet databases = kEveryDatabase);
   [[nodiscard]] std::span<const uint64_t> met(Slot slot) const;
 
   // ---- locks --------------------------------------------------------------------------------------------------------
 
   // Whether the transaction can claim these keys now. Who has a claim in the slot passes the line there [no-deadlock].
-  [[nodiscard]] bool may_claim(Slot slot, const TransactionId& id, std::span<const uint64_t> keys) const;
+  [[nodiscard]] bool may_claim(Slot slot, const TransactionId& id, std::span<const uint64_t> keys,
+                               DatabaseSet databases = kEveryDatabase) const;
   // Adds the keys to its claim. `now` is the slot's time of keys. Returns whether the claim has grown.
-  bool claim(Slot slot, const TransactionId& id, std::span<const uint64_t> keys, Millis now = 0);
+  // REQUIRES: with fewer than all databases, this claims the whole slot, and the transaction claims nothing else.
+  bool claim(Slot slot, const TransactionId& id, std::span<const uint64_t> keys, Millis now = 0,
+             DatabaseSet databases = kEveryDatabase);
   // Readers wait for the claim's keys from now on. REQUIRES: there is one.
   void hide(Slot slot, const TransactionId& id);
   // The same from the time when one of its keys expires; see hide_expired().
@@ -98,7 +114,7 @@ class TransactionLocks {
   [[nodiscard]] bool is_held(Slot slot, const TransactionId& id) const;  // recorded or claimed
   [[nodiscard]] std::vector<TransactionId> holders(Slot slot) const;     // all for which is_held() is true
   // Whether one of these keys has a recorded lock.
-  [[nodiscard]] bool hides(Slot slot, std::span<const uint64_t> keys) const;
+  [[nodiscard]] bool hides(Slot slot, std::span<const uint64_t> keys, DatabaseSet databases = kEveryDatabase) const;
 
   // The slot has left this member.
   void forget(Slot slot);
@@ -116,11 +132,13 @@ class TransactionLocks {
     Hashes keys;
     Use use = Use::write;
     std::function<void()> wake;
+    DatabaseSet databases = kEveryDatabase;
   };
   struct Claim {
     TransactionId id;
     boost::unordered_flat_map<uint64_t, Millis> keys = {};  // with the time at which each was claimed
     std::optional<Millis> whole_slot = {};                  // the time at which all keys were claimed
+    DatabaseSet databases = kEveryDatabase;
     bool hides = false;
     Millis first_expiry = INT64_MAX;
 
@@ -132,6 +150,7 @@ class TransactionLocks {
   };
   struct State {
     Hashes met;
+    Micros copied_at = 0;
     std::vector<Claim> claims;
     std::vector<Recorded> recorded;
     std::vector<Claim> voted;            // the claims that have become recorded locks, for their times
@@ -142,8 +161,9 @@ class TransactionLocks {
   };
 
   [[nodiscard]] static bool is_locked(const State& state, std::span<const uint64_t> keys, Use use,
-                                      const Claim* own = nullptr);
-  [[nodiscard]] static bool is_free(const State& state, std::span<const uint64_t> keys, Use use, uint64_t ticket);
+                                      DatabaseSet databases, const Claim* own = nullptr);
+  [[nodiscard]] static bool is_free(const State& state, std::span<const uint64_t> keys, Use use, DatabaseSet databases,
+                                    uint64_t ticket);
   static void wake_next(const State& state, std::span<const uint64_t> keys);
   [[nodiscard]] State* find(Slot slot) const;
   [[nodiscard]] State& find_or_add(Slot slot);

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include <tuple>
 #include "node/transaction/leader.h"
 
 namespace chainring::node {
@@ -17,7 +18,7 @@ namespace chainring::node {
 // The keys of one sweep. A request takes dozens of turns during a move, and waits behind the sweeps in each. So a sweep
 // is short. Only its last key exceeds kFullBytes, and a key of that size goes alone.
 struct Sweep {
-  static constexpr size_t kFullKeys = 64;
+  static constexpr size_t kFullKeys = 256;
   static constexpr uint64_t kFullBytes = uint64_t{256} << 10;
 
   std::vector<std::string> keys = {};
@@ -54,7 +55,15 @@ class KeyMover final : private ReplyReceiver {
  private:
   // The new slot, and the head of the previous ones. One fetch is in flight on each route, so the keys that are wanted
   // meanwhile share the next one. A head that is down holds up only its own keys.
-  using Route = std::pair<Slot, MemberId>;
+  // A large key has a route of its own, which is told by its hash.
+  using Route = std::tuple<Slot, MemberId, std::optional<uint64_t>>;
+  struct Started {
+    std::optional<Route> route;         // a sweep has none
+    std::vector<uint64_t> shared = {};  // the keys of a shared fetch
+    uint64_t at_leader = 0;             // its number there
+  };
+
+  void withdraw_fetches_of_large_keys();
 
   void start(Slot home, const std::vector<std::string>& keys, std::optional<Route> route);
   void end(uint64_t number, bool has_moved);
@@ -66,7 +75,7 @@ class KeyMover final : private ReplyReceiver {
   const NodeView& view_;
   Store& store_;
   TransactionLeader& leader_;
-  std::map<uint64_t, std::optional<Route>> in_flight_;  // by number; a sweep has no route
+  std::map<uint64_t, Started> in_flight_;  // by number
   std::set<Route> fetching_;
   uint64_t last_number_ = 0;
   size_t fetched_keys_max_ = kBatchKeysMax;

@@ -11,6 +11,7 @@ namespace chainring::node {
 namespace {
 
 constexpr size_t kCostOfWalkedKey = 16;  // it is matched against two lists of rules, and measured
+constexpr size_t kKeysWalkedAtOnce = 16;
 constexpr Micros kRestBetweenPasses = 20 * kMicrosPerMilli;
 // A travelling value takes a transaction's memory several times: as a reply, as ops, and in two undo logs.
 constexpr uint64_t kCopiesOfTravellingValue = 4;
@@ -50,11 +51,18 @@ Micros MoveWalk::next_tick() const {
 void MoveWalk::work(size_t keys_max) {
   if (view_.now.mono < next_tick()) return;
   State& state = *state_;
-  for (size_t looked_at = 0; looked_at < keys_max && mover_.sweeps() == 0;) {
+  if (state.is_sweeping) {
+    mover_.sweep(state.found.take(store_));
+    state.is_sweeping = state.found.size() > 0;
+    return;
+  }
+  const size_t found_max =
+      std::min<size_t>(SweepQueue::kKeysMax, transaction_bytes_max(view_.settings) / 4 / SweepQueue::kBytesPerKey);
+  for (size_t looked_at = 0; looked_at < keys_max && !state.is_sweeping;) {
     while (state.next < kSlotCount && !is_open(state.next)) ++state.next;
     if (state.next == kSlotCount) return end_pass();
     looked_at += 1 + kCostOfWalkedKey * walk_some(state.next);
-    if (state.sweep.is_full()) mover_.sweep(std::exchange(state.sweep, {}));
+    state.is_sweeping = state.found.size() > found_max;
   }
 }
 
@@ -95,7 +103,7 @@ size_t MoveWalk::walk_some(Slot slot) {
   size_t keys = 0;
   if (state.count ? !state.count->has(slot) : !progress.cursor.at_end()) {
     if (!state.count) store_.provisional->hide({slot, slot});  // a key that a step has taken may come back
-    keys = store_.database()->walk(slot, progress.cursor, 1, [&](std::string_view key) {
+    keys = store_.database()->walk(slot, progress.cursor, kKeysWalkedAtOnce, [&](std::string_view key) {
       if (!placement.has_two_slots(key) || (!state.count && placement.other_slot_of(key) != slot)) return;
       progress.is_clean = false;
       take_key(slot, progress.cursor.db, key);
@@ -118,17 +126,16 @@ size_t MoveWalk::walk_some(Slot slot) {
   return keys;
 }
 
-// A key for which the sweep has no room is left to the next pass.
 void MoveWalk::take_key(Slot slot, uint8_t db, std::string_view key) {
-  State& state = *state_;
+  const engine::Database& database = *store_.database();
+  const protocol::Placement& placement = view_.table.placement();
+  if (!state_->count) return state_->found.add({database.hash_of(key), slot, db}, placement.slot_of(key));
   engine::TextScratch scratch;
-  const engine::KeyView value = *store_.database()->view(slot, key, db, scratch);
-  if (state.count) return state.count->add_key(slot, view_.table.placement().other_slot_of(key), value);
-  state.sweep.add(slot, key, engine::travelling_bytes(value));
+  state_->count->add_key(slot, placement.other_slot_of(key), *database.view(slot, key, db, scratch));
 }
 
 void MoveWalk::end_pass() {
-  mover_.sweep(std::exchange(state_->sweep, {}));
+  state_->is_sweeping = state_->found.size() > 0;
   state_->next = 0;
   state_->rests_until = view_.now.mono + kRestBetweenPasses;
   if (std::exchange(state_->has_news, false)) check_.report_soon();

@@ -11,6 +11,7 @@
 #include "node/keys/moved_keys_check.h"
 #include "node/moving/key_mover.h"
 #include "node/moving/move_count.h"
+#include "node/moving/sweep_queue.h"
 #include "node/moving/trace_keeper.h"
 #include "node/serve/request_scheduler.h"
 
@@ -55,7 +56,8 @@ class MoveWalk {
     Slot next = 0;
     Micros rests_until = 0;
     bool has_news = false;  // this pass has finished a slot
-    Sweep sweep = {};       // the next one
+    SweepQueue found = {};
+    bool is_sweeping = false;  // the walk goes on when `found` is empty
   };
 
   [[nodiscard]] bool is_open(Slot slot) const;

@@ -28,6 +28,9 @@ uint64_t TraceKeeper::trace_bytes() const {
   return keys.trace_bytes(engine::kFallbackDatabase) + keys.trace_bytes(engine::kArrivalDatabase);
 }
 
+// REQUIRES: no move has left traces.
+bool TraceKeeper::has_drafts() const { return view_.table.has_ranges() && trace_bytes() != 0; }
+
 bool TraceKeeper::needs_passes() const { return trace_bytes() != 0 || store_.fallback_audit.has_open_slots(); }
 
 // What traces may take without counting as data [traces-bounded].
@@ -86,7 +89,7 @@ void TraceKeeper::note_verdict(const std::vector<std::string>& names, Verdict ve
 }
 
 Micros TraceKeeper::next_tick() const {
-  if (!is_active_) return kNever;
+  if (!is_active_) return has_drafts() ? view_.now.mono : kNever;
   const bool waits_for_trace = view_.table.placement().is_moving() && !needs_passes();
   const bool waits_for_sweep = sweep_.is_full() && mover_.sweeps() >= KeyMover::kSweepsMax;
   const Micros pass_at = waits_for_trace || waits_for_sweep ? kNever : rests_until_;
@@ -94,6 +97,7 @@ Micros TraceKeeper::next_tick() const {
 }
 
 void TraceKeeper::work(MovedKeysCheck::Marks marks) {
+  is_active_ = is_active_ || has_drafts();
   if (!is_active_) return;
   store_.memory.set_surplus_traces(trace_bytes() - std::min(trace_bytes(), share_of_memory()));
   if (const auto answer = judge_.take_answer(marks))
@@ -151,8 +155,12 @@ size_t TraceKeeper::visit_some(size_t traces_max) {
     pass_.position = traces->table.scan(pass_.position, bucket);
     visited += bucket.size();
     for (const engine::Entry* const trace : bucket) {
-      if (!is_still_needed(trace->key()))
-        engine::append_op(drops, {engine::OpCode::drop, pass_.keyspace, trace->key(), {}});
+      const std::optional<protocol::TransactionId> author = author_of_draft(trace->key());
+      if (author ? store_.locks().is_held(slot, *author) : is_still_needed(trace->key())) continue;
+      engine::append_op(drops, {engine::OpCode::drop, pass_.keyspace, trace->key(), {}});
+      if (!author) continue;
+      add_note(drops, staged_note_name(*author), {});  // there may be none, and only a note that exists can be removed
+      remove_note(drops, staged_note_name(*author));
     }
   }
   if (!drops.empty()) store_.prepared.change(slot, view_.key_time(), drops);

@@ -2,7 +2,8 @@
 //
 // It makes passes over these traces, and asks the head of each key's other slot about them. It drops a trace when that
 // head has found it needless. It moves a key again if the new slot lacks its arrival note [moved-keys-durable]. All its
-// state may be lost at any time, because the next head asks again.
+// state may be lost at any time, because the next head asks again. The same passes drop the drafts of attempts that
+// have failed [drafts].
 //
 // Pure. Thread-safety: none; one owner. The arguments of the constructor outlive it. Memory: about 50 bytes for each
 // trace in the slots that it heads.
@@ -56,6 +57,7 @@ class TraceKeeper {
   };
 
   [[nodiscard]] uint64_t trace_bytes() const;
+  [[nodiscard]] bool has_drafts() const;
   [[nodiscard]] bool needs_passes() const;
   [[nodiscard]] uint64_t share_of_memory() const;
   void send(ConnId link, protocol::FrameType type, std::string_view payload);

@@ -21,6 +21,7 @@
 
 #include "base/shared_bytes.h"
 #include "node/channels/channel_broker.h"
+#include "node/serve/peeks.h"
 #include "protocol/resp.h"
 #include "protocol/wire/flow_messages.h"
 #include "protocol/wire/messages.h"
@@ -173,6 +174,7 @@ class RequestScheduler {
     Wait wait;
     Queues::iterator queue;
     size_t cost = 0;  // bytes
+    Peeks::Handle peek;
     bool executed = false;
     bool is_held = false;  // [late-window]
   };
@@ -216,6 +218,7 @@ class RequestScheduler {
   TransactionLeader& leader_;
   ChannelBroker& channels_;
   const session::Clients& sessions_;
+  Peeks peeks_{view_, store_, leader_};
   std::list<Parked> parked_;  // in the order of arrival
   Queues queues_;
   size_t parked_bytes_ = 0;

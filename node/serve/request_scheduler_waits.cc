@@ -45,6 +45,7 @@ void RequestScheduler::park(Request& request, Wait wait) {
   const auto queue = queues_.try_emplace({request.slot, request.to.link, sender}).first;
   Parked& parked = parked_.emplace_back(request, std::move(wait), queue);
   queue->second.push_back(&parked);
+  if (store_.arrivals.any_large()) parked.peek = peeks_.begin_early(parked.request);
   parked.cost = cost(request);
   bytes += parked.cost;
   request.source->hold(request, parked.wait.reason);
@@ -165,6 +166,11 @@ bool RequestScheduler::advance(Iterator parked) {
     request.to.came_at = view_.now.mono;
     request.to.has_queued = true;
   }
+  if (const Micros copied_at = request.slot == protocol::kNoSlot ? 0 : store_.locks().copied_at(request.slot);
+      parked->wait.reason == HoldReason::keys && copied_at > request.to.came_at) {  // [copies-renew-waits]
+    request.to.came_at = copied_at;
+    request.to.has_queued = true;
+  }
   // The reply to a direct client times out at the same deadline, so a late write would have an unknown outcome.
   const bool too_late = request.is_direct() && deadline(*parked) <= view_.now.mono;
   // Any request that is not held takes the earlier ones of its queue along [late-window].
@@ -182,6 +188,8 @@ bool RequestScheduler::advance(Iterator parked) {
       store_.locks().leave(turn.slot, turn.ticket);
       wait = run(request, &turn);
     }
+    const bool awaits_arrival = wait && wait->reason == HoldReason::keys && wait->ticket == 0;
+    if (awaits_arrival && peeks_.answer(request, parked->peek)) wait = request.source->after_try(request, true);
     if (!wait || wait->reason == HoldReason::execution) {
       advanced_.insert(request.slot);
       if (is_in_queue) advanced_at_ = view_.now.mono;

@@ -83,7 +83,8 @@ PartRecorder PreparedWrites::recorder(PacedFiber& fiber, const protocol::Transac
 }
 
 // The first record marks the pieces as incomplete, and the last one removes that mark [begun-is-finished].
-void PartRecorder::note(Slot slot, std::vector<uint64_t> keys, std::span<const std::string> ops) {
+void PartRecorder::note(Slot slot, std::vector<uint64_t> keys, std::span<const std::string> ops,
+                        DatabaseSet databases) {
   const Epoch epoch = chains_.epoch(slot);
   if (keys.size() > kNotedKeysMax) keys.clear();
   std::sort(keys.begin(), keys.end());
@@ -91,7 +92,7 @@ void PartRecorder::note(Slot slot, std::vector<uint64_t> keys, std::span<const s
   std::string notes;  // of the next record
   notes.reserve(kUsualRecordBytes);
   add_note(notes, lock_note_name(id_),
-           encode(LockNote{std::move(keys), in_pieces || ops.empty() ? std::string_view() : ops[0]}));
+           LockNote{std::move(keys), in_pieces || ops.empty() ? std::string_view() : ops[0], databases}.text());
   if (!in_pieces) return record(slot, epoch, notes, cost_of(notes.size()));
   const std::string incomplete = piece_note_name(id_, kIncompletePiece);
   add_note(notes, incomplete, {});
@@ -143,9 +144,20 @@ void PartRecorder::end(Slot slot, bool committed, protocol::Cut cut) {
   if (has_begun) remove_note(ops, begun);
   const std::string name = lock_note_name(id_);
   const std::string text = read_note(*database_, slot, name);
-  const auto lock = decode<LockNote>(text);
-  ASSERT(lock.has_value(), "a lock's note has its ops");
-  replace(name, lock->ops);
+  replace(name, LockNote::of(text).ops);
+}
+
+// The draft exists before any op is staged, so whoever removes an abandoned draft finds that op too.
+void PartRecorder::extend_draft(Slot slot, std::string_view name, std::string_view ops) {
+  const Epoch epoch = chains_.epoch(slot);
+  const engine::KeyStore& keys = database_->store();
+  std::string piece;
+  if (keys.find(keys.key_in(slot, name, engine::kArrivalDatabase)) == nullptr)
+    engine::append_op(piece, {engine::OpCode::set, engine::kArrivalDatabase, name, {}});
+  for (engine::PieceCutter pieces(ops, prepared_.piece_bytes(), staged_note_name(id_)); !pieces.done(); piece.clear()) {
+    pieces.next(piece);
+    record(slot, epoch, piece, cost_of_applying(piece));
+  }
 }
 
 void PartRecorder::rest_on(Slot slot, std::span<const uint64_t> keys) { await(slot, chains_.rests_on(slot, keys), 1); }

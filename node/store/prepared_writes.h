@@ -7,6 +7,7 @@
 #include <boost/unordered/unordered_flat_map.hpp>
 #include <deque>
 
+#include "engine/step.h"
 #include "node/execution/paced_fiber.h"
 #include "node/keys/slot_notes.h"
 #include "node/store/committer.h"
@@ -36,6 +37,7 @@ class PreparedWrites {
   // Whether these ops are too much for one record, and the bytes of a piece then [short-records].
   [[nodiscard]] bool needs_pieces(std::span<const std::string> ops, size_t borrowed_bytes = 0) const;
   [[nodiscard]] size_t piece_bytes() const { return piece_bytes_; }
+  [[nodiscard]] size_t travelling_piece_bytes() const { return std::min(piece_bytes_, engine::kTravellingPieceBytes); }
   void set_piece_bytes(size_t bytes) { piece_bytes_ = bytes; }
   // Whether the node has its lease: work that goes on over many turns makes no record without it.
   [[nodiscard]] bool is_leased() const { return leased_; }
@@ -88,7 +90,10 @@ class PartRecorder {
       : prepared_(prepared), database_(database), chains_(chains), locks_(locks), fiber_(fiber), id_(id), now_(now) {}
 
   // Records the lock on `keys` (hashes; none: the whole slot) with the ops, which the database does not have.
-  void note(Slot slot, std::vector<uint64_t> keys, std::span<const std::string> ops);
+  void note(Slot slot, std::vector<uint64_t> keys, std::span<const std::string> ops,
+            DatabaseSet databases = kEveryDatabase);
+  // Applies and records ops on the draft of this name [drafts].
+  void extend_draft(Slot slot, std::string_view name, std::string_view ops);
   // Ends the slot's recorded lock, if it has one. A change in pieces is never left half done: one that was begun is
   // finished, and one that lacks pieces rolls back, whatever `committed` says [begun-is-finished].
   // `cut` is the cut number of the outcome.

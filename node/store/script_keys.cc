@@ -46,7 +46,8 @@ Status ScriptKeys::admit(std::string_view key, uint8_t db) {
     }
   } else if (!is_lock && slot == slot_) {
     const uint64_t hash = around_->database->hash_of(key);
-    if (!around_->locks.any(slot) || has(hash) || around_->locks.admits_found(slot, hash)) {
+    if (!around_->locks.any(slot) || (has(hash) && !around_->locks.is_being_flushed(slot, only_database(db))) ||
+        around_->locks.admits_found(slot, hash, only_database(db))) {
       if (is_refused_name(*around_->database, around_->rules.placement, slot, db, key)) {
         return {ErrorCode::invalid_argument, std::string(protocol::kTooLongForPattern)};
       }
@@ -60,6 +61,14 @@ Status ScriptKeys::admit(std::string_view key, uint8_t db) {
     static_cast<void>(leaves_for_all_slots());
   }
   return {ErrorCode::invalid_argument, std::string(is_lock ? kLockAmongOthers : kOtherSlot)};
+}
+
+Status ScriptKeys::admit_anywhere(std::string_view key, uint8_t db) {
+  TransactionLocks& locks = around_->locks;
+  if (!locks.is_being_flushed(slot_, kEveryDatabase) || locks.admits_found(slot_, around_->database->hash_of(key)))
+    return admit(key, db);
+  unsettled_ = true;
+  return {ErrorCode::invalid_argument, std::string(kOtherSlot)};
 }
 
 bool ScriptKeys::leaves_for_all_slots() {

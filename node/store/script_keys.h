@@ -44,6 +44,7 @@ class ScriptKeys final : public ScriptCalls {
 
   [[nodiscard]] const engine::Catalogue& catalogue() const override { return around_->loaded; }
   [[nodiscard]] Status admit(std::string_view key, uint8_t db) override;
+  [[nodiscard]] Status admit_anywhere(std::string_view key, uint8_t db) override;
   [[nodiscard]] bool out_of_memory() const override { return !memory_error_.empty(); }
   [[nodiscard]] std::string_view memory_error() const override { return memory_error_; }
   [[nodiscard]] size_t replicas() const override { return around_->replicas; }

@@ -282,15 +282,16 @@ std::optional<uint64_t> Store::line_up(const Execution& execution) {
   if (protocol::publishes(*execution.command) && execution.bytes <= kCopiedBytesMax) {
     // A longer message locks its slot while it is staged, and this one must not pass it [channel-order].
     key_hashes_.push_back(database_->hash_of(execution.args[1]));
-    return line_up(execution, Use::read);
+    return line_up(execution, Use::read, 0);
   }
   if (protocol::runs_script(*execution.command)) {
     const std::span<const uint64_t> met = locks_.met(execution.slot);
     key_hashes_.insert(key_hashes_.end(), met.begin(), met.end());
     if (key_hashes_.empty()) return std::nullopt;
-    if (!met.empty()) return line_up(execution, Use::write);
+    if (!met.empty()) return line_up(execution, Use::write, kEveryDatabase);
   }
-  return line_up(execution, use_of(protocol::may_write(*execution.command)));
+  return line_up(execution, use_of(protocol::may_write(*execution.command)),
+                 databases_of(*execution.command, execution.db));
 }
 
 std::optional<uint64_t> Store::line_up(const protocol::Transaction& transaction, const RequestContext& requested) {
@@ -303,14 +304,17 @@ std::optional<uint64_t> Store::line_up(const protocol::Transaction& transaction,
     if ((transaction.flags() & protocol::kNoMandatoryKeys) != 0)
       key_hashes_.insert(key_hashes_.end(), met.begin(), met.end());
   }
-  return line_up(requested, use_of((transaction.flags() & (protocol::kWrite | protocol::kMayWrite)) != 0));
+  DatabaseSet databases = transaction.marks.empty() && locks_.met(requested.slot).empty() ? 0 : kEveryDatabase;
+  for (const protocol::QueuedCommand& command : transaction.commands)
+    databases |= databases_of(*command.spec, command.db);
+  return line_up(requested, use_of((transaction.flags() & (protocol::kWrite | protocol::kMayWrite)) != 0), databases);
 }
 
-std::optional<uint64_t> Store::line_up(const RequestContext& requested, Use use) {
+std::optional<uint64_t> Store::line_up(const RequestContext& requested, Use use, DatabaseSet databases) {
   const Slot slot = requested.slot;
   locks_.hide_expired(slot, chains_.execution_time(slot, requested.now));
-  if (locks_.is_free(slot, key_hashes_, use)) return std::nullopt;
-  return locks_.join(slot, key_hashes_, use);
+  if (locks_.is_free(slot, key_hashes_, use, databases)) return std::nullopt;
+  return locks_.join(slot, key_hashes_, use, {}, databases);
 }
 
 bool Store::may_go(Slot slot, uint64_t ticket, Millis now) {

@@ -158,8 +158,8 @@ class Store final : private ChainObserver {
                                     std::span<const std::string_view> args);
   // The error when the transaction cannot be executed; else empty. Fills key_hashes_.
   [[nodiscard]] std::string refusal(const protocol::Transaction& transaction, const RequestContext& requested);
-  [[nodiscard]] std::optional<uint64_t> line_up(const RequestContext& requested,
-                                                TransactionLocks::Use use);  // for key_hashes_
+  [[nodiscard]] std::optional<uint64_t> line_up(const RequestContext& requested, TransactionLocks::Use use,
+                                                DatabaseSet databases);  // for key_hashes_
   // Whether the command's ops fit a record. REQUIRES: find_keys() has found its keys.
   [[nodiscard]] bool fits_record(const Execution& execution) const;
   // Whether it may look at so many elements that it gets a stack of its own. REQUIRES: find_keys() has found its keys.

@@ -19,6 +19,7 @@ constexpr size_t kUnansweredElementsMax = 4096;
 
 bool may_change(const protocol::Step& step) {
   if (step.kind == protocol::Step::Kind::keep_fallback || step.kind == protocol::Step::Kind::note_arrival) return true;
+  if (step.kind >= protocol::Step::Kind::arrive && step.kind <= protocol::Step::Kind::adopt) return true;
   if (step.kind == protocol::Step::Kind::write) return step.db != engine::kGuestDatabase;
   return step.kind == protocol::Step::Kind::run && protocol::may_write(*protocol::find_command(step.args));
 }
@@ -62,7 +63,7 @@ Slot Attempt::locate(std::string_view key) {
   ++known_->count;
   ++known_count_;
   count_bytes();
-  if (!is_lock) known_->names.add(key, hash, slot);  // no rule can place a lock
+  if (!is_lock && !placement.is_moving()) known_->names.add(key, hash, slot);  // no rule can place a lock
   return slot;
 }
 
@@ -128,6 +129,11 @@ void Attempt::claim(Locking locking, std::span<const KnownKeys* const> keys, std
       step.hashes.erase(std::unique(step.hashes.begin(), step.hashes.end()), step.hashes.end());
     }
     step.may_wait = locking == Locking::in_order;
+    if (step.kind == Step::Kind::lock_all) {
+      step.last = keys.front()->spared;
+    } else if (passes_flushes_ && step.args.empty() && step.slot != protocol::kLockPart) {
+      step.last = kEveryDatabase;
+    }
     const ConnId next = reach(step.slot).link;
     if (step.may_wait && std::exchange(link, next) != next) wait_for_results();
     if (lock_order(step.slot) != order) give_up({protocol::Vote::Verdict::moved});  // it has a new head
@@ -186,8 +192,8 @@ void Attempt::enqueue(Step& step, Ticket ticket) {
   const size_t before = peer.frame.size();
   writer(step);
   ++peer.steps;
-  const size_t cost =
-      step.kind == Step::Kind::write && !is_long ? cost_of_applying(step.args[1]) : cost_of(peer.frame.size() - before);
+  const bool applies = (step.kind == Step::Kind::write || step.kind == Step::Kind::draft) && !is_long;
+  const size_t cost = applies ? cost_of_applying(step.args.back()) : cost_of(peer.frame.size() - before);
   peer.unanswered.push_back({ticket, cost, changes, charged_});
   peer.cost += cost;
   fiber_->pace(cost);
@@ -280,6 +286,7 @@ void Attempt::check_logs() {
 void Attempt::on_results(ConnId via, protocol::StepResults results) {
   tasks_.wake(task_);
   Peer& peer = peers_.at(via);
+  if (results.results.empty() && waits_since_ != kNever) waits_since_ = view_.now.mono;  // [copies-renew-waits]
   valid_from_ = std::max(valid_from_, results.valid_from);
   valid_until_ = std::min(valid_until_, results.valid_until);
   for (protocol::StepResult& result : results.results) {

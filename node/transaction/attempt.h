@@ -32,6 +32,7 @@ struct KnownKeys {
   std::map<Slot, boost::unordered_flat_set<uint64_t>> hashes;  // as in protocol::Step
   size_t count = 0;
   bool all_slots = false;  // as a whole
+  DatabaseSet spared = 0;  // the databases that it does not lock then [flush-locks-its-databases]
   TransactionKeys names;
   // What IgnoredCalls passes from one attempt to the next [run-ahead].
   struct {
@@ -59,9 +60,10 @@ class Attempt {
       uint64_t hash;
     };
     boost::unordered_flat_set<uint64_t> located;
-    std::vector<Key> due;           // fetch_keys() takes them
-    std::vector<uint64_t> at_home;  // the fetched keys whose new slot is home, also those that were absent
-    uint64_t carried = 0;           // the number of values that have left their previous slots
+    std::vector<Key> due;             // fetch_keys() takes them
+    std::vector<uint64_t> at_home;    // the fetched keys whose new slot is home, also those that were absent
+    std::vector<uint64_t> too_large;  // the keys of home that a shared fetch has left where they are
+    uint64_t carried = 0;             // the number of values that have left their previous slots
   };
 
   // `all_bytes` is the memory of all attempts. This one adds its own for as long as it exists.
@@ -95,6 +97,10 @@ class Attempt {
   // The key's slot, or protocol::kLockPart. The key is known from now on. Call fetch_keys() before a step on it.
   Slot locate(std::string_view key);
   [[nodiscard]] WireVersion cluster_version() const { return view_.version.current(); }
+  [[nodiscard]] size_t travelling_piece_bytes() const { return store_.prepared.travelling_piece_bytes(); }
+  [[nodiscard]] std::string name_draft() { return draft_name(id_, ++last_ticket_); }
+  // Its claims wait for no flush. The attempt then fails at the first step in a database that is being flushed.
+  void pass_flushes() { passes_flushes_ = cluster_version() >= kDeliveryVersion; }
   [[nodiscard]] Moves& moves() { return moves_; }
   void note_all_slots() { known_->all_slots = true; }
   [[nodiscard]] KnownKeys& known() { return *known_; }  // of the member for which it acts
@@ -204,6 +210,7 @@ class Attempt {
   Millis valid_until_ = INT64_MAX;
   bool records_ = false;
   bool prepared_ = false;
+  bool passes_flushes_ = false;
   std::vector<Slot> recorded_;
   Micros waits_since_ = kNever;
   std::optional<Failure> failure_;

@@ -94,6 +94,14 @@ Slot last_slot_of_walk(const engine::Database& database, const protocol::Step& s
   return std::min<Slot>(step.last, last_within(step.slot + 1, engine::scan_count(step.args)) + 2);
 }
 
+DatabaseSet databases_of_step(const protocol::Step& step, const engine::ParsedStep& parsed) {
+  if (parsed.command != nullptr) return databases_of(*parsed.command, step.db);
+  if (step.kind == Kind::leave || step.kind == Kind::arrive) return kEveryDatabase;
+  return step.kind == Kind::find || step.kind == Kind::note_arrival ? 0 : only_database(step.db);
+}
+
+bool stores_value(const protocol::Step& step) { return engine::carries_value(step.kind) && step.kind != Kind::read; }
+
 // Takes the ops on guests out, and names these.
 void separate_guests(std::string& ops, std::vector<std::string>& guests, engine::Pacer& pacer) {
   bool any = false;
@@ -239,8 +247,17 @@ protocol::StepResult Branch::run(const Step& step) {
     return {};
   }
   part.used = true;
-  lock_named(step, *parsed, part);
-  if (has_room(step, *parsed, part)) return execute(step, *parsed, part);
+  step.kind == Kind::peek ? check_peek(step, parsed->keys.front()) : lock_named(step, *parsed, part);
+  const bool reads_on = (step.kind == Kind::read || step.kind == Kind::read_fallback) && !step.args[1].empty();
+  if (reads_on || step.kind == Kind::draft) store_.locks().note_copying(step.slot, view_.now.mono);
+  // A flush beside this claim may be rolled back, so the keys that it has removed still count.
+  if (step.kind == Kind::find && store_.locks().is_being_flushed(step.slot, kEveryDatabase))
+    store_.provisional->hide({step.slot, step.slot}, &id_);
+  if (has_room(step, *parsed, part)) {
+    if (step.kind != Kind::draft) return execute(step, *parsed, part);
+    extend_draft(step, part);
+    return {};
+  }
   if (step.on_full == Step::OnFull::refuses) give_up(Verdict::refused, store_.memory.error());
   protocol::StepResult failed;
   failed.reply = protocol::error_reply(store_.memory.error());
@@ -248,30 +265,43 @@ protocol::StepResult Branch::run(const Step& step) {
 }
 
 // No keys: the whole slot, of whose keys a change of the placement rules may move any.
-bool Branch::lock(const Step& step, std::span<const uint64_t> keys) {
+bool Branch::lock(const Step& step, std::span<const uint64_t> keys, DatabaseSet used) {
   TransactionLocks& locks = store_.locks();
   if (keys.empty() && view_.table.placement().holds_keys_back()) give_up(Verdict::moved);
-  const auto is_in_doubt = [&] {
-    return has_keys_in_doubt(view_.table, locks, step.slot) && locks.hides(step.slot, keys);
-  };
-  if (step.in_script && !step.may_wait && locks.hides(step.slot, keys)) wait_for_voted(step, keys);
-  if (!locks.may_claim(step.slot, id_, keys)) {
+  if (step.in_script && !step.may_wait && locks.hides(step.slot, keys, used)) wait_for_voted(step, keys);
+  if (!locks.may_claim(step.slot, id_, keys, used)) {
     if (!step.may_wait) give_up(Verdict::busy);
-    const auto wake = [this, task = tasks_.current()] { tasks_.wake(task); };
-    const uint64_t ticket = locks.join(step.slot, keys, TransactionLocks::Use::lock, wake);
-    const AtExit leave([&] { locks.leave(step.slot, ticket); });
-    const auto is_idle = [&] { return !store_.busy.contains(step.slot); };
-    for (;;) {
-      tasks_.park_until([&] { return locks.may_go(step.slot, ticket) || is_in_doubt(); });
-      if (is_in_doubt()) give_up(Verdict::moved, protocol::errors::kClusterDown);
-      if (is_idle()) break;
-      fiber_->wait_until(is_idle);
-    }
-    check_head(step.slot, step.epoch);
+    wait_in_line(step, keys, used);
   }
-  if (!locks.claim(step.slot, id_, keys, clock_of(step.slot))) return false;
+  DatabaseSet claimed = kEveryDatabase;
+  if (keys.empty() && step.kind != Kind::lock) parts_[step.slot].databases = claimed ^= step.last;
+  if (!locks.claim(step.slot, id_, keys, clock_of(step.slot), claimed)) return false;
   locks.hide_from(step.slot, id_, store_.database()->earliest_deadline(step.slot, keys));
   return true;
+}
+
+void Branch::wait_in_line(const Step& step, std::span<const uint64_t> keys, DatabaseSet used) {
+  TransactionLocks& locks = store_.locks();
+  const auto is_in_doubt = [&] {
+    return has_keys_in_doubt(view_.table, locks, step.slot) && locks.hides(step.slot, keys, used);
+  };
+  const auto wake = [this, task = tasks_.current()] { tasks_.wake(task); };
+  const uint64_t ticket = locks.join(step.slot, keys, TransactionLocks::Use::lock, wake, used);
+  const AtExit leave([&] { locks.leave(step.slot, ticket); });
+  const auto is_idle = [&] { return !store_.busy.contains(step.slot); };
+  for (Micros told_at = view_.now.mono;;) {
+    const auto sees_copying = [&] { return locks.copied_at(step.slot) > told_at; };
+    tasks_.park_until([&] { return locks.may_go(step.slot, ticket) || is_in_doubt() || sees_copying(); });
+    if (is_in_doubt()) give_up(Verdict::moved, protocol::errors::kClusterDown);
+    if (sees_copying()) {  // [copies-renew-waits]
+      told_at = view_.now.mono;
+      messenger_.send(via_, FrameType::step_results, encode(protocol::StepResults{id_}));
+      continue;
+    }
+    if (is_idle()) break;
+    fiber_->wait_until(is_idle);
+  }
+  check_head(step.slot, step.epoch);
 }
 
 // [wait-for-voted]. Once this attempt is asked to vote, it may have voted elsewhere, and others may wait for it there.
@@ -303,7 +333,7 @@ void Branch::lock_marked(const Step& step, Part& part) {
     Watches::add_watched_keys(marks, keys);
   }
   if (step.kind == Kind::lock_all) keys.clear();
-  lock(step, keys);
+  lock(step, keys, keys.empty() ? kEveryDatabase : kEveryDatabase ^ step.last);
   results_.valid_from = std::max(results_.valid_from, clock_of(step.slot));
   if (const Millis expiry = Watches::first_expiry(marks); expiry <= expiry_stops_at()) {
     results_.valid_until = std::min(results_.valid_until, expiry);
@@ -320,13 +350,14 @@ void Branch::lock_named(const Step& step, const engine::ParsedStep& parsed, Part
   const protocol::Placement& placement = view_.table.placement();
   std::vector<uint64_t> hashes;
   std::vector<std::string_view> own;
-  const bool travels = step.kind == Kind::read || step.kind == Kind::write;
+  const bool travels = engine::carries_value(step.kind);
+  const bool finds = step.kind == Kind::find || step.kind == Kind::leave || step.kind == Kind::arrive;
   for (const std::string_view key : parsed.keys) {
     hashes.push_back(store_.database()->hash_of(key));
     if (step.db == engine::kGuestDatabase || store_.provisional->is_guest(step.slot, id_, key)) continue;
-    if (step.kind == Kind::find || engine::uses_trace(step.kind) || (travels && placement.moves(key))) {
+    if (finds || engine::uses_trace(step.kind) || (travels && placement.moves(key))) {
       // The value travels as it is stored. Its TTL is judged when a command or `look` meets it in the new slot.
-      if (!step.hashes.empty() && step.hashes[0] != view_.table.trace_era(key)) give_up(Verdict::moved);
+      if (!step.hashes.empty() && step.hashes[hashes.size() - 1] != view_.table.trace_era(key)) give_up(Verdict::moved);
       if (!placement.moves(key) || !placement.may_be_in(step.slot, key)) give_up(Verdict::moved);
       continue;
     }
@@ -337,11 +368,11 @@ void Branch::lock_named(const Step& step, const engine::ParsedStep& parsed, Part
     own.push_back(key);
   }
   const bool whole_slot = parsed.command != nullptr && protocol::covers_keyspace(*parsed.command);
-  const bool claimed_more = (whole_slot || !hashes.empty()) && lock(step, hashes);
+  const bool claimed_more = (whole_slot || !hashes.empty()) && lock(step, hashes, databases_of_step(step, parsed));
   // The slot may have been closed while this step waited.
   if (std::ranges::any_of(own, [&](std::string_view key) { return store_.rules().holds_back(key); }))
     give_up(Verdict::moved);
-  if (claimed_more && (whole_slot || !own.empty() || step.kind == Kind::find)) {
+  if (claimed_more && (whole_slot || !own.empty() || finds)) {
     // [transaction-time]: any earlier record of the slot may have removed one of these keys because it had expired.
     const Millis last_record = std::min(store_.chains().last_execution(step.slot), clock_of(step.slot));
     results_.valid_from = std::max(results_.valid_from, last_record);
@@ -371,7 +402,7 @@ RequestContext Branch::request_in(Slot slot) const {
 
 // As in Redis, what has begun to write goes on.
 bool Branch::has_room(const Step& step, const engine::ParsedStep& parsed, Part& part) {
-  const bool grows = parsed.command == nullptr ? step.kind == Kind::write : parsed.command->has(protocol::kDenyOom);
+  const bool grows = parsed.command == nullptr ? stores_value(step) : parsed.command->has(protocol::kDenyOom);
   if (!grows || part.has_room_for == request_.hash || step.on_full == Step::OnFull::goes_on) return true;
   MemoryLimit& memory = store_.memory;
   const auto is_for_cache = [&] {
@@ -387,7 +418,8 @@ bool Branch::has_room(const Step& step, const engine::ParsedStep& parsed, Part& 
 
 // [long-lock-names]. A guest is checked when its value returns to its own slot.
 void Branch::check_names(const Step& step, const engine::ParsedStep& parsed) {
-  const bool writes = parsed.command == nullptr ? step.kind == Kind::write : protocol::may_write(*parsed.command);
+  const bool writes = parsed.command == nullptr ? stores_value(step) && step.last != Step::kFetches
+                                                : protocol::may_write(*parsed.command);
   if (!writes || step.db == engine::kGuestDatabase) return;
   for (const std::string_view key : parsed.keys) {
     if (is_refused_name(*store_.database(), view_.table.placement(), step.slot, step.db, key) &&
@@ -446,7 +478,8 @@ protocol::StepResult Branch::execute(const Step& step, const engine::ParsedStep&
     change.undo.append(undo);
   });
   database.record(&undo);
-  const Status ran = engine::run_step(database, step, parsed, context, result.reply, ops);
+  const Status ran =
+      engine::run_step(database, step, parsed, context, result.reply, ops, store_.prepared.travelling_piece_bytes());
   database.record(nullptr);
   if (!ran.ok()) give_up(Verdict::refused, ran.message());
   if (parsed.command != nullptr) store_.statistics.note(slot, parsed.command->id, 0, result.reply.size());
@@ -456,6 +489,7 @@ protocol::StepResult Branch::execute(const Step& step, const engine::ParsedStep&
 
   std::string made = std::move(ops.bytes_of(slot));
   if (step.kind == Kind::write) fiber_->pace(cost_of_applying(made));
+  if (step.kind == Kind::leave || step.kind == Kind::arrive) fiber_->count(cost_of_applying(made));
   const size_t with_guests = made.size();
   if (!change.guests.empty()) separate_guests(made, result.guests, *fiber_);
   provisional.count_guests(change, with_guests - made.size());
@@ -529,7 +563,7 @@ void Branch::prepare(std::string_view payload) {
     std::vector<uint64_t> keys = store_.locks().claimed(slot, id_);
     const bool stays_claimed = prepare->records && slot == id_.home && !store_.prepared.needs_pieces(ops);
     if (part.used && prepare->records && !stays_claimed) {
-      recorder.note(slot, std::move(keys), ops);
+      recorder.note(slot, std::move(keys), ops, part.databases);
       vote.recorded.push_back(slot);
     } else if (part.used) {
       recorder.rest_on(slot, keys);

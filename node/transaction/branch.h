@@ -58,6 +58,8 @@ class Branch {
   using Step = protocol::Step;
   struct Part {
     Epoch epoch = 0;
+    DatabaseSet databases = kEveryDatabase;     // of its claim
+    Sequence drafted = 0;                       // the last record of a draft
     bool used = false;                          // something of the transaction rests on its keys
     std::optional<uint64_t> has_room_for;       // the request for which memory was judged last
     boost::unordered_flat_set<uint64_t> shown;  // keys in their databases, whose deadlines are noted
@@ -73,7 +75,9 @@ class Branch {
 
   [[nodiscard]] protocol::StepResult run(const Step& step);
   void check_head(Slot slot, Epoch epoch);
-  bool lock(const Step& step, std::span<const uint64_t> keys);  // returns whether it has claimed a new key
+  // Returns whether it has claimed a new key. `used` has the databases that the step needs.
+  bool lock(const Step& step, std::span<const uint64_t> keys, DatabaseSet used);
+  void wait_in_line(const Step& step, std::span<const uint64_t> keys, DatabaseSet used);
   void wait_for_voted(const Step& step, std::span<const uint64_t> keys);
   void lock_marked(const Step& step, Part& part);
   void lock_named(const Step& step, const engine::ParsedStep& parsed, Part& part);
@@ -82,6 +86,10 @@ class Branch {
   [[nodiscard]] bool has_room(const Step& step, const engine::ParsedStep& parsed, Part& part);
   [[nodiscard]] protocol::StepResult execute(const Step& step, const engine::ParsedStep& parsed, const Part& part);
   [[nodiscard]] protocol::StepResult walk(const Step& step, const engine::ParsedStep& parsed);
+  // For values that take long to copy (branch_long_values.cc).
+  void extend_draft(const Step& step, Part& part);
+  void check_peek(const Step& step, std::string_view key);
+
   [[nodiscard]] Millis clock_of(Slot slot) const;  // the time by which other requests judge the slot's keys now
   [[nodiscard]] Millis expiry_stops_at();          // see engine::ExecContext
   [[nodiscard]] RequestContext request_in(Slot slot) const;

@@ -54,20 +54,21 @@ size_t held_bytes_of(std::string_view payload) {
 }  // namespace
 
 void TransactionLeader::begin(const RequestContext& requested, std::string_view payload, uint16_t flags,
-                              bool only_moves) {
+                              Purpose purpose) {
   Running& running = running_[++last_number_];
   running.number = last_number_;
   running.requested = requested;
   running.payload.assign(payload);
   request_bytes_ += held_bytes_of(payload);
   running.single = (flags & protocol::kRequestSingle) != 0;
-  running.only_moves = only_moves;
+  running.purpose = purpose;
   running.fails_fast = (flags & protocol::kFailsFast) != 0;
   running.users_revision = inputs_.sessions.users().list().revision;
   running.seed = inputs_.random.next();
   running.told_at = requested.to.came_at;
   // A request that was sent before may have crashed its last leader. Alone, it can be blamed for that [crash-once].
-  running.may_join = !only_moves && protocol::sent_of(flags) == protocol::Sent::once && prepare_to_join(running);
+  running.may_join =
+      purpose == Purpose::request && protocol::sent_of(flags) == protocol::Sent::once && prepare_to_join(running);
   check_at_ = std::min(check_at_, view_.now.mono + kCheckInterval);
   if (requested.number != 0) {
     const bool is_new = writes_.emplace(write_of(requested), &running).second;
@@ -76,6 +77,25 @@ void TransactionLeader::begin(const RequestContext& requested, std::string_view 
   queues_.add(running);
   if (!GroupQueues::is_first(running)) return wait(running, Cause::turn);
   due_.empty() ? start_attempt(running) : wait(running, Cause::room);
+}
+
+// As a request, the command has a digest, by which a crash is blamed on it [crash-once].
+uint64_t TransactionLeader::begin_own(RequestContext requested, std::span<const std::string_view> args,
+                                      Purpose purpose) {
+  std::string payload = encode(protocol::TransactionHead{{}, {}, 1});
+  protocol::append_request(payload, args);
+  requested.now = view_.key_time();
+  requested.to.came_at = view_.now.mono;
+  const uint64_t number = last_number_ + 1;
+  begin(requested, payload, protocol::kRequestSingle, purpose);
+  return number;
+}
+
+void TransactionLeader::withdraw(uint64_t number) {
+  const auto running = running_.find(number);
+  if (running == running_.end()) return;
+  end_attempt(running->second);
+  send_back(running->second);
 }
 
 // Finds the named keys, and returns whether the transaction may be part of a group. A long one is parsed on its fiber.
@@ -211,7 +231,10 @@ TransactionLeader::Running* TransactionLeader::find(ConnId via, const Transactio
 }
 
 void TransactionLeader::on_results(ConnId via, protocol::StepResults results) {
-  if (Running* const running = find(via, results.id)) running->attempt->on_results(via, std::move(results));
+  Running* const running = find(via, results.id);
+  if (running == nullptr) return;
+  if (results.results.empty()) running->waiting.end(WaitKind::conflict);  // [copies-renew-waits]
+  running->attempt->on_results(via, std::move(results));
 }
 
 void TransactionLeader::on_step_time(ConnId via, const protocol::StepTime& time) {
@@ -273,7 +296,8 @@ void TransactionLeader::conclude(Running& first) {
 void TransactionLeader::note_moves(Attempt& attempt) {
   const Attempt::Moves& moves = attempt.moves();
   counts_.keys_moved += moves.carried;
-  if (moves.at_home.empty() || !view_.table.placement().is_moving()) return;
+  if ((moves.at_home.empty() && moves.too_large.empty()) || !view_.table.placement().is_moving()) return;
+  for (const uint64_t hash : moves.too_large) store_.arrivals.note_large(attempt.id().home, hash);
   for (const uint64_t hash : moves.at_home) store_.arrivals.note_arrival(attempt.id().home, hash);
   store_.locks().note_change();
 }

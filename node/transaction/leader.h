@@ -58,8 +58,13 @@ class TransactionLeader {
       : view_(view), store_(store), inputs_(inputs), participant_(participant), messenger_(messenger), tasks_(tasks) {}
 
   // Leads the transaction, and answers the request. `payload`: as protocol/wire/transaction.h has it. `flags`: of
-  // protocol::RequestFlag. For `only_moves`, see LedTransaction. REQUIRES: chains().heads(requested.slot, 0).
-  void begin(const RequestContext& requested, std::string_view payload, uint16_t flags, bool only_moves = false);
+  // protocol::RequestFlag. REQUIRES: chains().heads(requested.slot, 0).
+  void begin(const RequestContext& requested, std::string_view payload, uint16_t flags,
+             Purpose purpose = Purpose::request);
+  // Leads one command of this node's own. Returns a number for withdraw(). The receiver may be called at once.
+  uint64_t begin_own(RequestContext requested, std::span<const std::string_view> args, Purpose purpose);
+  // Sends the transaction back, unless it has been decided.
+  void withdraw(uint64_t number);
   // The request came again, maybe by another link, while its transaction is in flight: it will be answered there
   // [transaction-once]. Returns false when there is none. Call it for each write of a router: it also tells what its
   // sender has given up.

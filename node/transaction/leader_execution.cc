@@ -67,6 +67,10 @@ void TransactionLeader::locate_keys(Attempt& attempt, Running& member) {
     member.transaction = *std::move(parsed);
   }
   attempt.add_member(member.known, member.request);
+  if (member.purpose == Purpose::peek) return;
+  const bool is_alone = member.transaction->commands.size() == 1 && member.transaction->marks.empty();
+  if (is_alone && attempt.cluster_version() >= kDeliveryVersion)
+    member.known.spared = spared_databases(member.transaction->commands.front());
   std::vector<size_t> positions;
   for (const protocol::QueuedCommand& command : member.transaction->commands) {
     if (command.db >= engine::kDatabaseCount)
@@ -86,6 +90,7 @@ void TransactionLeader::lock_keys(Running& first) {
   const KnownKeys contended = GroupQueues::take_contended(first, home_is_locked);
   const bool awaits_turn = first.may_join && first.conflicts == 0 && !contended.hashes.empty();
   group.is_shared = awaits_turn;
+  if (first.conflicts == 0) attempt.pass_flushes();
   if (awaits_turn) attempt.wait_for(contended);
 
   group.members = GroupQueues::group_of(first, store_.memory.room_for_transactions());
@@ -117,8 +122,10 @@ void TransactionLeader::lock_keys(Running& first) {
 
 DeferredReply TransactionLeader::start(Attempt& attempt, Running& member, const protocol::QueuedCommand& command) {
   const RequestContext& requested = member.requested;
-  if (member.only_moves) {
-    fetch_keys({inputs_, attempt, *command.spec, command.args, command.db, requested.resp, false});
+  if (member.purpose != Purpose::request) {
+    const PlannedCommand own{inputs_, attempt, *command.spec, command.args, command.db, requested.resp, false};
+    if (member.purpose == Purpose::peek) return known_reply(attempt, read_in_previous_slot(own));
+    fetch_keys(own, member.purpose);
     return known_reply(attempt, "+OK\r\n");
   }
   if (!protocol::runs_script(*command.spec)) {

@@ -27,7 +27,7 @@ struct LedTransaction {
   SharedBytes payload;
   std::optional<protocol::Transaction> transaction;  // views of the same, once it is parsed
   bool single = false;
-  bool only_moves = false;      // it fetches the keys of its command, and does not run that (KeyMover)
+  Purpose purpose = Purpose::request;
   RequestDigest request;        // empty until the first attempt has computed it
   uint64_t users_revision = 0;  // of this node's list of users, when the request was admitted
   uint64_t seed = 0;

@@ -16,6 +16,15 @@
 
 namespace chainring::node {
 
+// Why a transaction runs. All but the first are the node's own, and do not run their command as a client's does.
+enum class Purpose : uint8_t {
+  request,
+  sweep,         // it moves the keys of its command, which a walk has found
+  fetch,         // the same for one large key that requests wait for
+  shared_fetch,  // the same for any such keys, but it leaves large ones where they are
+  peek,          // its command reads a key in the previous slot [reads-pass-copies]
+};
+
 // What a few plans read besides the replies of their steps. Nothing is owned.
 struct PlanInputs {
   const ring::Table& table;    // KEYS and SCAN: which keys are locks
@@ -68,7 +77,11 @@ using DeferredReply = std::function<std::string()>;
 [[nodiscard]] std::string move_value(const PlannedCommand& command);
 [[nodiscard]] std::string run_with_guests(const PlannedCommand& command);
 // Moves the keys that the attempt has located out of their previous slots [key-moves-once].
-void fetch_keys(const PlannedCommand& command);
+void fetch_keys(const PlannedCommand& command, Purpose purpose = Purpose::request);
+// REQUIRES: the command reads the one key args[1].
+[[nodiscard]] std::string read_in_previous_slot(const PlannedCommand& command);
+// The databases that a FLUSHDB or SWAPDB leaves alone. There are none for any other command.
+[[nodiscard]] DatabaseSet spared_databases(const protocol::QueuedCommand& command);
 // KEYS, SCAN, DBSIZE, RANDOMKEY, INFO, FLUSHDB, FLUSHALL and SWAPDB (whole_keyspace.cc).
 [[nodiscard]] std::string run_on_keyspace(const PlannedCommand& command);
 

@@ -30,6 +30,7 @@ struct Transfer {
   Location from, to;
   uint64_t bytes = 0;  // of the value, about
   Kind read = Kind::read;
+  uint16_t options = 0;  // see protocol::Step::last
 };
 
 protocol::Step step_on(const PlannedCommand& command, Kind kind, const Location& at, std::string_view argument = {}) {
@@ -53,6 +54,24 @@ std::vector<engine::KeyLook> look_at(const PlannedCommand& command, const std::v
   return looks;
 }
 
+// A value of several pieces is built as a draft, so that its key can be read meanwhile [drafts]. `draft` has the name
+// between the calls.
+void write_piece(const PlannedCommand& command, const Transfer& value, const engine::ValuePiece& piece, bool is_first,
+                 std::string& draft) {
+  Attempt& attempt = command.attempt;
+  const auto post = [&](Kind kind) {
+    protocol::Step step = step_on(command, kind, value.to, kind == Kind::write ? piece.ops : draft);
+    if (kind == Kind::draft) step.args.push_back(piece.ops);
+    step.last = value.options;
+    attempt.post(std::move(step));
+  };
+  const bool is_replicated = value.to.slot != protocol::kLockPart && value.to.db != engine::kGuestDatabase;
+  if (is_first && !piece.next.empty() && is_replicated && attempt.cluster_version() >= kDeliveryVersion)
+    draft = attempt.name_draft();
+  if (is_first || !piece.ops.empty()) post(draft.empty() ? Kind::write : Kind::draft);
+  if (piece.next.empty() && !draft.empty()) post(Kind::adopt);
+}
+
 // Each target becomes what its source is, also when that is absent.
 void transfer(const PlannedCommand& command, const std::vector<Transfer>& transfers) {
   struct Asked {
@@ -62,6 +81,7 @@ void transfer(const PlannedCommand& command, const std::vector<Transfer>& transf
   };
   Attempt& attempt = command.attempt;
   std::deque<Asked> asked;
+  std::vector<std::string> drafts(transfers.size());
   uint64_t bytes = 0;
   for (auto next = transfers.begin(); next != transfers.end() || !asked.empty(); asked.pop_front()) {
     for (; next != transfers.end() && bytes < kTravellingBytesMax; ++next) {
@@ -76,7 +96,7 @@ void transfer(const PlannedCommand& command, const std::vector<Transfer>& transf
     } else {
       asked.push_back({value, attempt.send(step_on(command, value->read, value->from, piece.next)), false});
     }
-    if (first || !piece.ops.empty()) attempt.post(step_on(command, Kind::write, value->to, piece.ops));
+    write_piece(command, *value, piece, first, drafts[static_cast<size_t>(value - transfers.data())]);
   }
 }
 
@@ -169,6 +189,55 @@ class Guests {
   std::optional<Slot> host_;
 };
 
+// Moves the small keys that their previous slots have, by one step in each slot [sweeps-by-slot]. Returns the others.
+std::vector<Attempt::Moves::Key> move_together(const PlannedCommand& sweep,
+                                               const std::vector<Attempt::Moves::Key>& keys) {
+  Attempt& attempt = sweep.attempt;
+  const ring::Table& table = sweep.inputs.table;
+  struct Source {
+    std::vector<const Attempt::Moves::Key*> keys;
+    protocol::Step step;
+    Attempt::Ticket ticket = 0;
+    std::string reply;
+  };
+  std::map<Slot, Source> sources;
+  for (const Attempt::Moves::Key& key : keys) sources[key.from].keys.push_back(&key);
+  for (auto& [slot, source] : sources) {
+    source.step = sweep.step(Kind::leave, slot);
+    source.step.last = has_logs(table, slot) ? protocol::Step::kLeavesTraces : 0;
+    for (const Attempt::Moves::Key* const key : source.keys) {
+      source.step.args.emplace_back(key->name);
+      source.step.hashes.push_back(table.trace_era(key->name));
+    }
+    source.ticket = attempt.send(source.step);
+  }
+  std::vector<Attempt::Moves::Key> others;
+  std::map<std::pair<Slot, uint16_t>, protocol::Step> arrivals;  // by slot and options
+  for (auto& [slot, source] : sources) {
+    source.reply = attempt.take(source.ticket).reply;
+    auto values = decode_reply<std::vector<std::string_view>>(attempt, source.reply);
+    if (values.size() != source.keys.size())
+      attempt.give_up({protocol::Vote::Verdict::refused, std::string(engine::kMalformedValue)});
+    for (size_t at = 0; at < values.size(); ++at) {
+      const Attempt::Moves::Key& key = *source.keys[at];
+      if (values[at].empty()) {
+        others.push_back(key);
+        continue;
+      }
+      protocol::Step& arrival = arrivals[{key.to, source.step.last}];
+      arrival.args.insert(arrival.args.end(), {key.name, values[at]});
+      arrival.hashes.push_back(source.step.hashes[at]);
+      ++attempt.moves().carried;
+    }
+  }
+  for (auto& [place, arrival] : arrivals) {
+    arrival.kind = Kind::arrive;
+    std::tie(arrival.slot, arrival.last) = place;
+    attempt.post(std::move(arrival));
+  }
+  return others;
+}
+
 }  // namespace
 
 std::string move_value(const PlannedCommand& command) {
@@ -192,12 +261,16 @@ std::string move_value(const PlannedCommand& command) {
 // A key is in both slots only if a slot has gone back in time. The new slot then has the later value, or its arrival
 // note shows that the key was deleted there. Without that note, a fallback counts as the key [moved-keys-durable].
 // No memory limit refuses these steps, because a move that has begun must end [move-fits].
-void fetch_keys(const PlannedCommand& command) {
+void fetch_keys(const PlannedCommand& command, Purpose purpose) {
   Attempt& attempt = command.attempt;
   Attempt::Moves& moves = attempt.moves();
   if (moves.due.empty()) return;
-  const std::vector<Attempt::Moves::Key> keys = std::exchange(moves.due, {});
+  std::vector<Attempt::Moves::Key> keys = std::exchange(moves.due, {});
   const PlannedCommand fetch{command.inputs, attempt, command.spec, {}, 0, command.resp, false, command.in_script};
+  const bool is_upgraded = attempt.cluster_version() >= kDeliveryVersion;
+  if (purpose == Purpose::sweep && is_upgraded) keys = move_together(fetch, keys);
+  const uint16_t options = is_upgraded ? protocol::Step::kFetches : 0;
+  const auto is_large = [&](const engine::FoundKey& found) { return found.bytes > attempt.travelling_piece_bytes(); };
   std::vector<Attempt::Ticket> tickets;
   for (const Attempt::Moves::Key& key : keys) {
     for (const Slot slot : {key.from, key.to})
@@ -212,9 +285,13 @@ void fetch_keys(const PlannedCommand& command) {
   for (const Attempt::Moves::Key& key : keys) {
     const std::vector<engine::FoundKey> left_behind = next_found();
     const std::vector<engine::FoundKey> arrived = next_found();
+    if (purpose == Purpose::shared_fetch && arrived.empty() && std::ranges::any_of(left_behind, is_large)) {
+      moves.too_large.push_back(key.hash);
+      continue;
+    }
     const auto has_arrived_in = [&](uint8_t db) { return std::ranges::count(arrived, db, &engine::FoundKey::db) != 0; };
     const bool has_note = has_arrived_in(engine::kArrivalDatabase);
-    const bool leaves_traces = attempt.cluster_version() >= kDeliveryVersion && has_logs(fetch.inputs.table, key.from);
+    const bool leaves_traces = is_upgraded && has_logs(fetch.inputs.table, key.from);
     // A crash may bring back a key that the previous slot has just deleted [absence-is-noted].
     bool needs_note = leaves_traces && arrived.empty();
     for (const engine::FoundKey& found : left_behind) {
@@ -223,7 +300,7 @@ void fetch_keys(const PlannedCommand& command) {
       const Location source{key.from, db, key.name};
       if (!has_note && !has_arrived_in(db))
         transfers.push_back(
-            {source, {key.to, db, key.name}, found.bytes, is_fallback ? Kind::read_fallback : Kind::read});
+            {source, {key.to, db, key.name}, found.bytes, is_fallback ? Kind::read_fallback : Kind::read, options});
       needs_note = is_fallback || leaves_traces;
       if (is_fallback) continue;
       last_steps.emplace_back(leaves_traces ? Kind::keep_fallback : Kind::write, source);
@@ -234,6 +311,13 @@ void fetch_keys(const PlannedCommand& command) {
   }
   transfer(fetch, transfers);
   for (const auto& [kind, location] : last_steps) attempt.post(step_on(fetch, kind, location));
+}
+
+std::string read_in_previous_slot(const PlannedCommand& command) {
+  const protocol::Placement& placement = command.inputs.table.placement();
+  if (!placement.moves(command.args[1]))
+    command.attempt.give_up({protocol::Vote::Verdict::refused, std::string(protocol::errors::kKeysInUse)});
+  return command.attempt.call(command.step(Kind::peek, placement.other_slot_of(command.args[1]))).reply;
 }
 
 std::string run_with_guests(const PlannedCommand& command) {

@@ -334,13 +334,25 @@ std::string walk_info(const PlannedCommand& command) {
 // The first slot tells whether the arguments are right. Locks stay.
 std::string change_all_slots(const PlannedCommand& command) {
   command.attempt.note_all_slots();
-  std::string reply = command.attempt.call(command.step(Kind::run, 0)).reply;
-  for (Slot slot = 1; slot < kSlotCount && !reply.starts_with('-'); ++slot)
-    command.attempt.post(command.step(Kind::run, slot));
+  protocol::Step step = command.step(Kind::run, 0);
+  step.last = command.attempt.known().spared;
+  std::string reply = command.attempt.call(step).reply;
+  for (step.slot = 1; step.slot < kSlotCount && !reply.starts_with('-'); ++step.slot) command.attempt.post(step);
   return reply;
 }
 
 }  // namespace
+
+DatabaseSet spared_databases(const protocol::QueuedCommand& command) {
+  if (command.spec->id == CommandId::flushdb) return kEveryDatabase ^ only_database(command.db);
+  if (command.spec->id != CommandId::swapdb) return 0;
+  DatabaseSet swapped = 0;
+  for (const std::string_view number : {command.args[1], command.args[2]}) {
+    const uint64_t db = parse_uint(number).value_or(engine::kDatabaseCount);
+    swapped |= db < engine::kDatabaseCount ? only_database(static_cast<uint8_t>(db)) : kEveryDatabase;
+  }
+  return kEveryDatabase ^ swapped;
+}
 
 std::string run_on_keyspace(const PlannedCommand& command) {
   switch (command.spec.id) {

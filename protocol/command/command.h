@@ -208,6 +208,11 @@ struct CommandSpec {
          !touches_other_keys(command);
 }
 
+// Whether the command may put its key into another database.
+[[nodiscard]] inline bool may_name_database(const CommandSpec& command) {
+  return command.id == CommandId::move || command.id == CommandId::copy;
+}
+
 // All rows, sorted by name.
 [[nodiscard]] std::span<const CommandSpec> command_table();
 [[nodiscard]] const CommandSpec& command(CommandId id);

@@ -53,6 +53,14 @@ struct Step {
     keep_fallback = 12,  // its value becomes a fallback
     read_fallback = 13,  // like `read`
     note_arrival = 14,   // it gets an arrival note
+    // The remaining kinds need wire version 35 too.
+    // Small keys move together [sweeps-by-slot]. `hashes` has the era of each key's traces.
+    leave = 15,   // the keys in `args` leave their previous slot; the reply has the ops of each, or none if it stays
+    arrive = 16,  // `args` has each key and then its ops
+    // A long value is built beside the key args[0], under the name args[1] [drafts].
+    draft = 17,  // it gets the piece args[2]
+    adopt = 18,  // it becomes the value of the key
+    peek = 19,   // the command in `args` reads its key in the previous slot, and locks nothing [reads-pass-copies]
   };
   // What lack of memory does to the step.
   enum class OnFull : uint8_t {
@@ -60,6 +68,9 @@ struct Step {
     fails = 1,    // its reply is the error
     refuses = 2,  // the whole transaction is refused
   };
+
+  static constexpr uint16_t kFetches = 1;       // the value comes from the previous slot of its key
+  static constexpr uint16_t kLeavesTraces = 2;  // [moved-keys-durable]
 
   Kind kind = Kind::run;
   Slot slot = 0;
@@ -69,6 +80,9 @@ struct Step {
   OnFull on_full = OnFull::goes_on;
   std::vector<uint64_t> hashes =
       {};  // by the cluster's seed; of locks, by key_hash(); of a walk, KeyMove::era unless 0
+  // The last slot of a walk. Other kinds have their options here, which are 0 before wire version 35.
+  // - lock, lock_all and the run of a flush: a bit for each database that they leave alone [flush-locks-its-databases].
+  // - Steps on travelling values: kFetches and kLeavesTraces.
   Slot last = 0;
   Epoch epoch = 0;        // of the slot; another one is answered `moved`
   bool may_wait = false;  // in line for its keys [no-deadlock]; else a locked key is answered `busy`
@@ -101,6 +115,7 @@ struct StepResult {
 
 // Of the next steps that had no result yet. All that the attempt has seen at this process existed together at any time
 // from `valid_from` until before `valid_until` [transaction-time].
+// A message without results says that a step waits for a key whose value is being copied [copies-renew-waits].
 struct StepResults {
   TransactionId id;
   Millis valid_from = 0;           // others may have seen its keys expire up to this time, before they were claimed

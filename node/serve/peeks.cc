@@ -1,0 +1,52 @@
+#include "node/serve/peeks.h"
+
+#include "node/transaction/leader.h"
+
+namespace chainring::node {
+
+bool Peeks::reads_large_key(const Execution& request) const {
+  if (!store_.arrivals.any_large() || request.command == nullptr || request.waiter != 0 || request.tracks) return false;
+  const protocol::CommandSpec& command = *request.command;
+  return protocol::reads_named_keys(command) && engine::Database::runs(command.id) &&
+         only_key_of(command, request.args) == 1 && view_.version.current() >= kDeliveryVersion &&
+         store_.chains().heads(request.slot, 0) &&
+         store_.arrivals.is_large(request.slot, store_.database()->hash_of(request.args[1]));
+}
+
+Peeks::Handle Peeks::begin_early(const Execution& request) {
+  return reads_large_key(request) && early_.use_count() <= kEarlyMax ? begin(request, true) : nullptr;
+}
+
+Peeks::Handle Peeks::begin(const Execution& request, bool is_early) {
+  Handle peek = std::make_shared<Peek>(Peek{view_.table.era(), is_early ? early_ : nullptr});
+  const uint64_t number = ++last_number_;
+  in_flight_.emplace(number, peek);
+  RequestContext requested;
+  requested.slot = request.slot;
+  requested.db = request.db;
+  requested.resp = request.resp;
+  requested.to = {this, kNoConn, number, {0, number}};
+  leader_.begin_own(requested, request.args, Purpose::peek);
+  return peek;
+}
+
+bool Peeks::answer(const Execution& request, Handle& peek) {
+  if (!reads_large_key(request)) return false;
+  if (peek == nullptr || peek->must_repeat || peek->era != view_.table.era()) peek = begin(request, false);
+  peek->early.reset();
+  if (!peek->reply) return false;
+  const uint64_t hash = store_.database()->hash_of(request.args[1]);
+  store_.committer.answer(request, store_.committer.rests_on(request, {&hash, 1}), *std::move(peek->reply));
+  return true;
+}
+
+// After an error, the request waits for its key. That is usually about to arrive.
+void Peeks::release(Slot /*slot*/, const Destination& to, std::string_view reply) {
+  const Handle peek = in_flight_.extract(to.request).mapped();
+  if (reply.starts_with('-')) return;
+  peek->must_repeat = peek->early != nullptr && reply.size() > kEarlyReplyBytesMax;
+  if (!peek->must_repeat) peek->reply = reply;
+  store_.locks().note_change();
+}
+
+}  // namespace chainring::node

@@ -1,0 +1,57 @@
+// Reads a large key in its previous slot, for the requests that wait here while it is copied [reads-pass-copies].
+//
+// Nobody writes such a key before it has arrived. So a read may begin while its request still waits behind others, and
+// its reply is good for as long as the key has not arrived.
+//
+// Pure. Thread-safety: none; one owner. The arguments of the constructor outlive it. Limits: the constants below.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "node/member/node_view.h"
+#include "node/store/store.h"
+
+namespace chainring::node {
+
+class TransactionLeader;
+
+class Peeks final : private ReplyReceiver {
+ public:
+  // These two limit the reads of requests that are not the first in their queues.
+  static constexpr int64_t kEarlyMax = 128;
+  static constexpr size_t kEarlyReplyBytesMax = size_t{64} << 10;
+
+  struct Peek {
+    uint64_t era = 0;
+    std::shared_ptr<const bool> early;  // it counts against kEarlyMax
+    bool must_repeat = false;
+    std::optional<std::string> reply = {};
+  };
+  using Handle = std::shared_ptr<Peek>;  // the waiting request owns it
+
+  Peeks(const NodeView& view, Store& store, TransactionLeader& leader) : view_(view), store_(store), leader_(leader) {}
+
+  // For a request that waits behind others. Returns nullptr unless a read has begun.
+  [[nodiscard]] Handle begin_early(const Execution& request);
+  // For a request that waits only for its keys to arrive. Answers it and returns true, or begins its read.
+  [[nodiscard]] bool answer(const Execution& request, Handle& peek);
+
+ private:
+  [[nodiscard]] bool reads_large_key(const Execution& request) const;
+  [[nodiscard]] Handle begin(const Execution& request, bool is_early);
+  void release(Slot slot, const Destination& to, std::string_view reply) override;
+  void unsettled(Slot /*slot*/, const Destination& to) override { in_flight_.erase(to.request); }
+  void undone(Slot slot, const Destination& to, std::optional<Slot> /*wanted*/) override { unsettled(slot, to); }
+
+  const NodeView& view_;
+  Store& store_;
+  TransactionLeader& leader_;
+  const std::shared_ptr<const bool> early_ = std::make_shared<bool>();  // only its number of owners matters
+  std::map<uint64_t, Handle> in_flight_;
+  uint64_t last_number_ = 0;
+};
+
+}  // namespace chainring::node

@@ -1,0 +1,44 @@
+// The part of Branch that keeps a key readable while a long value is copied [drafts, reads-pass-copies].
+#include "engine/keyspace/key_store.h"
+#include "node/transaction/branch.h"
+#include "protocol/errors.h"
+
+namespace chainring::node {
+
+// The other members apply one piece while the head applies the next.
+void Branch::extend_draft(const Step& step, Part& part) {
+  const Slot slot = step.slot;
+  const engine::Database& database = *store_.database();
+  const std::string_view name = step.args[1];
+  const std::optional<std::string> ops = engine::ops_for_key(step.args[2], engine::kArrivalDatabase, name, fiber_);
+  if (!ops || author_of_draft(name) != id_) give_up(protocol::Vote::Verdict::refused, engine::kMalformedValue);
+  check_head(slot, step.epoch);
+  const uint64_t hash = database.hash_of(step.args[0]);
+  if (step.last == Step::kFetches && !store_.arrivals.is_large(slot, hash)) {
+    store_.arrivals.note_large(slot, hash);
+    store_.locks().note_change();
+  }
+  const auto bytes_of_draft = [&]() -> uint64_t {
+    const engine::KeyStore& keys = store_.database()->store();
+    const engine::Entry* const draft = keys.find(keys.key_in(slot, name, engine::kArrivalDatabase));
+    return draft == nullptr ? 0 : draft->memory_bytes();
+  };
+  const uint64_t before = bytes_of_draft();
+  store_.prepared.recorder(*fiber_, id_, now_).extend_draft(slot, name, *ops);
+  store_.provisional->count_drafts(slot, id_, std::max(bytes_of_draft(), before) - before);
+  const Chains& chains = store_.chains();
+  const Sequence previous = std::exchange(part.drafted, chains.applied(slot));
+  fiber_->wait_until([&] { return !chains.heads_under(slot, step.epoch) || chains.committed(slot) >= previous; });
+}
+
+// A transaction hides the key here before it decides to move it. So a key that is visible has no newer value elsewhere.
+void Branch::check_peek(const Step& step, std::string_view key) {
+  const engine::Database& database = *store_.database();
+  const uint64_t hash = database.hash_of(key);
+  const bool is_visible = store_.locks().is_free(step.slot, {&hash, 1}, TransactionLocks::Use::read) &&
+                          is_in_any_database(database, step.slot, key);
+  const bool has_expired = database.deadline_of(step.slot, key, step.db) <= std::max(now_, clock_of(step.slot));
+  if (!is_visible || has_expired) give_up(protocol::Vote::Verdict::refused, protocol::errors::kKeysInUse);
+}
+
+}  // namespace chainring::node
