@@ -3,6 +3,7 @@
 #include <set>
 
 #include "engine/keyspace/key_store.h"
+#include "engine/table/hash_table_impl.h"
 
 namespace chainring::node {
 namespace {

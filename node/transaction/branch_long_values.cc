@@ -1,7 +1,7 @@
 // The part of Branch that keeps a key readable while a long value is copied [drafts, reads-pass-copies].
 #include "engine/keyspace/key_store.h"
 #include "node/transaction/branch.h"
-#include "protocol/errors.h"
+#include "protocol/reply.h"
 
 namespace chainring::node {
 

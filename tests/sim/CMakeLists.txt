@@ -128,7 +128,7 @@ chainring_test(sim_tests LINK cluster_world EXTENDED
   history/history_file_test.cc leases_test.cc history/list_history_test.cc memory_test.cc steps_test.cc
   history/lock_history_test.cc history/queue_history_test.cc final_save_test.cc stop_test.cc world_test.cc
   moving_keys_test.cc deadline_test.cc pipeline_test.cc kept_copies_test.cc users/rights_history_test.cc
-  clients/calls_test.cc handover_test.cc problems_test.cc)
+  clients/calls_test.cc handover_test.cc problems_test.cc move_waits_test.cc)
 chainring_test(router_inside_test LINK cluster_world EXTENDED SOURCES router_inside_test.cc)
 chainring_test(own_disk_test LINK cluster_world EXTENDED SOURCES own_disk_test.cc)
 chainring_test(backup_test LINK cluster_world EXTENDED SOURCES backups/backup_test.cc)

@@ -1,0 +1,141 @@
+// What a move of keys costs, and who has to wait for it (docs/design/moving-keys.md).
+#include "tests/sim/move_scene.h"
+
+#include <catch2/catch.hpp>
+
+namespace chainring::sim {
+namespace {
+
+// Small pieces make the copy of a modest sorted set take thousands of round trips.
+class SlowCopyScene : public MoveScene {
+ public:
+  static constexpr int kMembers = 30'000;
+
+  SlowCopyScene() : MoveScene(shape()) {
+    for (int i = 0; i < kMembers;) {
+      Command add = {"ZADD", "app:board"};
+      for (const int end = i + 1000; i < end; ++i) add.insert(add.end(), {concat(i), concat("player-", i)});
+      ask(0, {add});
+    }
+  }
+  [[nodiscard]] uint64_t draft_bytes() const {
+    uint64_t bytes = 0;
+    for (const HostId host : hosts().nodes()) {
+      if (hosts().node(host) != nullptr)
+        bytes += hosts().node(host)->store().database()->slot_bytes(protocol::slot_of("app"), engine::kArrivalDatabase);
+    }
+    return bytes;
+  }
+  void wait_for_draft() {
+    wait([&] { return draft_bytes() > 0; });
+  }
+  protocol::ReplyValue reply_of(const PipelineCaller& caller) {
+    wait([&] { return caller.reply().has_value(); });
+    return *caller.reply();
+  }
+
+ private:
+  static Shape shape() {
+    Shape small_pieces{.nodes = 3, .routers = 2};
+    small_pieces.piece_bytes = 64;
+    return small_pieces;
+  }
+};
+
+TEST_CASE("Move: both keys of a RENAME can be read while its value is copied", "[drafts]") {
+  SlowCopyScene scene;
+  REQUIRE(scene.say({"SET", "app", "old"}) == "OK");
+  const PipelineCaller& rename = scene.begin(1, {{"RENAME", "app:board", "app"}});
+  scene.pass_ms(50);
+  CHECK(scene.say({"GET", "app"}) == "old");
+  CHECK(scene.say({"ZSCORE", "app:board", "player-7"}) == "7");
+  CHECK(scene.reply_of(rename).text == "OK");
+  CHECK(scene.ask(0, {{"ZCARD", "app"}}).value().integer == SlowCopyScene::kMembers);
+  scene.wait([&] { return scene.draft_bytes() == 0; });
+}
+
+TEST_CASE("Move: the draft of a failed attempt is dropped", "[drafts]") {
+  SlowCopyScene scene;
+  const PipelineCaller& rename = scene.begin(1, {{"RENAME", "app:board", "app"}});
+  scene.pass_ms(50);
+  REQUIRE(scene.draft_bytes() > 0);
+  scene.world().kill(scene.member(GENERATE("app", "app:board"), 0));
+  CHECK(scene.reply_of(rename).text == "OK");
+  CHECK(scene.ask(0, {{"ZCARD", "app"}}).value().integer == SlowCopyScene::kMembers);
+  scene.wait([&] { return scene.draft_bytes() == 0; });
+}
+
+TEST_CASE("Move: a large key is read while it moves, and other keys pass it", "[reads-pass-copies]") {
+  SlowCopyScene scene;
+  if (GENERATE(false, true)) {
+    scene.begin_held_move();
+  } else {
+    scene.begin_move();
+    scene.wait_for_draft();
+  }
+  CHECK(scene.say({"ZSCORE", "app:board", "player-7"}) == "7");
+  for (int i = 0; i < 10; ++i) CHECK(scene.say({"GET", concat("app:", i)}) == concat(i));
+  REQUIRE(scene.say({"CLIENT", "UNPAUSE"}) == "OK");
+  CHECK(scene.draft_bytes() > 0);
+  const Command read = {"ZSCORE", "app:board", "player-7"};
+  CHECK(scene.ask(0, {read, {"ZINCRBY", "app:board", "1", "player-7"}, read}).value().text == "8");
+}
+
+TEST_CASE("Move: no request fails however long its key is copied", "[copies-renew-waits]") {
+  constexpr int kTimeoutMs = 400;
+  SlowCopyScene scene;
+  REQUIRE(scene.say({"CONFIG", "SET", "request-timeout-ms", concat(kTimeoutMs)}) == "OK");
+  scene.begin_move();
+  scene.wait_for_draft();
+  const Micros began = scene.world().now();
+  const PipelineCaller& write = scene.begin(0, {{"ZINCRBY", "app:board", "1", "player-7"}});
+  const PipelineCaller& spanning =
+      scene.begin(1, {{"MULTI"}, {"DEL", "k1"}, {"ZREM", "app:board", "player-8"}, {"EXEC"}});
+  CHECK(scene.reply_of(write).text == "8");
+  CHECK(scene.reply_of(spanning).items.size() == 2);
+  CHECK(scene.world().now() - began > 5 * kTimeoutMs * kMicrosPerMilli);
+}
+
+TEST_CASE("Move: a FLUSHDB or SWAPDB holds up only its databases", "[flush-locks-its-databases]") {
+  MoveScene scene(Shape{.nodes = 3, .routers = 2});
+  scene.ask(0, {{"SELECT", "1"}, {"MSET", "app:1", "cached", "k1", "cached"}});
+  scene.begin_move();
+  const PipelineCaller& flush =
+      scene.begin(1, {{"SELECT", "1"}, GENERATE(Command{"FLUSHDB"}, Command{"SWAPDB", "1", "2"})});
+  const node::TransactionLocks& locks = scene.hosts().node(scene.member("k1", 0))->store().locks();
+  const auto is_locked = [&] {
+    return !locks.recorded(protocol::slot_of("k1")).empty() &&
+           locks.recorded(protocol::slot_of("k1")).front().keys.empty();
+  };
+  scene.wait(is_locked);
+  CHECK(scene.ask(0, {{"SET", "k1", "w"}, {"EVAL", "return redis.call('get', KEYS[1])", "1", "k1"}}).value().text ==
+        "w");
+  CHECK(is_locked());
+  CHECK(scene.ask(0, {{"EVAL", "return redis.call('move', KEYS[1], 1)", "1", "k1"}}).value().integer == 1);
+  scene.wait([&] { return flush.reply().has_value(); });
+  scene.end_move();
+  CHECK(scene.ask(0, {{"SELECT", "1"}, {"DBSIZE"}}).value().integer == 1);
+}
+
+TEST_CASE("Move: the keys for one new slot share its records", "[sweeps-by-slot]") {
+  constexpr int kTags = 100;
+  MoveScene scene;
+  const auto switch_by = [&](const char* verb) {
+    scene.wait([&] { return scene.ask(0, {{"RING", "RULES", verb, "**", "MOVE"}}).value().integer == 1; });
+    scene.end_move();
+  };
+  switch_by("ADD");
+  Command fill = {"MSET"};
+  for (int i = 0; i < 40 * kTags; ++i) fill.insert(fill.end(), {concat("{tag", i % kTags, "}", i), "v"});
+  REQUIRE(scene.say(fill) == "OK");
+  scene.pass_ms(200);
+  const uint64_t digest = scene.digest();
+  const node::Chains& chains = scene.hosts().node(scene.member("tag1", 0))->store().chains();
+  const Sequence before = chains.applied(protocol::slot_of("tag1"));
+  switch_by("REMOVE");
+  CHECK(chains.applied(protocol::slot_of("tag1")) - before <= 4);
+  CHECK(scene.digest() == digest);
+}
+
+}  // namespace
+}  // namespace chainring::sim
