@@ -14,7 +14,7 @@ chainring_compile_together(cluster_world warm_role SOURCES
   clients/calls.cc clients/client.cc clients/container_calls.cc clients/listening_client.cc clients/memory_client.cc
   clients/node_client.cc clients/operator.cc clients/queue_client.cc clients/recovery_operator.cc
   clients/expiry_client.cc clients/router_client.cc clients/spanning_client.cc clients/waiting_client.cc
-  clients/scripting_client.cc cluster.cc hosts.cc invariants.cc lock_invariants.cc
+  clients/scripting_client.cc clients/unsharded_client.cc cluster.cc hosts.cc invariants.cc lock_invariants.cc
   faults/fault_injector.cc faults/last_words.cc faults/parent.cc faults/recovery_duties.cc faults/restarts.cc
   faults/outage.cc faults/rollouts.cc faults/sickness.cc faults/upgrades.cc
   greedy/crowd.cc greedy/heap_meter.cc greedy/loads.cc greedy/overload.cc
@@ -133,3 +133,13 @@ chainring_test(router_inside_test LINK cluster_world EXTENDED SOURCES router_ins
 chainring_test(own_disk_test LINK cluster_world EXTENDED SOURCES own_disk_test.cc)
 chainring_test(backup_test LINK cluster_world EXTENDED SOURCES backups/backup_test.cc)
 chainring_test(extremes_test LINK cluster_world EXTENDED SOURCES extremes_test.cc)
+# Clusters without sharding, and clusters that switch. `./dev test long seeds` runs every course in both ways.
+foreach(RUN "unsharded --seeds 8" "unsharded --router-inside --first 9 --seeds 6" "unsharded --failure --seeds 3"
+    "unsharded --power --episode cut-in-pass --nodes 3" "switches --seeds 6" "switches --unsharded --calm --seeds 2"
+    "switches --unsharded --router-inside --logs" "switches --power --episode cut --nodes 3"
+    "switches --unsharded --power --episode moving-keys --nodes 5")
+  separate_arguments(OPTIONS UNIX_COMMAND "--${RUN}")
+  add_test(NAME "cluster simulation: ${RUN}" COMMAND cluster_sim ${OPTIONS})
+  set_tests_properties("cluster simulation: ${RUN}" PROPERTIES TIMEOUT 600 COST 5)
+  chainring_test_needs("cluster simulation: ${RUN}" TARGETS cluster_sim EXTENDED)
+endforeach()

@@ -58,7 +58,7 @@ bool has_greedy_client(const ClusterPlan& plan) {
 
 // Some scenarios choose their kind of fault by a remainder of the seed. Every seventh seed meets all of these kinds.
 bool moves_keys(const ClusterPlan& plan) {
-  return plan.moves_keys || plan.seed % (plan.scenario == Scenario::all_faults ? 4 : 7) == 2;
+  return plan.moves_keys || plan.switches || plan.seed % (plan.scenario == Scenario::all_faults ? 4 : 7) == 2;
 }
 
 // The courses `power` and `greedy` keep no history against which a backup could be checked.
@@ -130,6 +130,9 @@ Shape draw_shape(Random& random, const ClusterPlan& plan) {
   if (has_usual_load && shape.queue_clients > 0 && !shape.logs) shape.scripting_clients = 2;
   if (shape.evicts && plan.seed % 2 == 1)
     shape.evictable_prefixes = {"key1", "key2", "count0", "brief0", "bull:queue:a", "{key1}long0"};
+  shape.begins_unsharded = plan.unsharded;
+  shape.switches = plan.switches;
+  if (plan.unsharded && !shape.evicts) shape.unsharded_clients = 3;
   if (plan.router_inside) put_routers_inside(shape, random);
   if (takes_backups(plan)) prepare_for_backups(shape, plan.scenario, random);
   return shape;
@@ -147,13 +150,13 @@ bool is_draining(const Process& router, Now now) {
   return router.readiness(now).message() == "this router is stopping";
 }
 
-void note_map(Notebook& notebook, const protocol::TableMessage& map, Micros now) {
-  if (map.version <= notebook.newest_map) return;
-  notebook.newest_map = map.version;
-  const bool has_new_chains = std::exchange(notebook.newest_chains, map.ranges) != map.ranges;
-  const bool has_new_rules = std::exchange(notebook.newest_rules, map.rules) != map.rules;
-  if (has_new_chains || has_new_rules) notebook.placed_anew_at.push_back(now);
-  notebook.era_from[now] = map.move.era;
+// The stricter checks of an unsharded cluster end here, also for the pipelines that are in flight.
+void note_first_spreading(Notebook& notebook) {
+  notebook.sharding = Sharding::sometimes;
+  notebook.keys_move = true;
+  for (ListTransaction& transaction : notebook.list_transactions) {
+    if (transaction.outcome != Operation::Outcome::returned) transaction.follows.reset();
+  }
 }
 
 bool keys_moved_between(const Notebook& notebook, Micros from, Micros until) {
@@ -173,13 +176,14 @@ Cluster::Cluster(const ClusterPlan& plan)
     : plan_(plan),
       world_(plan.seed, plan.verbose),
       hosts_(world_, draw_shape(world_.random(), plan), notebook_, world_time_),
-      invariants_(world_, hosts_, slots_in_use()),
+      invariants_(world_, hosts_, hosts_.watched_slots()),
       duties_(hosts_, invariants_, notebook_, world_time_),
       fault_injector_(world_, hosts_),
       recovery_operator_(hosts_.add_recovery_operator([this] {
         notebook_.lost_locks.back().returned = world_time_;
         notebook_.lost_locks.back().certain = true;
       })) {
+  if (!hosts_.is_always_sharded()) notebook_.sharding = plan.unsharded ? Sharding::never : Sharding::sometimes;
   hosts_.add_second_node();
   fault_injector_.on_coordinators_lost = [this] { coordinators_lost(); };
   // This comes before the output is sent, because an event tells the process when that has made room.
@@ -189,7 +193,7 @@ Cluster::Cluster(const ClusterPlan& plan)
   };
   world_.after_turn = [this](HostId host) {
     if (hosts_.is_node(host)) {
-      if (const node::Node* const node = hosts_.node(host)) note_map(notebook_, node->table().message(), world_time_);
+      if (const node::Node* const node = hosts_.node(host)) note_map(*node);
       fault_injector_.note_turn(host);
       if (hosts_.is_pair(host) && is_draining(*hosts_.router(host), world_.local_now(host)))
         notebook_.drained_until[hosts_.inner_router_port(host)] = world_time_;
@@ -236,6 +240,21 @@ void Cluster::violate(std::string what) {
   if (violation_.empty()) violation_ = std::move(what);
 }
 
+void Cluster::note_map(const node::Node& node) {
+  const protocol::TableMessage& map = node.table().message();
+  if (map.version <= notebook_.newest_map) return;
+  notebook_.newest_map = map.version;
+  const bool has_new_chains = std::exchange(notebook_.newest_chains, map.ranges) != map.ranges;
+  const bool has_new_rules = std::exchange(notebook_.newest_rules, map.rules) != map.rules;
+  if (has_new_chains || has_new_rules) notebook_.placed_anew_at.push_back(world_time_);
+  notebook_.era_from[world_time_] = map.move.era;
+  notebook_.rules_change = node.table().placement().changing();
+  if (map.ranges.empty() || is_unsharded_ == node.table().placement().is_unsharded()) return;
+  is_unsharded_ = !is_unsharded_;
+  ++switches_;
+  if (notebook_.sharding == Sharding::never) note_first_spreading(notebook_);
+}
+
 void Cluster::coordinators_lost() {
   notebook_.lost_locks.push_back({.called = world_time_});
   invariants_.group_lost();
@@ -271,12 +290,14 @@ void Cluster::found() {
   for (const HostId host : hosts_.servers()) world_.start(host);
   wait(kFoundedWithin, "the cluster did not come up", [this] { return all_served(); });
   duties_.check_begun_slots();
+  if (switches_ != 0) violate("the new cluster does not follow its setting `sharding`");
   notebook_.lost_slots.clear();  // the first beginning is no loss
 }
 
 RunReport Cluster::run() {
   RunReport report = play();
   report.disk_catch_ups = loads_.caught_up();
+  report.switches = switches_;
   report.local_reads = local_reads_;
   for (const HostId host : hosts_.nodes()) report.local_reads += hosts_.local_reads(host);
   return report;
@@ -298,6 +319,7 @@ RunReport Cluster::play() {
   for (const HostId host : hosts_.listening_clients()) world_.start(host);
   for (const HostId host : hosts_.memory_clients()) world_.start(host);
   for (const HostId host : hosts_.waiting_clients()) world_.start(host);
+  for (const HostId host : hosts_.unsharded_clients()) world_.start(host);
   world_.start(hosts_.operator_host());
   hosts_.the_operator()->follow(duties_);
   if (plan_.scenario != Scenario::all_faults) hosts_.the_operator()->leave_the_rules();

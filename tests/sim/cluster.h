@@ -47,7 +47,9 @@ struct ClusterPlan {
   bool logs = false;           // nodes have append-only logs in any scenario, and the run ends with a power cut
   bool router_inside = false;  // routers run inside nodes, in any scenario
   bool backups = false;        // clients take backups, whatever the seed is
-  // For Scenario::power. The seed decides what is not given.
+  bool unsharded = false;      // the cluster is bootstrapped with `sharding no`
+  bool switches = false;       // the operator switches sharding off and on
+                               // For Scenario::power. The seed decides what is not given.
   std::optional<Episode> episode = std::nullopt;
   size_t nodes = 0;
 };
@@ -76,6 +78,7 @@ struct RunReport {
   uint64_t local_reads = 0;  // [local-read]
   uint64_t backups = 0;      // that are complete
   uint64_t failed_backups = 0;
+  uint64_t switches = 0;  // of sharding, in either direction
   FaultCounts faults;
   Micros served_after = 0;  // from the end of the faults until every slot was served again
   Micros longest_wait = 0;  // of a router's client, for the answer to one request
@@ -115,6 +118,7 @@ class Cluster {
   [[nodiscard]] std::string misplaced() const;   // the slots that all_in_place() is waiting for, for messages
   [[nodiscard]] std::string difference() const;  // between copies; empty for none
   [[nodiscard]] bool all_answered() const;
+  void note_map(const node::Node& node);
   void coordinators_lost();
   void judge_histories(RunReport& report);
   void judge_backups(RunReport& report);
@@ -133,6 +137,8 @@ class Cluster {
   Micros everybody_knows_at_ = 0;        // when all processes knew the first table
   bool failed_with_two_copies_ = false;  // a chain had only two of its three copies [second-copy]
   uint64_t local_reads_ = 0;             // of the pairs that have exited
+  bool is_unsharded_ = plan_.unsharded;  // by the newest map that a node has applied
+  uint64_t switches_ = 0;
   Hosts hosts_;
   Invariants invariants_;
   LockInvariants lock_invariants_{hosts_, invariants_, notebook_};

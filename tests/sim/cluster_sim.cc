@@ -15,6 +15,8 @@
 // Placement rules move keys in some seeds of every course, or in all seeds with --moves.
 // Clients take backups in every fifth seed, or in all seeds with --backups. --power and --greedy have none.
 // With --router-inside the routers of any course run inside nodes, and many reads have to be local.
+// With --unsharded any course begins with `sharding no`, and the checks are stricter until the keys are spread.
+// With --switches the operator of any course switches sharding off and on.
 // Exit status: 0 all held, 1 a violation (its seed is printed), 2 used wrongly.
 //
 // It finds by itself when these are broken:
@@ -27,6 +29,7 @@
 // [memory-before-disk] [logs-together] [logged-positions]
 // [ok-means-everywhere] [clients-follow] [requests-state-revision] [admin-needs-contact] [users-before-service]
 // [ready-with-copies] [stop-in-time] [messages-arrive] [inside-is-a-link] [local-read] [local-order] [backup-cut]
+// [one-slot]
 
 #include <algorithm>
 #include <cmath>
@@ -79,6 +82,8 @@ std::optional<sim::Scenario> scenario_named(std::string_view option) {
 bool* flag_named(std::string_view option, sim::ClusterPlan& plan) {
   if (option == "--logs" || option == "--from-disk") return &plan.logs;
   if (option == "--backups") return &plan.backups;
+  if (option == "--unsharded") return &plan.unsharded;
+  if (option == "--switches") return &plan.switches;
   if (option == "--moves") return &plan.moves_keys;
   return option == "--router-inside" ? &plan.router_inside : nullptr;
 }
@@ -149,6 +154,7 @@ struct Total {
     runs.limited_calls_done += run.limited_calls_done;
     runs.limited_calls_refused += run.limited_calls_refused;
     runs.local_reads += run.local_reads;
+    runs.switches += run.switches;
     runs.backups += run.backups;
     runs.failed_backups += run.failed_backups;
     runs.faults.add(run.faults);
@@ -168,23 +174,23 @@ bool too_much_unjudged(const Total& total) { return total.runs.unjudged_keys > 3
 std::string summary(const Total& total) {
   const sim::RunReport& runs = total.runs;
   const size_t middle = total.cpu.size() / 2;
-  std::string text =
-      concat(total.cpu.size(), " seeds: ", runs.operations, " operations, ", runs.answered, " answers, ", runs.errors,
-             " errors, ", runs.local_reads, " local reads, ", runs.grants, " locks granted, ", runs.guarded_writes,
-             " guarded writes, ", runs.spanning, " transactions over slots, ", runs.on_expiring_keys,
-             " calls on expiring keys, ", runs.taken, " elements of queues, ", runs.given_up, " keys given up, ",
-             runs.waiters_in_order, " pairs of waiting clients, ", runs.ring_changes.of_the_ring,
-             " changes of the ring, ", runs.ring_changes.of_placement_rules, " of placement rules, ",
-             runs.ring_changes.of_duty, " after losses, ", runs.loads_compared, " slots from logs compared, ",
-             runs.disk_catch_ups, " catch-ups from disk, ", runs.writes_undone, " writes undone, ", runs.revocations,
-             " revocations, ", runs.limited_calls_done, " calls of limited users done and ", runs.limited_calls_refused,
-             " refused, ", runs.backups, " backups complete and ", runs.failed_backups, " failed, ", runs.unjudged_keys,
-             " keys unjudged; milliseconds of CPU: median ", std::llround(total.cpu[middle]), ", most ",
-             std::llround(total.cpu.back()), "; served again after: median ",
-             total.served_after[middle] / chainring::kMicrosPerMilli, " ms, most ",
-             total.served_after.back() / chainring::kMicrosPerMilli, " ms; longest wait of a client: median ",
-             total.longest_waits[middle] / chainring::kMicrosPerMilli, " ms, most ",
-             total.longest_waits.back() / chainring::kMicrosPerMilli, " ms; faults:");
+  std::string text = concat(
+      total.cpu.size(), " seeds: ", runs.operations, " operations, ", runs.answered, " answers, ", runs.errors,
+      " errors, ", runs.local_reads, " local reads, ", runs.grants, " locks granted, ", runs.guarded_writes,
+      " guarded writes, ", runs.spanning, " transactions over slots, ", runs.on_expiring_keys,
+      " calls on expiring keys, ", runs.taken, " elements of queues, ", runs.given_up, " keys given up, ",
+      runs.waiters_in_order, " pairs of waiting clients, ", runs.ring_changes.of_the_ring, " changes of the ring, ",
+      runs.ring_changes.of_placement_rules, " of placement rules, ", runs.switches, " switches of sharding, ",
+      runs.ring_changes.of_duty, " after losses, ", runs.loads_compared, " slots from logs compared, ",
+      runs.disk_catch_ups, " catch-ups from disk, ", runs.writes_undone, " writes undone, ", runs.revocations,
+      " revocations, ", runs.limited_calls_done, " calls of limited users done and ", runs.limited_calls_refused,
+      " refused, ", runs.backups, " backups complete and ", runs.failed_backups, " failed, ", runs.unjudged_keys,
+      " keys unjudged; milliseconds of CPU: median ", std::llround(total.cpu[middle]), ", most ",
+      std::llround(total.cpu.back()), "; served again after: median ",
+      total.served_after[middle] / chainring::kMicrosPerMilli, " ms, most ",
+      total.served_after.back() / chainring::kMicrosPerMilli, " ms; longest wait of a client: median ",
+      total.longest_waits[middle] / chainring::kMicrosPerMilli, " ms, most ",
+      total.longest_waits.back() / chainring::kMicrosPerMilli, " ms; faults:");
   for (size_t kind = 0; kind < sim::kFaultKinds; ++kind) {
     append_text(text, kind == 0 ? " " : ", ", runs.faults.of(kind), " ", sim::kFaultNames[kind]);
   }
@@ -199,6 +205,7 @@ int main(int argc, char** argv) {
     std::fprintf(stderr,
                  "usage: cluster_sim --seeds N [--first S] | --seed S [--verbose] [--backups] [--logs] [--moves] "
                  "[--router-inside] [--from-disk]\n"
+                 "  [--unsharded] [--switches]\n"
                  "  [--calm | --failure | --greedy | --restart | --rolling | --sick | --upgrade | --users |\n"
                  "   --zones | --power [--episode NAME] [--nodes N]]\n");
     return 2;
@@ -228,6 +235,10 @@ int main(int argc, char** argv) {
   }
   if (options->needs_disk_catch_ups && total.runs.disk_catch_ups == 0) {
     std::printf("no restarted node has caught up from its disk\n");
+    return 1;
+  }
+  if (options->plan.switches && options->seeds > 1 && total.runs.switches == 0) {
+    std::printf("sharding was never switched\n");
     return 1;
   }
   // One seed alone may have hardly any, for example if its keys move all the time.

@@ -17,6 +17,7 @@
 #include "router/make_router.h"
 #include "tests/sim/clients/expiry_client.h"
 #include "tests/sim/clients/recovery_operator.h"
+#include "tests/sim/clients/unsharded_client.h"
 #include "tests/sim/clients/waiting_client.h"
 
 namespace chainring::sim {
@@ -145,6 +146,7 @@ Hosts::Hosts(World& world, const Shape& shape, Notebook& notebook, const Micros&
   add_router_clients.operator()<ExpiryClient>(shape.flushes ? 0 : shape.expiry_clients, expiry_clients_);
   add_router_clients.operator()<WaitingClient>(shape.flushes ? 0 : shape.waiting_clients, waiting_clients_);
   add_router_clients.operator()<ScriptingClient>(shape.flushes ? 0 : shape.scripting_clients, scripting_clients_);
+  add_router_clients.operator()<UnshardedClient>(shape.unsharded_clients, unsharded_clients_);
   for (size_t i = 0; i < shape.nodes && shape.evicts; ++i) {
     const size_t before = clients_.size() + node_clients_.size() + router_clients().size();
     const std::vector<HostId> added = add_clients<MemoryClient>(
@@ -155,6 +157,16 @@ Hosts::Hosts(World& world, const Shape& shape, Notebook& notebook, const Micros&
   }
   notebook.memory_is_short = notebook.keys_may_go = shape.evicts;
   add_operator(shape);
+}
+
+std::vector<Slot> Hosts::watched_slots() const {
+  std::vector<Slot> slots = slots_in_use();
+  if (!is_always_sharded()) slots.push_back(protocol::kUnshardedSlot);
+  return slots;
+}
+
+Slot Hosts::slot_at(HostId host, std::string_view key) const {
+  return node(host)->table().placement().is_unsharded() ? protocol::kUnshardedSlot : protocol::slot_of(key);
 }
 
 uint16_t Hosts::router_port(size_t router) const {
@@ -265,6 +277,7 @@ void Hosts::add_coordinators(const Shape& shape) {
     must(own.set(Setting::initial_nodes, concat(shape.founders)));
     must(own.set(Setting::snapshot_entries, "100"));
     must(own.set(Setting::repair_after_ms, concat(shape.repair_after)));
+    if (shape.begins_unsharded) must(own.set(Setting::sharding, "no"));
     if (shape.empty_on_loss) must(own.set(Setting::on_loss, "empty"));
     // The factory outlives the process, and keeps its two threads.
     return [this, own, disk, host, threads = std::array<std::shared_ptr<SlowDisk>, 2>()](
@@ -358,6 +371,8 @@ void Hosts::add_operator(const Shape& shape) {
   Operator::Plan plan;
   plan.routers = addresses_from(router_port(0), shape.routers);
   for (const HostId host : nodes_) plan.nodes.push_back(world_.name(host));
+  plan.switches = shape.switches;
+  plan.begins_unsharded = shape.begins_unsharded;
   operator_ = world_.add_host(
       "operator", kOperatorPort,
       [plan](Transport& transport, Random& random, Log&) {
@@ -428,6 +443,7 @@ std::vector<RouterClient*> Hosts::router_clients() const {
   for (const HostId host : listening_clients_) all.push_back(listening_client(host));
   for (const HostId host : scripting_clients_) all.push_back(static_cast<ScriptingClient*>(world_.process(host)));
   for (const HostId host : memory_clients_) all.push_back(static_cast<MemoryClient*>(world_.process(host)));
+  for (const HostId host : unsharded_clients_) all.push_back(static_cast<UnshardedClient*>(world_.process(host)));
   for (const HostId host : waiting_clients_) all.push_back(static_cast<WaitingClient*>(world_.process(host)));
   return all;
 }

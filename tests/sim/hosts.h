@@ -47,13 +47,16 @@ struct Shape {
   size_t routers = 2;
   size_t inner_routers = 0;  // so many of them run inside nodes: router i in the first node of machine i
   size_t clients = 4;
-  size_t node_clients = 2;       // clients that are connected to nodes
-  size_t spanning_clients = 2;   // clients of routers whose transactions are over several slots
-  size_t expiry_clients = 0;     // the same, on keys that expire soon
-  size_t queue_clients = 0;      // clients of routers that wait in blocking commands
-  size_t listening_clients = 0;  // clients of routers that listen to channels, and cache keys
-  size_t waiting_clients = 0;    // clients of routers that wait for locks, and make guarded writes
-  size_t scripting_clients = 0;  // clients of routers that pipeline scripts
+  size_t node_clients = 2;        // clients that are connected to nodes
+  size_t spanning_clients = 2;    // clients of routers whose transactions are over several slots
+  size_t expiry_clients = 0;      // the same, on keys that expire soon
+  size_t queue_clients = 0;       // clients of routers that wait in blocking commands
+  size_t listening_clients = 0;   // clients of routers that listen to channels, and cache keys
+  size_t waiting_clients = 0;     // clients of routers that wait for locks, and make guarded writes
+  size_t scripting_clients = 0;   // clients of routers that pipeline scripts
+  size_t unsharded_clients = 0;   // clients of routers that count on one slot for all keys
+  bool begins_unsharded = false;  // [one-slot]
+  bool switches = false;          // the operator switches sharding off and on
   bool eager_clients = false;
   uint64_t long_per_mille = 0;  // of a thousand calls, how many have long values
   size_t piece_bytes = 0;       // of changes, so that short ones go in pieces, too; 0: as in production
@@ -104,6 +107,11 @@ class Hosts {
   Hosts(World& world, const Shape& shape, Notebook& notebook, const Micros& world_time);
 
   [[nodiscard]] const Shape& shape() const { return shape_; }
+  [[nodiscard]] bool is_always_sharded() const { return !shape_.begins_unsharded && !shape_.switches; }
+  // slots_in_use(), and the one slot of a cluster that may be unsharded.
+  [[nodiscard]] std::vector<Slot> watched_slots() const;
+  // The key's slot by this node's map, if no rule but that of `sharding no` matches it. REQUIRES: the node runs.
+  [[nodiscard]] Slot slot_at(HostId host, std::string_view key) const;
   [[nodiscard]] const std::vector<HostId>& coordinators() const { return coordinators_; }
   [[nodiscard]] const std::vector<HostId>& nodes() const { return nodes_; }
   // The host of a router inside a node is that of the node.
@@ -117,7 +125,8 @@ class Hosts {
   [[nodiscard]] const std::vector<HostId>& listening_clients() const { return listening_clients_; }
   [[nodiscard]] const std::vector<HostId>& memory_clients() const { return memory_clients_; }
   [[nodiscard]] const std::vector<HostId>& waiting_clients() const { return waiting_clients_; }
-  // The last six kinds.
+  [[nodiscard]] const std::vector<HostId>& unsharded_clients() const { return unsharded_clients_; }
+  // All kinds but the first two.
   [[nodiscard]] std::vector<RouterClient*> router_clients() const;
   [[nodiscard]] HostId operator_host() const { return operator_; }
   [[nodiscard]] HostId end() const { return operator_ + 1; }  // hosts are numbered from 0
@@ -215,6 +224,7 @@ class Hosts {
   std::vector<HostId> expiry_clients_, waiting_clients_, scripting_clients_;
   std::vector<HostId> coordinators_, nodes_, routers_, clients_, node_clients_, spanning_clients_, queue_clients_,
       listening_clients_, memory_clients_;  // the coordinators have the lowest numbers
+  std::vector<HostId> unsharded_clients_;
   HostId operator_ = 0;
   HostId second_node_ = 0;
   std::string second_name_;

@@ -43,7 +43,8 @@ void LockInvariants::follow(const coordinator::Coordinator& coordinator) {
 }
 
 bool LockInvariants::serves_pattern_key(HostId host) const {
-  const Slot slot = protocol::slot_of(kPatternKey);
+  if (hosts_.node(host) == nullptr) return false;
+  const Slot slot = hosts_.slot_at(host, kPatternKey);
   engine::TextScratch scratch;
   return invariants_.serves(host, slot) && hosts_.node(host)->store().database()->view(slot, kPatternKey, 0, scratch);
 }

@@ -4,6 +4,7 @@
 #include <span>
 
 #include "base/text.h"
+#include "protocol/placement_rules.h"
 #include "protocol/slot.h"
 #include "tests/sim/clients/container_calls.h"
 #include "tests/sim/history/engine_model.h"
@@ -98,8 +99,14 @@ std::vector<Slot> slots_in_use() {
   return slots;
 }
 
+bool has_unsharded_rule(const std::vector<std::string>& rules) {
+  return std::ranges::count(rules, protocol::kUnshardedRule) != 0;
+}
+
 std::vector<std::string_view> tags_by_rules(const std::string& key, const Notebook& notebook) {
   std::vector<std::string_view> tags;
+  if (notebook.sharding == Sharding::never) return tags;
+  if (notebook.sharding == Sharding::sometimes) tags.emplace_back();
   if (is_one_of(kRuled, key)) tags.push_back(kPlacementTag);
   if (!notebook.keys_move || key.starts_with('{')) return tags;
   for (const std::string_view tag : kMovingTags) {
@@ -113,11 +120,12 @@ std::vector<Loss> losses_of(const std::string& key, const Notebook& notebook) {
   std::vector<Loss> losses;
   // The placement rules in force decided where such a key was, so it may have been lost with either slot.
   const std::vector<std::string_view> tags = tags_by_rules(key, notebook);
+  const Slot slot = notebook.sharding == Sharding::never ? protocol::kUnshardedSlot : protocol::slot_of(key);
   for (const SlotLoss& lost : notebook.lost_slots) {
     const bool ruled = !tags.empty();
     const bool with_rule =
         std::ranges::any_of(tags, [&](auto tag) { return lost.slots.test(protocol::slot_of_tag(tag)); });
-    if (!lost.slots.test(protocol::slot_of(key)) && !with_rule) continue;
+    if (!lost.slots.test(slot) && !with_rule) continue;
     Loss loss = lost.when;
     if (ruled) loss.certain = false;
     losses.push_back(loss);
@@ -126,7 +134,7 @@ std::vector<Loss> losses_of(const std::string& key, const Notebook& notebook) {
 }
 
 void doubt_undecided_msets(Notebook& notebook) {
-  if (notebook.lost_slots.empty()) return;
+  if (notebook.lost_slots.empty() || notebook.sharding == Sharding::never) return;
   const auto stayed_locked = [&](const Operation& part, const Loss& loss) {
     return loss.returned >= part.called && std::ranges::none_of(notebook.operations, [&](const Operation& later) {
              return later.key == part.key && later.outcome == Operation::Outcome::returned &&

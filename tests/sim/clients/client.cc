@@ -542,7 +542,7 @@ void Client::failed(const Open& open, const protocol::ReplyValue& reply) {
   if (!is_known_error(open, reply)) return complain(first.key, reply);
   if (reply.text.starts_with("TIMEOUT")) return note_given_up(open);
   // Of a command for several slots some may have had room.
-  const bool in_part = open.count > 1 && reply.text.starts_with("OOM");
+  const bool in_part = open.count > 1 && reply.text.starts_with("OOM") && notebook_.sharding != Sharding::never;
   for (size_t i = 0; i < open.count; ++i) {
     Operation& operation = notebook_.operations[open.index + i];
     if (in_part) operation.happened_by = world_time_;

@@ -1,6 +1,7 @@
 #include "tests/sim/clients/operator.h"
 
 #include "base/text.h"
+#include "protocol/placement_rules.h"
 #include "tests/sim/clients/calls.h"
 #include "tests/sim/clients/waiting_client.h"
 
@@ -68,6 +69,11 @@ void Operator::take(const protocol::ReplyValue& reply) {
 // Some of the requests are refused, with "in the ring already" or "no change is under way". That is intended.
 std::vector<std::string> Operator::draw_request() {
   if (moves_keys_ && random_.percent(50)) {
+    if (plan_.switches && random_.percent(80)) {
+      has_asked_for_one_slot_ = !has_asked_for_one_slot_;
+      return {"RING", "RULES", has_asked_for_one_slot_ ? "ADD" : "REMOVE", std::string(protocol::kUnshardedRule),
+              "MOVE"};
+    }
     const size_t rule = random_.below(std::size(kMovingRules));
     has_asked_for_rule_.at(rule) = !has_asked_for_rule_.at(rule);
     return {"RING", "RULES", has_asked_for_rule_.at(rule) ? "ADD" : "REMOVE", std::string(kMovingRules[rule]), "MOVE"};

@@ -29,6 +29,8 @@ class Operator final : public Process {
     std::vector<Address> routers;    // it connects to any of them
     std::vector<std::string> nodes;  // all of them, in the ring or not
     Micros think_most = 1500 * kMicrosPerMilli;
+    bool switches = false;  // most of its moves of keys switch sharding off or on
+    bool begins_unsharded = false;
   };
   Operator(Plan plan, Transport& transport, Random& random);
 
@@ -74,6 +76,7 @@ class Operator final : public Process {
   bool leaves_the_rules_ = false;
   bool moves_keys_ = false;
   std::array<bool, 2> has_asked_for_rule_ = {};  // of kMovingRules
+  bool has_asked_for_one_slot_ = plan_.begins_unsharded;
   int pattern_changes_left_ = 0;
   bool changes_pattern_ = false;  // the open request does
   bool has_pattern_ = false;      // as far as the replies have told

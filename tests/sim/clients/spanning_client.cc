@@ -161,14 +161,19 @@ void SpanningClient::use_lists(bool reads_all) {
 // All clients begin with the same list, so their pipelines meet at one leader.
 void SpanningClient::pipeline_lists() {
   const size_t count = 2 + random_.below(4);
+  const bool is_unsharded = notebook_.sharding == Sharding::never;
+  const bool has_multi = !is_unsharded || random_.percent(30);
+  const std::vector<std::string> only_lock = {kLists.back()};
   std::vector<std::string> before;
   for (size_t index = 0; index < count; ++index) {
     std::vector<std::string> lists = {index == 0 ? kLists.front() : any(kLists)};
-    if (index % 2 == 0 || random_.percent(50)) lists.push_back(any_but(lists.front(), kLists));
+    if (has_multi && (index % 2 == 0 || random_.percent(50))) lists.push_back(any_but(lists.front(), kLists));
     ListTransaction transaction{plan_.id, {}, world_time_};
     // Under a rule, two lists may share a slot. Such a transaction keeps its order only within that slot.
     const bool shares_list = std::ranges::find_first_of(lists, before) != lists.end();
-    if (index > 0 && (shares_list || !notebook_.keys_move)) transaction.follows = transaction_;
+    // Without sharding, all commands on data keep their order [one-slot]. A Raft lock is in no slot.
+    const bool is_ordered = is_unsharded ? lists != only_lock && before != only_lock : !notebook_.keys_move;
+    if (index > 0 && (shares_list || is_ordered)) transaction.follows = transaction_;
     before = lists;
     std::vector<Command> commands;
     for (const std::string& list : lists) {

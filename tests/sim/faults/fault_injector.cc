@@ -605,7 +605,10 @@ bool FaultInjector::lose_chain() {
   const coordinator::Coordinator* leader = hosts_.leader();
   if (hosts_.shape().logs) return false;  // its slots would go back in time, which only PowerCuts can judge
   if (lost_a_chain_ || leader == nullptr || leader->state().ring().ranges().empty()) return false;
-  const std::vector<Slot> slots = slots_in_use();
+  // The keys of a {tag} move one by one in a switch. The histories cannot express the loss of only some of them.
+  if (!hosts_.is_always_sharded() && leader->state().ring().rules_change().since != 0) return false;
+  const std::vector<Slot> slots =
+      has_unsharded_rule(leader->state().ring().rules()) ? std::vector<Slot>{protocol::kUnshardedSlot} : slots_in_use();
   const Slot slot = slots[world_.random().below(slots.size())];
   const std::vector<MemberId> chain = leader->state().ring().range_of(slot).chain;
   for (const HostId host : hosts_.nodes()) {

@@ -160,12 +160,12 @@ void Sickness::check_chains() {
 
 // A former head may have to replace a few slots.
 void Sickness::check_data() {
-  static const std::vector<Slot> kSlots = slots_in_use();
+  const std::vector<Slot> watched = hosts_.watched_slots();
   for (const HostId host : hosts_.nodes()) {
     if (hosts_.machine_of(host) == sick_ || hosts_.node(host) == nullptr) continue;
     const node::Chains& chains = hosts_.node(host)->store().chains();
     const auto slots =
-        static_cast<size_t>(std::ranges::count_if(kSlots, [&](Slot slot) { return chains.applied(slot) > 0; }));
+        static_cast<size_t>(std::ranges::count_if(watched, [&](Slot slot) { return chains.applied(slot) > 0; }));
     const uint64_t era = hosts_.node(host)->table().era();
     Fullest& fullest = fullest_[host];
     if (slots >= fullest.slots) fullest = {slots, era};

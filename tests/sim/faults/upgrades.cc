@@ -45,7 +45,8 @@ Upgrades::Upgrades(Cluster& cluster)
       world_(cluster.world_),
       hosts_(cluster.hosts_),
       on_end_(world_.on_end),
-      is_made_up_(oldest_spoken(kWireVersion) == kWireVersion || cluster.plan_.seed % 2 == 0),
+      is_made_up_(oldest_spoken(kWireVersion) == kWireVersion || cluster.plan_.seed % 2 == 0 ||
+                  (cluster.plan_.unsharded && oldest_spoken(kWireVersion) < kDeliveryVersion)),
       old_(is_made_up_ ? Release() : Release{"previous", oldest_spoken(kWireVersion), {}}),
       new_(is_made_up_ ? Release{"next", kWireVersion + 1, kMadeUpNames} : Release()),
       old_ops_(frozen_op_codes(old_.newest)) {
@@ -125,7 +126,8 @@ void Upgrades::restart(HostId host, const Release& release) {
 void Upgrades::use_new_command(bool must_work) {
   if (!is_made_up_ || !cluster_.violation_.empty()) return;
   const std::string key = concat("up:", world_.random().below(1000));  // none of kMovingRules matches it
-  const MemberId head = hosts_.node(hosts_.nodes()[0])->table().range(protocol::slot_of(key)).chain.at(0);
+  const MemberId head =
+      hosts_.node(hosts_.nodes()[0])->table().range(hosts_.slot_at(hosts_.nodes()[0], key)).chain.at(0);
   const auto is_old_head = [&](HostId node) { return is_old(node) && hosts_.node(node)->self() == head; };
   std::vector<PipelineCaller::Command> commands;
   if (!is_old(hosts_.routers()[0])) commands.push_back({"HPEXPIRE", key, "600000", "FIELDS", "1", "a"});

@@ -120,7 +120,8 @@ RunReport Overload::run() {
 HostId Overload::start(const Crowd::Plan& plan) { return crowds_.emplace_back(start_crowd(world_, plan)); }
 
 std::vector<HostId> Overload::start_greedy_clients() {
-  const MemberId member = hosts_.node(hosts_.nodes()[0])->table().range(protocol::slot_of(loads::kFeed)).chain.front();
+  const Slot slot = hosts_.slot_at(hosts_.nodes()[0], loads::kFeed);
+  const MemberId member = hosts_.node(hosts_.nodes()[0])->table().range(slot).chain.front();
   const auto is_head = [&](HostId host) { return hosts_.node(host)->self() == member; };
   const uint16_t head = world_.port(*std::ranges::find_if(hosts_.nodes(), is_head));
   const std::vector<Crowd::Plan> all = loads::greedy({hosts_.router_port(0), head});

@@ -27,7 +27,7 @@ const protocol::LogSource* source_of_first_chain(const node::Node& node, Slot sl
 
 LoadChecker::LoadChecker(const Hosts& hosts) : hosts_(hosts) {
   std::set<Slot> slots;
-  for (const Slot slot : slots_in_use()) slots.insert(slot);
+  for (const Slot slot : hosts.watched_slots()) slots.insert(slot);
   for (const std::vector<std::string>& keys : {all_keys(), spanning_keys(), expiry_keys(), queue_keys()}) {
     for (const std::string& key : keys) slots.insert(protocol::slot_of(key));
   }

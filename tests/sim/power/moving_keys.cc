@@ -25,9 +25,10 @@ class PowerCuts::KeyMove {
   }
 
   void begin() {
-    const auto has_rule = [this] { return std::ranges::count(cuts_.ring()->rules(), kRule) != 0; };
+    const std::string rule(hosts_.is_always_sharded() ? kRule : protocol::kUnshardedRule);
+    const auto has_rule = [&] { return std::ranges::count(cuts_.ring()->rules(), rule) != 0; };
     const bool had_rule = has_rule();
-    cuts_.order_ = {"RING", "RULES", had_rule ? "REMOVE" : "ADD", std::string(kRule), "MOVE"};
+    cuts_.order_ = {"RING", "RULES", had_rule ? "REMOVE" : "ADD", rule, "MOVE"};
     cuts_.run_until(kPatience, [&] { return cuts_.ring() != nullptr && has_rule() != had_rule; });
     cuts_.order_.clear();
     cuts_.run_until(kPatience, [this] { return table().placement().is_moving(); });

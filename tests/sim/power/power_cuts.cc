@@ -151,7 +151,16 @@ void PowerCuts::play(Episode episode) {
   world_.say("episode", episode_name_);
   task_ = LedgerClient::Task::write;
   rollback_ = {.moment_of = nullptr, .kept_before = kNever, .is_of_all = true, .ends_at_moment = true};
+  // A switch moves the ledgers in spite of their tags.
+  const bool pauses_switches = cluster_.plan_.switches && may_halve_transactions(episode);
+  if (pauses_switches) {
+    hosts_.the_operator()->move_keys(false);
+    wait(kWholeWithin, "the move of keys does not end", [this] {
+      return hosts_.the_operator()->has_retired() && ring() != nullptr && ring()->rules_change().since == 0;
+    });
+  }
   (this->*kPlays[index])();
+  if (pauses_switches) hosts_.the_operator()->move_keys(true);
 }
 
 // After another episode, this also cuts the power during the repair.
@@ -273,7 +282,7 @@ void PowerCuts::frozen_member() {
 
 void PowerCuts::chain_lost() {
   write_for(kSecond, 3 * kSecond);
-  const Slot slot = protocol::slot_of(ledgers_.front().key(random_.below(Ledger::kKeys)));
+  const Slot slot = current_slot(protocol::slot_of(ledgers_.front().key(random_.below(Ledger::kKeys))));
   std::vector<HostId> members = hosts_.nodes();
   std::erase_if(members, [&](HostId node) { return !hosts_.node(node)->store().chains().view(slot).member; });
   crash(members, random_.percent(50) ? kSameMoment : kALittleApart);
@@ -447,7 +456,7 @@ void PowerCuts::read_and_judge() {
 
   const Millis wall = world_.local_now(hosts_.operator_host()).wall;
   rollback_.moment_of = [this, wall](Slot slot) -> std::optional<Micros> {
-    const auto load = cluster_.loads_.loads().find(slot);
+    const auto load = cluster_.loads_.loads().find(current_slot(slot));
     if (load == cluster_.loads_.loads().end()) return std::nullopt;
     return world_.now() - (wall - load->second) * kMicrosPerMilli;
   };
@@ -456,7 +465,7 @@ void PowerCuts::read_and_judge() {
     if (!wrong.empty()) fail(wrong);
   }
   for (const auto& [slot, moment] : cluster_.loads_.loads()) {
-    if (!rollback_.is_older && rollback_.moment_of(slot) < rollback_.kept_before)
+    if (!rollback_.is_older && world_.now() - (wall - moment) * kMicrosPerMilli < rollback_.kept_before)
       fail(concat("the start names a moment more than five seconds before the crash: ", moment));
   }
   cluster_.loads_.forget_loads();
@@ -561,8 +570,10 @@ bool PowerCuts::is_whole() const {
 
 std::vector<HostId> PowerCuts::servers() const { return hosts_.servers(); }
 
+Slot PowerCuts::current_slot(Slot sharded) const { return cluster_.is_unsharded_ ? protocol::kUnshardedSlot : sharded; }
+
 HostId PowerCuts::any_member() {
-  const Slot slot = protocol::slot_of(ledgers_[random_.below(ledgers_.size())].key(0));
+  const Slot slot = current_slot(protocol::slot_of(ledgers_[random_.below(ledgers_.size())].key(0)));
   std::vector<HostId> members = hosts_.nodes();
   std::erase_if(members, [&](HostId node) {
     return !world_.running(node) || !hosts_.node(node)->store().chains().view(slot).member;

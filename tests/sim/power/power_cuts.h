@@ -80,6 +80,8 @@ class PowerCuts final : private Duties {
   [[nodiscard]] bool is_whole() const;
   [[nodiscard]] std::vector<HostId> servers() const;  // coordinators, nodes and routers
   [[nodiscard]] HostId any_member();                  // a node that has a slot of a ledger
+  // Where the keys are now that have this slot in a sharded cluster.
+  [[nodiscard]] Slot current_slot(Slot sharded) const;
   [[nodiscard]] Micros up_to(Micros most) { return static_cast<Micros>(random_.below(static_cast<uint64_t>(most))); }
 
   Cluster& cluster_;

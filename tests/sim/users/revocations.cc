@@ -166,7 +166,7 @@ void Revocations::note_writes(HostId host, bool are_final) {
   const node::Node* const node = hosts_.node(host);
   if (node == nullptr || node->store().database() == nullptr) return;
   for (const std::string& key : marked_keys()) {
-    const Slot slot = protocol::slot_of(key);
+    const Slot slot = hosts_.slot_at(host, key);
     if (are_final && !cluster_.invariants_.serves(host, slot)) continue;
     engine::TextScratch scratch;
     const std::optional<engine::KeyView> value = node->store().database()->view(slot, key, 0, scratch);
