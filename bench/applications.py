@@ -1,5 +1,6 @@
 """Real libraries with their defaults, on hosts that are apart: jobs a second, and the servers' CPU time for a job.
 
+Three nodes run as under `chainring host`, without sharding and with routers inside. A second cluster has sharding.
 Chainring has three copies, and the peer has two replicas. The workers have a host of their own, which is equally far
 from all servers. bench/README.md says what a job is. With --move as the first argument, it measures how a new placement
 rule moves the keys of a busy queue.
@@ -28,11 +29,12 @@ from journal import Failure
 from manual import add_write_option, write_parts
 from network import Network
 from processes import Server, ShippedHostCluster
+from shipped import chart_megabytes
 from slices import Figures, Rounds, alternate
 from tables import OURS, markdown, number, with_legend
 from zones import connect, enter_namespaces
 
-BEFORE = "before"
+BEFORE, SHARDED = "before", OURS + servers.SHARDED
 WORKERS = 1, 16
 NODES_MAX = 12
 FIRST_WARM_SECONDS = 0.5
@@ -40,7 +42,9 @@ WARM_SECONDS = 0.1
 SLICE_SECONDS = 0.4
 PINGS = 200
 HEADER = ["application", "workers", "peer", "jobs a second", "peer's jobs a second", "throughput ratio",
-          "CPU time a job, us", "peer's CPU time, us", "CPU ratio", "machine busy", "busy with peer"]
+          "CPU time a job, us", "peer's CPU time, us", "CPU ratio", "machine busy", "busy with peer",
+          "delays a job", "peer's delays"]
+SHARDED_HEADER = [title + servers.SHARDED for title in ("throughput ratio", "CPU ratio", "delays")]
 QUEUES = "celery", "rq", "bullmq", "laravel-queue"  # These have a table of their own in the manual.
 
 
@@ -49,6 +53,10 @@ class Side:
     name: str
     entrances: Sequence[Server]  # the workers are spread over these
     servers: Sequence[Server]
+
+
+def has_routers_inside(options: argparse.Namespace) -> bool:
+    return not options.local_router and options.router_workers == 1
 
 
 class Bench(contextlib.ExitStack):
@@ -85,7 +93,13 @@ class Bench(contextlib.ExitStack):
                                      [self.workers_host] if options.local_router else hosts[:3],
                                      group=("--placement-rules", "") if options.no_rules else (),
                                      initial_nodes=options.nodes, settings=("--lease-ms", "2000"), scale=memory_scale)
-        for member in cluster.members.values():
+        if name == OURS and SHARDED in self.programs:
+            cluster.begin_unsharded()
+        if name in (OURS, SHARDED) and has_routers_inside(options):
+            cluster.put_routers_inside()
+            for member in (*cluster.role("node"), *cluster.role("router")):  # Each role takes half of its limit.
+                member.limit_memory(2 * memory_scale * chart_megabytes(member.role))
+        for member in {*cluster.members.values(), *cluster.role("router")}:
             member.command[member.command.index(BINARY)] = program
             member.set_option("--local-sockets", "yes")
         for router in cluster.role("router"):
@@ -147,37 +161,50 @@ def percent(share: float) -> str:
     return f"{100 * share:.0f} %"
 
 
-def cells(rounds: Rounds, other: str) -> Iterator[str]:
+def cells(rounds: Rounds, other: str, round_trip_ms: float) -> Iterator[str]:
+    def delays(side: str) -> str:
+        return number(1000 / rounds.median("rate", side) / (round_trip_ms / 2))
+
     for figure in ("rate", "cpu"):
         yield from (number(rounds.median(figure, side)) for side in (OURS, other))
         yield str(rounds.ratio(figure, OURS, other))
     yield from (percent(rounds.median("busy", side)) for side in (OURS, other))
+    yield from map(delays, (OURS, other))
+    if SHARDED in rounds[0]:
+        yield from (str(rounds.ratio(figure, SHARDED, other)) for figure in ("rate", "cpu"))
+        yield delays(SHARDED)
 
 
 def report(bench: Bench, conditions: str) -> None:
     """Prints each row as soon as it is measured, so that a failure does not lose the earlier ones."""
     options, round_trip_ms, delay_shares = bench.options, bench.round_trip_ms(), []
     queues, others = list[list[str]](), list[list[str]]()
-    print(markdown(HEADER, []), end="", flush=True)
+    is_unsharded = SHARDED in bench.programs
+    header = HEADER + (SHARDED_HEADER if is_unsharded else [])
+    print(markdown(header, []), end="", flush=True)
     for name, workers in itertools.product(options.applications or APPLICATIONS, options.workers or WORKERS):
         rounds = bench.measure(APPLICATIONS[name], workers)
         delay_shares += [rounds.median("delay", side.name) for side in bench.sides]
-        for other in bench.sides[1:]:
-            row = [APPLICATIONS[name].describe(), str(workers), other.name, *cells(rounds, other.name)]
+        for other in (side for side in bench.sides if side.name not in (OURS, SHARDED)):
+            row = [APPLICATIONS[name].describe(), str(workers), other.name, *cells(rounds, other.name, round_trip_ms)]
             (queues if name in QUEUES else others).append(row)
             print(f"| {' | '.join(row)} |", flush=True)
     routers = "a router on the workers' host" if options.local_router else "three routers"
     if options.router_workers > 1:
         routers += f" with `workers {options.router_workers}`"
+    if has_routers_inside(options):
+        routers = "a router inside each"
+    sharding = "It runs with `sharding no`, unless the column says otherwise. " if is_unsharded else ""
     legend = (
         f"A ratio is Chainring's figure divided by the peer's, with its 95 % interval. Chainring has {options.nodes} "
-        f"nodes, {routers}, and {'no' if options.no_rules else 'the default'} placement rules. Hosts are "
+        f"nodes, {routers}, and {'no' if options.no_rules else 'the default'} placement rules. {sharding}Hosts are "
         f"{options.delay_ms:g} ms apart, and a PING without load took {round_trip_ms:.2f} ms. Delaying and delivering "
-        f"the packets took up to {percent(max(delay_shares))} of the machine. {conditions}")
+        f"the packets took up to {percent(max(delay_shares))} of the machine. *Delays* are the time from one finished "
+        f"job to the next, divided by half the time of that PING. {conditions}")
     print(with_legend("", legend), end="")
     if options.write:
-        write_parts({"queues": with_legend(markdown(HEADER, queues), legend),
-                     "applications": with_legend(markdown(HEADER, others), legend)})
+        write_parts({"queues": with_legend(markdown(header, queues), legend),
+                     "applications": with_legend(markdown(header, others), legend)})
 
 
 def command_line() -> argparse.ArgumentParser:
@@ -222,7 +249,10 @@ def main() -> None:
         parser.error("the peers must differ in their name or version")
     enter_namespaces()
     conditions = servers.conditions(peers)
-    programs = {OURS: BINARY} | ({BEFORE: options.before} if options.before else {})
+    # `chainring host` shards a cluster that has more nodes than copies.
+    programs = dict.fromkeys([OURS, SHARDED] if options.nodes == 3 else [OURS], BINARY)
+    if options.before:
+        programs[BEFORE] = options.before
     try:
         with Bench(options, programs, peers) as bench:
             bench.start()

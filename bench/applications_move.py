@@ -1,6 +1,7 @@
 """Runs the command that `chainring top` suggests for a long job queue, while the workers are busy.
 
-The queue is then compared with one in a second cluster, which had the rule from the start.
+The queue is then compared with one in a second cluster, which had the rule from the start. With `keys` as the first
+argument, it measures how a switch of sharding moves all keys.
 """
 
 import argparse

@@ -130,16 +130,18 @@ def main() -> None:
     parser.add_argument("--seconds", type=servers.positive, default=5, help="of load without a backup; default: 5")
     parser.add_argument("--bgsave", action="store_true", help="send BGSAVE to Chainring, instead of running export")
     servers.add_peer_option(parser, "redis")
+    servers.add_unsharded_option(parser)
     manual.add_write_option(parser)
     options = parser.parse_args()
     peers = servers.chosen_peers(parser, options)
     enter_private_network()
     legend = (f"{options.megabytes:,} MB of values, of which one list has {LIST_SHARE * options.megabytes:,.0f} MB. "
               f"Chainring has three copies and runs `{'BGSAVE' if options.bgsave else 'chainring export'}`. A peer has "
-              f"one copy, and its growth is what its fork has copied. {servers.conditions(peers)}")
+              f"one copy, and its growth is what its fork has copied. {servers.describe_sharding(options)}"
+              f"{servers.conditions(peers)}")
     columns = {}
     with tempfile.TemporaryDirectory(prefix="chainring-bench-") as directory:
-        with servers.Chainring(3, scale=8).start() as server:
+        with servers.Chainring(3, *options.sharding, scale=8).start() as server:
             to_file: Backup = functools.partial(export, directory)
             columns[OURS] = measure(server, bgsave if options.bgsave else to_file, options.megabytes, options.seconds)
     for peer in peers:

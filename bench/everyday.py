@@ -50,6 +50,8 @@ EVERYDAY = {
     "get-100kb": ("GET of 100 kB", reading(GET, 100_000, keys=1000)),
     "set-100kb": ("SET of 100 kB with a TTL", writing(SET_WITH_TTL, 100_000, keys=1000)),
     "mget": ("MGET of 20 keys", reading("MGET" + 20 * " k:__rand_int__")),
+    "mset": ("MSET of 20 keys", writing("MSET" + 20 * " k:__rand_int__ __value__")),
+    "pipeline": ("a pipeline of 14 GETs and 2 SETs", writing(" ; ".join(2 * [*3 * [GET], SET, *4 * [GET]]))),
     "multi-get": ("MULTI of 10 GETs", reading(multi(*10 * [GET]))),
     "multi-set": ("MULTI of 10 SETs", writing(multi(*10 * [SET_WITH_TTL]))),
     "session": ("a session: HGETALL and EXPIRE",

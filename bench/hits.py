@@ -156,7 +156,7 @@ def compare(chainring, own_policies, peers, run):
 def run_traces(options, peers, traces):
     print(f"{servers.describe(peers)}; three nodes with three copies, through the router; "
           f"incompressible values of {options.value_bytes:,} bytes, pipeline {options.pipeline}")
-    chainring = servers.Chainring(3)
+    chainring = servers.Chainring(3, *options.sharding)
     value = functools.partial(replay.incompressible, size=options.value_bytes)
     for (path, trace), maxmemory_mb in itertools.product(traces, options.maxmemory_mb):
         print_heading(f"{os.path.basename(path)}: {len(trace):,} reads of {max(trace) + 1:,} keys, "
@@ -176,7 +176,7 @@ def run_traces(options, peers, traces):
 def run_histories(options, peers):
     print(f"{servers.describe(peers)}; a lone node; {KEYS:,} keys, values: {options.values}, "
           f"{options.reads:,} reads, pipeline {options.pipeline}, seed {options.seed}")
-    chainring = servers.Chainring(1)
+    chainring = servers.Chainring(1, *options.sharding)
     for name in options.histories or HISTORIES:
         history = HISTORIES[name](options.reads, random.Random(options.seed))
         for maxmemory_mb in options.maxmemory_mb:
@@ -201,6 +201,7 @@ def main():
     parser.add_argument("histories", nargs="*", metavar="HISTORY", help=f"of {', '.join(HISTORIES)}; all by default")
     parser.add_argument("--trace", nargs="+", action="extend", metavar="FILE", help="replay these files instead")
     servers.add_peer_option(parser)
+    servers.add_unsharded_option(parser)
     parser.add_argument("--maxmemory-mb", type=servers.positive, action="append",
                         help="repeatable; default: 8 for traces, 96 for histories")
     parser.add_argument("--pipeline", type=servers.positive,
@@ -224,6 +225,7 @@ def main():
             parser.error(f"--{name.replace('_', '-')} applies only {'without' if options.trace else 'with'} --trace")
     peers = servers.chosen_peers(parser, options)
     enter_private_network()
+    print(servers.describe_sharding(options), end="")
     if options.trace:
         run_traces(options, peers, [(path, load_trace(parser, path)) for path in options.trace])
     else:

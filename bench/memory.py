@@ -13,6 +13,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "cluster"))
 import machine  # noqa: E402
 import peers  # noqa: E402
+import servers  # noqa: E402
 from harness import Client, RedisError, RedisServer  # noqa: E402
 from shipped import ShippedCluster, enter_private_network  # noqa: E402
 
@@ -75,16 +76,17 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("shapes", nargs="*", metavar="WORD", help="only shapes whose name has one of these words")
     parser.add_argument("--times", type=int, default=5, help="so many times as many values as a million elements have")
+    servers.add_unsharded_option(parser)
     options = parser.parse_args()
     RedisServer.PROGRAM = peers.current("redis") or RedisServer.PROGRAM
     enter_private_network()
-    print(f"{machine.describe()}; redis-server {RedisServer.version()}; "
+    print(f"{servers.describe_sharding(options)}{machine.describe()}; redis-server {RedisServer.version()}; "
           "bytes for each element, in brackets by used_memory")
     print(f"{'values':<26}{'redis-server':>18}{'node':>18}{'ratio':>7}")
     for shape in SHAPES:
         if options.shapes and not any(word in shape for word in options.shapes):
             continue
-        with ShippedCluster("--nodes", 1, "--copies", 1, "--coordinators", 1, scale=4) as cluster:
+        with ShippedCluster("--nodes", 1, "--copies", 1, "--coordinators", 1, *options.sharding, scale=4) as cluster:
             own = measure(cluster.endpoints()["n1"][1], cluster.pid("n1"), shape, options.times)
         if own is None:
             print(f"{shape:<26}{'the node has no such type yet':>36}")

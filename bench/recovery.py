@@ -148,7 +148,7 @@ def measure(peer: Peer, options: argparse.Namespace, megabytes: int, evicts: boo
     data = MixedData(megabytes, evicts)
     settings = ("--maxmemory", megabytes * MB, *EVICTING) if evicts else ()
     with (RecoveringCluster(*settings, program=options.program, lease_ms=options.lease_ms,
-                            patience_seconds=PATIENCE_SECONDS) as cluster,
+                            patience_seconds=PATIENCE_SECONDS, coordinator_options=options.sharding) as cluster,
           tempfile.TemporaryDirectory(prefix="chainring-bench-") as directory):
         report(f"filling {megabytes:,} MB")
         documents = fill(cluster, data)
@@ -193,6 +193,7 @@ def main() -> None:
                         help="each start waits for the lease of the old process; default: 2000")
     parser.add_argument("--program", default=BINARY, help="the path of another chainring program")
     servers.add_peer_option(parser, "redis")
+    servers.add_unsharded_option(parser)
     manual.add_write_option(parser)
     options = parser.parse_args()
     sizes = sorted(set(options.megabytes))
@@ -205,7 +206,7 @@ def main() -> None:
         parser.error("this benchmark needs exactly one peer")
     enter_private_network()
     conditions = (f"Rounds: {options.rounds}. A lease lasts {options.lease_ms:,} ms. "
-                  f"{servers.conditions(peers, program=options.program)}")
+                  f"{servers.describe_sharding(options)}{servers.conditions(peers, program=options.program)}")
     plan = [(size, False) for size in sizes] + ([(options.cache_megabytes, True)] if options.cache_megabytes else [])
     trials = []
     try:

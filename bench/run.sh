@@ -5,6 +5,7 @@
 # ./dev bench zones: the latency of reads in three zones, and the bytes that cross zones, beside Redis.
 # ./dev bench applications [APPLICATION...]: job queues and caches on hosts that are apart, beside Redis; see --help.
 # ./dev bench applications --move [QUEUE...]: the suggested placement rule moves the keys of a long, busy queue.
+# ./dev bench applications --move keys [CASE...] [--keys N]: a switch of sharding spreads all keys, and gathers them.
 # ./dev bench hops: allocations and copies on each hop of a write.
 # ./dev bench transactions [--rounds N]: EXEC and scripts over several slots, beside those in one.
 # ./dev bench several [CASE...]: what touches several slots or takes long, and what others wait, beside redis-server.
@@ -82,6 +83,7 @@ if [[ ${1:-} == locks && -z ${LOCK_PAIRS_BINARY:-} ]]; then
   cmake --build build/release --target lock_pairs slow_sync >&2
   export LOCK_PAIRS_BINARY=$PWD/build/release/bench/load/lock_pairs
 fi
+if [[ "${*:1:3}" == "applications --move keys" ]]; then set -- move_keys "${@:4}"; fi
 if [[ ${1:-} == applications ]]; then
   tests/clients/install_libraries.sh >&2
   export NODE_PATH=$PWD/build/clients/node_modules
@@ -101,6 +103,6 @@ if [[ ${1:-} == count && -z ${COPIED_BYTES_LIBRARY:-} ]]; then
   export COPIED_BYTES_LIBRARY=$PWD/build/release/bench/load/libcopied_bytes.so
 fi
 case ${1:-} in
-  count | nodes | reads | disk | backup | persistence) exec python3 "bench/$1.py" "${@:2}" ;;
+  count | nodes | reads | disk | backup | persistence | move_keys) exec python3 "bench/$1.py" "${@:2}" ;;
 esac
 exec python3 bench/speed.py "$@"

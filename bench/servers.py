@@ -23,6 +23,9 @@ from shipped import ShippedCluster  # noqa: E402
 from peers import VERSIONS, current  # noqa: E402
 from tables import OURS  # noqa: E402
 
+UNSHARDED = "--sharding", "no"
+SHARDED = " with sharding"  # the end of the name of a side or a column
+
 
 @dataclasses.dataclass(frozen=True)
 class Process:
@@ -156,6 +159,16 @@ def add_peer_option(parser: argparse.ArgumentParser, *defaults: str) -> None:
                         help="'redis' or 'valkey' for the current version, 'debian' for Debian's redis-server, the "
                              f"path of a server, or 'none'; repeatable (default: {' and '.join(defaults or VERSIONS)} "
                              "if micromamba is installed, otherwise debian)")
+
+
+def add_unsharded_option(parser: argparse.ArgumentParser) -> None:
+    """`options.sharding` then has the settings for a new cluster."""
+    parser.add_argument("--unsharded", dest="sharding", action="store_const", const=UNSHARDED, default=(),
+                        help="run Chainring with `sharding no`")
+
+
+def describe_sharding(options: argparse.Namespace) -> str:
+    return "Chainring runs with `sharding no`. " if options.sharding else ""
 
 
 def chosen_peers(parser: argparse.ArgumentParser, options: argparse.Namespace) -> list[Peer]:

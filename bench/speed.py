@@ -35,7 +35,7 @@ from commands import RATE_LIMITER
 from everyday import EVERYDAY
 from generator import Generator, Load, prepare
 from manual import add_write_option, write_parts
-from servers import Chainring, Peer, Replicated, Server, Side
+from servers import SHARDED, UNSHARDED, Chainring, Peer, Replicated, Server, Side
 from slices import TOLERANCE, Rounds, alternate
 from tables import OURS, markdown, number, with_legend
 
@@ -43,7 +43,7 @@ from harness import BINARY, Client  # servers.py has put it on the path
 from shipped import enter_private_network
 
 TWIN, BEFORE, NO_URING = "the same program", "the earlier program", " without io_uring"
-APART = " with a separate router"
+APART = " with sharding and a separate router"
 SECONDS_MIN, SECONDS_PER_ROW = 210, 15
 
 
@@ -95,15 +95,17 @@ PARTS = DEFAULT_PARTS | EVERYDAY_PARTS | {
 
 
 def sides_of(layout: Layout, peers: Sequence[Peer], options: argparse.Namespace) -> Iterator[Side]:
-    """The earlier program has a separate router, because it may know no other layout."""
+    """The earlier program has sharding and a separate router, because it may know no other layout."""
     ring = ("--io-uring", options.io_uring or "yes")
     inside = ("--router-inside", "yes") if layout.nodes > 1 else ()
-    for name, program, router in ((OURS, BINARY, inside), (TWIN, BINARY, inside), (BEFORE, options.before, ())):
+    host = (*inside, *UNSHARDED) if inside else ()
+    for name, program, router in ((OURS, BINARY, host), (TWIN, BINARY, host), (BEFORE, options.before, ())):
         if program:
             yield Chainring(layout.nodes, *ring, *router, name=name, program=program)
         if program and name != TWIN and not options.io_uring:
             yield Chainring(layout.nodes, "--io-uring", "no", *router, name=name + NO_URING, program=program)
     if inside:
+        yield Chainring(layout.nodes, *ring, *inside, name=OURS + SHARDED)
         yield Chainring(layout.nodes, *ring, name=OURS + APART)
     yield from (Replicated(peer, layout.replicas) if layout.replicas else peer for peer in peers)
 
@@ -162,7 +164,8 @@ def legend(results: Sequence[tuple[Row, Rounds]], conditions: str) -> str:
     verdict = (f"**The time ran out before the noise was within {limit} for {noisy} of {len(results)} loads.**"
                if noisy else f"It is within {limit} for all loads.")
     return (
-        "The router runs inside a node, as under `chainring host`, unless the column says otherwise. "
+        "Three copies run as under `chainring host`, with `sharding no` and the router inside a node, unless the "
+        "column says otherwise. "
         "A ratio is Chainring's figure divided by the peer's, with its 95 % interval. CPU time is that of all server "
         f"processes. *Noise* is how far from 1 the intervals reach when Chainring is compared with itself. {verdict} "
         f"{conditions}")
@@ -199,7 +202,7 @@ def main() -> None:
                   + servers.describe_build())
     rows = [row for part in parts for row in PARTS[part]]
     results = list(zip(rows, measure(rows, peers, options), strict=True))
-    text = table(results, others or [TWIN], ["", APART] if options.io_uring else ["", APART, NO_URING])
+    text = table(results, others or [TWIN], ["", SHARDED, APART] + ([] if options.io_uring else [NO_URING]))
     text = with_legend(text, legend(results, conditions))
     print(text, end="")
     if options.write:

@@ -10,7 +10,7 @@ from commands import COMMANDS, benchmark, words_of  # noqa: E402
 from everyday import EVERYDAY, with_few_keys  # noqa: E402
 from generator import prepare, send  # noqa: E402
 from harness import Client, Cluster  # noqa: E402
-from servers import Server  # noqa: E402
+from servers import UNSHARDED, Server  # noqa: E402
 
 REQUESTS = 60_000
 EVERYDAY_REQUESTS_PER_KEY = 4
@@ -18,7 +18,7 @@ EVERYDAY_REQUESTS_PER_KEY = 4
 
 def main():
     with (Cluster("--nodes", 3, "--copies", 3) as cluster, Cluster("--nodes", 1, "--copies", 1) as alone,
-          Cluster("--nodes", 3, "--copies", 3, "--router-inside", "yes") as inside):
+          Cluster("--nodes", 3, "--copies", 3, "--router-inside", "yes", *UNSHARDED) as inside):
         for port in (cluster.port, inside.port, alone.endpoints()["n1"][1]):
             with Client(port) as client:
                 client.call("RPUSH", "hundreds", *["xxx"] * 1000)

@@ -14,7 +14,8 @@ REQUESTS = 20
 CALLS = {
     "get": {"get": 1}, "get-4kb": {"get": 1}, "get-100kb": {"get": 1},
     "set": {"set": 1}, "set-4kb": {"set": 1}, "set-100kb": {"set": 1},
-    "mget": {"mget": 1},
+    "mget": {"mget": 1}, "mset": {"mset": 1},
+    "pipeline": {"get": 14, "set": 2},
     "multi-get": {"multi": 1, "get": 10, "exec": 1},
     "multi-set": {"multi": 1, "set": 10, "exec": 1},
     "session": {"hgetall": 1, "expire": 1},

@@ -171,6 +171,22 @@ class Writers(unittest.TestCase):
         self.run_bench("applications_move", "", "enter_namespaces", "Bench", measure=list("abcdefghij"))
         self.assertEqual(cells("moving a queue", "a"), list("bcdefghij"))
 
+    def test_a_switch_of_sharding_is_written(self):
+        self.run_bench("move_keys", "", "enter_private_network", measure=[list("abcdefghi")])
+        self.assertEqual(cells("switching", "a"), list("bcdefghi"))
+
+    def test_applications_are_written_with_and_without_sharding(self):
+        applications = importlib.import_module("applications")
+        rates = {OURS: 200, applications.SHARDED: 100, PEER.name: 400}
+        figures = {name: {"rate": rate, "cpu": 800 / rate, "busy": 1, "delay": 0} for name, rate in rates.items()}
+        self.patch("crew.Application.describe", new=lambda application: application.title.format("1"))
+        applications.report(types.SimpleNamespace(
+            options=applications.command_line().parse_args(["--write"]), programs=rates, round_trip_ms=lambda: 1,
+            sides=[applications.Side(name, (), ()) for name in rates],
+            measure=lambda *_: applications.Rounds(6 * [figures])), "Chainring 9.9.9")
+        self.assertEqual(cells("applications", "Keyv 1", "1")[-5:],
+                         ["10.0", "5.00", "0.25 (0.25 to 0.25)", "4.00 (4.00 to 4.00)", "20.0"])
+
     def test_pipelines_are_written(self):
         self.patch("pipe.Bench.clients_at")
         self.patch("servers.running")

@@ -17,8 +17,9 @@ HTTP_OFFSET = 1000
 class RecoveringCluster(Supervisor):
     """One coordinator, one router, and three nodes that each have all slots. A process that exits stays down."""
 
-    def __init__(self, *node_options, program=BINARY, lease_ms=2000, patience_seconds=120):
+    def __init__(self, *node_options, program=BINARY, lease_ms=2000, patience_seconds=120, coordinator_options=()):
         super().__init__(coordinators=1, node_options=("--appendonly", "yes", *node_options))
+        self.options["c"] += coordinator_options
         self.programs = dict.fromkeys(self.ports, program)
         self.left_down = set(self.ports)
         self.times = ["--lease-ms", lease_ms, "--request-timeout-ms", 20000]

@@ -250,6 +250,7 @@ class Cluster:
         self.common = ["--coordinators", coordinators, "--http-port", "none", "--local-sockets", "no", *settings]
         group = ["--copies", "3", "--initial-nodes", str(initial_nodes), *group]
         self.members, self.disks = {}, {}
+        self.switches = 0  # that sharding.py has begun
         self.seen = {}  # name of a node -> (which of its lives, its incarnation)
 
         def add(name, role, host, *options):
@@ -270,6 +271,11 @@ class Cluster:
             name = names.setdefault(node.host, f"r{len(names) + 1}")
             self.members.pop(name, None)
             node.inner = InnerRouter(name, node, self.directory, self.common)
+
+    def begin_unsharded(self):
+        """Call it before the first start."""
+        for coordinator in self.role("coordinator"):
+            coordinator.set_option("--sharding", "no")
 
     def pairs(self):
         """The nodes that have a router inside."""
