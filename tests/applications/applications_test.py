@@ -1,11 +1,15 @@
 """Applications and their libraries as people have them, with their defaults, through two routers over three nodes: to
-them it is one Redis. At the end all of them run together while a node is killed and another one is added."""
+them it is one Redis. At the end all of them run together while a node is killed and another one is added.
+
+With --unsharded, the cluster begins with `sharding no`, and the added node makes it spread its keys.
+"""
 
 import json
 import os
 import re
 import signal
 import subprocess
+import sys
 import tempfile
 import unittest
 
@@ -15,7 +19,8 @@ from shipped import ShippedCluster, enter_private_network
 
 enter_private_network()
 
-CLUSTER = ShippedCluster("--routers", 2)
+IS_UNSHARDED = "--unsharded" in sys.argv
+CLUSTER = ShippedCluster("--routers", 2, *("--sharding", "no") * IS_UNSHARDED)
 
 
 def setUpModule():  # pylint: disable=invalid-name  # unittest's name
@@ -100,7 +105,10 @@ class Applications(unittest.TestCase):
                        capture_output=True, timeout=120)
         wait_for("the ring to come to rest", lambda: status()["reshard"]["state"] == "idle", 60)
         self.assertGreater(commands() - before, 100, "the programs did nothing while a node was added")
+        with CLUSTER.client() as client:
+            wait_for("the keys to be spread", lambda: b"**" not in client.call("RING", "RULES", "LIST")
+                     and b"moving" not in client.call("RING", "RULES", "STATUS"), 60, every=0.5)
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(argv=[word for word in sys.argv if word != "--unsharded"])

@@ -21,3 +21,7 @@ set_tests_properties(${extended} "compare: conversations"
   PROPERTIES TIMEOUT 600 COST 30 ENVIRONMENT "${environment}")
 chainring_test_needs(${extended} "compare: conversations")
 chainring_test_needs(${extended} EXTENDED)
+add_test(NAME "compare: unsharded"
+  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/compare.py --unsharded --keyspace --count 30)
+set_tests_properties("compare: unsharded" PROPERTIES TIMEOUT 600 COST 5 ENVIRONMENT "${environment}")
+chainring_test_needs("compare: unsharded" EXTENDED)

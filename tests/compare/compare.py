@@ -7,6 +7,7 @@
     ./dev compare --play FILE            a sequence as it was printed
     ./dev compare list --engine          at the engine alone, which is built in seconds
     ./dev compare --slots several        the same sequences with each key in a slot of its own, through the router
+    ./dev compare --unsharded            the same keys in a cluster with `sharding no`; events must keep their order
     ./dev compare --oracle valkey        against the current Valkey or Redis instead of Debian's redis-server
     ./dev compare users                  ACL rules and requests, against Redis 7.2 (users.py)
     ./dev compare imports                the data after an import and after an export (imports.py)
@@ -140,7 +141,8 @@ class Comparison:
         """servers: {"node": Server, "router": Server}; either may be left out."""
         self.redis, self.servers = redis, servers
         self.misplaced = 0
-        self.several_slots = False
+        self.several_slots = False  # whether the keys have no common tag
+        self.unsharded = False
 
     def play(self, units, where, version):
         """The first Difference, or None. In one slot, requests that take other keys by mistake are left out."""
@@ -234,7 +236,7 @@ class EventComparison(Comparison):
     def __init__(self, of_replies):
         self.where = "router" if of_replies.several_slots else "node"
         super().__init__(of_replies.redis, {self.where: of_replies.servers[self.where]})
-        self.several_slots = of_replies.several_slots
+        self.several_slots, self.unsharded = of_replies.several_slots, of_replies.unsharded
         self.listeners = [events.Listener(server.address) for server in (self.redis, of_replies.servers["router"])]
 
     def play(self, units, where, version, expires=False):
@@ -250,7 +252,7 @@ class EventComparison(Comparison):
             if expires:
                 listener.await_expiry()
             heard.append(listener.take(keys))
-        expected, got = map(sorted, heard) if self.several_slots else heard
+        expected, got = map(sorted, heard) if self.several_slots and not self.unsharded else heard
         if expected == got or not sequences.have_same_effect(requests, *answers):
             return None
         return events.Difference(requests, expected, got)
@@ -364,9 +366,8 @@ def play_file(comparison, path):
 
 
 def run(arguments, comparison):
-    comparison.several_slots = arguments.slots == "several"
-    if comparison.several_slots:
-        del comparison.servers["node"]  # it answers CROSSSLOT, as in Redis Cluster
+    comparison.unsharded = arguments.unsharded
+    comparison.several_slots = arguments.slots == "several" or arguments.unsharded
     if arguments.play:
         return play_file(EventComparison(comparison) if arguments.only == "events" else comparison, arguments.play)
     anywhere = next(iter(comparison.servers.values()))
@@ -427,12 +428,15 @@ def main():
     parser.add_argument("--only", choices=("replies", "events"), help="what to compare [both]")
     parser.add_argument("--engine", action="store_true", help="play at the engine alone")
     parser.add_argument("--slots", choices=("one", "several"), default="one", help="where the keys are [one]")
+    parser.add_argument("--unsharded", action="store_true", help="use keys without a tag, and `sharding no`")
     parser.add_argument("--keyspace", action="store_true", help="KEYS, SCAN and their like in MULTI and scripts too")
     parser.add_argument("--oracle", choices=oracles.NAMES, default="debian",
                         help="Debian's redis-server, or the current Redis or Valkey from conda-forge [debian]")
     arguments = parser.parse_args()
     if arguments.engine and arguments.slots == "several":
         parser.error("keys in several slots need a cluster")
+    if arguments.unsharded and (arguments.engine or arguments.slots == "several"):
+        parser.error("--unsharded cannot be combined with --engine or --slots several")
     if arguments.engine and arguments.only == "events":
         parser.error("keyspace events need a cluster")
     for family in arguments.families:
@@ -448,8 +452,11 @@ def main():
             with EngineServer(PROGRAMS / "tests/compare/engine_server") as engine:
                 status = run(arguments, Comparison(redis, {"engine": Server(engine.path)}))
         else:
-            with Cluster("--lease-ms", 2000) as cluster:
-                servers = {"node": Server(find_head(cluster)), "router": Server(("127.0.0.1", cluster.port))}
+            with Cluster("--lease-ms", 2000, *("--sharding", "no") * arguments.unsharded) as cluster:
+                servers = {"router": Server(("127.0.0.1", cluster.port))}
+                # For keys without a common tag, a node may answer CROSSSLOT, as in Redis Cluster.
+                if arguments.slots == "one" and not arguments.unsharded:
+                    servers = {"node": Server(find_head(cluster)), **servers}
                 status = run(arguments, Comparison(redis, servers))
     sys.exit(status)
 

@@ -1,6 +1,7 @@
 """Runs the third tier of tests, which takes hours: ./dev test long [PART...].
 
   seeds        the simulators and the torture test, with seeds that have not run before
+  unsharded    the comparisons with Redis and the applications, on clusters without sharding
   threads      the code that has threads, under the thread sanitizer
   upgrades     real clusters that go from one release to another; this builds three more programs
   celery       Celery through ten kills, a rolling restart and an outage
@@ -24,6 +25,9 @@ SIMULATIONS = (("raft", 5000), ("cluster", 200), ("cluster --calm", 100), ("clus
                ("cluster --restart", 60), ("cluster --users", 40), ("cluster --rolling", 10), ("cluster --power", 10),
                ("cluster --sick", 48), ("cluster --zones", 20), ("cluster --upgrade", 20), ("cluster --greedy", 16))
 WITH_PAIRS = tuple((f"{options} --router-inside", seeds // 2) for options, seeds in SIMULATIONS if options != "raft")
+UNSHARDED = tuple((f"{options} {way}", max(4, seeds // 4)) for options, seeds in SIMULATIONS if options != "raft"
+                  for way in ("--unsharded", "--unsharded --router-inside", "--switches"))
+SWITCHES_WITH_LOGS = (("cluster --unsharded --switches --router-inside --logs", 20),)
 ROUNDS = 5
 # Threads write to disks, resolve names, make TLS handshakes, watch files and follow another server.
 TESTS_WITH_THREADS = ("^(base|io)_test", "^cluster: (restart|tls)$", "^disk: (stop|replay)$")
@@ -34,15 +38,18 @@ def seed_steps(record):
         record.append("seed", str(random.randrange(10**6, 10**9)))
     first = int(record.read("seed"))
     steps = [["sim", *options.split(), "--first", str(first + number * seeds), "--seeds", str(seeds)]
-             for number in range(ROUNDS) for options, seeds in SIMULATIONS + WITH_PAIRS]
+             for number in range(ROUNDS) for options, seeds in SIMULATIONS + WITH_PAIRS + UNSHARDED + SWITCHES_WITH_LOGS]
     kinds = ([], ["--power-cuts"], ["--sick"], ["--zones"], ["--operator"], ["--greedy"])
+    layouts = ([], ["--router-inside"], ["--unsharded", "--router-inside"])
+    tortures = [(kind, layout) for kind in kinds for layout in layouts] + [(kind, ["--switches"]) for kind in kinds[:2]]
     return steps + [["torture", *kind, *layout, "--minutes", "5" if layout else "10", "--seed", str(first)]
-                    for kind in kinds for layout in ([], ["--router-inside"])]
+                    for kind, layout in tortures]
 
 
 # The steps of each part, as arguments of ./dev.
 PARTS = {
     "seeds": seed_steps,
+    "unsharded": lambda _: [["compare", "--unsharded", "--keyspace"], ["test", "unsharded-applications"]],
     # The sanitizer makes each process several times slower, so two clusters at once would miss their deadlines.
     "threads": lambda _: [["test", "tsan", name, "--parallel", "1"] for name in TESTS_WITH_THREADS],
     "upgrades": lambda _: [["test", "upgrades"]],

@@ -38,7 +38,7 @@ class Long(unittest.TestCase):
 
     def test_a_failed_step_does_not_stop_the_others_and_is_repeated_alone_with_its_seed(self):
         first = self.calls(failing="torture")
-        self.assertEqual({call.split()[0] for call in first}, {"sim", "torture", "test", "mutate"})
+        self.assertEqual({call.split()[0] for call in first}, {"sim", "torture", "compare", "test", "mutate"})
         self.assertEqual(self.calls(), [call for call in first if call.startswith("torture")])
 
     def test_a_run_that_has_passed_is_followed_by_new_seeds(self):

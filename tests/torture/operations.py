@@ -286,7 +286,7 @@ class Operator:
         for node, weight in weights.items():
             # A node has at most one copy of a slot, so the others take the surplus of a heavy node.
             share = min(1, IMBALANCE * weight * max(COPIES / total, (COPIES - 1) / (total - most)))
-            data = share * (self.options.data_mb << 20)
+            data = (1 if self.options.unsharded else share) * (self.options.data_mb << 20)
             size = int(data * (DATA_FACTOR + WRITE_SECONDS / actions.OVERWRITE_SECONDS)) + RESERVE_BYTES
             size += COORDINATOR_BYTES
             disk = self.cluster.disks[node.host.name]

@@ -11,6 +11,7 @@ import threading
 import time
 
 import faults
+import sharding
 from audit import base_keys, fill, told_by_nodes
 from harness import RedisError, wait_for
 from network import Network
@@ -158,6 +159,8 @@ class PowerCuts:
         safe_at = self.filled_at + LOSS_SECONDS_MAX
         wait_for("a step of each client", lambda: all(teller.errors or teller.times and teller.times[-1] > safe_at
                                                       for teller in self.tellers), PATIENCE_SECONDS)
+        if self.options.switches:
+            print(sharding.switch(self.cluster), flush=True)
         KINDS[kind](self)
         self.cut_power()
         for teller in self.tellers:

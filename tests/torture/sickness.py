@@ -116,16 +116,16 @@ SICKNESSES = {"delay": delay, "jitter": jitter, "loss": loss, "low bandwidth": l
 KINDS = (*SICKNESSES, "two pauses")
 
 
-def empty_share(workers):
-    """The share of the watched slots in which none of a node's workers has a key. It is 0 if one does not answer."""
+def empty_share(workers, slots):
+    """The share of these slots in which none of a node's workers has a key. It is 0 if one does not answer."""
     counts = []
     for worker in workers:
         try:
             with worker.client() as client:
-                counts.append(client.pipeline([("CLUSTER", "COUNTKEYSINSLOT", slot) for slot in WATCHED_SLOTS]))
+                counts.append(client.pipeline([("CLUSTER", "COUNTKEYSINSLOT", slot) for slot in slots]))
         except (OSError, RedisError):
             return 0
-    return sum(not any(of_slot) for of_slot in zip(*counts)) / len(WATCHED_SLOTS)
+    return sum(not any(of_slot) for of_slot in zip(*counts)) / len(slots)
 
 
 class Course:
@@ -227,7 +227,7 @@ class Course:
 
     def check_nodes(self):
         for node in list(self.keepers):
-            share = empty_share(self.cluster.workers([node]))
+            share = empty_share(self.cluster.workers([node]), [0] if self.options.unsharded else WATCHED_SLOTS)
             if share > EMPTY_SHARE_MAX:
                 self.keepers.remove(node)
                 self.board.violate(f"{node.name} had to keep its data, but {share:.0%} of its slots are empty")

@@ -25,6 +25,7 @@ import greedy
 import operations
 import outages
 import power_cuts
+import sharding
 import sickness
 from audit import Auditor, fill, limit_memory, told_by_nodes
 from board import SETTLED_SECONDS, Board
@@ -110,7 +111,12 @@ class Torture:
                        group=("--repair-after-ms", str(REPAIR_AFTER_MS)))
 
     def begin(self, kind):
-        return faults.ALL[kind](self.world)
+        # The leader spreads the keys of an unsharded cluster that grows. The next incident gathers them again.
+        switches = self.options.switches or (self.options.unsharded and not sharding.is_unsharded(self.cluster))
+        prefix = f"{sharding.switch(self.cluster)}, " if switches else ""
+        incident = faults.ALL[kind](self.world)
+        incident.what = prefix + incident.what
+        return incident
 
     def tend(self):
         while not self.stopping.wait(TEND_SECONDS):
@@ -220,6 +226,8 @@ class Torture:
             status = self.cluster.is_whole()
             # Slowness is measured over ten seconds, so a healed host may still be excluded during the next incident.
             if not status or outages.named_faults(status) & {"host_slow", "link_slow"}:
+                return False
+            if (self.options.unsharded or self.options.switches) and not sharding.is_settled(self.cluster):
                 return False
             missing = self.places.put_back(status)
             put_back.update(missing)
@@ -350,6 +358,8 @@ def parse_options():
     parser.add_argument("--kinds", help=f"kinds of incidents, separated by commas; all are: {', '.join(faults.ALL)}; "
                                         f"with --power-cuts they say when the cut comes: {', '.join(power_cuts.KINDS)}")
     parser.add_argument("--router-inside", action="store_true", help="run a router inside each node, in any mode")
+    parser.add_argument("--unsharded", action="store_true", help="bootstrap with `sharding no`, in any mode")
+    parser.add_argument("--switches", action="store_true", help="switch sharding off or on as each incident begins")
     parser.add_argument("--keys", type=int, default=50_000, help="how many keys are there from the beginning")
     parser.add_argument("--pause", type=float, default=0, metavar="SECONDS", help="least time between two incidents")
     parser.add_argument("--markdown", metavar="FILE", type=argparse.FileType("w"),
@@ -367,6 +377,8 @@ def parse_options():
     options.full_cache = options.full_cache or not (options.sick or options.zones)
     if (options.power_cuts or options.operator or options.greedy) and (options.pause or options.markdown):
         parser.error("--power-cuts, --operator and --greedy cannot be combined with --pause or --markdown")
+    if options.switches and (options.sick or options.zones or options.operator or options.greedy):
+        parser.error("--switches cannot be combined with --sick, --zones, --operator or --greedy")
     if options.actions:
         if options.kinds or options.rounds is not None:
             parser.error("--actions cannot be combined with --kinds or --rounds")
@@ -410,8 +422,11 @@ def main():
     length = f"{options.minutes} minutes" if options.rounds is None else f"{options.rounds} rounds"
     print(f"seed {options.seed}, {length}, logs and histories in {directory}", flush=True)
     torture, status = options.mode(options, directory), 1
+    if options.unsharded:
+        torture.cluster.begin_unsharded()
     try:
         status = torture.run() or (check_local_reads(torture.cluster) if options.router_inside else 0)
+        status = status or (sharding.check_switches(torture.cluster) if options.switches else 0)
     except KeyboardInterrupt:
         print("interrupted")
         torture.tell_all()
