@@ -38,7 +38,8 @@ def seed_steps(record):
         record.append("seed", str(random.randrange(10**6, 10**9)))
     first = int(record.read("seed"))
     steps = [["sim", *options.split(), "--first", str(first + number * seeds), "--seeds", str(seeds)]
-             for number in range(ROUNDS) for options, seeds in SIMULATIONS + WITH_PAIRS + UNSHARDED + SWITCHES_WITH_LOGS]
+             for number in range(ROUNDS)
+             for options, seeds in SIMULATIONS + WITH_PAIRS + UNSHARDED + SWITCHES_WITH_LOGS]
     kinds = ([], ["--power-cuts"], ["--sick"], ["--zones"], ["--operator"], ["--greedy"])
     layouts = ([], ["--router-inside"], ["--unsharded", "--router-inside"])
     tortures = [(kind, layout) for kind in kinds for layout in layouts] + [(kind, ["--switches"]) for kind in kinds[:2]]
