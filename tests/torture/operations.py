@@ -17,6 +17,7 @@ import time
 
 import actions
 import faults
+import sharding
 from contents import STEPS_PER_SECOND, Contents, SlowTeller
 from harness import BINARY, RedisError, wait_for
 from network import Network
@@ -101,6 +102,8 @@ class Operator:
         self.teller.start(self.client)
         self.wait_for_steps(1)
         actions.KINDS[self.action](self)
+        if self.options.unsharded and self.action in ("reshard", "workers"):
+            self.gather_keys()
         self.wait_for_status("all slots", self.serves)
         self.wait_until_none("the users, functions, rules and settings", self.wrong_shared, SPREAD_SECONDS)
         self.wait_until_healthy()
@@ -108,6 +111,13 @@ class Operator:
         self.size_disks(shrink=True)
         self.done += 1
         print(f"{self.action + ':':21s}{time.monotonic() - begun:5.1f} s; {self.disk_usage()}", flush=True)
+
+    def gather_keys(self):
+        """Switches sharding off again if the ring has grown [growth-spreads]."""
+        self.wait_until_healthy()
+        if not sharding.is_unsharded(self.cluster):
+            print(sharding.switch(self.cluster), flush=True)
+        self.wait_until_none("the keys to be gathered", lambda: not sharding.is_settled(self.cluster))
 
     # Processes
 
