@@ -137,6 +137,9 @@ class Placement {
   [[nodiscard]] bool is_unsharded() const { return in_force_.is_unsharded(); }
   // Whether all keys are in kUnshardedSlot, so that the other slots need no visit.
   [[nodiscard]] bool has_one_slot() const { return is_unsharded() && (!is_moving() || other_.is_unsharded()); }
+  // The same, and no process can have other rules in force without asking that slot for its keys. So the head of that
+  // slot may rely on this even if its map is outdated.
+  [[nodiscard]] bool keeps_one_slot() const { return has_one_slot() && (!holds_keys_back() || other_.is_unsharded()); }
   [[nodiscard]] bool changing() const { return changing_; }
   [[nodiscard]] bool holds_keys_back() const { return changing_ && phase_ == RulesPhase::check; }
   [[nodiscard]] bool is_moving() const { return phase_ == RulesPhase::move; }

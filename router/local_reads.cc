@@ -40,6 +40,15 @@ bool LocalReads::is_open() {
   for (size_t i = 0; i < count; ++i) reads[i]->key_hash = keys_[i].hash;
 }
 
+// With sharding, few reads have the slot of a write, and the client would wait for its other slots too.
+bool LocalReads::is_worth_waiting(session::ClientId client, Slot slot) {
+  if (!dispatcher_.is_unsharded() || !dispatcher_.reads_anywhere() || !dispatcher_.ends_with_sent_write(slot, client))
+    return false;
+  return std::ranges::any_of(table_.range(slot).chain, [this](MemberId member) {
+    return table_.member(member)->incarnation == node_->incarnation();
+  });
+}
+
 // Only heads tell a client that tracks keys of their changes. A link can hold replies back when memory is short, which
 // a call cannot [work-needs-room].
 bool LocalReads::admits(const auto& request, size_t bytes) {

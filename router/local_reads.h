@@ -32,6 +32,8 @@ class LocalReads {
 
   // The rest REQUIRES has_node(). This loads the keys of the reads among the placed requests.
   void look_ahead(std::span<session::ParsedRequest> requests);
+  // See session::Backend::reads_after_commit().
+  [[nodiscard]] bool is_worth_waiting(session::ClientId client, Slot slot);
   // These return whether the client has its reply. REQUIRES: no earlier request waits in the client's line.
   [[nodiscard]] bool try_read(const session::ClientRequest& request);
   [[nodiscard]] bool try_read(const session::ClientTransaction& transaction);

@@ -191,6 +191,10 @@ void Requests::start_operations() {
     case Plan::Kind::spans:
       return start_spanning(request, deadline);
     case Plan::Kind::all_slots:
+      if (protocol::may_write(command) && table_.placement().has_one_slot()) {  // [one-redis]
+        const uint16_t flags = flags_of(request) | protocol::kOnlySlot;
+        return begin_alone<LoneRequest>(request, deadline, protocol::kUnshardedSlot, flags, request.bytes);
+      }
       if (protocol::may_write(command)) return begin_alone<Flush>(request, deadline);
       return begin_alone<Fanout>(request, deadline);
     case Plan::Kind::scan:
@@ -275,6 +279,8 @@ void Requests::forward(const session::ClientRequest& request, Place place, std::
     flags |= protocol::kRequestAnyMember;  // only heads tell of changes
   session::Rank rank = place == kRingPlace ? session::Rank::none : session::rank_of(command);
   if (is_publishing_script) rank = is_slot(place) ? session::Rank::publishing_script : session::Rank::publishing_lock;
+  // It need not wait for the writes to its own slot [messages-in-line].
+  if (rank == session::Rank::message && table_.placement().is_unsharded()) rank = session::Rank::publishing_script;
   const std::string_view key = command.first_key == 1 ? request.args[1] : std::string_view();
   const Recipient to{request.ticket};
   const uint64_t client = request.names_client ? request.ticket.client : 0;
@@ -339,6 +345,7 @@ std::string_view Requests::has_waited(Outstanding& request) {
 
 // For commands without keys: the first slot whose head is linked.
 Place Requests::served_slot() const {
+  if (table_.placement().is_unsharded()) return protocol::kUnshardedSlot;
   for (const protocol::TableRange& range : table_.message().ranges) {
     if (reaches_head(range.first)) return range.first;
   }

@@ -65,6 +65,9 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   }
   [[nodiscard]] bool may_follow(const session::Client& client, const session::ParsedRequest& request) override;
   [[nodiscard]] bool admits_heavy(const session::Client& client, const session::ParsedRequest& request) override;
+  [[nodiscard]] bool reads_after_commit(session::ClientId client, Slot slot) override {
+    return local_reads_.has_node() && local_reads_.is_worth_waiting(client, slot);
+  }
   void transaction(const session::ClientTransaction& transaction) override;
   void write_refused(session::Ticket ticket, std::string_view error) override {
     outages_.note_refused_write(ticket, error);

@@ -21,6 +21,8 @@ bool Requests::is_misplaced(Place place, uint16_t flags, std::string_view bytes)
   plan_.keys.clear();
   route_again(bytes);
   if (plan_.kind == Plan::Kind::one_place) return !plan_.keys.empty() && plan_.place != place;
+  if (plan_.kind == Plan::Kind::all_slots && (flags & protocol::kOnlySlot) != 0)
+    return !table_.placement().has_one_slot();
   if (plan_.kind == Plan::Kind::all_slots) return is_slot(place) && table_.placement().is_moving();  // see Flush
   return plan_.kind == Plan::Kind::split || plan_.kind == Plan::Kind::spans || plan_.kind == Plan::Kind::refused;
 }
@@ -96,7 +98,9 @@ void Requests::send_again(Dispatcher::Submission request) {
   if (!is_misplaced(request.place, request.flags, request.bytes)) return dispatcher_.submit(request, now_.mono);
   if ((request.flags & protocol::kRequestTransaction) != 0) return span(request);
   const protocol::CommandSpec& command = route_again(request.bytes);
-  if (plan_.kind == Plan::Kind::all_slots) return fail(request.to);
+  if (plan_.kind == Plan::Kind::all_slots)
+    return (request.flags & protocol::kOnlySlot) != 0 ? span(request) : fail(request.to);
+  if (protocol::publishes(command)) request.rank = session::Rank::message;  // [messages-in-line] may not apply there
   // A write to a lock that has become data needs the guard of its connection.
   if (request.to.operation == nullptr && !is_slot(request.place))
     return start(request_again(request, command), request.deadline);

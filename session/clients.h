@@ -182,6 +182,7 @@ class Clients {
   void spend(Client& client, size_t cost);
   void spend_on(Client& client, const protocol::CommandSpec& command);
   Verdict postpone(Client& client, HoldReason reason);
+  [[nodiscard]] bool waits_for_commit(const Client& client, std::span<const ParsedRequest> requests, size_t bytes);
   Verdict refuse(Client& client, const ParsedRequest& request, const std::string& error);
   Verdict shake_hands(Client& client, std::span<const std::string_view> args);
   [[nodiscard]] bool is_admitted(Client& client);

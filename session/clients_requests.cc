@@ -70,6 +70,19 @@ bool asks_to_wait_for_lock(const CommandSpec& command, std::span<const std::stri
          (command.has(protocol::kOneKey) && !client.transaction.open());
 }
 
+// Whether the requests are all `bytes` of the input, and have at most one run of writes. That run would have to wait
+// for the reads before it in any case [read-after-commit].
+bool is_last_round(std::span<const ParsedRequest> requests, size_t bytes) {
+  size_t runs = 0;
+  bool wrote = false;
+  for (const ParsedRequest& request : requests) {
+    const bool writes = request.command != nullptr && protocol::may_write(*request.command);
+    if (!std::exchange(wrote, writes) && writes) ++runs;
+    bytes -= request.bytes.size();
+  }
+  return bytes == 0 && runs <= 1;
+}
+
 // [link-line]. Window::kRequestsMax bounds short requests well enough.
 bool is_heavy(const Client& client, const ParsedRequest& request) {
   constexpr size_t kShortBytesMax = 512;
@@ -144,10 +157,18 @@ std::span<const ParsedRequest> Clients::parse(Client& client, std::string_view i
   return {};
 }
 
+// [read-after-commit]. REQUIRES: the Backend has found the slot and the hash of the first request.
+bool Clients::waits_for_commit(const Client& client, std::span<const ParsedRequest> requests, size_t bytes) {
+  const ParsedRequest& next = requests.front();
+  return env_.backend.reads_after_commit(client.id, next.slot) && protocol::reads_jointly(*next.command) &&
+         !client.transaction.open() && !tracking_->tracks(client.id) && is_last_round(requests, bytes);
+}
+
 Clients::Outcome Clients::serve(Client& client) {
   const std::string_view input = env_.transport.input(client.conn);
   connections_->recent().input_buffer.see(input.size(), now_.mono);
   client.memory.output_bytes = env_.transport.unsent(client.conn);
+  const size_t older_output = client.state.output_delayed ? 0 : client.memory.output_bytes;
   client.share.begin(turn_);
   if (turn_line_.is_used_up() && client.state.asked) client.share.use_up();  // [clients-yield]
   running_.transaction = &client.transaction;
@@ -170,6 +191,11 @@ Clients::Outcome Clients::serve(Client& client) {
       }
     }
     const ParsedRequest& request = parsed.front();
+    if (client.replies.pending() > 0 && request.key_hash && waits_for_commit(client, parsed, input.size() - taken)) {
+      connections_->hold_for_commit(client, older_output);
+      client.parser.next();
+      break;
+    }
     parsed = parsed.subspan(1);
     const size_t size = request.bytes.size();
     client.share.add_request(size);

@@ -15,6 +15,8 @@ using protocol::ChannelKind;
 using protocol::CommandId;
 using protocol::FrameType;
 
+constexpr Micros kCommitRecheck = kMicrosPerMilli;  // an acknowledgement does not wake the broker
+
 void ChannelBroker::on_frame(Incarnation from, ConnId via, const protocol::Frame& frame) {
   if (frame.type == FrameType::listeners) {
     if (const auto told = frame.read<protocol::Listeners>()) on_listeners(from, via, *told);
@@ -74,15 +76,25 @@ Micros ChannelBroker::free_at(const protocol::Listeners& told, Incarnation from)
 
 // Who hears that a version is known takes all earlier ones for known.
 void ChannelBroker::know(ConnId link, const protocol::Listeners& told, Incarnation from) {
-  Known known{link, told.version, free_at(told, from)};
+  Known known{link, told.version, free_at(told, from), published_after_};
   for (const Known& earlier : known_) {
     if (earlier.link == link) known.at = std::max(known.at, earlier.at);
   }
   known_.push_back(known);
 }
 
+// The record may be gone, because the slot has left this node or has started again.
+bool ChannelBroker::is_uncommitted(Sequence record) const {
+  constexpr Slot kSlot = protocol::kUnshardedSlot;
+  const Chains& chains = store_.chains();
+  return chains.committed(kSlot) < record && record <= chains.applied(kSlot) && view_.table.head(kSlot) == view_.self;
+}
+
 void ChannelBroker::send_late_answers() {
   const Micros now = view_.now.mono;
+  for (Known& known : known_) {
+    if (known.at <= now && is_uncommitted(known.needs)) known.at = now + kCommitRecheck;
+  }
   std::erase_if(known_, [&](const Known& known) {
     if (known.at <= now)
       reply_frames_.send(known.link, FrameType::listeners_known, protocol::ListenersKnown{known.version});
@@ -126,7 +138,11 @@ void ChannelBroker::publish(const Execution& request) {
   const std::string_view channel = request.args[1], text = request.args[2];
   const Listeners::Audience audience = listeners_.audience(kind, channel, now);
   std::string reply = concat(':', audience.clients, "\r\n");
-  if (audience.processes.empty()) return store_.committer.answer(request, 0, std::move(reply));
+  // [messages-in-line]. This does not depend on the rules, because the router may have others.
+  const bool is_in_line = request.slot == protocol::kUnshardedSlot && request.number != 0;
+  const Sequence needs = is_in_line ? store_.chains().rests_on(request.slot, {}) : 0;
+  if (needs != 0) published_after_ = needs;
+  if (audience.processes.empty()) return store_.committer.answer(request, needs, std::move(reply));
   const bool alone = request.number != 0 && audience.processes.size() == 1 &&
                      audience.processes.contains(request.sender) && !listeners_.process(request.sender, now).is_overdue;
   const Incarnation publisher = request.number == 0 ? view_.identity.incarnation : request.sender;
@@ -249,7 +265,10 @@ void ChannelBroker::update() {
   if (const std::optional<protocol::Listeners> own = clients_.subscriptions().take_changes()) {
     listeners_.update(view_.identity.incarnation, kNoConn, *own, view_.now.mono);
     own_listeners_.change(*own, view_.now.mono, free_at(*own, 0));
+    own_needs_.emplace_back(own->version, published_after_);
   }
+  while (!own_needs_.empty() && !is_uncommitted(own_needs_.front().second)) own_needs_.pop_front();
+  if (!own_needs_.empty()) own_listeners_.delay(own_needs_.front().first, view_.now.mono + kCommitRecheck);
   if (!own_listeners_.in_use()) return;
   const auto link_to = [this](MemberId id) {
     const bool is_absent = view_.table.member(id)->state == protocol::MemberState::absent;

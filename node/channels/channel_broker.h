@@ -7,6 +7,7 @@
 // Thread-safety: none; one owner. What the constructor gets is not owned and outlives it.
 #pragma once
 
+#include <deque>
 #include <map>
 #include <span>
 #include <string>
@@ -92,6 +93,7 @@ class ChannelBroker final : public engine::Audience, public KeyObserver {
     ConnId link = kNoConn;
     uint64_t version = 0;
     Micros at = 0;
+    Sequence needs = 0;  // published_after_ when the listeners came
   };
   struct LateAnswer {
     Micros at = 0;
@@ -106,6 +108,7 @@ class ChannelBroker final : public engine::Audience, public KeyObserver {
   void know(ConnId link, const protocol::Listeners& told, Incarnation from);
   [[nodiscard]] Micros free_at(const protocol::Listeners& told, Incarnation from);
   void send_late_answers();
+  [[nodiscard]] bool is_uncommitted(Sequence record) const;  // of kUnshardedSlot
   void tell_invalidations();
 
   const NodeView& view_;
@@ -120,7 +123,10 @@ class ChannelBroker final : public engine::Audience, public KeyObserver {
   ChannelLeases leases_;
   std::vector<Known> known_;  // those of one link in their order
   std::vector<LateAnswer> late_answers_;
-  TableVersion table_version_ = 0;  // and since when, as far as free_at() knows
+  // The last record of kUnshardedSlot that was uncommitted when a message was published there [messages-in-line].
+  Sequence published_after_ = 0;
+  std::deque<std::pair<uint64_t, Sequence>> own_needs_;  // the same as Known::needs, by version of the own listeners
+  TableVersion table_version_ = 0;                       // and since when, as far as free_at() knows
   Micros table_applied_at_ = 0;
   std::optional<Slot> own_slot_;
   TableVersion own_slot_as_of_ = 0;

@@ -57,8 +57,8 @@ void DeduplicationTables::set_maxmemory(uint64_t bytes) {
 
 bool DeduplicationTables::has_room_for_read(Slot slot, size_t reply_bytes) {
   constexpr size_t kLongReadBytesMax = size_t{4} << 20;  // of all slots
-  constexpr size_t kReadBytesMax = size_t{512} << 10;    // of one slot
-  if (tables_[slot].bytes() + reply_bytes > kReadBytesMax) return false;
+  constexpr size_t kReadBytesMax = size_t{512} << 10;    // of one reply
+  if (reply_bytes > kReadBytesMax || tables_[slot].bytes() + reply_bytes > SlotDeduplication::kRoomBytes) return false;
   return reply_bytes < SlotDeduplication::kCountedBytesMin || long_bytes_ < kLongReadBytesMax;
 }
 

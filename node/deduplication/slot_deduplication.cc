@@ -175,7 +175,10 @@ std::vector<protocol::EarlierAnswer> SlotDeduplication::take_unrecorded(Incarnat
   std::vector<protocol::EarlierAnswer> taken;
   for (Sender& known : senders_) {
     if (known.id != sender || known.unrecorded == 0 || is_silent(known, now)) continue;
-    for (size_t place = 0; place < known.answers.size(); ++place) {
+    // They are among the last ones, and a busy slot has thousands of others.
+    size_t place = known.answers.size();
+    for (uint32_t left = known.unrecorded; left > 0 && place > 0;) left -= known.answers[--place].recorded ? 0 : 1;
+    for (; place < known.answers.size(); ++place) {
       Answer& answer = known.answers[place];
       if (!answer.recorded && answer.number >= answered_below) taken.push_back({answer.number, answer.text()});
       answer.recorded = true;

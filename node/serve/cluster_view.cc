@@ -117,7 +117,15 @@ void ClusterView::show(const ring::Table& table, const TableMember& self) {
     index[member.id] = nodes_.size();
     add_node(member);
   }
-  for (const protocol::TableRange& range : table.message().ranges) {
+  std::span<const protocol::TableRange> ranges = table.message().ranges;
+  protocol::TableRange whole;
+  // Clients compute the slots of keys by themselves, so every slot has to lead to the one that has the keys.
+  if (table.placement().is_unsharded() && table.has_ranges()) {
+    whole = table.range(protocol::kUnshardedSlot);
+    whole.last = kSlotCount - 1;
+    ranges = {&whole, 1};
+  }
+  for (const protocol::TableRange& range : ranges) {
     epoch_ = std::max(epoch_, range.epoch);
     if (range.chain.empty()) continue;
     const size_t head = index.at(range.chain.front());

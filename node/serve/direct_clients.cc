@@ -186,6 +186,7 @@ session::CommandPlacement DirectClients::locate(const protocol::CommandSpec& com
 
 // For commands without keys: a slot that this node heads; any slot when it heads none.
 Slot DirectClients::own_slot() const {
+  if (view_.table.placement().is_unsharded()) return protocol::kUnshardedSlot;
   for (Slot slot = 0; slot < kSlotCount; ++slot) {
     if (store_.chains().heads(slot, 0)) return slot;
   }
@@ -200,7 +201,7 @@ session::CommandPlacement DirectClients::placement(const protocol::CommandSpec& 
   if (!of_keys || !Store::executes(command.id)) return {{}, session::not_in_transaction(command)};
   session::CommandPlacement found = locate(command, args);
   if (!found.place || *found.place == kLocks) return found;
-  found.refusal = redirection(static_cast<Slot>(*found.place));
+  found.refusal = redirection(static_cast<Slot>(*found.place), &command, args);
   if (!found.refusal.empty()) found.place.reset();
   return found;
 }
@@ -208,7 +209,8 @@ session::CommandPlacement DirectClients::placement(const protocol::CommandSpec& 
 // ---- admission ------------------------------------------------------------------------------------------------------
 
 // The error that sends a client elsewhere. Empty when this node is the head, or it is not settled yet who is.
-std::string DirectClients::redirection(Slot slot) const {
+std::string DirectClients::redirection(Slot slot, const protocol::CommandSpec* command,
+                                       std::span<const std::string_view> args) const {
   if (store_.memory.backpressure() || store_.chains().heads(slot, 0)) return {};
   if (!view_.table.has_ranges()) return std::string(protocol::errors::kClusterDown);
   const protocol::TableRange& range = view_.table.range(slot);
@@ -218,11 +220,17 @@ std::string DirectClients::redirection(Slot slot) const {
   // When it is absent, a failover is about to begin, or the last copy may come back [last-copy].
   if (head.id == view_.self || head.state == protocol::MemberState::absent) return {};
   if (head.state == protocol::MemberState::gone) return std::string(protocol::errors::kClusterDown);
+  // Some libraries update only the named slot, and then look the key's slot up again.
+  if (view_.table.placement().is_unsharded() && command != nullptr) {
+    key_positions_.clear();
+    protocol::key_positions(*command, args, key_positions_);
+    if (!key_positions_.empty()) slot = protocol::slot_of(args[key_positions_.front()]);
+  }
   return concat("MOVED ", slot, " ", head.host, ":", head.port);
 }
 
 bool DirectClients::redirect(const Request& request) {
-  const std::string error = redirection(request.slot);
+  const std::string error = redirection(request.slot, request.command, request.args);
   if (error.starts_with("MOVED")) cluster_.outdate();
   if (!error.empty()) refuse(request, error);
   return !error.empty();
@@ -231,7 +239,10 @@ bool DirectClients::redirect(const Request& request) {
 // At each try, since the placement rules may have changed. Returns false when it has none, and is dealt with.
 bool DirectClients::find_slot(Request& request) {
   if (protocol::publishes(*request.command)) {
-    request.slot = channels_.own_slot().value_or(protocol::slot_of(request.args[1]));
+    const bool heads_keys =
+        view_.table.placement().is_unsharded() && store_.chains().heads(protocol::kUnshardedSlot, 0);
+    request.slot =
+        heads_keys ? protocol::kUnshardedSlot : channels_.own_slot().value_or(protocol::slot_of(request.args[1]));
     return true;
   }
   const session::CommandPlacement found = locate(*request.command, request.args);

@@ -125,7 +125,8 @@ class DirectClients final : private session::Backend, private RequestSource {
   [[nodiscard]] Slot own_slot() const;
   [[nodiscard]] bool judge_again(Request& request);
   [[nodiscard]] bool find_slot(Request& request);
-  [[nodiscard]] std::string redirection(Slot slot) const;
+  [[nodiscard]] std::string redirection(Slot slot, const protocol::CommandSpec* command,
+                                        std::span<const std::string_view> args) const;
   [[nodiscard]] bool redirect(const Request& request);
   [[nodiscard]] Admission admit_to_all_slots(Request& request);
   void submit_to_all_slots(Request& request);

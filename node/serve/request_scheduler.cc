@@ -46,8 +46,29 @@ void RequestScheduler::submit(Request& request) {
   const bool behind = !queues_.empty() && !request.to.any_member && request.slot != protocol::kNoSlot &&
                       !is_export(request) && queues_.contains({request.slot, request.to.link, 0});
   if (behind && request.source->admit(request) == RequestSource::Admission::answered) return;
-  std::optional<Wait> wait = behind ? wait_unless_running(request, HoldReason::order) : run(request);
+  std::optional<Wait> wait = behind ? pass_or_wait(request) : run(request);
   if (wait) park(request, *std::move(wait));
+}
+
+// [clients-wait-apart]. The other reasons to wait concern all clients. REQUIRES: its sender has a queue for the slot.
+bool RequestScheduler::may_pass(const Request& request) const {
+  if ((request.flags & protocol::kPassesOthers) == 0 || request.ordered_with == 0) return false;
+  const Parked& first = *queues_.at({request.slot, request.to.link, 0}).front();
+  if (first.wait.reason != HoldReason::keys && first.wait.reason != HoldReason::script) return false;
+  const auto waits = [&](uint64_t client) {
+    return parked_by_client_.contains({request.slot, request.to.link, client});
+  };
+  return first.request.to.attempt == request.to.attempt && !waits(request.ordered_with) && !waits(0);
+}
+
+// Only the first of a queue may stand in the line for keys. It could otherwise wait there for one that is behind it.
+[[gnu::noinline]] std::optional<Wait> RequestScheduler::pass_or_wait(Request& request) {
+  if (may_pass(request)) {
+    const std::optional<Wait> wait = run(request);
+    if (!wait) return std::nullopt;
+    if (wait->ticket != 0) store_.locks().leave(wait->slot, wait->ticket);
+  }
+  return wait_unless_running(request, HoldReason::order);
 }
 
 std::optional<Wait> RequestScheduler::run(Request& request, const Wait* over) {
@@ -204,7 +225,9 @@ std::optional<Wait> RequestScheduler::wait_for_script(const Request& request, st
                             purged ? "+OK\r\n" : "-TRYAGAIN expired keys are still being removed\r\n");
     return request.source->after_try(request, true);
   }
-  if (is_export(request) || protocol::covers_keyspace(command)) {
+  if ((request.flags & protocol::kOnlySlot) != 0 && protocol::covers_keyspace(command)) {
+    if (!view_.table.placement().keeps_one_slot()) return request.source->after_try(request, false);  // [one-redis]
+  } else if (is_export(request) || protocol::covers_keyspace(command)) {
     if (view_.table.placement().is_moving()) return request.source->after_try(request, false);
     note_visit();
   }

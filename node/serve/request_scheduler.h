@@ -1,6 +1,7 @@
 // Decides when a request runs. All requests reach the store through it, from routers (router_requests.h) and from
 // direct clients (direct_clients.h). A request runs at once, or is parked until it can. The requests of one sender for
 // one slot run in the order of their arrival ([client-order, long-command, key-queue]; docs/design/chains.md).
+// Without sharding, a router names its clients, which may then pass each other [clients-wait-apart].
 //
 // Limits: kParkedBytesMax of parked requests, and kLargeBytesMax of those that are larger than that.
 //
@@ -40,6 +41,7 @@ struct Request : Execution {
   std::span<const protocol::SlotRange> slots;  // where the command runs when `slot` is kNoSlot
   Epoch epoch = 0;                             // of the slot, as a router knows it; with `slots`, its era
   uint64_t users_revision = 0;                 // by which a router has judged it
+  uint64_t ordered_with = 0;                   // the client of a router; 0: it is not known
   uint16_t flags = 0;                          // of protocol::RequestFlag
   bool slot_is_fixed = false;                  // a direct client's: the slot does not follow from its arguments
   bool is_abandoned = false;                   // nobody waits for its reply [abandoned-reads]
@@ -167,12 +169,14 @@ class RequestScheduler {
   struct Parked;
   // The parked requests of one sender for one slot. Only the first of them may run.
   using Queues = std::map<std::tuple<Slot, ConnId, uint64_t>, std::list<const Parked*>>;
+  using Counts = std::map<Queues::key_type, size_t>;  // the last part of a key is Request::ordered_with
   struct Parked {
     Parked(const Request& copied, Wait first, Queues::iterator in)
         : request(copied), wait(std::move(first)), queue(in) {}
     OwnedRequest request;
     Wait wait;
     Queues::iterator queue;
+    Counts::iterator of_client;
     size_t cost = 0;  // bytes
     Peeks::Handle peek;
     bool executed = false;
@@ -180,6 +184,8 @@ class RequestScheduler {
   };
   using Iterator = std::list<Parked>::iterator;
 
+  [[nodiscard]] bool may_pass(const Request& request) const;
+  [[nodiscard]] std::optional<Wait> pass_or_wait(Request& request);
   [[nodiscard]] bool refuse_quarantined(const Request& request);
   [[nodiscard]] bool has_run(const Request& request);
   [[nodiscard]] std::optional<Wait> wait_unless_running(const Request& request, session::HoldReason reason);
@@ -221,6 +227,7 @@ class RequestScheduler {
   Peeks peeks_{view_, store_, leader_};
   std::list<Parked> parked_;  // in the order of arrival
   Queues queues_;
+  Counts parked_by_client_;
   size_t parked_bytes_ = 0;
   size_t large_bytes_ = 0;
   uint64_t noted_changes_ = 0;

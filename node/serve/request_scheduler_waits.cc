@@ -46,6 +46,8 @@ void RequestScheduler::park(Request& request, Wait wait) {
   Parked& parked = parked_.emplace_back(request, std::move(wait), queue);
   queue->second.push_back(&parked);
   if (store_.arrivals.any_large()) parked.peek = peeks_.begin_early(parked.request);
+  parked.of_client = parked_by_client_.try_emplace({request.slot, request.to.link, request.ordered_with}).first;
+  ++parked.of_client->second;
   parked.cost = cost(request);
   bytes += parked.cost;
   request.source->hold(request, parked.wait.reason);
@@ -60,6 +62,7 @@ void RequestScheduler::end_wait(const Parked& parked) {
 // REQUIRES: it is the first of its queue.
 void RequestScheduler::remove(Iterator parked) {
   (parked->cost <= kParkedBytesMax ? parked_bytes_ : large_bytes_) -= parked->cost;
+  if (--parked->of_client->second == 0) parked_by_client_.erase(parked->of_client);
   parked->queue->second.pop_front();
   if (parked->queue->second.empty()) queues_.erase(parked->queue);
   parked_.erase(parked);

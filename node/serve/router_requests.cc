@@ -121,7 +121,8 @@ void RouterRequests::submit(const Sender& sender, const Parsed& parsed, bool is_
   request.may_span = true;
   request.tracks = request.has(protocol::kRequestTracks);
   request.monitored = request.has(protocol::kRequestMonitored);
-  request.client = head.client;
+  request.client = (head.flags & protocol::kPassesOthers) != 0 ? 0 : head.client;
+  request.ordered_with = head.client;
   const protocol::Judgement judged = head.judgement();
   request.users_revision = judged.revision;
   if (!judged.user.empty()) request.user = user_of_scripts(sessions_.users(), judged);

@@ -119,7 +119,8 @@ void Attempt::claim(Locking locking, std::span<const KnownKeys* const> keys, std
       static_cast<void>(reach(slot));  // nothing stays locked for a slot that is not served
       if (locking != Locking::marked) std::ranges::copy(hashes, std::back_inserter(step_in(slot).hashes));
     }
-    for (Slot slot = 0; known->all_slots && slot < kSlotCount; ++slot) step_in(slot).kind = Step::Kind::lock_all;
+    const size_t used_slots = is_in_only_slot() ? 1 : kSlotCount;
+    for (Slot slot = 0; known->all_slots && slot < used_slots; ++slot) step_in(slot).kind = Step::Kind::lock_all;
   }
 
   ConnId link = kNoConn;

@@ -1,5 +1,6 @@
 // Plans for commands on all keys. Walks cover the slots in their order, and then the locks. They show the transaction's
 // own changes and nothing provisional of others, and like those of a router they are no snapshots.
+// Without sharding they are, because the transaction claims the one slot [one-redis].
 #include <algorithm>
 #include <charconv>
 #include <deque>
@@ -337,6 +338,7 @@ std::string change_all_slots(const PlannedCommand& command) {
   protocol::Step step = command.step(Kind::run, 0);
   step.last = command.attempt.known().spared;
   std::string reply = command.attempt.call(step).reply;
+  if (command.attempt.is_in_only_slot()) return reply;
   for (step.slot = 1; step.slot < kSlotCount && !reply.starts_with('-'); ++step.slot) command.attempt.post(step);
   return reply;
 }
@@ -355,6 +357,10 @@ DatabaseSet spared_databases(const protocol::QueuedCommand& command) {
 }
 
 std::string run_on_keyspace(const PlannedCommand& command) {
+  if (command.attempt.is_in_only_slot() && command.spec.id != CommandId::info && !protocol::may_write(command.spec)) {
+    command.attempt.note_all_slots();
+    command.attempt.post(command.step(Kind::lock_all, protocol::kUnshardedSlot, {}));
+  }
   switch (command.spec.id) {
     case CommandId::keys:
       return walk_keys(command);

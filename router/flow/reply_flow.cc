@@ -137,7 +137,9 @@ bool ReplyFlow::takes_many_along(const LinkReview& link, const Outstanding& requ
 bool ReplyFlow::is_heavy(const session::Client& client, const Outstanding* request) const {
   constexpr uint64_t kNewcomerRepliesMax = 16;
   if (client.window.reply_bytes() > session::Window::kLightBytesMax) return true;
-  if (request != nullptr && heavy_places_.contains(request->place)) return true;
+  // Without sharding, the slot says nothing about a client that is known for short replies.
+  const bool is_known_light = dispatcher_.is_unsharded() && client.replies.head() >= kNewcomerRepliesMax;
+  if (request != nullptr && !is_known_light && heavy_places_.contains(request->place)) return true;
   if (heavy_places_.empty() || client.replies.head() >= kNewcomerRepliesMax) return false;
   return client.replies.pending() > kCrowdedRequestsMin ||
          (request == nullptr && heavy_places_.contains(protocol::kNoSlot));

@@ -102,10 +102,11 @@ void route_by_keys(const CommandSpec& command, Args args, const Placing& placing
 }
 
 // A message goes to the head of the slot that its channel's name has, so that those of one channel keep their order.
-void route_to_channel(const CommandSpec& command, Args args, Plan& plan) {
+// Without sharding, it keeps its order with the keys too [messages-in-line].
+void route_to_channel(const CommandSpec& command, Args args, const Placing& placing, Plan& plan) {
   plan.keys.clear();
   if (!protocol::publishes(command)) return send_to(kKeylessPlace, plan);
-  const Place place = protocol::slot_of(args[1]);
+  const Place place = placing.placement.is_unsharded() ? protocol::kUnshardedSlot : protocol::slot_of(args[1]);
   plan.keys.push_back({place, 0, 1});
   send_to(place, plan);
 }
@@ -143,7 +144,7 @@ void route(const CommandSpec& command, Args args, const Placing& placing, Plan& 
       plan.kind = Plan::Kind::scan;
       return;
     case Routing::channel:
-      return route_to_channel(command, args, plan);
+      return route_to_channel(command, args, placing, plan);
     case Routing::coordinator:
       return send_to(command.has(protocol::kLockCommand) ? kLockPlace : kRingPlace, plan);
     case Routing::session:

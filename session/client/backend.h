@@ -115,6 +115,8 @@ class Backend {
                                                    std::span<const std::string_view> args) const = 0;
   // Whether the request may be taken up while earlier ones are queued; see Clients::set_queued().
   [[nodiscard]] virtual bool may_follow(const Client& /*client*/, const ParsedRequest& /*request*/) { return false; }
+  // Whether a read of this slot needs no message if it waits for the client's writes in flight [read-after-commit].
+  [[nodiscard]] virtual bool reads_after_commit(ClientId /*client*/, Slot /*slot*/) { return false; }
   // Whether the links have room for this request of a heavy client. Otherwise the Backend holds the client.
   [[nodiscard]] virtual bool admits_heavy(const Client& /*client*/, const ParsedRequest& /*request*/) { return true; }
   // Whether one transaction may have keys at both places.

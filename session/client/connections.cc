@@ -177,7 +177,7 @@ void Connections::count_errors(Client& client, uint64_t position, std::string_vi
   });
   client.window.advance(client.replies.head(), client.replies.pending(), took, env_.now.mono);
   // The replies to a pipeline come from several nodes. They leave in one packet, as they would from Redis.
-  if (client.arrivals.is_within_pipeline() && !client.state.stalled) {
+  if (client.state.stalled ? client.holds.has(HoldReason::commit) : client.arrivals.is_within_pipeline()) {
     client.state.output_delayed = true;
     env_.transport.delay_output(client.conn, added);
   } else {
@@ -310,6 +310,14 @@ void Connections::check_output(Client& client) {
     env_.transport.set_reading(client.conn, false);
 }
 
+// This hold is frequent and short, so it makes no system call. The socket is read until more input comes.
+void Connections::hold_for_commit(Client& client, size_t older_output) {
+  client.holds.add(HoldReason::commit);
+  client.state.stalled = client.state.output_delayed = true;
+  const size_t unsent = env_.transport.unsent(client.conn);
+  if (unsent > older_output) env_.transport.delay_output(client.conn, unsent - older_output);
+}
+
 [[gnu::noinline]] void Connections::hold_for_window(Client& client) {
   client.window.note_full(client.replies.head(), client.replies.pending(), env_.now.mono);
   hold(client, HoldReason::pipeline);
@@ -340,6 +348,7 @@ void Connections::release(Client& client, HoldReason reason) {
 
 [[gnu::noinline]] void Connections::release_for_backlog(Client& client) {
   if (client.replies.pending() == 0) release(client, HoldReason::order);
+  if (client.replies.pending() == 0) release(client, HoldReason::commit);
   if (client.window.has_room(client.replies.pending())) release(client, HoldReason::pipeline);
   if (client.memory.output_bytes + client.replies.waiting_bytes() <= kOutputBytesSoftMax)
     release(client, HoldReason::output);

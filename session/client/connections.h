@@ -90,6 +90,9 @@ class Connections {
 
   // ---- Holds
   void hold(Client& client, HoldReason reason);
+  // Holds the client until its requests are answered. Their replies wait for the rest of the pipeline, unless there are
+  // `older_output` bytes before them.
+  void hold_for_commit(Client& client, size_t older_output);
   void release(Client& client, HoldReason reason);  // does nothing without such a hold
   void hold_for_backlog(Client& client) {
     if (client.window.is_full(client.replies.pending())) hold_for_window(client);

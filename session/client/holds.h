@@ -28,6 +28,7 @@ enum class HoldReason : uint8_t {
   parked,     // too many bytes are parked
   link,       // a link has no room for its requests, or for their replies
   placement,  // its requests are routed again, since the placement rules have changed
+  commit,     // its next read can be a local one when its writes are answered [read-after-commit]
   // At nodes.
   slot,     // the slot is between two chains, or this head has no lease or too much to commit
   busy,     // the slot is busy with an execution that takes long
@@ -65,8 +66,8 @@ class Holds {
 
  private:
   static constexpr auto kNames = std::to_array<std::string_view>(
-      {"turn", "pipeline", "output", "order", "pause", "login", "users", "blocked", "execution", "room", "parked",
-       "link", "placement", "slot", "busy", "keys", "script", "log", "receipt"});
+      {"turn",   "pipeline", "output",    "order",  "pause", "login", "users", "blocked", "execution", "room",
+       "parked", "link",     "placement", "commit", "slot",  "busy",  "keys",  "script",  "log",       "receipt"});
   static_assert(kNames.size() == static_cast<size_t>(HoldReason::count_));
 
   uint32_t total_ = 0;

@@ -85,6 +85,12 @@ void ListenerLinks::change(const protocol::Listeners& changes, Micros now, Micro
   for (const auto& [id, node] : nodes_) tell(node.link, changes);
 }
 
+void ListenerLinks::delay(uint64_t version, Micros until) {
+  auto at = std::ranges::find_if(known_here_, [version](const auto& known) { return known.first >= version; });
+  if (at == known_here_.end() || at->first != version) at = known_here_.emplace(at, version, until);
+  at->second = std::max(at->second, until);
+}
+
 // A node that keeps messages has said before whether it has missed anything.
 void ListenerLinks::on_known(ConnId link, uint64_t version) {
   for (auto& [id, node] : nodes_) {

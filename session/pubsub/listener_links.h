@@ -28,6 +28,8 @@ class ListenerLinks {
 
   // Tells what Subscriptions::take_changes() has returned. The changes are in force at `known_here` at the earliest.
   void change(const protocol::Listeners& changes, Micros now, Micros known_here = 0);
+  // The changes from `version` on are not in force before `until`.
+  void delay(uint64_t version, Micros until);
   // Whether there was any change. Before that, update() has nothing to do.
   [[nodiscard]] bool in_use() const { return version_ != 0; }
   // Call it once in a turn, after change() and on_frame(). `self` is kNoMember at a router. `link_to` returns kNoConn

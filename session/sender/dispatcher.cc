@@ -19,11 +19,12 @@ constexpr uint32_t kHotFrom = 4;
 // Whether a parked place has to wait for requests that are in flight. A head that serves may hold a blocking command
 // until that of an earlier waiter arrives, which may be parked here. So those do not count [waiter-turn].
 bool awaits_replies(const SlotQueue& queue) {
+  constexpr size_t kLookedAtMax = 256;
   uint32_t left = queue.out();
   if (!queue.serving()) return left > 0;
   size_t looked_at = 0;
   for (const Outstanding& request : queue.requests()) {
-    if (left == 0 || ++looked_at > SlotQueue::kLookBackMax) break;
+    if (left == 0 || ++looked_at > kLookedAtMax) break;
     if (!request.out() || request.replica_read) continue;
     if ((request.flags & protocol::kRequestWaits) == 0) break;
     --left;
@@ -81,7 +82,7 @@ Outstanding& Dispatcher::keep(const Submission& submission) {
 }
 
 void Dispatcher::discard(SlotQueue& queue, Outstanding& request) {
-  queue.remove(request);
+  queue.remove(request, last_requests_);
   order_.remove(request);
   pool_.remove(request);
   misplaced_ -= request.misplaced ? 1 : 0;
@@ -129,7 +130,7 @@ void Dispatcher::look_ahead(Lane& lane, uint64_t id) {
   }
   Outstanding& request = keep(submission);
   request.came_at = now;
-  order_.add(request, submission.key);
+  order_.add(request, submission.key, !request.alone && follows_read(request));
   if (!request.deferred) return enqueue(request, now);
   parked_bytes_ += request.cost();
 }
@@ -146,8 +147,8 @@ void Dispatcher::submit_apart(Submission leg, const Past& past, Micros now) {
   if (read.deferred) {
     parked_bytes_ += read.cost();
   } else if (past.lane != nullptr && reads_anywhere_ && !queue.has_unknown_outcome() &&
-             !queue.may_have_request_of(read.to.ticket.client)) {
-    queue.append(read);
+             queue.last_of(read.to.ticket.client, last_requests_) == nullptr) {
+    queue.append(read, last_requests_);
     read.alone = read.replica_read = true;
     send(queue, read, *past.lane);
   } else {
@@ -158,43 +159,9 @@ void Dispatcher::submit_apart(Submission leg, const Past& past, Micros now) {
 void Dispatcher::enqueue(Outstanding& request, Micros now) {
   SlotQueue& queue = queues_[request.place];
   if (queue.empty()) request.alone = true;
-  queue.append(request);
+  queue.append(request, last_requests_);
   if (queue.order_constraint(request).kind == SlotQueue::OrderConstraint::Kind::none) request.alone = true;
   if (!try_replica_read(queue, request)) queue_for_head(queue, request, now);
-}
-
-// What may have happened to the request while it was deferred is handled as for a parked one.
-void Dispatcher::release(Outstanding& request, Micros now) {
-  const Activity activity(request);
-  if (const std::string_view error = receiver_.has_waited(request); !error.empty()) {
-    park_deferred(request, now);
-    parked_bytes_ -= request.cost();
-    next_retry_ = now;
-    return finish(queues_[request.place], request, Ending::not_run, error);
-  }
-  if (request.misplaced || is_refused(request) || receiver_.must_return(request.to)) {
-    park_deferred(request, now);
-    next_retry_ = now;
-    return;
-  }
-  order_.end_deferral(request);
-  parked_bytes_ -= request.cost();
-  enqueue(request, now);
-}
-
-void Dispatcher::park_deferred(Outstanding& request, Micros now) {
-  order_.end_deferral(request);
-  queues_[request.place].append(request);
-  queues_.park(queues_[request.place], now);
-}
-
-// The deferred requests of its client wait as long. They are extended once, however many requests they wait for.
-void Dispatcher::wait_on(Outstanding& request, Micros deadline) {
-  pool_.extend(request, deadline);
-  if (request.pipeline == nullptr) return;
-  auto& deferred = request.pipeline->deferred;
-  if (deferred.empty() || (!request.deferred && deferred.front().deadline >= deadline)) return;
-  for (Outstanding& behind : deferred) pool_.extend(behind, deadline);
 }
 
 void Dispatcher::send(SlotQueue& queue, Outstanding& request, Lane& lane) {
@@ -203,6 +170,11 @@ void Dispatcher::send(SlotQueue& queue, Outstanding& request, Lane& lane) {
     header.flags |= protocol::kRequestJudged;
     header.judged.revision = judge_->users().list().revision;
     if (request.user != nullptr) header.judged.user = request.user->name();
+  }
+  // A request that is to settle an unknown outcome must not pass the write in question [run-once].
+  if (is_unsharded_ && is_slot(request.place) && header.client == 0 && !queue.has_unknown_outcome()) {
+    header.flags |= protocol::kPassesOthers;
+    header.client = request.to.ticket.client;
   }
   queue.sent(request);
   request.sent_at = now_;
@@ -377,7 +349,7 @@ bool Dispatcher::take_answer(SlotQueue& queue, Outstanding& request, Epoch epoch
 
 bool Dispatcher::has_earlier_pending(SlotQueue& queue, Outstanding& read) const {
   if (read.alone || &queue.requests().front() == &read) return false;
-  return !receiver_.is_next(read.to) && queue.own_before(read) != nullptr;
+  return !receiver_.is_next(read.to) && SlotQueue::own_before(read) != nullptr;
 }
 
 SharedBytes Dispatcher::release_held(SlotQueue& queue, Outstanding& read) {
@@ -389,9 +361,8 @@ SharedBytes Dispatcher::release_held(SlotQueue& queue, Outstanding& read) {
 // The read waits in the order of the head. So do its client's later reads that are in flight at that member or were
 // answered there: they could show an older state than the head shows now.
 void Dispatcher::redirect_to_head(SlotQueue& queue, Outstanding& read, Micros now) {
-  const ClientId client = read.to.ticket.client;
-  for (auto at = queue.requests().iterator_to(read); at != queue.requests().end(); ++at) {
-    if (at->to.ticket.client != client || !(at->replica_read || at->held)) continue;
+  for (Outstanding* at = &read; at != nullptr; at = at->own_next) {
+    if (!at->replica_read && !at->held) continue;
     take_back(queue, *at);
     queue_for_head(queue, *at, now);
   }
@@ -411,8 +382,7 @@ void Dispatcher::take_back(SlotQueue& queue, Outstanding& request) {
 // not be used, and then this is called for it.
 void Dispatcher::retry_held_reads(SlotQueue& queue, Outstanding& request, Micros now) {
   if (!queue.holds_any()) return;
-  for (auto at = std::next(queue.requests().iterator_to(request)); at != queue.requests().end(); ++at) {
-    if (at->to.ticket.client != request.to.ticket.client) continue;
+  for (Outstanding* at = request.own_next; at != nullptr; at = at->own_next) {
     if (at->is_write()) continue;
     if (!at->held) return;
     take_back(queue, *at);
@@ -582,9 +552,7 @@ void Dispatcher::tick(Micros now) {
     receiver_.timed_out(pool_.begin()->place);
     give_up(*pool_.begin(), now);
   }
-  if (order_.has_changes()) {
-    for (Outstanding* const request : order_.take_free()) release(*request, now);
-  }
+  if (order_.has_changes()) release_deferred(now);
   if (next_retry_ > now) return;
   next_retry_ = kNever;
   queues_.for_each_parked([&](SlotQueue& queue) { advance_parked(queue, now); });

@@ -129,9 +129,12 @@ class Dispatcher {
   [[nodiscard]] bool may_bypass(Place slot, ClientId client, bool alone) {
     const SlotQueue& queue = queues_[slot];
     if (queue.parked() || queue.has_unknown_outcome()) return false;
-    return alone || !(queue.may_have_request_of(client) || order_.defers(client, slot));
+    return alone || (queue.last_of(client, last_requests_) == nullptr && !order_.defers(client, slot));
   }
-  void load_queue(Place slot) { load_ahead(&queues_[slot]); }  // into the cache
+  // Whether the client's latest request for the slot is a write in flight.
+  [[nodiscard]] bool ends_with_sent_write(Place slot, ClientId client);
+  [[nodiscard]] bool is_unsharded() const { return is_unsharded_; }  // by the last table
+  void load_queue(Place slot) { load_ahead(&queues_[slot]); }        // into the cache
   [[nodiscard]] protocol::JointRead::OfSlot knowledge_of(Place slot) {
     return {slot, queues_[slot].epoch(), queues_[slot].committed_below()};
   }
@@ -228,6 +231,8 @@ class Dispatcher {
   void give_up_refused(SlotQueue& queue);
   [[nodiscard]] bool refuse_at_once(const Submission& submission);
   void enqueue(Outstanding& request, Micros now);
+  [[nodiscard]] bool follows_read(const Outstanding& request);
+  void release_deferred(Micros now);
   void release(Outstanding& request, Micros now);
   void park_deferred(Outstanding& request, Micros now);
   void send_to_leader(Outstanding& request, protocol::Request header, Lane& lane);
@@ -271,10 +276,12 @@ class Dispatcher {
   uint64_t revoked_at_ = 0;       // as of the last follow_users()
   size_t read_locality_ = 0;
   bool reads_anywhere_ = true;
+  bool is_unsharded_ = false;
   Micros slow_after_ = kNever;
   uint16_t more_flags_ = 0;  // of each request
   Micros now_ = 0;           // of this turn
   SlotQueues queues_;
+  LastRequests last_requests_;
   Micros next_retry_ = kNever;  // no later than the first retry that is due among the places that can be probed
   RequestPool pool_;
   PipelineOrder order_;

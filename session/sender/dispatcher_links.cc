@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <set>
 
+#include "protocol/placement_rules.h"
 #include "session/sender/dispatcher.h"
 #include "session/sender/joint_reads.h"
 
@@ -117,6 +118,7 @@ void Dispatcher::on_open(Micros now) {
 // This delays all requests, and runs for each of some dozen tables while slots move. So it touches only the queues that
 // the table concerns: all queues together are far larger than a cache.
 void Dispatcher::on_table(const protocol::TableMessage& table, bool is_new_generation, Micros now) {
+  is_unsharded_ = std::ranges::find(table.rules, protocol::kUnshardedRule) != table.rules.end();
   const auto changed = queues_.learn_epochs(table, is_new_generation);
   std::vector<Place> out;
   for (const Outstanding& request : pool_) {

@@ -78,6 +78,9 @@ struct Outstanding : InFlight {
 
   ListHook queue_hook;     // in the list of its place, in order of arrival, or among the deferred requests
   ListHook deadline_hook;  // in the list of all requests, by deadline
+  // The neighbours among its client's requests in the list of its place.
+  Outstanding* own_previous = nullptr;
+  Outstanding* own_next = nullptr;
   Place place = 0;
   uint8_t db = 0;
   uint16_t flags = 0;         // of protocol::RequestFlag
@@ -91,6 +94,7 @@ struct Outstanding : InFlight {
   bool builds = false;
   Rank rank = Rank::none;
   bool was_sent = false;
+  bool is_indexed = false;        // see LastRequests
   uint16_t unknown_outcomes = 0;  // unknown outcomes in its place when it was sent last, see SlotQueue
   uint32_t attempt = 0;           // the attempt under which it was sent last [client-order]
   uint64_t number = 0;            // the number of a write [run-once]

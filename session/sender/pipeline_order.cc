@@ -91,15 +91,15 @@ void find_free(Pipeline& pipeline, std::vector<Outstanding*>& free) {
 }  // namespace
 
 // A request that may have to wait is deferred. take_free() decides that exactly, once for all requests of a turn.
-void PipelineOrder::add_to_pipeline(Outstanding& request, std::string_view key) {
+void PipelineOrder::add_to_pipeline(Outstanding& request, std::string_view key, bool follows_read) {
   Pipeline* const found = find(request.to.ticket.client);
   const bool is_behind = found != nullptr && !found->deferred.empty() && found->deferred_at.contains(request.place);
-  if (request.rank == Rank::none && !is_behind) return;
+  if (request.rank == Rank::none && !is_behind && !follows_read) return;
   Pipeline& pipeline = found != nullptr ? *found : begin_pipeline(request.to.ticket.client);
   request.pipeline = &pipeline;
   request.builds = false;
   ++pipeline.requests;
-  bool may_wait = is_behind;
+  bool may_wait = is_behind || follows_read;
   for (size_t rank = 0; rank < awaited_ranks(request); ++rank)
     may_wait = may_wait || may_wait_for(pipeline, rank, request);
   if (may_wait) defer(pipeline, request, key);

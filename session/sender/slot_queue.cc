@@ -7,7 +7,44 @@
 
 namespace chainring::session {
 
-void SlotQueue::append(Outstanding& request) {
+namespace {
+
+LastRequests::key_type index_key_of(const Outstanding& request) { return {request.place, request.to.ticket.client}; }
+
+[[gnu::noinline]] void add_to_index(Outstanding& request, LastRequests& index) {
+  request.is_indexed = true;
+  request.own_previous = std::exchange(index[index_key_of(request)], &request);
+  if (request.own_previous != nullptr) request.own_previous->own_next = &request;
+}
+
+[[gnu::noinline]] void remove_from_index(Outstanding& request, LastRequests& index) {
+  Outstanding* const previous = std::exchange(request.own_previous, nullptr);
+  Outstanding* const next = std::exchange(request.own_next, nullptr);
+  request.is_indexed = false;
+  if (previous != nullptr) previous->own_next = next;
+  if (next != nullptr) {
+    next->own_previous = previous;
+  } else if (previous != nullptr) {
+    index[index_key_of(request)] = previous;
+  } else {
+    index.erase(index_key_of(request));
+  }
+}
+
+}  // namespace
+
+const Outstanding* SlotQueue::last_of(ClientId client, const LastRequests& index) const {
+  if (requests_.empty()) return nullptr;
+  if (requests_.back().to.ticket.client == client) return &requests_.back();
+  const auto last = index.find({requests_.back().place, client});
+  return last == index.end() ? nullptr : last->second;
+}
+
+void SlotQueue::append(Outstanding& request, LastRequests& index) {
+  if (!requests_.empty()) {
+    if (!requests_.back().is_indexed) add_to_index(requests_.back(), index);
+    add_to_index(request, index);
+  }
   if (request.is_write()) {
     request.number = next_number_++;
   } else {
@@ -16,9 +53,10 @@ void SlotQueue::append(Outstanding& request) {
   requests_.push_back(request);
 }
 
-void SlotQueue::remove(Outstanding& request) {
+void SlotQueue::remove(Outstanding& request, LastRequests& index) {
   ASSERT(!request.out() && !request.held, "what is out or held is taken back before it is removed");
   if (!request.is_write()) --reads_;
+  if (request.is_indexed) remove_from_index(request, index);
   settle_number(request);
   requests_.erase(requests_.iterator_to(request));
 }
@@ -59,26 +97,20 @@ void SlotQueue::take_number_back(Outstanding& read) {
 
 bool SlotQueue::waits_for_read(const Outstanding& write) const {
   if (reads_ == 0 || !write.is_write() || write.alone) return false;
-  size_t looked_at = 0;
-  for (auto before = requests_.iterator_to(write); before != requests_.begin();) {
-    --before;
-    if (!before->is_write() && before->to.ticket.client == write.to.ticket.client) return true;
-    if (++looked_at == kLookBackMax) return true;
+  for (const Outstanding* before = write.own_previous; before != nullptr; before = before->own_previous) {
+    if (!before->is_write()) return true;
+    if (before->out() && !before->alone) break;  // it has waited for the reads before it
   }
   return false;
 }
 
 SlotQueue::OrderConstraint SlotQueue::order_constraint(const Outstanding& request) const {
   if (request.alone) return {};
-  size_t looked_at = 0;
-  for (auto before = requests_.iterator_to(request); before != requests_.begin();) {
-    --before;
-    if (before->to.ticket.client == request.to.ticket.client && !before->held) {
-      if (!before->out()) return {OrderConstraint::Kind::waits, nullptr};
-      return before->replica_read ? OrderConstraint{OrderConstraint::Kind::member, before->lane}
-                                  : OrderConstraint{OrderConstraint::Kind::head, nullptr};
-    }
-    if (++looked_at == kLookBackMax) return {OrderConstraint::Kind::waits, nullptr};
+  for (const Outstanding* before = request.own_previous; before != nullptr; before = before->own_previous) {
+    if (before->held) continue;
+    if (!before->out()) return {OrderConstraint::Kind::waits, nullptr};
+    return before->replica_read ? OrderConstraint{OrderConstraint::Kind::member, before->lane}
+                                : OrderConstraint{OrderConstraint::Kind::head, nullptr};
   }
   return {};
 }
@@ -104,27 +136,10 @@ Outstanding* SlotQueue::first_waiting() {
 
 bool SlotQueue::would_overtake(const Outstanding& read) const {
   if (read.alone || (!parked_ && replica_reads_ == 0)) return false;
-  for (auto before = requests_.iterator_to(read); before != requests_.begin();) {
-    --before;
-    if ((before->waits() || before->replica_read) && before->to.ticket.client == read.to.ticket.client) return true;
+  for (const Outstanding* before = read.own_previous; before != nullptr; before = before->own_previous) {
+    if (before->waits() || before->replica_read) return true;
   }
   return false;
-}
-
-bool SlotQueue::may_have_request_of(ClientId client) const {
-  size_t looked_at = 0;
-  return std::any_of(requests_.rbegin(), requests_.rend(), [&](const Outstanding& one) {
-    return one.to.ticket.client == client || ++looked_at == kLookBackMax;
-  });
-}
-
-Outstanding* SlotQueue::own_before(Outstanding& request) {
-  if (request.alone) return nullptr;
-  for (auto before = requests_.iterator_to(request); before != requests_.begin();) {
-    --before;
-    if (before->to.ticket.client == request.to.ticket.client) return &*before;
-  }
-  return nullptr;
 }
 
 void SlotQueue::hold(Outstanding& read) {
@@ -148,10 +163,7 @@ Outstanding* SlotQueue::freed_by(Outstanding& request) {
     before->holds = true;
     return nullptr;
   }
-  const auto next = std::find_if(std::next(requests_.iterator_to(request)), requests_.end(), [&](Outstanding& behind) {
-    return behind.to.ticket.client == request.to.ticket.client;
-  });
-  return next != requests_.end() && next->held ? &*next : nullptr;
+  return request.own_next != nullptr && request.own_next->held ? request.own_next : nullptr;
 }
 
 protocol::Request SlotQueue::header(Place place, const Outstanding& request) const {

@@ -24,11 +24,16 @@
 #include <optional>
 
 #include <boost/intrusive/list.hpp>
+#include <boost/unordered/unordered_flat_map.hpp>
 
 #include "session/sender/outstanding.h"
 #include "session/sender/retry_timer.h"
 
 namespace chainring::session {
+
+// The last request of each client in each place, so that nobody searches among the requests of a thousand clients. A
+// request that has been alone in its queue so far is left out, as most are in a sharded cluster.
+using LastRequests = boost::unordered_flat_map<std::pair<Place, ClientId>, Outstanding*>;
 
 class alignas(64) SlotQueue {
  public:
@@ -37,16 +42,15 @@ class alignas(64) SlotQueue {
                              boost::intrusive::member_hook<Outstanding, ListHook, &Outstanding::queue_hook>,
                              boost::intrusive::constant_time_size<false>>;
 
-  // Appends at the end of the order. A write gets its number.
-  void append(Outstanding& request);
+  // Appends at the end of the order. A write gets its number. REQUIRES: all calls get the same `index`.
+  void append(Outstanding& request, LastRequests& index);
   // The request was answered or given up: its number will not be sent again. REQUIRES: !request.out(), !request.held.
-  void remove(Outstanding& request);
+  void remove(Outstanding& request, LastRequests& index);
+  [[nodiscard]] const Outstanding* last_of(ClientId client, const LastRequests& index) const;  // nullptr for none
 
   // Whether an earlier read of the same client is not answered yet, or its answer is held. The write must wait for that
   // read: if the link broke now, the read would run again after the write, and the client would see its own later write
-  // [client-order]. In a slot with more than kLookBackMax requests this may return true without need. That costs the
-  // slot a round trip and saves the search.
-  static constexpr size_t kLookBackMax = 256;
+  // [client-order].
   [[nodiscard]] bool waits_for_read(const Outstanding& write) const;
 
   // Gives a number to each waiting read for which a write would have to wait, so that both can be in flight together
@@ -60,7 +64,7 @@ class alignas(64) SlotQueue {
       none,    // there is no such request: a read may go to any member
       head,    // it is in flight at the head: this request goes there, too
       member,  // it is a replica read: this one may go to the same `lane`, and nowhere else before
-      waits,   // it waits to be sent (again), or the search was given up
+      waits,   // it waits to be sent (again)
     };
     Kind kind = Kind::none;
     Lane* lane = nullptr;
@@ -75,11 +79,11 @@ class alignas(64) SlotQueue {
   // `read` did.
   [[nodiscard]] bool would_overtake(const Outstanding& read) const;
 
-  // It is true without a search beyond kLookBackMax requests.
-  [[nodiscard]] bool may_have_request_of(ClientId client) const;
   // The client's nearest earlier request, held ones included; nullptr for none.
-  [[nodiscard]] Outstanding* own_before(Outstanding& request);
-  static constexpr uint16_t kHeldMax = 4096;
+  [[nodiscard]] static Outstanding* own_before(const Outstanding& request) {
+    return request.alone ? nullptr : request.own_previous;
+  }
+  static constexpr uint16_t kHeldMax = UINT16_MAX;
   [[nodiscard]] bool can_hold() const { return held_ < kHeldMax; }
   void hold(Outstanding& read);  // REQUIRES: can_hold(), own_before(read), and that it came back
   // The held read whose answer may be given once `request` is removed; nullptr for none.

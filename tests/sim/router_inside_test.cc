@@ -100,6 +100,16 @@ TEST_CASE("Router inside: a pair that is frozen or cut off past its lease return
   for (const PipelineCaller* const reader : readers) CHECK_THAT(scene.reply_of(*reader), Catch::StartsWith("1"));
 }
 
+TEST_CASE("Router inside: without sharding, the reads after writes are calls too", "[read-after-commit]") {
+  PairScene scene({.nodes = 3, .begins_unsharded = true});
+  const Pipeline mixed = {{"SET", "a", "1"}, {"GET", "b"}, {"GET", "a"}, {"INCR", "a"}, {"GET", "a"}};
+  for (const HostId pair : scene.hosts().nodes()) {
+    const uint64_t before = scene.hosts().local_reads(pair);
+    CHECK(scene.reply_of(pair, mixed) == "2");
+    CHECK(scene.hosts().local_reads(pair) - before == 3);
+  }
+}
+
 TEST_CASE("Router inside: a value that the tail lacks is not read", "[local-read]") {
   PairScene scene;
   const HostId pair = scene.member("a", GENERATE(size_t{0}, size_t{1}));

@@ -17,16 +17,22 @@ namespace {
 
 constexpr Place kPlace = 7;
 
-Outstanding& add(SlotQueue& queue, std::deque<Outstanding>& requests, bool write) {
+struct IndexedQueue : SlotQueue {
+  void remove(Outstanding& request) { SlotQueue::remove(request, index); }
+  LastRequests index;
+};
+
+Outstanding& add(IndexedQueue& queue, std::deque<Outstanding>& requests, bool write, ClientId client = 0) {
   Outstanding& request = requests.emplace_back();
   request.place = kPlace;
   request.flags = write ? protocol::kRequestWrite : 0;
-  queue.append(request);
+  request.to.ticket.client = client;
+  queue.append(request, queue.index);
   return request;
 }
 
 TEST_CASE("SlotQueue.append: writes are numbered from one, reads are not") {
-  SlotQueue queue;
+  IndexedQueue queue;
   std::deque<Outstanding> requests;
   CHECK(add(queue, requests, true).number == 1);
   CHECK(add(queue, requests, false).number == 0);
@@ -35,7 +41,7 @@ TEST_CASE("SlotQueue.append: writes are numbered from one, reads are not") {
 }
 
 TEST_CASE("SlotQueue.remove: answered_below is the lowest unanswered number, whatever the order of answers") {
-  SlotQueue queue;
+  IndexedQueue queue;
   std::deque<Outstanding> requests;
   Outstanding& first = add(queue, requests, true);
   Outstanding& read = add(queue, requests, false);
@@ -55,14 +61,14 @@ TEST_CASE("SlotQueue.remove: answered_below is the lowest unanswered number, wha
 TEST_CASE("SlotQueue.remove: answered_below agrees with a set of numbers") {
   rc::prop("any order of arrivals and answers", [](uint64_t seed) {
     SeededRandom random(seed);
-    SlotQueue queue;
+    IndexedQueue queue;
     std::deque<Outstanding> requests;
     std::vector<Outstanding*> open;
     std::set<uint64_t> unanswered;
     uint64_t writes = 0;
     for (int step = 0; step < 200; ++step) {
       if (open.empty() || random.percent(50)) {
-        Outstanding& request = add(queue, requests, random.percent(50));
+        Outstanding& request = add(queue, requests, random.percent(50), random.below(3));
         open.push_back(&request);
         if (request.is_write()) {
           ++writes;
@@ -74,18 +80,23 @@ TEST_CASE("SlotQueue.remove: answered_below agrees with a set of numbers") {
         queue.remove(*open[index]);
         open.erase(open.begin() + static_cast<ptrdiff_t>(index));
       }
+      std::array<const Outstanding*, 3> last{};
+      for (const Outstanding* const one : open) {
+        const Outstanding* const previous = std::exchange(last[one->to.ticket.client], one);
+        RC_ASSERT((previous == one->own_previous));
+      }
+      for (ClientId client = 0; client < last.size(); ++client)
+        RC_ASSERT((queue.last_of(client, queue.index) == last[client]));
       RC_ASSERT(queue.answered_below() == (unanswered.empty() ? writes + 1 : *unanswered.begin()));
     }
   });
 }
 
-TEST_CASE("SlotQueue.waits_for_read: for reads of the same client, and for want of a search in a long queue") {
-  SlotQueue queue;
+TEST_CASE("SlotQueue.waits_for_read: for reads of the same client, however long the queue is") {
+  IndexedQueue queue;
   std::deque<Outstanding> requests;
   const auto of_client = [&](ClientId client, bool write) -> Outstanding& {
-    Outstanding& request = add(queue, requests, write);
-    request.to.ticket.client = client;
-    return request;
+    return add(queue, requests, write, client);
   };
   CHECK_FALSE(queue.waits_for_read(of_client(1, true)));
   Outstanding& read = of_client(1, false);
@@ -95,15 +106,16 @@ TEST_CASE("SlotQueue.waits_for_read: for reads of the same client, and for want 
   queue.remove(read);
   Outstanding& others = of_client(3, false);
   CHECK_FALSE(queue.waits_for_read(of_client(2, true)));
-  for (size_t i = 0; i < SlotQueue::kLookBackMax; ++i) of_client(4, true);
-  CHECK(queue.waits_for_read(of_client(2, true)));
+  for (size_t i = 0; i < 1000; ++i) of_client(4, true);
+  CHECK_FALSE(queue.waits_for_read(of_client(2, true)));
+  CHECK(queue.waits_for_read(of_client(3, true)));
   queue.remove(others);
   queue.remove(requests[4]);
   CHECK_FALSE(queue.waits_for_read(of_client(2, true)));
 }
 
 TEST_CASE("SlotQueue.would_overtake: an earlier request of the same client waits to be sent again") {
-  SlotQueue queue;
+  IndexedQueue queue;
   std::deque<Outstanding> requests;
   Outstanding& first = add(queue, requests, false);
   Outstanding& second = add(queue, requests, false);
@@ -111,12 +123,11 @@ TEST_CASE("SlotQueue.would_overtake: an earlier request of the same client waits
   queue.park();
   CHECK(queue.would_overtake(second));
   CHECK_FALSE(queue.would_overtake(first));
-  first.to.ticket.client = 9;
-  CHECK_FALSE(queue.would_overtake(second));
+  CHECK_FALSE(queue.would_overtake(add(queue, requests, false, 9)));
 }
 
 TEST_CASE("SlotQueue.bounced: the first bounce of an attempt begins the next one, later ones do not") {
-  SlotQueue queue;
+  IndexedQueue queue;
   std::deque<Outstanding> requests;
   Outstanding& a = add(queue, requests, true);
   Outstanding& b = add(queue, requests, false);
@@ -129,7 +140,7 @@ TEST_CASE("SlotQueue.bounced: the first bounce of an attempt begins the next one
 }
 
 TEST_CASE("SlotQueue.serving: an answer counts only when it was sent after the last bounce") {
-  SlotQueue queue;
+  IndexedQueue queue;
   std::deque<Outstanding> requests;
   Outstanding& a = add(queue, requests, true);
   Outstanding& b = add(queue, requests, true);
@@ -149,7 +160,7 @@ TEST_CASE("SlotQueue.serving: an answer counts only when it was sent after the l
 }
 
 TEST_CASE("SlotQueue.header: names the slot, or none for the lock keyspace") {
-  SlotQueue queue;
+  IndexedQueue queue;
   std::deque<Outstanding> requests;
   Outstanding& request = add(queue, requests, true);
   request.db = 3;
@@ -168,14 +179,10 @@ TEST_CASE("SlotQueue.header: names the slot, or none for the lock keyspace") {
 struct TwoLanes {
   test::FakeTransport transport;
   Lane head{transport, 1}, other{transport, 2};
-  SlotQueue queue;
+  IndexedQueue queue;
   std::deque<Outstanding> requests;
 
-  Outstanding& of_client(ClientId client, bool write) {
-    Outstanding& request = add(queue, requests, write);
-    request.to.ticket.client = client;
-    return request;
-  }
+  Outstanding& of_client(ClientId client, bool write) { return add(queue, requests, write, client); }
   void send(Outstanding& request, Lane* lane) {
     request.replica_read = lane == &other;
     queue.sent(request);
@@ -187,7 +194,7 @@ using Kind = SlotQueue::OrderConstraint::Kind;
 
 TEST_CASE("SlotQueue.bond: to the nearest unanswered request of the same client") {
   TwoLanes two;
-  SlotQueue& queue = two.queue;
+  IndexedQueue& queue = two.queue;
   Outstanding& read = two.of_client(1, false);
   CHECK(queue.order_constraint(read).kind == Kind::none);
   two.send(read, &two.other);
@@ -205,16 +212,16 @@ TEST_CASE("SlotQueue.bond: to the nearest unanswered request of the same client"
   CHECK(queue.order_constraint(behind).kind == Kind::none);
 }
 
-TEST_CASE("SlotQueue.bond: whoever is too far to be searched for may be there") {
+TEST_CASE("SlotQueue.bond: the requests of other clients do not count, however many they are") {
   TwoLanes two;
-  for (size_t i = 0; i < SlotQueue::kLookBackMax; ++i) two.send(two.of_client(9, false), &two.other);
-  CHECK(two.queue.order_constraint(two.of_client(1, false)).kind == Kind::waits);
+  for (size_t i = 0; i < 1000; ++i) two.send(two.of_client(9, false), &two.other);
+  CHECK(two.queue.order_constraint(two.of_client(1, false)).kind == Kind::none);
   CHECK(two.queue.order_constraint(two.of_client(9, false)).kind == Kind::member);
 }
 
 TEST_CASE("SlotQueue.must_wait: at the head nothing passes its client's read that roams") {
   TwoLanes two;
-  SlotQueue& queue = two.queue;
+  IndexedQueue& queue = two.queue;
   two.send(two.of_client(1, false), &two.other);
   CHECK(queue.replica_reads() == 1);
   CHECK(queue.out() == 0);
@@ -242,7 +249,7 @@ TEST_CASE("SlotQueue.would_overtake: an earlier request of the same client was a
 
 TEST_CASE("SlotQueue.freed_by: a held read is freed by the last of its client's requests before it") {
   TwoLanes two;
-  SlotQueue& queue = two.queue;
+  IndexedQueue& queue = two.queue;
   Outstanding& first = two.of_client(1, true);
   Outstanding& second = two.of_client(1, true);
   two.send(two.of_client(2, false), &two.head);
@@ -257,8 +264,8 @@ TEST_CASE("SlotQueue.freed_by: a held read is freed by the last of its client's 
   queue.hold(read);
   answer(next);
   queue.hold(next);
-  CHECK(queue.own_before(read) == &second);
-  CHECK(queue.own_before(first) == nullptr);
+  CHECK(SlotQueue::own_before(read) == &second);
+  CHECK(SlotQueue::own_before(first) == nullptr);
   CHECK(queue.order_constraint(next).kind == Kind::head);  // a held one is passed over
   CHECK(queue.waits_for_read(two.of_client(1, true)));
   CHECK(queue.freed_by(second) == nullptr);
@@ -277,7 +284,7 @@ TEST_CASE("SlotQueue.freed_by: a held read is freed by the last of its client's 
 
 TEST_CASE("SlotQueue.doubtful: after a write was given up, until the head answers what was sent after that") {
   TwoLanes two;
-  SlotQueue& queue = two.queue;
+  IndexedQueue& queue = two.queue;
   Outstanding& before = two.of_client(1, false);
   two.send(before, &two.head);
   CHECK_FALSE(queue.has_unknown_outcome());
@@ -303,7 +310,7 @@ TEST_CASE("SlotQueue.header: a write that may have run says so, a read need not"
 
 TEST_CASE("SlotQueue.header: says that all writes were answered, until one times out and a later one is committed") {
   TwoLanes two;
-  SlotQueue& queue = two.queue;
+  IndexedQueue& queue = two.queue;
   const auto all_answered = [&](const Outstanding& request) {
     return (queue.header(kPlace, request).flags & protocol::kRequestAllAnswered) != 0;
   };

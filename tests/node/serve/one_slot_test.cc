@@ -1,0 +1,113 @@
+// The requests at a node of a cluster without sharding.
+#include "protocol/wire/channel_messages.h"
+#include "tests/node/transaction/part.h"
+
+#include <catch2/catch.hpp>
+
+namespace chainring::node::test {
+namespace {
+
+struct OneSlotServer : Scene {
+  explicit OneSlotServer(const std::vector<MemberId>& chain = {kSelf}) {
+    rules = {std::string(protocol::kUnshardedRule)};
+    serve(chain);
+    link = router();
+  }
+  // The writes get the ids 1, 2 and so on.
+  void write_bytes(std::string_view bytes, uint16_t flags, uint64_t of_client = 0) {
+    protocol::Request request;
+    request.id = request.number = ++writes;
+    request.slot = protocol::kUnshardedSlot;
+    request.epoch = 1;
+    request.flags = flags | protocol::kRequestWrite | protocol::kRequestHeadAnswers;
+    request.client = of_client;
+    send(link, FrameType::request, request, bytes);
+    settle();
+  }
+  void write(const Words& words, uint16_t flags = 0, uint64_t of_client = 0) {
+    std::string bytes;
+    protocol::append_request(bytes, words);
+    write_bytes(bytes, flags, of_client);
+  }
+  // A transaction holds these keys, and no others.
+  void lock_keys(const Words& keys) {
+    std::vector<TransactionLocks::Recorded> locks;
+    for (const std::string_view key : keys) locks.push_back({{1, 9, 1}, {engine::hash_key(key, kHashSeed)}});
+    const_cast<Store&>(node.store()).locks().set_recorded(protocol::kUnshardedSlot, std::move(locks));
+    settle();
+  }
+
+  ConnId link = kNoConn;
+  uint64_t writes = 0;
+};
+
+}  // namespace
+
+TEST_CASE("Node without sharding: other clients pass one that waits for a key", "[clients-wait-apart]") {
+  OneSlotServer head;
+  head.lock_keys({"a"});
+  head.write({"INCR", "a"}, protocol::kPassesOthers, 7);
+  head.write({"INCR", "b"}, protocol::kPassesOthers, 7);
+  head.write({"INCR", "a"}, protocol::kPassesOthers, 8);
+  head.write({"INCR", "b"}, protocol::kPassesOthers, 9);
+  head.write({"INCR", "b"});  // it may be of any client
+  head.write({"INCR", "b"}, protocol::kPassesOthers, 9);
+  CHECK(head.replies(head.link) == Said{"4 0 1 :1\r\n"});
+  head.lock_keys({});
+  CHECK(head.replies(head.link) ==
+        Said{"1 0 1 :1\r\n", "2 0 1 :2\r\n", "3 0 1 :2\r\n", "5 0 1 :3\r\n", "6 0 1 :4\r\n"});
+}
+
+TEST_CASE("Node without sharding: a flush of the only slot is misplaced under other rules", "[one-redis]") {
+  OneSlotServer head;
+  head.write({"FLUSHALL"}, protocol::kOnlySlot);
+  SECTION("they are in force") { head.rules.clear(); }
+  SECTION("they may be in force elsewhere") { head.next_rules.emplace(); }
+  head.table(1, {kSelf});
+  head.write({"FLUSHALL"}, protocol::kOnlySlot);
+  CHECK(head.replies(head.link) == Said{"1 0 1 +OK\r\n", "2 6 1 "});
+}
+
+TEST_CASE("Node without sharding: a flush in a transaction changes no other slot", "[one-redis]") {
+  OneSlotServer head;
+  head.write_bytes(work({{"SET", "a", "1"}, {"FLUSHALL"}, {"INCR", "a"}}),
+                   protocol::kRequestTransaction | protocol::kRequestSpans);
+  CHECK(head.replies(head.link) == Said{"1 0 1 *3\r\n+OK\r\n+OK\r\n:1\r\n"});
+  CHECK(head.node.store().chains().applied(1) == 0);
+}
+
+TEST_CASE("Node without sharding: a subscriber that has missed a message finds the write before it",
+          "[messages-in-line]") {
+  OneSlotServer head({kSelf, kOther});
+  const ConnId tail = head.living_peer = head.successor();
+  const ConnId listener = head.router(0xa1);
+  const auto is_confirmed = [&] {
+    return std::ranges::count(head.frames(listener), FrameType::listeners_known, &Frame::type) > 0;
+  };
+  head.write({"SET", "a", "1"});
+  head.write({"PUBLISH", "news", "1"});
+  head.send(listener, FrameType::listeners,
+            protocol::Listeners{1, true, 0, {{protocol::ChannelKind::channel, "news", 1}}});
+  head.pass(ChannelLeases::kHeldFor + kMicrosPerMilli);
+  CHECK(head.replies(head.link).empty());
+  CHECK_FALSE(is_confirmed());
+  head.acknowledge(tail, protocol::kUnshardedSlot, 1);
+  head.pass(kMicrosPerMilli);
+  CHECK(head.replies(head.link).size() == 2);
+  CHECK(is_confirmed());
+}
+
+TEST_CASE("Node without sharding: cluster clients find one master for all slots", "[one-redis]") {
+  Scene scene;
+  scene.rules = {std::string(protocol::kUnshardedRule)};
+  scene.edit_table = [](protocol::TableMessage& map) {
+    map.ranges = {{0, 99, 1, {kOther}, 0, {}, {}}, {100, kSlotCount - 1, 1, {kThird}, 0, {}, {}}};
+  };
+  scene.serve({kOther});
+  const ConnId client = scene.client();
+  CHECK_THAT(scene.say(client, "CLUSTER SLOTS"),
+             Catch::StartsWith("*1\r\n*3\r\n:0\r\n:16383\r\n") && Catch::Contains(":7402"));
+  CHECK(scene.say(client, "MSET a 1 b 2") == "-MOVED 15495 127.0.0.1:7402\r\n");
+}
+
+}  // namespace chainring::node::test

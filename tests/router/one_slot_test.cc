@@ -1,0 +1,80 @@
+// A router of a cluster without sharding.
+#include "base/text.h"
+#include "tests/router/rig.h"
+
+#include <catch2/catch.hpp>
+
+namespace chainring::router {
+namespace {
+
+// Node 1 heads the slot of all keys.
+struct OneSlotRig : test::Rig {
+  OneSlotRig() {
+    protocol::TableMessage map = table({1, 2});
+    map.rules = {std::string(protocol::kUnshardedRule)};
+    publish(map);
+    client = connect();
+  }
+  test::Arrived only_request() {
+    const std::vector<test::Arrived> arrived = requests(1);
+    REQUIRE(arrived.size() == 1);
+    CHECK(arrived[0].header.slot == protocol::kUnshardedSlot);
+    CHECK(requests(2).empty());
+    return arrived[0];
+  }
+
+  ConnId client = kNoConn;
+};
+
+TEST_CASE_METHOD(OneSlotRig, "Router without sharding: a command on many keys is one request", "[one-redis]") {
+  send(client, concat(GENERATE("FLUSHALL", "SWAPDB 0 1", "DEL a b", "MGET a b", "MSET a 1 b 2", "EVAL x 0"), "\r\n"));
+  reply(1, only_request().header.id, "+OK\r\n");
+  CHECK(read(client) == "+OK\r\n");
+}
+
+TEST_CASE_METHOD(OneSlotRig, "Router without sharding: a flush that meets other rules becomes a transaction",
+                 "[one-redis]") {
+  send(client, "FLUSHALL\r\n");
+  const test::Arrived first = only_request();
+  CHECK((first.header.flags & protocol::kOnlySlot) != 0);
+  reply(1, first.header.id, {}, 1, protocol::ReplyStatus::misplaced);
+  publish(table({1, 2}));
+  advance(20);
+  const test::Arrived second = only_request();
+  CHECK((second.header.flags & protocol::kRequestSpans) != 0);
+  reply(1, second.header.id, "+OK\r\n");
+  CHECK(read(client) == "+OK\r\n");
+}
+
+TEST_CASE_METHOD(OneSlotRig, "Router without sharding: writes and messages stream in their order",
+                 "[messages-in-line]") {
+  send(client, "SET a 1\r\nPUBLISH b 1\r\nSET c 1\r\nPUBLISH d 1\r\nGET e\r\n");
+  std::string names;
+  for (const test::Arrived& one : requests(1)) append_text(names, one.args[1], one.header.slot);
+  CHECK(names == "a0b0c0d0e0");
+}
+
+TEST_CASE_METHOD(OneSlotRig, "Router without sharding: a write that waits for a read stops no other client",
+                 "[clients-wait-apart]") {
+  send(client, "GET a\r\nSET a 1\r\n");
+  const test::Arrived first = only_request();
+  send(connect(), "SET b 1\r\n");
+  const test::Arrived other = only_request();
+  CHECK((other.header.flags & protocol::kPassesOthers) != 0);
+  CHECK(other.header.client != first.header.client);
+  reply(1, first.header.id, "$-1\r\n");
+  CHECK(only_request().header.client == first.header.client);
+}
+
+TEST_CASE_METHOD(OneSlotRig, "Router without sharding: nothing passes a write that has timed out",
+                 "[clients-wait-apart]") {
+  send(client, "SET a 1\r\n");
+  only_request();
+  advance(3000);
+  REQUIRE(read(client) == test::kUnknown);
+  send(connect(), "GET b\r\n");
+  CHECK((only_request().header.flags & protocol::kPassesOthers) == 0);
+}
+
+}  // namespace
+}  // namespace chainring::router
