@@ -27,11 +27,9 @@ namespace {
 static_assert(kStringBytesMax == protocol::kBulkBytesMax, "what a client may say, it may store");
 // The bytes of the keys that expire() removes in one call. They become one record for each slot.
 constexpr size_t kExpiredBytesMax = size_t{16} << 20;
+constexpr size_t kExpiredFieldsMax = 1000;  // in one call of expire_keys()
 // Of strings that compress() looks at in one call: some tenths of a millisecond.
 constexpr uint64_t kCompressedAtOnceMax = 128 << 10;
-
-// A reply with a longer string or element is written in parts.
-constexpr uint64_t kPacedBytes = uint64_t{8} << 20;
 
 // An element takes two bytes or more, so such a value has fewer elements than a command looks at between two paces.
 constexpr uint64_t kSmallValueBytesMax = 2 * kElementsPerPace;
@@ -170,7 +168,8 @@ Status Database::apply(Slot slot, std::string_view ops) {
   return apply_ops(state_->store, slot, ops);
 }
 
-size_t Database::expire(std::span<const protocol::SlotRange> slots, Millis now, size_t keys_max, Ops& ops) {
+size_t Database::expire(std::span<const protocol::SlotRange> slots, Millis now, size_t keys_max, Ops& ops,
+                        const HeldKeys& held) {
   KeyStore& store = state_->store;
   store.uses().set_clock(now);
   size_t removed = 0;
@@ -182,6 +181,11 @@ size_t Database::expire(std::span<const protocol::SlotRange> slots, Millis now, 
       uint8_t db = 0;
       const Entry* first_due = store.first_deadline(*due, db);
       const Key key = store.key_in(*due, first_due->key(), db);
+      if (held && held(key.slot, key.hash)) {
+        if (*due == last) return;
+        first = static_cast<Slot>(*due + 1);
+        continue;
+      }
       bytes += key.text.size();
       removed += state_->remove_expired(key, *first_due, now, keys_max - removed, ops);
       state_->expire_from = static_cast<Slot>((*due + 1) % kSlotCount);
@@ -195,6 +199,21 @@ size_t Database::expire(std::span<const protocol::SlotRange> slots, Millis now, 
     if (first < from) expire_range(first, std::min<Slot>(last, static_cast<Slot>(from - 1)));
   }
   return removed;
+}
+
+void Database::expire_keys(Slot slot, std::span<const uint64_t> key_hashes, Millis now, Ops& ops,
+                           const HeldKeys& held) {
+  size_t left = key_hashes.size() + kExpiredFieldsMax;
+  size_t bytes = 0;
+  for (uint8_t db = 0; db < kDatabaseCount; ++db) {
+    for (const uint64_t hash : key_hashes) {
+      const Entry* const entry = state_->store.find_by_hash({hash, slot, db});
+      if (entry == nullptr || entry->next_deadline() > now || (held && held(slot, hash))) continue;
+      bytes += entry->key().size();
+      left -= std::min(left, state_->remove_expired({entry->key(), hash, slot, db}, *entry, now, left, ops));
+      if (left == 0 || bytes >= kExpiredBytesMax) return;
+    }
+  }
 }
 
 void Database::set_eviction(const EvictionSettings& settings) {
@@ -221,9 +240,10 @@ bool Database::spares_small_protected_keys() const {
 
 KeyCounts Database::counts() const { return {state_->store.keys(), state_->store.expiring_keys()}; }
 
-Victims Database::find_victims(std::span<const protocol::SlotRange> slots, uint64_t bytes, Random& random) const {
+Victims Database::find_victims(std::span<const protocol::SlotRange> slots, uint64_t bytes, Random& random,
+                               const HeldKeys& held) const {
   if (!has_evictable_keys()) return {};
-  return engine::find_victims(state_->store, state_->protection, slots, bytes, state_->eviction_samples, random);
+  return engine::find_victims(state_->store, state_->protection, slots, bytes, state_->eviction_samples, random, held);
 }
 
 uint64_t Database::evict(const Victim& victim, Ops& ops) {
@@ -250,7 +270,8 @@ void Database::set_compression(bool compresses_new, bool expands, bool loads) {
 }
 
 // A value that is used often does not stay compressed (KeyStore::after_reading, Call::find).
-Database::Compressed Database::compress(std::span<const protocol::SlotRange> slots, size_t keys_max, Random& random) {
+Database::Compressed Database::compress(std::span<const protocol::SlotRange> slots, size_t keys_max, Random& random,
+                                        const HeldKeys& held) {
   KeyStore& store = state_->store;
   Compressed done;
   const uint64_t total = count_keys(store, slots, Sampled::all_keys);
@@ -263,16 +284,17 @@ Database::Compressed Database::compress(std::span<const protocol::SlotRange> slo
     done.bytes += bytes;
     tried_bytes += store.reshaper().learn_from(*key.entry);
     if (!Reshaper::is_compressible(*key.entry)) continue;
-    const uint64_t saved =
-        store.reshaper().compress(store.key_in(key.slot, key.entry->key(), key.db), Compressor::Source::stored);
+    const Key place = store.key_in(key.slot, key.entry->key(), key.db);
+    if (held && held(place.slot, place.hash)) continue;
+    const uint64_t saved = store.reshaper().compress(place, Compressor::Source::stored);
     done.saved_bytes += saved;
     tried_bytes += saved > 0 ? bytes : bytes / 4;  // most values that stay plain were skipped
   }
   return done;
 }
 
-size_t Database::repack(Slot slot, CopyCursor& cursor, size_t keys_max, Allocator& allocator) {
-  return state_->store.reshaper().repack(slot, cursor, keys_max, allocator);
+size_t Database::repack(Slot slot, CopyCursor& cursor, size_t keys_max, Allocator& allocator, const HeldKeys& held) {
+  return state_->store.reshaper().repack(slot, cursor, keys_max, allocator, held);
 }
 
 void Database::note_uses(std::span<const KeyPlace> keys) {
@@ -440,8 +462,19 @@ uint64_t Database::slot_bytes(Slot slot, uint8_t db) const {
   return keys == nullptr ? 0 : keys->entry_bytes;
 }
 
+uint64_t Database::string_bytes_max(Slot slot, uint8_t db) const {
+  const uint64_t stored = std::min(slot_bytes(slot, db), state_->store.largest_string_bytes());
+  if (strings_compressed() == 0) return stored;
+  return std::max(stored, std::min<uint64_t>(stored * kCompressionRatioMax, kCompressedTextMax));
+}
+
+uint64_t Database::plain_bytes(Slot slot, std::string_view key, uint8_t db) const {
+  const Entry* const entry = state_->store.find(state_->store.key_in(slot, key, db));
+  return entry == nullptr ? 0 : entry->plain_bytes();
+}
+
 bool Database::is_long_string(Slot slot, std::string_view key, uint8_t db) const {
-  if (slot_bytes(slot, db) < kPacedBytes) return false;
+  if (state_->store.largest_string_bytes() < kPacedBytes || slot_bytes(slot, db) < kPacedBytes) return false;
   const Entry* const entry = state_->store.find(state_->store.key_in(slot, key, db));
   return entry != nullptr && entry->type() == ValueType::string && entry->text_size() > kPacedBytes;
 }

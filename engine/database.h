@@ -62,6 +62,8 @@ struct ExecContext {
   // answer at the end of these slots.
   std::span<const protocol::SlotRange> slots;
   bool scan_ends = false;  // SCAN answers 0 at the end of these slots, since no other member's slots follow
+  // If it is set, KEYS of a single slot returns the page that begins at this position (engine/generic/key_pages.h).
+  std::optional<uint64_t> page;
   size_t reply_bytes_max = protocol::kReplyBytesMax;  // for MGET, KEYS and SCAN: a longer reply is an error
   // Not owned, may be null. SCAN writes here the range of slots that it has looked at, since it looks only at some of
   // `slots`.
@@ -95,6 +97,9 @@ struct ExecContext {
   // A key or field has expired when its deadline is not later than this. Everything else goes by `now`.
   [[nodiscard]] Millis expiry_time() const { return std::min(now, expiry_stops_at); }
 };
+
+// A reply with a longer string or element is written in parts.
+inline constexpr uint64_t kPacedBytes = uint64_t{8} << 20;
 
 struct DatabaseOptions {
   uint64_t hash_seed = 0;  // the cluster's, so that SCAN positions mean the same on every member [slot-coverage]
@@ -175,8 +180,12 @@ class Database {
 
   // Removes up to `keys_max` keys of the given slots that have expired by `now`, and adds a drop for each to `ops`.
   // Returns the number of removed keys. It finds keys by their deadline, without sampling. It ends early after very
-  // long keys, but removes at least one. The head of a slot calls this [head-expires].
-  size_t expire(std::span<const protocol::SlotRange> slots, Millis now, size_t keys_max, Ops& ops);
+  // long keys, but removes at least one. The head of a slot calls this [head-expires]. It leaves a slot when its next
+  // key is held.
+  size_t expire(std::span<const protocol::SlotRange> slots, Millis now, size_t keys_max, Ops& ops,
+                const HeldKeys& held = {});
+  // The same for the keys with these hashes, in all databases. It ends early after very long keys or very many fields.
+  void expire_keys(Slot slot, std::span<const uint64_t> key_hashes, Millis now, Ops& ops, const HeldKeys& held);
   // The earliest deadline of any key in any slot; INT64_MAX when no key has one. After DEL it may be too early.
   [[nodiscard]] Millis earliest_deadline() const;
   // The same for the keys of one slot that have these hashes, in all databases. No hashes stand for all its keys.
@@ -190,9 +199,10 @@ class Database {
   // Whether eviction spares all protected keys that are as small as locks [locks-outlast-values]. It may draw a sample.
   [[nodiscard]] bool spares_small_protected_keys() const;
   // Finds some of the coldest keys of these slots, enough for about `bytes` if a short search can. There are none only
-  // if the policy spares all keys there, or if nearly all are protected. It changes no key, and also works in slots
-  // with a suspended command.
-  [[nodiscard]] Victims find_victims(std::span<const protocol::SlotRange> slots, uint64_t bytes, Random& random) const;
+  // if the policy spares all keys there, or if nearly all are protected or held. It changes no key, and also works in
+  // slots with a suspended command.
+  [[nodiscard]] Victims find_victims(std::span<const protocol::SlotRange> slots, uint64_t bytes, Random& random,
+                                     const HeldKeys& held = {}) const;
   // Removes the key, adds a drop to `ops`, and returns the key's bytes. Returns 0 and does nothing if the key is gone
   // or has been used since it was found. The head of the slot calls this [heads-evict].
   uint64_t evict(const Victim& victim, Ops& ops);
@@ -211,11 +221,12 @@ class Database {
     uint64_t bytes = 0;  // of these keys
     uint64_t saved_bytes = 0;
   };
-  Compressed compress(std::span<const protocol::SlotRange> slots, size_t keys_max, Random& random);
+  Compressed compress(std::span<const protocol::SlotRange> slots, size_t keys_max, Random& random,
+                      const HeldKeys& held = {});
   // Moves about `keys_max` entries of the slot out of sparse pages, from the cursor on, and returns their number. The
-  // slot is done when cursor.db is kDatabaseCount. REQUIRES: no command is suspended in the slot, and none of its
-  // changes can be undone.
-  size_t repack(Slot slot, CopyCursor& cursor, size_t keys_max, Allocator& allocator);
+  // slot is done when cursor.db is kDatabaseCount. REQUIRES: no command is suspended in the slot, and all keys whose
+  // changes can be undone are held.
+  size_t repack(Slot slot, CopyCursor& cursor, size_t keys_max, Allocator& allocator, const HeldKeys& held = {});
 
   // These keys were read at another member [read-hints]. Keys that are gone are ignored, and so is KeyPlace::db.
   void note_uses(std::span<const KeyPlace> keys);
@@ -252,7 +263,11 @@ class Database {
   // the text: until the key is next changed, and that of `scratch`. REQUIRES: db < kKeyspaceCount.
   [[nodiscard]] std::optional<KeyView> view(Slot slot, std::string_view key, uint8_t db, TextScratch& scratch) const;
   [[nodiscard]] uint64_t slot_bytes(Slot slot, uint8_t db) const;  // of its keys and values
-  // Whether the key holds a string whose reply is better written in parts. In most slots that needs no search.
+  // No string of the slot is longer than this. It takes no search.
+  [[nodiscard]] uint64_t string_bytes_max(Slot slot, uint8_t db) const;
+  // The memory that the key would take without compression; 0 if it is not there.
+  [[nodiscard]] uint64_t plain_bytes(Slot slot, std::string_view key, uint8_t db) const;
+  // Whether the key holds a string whose reply is better written in parts. Usually that needs no search.
   [[nodiscard]] bool is_long_string(Slot slot, std::string_view key, uint8_t db) const;
   // Whether the key is absent, or has so small a value that reading all of it needs no pacer. REQUIRES: key.hash is
   // hash_of(name).

@@ -64,11 +64,9 @@ size_t Garbage::free_some_of_table(Item& item, size_t elements_max) {
   size_t freed = 0;
   for (Entry* entry : entries) {
     freed += std::min(entry->elements(), kElementsFreedAtOnceMax);
-    const bool is_pinned = snapshots_ != nullptr && snapshots_->is_pinned(entry);
-    if (is_pinned || entry->elements() > kElementsFreedAtOnceMax) {  // it is counted on its own from now on
-      item.bytes -= entry->memory_bytes();
-      bytes_ -= entry->memory_bytes();
-    }
+    const uint64_t bytes = entry->memory_bytes();  // it is freed now, or counted on its own [freed-in-steps]
+    item.bytes -= bytes;
+    bytes_ -= bytes;
     add(entry);
   }
   return freed;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <boost/unordered/unordered_flat_set.hpp>
+
 #include "engine/table/hash_table_impl.h"
 
 namespace chainring::engine {
@@ -70,6 +72,24 @@ struct SampledPart {
   uint8_t db;
   uint64_t from;  // a random hash
 };
+
+// [spread-sample]. Adds the part as short runs at regular distances, unless it takes most of the table's `keys`.
+// Returns whether there are several runs, which may overlap.
+bool add_runs(SampledPart part, uint64_t keys, std::vector<SampledPart>& parts) {
+  const uint64_t runs = part.count > keys / 2 ? 1 : std::max<uint64_t>(part.count / kSampledRunKeys, 1);
+  const uint64_t count = part.count;
+  for (uint64_t run = 0; run < runs; ++run, part.from += UINT64_MAX / runs) {
+    part.count = (count + run) / runs;
+    parts.push_back(part);
+  }
+  return runs > 1;
+}
+
+void drop_repeated(std::vector<SampledKey>& sample) {
+  boost::unordered_flat_set<const Entry*> seen;
+  seen.reserve(sample.size());
+  std::erase_if(sample, [&seen](const SampledKey& key) { return !seen.insert(key.entry).second; });
+}
 
 // A bucket has its oldest keys first, so the keys beyond `end` are chosen at random, among those from `begin` on.
 void drop_surplus(std::vector<SampledKey>& sample, size_t begin, size_t end, Random& random) {
@@ -151,6 +171,7 @@ std::vector<SampledKey> sample_keys(const KeyStore& store, std::span<const proto
   }
   for (const auto& [slot, before] : reached) load_ahead(store.keyspace(slot, 0));
   std::vector<SampledPart> parts;
+  bool may_overlap = false;
   for (auto& [slot, before] : reached) {
     uint64_t left = population.count(slot);
     for (uint8_t db = 0; left > 0; ++db) {
@@ -158,7 +179,8 @@ std::vector<SampledKey> sample_keys(const KeyStore& store, std::span<const proto
       if (keys == nullptr) continue;
       const uint64_t here = population.count(slot, db, *keys);
       left -= here;
-      if (const uint64_t count = before.take(here); count > 0) parts.push_back({keys, count, slot, db, random.next()});
+      if (const uint64_t count = before.take(here); count > 0)
+        may_overlap |= add_runs({keys, count, slot, db, random.next()}, here, parts);
     }
   }
   for (const SampledPart& part : parts) part.keys->table.load_bucket(part.from);
@@ -175,6 +197,7 @@ std::vector<SampledKey> sample_keys(const KeyStore& store, std::span<const proto
       add_sampled_among_kept(part, population, passed, random, sample);
     }
   }
+  if (may_overlap) drop_repeated(sample);
   for (const SampledKey& key : sample) load_ahead(key.entry);
   for (const SampledKey& key : sample) key.entry->load_value();
   return sample;

@@ -86,6 +86,9 @@ class KeyStore {
     return {text, hash_of(text), slot, db};
   }
 
+  // The memory of the largest entry with a string that this store has ever had.
+  [[nodiscard]] uint64_t largest_string_bytes() const { return largest_string_bytes_; }
+
   [[nodiscard]] Entry* find(const Key& key) const;
   [[nodiscard]] const Entry* find_by_hash(const KeyPlace& key) const;
   // These load keys with their values, and elements of one value, so that the waits for memory overlap. REQUIRES:
@@ -262,6 +265,7 @@ class KeyStore {
   std::vector<std::unique_ptr<OtherKeyspaces>> spare_for_notes_;
   std::vector<Counts> counts_;  // by slot, in one array, so that sampling reads little memory
   SlotMinimum earliest_;
+  uint64_t largest_string_bytes_ = 0;
   uint64_t memory_bytes_ = 0;  // without garbage_
   Garbage garbage_;
   Undo* undo_ = nullptr;

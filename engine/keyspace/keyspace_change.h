@@ -55,7 +55,10 @@ class KeyStore::Change {
   void learn(const Entry* entry) {
     if (store_.kept_ != nullptr) [[unlikely]]
       store_.kept_->learn(key_, *entry);
-    keys_.entry_bytes += entry->memory_bytes();
+    const uint64_t bytes = entry->memory_bytes();
+    keys_.entry_bytes += bytes;
+    if (bytes > store_.largest_string_bytes_ && entry->type() == ValueType::string)
+      store_.largest_string_bytes_ = bytes;
     if (entry->is_protected()) [[unlikely]]
       add_protected(as_protected(entry));
     if (!entry->timed()) return;

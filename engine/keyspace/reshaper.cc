@@ -169,10 +169,11 @@ void Reshaper::after_reading(const Key& key) {
   reshape(key, Entry::make_string(key.text, entry->text(scratch), entry->deadline()));
 }
 
-size_t Reshaper::repack(Slot slot, CopyCursor& cursor, size_t keys_max, Allocator& allocator) {
+size_t Reshaper::repack(Slot slot, CopyCursor& cursor, size_t keys_max, Allocator& allocator, const HeldKeys& held) {
   size_t looked_at = 0;
   const auto move = [&](Entry* entry) {
     ++looked_at;
+    if (held && held(slot, store_.hash_of(entry->key()))) return entry;
     return store_.is_pinned(entry) ? entry : Entry::repacked(entry, allocator);
   };
   while (cursor.db < kDatabaseCount && looked_at < keys_max) {

@@ -13,6 +13,7 @@
 #include "engine/compression/dictionary_exchange.h"
 #include "engine/copying_cursor.h"
 #include "engine/keyspace/entry.h"
+#include "engine/table/key_place.h"
 
 namespace chainring::engine {
 
@@ -60,7 +61,7 @@ class Reshaper {
 
   // Moves entries of the cursor's slot out of sparse pages, about `keys_max` of them, and advances the cursor. Returns
   // how many it has looked at. Notes and guests stay. REQUIRES: nobody holds a pointer into the slot.
-  size_t repack(Slot slot, CopyCursor& cursor, size_t keys_max, Allocator& allocator);
+  size_t repack(Slot slot, CopyCursor& cursor, size_t keys_max, Allocator& allocator, const HeldKeys& held);
 
   // Whether a string that replaces this entry is compressed like that of a new key.
   [[nodiscard]] bool compresses_successor(const Entry& old);

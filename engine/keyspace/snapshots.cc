@@ -69,6 +69,18 @@ void Snapshots::free_later(const std::shared_ptr<Garbage>& dropped) {
   });
 }
 
+void Snapshots::free_before(Keyspace& kept, uint64_t position, size_t keys_max) {
+  std::vector<Entry*> entries;
+  kept.table.take_some(keys_max, entries, kept.table.bucket_start(position << (64 - kPositionBits)));
+  const auto garbage = std::make_shared<Garbage>();
+  garbage->set_snapshots(this);
+  for (Entry* entry : entries) {
+    kept.entry_bytes -= entry->memory_bytes();
+    garbage->add(entry);
+  }
+  free_later(garbage);
+}
+
 bool Snapshots::has_one_after(uint64_t cut) const {
   return std::ranges::any_of(readers_, [cut](const Reader* reader) { return reader->cut() > cut; });
 }

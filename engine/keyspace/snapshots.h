@@ -66,7 +66,7 @@ class Snapshots {
     virtual void on_swapped(Slot slot, const Keyspace& one, const Keyspace& other) = 0;
     [[nodiscard]] virtual bool reads(Slot slot, const Keyspace& keys) = 0;
     // The keys are in `kept` now, which is nullptr if there were none. REQUIRES: reads(slot, keys).
-    virtual void on_dropped(Slot slot, const Keyspace& keys, const std::shared_ptr<const Keyspace>& kept) = 0;
+    virtual void on_dropped(Slot slot, const Keyspace& keys, const std::shared_ptr<Keyspace>& kept) = 0;
     virtual void check_limit() = 0;
   };
   class Pin {
@@ -85,7 +85,10 @@ class Snapshots {
   static Snapshots& join(KeyStore& store, Reader& reader);
   static void leave(KeyStore& store, Reader& reader);  // REQUIRES: it has no pins and no kept keys
   void pin(Pin& pin, const Entry& entry);
-  void unpin(Pin& pin);  // does nothing if it has no entry
+  void unpin(Pin& pin);
+  // Frees about `keys_max` keys before `position` in a table that the store has dropped [freed-in-steps].
+  // REQUIRES: no reader needs these keys, and position < kEndPosition.
+  void free_before(Keyspace& kept, uint64_t position, size_t keys_max);  // does nothing if it has no entry
   [[nodiscard]] QueuedTexts& texts() { return texts_; }
   // KeyStore::free_some() calls `free_part` until that returns false. The store does not count the memory meanwhile,
   // because it would refuse writes for it [backup-yields].

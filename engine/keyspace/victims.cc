@@ -38,19 +38,21 @@ bool lacks_large_values(const KeyStore& store, const std::vector<SampledKey>& sa
   return 4 * bytes < sample.size() * mean_bytes(store);
 }
 
-// A sample that lacks the large values, or has only protected keys, is drawn again, larger. Lowers `total` to about the
-// number of evictable keys.
+// A sample that lacks the large values, or has only protected or held keys, is drawn again, larger. Lowers `total` to
+// about the number of evictable keys.
 std::vector<SampledKey> sample_evictable(const KeyStore& store, Protection& protection,
                                          std::span<const protocol::SlotRange> slots, Sampled which, uint64_t& total,
-                                         uint64_t wanted, Random& random) {
+                                         uint64_t wanted, Random& random, const HeldKeys& held) {
   for (;; wanted *= 4) {
     std::vector<SampledKey> sample = sample_keys(store, slots, which, total, wanted, random);
     if (wanted < std::min(total, kSampledKeysForLargeValues) && lacks_large_values(store, sample)) continue;
-    if (store.protected_keys().keys == 0) return sample;
+    if (store.protected_keys().keys == 0 && !held) return sample;
     const size_t drawn = sample.size();
     protection.note_sampled(drawn);
     protection.update();
     std::erase_if(sample, [&](const SampledKey& key) { return protection.spares(key.db, *key.entry); });
+    if (held)
+      std::erase_if(sample, [&](const SampledKey& key) { return held(key.slot, store.hash_of(key.entry->key())); });
     if (sample.empty() && wanted < std::min(total, kSampledKeysMax)) continue;
     total = total * sample.size() / std::max<size_t>(drawn, 1);
     return sample;
@@ -61,7 +63,7 @@ std::vector<SampledKey> sample_evictable(const KeyStore& store, Protection& prot
 
 // The sample grows with the bytes that are needed. So it includes large values even when they are few among many keys.
 Victims find_victims(const KeyStore& store, Protection& protection, std::span<const protocol::SlotRange> slots,
-                     uint64_t bytes, uint32_t samples, Random& random) {
+                     uint64_t bytes, uint32_t samples, Random& random, const HeldKeys& held) {
   const Sampled which = sampled_by_policy(store);
   uint64_t total = count_keys(store, slots, which);
   if (total == 0) return {};
@@ -69,7 +71,7 @@ Victims find_victims(const KeyStore& store, Protection& protection, std::span<co
   const uint64_t count =
       std::max(std::clamp(total / kKeysPerVictim, kVictimsMin, kVictimsMax), bytes / mean_bytes(store));
   const std::vector<SampledKey> sample = sample_evictable(
-      store, protection, slots, which, total, std::min(std::min(count, total) * parts, kSampledKeysMax), random);
+      store, protection, slots, which, total, std::min(std::min(count, total) * parts, kSampledKeysMax), random, held);
   if (sample.empty()) return {};
 
   std::vector<RankedKey> ranked;

@@ -19,7 +19,7 @@ namespace chainring::engine {
 // about `bytes`, but takes at most about a millisecond. REQUIRES: a policy other than noeviction.
 [[nodiscard]] Victims find_victims(const KeyStore& store, Protection& protection,
                                    std::span<const protocol::SlotRange> slots, uint64_t bytes, uint32_t samples,
-                                   Random& random);
+                                   Random& random, const HeldKeys& held = {});
 
 // The victim's entry, or nullptr if the key is gone, has been used since it was sampled, or may not be evicted any
 // more.

@@ -93,7 +93,7 @@ class Snapshot::State final : public Snapshots::Reader {
 
   bool reads(Slot slot, const Keyspace& keys) override { return find_walk(slot, &keys) != nullptr; }
 
-  void on_dropped(Slot slot, const Keyspace& keys, const std::shared_ptr<const Keyspace>& kept) override {
+  void on_dropped(Slot slot, const Keyspace& keys, const std::shared_ptr<Keyspace>& kept) override {
     std::vector<Walk>& walks = progress_[slot]->walks;
     std::swap(*find_walk(slot, &keys), walks.back());
     if (kept == nullptr) return end_last_walk(walks);
@@ -118,14 +118,18 @@ class Snapshot::State final : public Snapshots::Reader {
     const Keyspace* keys;
     uint8_t db;  // at the cut
     UnreadItems unread;
-    std::shared_ptr<const Keyspace> kept;  // owns `keys` if the store has dropped them
+    std::shared_ptr<Keyspace> kept;  // owns `keys` if the store has dropped them
+  };
+  using NameView = std::pair<uint8_t, std::string_view>;
+  struct NameOrder : std::less<> {
+    bool operator()(NameView one, NameView other) const { return one < other; }
   };
   struct Progress {
     [[nodiscard]] bool has_name(uint8_t db, const Entry& entry) const {
-      return !names.empty() && names.contains({db, std::string(entry.key())});
+      return !names.empty() && names.contains(NameView{db, entry.key()});
     }
-    std::vector<Walk> walks;                          // the last one is read first
-    std::set<std::pair<uint8_t, std::string>> names;  // the keys that got late changes while the slot was unsettled
+    std::vector<Walk> walks;                                     // the last one is read first
+    std::set<std::pair<uint8_t, std::string>, NameOrder> names;  // keys with late changes while the slot was unsettled
     uint64_t name_bytes = 0;
   };
 
@@ -182,10 +186,18 @@ class Snapshot::State final : public Snapshots::Reader {
       work = walk.unread.visit_next(walk.keys->table, work_max, bytes_of, [&](const Entry& entry) {
         if (!progress.has_name(walk.db, entry)) saved_.write_or_save(entry, walk.db, out);
       });
-      if (walk.unread.empty()) end_last_walk(progress.walks);
+      walk.unread.empty() ? end_last_walk(progress.walks) : free_read_keys(walk, work);
     }
     if (progress.walks.empty()) end_slot(slot);
     return work;
+  }
+
+  // It frees more keys than `work` has read, to catch up with those that were read before the flush.
+  void free_read_keys(Walk& walk, size_t work) {
+    if (walk.kept.use_count() != 1) return;
+    progress_bytes_ -= walk.kept->memory_bytes();
+    snapshots_.free_before(*walk.kept, walk.unread.position(), 2 * work / kItemWorkBytes);
+    progress_bytes_ += walk.kept->memory_bytes();
   }
 
   void end_slot(Slot slot) {

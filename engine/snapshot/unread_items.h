@@ -24,6 +24,7 @@ class UnreadItems {
         cell_shift_(kPositionBits - static_cast<int>(std::bit_width(std::max(kCellsPerItem * items, kCellsMin - 1)))) {}
 
   [[nodiscard]] bool empty() const { return position_ == kEndPosition; }
+  [[nodiscard]] uint64_t position() const { return position_; }  // all items before it have been visited
   [[nodiscard]] uint64_t held_bytes() const { return mark_bytes_; }
 
   // Call it before the item with this hash is added, changed or removed.

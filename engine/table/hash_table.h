@@ -78,8 +78,9 @@ class HashTable {
   // Moves all items to another table. REQUIRES: that one is empty and has the same seed.
   void move_to(HashTable& empty);
   // Empties the table in steps: adds about `items_max` items to `out`, which the caller owns then. It is finished when
-  // size() is 0. Until then the table may only be emptied further or destroyed. Its memory is given back on the way.
-  void take_some(size_t items_max, std::vector<Item*>& out);
+  // size() is 0. Until then the table may only be emptied, moved or destroyed. Its memory is given back on the way.
+  // It stops at `end`, and the rest can still be scanned. REQUIRES: `end` is the start of a bucket, or kEndPosition.
+  void take_some(size_t items_max, std::vector<Item*>& out, uint64_t end = kEndPosition);
 
   // Adds the items from `position` to the end of its bucket to `out`, and returns the next position, or kEndPosition.
   // The first position is 0. A few items from just before the position may come too, if it was returned by a table of

@@ -264,10 +264,10 @@ void HashTable<Item>::clear() {
 }
 
 template <class Item>
-void HashTable<Item>::take_some(size_t items_max, std::vector<Item*>& out) {
+void HashTable<Item>::take_some(size_t items_max, std::vector<Item*>& out, uint64_t end) {
   const size_t enough = out.size() + items_max;
   while (taken_below_ != kEndPosition && size_ != 0) {
-    if (out.size() >= enough) return;
+    if (out.size() >= enough || taken_below_ >= end) return;
     const uint64_t hash = taken_below_ << (64 - kPositionBits);
     Segment* home = segment(hash);
     taken_below_ = scan(taken_below_, out);
@@ -289,6 +289,7 @@ void HashTable<Item>::move_to(HashTable& empty) {
   std::swap(bucket_bytes_, empty.bucket_bytes_);
   std::swap(only_, empty.only_);
   std::swap(directory_, empty.directory_);
+  std::swap(taken_below_, empty.taken_below_);
   std::swap(depth_, empty.depth_);
   std::swap(deepest_segments_, empty.deepest_segments_);
 }

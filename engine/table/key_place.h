@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 
 #include "base/ids.h"
 
@@ -16,5 +17,8 @@ struct KeyPlace {
   uint8_t db = 0;
 };
 inline constexpr size_t kLookedAheadMax = 16;  // keys at once
+
+// Whether background work must leave the key with this hash as it is, in all databases. An empty function holds no key.
+using HeldKeys = std::function<bool(Slot slot, uint64_t hash)>;
 
 }  // namespace chainring::engine

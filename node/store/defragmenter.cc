@@ -4,6 +4,7 @@
 
 #include "base/settings/memory_budget.h"
 #include "engine/keyspace/small_blocks.h"
+#include "node/store/held_keys.h"
 
 namespace chainring::node {
 namespace {
@@ -18,6 +19,7 @@ constexpr Micros kAskInterval = 3 * kMicrosPerSecond;
 // A step takes about a quarter of a millisecond, and so about a third of a processor.
 constexpr size_t kRepackedKeysPerStep = 1000;
 constexpr Micros kStepInterval = kMicrosPerMilli / 2;
+constexpr uint32_t kWaitedStepsMax = 2000;
 constexpr Micros kFirstPause = kMicrosPerSecond, kPauseMax = 600 * kMicrosPerSecond;
 // Between two batches of a move there may be a map without any change. An operator may also pause a move for long.
 constexpr Micros kBatchGapMax = kMicrosPerSecond / 2, kBatchTimeMax = 60 * kMicrosPerSecond;
@@ -81,12 +83,16 @@ void Defragmenter::measure(Allocator& allocator, Micros now) {
   cursor_ = {};
 }
 
-// A slot that is in use is left for the next pass, because a suspended command holds pointers into it.
+// A suspended command holds pointers into its slot. That slot may have all keys, so the pass waits for it. A slot that
+// stays busy is left for the next pass.
 void Defragmenter::step(Allocator& allocator) {
+  const engine::HeldKeys held = keys_held_by(locks_);
   for (size_t done = 0; is_running() && done < kRepackedKeysPerStep; ++done) {
     const auto slot = static_cast<Slot>(slot_);
-    const bool is_in_use = busy_.contains(slot) || locks_.any(slot);
-    if (!is_in_use) done += database_->repack(slot, cursor_, kRepackedKeysPerStep - done, allocator);
+    const bool is_in_use = busy_.contains(slot);
+    if (is_in_use && ++waited_steps_ < kWaitedStepsMax) return;
+    waited_steps_ = 0;
+    if (!is_in_use) done += database_->repack(slot, cursor_, kRepackedKeysPerStep - done, allocator, held);
     if (!is_in_use && cursor_.db < engine::kDatabaseCount) continue;
     ++slot_;
     cursor_.db = 0;

@@ -51,6 +51,7 @@ class Defragmenter {
   uint64_t least_sparse_bytes_ = 0;  // since the last pass
   uint32_t slot_ = kSlotCount;       // at which the pass stands
   engine::CopyCursor cursor_;
+  uint32_t waited_steps_ = 0;  // in a row, for that slot
   Micros move_ends_at_ = 0;
   uint64_t most_data_bytes_ = 0;  // since the move began
   Micros measure_at_ = 0;

@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "engine/keyspace/key_store.h"
+#include "node/store/held_keys.h"
 #include "node/usage/usage.h"
 #include "protocol/wire/runs.h"
 
@@ -69,7 +70,7 @@ bool Eviction::has_kept_keys_to_walk() const {
 
 void Eviction::work(const ring::Table& table, bool may_change, Now now) {
   if (has_kept_keys_to_walk()) database_->store().kept_keys()->work(kWalkedKeptKeysPerTurnMax);
-  // Keys that move into one slot keep it locked, so they have to be compressed as they arrive [loads-compressed].
+  // Keys move uncompressed, and faster than samples would find them [loads-compressed].
   const bool gets_keys = table.placement().is_moving() && memory_.evicts() && memory_.saved_bytes() > 0;
   if (may_change || memory_.is_loading()) memory_.update_compression(gets_keys);
   compression_goes_on_ = false;
@@ -113,7 +114,8 @@ void Eviction::follow(const ring::Table& table) {
 
 void Eviction::compress(Micros now) {
   if (!trial_.is_due(now)) return;
-  trial_.note(database_->compress(undisturbed({{0, kSlotCount - 1}}), kCompressedKeysPerTurnMax, random_), now);
+  const Slots idle = busy_.others_among({{0, kSlotCount - 1}});
+  trial_.note(database_->compress(idle, kCompressedKeysPerTurnMax, random_, keys_held_by(locks_)), now);
   compression_goes_on_ = trial_.is_due(now) && memory_.wants_compression();
 }
 
@@ -173,11 +175,19 @@ Eviction::Shared& Eviction::shared_with(const ring::Table& table, MemberId membe
   return at->second;
 }
 
-// Busy and locked slots are sampled too: their cold keys can go in a moment, and no hot key shall go in their place.
+// Busy slots and locked keys are sampled too: cold keys can go in a moment, and no hot key shall go in their place.
 // That ends when they have kept this head from evicting for long.
 void Eviction::sample(Shared& shared, uint64_t bytes, Micros now) {
   const bool is_stuck = shared.blocked_since <= now - EvictionRounds::kAnswerTimeout;
-  shared.victims = database_->find_victims(is_stuck ? undisturbed(shared.slots) : shared.slots, bytes, random_);
+  if (is_stuck) {
+    const Slots idle = busy_.others_among(shared.slots);
+    shared.victims = database_->find_victims(idle, bytes, random_, keys_held_by(locks_));
+    // The locked keys may be so many that the sample has met no others.
+    if (shared.victims.keys.empty())
+      shared.victims = database_->find_victims(locks_.without_locks(idle), bytes, random_);
+  } else {
+    shared.victims = database_->find_victims(shared.slots, bytes, random_);
+  }
   shared.sampled_at = now;
   if (is_stuck && !busy_.any() && locks_.empty()) shared.blocked_since = kNever;
 }
@@ -206,12 +216,21 @@ void Eviction::pay_debts(const ring::Table& table, Now now) {
   }
 }
 
+// Victims in a busy slot are kept, so that each round does not draw another sample in vain.
+bool Eviction::waits_for_busy_slots(Shared& shared, Micros now) {
+  const auto is_busy = [this](const engine::Victim& victim) { return busy_.contains(victim.slot); };
+  if (shared.victims.keys.empty() || !std::ranges::all_of(shared.victims.keys, is_busy)) return false;
+  shared.blocked_since = std::min(shared.blocked_since, now);
+  return shared.blocked_since > now - EvictionRounds::kAnswerTimeout;
+}
+
 // A debt that a fresh sample cannot pay is dropped. The member's next statement renews it.
 void Eviction::pay_debt(const ring::Table& table, MemberId member, size_t& keys_left, Micros now) {
   MemberLevels& levels = memory_.member_levels();
   MemberLevels::Member& owed = levels.members().at(member);
   Shared& shared = shared_.at(member);
   std::vector<engine::Victim>& victims = shared.victims.keys;
+  if (owed.debt > 0 && waits_for_busy_slots(shared, now)) owed.debt = 0;
   size_t loaded = 0;
   for (bool may_sample = true; owed.debt > 0 && keys_left > 0;) {
     if (victims.empty() || victims.back().coldness < owed.level.least_coldness) {
@@ -223,7 +242,8 @@ void Eviction::pay_debt(const ring::Table& table, MemberId member, size_t& keys_
     loaded = (loaded == 0 ? load_victims(chains_, victims) : loaded) - 1;
     const engine::Victim victim = victims.back();
     victims.pop_back();
-    if (busy_.contains(victim.slot) || locks_.any(victim.slot) || !chains_.heads(victim.slot, 0)) {
+    if (busy_.contains(victim.slot) || is_key_held(locks_, victim.slot, victim.hash) ||
+        !chains_.heads(victim.slot, 0)) {
       shared.blocked_since = std::min(shared.blocked_since, now);
     } else if (const uint64_t bytes = database_->evict(victim, ops_); bytes > 0) {
       levels.note_eviction(table.range(victim.slot), bytes);

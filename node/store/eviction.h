@@ -63,7 +63,7 @@ class Eviction {
     Slots slots;
     engine::Victims victims;
     Micros sampled_at = -kNever;
-    Micros blocked_since = kNever;  // all victims have been in busy or locked slots since then
+    Micros blocked_since = kNever;  // all victims have been locked, or in busy slots, since then
   };
 
   void follow(const ring::Table& table);
@@ -80,9 +80,7 @@ class Eviction {
 
   [[nodiscard]] Shared& shared_with(const ring::Table& table, MemberId member);
   void sample(Shared& shared, uint64_t bytes, Micros now);
-  [[nodiscard]] Slots undisturbed(Slots slots) const {
-    return locks_.without_locks(busy_.others_among(std::move(slots)));
-  }
+  [[nodiscard]] bool waits_for_busy_slots(Shared& shared, Micros now);
   [[nodiscard]] MemberId self() const { return chains_.membership().self(); }
 
   DatabaseRef database_;

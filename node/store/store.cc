@@ -348,8 +348,9 @@ bool Store::reads_small_value(const Execution& execution) const {
   if (reads_string && database_->is_long_string(execution.slot, execution.args[1], execution.db)) return true;
   return (is_long(*execution.command, execution.args) && !reads_small_value(execution)) ||
          execution.bytes > kShortRequestBytesMax ||
-         (database_->may_have_long_elements(execution.slot, execution.db) && !key_positions_.empty() &&
-          execution.command->id != protocol::CommandId::get);
+         (database_->may_have_long_elements(execution.slot, execution.db) &&
+          execution.command->id != protocol::CommandId::get &&
+          named_bytes(*database_, execution) > engine::kPacedBytes);
 }
 
 [[gnu::noinline]] bool Store::has_refused_name(const protocol::CommandSpec& command,
@@ -417,8 +418,8 @@ bool Store::has_turn(const Execution& execution) {
                                                         const engine::ExecContext& context) {
   const bool is_plain = execution.command->has(protocol::kReadonly) && execution.number == 0 && execution.waiter == 0 &&
                         !execution.tracks;
-  const bool at_once = is_plain && (execution.command->id == protocol::CommandId::get ||
-                                    database_->slot_bytes(execution.slot, execution.db) <= kCopiedBytesMax);
+  const bool at_once =
+      is_plain && (execution.command->id == protocol::CommandId::get || has_short_reply(*database_, execution));
   std::string* const out = at_once ? execution.to.receiver->begin_reply(execution) : nullptr;
   reply_.clear();
   ops_.clear();
@@ -491,7 +492,7 @@ bool Store::read(const Execution& execution, Millis margin) {
 void Store::watch(const Execution& execution) {
   const Slot slot = execution.slot;
   const Millis now = chains_.execution_time(slot, execution.now);
-  expire_slot(slot, now);
+  expire_watched(slot, key_hashes_, now);
   const Sequence needs = chains_.rests_on(slot, key_hashes_);
   reply_.clear();
   protocol::ReplyWriter(reply_, execution.resp)
@@ -539,15 +540,15 @@ bool Store::execute(const protocol::Transaction& transaction, const RequestConte
   context.may_keep_results = true;
   std::vector<uint64_t> watched;
   Watches::add_watched_keys(transaction.marks, watched);
-  const bool may_run = transaction.marks.empty() || (expire_slot(slot, context.now) &&
-                                                     watches.unchanged(slot, transaction.marks, context.expiry_time()));
+  expire_watched(slot, watched, context.now);
+  const bool may_run = watches.unchanged(slot, transaction.marks, context.expiry_time());
   reply_.clear();
   ops_.clear();
   if (!may_run) {
     protocol::ReplyWriter(reply_, requested.resp).null_array();
     // The answer is remembered: if it were run again, it could succeed after later writes of its client.
     committer.answer(requested, committer.rests_on(requested, watched), reply_);
-  } else if (is_long(transaction, requested.bytes) || database_->may_have_long_elements(slot, requested.db) ||
+  } else if (is_long(transaction, requested.bytes) ||
              may_reply_much(*database_, memory.budget(), transaction, requested)) {
     executions.start(transaction, requested, context, key_hashes_);
   } else {

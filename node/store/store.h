@@ -10,6 +10,7 @@
 
 #include "base/log.h"
 #include "base/settings/settings.h"
+#include "engine/generic/key_pages.h"
 #include "node/execution/known_scripts.h"
 #include "node/keys/fallback_audit.h"
 #include "node/keys/provisional_changes.h"
@@ -78,7 +79,7 @@ class Store final : private ChainObserver {
   void count_member_read() { ++member_reads_; }
 
   // The number of keys that one cluster-wide command may walk over in a turn. It takes some milliseconds [short-turns].
-  static constexpr size_t kKeysPerSlice = 65536;
+  static constexpr size_t kKeysPerSlice = engine::kKeysPerPage;
   // The first of `slots` that the command may cover in one turn; all of them unless it walks over keys. REQUIRES: there
   // is a database().
   [[nodiscard]] std::vector<protocol::SlotRange> slice(std::vector<protocol::SlotRange> slots,
@@ -176,8 +177,8 @@ class Store final : private ChainObserver {
   // The rest of that, for a reply with lent strings. Its outline is in `out`, or else in reply_, from `begin` on.
   [[nodiscard]] bool reply_split(const Execution& execution, std::string* out, size_t begin);
   void watch(const Execution& execution);
-  // Removes expired keys of the slot. Returns false when there were too many to remove them all.
-  bool expire_slot(Slot slot, Millis now);
+  // Removes those of these keys that have expired. A watch version also notices the expiry of a key that stays.
+  void expire_watched(Slot slot, std::span<const uint64_t> key_hashes, Millis now);
 
   Random& random_;
   const ClusterVersion& version_;

@@ -2,15 +2,10 @@
 #include <algorithm>
 #include <array>
 
+#include "node/store/held_keys.h"
 #include "node/store/store.h"
 
 namespace chainring::node {
-namespace {
-
-// Expired keys of a slot that are removed before its watched keys are compared.
-constexpr size_t kExpiredBeforeExecMax = 1000;
-
-}  // namespace
 
 std::vector<protocol::SlotRange> Store::slice(std::vector<protocol::SlotRange> slots, protocol::CommandId command,
                                               uint8_t db) const {
@@ -43,6 +38,7 @@ void Store::execute_over(std::vector<protocol::SlotRange> slots, const Execution
   context.db = execution.db;
   context.slots = slots;
   context.scan_ends = execution.scan_ends;
+  context.page = execution.page;
   context.looked_at = &looked_at;
   database_->execute(*execution.command, execution.args, context, writer, ops_);
   for (const engine::Ops::OfSlot& of : ops_.slots()) committer.append(of.slot, execution.now, of.bytes, {});
@@ -54,7 +50,7 @@ size_t Store::expire(std::span<const protocol::SlotRange> headed, Millis now, si
   const Millis due = expiry_stop.limit(now);
   if (!database_ || database_->earliest_deadline() > due) return 0;
   ops_.clear();
-  const size_t removed = database_->expire(locks_.without_locks({headed.begin(), headed.end()}), due, keys_max, ops_);
+  const size_t removed = database_->expire(headed, due, keys_max, ops_, keys_held_by(locks_));
   committer.append_removals(ops_, now, kExpiredEvent);
   return removed;
 }
@@ -64,14 +60,12 @@ bool Store::is_purged(Slot slot, Millis now) const {
   return now >= expiry_stop.at() && !locks_.any(slot) && database_->earliest_deadline(slot, {}) > expiry_stop.at();
 }
 
-bool Store::expire_slot(Slot slot, Millis now) {
-  const protocol::SlotRange only[] = {{slot, slot}};
-  for (size_t removed = 0; removed < kExpiredBeforeExecMax;) {
-    const size_t more = expire(only, now, kExpiredBeforeExecMax - removed);
-    if (more == 0) return true;
-    removed += more;
-  }
-  return false;
+void Store::expire_watched(Slot slot, std::span<const uint64_t> key_hashes, Millis now) {
+  const Millis due = expiry_stop.limit(now);
+  if (key_hashes.empty() || database_->earliest_deadline() > due) return;
+  ops_.clear();
+  database_->expire_keys(slot, key_hashes, due, ops_, keys_held_by(locks_));
+  committer.append_removals(ops_, now, kExpiredEvent);
 }
 
 std::vector<protocol::SlotFigures> Store::slot_figures(Shown shown) const {
