@@ -516,6 +516,12 @@ void Database::copy_piece(Slot slot, std::string_view key, uint8_t db, CopyCurso
   engine::copy_piece(*entry, copied, part, bytes, ops, long_ops);
 }
 
+void Database::copy_usage(Slot slot, std::string_view key, uint8_t db, std::string& ops) const {
+  const KeyStore& store = state_->store;
+  if (!store.uses().ranks() || store.version().current() < kDeliveryVersion) return;
+  append_op(ops, {OpCode::used, db, key, encode(store.find(store.key_in(slot, key, db))->usage())});
+}
+
 std::vector<std::string_view> Database::keys_in(Slot slot, uint8_t db, size_t keys_max) const {
   ASSERT(slot < kSlotCount && db < kKeyspaceCount, "a slot of the ring, in a database");
   std::vector<std::string_view> keys;

@@ -62,7 +62,7 @@ struct ExecContext {
   // answer at the end of these slots.
   std::span<const protocol::SlotRange> slots;
   bool scan_ends = false;  // SCAN answers 0 at the end of these slots, since no other member's slots follow
-  // If it is set, KEYS of a single slot returns the page that begins at this position (engine/generic/key_pages.h).
+  // If it is set, KEYS and RANDOMKEY walk one page of the first slot, from this position (engine/generic/key_pages.h).
   std::optional<uint64_t> page;
   size_t reply_bytes_max = protocol::kReplyBytesMax;  // for MGET, KEYS and SCAN: a longer reply is an error
   // Not owned, may be null. SCAN writes here the range of slots that it has looked at, since it looks only at some of
@@ -91,8 +91,9 @@ struct ExecContext {
   const std::set<std::string, std::less<>>* guests = nullptr;
   // Not owned. What the earlier commands of the same script have looked for in vain; nullptr outside scripts.
   AbsentKeys* found_absent = nullptr;
-  bool protects = true;      // false where nothing is evicted: no key becomes protected [protected-keys]
-  bool joins_slots = false;  // the ops of all slots take effect together, so RENAME and COPY may cross slots
+  bool protects = true;        // false where nothing is evicted: no key becomes protected [protected-keys]
+  bool carries_usage = false;  // the key that a step reads is moving to another slot [usage-travels]
+  bool joins_slots = false;    // the ops of all slots take effect together, so RENAME and COPY may cross slots
 
   // A key or field has expired when its deadline is not later than this. Everything else goes by `now`.
   [[nodiscard]] Millis expiry_time() const { return std::min(now, expiry_stops_at); }
@@ -289,6 +290,9 @@ class Database {
   // does not change between the pieces.
   void copy_piece(Slot slot, std::string_view key, uint8_t db, CopyCursor::Part& part, size_t bytes, std::string& ops,
                   LongOps& long_ops) const;
+  // Appends the op that keeps the key's rank for eviction, if the policy has one [usage-travels]. It belongs after the
+  // last piece. REQUIRES: the key is there.
+  void copy_usage(Slot slot, std::string_view key, uint8_t db, std::string& ops) const;
   // Up to `keys_max` keys of a slot, in the order of their hashes. Lifetime: until the slot is next changed.
   // REQUIRES: slot < kSlotCount, db < kKeyspaceCount.
   [[nodiscard]] std::vector<std::string_view> keys_in(Slot slot, uint8_t db, size_t keys_max) const;

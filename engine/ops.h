@@ -67,6 +67,7 @@ enum class OpCode : uint8_t {
   // Like `put`, and only in copies of slots [copied-as-stored]. Payload: deadline i64, type u8, Dictionary::id() u64,
   // the size of the string or listpack as a varint, and then what Dictionary::compress() has made of it.
   put_compressed = 14,
+  used = 15,  // when and how often the key was used [usage-travels]; payload: Entry::usage() u64
 };
 inline constexpr uint8_t kOpsPerType = 16;
 static_assert(kOpsPerType * (1 + kValueTypeCount) <= UINT8_MAX + 1, "the code of an op is one byte");

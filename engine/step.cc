@@ -101,6 +101,7 @@ struct TravellingKey {
       long_ops.interleave(
           piece, 0, [&](std::string_view encoded) { append_in_parts(ops, encoded, giving_way()); },
           [&](const LongOp& op) { append_op_in_parts(ops, op, giving_way()); });
+      if (part.place.end && context.carries_usage) database.copy_usage(slot, name, db, ops);
       if (!part.place.end) ByteWriter{next}(part.place.at, part.place.minor);
       if (context.wall_ahead != 0) ops = *ops_for_key(ops, db, name, context.pacer, context.wall_ahead);
     }

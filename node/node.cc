@@ -494,7 +494,12 @@ void Node::call_waiters() {
 // Comes behind the events of the turn, since one of them may have renewed the lease.
 void Node::continue_executions() {
   if (store_.busy.any() && !view_.serving()) store_.executions.abort_all();
+  const bool was_busy = store_.busy.any();
   store_.executions.resume();
+  if (!was_busy || store_.busy.any()) return;
+  // The next long command may be waiting for the slot, and would keep it busy again [upkeep-by-key].
+  expire_at_ = view_.now.mono;
+  expire();
 }
 
 void Node::continue_transactions() {

@@ -143,6 +143,13 @@ struct Application {
     return {};
   }
 
+  [[nodiscard]] Status used() const {
+    const std::optional<uint64_t> usage = decode<uint64_t>(op.payload);
+    if (!usage) return fault("the usage is malformed");
+    store.find(key())->set_usage(*usage);
+    return {};
+  }
+
   [[nodiscard]] Status element() const {
     const Entry* entry = store.find(key());
     if (!is_op_of(entry->type(), op.code)) return fault("the key holds another type");
@@ -197,6 +204,8 @@ struct Application {
       case OpCode::protect:
         store.set_protected(key(), true);
         return {};
+      case OpCode::used:
+        return used();
       case OpCode::expire_at:
         return expire_at();
       case OpCode::rename:

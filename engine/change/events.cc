@@ -99,7 +99,8 @@ Change& Collector::change(uint8_t db, std::string_view key) {
 
 // `marked`: see Ops::mark().
 void Collector::note(const Op& op, bool marked) {
-  if (changes_whole_slot(op.code) || is_message(op.code) || op.code == OpCode::protect) return;
+  if (changes_whole_slot(op.code) || is_message(op.code) || op.code == OpCode::protect || op.code == OpCode::used)
+    return;
   if (op.code == OpCode::rename && call_.command.id != CommandId::move) {
     const std::string_view target = op.payload.substr(1);
     add(kGenericEvent, "rename_from", op.db, op.key);

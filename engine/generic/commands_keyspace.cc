@@ -1,6 +1,9 @@
 // Commands about all keys of the slots given.
 #include <algorithm>
+#include <functional>
 #include <optional>
+#include <string>
+#include <utility>
 #include <vector>
 
 #include "base/check.h"
@@ -8,6 +11,7 @@
 #include "engine/arguments.h"
 #include "engine/dispatch.h"
 #include "engine/generic/cursor.h"
+#include "engine/generic/key_pages.h"
 #include "engine/generic/scan_pass.h"
 #include "engine/keyspace/scanning.h"
 
@@ -36,26 +40,63 @@ bool has_expired(const Call& call, const Entry& entry) {
   return context.time_of_key == nullptr || entry.expired((*context.time_of_key)(entry.key()));
 }
 
-void keys(Call& call) {
-  NameMatcher matcher(call.args[1]);
-  std::vector<std::string_view> matching;
+// Finds the entries of some buckets from `from` on, and returns the position after them. After the table has shrunk,
+// Table::scan() may also find entries from before `from`.
+uint64_t scan_exactly(const Table& table, uint64_t from, std::vector<Entry*>& found) {
+  constexpr size_t kLoadedTogether = 64;
+  found.clear();
+  uint64_t position = table.scan(from, found);
+  if (from != 0) {
+    std::erase_if(found,
+                  [&](const Entry* entry) { return table.hash_of(entry->key()) >> (64 - kPositionBits) < from; });
+  }
+  while (position != kEndPosition && found.size() < kLoadedTogether) position = table.scan(position, found);
+  for (const Entry* entry : found) load_ahead(entry);
+  return position;
+}
+
+// Visits the keys that have not expired, until `visit` returns false. Returns the position of the next page, if this
+// one ends within its slot [paged-keys]. No pointer is kept while it gives way.
+std::optional<uint64_t> visit_live_keys(Call& call, const std::function<bool(std::string_view)>& visit) {
+  std::optional<uint64_t> page = call.context.page;
   std::vector<Entry*> found;
-  for_each_keyspace(call, [&](const Keyspace& keyspace) {
-    for (uint64_t position = 0; position != kEndPosition;) {
-      found.clear();
-      position = keyspace.table.scan(position, found);
-      for (const Entry* entry : found) {
-        if (has_expired(call, *entry)) continue;
-        if (matcher.matches(entry->key())) matching.push_back(entry->key());
+  size_t walked = 0;
+  for (const auto& [first, last] : call.context.slots) {
+    for (uint32_t slot = first; slot <= last && slot < kSlotCount; ++slot, page.reset()) {
+      for (uint64_t position = page.value_or(0); position < kEndPosition; walked += found.size()) {
+        if (page && walked >= kKeysPerPage) return position;
+        const Keyspace* const keyspace = call.store.keyspace(static_cast<Slot>(slot), call.context.db);
+        if (keyspace == nullptr) break;
+        position = scan_exactly(keyspace->table, position, found);
+        for (const Entry* entry : found) {
+          if (!has_expired(call, *entry) && !visit(entry->key())) return std::nullopt;
+        }
+        if (call.context.pacer != nullptr) call.pace(found.size());
       }
     }
+  }
+  return std::nullopt;
+}
+
+void keys(Call& call) {
+  NameMatcher matcher(call.args[1]);
+  protocol::ReplySize size(call.context.reply_bytes_max);
+  std::vector<std::string> parts(1);  // of the reply, so that none is long when it grows
+  size_t count = 0;
+  const std::optional<uint64_t> next = visit_live_keys(call, [&](std::string_view key) {
+    if (!matcher.matches(key)) return !matcher.given_up();
+    size.add_bulk(key.size());
+    if (!size.fits()) return false;
+    if (parts.back().size() > kBytesPerPace) parts.emplace_back();
+    protocol::ReplyWriter(parts.back(), protocol::RespVersion::resp2).bulk(key);
+    ++count;
+    return true;
   });
   if (matcher.given_up()) return call.reply.error(NameMatcher::kError);
-  protocol::ReplySize size(call.context.reply_bytes_max);
-  for (const std::string_view key : matching) size.add_bulk(key.size());
   if (!size.fits()) return call.reply.error(protocol::errors::kReplyTooLong);
-  call.reply.array(matching.size());
-  for (const std::string_view key : matching) call.reply.bulk(key);
+  if (next) call.reply.integer(static_cast<int64_t>(*next));
+  call.reply.array(count);
+  for (std::string& part : parts) call.append(call.reply.out(), std::exchange(part, {}));
 }
 
 struct ScanOptions {
@@ -148,21 +189,6 @@ const Keyspace* keyspace_of_index(const Call& call, uint64_t index) {
   return found;
 }
 
-const Entry* first_live(const Call& call) {
-  const Entry* live = nullptr;
-  std::vector<Entry*> found;
-  for_each_keyspace(call, [&](const Keyspace& keyspace) {
-    for (uint64_t position = 0; live == nullptr && position != kEndPosition;) {
-      found.clear();
-      position = keyspace.table.scan(position, found);
-      for (const Entry* entry : found) {
-        if (!has_expired(call, *entry)) live = entry;
-      }
-    }
-  });
-  return live;
-}
-
 void randomkey(Call& call) {
   constexpr int kTriesMax = 100;  // while expired keys are drawn; then any key that has not expired is taken
   ASSERT(call.context.random != nullptr, "RANDOMKEY needs a source");
@@ -173,9 +199,14 @@ void randomkey(Call& call) {
     const Entry* entry = keyspace->table.random(*call.context.random);
     if (!has_expired(call, *entry)) return call.reply.bulk(entry->key());
   }
-  const Entry* live = first_live(call);
-  if (live == nullptr) return call.reply.null();
-  call.reply.bulk(live->key());
+  bool has_replied = false;
+  const std::optional<uint64_t> next = visit_live_keys(call, [&](std::string_view key) {
+    call.reply.bulk(key);
+    has_replied = true;
+    return false;
+  });
+  if (next) call.reply.integer(static_cast<int64_t>(*next));
+  if (!has_replied) call.reply.null();
 }
 
 void flush(Call& call, bool all_databases) {

@@ -1,13 +1,10 @@
 #include "engine/generic/scan_pass.h"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
 #include "base/text.h"
 #include "engine/keyspace/scanning.h"
-#include "protocol/resp.h"
-#include "protocol/split_replies.h"
 
 namespace chainring::engine {
 namespace {
@@ -45,17 +42,6 @@ uint64_t scan_count(std::span<const std::string_view> args) {
     if (equals_ignoring_case(args[at], "count")) count = parse_uint(args[at + 1]).value_or(count);
   }
   return std::min(count, kScanCountMax);
-}
-
-std::string without_repeated_keys(std::string_view reply) {
-  std::string_view rest = reply;
-  if (!protocol::take_number('*', rest)) return std::string(reply);
-  std::set<std::string_view> seen;
-  std::string bulks;
-  while (const std::optional<std::string_view> key = protocol::take_bulk(rest)) {
-    if (seen.insert(*key).second) protocol::ReplyWriter(bulks, protocol::RespVersion::resp2).bulk(*key);
-  }
-  return concat('*', seen.size(), "\r\n", bulks);
 }
 
 }  // namespace chainring::engine

@@ -11,7 +11,6 @@
 
 #include <cstdint>
 #include <span>
-#include <string>
 #include <string_view>
 
 #include "engine/generic/cursor.h"
@@ -39,8 +38,5 @@ class ScanPass {
 inline constexpr int64_t kScanCountDefault = 10;
 // About how many keys a SCAN with these words looks at. It ignores invalid options, which the command refuses.
 [[nodiscard]] uint64_t scan_count(std::span<const std::string_view> args);
-
-// Removes repeated keys from an array of bulk strings, as several passes of KEYS make it. Other replies are unchanged.
-[[nodiscard]] std::string without_repeated_keys(std::string_view reply);
 
 }  // namespace chainring::engine

@@ -118,6 +118,7 @@ struct Execution : RequestContext {
   const protocol::CommandSpec* command = nullptr;
   std::span<const std::string_view> args;
   std::optional<uint64_t> key_hash = {};  // the hash of only_key_of() the request, which is served in `slot`
+  std::optional<uint64_t> page = {};      // see engine::ExecContext
 };
 
 // Who has sent a request: a router's link, or kNoConn for this node's own clients. `client`: which of them, when it

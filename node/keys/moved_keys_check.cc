@@ -17,6 +17,10 @@ bool may_create_moved_key(const MovedKeysCheck::Keys& keys, Slot slot) {
   return keys.locks.any(slot) && keys.gate.passed.contains(slot);
 }
 
+Slot slot_of_part(const MovedKeysCheck::Keys& keys, Slot part) {
+  return keys.placement.is_unsharded() ? protocol::kUnshardedSlot : part;
+}
+
 // Whether a crash may bring the slot back from a log without an operator. The node of such a log raises the cut number.
 bool may_start_from_log(const ring::Table& table, Slot slot) {
   return count_logs(table, slot, protocol::LogState::counts) > 0 ||
@@ -54,59 +58,88 @@ bool MovedKeysCheck::note_time(MovedKeysGate& gate, Micros now) {
 }
 
 void MovedKeysCheck::work(const Keys& keys, size_t keys_max, Micros now) {
+  if (found_.any()) return;
+  keys.gate.is_stored = [&database = keys.database](Slot slot, std::string_view key) {
+    return is_in_any_database(database, slot, key);
+  };
+  for (const auto& [part, key] : std::exchange(keys.gate.used, {})) hold(keys, slot_of_part(keys, part), key, now);
   check_held(keys, now);
   for (size_t left = keys_max; has_work_ && slot_ < kSlotCount; ++slot_) {
     const auto slot = static_cast<Slot>(slot_);
-    if (!keys.chains.heads(slot, 0) || is_checked(slot, keys.chains.epoch(slot)) || held_.contains(slot)) continue;
+    if (!keys.chains.heads(slot, 0) || is_checked(slot, keys.chains.epoch(slot))) continue;
+    const bool has_begun = cursor_of_ == std::pair{slot, keys.chains.epoch(slot)};
+    if (has_holders(keys, slot) && !has_begun && !reclosed_[slot]) continue;
     if (left == 0 || !walk(keys, slot, left, now)) return;
   }
   due_ |= std::exchange(has_work_, false);
 }
 
+bool MovedKeysCheck::has_holders(const Keys& keys, Slot slot) const {
+  return keys.placement.is_unsharded() ? slot == protocol::kUnshardedSlot && !held_.empty() : held_.contains(slot);
+}
+
+void MovedKeysCheck::hold(const Keys& keys, Slot slot, std::string_view key, Micros now) {
+  const Slot part = MovedKeysGate::part_of(keys.placement, slot, key);
+  held_.try_emplace(part, key);
+  keys.gate.open[part] = true;
+  checked_[slot].held_since = std::min(checked_[slot].held_since, now);
+}
+
+// A walk proves something only if all parts of the slot were closed from its beginning to its end.
 bool MovedKeysCheck::walk(const Keys& keys, Slot slot, size_t& keys_left, Micros now) {
   const Chains::View view = keys.chains.view(slot);
   const std::pair walked{slot, view.epoch};
-  if (std::exchange(cursor_of_, walked) != walked) cursor_ = {};
+  if (std::exchange(cursor_of_, walked) != walked) {
+    cursor_ = {};
+    reclosed_[slot] = false;
+  }
   keys.gate.closed[slot] = true;
+  bool moves_data = false;
+  const auto found = [&](std::string_view key) {
+    moves_data = moves_data || !keys.placement.would_change_kind(key);
+    hold(keys, slot, key, now);
+  };
   const auto look = [&](std::string_view key) {
-    if (keys.placement.would_move(key)) held_.try_emplace(slot, key);
+    if (keys.placement.would_move(key)) found(key);
   };
   keys_left -= std::min(keys_left, 1 + keys.database.walk(slot, cursor_, keys_left, look));
   if (cursor_.at_end()) for_each_locked_key(keys.database, slot, look);  // [pinned-keys]
-  const bool moves_data = held_.contains(slot) && !keys.placement.would_change_kind(held_.at(slot));
-  if (may_create_moved_key(keys, slot)) held_.try_emplace(slot, keys.gate.passed.at(slot));
-  if (!held_.contains(slot) && !cursor_.at_end()) return false;
-  cursor_of_ = {};
-  if (!held_.contains(slot)) {
-    note_checked(slot, view);
+  if (may_create_moved_key(keys, slot)) hold(keys, slot, keys.gate.passed.at(slot), now);
+  const bool is_held = has_holders(keys, slot);
+  if (is_held &&
+      (moves_data || held_.size() > kHeldSlotsMax || now - checked_[slot].held_since >= protocol::kHoldersWait)) {
+    refuse();
     return true;
   }
-  keys.gate.closed[slot] = false;
-  Micros& since = checked_[slot].held_since;
-  since = std::min(since, now);
-  if (moves_data || held_.size() > kHeldSlotsMax || now - since >= protocol::kHoldersWait) refuse();
+  if (!cursor_.at_end()) return false;
+  cursor_of_ = {};
+  if (reclosed_[slot]) return false;
+  if (!is_held) note_checked(slot, view);
   return true;
 }
 
 // A slot is walked again as soon as its key is gone, before the next client takes the lock.
 void MovedKeysCheck::check_held(const Keys& keys, Micros now) {
   std::erase_if(held_, [&](const auto& one) {
-    const auto& [slot, key] = one;
+    const auto& [part, key] = one;
+    const Slot slot = slot_of_part(keys, part);
     if (keys.chains.heads(slot, 0) &&
         (is_in_any_database(keys.database, slot, key) || may_create_moved_key(keys, slot)))
       return false;
+    keys.gate.open[part] = false;
+    reclosed_[slot] = true;
     slot_ = std::min<uint32_t>(slot_, slot);
     has_work_ = true;
     return true;
   });
   const auto is_overdue = [&](const auto& one) {
-    return now - checked_[one.first].held_since >= protocol::kHoldersWait;
+    return now - checked_[slot_of_part(keys, one.first)].held_since >= protocol::kHoldersWait;
   };
   if (std::ranges::any_of(held_, is_overdue)) refuse();
 }
 
 void MovedKeysCheck::refuse() {
-  for (const auto& [slot, key] : std::exchange(held_, {})) found_.add(key);
+  for (const auto& [part, key] : std::exchange(held_, {})) found_.add(key);
   has_work_ = false;
   due_ = true;
 }

@@ -2,7 +2,7 @@
 // docs/design/ring-changes.md).
 //
 // A slot is closed to such keys before its walk begins. So one walk finds every such key, and when it finds none, there
-// will be none under this epoch. A slot with a key that would become a lock is opened again, so that the holder can
+// will be none under this epoch. The part with a key that would become a lock is opened again, so that the holder can
 // renew and release it. The slot is walked again when that key is gone [lock-patterns].
 //
 // When keys are counted or moved instead, MoveWalk visits the slots, and this class only reports them.
@@ -80,6 +80,8 @@ class MovedKeysCheck {
   // Returns whether the slot's walk has ended. It takes its work from `keys_left`.
   [[nodiscard]] bool walk(const Keys& keys, Slot slot, size_t& keys_left, Micros now);
   void check_held(const Keys& keys, Micros now);
+  [[nodiscard]] bool has_holders(const Keys& keys, Slot slot) const;
+  void hold(const Keys& keys, Slot slot, std::string_view key, Micros now);
   void refuse();
 
   TableVersion change_ = 0;
@@ -88,7 +90,8 @@ class MovedKeysCheck {
   uint32_t slot_ = 0;             // where the walk is
   engine::CopyCursor cursor_;
   std::pair<Slot, Epoch> cursor_of_;  // the slot and epoch that cursor_ belongs to
-  std::map<Slot, std::string> held_;  // the slots that wait, each for one key
+  std::map<Slot, std::string> held_;  // the open parts (MovedKeysGate), each with the key that it waits for
+  std::bitset<kSlotCount> reclosed_;  // the slots in which a part has closed since their last walk began
   protocol::KeysInTheWay found_;      // with any, the change is refused
   bool has_work_ = false;
   bool due_ = false;

@@ -309,7 +309,7 @@ void DirectClients::submit_to_all_slots(Request& request) {
   request.scan_ends = true;
   if (written_ != nullptr) written_->add_all();
   const session::Ticket ticket = request.to.ticket;
-  if (!request.to.reads || request.command->id == protocol::CommandId::keys) walks_.try_emplace(ticket.client, request);
+  if (!request.to.reads || engine::has_pages(request.command->id)) walks_.try_emplace(ticket.client, request);
   requests_.submit(request);
   if (Walk* const walk = walk_of(ticket)) {
     walk->holds = true;
@@ -337,7 +337,8 @@ RequestSource::Admission DirectClients::admit_to_all_slots(Request& request) {
     }
   }
   if (!walk->begun) walk->slots = SlotWalk(chains.headed(protocol::kAllSlots));
-  request.slots = walk->slots.left();
+  request.slots = walk->slots.next();
+  request.page = walk->slots.page();
   return Admission::head;
 }
 
@@ -359,7 +360,7 @@ void DirectClients::release_all(const Destination& to, std::span<const protocol:
   Walk* const walk = walk_of(to.ticket);
   if (walk == nullptr) return complete(to.ticket, reply);
   walk->slots.add(reply, slots);
-  if (walk->slots.ended()) return complete(to.ticket, walk->slots.reply());
+  if (walk->slots.ended()) return complete(to.ticket, *offer(walk->slots.reply()));
   walk->begun = true;
   walk->request.to.came_at = view_.now.mono;  // each part has request-timeout-ms
   walks_due_.push_back(to.ticket.client);

@@ -296,6 +296,7 @@ void RouterRequests::on_slots_request(ConnId link, std::string_view payload, boo
   request.to = {this, link, head.id, {}, view_.now.mono};
   request.users_revision = head.users_revision;
   request.epoch = head.era;
+  if ((head.flags & protocol::SlotsRequest::kHasPage) != 0) request.page = head.page;
   const bool whole = parse(request);
   const bool is_info = whole && request.command->id == CommandId::info;  // its router does not ask again
   if (!is_info && has_other_users(request)) return send_back(request, ReplyStatus::bounced);

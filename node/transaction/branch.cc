@@ -460,6 +460,8 @@ protocol::StepResult Branch::execute(const Step& step, const engine::ParsedStep&
   context.slots = here;
   context.scratch = &scratch;
   context.scripts = &patterns;
+  context.carries_usage = step.kind == Kind::read && step.db < engine::kDatabaseCount &&
+                          view_.table.placement().slot_of(step.args[0]) != slot;
   if (step.in_script) context.found_absent = &found_absent_;
   context.guests = change.guests.empty() ? nullptr : &change.guests;
 
@@ -530,6 +532,7 @@ protocol::StepResult Branch::walk(const Step& step, const engine::ParsedStep& pa
   context.time_of_key = &time_of_key;
   context.random = &random_;
   context.slots = {&slots, 1};
+  if (step.hashes.size() > 1) context.page = step.hashes[1];
   protocol::StepResult result;
   result.last = slots.last;
   engine::Ops ops;
@@ -538,7 +541,8 @@ protocol::StepResult Branch::walk(const Step& step, const engine::ParsedStep& pa
 
   PartRecorder recorder = store_.prepared.recorder(*fiber_, id_, now_);
   for (Slot slot = slots.first; slot <= slots.last; ++slot) recorder.rest_on(slot, {});
-  uint64_t keys_max = command == protocol::CommandId::keys ? UINT64_MAX : 0;
+  uint64_t keys_max = command == protocol::CommandId::keys ? engine::kKeysPerPage : 0;
+  if (context.page.value_or(0) != 0) keys_max = engine::kKeysPerPage;
   if (command == protocol::CommandId::scan) keys_max = engine::scan_count(step.args);
   fiber_->pace(slots.last - slots.first + std::min<uint64_t>(keys_max, database.counts(context.slots, step.db).keys));
   recorder.wait_for_commits();

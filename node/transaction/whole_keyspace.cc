@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "engine/generic/key_pages.h"
 #include "engine/generic/scan_pass.h"
 #include "engine/step.h"
 #include "node/transaction/plans.h"
@@ -33,17 +34,21 @@ class KeyspaceWalk {
       : command_(command), args_(std::move(args)), ahead_(extent == Extent::whole ? kRangesAheadMax : 0) {}
 
   // Covers some slots from `at` on, and moves it behind them. SCAN begins at `position` within the first slot.
+  // `at` stays while its slot has further pages [paged-keys].
   std::string next(uint32_t& at, uint64_t position = 0) {
     while (!asked_.empty() && asked_.front().first < at + (position == 0 ? 0 : 1)) take();
     protocol::StepResult result;
     if (at >= kSlotCount) {
       result = command_.attempt.call(step_from(at, position));
     } else {
-      if (asked_.empty() || asked_.front().first != at) asked_.push_front(ask(at, position));
+      if (asked_.empty() || asked_.front().first != at) asked_.push_front(ask(at, std::max(position, page_)));
       while (asked_.size() <= ahead_ && asked_.back().end < kSlotCount) asked_.push_back(ask(asked_.back().end, 0));
       ahead_ = std::min(ahead_ + 1, kRangesAheadMax);
       result = take();
     }
+    std::string_view rest = result.reply;
+    page_ = engine::take_next_page(rest).value_or(0);
+    if (page_ != 0) return std::string(rest);
     at = std::max<uint32_t>(at, result.last + (at >= kSlotCount ? kSlotCount : 0)) + 1;
     return std::move(result.reply);
   }
@@ -73,6 +78,9 @@ class KeyspaceWalk {
     step.last = at >= kSlotCount ? slot : last_of_head(slot);
     step.resp = protocol::RespVersion::resp2;
     if (const uint64_t era = command_.inputs.table.era(); era != 0 && at < kSlotCount) step.hashes = {era};
+    if (at < kSlotCount && engine::has_pages(command_.spec.id) &&
+        command_.attempt.cluster_version() >= kDeliveryVersion)
+      step.hashes = {command_.inputs.table.era(), position};
     return step;
   }
 
@@ -100,6 +108,7 @@ class KeyspaceWalk {
   size_t ahead_;
   std::deque<Asked> asked_;  // ascending
   std::string cursor_;
+  uint64_t page_ = 0;
 };
 
 // The keys that a walk names. A script that may write locks them: else it could rename what has gone meanwhile, and end
@@ -126,19 +135,27 @@ class FoundKeys {
     for (Found& key : unclaimed_) {
       if (key.slot) key.ticket = attempt.send(command_.step(Kind::look, *key.slot, {key.name}));
     }
+    std::string claimed;
     for (const Found& key : std::exchange(unclaimed_, {})) {
       if (key.slot && !decode_reply<engine::KeyLook>(attempt, attempt.take(key.ticket).reply).exists) continue;
-      protocol::ReplyWriter(bulks_, command_.resp).bulk(key.name);
+      protocol::ReplyWriter(claimed, command_.resp).bulk(key.name);
       ++count_;
     }
-    if (bulks_.size() > protocol::kReplyBytesMax) {
+    if (bulks_.size() + claimed.size() > protocol::kReplyBytesMax) {
       attempt.give_up({protocol::Vote::Verdict::refused, std::string(protocol::errors::kReplyTooLong)});
     }
+    engine::append_names(bulks_, claimed, protocol::kReplyBytesMax);
+  }
+
+  void clear() {
+    unclaimed_.clear();
+    bulks_.clear();
+    count_ = 0;
   }
 
   [[nodiscard]] int64_t count() const { return count_; }
   [[nodiscard]] const std::string& bulks() const { return bulks_; }
-  [[nodiscard]] std::string array() const { return concat('*', count_, "\r\n", bulks_); }
+  [[nodiscard]] std::string take_array() { return std::move(bulks_.insert(0, concat('*', count_, "\r\n"))); }
 
  private:
   struct Found {
@@ -157,21 +174,22 @@ std::string walk_keys(const PlannedCommand& command) {
   FoundKeys found(command);
   KeyspaceWalk walk(command, {command.args[0], command.args[1]}, KeyspaceWalk::Extent::whole);
   engine::ScanPass pass(command.inputs.table.era());
-  bool has_repeated = false;
+  engine::UniqueNames names(command.inputs.table.era());
   for (uint32_t at = 0; at < kWalkEnd;) {
+    const bool is_among_slots = at < kSlotCount;
     std::string reply = walk.next(at);
     if (reply.starts_with('-')) {
       walk.stop();
       return reply;
     }
-    found.add(reply);
+    if (is_among_slots && names.begins_again(command.inputs.table.era())) found.clear();
+    found.add(names.filter(reply));
     if (at != kSlotCount || !pass.repeats(command.inputs.table.era())) continue;
     walk.stop();
     at = 0;
-    has_repeated = true;
   }
   found.claim();
-  return has_repeated ? engine::without_repeated_keys(found.array()) : found.array();
+  return found.take_array();
 }
 
 std::string walk_dbsize(const PlannedCommand& command) {
@@ -258,7 +276,7 @@ std::string scan_page(const PlannedCommand& command, const std::vector<std::stri
   found.claim();
   std::string reply = "*2\r\n";
   protocol::ReplyWriter(reply, command.resp).cursor(cursor < kEnd ? pass.for_client(cursor) : 0);
-  return reply + found.array();
+  return reply + found.take_array();
 }
 
 // The least COUNT of a script's SCAN after so many calls of the same iteration [scan-pages-grow].

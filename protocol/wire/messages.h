@@ -396,15 +396,18 @@ struct MemoryState {
 // bytes follow.
 struct SlotsRequest {
   static constexpr uint16_t kHasEra = kRequestAddressed;  // a flag that has no other use in this message
+  static constexpr uint16_t kHasPage = kRequestWaits;     // the same, from kDeliveryVersion on
   uint64_t id = 0;
   uint8_t db = 0;
   uint16_t flags = 0;
   std::vector<SlotRange> slots;
   uint64_t users_revision = 0;  // see Judgement
   uint64_t era = 0;             // KeyMove::era at the sender; a node in another one answers for no slot [walks-repeat]
+  uint64_t page = 0;            // a position within the slot; 0 if there are several slots [paged-keys]
   void fields(auto& a) {
     a(id, db, flags, slots, users_revision);
     if ((flags & kHasEra) != 0) a(era);
+    if ((flags & kHasPage) != 0) a(page);
   }
 };
 // The RESP reply for the slots in `answered` follows. The sender of the request asks again for the others.

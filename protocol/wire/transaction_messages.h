@@ -79,7 +79,7 @@ struct Step {
   RespVersion resp = RespVersion::resp2;
   OnFull on_full = OnFull::goes_on;
   std::vector<uint64_t> hashes =
-      {};  // by the cluster's seed; of locks, by key_hash(); of a walk, KeyMove::era unless 0
+      {};  // by the cluster's seed; of locks, by key_hash(); of a walk, KeyMove::era unless 0, or the era and a page
   // The last slot of a walk. Other kinds have their options here, which are 0 before wire version 35.
   // - lock, lock_all and the run of a flush: a bit for each database that they leave alone [flush-locks-its-databases].
   // - Steps on travelling values: kFetches and kLeavesTraces.

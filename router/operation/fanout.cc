@@ -1,9 +1,11 @@
 #include "router/operation/fanout.h"
 
 #include <map>
+#include <set>
 #include <utility>
 
 #include "base/check.h"
+#include "base/shared_bytes.h"
 #include "base/text.h"
 #include "protocol/wire/runs.h"
 #include "router/operation/gathering_limit.h"
@@ -42,28 +44,43 @@ void for_each_slot(const std::vector<protocol::SlotRange>& ranges, Visit&& visit
 Fanout::Fanout(Services& services, const session::ClientRequest& request, Micros deadline)
     : Operation(services, request, deadline),
       bytes_(request.bytes),
-      merge_(merge_of(request.command->id), request.resp, gathered_bytes_max(services)) {
+      merge_(merge_of(request.command->id), request.resp, gathered_bytes_max(services)),
+      has_pages_(engine::has_pages(request.command->id) &&
+                 services.links.transport().version().current() >= kDeliveryVersion) {
   open_.set();
+  if (request.command->id == CommandId::keys) names_.emplace(services.table.era());
   if (request.command->id == CommandId::dbsize) counted_ = 0;
   if (request.command->id == CommandId::keys || counted_) pass_.emplace(services.table.era());
 }
 
 void Fanout::start(Micros now) {
+  timeout_ = deadline_ - now;
   submit_leg(0, kLockPlace, Leg::read, bytes_, now);
   ask(now);
 }
 
-// Sends one call to each linked head, for its open slots that no call has asked for yet.
+// Sends one call to each linked head, for its open slots that no call has asked for yet. A head finishes the
+// slots that have begun before it gets others.
 void Fanout::ask(Micros now) {
   std::map<Lane*, std::vector<protocol::SlotRange>> slots_of;
+  std::set<const Lane*> paging;
+  for (const auto& [slot, page] : pages_) paging.insert(services_.links.lane(slot));
   for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
     if (!open_[slot] || asked_[slot]) continue;
     Lane* const lane = services_.links.lane(static_cast<Place>(slot));
     if (lane == nullptr || !lane->open()) continue;
-    protocol::append_run(slots_of[lane], {static_cast<Slot>(slot), static_cast<Slot>(slot)});
+    const protocol::SlotRange one{static_cast<Slot>(slot), static_cast<Slot>(slot)};
+    if (const auto begun = pages_.find(one.first); begun != pages_.end()) {
+      send_call(*lane, 0, {one}, bytes_, begun->second);
+    } else if (paging.contains(lane)) {
+      continue;
+    } else {
+      protocol::append_run(slots_of[lane], one);
+    }
     asked_.set(slot);
   }
-  for (auto& [lane, slots] : slots_of) send_call(*lane, 0, std::move(slots), bytes_);
+  const std::optional<uint64_t> first_page = has_pages_ ? std::optional<uint64_t>(0) : std::nullopt;
+  for (auto& [lane, slots] : slots_of) send_call(*lane, 0, std::move(slots), bytes_, first_page);
   asked_ == open_ ? retry_.stop() : retry_.schedule(now);
 }
 
@@ -79,12 +96,20 @@ uint32_t Fanout::settle(const SlotsCall& call, const protocol::SlotsReply& reply
   for_each_slot(call.slots, [&](Slot slot) { called.set(slot); });
   answered &= called;  // a head answers only for the slots that it was asked for
   open_ &= ~answered;
+  std::erase_if(pages_, [&](const auto& begun) { return answered[begun.first]; });
   return static_cast<uint32_t>(answered.count());
 }
 
 void Fanout::call_answered(SlotsCall& call, const protocol::SlotsReply& reply, std::string_view body, Micros now) {
   put_back(call);
-  const uint32_t settled = settle(call, reply);
+  const bool may_be_page =
+      has_pages_ && !reply.answered.empty() && protocol::contains(call.slots, reply.answered[0].first);
+  const std::optional<uint64_t> page = may_be_page ? engine::take_next_page(body) : std::nullopt;
+  if (page) {
+    pages_[reply.answered[0].first] = *page;
+    wait_until(now + timeout_);
+  }
+  const uint32_t settled = page ? 1 : settle(call, reply);
   if (settled > 0) {
     take_from_slots(body, settled);
     // A node answers for as many slots as it can in one turn [short-turns], so the rest is asked for at once.
@@ -101,6 +126,7 @@ void Fanout::call_lost(SlotsCall& call, Micros now) {
 void Fanout::leg_ended(uint32_t, Ending ending, std::string_view reply, Micros) {
   if (ending != Ending::replied) return answer(reply);
   locks_open_ = false;
+  if (names_) lock_names_ = reply;
   take(reply, 1);
 }
 
@@ -108,7 +134,11 @@ void Fanout::leg_ended(uint32_t, Ending ending, std::string_view reply, Micros) 
 void Fanout::take_from_slots(std::string_view reply, uint32_t slots) {
   const bool repeats = open_.none() && pass_ && pass_->repeats(services_.table.era());
   if (repeats) open_.set();
-  has_repeated_ = has_repeated_ || repeats;
+  if (names_ && names_->begins_again(services_.table.era())) {
+    merge_.clear();
+    if (!locks_open_) static_cast<void>(merge_.add(lock_names_, 1, services_.random));  // it has fitted before
+  }
+  if (names_) reply = names_->filter(reply);
   std::string_view rest = reply;
   const auto count = counted_ ? protocol::take_number(':', rest) : std::nullopt;
   if (!count || *count < 0) return take(reply, slots);
@@ -118,8 +148,7 @@ void Fanout::take_from_slots(std::string_view reply, uint32_t slots) {
 
 void Fanout::take(std::string_view reply, uint32_t weight) {
   const bool fits = merge_.add(reply, weight, services_.random);
-  if (!fits || (open_.none() && !locks_open_))
-    answer(has_repeated_ ? engine::without_repeated_keys(merge_.take()) : merge_.take());
+  if (!fits || (open_.none() && !locks_open_)) answer(*offer(merge_.take()));
 }
 
 void Fanout::abandon_moved_calls() {

@@ -7,7 +7,9 @@
 #pragma once
 
 #include <bitset>
+#include <map>
 
+#include "engine/generic/key_pages.h"
 #include "engine/generic/scan_pass.h"
 #include "router/operation/merge.h"
 #include "router/operation/operation.h"
@@ -43,9 +45,13 @@ class Fanout final : public Operation {
   SlotSet asked_;           // the open slots for which a call is in flight
   bool locks_open_ = true;  // the lock keyspace has not answered
   RetryTimer retry_;
-  std::optional<engine::ScanPass> pass_;  // of KEYS and DBSIZE [walks-repeat]
-  std::optional<uint64_t> counted_;       // of DBSIZE: the keys that this pass has found
-  bool has_repeated_ = false;
+  std::optional<engine::ScanPass> pass_;      // of KEYS and DBSIZE [walks-repeat]
+  std::optional<uint64_t> counted_;           // of DBSIZE: the keys that this pass has found
+  std::optional<engine::UniqueNames> names_;  // of KEYS
+  std::string lock_names_;                    // the lock keyspace's reply to KEYS
+  const bool has_pages_;
+  std::map<Slot, uint64_t> pages_;  // the open slots that have begun, with their next positions [paged-keys]
+  Micros timeout_ = 0;              // of each page
 };
 
 }  // namespace chainring::router

@@ -7,6 +7,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/text.h"
+#include "engine/generic/key_pages.h"
 #include "protocol/resp.h"
 
 namespace chainring::router {
@@ -150,7 +151,7 @@ bool WideMerge::add(std::string_view reply, uint32_t slots, Random& random) {
   if (!count || *count < 0) return fail(kSenseless);
   if (body_.size() + reply.size() > reply_bytes_max_) return fail(too_long(reply_bytes_max_));
   sum_ += static_cast<uint64_t>(*count);
-  body_.append(reply);  // of an integer's reply nothing is left
+  engine::append_names(body_, reply, reply_bytes_max_);  // of an integer's reply nothing is left
   return true;
 }
 
@@ -172,8 +173,7 @@ std::string WideMerge::take() {
       break;
     case Kind::concat:
       writer.array(sum_);
-      writer.raw(body_);
-      break;
+      return std::move(body_.insert(0, out));
   }
   return out;
 }

@@ -93,6 +93,12 @@ class WideMerge {
   WideMerge(Kind kind, protocol::RespVersion version, size_t reply_bytes_max = protocol::kReplyBytesMax)
       : kind_(kind), version_(version), reply_bytes_max_(reply_bytes_max) {}
 
+  // Forgets the arrays that were added.
+  void clear() {
+    sum_ = 0;
+    body_.clear();
+  }
+
   // Adds the answer of a head for `slots` slots; the lock keyspace counts as one slot. Returns false when the answer is
   // an error, does not fit the command, or makes the reply longer than a reply may be. take() then returns an error
   // that says so, and nothing more may be added.

@@ -78,7 +78,8 @@ void Operation::submit_leg(uint32_t leg, Place place, uint16_t leg_flags, std::s
                               now);
 }
 
-void Operation::send_call(Lane& lane, uint32_t tag, std::vector<protocol::SlotRange> slots, std::string_view bytes) {
+void Operation::send_call(Lane& lane, uint32_t tag, std::vector<protocol::SlotRange> slots, std::string_view bytes,
+                          std::optional<uint64_t> page) {
   if (refusal_.empty()) refusal_ = services_.clients.judge().refusal_now(ticket_, {bytes});
   if (!refusal_.empty()) return;
   auto call = std::find_if(calls_.begin(), calls_.end(), [](const SlotsCall& one) { return one.lane == nullptr; });
@@ -95,6 +96,8 @@ void Operation::send_call(Lane& lane, uint32_t tag, std::vector<protocol::SlotRa
   header.slots = call->slots;
   header.era = services_.table.era();
   if (header.era != 0) header.flags |= protocol::SlotsRequest::kHasEra;
+  if (page) header.flags |= protocol::SlotsRequest::kHasPage;
+  header.page = page.value_or(0);
   header.users_revision = services_.clients.users().list().revision;
   lane.send(*call, protocol::FrameType::slots_request, header, bytes);
 }

@@ -155,7 +155,8 @@ class Operation : public session::LegOwner {
   void submit_leg(uint32_t leg, Place place, Leg kind, std::string_view bytes, Micros now);
   void submit_leg(uint32_t leg, Place place, uint16_t flags, std::string_view bytes, Micros now, uint64_t client = 0);
   // Calls one head for many slots, with a command that writes nothing. REQUIRES: lane.open().
-  void send_call(Lane& lane, uint32_t tag, std::vector<protocol::SlotRange> slots, std::string_view bytes);
+  void send_call(Lane& lane, uint32_t tag, std::vector<protocol::SlotRange> slots, std::string_view bytes,
+                 std::optional<uint64_t> page = {});
   [[nodiscard]] std::list<SlotsCall>& calls() { return calls_; }  // those that are not in flight any more included
   void forget_calls();
 

@@ -233,6 +233,18 @@ void check_random_snapshots(RandomWriter& writer) {
 
 }  // namespace
 
+TEST_CASE("Snapshot: frees a flushed table while it reads it", "[freed-in-steps]") {
+  Session session;
+  for (int i = 0; i < 5000; ++i) session.Run({"set", concat("{t}", i), "value"});
+  CheckedSnapshot checked(session);
+  checked.step(4000);
+  session.Run({"flushall"});
+  const uint64_t whole = checked.snapshot.held_bytes();
+  while (checked.read.keys < 4000) checked.step(4000);
+  CHECK(checked.snapshot.held_bytes() < whole / 2);
+  checked.finish();
+}
+
 TEST_CASE("Snapshot: it has the keys of its cut under random writes", "[old-state-first][long-values-stream]") {
   for (const TypeLines& lines : kLinesOfTypes) {
     for (uint64_t seed = 1; seed <= 4; ++seed) {

@@ -249,6 +249,21 @@ TEST_CASE_METHOD(AddingPattern, "Node: a lock pattern is refused for a matching 
   CHECK_THAT(statement->example, Catch::Contains("job:lock") && Catch::Contains("other:lock"));
 }
 
+TEST_CASE("Node: without sharding, a holder keeps only the names with its tag open", "[holders-served]") {
+  Scene scene;
+  scene.rules = {std::string(protocol::kUnshardedRule)};
+  scene.serve({kSelf});
+  const ConnId holder = scene.client(), other = scene.client();
+  CHECK(scene.say(holder, "SET job:{a} me") == "+OK\r\n");
+  scene.next_rules = scene.rules;
+  scene.next_rules->emplace_back(")job:**");
+  scene.table(1, {kSelf});
+  REQUIRE_FALSE(covers_all(checked(scene).value(), 1));
+  CHECK(scene.say(other, "SET job:{b} you NX").empty());
+  CHECK(scene.say(holder, "DEL job:{a}:queue job:{a}") == ":1\r\n");
+  CHECK(covers_all(checked(scene).value(), 1));
+}
+
 TEST_CASE_METHOD(AddingPattern, "Node: a placement rule waits for no key to expire") {
   scene.say(client, "SET bull:q:1 v PX 1000");
   scene.next_rules = kBull;

@@ -113,6 +113,40 @@ TEST_CASE("Node: answers a router's KEYS for as many slots as it can walk over i
   CHECK(ask({{second, kSlotCount - 1}}) == std::vector<protocol::SlotRange>{{second, kSlotCount - 1}});
 }
 
+TEST_CASE("Node clients: KEYS and RANDOMKEY walk a large slot in pages", "[paged-keys]") {
+  constexpr size_t kKeys = engine::kKeysPerPage + 5000;
+  Scene scene;
+  scene.rules = {std::string(protocol::kUnshardedRule)};
+  scene.serve({kSelf});
+  const ConnId client = scene.client();
+  engine::Database& database = *scene.node.store().database();
+  const auto apply_to_all = [&](engine::OpCode code, std::string_view payload) {
+    std::string ops;
+    for (size_t i = 0; i < kKeys; ++i) engine::append_op(ops, {code, 0, concat(i), payload});
+    REQUIRE(database.apply(protocol::kUnshardedSlot, ops).ok());
+  };
+  const auto finish = [&] {
+    for (int i = 0; i < 4; ++i) scene.turn();
+    return scene.net.take_output(client);
+  };
+  apply_to_all(engine::OpCode::set, "v");
+  CHECK(scene.say(client, "KEYS *").empty());
+  CHECK(finish().starts_with(concat("*", kKeys, "\r\n")));
+
+  const ConnId router = scene.router();
+  scene.send(router, protocol::FrameType::slots_request,
+             protocol::SlotsRequest{9, 0, protocol::SlotsRequest::kHasPage, {{0, 0}}},
+             "*2\r\n$4\r\nKEYS\r\n$1\r\nx\r\n");
+  const auto answers = scene.slots_answers(router);
+  std::string_view page = answers.at(0).body;
+  CHECK(engine::take_next_page(page).has_value());
+  CHECK(page == "*0\r\n");
+
+  apply_to_all(engine::OpCode::expire_at, encode(Millis{1}));
+  CHECK(scene.say(client, "RANDOMKEY").empty());
+  CHECK(finish() == "$-1\r\n");
+}
+
 TEST_CASE("SlotWalk: ends with an error, or when it has found more than a reply may have") {
   const auto up_to = [](Slot last) { return std::vector<protocol::SlotRange>{{0, last}}; };
   node::SlotWalk walk({{0, 100}, {200, 300}});

@@ -53,6 +53,20 @@ TEST_CASE("Node: a cache goes on to take writes at maxmemory, and stays below it
   CHECK(scene.say(scene.user, "GET {t}2999") == "$10\r\nsome-value\r\n");
 }
 
+TEST_CASE("Node: a claim keeps only its own key from eviction", "[upkeep-by-key]") {
+  FullScene scene("allkeys-lru");
+  scene.limit_memory(60'000);
+  REQUIRE(scene.write("SET {t}claimed v") == "+OK\r\n");
+  const uint64_t hash = scene.node.store().database()->hash_of("{t}claimed");
+  scene.node.store().locks().claim(protocol::slot_of("{t}"), {}, {&hash, 1});
+  for (int i = 0; i < 3000; ++i) {
+    scene.advance(100);
+    REQUIRE(scene.write(concat("SET {t}", i, " some-value")) == "+OK\r\n");
+  }
+  CHECK(scene.evicted() > 500);
+  CHECK(scene.say(scene.user, "GET {t}claimed") == "$1\r\nv\r\n");
+}
+
 TEST_CASE("Node: a full cache compresses strings, so that it has to evict fewer keys", "[compress-first]") {
   const auto fill = [](std::string_view compresses) {
     FullScene scene("allkeys-lru");

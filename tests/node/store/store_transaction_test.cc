@@ -8,6 +8,7 @@
 
 #include "base/text.h"
 #include "node/keys/watches.h"
+#include "node/store/reply_estimate.h"
 #include "node/store/store.h"
 #include "protocol/resp.h"
 #include "protocol/slot.h"
@@ -310,10 +311,39 @@ TEST_CASE("Store: keys that have one hash without the cluster's seed do not wait
 
 TEST_CASE("Store.watch: the expiry of another key is no change") {
   Head head;
-  head.ask("SET {t}other 1 PX 1000");
+  for (int i = 0; i < 2000; ++i) head.ask(concat("SET {t}other", i, " 1 PX 1000"));
   const std::string mark = head.watch("{t}a");
   head.now += 1000;
   CHECK(head.exec({"SET {t}a 1"}, {mark}) == "*1\r\n+OK\r\n");
+}
+
+TEST_CASE("Store.expire: a claim keeps only its own key", "[upkeep-by-key]") {
+  Head head;
+  head.ask("SET {t}free 1 PX 10");
+  head.ask("SET {t}claimed 1 PX 20");
+  const uint64_t hash = head.store.database()->hash_of("{t}claimed");
+  head.store.locks().claim(head.slot, {}, {&hash, 1});
+  CHECK(head.store.expire(protocol::kAllSlots, head.now + 30, 10) == 1);
+  CHECK(head.store.database()->keys_in(head.slot, 0, 10) == std::vector<std::string_view>{"{t}claimed"});
+}
+
+TEST_CASE("may_reply_much: only the keys of the request count", "[long-by-keys]") {
+  Head head;
+  head.ask({"SET", "{t}large", std::string(40'000, 'x')});
+  head.ask("SET {t}small 1");
+  MemoryBudget budget;
+  budget.is_strict = true;
+  budget.in_flight = 100'000;
+  for (const std::string_view key : {"{t}small", "{t}large"}) {
+    const std::vector<std::string_view> args = {"MGET", key, key, key};
+    Execution execution{{}, protocol::find_command(args), args};
+    execution.slot = head.slot;
+    CHECK(may_reply_much(*head.store.database(), budget, execution) == (key == "{t}large"));
+    protocol::Transaction transaction;
+    transaction.commands.emplace_back().spec = execution.command;
+    transaction.commands.back().args.assign(args.begin(), args.end());
+    CHECK(may_reply_much(*head.store.database(), budget, transaction, execution) == (key == "{t}large"));
+  }
 }
 
 TEST_CASE("Store.watch: a key whose time was over before is absent, and stays so") {

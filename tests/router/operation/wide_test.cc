@@ -61,6 +61,25 @@ TEST_CASE("Router.KEYS: all names in one array") {
   CHECK(pair.rig.read(pair.client) == "*4\r\n$1\r\na\r\n$1\r\nb\r\n$1\r\nc\r\n$6\r\nlock:x\r\n");
 }
 
+TEST_CASE("Router.KEYS: asks for the pages of a large slot, and then for the other slots", "[paged-keys]") {
+  TwoNodes pair;
+  pair.rig.request(pair.client, {"KEYS", "*"});
+  pair.locks("*0\r\n");
+  pair.rig.answer(2, pair.call(2), "*0\r\n");
+  pair.rig.answer(1, pair.call(1), ":77\r\n*1\r\n$1\r\na\r\n");
+  pair.rig.turn();
+  const ArrivedCall page = pair.call(1);
+  CHECK(page.header.slots == std::vector<SlotRange>{{0, 0}});
+  CHECK(page.header.page == 77);
+  pair.rig.answer(1, page, "*1\r\n$1\r\nb\r\n");
+  pair.rig.turn();
+  const ArrivedCall rest = pair.call(1);
+  CHECK(rest.header.slots == std::vector<SlotRange>{{1, 8191}});
+  CHECK(rest.header.page == 0);
+  pair.rig.answer(1, rest, "*0\r\n");
+  CHECK(pair.rig.read(pair.client) == "*2\r\n$1\r\na\r\n$1\r\nb\r\n");
+}
+
 TEST_CASE("Router.RANDOMKEY: a key of somebody who has one, null when nobody has") {
   TwoNodes pair;
   pair.rig.request(pair.client, {"RANDOMKEY"});
