@@ -184,6 +184,7 @@ Status leave_slot(Database& database, const protocol::Step& step, size_t piece_b
     if (!holders.empty()) carried_bytes += bytes;
     for (const uint8_t db : holders) {
       database.copy_key(step.slot, name, db, value);
+      database.copy_usage(step.slot, name, db, value);
       if ((step.last & protocol::Step::kLeavesTraces) == 0) {
         append_op_header(removals, OpCode::drop, db, name, 0);
       } else {

@@ -163,6 +163,7 @@ protocol::StepResult LockTrial::run_step(const protocol::Step& step) {
   const size_t room = (walks ? kLockReplyBytesMax : kLockTransactionReplyBytesMax) - step_reply_bytes_;
   engine::ExecContext context = context_for(step.db, room);
   context.slots = slots;
+  if (walks) context.pacer = nullptr;  // its work was counted above
   // What a rehearsal or a walk changes is rolled back at once. Until then it is recorded like any change.
   const bool counts = step.kind != StepKind::rehearse && !walks;
   if (!counts) kept_.append(undo_);

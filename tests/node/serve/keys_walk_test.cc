@@ -119,7 +119,7 @@ TEST_CASE("Node clients: KEYS and RANDOMKEY walk a large slot in pages", "[paged
   scene.rules = {std::string(protocol::kUnshardedRule)};
   scene.serve({kSelf});
   const ConnId client = scene.client();
-  engine::Database& database = *scene.node.store().database();
+  engine::Database& database = *const_cast<node::Store&>(scene.node.store()).database();
   const auto apply_to_all = [&](engine::OpCode code, std::string_view payload) {
     std::string ops;
     for (size_t i = 0; i < kKeys; ++i) engine::append_op(ops, {code, 0, concat(i), payload});

@@ -58,7 +58,7 @@ TEST_CASE("Node: a claim keeps only its own key from eviction", "[upkeep-by-key]
   scene.limit_memory(60'000);
   REQUIRE(scene.write("SET {t}claimed v") == "+OK\r\n");
   const uint64_t hash = scene.node.store().database()->hash_of("{t}claimed");
-  scene.node.store().locks().claim(protocol::slot_of("{t}"), {}, {&hash, 1});
+  const_cast<node::Store&>(scene.node.store()).locks().claim(protocol::slot_of("{t}"), {}, {&hash, 1});
   for (int i = 0; i < 3000; ++i) {
     scene.advance(100);
     REQUIRE(scene.write(concat("SET {t}", i, " some-value")) == "+OK\r\n");
