@@ -4,6 +4,7 @@
 // A key is known by its slot and a hash of its name and database (node/keys/slot_key.h), and a time by the sequence
 // number in its slot. It is not known which clients watch, so keys are not taken out when a client stops watching.
 // Beyond the limit, the keys that were watched longest ago are forgotten, and then count as changed.
+// So a key that changes is forgotten at once, and the usual transaction, which writes what it watches, leaves nothing.
 //
 // Pure. Thread-safety: none; one owner. Keeps at most 2 * kKeysMax keys.
 #pragma once
@@ -54,8 +55,8 @@ class WatchedKeys {
     if (key_hashes.empty()) whole_slots_[slot] = sequence;
     if (younger_.empty() && older_.empty()) return;
     for (const uint64_t hash : key_hashes) {
-      if (const auto at = younger_.find(SlotKey{slot, hash}); at != younger_.end()) at->second = sequence;
-      if (const auto at = older_.find(SlotKey{slot, hash}); at != older_.end()) at->second = sequence;
+      younger_.erase(SlotKey{slot, hash});
+      older_.erase(SlotKey{slot, hash});
     }
   }
 
@@ -70,7 +71,8 @@ class WatchedKeys {
   }
 
  private:
-  using Changes = boost::unordered_flat_map<SlotKey, Sequence, SlotKeyHash>;  // the record of the last change
+  using Changes =
+      boost::unordered_flat_map<SlotKey, Sequence, SlotKeyHash>;  // the key has not changed after this record
   Changes younger_;
   Changes older_;                      // the previous generation
   std::vector<Sequence> whole_slots_;  // by slot: the last change of all its keys

@@ -575,29 +575,4 @@ Status Store::add_dictionary(MemberId source, std::string_view content) {
   return database_->store().reshaper().received().add(source, content);
 }
 
-void Store::dropped(Slot slot, bool outlived) {
-  ASSERT(!busy.contains(slot), "what is suspended ends before a table is applied");
-  const uint64_t keys = database_->counts().keys;
-  database_->clear_slot(slot);
-  keys_by_others_ += database_->counts().keys - keys;
-  left(slot, outlived);
-}
-
-void Store::left(Slot slot, bool outlived) {
-  locks_.forget(slot);
-  blocking.waiters().forget_slot(slot);
-  prepared.forget(slot);
-  if (chains_.has_kept(slot)) prepared.read_notes_of(slot);
-  committer.outbox().dropped(slot, outlived);
-}
-
-uint32_t Store::copy_out(Slot slot, engine::CopyCursor& cursor, size_t bytes_max, std::string& ops) {
-  provisional->hide({slot, slot});
-  return database_->copy_out(slot, cursor, bytes_max, ops);
-}
-
-void Store::copy_ops(Slot slot, engine::CopyCursor& cursor, std::string_view record_ops, std::string& out) {
-  database_->copy_ops(slot, cursor, record_ops, out);
-}
-
 }  // namespace chainring::node

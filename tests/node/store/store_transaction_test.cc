@@ -538,6 +538,16 @@ TEST_CASE("WatchedKeys: keys that were forgotten count as changed", "[all-or-not
   CHECK_FALSE(book.unchanged(0, first, 5));
 }
 
+TEST_CASE("WatchedKeys: keys that have changed displace no others") {
+  WatchedKeys book;
+  book.watch(0, 1, 1);
+  for (uint64_t hash = 2; hash < 3 * WatchedKeys::kKeysMax; ++hash) {
+    book.watch(0, hash, hash - 1);
+    book.changed(0, {&hash, 1}, hash);
+  }
+  CHECK(book.unchanged(0, 1, 1));
+}
+
 TEST_CASE("WatchedKeys: a key of the older generation is still followed") {
   WatchedKeys book;
   const uint64_t first[] = {1};
