@@ -47,8 +47,8 @@ inline constexpr uint64_t kBegunPiece = UINT64_MAX;
 [[nodiscard]] std::vector<std::string> piece_note_names(const engine::Database& database, Slot slot,
                                                         const protocol::TransactionId& id);
 
-// A draft is a long value that an attempt builds in engine::kArrivalDatabase [drafts]. Its name is that of a trace of
-// no era. `number` tells the drafts of one attempt apart.
+// A draft is a long value that an attempt builds in engine::kArrivalDatabase [draft-values]. Its name is that of a
+// trace of no era. `number` tells the drafts of one attempt apart.
 [[nodiscard]] std::string draft_name(const protocol::TransactionId& id, uint64_t number);
 [[nodiscard]] std::optional<protocol::TransactionId> author_of_draft(std::string_view name);  // nullopt for a trace
 

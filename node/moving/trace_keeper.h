@@ -3,7 +3,7 @@
 // It makes passes over these traces, and asks the head of each key's other slot about them. It drops a trace when that
 // head has found it needless. It moves a key again if the new slot lacks its arrival note [moved-keys-durable]. All its
 // state may be lost at any time, because the next head asks again. The same passes drop the drafts of attempts that
-// have failed [drafts].
+// have failed [draft-values].
 //
 // Pure. Thread-safety: none; one owner. The arguments of the constructor outlive it. Memory: about 50 bytes for each
 // trace in the slots that it heads.

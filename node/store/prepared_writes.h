@@ -92,7 +92,7 @@ class PartRecorder {
   // Records the lock on `keys` (hashes; none: the whole slot) with the ops, which the database does not have.
   void note(Slot slot, std::vector<uint64_t> keys, std::span<const std::string> ops,
             DatabaseSet databases = kEveryDatabase);
-  // Applies and records ops on the draft of this name [drafts].
+  // Applies and records ops on the draft of this name [draft-values].
   void extend_draft(Slot slot, std::string_view name, std::string_view ops);
   // Ends the slot's recorded lock, if it has one. A change in pieces is never left half done: one that was begun is
   // finished, and one that lacks pieces rolls back, whatever `committed` says [begun-is-finished].

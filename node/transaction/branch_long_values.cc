@@ -1,4 +1,4 @@
-// The part of Branch that keeps a key readable while a long value is copied [drafts, reads-pass-copies].
+// The part of Branch that keeps a key readable while a long value is copied [draft-values, reads-pass-copies].
 #include "engine/keyspace/key_store.h"
 #include "node/transaction/branch.h"
 #include "protocol/reply.h"

@@ -54,8 +54,8 @@ std::vector<engine::KeyLook> look_at(const PlannedCommand& command, const std::v
   return looks;
 }
 
-// A value of several pieces is built as a draft, so that its key can be read meanwhile [drafts]. `draft` has the name
-// between the calls.
+// A value of several pieces is built as a draft, so that its key can be read meanwhile [draft-values]. `draft` has the
+// name between the calls.
 void write_piece(const PlannedCommand& command, const Transfer& value, const engine::ValuePiece& piece, bool is_first,
                  std::string& draft) {
   Attempt& attempt = command.attempt;

@@ -57,7 +57,7 @@ struct Step {
     // Small keys move together [sweeps-by-slot]. `hashes` has the era of each key's traces.
     leave = 15,   // the keys in `args` leave their previous slot; the reply has the ops of each, or none if it stays
     arrive = 16,  // `args` has each key and then its ops
-    // A long value is built beside the key args[0], under the name args[1] [drafts].
+    // A long value is built beside the key args[0], under the name args[1] [draft-values].
     draft = 17,  // it gets the piece args[2]
     adopt = 18,  // it becomes the value of the key
     peek = 19,   // the command in `args` reads its key in the previous slot, and locks nothing [reads-pass-copies]

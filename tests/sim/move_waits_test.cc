@@ -42,7 +42,7 @@ class SlowCopyScene : public MoveScene {
   }
 };
 
-TEST_CASE("Move: both keys of a RENAME can be read while its value is copied", "[drafts]") {
+TEST_CASE("Move: both keys of a RENAME can be read while its value is copied", "[draft-values]") {
   SlowCopyScene scene;
   REQUIRE(scene.say({"SET", "app", "old"}) == "OK");
   const PipelineCaller& rename = scene.begin(1, {{"RENAME", "app:board", "app"}});
@@ -54,7 +54,7 @@ TEST_CASE("Move: both keys of a RENAME can be read while its value is copied", "
   scene.wait([&] { return scene.draft_bytes() == 0; });
 }
 
-TEST_CASE("Move: the draft of a failed attempt is dropped", "[drafts]") {
+TEST_CASE("Move: the draft of a failed attempt is dropped", "[draft-values]") {
   SlowCopyScene scene;
   const PipelineCaller& rename = scene.begin(1, {{"RENAME", "app:board", "app"}});
   scene.pass_ms(50);
