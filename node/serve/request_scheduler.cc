@@ -51,23 +51,25 @@ void RequestScheduler::submit(Request& request) {
 }
 
 // [clients-wait-apart]. The other reasons to wait concern all clients. REQUIRES: its sender has a queue for the slot.
-bool RequestScheduler::may_pass(const Request& request) const {
+bool RequestScheduler::may_pass(const Request& request, const Counts& earlier) const {
   if ((request.flags & protocol::kPassesOthers) == 0 || request.ordered_with == 0) return false;
   const Parked& first = *queues_.at({request.slot, request.to.link, 0}).front();
   if (first.wait.reason != HoldReason::keys && first.wait.reason != HoldReason::script) return false;
-  const auto waits = [&](uint64_t client) {
-    return parked_by_client_.contains({request.slot, request.to.link, client});
-  };
+  const auto waits = [&](uint64_t client) { return earlier.contains({request.slot, request.to.link, client}); };
   return first.request.to.attempt == request.to.attempt && !waits(request.ordered_with) && !waits(0);
 }
 
 // Only the first of a queue may stand in the line for keys. It could otherwise wait there for one that is behind it.
+bool RequestScheduler::pass(Request& request, Peeks::Handle* peek) {
+  const std::optional<Wait> wait = run(request);
+  if (!wait) return true;
+  if (wait->ticket != 0) store_.locks().leave(wait->slot, wait->ticket);
+  return peek != nullptr && wait->is_for_arrival() && peeks_.answer(request, *peek) &&
+         !request.source->after_try(request, true);
+}
+
 [[gnu::noinline]] std::optional<Wait> RequestScheduler::pass_or_wait(Request& request) {
-  if (may_pass(request)) {
-    const std::optional<Wait> wait = run(request);
-    if (!wait) return std::nullopt;
-    if (wait->ticket != 0) store_.locks().leave(wait->slot, wait->ticket);
-  }
+  if (may_pass(request, parked_by_client_) && pass(request, nullptr)) return std::nullopt;
   return wait_unless_running(request, HoldReason::order);
 }
 

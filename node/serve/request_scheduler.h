@@ -1,7 +1,8 @@
 // Decides when a request runs. All requests reach the store through it, from routers (router_requests.h) and from
 // direct clients (direct_clients.h). A request runs at once, or is parked until it can. The requests of one sender for
 // one slot run in the order of their arrival ([client-order, long-command, key-queue]; docs/design/chains.md).
-// Without sharding, a router names its clients, which may then pass each other [clients-wait-apart].
+// Without sharding and while keys move, a router names its clients, which may then pass each other
+// [clients-wait-apart].
 //
 // Limits: kParkedBytesMax of parked requests, and kLargeBytesMax of those that are larger than that.
 //
@@ -85,6 +86,10 @@ struct Wait {
   Slot slot = 0;            // keys: it has this ticket in the line of this slot,
   uint64_t ticket = 0;
   std::vector<std::pair<Slot, protocol::TransactionId>> locks = {};  // or waits for the end of these locks
+
+  [[nodiscard]] bool is_for_arrival() const {
+    return reason == session::HoldReason::keys && ticket == 0;
+  }  // [fetch-before-use]
 };
 
 // Adds the node's fields to a section of INFO.
@@ -181,10 +186,14 @@ class RequestScheduler {
     Peeks::Handle peek;
     bool executed = false;
     bool is_held = false;  // [late-window]
+    std::list<const Parked*>::iterator in_queue;
   };
   using Iterator = std::list<Parked>::iterator;
 
-  [[nodiscard]] bool may_pass(const Request& request) const;
+  // `earlier` counts the parked requests before this one.
+  [[nodiscard]] bool may_pass(const Request& request, const Counts& earlier) const;
+  [[nodiscard]] bool pass(Request& request, Peeks::Handle* peek);
+  void let_parked_pass();
   [[nodiscard]] std::optional<Wait> pass_or_wait(Request& request);
   [[nodiscard]] bool refuse_quarantined(const Request& request);
   [[nodiscard]] bool has_run(const Request& request);

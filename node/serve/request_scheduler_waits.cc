@@ -44,7 +44,7 @@ void RequestScheduler::park(Request& request, Wait wait) {
   const uint64_t sender = unordered ? request.to.request + 1 : request.to.ticket.client;
   const auto queue = queues_.try_emplace({request.slot, request.to.link, sender}).first;
   Parked& parked = parked_.emplace_back(request, std::move(wait), queue);
-  queue->second.push_back(&parked);
+  parked.in_queue = queue->second.insert(queue->second.end(), &parked);
   if (store_.arrivals.any_large()) parked.peek = peeks_.begin_early(parked.request);
   parked.of_client = parked_by_client_.try_emplace({request.slot, request.to.link, request.ordered_with}).first;
   ++parked.of_client->second;
@@ -59,11 +59,10 @@ void RequestScheduler::end_wait(const Parked& parked) {
   parked.request.source->end_hold(parked.request, parked.wait.reason);
 }
 
-// REQUIRES: it is the first of its queue.
 void RequestScheduler::remove(Iterator parked) {
   (parked->cost <= kParkedBytesMax ? parked_bytes_ : large_bytes_) -= parked->cost;
   if (--parked->of_client->second == 0) parked_by_client_.erase(parked->of_client);
-  parked->queue->second.pop_front();
+  parked->queue->second.erase(parked->in_queue);
   if (parked->queue->second.empty()) queues_.erase(parked->queue);
   parked_.erase(parked);
 }
@@ -144,6 +143,8 @@ bool RequestScheduler::is_in_doubt(const Wait& wait) const {
 }
 
 void RequestScheduler::run_parked() {
+  // Its tries for locked keys count as changes, which must not cause further tries.
+  if (store_.arrivals.any_large() && checked_as_of_ != changes()) let_parked_pass();
   checked_as_of_ = changes();
   check_at_ = kNever;
   advanced_.clear();
@@ -154,6 +155,23 @@ void RequestScheduler::run_parked() {
     if (is_first && advance(parked)) --left;
   }
   if (left == 0) check_at_ = view_.now.mono;
+}
+
+// [reads-pass-copies]. The first request of a queue may wait for seconds. Those that could not pass it when they came
+// try again, because their keys may have arrived.
+void RequestScheduler::let_parked_pass() {
+  Counts earlier;
+  for (auto next = parked_.begin(); next != parked_.end();) {
+    const auto parked = next++;
+    Request& request = parked->request;
+    const bool is_behind = parked->in_queue != parked->queue->second.begin() && !request.is_direct();
+    if (!is_behind || parked->is_held || !may_pass(request, earlier) || !pass(request, &parked->peek)) {
+      ++earlier[parked->of_client->first];
+      continue;
+    }
+    end_wait(*parked);
+    remove(parked);
+  }
 }
 
 // Retries the request, or fails it. Returns whether it has left the queue.
@@ -191,8 +209,8 @@ bool RequestScheduler::advance(Iterator parked) {
       store_.locks().leave(turn.slot, turn.ticket);
       wait = run(request, &turn);
     }
-    const bool awaits_arrival = wait && wait->reason == HoldReason::keys && wait->ticket == 0;
-    if (awaits_arrival && peeks_.answer(request, parked->peek)) wait = request.source->after_try(request, true);
+    if (wait && wait->is_for_arrival() && peeks_.answer(request, parked->peek))
+      wait = request.source->after_try(request, true);
     if (!wait || wait->reason == HoldReason::execution) {
       advanced_.insert(request.slot);
       if (is_in_queue) advanced_at_ = view_.now.mono;

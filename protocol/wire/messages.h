@@ -288,7 +288,7 @@ inline constexpr uint16_t kOutcomeQuery = kRequestResent | kRequestAnyMember;
 // With kRequestSpans: an outage has failed an earlier request of the same pipeline, so the transaction leader does not
 // wait for a silent head [pipeline-fails-together]. Nodes of wire version 34 ignore it.
 inline constexpr uint16_t kFailsFast = kRequestRing;
-// Only a cluster without sharding uses these two, so all its nodes have wire version 35.
+// The next two need cluster version 35.
 // To a node: `client` serves only to let the request pass the waiting ones of other clients [clients-wait-apart].
 inline constexpr uint16_t kPassesOthers = kRequestAddressed;
 // On a plain FLUSHALL, FLUSHDB or SWAPDB: no other slot gets it, so it is misplaced unless this one has all keys.

@@ -172,7 +172,8 @@ void Dispatcher::send(SlotQueue& queue, Outstanding& request, Lane& lane) {
     if (request.user != nullptr) header.judged.user = request.user->name();
   }
   // A request that is to settle an unknown outcome must not pass the write in question [run-once].
-  if (is_unsharded_ && is_slot(request.place) && header.client == 0 && !queue.has_unknown_outcome()) {
+  const bool names_client = is_unsharded_ || (are_rules_changing_ && lane.version() >= kDeliveryVersion);
+  if (names_client && is_slot(request.place) && header.client == 0 && !queue.has_unknown_outcome()) {
     header.flags |= protocol::kPassesOthers;
     header.client = request.to.ticket.client;
   }

@@ -277,6 +277,7 @@ class Dispatcher {
   size_t read_locality_ = 0;
   bool reads_anywhere_ = true;
   bool is_unsharded_ = false;
+  bool are_rules_changing_ = false;
   Micros slow_after_ = kNever;
   uint16_t more_flags_ = 0;  // of each request
   Micros now_ = 0;           // of this turn

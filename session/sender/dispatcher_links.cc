@@ -119,6 +119,7 @@ void Dispatcher::on_open(Micros now) {
 // the table concerns: all queues together are far larger than a cache.
 void Dispatcher::on_table(const protocol::TableMessage& table, bool is_new_generation, Micros now) {
   is_unsharded_ = std::ranges::find(table.rules, protocol::kUnshardedRule) != table.rules.end();
+  are_rules_changing_ = table.rules_change != 0;
   const auto changed = queues_.learn_epochs(table, is_new_generation);
   std::vector<Place> out;
   for (const Outstanding& request : pool_) {

@@ -91,6 +91,8 @@ TEST_CASE("Move: no request fails however long its key is copied", "[copies-rene
   const PipelineCaller& write = scene.begin(0, {{"ZINCRBY", "app:board", "1", "player-7"}});
   const PipelineCaller& spanning =
       scene.begin(1, {{"MULTI"}, {"DEL", "k1"}, {"ZREM", "app:board", "player-8"}, {"EXEC"}});
+  scene.pass_ms(20);
+  CHECK(scene.say({"ZSCORE", "app:board", "player-7"}) == "7");  // it passes the write at the same router
   CHECK(scene.reply_of(write).text == "8");
   CHECK(scene.reply_of(spanning).items.size() == 2);
   CHECK(scene.world().now() - began > 5 * kTimeoutMs * kMicrosPerMilli);
