@@ -552,7 +552,10 @@ size_t Database::walk(Slot slot, CopyCursor& cursor, size_t keys_max,
       continue;
     }
     found.clear();
-    cursor.position = keyspace->table.scan(cursor.position, found);
+    const size_t wanted = std::min<size_t>(keys_max - visited, kLookedAheadMax);
+    while (cursor.position != kEndPosition && found.size() < wanted)
+      cursor.position = keyspace->table.scan(cursor.position, found);
+    for (const Entry* entry : found) load_ahead(entry);
     for (const Entry* entry : found) visit(entry->key());
     visited += found.size();
   }

@@ -63,7 +63,7 @@ struct ExecContext {
   std::span<const protocol::SlotRange> slots;
   bool scan_ends = false;  // SCAN answers 0 at the end of these slots, since no other member's slots follow
   // If it is set, KEYS and RANDOMKEY walk one page of the first slot, from this position (engine/generic/key_pages.h).
-  std::optional<uint64_t> page;
+  std::optional<uint64_t> page = {};
   size_t reply_bytes_max = protocol::kReplyBytesMax;  // for MGET, KEYS and SCAN: a longer reply is an error
   // Not owned, may be null. SCAN writes here the range of slots that it has looked at, since it looks only at some of
   // `slots`.

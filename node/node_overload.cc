@@ -13,10 +13,10 @@ namespace chainring::node {
   for (const auto& [slot, to] : store_.executions.suspended()) {
     if (slot == hottest.slot) running = to;
   }
+  // A load or a move of keys takes all the time that it can get, and no client is to blame for that.
+  if (disk_copies_.is_loading() || store_.chains().learner().on_disk().any() || move_walk_.is_at_work()) return;
   router_requests_.tell_overload(running);
-  // A load takes all the time that it can get, and no client is to blame for that.
-  const bool loads = disk_copies_.is_loading() || store_.chains().learner().on_disk().any();
-  if (loads || !overload_.is_log_due()) return;
+  if (!overload_.is_log_due()) return;
 
   const session::SlowLog& slow_log = sessions_.slow_log();
   std::string client = slow_log.heaviest_client({});
@@ -27,7 +27,8 @@ namespace chainring::node {
     if (const session::ClientId direct = overload_.most_active_client(); direct != 0 && running.link == kNoConn)
       append_text(client, ", and ", slow_log.client_text(direct), " is the most active direct one");
   }
-  overload_.log(hottest.busy_us < kMicrosPerSecond / 100 ? client : concat(hottest.text(), "; ", client));
+  const bool names_slot = hottest.busy_us >= kMicrosPerSecond / 100 && !view_.table.placement().is_unsharded();
+  overload_.log(names_slot ? concat(hottest.text(), "; ", client) : client);
 }
 
 }  // namespace chainring::node

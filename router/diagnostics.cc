@@ -98,7 +98,7 @@ void Diagnostics::note_slow(const Outstanding& request, Micros duration) {
   const protocol::TableMember* const node = head == nullptr ? nullptr : table_.member(head->member());
   const std::string_view server = node == nullptr ? std::string_view("the coordinators") : std::string_view(node->name);
   std::string_view command = (request.flags & protocol::kRequestTransaction) == 0 ? request.bytes.view() : "";
-  if ((request.flags & protocol::kRequestSingle) != 0) command = only_command_of(request.bytes);
+  if (command.empty() && (request.flags & protocol::kRequestSingle) != 0) command = only_command_of(request.bytes);
   if (command.empty()) command = "EXEC\r\n";
   protocol::RequestParser parser;
   if (parser.parse(command) != protocol::RequestParser::State::ready) return;

@@ -340,7 +340,11 @@ std::string_view Requests::has_waited(Outstanding& request) {
     extend_deadline(request);
   // The message of a script on locks is younger than the requests after it, which must not time out before it.
   if (request.to.operation == &lock_replies_) dispatcher_.wait_on(request, request.deadline);
-  return request.to.operation == nullptr ? outages_.refusal_of_signal(request.to.ticket, request.rank) : "";
+  if (request.to.operation != nullptr || !outages_.is_failing(request.to.ticket.client)) return {};
+  const bool is_message_in_line = request.rank == session::Rank::publishing_script &&
+                                  (request.flags & protocol::kRequestTransaction) == 0 &&
+                                  protocol::publishes(parse_again(request.bytes));
+  return outages_.refusal_of_signal(request.to.ticket, is_message_in_line ? session::Rank::message : request.rank);
 }
 
 // For commands without keys: the first slot whose head is linked.

@@ -54,7 +54,11 @@ void SeenRulesChange::follow(const RingState& ring, Micros now) {
   since = now;
 }
 
-void RulesCheck::on_statement(const protocol::RulesChecked& statement) { statements_[statement.member] = statement; }
+void RulesCheck::on_statement(const protocol::RulesChecked& statement) {
+  protocol::RulesChecked& known = statements_[statement.member];
+  has_counted_more_ = has_counted_more_ || statement.move.keys > known.move.keys;
+  known = statement;
+}
 
 // Whether the head of these slots has found no key that the change would move, and knows the same of all members of its
 // chain.
@@ -149,8 +153,9 @@ std::optional<RulesOutcomeEntry> RulesCheck::decide(const RingState& ring, const
     if (!outcome.is_plan) outcome.refusal = outcome.estimate.misfit;
   }
   if (complete) return outcome;
-  if (ring.is_moving_keys()) return std::nullopt;  // [move-ends]
-  const Micros gives_up_at = std::max(seen_.since + kPatience, hears_all_at_);
+  if (ring.is_moving_keys()) return std::nullopt;                  // [move-ends]
+  if (std::exchange(has_counted_more_, false)) counted_at_ = now;  // one busy head may have to count all keys
+  const Micros gives_up_at = std::max(std::max(seen_.since, counted_at_) + kPatience, hears_all_at_);
   if (now < gives_up_at) {
     next_check_ = gives_up_at;
     return std::nullopt;

@@ -61,6 +61,8 @@ class RulesCheck {
   std::map<MemberId, protocol::RulesChecked> statements_;  // about the change under way
   SeenRulesChange& seen_;
   Micros hears_all_at_;
+  bool has_counted_more_ = false;  // some head has, since counted_at_
+  Micros counted_at_ = 0;
   Micros next_check_ = kNever;
 };
 

@@ -58,13 +58,13 @@ uint64_t scan_exactly(const Table& table, uint64_t from, std::vector<Entry*>& fo
 // Visits the keys that have not expired, until `visit` returns false. Returns the position of the next page, if this
 // one ends within its slot [paged-keys]. No pointer is kept while it gives way.
 std::optional<uint64_t> visit_live_keys(Call& call, const std::function<bool(std::string_view)>& visit) {
-  std::optional<uint64_t> page = call.context.page;
+  bool is_paged = call.context.page.has_value();  // only the first slot is
   std::vector<Entry*> found;
   size_t walked = 0;
   for (const auto& [first, last] : call.context.slots) {
-    for (uint32_t slot = first; slot <= last && slot < kSlotCount; ++slot, page.reset()) {
-      for (uint64_t position = page.value_or(0); position < kEndPosition; walked += found.size()) {
-        if (page && walked >= kKeysPerPage) return position;
+    for (uint32_t slot = first; slot <= last && slot < kSlotCount; ++slot, is_paged = false) {
+      for (uint64_t position = is_paged ? *call.context.page : 0; position < kEndPosition; walked += found.size()) {
+        if (is_paged && walked >= kKeysPerPage) return position;
         const Keyspace* const keyspace = call.store.keyspace(static_cast<Slot>(slot), call.context.db);
         if (keyspace == nullptr) break;
         position = scan_exactly(keyspace->table, position, found);

@@ -229,6 +229,20 @@ void Chains::look_ahead_at_records(size_t count) const {
   look_ahead({keys.data(), count});
 }
 
+// For a record with many keys, as of MSET or a sweep. The processor's cache holds a few hundred.
+[[gnu::noinline]] void Chains::look_ahead_at_keys(Slot slot, std::string_view hashes) const {
+  constexpr size_t kKeysMax = 512;
+  std::array<engine::KeyPlace, engine::kLookedAheadMax> keys;
+  for (ByteReader reader(hashes.substr(0, kKeysMax * sizeof(uint64_t))); reader.rest().size() >= sizeof(uint64_t);) {
+    const size_t count = std::min(keys.size(), reader.rest().size() / sizeof(uint64_t));
+    for (size_t i = 0; i < count; ++i) {
+      keys[i] = {0, slot, 0};
+      reader(keys[i].hash);
+    }
+    observer_.look_ahead({keys.data(), count});
+  }
+}
+
 [[gnu::noinline]] void Chains::look_ahead(std::span<const engine::KeyPlace> keys) const {
   for (const engine::KeyPlace& key : keys) {
     load_whole(slots_[key.slot]);
@@ -251,6 +265,7 @@ void Chains::on_record(MemberId from, const protocol::RecordHead& head, const Re
   if (head.sequence <= state.applied) {  // our acknowledgement was lost with a link
     return acknowledgements_.add_at_once(head.slot);
   }
+  if (body.key_hashes.size() > 2 * sizeof(uint64_t)) look_ahead_at_keys(head.slot, body.key_hashes);
   if (!applier_.apply(state, head, body)) return;
   state.gap_requested = false;
   const BatchId batch = acknowledgements_.add_to_batch(head.slot);

@@ -190,6 +190,7 @@ class Chains {
   [[nodiscard]] Status on_learn(MemberId from, std::string_view payload);
   [[nodiscard]] bool take_records(MemberId from, ByteReader& reader, size_t records);  // false if they are malformed
   void look_ahead_at_records(size_t count) const;
+  void look_ahead_at_keys(Slot slot, std::string_view hashes) const;
   void on_record(MemberId from, const protocol::RecordHead& head, const RecordBody& body);
   void on_record_as_learner(MemberId from, const protocol::RecordHead& head, const RecordBody& body);
   void on_levelling(const protocol::RecordHead& head, const RecordBody& body);

@@ -19,6 +19,7 @@ void ArrivingKeys::follow(uint64_t era) {
   recent_ = decltype(recent_)();
   older_ = decltype(older_)();
   large_.clear();
+  ++changes_of_large_;
   wanted_.clear();
   has_news_ = false;
 }
@@ -30,6 +31,11 @@ void ArrivingKeys::note_arrival(Slot slot, uint64_t hash) const {
   if (recent_.size() >= kKnownKeysMax) older_ = std::exchange(recent_, {});
   recent_.insert(under_epoch(slot, hash));
   large_.erase(under_epoch(slot, hash));
+}
+
+void ArrivingKeys::note_change(Slot slot, std::span<const std::string_view> keys) {
+  if (keys.empty()) ++changes_of_large_;  // as by a flush
+  for (const std::string_view key : keys) changes_of_large_ += large_.erase(under_epoch(slot, database_->hash_of(key)));
 }
 
 void ArrivingKeys::note_large(Slot slot, uint64_t hash) {

@@ -49,6 +49,10 @@ class ArrivingKeys {
   // A transaction has found that the key has not arrived, and that it takes long to copy [reads-pass-copies].
   void note_large(Slot slot, uint64_t hash);
   [[nodiscard]] bool is_large(Slot slot, uint64_t hash) const { return large_.contains(under_epoch(slot, hash)); }
+  // A step has changed these keys in the slot, so they may be about to arrive.
+  void note_change(Slot slot, std::span<const std::string_view> keys);
+  // While this stays the same, a key that is large has not changed.
+  [[nodiscard]] uint64_t changes_of_large() const { return changes_of_large_; }
   [[nodiscard]] bool any_large() const { return !large_.empty(); }
 
   // The caller removes the keys that it fetches.
@@ -70,6 +74,7 @@ class ArrivingKeys {
   uint64_t era_ = 0;
   mutable boost::unordered_flat_set<uint64_t> recent_, older_;  // a cache of under_epoch()
   mutable boost::unordered_flat_set<uint64_t> large_;           // the same
+  uint64_t changes_of_large_ = 0;
   Wanted wanted_;
   bool has_news_ = false;
 };

@@ -67,9 +67,11 @@ bool TransactionLocks::is_free(const State& state, std::span<const uint64_t> key
 
 // [wake-next]: a transaction passes nobody, so only the first writer of a key can gain from a change of that key.
 void TransactionLocks::wake_next(const State& state, std::span<const uint64_t> keys) {
-  state.writers.for_each_first(keys, [&](uint64_t ticket) {
+  const auto wake_one = [&](uint64_t ticket) {
     if (const auto& wake = state.waiters.at(ticket).wake) wake();
-  });
+  };
+  state.writers.for_each_first(keys, wake_one);
+  state.readers.for_each_first(keys, wake_one);
 }
 
 bool TransactionLocks::is_free(Slot slot, std::span<const uint64_t> keys, Use use, DatabaseSet databases) const {
@@ -102,7 +104,7 @@ uint64_t TransactionLocks::join(Slot slot, std::span<const uint64_t> keys, Use u
                                 DatabaseSet databases) {
   State& state = find_or_add(slot);
   state.waiters[++last_ticket_] = {Hashes(keys.begin(), keys.end()), use, std::move(wake), databases};
-  state.line_for(use).add(last_ticket_, keys);
+  state.line_for(use, keys).add(last_ticket_, keys);
   return last_ticket_;
 }
 
@@ -125,7 +127,7 @@ void TransactionLocks::leave(Slot slot, uint64_t ticket) {
   if (!any(slot)) return;
   State& state = *find(slot);
   if (const auto left = state.waiters.extract(ticket)) {
-    state.line_for(left.mapped().use).remove(ticket, left.mapped().keys);
+    state.line_for(left.mapped().use, left.mapped().keys).remove(ticket, left.mapped().keys);
     wake_next(state, left.mapped().keys);
   }
   changed(slot, state);

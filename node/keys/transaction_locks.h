@@ -155,9 +155,12 @@ class TransactionLocks {
     std::vector<Recorded> recorded;
     std::vector<Claim> voted;            // the claims that have become recorded locks, for their times
     std::map<uint64_t, Waiter> waiters;  // by ticket
-    TicketLine readers, writers;         // of `waiters`; transactions count as writers
+    TicketLine readers, writers;         // of `waiters`
 
-    [[nodiscard]] TicketLine& line_for(Use use) { return use == Use::read ? readers : writers; }
+    // A transaction counts as a writer, unless it wants the whole slot. That wait must not stop all writes.
+    [[nodiscard]] TicketLine& line_for(Use use, std::span<const uint64_t> keys) {
+      return use == Use::read || (use == Use::lock && keys.empty()) ? readers : writers;
+    }
   };
 
   [[nodiscard]] static bool is_locked(const State& state, std::span<const uint64_t> keys, Use use,

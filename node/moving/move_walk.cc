@@ -13,6 +13,7 @@ namespace {
 constexpr size_t kCostOfWalkedKey = 16;  // it is matched against two lists of rules, and measured
 constexpr size_t kKeysWalkedAtOnce = 16;
 constexpr Micros kRestBetweenPasses = 20 * kMicrosPerMilli;
+constexpr Micros kRestWithoutSlots = 250 * kMicrosPerMilli;  // until a change of chains may have brought some
 // A travelling value takes a transaction's memory several times: as a reply, as ops, and in two undo logs.
 constexpr uint64_t kCopiesOfTravellingValue = 4;
 
@@ -67,9 +68,10 @@ void MoveWalk::work(size_t keys_max) {
 }
 
 // Whether the slot has to be walked, and can be now.
-bool MoveWalk::is_open(Slot slot) const {
-  return store_.chains().heads(slot, 0) && !check_.is_checked(slot, store_.chains().epoch(slot)) &&
-         can_inspect(store_, slot);
+bool MoveWalk::is_open(Slot slot) {
+  if (!store_.chains().heads(slot, 0) || check_.is_checked(slot, store_.chains().epoch(slot))) return false;
+  state_->has_slots_left = true;
+  return can_inspect(store_, slot);
 }
 
 // A key can get behind the cursor in three ways: under another head, by SWAPDB, and by a transaction that had voted
@@ -137,7 +139,8 @@ void MoveWalk::take_key(Slot slot, uint8_t db, std::string_view key) {
 void MoveWalk::end_pass() {
   state_->is_sweeping = state_->found.size() > 0;
   state_->next = 0;
-  state_->rests_until = view_.now.mono + kRestBetweenPasses;
+  state_->rests_until =
+      view_.now.mono + (std::exchange(state_->has_slots_left, false) ? kRestBetweenPasses : kRestWithoutSlots);
   if (std::exchange(state_->has_news, false)) check_.report_soon();
 }
 

@@ -34,6 +34,7 @@ class MoveWalk {
   // Looks at about `keys_max` keys. Call it in each turn of a change of the rules.
   void work(size_t keys_max);
   [[nodiscard]] Micros next_tick() const;
+  [[nodiscard]] bool is_at_work() const { return state_.has_value(); }
   [[nodiscard]] protocol::MoveReport report() const;
   // Whether the slot must not be reported yet, even if it has been walked [moved-keys-durable].
   [[nodiscard]] bool holds_back(Slot slot) const { return traces_.has_fallbacks(slot); }
@@ -55,12 +56,13 @@ class MoveWalk {
     std::map<Slot, SlotProgress> begun = {};
     Slot next = 0;
     Micros rests_until = 0;
-    bool has_news = false;  // this pass has finished a slot
+    bool has_news = false;        // this pass has finished a slot
+    bool has_slots_left = false;  // this pass has met a slot that had to be walked
     SweepQueue found = {};
     bool is_sweeping = false;  // the walk goes on when `found` is empty
   };
 
-  [[nodiscard]] bool is_open(Slot slot) const;
+  [[nodiscard]] bool is_open(Slot slot);
   [[nodiscard]] std::vector<protocol::TransactionId> decisions_of(Slot slot) const;
   [[nodiscard]] SlotProgress& progress_of(Slot slot);
   [[nodiscard]] size_t walk_some(Slot slot);

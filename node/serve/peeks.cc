@@ -18,7 +18,7 @@ Peeks::Handle Peeks::begin_early(const Execution& request) {
 }
 
 Peeks::Handle Peeks::begin(const Execution& request, bool is_early) {
-  Handle peek = std::make_shared<Peek>(Peek{view_.table.era(), is_early ? early_ : nullptr});
+  Handle peek = std::make_shared<Peek>(Peek{store_.arrivals.changes_of_large(), is_early ? early_ : nullptr});
   const uint64_t number = ++last_number_;
   in_flight_.emplace(number, peek);
   RequestContext requested;
@@ -32,7 +32,8 @@ Peeks::Handle Peeks::begin(const Execution& request, bool is_early) {
 
 bool Peeks::answer(const Execution& request, Handle& peek) {
   if (!reads_large_key(request)) return false;
-  if (peek == nullptr || peek->must_repeat || peek->era != view_.table.era()) peek = begin(request, false);
+  if (peek == nullptr || peek->must_repeat || peek->as_of != store_.arrivals.changes_of_large())
+    peek = begin(request, false);
   peek->early.reset();
   if (!peek->reply) return false;
   const uint64_t hash = store_.database()->hash_of(request.args[1]);
@@ -40,10 +41,10 @@ bool Peeks::answer(const Execution& request, Handle& peek) {
   return true;
 }
 
-// After an error, the request waits for its key. That is usually about to arrive.
+// After a refusal, the request waits for its key. That is usually about to arrive.
 void Peeks::release(Slot /*slot*/, const Destination& to, std::string_view reply) {
   const Handle peek = in_flight_.extract(to.request).mapped();
-  if (reply.starts_with('-')) return;
+  if (reply.starts_with('-') && !reply.starts_with("-WRONGTYPE")) return;
   peek->must_repeat = peek->early != nullptr && reply.size() > kEarlyReplyBytesMax;
   if (!peek->must_repeat) peek->reply = reply;
   store_.locks().note_change();

@@ -25,7 +25,7 @@ class Peeks final : private ReplyReceiver {
   static constexpr size_t kEarlyReplyBytesMax = size_t{64} << 10;
 
   struct Peek {
-    uint64_t era = 0;
+    uint64_t as_of = 0;                 // ArrivingKeys::changes_of_large()
     std::shared_ptr<const bool> early;  // it counts against kEarlyMax
     bool must_repeat = false;
     std::optional<std::string> reply = {};
@@ -43,7 +43,9 @@ class Peeks final : private ReplyReceiver {
   [[nodiscard]] bool reads_large_key(const Execution& request) const;
   [[nodiscard]] Handle begin(const Execution& request, bool is_early);
   void release(Slot slot, const Destination& to, std::string_view reply) override;
-  void unsettled(Slot /*slot*/, const Destination& to) override { in_flight_.erase(to.request); }
+  void unsettled(Slot /*slot*/, const Destination& to) override {
+    in_flight_.extract(to.request).mapped()->must_repeat = true;
+  }
   void undone(Slot slot, const Destination& to, std::optional<Slot> /*wanted*/) override { unsettled(slot, to); }
 
   const NodeView& view_;

@@ -53,6 +53,7 @@ void RequestScheduler::submit(Request& request) {
 // [clients-wait-apart]. The other reasons to wait concern all clients. REQUIRES: its sender has a queue for the slot.
 bool RequestScheduler::may_pass(const Request& request, const Counts& earlier) const {
   if ((request.flags & protocol::kPassesOthers) == 0 || request.ordered_with == 0) return false;
+  if (store_.chains().senders().forgotten_for(request.slot) > 0) return false;  // numbers must ascend then
   const Parked& first = *queues_.at({request.slot, request.to.link, 0}).front();
   if (first.wait.reason != HoldReason::keys && first.wait.reason != HoldReason::script) return false;
   const auto waits = [&](uint64_t client) { return earlier.contains({request.slot, request.to.link, client}); };

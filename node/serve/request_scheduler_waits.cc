@@ -188,7 +188,8 @@ bool RequestScheduler::advance(Iterator parked) {
     request.to.has_queued = true;
   }
   if (const Micros copied_at = request.slot == protocol::kNoSlot ? 0 : store_.locks().copied_at(request.slot);
-      parked->wait.reason == HoldReason::keys && copied_at > request.to.came_at) {  // [copies-renew-waits]
+      parked->wait.reason == HoldReason::keys && copied_at > request.to.came_at &&
+      !is_in_doubt(parked->wait)) {  // [copies-renew-waits]
     request.to.came_at = copied_at;
     request.to.has_queued = true;
   }

@@ -250,9 +250,7 @@ protocol::StepResult Branch::run(const Step& step) {
   step.kind == Kind::peek ? check_peek(step, parsed->keys.front()) : lock_named(step, *parsed, part);
   const bool reads_on = (step.kind == Kind::read || step.kind == Kind::read_fallback) && !step.args[1].empty();
   if (reads_on || step.kind == Kind::draft) store_.locks().note_copying(step.slot, view_.now.mono);
-  // A flush beside this claim may be rolled back, so the keys that it has removed still count.
-  if (step.kind == Kind::find && store_.locks().is_being_flushed(step.slot, kEveryDatabase))
-    store_.provisional->hide({step.slot, step.slot}, &id_);
+  if (step.kind == Kind::find && store_.locks().is_being_flushed(step.slot, kEveryDatabase)) pass_flush(step);
   if (has_room(step, *parsed, part)) {
     if (step.kind != Kind::draft) return execute(step, *parsed, part);
     extend_draft(step, part);
@@ -496,6 +494,7 @@ protocol::StepResult Branch::execute(const Step& step, const engine::ParsedStep&
   if (!change.guests.empty()) separate_guests(made, result.guests, *fiber_);
   provisional.count_guests(change, with_guests - made.size());
   result.changed = !made.empty();
+  if (result.changed && store_.arrivals.any_large()) store_.arrivals.note_change(slot, parsed.keys);
   if (result.changed) provisional.add(change, std::move(made), undo.bytes());
   return result;
 }

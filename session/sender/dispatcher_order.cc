@@ -8,8 +8,10 @@ namespace chainring::session {
 
 // Whether a request that is not in its queue yet would stop that queue, because it has to wait for a read. After a
 // retry there may be such a read before the client's last request. SlotQueue::must_wait() finds that one.
+// With sharding, the queue stops instead. A deferred DEL would change the rank of the later writes to its key, and a
+// push to another slot could then pass them [signals-wait].
 bool Dispatcher::follows_read(const Outstanding& request) {
-  if (request.may_be_replica_read() || !is_slot(request.place)) return false;
+  if (!is_unsharded_ || request.may_be_replica_read() || !is_slot(request.place)) return false;
   const Outstanding* const last = queues_[request.place].last_of(request.to.ticket.client, last_requests_);
   return last != nullptr && !last->is_write() && (request.is_write() || last->replica_read);
 }

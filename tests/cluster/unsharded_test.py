@@ -50,6 +50,16 @@ class Unsharded(unittest.TestCase):
         self.command("import", backup, "--flush")
         self.check(sharding=False)
 
+    def test_commands_on_the_whole_keyspace_cover_a_slot_of_several_pages(self):
+        self.start("--coordinators", 1)
+        with self.cluster.client() as client:
+            client.call("EVAL", "for i = 1, 150000 do redis.call('set', 'page:' .. i, i) end", 0)
+            self.assertEqual(len(client.call("KEYS", "page:*77")), 1500)
+            self.assertEqual(client.call("EVAL", "return #redis.call('keys', 'page:*77')", 0), 1500)
+            client.call("CONFIG", "SET", "slowlog-log-slower-than", 0)
+            client.call("FLUSHALL")
+            self.assertEqual(client.call("DBSIZE"), 0)
+
     def test_a_fourth_node_gets_its_share_although_the_leader_dies(self):
         self.start()
         self.command("reshard", "pause")

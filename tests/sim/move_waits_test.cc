@@ -119,6 +119,17 @@ TEST_CASE("Move: a FLUSHDB or SWAPDB holds up only its databases", "[flush-locks
   CHECK(scene.ask(0, {{"SELECT", "1"}, {"DBSIZE"}}).value().integer == 1);
 }
 
+TEST_CASE("Move: a key that is fetched beside a SWAPDB is in the other database afterwards",
+          "[flush-locks-its-databases]") {
+  MoveScene scene(Shape{.nodes = 3, .routers = 2});
+  scene.begin_move();
+  const PipelineCaller& swap = scene.begin(1, {{"SWAPDB", "0", "1"}});
+  Command exists = {"EXISTS"};
+  for (int i = 0; i < MoveScene::kJobs; ++i) exists.push_back(concat("app:", i));
+  for (size_t i = 1; !swap.reply() && i < exists.size(); ++i) scene.ask(0, {{"SELECT", "2"}, {"GET", exists[i]}});
+  CHECK(scene.ask(0, {{"SELECT", "1"}, exists}).value().integer == MoveScene::kJobs);
+}
+
 TEST_CASE("Move: the keys for one new slot share its records", "[sweeps-by-slot]") {
   constexpr int kTags = 100;
   MoveScene scene;

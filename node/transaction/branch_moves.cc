@@ -1,9 +1,26 @@
-// The part of Branch that keeps a key readable while a long value is copied [draft-values, reads-pass-copies].
+// The part of Branch that keeps keys usable while values travel [draft-values, reads-pass-copies].
+#include "engine/change/move_trace.h"
 #include "engine/keyspace/key_store.h"
 #include "node/transaction/branch.h"
 #include "protocol/reply.h"
 
 namespace chainring::node {
+
+// [flush-locks-its-databases]. What a step finds of a moving key must stay true, whatever the outcome of the flush is.
+// A flush that has voted may be applied in pieces, between which a fallback is in no database.
+void Branch::pass_flush(const Step& step) {
+  store_.provisional->hide({step.slot, step.slot}, &id_);
+  const engine::KeyStore& keys = store_.database()->store();
+  const auto has = [&](std::string_view name, uint8_t db) {
+    return keys.find(keys.key_in(step.slot, name, db)) != nullptr;
+  };
+  for (uint8_t db = 0; db <= engine::kGuestDatabase; ++db) {
+    if (db != engine::kGuestDatabase && !store_.locks().is_being_flushed(step.slot, only_database(db))) continue;
+    const engine::MoveTrace fallback{view_.table.trace_era(step.args[0]), db, step.args[0]};
+    if (has(step.args[0], db) || has(fallback.name(), engine::kFallbackDatabase))
+      give_up(protocol::Vote::Verdict::busy);
+  }
+}
 
 // The other members apply one piece while the head applies the next.
 void Branch::extend_draft(const Step& step, Part& part) {
