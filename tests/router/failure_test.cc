@@ -187,6 +187,8 @@ TEST_CASE("Router: a write waits for its client's read of the slot, and for nobo
   REQUIRE(before.size() == 1);
   CHECK(before[0].args[1] == kOther);
   rig.reply(1, 1, "$-1\r\n", 1);
+  CHECK(rig.requests(1).empty());  // the place is drained first, so that nothing is overtaken
+  rig.reply(1, 2, "+OK\r\n", 1);
   const auto after = rig.requests(1);
   REQUIRE(after.size() == 2);
   CHECK(after[0].args[2] == "a");

@@ -362,18 +362,17 @@ TEST_CASE("Router reads: after a write was given up the head is asked first, whi
   static_cast<void>(chain.get_at(reader, 3));
 }
 
-TEST_CASE("Router reads: a read that waits for a read does not wait for another client's blocking command",
+TEST_CASE("Router reads: a write that waits for a read does not wait for another client's blocking command",
           "[waiter-turn]") {
   Chain chain;
   Rig& rig = chain.rig;
   const At read = chain.get_at(chain.client, 3);
   rig.request(rig.connect(), {"BLPOP", kSameSlot, "0"});
   CHECK(chain.only().member == kHead);  // the head holds it for an earlier waiter
-  rig.request(chain.client, {"TTL", kReadKey});
-  chain.refer(chain.only());
+  rig.request(chain.client, {"SET", kReadKey, "1"});
   CHECK(chain.arrived().empty());
   rig.reply(read.member, read.id(), "$-1\r\n");
-  CHECK(chain.only().text() == concat("TTL ", kReadKey));
+  CHECK(chain.only().text() == concat("SET ", kReadKey, " 1"));
 }
 
 // ---- members that cannot answer

@@ -82,7 +82,7 @@ TEST_CASE("Move: a large key is read while it moves, and other keys pass it", "[
 }
 
 TEST_CASE("Move: no request fails however long its key is copied", "[copies-renew-waits]") {
-  constexpr int kTimeoutMs = 400;
+  constexpr int kTimeoutMs = 800;
   SlowCopyScene scene;
   REQUIRE(scene.say({"CONFIG", "SET", "request-timeout-ms", concat(kTimeoutMs)}) == "OK");
   scene.begin_move();

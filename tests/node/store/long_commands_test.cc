@@ -253,5 +253,5 @@ TEST_CASE("Long commands: expiry and commands for all slots keep off the slot", 
   scene.finish();
   scene.advance(100'000);
   CHECK(scene.node.store().database()->statistics().expired == 2);
-  CHECK(scene.net.take_output(client) == ":3\r\n");  // the key had expired, and was still there
+  CHECK(scene.net.take_output(client) == ":2\r\n");  // expiry has run before the waiting command
 }

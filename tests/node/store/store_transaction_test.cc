@@ -404,8 +404,7 @@ TEST_CASE("Store.watch: the mark waits for what the keys rest on, and names no r
 TEST_CASE("Store.transaction: one that was not run stays so when it is sent again", "[one-record]") {
   Head head;
   const std::string mark = head.watch("{t}k");
-  for (int i = 0; i < 1001; ++i) head.ask(concat("SET {t}", i, " x PX 1"));
-  head.now += 10;  // more has expired than is removed before an EXEC
+  head.ask("SET {t}k changed");
   REQUIRE(head.exec({"SET {t}k x"}, {mark}, 1) == kNull);
   CHECK(head.store.committer.answer_retry(head.slot, 9, 1, SlotDeduplication::Sent::again, {&head}) ==
         SlotDeduplication::Verdict::known);

@@ -238,16 +238,15 @@ TEST_CASE("Expiry: a long MULTI over keys that keep expiring succeeds", "[transa
 
 TEST_CASE("Expiry: TRYAGAIN names expiry when that has stopped every attempt", "[abort-is-told]") {
   Expiring one;
-  // Each attempt finds a key of its own, by the time of the attempt. The key expires before the script gets to it.
+  // Each attempt finds two keys of its own, by the time of the attempt. Both expire before it gets to the second.
   constexpr Millis kTurn = 50;
   const Millis first = one.scene.now.wall / kTurn;
   for (Millis turn = first; turn < first + 400; ++turn) {
-    one.say(concat("SET {b}", turn, " v PXAT ", (turn + 1) * kTurn));
+    for (const char* const name : {"{b}seen", "{b}"}) one.say(concat("SET ", name, turn, " v PXAT ", (turn + 1) * kTurn));
   }
   one.begin_to_lead({{"EVAL",
-                      "local time = redis.call('time') redis.call('get', 'b') for i = 1, 100000 do end "
-                      "return redis.call('get', '{b}' .. time[1] * 20 + math.floor(time[2] / 50000))",
-                      "0"}});
+                      "local time = redis.call('time') local turn = time[1] * 20 + math.floor(time[2] / 50000) "
+"redis.call('get', '{b}seen' .. turn) for i = 1, 100000 do end return redis.call('get', '{b}' .. turn)","0"}});
   std::string reply;
   for (int turns = 0; turns < 380 && reply.empty(); ++turns) {
     one.scene.advance(kTurn * kMicrosPerMilli);
