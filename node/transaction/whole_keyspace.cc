@@ -42,7 +42,8 @@ class KeyspaceWalk {
       result = command_.attempt.call(step_from(at, position));
     } else {
       if (asked_.empty() || asked_.front().first != at) asked_.push_front(ask(at, std::max(position, page_)));
-      while (asked_.size() <= ahead_ && asked_.back().end < kSlotCount) asked_.push_back(ask(asked_.back().end, 0));
+      while (!has_one_slot_ && asked_.size() <= ahead_ && asked_.back().end < kSlotCount)
+        asked_.push_back(ask(asked_.back().end, 0));
       ahead_ = std::min(ahead_ + 1, kRangesAheadMax);
       result = take();
     }
@@ -50,7 +51,14 @@ class KeyspaceWalk {
     page_ = engine::take_next_page(rest).value_or(0);
     if (page_ != 0) return std::string(rest);
     at = std::max<uint32_t>(at, result.last + (at >= kSlotCount ? kSlotCount : 0)) + 1;
+    if (has_one_slot_) at = std::max(at, kSlotCount);
     return std::move(result.reply);
+  }
+
+  [[nodiscard]] uint64_t without_empty_slots(uint64_t cursor) const {
+    return has_one_slot_ && cursor >> engine::kPositionBits != protocol::kUnshardedSlot
+               ? std::max(cursor, engine::kLockCursorsBegin)
+               : cursor;
   }
 
   // REQUIRES: called if the walk stops before its end. Its steps must not wait once the votes are asked for
@@ -75,7 +83,7 @@ class KeyspaceWalk {
       cursor_ = concat(uint64_t{slot} << engine::kPositionBits | position);
       step.args[1] = cursor_;
     }
-    step.last = at >= kSlotCount ? slot : last_of_head(slot);
+    step.last = at >= kSlotCount || has_one_slot_ ? slot : last_of_head(slot);
     step.resp = protocol::RespVersion::resp2;
     if (const uint64_t era = command_.inputs.table.era(); era != 0 && at < kSlotCount) step.hashes = {era};
     if (at < kSlotCount && engine::has_pages(command_.spec.id) &&
@@ -109,6 +117,7 @@ class KeyspaceWalk {
   std::deque<Asked> asked_;  // ascending
   std::string cursor_;
   uint64_t page_ = 0;
+  const bool has_one_slot_ = command_.attempt.is_in_only_slot();  // all writes wait then, so it skips the empty slots
 };
 
 // The keys that a walk names. A script that may write locks them: else it could rename what has gone meanwhile, and end
@@ -267,7 +276,7 @@ std::string scan_page(const PlannedCommand& command, const std::vector<std::stri
     const int64_t more = protocol::take_number('*', rest).value_or(0);
     if (named > 0 && more > 0 && named + more > count) break;
     named += more;
-    cursor = offset + cursor_of(*next).value_or(kEnd);
+    cursor = walk.without_empty_slots(offset + cursor_of(*next).value_or(kEnd));
     found.add(rest);
     if (offset == 0) cursor = pass.advance(cursor, command.inputs.table.era());
     goes_on = cursor >> engine::kPositionBits >= at;

@@ -192,7 +192,9 @@ TEST_CASE("Own disk: a former head replaces the slot in which its log has a reco
   OwnDiskScene scene;
   const HostId head = scene.member("k", 0);
   for_each_path({head}, scene.hosts().servers(), [&](HostId from, HostId to) { scene.world().cut(from, to, true); });
-  REQUIRE(scene.ask_at(scene.world().port(head), {{"SET", "k", "lost"}}).value().text.starts_with("TIMEOUT"));
+  // The expiry makes a later record, because the load leaves out the very end of the log [reload-stops-early].
+  const std::vector<Command> lost = {{"SET", "k", "lost"}, {"SET", "{k}3", "v", "PX", "150"}};
+  REQUIRE(scene.ask_at(scene.world().port(head), lost).value().text.starts_with("TIMEOUT"));
   scene.exit(head, Exit::kill);
   scene.world().heal_all();
   scene.set("{k}2", "v");  // The chain now has the same sequence number as the log.
