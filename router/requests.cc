@@ -17,6 +17,7 @@
 #include "router/script/scripts_command.h"
 #include "router/transaction/split_commands.h"
 #include "session/client/client.h"
+#include "session/client/connections.h"
 #include "session/pubsub/tracking.h"
 
 namespace chainring::router {
@@ -285,6 +286,11 @@ void Requests::forward(const session::ClientRequest& request, Place place, std::
   const Recipient to{request.ticket};
   const uint64_t client = request.names_client ? request.ticket.client : 0;
   dispatcher_.submit({place, request.db, flags, bytes, to, deadline, request.alone, client, rank, key}, now_.mono);
+}
+
+bool Requests::gets_long_replies(session::ClientId id) const {
+  const session::Client* const client = clients_.connections().find_alive(id);
+  return client != nullptr && client->window.reply_bytes() > session::Window::kLightBytesMax;
 }
 
 // A script may use data whatever keys it names.

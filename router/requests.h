@@ -105,6 +105,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   void timed_out(Place place) override { outages_.note_timeout(place); }
   void took_long(const Outstanding& request, Micros duration) override { diagnostics_.note_slow(request, duration); }
   [[nodiscard]] bool is_next(const Recipient& to) const override { return clients_.is_next(to.ticket); }
+  [[nodiscard]] bool gets_long_replies(session::ClientId id) const override;
   [[nodiscard]] std::string address_of(const Recipient& to) const override {
     return clients_.address_of(to.ticket.client);
   }

@@ -259,7 +259,7 @@ void Router::on_write_reply(const protocol::WriteReply& reply, std::string_view 
 }
 
 void Router::note_answer(Lane& lane, const Outstanding& request, size_t bytes) {
-  reply_flow_.note_reply(lane, request.place, bytes, request.sent_at, now_.mono);
+  reply_flow_.note_reply(lane, request.key_group, bytes, request.sent_at, now_.mono);
   lane.times().add(request.is_write(), now_.mono - request.sent_at);
   if (monitors_latency_) note_latency(lane, request.came_at, request.sent_at);
 }

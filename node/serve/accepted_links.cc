@@ -267,7 +267,9 @@ bool AcceptedLinks::take_requests(ConnId conn, Peer& peer, std::string_view item
 }
 
 [[gnu::noinline]] bool AcceptedLinks::holds(Peer& peer, const protocol::Request& head, std::string_view bytes) {
-  return head.slot < kSlotCount && peer.held.takes({head.id, head.slot, !is_replica_read(head)}, bytes);
+  if (head.slot >= kSlotCount) return false;
+  const bool passes = requests_.scheduler().passes_others(head.slot, head.flags, head.client);
+  return peer.held.takes({head.id, head.slot, !is_replica_read(head), head.client, passes, head.number != 0}, bytes);
 }
 
 [[gnu::noinline]] void AcceptedLinks::take_released(ConnId conn, Peer& peer) {

@@ -110,7 +110,7 @@ class AcceptedLinks {
   [[nodiscard]] bool take_frames(ConnId conn, Peer& peer);  // false when they are malformed
   [[nodiscard]] bool may_take(ConnId conn, Peer& peer, size_t unsent);
   [[nodiscard]] bool take_requests(ConnId conn, Peer& peer, std::string_view items);
-  [[nodiscard]] static bool holds(Peer& peer, const protocol::Request& head, std::string_view bytes);
+  [[nodiscard]] bool holds(Peer& peer, const protocol::Request& head, std::string_view bytes);
   void take_released(ConnId conn, Peer& peer);
   void on_slots_request(ConnId conn, Peer& peer, std::string_view payload);
   void scan_ahead(ConnId conn, Peer& peer, std::string_view input, size_t from);

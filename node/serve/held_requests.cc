@@ -44,10 +44,16 @@ bool HeldRequests::takes(Item item, std::string_view bytes) {
   wishes_.erase(wishes_.begin(), wishes_.upper_bound(id));
   if ((id < last_id_ && !item.is_ordered) || bytes_ > kBytesMax) release_all();
   last_id_ = std::max(last_id_, id);
-  if (!is_held && item.is_ordered) release_before(item.slot, id);
+  // No receipt covers a reply before all writes with lower numbers have run. So heavy ones keep their order
+  // [replies-kept].
+  if (is_named && item.has_number) item.passes_others = false;
+  if (!is_held && item.is_ordered) take_along(item);
 
-  const bool waits = (is_named || released_in_.contains(item.slot)) && !items_.contains(id);
+  const bool is_behind = released_in_.contains(item.slot) &&
+                         (!item.passes_others || has_items(item.slot, item.client) || has_items(item.slot, 0));
+  const bool waits = (is_named || is_behind) && !items_.contains(id);
   if (waits) {
+    by_client_.emplace(item.slot, item.client, id);
     item.bytes = bytes;
     bytes_ += sizeof(Item) + bytes.size();
     if (!is_held) mark_released(id, item.slot);
@@ -61,8 +67,28 @@ bool HeldRequests::takes(Item item, std::string_view bytes) {
 void HeldRequests::release(uint64_t id) {
   const auto item = items_.find(id);
   if (item == items_.end()) return;
-  if (item->second.is_ordered) release_before(item->second.slot, id + 1);
+  if (item->second.is_ordered) take_along(item->second);
+  ordered_.erase({item->second.slot, id});
   mark_released(id, item->second.slot);
+}
+
+// Releases what has to run before the item. A request that is released has taken along the earlier ones already.
+void HeldRequests::take_along(const Item& item) {
+  if (!item.passes_others) return release_before(item.slot, item.id);
+  for (const uint64_t client : {item.client, uint64_t{0}}) {
+    const auto first = by_client_.lower_bound({item.slot, client, 0});
+    for (auto at = by_client_.lower_bound({item.slot, client, item.id}); at != first;) {
+      const Item& earlier = items_.at(std::get<2>(*--at));
+      if (!earlier.is_ordered) continue;
+      if (ordered_.erase({item.slot, earlier.id}) == 0) break;
+      mark_released(earlier.id, item.slot);
+      if (!earlier.passes_others) release_before(item.slot, earlier.id);
+    }
+  }
+}
+
+bool HeldRequests::has_items(Slot slot, uint64_t client) const {
+  return by_client_.lower_bound({slot, client, 0}) != by_client_.upper_bound({slot, client, UINT64_MAX});
 }
 
 void HeldRequests::mark_released(uint64_t id, Slot slot) {
@@ -83,6 +109,7 @@ HeldRequests::Item HeldRequests::pop() {
   Item item = std::move(items_.extract(released_.extract(released_.begin()).value()).mapped());
   if (--released_in_[item.slot] == 0) released_in_.erase(item.slot);
   ordered_.erase({item.slot, item.id});
+  by_client_.erase({item.slot, item.client, item.id});
   bytes_ -= sizeof(Item) + item.bytes.size();
   is_empty_ = wishes_.empty() && items_.empty();
   return item;

@@ -1,8 +1,9 @@
 // The requests of one router's link that the router has asked this node to hold back [late-window]. They stay here as
 // if they had not arrived yet.
 //
-// Only a read for any member passes held requests of its slot. Any other request takes along those that have an order
-// [client-order]. The router sees to it that no request of a client passes a held read of that client.
+// A read for any member passes held requests of its slot. Any other request takes along those that have an order
+// [client-order], but it may pass those of other clients [clients-wait-apart]. The router sees to it that no request of
+// a client passes a held read of that client.
 //
 // Pure. Thread-safety: none; one owner. Limits: kBytesMax, beyond which all are released, and kWishesMax.
 #pragma once
@@ -11,6 +12,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <tuple>
 
 #include "protocol/wire/flow_messages.h"
 #include "protocol/wire/messages.h"
@@ -26,6 +28,9 @@ class HeldRequests {
     uint64_t id = 0;
     Slot slot = protocol::kNoSlot;  // kNoSlot: it is the payload of a `slots_request`
     bool is_ordered = false;
+    uint64_t client = 0;  // 0: it may be of any client
+    bool passes_others = false;
+    bool has_number = false;
     bool is_abandoned = false;
     std::string bytes = {};
   };
@@ -46,14 +51,17 @@ class HeldRequests {
   void release(uint64_t id);
   void mark_released(uint64_t id, Slot slot);
   void release_before(Slot slot, uint64_t id);
+  void take_along(const Item& item);
+  [[nodiscard]] bool has_items(Slot slot, uint64_t client) const;
   void release_all();
 
   bool is_empty_ = true;
   std::map<uint64_t, Wish> wishes_;  // about requests that have not been read
   std::map<uint64_t, Item> items_;
-  std::set<std::pair<Slot, uint64_t>> ordered_;  // of the items that are still held
+  std::set<std::tuple<Slot, uint64_t, uint64_t>> by_client_;  // the slot, client and id of each item
+  std::set<std::pair<Slot, uint64_t>> ordered_;               // of the items that are still held
   std::set<uint64_t> released_;
-  std::map<Slot, size_t> released_in_;  // how many; no request passes them
+  std::map<Slot, size_t> released_in_;  // how many; only other clients pass them
   uint64_t last_id_ = 0;
   size_t bytes_ = 0;
 };

@@ -20,13 +20,13 @@ class TransactionLeader;
 
 class Peeks final : private ReplyReceiver {
  public:
-  // These two limit the reads of requests that are not the first in their queues.
-  static constexpr int64_t kEarlyMax = 128;
-  static constexpr size_t kEarlyReplyBytesMax = size_t{64} << 10;
+  // So many reads may ask for a short reply. Only one at a time may have a reply of any length [work-needs-room].
+  static constexpr int64_t kShortMax = 128;
 
   struct Peek {
-    uint64_t as_of = 0;                 // ArrivingKeys::changes_of_large()
-    std::shared_ptr<const bool> early;  // it counts against kEarlyMax
+    uint64_t as_of = 0;                   // ArrivingKeys::changes_of_large()
+    std::shared_ptr<const bool> counted;  // against kShortMax
+    bool is_too_long = false;
     bool must_repeat = false;
     std::optional<std::string> reply = {};
   };
@@ -41,7 +41,7 @@ class Peeks final : private ReplyReceiver {
 
  private:
   [[nodiscard]] bool reads_large_key(const Execution& request) const;
-  [[nodiscard]] Handle begin(const Execution& request, bool is_early);
+  [[nodiscard]] Handle begin(const Execution& request, bool is_short);
   void release(Slot slot, const Destination& to, std::string_view reply) override;
   void unsettled(Slot /*slot*/, const Destination& to) override {
     in_flight_.extract(to.request).mapped()->must_repeat = true;
@@ -51,9 +51,10 @@ class Peeks final : private ReplyReceiver {
   const NodeView& view_;
   Store& store_;
   TransactionLeader& leader_;
-  const std::shared_ptr<const bool> early_ = std::make_shared<bool>();  // only its number of owners matters
+  const std::shared_ptr<const bool> short_ = std::make_shared<bool>();  // only its number of owners matters
   std::map<uint64_t, Handle> in_flight_;
   uint64_t last_number_ = 0;
+  uint64_t last_long_ = 0;  // the number of the last read without a limit
 };
 
 }  // namespace chainring::node

@@ -50,10 +50,14 @@ void RequestScheduler::submit(Request& request) {
   if (wait) park(request, *std::move(wait));
 }
 
+// The numbers of writes must ascend in a slot that has forgotten a sender.
+bool RequestScheduler::passes_others(Slot slot, uint16_t flags, uint64_t client) const {
+  return (flags & protocol::kPassesOthers) != 0 && client != 0 && store_.chains().senders().forgotten_for(slot) <= 0;
+}
+
 // [clients-wait-apart]. The other reasons to wait concern all clients. REQUIRES: its sender has a queue for the slot.
 bool RequestScheduler::may_pass(const Request& request, const Counts& earlier) const {
-  if ((request.flags & protocol::kPassesOthers) == 0 || request.ordered_with == 0) return false;
-  if (store_.chains().senders().forgotten_for(request.slot) > 0) return false;  // numbers must ascend then
+  if (!passes_others(request.slot, request.flags, request.ordered_with)) return false;
   const Parked& first = *queues_.at({request.slot, request.to.link, 0}).front();
   if (first.wait.reason != HoldReason::keys && first.wait.reason != HoldReason::script) return false;
   const auto waits = [&](uint64_t client) { return earlier.contains({request.slot, request.to.link, client}); };

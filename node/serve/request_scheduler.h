@@ -150,6 +150,8 @@ class RequestScheduler {
   // Drops what is parked of a link, or with kNoConn of a client. REQUIRES: no request is being run.
   void forget(ConnId link, session::ClientId client = 0);
   void follow(ConnId link, const protocol::HoldRequests& wishes);  // for the requests that are parked already
+  // Whether a request with this header has no order with those of other clients [clients-wait-apart].
+  [[nodiscard]] bool passes_others(Slot slot, uint16_t flags, uint64_t client) const;
 
   // Differs whenever something has happened that may let a parked request go on.
   [[nodiscard]] uint64_t changes() const;
@@ -194,6 +196,7 @@ class RequestScheduler {
   [[nodiscard]] bool may_pass(const Request& request, const Counts& earlier) const;
   [[nodiscard]] bool pass(Request& request, Peeks::Handle* peek);
   void let_parked_pass();
+  void put_held_last();
   [[nodiscard]] std::optional<Wait> pass_or_wait(Request& request);
   [[nodiscard]] bool refuse_quarantined(const Request& request);
   [[nodiscard]] bool has_run(const Request& request);
@@ -234,7 +237,7 @@ class RequestScheduler {
   ChannelBroker& channels_;
   const session::Clients& sessions_;
   Peeks peeks_{view_, store_, leader_};
-  std::list<Parked> parked_;  // in the order of arrival
+  std::list<Parked> parked_;  // in the order of arrival, but see put_held_last()
   Queues queues_;
   Counts parked_by_client_;
   size_t parked_bytes_ = 0;
@@ -242,6 +245,7 @@ class RequestScheduler {
   uint64_t noted_changes_ = 0;
   uint64_t checked_as_of_ = 0;  // changes() when run_parked() began last
   bool is_unusual_ = false;
+  bool may_be_behind_held_ = false;  // some request, since the last put_held_last()
   Micros check_at_ = kNever;
   std::set<Slot> advanced_;  // the slots in which the present run_parked() has run a request
   Micros advanced_at_ = 0;

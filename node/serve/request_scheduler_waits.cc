@@ -43,6 +43,7 @@ void RequestScheduler::park(Request& request, Wait wait) {
   const bool unordered = (request.slot == protocol::kNoSlot || is_export(request)) && !request.is_direct();
   const uint64_t sender = unordered ? request.to.request + 1 : request.to.ticket.client;
   const auto queue = queues_.try_emplace({request.slot, request.to.link, sender}).first;
+  may_be_behind_held_ |= !queue->second.empty() && queue->second.back()->is_held;
   Parked& parked = parked_.emplace_back(request, std::move(wait), queue);
   parked.in_queue = queue->second.insert(queue->second.end(), &parked);
   if (store_.arrivals.any_large()) parked.peek = peeks_.begin_early(parked.request);
@@ -83,6 +84,7 @@ void RequestScheduler::follow(ConnId link, const protocol::HoldRequests& wishes)
     parked.request.is_abandoned |= is_among(wishes.abandoned);
     parked.is_held =
         (parked.is_held || is_among(wishes.held)) && !is_among(wishes.released) && !parked.request.is_abandoned;
+    may_be_behind_held_ |= parked.is_held;
   }
 }
 
@@ -142,7 +144,41 @@ bool RequestScheduler::is_in_doubt(const Wait& wait) const {
   return wait.ticket != 0 && has_keys_in_doubt(view_.table, store_.locks(), wait.slot);
 }
 
+// [clients-wait-apart]. A held request goes to the end of its queue, unless a later one has to take it along. The first
+// of a queue stays if it waits for anything but its turn.
+void RequestScheduler::put_held_last() {
+  struct Staying {  // the later requests of one queue that keep their places
+    std::set<uint64_t> clients;
+    uint32_t attempt = 0;
+    bool take_all_along = false;
+  };
+  std::map<Queues::key_type, Staying> staying;
+  std::vector<Iterator> moving;
+  for (auto parked = parked_.end(); parked != parked_.begin();) {
+    const Request& request = (--parked)->request;
+    Staying& later = staying[parked->queue->first];
+    later.take_all_along |=
+        !later.clients.empty() && (request.ordered_with == 0 || request.to.attempt != later.attempt);
+    const bool is_needed = later.take_all_along || later.clients.contains(request.ordered_with);
+    if (parked->is_held && !is_needed && waits_for_turn(parked->wait)) {
+      moving.push_back(parked);
+      continue;
+    }
+    later.clients.insert(request.ordered_with);
+    later.attempt = request.to.attempt;
+    later.take_all_along |= !passes_others(request.slot, request.flags, request.ordered_with);
+  }
+  std::ranges::reverse(moving);
+  for (const Iterator parked : moving) {
+    auto& queue = parked->queue->second;
+    if (staying[parked->queue->first].clients.empty()) continue;
+    queue.splice(queue.end(), queue, parked->in_queue);
+    parked_.splice(parked_.end(), parked_, parked);
+  }
+}
+
 void RequestScheduler::run_parked() {
+  if (std::exchange(may_be_behind_held_, false)) put_held_last();
   // Its tries for locked keys count as changes, which must not cause further tries.
   if (store_.arrivals.any_large() && checked_as_of_ != changes()) let_parked_pass();
   checked_as_of_ = changes();
@@ -165,7 +201,8 @@ void RequestScheduler::let_parked_pass() {
     const auto parked = next++;
     Request& request = parked->request;
     const bool is_behind = parked->in_queue != parked->queue->second.begin() && !request.is_direct();
-    if (!is_behind || parked->is_held || !may_pass(request, earlier) || !pass(request, &parked->peek)) {
+    if (!is_behind || parked->is_held || !may_pass(request, earlier) || !has_room(request) ||
+        !pass(request, &parked->peek)) {
       ++earlier[parked->of_client->first];
       continue;
     }

@@ -252,6 +252,7 @@ protocol::StepResult Branch::run(const Step& step) {
   if (reads_on || step.kind == Kind::draft) store_.locks().note_copying(step.slot, view_.now.mono);
   if (step.kind == Kind::find && store_.locks().is_being_flushed(step.slot, kEveryDatabase)) pass_flush(step);
   if (has_room(step, *parsed, part)) {
+    if (step.kind == Kind::peek) return peek(step, *parsed, part);
     if (step.kind != Kind::draft) return execute(step, *parsed, part);
     extend_draft(step, part);
     return {};

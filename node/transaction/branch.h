@@ -90,6 +90,7 @@ class Branch {
   void pass_flush(const Step& step);
   void extend_draft(const Step& step, Part& part);
   void check_peek(const Step& step, std::string_view key);
+  [[nodiscard]] protocol::StepResult peek(const Step& step, const engine::ParsedStep& parsed, const Part& part);
 
   [[nodiscard]] Millis clock_of(Slot slot) const;  // the time by which other requests judge the slot's keys now
   [[nodiscard]] Millis expiry_stops_at();          // see engine::ExecContext

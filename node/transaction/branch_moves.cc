@@ -2,6 +2,7 @@
 #include "engine/change/move_trace.h"
 #include "engine/keyspace/key_store.h"
 #include "node/transaction/branch.h"
+#include "node/transaction/plans.h"
 #include "protocol/reply.h"
 
 namespace chainring::node {
@@ -46,6 +47,12 @@ void Branch::extend_draft(const Step& step, Part& part) {
   const Chains& chains = store_.chains();
   const Sequence previous = std::exchange(part.drafted, chains.applied(slot));
   fiber_->wait_until([&] { return !chains.heads_under(slot, step.epoch) || chains.committed(slot) >= previous; });
+}
+
+protocol::StepResult Branch::peek(const Step& step, const engine::ParsedStep& parsed, const Part& part) {
+  protocol::StepResult result = execute(step, parsed, part);
+  if (step.last != 0 && result.reply.size() > step.last) std::string(kPeekTooLong).swap(result.reply);
+  return result;
 }
 
 // A transaction hides the key here before it decides to move it. So a key that is visible has no newer value elsewhere.

@@ -67,7 +67,7 @@ void TransactionLeader::locate_keys(Attempt& attempt, Running& member) {
     member.transaction = *std::move(parsed);
   }
   attempt.add_member(member.known, member.request);
-  if (member.purpose == Purpose::peek) return;
+  if (member.purpose == Purpose::peek || member.purpose == Purpose::short_peek) return;
   const bool is_alone = member.transaction->commands.size() == 1 && member.transaction->marks.empty();
   if (is_alone && attempt.cluster_version() >= kDeliveryVersion)
     member.known.spared = spared_databases(member.transaction->commands.front());
@@ -124,7 +124,8 @@ DeferredReply TransactionLeader::start(Attempt& attempt, Running& member, const 
   const RequestContext& requested = member.requested;
   if (member.purpose != Purpose::request) {
     const PlannedCommand own{inputs_, attempt, *command.spec, command.args, command.db, requested.resp, false};
-    if (member.purpose == Purpose::peek) return known_reply(attempt, read_in_previous_slot(own));
+    if (member.purpose == Purpose::peek || member.purpose == Purpose::short_peek)
+      return known_reply(attempt, read_in_previous_slot(own, member.purpose));
     fetch_keys(own, member.purpose);
     return known_reply(attempt, "+OK\r\n");
   }

@@ -23,7 +23,11 @@ enum class Purpose : uint8_t {
   fetch,         // the same for one large key that requests wait for
   shared_fetch,  // the same for any such keys, but it leaves large ones where they are
   peek,          // its command reads a key in the previous slot [reads-pass-copies]
+  short_peek,    // the same, but a reply of more than kShortPeekBytesMax is replaced by kPeekTooLong
 };
+
+inline constexpr uint16_t kShortPeekBytesMax = 8 << 10;
+inline constexpr std::string_view kPeekTooLong = "-TOOLONG\r\n";
 
 // What a few plans read besides the replies of their steps. Nothing is owned.
 struct PlanInputs {
@@ -79,7 +83,7 @@ using DeferredReply = std::function<std::string()>;
 // Moves the keys that the attempt has located out of their previous slots [key-moves-once].
 void fetch_keys(const PlannedCommand& command, Purpose purpose = Purpose::request);
 // REQUIRES: the command reads the one key args[1].
-[[nodiscard]] std::string read_in_previous_slot(const PlannedCommand& command);
+[[nodiscard]] std::string read_in_previous_slot(const PlannedCommand& command, Purpose purpose);
 // The databases that a FLUSHDB or SWAPDB leaves alone. There are none for any other command.
 [[nodiscard]] DatabaseSet spared_databases(const protocol::QueuedCommand& command);
 // KEYS, SCAN, DBSIZE, RANDOMKEY, INFO, FLUSHDB, FLUSHALL and SWAPDB (whole_keyspace.cc).

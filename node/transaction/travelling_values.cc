@@ -313,11 +313,13 @@ void fetch_keys(const PlannedCommand& command, Purpose purpose) {
   for (const auto& [kind, location] : last_steps) attempt.post(step_on(fetch, kind, location));
 }
 
-std::string read_in_previous_slot(const PlannedCommand& command) {
+std::string read_in_previous_slot(const PlannedCommand& command, Purpose purpose) {
   const protocol::Placement& placement = command.inputs.table.placement();
   if (!placement.moves(command.args[1]))
     command.attempt.give_up({protocol::Vote::Verdict::refused, std::string(protocol::errors::kKeysInUse)});
-  return command.attempt.call(command.step(Kind::peek, placement.other_slot_of(command.args[1]))).reply;
+  protocol::Step step = command.step(Kind::peek, placement.other_slot_of(command.args[1]));
+  if (purpose == Purpose::short_peek) step.last = kShortPeekBytesMax;
+  return command.attempt.call(std::move(step)).reply;
 }
 
 std::string run_with_guests(const PlannedCommand& command) {

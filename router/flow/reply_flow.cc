@@ -99,7 +99,9 @@ ReplyFlow::Wishes ReplyFlow::wishes_for(const Lane& lane, std::set<session::Clie
       const bool ends_soon = room_.is_tight() || !connections_.leaves_much_unread(*client);
       if (request == nullptr || request->replica_read || !ends_soon) continue;
       HeldInSlot& held = link.held_in_order[request->place];
-      held = {held.count + 1, std::max(held.came_at, request->came_at)};
+      ++held.count;
+      held.came_at = std::max(held.came_at, request->came_at);
+      held.clients.insert(request->passes_others || request->client != 0 ? client->id : 0);
     }
   }
   std::ranges::sort(wishes.abandoned);
@@ -124,6 +126,10 @@ bool ReplyFlow::must_hold(LinkReview& link, session::Client& client, const InFli
 bool ReplyFlow::takes_many_along(const LinkReview& link, const Outstanding& request, bool weighs) const {
   const auto held = link.held_in_order.find(request.place);
   if (!room_.is_limited() || request.replica_read || held == link.held_in_order.end()) return false;
+  // [clients-wait-apart]. Heavy writes keep their order, as in node::HeldRequests.
+  const std::set<session::ClientId>& clients = held->second.clients;
+  const bool is_apart = request.passes_others && !clients.contains(request.to.ticket.client) && !clients.contains(0);
+  if (is_apart && !(weighs && request.is_write())) return false;
   // A request that was sent late or routed again may be older than the held ones, which may in turn wait for it. So its
   // wait is limited.
   const bool is_younger =
@@ -137,9 +143,11 @@ bool ReplyFlow::takes_many_along(const LinkReview& link, const Outstanding& requ
 bool ReplyFlow::is_heavy(const session::Client& client, const Outstanding* request) const {
   constexpr uint64_t kNewcomerRepliesMax = 16;
   if (client.window.reply_bytes() > session::Window::kLightBytesMax) return true;
-  // Without sharding, the slot says nothing about a client that is known for short replies.
-  const bool is_known_light = dispatcher_.is_unsharded() && client.replies.head() >= kNewcomerRepliesMax;
-  if (request != nullptr && !is_known_light && heavy_places_.contains(request->place)) return true;
+  // Without sharding, all transactions and scripts are one group. That says nothing about a client with short replies.
+  const bool is_known = dispatcher_.is_unsharded() && client.replies.head() >= kNewcomerRepliesMax;
+  if (request != nullptr && !(is_known && request->key_group == request->place) &&
+      heavy_places_.contains(request->key_group))
+    return true;
   if (heavy_places_.empty() || client.replies.head() >= kNewcomerRepliesMax) return false;
   return client.replies.pending() > kCrowdedRequestsMin ||
          (request == nullptr && heavy_places_.contains(protocol::kNoSlot));

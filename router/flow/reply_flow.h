@@ -34,7 +34,8 @@ class ReplyFlow {
     if (is_flooded_ != room_.has_flood()) return 0;
     return connections_.has_surprise() ? review_at_ : due_at_;
   }
-  // Call it for each reply. `lane` is where the request was sent, and `place` is protocol::kNoSlot for a joint read.
+  // Call it for each reply. `lane` is where the request was sent, and `place` is its Outstanding::key_group, or
+  // protocol::kNoSlot for a joint read.
   void note_reply(const Lane& lane, Place place, size_t bytes, Micros sent_at, Micros now) {
     if (bytes > session::Window::kLightBytesMax) note_long_reply(lane, place, bytes, sent_at, now);
   }
@@ -57,7 +58,8 @@ class ReplyFlow {
   // What a later request of the slot would take along.
   struct HeldInSlot {
     size_t count = 0;
-    Micros came_at = 0;  // of the youngest
+    Micros came_at = 0;                   // of the youngest
+    std::set<session::ClientId> clients;  // 0 if the node does not know the client
   };
   // What a review has found in the earlier requests of a link.
   struct LinkReview {

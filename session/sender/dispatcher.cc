@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "protocol/reply.h"
+#include "protocol/slot.h"
 #include "session/sender/joint_reads.h"
 #include "session/users/judge.h"
 
@@ -59,7 +60,9 @@ size_t Dispatcher::outstanding() const { return pool_.size() + joint_reads_->siz
 
 Outstanding& Dispatcher::keep(const Submission& submission) {
   Outstanding& request = pool_.add(submission.deadline);
-  request.place = submission.place;
+  request.place = request.key_group = submission.place;
+  if (is_unsharded_ && !submission.key.empty())
+    request.key_group = static_cast<Place>(protocol::key_hash(submission.key) % kSlotCount);
   request.db = submission.db;
   request.flags = submission.flags | more_flags_;
   request.may_have_run = false;
@@ -173,7 +176,8 @@ void Dispatcher::send(SlotQueue& queue, Outstanding& request, Lane& lane) {
   }
   // A request that is to settle an unknown outcome must not pass the write in question [run-once].
   const bool names_client = is_unsharded_ || (are_rules_changing_ && lane.version() >= kDeliveryVersion);
-  if (names_client && is_slot(request.place) && header.client == 0 && !queue.has_unknown_outcome()) {
+  request.passes_others = names_client && is_slot(request.place) && header.client == 0 && !queue.has_unknown_outcome();
+  if (request.passes_others) {
     header.flags |= protocol::kPassesOthers;
     header.client = request.to.ticket.client;
   }

@@ -90,6 +90,8 @@ class Dispatcher {
     virtual void took_long(const Outstanding& /*request*/, Micros /*duration*/) {}
     // Whether all earlier requests of the client have been answered. A wrong "no" is allowed; it costs a search.
     [[nodiscard]] virtual bool is_next(const Recipient&) const { return false; }
+    // Whether the client's recent replies were so long that the head may have no room to remember the next ones.
+    [[nodiscard]] virtual bool gets_long_replies(ClientId /*client*/) const { return false; }
     // "host:port" of the client, for LOCK INFO; empty when it is not known.
     [[nodiscard]] virtual std::string address_of(const Recipient&) const { return {}; }
   };

@@ -35,8 +35,10 @@ void Dispatcher::release_deferred(Micros now) {
     const LastRequests::key_type whose(request->place, request->to.ticket.client);
     if (waiting.contains(whose)) continue;
     const auto write = last_writes.find(whose);
-    // [numbered-reads]. The queue replaces this number.
-    if (write != last_writes.end() && request->may_be_replica_read()) request->number = 1;
+    // [numbered-reads]. The queue replaces this number. Without sharding, a bounce would delay all clients.
+    if (write != last_writes.end() && request->may_be_replica_read() &&
+        !(is_unsharded_ && receiver_.gets_long_replies(whose.second)))
+      request->number = 1;
     if (write != last_writes.end() && write->second == request) last_writes.erase(write);
     if (request->alone || !follows_read(*request)) {
       release(*request, now);

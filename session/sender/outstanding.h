@@ -82,6 +82,7 @@ struct Outstanding : InFlight {
   Outstanding* own_previous = nullptr;
   Outstanding* own_next = nullptr;
   Place place = 0;
+  Place key_group = 0;  // whose replies are expected to be alike: its place, or without sharding a hash of its key
   uint8_t db = 0;
   uint16_t flags = 0;         // of protocol::RequestFlag
   bool may_have_run = false;  // it was in flight, and neither an answer nor a bounce will tell whether it ran
@@ -94,6 +95,7 @@ struct Outstanding : InFlight {
   bool builds = false;
   Rank rank = Rank::none;
   bool was_sent = false;
+  bool passes_others = false;     // when it was sent last [clients-wait-apart]
   bool is_indexed = false;        // see LastRequests
   uint16_t unknown_outcomes = 0;  // unknown outcomes in its place when it was sent last, see SlotQueue
   uint32_t attempt = 0;           // the attempt under which it was sent last [client-order]

@@ -66,6 +66,15 @@ TEST_CASE_METHOD(OneSlotRig, "Router without sharding: a write that waits for a 
   CHECK(only_request().header.client == first.header.client);
 }
 
+TEST_CASE_METHOD(OneSlotRig, "Router without sharding: reads get no numbers after a long reply", "[numbered-reads]") {
+  const size_t bytes = GENERATE(10u, 100'000u);
+  send(client, "GET a\r\nSET b 1\r\nGET a\r\nSET b 2\r\n");
+  reply(1, only_request().header.id, concat('$', bytes, "\r\n", std::string(bytes, 'x'), "\r\n"));
+  const std::vector<test::Arrived> next = requests(1);
+  REQUIRE(next.size() == (bytes == 10 ? 3 : 2));
+  CHECK((next[1].header.number != 0) == (bytes == 10));
+}
+
 TEST_CASE_METHOD(OneSlotRig, "Router without sharding: nothing passes a write that has timed out",
                  "[clients-wait-apart]") {
   send(client, "SET a 1\r\n");

@@ -58,6 +58,23 @@ TEST_CASE("Node without sharding: other clients pass one that waits for a key", 
         Said{"1 0 1 :1\r\n", "2 0 1 :2\r\n", "3 0 1 :2\r\n", "5 0 1 :3\r\n", "6 0 1 :4\r\n"});
 }
 
+TEST_CASE("Node without sharding: a request takes along only the held ones of its client", "[clients-wait-apart]") {
+  OneSlotServer head;
+  const bool are_parked = GENERATE(false, true);
+  const auto hold = [&] { head.send(head.link, FrameType::hold_requests, protocol::HoldRequests{{2, 3}, {}, {}}); };
+  are_parked ? head.lock_keys({"a"}) : static_cast<void>(hold());
+  for (const uint64_t client : {6u, 7u, 8u, 9u, 7u}) head.write({"INCR", "a"}, protocol::kPassesOthers, client);
+  if (are_parked) {
+    hold();
+    head.lock_keys({});
+  }
+  std::string ids;
+  for (const std::string& reply : head.replies(head.link)) ids += reply.front();
+  CHECK(ids == (are_parked ? "1245" : "1425"));
+  head.write({"INCR", "a"});  // it may be of any client
+  CHECK(head.replies(head.link) == Said{"3 0 1 :5\r\n", "6 0 1 :6\r\n"});
+}
+
 TEST_CASE("Node without sharding: a flush of the only slot is misplaced under other rules", "[one-redis]") {
   OneSlotServer head;
   head.write({"FLUSHALL"}, protocol::kOnlySlot);
