@@ -5,6 +5,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 
 #include "router/operation/operation.h"
 
@@ -33,7 +34,7 @@ class Backpressure {
   // Releases all clients whose cause is gone.
   void tick() {
     // The client's next request may use keys of a request that is still to be routed again [client-order].
-    if (dispatcher_.misplaced() > 0) return;
+    if (dispatcher_.misplaced() > 0) return release_rerouted();
     std::erase_if(by_cause_, [&](const auto& entry) {
       if (!is_gone(entry.first)) return false;
       for (const session::ClientId client : entry.second) clients_.release(client, entry.first);
@@ -45,6 +46,23 @@ class Backpressure {
  private:
   static constexpr Micros kRecheck = kMicrosPerMilli;
 
+  // No client waits for the misplaced requests of others [clients-wait-apart]. This visits all requests, so the visits
+  // are spaced by the number of those.
+  [[gnu::noinline]] void release_rerouted() {
+    const auto held = by_cause_.find(session::HoldReason::placement);
+    const Micros now = clients_.env().now.mono;
+    if (held == by_cause_.end() || now < visit_at_) return;
+    visit_at_ = now + kRecheck + static_cast<Micros>(dispatcher_.outstanding());
+    std::set<session::ClientId> waiting;
+    for (const Outstanding& request : dispatcher_.requests()) {
+      if (request.misplaced) waiting.insert(request.to.ticket.client);
+    }
+    std::erase_if(held->second, [&](session::ClientId client) {
+      if (waiting.contains(client)) return false;
+      clients_.release(client, session::HoldReason::placement);
+      return true;
+    });
+  }
   [[nodiscard]] size_t parked_bytes_max() const {
     return static_cast<size_t>(
         std::min(settings_.number(Setting::parked_bytes_max), settings_.memory_budget().in_flight));
@@ -57,6 +75,7 @@ class Backpressure {
   Dispatcher& dispatcher_;
   const Settings& settings_;
   std::map<session::HoldReason, std::vector<session::ClientId>> by_cause_;
+  Micros visit_at_ = 0;
 };
 
 }  // namespace chainring::router

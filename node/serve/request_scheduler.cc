@@ -59,7 +59,8 @@ bool RequestScheduler::passes_others(Slot slot, uint16_t flags, uint64_t client)
 bool RequestScheduler::may_pass(const Request& request, const Counts& earlier) const {
   if (!passes_others(request.slot, request.flags, request.ordered_with)) return false;
   const Parked& first = *queues_.at({request.slot, request.to.link, 0}).front();
-  if (first.wait.reason != HoldReason::keys && first.wait.reason != HoldReason::script) return false;
+  const HoldReason reason = first.wait.reason;
+  if (reason != HoldReason::keys && reason != HoldReason::script && reason != HoldReason::receipt) return false;
   const auto waits = [&](uint64_t client) { return earlier.contains({request.slot, request.to.link, client}); };
   return first.request.to.attempt == request.to.attempt && !waits(request.ordered_with) && !waits(0);
 }
@@ -138,6 +139,10 @@ bool RequestScheduler::refuse_quarantined(const Request& request) {
 
 // [replies-kept]. A numbered read goes back without its number instead, and a transaction leader checks by itself.
 [[gnu::noinline]] bool RequestScheduler::needs_receipt(const Request& request) const {
+  // [clients-wait-apart]. So many short replies fit beside the long ones of other clients.
+  constexpr uint64_t kShortRepliesMax = uint64_t{1} << 16;
+  const bool is_apart = passes_others(request.slot, request.flags, request.ordered_with);
+  if (is_apart && request.number - request.answered_below < kShortRepliesMax && !may_reply_long(request)) return false;
   return !request.may_lose_number && !request.has(protocol::kRequestSpans) &&
          store_.chains().senders().needs_receipt(request.slot, request.sender, request.number, request.answered_below,
                                                  may_reply_long(request));

@@ -17,6 +17,8 @@ constexpr Micros kCrowdedQueue = 50 * kMicrosPerMilli;
 constexpr size_t kCrowdedRequestsMin = 3;
 // If no long reply comes for this time, the released requests wait for something else than the link.
 constexpr Micros kCrowdLasts = 10 * kCrowdedQueue;
+// Nodes remember the replies to all writes that pass a held one, and their room for that is limited [replies-kept].
+constexpr uint64_t kPassedByMax = 16'384;
 
 std::vector<uint64_t> without(const std::vector<uint64_t>& ids, const std::vector<uint64_t>& others) {
   std::vector<uint64_t> rest;
@@ -86,7 +88,9 @@ ReplyFlow::Wishes ReplyFlow::wishes_for(const Lane& lane, std::set<session::Clie
   if (const auto crowded = crowded_.find(lane.member()); crowded != crowded_.end())
     link.heavy_max = kCrowdedRequestsMin + std::min(crowded->second.size(), fitting_replies_ / crowded_.size());
   if (room_.is_half_full()) link.heavy_max = 0;
-  for (const InFlight* const item : lane.in_flight()) {
+  const std::vector<InFlight*> in_flight = lane.in_flight();
+  if (!in_flight.empty()) link.last_id = in_flight.back()->id;
+  for (const InFlight* const item : in_flight) {
     const session::Ticket ticket = ticket_of(*item);
     if (item->kind == InFlight::Kind::slots_call || ticket.client == 0) continue;
     const Outstanding* const request = request_of(*item);
@@ -113,9 +117,11 @@ bool ReplyFlow::must_hold(LinkReview& link, session::Client& client, const InFli
   const Outstanding* const request = request_of(item);
   const bool weighs = is_heavy(client, request);
   const bool is_parked = request != nullptr && dispatcher_.is_parked(request->place);
+  const bool is_overdue =
+      request != nullptr && request->passes_others && request->is_write() && link.last_id - item.id > kPassedByMax;
   const uint64_t position = ticket_of(item).position;
   const bool would_be_early = weighs && room_.is_out_of_order() && !client.replies.is_first(position);
-  if (!is_parked && (would_be_early || exceeds_window(client, position, now))) return true;
+  if (!is_parked && !is_overdue && (would_be_early || exceeds_window(client, position, now))) return true;
   if ((request != nullptr && takes_many_along(link, *request, weighs)) ||
       (weighs && (link.heavy_max == 0 || room_.must_read_first(client))))
     return waits_for_memory_ = true;

@@ -64,6 +64,7 @@ class ReplyFlow {
   // What a review has found in the earlier requests of a link.
   struct LinkReview {
     size_t heavy_max = SIZE_MAX;
+    uint64_t last_id = 0;  // of all that are in flight
     size_t heavy = 0;
     size_t parked = 0;  // heavy requests of parked slots
     std::map<Place, HeldInSlot> held_in_order;
