@@ -71,11 +71,6 @@ void Requests::span(const Dispatcher::Submission& request) {
   const std::string whole(eval_texts_.with_texts(payload, request.db, std::nullopt));
   Dispatcher::Submission again = request;
   again.place = home_for(request.place);
-  // When the keys of the only slot are spread, its head must not lead the transactions of all clients.
-  if (request.place == protocol::kUnshardedSlot && !runs_alone(request.to)) {
-    const std::vector<Place> places = places_of(request);
-    if (places.size() > 1 && is_slot(places[1]) && (transaction || !plan_.keys.empty())) again.place = places[1];
-  }
   again.flags = lone_spanning_flags(request) | (transaction ? 0 : uint16_t{protocol::kRequestSingle});
   again.bytes = whole;
   if (!runs_alone(request.to)) return lines_.add({Needs::earlier_answered, again});

@@ -43,7 +43,8 @@ void TransactionLeader::wait(Running& running, Cause cause) {
 // [work-needs-room]. Held replies count too, because one acknowledgement can put all of them on the link.
 std::optional<Cause> TransactionLeader::lack_of_room(const Running& running) {
   const Destination& to = running.requested.to;
-  if (to.receiver->backlog(to) + store_.committer.outbox().bytes() > store_.memory.queue_bytes_max())
+  // A request of another client waits for the link twice: before it begins, and with its reply.
+  if (2 * to.receiver->backlog(to) + store_.committer.outbox().bytes() > store_.memory.queue_bytes_max())
     return Cause::output;
   if (needs_receipt(running)) return Cause::receipt;
   if (waits_for_bytes(running)) return Cause::bytes;

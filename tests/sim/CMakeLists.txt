@@ -85,7 +85,8 @@ foreach(SEED 1 3 15)
 endforeach()
 # A neighbour shares the only slot with readers of one list, slow readers, and GETEX.
 foreach(SEED 1 12 15)
-  add_test(NAME "cluster simulation: one slot in overload ${SEED}" COMMAND cluster_sim --seed ${SEED} --greedy --unsharded)
+  add_test(NAME "cluster simulation: one slot in overload ${SEED}"
+    COMMAND cluster_sim --seed ${SEED} --greedy --unsharded)
   chainring_test_needs("cluster simulation: one slot in overload ${SEED}" TARGETS cluster_sim EXTENDED)
 endforeach()
 add_test(NAME "cluster simulation: power" COMMAND cluster_sim --seeds 2 --power --from-disk)
