@@ -202,8 +202,8 @@ void Rig::take_request(std::string_view& items, Arrived& arrived) {
   ASSERT(whole, "a batch has whole requests");
   ByteReader reader(body);
   // To a node, the same flag is protocol::kPassesOthers, and the header names the client instead.
-const bool passes_others = arrived.header.client != 0 && (arrived.header.flags & protocol::kRequestWaits) == 0;
-if ((arrived.header.flags & protocol::kRequestAddressed) != 0 && !passes_others) reader(arrived.address);
+  const bool passes_others = arrived.header.slot != protocol::kNoSlot;
+  if ((arrived.header.flags & protocol::kRequestAddressed) != 0 && !passes_others) reader(arrived.address);
   if ((arrived.header.flags & protocol::kRequestTransaction) != 0) {
     arrived.transaction = reader.rest();
   } else {
