@@ -37,7 +37,10 @@ class PreparedWrites {
   // Whether these ops are too much for one record, and the bytes of a piece then [short-records].
   [[nodiscard]] bool needs_pieces(std::span<const std::string> ops, size_t borrowed_bytes = 0) const;
   [[nodiscard]] size_t piece_bytes() const { return piece_bytes_; }
-  [[nodiscard]] size_t travelling_piece_bytes() const { return std::min(piece_bytes_, engine::kTravellingPieceBytes); }
+  [[nodiscard]] size_t travelling_piece_bytes() const {
+    constexpr size_t kBytesMin = 64;  // each of these pieces takes a round trip
+    return std::clamp(piece_bytes_, kBytesMin, engine::kTravellingPieceBytes);
+  }
   void set_piece_bytes(size_t bytes) { piece_bytes_ = bytes; }
   // Whether the node has its lease: work that goes on over many turns makes no record without it.
   [[nodiscard]] bool is_leased() const { return leased_; }

@@ -9,7 +9,7 @@ namespace {
 // Small pieces make the copy of a modest sorted set take thousands of round trips.
 class SlowCopyScene : public MoveScene {
  public:
-  static constexpr int kMembers = 30'000;
+  static constexpr int kMembers = 50'000;
 
   SlowCopyScene() : MoveScene(shape()) {
     for (int i = 0; i < kMembers;) {
@@ -82,9 +82,8 @@ TEST_CASE("Move: a large key is read while it moves, and other keys pass it", "[
 }
 
 TEST_CASE("Move: no request fails however long its key is copied", "[copies-renew-waits]") {
-  constexpr int kTimeoutMs = 800;
   SlowCopyScene scene;
-  REQUIRE(scene.say({"CONFIG", "SET", "request-timeout-ms", concat(kTimeoutMs)}) == "OK");
+  const Millis timeout = Settings(kNodeRole).number(Setting::request_timeout_ms);
   scene.begin_move();
   scene.wait_for_draft();
   const Micros began = scene.world().now();
@@ -95,7 +94,7 @@ TEST_CASE("Move: no request fails however long its key is copied", "[copies-rene
   CHECK(scene.say({"ZSCORE", "app:board", "player-7"}) == "7");  // it passes the write at the same router
   CHECK(scene.reply_of(write).text == "8");
   CHECK(scene.reply_of(spanning).items.size() == 2);
-  CHECK(scene.world().now() - began > 5 * kTimeoutMs * kMicrosPerMilli);
+  CHECK(scene.world().now() - began > 5 * timeout * kMicrosPerMilli);
 }
 
 TEST_CASE("Move: a FLUSHDB or SWAPDB holds up only its databases", "[flush-locks-its-databases]") {
