@@ -83,6 +83,7 @@ struct Step {
   // The last slot of a walk. Other kinds have their options here, which are 0 before wire version 35.
   // - lock, lock_all and the run of a flush: a bit for each database that they leave alone [flush-locks-its-databases].
   // - Steps on travelling values: kFetches and kLeavesTraces.
+  // - peek: the most bytes that its reply may have, or 0 for any number.
   Slot last = 0;
   Epoch epoch = 0;        // of the slot; another one is answered `moved`
   bool may_wait = false;  // in line for its keys [no-deadlock]; else a locked key is answered `busy`

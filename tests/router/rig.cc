@@ -196,7 +196,7 @@ void Rig::shake_hands(Peer& peer) {
   }
 }
 
-void Rig::take_request(std::string_view& items, Arrived& arrived, bool is_coordinator) {
+void Rig::take_request(std::string_view& items, Arrived& arrived) {
   std::string_view body;
   const bool whole = protocol::take_item(items, arrived.header, body);
   ASSERT(whole, "a batch has whole requests");
@@ -224,9 +224,7 @@ void Rig::take_frames(Peer& peer) {
     VersionedReader reader(frame.payload, frame.version);
     if (frame.type == protocol::FrameType::request) {
       ++peer.request_frames;
-      for (std::string_view items = frame.payload; !items.empty();)
-        take_request(items, peer.requests.emplace_back(),
-                     peer.port >= kCoordinatorPort && peer.port < kCoordinatorPort + 3);
+      for (std::string_view items = frame.payload; !items.empty();) take_request(items, peer.requests.emplace_back());
     } else if (frame.type == protocol::FrameType::slots_request) {
       ArrivedCall& arrived = peer.calls.emplace_back();
       reader(arrived.header);

@@ -181,7 +181,7 @@ class Rig {
   void meet_dials();
   void read_peer(Peer& peer);
   void shake_hands(Peer& peer);
-  static void take_request(std::string_view& items, Arrived& arrived, bool is_coordinator);
+  static void take_request(std::string_view& items, Arrived& arrived);
   void take_frames(Peer& peer);
   template <class Message>
   void send_frame(ConnId conn, protocol::FrameType type, const Message& message, std::string_view tail = {});

@@ -307,11 +307,11 @@ TEST_CASE("find_problems: a pin that lasts is named by its token", "[pins-shown]
 TEST_CASE("status_report: it suggests rules by the time that is lost at all nodes together", "[rules-by-lost-time]") {
   StatusFixture f;
   f.facts.loads[1].rule_candidates = {{"", false, 60, 60'000, 1, 1}, {"(all):**", false, 999, 900'000, 2, 2, 0, true}};
-CHECK(status_report(f.ring, f.facts).suggestions.at(0).kind == "no_sharding");
+  CHECK(status_report(f.ring, f.facts).suggestions.at(0).kind == "no_sharding");
   f.facts.upgrade.emplace().wire_version = kGroupsVersion;  // which cannot do without sharding
   CHECK(status_report(f.ring, f.facts).suggestions.empty());
   f.facts.loads[2].rule_candidates = {{"", false, 100, 2'000'000, 3, 3}, {"shop:(*):**", true, 40, 40'000, 1, 1}};
-  
+
   const StatusReport report = status_report(f.ring, f.facts);
   REQUIRE(report.suggestions.size() == 2);
   CHECK(mentions(report.suggestions[0].next, "run chainring top"));

@@ -242,11 +242,14 @@ TEST_CASE("Expiry: TRYAGAIN names expiry when that has stopped every attempt", "
   constexpr Millis kTurn = 50;
   const Millis first = one.scene.now.wall / kTurn;
   for (Millis turn = first; turn < first + 400; ++turn) {
-    for (const char* const name : {"{b}seen", "{b}"}) one.say(concat("SET ", name, turn, " v PXAT ", (turn + 1) * kTurn));
+    for (const char* const name : {"{b}seen", "{b}"})
+      one.say(concat("SET ", name, turn, " v PXAT ", (turn + 1) * kTurn));
   }
-  one.begin_to_lead({{"EVAL",
-                      "local time = redis.call('time') local turn = time[1] * 20 + math.floor(time[2] / 50000) "
-"redis.call('get', '{b}seen' .. turn) for i = 1, 100000 do end return redis.call('get', '{b}' .. turn)","0"}});
+  one.begin_to_lead(
+      {{"EVAL",
+        "local time = redis.call('time') local turn = time[1] * 20 + math.floor(time[2] / 50000) "
+        "redis.call('get', '{b}seen' .. turn) for i = 1, 100000 do end return redis.call('get', '{b}' .. turn)",
+        "0"}});
   std::string reply;
   for (int turns = 0; turns < 380 && reply.empty(); ++turns) {
     one.scene.advance(kTurn * kMicrosPerMilli);
