@@ -3,13 +3,14 @@
 #include <algorithm>
 
 #include "engine/keyspace/entry.h"
+#include "engine/keyspace/key_store.h"
 
 namespace chainring::node {
 
 bool is_in_any_database(const engine::Database& database, Slot slot, std::string_view key) {
   engine::TextScratch scratch;
   for (uint8_t db = 0; db < engine::kDatabaseCount; ++db) {
-    if (database.view(slot, key, db, scratch)) return true;
+    if (database.slot_bytes(slot, db) != 0 && database.view(slot, key, db, scratch)) return true;
   }
   return false;
 }
@@ -31,6 +32,12 @@ void ArrivingKeys::note_arrival(Slot slot, uint64_t hash) const {
   if (recent_.size() >= kKnownKeysMax) older_ = std::exchange(recent_, {});
   recent_.insert(under_epoch(slot, hash));
   large_.erase(under_epoch(slot, hash));
+}
+
+bool ArrivingKeys::may_be_elsewhere(Slot slot, std::string_view key, uint8_t db) const {
+  if (!rules_.placement.has_two_slots(key)) return false;
+  const engine::KeyStore& keys = database_->store();
+  return rules_.placement.slot_of(key) != slot || keys.find(keys.key_in(slot, key, db)) == nullptr;
 }
 
 void ArrivingKeys::note_change(Slot slot, std::span<const std::string_view> keys) {

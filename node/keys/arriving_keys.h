@@ -46,6 +46,10 @@ class ArrivingKeys {
   // not have to if one of its keys belongs to another slot.
   bool want_keys(Slot slot, const protocol::CommandSpec& command, std::span<const std::string_view> args);
 
+  // Whether the key is absent here, and has another slot in the present change. Any member may ask this
+  // [heads-read-moving-keys]. REQUIRES: the placement is changing.
+  [[nodiscard]] bool may_be_elsewhere(Slot slot, std::string_view key, uint8_t db) const;
+
   // A transaction has found that the key has not arrived, and that it takes long to copy [reads-pass-copies].
   void note_large(Slot slot, uint64_t hash);
   [[nodiscard]] bool is_large(Slot slot, uint64_t hash) const { return large_.contains(under_epoch(slot, hash)); }

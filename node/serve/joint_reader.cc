@@ -35,7 +35,7 @@ JointReader::Answer JointReader::read(const protocol::SlotsRequest& head, std::s
 
 bool JointReader::begin_reads(Incarnation sender) {
   // Only heads know whether moved keys are still served, and only the scheduler looks requests up in the quarantine.
-  if (!view_.serving() || store_.rules().placement.changing() || !view_.quarantine.empty()) return false;
+  if (!view_.serving() || store_.rules().placement.holds_keys_back() || !view_.quarantine.empty()) return false;
   context_ = store_.context_for({});
   context_.pacer = this;
   context_.scratch = &scratch_;
@@ -233,6 +233,8 @@ bool JointReader::serves(const OfSlot& of) const {
 // Whether this member's copy of the key is its committed value at this moment [snapshot-read].
 bool JointReader::is_settled(const Key& key) {
   if (!serves(key.of)) return false;
+  if (store_.rules().placement.changing() && store_.arrivals.may_be_elsewhere(key.of.slot, key.name, key.db))
+    return false;
   const std::span<const uint64_t> hash(&key.hash, 1);
   if (TransactionLocks& locks = store_.locks(); locks.any(key.of.slot)) {
     locks.hide_expired(key.of.slot, context_.now);

@@ -453,8 +453,9 @@ bool Store::has_turn(const Execution& execution) {
   if (rules_.placement.holds_keys_back()) return true;
   key_positions_.clear();
   protocol::key_positions(*execution.command, execution.args, key_positions_);
-  return std::ranges::any_of(key_positions_,
-                             [&](size_t at) { return rules_.placement.has_two_slots(execution.args[at]); });
+  return std::ranges::any_of(key_positions_, [&](size_t at) {
+    return arrivals.may_be_elsewhere(execution.slot, execution.args[at], execution.db);
+  });
 }
 
 bool Store::read(const Execution& execution, Millis margin) {

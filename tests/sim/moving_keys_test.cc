@@ -78,7 +78,7 @@ TEST_CASE("Move: a request finds a key that no sweep has reached", "[fetch-befor
   CHECK(scene.ask(0, {{"RING", "RULES", "STATUS"}}).value().items.at(1).text == "moving");
 }
 
-TEST_CASE("Move: only the head reads a key that is about to move", "[heads-read-moving-keys]") {
+TEST_CASE("Move: only the head reports a key as absent that is about to move", "[heads-read-moving-keys]") {
   MoveScene scene;
   scene.ask(0, {{"RING", "EXPORT", "5", "0"}});  // so that the move stays prepared
   scene.begin(0, {{"RING", "RULES", "ADD", "(app):**", "MOVE"}});
@@ -88,7 +88,8 @@ TEST_CASE("Move: only the head reads a key that is about to move", "[heads-read-
     return scene.ask_at(scene.hosts().node(scene.member(key, place))->port(), {{"GET", key}}).value().text;
   };
   CHECK(read_at("app:1", 0) == "1");
-  CHECK(read_at("app:1", 2).starts_with("MOVED"));
+  CHECK(read_at("app:1", 2) == "1");
+  CHECK(read_at("app:absent", 2).starts_with("MOVED"));
   CHECK(read_at("k1", 2) == "v");
 }
 
