@@ -26,6 +26,7 @@ constexpr Micros kFoundedWithin = 10 * kMicrosPerSecond;
 constexpr Micros kKnownWithin = 200 * kMicrosPerMilli;
 constexpr Micros kServedAgainWithin = 8 * kMicrosPerSecond;
 constexpr Micros kInPlaceWithin = 30 * kMicrosPerSecond;
+constexpr Micros kDefaultDrainTimeout = 25 * kMicrosPerSecond;
 constexpr Micros kGroupWholeWithin = 20 * kMicrosPerSecond;
 constexpr Micros kAnsweredWithin = 10 * kMicrosPerSecond;
 // A client's request has reached the head by way of the router; few messages take as long as 15 ms (World::delay).
@@ -456,7 +457,10 @@ void Cluster::make_last_calls(HostId router_client) {
 void Cluster::stop_and_start(bool with_faults) {
   if (!violation_.empty()) return;
   restarts_.stop();
-  wait(kInPlaceWithin, "all were asked to end, and some process goes on", [this] { return restarts_.has_stopped(); });
+  // A node stops after the router inside it, which may wait for a client's export until drain-timeout-ms.
+  const Micros drain = plan_.router_inside && backups_ ? kDefaultDrainTimeout : 0;
+  wait(kInPlaceWithin + drain, "all were asked to end, and some process goes on",
+       [this] { return restarts_.has_stopped(); });
   if (violation_.empty()) restarts_.start(with_faults);
 }
 

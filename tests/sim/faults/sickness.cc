@@ -61,6 +61,12 @@ void Sickness::run() {
   wait_for_copies("the sickness is over, and some copies do not come back");
 }
 
+bool Sickness::lacks_copies() const {
+  if (hosts_.leader() == nullptr) return true;
+  const coordinator::RingState& ring = hosts_.leader()->state().ring();
+  return std::ranges::any_of(ring.ranges(), [&](const auto& range) { return range.chain.size() < ring.copies(); });
+}
+
 // The nodes get their memory back for it.
 void Sickness::wait_for_copies(std::string_view complaint) {
   cluster_.notebook_.memory_is_short = false;
@@ -92,10 +98,11 @@ void Sickness::suffer() {
     for (const size_t step : {size_t{1}, size_t{2}}) {
       pause((sick_ + step) % hosts_.coordinators().size(), world_.between(1000, 2000));
       watch_for(4 * kMicrosPerSecond);
-      // A node that is short of memory drops its kept copies, and a full copy takes longer than that [kept-copy].
-      if (!hosts_.shape().evicts) continue;
+      // A node drops its kept copies when it is short of memory or the placement rules change, and a full copy takes
+      // longer than that [kept-copy].
+      if (!hosts_.shape().evicts && !(cluster_.notebook_.keys_move && lacks_copies())) continue;
       wait_for_copies("a pause is over, and some copies do not come back");
-      cluster_.notebook_.memory_is_short = true;
+      cluster_.notebook_.memory_is_short = hosts_.shape().evicts;
     }
     return;
   }

@@ -46,6 +46,7 @@ class Sickness {
     count_
   };
 
+  [[nodiscard]] bool lacks_copies() const;
   void wait_for_copies(std::string_view complaint);
   [[nodiscard]] Micros lateness(HostId from, HostId to, size_t bytes);
   void suffer();
