@@ -35,8 +35,10 @@ void ChannelBroker::on_listeners(Incarnation from, ConnId via, const protocol::L
   know(via, told, from);
   if ((before.link == via && !told.whole) || !deliveries_.keeps_messages()) return;
   if (own_slot()) headed_at_ = view_.now.mono;
-  if (listeners_.published_at() >= before.known_at || (told.events != 0 && headed_at_ >= before.known_at))
-    reply_frames_.send(via, FrameType::listeners_missed, protocol::ListenersMissed{before.version});
+  if (listeners_.published_at() >= before.known_at || (told.events != 0 && headed_at_ >= before.known_at)) {
+    const TableVersion idle_since = !own_slot() && listeners_.published_at() < headed_at_ ? headed_until_ : 0;
+    reply_frames_.send(via, FrameType::listeners_missed, protocol::ListenersMissed{before.version, idle_since});
+  }
   deliveries_.on_new_link(from);
 }
 
@@ -57,7 +59,10 @@ bool ChannelBroker::wants_event(std::string_view channel) {
 
 std::optional<Slot> ChannelBroker::own_slot() {
   if (std::exchange(own_slot_as_of_, view_.table.version()) == view_.table.version()) return own_slot_;
-  if (own_slot_) headed_at_ = view_.now.mono;
+  if (own_slot_) {
+    headed_at_ = view_.now.mono;
+    headed_until_ = view_.table.version();
+  }
   if (!view_.table.has_ranges() || view_.self == kNoMember) {
     own_slot_.reset();
   } else if (!own_slot_ || view_.table.head(*own_slot_) != view_.self) {

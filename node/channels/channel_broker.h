@@ -130,7 +130,8 @@ class ChannelBroker final : public engine::Audience, public KeyObserver {
   Micros table_applied_at_ = 0;
   std::optional<Slot> own_slot_;
   TableVersion own_slot_as_of_ = 0;
-  Micros headed_at_ = -1;  // when this node last headed a slot
+  Micros headed_at_ = -1;          // when this node last headed a slot
+  TableVersion headed_until_ = 0;  // while it heads none: the first cluster map in which it saw that
 };
 
 }  // namespace chainring::node

@@ -34,8 +34,7 @@ std::optional<protocol::Published> ListenerLinks::on_frame(ConnId link, const pr
   if (frame.type == FrameType::listeners_known) {
     if (const auto known = frame.read<protocol::ListenersKnown>()) on_known(link, known->version);
   } else if (frame.type == FrameType::listeners_missed) {
-    const auto missed = frame.read<protocol::ListenersMissed>();
-    if (missed) subscriptions_.close(missed->version, settled_, kUnknownToHead);
+    if (const auto missed = frame.read<protocol::ListenersMissed>()) on_missed(link, *missed);
   } else if (frame.type == FrameType::delivered_wanted) {
     const auto wanted = frame.read<protocol::DeliveredWanted>();
     if (wanted) unconfirmed_[link].insert(wanted->slots.begin(), wanted->slots.end());
@@ -102,6 +101,15 @@ void ListenerLinks::on_known(ConnId link, uint64_t version) {
   }
 }
 
+// A subscription that was confirmed after a node had lost its last slot has missed nothing there [gap-closes].
+void ListenerLinks::on_missed(ConnId link, const protocol::ListenersMissed& missed) {
+  for (const auto& [id, node] : nodes_) {
+    if (node.link != link || missed.idle_since == 0) continue;
+    if (missed.idle_since <= node.informed_in && missed.version >= node.informed_of) return;
+  }
+  subscriptions_.close(missed.version, settled_, kUnknownToHead);
+}
+
 void ListenerLinks::update(const protocol::TableMessage& map, MemberId self,
                            const std::function<ConnId(MemberId)>& link_to, Micros now) {
   send_confirmations(now);
@@ -113,6 +121,9 @@ void ListenerLinks::update(const protocol::TableMessage& map, MemberId self,
   for (auto& [id, node] : nodes_) {
     if (id != kNoMember) follow_link(node, link_to(id), now);
     check_for_gap(node, now);
+    if (node.known < settled_) continue;
+    node.informed_in = map_version_;
+    node.informed_of = settled_;
   }
   settle(now);
 }

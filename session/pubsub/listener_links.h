@@ -64,10 +64,14 @@ class ListenerLinks {
     bool has_lost_link = false;  // while it kept no messages, and the subscribers are not closed yet
     bool is_given_up = false;
     bool may_have_missed = false;  // it was a head while it did not know of a confirmed subscription
+    // The last cluster map under which it knew of all confirmed subscriptions, and their version at that time.
+    TableVersion informed_in = 0;
+    uint64_t informed_of = 0;
   };
 
   void tell(ConnId link, const protocol::Listeners& told);
   void on_known(ConnId link, uint64_t version);
+  void on_missed(ConnId link, const protocol::ListenersMissed& missed);
   void follow_link(Node& node, ConnId link, Micros now);
   void follow_map(const protocol::TableMessage& map, MemberId self, Micros now);
   void check_for_loss(const protocol::TableMessage& map);

@@ -103,6 +103,27 @@ TEST_CASE_METHOD(Subscribed, "ListenerLinks: a subscriber is closed when it may 
   CHECK(is_closed());
 }
 
+TEST_CASE_METHOD(Subscribed, "ListenerLinks: a former head that returns closes no later subscriber", "[gap-closes]") {
+  map.ranges[0].chain = {2};
+  map.members[1].state = protocol::MemberState::absent;  // so no head delays the confirmation
+  link = kNoConn;
+  next_map();
+  const TableVersion subscribed_in = map.version;
+  const ConnId later = rig.connect();
+  subscribe(later);
+  REQUIRE_FALSE(rig.transport.take_output(later).empty());
+  link = rig.connect();
+  next_map();
+  const auto left_after = [&](uint64_t version, TableVersion idle_since) {
+    hear(protocol::FrameType::listeners_missed, protocol::ListenersMissed{version, idle_since});
+    rig.ask(rig.connect(), "PING");
+    return rig.clients.subscriptions().clients();
+  };
+  CHECK(left_after(1, subscribed_in) == 2);
+  CHECK(left_after(1, subscribed_in + 1) == 1);
+  CHECK(left_after(0, subscribed_in) == 0);  // it has forgotten the listeners
+}
+
 TEST_CASE("ListenerLinks: a lost head closes subscribers only before the upgrade is finished", "[gap-closes]") {
   const WireVersion version = GENERATE(oldest_spoken(kWireVersion), kWireVersion);
   Subscribed one(version);
