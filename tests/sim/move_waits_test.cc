@@ -11,8 +11,8 @@ class SlowCopyScene : public MoveScene {
  public:
   static constexpr int kMembers = 50'000;
 
-  SlowCopyScene() : MoveScene(shape()) {
-    for (int i = 0; i < kMembers;) {
+  explicit SlowCopyScene(int members = kMembers) : MoveScene(shape()) {
+    for (int i = 0; i < members;) {
       Command add = {"ZADD", "app:board"};
       for (const int end = i + 1000; i < end; ++i) add.insert(add.end(), {concat(i), concat("player-", i)});
       ask(0, {add});
@@ -49,6 +49,9 @@ TEST_CASE("Move: both keys of a RENAME can be read while its value is copied", "
   scene.pass_ms(50);
   CHECK(scene.say({"GET", "app"}) == "old");
   CHECK(scene.say({"ZSCORE", "app:board", "player-7"}) == "7");
+  const uint16_t head = scene.hosts().node(scene.member("app", 0))->port();
+  CHECK(scene.ask_at(head, {{"GET", "app"}}).value().text == "old");
+  CHECK(scene.draft_bytes() > 0);
   CHECK(scene.reply_of(rename).text == "OK");
   CHECK(scene.ask(0, {{"ZCARD", "app"}}).value().integer == SlowCopyScene::kMembers);
   scene.wait([&] { return scene.draft_bytes() == 0; });
@@ -82,7 +85,7 @@ TEST_CASE("Move: a large key is read while it moves, and other keys pass it", "[
 }
 
 TEST_CASE("Move: no request fails however long its key is copied", "[copies-renew-waits]") {
-  SlowCopyScene scene;
+  SlowCopyScene scene(75'000);
   const Millis timeout = Settings(kNodeRole).number(Setting::request_timeout_ms);
   scene.begin_move();
   scene.wait_for_draft();

@@ -19,24 +19,28 @@ TEST_CASE("Move: keys of every type and database come and go unchanged", "[key-m
                 {"SET", "app:held", "me", "NX", "EX", "900"},
                 {"SETRANGE", "app:long", "700000", "x"},
                 {"SELECT", "7"},
+                {"SETRANGE", "app:longer", "2500000", "x"},  // A sweep carries a large key as a fetch does.
                 {"ZADD", "app:list", "1", "a"}});
   const uint64_t before = scene.digest();
   CHECK(scene.say({"RING", "RULES", "ADD", "(app):**"}).starts_with("ERR the rules would move existing keys"));
   const protocol::ReplyValue plan = scene.rules("ADD", "PLAN");
-  CHECK(plan.items.at(1).integer == MoveScene::kJobs + 6);
+  CHECK(plan.items.at(1).integer == MoveScene::kJobs + 7);
   CHECK(plan.items.at(5).integer == protocol::slot_of("app"));
   CHECK(scene.arrived() == 0);
   for (const char* const verb : {"ADD", "REMOVE"}) {
     scene.begin_move(verb);
     scene.end_move();
-    CHECK(scene.arrived() == (verb[0] == 'A' ? MoveScene::kJobs + 6 : 0));
+    CHECK(scene.arrived() == (verb[0] == 'A' ? MoveScene::kJobs + 7 : 0));
     CHECK(scene.digest() == before);
   }
 }
 
 TEST_CASE("Move: it ends only when a large value is complete, and leaves no memory behind", "[move-ends-usable]") {
   constexpr int kMembers = 100'000;
-  MoveScene scene;
+  Shape shape{.nodes = 3, .routers = 1};
+  // Without drafts, the new slot builds the value after the decision.
+  if (GENERATE(false, true)) shape.release = {"previous", kDeliveryVersion - 1, {}};
+  MoveScene scene(shape);
   for (int i = 0; i < kMembers;) {
     Command add = {"ZADD", "app:large"};
     for (const int end = i + 10'000; i < end; ++i) add.insert(add.end(), {concat(i), concat("job-", i)});
@@ -366,6 +370,8 @@ TEST_CASE("Move: a deleted key stays away when its previous slot goes back in ti
   LoggedMoveScene scene;
   const std::string key = scene.key_not_at("app:", {scene.new_head()});
   const HostId previous = scene.member(key, 0);
+  // A sweep carries a large key as a fetch does.
+  if (GENERATE(false, true)) REQUIRE(scene.ask(0, {{"SETRANGE", key, "2500000", "x"}}).value().integer == 2'500'001);
   scene.let_logs_settle();
   scene.begin_move();
   scene.stall(previous);

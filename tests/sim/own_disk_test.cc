@@ -310,7 +310,10 @@ TEST_CASE("Own disk: a disk that hangs during the load does not hold the repair 
   OwnDiskScene scene;
   scene.take_out(scene.node(0));
   scene.start_and_stall(scene.node(0), 1000 * kMicrosPerSecond);
+  const Micros stalled_at = scene.world().now();
   scene.write_for(kMicrosPerSecond);
+  scene.wait_for_copies(3);
+  CHECK(scene.world().now() - stalled_at < 30 * kMicrosPerSecond);  // After a minute, the load would fail anyway.
   scene.expect_equal_copies();
 }
 

@@ -77,6 +77,7 @@ TEST_CASE("status_report: a load shows its progress, and advises no new node", "
   f.reports[last] = {.slots_done = 40, .slots_total = 100, .left_ms = 11'500, .reloads = true};
   f.facts.overloaded_nodes["n4"] = {.overload = {5, 99, 0}};
   const StatusReport status = f.status();
+  CHECK_THAT(to_text(status), !Catch::Contains("has been overloaded"));
   CHECK(status.stop.state == (reloads ? StopState::none : StopState::loading));
   CHECK_THAT(reloads ? status.reshard.trouble : status.stop.text, Catch::EndsWith(": 40 %, about 12 s more"));
   CHECK_THAT(to_text(status), Catch::Contains("n4 is loading its files: 40 %") && !Catch::Contains("reshard add"));

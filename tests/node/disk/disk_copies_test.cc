@@ -280,6 +280,8 @@ TEST_CASE("DiskCopies: stay until all chains are whole again and have logs", "[o
   f.second.survey();
   f.second.load();
   f.second.serve_loaded();
+  f.second.run_until([&] { return f.second.log.ancestors().empty(); });  // An inherited log would stay anyway.
+  f.second.apply_map();
   f.second.pass(10 * kSecond);
   CHECK(has(old_file));
 

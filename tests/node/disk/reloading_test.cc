@@ -114,10 +114,18 @@ TEST_CASE("MemoryLimit: the copy of a cluster without sharding may use all memor
 
 TEST_CASE("Reloading: after a death before the catch-up, the next process loads nothing", "[own-disk-first]") {
   KilledWriter f;
+  f.first.pass(2 * kSecond);  // A load leaves out the last records [reload-stops-early].
   KilledWriter::begin_return(f.second);
   const bool has_loaded = GENERATE(false, true);
-  f.second.run_until([&] { return f.second.copies.is_reloading(); });
-  if (has_loaded) f.second.pass(kSecond);
+  f.second.run_until([&] {
+    // A node continues from the last mark that it finds, so its own log becomes the newest one.
+    if (f.second.view.cut.hear(f.second.copies.last_mark(), f.second.view.now.mono)) f.second.log.write_mark();
+    return f.second.copies.is_reloading();
+  });
+  if (has_loaded) {
+    f.second.pass(2 * kSecond);
+    REQUIRE(f.second.digests() == f.first.digests());
+  }
   KilledWriter::begin_return(f.third);
   f.third.pass(kSecond);
   CHECK_FALSE(f.third.report().reloads);
