@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "base/settings/worker_name.h"
 #include "base/text.h"
 #include "coordinator/ring/next_chain.h"
 #include "coordinator/ring/range_merger.h"
@@ -330,7 +331,18 @@ void Mover::collect_part(const RingState& ring, const LeaseBook& leases, Micros 
   const auto is_available = [&](MemberId id) {
     return is_staying(ring, leases, id, now) && (!reloading_.contains(id) || ring::contains(range.chain, id));
   };
-  if (work.awaits_spreading && std::ranges::count_if(range.chain, is_available) >= std::ssize(target.chain))
+  // A new worker has only a part of its node's memory, so a copy of all keys would make the whole chain evict.
+  const auto is_new_worker = [&](MemberId id) {
+    const auto workers = targets_.workers().find(id);
+    return !ring::contains(range.chain, id) &&
+           (workers == targets_.workers().end()
+                ? ring.member(id) != nullptr && parse_worker_name(ring.member(id)->listed.name).has_value()
+                : workers->second > 1);
+  };
+  const bool two_are_enough =
+      work.awaits_spreading && spreading_refusal_.empty() && std::ranges::any_of(target.chain, is_new_worker);
+  const ptrdiff_t enough = std::min<ptrdiff_t>(std::ssize(target.chain), two_are_enough ? 2 : PTRDIFF_MAX);
+  if (work.awaits_spreading && std::ranges::count_if(range.chain, is_available) >= enough)
     return classify(ring, leases, now, target.first, target.last, range, range.chain, work);
   const Chain reachable =
       reachable_target(ring, targets_.workers(), range.chain, target.chain, std::cref(is_available));

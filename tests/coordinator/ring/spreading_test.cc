@@ -48,6 +48,18 @@ TEST_CASE("Spreading: a repair does not wait", "[growth-spreads]") {
   CHECK(f.slots_of(4) <= 100);
 }
 
+TEST_CASE("Spreading: a new worker gets no third copy of all keys", "[growth-spreads]") {
+  UnshardedFixture f;
+  f.activate(f.intend({{0, kSlotCount - 1, {2, 3}}}));
+  f.add("n1-1");
+  f.add("n1-2");
+  f.grant_all();
+  REQUIRE(f.wish(ReshardVerb::add_workers, "n1", 2));
+  f.go_on();
+  CHECK(f.is_preparing());
+  CHECK(f.ring.range_of(0).chain.size() == 2);
+}
+
 TEST_CASE("Spreading: a refusal is shown, and the leader tries again", "[growth-spreads]") {
   UnshardedFixture f;
   f.grow();
