@@ -178,7 +178,8 @@ def growth(small: Trial, large: Trial, caches: Sequence[Trial]) -> str:
         fixed = max(0, small.median(event, "seconds") - slope * small.megabytes)
         slopes = [slope, *(cache.median(event, "seconds") / cache.megabytes for cache in caches)]
         rows.append([event, f"{fixed:.0f}", *(f"{1000 * one:.0f}" for one in slopes)])
-    header = ["event", "fixed seconds", "seconds for each GB", *("at most, in a full cache" for _ in caches)]
+    header = ["event", "fixed seconds", "seconds for each GB",
+              *("for each GB of a full cache, with the fixed time" for _ in caches)]
     return markdown(header, rows)
 
 

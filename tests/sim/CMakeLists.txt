@@ -89,6 +89,10 @@ foreach(SEED 1 12 15)
     COMMAND cluster_sim --seed ${SEED} --greedy --unsharded)
   chainring_test_needs("cluster simulation: one slot in overload ${SEED}" TARGETS cluster_sim EXTENDED)
 endforeach()
+# Transactions that only read must not become distributed ones while all keys move.
+add_test(NAME "cluster simulation: switches in overload"
+  COMMAND cluster_sim --seed 10 --greedy --switches --router-inside)
+chainring_test_needs("cluster simulation: switches in overload" TARGETS cluster_sim EXTENDED)
 add_test(NAME "cluster simulation: power" COMMAND cluster_sim --seeds 2 --power --from-disk)
 set_tests_properties("cluster simulation: power" PROPERTIES TIMEOUT 600 COST 30)
 chainring_test_needs("cluster simulation: power" TARGETS cluster_sim EXTENDED)
@@ -102,7 +106,7 @@ foreach(SCENE cut:3 cut:7 cut-in-start:5 cut-in-pass:3 cut-in-move:5 cut-in-shut
   chainring_test_needs("${NAME}" TARGETS cluster_sim EXTENDED)
 endforeach()
 # Each other course in which nodes restart, with logs. The first seed and the number of seeds follow the colons.
-foreach(COURSE faults:1:6 failure:1:3 restart:1:2 users:1:2 rolling:1:1 upgrade:2:1 sick:1:2 zones:8:1)
+foreach(COURSE faults:1:6 failure:1:3 restart:1:2 users:1:2 rolling:1:1 upgrade:2:1 sick:1:2 zones:8:2)
   string(REGEX REPLACE ":.*" "" NAME ${COURSE})
   string(PREPEND NAME "cluster simulation with restarts from disk: ")
   string(REGEX REPLACE "(.*):(.*):(.*)" "--\\1;--first;\\2;--seeds;\\3" OPTIONS ${COURSE})
