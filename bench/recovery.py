@@ -170,17 +170,14 @@ def measure(peer: Peer, options: argparse.Namespace, megabytes: int, evicts: boo
     return trial
 
 
-def growth(small: Trial, large: Trial, caches: Sequence[Trial]) -> str:
-    """The table of the line through both sizes. A cache has only one size, so its figure includes the fixed time."""
-    rows = []
-    for event in large.events:
-        slope = (large.median(event, "seconds") - small.median(event, "seconds")) / (large.megabytes - small.megabytes)
-        fixed = max(0, small.median(event, "seconds") - slope * small.megabytes)
-        slopes = [slope, *(cache.median(event, "seconds") / cache.megabytes for cache in caches)]
-        rows.append([event, f"{fixed:.0f}", *(f"{1000 * one:.0f}" for one in slopes)])
-    header = ["event", "fixed seconds", "seconds for each GB",
-              *("for each GB of a full cache, with the fixed time" for _ in caches)]
-    return markdown(header, rows)
+def times_for_each_gb(large: Trial, trials: Sequence[Trial]) -> str:
+    """A node loads during the fixed waits. So a line through two sizes would promise too much for larger ones."""
+    def each_gb(trial: Trial, event: str, figure: str) -> str:
+        return f"{1000 * trial.median(event, figure) / trial.megabytes:.1f}"
+
+    header = ["event", "seconds for each GB", *(f"CPU seconds for each GB, with {one.title}" for one in trials)]
+    return markdown(header, [[event, each_gb(large, event, "seconds"), *(each_gb(one, event, "cpu") for one in trials)]
+                             for event in large.events])
 
 
 def main() -> None:
@@ -217,9 +214,9 @@ def main() -> None:
         table = with_legend(markdown(HEADER, [row for one in trials for row in one.rows(peers[0].name)]), conditions)
         print(table)
     if len(sizes) > 1:
-        small, large = trials[0], trials[len(sizes) - 1]
-        rates = with_legend(growth(small, large, trials[len(sizes):]),
-                            f"The figures come from runs with {small.title} and {large.title}. {conditions}")
+        large = trials[len(sizes) - 1]
+        rates = with_legend(times_for_each_gb(large, trials), f"The seconds are those with {large.title}. The CPU "
+                            f"seconds are those of the busiest node. {conditions}")
         print(rates)
         if options.write:
             manual.write_parts({"recovery": table}, sizing={"recovery for each GB": rates})
