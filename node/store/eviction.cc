@@ -197,7 +197,9 @@ void Eviction::pay_debts(const ring::Table& table, Now now) {
   if (!levels.has_work()) return;
   if (history_fitted_at_ <= now.mono - kHistoryFitInterval) {
     history_fitted_at_ = now.mono;
+    const uint64_t level = memory_.level();
     database_->fit_history(shared_with(table, self()).slots);
+    if (memory_.level() > level) memory_.note_jump_of_level();  // [writes-wait]
   }
   ops_.clear();
   size_t keys_left = kEvictedKeysPerTurnMax;

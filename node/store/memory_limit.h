@@ -122,6 +122,8 @@ class MemoryLimit {
   // Call it at the start of each turn. Nothing is evicted during CLIENT PAUSE, a save or a load, or without a lease.
   void set_may_evict(bool may_evict);
   [[nodiscard]] bool may_evict() const { return may_evict_; }
+  // Call it when bookkeeping has raised the level at once. Requests do not wait for the evictions that pay for that.
+  void note_jump_of_level() { ceiling_.reset(); }
   // What this member has to state to heads. Its excess is at most what they shall evict in one round.
   [[nodiscard]] protocol::MemoryLevel statement() const;
   [[nodiscard]] MemberLevels& member_levels() { return member_levels_; }

@@ -204,6 +204,28 @@ TEST_CASE("Node: requests wait while a member is above its limit, and are not re
   CHECK(scene.net.take_output(scene.user) == "+OK\r\n");
 }
 
+TEST_CASE("Node: no request waits for the evictions that pay for the history", "[writes-wait]") {
+  FullScene scene("allkeys-lru");
+  const MemoryLimit& memory = scene.node.store().memory;
+  int keys = 0;
+  const auto add_keys = [&] {
+    std::string line = "MSET";
+    for (const int end = keys + 200; keys < end; ++keys) append_text(line, " {t}", keys, " v");
+    REQUIRE(scene.say(scene.user, line) == "+OK\r\n");
+  };
+  while (keys < 150'000) add_keys();
+  scene.limit_memory(memory.used_bytes() / 50);
+  while (scene.evicted() == 0) {
+    add_keys();
+    scene.advance(1000);
+  }
+  REQUIRE(memory.level() > scene.max);
+  CHECK_FALSE(memory.holds_requests());
+  scene.advance(1000);
+  scene.settle();
+  CHECK(memory.level() <= scene.max);
+}
+
 TEST_CASE("Node: a head refuses what a member can never hold, or has no room for", "[fits-or-refused]") {
   FullScene scene("allkeys-lru", {kSelf, kOther});
   const ConnId successor = scene.successor();
