@@ -5,6 +5,7 @@
 
 #include "base/ids.h"
 #include "base/text.h"
+#include "base/utf8.h"
 #include "cli/commands/reshard_text.h"
 #include "cli/commands/rules.h"
 #include "client/control_socket.h"
@@ -59,7 +60,7 @@ std::string outcome_text(const client::RingChange& change, int64_t held) {
 class Reshard {
  public:
   Reshard(const ReshardCommand& command, client::FoundCluster found)
-      : command_(command), up_(std::move(found.up)), ring_(std::move(found.endpoint), std::move(found.origin)) {}
+      : command_(command), up_(std::move(found.up)), endpoint_(found.endpoint), ring_(endpoint_, std::move(found.origin)) {}
 
   int run() {
     switch (command_.verb) {
@@ -344,7 +345,16 @@ class Reshard {
     if (command_.change) {
       for (const std::string& word : command_.change->words()) words.push_back(word);
     }
-    return print_report(words, client::parse_plan, [](const client::PlanReport& plan) { return to_text(plan); });
+    return print_report(words, client::parse_plan, [this](const client::PlanReport& plan) {
+      return to_text(plan) + (plan.spreading ? spreading_warning() : "");
+    });
+  }
+
+  // Only the nodes know the sizes of single keys, so the leader's plan cannot tell this.
+  std::string spreading_warning() const {
+    const Result<std::string> misfit = ask_why_keys_cannot_spread(endpoint_);
+    if (!misfit) return concat("Warning: the keys were not checked: ", ring_.explain(misfit.status()), '\n');
+    return misfit->empty() ? "" : concat("Warning: the change would wait, because ", printable(*misfit), ".\n");
   }
 
   int status() {
@@ -359,6 +369,7 @@ class Reshard {
   const ReshardCommand& command_;
   console::Interrupts interrupts_;
   const std::optional<client::UpReport> up_;
+  const client::RedisEndpoint endpoint_;
   client::RingConnection ring_;
   client::ReshardReport::Last last_;  // as reported when the change had ended
 };

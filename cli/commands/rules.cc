@@ -17,7 +17,6 @@
 #include "console/print.h"
 #include "console/progress_display.h"
 #include "console/secret_input.h"
-#include "coordinator/report/sharding.h"
 #include "io/real_clock.h"
 #include "protocol/command/version_gate.h"
 #include "protocol/placement_rules.h"
@@ -159,7 +158,7 @@ class RulesRun {
     if (!answer) return ring_.explained(answer.status());
     const RulesPlan plan = read_rules_plan(*answer);
     if (!plan.misfit.empty()) return {ErrorCode::invalid_argument, plan.misfit};
-    console::print_now(sharding_plan_text(plan, !status.sharding, coordinator::all_hold_every_key(status)));
+    console::print_now(sharding_plan_text(plan, status));
     return {};
   }
 
@@ -238,6 +237,13 @@ int switch_sharding(const client::ClusterOptions& cluster, const ShardingSwitch&
   const RulesCommand command{cluster, wanted.to_sharding ? RulesCommand::Verb::remove : RulesCommand::Verb::add,
                              std::string(protocol::kUnshardedRule)};
   return RulesRun(command, *found, "reshard", "again").run_switch(wanted);
+}
+
+Result<std::string> ask_why_keys_cannot_spread(const client::RedisEndpoint& endpoint) {
+  const RulesCommand command{{}, RulesCommand::Verb::remove, std::string(protocol::kUnshardedRule)};
+  const Result<client::RedisReply> answer = ask(command, endpoint, "PLAN", "counting the keys");
+  if (!answer) return answer.status();
+  return read_rules_plan(*answer).misfit;
 }
 
 console::CommandParser define_rules(console::CommandBuilder app) {

@@ -26,6 +26,8 @@ struct ShardingSwitch {
   bool waits = true;  // until the keys have moved
 };
 [[nodiscard]] int switch_sharding(const client::ClusterOptions& cluster, const ShardingSwitch& wanted);
+// Lets the nodes count the keys of a cluster without sharding. Returns why they cannot be spread, or an empty text.
+[[nodiscard]] Result<std::string> ask_why_keys_cannot_spread(const client::RedisEndpoint& endpoint);
 
 [[nodiscard]] console::CommandParser define_rules(console::CommandBuilder app);
 

@@ -63,12 +63,13 @@ std::string rules_plan_text(const RulesPlan& plan) {
          direct_clients_warning(plan, "do not know the rules, and may fail on keys that match one");
 }
 
-std::string sharding_plan_text(const RulesPlan& plan, bool to_sharding, bool all_hold_every_key) {
-  std::string text =
-      coordinator::switch_text(to_sharding, plan.keys, coordinator::switch_duration(plan.keys, plan.bytes));
+std::string sharding_plan_text(const RulesPlan& plan, const coordinator::StatusSummary& status) {
+  const bool to_sharding = !status.sharding;
+  const Micros duration = coordinator::switch_duration(plan.keys, plan.bytes, coordinator::has_logs(status));
+  std::string text = coordinator::switch_text(to_sharding, plan.keys, duration);
   text += eviction_warning(plan);
   if (to_sharding) return text;
-  if (!all_hold_every_key) text += "Warning: one chain will hold all keys, and the other nodes or workers none.\n";
+  if (!coordinator::all_hold_every_key(status)) text += "Warning: one chain will hold all keys, and the other nodes or workers none.\n";
   return text + direct_clients_warning(plan, "expect keys in the slots of their hashes; see docs/clients.md");
 }
 

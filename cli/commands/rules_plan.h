@@ -6,6 +6,7 @@
 #include <string>
 
 #include "client/redis_client.h"
+#include "coordinator/report/reports.h"
 
 namespace chainring::cli {
 
@@ -36,8 +37,8 @@ struct RulesProgress {
 
 // Whole lines, or an empty text if no key would move.
 [[nodiscard]] std::string rules_plan_text(const RulesPlan& plan);
-// Whole lines about a switch of sharding [one-slot].
-[[nodiscard]] std::string sharding_plan_text(const RulesPlan& plan, bool to_sharding, bool all_hold_every_key);
+// Whole lines about a switch of sharding in a cluster with this status [one-slot].
+[[nodiscard]] std::string sharding_plan_text(const RulesPlan& plan, const coordinator::StatusSummary& status);
 // One line, without its end.
 [[nodiscard]] std::string rules_progress_line(const RulesProgress& progress);
 

@@ -7,6 +7,7 @@
 // Thread-safety: value types.
 #pragma once
 
+#include <algorithm>
 #include <boost/describe/class.hpp>
 #include <cstdint>
 #include <optional>
@@ -303,6 +304,11 @@ BOOST_DESCRIBE_STRUCT(StatusSummary, (),
                        routers, slots, load, hot_slots, reshard, scaling, locks, users, settings, stop, last_loss,
                        log_wait, went_back, pause_ms, expiry_held, quarantine, problems, warnings, suggestions,
                        keys_moving, sharding, upgrade, hit_curve))
+
+// Whether some node writes an append-only log.
+[[nodiscard]] inline bool has_logs(const StatusSummary& status) {
+  return std::ranges::any_of(status.members, [](const auto& member) { return member.log.has_value(); });
+}
 
 // The reply to RING STATUS.
 struct StatusReport : StatusSummary {

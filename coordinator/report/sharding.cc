@@ -10,11 +10,15 @@
 namespace chainring::coordinator {
 namespace {
 
+// The times for a key are those of `./dev bench applications --move keys`.
 struct KeyMovePace {
+  Micros least = 0;
   Micros per_key = 0;
   int64_t bytes_per_micro = 0;
 };
-constexpr KeyMovePace kKeyMovePace{.per_key = 20, .bytes_per_micro = 100};
+constexpr KeyMovePace kPaceInMemory{.least = kMicrosPerSecond, .per_key = 14, .bytes_per_micro = 100};
+// Each key leaves two traces, and the move waits twice until the logs have settled [moved-keys-durable].
+constexpr KeyMovePace kPaceWithLogs{.least = 12 * kMicrosPerSecond, .per_key = 44, .bytes_per_micro = 50};
 
 }  // namespace
 
@@ -29,8 +33,9 @@ bool can_do_without_sharding(const StatusSummary& status) {
          all_hold_every_key(status);
 }
 
-Micros switch_duration(int64_t keys, int64_t bytes) {
-  return std::max(kMicrosPerSecond, keys * kKeyMovePace.per_key + bytes / kKeyMovePace.bytes_per_micro);
+Micros switch_duration(int64_t keys, int64_t bytes, bool has_logs) {
+  const KeyMovePace& pace = has_logs ? kPaceWithLogs : kPaceInMemory;
+  return std::max(pace.least, keys * pace.per_key + bytes / pace.bytes_per_micro);
 }
 
 std::string switch_text(bool to_sharding, int64_t keys, Micros duration) {

@@ -15,7 +15,7 @@ namespace chainring::coordinator {
 [[nodiscard]] bool can_do_without_sharding(const StatusSummary& status);
 
 // About how long a switch takes. `bytes` are those of one copy.
-[[nodiscard]] Micros switch_duration(int64_t keys, int64_t bytes);
+[[nodiscard]] Micros switch_duration(int64_t keys, int64_t bytes, bool has_logs);
 // Whole lines that say what a switch does, and what it costs afterwards.
 [[nodiscard]] std::string switch_text(bool to_sharding, int64_t keys, Micros duration);
 

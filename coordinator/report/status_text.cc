@@ -82,11 +82,10 @@ std::vector<const StatusReport::Member*> members_by_name(const StatusReport& rep
 }
 
 std::string members_text(const StatusReport& report) {
-  const bool has_logs = std::ranges::any_of(report.members, [](const auto& one) { return one.log.has_value(); });
   std::vector<std::string> heads = {"NODE",  "ADDRESS", "STATE",  "INCARNATION", "LEASE", "HEAD OF",
                                     "SLOTS", "WEIGHT",  "DOMAIN", "KEYS",        "MEMORY"};
   if (report.load.kept_bytes > 0) heads.emplace_back("KEPT");
-  if (has_logs) heads.emplace_back("LOG");
+  if (has_logs(report)) heads.emplace_back("LOG");
   TextTable table(std::move(heads));
   for (const StatusReport::Member* const member : members_by_name(report)) {
     const StatusReport::Member& one = *member;
@@ -102,7 +101,7 @@ std::string members_text(const StatusReport& report) {
                                     member_keys_text(one, report),
                                     one.load ? memory_text(*one.load) : "-"};
     if (report.load.kept_bytes > 0) row.push_back(one.load ? kept_bytes_text(*one.load) : "-");
-    if (has_logs)
+    if (has_logs(report))
       row.emplace_back(one.state == NodeState::gone ? "-" : state_name(one.log.value_or(NodeLogState::off)));
     table.add(std::move(row));
   }

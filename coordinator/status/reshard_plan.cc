@@ -114,7 +114,8 @@ PlanReport::Spreading planned_spreading(const RingState& ring, const MemoryByMem
     if (member != nullptr && member->is_there())
       keys += static_cast<int64_t>(std::min<uint64_t>(figures.headed_keys, figures.stored));
   }
-  return {keys, switch_duration(keys, bytes) / kMicrosPerMilli};
+  const bool has_logs = ring.stop().append_logs.any_of(ring.range_of(protocol::kUnshardedSlot).chain);
+  return {keys, switch_duration(keys, bytes, has_logs) / kMicrosPerMilli};
 }
 
 bool adds_node(const ReshardEntry& change) {

@@ -60,6 +60,20 @@ class Unsharded(unittest.TestCase):
             client.call("FLUSHALL")
             self.assertEqual(client.call("DBSIZE"), 0)
 
+    def test_the_plan_of_a_growth_names_a_key_that_cannot_move(self):
+        self.start("--coordinators", 1, "--maxmemory-transactions", "4mb")
+        self.command("reshard", "pause")
+        self.command("reshard", "add", "--no-wait")
+        self.assertNotIn("Warning", self.command("reshard", "plan"))
+        with self.cluster.client() as client:
+            client.call("SET", "large", os.urandom(2 << 20))
+            self.assertRegex(self.command("reshard", "plan"), "the change would wait, because a key of 2.* MB")
+            self.command("reshard", "resume")
+            wait_for("the refusal", lambda: "does not fit a transaction" in self.command("reshard", "status"))
+            client.call("DEL", "large")
+        self.command("wait", "--nodes", 4, "--timeout", 100)
+        self.check(sharding=True)
+
     def test_a_fourth_node_gets_its_share_although_the_leader_dies(self):
         self.start()
         self.command("reshard", "pause")
