@@ -4,7 +4,7 @@
 // its fields in a member function. They are encoded and decoded in that order:
 //   void fields(auto& a) { a(x, y, z); }
 //
-// A field that a later wire version has added is listed as `if (a.version() >= 33) a(w);`. Only a VersionedWriter and a
+// A field that a later wire version has added is listed as `if (a.version() >= 35) a(w);`. Only a VersionedWriter and a
 // VersionedReader have version(), so the compiler finds each place that handles such a struct without a version.
 //
 // Decoding is safe on untrusted input. Once a read runs past the end, failed() stays true and all further reads return

@@ -21,9 +21,8 @@ inline constexpr std::array<std::string_view, 0> kNewNames = {};
 
 // Earlier programs had no cluster version. This one reads their files, but does not talk to them.
 inline constexpr WireVersion kFirstClusterVersion = 32;
-// From this version on, nodes predict hit ratios.
-inline constexpr WireVersion kUsageVersion = 33;
-// From this version on, transactions commit in groups, and one node answers a read of several slots.
+// From this version on, Raft entries, snapshots, map files and the statements of nodes have more fields.
+// ClusterVersion::current() is never below it, but what an earlier release has written can be.
 inline constexpr WireVersion kGroupsVersion = 34;
 // From this version on, a slot keeps replies and messages until their routers have them.
 inline constexpr WireVersion kDeliveryVersion = 35;

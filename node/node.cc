@@ -404,7 +404,7 @@ void Node::expire() {
 }
 
 void Node::ask_for_receipts() {
-  if (view_.now.mono < next_receipts()) return;
+  if (view_.now.mono < receipts_.next_tick()) return;
   const Millis timeout = view_.settings.number(Setting::request_timeout_ms);
   const auto link_of = [this](Incarnation router) { return member_links_.link_from(router); };
   const auto heads = [this](Slot slot) {

@@ -124,10 +124,6 @@ class Node final : public NodeProcess, private PeerFrameHandler {
   // ---- keys and memory
   [[nodiscard]] Micros next_expiry() const;
   void expire();
-  [[nodiscard]] Micros next_receipts() const {
-    return receipts_.next_tick() != kNever && view_.version.current() >= kGroupsVersion ? receipts_.next_tick()
-                                                                                        : kNever;
-  }
   void ask_for_receipts();
   void evict();
   [[nodiscard]] bool may_change_values() const;

@@ -91,7 +91,7 @@ void Node::add_background_parts() {
     if (allocator != nullptr && !saver_.is_at_work()) store_.defragmenter.work(*allocator, view_.now.mono);
   };
   const auto memory_due = [this] {
-    return std::min({store_.memory.next_freeing(view_.now.mono), next_receipts(),
+    return std::min({store_.memory.next_freeing(view_.now.mono), receipts_.next_tick(),
                      saver_.is_at_work() ? kNever : store_.defragmenter.next_work()});
   };
   agenda_.add(kMemory, {"memory", itself, tend_memory, memory_due});
@@ -129,7 +129,7 @@ void Node::wake_parts_with_work() {
   if (channels_.has_work()) agenda_.wake(kChannels);
   agenda_.wake_by(kWaiters, std::min(direct_clients_.next_tick(), store_.blocking.waiters().next_call()));
   agenda_.wake_by(kExpiry, expire_at_);
-  if (const Micros due = next_receipts(); due != kNever) agenda_.wake_by(kMemory, due);
+  if (const Micros due = receipts_.next_tick(); due != kNever) agenda_.wake_by(kMemory, due);
   if (append_log_.is_in_use()) {
     agenda_.wake(kLogCopy);
     agenda_.wake(kLog);

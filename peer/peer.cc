@@ -211,9 +211,7 @@ void PeerLink::check_keepalive(Micros now) {
   }
 }
 
-bool PeerLink::checks_path() const {
-  return keepalive_timeout_ > 0 && target_.role == PeerRole::node && transport_.version().current() >= kGroupsVersion;
-}
+bool PeerLink::checks_path() const { return keepalive_timeout_ > 0 && target_.role == PeerRole::node; }
 
 void PeerLink::send_ping(Micros now) {
   send(protocol::FrameType::ping, protocol::Ping{});

@@ -88,9 +88,8 @@ Status Diagnostics::health(Now now) const {
   return clients_.limits().health(now);
 }
 
-void Diagnostics::note_slow(const Outstanding& request, Micros duration) {
-  const bool nodes_report = links_.transport().version().current() >= kGroupsVersion;
-  if (nodes_report && settings_.number(Setting::slowlog_log_slower_than) != 0) return;
+void Diagnostics::note_slow(const Outstanding& request) {
+  if (settings_.number(Setting::slowlog_log_slower_than) != 0) return;
   // A command with keys in many slots is one command to its client.
   const std::pair whose(request.to.ticket.client, request.to.ticket.position);
   if (request.to.operation != nullptr && std::exchange(last_slow_, whose) == whose) return;
@@ -102,7 +101,6 @@ void Diagnostics::note_slow(const Outstanding& request, Micros duration) {
   if (command.empty()) command = "EXEC\r\n";
   protocol::RequestParser parser;
   if (parser.parse(command) != protocol::RequestParser::State::ready) return;
-  if (!nodes_report) return clients_.slow_log().note(request.to.ticket, parser.args(), duration, server);
   clients_.slow_log().add_run(request.to.ticket,
                               {.slot = request.place, .args = session::SlowLog::shown(parser.args())}, server);
 }
@@ -133,7 +131,7 @@ std::unique_ptr<Operation> Diagnostics::usage(const session::ClientRequest& requ
       }
       protocol::TopReport sum = protocol::sum_of_reports(reports);
       sum.nodes = static_cast<uint32_t>(links_.node_count());
-      reply.bulk(protocol::encode_top(std::move(sum)));
+      reply.bulk(protocol::encode_top(sum));
     } else {
       const std::vector<std::string_view> views(args.begin(), args.end());
       protocol::answer_hot_keys(id, views, hot_keys_reports(figures), reply);

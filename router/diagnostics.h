@@ -20,9 +20,9 @@ class Diagnostics {
 
   void metrics(MetricsWriter& out) const;
   [[nodiscard]] Status health(Now now) const;
-  // The request is answered after `duration`, which includes its waits. It gets an entry in SLOWLOG only if all
-  // commands do, or if the nodes are too old to report what they run [slow-is-execution].
-  void note_slow(const Outstanding& request, Micros duration);
+  // The request has taken long, including its waits. It gets an entry in SLOWLOG only if all commands do, because the
+  // nodes report what has run long [slow-is-execution].
+  void note_slow(const Outstanding& request);
   // Answers EXPLAIN of a key at that place. `any_member`: reads may go to any member of its chain.
   void explain(const session::ClientRequest& request, Place place, bool any_member);
   // The operation that answers HOTKEYS or RING TOP KEYS.

@@ -239,10 +239,10 @@ std::vector<Place> Requests::places_of(const Dispatcher::Submission& request) {
   return places;
 }
 
-// [split-commands]. Until an upgrade is finished, nobody could list MSET, and its transactions would not join.
+// [split-commands]
 void Requests::make_atomic(const session::ClientRequest& request) {
   const std::string_view listed = settings_.text(Setting::split_commands);
-  if (!must_be_atomic(*request.command, listed, plan_.keys.size(), request.bytes.size()) || !has_groups()) return;
+  if (!must_be_atomic(*request.command, listed, plan_.keys.size(), request.bytes.size())) return;
   plan_.kind = Plan::Kind::spans;
   plan_.place = first_slot_of(plan_);
 }
@@ -497,7 +497,7 @@ bool Requests::reaches_head(Place place) const {
 }
 
 bool Requests::takes_visitors(Place home) const {
-  return has_groups() && reaches_head(home) && !table_.lacks_log(home) && !is_out_of_memory(home) &&
+  return reaches_head(home) && !table_.lacks_log(home) && !is_out_of_memory(home) &&
          !table_.placement().holds_keys_back();
 }
 

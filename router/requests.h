@@ -103,7 +103,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   }
   [[nodiscard]] std::string_view has_waited(Outstanding& request) override;
   void timed_out(Place place) override { outages_.note_timeout(place); }
-  void took_long(const Outstanding& request, Micros duration) override { diagnostics_.note_slow(request, duration); }
+  void took_long(const Outstanding& request) override { diagnostics_.note_slow(request); }
   [[nodiscard]] bool is_next(const Recipient& to) const override { return clients_.is_next(to.ticket); }
   [[nodiscard]] bool gets_long_replies(session::ClientId id) const override;
   [[nodiscard]] std::string address_of(const Recipient& to) const override {
@@ -117,7 +117,6 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   [[nodiscard]] std::vector<Place> places_of(const Dispatcher::Submission& request) override;
   [[nodiscard]] bool takes_visitors(Place home) const override;
 
-  [[nodiscard]] bool has_groups() const { return clients_.env().transport.version().current() >= kGroupsVersion; }
   [[nodiscard]] bool is_answered_locally(const auto& request) {
     return local_reads_.has_node() && !lines_.has_transactions(request.ticket.client) &&
            !outages_.is_failing(request.ticket.client) && local_reads_.try_read(request);

@@ -18,9 +18,7 @@
 #include "console/progress_display.h"
 #include "console/secret_input.h"
 #include "io/real_clock.h"
-#include "protocol/command/version_gate.h"
 #include "protocol/placement_rules.h"
-#include "protocol/reply.h"
 
 namespace chainring::cli {
 namespace {
@@ -77,12 +75,6 @@ MoveConsent consent_of(const RulesCommand& command) {
   return console::is_at_terminal() && ::isatty(STDOUT_FILENO) == 1 ? MoveConsent::can_be_asked : MoveConsent::absent;
 }
 
-// Whether PLAN was refused by a leader of the previous release, or during an upgrade.
-bool is_too_old_to_move(const Status& error) {
-  return error.message() == protocol::errors::kSyntax ||
-         error.message() == protocol::needs_finished_upgrade("ring|rules plan");
-}
-
 // Each step returns the exit status.
 class RulesRun {
  public:
@@ -99,8 +91,6 @@ class RulesRun {
   int run() {
     if (command_.of_locks || command_.verb == RulesCommand::Verb::list) return send_without_moving();
     const Result<client::RedisReply> answer = ask(command_, endpoint_, "PLAN", "counting the keys");
-    if (is_too_old_to_move(answer.status()))
-      return send_without_moving("\nkeys can move only after an upgrade to this release has been finished");
     if (!answer) return failed(ring_.explain(answer.status()));
     const RulesPlan plan = read_rules_plan(*answer);
     console::print_now(rules_plan_text(plan));
@@ -140,9 +130,9 @@ class RulesRun {
  private:
   int failed(std::string_view why) const { return console::fail_command(name_, why); }
 
-  int send_without_moving(std::string_view after_error = {}) const {
+  int send_without_moving() const {
     const Result<client::RedisReply> answer = ask(command_, endpoint_);
-    if (!answer) return failed(concat(ring_.explain(answer.status()), after_error));
+    if (!answer) return failed(ring_.explain(answer.status()));
     console::print_now(outcome_text(command_, *answer));
     return console::kDone;
   }

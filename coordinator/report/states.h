@@ -47,6 +47,7 @@ BOOST_DEFINE_FIXED_ENUM_CLASS(LogVerdict, uint8_t, unknown, counts, doubtful, in
 // An upgrade is `mixed` while some process lacks the new release, and `ready` when it can be finished.
 BOOST_DEFINE_FIXED_ENUM_CLASS(UpgradeState, uint8_t, unknown, none, mixed, ready)
 
+// Only the status of an earlier release can have `upgrading`.
 BOOST_DEFINE_FIXED_ENUM_CLASS(HitCurveState, uint8_t, unknown, estimated, too_few_reads, warming_up, no_eviction,
                               upgrading)
 

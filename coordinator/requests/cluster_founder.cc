@@ -99,7 +99,7 @@ void ClusterFounder::on_statement(const protocol::Frame& frame) {
 
 // Returns an empty text if the cluster of these statements may take the place of the present one.
 std::string ClusterFounder::why_not_replaced(std::span<const std::string_view> statements) const {
-  if (!ring_.founded() || env_.version().current() < kGroupsVersion) return "these coordinators have a cluster already";
+  if (!ring_.founded()) return "these coordinators have a cluster already";
   for (const std::string_view bytes : statements) {
     const auto statement = protocol::decode_statement(bytes);
     if (statement && statement->table.cluster_id == ring_.cluster_id())

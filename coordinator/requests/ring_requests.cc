@@ -128,7 +128,7 @@ void RingRequests::run(const LeaderRequest& request, Millis lock_time) {
         return replies_.error(request.origin, "ERR RING TOP takes LOCKS, or at a router KEYS");
       protocol::TopReport report;
       report.locks = reporter_.most_awaited_locks();
-      writer.bulk(protocol::encode_top(std::move(report)));
+      writer.bulk(protocol::encode_top(report));
       break;
     }
     case CommandId::ring_reshard:
@@ -177,9 +177,7 @@ void RingRequests::run(const LeaderRequest& request, Millis lock_time) {
 
 // The entry for a request whose name may stand for workers, or for a node that is gone.
 ReshardEntry RingRequests::resolved(const ReshardEntry& change) const {
-  ReshardEntry entry = for_workers(change, ring_.members(), reporter_.workers_of(change.name));
-  if (env_.version().current() < kGroupsVersion) return entry;
-  return for_gone_node(std::move(entry), ring_.members());
+  return for_gone_node(for_workers(change, ring_.members(), reporter_.workers_of(change.name)), ring_.members());
 }
 
 // The count and the members' memory are not replicated, so the leader checks them before it proposes. A retry still
@@ -299,8 +297,6 @@ void RingRequests::run_rules(const LeaderRequest& request, std::span<const std::
     return replies_.done(request.origin, rules_status_reply(ring_, leader_.rules_progress()));
   std::optional<RulesEntry> entry = parse_rules_request(args, of_locks);
   if (!entry) return replies_.error(request.origin, protocol::errors::kSyntax);
-  if (entry->phase != protocol::RulesPhase::check && env_.version().current() < kGroupsVersion)
-    return replies_.error(request.origin, protocol::needs_finished_upgrade(concat("ring|rules ", to_lower(args[2]))));
   if (!of_locks && protocol::is_lock_rule(entry->pattern)) {
     return replies_.error(request.origin,
                           concat("ERR the rule '", printable(entry->pattern), "' has a ')' that closes nothing"));

@@ -33,7 +33,7 @@ void ScriptFeed::follow(const ScriptSpace& scripts, Micros now) {
 }
 
 protocol::ScriptsVersion ScriptFeed::update(const ScriptSpace& scripts, protocol::ScriptsVersion known,
-                                            WireVersion cluster_version, Micros now, const Send& send) {
+                                            Micros now, const Send& send) {
   follow(scripts, now);
   const bool is_from_other_leader = known > copy_.version && copy_.version != scripts.version();
   if (known == copy_.version || is_from_other_leader || sent_until_ > now + kKeptBurst) return known;
@@ -41,7 +41,7 @@ protocol::ScriptsVersion ScriptFeed::update(const ScriptSpace& scripts, protocol
     charge_kept_bytes(sent_until_, payload.size(), now);
     send(type, payload);
   };
-  auto change = cluster_version >= kGroupsVersion ? std::ranges::find(changes_, known, &Change::from) : changes_.end();
+  auto change = std::ranges::find(changes_, known, &Change::from);
   if (change == changes_.end()) send_charged(protocol::FrameType::kept_scripts, encode(copy_));
   for (; change != changes_.end(); ++change) send_charged(protocol::FrameType::scripts_change, change->encoded);
   return copy_.version;

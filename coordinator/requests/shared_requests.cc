@@ -260,8 +260,7 @@ void SharedRequests::send_kept_scripts(ConnId conn) {
       protocol::append_frame(*out, protocol::label(type, env_.transport), [&](std::string& body) { body += payload; });
     }
   };
-  peer->kept_scripts = script_feed_.update(state_.scripts(), *peer->kept_scripts, env_.transport.version().current(),
-                                           env_.now.mono, send_payload);
+  peer->kept_scripts = script_feed_.update(state_.scripts(), *peer->kept_scripts, env_.now.mono, send_payload);
 }
 
 // One node's disk must not stop a cluster that serves. A cluster without a peer secret cannot have users
@@ -287,7 +286,7 @@ void SharedRequests::agree_on_eviction(std::string_view reported) {
   const std::vector<protocol::SharedSetting>& settings = state_.shared_settings().settings();
   const auto found = std::ranges::find(settings, kEvictOnlyOfNodes, &protocol::SharedSetting::name);
   const std::string_view agreed = found == settings.end() ? std::string_view() : found->value;
-  if (reported == agreed || group_.is_pending(scope_index_) || env_.version().current() < kGroupsVersion) return;
+  if (reported == agreed || group_.is_pending(scope_index_)) return;
   std::set<std::string_view> values;
   for (const Member& member : state_.ring().members()) {
     const Peer* const peer = peers_.find(peers_.link_of(member.listed.incarnation));

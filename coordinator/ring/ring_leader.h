@@ -23,6 +23,12 @@
 
 namespace chainring::coordinator {
 
+// When slots last restarted empty without an operator; kNever: not known [loss-recorded].
+struct BeganEmpty {
+  Micros at = kNever;
+  uint32_t slots = 0;
+};
+
 class RingLeader {
  public:
   RingLeader(const Environment& env, const RingState& ring, RaftGroup& group, const Peers& peers, RingMemory& memory);

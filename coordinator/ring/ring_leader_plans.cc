@@ -73,8 +73,6 @@ bool RingLeader::propose_loss() {
   if (!index) return true;
   proposed_.plan = *index;
   if (plan.given_up) deny_leases(plan.given_up->gone, *index);
-  if (plan.empty && env_.version().current() < kGroupsVersion)
-    memory_.began_empty = {env_.now.mono, slot_count(plan.empty->runs)};
   log_loss(plan);
   return true;
 }
@@ -105,7 +103,7 @@ std::optional<Millis> RingLeader::age_of(Millis recorded) const {
 
 BeganEmpty RingLeader::began_empty() const {
   const std::optional<Millis> age = age_of(ring_.losses().emptied_at);
-  return age ? BeganEmpty{env_.now.mono - *age * kMicrosPerMilli, ring_.losses().emptied_slots} : memory_.began_empty;
+  return age ? BeganEmpty{env_.now.mono - *age * kMicrosPerMilli, ring_.losses().emptied_slots} : BeganEmpty{};
 }
 
 // Returns whether nodes are to be added or removed.

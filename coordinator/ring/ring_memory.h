@@ -16,12 +16,6 @@
 
 namespace chainring::coordinator {
 
-// When slots last restarted empty without an operator; kNever: not known [loss-recorded].
-struct BeganEmpty {
-  Micros at = kNever;
-  uint32_t slots = 0;
-};
-
 struct RingMemory {
   // Call it for every new cluster map, before RingLeader::table_changed().
   void follow(const RingState& ring, Micros now);
@@ -42,7 +36,6 @@ struct RingMemory {
   SickHosts::History sickness;
 
   // These are shown to operators.
-  BeganEmpty began_empty;  // stands in for the LossRecord below the cluster version kGroupsVersion
   uint64_t leaderships = 0;
   uint64_t lease_grants = 0;
 };

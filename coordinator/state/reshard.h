@@ -38,7 +38,6 @@ struct RingChange {
 // proposes the entry, because heartbeats are not replicated.
 [[nodiscard]] ReshardEntry for_workers(ReshardEntry entry, const Members& members, uint32_t workers);
 // Turns the removal of a node whose members are all gone into remove_gone, and returns any other request unchanged.
-// REQUIRES: the cluster version is at least kGroupsVersion.
 [[nodiscard]] ReshardEntry for_gone_node(ReshardEntry entry, const Members& members);
 
 class Reshard {

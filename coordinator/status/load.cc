@@ -53,8 +53,6 @@ HitCurveReport hit_curve(const RingState& ring, const StatusFacts& facts) {
   // With so many reads, chance alone changes a ratio by about one point.
   constexpr uint64_t kSimulatedReadsMin = 1000;
   constexpr uint64_t kReadsPerUnexplainedMin = 20;
-  if (facts.upgrade && facts.upgrade->wire_version < kUsageVersion)
-    return {HitCurveState::upgrading, "The hit ratio at other sizes is estimated once the upgrade is finished."};
   protocol::CurveCounts sum{.more_hits = std::vector<int64_t>(protocol::kCurveSizes.size())};
   uint64_t memory = 0;
   for (const Member& member : ring.members()) {

@@ -101,7 +101,7 @@ void add_files(const ClusterFiles& files, const std::string& node, const Address
 
 }  // namespace
 
-OtherClusters other_clusters(const RingState& ring, const Peers& peers, WireVersion version) {
+OtherClusters other_clusters(const RingState& ring, const Peers& peers) {
   OtherClusters others;
   for (const auto& [conn, peer] : peers.all()) {
     for (const ClusterFiles& files : peer.other_clusters) add_files(files, peer.who.id, {peer.host, peer.port}, others);
@@ -111,7 +111,7 @@ OtherClusters other_clusters(const RingState& ring, const Peers& peers, WireVers
     if (other.on_disk.contains(node.name)) continue;  // it has just restarted
     other.files.cluster_id = node.cluster_id;
     other.in_memory[node.name] = host_and_port(node.address);
-    other.needs_new_coordinators |= node.address.host.empty() || version < kGroupsVersion;
+    other.needs_new_coordinators |= node.address.host.empty();
     other.files.has_keys |= node.may_have_keys;
     for (const uint64_t id : node.on_disk)
       add_files({.cluster_id = id, .has_keys = true, .has_map = true}, node.name, node.address, others);

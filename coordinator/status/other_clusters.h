@@ -21,7 +21,7 @@ struct OtherCluster {
 using OtherClusters = std::map<uint64_t, OtherCluster>;  // by ClusterFiles::prefix_of()
 
 // Leaves out the clusters whose files have no keys, unless a node still runs in them.
-[[nodiscard]] OtherClusters other_clusters(const RingState& ring, const Peers& peers, WireVersion version);
+[[nodiscard]] OtherClusters other_clusters(const RingState& ring, const Peers& peers);
 
 void find_other_clusters(const RingState& ring, const OtherClusters& others, Findings& found);
 

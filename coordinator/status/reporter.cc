@@ -262,7 +262,7 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
   mark_router_workers(facts.routers);
   add_credentials(facts);
   add_health(facts);
-  facts.other_clusters = other_clusters(ring_, peers_, env_.version().current());
+  facts.other_clusters = other_clusters(ring_, peers_);
   facts.are_all_users_off = state_.users().are_all_off();
   facts.upgrade = upgrade_status(env_.version(), ring_, group_, peers_);
   facts.locks.count = state_.locks().count();

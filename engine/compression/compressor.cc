@@ -20,7 +20,6 @@ constexpr size_t kDictionarySizesMax = 8, kDictionariesBytesHarmless = 512 << 10
 constexpr uint64_t kDebtOfTry = 256;
 constexpr uint64_t kDebtMax = 64 * kDebtOfTry;
 constexpr uint64_t kTriedBytesPerSavedByte = 32;
-constexpr uint32_t kSharedPauseMax = 127;  // texts
 
 // Values that the dictionary was made from always shrink, so a small saving proves nothing.
 bool is_compression_useful(uint64_t recently_compressed, uint64_t saved_bytes) {
@@ -34,17 +33,12 @@ void Compressor::set_dictionary_bytes(size_t bytes) {
   if (std::exchange(dictionary_bytes_max_, bytes) < bytes) until_learning_ = std::min(until_learning_, kGrowsAfter);
 }
 
-std::string_view Compressor::compress(std::string_view text, size_t bytes_around, uint64_t bytes_now, Source source,
-                                      BackOff back_off) {
+std::string_view Compressor::compress(std::string_view text, size_t bytes_around, uint64_t bytes_now, Source source) {
   until_learning_ -= static_cast<int64_t>(1 + text.size() / kSelfSimilarBytesMin);
   if (until_learning_ < 0 && !is_learning()) begin_learning();
   if (is_learning()) learn(text);
-  if (back_off == BackOff::shared && pause_left_ > 0) {
-    --pause_left_;
-    return {};
-  }
   uint64_t& debt = debts_[static_cast<size_t>(source)][std::bit_width(text.size())];
-  if (back_off == BackOff::by_size && debt > kDebtMax) {
+  if (debt > kDebtMax) {
     --debt;
     return {};
   }
@@ -54,10 +48,8 @@ std::string_view Compressor::compress(std::string_view text, size_t bytes_around
   const uint64_t bytes = allocated_bytes(bytes_around + compressed_.size());
   if (bytes > bytes_now - bytes_now / 8 || compressed_.size() >= text.size()) {
     debt = std::min(debt, kDebtMax) + kDebtOfTry;
-    pause_left_ = pause_ = std::min(2 * pause_ + 1, kSharedPauseMax);
     return {};
   }
-  pause_left_ = pause_ = 0;
   debt -= std::min(debt, kDebtOfTry * kTriedBytesPerSavedByte * (bytes_now - bytes) / bytes_now);
   ++count_;
   return compressed_;

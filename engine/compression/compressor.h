@@ -24,8 +24,6 @@ class Compressor {
  public:
   // Most stored texts that are still plain have failed before, so their failures say nothing about new ones.
   enum class Source : uint8_t { arriving, stored };
-  // With `shared`, any text that does not shrink makes the next ones go untried, as in release 0.4.0.
-  enum class BackOff : uint8_t { by_size, shared };
 
   // The size of the largest dictionary. It is brought between kDictionaryBytesMin and kDictionaryBytesMax.
   void set_dictionary_bytes(size_t bytes);
@@ -34,7 +32,7 @@ class Compressor {
   // any memory, or was not tried. `bytes_now` is what the text takes with all around it, and `bytes_around` what is
   // around a compressed one. Lifetime: until the next call. REQUIRES: text.size() <= kCompressedTextMax.
   [[nodiscard]] std::string_view compress(std::string_view text, size_t bytes_around, uint64_t bytes_now,
-                                          Source source = Source::arriving, BackOff back_off = BackOff::by_size);
+                                          Source source = Source::arriving);
   // REQUIRES: compress() has just returned something.
   [[nodiscard]] Dictionary& dictionary() { return *dictionary_; }
 
@@ -61,9 +59,6 @@ class Compressor {
   uint64_t count_when_learned_ = 0;
   // The work that savings have not paid for, by source and by the power of two of the size.
   std::array<std::array<uint64_t, std::bit_width(kCompressedTextMax) + 1>, 2> debts_{};
-  // For BackOff::shared: how many texts were to be skipped after the last try, and how many still are.
-  uint32_t pause_ = 0;
-  uint32_t pause_left_ = 0;
   std::string compressed_;
   uint64_t count_ = 0;
   uint64_t tries_ = 0;

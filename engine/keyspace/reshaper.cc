@@ -16,16 +16,6 @@ namespace {
 
 constexpr uint64_t kMemoryPartsPerDictionary = 128;
 
-// The previous release holds less, so a rollback would have to evict what these gains have let in
-// [new-behaviour-waits].
-bool may_hold_more(const KeyStore& store) { return store.version().current() >= kGroupsVersion; }
-
-// A node that is too full for the slots that it loads must still hold all that the previous release has let in.
-Compressor::BackOff back_off_in(const KeyStore& store, bool loads, Compressor::Source source) {
-  const bool by_size = may_hold_more(store) || (loads && source == Compressor::Source::stored);
-  return by_size ? Compressor::BackOff::by_size : Compressor::BackOff::shared;
-}
-
 std::string_view bytes_of_listpack(const Value& listpack) {
   uint32_t size = 0;  // a listpack begins with its size
   std::memcpy(&size, listpack.data, sizeof size);
@@ -35,7 +25,7 @@ std::string_view bytes_of_listpack(const Value& listpack) {
 }  // namespace
 
 void Reshaper::fit_dictionary(uint64_t maxmemory) {
-  compressor_.set_dictionary_bytes(may_hold_more(store_) ? maxmemory / kMemoryPartsPerDictionary : 0);
+  compressor_.set_dictionary_bytes(maxmemory / kMemoryPartsPerDictionary);
 }
 
 size_t Reshaper::learn_from(const Entry& entry) {
@@ -65,11 +55,10 @@ bool Reshaper::is_compressible(const Entry& entry) {
 
 Entry* Reshaper::make_compressed(const Key& key, std::string_view text, Millis deadline, Compressor::Source source) {
   if (text.size() <= kEmbeddedBytesMax || text.size() > kCompressedTextMax || key.db >= kDatabaseCount) return nullptr;
-  if (text.size() > kCompressedPieceBytes && !may_hold_more(store_)) return nullptr;
   const bool timed = deadline != kNoDeadline;
   const std::string_view compressed = compressor_.compress(
       text, Entry::bytes_around_compressed(key.text.size(), text.size(), timed),
-      Entry::string_memory_bytes(key.text.size(), text.size(), timed), source, back_off_in(store_, loads_, source));
+      Entry::string_memory_bytes(key.text.size(), text.size(), timed), source);
   if (compressed.empty()) return nullptr;
   return Entry::make_compressed(key.text, text.size(), compressor_.dictionary(), compressed, deadline);
 }
@@ -105,8 +94,7 @@ uint64_t Reshaper::compress_elements(const Key& key, Entry& entry, Compressor::S
   const std::string_view listpack = bytes_of_listpack(plain);
   const TypeOps& type = type_ops(entry.type());
   const uint64_t before = type.bytes(plain);
-  const std::string_view compressed =
-      compressor_.compress(listpack, sizeof(CompressedValue), before, source, back_off_in(store_, loads_, source));
+  const std::string_view compressed = compressor_.compress(listpack, sizeof(CompressedValue), before, source);
   if (compressed.empty()) return 0;
   CompressedValue* const value =
       CompressedValue::make(compressor_.dictionary(), compressed, listpack.size(), entry.elements());

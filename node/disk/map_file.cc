@@ -98,15 +98,13 @@ void MapFile::plan() {
   }
 }
 
-// The file of an earlier cluster version has no seals, so it would not lead to the saved slots.
 bool MapFile::saves_slots() const {
   const protocol::TableMessage& table = view_.table.message();
   const auto is_saved_here = [&](const protocol::TableRange& range) {
     return view_.seal_of(range) != nullptr && ring::contains(range.chain, view_.self);
   };
   const bool has_seal = !table.seals.empty() && std::ranges::any_of(table.ranges, is_saved_here);
-  return view_.version.current() >= kGroupsVersion &&
-         (is_final_ || (has_seal && view_.settings.flag(Setting::save_on_stop)));
+  return is_final_ || (has_seal && view_.settings.flag(Setting::save_on_stop));
 }
 
 // Whether a crash would now hide keys, or bring back a right that was taken away.

@@ -179,7 +179,7 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
     }
   } else if (taken < input.size() && state == protocol::FrameState::need_more) {
     // A large frame may take longer than a lease on a thin link [thin-link].
-    note_queue(conn, peer, view_.version.current() >= kGroupsVersion);
+    note_queue(conn, peer, true);
   }
   if (peer.is_blocked && (!was_blocked || peer.share.used_up() || taken > 0 || peer.allowed_bytes != 0))
     peer.clears_at = transport_.backlog_sent(conn) + reply_frames_.bytes_of(conn);
@@ -222,7 +222,7 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
 
 void AcceptedLinks::say_busy(ConnId conn) {
   if (transport_.unsent(conn) > RouterRequests::kReplyBacklogMax) return;
-  peer::send_pong(transport_, conn, view_.version.current() >= kGroupsVersion ? FrameType::busy : FrameType::pong);
+  peer::send_pong(transport_, conn, FrameType::busy);
 }
 
 [[gnu::always_inline]] inline bool AcceptedLinks::has_room(ConnId conn, const Peer& peer, size_t unsent) const {
@@ -424,7 +424,7 @@ void AcceptedLinks::check_silence(ConnId conn, Peer& peer) {
   // A node pings an idle link several times in a lease [silent-head].
   if (!peer.is_router()) members_.note_silence(conn, peer.quiet_for >= view_.lease_length());
   if (peer.quiet_for < peer::kUnheardLeases * view_.lease_length()) return;
-  if (view_.version.current() >= kGroupsVersion && transport_.unsent(conn) <= kOutputLowWater)
+  if (transport_.unsent(conn) <= kOutputLowWater)
     protocol::send_frame(transport_, conn, FrameType::unheard, protocol::Unheard{peer.quiet_for});
 }
 

@@ -479,16 +479,13 @@ void RouterRequests::undone(Slot slot, const Destination& to, std::optional<Slot
   send_back(slot, to, wanted ? ReplyStatus::spans : ReplyStatus::bounced);  // later requests must not overtake it
 }
 
-Micros RouterRequests::wants_runs_from() const {
-  return view_.version.current() < kGroupsVersion ? kNever : sessions_.slow_log().wants_runs_from();
-}
+Micros RouterRequests::wants_runs_from() const { return sessions_.slow_log().wants_runs_from(); }
 
 void RouterRequests::ran(const Destination& to, const protocol::RanLong& run) {
   protocol::send_frame(transport_, to.link, protocol::FrameType::ran_long, run);
 }
 
 void RouterRequests::tell_overload(const Destination& running) {
-  if (view_.version.current() < kGroupsVersion) return;
   constexpr auto kType = protocol::FrameType::overloaded;
   if (running.receiver != nullptr)
     return protocol::send_frame(transport_, running.link, kType, protocol::Overloaded{running.request});

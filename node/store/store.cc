@@ -85,10 +85,8 @@ Status Store::apply_table(const ring::Table& table, MemberId self, uint64_t leas
     memory.configure_database();
     provisional.emplace(*database_, blocking.waiters());
     usage = std::make_unique<Usage>(*database_, statistics, [this] {
-      // Members of an earlier version would not report their reads [new-behaviour-waits].
-      const bool predicts = memory.evicts() && version_.current() >= kUsageVersion;
-      return CurveFeed::Room{predicts ? memory.target() : 0, chains_.remembered_bytes(), chains_.senders().bytes(),
-                             memory.eviction()};
+      return CurveFeed::Room{memory.evicts() ? memory.target() : 0, chains_.remembered_bytes(),
+                             chains_.senders().bytes(), memory.eviction()};
     });
   }
   usage->set_headed(table.headed_by(self));
@@ -532,7 +530,7 @@ bool Store::execute(const protocol::Transaction& transaction, const RequestConte
   }
   if (const std::string why = refusal(transaction, requested); !why.empty()) {
     const bool is_misplaced = why == kOtherRules || why == protocol::errors::kCrossSlot;
-    if (is_misplaced && requested.may_span && version_.current() >= kGroupsVersion) return false;
+    if (is_misplaced && requested.may_span) return false;
     committer.refuse(requested, why);
     return true;
   }

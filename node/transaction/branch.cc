@@ -187,7 +187,7 @@ void Branch::run_steps(std::string_view payload) {
 
 void Branch::count_step_time(Micros duration) {
   unreported_ += duration;
-  if (unreported_ < protocol::kAlwaysReportedFrom || view_.version.current() < kGroupsVersion) return;
+  if (unreported_ < protocol::kAlwaysReportedFrom) return;
   messenger_.send(via_, FrameType::step_time, encode(protocol::StepTime{id_, steps_, std::exchange(unreported_, 0)}));
 }
 

@@ -79,9 +79,7 @@ protocol::TopReport Usage::top(uint64_t capacity, Micros now) {
   reads.add(top.present.kind_reads.list());
   report.kind_reads = reads.list();
   report.awaited_keys = lost_time_.awaited_keys(protocol::kReportedNames, now);
-  // Keys cannot move before an upgrade is finished.
-  if (store_.version().current() >= kGroupsVersion)
-    report.rules = lost_time_.candidates(store_, capacity, LostTime::Names::all, now);
+  report.rules = lost_time_.candidates(store_, capacity, LostTime::Names::all, now);
   report.keys = headed_keys();
   if (const std::optional<KeyCensus>& census = top.last_census ? top.last_census : top.census) census->describe(report);
   schedule(now);

@@ -1,6 +1,6 @@
 // A peek asks the head whether a blocking pop would find one of its keys, and takes nothing [ask-at-once]. It is the
 // pop itself with kPeekTimeout in place of its timeout, so a process that does not expect it can only answer with an
-// error. Routers send it with kRequestWaits, from kGroupsVersion on.
+// error. Routers send it with kRequestWaits.
 //
 // The reply is null if none of the keys exists. The client then waits for them, as after a pop that has found nothing.
 //

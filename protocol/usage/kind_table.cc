@@ -89,8 +89,7 @@ void join_wildcards(std::string& kind) {
   }
 }
 
-}  // namespace
-
+// Adds up the entries of equal name. The result is ordered by name.
 CountList merge_kinds(CountList kinds) {
   std::ranges::sort(kinds, {}, &NamedCounts::name);
   CountList merged;
@@ -100,6 +99,8 @@ CountList merge_kinds(CountList kinds) {
   }
   return merged;
 }
+
+}  // namespace
 
 CountList fold_kinds(CountList kinds, size_t parts) {
   std::vector<KindFolder::Cursor> cursors;

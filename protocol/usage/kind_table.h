@@ -31,7 +31,5 @@ class KindTable {
 // A word is rare if its keys have at most 1/`parts` of each total, and `parts`/4 of them are many. So a smaller number
 // folds more. The result is ordered by name. REQUIRES: parts >= 8.
 [[nodiscard]] CountList fold_kinds(CountList kinds, size_t parts);
-// Adds up the entries of equal name. The result is ordered by name.
-[[nodiscard]] CountList merge_kinds(CountList kinds);
 
 }  // namespace chainring::protocol

@@ -8,7 +8,6 @@
 #include "base/text.h"
 #include "protocol/reply_errors.h"
 #include "protocol/usage/heavy_names.h"
-#include "protocol/usage/key_kinds.h"
 #include "protocol/usage/kind_table.h"
 #include "protocol/usage/rule_choice.h"
 
@@ -97,25 +96,6 @@ void write_tracking(const HotKeysReport& tracking, ReplyWriter& reply) {
   if (options.by_network) keys("by-net-bytes", kNetworkBytes, ratio);
 }
 
-CountList prefixes_of_kinds(CountList kinds) {
-  for (NamedCounts& one : kinds) {
-    const size_t prefix = first_prefix(one.name).size();
-    one.name.resize(std::min(prefix > 0 ? prefix : one.name.size(), one.name.find('*')));
-  }
-  return merge_kinds(std::move(kinds));
-}
-
-// The keys of a longer prefix also count for the first one.
-CountList kinds_of_prefixes(const CountList& prefixes) {
-  CountList kinds;
-  for (const NamedCounts& one : prefixes) {
-    const std::string_view first = first_prefix(one.name);
-    if (first.empty() || first == one.name)
-      kinds.push_back(NamedCounts::of(one.name.empty() ? "" : one.name + '*', 0, one.counts));
-  }
-  return kinds;
-}
-
 }  // namespace
 
 Result<HotKeysOptions> parse_hot_keys_start(std::span<const std::string_view> args) {
@@ -198,22 +178,13 @@ TopReport sum_of_reports(std::span<const TopReport> reports) {
   return sum;
 }
 
-std::string encode_top(TopReport report) {
-  report.prefix_reads = prefixes_of_kinds(report.kind_reads);
-  report.prefix_contents = prefixes_of_kinds(report.kind_contents);
-  return encode(report, kWireVersion);
-}
+std::string encode_top(const TopReport& report) { return encode(report, kWireVersion); }
 
 std::optional<TopReport> decode_top(std::string_view bytes) {
-  std::optional<TopReport> report = decode<TopReport>(bytes, kUsageVersion);
-  if (report) {
-    report->kind_reads = kinds_of_prefixes(report->prefix_reads);
-    report->kind_contents = kinds_of_prefixes(report->prefix_contents);
-    return report;
-  }
-  VersionedReader reader(bytes, kGroupsVersion);
-  reader(report.emplace());
-  if (reader.failed()) report.reset();
+  TopReport report;
+  VersionedReader reader(bytes, oldest_spoken(kWireVersion));
+  reader(report);
+  if (reader.failed()) return std::nullopt;
   return report;
 }
 

@@ -30,7 +30,7 @@ void answer_hot_keys(CommandId id, std::span<const std::string_view> args, std::
 [[nodiscard]] TopReport sum_of_reports(std::span<const TopReport> reports);
 
 // The bytes of a report name no version, because `chainring top` knows none. Each release can read those of the other.
-[[nodiscard]] std::string encode_top(TopReport report);
+[[nodiscard]] std::string encode_top(const TopReport& report);
 [[nodiscard]] std::optional<TopReport> decode_top(std::string_view bytes);  // nullopt: malformed
 
 }  // namespace chainring::protocol

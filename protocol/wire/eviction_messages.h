@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "base/release.h"
 #include "base/time.h"
 
 namespace chainring::protocol {
@@ -63,10 +62,7 @@ struct KeysRead {
   // All reads of the keys whose hash, cut to its low 32 bits, is below `followed_below`.
   std::vector<FollowedUse> followed = {};
   uint32_t followed_below = 0;
-  void fields(auto& a) {
-    a(keys);
-    if (a.version() >= kUsageVersion) a(followed, followed_below);
-  }
+  void fields(auto& a) { a(keys, followed, followed_below); }
 };
 
 }  // namespace chainring::protocol

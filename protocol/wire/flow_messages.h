@@ -1,4 +1,4 @@
-// The messages of flow control between routers and nodes (docs/design/flow-control.md). Since kGroupsVersion.
+// The messages of flow control between routers and nodes (docs/design/flow-control.md).
 //
 // Thread-safety: plain values.
 #pragma once

@@ -111,11 +111,11 @@ enum class FrameType : uint16_t {
   kept_scripts = 80,      // coordinator -> node: KeptScripts
   statement_wanted = 81,  // coordinator -> node, router: Ping
   statement = 82,         // the other way: TableStatement
-  // For SLOWLOG and the log, from wire version 34 on.
+  // For SLOWLOG and the log.
   ran_long = 83,    // node -> router: RanLong
   step_time = 84,   // part -> home: StepTime
   overloaded = 85,  // node -> router: Overloaded
-  // Checks of the network path, from wire version 34 on.
+  // Checks of the network path.
   large_ping = 86,  // node, router -> node: Ping, then padding
   large_pong = 87,  // the other way: Ping, then padding
   unheard = 88,     // node -> the side that connected: Unheard

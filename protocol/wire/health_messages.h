@@ -23,7 +23,7 @@ enum class Contact : uint8_t {
   heard,
   silent,   // for half a lease
   refused,  // its host answers that the process is not there
-  stalled,  // it answers handshakes, but no large ping [large-packets]; from wire version 34 on
+  stalled,  // it answers handshakes, but no large ping [large-packets]
 };
 
 struct WatchedMember {

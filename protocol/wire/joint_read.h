@@ -1,4 +1,4 @@
-// A joint read asks one node for keys of several slots [joint-read]. It needs cluster version kGroupsVersion.
+// A joint read asks one node for keys of several slots [joint-read].
 //
 // It travels as a SlotsRequest that has kRequestSpans and lists no slots. The body begins with a JointRead. Without
 // kRequestAnyMember, the node reads only slots that it heads.

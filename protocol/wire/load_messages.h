@@ -65,10 +65,7 @@ struct RuleCandidate {
   uint64_t family = 0;        // a hash of its first word; the rules of a family may match the same keys
   uint32_t rank = 0;          // within the family; a lower one is preferred
   bool is_too_large = false;  // [no-crowded-slot]
-  void fields(auto& a) {
-    a(rule, has_bare_key, transactions);
-    if (a.version() >= kGroupsVersion) a(lost_us, id, family, rank, is_too_large);
-  }
+  void fields(auto& a) { a(rule, has_bare_key, transactions, lost_us, id, family, rank, is_too_large); }
 };
 
 // A slot that takes much of a node's memory [no-crowded-slot].
@@ -162,8 +159,7 @@ struct NodeLoad {
   void fields(auto& a) {
     a(keys, memory, memory_max, refuses_writes, requests, busy_us, hot_slots, writes, hits, misses, evictions,
       fitting_max, protected_keys, protected_bytes, evicts, repeated_acquires, rule_candidates, workers);
-    if (a.version() >= kUsageVersion) a(curve);
-    if (a.version() >= kGroupsVersion) a(overload, problems, bytes, stored, large_slot, evict_only, spares_locks);
+    a(curve, overload, problems, bytes, stored, large_slot, evict_only, spares_locks);
   }
   void report(Problem problem, uint64_t figure);
   [[nodiscard]] std::optional<uint64_t> figure_of(Problem problem) const;  // nullopt: it is not reported

@@ -105,8 +105,7 @@ struct Heartbeat {
     a(name, incarnation, host, port, failure_host, failure_zone, weight, sent_at, applied, leaving, room,
       silent_members, load, shared_revision, wanted_scripts, functions, time_ms, secrets, disk, log, tls, joins,
       machine, witness, kept, sync_time);
-    a(kept_scripts, former_users);
-    if (a.version() >= kGroupsVersion) a(wall_ms, other_clusters);
+    a(kept_scripts, former_users, wall_ms, other_clusters);
   }
 };
 
@@ -194,6 +193,7 @@ struct TableStatement {
 };
 
 // A statement also travels outside frames, as the reply to RING TABLE. It then has the form of its own `wire_version`.
+// No handshake precedes that reply, so it may come from a release that this program no longer talks to.
 [[nodiscard]] std::string encode_statement(const TableStatement& statement);
 [[nodiscard]] std::optional<TableStatement> decode_statement(std::string_view bytes);
 
@@ -236,8 +236,7 @@ struct Subscribe {
 
   void fields(auto& a) {
     a(name, incarnation, host, port, version, shared_revision, silent_members, tells_times, times, secrets);
-    a(sentinel_port, serves, sent_at, tls, unlinked_members, assignments);
-    if (a.version() >= kGroupsVersion) a(overload);
+    a(sentinel_port, serves, sent_at, tls, unlinked_members, assignments, overload);
     if (a.version() >= kDeliveryVersion) a(stops, backups);
   }
 };
@@ -281,8 +280,7 @@ enum RequestFlag : uint16_t {
 //
 // A router sends it when the keys of the write have had another slot since it was first sent. If the write has run, the
 // head repeats its answer. Otherwise the head answers ReplyStatus::misplaced, even if the keys are in its slot again,
-// because an earlier request of the same client may have left for the other slot. Nodes of wire version 33 take it for
-// an ordinary retry.
+// because an earlier request of the same client may have left for the other slot.
 inline constexpr uint16_t kOutcomeQuery = kRequestResent | kRequestAnyMember;
 
 // With kRequestSpans: an outage has failed an earlier request of the same pipeline, so the transaction leader does not
@@ -464,13 +462,12 @@ struct Probe {
   TlsState tls = {};
   bool is_blank = false;  // its directory has never held an entry of a Raft log [readmit-one]
   Micros sync_time = 0;   // how long its disk has taken of late
-  Micros asked_at = 0;    // the monotonic clock of the side that asks, which the answer repeats; 0 in wire version 32
+  Micros asked_at = 0;    // the monotonic clock of the side that asks, which the answer repeats
   bool is_disk_full = false;
   uint64_t state_bytes_max = UINT64_MAX;  // that its disk can hold [growth-refused]
   void fields(auto& a) {
     a(name, disk_id, founded, cluster_id, host, port, list, wall_ms, time_ms, secrets, ending, tls);
-    a(is_blank, sync_time);
-    if (a.version() >= 33) a(asked_at);
+    a(is_blank, sync_time, asked_at);
     if (a.version() >= kDeliveryVersion) a(is_disk_full, state_bytes_max);
   }
 };

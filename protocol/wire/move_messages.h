@@ -1,5 +1,5 @@
 // What nodes and coordinators exchange when a change of the placement rules moves keys (docs/design/moving-keys.md).
-// All of it exists from kGroupsVersion on. Bytes are those of one copy in memory.
+// Bytes are those of one copy in memory.
 //
 // Thread-safety: plain values.
 #pragma once

@@ -10,7 +10,6 @@
 
 #include "base/bytes.h"
 #include "base/ids.h"
-#include "base/release.h"
 #include "protocol/wire/move_messages.h"
 #include "protocol/wire/stop_messages.h"
 
@@ -26,7 +25,6 @@ struct StoppedRun {
   // on a thin link, and each new leader would need it again.
   void fields(auto& a) {
     a(first);
-    if (a.version() < kGroupsVersion) return a(applied);
     varint_field(a, applied);
   }
 };
@@ -59,10 +57,7 @@ struct RulesChecked {
   std::string example;           // a key that the change would move, when one was found
   std::vector<LearnedRun> runs;  // slots without such keys, with the epochs in which the member heads them
   MoveReport move = {};          // while keys are only counted, `runs` has the slots that are counted
-  void fields(auto& a) {
-    a(member, change, found, example, runs);
-    if (a.version() >= kGroupsVersion) a(move);
-  }
+  void fields(auto& a) { a(member, change, found, example, runs, move); }
 };
 
 // To the member that has applied the most: send `to` the records after `after` up to `through`, under the promised

@@ -63,12 +63,12 @@ struct TopReport {
   std::vector<RuleCandidate> rules;  // all candidates of one node, or those that are chosen for the cluster
   CountList kept_contents;           // ContentCount, of the kinds that evict-only does not name
   uint64_t saved_bytes = 0;          // by compression
-  // Release 0.4.0 has these instead of the kinds. Only encode_top() and decode_top() use them.
+  // Nothing reads these two, and this program leaves them empty. They keep their place in the encoding.
   CountList prefix_reads, prefix_contents;
   void fields(auto& a) {
     a(nodes, nodes_heard, measured_us, hot_keys, commands, prefix_reads, keys, keys_sampled, memory_bytes,
       prefix_contents, largest_keys, locks);
-    if (a.version() >= kGroupsVersion) a(kind_reads, kind_contents, awaited_keys, rules, kept_contents, saved_bytes);
+    a(kind_reads, kind_contents, awaited_keys, rules, kept_contents, saved_bytes);
   }
 };
 

@@ -114,7 +114,7 @@ bool ExportWalk::take_functions(std::string_view reply) {
   if (!payload || !engine::verify_payload(*payload)) return false;
   records_.emplace_back(engine::without_footer(*payload));  // files have libraries in the same form
   begun_ = true;
-  if (!options_.functions_only) due_.push_back({reads_scripts_ ? ExportRead::Kind::scripts : ExportRead::Kind::tokens});
+  if (!options_.functions_only) due_.push_back({ExportRead::Kind::scripts});
   return true;
 }
 

@@ -37,12 +37,9 @@ struct ExportRead {
 
 class ExportWalk {
  public:
-  // `version` is the cluster version. Before version 34, the leader cannot list its scripts.
+  // `version` is the cluster version.
   ExportWalk(const ExportOptions& options, uint64_t hash_seed, WireVersion version)
-      : options_(options),
-        hash_seed_(hash_seed),
-        reads_scripts_(version >= kGroupsVersion),
-        reads_slots_(version < kDeliveryVersion) {}
+      : options_(options), hash_seed_(hash_seed), reads_slots_(version < kDeliveryVersion) {}
 
   // A file with keys begins with its origin, so it has no bytes before this call. REQUIRES: called at most once.
   void set_origin(const engine::BackupOrigin& origin);
@@ -81,7 +78,6 @@ class ExportWalk {
 
   const ExportOptions options_;
   const uint64_t hash_seed_;
-  const bool reads_scripts_;
   const bool reads_slots_;
   std::deque<ExportRead> due_{ExportRead{}};
   bool begun_ = false;  // the functions have come

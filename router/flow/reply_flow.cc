@@ -65,7 +65,6 @@ void ReplyFlow::review(Micros now) {
   };
   dispatcher_.drop_unsent_reads(is_gone, now);
   connections_.forget_surprise();
-  if (links_.leader().version() < kGroupsVersion) return;
   std::set<session::ClientId> slowed;
   std::map<MemberId, std::vector<uint64_t>> abandoned;
   for (Lane* const lane : links_.open_node_lanes()) {

@@ -166,7 +166,6 @@ void Blocking::ask(size_t part, Micros now) {
 
 void Blocking::probe(size_t first, size_t end, Micros now) {
   const bool peeks = call_.takes == Takes::first;
-  if (peeks && services_.links.transport().version().current() < kGroupsVersion) return;
   const uint16_t probe_flags = protocol::request_flags(resp_, false) | (peeks ? protocol::kRequestWaits : 0);
   for (size_t at = first; at < end; ++at) {
     Part& part = parts_[at];

@@ -494,7 +494,7 @@ void Dispatcher::hand_over(SlotQueue& queue, Outstanding& request, Take&& take, 
 }
 
 void Dispatcher::finish(SlotQueue& queue, Outstanding& request, Ending ending, std::string_view reply) {
-  if (now_ - request.came_at >= slow_after_) receiver_.took_long(request, now_ - request.came_at);
+  if (now_ - request.came_at >= slow_after_) receiver_.took_long(request);
   Outstanding* const freed = queue.freed_by(request);
   discard(queue, request);
   receiver_.answered(request.to, ending, reply);

@@ -87,7 +87,7 @@ class Dispatcher {
     // A request to this place is about to fail, because its deadline has passed.
     virtual void timed_out(Place /*place*/) {}
     // A request has taken longer than set_slow_after() says. `request` is whole, and about to be answered.
-    virtual void took_long(const Outstanding& /*request*/, Micros /*duration*/) {}
+    virtual void took_long(const Outstanding& /*request*/) {}
     // Whether all earlier requests of the client have been answered. A wrong "no" is allowed; it costs a search.
     [[nodiscard]] virtual bool is_next(const Recipient&) const { return false; }
     // Whether the client's recent replies were so long that the head may have no room to remember the next ones.

@@ -39,7 +39,7 @@ JointReads::Submission JointReads::Read::leg(const Part& part) const {
 
 bool JointReads::admits(const Submission& request) const {
   return request.client == 0 && request.bytes.size() <= protocol::kJointReadBytesMax && kept_bytes_ < kKeptBytesMax &&
-         dispatcher_.allows_bypass() && dispatcher_.lanes_.leader().version() >= kGroupsVersion;
+         dispatcher_.allows_bypass();
 }
 
 [[gnu::noinline]] bool JointReads::take_leg(const Submission& request, Micros now) {
@@ -375,13 +375,13 @@ bool JointReads::answer(const Submission& request, const Part& part, std::string
     reply = error;
     if (!has_crashed) ++dispatcher_.timeouts_;
   }
-  if (const Micros took = now - part.read->came_at; took >= dispatcher_.slow_after_) {
+  if (now - part.read->came_at >= dispatcher_.slow_after_) {
     Outstanding slow;
     slow.place = request.place;
     slow.flags = request.flags;
     slow.to = request.to;
     slow.bytes.assign(request.bytes);
-    dispatcher_.receiver_.took_long(slow, took);
+    dispatcher_.receiver_.took_long(slow);
   }
   dispatcher_.receiver_.answered(request.to, ending, reply);
   return true;

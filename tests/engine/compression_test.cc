@@ -199,29 +199,16 @@ TEST_CASE("Database: long strings are compressed in pieces, and their saving is 
   CHECK(store.reshaper().saved_bytes() == 0);
 }
 
-TEST_CASE("Database: long strings stay plain until the upgrade is finished", "[new-behaviour-waits]") {
-  const ClusterVersion version({}, kGroupsVersion - 1);
-  FullCache cache;
-  cache.session.database.follow(version);
-  const uint64_t before = cache.session.database.strings_compressed();
-  cache.session.Run({"set", "page", documents(70'000)});
-  CHECK(cache.session.database.strings_compressed() == before);
-}
-
-TEST_CASE("Database: tokens slow down compression until the upgrade is finished", "[new-behaviour-waits]") {
-  const bool is_finished = GENERATE(false, true);
-  const ClusterVersion version({}, is_finished ? kGroupsVersion : kGroupsVersion - 1);
+TEST_CASE("Database: tokens do not slow down the compression of pages", "[back-off-by-size]") {
   FullCache cache;
   Database& database = cache.session.database;
-  database.follow(version);
   SeededRandom random(1);
   const uint64_t before = database.strings_compressed();
   for (int i = 0; i < 100; ++i) {
     for (int k = 0; k < 4; ++k) cache.session.Run({"set", concat("token:", i, ":", k), random_text(random, 64)});
     cache.session.Run({"set", concat("page:", i), documents(1000, i)});
   }
-  const uint64_t compressed = database.strings_compressed() - before;
-  CHECK((is_finished ? compressed == 100 : compressed < 50));
+  CHECK(database.strings_compressed() - before == 100);
 }
 
 TEST_CASE_METHOD(Collections, "Database: a node that loads or copies a slot compresses it at once",

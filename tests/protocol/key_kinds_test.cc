@@ -1,6 +1,5 @@
 #include "protocol/usage/key_kinds.h"
 
-#include "base/bytes.h"
 #include "base/random.h"
 #include "base/text.h"
 #include "protocol/usage/heavy_names.h"
@@ -64,18 +63,10 @@ TEST_CASE("KindTable: loses no count, whatever the names are", "[kinds-of-keys][
   CHECK(total_counts(kinds.list()) == NamedCounts::Counts{5000, 50'000});
 }
 
-TEST_CASE("decode_top: this release and 0.4.0 see each other's first prefixes") {
+TEST_CASE("decode_top: reads the kinds that encode_top has written") {
   TopReport report;
   report.kind_contents = {NamedCounts::of("app:*:feed", 0, {1}), NamedCounts::of("app:page:*", 0, {2})};
-  const std::string bytes = encode_top(report);
-  CHECK(decode_top(bytes).value().kind_contents.size() == 2);
-  TopReport old;
-  VersionedReader{bytes, kUsageVersion}(old);
-  CHECK(old.prefix_contents.at(0).name == "app:");
-  old.prefix_contents.push_back(NamedCounts::of("app:page:", 0, {2}));
-  const CountList kinds = decode_top(encode(old, kUsageVersion)).value().kind_contents;
-  CHECK(kinds.at(0).name == "app:*");
-  CHECK(total_counts(kinds)[kKeys] == 3);
+  CHECK(decode_top(encode_top(report)).value().kind_contents.size() == 2);
 }
 
 }  // namespace chainring::protocol

@@ -36,10 +36,8 @@ TEST_CASE("frames keep their bytes", "[releases-frozen]") {
     add("KeyLook", FrameType::step_results, engine::KeyLook());
     add("ValuePiece", FrameType::step_results, engine::ValuePiece());
     add("DatabaseFigures", FrameType::step_results, engine::DatabaseFigures());
-    if (version >= kUsageVersion) {
-      add("TopReport", FrameType::slots_reply, protocol::TopReport());
-      add("HotKeysReport", FrameType::slots_reply, protocol::HotKeysReport());
-    }
+    add("TopReport", FrameType::slots_reply, protocol::TopReport());
+    add("HotKeysReport", FrameType::slots_reply, protocol::HotKeysReport());
     return text;
   });
 }

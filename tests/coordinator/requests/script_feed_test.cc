@@ -21,7 +21,7 @@ struct FedNode {
     REQUIRE_FALSE(space.apply(entry).starts_with('-'));
   }
   // Returns the bytes that were sent.
-  size_t update(protocol::KeptScripts& kept, WireVersion version = kWireVersion) {
+  size_t update(protocol::KeptScripts& kept) {
     size_t bytes = 0;
     const auto receive = [&](protocol::FrameType type, std::string_view payload) {
       bytes += payload.size();
@@ -32,7 +32,7 @@ struct FedNode {
       }
     };
     now += kMicrosPerSecond;
-    CHECK(feed.update(space, kept.version, version, now, receive) == space.version());
+    CHECK(feed.update(space, kept.version, now, receive) == space.version());
     CHECK((encode(kept) == encode(space.kept())));
     return bytes;
   }
@@ -63,12 +63,11 @@ TEST_CASE_METHOD(FedNode, "ScriptFeed: a node gets only what has changed", "[scr
   CHECK(update(copy) < 200);
 }
 
-TEST_CASE_METHOD(FedNode, "ScriptFeed: a node gets all if it is far behind, or during an upgrade",
-                 "[scripts-by-change]") {
+TEST_CASE_METHOD(FedNode, "ScriptFeed: a node gets all if it is far behind", "[scripts-by-change]") {
   protocol::KeptScripts late = copy;
   for (int i = 0; i < 300; ++i) {
     change(ScriptsVerb::load_script, concat(i));
-    CHECK(update(copy, kGroupsVersion - 1) > 20'000);
+    CHECK(update(copy) < 100);
   }
   CHECK(update(late) == encode(copy).size());
 }

@@ -367,7 +367,7 @@ TEST_CASE("State.restore: takes snapshots of format 7, and learns the sizes of t
   REQUIRE(ring.place_sizes().of("n1") == kSlotCount);
 }
 
-TEST_CASE("State.restore: keeps the record of a loss, unless the previous release has to read it", "[loss-recorded]") {
+TEST_CASE("State.restore: keeps the record of a loss, unless all entries are of release 0.4.0", "[loss-recorded]") {
   const WireVersion version = GENERATE(as<WireVersion>(), kGroupsVersion - 1, kGroupsVersion);
   State state, restored;
   uint64_t index = 0;

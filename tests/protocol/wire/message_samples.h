@@ -51,7 +51,7 @@ void for_each_message(Visit visit, WireVersion version = kWireVersion) {
   visit("WriteReply", FrameType::write_reply, WriteReply{});
   visit("TryAgain", FrameType::try_again, TryAgain{});
   visit("StopWaiting", FrameType::stop_waiting, StopWaiting{});
-  if (version >= kGroupsVersion) visit("HoldRequests", FrameType::hold_requests, HoldRequests{});
+  visit("HoldRequests", FrameType::hold_requests, HoldRequests{});
   visit("Piece", FrameType::piece, Piece{});
   visit("MemoryState", FrameType::memory_state, MemoryState{});
   visit("MemoryLevel", FrameType::memory_level, MemoryLevel{});
@@ -90,7 +90,6 @@ void for_each_message(Visit visit, WireVersion version = kWireVersion) {
   visit("UsersQuery", FrameType::users_query, UsersQuery{});
   visit("UsersValid", FrameType::users_valid, UsersValid{});
   visit("LockMessage", FrameType::reply, LockMessage{});
-  if (version < kGroupsVersion) return;
   visit("ReceiptWanted", FrameType::receipt_wanted, ReceiptWanted{});
   visit("Receipt", FrameType::receipt, Receipt{});
   visit("ScriptsChange", FrameType::scripts_change, ScriptsChange{});
