@@ -66,15 +66,16 @@ void ArrivingKeys::want(Slot slot, std::string_view key) {
   if (wanted_.size() < kWantedKeysMax) has_news_ |= wanted_.emplace(slot, key).second;
 }
 
-bool ArrivingKeys::want_keys(Slot slot, const protocol::CommandSpec& command, std::span<const std::string_view> args) {
-  if (!rules_.placement.is_moving() || !protocol::takes_keys(command)) return false;
-  std::vector<size_t> positions;
-  protocol::key_positions(command, args, positions);
-  if (std::ranges::any_of(positions, [&](size_t at) { return rules_.placement.slot_of(args[at]) != slot; }))
+bool ArrivingKeys::want_keys(Slot slot, std::span<const std::string_view> keys) {
+  if (std::ranges::any_of(keys, [&](std::string_view key) { return rules_.placement.slot_of(key) != slot; }))
     return false;
-  std::erase_if(positions, [&](size_t at) { return !lacks(slot, args[at]); });
-  for (const size_t at : positions) want(slot, args[at]);
-  return !positions.empty();
+  bool waits = false;
+  for (const std::string_view key : keys) {
+    if (!lacks(slot, key)) continue;
+    want(slot, key);
+    waits = true;
+  }
+  return waits;
 }
 
 }  // namespace chainring::node

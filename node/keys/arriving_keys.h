@@ -42,9 +42,9 @@ class ArrivingKeys {
   // REQUIRES: a transaction that `slot` has led under its present epoch has fetched the key, and is decided.
   void note_arrival(Slot slot, uint64_t hash) const;
 
-  // Wants those keys of the command that the slot lacks, and returns whether the command has to wait for them. It does
+  // Wants those keys of one command that the slot lacks, and returns whether the command has to wait for them. It does
   // not have to if one of its keys belongs to another slot.
-  bool want_keys(Slot slot, const protocol::CommandSpec& command, std::span<const std::string_view> args);
+  bool want_keys(Slot slot, std::span<const std::string_view> keys);
 
   // Whether the key is absent here, and has another slot in the present change. Any member may ask this
   // [heads-read-moving-keys]. REQUIRES: the placement is changing.

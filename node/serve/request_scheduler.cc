@@ -101,7 +101,7 @@ std::optional<Wait> RequestScheduler::run(Request& request, const Wait* over) {
   }
   if (admission == RequestSource::Admission::member) {
     const Millis margin = view_.settings.number(Setting::drift_margin_ms);
-    return request.source->after_try(request, store_.read(request, margin));
+    return request.source->after_try(request, keys_.resolve_at_member(request) && store_.read(request, keys_, margin));
   }
   if (request.number != 0) {
     if (has_run(request)) return std::nullopt;
@@ -162,7 +162,10 @@ bool RequestScheduler::has_run(const Request& request) {
   if (verdict == SlotDeduplication::Verdict::fresh) return false;
   if (verdict == SlotDeduplication::Verdict::expired) request.source->send_back(request, ReplyStatus::expired);
   // The answer to a blocking command may have been null. But its client began to wait at another head, or link, then.
-  if (request.waiter != 0 && request.command != nullptr) store_.wait_again(request);
+  if (request.waiter != 0 && request.command != nullptr) {
+    keys_.resolve(request);
+    store_.wait_again(request, keys_.at());
+  }
   return true;
 }
 
@@ -212,6 +215,23 @@ std::optional<Wait> RequestScheduler::wait_for_script(const Request& request, st
   return std::nullopt;
 }
 
+std::optional<uint64_t> RequestScheduler::line_up(const Request& request) {
+  if (!store_.locks().any(request.slot)) return std::nullopt;
+  keys_.resolve(request);
+  return store_.line_up(request, keys_);
+}
+
+[[gnu::always_inline]] inline std::optional<Wait> RequestScheduler::end_try(Request& request, Store::Outcome outcome) {
+  switch (outcome) {
+    case Store::Outcome::arriving:
+      return Wait{HoldReason::keys};  // [fetch-before-use]
+    case Store::Outcome::taken:
+    case Store::Outcome::not_served:
+      break;
+  }
+  return request.source->after_try(request, outcome == Store::Outcome::taken);
+}
+
 [[gnu::always_inline]] inline std::optional<Wait> RequestScheduler::run_command(Request& request, bool in_turn) {
   const protocol::CommandSpec& command = *request.command;
   if (is_paused(request) && sessions_.pauses().counts_as_write(command, request.args)) {
@@ -247,8 +267,7 @@ std::optional<Wait> RequestScheduler::wait_for_script(const Request& request, st
   if (command.routing == protocol::Routing::channel) {
     if (channels_.needs_head(command)) {
       if (request.bytes > kCopiedBytesMax) return execute(request, in_turn);  // [long-elements]
-      if (const auto ticket = in_turn ? std::nullopt : store_.line_up(request))
-        return in_line_at(request.slot, *ticket);
+      if (const auto ticket = in_turn ? std::nullopt : line_up(request)) return in_line_at(request.slot, *ticket);
     }
     run_on_channels(request);
     return request.source->after_try(request, true);
@@ -263,22 +282,26 @@ std::optional<Wait> RequestScheduler::wait_for_script(const Request& request, st
 [[gnu::always_inline]] inline std::optional<Wait> RequestScheduler::execute(Request& request, bool in_turn) {
   const protocol::CommandSpec& command = *request.command;
   if (view_.table.lacks_log(request.slot) && may_change_keys(command, request.args)) return wait_for_log();
+  keys_.resolve(request);
   if (!in_turn && store_.locks().any(request.slot)) {
-    if (const auto ticket = store_.line_up(request)) return in_line_at(request.slot, *ticket);
+    if (const auto ticket = store_.line_up(request, keys_)) return in_line_at(request.slot, *ticket);
   }
-  if (store_.execute(request)) return request.source->after_try(request, true);
-  if (want_keys(request)) return Wait{HoldReason::keys};
-  return request.source->after_try(request, false);
+  return end_try(request, store_.execute(request, keys_));
 }
 
-// [fetch-before-use]. Returns whether the request has to wait until keys have come from their previous slots.
-[[gnu::noinline]] bool RequestScheduler::want_keys(const Request& request) {
-  if (!view_.table.placement().is_moving() || request.slot == protocol::kNoSlot) return false;
-  if (request.command != nullptr) return store_.arrivals.want_keys(request.slot, *request.command, request.args);
-  if (request.has(protocol::kRequestSpans)) return false;
-  const Result<protocol::Transaction> parsed = protocol::parse_transaction(request.payload, request.db);
-  const auto waits = [&](const auto& one) { return store_.arrivals.want_keys(request.slot, *one.spec, one.args); };
-  return parsed.ok() && std::ranges::count_if(parsed->commands, waits) > 0;
+// [fetch-before-use]. This is no try of the request, so it leaves keys_ alone.
+[[gnu::noinline]] void RequestScheduler::want_keys(const Request& request) {
+  if (!view_.table.placement().is_moving() || request.slot == protocol::kNoSlot) return;
+  RequestKeys keys = store_.make_request_keys();
+  if (request.command != nullptr) {
+    keys.resolve(request);
+    keys.want_missing();
+  } else if (!request.has(protocol::kRequestSpans)) {
+    const Result<protocol::Transaction> parsed = protocol::parse_transaction(request.payload, request.db);
+    if (!parsed.ok()) return;
+    keys.resolve(*parsed, request.slot);
+    keys.want_missing();
+  }
 }
 
 // A transaction over several slots may be long. Its leader parses it, so that is done here only when it has to be.
@@ -311,11 +334,11 @@ std::optional<Wait> RequestScheduler::run_transaction(Request& request, bool in_
   }
   const auto writes = [this](const auto& queued) { return may_change_keys(*queued.spec, queued.args); };
   if (view_.table.lacks_log(request.slot) && std::ranges::any_of(parsed->commands, writes)) return wait_for_log();
+  keys_.resolve(*parsed, request.slot);
   if (!in_turn) {
-    if (const auto ticket = store_.line_up(*parsed, request)) return in_line_at(request.slot, *ticket);
+    if (const auto ticket = store_.line_up(*parsed, request, keys_)) return in_line_at(request.slot, *ticket);
   }
-  if (want_keys(request)) return Wait{HoldReason::keys};
-  return request.source->after_try(request, store_.execute(*parsed, request));
+  return end_try(request, store_.execute(*parsed, request, keys_));
 }
 
 void RequestScheduler::run_on_channels(const Request& request) {
@@ -369,7 +392,7 @@ std::optional<Wait> RequestScheduler::write_slots(const Request& request, const 
   if (free.empty() && !request.slots.empty()) {
     Request one = request;
     one.slot = request.slots.front().first;
-    if (const auto ticket = store_.line_up(one)) return in_line_at(one.slot, *ticket);
+    if (const auto ticket = line_up(one)) return in_line_at(one.slot, *ticket);
     free.push_back({one.slot, one.slot});
   }
   store_.execute_over(std::move(free), request);

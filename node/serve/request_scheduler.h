@@ -23,7 +23,9 @@
 
 #include "base/shared_bytes.h"
 #include "node/channels/channel_broker.h"
+#include "node/keys/request_keys.h"
 #include "node/serve/peeks.h"
+#include "node/store/store.h"
 #include "protocol/resp.h"
 #include "protocol/wire/flow_messages.h"
 #include "protocol/wire/messages.h"
@@ -216,7 +218,11 @@ class RequestScheduler {
   [[nodiscard]] std::optional<Wait> read_slots(const Request& request, const Wait* over);
   [[nodiscard]] std::optional<Wait> write_slots(const Request& request, const Wait* over);
 
-  bool want_keys(const Request& request);
+  // Store::line_up() for a command that Store::execute() does not run.
+  [[nodiscard]] std::optional<uint64_t> line_up(const Request& request);
+  [[nodiscard]] std::optional<Wait> end_try(Request& request, Store::Outcome outcome);
+  // Wants the keys that have to arrive for a request that waits behind others.
+  void want_keys(const Request& request);
 
   void park(Request& request, Wait wait);
   void end_wait(const Parked& parked);
@@ -237,6 +243,7 @@ class RequestScheduler {
   ChannelBroker& channels_;
   const session::Clients& sessions_;
   Peeks peeks_{view_, store_, leader_};
+  RequestKeys keys_ = store_.make_request_keys();  // of the present try
   std::list<Parked> parked_;  // in the order of arrival, but see put_held_last()
   Queues queues_;
   Counts parked_by_client_;

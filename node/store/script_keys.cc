@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "node/keys/long_names.h"
+#include "node/keys/request_keys.h"
 #include "protocol/lock_keys.h"
 
 namespace chainring::node {
@@ -34,17 +35,18 @@ void ScriptKeys::begin(const Surroundings& surroundings, Slot slot, std::vector<
 
 Status ScriptKeys::admit(std::string_view key, uint8_t db) {
   const bool is_lock = protocol::is_lock_key(key, around_->rules.lock_prefixes, around_->rules.placement);
-  const Slot slot = around_->rules.placement.slot_of(key);
-  if (!is_lock && around_->rules.holds_back(key)) {
-    if (around_->rules.refuses(key)) return {ErrorCode::unavailable, std::string(protocol::kPatternIsBeingAdded)};
+  const KeyLocation found = is_lock ? KeyLocation{KeyAt::lock, slot_} : locate_data_key(around_->rules, key, slot_);
+  const Slot slot = found.slot;
+  if (found.at == KeyAt::refused) return {ErrorCode::unavailable, std::string(protocol::kPatternIsBeingAdded)};
+  if (found.at == KeyAt::held_back) {
     unsettled_ = true;
-  } else if (!is_lock && slot == slot_ && around_->arrivals.lacks(slot, key)) {
+  } else if (found.at == KeyAt::here && around_->arrivals.lacks(slot, key)) {
     // [fetch-before-use]. A transaction fetches each key as it comes to it, without running the script again.
     if (!leaves_for_all_slots()) {
       around_->arrivals.want(slot, key);
       unsettled_ = true;
     }
-  } else if (!is_lock && slot == slot_) {
+  } else if (found.at == KeyAt::here) {
     const uint64_t hash = around_->database->hash_of(key);
     if (!around_->locks.any(slot) || (has(hash) && !around_->locks.is_being_flushed(slot, only_database(db))) ||
         around_->locks.admits_found(slot, hash, only_database(db))) {
@@ -55,7 +57,7 @@ Status ScriptKeys::admit(std::string_view key, uint8_t db) {
       return {};
     }
     unsettled_ = true;
-  } else if (!is_lock && anywhere_ && hashes_.empty() && !whole_slot_) {
+  } else if (found.at == KeyAt::elsewhere && anywhere_ && hashes_.empty() && !whole_slot_) {
     wanted_ = slot;
   } else {
     static_cast<void>(leaves_for_all_slots());

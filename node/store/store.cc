@@ -5,7 +5,6 @@
 #include "base/activity.h"
 #include "base/text.h"
 #include "engine/keyspace/key_store.h"
-#include "node/keys/long_names.h"
 #include "node/limits/encoding_limits.h"
 #include "node/store/read_hints.h"
 #include "node/store/reply_estimate.h"
@@ -43,18 +42,6 @@ bool is_long(const protocol::Transaction& transaction, size_t bytes) {
   return transaction.commands.size() > kShortCommandsMax || bytes > kShortRequestBytesMax ||
          std::any_of(transaction.commands.begin(), transaction.commands.end(),
                      [](const protocol::QueuedCommand& command) { return is_long(*command.spec, command.args); });
-}
-
-// Scripts tell which keys they use (ScriptKeys).
-bool touches_unknown_keys(const protocol::CommandSpec& command) {
-  return protocol::touches_other_keys(command) && !protocol::runs_script(command);
-}
-
-bool runs_in_transaction(const protocol::CommandSpec& command) {
-  using protocol::Routing;
-  const bool of_keys = command.routing == Routing::slot || command.routing == Routing::split_sum ||
-                       command.routing == Routing::split_values || command.routing == Routing::split_ok;
-  return (of_keys || protocol::publishes(command)) && engine::Database::runs(command.id);
 }
 
 // A short SETRANGE or SETBIT can make a long string.
@@ -117,10 +104,9 @@ void Store::dismiss_misplaced_waiters() {
   });
 }
 
-void Store::wait_again(const Execution& execution) {
+void Store::wait_again(const Execution& execution, RequestKeys::At at) {
   blocking.wait_again(execution);
-  key_hashes_.clear();
-  if (find_keys(*execution.command, execution.args, execution.slot) != KeysAt::here) dismiss_misplaced_waiters();
+  if (at != RequestKeys::At::here) dismiss_misplaced_waiters();
 }
 
 void Store::apply_settings(const Settings& settings, const session::SettingOverrides& overrides, Log& log) {
@@ -201,106 +187,36 @@ void Store::look_ahead_at_elements(std::span<const session::ParsedRequest> reque
   }
 }
 
-Store::KeysAt Store::find_keys(const protocol::CommandSpec& command, std::span<const std::string_view> args,
-                               Slot slot) {
-  key_positions_.clear();
-  if (protocol::publishes(command)) return KeysAt::here;  // a channel is no key
-  protocol::key_positions(command, args, key_positions_);
-  Slot first = slot;
-  for (const size_t position : key_positions_) {
-    const std::string_view key = args[position];
-    if (rules_.holds_back(key)) return KeysAt::unsettled;
-    if (rules_.placement.makes_lock(key)) return KeysAt::elsewhere;  // its sender has an older table [lock-patterns]
-    const Slot of_key = rules_.placement.slot_of(key);
-    if (position == key_positions_.front()) first = of_key;
-    if (of_key != first) return KeysAt::apart;
-    key_hashes_.push_back(database_->hash_of(key));
-  }
-  return first == slot ? KeysAt::here : KeysAt::elsewhere;
-}
-
-[[gnu::always_inline]] inline bool Store::find_keys(const Execution& execution) {
-  if (!execution.key_hash) {
-    key_hashes_.clear();
-    return find_keys(*execution.command, execution.args, execution.slot) == KeysAt::here &&
-           !(rules_.placement.is_moving() && arrivals.want_keys(execution.slot, *execution.command, execution.args));
-  }
-  if (key_hashes_.size() != 1) key_hashes_.resize(1);
-  if (key_positions_.size() != 1) key_positions_.resize(1);
-  key_hashes_[0] = *execution.key_hash;
-  key_positions_[0] = only_key_of(*execution.command, execution.args);
-  return true;
-}
-
-Store::KeysAt Store::find_keys(const protocol::Transaction& transaction, Slot slot, std::string& error) {
-  key_hashes_.clear();
-  bool any_key = false;
-  for (const protocol::QueuedCommand& command : transaction.commands) {
-    if (!runs_in_transaction(*command.spec) || command.db >= engine::kDatabaseCount) {
-      error = concat("ERR '", command.spec->name, "' is not allowed in a transaction");
-      return KeysAt::here;
-    }
-    const KeysAt keys = find_keys(*command.spec, command.args, slot);
-    if (keys == KeysAt::elsewhere && &command != &transaction.commands.front()) return KeysAt::apart;
-    if (keys != KeysAt::here) return keys;
-    any_key = any_key || touches_unknown_keys(*command.spec);
-  }
-  if (any_key) key_hashes_.clear();
-  return KeysAt::here;
-}
-
-[[gnu::noinline]] bool Store::refuse_overdue(const RequestContext& requested, const protocol::CommandSpec& command,
-                                             std::span<const std::string_view> args) {
-  key_positions_.clear();
-  protocol::key_positions(command, args, key_positions_);
-  if (std::ranges::none_of(key_positions_, [&](size_t position) { return rules_.refuses(args[position]); }))
-    return false;
-  committer.refuse(requested, protocol::kPatternIsBeingAdded);
-  return true;
-}
-
-bool Store::unsettled(const protocol::Transaction& transaction) {
-  if (!rules_.placement.holds_keys_back()) return false;
-  for (const protocol::QueuedCommand& command : transaction.commands) {
-    key_positions_.clear();
-    protocol::key_positions(*command.spec, command.args, key_positions_);
-    for (const size_t position : key_positions_) {
-      if (rules_.holds_back(command.args[position])) return true;
-    }
-  }
-  return false;
-}
-
 // Scripts tell which keys they use, and ScriptKeys stops at those that are locked.
-std::optional<uint64_t> Store::line_up(const Execution& execution) {
-  if (!locks_.any(execution.slot)) return std::nullopt;
-  key_hashes_.clear();
-  if (find_keys(*execution.command, execution.args, execution.slot) != KeysAt::here) return std::nullopt;
-  if (touches_unknown_keys(*execution.command)) key_hashes_.clear();
-  if (protocol::publishes(*execution.command) && execution.bytes <= kCopiedBytesMax) {
+std::optional<uint64_t> Store::line_up(const Execution& execution, const RequestKeys& keys) {
+  if (!locks_.any(execution.slot) || keys.at() != RequestKeys::At::here) return std::nullopt;
+  awaited_.clear();
+  if (!protocol::publishes(*execution.command)) {
+    awaited_ = keys.hashes();
+  } else if (execution.bytes <= kCopiedBytesMax) {
     // A longer message locks its slot while it is staged, and this one must not pass it [channel-order].
-    key_hashes_.push_back(database_->hash_of(execution.args[1]));
+    awaited_.push_back(database_->hash_of(execution.args[1]));
     return line_up(execution, Use::read, 0);
   }
   if (protocol::runs_script(*execution.command)) {
     const std::span<const uint64_t> met = locks_.met(execution.slot);
-    key_hashes_.insert(key_hashes_.end(), met.begin(), met.end());
-    if (key_hashes_.empty()) return std::nullopt;
+    awaited_.insert(awaited_.end(), met.begin(), met.end());
+    if (awaited_.empty()) return std::nullopt;
     if (!met.empty()) return line_up(execution, Use::write, kEveryDatabase);
   }
   return line_up(execution, use_of(protocol::may_write(*execution.command)),
                  databases_of(*execution.command, execution.db));
 }
 
-std::optional<uint64_t> Store::line_up(const protocol::Transaction& transaction, const RequestContext& requested) {
-  if (!locks_.any(requested.slot)) return std::nullopt;
-  std::string why;
-  if (find_keys(transaction, requested.slot, why) != KeysAt::here) return std::nullopt;
-  if (!key_hashes_.empty()) {
-    Watches::add_watched_keys(transaction.marks, key_hashes_);
+std::optional<uint64_t> Store::line_up(const protocol::Transaction& transaction, const RequestContext& requested,
+                                       const RequestKeys& keys) {
+  if (!locks_.any(requested.slot) || keys.at() != RequestKeys::At::here) return std::nullopt;
+  awaited_ = keys.hashes();
+  if (!keys.whole_slot()) {
+    Watches::add_watched_keys(transaction.marks, awaited_);
     const std::span<const uint64_t> met = locks_.met(requested.slot);
     if ((transaction.flags() & protocol::kNoMandatoryKeys) != 0)
-      key_hashes_.insert(key_hashes_.end(), met.begin(), met.end());
+      awaited_.insert(awaited_.end(), met.begin(), met.end());
   }
   DatabaseSet databases = transaction.marks.empty() && locks_.met(requested.slot).empty() ? 0 : kEveryDatabase;
   for (const protocol::QueuedCommand& command : transaction.commands)
@@ -311,8 +227,8 @@ std::optional<uint64_t> Store::line_up(const protocol::Transaction& transaction,
 std::optional<uint64_t> Store::line_up(const RequestContext& requested, Use use, DatabaseSet databases) {
   const Slot slot = requested.slot;
   locks_.hide_expired(slot, chains_.execution_time(slot, requested.now));
-  if (locks_.is_free(slot, key_hashes_, use, databases)) return std::nullopt;
-  return locks_.join(slot, key_hashes_, use, {}, databases);
+  if (locks_.is_free(slot, awaited_, use, databases)) return std::nullopt;
+  return locks_.join(slot, awaited_, use, {}, databases);
 }
 
 bool Store::may_go(Slot slot, uint64_t ticket, Millis now) {
@@ -323,70 +239,73 @@ bool Store::may_go(Slot slot, uint64_t ticket, Millis now) {
 // ---- commands -------------------------------------------------------------------------------------------------------
 
 // The bound follows from what the engine promises of ops (Database::execute).
-bool Store::fits_record(const Execution& execution) const {
+bool Store::fits_record(const Execution& execution, const RequestKeys& keys) const {
   static_assert(kShortRequestBytesMax * 3 * (1 + kAroundArgBytes) <= kOpsBytesMax);
   if (execution.bytes != 0 && execution.bytes <= kShortRequestBytesMax) return true;
   uint64_t bytes = bytes_of(execution.args);
-  for (const size_t position : key_positions_) bytes += 2 * (execution.args[position].size() + kAroundArgBytes);
+  for (const std::string_view key : keys.names()) bytes += 2 * (key.size() + kAroundArgBytes);
   return bytes <= kOpsBytesMax;
 }
 
 // Without further arguments, the work of a read follows from the size of the value alone.
-bool Store::reads_small_value(const Execution& execution) const {
-  return execution.args.size() == 2 && key_hashes_.size() == 1 && protocol::reads_named_keys(*execution.command) &&
-         database_->is_small({key_hashes_.front(), execution.slot, execution.db}, execution.args[1]);
+bool Store::reads_small_value(const Execution& execution, const RequestKeys& keys) const {
+  return execution.args.size() == 2 && keys.hashes().size() == 1 && protocol::reads_named_keys(*execution.command) &&
+         database_->is_small({keys.hashes().front(), execution.slot, execution.db}, execution.args[1]);
 }
 
-[[gnu::always_inline]] inline bool Store::may_take_long(const Execution& execution) const {
+[[gnu::always_inline]] inline bool Store::may_take_long(const Execution& execution, const RequestKeys& keys) const {
   bool reads_string = execution.command->has(protocol::kLongWithString);
   if (execution.args.size() > 3) {
     if (may_reply_much(*database_, memory.budget(), execution)) return true;
     reads_string = reads_string || protocol::may_compare_digest(*execution.command, execution.args);
   }
   if (reads_string && database_->is_long_string(execution.slot, execution.args[1], execution.db)) return true;
-  return (is_long(*execution.command, execution.args) && !reads_small_value(execution)) ||
+  return (is_long(*execution.command, execution.args) && !reads_small_value(execution, keys)) ||
          execution.bytes > kShortRequestBytesMax ||
          (database_->may_have_long_elements(execution.slot, execution.db) &&
           execution.command->id != protocol::CommandId::get &&
           named_bytes(*database_, execution) > engine::kPacedBytes);
 }
 
-[[gnu::noinline]] bool Store::has_refused_name(const protocol::CommandSpec& command,
-                                               std::span<const std::string_view> args, Slot slot, uint8_t db) {
-  const auto is_long_name = [](std::string_view arg) { return arg.size() > protocol::kPlacementKeyBytesMax; };
-  if (!protocol::may_write(command) || protocol::publishes(command) || std::ranges::none_of(args, is_long_name))
-    return false;
-  key_positions_.clear();
-  protocol::key_positions(command, args, key_positions_);
-  return std::ranges::any_of(key_positions_, [&](size_t position) {
-    return is_refused_name(*database_, rules_.placement, slot, db, args[position]);
-  });
+[[gnu::noinline]] Store::Outcome Store::turn_away(const RequestContext& requested, RequestKeys::At at) {
+  switch (at) {
+    case RequestKeys::At::arriving:
+      return Outcome::arriving;
+    case RequestKeys::At::refused:
+      committer.refuse(requested, protocol::kPatternIsBeingAdded);
+      return Outcome::taken;
+    case RequestKeys::At::here:
+    case RequestKeys::At::elsewhere:
+    case RequestKeys::At::apart:
+    case RequestKeys::At::held_back:
+      break;
+  }
+  ASSERT(at != RequestKeys::At::here, "a request whose keys are here is executed");
+  return Outcome::not_served;
 }
 
-bool Store::execute(const Execution& execution) {
+Store::Outcome Store::execute(const Execution& execution, RequestKeys& keys) {
   ASSERT(chains_.heads(execution.slot, 0) && !busy.contains(execution.slot),
          "commands run at the head, one after the other");
-  if (!find_keys(execution)) return refuse_overdue(execution, *execution.command, execution.args);
-  if (touches_unknown_keys(*execution.command)) key_hashes_.clear();  // any key of the slot
+  if (keys.admit_command() != RequestKeys::At::here) return turn_away(execution, keys.at());
   if (execution.command->id == protocol::CommandId::watch) {
-    watch(execution);
-  } else if (!execution.key_hash &&
-             has_refused_name(*execution.command, execution.args, execution.slot, execution.db)) {
+    watch(execution, keys);
+  } else if (!execution.key_hash && keys.has_refused_name()) {
     committer.refuse(execution, protocol::kTooLongForPattern);  // look_ahead_at() leaves a long key without its hash
   } else if (execution.command->has(protocol::kDenyOom) &&
              !memory.admits(execution.slot, stored_bytes(execution, bytes_of(execution.args)),
                             [&] { return memory.is_for_cache(*execution.command, execution.args, execution.db); })) {
     committer.refuse(execution, memory.error());
-  } else if (!fits_record(execution)) {
+  } else if (!fits_record(execution, keys)) {
     memory.count_too_large();
     committer.refuse(execution, kCommandTooLong);
-  } else if (execution.waiter == 0 || has_turn(execution)) {
-    run(execution);
+  } else if (execution.waiter == 0 || has_turn(execution, keys)) {
+    run(execution, keys);
   }
-  return true;
+  return Outcome::taken;
 }
 
-bool Store::has_turn(const Execution& execution) {
+bool Store::has_turn(const Execution& execution, const RequestKeys& keys) {
   const BlockingCommands::Turn turn = blocking.line_up(execution);
   if (turn == BlockingCommands::Turn::refused) committer.refuse(execution, kTooManyWait);
   if (turn == BlockingCommands::Turn::found) committer.answer(execution, 0, ":1\r\n");
@@ -396,23 +315,23 @@ bool Store::has_turn(const Execution& execution) {
   protocol::ReplyWriter(reply_, execution.resp).null_array();
   RequestContext untried = execution;
   untried.waiter = 0;
-  committer.settle(untried, execution.now, ops_, key_hashes_, reply_);
+  committer.settle(untried, execution.now, ops_, keys.hashes(), reply_);
   return false;
 }
 
-[[gnu::always_inline]] inline void Store::run(const Execution& execution) {
+[[gnu::always_inline]] inline void Store::run(const Execution& execution, RequestKeys& keys) {
   const std::array here = {protocol::SlotRange{execution.slot, execution.slot}};
   engine::ExecContext context = context_for(execution);
-  if (may_take_long(execution)) return executions.start(execution, context, key_hashes_, false);
+  if (may_take_long(execution, keys)) return executions.start(execution, context, keys.hashes(), false);
   context.slots = here;  // for FLUSHALL
   context.may_keep_results = true;
   if (!protocol::runs_script(*execution.command)) context.key_hash = execution.key_hash;
-  if (!run_and_reply(execution, context)) committer.settle(execution, context.now, ops_, key_hashes_, reply_);
+  if (!run_and_reply(execution, keys, context)) committer.settle(execution, context.now, ops_, keys.hashes(), reply_);
 }
 
 // A read writes its reply into its connection's output, unless that may become too large to be copied out again.
 // GET and MGET leave long strings where they are stored, in either case.
-[[gnu::always_inline]] inline bool Store::run_and_reply(const Execution& execution,
+[[gnu::always_inline]] inline bool Store::run_and_reply(const Execution& execution, const RequestKeys& keys,
                                                         const engine::ExecContext& context) {
   const bool is_plain = execution.command->has(protocol::kReadonly) && execution.number == 0 && execution.waiter == 0 &&
                         !execution.tracks;
@@ -424,94 +343,77 @@ bool Store::has_turn(const Execution& execution) {
   protocol::ReplyWriter writer(out != nullptr ? *out : reply_, execution.resp, is_plain ? &lent_ : nullptr);
   const size_t begin = writer.out().size();
   database_->execute(*execution.command, execution.args, context, writer, ops_);
-  if (!lent_.empty()) return reply_split(execution, out, begin);
+  if (!lent_.empty()) return reply_split(execution, keys, out, begin);
   const size_t bytes = writer.out().size() - begin;
   statistics.note(execution.slot, execution.command->id, execution.bytes, bytes);
   if (out == nullptr) return false;
-  const bool leaves = ops_.empty() && bytes <= kCopiedBytesMax && chains_.rests_on(execution.slot, key_hashes_) == 0;
+  const bool leaves = ops_.empty() && bytes <= kCopiedBytesMax && chains_.rests_on(execution.slot, keys.hashes()) == 0;
   if (!leaves) reply_.assign(*out, begin);
   execution.to.receiver->end_reply(execution, *out, begin, leaves);
   return leaves;
 }
 
 // [sent-from-storage]
-[[gnu::noinline]] bool Store::reply_split(const Execution& execution, std::string* out, size_t begin) {
+[[gnu::noinline]] bool Store::reply_split(const Execution& execution, const RequestKeys& keys, std::string* out,
+                                          size_t begin) {
   const protocol::SplitReply reply = lent_.take(out != nullptr ? *out : reply_, begin);
   if (out != nullptr) execution.to.receiver->end_reply(execution, *out, begin, false);
   statistics.note(execution.slot, execution.command->id, execution.bytes, reply.size());
   if (reply_.capacity() > kCopiedBytesMax) reply_.shrink_to_fit();
-  const bool must_wait = !ops_.empty() || chains_.rests_on(execution.slot, key_hashes_) != 0;  // [reply-waits]
+  const bool must_wait = !ops_.empty() || chains_.rests_on(execution.slot, keys.hashes()) != 0;  // [reply-waits]
   if (!must_wait && execution.to.receiver->send_split(execution, reply)) return true;
   reply_ = reply.joined();
   return false;
 }
 
-// Only a head knows whether a key with two slots is served, and in which of them [heads-read-moving-keys].
-[[gnu::noinline]] bool Store::needs_head_in_change(const Execution& execution) {
-  if (rules_.placement.holds_keys_back()) return true;
-  key_positions_.clear();
-  protocol::key_positions(*execution.command, execution.args, key_positions_);
-  return std::ranges::any_of(key_positions_, [&](size_t at) {
-    return arrivals.may_be_elsewhere(execution.slot, execution.args[at], execution.db);
-  });
-}
-
-bool Store::read(const Execution& execution, Millis margin) {
+bool Store::read(const Execution& execution, RequestKeys& keys, Millis margin) {
   ASSERT(chains_.view(execution.slot).active, "a member of the chain reads");
   ASSERT(execution.command->has(protocol::kReadonly), "only the head writes");
-  if (rules_.placement.changing() && needs_head_in_change(execution)) return false;
-  if (!find_keys(execution)) return false;
-  if (locks_.any(execution.slot) && locks_.hides(execution.slot, key_hashes_)) return false;
+  if (locks_.any(execution.slot) && locks_.hides(execution.slot, keys.hashes())) return false;
   engine::ExecContext context = context_for(execution);
   context.at_head = false;
   const bool some_expire =
       database_->earliest_deadline() - margin <= context.now;  // most times no key has to be looked at
-  for (const size_t position : key_positions_) {
+  for (const std::string_view key : keys.names()) {
     if (!some_expire) break;
-    const Millis deadline = database_->deadline_of(execution.slot, execution.args[position], execution.db);
+    const Millis deadline = database_->deadline_of(execution.slot, key, execution.db);
     if (deadline - margin <= context.now) return false;
   }
-  if (may_take_long(execution)) {
+  if (may_take_long(execution, keys)) {
     if (memory.evicts() && may_reply_much(*database_, memory.budget(), execution))
-      eviction.note_member_read(execution.slot, key_hashes_);
-    executions.start(execution, context, key_hashes_, true);
+      eviction.note_member_read(execution.slot, keys.hashes());
+    executions.start(execution, context, keys.hashes(), true);
     return true;
   }
-  const bool replied = run_and_reply(execution, context);
+  const bool replied = run_and_reply(execution, keys, context);
   ASSERT(ops_.empty(), "a read of keys that have not expired changes nothing");
   ++member_reads_;
-  if (memory.evicts() && counts_as_use(*execution.command)) eviction.note_member_read(execution.slot, key_hashes_);
-  if (!replied) committer.reply_when(execution.slot, committer.rests_on(execution, key_hashes_), execution.to, reply_);
+  if (memory.evicts() && counts_as_use(*execution.command)) eviction.note_member_read(execution.slot, keys.hashes());
+  if (!replied)
+    committer.reply_when(execution.slot, committer.rests_on(execution, keys.hashes()), execution.to, reply_);
   return true;
 }
 
 // ---- WATCH and EXEC -------------------------------------------------------------------------------------------------
 
 // Expired keys are removed first, so that the removal does not count as a change of the key.
-void Store::watch(const Execution& execution) {
+void Store::watch(const Execution& execution, const RequestKeys& keys) {
   const Slot slot = execution.slot;
   const Millis now = chains_.execution_time(slot, execution.now);
-  expire_watched(slot, key_hashes_, now);
-  const Sequence needs = chains_.rests_on(slot, key_hashes_);
+  expire_watched(slot, keys.hashes(), now);
+  const Sequence needs = chains_.rests_on(slot, keys.hashes());
   reply_.clear();
   protocol::ReplyWriter(reply_, execution.resp)
-      .bulk(watches.watch(execution, key_hashes_, needs, expiry_stop.limit(now)));
+      .bulk(watches.watch(execution, keys.hashes(), needs, expiry_stop.limit(now)));
   committer.reply_when(slot, needs, execution.to, reply_);
 }
 
-std::string Store::refusal(const protocol::Transaction& transaction, const RequestContext& requested) {
-  std::string error;
-  const KeysAt keys = find_keys(transaction, requested.slot, error);
-  if (!error.empty()) return error;
-  ASSERT(keys != KeysAt::unsettled, "that was asked before");
-  if (keys != KeysAt::here) return std::string(keys == KeysAt::apart ? protocol::errors::kCrossSlot : kOtherRules);
+std::string Store::refusal(const protocol::Transaction& transaction, const RequestContext& requested,
+                           const RequestKeys& keys) {
+  if (keys.forbidden() != nullptr) return concat("ERR '", keys.forbidden()->name, "' is not allowed in a transaction");
+  if (keys.has_refused_name()) return concat(protocol::errors::kExecAbort, protocol::kTooLongForPattern);
   uint64_t bytes = 0;
-  for (const protocol::QueuedCommand& command : transaction.commands) {
-    if (has_refused_name(*command.spec, command.args, requested.slot, command.db)) {
-      return concat(protocol::errors::kExecAbort, protocol::kTooLongForPattern);
-    }
-    bytes += bytes_of(command.args);
-  }
+  for (const protocol::QueuedCommand& command : transaction.commands) bytes += bytes_of(command.args);
   const auto is_for_cache = [&] {
     return std::ranges::all_of(transaction.commands, [this](const protocol::QueuedCommand& command) {
       return memory.is_for_cache(*command.spec, command.args, command.db);
@@ -521,18 +423,20 @@ std::string Store::refusal(const protocol::Transaction& transaction, const Reque
   return concat(protocol::errors::kExecAbort, memory.error());
 }
 
-bool Store::execute(const protocol::Transaction& transaction, const RequestContext& requested) {
+Store::Outcome Store::execute(const protocol::Transaction& transaction, const RequestContext& requested,
+                              RequestKeys& keys) {
   ASSERT(chains_.heads(requested.slot, 0) && !busy.contains(requested.slot),
          "transactions run at the head, one by one");
-  if (unsettled(transaction)) {
-    return std::ranges::any_of(transaction.commands,
-                               [&](const auto& one) { return refuse_overdue(requested, *one.spec, one.args); });
+  const RequestKeys::At at = keys.admit_transaction();
+  const bool is_misplaced = at == RequestKeys::At::elsewhere || at == RequestKeys::At::apart;
+  if (is_misplaced && !requested.may_span) {
+    committer.refuse(requested, at == RequestKeys::At::apart ? protocol::errors::kCrossSlot : kOtherRules);
+    return Outcome::taken;
   }
-  if (const std::string why = refusal(transaction, requested); !why.empty()) {
-    const bool is_misplaced = why == kOtherRules || why == protocol::errors::kCrossSlot;
-    if (is_misplaced && requested.may_span) return false;
+  if (at != RequestKeys::At::here) return turn_away(requested, at);
+  if (const std::string why = refusal(transaction, requested, keys); !why.empty()) {
     committer.refuse(requested, why);
-    return true;
+    return Outcome::taken;
   }
   const Slot slot = requested.slot;
   engine::ExecContext context = context_for(requested);
@@ -549,13 +453,13 @@ bool Store::execute(const protocol::Transaction& transaction, const RequestConte
     committer.answer(requested, committer.rests_on(requested, watched), reply_);
   } else if (is_long(transaction, requested.bytes) ||
              may_reply_much(*database_, memory.budget(), transaction, requested)) {
-    executions.start(transaction, requested, context, key_hashes_);
+    executions.start(transaction, requested, context, keys.hashes());
   } else {
     execute_all(*database_, transaction.commands, context, requested.resp, reply_, ops_);
     statistics.note(slot, protocol::CommandId::exec, requested.bytes, reply_.size());
-    committer.settle(requested, context.now, ops_, key_hashes_, reply_);
+    committer.settle(requested, context.now, ops_, keys.hashes(), reply_);
   }
-  return true;
+  return Outcome::taken;
 }
 
 // ---- what the chains ask --------------------------------------------------------------------------------------------

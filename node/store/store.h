@@ -1,6 +1,6 @@
 // The data of a node: its database, and the replication chains of its slots.
 //
-// At the head of a slot, the store finds the keys of a request, checks the request and executes it. At the other
+// At the head of a slot, the store checks a request, whose keys the caller has resolved, and executes it. At the other
 // members of the chain, it applies the records that the head sends, and it may answer reads. Everything else is the job
 // of one of its components, which are listed at the end of the class. A reply goes to the ReplyReceiver that the
 // request names.
@@ -14,6 +14,7 @@
 #include "node/execution/known_scripts.h"
 #include "node/keys/fallback_audit.h"
 #include "node/keys/provisional_changes.h"
+#include "node/keys/request_keys.h"
 #include "node/store/defragmenter.h"
 #include "node/store/eviction.h"
 #include "node/store/expiry_stop.h"
@@ -43,38 +44,45 @@ class Store final : private ChainObserver {
   void look_ahead_at(std::span<session::ParsedRequest> requests) const;
   // Whether execute() runs the command.
   [[nodiscard]] static bool executes(protocol::CommandId id);
+  // The caller keeps it, and resolves each try of a request with it. It must not outlive the store. REQUIRES for the
+  // functions below that take `keys`: they were resolved for that request, and no other request has run since.
+  [[nodiscard]] RequestKeys make_request_keys() { return RequestKeys(database_, rules_, arrivals); }
   // Whether the request has to wait for locked keys: then it is in line, and this is its ticket (TransactionLocks). Ask
   // before execute(), unless the request has waited and may go.
-  [[nodiscard]] std::optional<uint64_t> line_up(const Execution& execution);
+  [[nodiscard]] std::optional<uint64_t> line_up(const Execution& execution, const RequestKeys& keys);
   [[nodiscard]] std::optional<uint64_t> line_up(const protocol::Transaction& transaction,
-                                                const RequestContext& requested);
+                                                const RequestContext& requested, const RequestKeys& keys);
   // Whether the request with this ticket can use its keys when it is executed at the wall time `now`.
   [[nodiscard]] bool may_go(Slot slot, uint64_t ticket, Millis now);
 
-  // Runs the command. Its reply is sent now, or when the records that it depends on are committed. Returns
-  // false, and does nothing, when the placement rules put one of its keys into another slot, or when a change of the
-  // rules that is in progress holds one back (MovedKeysGate, ArrivingKeys). What takes long may be
-  // suspended: then the slot is busy. REQUIRES: chains().heads(slot, 0), it is not busy, the arity fits,
+  enum class Outcome : uint8_t {
+    taken,       // it has run, is suspended, or is refused with an error
+    not_served,  // a key is in another slot, or a change of the placement rules holds it back (MovedKeysGate)
+    arriving,    // it has to wait for keys, which are wanted now (ArrivingKeys)
+  };
+
+  // Runs the command. Its reply is sent now, or when the records that it depends on are committed. What takes long may
+  // be suspended: then the slot is busy. REQUIRES: chains().heads(slot, 0), it is not busy, the arity fits,
   // executes(command).
-  [[nodiscard]] bool execute(const Execution& execution);
+  [[nodiscard]] Outcome execute(const Execution& execution, RequestKeys& keys);
 
   // Runs all commands of a transaction, with no other command in between and as one record [one-record]. When a watched
-  // key may have changed, it runs none of them and the reply is null. Returns false while a change of the placement
-  // rules would move a key. It does so too for a key in another slot, if the sender can route the transaction again.
-  // Other senders get an error. It may be suspended as well. REQUIRES: chains().heads(slot, 0), it is not busy, and
-  // the named keys have arrived (ArrivingKeys).
-  [[nodiscard]] bool execute(const protocol::Transaction& transaction, const RequestContext& requested);
+  // key may have changed, it runs none of them and the reply is null. A key in another slot is `not_served` only if the
+  // sender can route the transaction again. Other senders get an error. It may be suspended as well. REQUIRES:
+  // chains().heads(slot, 0), and it is not busy.
+  [[nodiscard]] Outcome execute(const protocol::Transaction& transaction, const RequestContext& requested,
+                                RequestKeys& keys);
 
-  // See BlockingCommands::wait_again(). The client is woken if its keys are in another slot by now.
-  void wait_again(const Execution& execution);
+  // See BlockingCommands::wait_again(). `at` is where its keys are by now. The client is woken unless that is `here`.
+  void wait_again(const Execution& execution, RequestKeys::At at);
 
   // Answers a read at a member that is not the head, under its lease (CRAQ; Terrace and Freedman, 2009). When it reads
   // an uncommitted value, the reply waits until the value is committed. Returns false, and does nothing, when a key has
-  // expired by this member's clock or will within `margin`: only the head decides about expiry [head-expires]. The same
-  // when a key is not served here, as for execute(). It may be suspended as well, and is undone when a record comes for
-  // the slot. REQUIRES: chains().view(slot).active, it is not busy, the arity fits, Database::runs(command), and the
-  // command only reads.
-  [[nodiscard]] bool read(const Execution& execution, Millis margin);
+  // expired by this member's clock or will within `margin`: only the head decides about expiry [head-expires].
+  // It may be suspended as well, and is undone when a record comes for the slot. REQUIRES: chains().view(slot).active,
+  // it is not busy, the arity fits, Database::runs(command), the command only reads, and keys.resolve_at_member() has
+  // returned true.
+  [[nodiscard]] bool read(const Execution& execution, RequestKeys& keys, Millis margin);
   [[nodiscard]] uint64_t member_reads() const { return member_reads_; }  // that it has answered without being the head
   void count_member_read() { ++member_reads_; }
 
@@ -136,47 +144,28 @@ class Store final : private ChainObserver {
   void look_ahead_at_elements(std::span<const session::ParsedRequest> requests) const;
 
   void dismiss_misplaced_waiters();
-  [[nodiscard]] bool needs_head_in_change(const Execution& execution);
 
-  // The place of a command's keys by the placement rules [agreed-slot].
-  enum class KeysAt : uint8_t {
-    here,       // in the slot of the request
-    elsewhere,  // all in another slot: the sender knows other rules
-    apart,      // in several slots
-    unsettled,  // a change of the rules in progress would move one of them
-  };
-  // Finds the keys of the command, and adds their hashes to key_hashes_ as long as they are `here`.
-  [[nodiscard]] KeysAt find_keys(const protocol::CommandSpec& command, std::span<const std::string_view> args,
-                                 Slot slot);
-  // Sets key_hashes_ and key_positions_. Returns whether all keys are `here`.
-  [[nodiscard]] bool find_keys(const Execution& execution);
-  // The same for all keys of a transaction. With an `error` it cannot be executed anywhere.
-  [[nodiscard]] KeysAt find_keys(const protocol::Transaction& transaction, Slot slot, std::string& error);
-  // Whether a change of the placement rules in progress would move one of the transaction's keys.
-  [[nodiscard]] bool unsettled(const protocol::Transaction& transaction);
-  // Answers the request and returns true, if the command has a key that may wait no longer for a new lock pattern.
-  [[nodiscard]] bool refuse_overdue(const RequestContext& requested, const protocol::CommandSpec& command,
-                                    std::span<const std::string_view> args);
-  // The error when the transaction cannot be executed; else empty. Fills key_hashes_.
-  [[nodiscard]] std::string refusal(const protocol::Transaction& transaction, const RequestContext& requested);
+  // Ends the try of a request whose keys are not `here`.
+  [[nodiscard]] Outcome turn_away(const RequestContext& requested, RequestKeys::At at);
+  // The error when a transaction whose keys are `here` cannot be executed; else empty.
+  [[nodiscard]] std::string refusal(const protocol::Transaction& transaction, const RequestContext& requested,
+                                    const RequestKeys& keys);
   [[nodiscard]] std::optional<uint64_t> line_up(const RequestContext& requested, TransactionLocks::Use use,
-                                                DatabaseSet databases);  // for key_hashes_
-  // Whether the command's ops fit a record. REQUIRES: find_keys() has found its keys.
-  [[nodiscard]] bool fits_record(const Execution& execution) const;
-  // Whether it may look at so many elements that it gets a stack of its own. REQUIRES: find_keys() has found its keys.
-  [[nodiscard]] bool may_take_long(const Execution& execution) const;
-  [[nodiscard]] bool reads_small_value(const Execution& execution) const;
+                                                DatabaseSet databases);  // for awaited_
+  // Whether the command's ops fit a record.
+  [[nodiscard]] bool fits_record(const Execution& execution, const RequestKeys& keys) const;
+  // Whether it may look at so many elements that it gets a stack of its own.
+  [[nodiscard]] bool may_take_long(const Execution& execution, const RequestKeys& keys) const;
+  [[nodiscard]] bool reads_small_value(const Execution& execution, const RequestKeys& keys) const;
   // Whether a blocking command may take elements now. If not, it is answered, or has come early.
-  [[nodiscard]] bool has_turn(const Execution& execution);
-  void run(const Execution& execution);  // after all checks
-  // Whether the command may write, and names a key that cannot be created [long-lock-names].
-  [[nodiscard]] bool has_refused_name(const protocol::CommandSpec& command, std::span<const std::string_view> args,
-                                      Slot slot, uint8_t db);
+  [[nodiscard]] bool has_turn(const Execution& execution, const RequestKeys& keys);
+  void run(const Execution& execution, RequestKeys& keys);  // after all checks
   // Returns whether the reply has left. Else it is in reply_, and the ops are in ops_.
-  [[nodiscard]] bool run_and_reply(const Execution& execution, const engine::ExecContext& context);
+  [[nodiscard]] bool run_and_reply(const Execution& execution, const RequestKeys& keys,
+                                   const engine::ExecContext& context);
   // The rest of that, for a reply with lent strings. Its outline is in `out`, or else in reply_, from `begin` on.
-  [[nodiscard]] bool reply_split(const Execution& execution, std::string* out, size_t begin);
-  void watch(const Execution& execution);
+  [[nodiscard]] bool reply_split(const Execution& execution, const RequestKeys& keys, std::string* out, size_t begin);
+  void watch(const Execution& execution, const RequestKeys& keys);
   // Removes those of these keys that have expired. A watch version also notices the expiry of a key that stays.
   void expire_watched(Slot slot, std::span<const uint64_t> key_hashes, Millis now);
 
@@ -196,8 +185,7 @@ class Store final : private ChainObserver {
   std::string reply_;
   protocol::LentStrings lent_;
   engine::Ops ops_;
-  std::vector<uint64_t> key_hashes_;
-  std::vector<size_t> key_positions_;
+  std::vector<uint64_t> awaited_;  // the keys for which a request lines up; empty for the whole slot
 
  public:
   // The components. Each uses only those before it.

@@ -9,6 +9,7 @@
 #include "engine/script/host.h"
 #include "node/keys/keys_in_doubt.h"
 #include "node/keys/long_names.h"
+#include "node/keys/request_keys.h"
 #include "node/limits/reply_limit.h"
 #include "node/store/prepared_writes.h"
 
@@ -361,9 +362,7 @@ void Branch::lock_named(const Step& step, const engine::ParsedStep& parsed, Part
       continue;
     }
     if (store_.rules().refuses(key)) give_up(Verdict::refused, protocol::kPatternIsBeingAdded);
-    if (store_.rules().holds_back(key) || placement.makes_lock(key) || placement.slot_of(key) != step.slot) {
-      give_up(Verdict::moved);
-    }
+    if (locate_key(store_.rules(), key, step.slot).at != KeyAt::here) give_up(Verdict::moved);
     own.push_back(key);
   }
   const bool whole_slot = parsed.command != nullptr && protocol::covers_keyspace(*parsed.command);

@@ -3,6 +3,7 @@
 #include <deque>
 #include <initializer_list>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -42,7 +43,8 @@ class Head final : public ReplyReceiver, private AnswerSink {
     Execution execution{requested(db), protocol::find_command(args), args};
     execution.slot = protocol::slot_of(args.at(1));
     execution.number = number;
-    return answer_to([&] { REQUIRE(store.execute(execution)); });
+    request_keys.resolve(execution);
+    return answer_to([&] { REQUIRE(store.execute(execution, request_keys) == Store::Outcome::taken); });
   }
   // The mark that WATCH of these keys is answered.
   std::string watch(std::string_view keys) {
@@ -64,7 +66,8 @@ class Head final : public ReplyReceiver, private AnswerSink {
     RequestContext from = requested(0);
     from.slot = slot;
     from.number = number;
-    return answer_to([&] { REQUIRE(store.execute(*transaction, from)); });
+    request_keys.resolve(*transaction, slot);
+    return answer_to([&] { REQUIRE(store.execute(*transaction, from, request_keys) == Store::Outcome::taken); });
   }
   void acknowledge() {
     const Sequence applied = store.chains().applied(slot);
@@ -88,6 +91,7 @@ class Head final : public ReplyReceiver, private AnswerSink {
 
   SeededRandom random{1};
   Store store{random};
+  RequestKeys request_keys = store.make_request_keys();
   const Slot slot = protocol::slot_of("{t}");  // of all keys here
   Millis now = 1'700'000'000'000;
   std::vector<std::string> replies;
@@ -154,6 +158,32 @@ class Head final : public ReplyReceiver, private AnswerSink {
 };
 
 }  // namespace
+
+TEST_CASE("RequestKeys.resolve: finds the place of the keys, and whether they stand for the whole slot") {
+  Head head;
+  RequestKeys& keys = head.request_keys;
+  const auto resolve = [&](const std::vector<std::string_view>& args, std::optional<uint64_t> key_hash) {
+    Execution execution;
+    execution.slot = head.slot;
+    execution.command = protocol::find_command(args);
+    execution.args = args;
+    execution.key_hash = key_hash;
+    keys.resolve(execution);
+    return keys.admit_command();
+  };
+  CHECK(resolve({"MGET", "{u}a", "{u}b"}, std::nullopt) == RequestKeys::At::elsewhere);
+  CHECK(resolve({"MGET", "{t}a", "{u}b"}, std::nullopt) == RequestKeys::At::apart);
+  REQUIRE(resolve({"SORT", "{t}a"}, std::nullopt) == RequestKeys::At::here);
+  CHECK(keys.whole_slot());
+  CHECK(keys.hashes().empty());
+  REQUIRE(resolve({"MGET", "{t}a", "{t}b"}, std::nullopt) == RequestKeys::At::here);
+  CHECK_FALSE(keys.whole_slot());
+  CHECK(keys.hashes().size() == 2);
+  REQUIRE(resolve({"GET", "{t}c"}, uint64_t{7}) == RequestKeys::At::here);
+  REQUIRE(keys.hashes().size() == 1);
+  CHECK(keys.hashes().front() == 7);
+  CHECK(keys.names().size() == 1);
+}
 
 TEST_CASE("Store.transaction: all its ops are one record with one number", "[one-record]") {
   Head head({kHead, kTail});
