@@ -115,7 +115,7 @@ bool LocalReads::answer(const auto& request, session::LocalRead read, Args logge
 [[gnu::noinline]] bool LocalReads::try_read(const session::ClientTransaction& transaction) {
   constexpr std::array<std::string_view, 1> kExec = {"EXEC"};
   if (transaction.writes || !transaction.alone || !admits(transaction, transaction.payload.size())) return false;
-  const Result<protocol::Transaction> parsed = protocol::parse_transaction(transaction.payload, transaction.db);
+  const Result<protocol::Transaction>& parsed = transaction.lazy->parsed();
   if (!parsed.ok() || !parsed->marks.empty() || parsed->commands.empty()) return false;
   commands_.clear();
   keys_.clear();

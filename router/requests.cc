@@ -168,14 +168,10 @@ void Requests::start_operations() {
     const std::string payload = single_transaction(request.bytes);
     const uint16_t flags = flags_of(request) | protocol::kRequestSingle;
     const Place first = plan_.kind == Plan::Kind::one_place ? plan_.place : kLockPlace;
-    return submit_guarded(request.guard, {home_for(first),
-                                          request.db,
-                                          flags,
-                                          payload,
-                                          {request.ticket},
-                                          deadline,
-                                          request.alone,
-                                          request.names_client ? request.ticket.client : 0});
+    Dispatcher::Submission guarded{home_for(first), request.db, flags, payload, {request.ticket}, deadline};
+    guarded.alone = request.alone;
+    if (request.names_client) guarded.client = request.ticket.client;
+    return submit_guarded(request.guard, guarded, protocol::LazyTransaction(payload, request.db));
   }
   if (request.blocks && can_wait(plan_, command)) return begin_alone<Blocking>(request, deadline, plan_, waiting_keys_);
   if (is_new(request) && lines_.has_transactions(request.ticket.client) && plan_.kind != Plan::Kind::spans &&
@@ -222,19 +218,22 @@ void Requests::fail(const Recipient& to) {
 }
 
 std::vector<Place> Requests::places_of(const Dispatcher::Submission& request) {
+  if ((request.flags & protocol::kRequestTransaction) != 0)
+    return places_of_transaction(request.place, protocol::LazyTransaction(request.bytes, request.db));
   std::vector<Place> places = {request.place};
-  const auto add_planned = [&] { std::ranges::copy(plan_.places(), std::back_inserter(places)); };
-  if ((request.flags & protocol::kRequestTransaction) == 0) {
-    route_again(request.bytes);
-    add_planned();
-    return places;
-  }
-  const Result<protocol::Transaction> parsed = protocol::parse_transaction(request.bytes, request.db);
+  route_again(request.bytes);
+  std::ranges::copy(plan_.places(), std::back_inserter(places));
+  return places;
+}
+
+std::vector<Place> Requests::places_of_transaction(Place first, const protocol::LazyTransaction& lazy) {
+  std::vector<Place> places = {first};
+  const Result<protocol::Transaction>& parsed = lazy.parsed();
   if (!parsed.ok()) return places;
   for (const protocol::QueuedCommand& queued : parsed->commands) {
     plan_.keys.clear();
     route(*queued.spec, queued.args, placing(), plan_);
-    if (!plan_.keys.empty()) add_planned();
+    if (!plan_.keys.empty()) std::ranges::copy(plan_.places(), std::back_inserter(places));
   }
   return places;
 }
@@ -302,15 +301,16 @@ bool Requests::writes_data(const protocol::CommandSpec& command) const {
   return plan_.kind != Plan::Kind::refused;
 }
 
-// REQUIRES: the request is a transaction, and its place a slot.
-void Requests::submit_guarded(std::string_view guard_name, Dispatcher::Submission request) {
+// REQUIRES: the request is the transaction in `lazy`, and its place is a slot.
+void Requests::submit_guarded(std::string_view guard_name, Dispatcher::Submission request,
+                              const protocol::LazyTransaction& lazy) {
   const protocol::ConnectionGuard guard = *protocol::parse_guard_name(guard_name);
   if (placing().place_of(guard.name) != kLockPlace) {
     return clients_.complete(request.to.ticket, protocol::error_reply(protocol::not_a_lock(guard.name)));
   }
   if ((request.flags & protocol::kRequestTracks) != 0) clients_.tracking().distrust(request.to.ticket);
-  const std::string payload = GuardedWrite::with_guard(guard, request.bytes);
-  request.bytes = eval_texts_.with_texts(payload, request.db, std::nullopt);
+  const std::string payload = GuardedWrite::with_guard(guard, eval_texts_.with_texts(lazy, std::nullopt));
+  request.bytes = payload;
   request.flags = lone_spanning_flags(request);
   submit_alone<GuardedWrite>(request);
 }
@@ -378,7 +378,10 @@ void Requests::transaction(const session::ClientTransaction& transaction) {
   if (transaction.spans) flags = spanning_flags(flags);
   Dispatcher::Submission request{transaction.place,   transaction.db,       flags,
                                  transaction.payload, {transaction.ticket}, deadline()};
-  if (outages_.is_failing(client) && fails_now(transaction.ticket, places_of(request), request.deadline)) return;
+  const protocol::LazyTransaction& lazy = *transaction.lazy;
+  if (outages_.is_failing(client) &&
+      fails_now(transaction.ticket, places_of_transaction(request.place, lazy), request.deadline))
+    return;
   if (transaction.names_client) request.client = client;
   if (transaction.writes) request.rank = session::Rank::transaction;
   if (transaction.publishes)
@@ -386,17 +389,17 @@ void Requests::transaction(const session::ClientTransaction& transaction) {
   if (!transaction.guard.empty() && transaction.writes && (is_slot(transaction.place) || transaction.runs_scripts)) {
     request.alone = transaction.alone;
     if (!is_slot(request.place)) request.place = served_slot();
-    return backpressure_.throttle(client, [&] { submit_guarded(transaction.guard, request); });
+    return backpressure_.throttle(client, [&] { submit_guarded(transaction.guard, request, lazy); });
   }
   if (transaction.runs_scripts) {
     const std::optional<Place> place = transaction.spans ? std::nullopt : std::optional(transaction.place);
-    request.bytes = eval_texts_.with_texts(request.bytes, request.db, place);
+    request.bytes = eval_texts_.with_texts(lazy, place);
   }
   if (transaction.spans || dispatcher_.joint_reads().has_snapshots(client)) {
     request.flags = spanning_flags(flags);
     request.alone = transaction.alone;
     if (!is_slot(request.place)) request.place = served_slot();
-    return submit_spanning(request, nullptr);
+    return submit_spanning(request, lazy, nullptr);
   }
   if (lines_.has_transactions(client)) return lines_.add({Needs::earlier_sent, request});
   request.alone = transaction.runs_scripts && transaction.alone;  // scripts may use keys of other slots
@@ -423,21 +426,23 @@ void Requests::submit_alone(const Dispatcher::Submission& request) {
 void Requests::start_spanning(const session::ClientRequest& request, Micros deadline) {
   const uint16_t flags = spanning_flags(flags_of(request) | protocol::kRequestSingle);
   const auto payload = offer(single_transaction(request.bytes));
+  const protocol::LazyTransaction lazy(*payload, request.db);
   const std::string_view whole =
-      protocol::runs_script(*request.command) ? eval_texts_.with_texts(*payload, request.db, std::nullopt) : *payload;
+      protocol::runs_script(*request.command) ? eval_texts_.with_texts(lazy, std::nullopt) : lazy.payload();
   const Place first = home_for(plan_.kind == Plan::Kind::split ? first_slot_of(plan_) : plan_.place);
   Dispatcher::Submission spanning{first, request.db, flags, whole, {request.ticket}, deadline};
   if (request.names_client) spanning.client = request.ticket.client;
   spanning.alone = request.alone;
-  if (is_new(request)) return submit_spanning(spanning, request.command);
-  if (!TrackedRead::try_begin(operations_, clients_, placing(), spanning)) submit_alone(spanning);
+  if (is_new(request)) return submit_spanning(spanning, lazy, request.command);
+  if (!TrackedRead::try_begin(operations_, clients_, placing(), spanning, lazy)) submit_alone(spanning);
 }
 
 // `command` is nullptr for a MULTI. REQUIRES: the request is the latest of its client.
-void Requests::submit_spanning(Dispatcher::Submission request, const protocol::CommandSpec* command) {
-  if (try_snapshot(request, placing(), dispatcher_, clients_, now_.mono)) return;
-  if (TrackedRead::try_begin(operations_, clients_, placing(), request)) return;
-  request.place = contended_keys_.choose_home(request.bytes, placing(), request.place);
+void Requests::submit_spanning(Dispatcher::Submission request, const protocol::LazyTransaction& lazy,
+                               const protocol::CommandSpec* command) {
+  if (try_snapshot(request, lazy, placing(), dispatcher_, clients_, now_.mono)) return;
+  if (TrackedRead::try_begin(operations_, clients_, placing(), request, lazy)) return;
+  request.place = contended_keys_.choose_home(lazy, request.bytes.size(), placing(), request.place);
   lines_.add({Needs::round, request, command});
 }
 

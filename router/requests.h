@@ -5,6 +5,9 @@
 // is routed again if it turns out that its keys belong to another slot or span several slots. A request that has to
 // wait for earlier ones of its client does so in the client's line (order/client_lines.h).
 //
+// The steps between an EXEC and its dispatch share one protocol::LazyTransaction, so they parse it at most once. A
+// request that is stored keeps only its bytes.
+//
 // Thread-safety: none. The constructor's arguments are not owned and must outlive this object. The constructor reads
 // only the settings, so the other arguments need not be constructed yet.
 #pragma once
@@ -131,9 +134,12 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   void start_spanning(const session::ClientRequest& request, Micros deadline);
   [[nodiscard]] Place home_for(Place place) const;
   [[nodiscard]] bool writes_data(const protocol::CommandSpec& command) const;  // REQUIRES: the request is in plan_
-  void submit_spanning(Dispatcher::Submission request, const protocol::CommandSpec* command);
+  [[nodiscard]] std::vector<Place> places_of_transaction(Place first, const protocol::LazyTransaction& lazy);
+  // REQUIRES: `lazy` has the commands of the request. It may lack the texts that EvalTexts has added.
+  void submit_spanning(Dispatcher::Submission request, const protocol::LazyTransaction& lazy,
+                       const protocol::CommandSpec* command);
   [[nodiscard]] uint16_t lone_spanning_flags(const Dispatcher::Submission& request) const;
-  void submit_guarded(std::string_view guard, Dispatcher::Submission request);
+  void submit_guarded(std::string_view guard, Dispatcher::Submission request, const protocol::LazyTransaction& lazy);
   template <class Kind = LoneRequest>
   void submit_alone(const Dispatcher::Submission& request);
   // REQUIRES: the request is in plan_.
@@ -153,9 +159,11 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
                                                      const protocol::CommandSpec& command) const;
   // ---- in requests_again.cc
   [[nodiscard]] bool is_misplaced(Place place, uint16_t flags, std::string_view bytes);
+  [[nodiscard]] bool is_transaction_misplaced(Place place, uint16_t flags, const protocol::LazyTransaction& lazy) const;
   [[nodiscard]] bool runs_alone(const Recipient& to) const;
   void reroute(const Dispatcher::Submission& request);
   void span(const Dispatcher::Submission& request);
+  void span_as(const Dispatcher::Submission& request, const protocol::LazyTransaction& lazy);
 
   session::Clients& clients_;
   Links& links_;

@@ -8,16 +8,20 @@
 namespace chainring::router {
 
 // The leader of a transaction over several slots finds the keys by its own rules, wherever it is.
+bool Requests::is_transaction_misplaced(Place place, uint16_t flags, const protocol::LazyTransaction& lazy) const {
+  if (!is_slot(place) || flags == spanning_flags(flags)) return false;
+  const Result<protocol::Transaction>& parsed = lazy.parsed();
+  ASSERT(parsed.ok(), "the session queues whole commands");
+  return std::ranges::any_of(parsed->commands, [&](const protocol::QueuedCommand& queued) {
+    const session::CommandPlacement where = placement(*queued.spec, queued.args);
+    return where.spans || (!where.anywhere && where.place != place);
+  });
+}
+
 bool Requests::is_misplaced(Place place, uint16_t flags, std::string_view bytes) {
-  if (place == kRingPlace || flags == spanning_flags(flags)) return false;
-  if ((flags & protocol::kRequestTransaction) != 0) {
-    const Result<protocol::Transaction> parsed = protocol::parse_transaction(bytes, 0);
-    ASSERT(parsed.ok(), "the session queues whole commands");
-    return is_slot(place) && std::ranges::any_of(parsed->commands, [&](const protocol::QueuedCommand& queued) {
-             const session::CommandPlacement where = placement(*queued.spec, queued.args);
-             return where.spans || (!where.anywhere && where.place != place);
-           });
-  }
+  if ((flags & protocol::kRequestTransaction) != 0)
+    return is_transaction_misplaced(place, flags, protocol::LazyTransaction(bytes, 0));
+  if (place == kRingPlace) return false;
   plan_.keys.clear();
   route_again(bytes);
   if (plan_.kind == Plan::Kind::one_place) return !plan_.keys.empty() && plan_.place != place;
@@ -54,21 +58,29 @@ void Requests::returned(const Dispatcher::Submission& request, Dispatcher::Retur
       return span(request);
     case Dispatcher::Return::declined:
       const bool is_command = (request.flags & protocol::kRequestSingle) != 0;
-      return submit_spanning(request, is_command ? &parse_again(only_command_of(request.bytes)) : nullptr);
+      const protocol::LazyTransaction lazy(request.bytes, request.db);
+      return submit_spanning(request, lazy, is_command ? &parse_again(only_command_of(request.bytes)) : nullptr);
   }
 }
 
 // The script's earlier attempt has left nothing behind. It begins again when all before it have been answered.
 void Requests::span(const Dispatcher::Submission& request) {
+  if ((request.flags & protocol::kRequestTransaction) != 0)
+    return span_as(request, protocol::LazyTransaction(request.bytes, request.db));
+  const std::string payload = single_transaction(request.bytes);
+  span_as(request, protocol::LazyTransaction(payload, request.db));
+}
+
+// REQUIRES: `lazy` is the request as a transaction.
+void Requests::span_as(const Dispatcher::Submission& request, const protocol::LazyTransaction& lazy) {
   if ((request.flags & protocol::kRequestTracks) != 0) clients_.tracking().distrust(request.to.ticket);
   const bool transaction = (request.flags & protocol::kRequestTransaction) != 0;
-  const std::string payload = transaction ? std::string(request.bytes) : single_transaction(request.bytes);
   plan_.keys.clear();
   if (!transaction) {
     const protocol::CommandSpec& command = route_again(request.bytes);
     if (protocol::runs_script(command)) spanning_scripts_.note_run(command, parser_.args()[1], request.place, true);
   }
-  const std::string whole(eval_texts_.with_texts(payload, request.db, std::nullopt));
+  const std::string whole(eval_texts_.with_texts(lazy, std::nullopt));
   Dispatcher::Submission again = request;
   again.place = home_for(request.place);
   again.flags = lone_spanning_flags(request) | (transaction ? 0 : uint16_t{protocol::kRequestSingle});
@@ -95,8 +107,12 @@ void Requests::reroute(const Dispatcher::Submission& request) {
 // REQUIRES: it may then run alone.
 void Requests::send_again(Dispatcher::Submission request) {
   rerouted_at_ = now_.mono;
+  if ((request.flags & protocol::kRequestTransaction) != 0) {
+    const protocol::LazyTransaction lazy(request.bytes, request.db);
+    if (is_transaction_misplaced(request.place, request.flags, lazy)) return span_as(request, lazy);
+    return dispatcher_.submit(request, now_.mono);
+  }
   if (!is_misplaced(request.place, request.flags, request.bytes)) return dispatcher_.submit(request, now_.mono);
-  if ((request.flags & protocol::kRequestTransaction) != 0) return span(request);
   const protocol::CommandSpec& command = route_again(request.bytes);
   if (plan_.kind == Plan::Kind::all_slots)
     return (request.flags & protocol::kOnlySlot) != 0 ? span(request) : fail(request.to);

@@ -49,4 +49,9 @@ Result<Transaction> parse_transaction(std::string_view payload, uint8_t db, cons
   return transaction;
 }
 
+const Result<Transaction>& LazyTransaction::parsed() const {
+  if (!parsed_.has_value()) parsed_.emplace(parse_transaction(payload_, db_));
+  return *parsed_;
+}
+
 }  // namespace chainring::protocol

@@ -1,11 +1,12 @@
 // A transaction on the wire: the commands between MULTI and EXEC, as one request to the process that executes them. The
 // payload follows a Request with kRequestTransaction. It is a TransactionHead, then the commands' own bytes.
 //
-// Thread-safety: plain values.
+// Thread-safety: plain values, except for LazyTransaction.
 #pragma once
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -57,5 +58,27 @@ struct Transaction {
 // says why the payload is malformed. `pace` is called for each command.
 [[nodiscard]] Result<Transaction> parse_transaction(std::string_view payload, uint8_t db,
                                                     const std::function<void()>& pace = {});
+
+// A payload that is parsed when it is first needed, and at most once.
+//
+// Ownership: the payload is not owned. It must outlive this object and must not change.
+// Thread-safety: none, even for const calls.
+class LazyTransaction {
+ public:
+  // `database` is the request's database.
+  LazyTransaction(std::string_view bytes, uint8_t database) : payload_(bytes), db_(database) {}
+  LazyTransaction(const LazyTransaction&) = delete;
+  LazyTransaction& operator=(const LazyTransaction&) = delete;
+
+  [[nodiscard]] std::string_view payload() const { return payload_; }
+  [[nodiscard]] uint8_t db() const { return db_; }
+  // Returns the result of parse_transaction(). It lives as long as this object.
+  [[nodiscard]] const Result<Transaction>& parsed() const;
+
+ private:
+  std::string_view payload_;
+  uint8_t db_;
+  mutable std::optional<Result<Transaction>> parsed_;
+};
 
 }  // namespace chainring::protocol

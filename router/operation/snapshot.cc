@@ -10,10 +10,11 @@ namespace chainring::router {
 namespace {
 
 // The slots of the transaction, ascending. There are none if it does anything but read the keys that it names.
-std::vector<Place> slots_to_read(const session::Dispatcher::Submission& request, const Placing& placing) {
+std::vector<Place> slots_to_read(const session::Dispatcher::Submission& request, const protocol::LazyTransaction& lazy,
+                                 const Placing& placing) {
   constexpr uint16_t kNeedsHeads = protocol::kRequestWrite | protocol::kRequestTracks;
   if ((request.flags & kNeedsHeads) != 0 || request.bytes.size() > protocol::kJointReadBytesMax) return {};
-  const Result<protocol::Transaction> parsed = protocol::parse_transaction(request.bytes, request.db);
+  const Result<protocol::Transaction>& parsed = lazy.parsed();
   if (!parsed.ok() || !parsed->marks.empty()) return {};
   std::vector<Place> slots;
   std::vector<size_t> positions;
@@ -31,12 +32,12 @@ std::vector<Place> slots_to_read(const session::Dispatcher::Submission& request,
 
 }  // namespace
 
-bool try_snapshot(const session::Dispatcher::Submission& request, const Placing& placing,
-                  session::Dispatcher& dispatcher, session::Clients& clients, Micros now) {
+bool try_snapshot(const session::Dispatcher::Submission& request, const protocol::LazyTransaction& lazy,
+                  const Placing& placing, session::Dispatcher& dispatcher, session::Clients& clients, Micros now) {
   session::JointReads& reads = dispatcher.joint_reads();
   session::Client* const client = clients.connections().find(request.to.ticket.client);
   if (client == nullptr || (!request.alone && !reads.has_snapshots(client->id))) return false;
-  if (!reads.take_snapshot(request, slots_to_read(request, placing), now)) return false;
+  if (!reads.take_snapshot(request, slots_to_read(request, lazy, placing), now)) return false;
   client->state.awaits_snapshots = true;
   return true;
 }

@@ -3,6 +3,7 @@
 // Thread-safety: none. The arguments are not kept.
 #pragma once
 
+#include "protocol/wire/transaction.h"
 #include "router/route/route.h"
 #include "session/sender/joint_reads.h"
 
@@ -13,7 +14,9 @@ namespace chainring::router {
 //
 // Until a client's snapshots are answered, its session passes on only transactions that read, and reads of several
 // keys. REQUIRES: while JointReads::has_snapshots(), these come here too, even if they have only one slot.
-[[nodiscard]] bool try_snapshot(const session::Dispatcher::Submission& request, const Placing& placing,
-                                session::Dispatcher& dispatcher, session::Clients& clients, Micros now);
+// REQUIRES: `lazy` has the commands of the request. It may lack the texts that EvalTexts has added.
+[[nodiscard]] bool try_snapshot(const session::Dispatcher::Submission& request, const protocol::LazyTransaction& lazy,
+                                const Placing& placing, session::Dispatcher& dispatcher, session::Clients& clients,
+                                Micros now);
 
 }  // namespace chainring::router

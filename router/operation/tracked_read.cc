@@ -10,8 +10,8 @@ namespace chainring::router {
 namespace {
 
 // Returns none if the transaction may write, uses Raft locks, or may read keys that it does not name.
-std::vector<TrackedRead::Interest> interests_of(std::string_view payload, const Placing& placing) {
-  const Result<protocol::Transaction> transaction = protocol::parse_transaction(payload, 0);
+std::vector<TrackedRead::Interest> interests_of(const protocol::LazyTransaction& lazy, const Placing& placing) {
+  const Result<protocol::Transaction>& transaction = lazy.parsed();
   ASSERT(transaction.ok(), "the session queues whole commands");
   std::map<Place, std::vector<std::string_view>> requests;
   std::vector<size_t> positions;
@@ -36,9 +36,9 @@ std::vector<TrackedRead::Interest> interests_of(std::string_view payload, const 
 }  // namespace
 
 bool TrackedRead::try_begin(Operations& operations, session::Clients& clients, const Placing& placing,
-                            const Dispatcher::Submission& transaction) {
+                            const Dispatcher::Submission& transaction, const protocol::LazyTransaction& lazy) {
   if ((transaction.flags & protocol::kRequestTracks) == 0) return false;
-  std::vector<Interest> interests = interests_of(transaction.bytes, placing);
+  std::vector<Interest> interests = interests_of(lazy, placing);
   if (interests.empty()) {
     clients.tracking().distrust(transaction.to.ticket);
     return false;

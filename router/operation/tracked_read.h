@@ -7,6 +7,7 @@
 // Thread-safety: none. Limits: one more request for each slot, of at most kKeysMax keys.
 #pragma once
 
+#include "protocol/wire/transaction.h"
 #include "router/operation/operation.h"
 #include "router/route/route.h"
 
@@ -19,8 +20,9 @@ class TrackedRead final : public Operation {
   // Begins the transaction, and returns true, if its client tracks keys and the heads can track all that it reads.
   // Otherwise the caller sends it, and a tracking client is told behind the reply to forget what it has read.
   // REQUIRES: `transaction` has spanning_flags(), and its recipient is a client.
+  // REQUIRES: `lazy` has the commands of the transaction. It may lack the texts that EvalTexts has added.
   [[nodiscard]] static bool try_begin(Operations& operations, session::Clients& clients, const Placing& placing,
-                                      const Dispatcher::Submission& transaction);
+                                      const Dispatcher::Submission& transaction, const protocol::LazyTransaction& lazy);
 
   struct Interest {
     Place place;

@@ -66,12 +66,13 @@ std::string_view EvalTexts::with_text(const session::ClientRequest& request, Pla
   return scratch_;
 }
 
-std::string_view EvalTexts::with_texts(std::string_view payload, uint8_t db, std::optional<Place> place) {
-  const Result<protocol::Transaction> parsed = protocol::parse_transaction(payload, db);
+std::string_view EvalTexts::with_texts(const protocol::LazyTransaction& lazy, std::optional<Place> place) {
+  const Result<protocol::Transaction>& parsed = lazy.parsed();
   ASSERT(parsed.ok(), "the session queues whole commands");
   protocol::TransactionHead head;
   head.marks = parsed->marks;
   std::string commands;
+  uint8_t db = lazy.db();
   bool changed = false;
   for (const protocol::QueuedCommand& queued : parsed->commands) {
     if (queued.db != db) head.databases.push_back({head.commands, db = queued.db});
@@ -81,7 +82,7 @@ std::string_view EvalTexts::with_texts(std::string_view payload, uint8_t db, std
     if (text == nullptr) protocol::append_request(commands, queued.args);
     if (text != nullptr) append_with_text(commands, queued.args, *text);
   }
-  if (!changed) return payload;
+  if (!changed) return lazy.payload();
   scratch_ = encode(head) + commands;
   return scratch_;
 }

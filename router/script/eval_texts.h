@@ -9,6 +9,7 @@
 #include <string>
 #include <unordered_map>
 
+#include "protocol/wire/transaction.h"
 #include "router/route/links.h"
 
 namespace chainring::router {
@@ -23,8 +24,9 @@ class EvalTexts {
   // The request's bytes, with the script's text when the place's head needs it. Lifetime: until the next call.
   [[nodiscard]] std::string_view with_text(const session::ClientRequest& request, Place place);
   // The same for the payload of a transaction. Without a place it spans several slots: then it may begin again at any
-  // head, so the texts go along.
-  [[nodiscard]] std::string_view with_texts(std::string_view payload, uint8_t db, std::optional<Place> place);
+  // head, so the texts go along. The keys of the commands stay the same. If no text is missing, the result is the
+  // payload itself.
+  [[nodiscard]] std::string_view with_texts(const protocol::LazyTransaction& lazy, std::optional<Place> place);
   // nullptr when the script is not known here, or when `member` has got it before. From now on it has.
   [[nodiscard]] const std::string* text_of(std::string_view sha1, MemberId member = kNoMember);
   // SCRIPT FLUSH in the cluster, as the leader counts them.

@@ -23,10 +23,12 @@ class ContendedKeys {
  public:
   // Notes the keys of a transaction, and returns the slot that should lead it. That is `first` unless another key is
   // named clearly more often. So routers agree on the leader of transactions that share several keys.
-  // REQUIRES: this router has made `payload` (protocol/wire/transaction.h).
-  [[nodiscard]] Place choose_home(std::string_view payload, const Placing& placing, Place first) {
-    if (payload.size() > kParsedBytesMax) return first;
-    const Result<protocol::Transaction> parsed = protocol::parse_transaction(payload, 0);
+  // `sent_bytes` is the size of the payload that is sent, which includes the texts of its scripts.
+  // REQUIRES: this router has made the payload of `lazy`.
+  [[nodiscard]] Place choose_home(const protocol::LazyTransaction& lazy, size_t sent_bytes, const Placing& placing,
+                                  Place first) {
+    if (sent_bytes > kParsedBytesMax) return first;
+    const Result<protocol::Transaction>& parsed = lazy.parsed();
     ASSERT(parsed.ok(), "the session queues whole commands");
     if (++transactions_ % kHalvedEvery == 0) {
       for (Named& named : named_) named.count /= 2;

@@ -12,6 +12,7 @@
 #include "base/settings/settings.h"
 #include "base/world/transport.h"
 #include "protocol/reply.h"
+#include "protocol/wire/transaction.h"
 #include "session/client/known_users.h"
 #include "session/client/place.h"
 #include "session/client/request_batch.h"
@@ -83,6 +84,8 @@ struct ClientTransaction {
   bool names_client = false;
   std::string_view guard = {};
   bool publishes = false;  // it has a PUBLISH or an SPUBLISH
+  // The session always sets this to the parsed form of `payload` and `db`. It is not owned, and lives like the views.
+  const protocol::LazyTransaction* lazy = nullptr;
 };
 
 // A section of INFO under construction.

@@ -190,6 +190,7 @@ void Transactions::run_queued(Client& client, uint64_t position) {
   client.window.add_requests(payload.size(), position + 1);
   client.memory.exceeds_budget = false;
   const bool tracks = tracking_.tracks(client.id);
+  const protocol::LazyTransaction lazy(payload, client.options.db);
   const ClientTransaction request{{client.id, position},
                                   *transaction.place(),
                                   transaction.writes(),
@@ -200,10 +201,11 @@ void Transactions::run_queued(Client& client, uint64_t position) {
                                   transaction.runs_scripts(),
                                   transaction.spans(),
                                   client.replies.is_first(position),
-                                  tracks && tracking_.track_transaction({client.id, position}, payload),
+                                  tracks && tracking_.track_transaction({client.id, position}, lazy),
                                   tracks,
                                   client.options.guard(),
-                                  transaction.publishes()};
+                                  transaction.publishes(),
+                                  &lazy};
   if (request.writes && request.spans) client.written.add_all();
   if (request.writes && !request.spans) client.written.add(request.place);
   if (transaction.has_own()) {

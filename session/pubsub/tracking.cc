@@ -110,8 +110,8 @@ bool Tracking::track_request(Ticket ticket, const protocol::CommandSpec& command
   return true;
 }
 
-bool Tracking::track_transaction(Ticket ticket, std::string_view payload) {
-  const Result<protocol::Transaction> transaction = protocol::parse_transaction(payload, 0);
+bool Tracking::track_transaction(Ticket ticket, const protocol::LazyTransaction& lazy) {
+  const Result<protocol::Transaction>& transaction = lazy.parsed();
   ASSERT(transaction.ok(), "the session queues whole commands");
   std::vector<std::string> read;
   std::vector<std::string> named;  // by scripts

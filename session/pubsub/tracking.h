@@ -51,7 +51,7 @@ class Tracking {
   // Note the keys of a request, and return whether its client caches what it reads. REQUIRES: tracks().
   [[nodiscard]] bool track_request(Ticket ticket, const protocol::CommandSpec& command,
                                    std::span<const std::string_view> args);
-  [[nodiscard]] bool track_transaction(Ticket ticket, std::string_view payload);
+  [[nodiscard]] bool track_transaction(Ticket ticket, const protocol::LazyTransaction& lazy);
   // Before the request is completed: what its scripts have read; that nobody tells of changes of what it reads.
   void script_read(Ticket ticket, const protocol::ScriptRan& ran);
   void distrust(Ticket ticket);

@@ -37,6 +37,20 @@ TEST_CASE("parse_transaction: commands, their databases and the marks") {
   CHECK((transaction->flags() & kWrite) != 0);
 }
 
+TEST_CASE("LazyTransaction.parsed: the first call parses the payload, and later calls return the same commands") {
+  const std::string bytes = payload({}, {{"get", "a"}});
+  const LazyTransaction transaction(bytes, 5);
+  REQUIRE(transaction.parsed().ok());
+  const std::vector<QueuedCommand>& commands = transaction.parsed()->commands;
+  REQUIRE(commands.size() == 1);
+  CHECK(commands[0].db == 5);
+  const QueuedCommand* const first = commands.data();
+  CHECK(transaction.parsed()->commands.data() == first);
+
+  const LazyTransaction malformed_one("x", 0);
+  CHECK_FALSE(malformed_one.parsed().ok());
+}
+
 TEST_CASE("declared_parsed_bytes: counts commands and arguments, whatever the values contain") {
   const std::string bytes = payload({}, {{"set", "", "*1\r\n$0\r\n\r\n"}, {"get", "a"}});
   const size_t whole = declared_parsed_bytes(bytes, true);
