@@ -17,8 +17,7 @@ namespace {
 uint64_t served_slots(const Links& links) {
   uint64_t served = 0;
   for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
-    const Lane* lane = links.lane(static_cast<Place>(slot));
-    if (lane != nullptr && lane->open()) ++served;
+    if (links.open_lane(static_cast<Place>(slot)) != nullptr) ++served;
   }
   return served;
 }

@@ -357,7 +357,7 @@ std::string_view Requests::has_waited(Outstanding& request) {
 Place Requests::served_slot() const {
   if (table_.placement().is_unsharded()) return protocol::kUnshardedSlot;
   for (const protocol::TableRange& range : table_.message().ranges) {
-    if (reaches_head(range.first)) return range.first;
+    if (links_.open_lane(range.first) != nullptr) return range.first;
   }
   return 0;
 }
@@ -496,13 +496,8 @@ bool Requests::send_ordinary(const Dispatcher::Submission& request, bool must_sp
   return plan_.kind != Plan::Kind::spans;  // the placement rules may have changed
 }
 
-bool Requests::reaches_head(Place place) const {
-  const Lane* const head = links_.lane(place);
-  return head != nullptr && head->open();
-}
-
 bool Requests::takes_visitors(Place home) const {
-  return reaches_head(home) && !table_.lacks_log(home) && !is_out_of_memory(home) &&
+  return links_.open_lane(home) != nullptr && !table_.lacks_log(home) && !is_out_of_memory(home) &&
          !table_.placement().holds_keys_back();
 }
 

@@ -151,7 +151,6 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   }
   void pass_on(const Recipient& to, Ending ending, std::string_view reply);
   [[nodiscard]] Place served_slot() const;
-  [[nodiscard]] bool reaches_head(Place place) const;
   [[nodiscard]] bool fails_now(session::Ticket ticket, std::span<const Place> places, Micros& deadline);
   const protocol::CommandSpec& parse_again(std::string_view bytes);
   const protocol::CommandSpec& route_again(std::string_view bytes);

@@ -67,8 +67,8 @@ void Fanout::ask(Micros now) {
   for (const auto& [slot, page] : pages_) paging.insert(services_.links.lane(slot));
   for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
     if (!open_[slot] || asked_[slot]) continue;
-    Lane* const lane = services_.links.lane(static_cast<Place>(slot));
-    if (lane == nullptr || !lane->open()) continue;
+    Lane* const lane = services_.links.open_lane(static_cast<Place>(slot));
+    if (lane == nullptr) continue;
     const protocol::SlotRange one{static_cast<Slot>(slot), static_cast<Slot>(slot)};
     if (const auto begun = pages_.find(one.first); begun != pages_.end()) {
       send_call(*lane, 0, {one}, bytes_, begun->second);

@@ -80,8 +80,8 @@ void Scan::ask_heads(Micros now) {
   uint32_t slot = first;
   Lane* before = nullptr;
   for (; slot < kSlotCount; ++slot) {
-    Lane* const lane = services_.links.lane(static_cast<Place>(slot));
-    if (lane == nullptr || !lane->open() || (!wide_ && slot > first && lane != before)) break;
+    Lane* const lane = services_.links.open_lane(static_cast<Place>(slot));
+    if (lane == nullptr || (!wide_ && slot > first && lane != before)) break;
     std::vector<protocol::SlotRange>& slots = slots_of[lane];
     if (lane == before) {
       slots.back().last = static_cast<Slot>(slot);

@@ -57,9 +57,8 @@ void Outages::note_timeout(Place place) {
 // Without a leading coordinator, the leases of all nodes run out.
 bool Outages::is_down(Place place) const {
   if (const auto until = down_until_.find(place); until != down_until_.end() && now_.mono < until->second) return true;
-  const Lane* const head = links_.lane(place);
-  if (head == nullptr || !head->open() || (links_.lease() != 0 && now_.mono > links_.granted_at() + links_.lease()))
-    return true;
+  const Lane* const head = links_.open_lane(place);
+  if (head == nullptr || (links_.lease() != 0 && now_.mono > links_.granted_at() + links_.lease())) return true;
   return is_slot(place) &&
          (links_.has_lapsed(head->member()) || table_.message().stopped || table_.range(place).next_epoch != 0);
 }

@@ -43,8 +43,8 @@ void WaitingKeys::add(uint64_t waiter, Place place) {
 
 // The client's next command may wait under the same id already, so it has to ask again.
 void WaitingKeys::cancel(uint64_t waiter, Place place) {
-  Lane* const lane = links_.lane(place);
-  if (lane == nullptr || !lane->open()) return;
+  Lane* const lane = links_.open_lane(place);
+  if (lane == nullptr) return;
   lane->tell(protocol::FrameType::stop_waiting, protocol::StopWaiting{place, waiter});
   static_cast<void>(clients_.blocked().try_again(client_of(waiter)));
 }
@@ -61,8 +61,8 @@ void WaitingKeys::remove(session::ClientId client, uint64_t served) {
   if (at == waiters_.end()) return;
   for (const Waiter& waiter : at->second) {
     if (waiter.id == kNone || waiter.id == served) continue;
-    Lane* const lane = links_.lane(waiter.place);
-    if (lane == nullptr || !lane->open() || lane->conn() != waiter.link) continue;
+    Lane* const lane = links_.open_lane(waiter.place);
+    if (lane == nullptr || lane->conn() != waiter.link) continue;
     lane->tell(protocol::FrameType::stop_waiting, protocol::StopWaiting{waiter.place, waiter.id});
   }
   waiters_.erase(at);

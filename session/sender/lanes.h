@@ -26,6 +26,11 @@ class Lanes {
     const ChainLanes& chain = chains_[chain_of_place_[place]];
     return chain.count == 0 ? nullptr : lanes_[chain.first];
   }
+  // Returns the lane to the head if it is open, and nullptr otherwise.
+  [[nodiscard]] Lane* open_lane(Place place) const {
+    Lane* const head = lane(place);
+    return head != nullptr && head->open() ? head : nullptr;
+  }
   [[nodiscard]] Lane& leader() { return leader_; }
   [[nodiscard]] const Lane& leader() const { return leader_; }
   // Whether the table says that the member's lease has lapsed, or does not name the member any more.
