@@ -5,6 +5,7 @@
 
 #include "protocol/wire/flow_messages.h"
 #include "router/flow/ticket_of.h"
+#include "session/client/connections.h"
 
 namespace chainring::router {
 namespace {
@@ -146,14 +147,13 @@ bool ReplyFlow::takes_many_along(const LinkReview& link, const Outstanding& requ
 
 // Nothing is known about a new client, so its pipelines and joint reads are judged by those of the crowd.
 bool ReplyFlow::is_heavy(const session::Client& client, const Outstanding* request) const {
-  constexpr uint64_t kNewcomerRepliesMax = 16;
   if (client.window.reply_bytes() > session::Window::kLightBytesMax) return true;
   // Without sharding, all transactions and scripts are one group. That says nothing about a client with short replies.
-  const bool is_known = dispatcher_.is_unsharded() && client.replies.head() >= kNewcomerRepliesMax;
+  const bool is_known = dispatcher_.is_unsharded() && client.replies.head() >= session::kNewcomerRepliesMax;
   if (request != nullptr && !(is_known && request->key_group == request->place) &&
       heavy_places_.contains(request->key_group))
     return true;
-  if (heavy_places_.empty() || client.replies.head() >= kNewcomerRepliesMax) return false;
+  if (heavy_places_.empty() || client.replies.head() >= session::kNewcomerRepliesMax) return false;
   return client.replies.pending() > kCrowdedRequestsMin ||
          (request == nullptr && heavy_places_.contains(protocol::kNoSlot));
 }

@@ -325,7 +325,6 @@ void Connections::hold_for_commit(Client& client, size_t older_output) {
 
 [[gnu::noinline]] bool Connections::queue_pipeline(Client& client, size_t requests) {
   using Standing = PipelineQueue::Standing;
-  constexpr uint64_t kNewcomerRepliesMax = 16;  // a library's handshake has fewer
   if (!client.state.admitted || client.peer_words != nullptr ||
       !pipelines_.must_wait(client.id, client.replies.pending() + requests, by_id_.size()))
     return false;

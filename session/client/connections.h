@@ -17,6 +17,9 @@
 
 namespace chainring::session {
 
+// A client counts as new until it has had about so many replies. The handshake of a library has fewer.
+inline constexpr uint64_t kNewcomerRepliesMax = 16;
+
 // SUBSCRIBE, UNSUBSCRIBE and their kin. What answers them belongs to the messages, so CLIENT REPLY does not silence it.
 [[nodiscard]] inline bool changes_subscriptions(const protocol::CommandSpec& command) {
   return command.has(protocol::kPubSub) && command.routing == protocol::Routing::session;
