@@ -12,7 +12,7 @@ namespace chainring::transfer {
 
 struct ExportCommand : client::ClusterOptions {
   std::string file;    // "-" for standard output
-  bool still = false;  // writes pause meanwhile, if the cluster version is below 35
+  bool still = false;  // writes pause, so that locks and keys are from the same point in time [still-export]
   engine::RdbVersion format;
 };
 
