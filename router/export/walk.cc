@@ -6,23 +6,17 @@
 #include "engine/rdb/value_writer.h"
 #include "engine/table/hash_table.h"
 #include "protocol/resp.h"
+#include "protocol/split_replies.h"
 
 namespace chainring::router {
 namespace {
 
+using protocol::take_bulk;
 using protocol::take_number;
 
 constexpr size_t kTakenBytesMax = size_t{256} << 10;
 // As a script, so that value and deadline are of the same owner.
 constexpr std::string_view kReadLock = "return {redis.call('pexpiretime', KEYS[1]), redis.call('dump', KEYS[1])}";
-
-std::optional<std::string_view> take_bulk(std::string_view& reply) {
-  const std::optional<int64_t> size = take_number('$', reply);
-  if (!size || *size < 0 || static_cast<size_t>(*size) + 2 > reply.size()) return std::nullopt;
-  const std::string_view text = reply.substr(0, static_cast<size_t>(*size));
-  reply.remove_prefix(text.size() + 2);
-  return text;
-}
 
 std::string request_of(std::initializer_list<std::string_view> args) {
   std::string bytes;
