@@ -25,7 +25,7 @@ bool LapseJudge::judge(Micros now, const PresenceOf& presence_of) {
     const auto hears_it_late = [&](MemberId witness) {
       const protocol::WatchedMember* const report = book_.report_on(id, witness);
       return report != nullptr && is_current(witness, now) && report->contact == protocol::Contact::heard &&
-             report->pings.worst > leases_.lease_us() / 4;
+             report->pings.worst > leases_.round_trip_max();
     };
     if (!all_are_late && std::ranges::none_of(book_.witnesses_of(id), hears_it_late)) continue;
     // The doubt grows in steps, because the other members may turn out to have exited.
@@ -58,7 +58,7 @@ bool LapseJudge::is_starved(const PresenceOf& presence_of) const {
   }
   return (has_linked_holder && 4 * late_hosts.size() > 3 * hosts.size()) ||
          (has_linked_holder && returned_hosts.size() >= 2 && 2 * late_hosts.size() >= hosts.size()) ||
-         book_.most_hosts_are_late(leases_.lease_us());
+         book_.most_hosts_are_late(leases_.round_trip_max());
 }
 
 bool LapseJudge::stays_in_doubt(const Member& member, Presence presence, const Stakes& stakes, Micros now) {
@@ -72,7 +72,7 @@ bool LapseJudge::stays_in_doubt(const Member& member, Presence presence, const S
   if (has_ended || presence == Presence::exited || ring_.members().superseded(member)) return false;
   doubt.is_confirmed = opinions.silent >= std::min<size_t>(2, opinions.possible);
   // Members that were late together do not return in the same instant.
-  const auto has_just_returned = [&](const auto& other) { return now - other.second < leases_.lease_us() / 2; };
+  const auto has_just_returned = [&](const auto& other) { return now - other.second < leases_.fresh_for(); };
   if (std::ranges::any_of(renewed_late_, has_just_returned)) return true;
   return !doubt.is_confirmed || stakes.second_copy.contains(id);
 }
@@ -96,7 +96,7 @@ LapseJudge::Stakes LapseJudge::stakes(Micros now) const {
   Stakes stakes;
   // The leases of members that fell silent together do not expire in the same instant.
   const auto stays = [&](MemberId id) {
-    const bool is_silent = leases_.was_granted(id) && now - leases_.renewed_at(id) > leases_.lease_us() * 3 / 4;
+    const bool is_silent = leases_.was_granted(id) && leases_.standing(id, now) == LeaseStanding::silent;
     return !is_silent && !leases_.lapsed(id, now) && !doubts_.contains(id) && !leases_.is_excluded(id, now);
   };
   for (const protocol::TableRange& range : ring_.ranges()) {
@@ -140,7 +140,7 @@ bool LapseJudge::loses_several_hosts(Micros now) const {
     if (now - at < kTroubleCountsFor) hosts.insert(host);
   }
   const bool hears_one = std::ranges::any_of(book_.reports(), [&](const auto& one) {
-    return is_current(one.first, now) && now - leases_.renewed_at(one.first) < leases_.lease_us() / 2;
+    return is_current(one.first, now) && leases_.standing(one.first, now) == LeaseStanding::fresh;
   });
   for (const auto& [id, doubt] : doubts_) {
     if (!hears_one || doubt.is_confirmed) continue;
@@ -160,7 +160,7 @@ bool LapseJudge::grants_are_late(Micros now) const {
     const auto is_quick = [&](const protocol::WatchedMember& one) {
       return one.contact == protocol::Contact::heard && one.pings.usual != 0 && usual > kSlowFactor * one.pings.usual;
     };
-    if (usual > leases_.lease_us() / 4 && std::ranges::any_of(report.watched, is_quick))
+    if (usual > leases_.round_trip_max() && std::ranges::any_of(report.watched, is_quick))
       waiting.insert(book_.host_of(id));
   }
   return waiting.size() >= 2 && 2 * waiting.size() > hosts.size();

@@ -57,6 +57,12 @@ Micros LeaseBook::renewed_at(MemberId member) const {
   return at == granted_.end() ? 0 : at->second;
 }
 
+LeaseStanding LeaseBook::standing(MemberId member, Micros now) const {
+  const Micros age = now - renewed_at(member);
+  if (!was_granted(member) || age > lease_us_ * 2 / 3) return LeaseStanding::silent;
+  return age < fresh_for() ? LeaseStanding::fresh : LeaseStanding::late;
+}
+
 bool LeaseBook::is_excluded(MemberId member, Micros now) const {
   const auto at = excluded_until_.find(member);
   return at != excluded_until_.end() && now < at->second;

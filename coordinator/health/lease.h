@@ -22,6 +22,9 @@ namespace chainring::coordinator {
 // Whether a change that is under way takes the member out of a chain.
 [[nodiscard]] bool is_being_left(const RingState& ring, MemberId member);
 
+// How recently a member has renewed its lease (docs/design/sick-hosts.md).
+enum class LeaseStanding : uint8_t { fresh, late, silent };
+
 class LeaseBook {
  public:
   // `margin_us` covers the drift between two clocks during one lease.
@@ -36,6 +39,10 @@ class LeaseBook {
 
   // How long a lease of this leader counts as valid here.
   [[nodiscard]] Micros length() const { return lease_us_ + margin_us_; }
+  // For how long a renewal counts as fresh.
+  [[nodiscard]] Micros fresh_for() const { return lease_us_ / 2; }
+  // A round trip that takes longer than this is too long for the lease.
+  [[nodiscard]] Micros round_trip_max() const { return lease_us_ / 4; }
 
   // The time by which every lease of an earlier leader has expired.
   [[nodiscard]] Micros inherited_until() const { return inherited_until_; }
@@ -62,6 +69,8 @@ class LeaseBook {
   [[nodiscard]] Micros ends(MemberId member) const;
   // When the member was granted its last lease; 0 when this leader has granted it none.
   [[nodiscard]] Micros renewed_at(MemberId member) const;
+  // Depends only on the last grant, and not on ends(). A member that this leader has granted no lease is silent.
+  [[nodiscard]] LeaseStanding standing(MemberId member, Micros now) const;
   // Whether chains do without the member as far as others can serve.
   [[nodiscard]] bool is_excluded(MemberId member, Micros now) const;
   // The first time after `now` at which a member lapses, or is not set aside any more; kNever for none.

@@ -25,8 +25,8 @@ void LinkBook::accuse(Accuser by, const std::vector<MemberId>& whom, Micros now)
   for (const MemberId id : whom) {
     if (!is_alive(id, now)) continue;
     // While a member is paused, its silence says nothing about the link.
-    const bool goes_on =
-        has_renewed_lately(id, now) && before.since.contains(id) && now - before.said_at < leases_.lease_us();
+    const bool goes_on = leases_.standing(id, now) != LeaseStanding::silent && before.since.contains(id) &&
+                         now - before.said_at < leases_.lease_us();
     accusations_[by].since[id] = goes_on ? before.since.at(id) : now;
     has_news_ |= !is_out && !leases_.is_excluded(id, now);
   }
@@ -67,7 +67,7 @@ void LinkBook::on_report(MemberId witness, const std::vector<MemberId>& accused,
   for (const protocol::WatchedMember& one : witnesses_.reports().at(witness).watched) {
     if (leases_.lapsed(one.member, now)) continue;
     const bool is_silent = one.contact != protocol::Contact::heard;
-    if (is_silent || one.pings.worst > leases_.lease_us() / 3) note_trouble(by, one.member, is_silent, now);
+    if (is_silent || one.pings.worst > leases_.round_trip_max()) note_trouble(by, one.member, is_silent, now);
   }
   accuse(by, accused, now);
 }
@@ -91,10 +91,6 @@ bool LinkBook::is_silent(MemberId one, MemberId other) const {
 bool LinkBook::is_alive(MemberId member, Micros now) const {
   if (witnesses_.host_of(member).empty()) return false;
   return !leases_.lapsed(member, now) || (leases_.is_excluded(member, now) && heard_at_.contains(member));
-}
-
-bool LinkBook::has_renewed_lately(MemberId member, Micros now) const {
-  return leases_.was_granted(member) && now - leases_.renewed_at(member) <= leases_.lease_us() * 2 / 3;
 }
 
 bool LinkBook::is_cut_off(MemberId member, Micros now) const {
@@ -188,7 +184,7 @@ bool LinkBook::counts(Accuser by, MemberId whom, Micros now) const {
            held >= std::min(kRedialledWithin, now - began_at_);
   };
   const bool are_settled = is_settled(whom) && (by.is_router || is_settled(static_cast<MemberId>(by.id)));
-  return has_renewed_lately(whom, now) && (are_settled || is_inherited(by, whom, now));
+  return leases_.standing(whom, now) != LeaseStanding::silent && (are_settled || is_inherited(by, whom, now));
 }
 
 void LinkBook::add_dead_link(Accuser by, MemberId whom, Micros since, Micros now, Faults& faults) const {

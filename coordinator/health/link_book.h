@@ -64,7 +64,6 @@ class LinkBook {
   [[nodiscard]] bool is_silent(MemberId one, MemberId other) const;
   // Whether its process runs. An excluded member is denied its lease until it has left its chains.
   [[nodiscard]] bool is_alive(MemberId member, Micros now) const;
-  [[nodiscard]] bool has_renewed_lately(MemberId member, Micros now) const;
   // Whether the member has at least two living witnesses, and none of them hears it.
   [[nodiscard]] bool is_cut_off(MemberId member, Micros now) const;
   // Whether the router has had no link to nodes on several healthy hosts for kDoubtFor [cut-off-router-named].

@@ -197,7 +197,7 @@ std::vector<HostEvidence::Chain> SickHosts::chains(const HostIndexes& hosts, Mic
 
 // Also notes in each fault what is done about it.
 std::set<MemberId> SickHosts::members_to_exclude(Micros now) {
-  is_starved_ = witnesses_.most_hosts_are_late(leases_.lease_us());
+  is_starved_ = witnesses_.most_hosts_are_late(leases_.round_trip_max());
   HostEvidence evidence;
   const HostIndexes hosts = list_hosts(evidence);
   std::vector<JudgedFault*> judged;

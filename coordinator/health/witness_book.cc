@@ -12,13 +12,13 @@ size_t WitnessBook::count_late(MemberId member, Micros late_from) const {
   }));
 }
 
-bool WitnessBook::most_hosts_are_late(Micros lease_us) const {
+bool WitnessBook::most_hosts_are_late(Micros late_from) const {
   std::set<std::string_view> hosts, late_hosts;
   for (const auto& [member, report] : reports_) {
     hosts.insert(host_of(member));
     const auto asked =
         std::ranges::count_if(witnesses_of(member), [this](MemberId id) { return reports_.contains(id); });
-    const size_t late = count_late(member, lease_us / 4);
+    const size_t late = count_late(member, late_from);
     if (late >= 2 && 4 * late >= 3 * static_cast<size_t>(asked)) late_hosts.insert(host_of(member));
   }
   return 2 * late_hosts.size() > hosts.size();

@@ -45,7 +45,7 @@ class WitnessBook {
   // How many witnesses of the member have lately waited longer than this for an answer.
   [[nodiscard]] size_t count_late(MemberId member, Micros late_from) const;
   // Whether the cluster is starved [starved-keep-copies]. One sick host or zone does not make it so.
-  [[nodiscard]] bool most_hosts_are_late(Micros lease_us) const;
+  [[nodiscard]] bool most_hosts_are_late(Micros late_from) const;
 
  private:
   ring::Witnesses witnesses_;

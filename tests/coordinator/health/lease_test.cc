@@ -69,6 +69,26 @@ TEST_CASE("LeaseBook.renewed_at: when the lease was granted, however patient the
   CHECK(f.leases.renewed_at(1) == f.now + 10);  // a later time would make a dead holder of a name look alive
 }
 
+TEST_CASE("LeaseBook.standing: fresh for half a lease, and silent after two thirds") {
+  LeaseBook leases(600, 20);
+  leases.grant(1, 1000);
+  CHECK(leases.standing(1, 1299) == LeaseStanding::fresh);
+  CHECK(leases.standing(1, 1300) == LeaseStanding::late);
+  CHECK(leases.standing(1, 1400) == LeaseStanding::late);
+  CHECK(leases.standing(1, 1401) == LeaseStanding::silent);
+  leases.grant(1, 1401);
+  CHECK(leases.standing(1, 1401) == LeaseStanding::fresh);
+}
+
+TEST_CASE("LeaseBook.standing: an inherited or prolonged lease is no renewal") {
+  RingFixture f(1);
+  f.inherit_leases(kPatience);
+  CHECK(f.leases.standing(1, f.now) == LeaseStanding::silent);
+  f.leases.grant(1, f.now);
+  f.leases.move_end(1, f.now + 3 * RingFixture::kLease);
+  CHECK(f.leases.standing(1, f.now + RingFixture::kLease) == LeaseStanding::silent);
+}
+
 TEST_CASE("may_be_granted: not while a stopped is owed for a change that names the member", "[lease-grant]") {
   RingFixture f(3);
   f.place({1, 2});
