@@ -55,6 +55,7 @@ make_archive() {
   mv "$top/etc" "$top/share/chainring/"
   rm "$top/share/doc/chainring/copyright" # it describes the package's program, which contains fewer libraries
   copy_licences "$top/share/doc/chainring/licenses"
+  install --mode=644 "$HERE/archive_readme.txt" "$top/README"
   pack "$name" "$name.tar.gz"
 }
 

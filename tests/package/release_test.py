@@ -88,8 +88,15 @@ class Release(unittest.TestCase):
             self.assertTrue((manual / "README.md").is_file(), manual)
             self.assertEqual(broken_links(manual), [], manual)
 
+    def test_the_readme_of_the_archive_says_how_to_start_and_names_files_that_exist(self):
+        readme = (self.top / "README").read_text(encoding="utf-8")
+        self.assertIn("bin/chainring up", readme)
+        named = set(re.findall(r"\b(?:bin|share)/[\w./-]*\w", readme))
+        self.assertIn("share/doc/chainring/docs/README.md", named)
+        self.assertEqual({name for name in named if not (self.top / name).exists()}, set())
+
     def test_unpacking_the_archive_overwrites_no_configuration(self):
-        self.assertCountEqual(os.listdir(self.top), ["bin", "lib", "share"])
+        self.assertCountEqual(os.listdir(self.top), ["README", "bin", "lib", "share"])
         self.assertEqual((self.top / "share/chainring/etc/chainring/secrets.env").stat().st_mode & 0o777, 0o600)
 
     def test_the_chart_has_the_alarms_in_place_of_the_link(self):
