@@ -28,7 +28,7 @@ chainring_unit(warm_role session/commands session/users session/clients_handshak
   session/diagnostics/port_statistics.cc session/pubsub/listener_links.cc session/pubsub/tracking.cc
   session/quarantine/quarantine.cc session/settings/setting_overrides.cc)
 
-chainring_unit(hottest node/store node/chain node/deduplication node/execution)
+chainring_unit(hottest node/store node/chain node/deduplication node/execution node/keys/request_keys.cc)
 chainring_unit(hot node node/disk/append_log.cc node/disk/log_format.cc node/disk/log_writer.cc)
 chainring_unit(warm_role node/backup node/disk node/limits node/moving node/coordinator_client.cc node/make_node.cc
   node/node_metrics.cc node/store/defragmenter.cc node/store/store_slots.cc

@@ -60,7 +60,10 @@ std::string outcome_text(const client::RingChange& change, int64_t held) {
 class Reshard {
  public:
   Reshard(const ReshardCommand& command, client::FoundCluster found)
-      : command_(command), up_(std::move(found.up)), endpoint_(found.endpoint), ring_(endpoint_, std::move(found.origin)) {}
+      : command_(command),
+        up_(std::move(found.up)),
+        endpoint_(found.endpoint),
+        ring_(endpoint_, std::move(found.origin)) {}
 
   int run() {
     switch (command_.verb) {

@@ -69,7 +69,8 @@ std::string sharding_plan_text(const RulesPlan& plan, const coordinator::StatusS
   std::string text = coordinator::switch_text(to_sharding, plan.keys, duration);
   text += eviction_warning(plan);
   if (to_sharding) return text;
-  if (!coordinator::all_hold_every_key(status)) text += "Warning: one chain will hold all keys, and the other nodes or workers none.\n";
+  if (!coordinator::all_hold_every_key(status))
+    text += "Warning: one chain will hold all keys, and the other nodes or workers none.\n";
   return text + direct_clients_warning(plan, "expect keys in the slots of their hashes; see docs/clients.md");
 }
 

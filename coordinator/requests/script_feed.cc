@@ -32,8 +32,8 @@ void ScriptFeed::follow(const ScriptSpace& scripts, Micros now) {
   }
 }
 
-protocol::ScriptsVersion ScriptFeed::update(const ScriptSpace& scripts, protocol::ScriptsVersion known,
-                                            Micros now, const Send& send) {
+protocol::ScriptsVersion ScriptFeed::update(const ScriptSpace& scripts, protocol::ScriptsVersion known, Micros now,
+                                            const Send& send) {
   follow(scripts, now);
   const bool is_from_other_leader = known > copy_.version && copy_.version != scripts.version();
   if (known == copy_.version || is_from_other_leader || sent_until_ > now + kKeptBurst) return known;

@@ -18,8 +18,8 @@ class ScriptFeed {
 
   // Follows the scripts, and sends what a node with the copy `known` lacks. Returns the version that the node has
   // afterwards. The rate is limited, so call it again with each heartbeat of the node.
-  [[nodiscard]] protocol::ScriptsVersion update(const ScriptSpace& scripts, protocol::ScriptsVersion known,
-                                                Micros now, const Send& send);
+  [[nodiscard]] protocol::ScriptsVersion update(const ScriptSpace& scripts, protocol::ScriptsVersion known, Micros now,
+                                                const Send& send);
 
  private:
   struct Change {

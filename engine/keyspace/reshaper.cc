@@ -56,9 +56,9 @@ bool Reshaper::is_compressible(const Entry& entry) {
 Entry* Reshaper::make_compressed(const Key& key, std::string_view text, Millis deadline, Compressor::Source source) {
   if (text.size() <= kEmbeddedBytesMax || text.size() > kCompressedTextMax || key.db >= kDatabaseCount) return nullptr;
   const bool timed = deadline != kNoDeadline;
-  const std::string_view compressed = compressor_.compress(
-      text, Entry::bytes_around_compressed(key.text.size(), text.size(), timed),
-      Entry::string_memory_bytes(key.text.size(), text.size(), timed), source);
+  const std::string_view compressed =
+      compressor_.compress(text, Entry::bytes_around_compressed(key.text.size(), text.size(), timed),
+                           Entry::string_memory_bytes(key.text.size(), text.size(), timed), source);
   if (compressed.empty()) return nullptr;
   return Entry::make_compressed(key.text, text.size(), compressor_.dictionary(), compressed, deadline);
 }

@@ -244,7 +244,7 @@ class RequestScheduler {
   const session::Clients& sessions_;
   Peeks peeks_{view_, store_, leader_};
   RequestKeys keys_ = store_.make_request_keys();  // of the present try
-  std::list<Parked> parked_;  // in the order of arrival, but see put_held_last()
+  std::list<Parked> parked_;                       // in the order of arrival, but see put_held_last()
   Queues queues_;
   Counts parked_by_client_;
   size_t parked_bytes_ = 0;

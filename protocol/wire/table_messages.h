@@ -79,7 +79,7 @@ struct TableMessage {
   bool stopped = false;  // the cluster was shut down in order and does not serve again yet [orderly-stop]
   std::vector<std::string> lock_prefixes;
   std::vector<std::string> rules;  // placement rules [agreed-slot]
-  TableVersion rules_change = 0;  // the table's version at which a change of the rules began; 0: none is in progress
+  TableVersion rules_change = 0;   // the table's version at which a change of the rules began; 0: none is in progress
   std::vector<std::string> next_rules;  // the rules after that change
   std::vector<CoordinatorAddress> coordinators;
   std::vector<TableMember> members;
