@@ -6,6 +6,7 @@
 #   package:<name>   a Debian package that the build does not need
 #   quick            `./dev test quick` runs the test
 #   extended         `./dev test` leaves the test to `./dev test extended`, because it is slow or needs root or npm
+#   clockless        an extended test that only computes; .ci/run gives it the CPU time that the others leave idle
 #
 # Tests run side by side, those with the greatest COST first. Give a long test its approximate seconds as its COST.
 # `./dev test` gives ctest two places for each core. A test takes two of them, or one if it mostly waits.
@@ -26,11 +27,14 @@ if(MOLD AND NOT CHAINRING_SANITIZE)
   add_link_options(-fuse-ld=mold)
 endif()
 
-# chainring_test_needs(<test>... [TARGETS <targets>] [PACKAGES <packages>] [QUICK | EXTENDED] [WAITS]): declares what
-# tests of add_test() need. A target that the test's ENVIRONMENT names as $<TARGET_FILE:...> counts without being
-# listed. WAITS says that a test uses less than half a core. Calls add up.
+# A test that runs in idle time makes no progress while the others keep all cores busy.
+set(CHAINRING_IDLE_TEST_SECONDS_MAX 3600)
+
+# chainring_test_needs(<test>... [TARGETS <targets>] [PACKAGES <packages>] [QUICK | EXTENDED | CLOCKLESS] [WAITS]):
+# declares what tests of add_test() need. A target that the test's ENVIRONMENT names as $<TARGET_FILE:...> counts
+# without being listed. CLOCKLESS implies EXTENDED. WAITS says that a test uses less than half a core. Calls add up.
 function(chainring_test_needs)
-  cmake_parse_arguments(arg "QUICK;EXTENDED;WAITS" "" "TARGETS;PACKAGES" ${ARGN})
+  cmake_parse_arguments(arg "QUICK;EXTENDED;CLOCKLESS;WAITS" "" "TARGETS;PACKAGES" ${ARGN})
   list(TRANSFORM arg_TARGETS PREPEND target:)
   list(TRANSFORM arg_PACKAGES PREPEND package:)
   foreach(test ${arg_UNPARSED_ARGUMENTS})
@@ -39,6 +43,9 @@ function(chainring_test_needs)
       set_property(TEST ${test} APPEND PROPERTY LABELS quick)
     elseif(arg_EXTENDED)
       set_property(TEST ${test} APPEND PROPERTY LABELS extended)
+    elseif(arg_CLOCKLESS)
+      set_property(TEST ${test} APPEND PROPERTY LABELS extended clockless)
+      set_property(TEST ${test} PROPERTY TIMEOUT ${CHAINRING_IDLE_TEST_SECONDS_MAX})
     endif()
     get_property(places TEST ${test} PROPERTY PROCESSORS)
     if(arg_WAITS)
@@ -77,8 +84,8 @@ endfunction()
 
 # chainring_test(<name> LINK <libraries> [SOURCES <files> | EXCEPT <files>] [SLOW <patterns> | EXTENDED]): a Catch2
 # program <name>, of all sources of the folder unless some are named. Each of its cases is a ctest test. The cases that
-# match a SLOW pattern belong to the extended tier, and with EXTENDED all do. A pattern is a case's name without a
-# comma, and may begin or end with *.
+# match a SLOW pattern belong to the extended tier, and with EXTENDED all do. These cases must not depend on the
+# clock. A pattern is a case's name without a comma, and may begin or end with *.
 function(chainring_test name)
   cmake_parse_arguments(arg "EXTENDED" "" "LINK;SOURCES;EXCEPT;SLOW" ${ARGN})
   add_executable(${name})
@@ -112,12 +119,15 @@ endfunction()
 function(chainring_add_cases program prefix)
   cmake_parse_arguments(arg "" "SPEC;TIER" "PROPERTIES" ${ARGN})
   set(labels declared target:${program} ${arg_TIER})
+  if(arg_TIER STREQUAL extended)
+    list(APPEND labels clockless)
+  endif()
   foreach(label ${labels})
     list(APPEND arg_PROPERTIES LABELS ${label})  # ctest adds them up; a list would not survive the discovery
   endforeach()
   set(seconds_max 600)
-  if(CHAINRING_SANITIZE)
-    set(seconds_max 3600)  # in .ci/run, these tests stand still while the extended ones keep all cores busy
+  if(CHAINRING_SANITIZE OR clockless IN_LIST labels)
+    set(seconds_max ${CHAINRING_IDLE_TEST_SECONDS_MAX})
   endif()
   # A name that matches no case (CMake splits names at ';') must not pass for a test.
   catch_discover_tests(${program} TEST_PREFIX "${prefix}" TEST_SPEC ${arg_SPEC}

@@ -13,7 +13,9 @@ test "$1" = prepare || echo "$*" >>build/calls
 test "$1 $2" != "$(cat build/failing)"
 """
 SANITIZERS = "test asan ^(protocol|fuzz|engine|extremes)_test:"
-ALL = {"fmt --check", "lint --scripts", "lint --warnings", "test", "test extended", SANITIZERS, "lint --changed"}
+CLOCKLESS = "test extended -L clockless"
+ALL = {"fmt --check", "lint --scripts", "lint --warnings", "test", "test extended -LE clockless", SANITIZERS, CLOCKLESS,
+       "lint --changed"}
 
 
 class Gate(unittest.TestCase):
@@ -46,7 +48,7 @@ class Gate(unittest.TestCase):
 
     def test_a_step_is_not_repeated_because_the_one_beside_it_has_failed(self):
         self.calls(failing="test asan")
-        self.assertEqual(self.calls(), {SANITIZERS, "lint --changed"})
+        self.assertEqual(self.calls(), {SANITIZERS, CLOCKLESS, "lint --changed"})
 
     def test_changed_sources_start_the_run_again(self):
         self.calls(failing="lint --changed")

@@ -6,4 +6,4 @@ set_tests_properties("mutations: fit the code" PROPERTIES COST 15)
 add_test(NAME "mutations: every guarantee and rule has one"
   COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/guarantees_test.py)
 chainring_test_needs("mutations: fit the code" "mutations: every guarantee and rule has one")
-chainring_test_needs("mutations: fit the code" EXTENDED)
+chainring_test_needs("mutations: fit the code" CLOCKLESS)

@@ -30,4 +30,4 @@ add_test(NAME "tidy: every rule is a test"
   COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/tidy.py --expect-rules ${TIDY_RULES})
 set_tests_properties("tidy: headers compile alone" PROPERTIES COST 150)
 chainring_test_needs("tidy: headers compile alone" "tidy: the rules themselves" "tidy: every rule is a test")
-chainring_test_needs("tidy: headers compile alone" EXTENDED)
+chainring_test_needs("tidy: headers compile alone" CLOCKLESS)
