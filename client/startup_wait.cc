@@ -18,7 +18,9 @@ WaitReason startup_wait_reason(const StatusReport& report, int nodes) {
     if (report.log_wait && report.log_wait->state == LogWaitState::stuck && all_run)
       return {printable(concat(report.log_wait->text, ". Next: ", report.log_wait->next)), true};
     const bool stuck = report.stop.missing > 0 && all_run;
-    return {concat(printable(report.stop.text), stuck ? "; `chainring serve-empty` accepts the loss" : ""), true};
+    return {
+        concat(printable(report.stop.text), stuck ? "; if this lasts, `chainring serve-empty` accepts the loss" : ""),
+        true};
   }
   // All nodes run by now. After a restart of all of them, lost slots restart empty by themselves [one-loss-rule].
   if (report.slots.lost > 0 && report.slots.lost < kSlotCount && count(NodeState::joining, NodeState::up) >= nodes) {

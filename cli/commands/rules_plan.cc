@@ -65,8 +65,11 @@ std::string rules_plan_text(const RulesPlan& plan) {
 
 std::string sharding_plan_text(const RulesPlan& plan, const coordinator::StatusSummary& status) {
   const bool to_sharding = !status.sharding;
-  const Micros duration = coordinator::switch_duration(plan.keys, plan.bytes, coordinator::has_logs(status));
-  std::string text = coordinator::switch_text(to_sharding, plan.keys, duration);
+  coordinator::SwitchedData data{plan.keys, plan.bytes, coordinator::has_logs(status)};
+  for (const auto& member : status.members) {
+    if (member.load && member.slots > 0) data.memory_max = std::max(data.memory_max, member.load->memory_max);
+  }
+  std::string text = coordinator::switch_text(to_sharding, plan.keys, coordinator::switch_duration(data));
   text += eviction_warning(plan);
   if (to_sharding) return text;
   if (!coordinator::all_hold_every_key(status))

@@ -20,6 +20,16 @@ constexpr KeyMovePace kPaceInMemory{.least = kMicrosPerSecond, .per_key = 14, .b
 // Each key leaves two traces, and the move waits twice until the logs have settled [moved-keys-durable].
 constexpr KeyMovePace kPaceWithLogs{.least = 12 * kMicrosPerSecond, .per_key = 44, .bytes_per_micro = 50};
 
+// The keys move in waves, which fill the memory for fallbacks and then wait for the logs [traces-bounded]. A full node
+// has between 1/24 and 1/8 of its maxmemory for that.
+Micros wait_for_logs(const SwitchedData& data) {
+  constexpr Micros kWave = 5 * kMicrosPerSecond;
+  if (data.memory_max == 0) return 0;
+  const auto max = static_cast<int64_t>(data.memory_max);
+  const int64_t room = max / 12 + std::max<int64_t>(max - data.bytes, 0) / 2 + 1;
+  return data.bytes / room * kWave;
+}
+
 }  // namespace
 
 bool all_hold_every_key(const StatusSummary& status) {
@@ -33,9 +43,10 @@ bool can_do_without_sharding(const StatusSummary& status) {
          all_hold_every_key(status);
 }
 
-Micros switch_duration(int64_t keys, int64_t bytes, bool has_logs) {
-  const KeyMovePace& pace = has_logs ? kPaceWithLogs : kPaceInMemory;
-  return std::max(pace.least, keys * pace.per_key + bytes / pace.bytes_per_micro);
+Micros switch_duration(const SwitchedData& data) {
+  const KeyMovePace& pace = data.has_logs ? kPaceWithLogs : kPaceInMemory;
+  const Micros working = data.keys * pace.per_key + data.bytes / pace.bytes_per_micro;
+  return std::max({pace.least, working, data.has_logs ? wait_for_logs(data) : 0});
 }
 
 std::string switch_text(bool to_sharding, int64_t keys, Micros duration) {

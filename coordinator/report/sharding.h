@@ -14,8 +14,14 @@ namespace chainring::coordinator {
 // Whether sharding is on, adds no memory, and can be switched off.
 [[nodiscard]] bool can_do_without_sharding(const StatusSummary& status);
 
-// About how long a switch takes. `bytes` are those of one copy.
-[[nodiscard]] Micros switch_duration(int64_t keys, int64_t bytes, bool has_logs);
+struct SwitchedData {
+  int64_t keys = 0;
+  int64_t bytes = 0;  // of one copy
+  bool has_logs = false;
+  uint64_t memory_max = 0;  // of a node; 0: it has no limit
+};
+// About how long a switch takes.
+[[nodiscard]] Micros switch_duration(const SwitchedData& data);
 // Whole lines that say what a switch does, and what it costs afterwards.
 [[nodiscard]] std::string switch_text(bool to_sharding, int64_t keys, Micros duration);
 

@@ -19,7 +19,8 @@ std::string why_move_exceeds(std::string_view node, const protocol::MoveReport& 
   if (largest_key_bytes <= limits.key_bytes_max) return {};
   return concat("a key of ", bytes_text(static_cast<int64_t>(largest_key_bytes)), " does not fit a transaction: node ",
                 node, " can move at most ", bytes_text(static_cast<int64_t>(limits.key_bytes_max)),
-                " at once; shrink the key, or raise maxmemory-transactions and the node's memory limit");
+                " at once; shrink the key, or raise maxmemory-transactions to over four times its size, "
+                "and with maxmemory auto also the node's memory limit");
 }
 
 }  // namespace

@@ -108,14 +108,15 @@ MemoryForecast forecast_of_change(const RingState& after, const TargetPlanner::R
 }
 
 PlanReport::Spreading planned_spreading(const RingState& ring, const MemoryByMember& memory, int64_t bytes) {
-  int64_t keys = 0;
+  const ring::Chain& chain = ring.range_of(protocol::kUnshardedSlot).chain;
+  SwitchedData data{.bytes = bytes, .has_logs = ring.stop().append_logs.any_of(chain)};
   for (const auto& [id, figures] : memory) {
     const Member* const member = ring.member(id);
-    if (member != nullptr && member->is_there())
-      keys += static_cast<int64_t>(std::min<uint64_t>(figures.headed_keys, figures.stored));
+    if (member == nullptr || !member->is_there()) continue;
+    data.keys += static_cast<int64_t>(std::min<uint64_t>(figures.headed_keys, figures.stored));
+    if (ring::contains(chain, id)) data.memory_max = std::max(data.memory_max, figures.max);
   }
-  const bool has_logs = ring.stop().append_logs.any_of(ring.range_of(protocol::kUnshardedSlot).chain);
-  return {keys, switch_duration(keys, bytes, has_logs) / kMicrosPerMilli};
+  return {data.keys, switch_duration(data) / kMicrosPerMilli};
 }
 
 bool adds_node(const ReshardEntry& change) {

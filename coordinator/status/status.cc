@@ -167,6 +167,10 @@ void add_progress(const RingState& ring, const StatusFacts& facts, ReshardReport
     report.slots_per_s = std::llround(facts.pace->slots_per_second);
     if (facts.pace->left) report.left_ms = *facts.pace->left / kMicrosPerMilli;
   }
+  const auto has_log = [&](const protocol::TableRange& range) { return ring.stop().append_logs.any_of(range.chain); };
+  const bool is_copied = report.percent >= 99 && report.left_ms < kMillisPerSecond;
+  if (is_copied && report.trouble.empty() && std::ranges::any_of(ring.ranges(), has_log))
+    report.trouble = "waiting a few seconds until the logs have the new copies";
   const auto slowest =
       std::ranges::max_element(facts.stop.loading, {}, [](const auto& one) { return one.second.left_ms; });
   if (slowest == facts.stop.loading.end()) return;
@@ -183,6 +187,8 @@ void add_spreading(const RingState& ring, const StatusFacts& facts, ReshardRepor
   if (ring.is_moving_keys())
     append_text(report.trouble, ": ", facts.key_move.keys_moved, " of ", quantity_text(ring.key_move().keys, "key"));
   if (!obstacle.empty()) append_text(report.trouble, ": ", obstacle);
+  if (!obstacle.empty() && !ring.is_moving_keys())
+    append_text(report.trouble, "; the leader tries again every ", duration_text(Mover::kSpreadAgainAfter));
   if (obstacle.empty() && report.state == ReshardState::waiting) report.state = ReshardState::moving;
 }
 

@@ -125,6 +125,16 @@ TEST_CASE("ChangeMeter.pace: second copies count, with or without bytes, and a w
   CHECK(f.report().left_ms == -1);
 }
 
+TEST_CASE("reshard_report: a repair that has copied all says that it waits for the logs") {
+  RepairMeter f;
+  StatusFacts facts;
+  facts.progress = MoveProgress{.share = MoveProgress::kWhole - 1};
+  facts.pace = ChangeMeter::Pace{.left = 0};
+  CHECK(reshard_report(f.ring, facts).trouble.empty());
+  f.ring.apply(LogStateEntry{{1, 2, protocol::LogState::counts}});
+  CHECK_THAT(reshard_report(f.ring, facts).trouble, Catch::Contains("until the logs have the new copies"));
+}
+
 TEST_CASE("ChangeMeter.pace: follows the copy of a slot that has all data", "[time-left-by-bytes]") {
   RepairMeter f;
   f.memory[1].largest = {{kLast, RepairMeter::kData}};
