@@ -165,7 +165,7 @@ class Writers(unittest.TestCase):
         self.run_bench("recovery", "--cache-megabytes 1000", "enter_private_network", "os")
         self.assertEqual(cells("recovery", "500 MB", "restart"),
                          ["12.0", "2.50 (2.00 to 3.00)", "6.00", "2.00 (2.00 to 2.00)", "1.00", "2.00", "0"])
-        self.assertIn("| restart | 7 | 10 | 17 |", read(manual.SIZING))
+        self.assertIn("| restart | 13.5 | 12.0 | 3.0 | 6.0 |", read(manual.SIZING))
 
     def test_a_move_of_queues_is_written(self):
         self.run_bench("applications_move", "", "enter_namespaces", "Bench", measure=list("abcdefghij"))
