@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "base/ids.h"
+#include "base/quantity.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "client/status_report.h"
