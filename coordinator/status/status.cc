@@ -168,7 +168,7 @@ void add_progress(const RingState& ring, const StatusFacts& facts, ReshardReport
     if (facts.pace->left) report.left_ms = *facts.pace->left / kMicrosPerMilli;
   }
   const auto has_log = [&](const protocol::TableRange& range) { return ring.stop().append_logs.any_of(range.chain); };
-  const bool is_copied = report.percent >= 99 && report.left_ms < kMillisPerSecond;
+  const bool is_copied = report.left_ms >= 0 && report.left_ms < kMillisPerSecond;
   if (is_copied && report.trouble.empty() && std::ranges::any_of(ring.ranges(), has_log))
     report.trouble = "waiting a few seconds until the logs have the new copies";
   const auto slowest =

@@ -128,7 +128,6 @@ TEST_CASE("ChangeMeter.pace: second copies count, with or without bytes, and a w
 TEST_CASE("reshard_report: a repair that has copied all says that it waits for the logs") {
   RepairMeter f;
   StatusFacts facts;
-  facts.progress = MoveProgress{.share = MoveProgress::kWhole - 1};
   facts.pace = ChangeMeter::Pace{.left = 0};
   CHECK(reshard_report(f.ring, facts).trouble.empty());
   f.ring.apply(LogStateEntry{{1, 2, protocol::LogState::counts}});
