@@ -13,20 +13,26 @@ constexpr uint64_t kAllSlots = kSlotCount * kOneSlot;
 constexpr uint64_t kRoundingError = kOneSlot >> 10;  // far above the remainder of the search, far below one slot
 constexpr uint64_t kTolerancePercent = 3;
 
-Share share_of(uint64_t fair) {
-  const uint64_t nearest = (fair + kOneSlot / 2) / kOneSlot * kOneSlot;
-  const uint64_t off = fair > nearest ? fair - nearest : nearest - fair;
-  if (off <= kRoundingError) fair = nearest;
+// Places and heads are computed in different ways. With one copy they are the same slots, so their bounds must not
+// differ by a rounding error.
+uint64_t without_rounding_error(uint64_t share) {
+  const uint64_t nearest = (share + kOneSlot / 2) / kOneSlot * kOneSlot;
+  const uint64_t off = share > nearest ? share - nearest : nearest - share;
+  return off <= kRoundingError ? nearest : share;
+}
 
+Share share_of(uint64_t computed) {
+  const uint64_t fair = without_rounding_error(computed);
   const uint64_t tolerance = std::max(kOneSlot, fair / 100 * kTolerancePercent);
-  const uint64_t least = fair > tolerance ? fair - tolerance : 0;
+  const uint64_t least = fair > tolerance ? without_rounding_error(fair - tolerance) : 0;
+  const uint64_t most = without_rounding_error(fair + tolerance);
   const auto floor = [](uint64_t share) { return static_cast<uint32_t>(share / kOneSlot); };
   const auto ceil = [](uint64_t share) { return static_cast<uint32_t>((share + kOneSlot - 1) / kOneSlot); };
   return {.fair = fair,
           .fair_floor = floor(fair),
           .fair_ceil = ceil(fair),
           .lower_bound = ceil(least),
-          .upper_bound = std::min(floor(fair + tolerance), kSlotCount)};
+          .upper_bound = std::min(floor(most), kSlotCount)};
 }
 
 uint64_t times(uint64_t factor, uint64_t weight, uint64_t most) {

@@ -58,6 +58,16 @@ TEST_CASE("Domains.shares: bounds are one slot or 3 % off, whichever is more") {
   REQUIRE(small.shares()[0].upper_bound == 17);
 }
 
+TEST_CASE("Domains.shares: a bound that is a whole number of slots is the same for places and for heads") {
+  // 97 % of the share of a weight of 100 in 776 is an eighth of the slots, and so is 103 % of 100 in 824.
+  const Domains lower(std::vector{member(1), member(2), member(3, 324), member(4, 252)}, 1);
+  CHECK(lower.shares()[0].lower_bound == kSlotCount / 8);
+  CHECK(lower.head_shares()[0].lower_bound == kSlotCount / 8);
+  const Domains upper(std::vector{member(1), member(2), member(3, 324), member(4, 300)}, 1);
+  CHECK(upper.shares()[0].upper_bound == kSlotCount / 8);
+  CHECK(upper.head_shares()[0].upper_bound == kSlotCount / 8);
+}
+
 TEST_CASE("Domains.head_shares: by weight alone") {
   const Domains domains(std::vector<Candidate>{member(1, 100), member(2, 300), member(3, 600)}, 3);
   REQUIRE(domains.head_shares()[0].fair_floor == 1638);
