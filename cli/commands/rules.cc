@@ -56,6 +56,17 @@ Result<client::RedisReply> ask(const RulesCommand& command, const client::RedisE
   return answer;
 }
 
+Result<RulesPlan> ask_rules_plan(const RulesCommand& command, const client::RedisEndpoint& endpoint) {
+  const Result<client::RedisReply> answer = ask(command, endpoint, "PLAN", "counting the keys");
+  if (!answer) return answer.status();
+  return read_rules_plan(*answer);
+}
+
+RulesCommand sharding_command(const client::ClusterOptions& cluster, bool to_sharding) {
+  return {cluster, to_sharding ? RulesCommand::Verb::remove : RulesCommand::Verb::add,
+          std::string(protocol::kUnshardedRule)};
+}
+
 std::string outcome_text(const RulesCommand& command, const client::RedisReply& answer) {
   const char* const noun = command.of_locks ? "pattern" : "rule";
   std::string text;
@@ -90,13 +101,12 @@ class RulesRun {
 
   int run() {
     if (command_.of_locks || command_.verb == RulesCommand::Verb::list) return send_without_moving();
-    const Result<client::RedisReply> answer = ask(command_, endpoint_, "PLAN", "counting the keys");
-    if (!answer) return failed(ring_.explain(answer.status()));
-    const RulesPlan plan = read_rules_plan(*answer);
-    console::print_now(rules_plan_text(plan));
-    const RulesStep step = next_rules_step(plan, consent_of(command_));
+    const Result<RulesPlan> plan = ask_rules_plan(command_, endpoint_);
+    if (!plan) return failed(ring_.explain(plan.status()));
+    console::print_now(rules_plan_text(*plan));
+    const RulesStep step = next_rules_step(*plan, consent_of(command_));
     if (step == RulesStep::change_only) return send_without_moving();
-    if (step == RulesStep::refuse) return failed(plan.misfit);
+    if (step == RulesStep::refuse) return failed(plan->misfit);
     if (step == RulesStep::ask && !console::confirm("Move the keys?")) return failed("nothing was changed");
     const Result<client::RedisReply> begun = begin_move();
     const Result<bool> was_moving = begun ? await_move() : begun.status();
@@ -144,11 +154,10 @@ class RulesRun {
               "sharding can be switched off only after an upgrade to this release has been finished"};
     if (status.keys_moving)
       return {ErrorCode::unavailable, "keys are still moving for an earlier change; try again afterwards"};
-    const Result<client::RedisReply> answer = ask(command_, endpoint_, "PLAN", "counting the keys");
-    if (!answer) return ring_.explained(answer.status());
-    const RulesPlan plan = read_rules_plan(*answer);
-    if (!plan.misfit.empty()) return {ErrorCode::invalid_argument, plan.misfit};
-    console::print_now(sharding_plan_text(plan, status));
+    const Result<RulesPlan> plan = ask_rules_plan(command_, endpoint_);
+    if (!plan) return ring_.explained(plan.status());
+    if (!plan->misfit.empty()) return {ErrorCode::invalid_argument, plan->misfit};
+    console::print_now(sharding_plan_text(*plan, status));
     return {};
   }
 
@@ -224,16 +233,14 @@ int run_rules(const RulesCommand& command) {
 int switch_sharding(const client::ClusterOptions& cluster, const ShardingSwitch& wanted) {
   const Result<client::FoundCluster> found = client::find_cluster(cluster);
   if (!found) return console::fail_command("reshard", found.status().message());
-  const RulesCommand command{cluster, wanted.to_sharding ? RulesCommand::Verb::remove : RulesCommand::Verb::add,
-                             std::string(protocol::kUnshardedRule)};
+  const RulesCommand command = sharding_command(cluster, wanted.to_sharding);
   return RulesRun(command, *found, "reshard", "again").run_switch(wanted);
 }
 
 Result<std::string> ask_why_keys_cannot_spread(const client::RedisEndpoint& endpoint) {
-  const RulesCommand command{{}, RulesCommand::Verb::remove, std::string(protocol::kUnshardedRule)};
-  const Result<client::RedisReply> answer = ask(command, endpoint, "PLAN", "counting the keys");
-  if (!answer) return answer.status();
-  return read_rules_plan(*answer).misfit;
+  const Result<RulesPlan> plan = ask_rules_plan(sharding_command({}, true), endpoint);
+  if (!plan) return plan.status();
+  return plan->misfit;
 }
 
 console::CommandParser define_rules(console::CommandBuilder app) {
