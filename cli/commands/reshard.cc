@@ -28,6 +28,9 @@ constexpr Micros kSilenceMax = 60 * kMicrosPerSecond;       // while watching
 constexpr Micros kRollbackWaitMax = 15 * kMicrosPerSecond;  // while no slot can move [cancel-ends]
 constexpr Micros kRegisterTimeout = 30 * kMicrosPerSecond;
 constexpr Micros kNodeRemovalTimeout = 20 * kMicrosPerSecond;
+constexpr const char* kPlanOfGrowth =
+    "`chainring up` starts a new node only with `chainring reshard add`, so there is no plan for it beforehand.\n"
+    "A new node can switch sharding on. `chainring reshard plan --sharding yes` shows what that would do.";
 
 void print_note(std::string_view text) { console::print_error("reshard", text); }
 int fail(std::string_view text) { return console::fail_command("reshard", text); }
@@ -348,9 +351,19 @@ class Reshard {
     if (command_.change) {
       for (const std::string& word : command_.change->words()) words.push_back(word);
     }
-    return print_report(words, client::parse_plan, [this](const client::PlanReport& plan) {
+    const int exit_status = print_report(words, client::parse_plan, [this](const client::PlanReport& plan) {
       return to_text(plan) + (plan.spreading ? spreading_warning() : "");
     });
+    if (exit_status != console::kDone && adds_unstarted_node()) {
+      const Result<client::StatusReport> report = ring_.status();
+      if (report && !report->sharding) print_note(kPlanOfGrowth);
+    }
+    return exit_status;
+  }
+
+  bool adds_unstarted_node() const {
+    return up_ && command_.change && command_.change->kind == client::RingChange::Kind::add &&
+           !contains(up_->nodes, command_.change->name);
   }
 
   // Only the nodes know the sizes of single keys, so the leader's plan cannot tell this.
@@ -419,9 +432,12 @@ void add_changes(console::CommandBuilder app, ReshardCommand& command, ReshardCo
     });
   };
   console::CommandBuilder added = add(Kind::add, "add", "Give slots to a node that has registered.");
-  console::OptionBuilder name =
-      added.add_option("NAME", change->name, "The name of the node. [a new node, which `chainring up` starts]");
-  if (verb == ReshardCommand::Verb::plan) name.required();
+  if (verb == ReshardCommand::Verb::plan) {
+    added.add_option("NAME", change->name, "The name of the node.").required();
+    added.footer(kPlanOfGrowth);
+  } else {
+    added.add_option("NAME", change->name, "The name of the node. [a new node, which `chainring up` starts]");
+  }
   add(Kind::remove, "remove", "Move all slots off a node. Under `chainring up`, the node is then stopped.")
       .add_option("NAME", change->name, "The name of the node.")
       .required();
@@ -450,11 +466,12 @@ console::CommandParser define_reshard(console::CommandBuilder app) {
   client::add_cluster_options(app, *command);
   app.add_option_function(
          "--sharding", [command](const std::string& value) { command->sharding = value; },
-         "Alone or with plan: spread the keys over all slots, or keep them in one.")
+         "Spread the keys over all slots, or keep them in one. The only subcommand that it takes is plan.")
       .type_name("yes|no");
   app.add_flag("--no-wait", command->no_wait, "Exit as soon as the change has begun, without showing progress.");
   app.add_flag("--watch", command->watch, "With status: keep showing the progress until the change is complete.");
-  app.add_flag("--json", command->json, "With plan or status: print JSON (see docs/status.md).");
+  app.add_flag("--json", command->json,
+               "With plan or status, but not with --sharding or --watch: print JSON (see docs/status.md).");
   add_changes(app, *command, Verb::change);
   console::CommandBuilder plan =
       add_verb("plan", Verb::plan, "Show what a change would move and evict, without making it.");
