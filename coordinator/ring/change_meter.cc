@@ -10,6 +10,8 @@ namespace {
 
 // A change of one slot's chain counts like so many bytes, so that empty slots have a pace too.
 constexpr double kStepBytes = 64;
+// The part of a change that the spreading of the keys stands for, if the change begins with that.
+constexpr double kSpreadingShare = 0.5 * MoveProgress::kWhole;
 // After so long without any advance, the pace is reported as zero.
 constexpr Micros kStandstillAfter = 5 * kMicrosPerSecond;
 constexpr Micros kListedAfter = 4 * kMicrosPerSecond;
@@ -67,6 +69,11 @@ void ChangeMeter::on_learned(const protocol::Learned& statement) {
       for (uint32_t slot = run.first; slot <= run.last && slot < kSlotCount; ++slot) slots.set(slot);
     }
   }
+}
+
+void ChangeMeter::on_keys_spread(uint64_t moved, uint64_t keys) {
+  if (keys == 0) return;
+  share_ = std::max(share_, kSpreadingShare * static_cast<double>(std::min(moved, keys)) / static_cast<double>(keys));
 }
 
 ChangeMeter::Backlog ChangeMeter::backlog_of(const RingState& ring, const MemoryByMember& memory,

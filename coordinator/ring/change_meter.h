@@ -74,6 +74,8 @@ class ChangeMeter {
   // REQUIRES: it is called for every new cluster map of the term.
   void follow(const ChangeTimer::Step& step, const Mover::Copied& all);
   void on_learned(const protocol::Learned& statement);
+  // The change waits for `keys` to be spread over the slots, of which `moved` have arrived [growth-spreads].
+  void on_keys_spread(uint64_t moved, uint64_t keys);
   [[nodiscard]] bool is_due(Micros now) const { return now >= sample_at_; }
   // Weighs the work that is left [time-left-by-bytes]. While slots move, it looks at each slot. `waits` says that none
   // can move at present.

@@ -119,6 +119,8 @@ void RingLeader::measure_progress() {
   const Micros now = env_.now.mono;
   if (!change_meter_.is_due(now) || !mover_.targets().has_heard_all(ring_, leases_, now)) return;
   const bool waits = ring_.reshard().paused() || !mover_.progress().trouble.empty() || start_planner_.holds_moves();
+  if (mover_.progress().awaits_spreading && ring_.is_moving_keys() && !ring_.is_unsharded())
+    change_meter_.on_keys_spread(rules_progress().keys_moved, ring_.key_move().keys);
   change_meter_.sample(ring_, mover_.targets().memory(), mover_.copied(), waits, now);
   if (!exists_in<ProgressEntry>(env_.version().current()) || now < record_progress_at_) return;
   const ProgressEntry entry{ring_.target_revision(), change_meter_.progress()};

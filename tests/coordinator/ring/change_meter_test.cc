@@ -174,6 +174,22 @@ TEST_CASE("ChangeMeter.progress: outlasts a restarted node, a new target and a n
   CHECK(f.ring.reshard().done().progress == MoveProgress());
 }
 
+TEST_CASE("ChangeMeter.progress: spreading the keys is the first half", "[progress-never-falls]") {
+  RepairMeter f;
+  const auto percent_after = [&](uint64_t moved, uint64_t keys) {
+    f.meter.on_keys_spread(moved, keys);
+    f.pass_second(true);
+    return f.report().percent.value_or(-1);
+  };
+  CHECK(percent_after(0, 0) == 0);
+  CHECK(percent_after(400, 1000) == 20);
+  CHECK(percent_after(100, 1000) == 20);  // the count of a node that has died is lost
+  CHECK(percent_after(1000, 1000) == 50);
+  f.join(8199, {1, 2, 3});
+  f.pass_second();
+  CHECK(f.report().percent == 75);
+}
+
 TEST_CASE("ChangeTimer.running: a repair counts without the wait for the node") {
   MeterFixture f;
   f.move(0, 99);
