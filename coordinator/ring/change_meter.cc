@@ -15,6 +15,9 @@ constexpr double kSpreadingShare = 0.5 * MoveProgress::kWhole;
 // After so long without any advance, the pace is reported as zero.
 constexpr Micros kStandstillAfter = 5 * kMicrosPerSecond;
 constexpr Micros kListedAfter = 4 * kMicrosPerSecond;
+// A move often begins with a trickle. So before it has advanced for a whole window, the time left is estimated only if
+// the work that is left is at most so many times the work that was measured.
+constexpr double kEarlyExtrapolationMax = 20;
 constexpr double kSecondsLeftMax = 1e8;
 
 }  // namespace
@@ -139,6 +142,8 @@ void ChangeMeter::sample(const RingState& ring, const MemoryByMember& memory, co
   sampled_ = all;
   backlog_ = std::move(backlog);
   if (waits) samples_.clear();
+  const auto is_still = [&](const Sample& one) { return one.work == 0 && one.bytes == samples_.front().bytes; };
+  if (std::ranges::all_of(samples_, is_still)) still_until_ = samples_.empty() ? now : samples_.back().at;
   samples_.push_back(done);
   while (samples_.front().at < now - kWindow) samples_.pop_front();
 }
@@ -156,8 +161,13 @@ std::optional<ChangeMeter::Pace> ChangeMeter::pace() const {
   if (work == 0 || span < kListedAfter) work = std::max(work, bytes);
   if (work == 0) return span < kStandstillAfter ? std::nullopt : std::optional(Pace());
   const double seconds = static_cast<double>(span) / kMicrosPerSecond;
-  const double left = std::min(kSecondsLeftMax, seconds * (backlog_->work - backlog_->blocked) / work);
-  return Pace{bytes / seconds, steps / seconds, static_cast<Micros>(left * kMicrosPerSecond)};
+  Pace measured{bytes / seconds, steps / seconds, std::nullopt};
+  const Micros advancing = samples_.back().at - still_until_;
+  const double extrapolation = (backlog_->work - backlog_->blocked) / work;
+  if (advancing < kWindow && extrapolation > kEarlyExtrapolationMax) return measured;
+  const double left = extrapolation * static_cast<double>(std::min(span, advancing));
+  measured.left = static_cast<Micros>(std::min(left, kSecondsLeftMax * kMicrosPerSecond));
+  return measured;
 }
 
 Mover::Copied ChangeMeter::copied(const Mover::Copied& all) const {

@@ -68,7 +68,7 @@ class ChangeMeter {
   struct Pace {
     double bytes_per_second = 0;  // on the network
     double slots_per_second = 0;  // a slot counts for each new copy
-    std::optional<Micros> left;   // nullopt: nothing has advanced
+    std::optional<Micros> left;   // nullopt: too little has advanced for an estimate
   };
 
   // REQUIRES: it is called for every new cluster map of the term.
@@ -110,6 +110,7 @@ class ChangeMeter {
   std::optional<Backlog> backlog_;
   std::deque<Sample> samples_;
   Micros sample_at_ = 0;
+  Micros still_until_ = 0;  // the time of the last sample up to which nothing in the window had advanced
   double share_ = 0;
   MoveProgress progress_;
   Mover::Copied sampled_;    // what progress_ has counted

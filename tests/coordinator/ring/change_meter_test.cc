@@ -125,6 +125,25 @@ TEST_CASE("ChangeMeter.pace: second copies count, with or without bytes, and a w
   CHECK(f.report().left_ms == -1);
 }
 
+TEST_CASE("ChangeMeter.pace: a trickle gives an estimate only when it has lasted", "[time-left-by-bytes]") {
+  RepairMeter f;
+  for (int i = 0; i < 12; ++i) f.pass_second();
+  for (Slot last = 0; last < 10; ++last) {
+    CHECK(f.report().left_ms == -1);
+    f.join(last, {1, 2, 3});
+    f.pass_second();
+  }
+  CHECK(f.report().left_ms == Approx((kSlotCount - 10) * 1000.0).epsilon(0.01));
+}
+
+TEST_CASE("ChangeMeter.pace: the time before the first advance is not in the estimate", "[time-left-by-bytes]") {
+  RepairMeter f;
+  for (int i = 0; i < 8; ++i) f.pass_second();
+  f.join(kLast / 2, {1, 2, 3});
+  f.pass_second();
+  CHECK(f.report().left_ms == Approx(1000).margin(5));
+}
+
 TEST_CASE("reshard_report: a repair that has copied all says that it waits for the logs") {
   RepairMeter f;
   StatusFacts facts;
