@@ -130,7 +130,7 @@ bool RaftGroup::is_from_member(const protocol::Probe& probe) const {
 void RaftGroup::on_probe_answer(const protocol::Probe& answer, ProbeVersions versions) {
   on_probe(with_known_disk(answer, links_), versions);
   if (!clock_.known() || !is_from_member(answer)) return;
-  const Micros round_trip = answer.asked_at > 0 ? env_.now.mono - answer.asked_at : 0;
+  const Micros round_trip = env_.now.mono - answer.asked_at;
   const Millis ours = clock_.at(env_.now);
   clock_.on_reading(answer.disk_id, corrected_time(ours, answer.wall_ms, round_trip), env_.now.mono, round_trip);
   if (leading_ || answer.disk_id != following_ || answer.time_ms == 0) return;

@@ -194,9 +194,6 @@ MemoryForecast settle_accounts(const Ranges& ranges, const std::vector<IntendedR
 
 MemberMemory memory_of(const protocol::NodeLoad& load) {
   protocol::StoredBytes stored = load.stored;
-  if (stored.all == 0 && stored.usable == 0) {  // as it is before kGroupsVersion
-    stored = {load.memory, load.evicts ? load.memory : 0, load.memory_max};
-  }
   const uint64_t all = std::min(stored.all, kForecastBytesMax);
   std::erase_if(stored.largest, [](const protocol::SlotBytes& one) { return one.slot >= kSlotCount; });
   stored.largest.resize(std::min(stored.largest.size(), protocol::kLargestSlotsMax));
