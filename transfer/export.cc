@@ -18,6 +18,7 @@
 #include "io/entropy.h"
 #include "io/real_clock.h"
 #include "io/real_disk.h"
+#include "protocol/error_kind.h"
 #include "transfer/file_conversion.h"
 #include "transfer/router_client.h"
 #include "transfer/sync_stream.h"
@@ -32,7 +33,6 @@ constexpr Micros kReconnectEvery = 250 * kMicrosPerMilli;
 constexpr Micros kReconnectForMax = 15 * kMicrosPerSecond;
 // A sync of a coordinator on the same disk may have to wait for all that is unsynced.
 constexpr size_t kUnsyncedExportBytesMax = size_t{16} << 20;
-constexpr std::string_view kExportAgain = "; export again";
 
 // Where the file is to be: a symbolic link stays, and nothing but a file is replaced.
 Result<std::filesystem::path> export_target(const std::string& file) {
@@ -69,8 +69,7 @@ bool is_remote(const Status& failure) {
 
 // [backup-begins-again]
 bool is_worth_another_attempt(const Status& failure) {
-  return failure.code() == ErrorCode::outcome_unknown || failure.message().ends_with(kExportAgain) ||
-         failure.message().ends_with("this router is stopping");
+  return failure.code() == ErrorCode::outcome_unknown || failure.is(ErrorKind::try_again);
 }
 
 // Returns the next bytes of the file that a router sends in answer to SYNC, or none at the end. While it waits, it
@@ -81,7 +80,7 @@ Result<std::string> receive_piece(client::RedisClient& router, std::string_view&
   for (std::string input; !stream.whole(); input.clear()) {
     if (Status goes_on = write(""); !goes_on.ok()) return goes_on;
     const Result<bool> moved = router.exchange(unsent, input, kInterruptCheckEvery);
-    if (!moved) return stream.failure().empty() ? moved.status() : Status(ErrorCode::unavailable, stream.failure());
+    if (!moved) return stream.failure().ok() ? moved.status() : stream.failure();
     const Micros now = io::read_mono();
     if (*moved) heard_at = now;
     if (now - heard_at > kRouterSilenceMax * kMicrosPerMilli) return router_is_silent();
@@ -147,8 +146,7 @@ class FileExport {
   Status run(client::RedisClient router, const std::filesystem::path& path) {
     Result<std::string> report = attempt(std::move(router));
     for (int made = 1; !report && made < kExportAttemptsMax && is_worth_another_attempt(report.status()); ++made) {
-      std::string_view why = report.status().message();
-      if (why.ends_with(kExportAgain)) why.remove_suffix(kExportAgain.size());
+      const std::string_view why = report.status().message();
       console::print_error("export",
                            concat(why, "; starting again (attempt ", made + 1, " of ", kExportAttemptsMax, ")"));
       Result<client::RedisClient> next = reconnect();

@@ -8,13 +8,14 @@
 #include "engine/rdb/crc64.h"
 #include "engine/rdb/rdb_reader.h"
 #include "engine/rdb/rdb_writer.h"
+#include "protocol/error_kind.h"
 
 namespace chainring::transfer {
 namespace {
 
 constexpr size_t kSyncTailBytes = 4096;
 constexpr size_t kSyncMarkBytes = 40;
-constexpr std::string_view kBeforeMark = "$EOF:", kBeforeReason = "\r\n-ERR ", kLineEnd = "\r\n";
+constexpr std::string_view kBeforeMark = "$EOF:", kBeforeError = "\r\n-", kLineEnd = "\r\n";
 
 }  // namespace
 
@@ -22,7 +23,8 @@ Status SyncStream::read_first_line() {
   tail_.erase(0, tail_.find_first_not_of('\n'));  // they keep the connection alive
   const size_t end = tail_.find(kLineEnd);
   if (end == std::string::npos && tail_.size() <= kSyncTailBytes) return {};
-  if (tail_.starts_with('-')) return {ErrorCode::unavailable, printable(tail_.substr(1, end - 1))};
+  if (tail_.starts_with('-'))
+    return {ErrorCode::unavailable, printable(tail_.substr(1, end - 1)), protocol::error_kind(tail_)};
   if (sender_ == Sender::redis && tail_.starts_with('$')) left_ = parse_uint(tail_.substr(1, end - 1));
   if (left_) {
     tail_.erase(0, end + kLineEnd.size());
@@ -60,11 +62,14 @@ Result<std::string> SyncStream::feed(std::string_view bytes) {
   return piece;
 }
 
-std::string SyncStream::failure() const {
-  const size_t at = tail_.rfind(kBeforeReason);
+Status SyncStream::failure() const {
+  const size_t at = tail_.rfind(kBeforeError);
   if (at == std::string::npos || !tail_.ends_with(kLineEnd)) return {};
-  const size_t begin = at + kBeforeReason.size();
-  return printable(tail_.substr(begin, tail_.size() - kLineEnd.size() - begin));
+  const size_t begin = at + kBeforeError.size();
+  const std::string error = tail_.substr(begin, tail_.size() - kLineEnd.size() - begin);
+  const ErrorKind kind = protocol::error_kind(error);
+  if (kind == ErrorKind::none) return {};
+  return {ErrorCode::unavailable, printable(error.substr(error.find(' ') + 1)), kind};
 }
 
 std::optional<uint64_t> SyncStream::closing_number(std::string_view name) const {

@@ -1,6 +1,7 @@
 // Takes apart the answer to SYNC: "$EOF:<mark>\r\n", an RDB file, and the mark of 40 bytes again. A stream that
-// fails ends with "\r\n-ERR why\r\n" instead. It keeps no more than the last 4 KiB. A Redis server that has
-// written the file to its disk sends "$<size>\r\n" and the file, and may send commands directly after it.
+// fails ends with "\r\n-ERR why\r\n" instead, or with the code TRYAGAIN if another attempt may succeed. It keeps no
+// more than the last 4 KiB. A Redis server that has written the file to its disk sends "$<size>\r\n" and the file, and
+// may send commands directly after it.
 //
 // Thread-safety: none. Pure.
 #pragma once
@@ -27,8 +28,8 @@ class SyncStream {
   // What was fed after the end of the file. REQUIRES: whole().
   [[nodiscard]] std::string bytes_after() const { return left_ ? tail_ : std::string(); }
 
-  // The router's reason; empty when it gave none. A value may look the same, so ask only when the connection has ended.
-  [[nodiscard]] std::string failure() const;
+  // The router's error; ok when it gave none. A value may look the same, so ask only when the connection has ended.
+  [[nodiscard]] Status failure() const;
   // The number in one of the AUX fields at the file's end. REQUIRES: whole().
   [[nodiscard]] std::optional<uint64_t> closing_number(std::string_view name) const;
 

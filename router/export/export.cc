@@ -4,6 +4,7 @@
 
 #include "base/hex_id.h"
 #include "base/quantity.h"
+#include "protocol/error_kind.h"
 #include "router/export/router_spools.h"
 #include "session/client/connections.h"
 #include "session/settings/setting_overrides.h"
@@ -99,7 +100,7 @@ void Export::try_again(Micros /*now*/) {
   const protocol::TableMessage& table = services_.table.message();
   // A key that was read, deleted, and made again under other rules could be read again in another slot.
   if (stage_ == Stage::reading && !cut_ && (table.rules != *rules_ || table.move.era != era_))
-    return fail("the placement rules changed during the export; export again");
+    return ask_for_retry("the placement rules changed during the export");
   if (table.generation != generation_)
     return fail("the cluster was recovered during the export; check it, and export again");
   // The file could replace a backup that has the keys [backup-kept].
@@ -147,7 +148,7 @@ void Export::lose_attempt(const Status& why, Micros now) {
   obstacle_ = why.message();
   if (cut_->has_cut()) {
     if (++lost_cuts_ == kCutsMax) return fail(concat(obstacle_, "; that was attempt ", kCutsMax));
-    if (!sink_->begin_again()) return fail(concat(obstacle_, "; export again"));
+    if (!sink_->begin_again()) return ask_for_retry(obstacle_);
     services_.clients.env().log.info(concat("the export to ", sink_->name(), " begins again: ", obstacle_));
     note_progress(now);
     pause_.reset();
@@ -317,6 +318,12 @@ void Export::end_round(Micros now) {
   } else if (!pause_ && round_.reply_bytes >= kRestFromBytes) {
     step_at_ += std::min(now - round_.began_at, kRestMax);
   }
+}
+
+// [backup-begins-again]. A client that retries by itself gets the code TRYAGAIN. Any other shows the text to a person.
+void Export::ask_for_retry(std::string why) {
+  if (!options_.retries) return fail(concat(why, "; export again"));
+  end({ErrorCode::unavailable, std::move(why), ErrorKind::try_again});
 }
 
 void Export::end(const Status& outcome) {

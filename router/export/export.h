@@ -71,6 +71,7 @@ class Export final : public Operation {
   void end_round(Micros now);
   void note_progress(Micros now);
   void fail(std::string why) { end({ErrorCode::unavailable, std::move(why)}); }
+  void ask_for_retry(std::string why);
   void end(const Status& outcome);
 
   const protocol::CommandId command_;

@@ -2,13 +2,16 @@
 
 #include "base/text.h"
 #include "engine/rdb/backup_file.h"
+#include "protocol/error_kind.h"
 #include "router/export/router_spools.h"
 #include "session/client/connections.h"
 
 namespace chainring::router {
 namespace {
 
-std::string failure_reply(const Status& outcome) { return protocol::error_reply(concat("ERR ", outcome.message())); }
+std::string failure_reply(const Status& outcome) {
+  return protocol::error_reply(concat(outcome.is(ErrorKind::try_again) ? "TRYAGAIN " : "ERR ", outcome.message()));
+}
 
 }  // namespace
 

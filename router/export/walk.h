@@ -22,7 +22,7 @@ namespace chainring::router {
 struct ExportOptions {
   bool still = false;  // one moment of all keys and locks [still-export]
   bool functions_only = false;
-  bool retries = false;  // the client of SYNC reconnects when the backup has to begin again
+  bool retries = false;  // the client of SYNC reconnects when it gets the error code TRYAGAIN
 };
 
 struct ExportRead {

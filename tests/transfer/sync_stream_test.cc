@@ -2,6 +2,7 @@
 
 #include "base/text.h"
 #include "engine/rdb/rdb_file.h"
+#include "protocol/error_kind.h"
 #include "tests/support/fixtures.h"
 
 namespace chainring::transfer {
@@ -62,10 +63,23 @@ TEST_CASE("SyncStream.feed: a file that Redis announces by its size may be follo
 TEST_CASE("SyncStream.failure: is the line with which the stream ends") {
   SyncStream stream;
   REQUIRE(stream.feed(kFirstLine + exported_file()).ok());
-  CHECK(stream.failure().empty());
+  CHECK(stream.failure().ok());
   REQUIRE(stream.feed("\r\n-ERR the pause did not last\r\n").ok());
-  CHECK(stream.failure() == "the pause did not last");
+  CHECK(stream.failure().message() == "the pause did not last");
   CHECK_FALSE(stream.whole());
+}
+
+TEST_CASE("SyncStream: only the code of an error asks for another attempt", "[backup-begins-again]") {
+  const auto failure = [](std::string_view error) {
+    SyncStream stream;
+    REQUIRE(stream.feed(concat(kFirstLine, exported_file(), "\r\n-", error, "\r\n")).ok());
+    return stream.failure();
+  };
+  CHECK(failure("TRYAGAIN a node is gone").is(ErrorKind::try_again));
+  CHECK(failure("TRYAGAIN a node is gone").message() == "a node is gone");
+  CHECK_FALSE(failure("ERR slots lost their keys during the export; export again").is(ErrorKind::try_again));
+  CHECK(failure("1 is a part of a value").ok());
+  CHECK(SyncStream().feed("\n-TRYAGAIN a node is gone\r\n").status().is(ErrorKind::try_again));
 }
 
 }  // namespace chainring::transfer

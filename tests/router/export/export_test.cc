@@ -217,6 +217,25 @@ TEST_CASE_METHOD(Exporting, "Export: a failure ends the stream with its cause an
   CHECK(rig.transport.state(client) == test::FakeTransport::State::closed);
 }
 
+TEST_CASE_METHOD(Exporting, "Export: a client that retries gets TRYAGAIN, but not after a loss of keys",
+                 "[backup-begins-again]") {
+  replies["RING EXPORT 7 0"] = "-BUSY a script\r\n";
+  const ConnId client = sync("capa retry");
+  serve();
+  std::string error = "TRYAGAIN the placement rules changed";
+  SECTION("the rules change") {
+    protocol::TableMessage table = rig.table({1});
+    table.rules = {"a:(*):**"};
+    rig.publish(table);
+  }
+  SECTION("slots lose their keys") {
+    lose();
+    error = "ERR slots lost their keys";
+  }
+  serve();
+  CHECK_THAT(rig.read(client), Contains("\r\n-" + error));
+}
+
 TEST_CASE_METHOD(Exporting, "Export: nothing more is read while the client or the disk lags", "[memory-backpressure]") {
   replies["RING EXPORT 0 0"] = piece("0", std::string(size_t{9} << 20, 'x'));
   disk_works = false;

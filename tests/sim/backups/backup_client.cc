@@ -73,8 +73,12 @@ void BackupClient::read_stream(bool is_closed) {
     backup_.file = rest.substr(0, rest.size() - mark.size());
     return end({});
   }
-  const size_t trailer = is_closed && rest.ends_with("\r\n") ? rest.rfind("-ERR ") : std::string_view::npos;
-  if (trailer != std::string_view::npos) end(rest.substr(trailer, rest.size() - trailer - 2));
+  if (!is_closed || !rest.ends_with("\r\n")) return;
+  rest.remove_suffix(2);
+  const size_t trailer = rest.rfind("\r\n");
+  if (trailer == std::string_view::npos) return;
+  rest.remove_prefix(trailer + 2);
+  if (rest.starts_with("-ERR ") || rest.starts_with("-TRYAGAIN ")) end(rest);
 }
 
 void BackupClient::read_save_reply(Micros now) {
@@ -100,7 +104,7 @@ void BackupClient::end(std::string_view error) {
   transport_.close(std::exchange(conn_, kNoConn));
   poll_at_ = kNever;
   const bool may_retry = backup_.way == BackupWay::retrying_sync && backup_.retries < kBackupRetriesMax;
-  if (may_retry && error.ends_with("; export again")) {
+  if (may_retry && error.starts_with("-TRYAGAIN ")) {
     ++backup_.retries;
     return dial();
   }

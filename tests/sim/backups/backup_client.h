@@ -11,7 +11,7 @@ namespace chainring::sim {
 
 enum class BackupWay : uint8_t {
   sync,           // as redis-cli --rdb does
-  retrying_sync,  // as chainring export does: it says `capa retry`, and reconnects when it is told to export again
+  retrying_sync,  // as chainring export does: it says `capa retry`, and reconnects after the error code TRYAGAIN
   save,
   bgsave,  // it polls INFO until the file is written
 };
