@@ -76,6 +76,7 @@ bool is_worth_another_attempt(const Status& failure) {
 // gives `write` no bytes every kInterruptCheckEvery.
 Result<std::string> receive_piece(client::RedisClient& router, std::string_view& unsent, SyncStream& stream,
                                   const RdbSink& write) {
+  // A file has no place for signs of life, and a router that waits for a node is silent for long too.
   Micros heard_at = io::read_mono();
   for (std::string input; !stream.whole(); input.clear()) {
     if (Status goes_on = write(""); !goes_on.ok()) return goes_on;

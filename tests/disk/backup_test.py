@@ -143,6 +143,19 @@ class Backups(unittest.TestCase):
                     self.check_cut(self.file)
             wait_for("no failed backup", lambda: "backup_failed" not in str(cluster.status()))
 
+    def test_an_export_switches_to_another_router(self):
+        with Processes() as cluster:
+            wait_for("the cluster", cluster.is_whole)
+            with Client(cluster.ports["r1"]) as client:
+                client.call("SET", "key", "value")
+            node = cluster.running["n1"]
+            node.send_signal(signal.SIGSTOP)  # the cut waits for it, so the first attempt cannot finish
+            export = self.start(cluster.ports["r2"], "export", self.file)
+            wait_for("the first attempt", lambda: any(self.folder.glob("*.part")))
+            cluster.kill("r2")
+            node.send_signal(signal.SIGCONT)
+            self.assertRegex(self.output(export), r"starting again .*\nexported 1 key ")
+
     def test_a_large_key_goes_out_and_in_with_little_memory(self):
         cluster = SmallProcesses()
         port, size = cluster.ports["r1"], 80 * MB
