@@ -56,7 +56,8 @@ Status prepare_sync(client::RedisClient& router, const ExportCommand& command) {
   return router.command(words).status();
 }
 
-// A router cannot see that this process fails to store the file [backup-failure-shown].
+// A router cannot see that this process fails to store the file, and a SYNC that it refuses for a missing right does
+// not count as a backup [backup-failure-shown]. The report needs the right to REPLCONF, so not every user can make it.
 void report_own_failure(const ExportCommand& command, const Status& failure) {
   Result<client::RedisClient> router = connect_to_router(command);
   if (router) static_cast<void>(router->command({"REPLCONF", "backup-failed", std::string(failure.message())}));
@@ -198,7 +199,7 @@ class FileExport {
 
   Status abandon(const Status& why) {
     static_cast<void>(disk_.remove(unfinished_));  // the first fault is the one to tell
-    return {why.code(), concat(why.message(), "; ", command_.file, " was not written")};
+    return {why.code(), concat(why.message(), "; ", command_.file, " was not written"), why.kind()};
   }
 
   const ExportCommand& command_;
@@ -237,7 +238,8 @@ Status export_to_standard_output(const ExportCommand& command) {
     if (std::fwrite(piece.data(), 1, piece.size(), stdout) == piece.size() && std::fflush(stdout) == 0) return {};
     return {ErrorCode::io_error, concat("cannot write to standard output: ", std::strerror(errno))};
   });
-  if (!size) return {size.status().code(), concat(size.status().message(), "; the output is incomplete")};
+  if (const Status& why = size.status(); !why.ok())
+    return {why.code(), concat(why.message(), "; the output is incomplete"), why.kind()};
   std::fputs(export_report(stream, command, *size, io::read_mono() - begun).c_str(), stderr);
   return {};
 }
@@ -246,7 +248,8 @@ int run_export(const ExportCommand& command) {
   const Status status = command.file == "-" ? export_to_standard_output(command) : export_file(command);
   if (status.ok()) return console::kDone;
   const bool is_wrong_usage = status.code() == ErrorCode::invalid_argument;
-  if (!is_remote(status) && !is_wrong_usage) report_own_failure(command, status);
+  if ((!is_remote(status) && !is_wrong_usage) || status.is(ErrorKind::no_permission))
+    report_own_failure(command, status);
   return console::fail_command("export", status.message());
 }
 

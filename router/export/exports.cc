@@ -69,7 +69,7 @@ std::string Exports::configure(const session::ClientRequest& request) {
     if (is("capa")) {
       said.knows_end_mark = said.knows_end_mark || equals_ignoring_case(value, "eof");
       said.options.retries = said.options.retries || equals_ignoring_case(value, "retry");
-    } else if (is("backup-failed")) {  // the client could not store its file
+    } else if (is("backup-failed")) {  // the client could not store its file, or was refused
       leader_->report_backup_ended(
           concat("its client reports: ", value.substr(0, protocol::BackupEvent::kFailureBytesMax)), clients_.env().now);
     } else if (is("rdb-only") || is("still")) {

@@ -1,6 +1,6 @@
 """Import and export by users who may not do everything, and from a Redis server with users and TLS.
 
-[import-rights] [export-rights]"""
+[import-rights] [export-rights] [backup-failure-shown]"""
 
 import os
 import tempfile
@@ -8,7 +8,7 @@ import unittest
 
 from certificates import Authority
 from connecting_test import SMALL, Commands, run
-from harness import Client, Cluster, RedisServer
+from harness import Client, Cluster, RedisServer, wait_for
 
 BACKUP = "+@connection -@dangerous +info +replconf +sync +bgsave +lastsave %R~*".split()
 KEYS = 3000
@@ -45,6 +45,7 @@ class Transfers(Commands):
         self.fails(self.as_user(BACKUP, "export", "--still", self.file), "NOPERM", "'client|pause'")
         self.fails(self.as_user([*BACKUP[:-1], "%R~a:*"], "export", self.file), "NOPERM")
         self.assertFalse(os.path.exists(self.file))
+        wait_for("the problem backup_failed", lambda: "its client reports: NOPERM" in str(self.cluster.status()))
         self.assertIn(f"exported {KEYS + 1} keys", self.output(self.as_user(BACKUP, "export", self.file)))
         self.output(self.as_user([*BACKUP, "+client|pause"], "export", "--still", self.file))
 
