@@ -42,7 +42,7 @@ class RdbFileReader::Parser {
     std::string message(fault.message());
     if (in_key_) append_text(message, ", in the key ", quoted_key(record_.key));
     if (version_.is_newer()) append_text(message, "; ", newer_version_text(version_));
-    return {fault.code(), std::move(message)};
+    return {fault.code(), std::move(message), fault.kind()};
   }
   [[nodiscard]] const RdbRecord& record() const { return record_; }
   [[nodiscard]] uint64_t offset() const { return reader_.offset(); }

@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "engine/rdb/rdb_file.h"
+#include "protocol/error_kind.h"
 
 #include <catch2/catch.hpp>
 
@@ -99,6 +100,14 @@ TEST_CASE("convert_file: fails if the sink does, or if the file is incomplete") 
   CHECK(convert_file(single_bytes_of(file), kVersion, full).code() == ErrorCode::io_error);
   file.pop_back();
   CHECK(convert_file(single_bytes_of(file), kVersion, full).code() == ErrorCode::corrupt);
+}
+
+TEST_CASE("convert_file: an error of the source keeps its kind", "[backup-begins-again]") {
+  const engine::RdbSource source = []() -> Result<std::string> {
+    return Status(ErrorCode::unavailable, "a node is gone", ErrorKind::try_again);
+  };
+  const RdbSink sink = [](std::string_view) { return Status(); };
+  CHECK(convert_file(source, {engine::RdbDialect::valkey, engine::kRdbValkeyVersion}, sink).is(ErrorKind::try_again));
 }
 
 }  // namespace chainring::transfer
