@@ -58,11 +58,23 @@ bool Glob::matches_one(uint32_t element, char c) const {
   return element == kAny || sets_[element - kFirstSet][folded];
 }
 
-bool Glob::matches(std::string_view text, uint64_t steps_max) {
+// Parses as much of the pattern as this text needs. Returns false if the text is too short to match.
+inline bool Glob::read_for(std::string_view text) {
   const size_t unread = unparsed_.size();
   while (!unparsed_.empty() && length_min_ <= text.size()) read_element();
   steps_ = unread - unparsed_.size();
-  return length_min_ <= text.size() && matches_elements(text, steps_max);
+  return length_min_ <= text.size();
+}
+
+bool Glob::matches(std::string_view text, uint64_t steps_max) {
+  return read_for(text) && matches_elements(text, steps_max);
+}
+
+std::optional<bool> Glob::try_match(std::string_view text) {
+  if (!read_for(text)) return false;
+  const uint64_t steps_max = steps_ + linear_steps_max(text.size());
+  if (matches_elements(text, steps_max)) return true;
+  return steps_ < steps_max ? std::optional(false) : std::nullopt;
 }
 
 bool Glob::matches_elements(std::string_view text, uint64_t steps_max) {

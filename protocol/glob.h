@@ -5,12 +5,17 @@
 #include <bitset>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string_view>
 #include <vector>
 
 namespace chainring::protocol {
 
 enum class GlobCase { exact, ignored };  // ignored: of ASCII letters
+
+// The steps that a match over so many bytes may take if it must not hold up the event loop [short-turns]. Only a
+// pattern with a long text between two stars needs more, and only for a text of more than 256 bytes.
+[[nodiscard]] constexpr uint64_t linear_steps_max(size_t bytes) { return 16384 + 8 * uint64_t{bytes}; }
 
 // A pattern that is matched against many texts. It is parsed once, and only as far as the longest text so far may need.
 // So matching a class costs one step however long the class is, and a parsed pattern takes little more memory than the
@@ -25,6 +30,9 @@ class Glob {
 
   // Gives up after `steps_max` steps and then returns false.
   [[nodiscard]] bool matches(std::string_view text, uint64_t steps_max = UINT64_MAX);
+  // Returns nullopt if the answer would take more than linear_steps_max() of the text. Parsing does not count, so the
+  // result is the same in every process.
+  [[nodiscard]] std::optional<bool> try_match(std::string_view text);
   // The cost of the last match: characters compared plus bytes of the pattern parsed for it.
   [[nodiscard]] uint64_t steps() const { return steps_; }
 
@@ -33,6 +41,7 @@ class Glob {
   // An element below kStar is a literal character. From kFirstSet on it is an index into sets_.
   static constexpr uint32_t kStar = 256, kAny = 257, kFirstSet = 258;
 
+  [[nodiscard]] bool read_for(std::string_view text);
   void read_element();
   [[nodiscard]] uint32_t read_class();
   [[nodiscard]] bool matches_elements(std::string_view text, uint64_t steps_max);

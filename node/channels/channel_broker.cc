@@ -5,7 +5,7 @@
 
 #include "base/text.h"
 #include "engine/change/told_changes.h"
-#include "protocol/glob.h"
+#include "engine/keyspace/scanning.h"
 #include "session/pubsub/subscriptions.h"
 #include "session/pubsub/tracking.h"
 
@@ -217,8 +217,9 @@ void ChannelBroker::describe(const Execution& request, protocol::ReplyWriter& re
   }
   std::vector<std::string_view> names = listeners_.names(kind);
   if (args.size() == 3) {
-    protocol::Glob pattern(args[2]);
+    engine::NameMatcher pattern(args[2]);
     std::erase_if(names, [&pattern](std::string_view name) { return !pattern.matches(name); });
+    if (pattern.given_up()) return reply.error("ERR the pattern takes too long to match with such long channel names");
   }
   reply.array(names.size());
   for (const std::string_view name : names) reply.bulk(name);

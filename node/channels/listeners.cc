@@ -85,15 +85,16 @@ bool Listeners::empty() const {
 Listeners::Audience Listeners::audience(Kind kind, std::string_view channel, Micros now) {
   published_at_ = now;
   Audience audience;
-  const auto add = [&](const Listened& listened) {
-    audience.clients += linked_clients(listened);
+  const auto add = [&](const Listened& listened, bool is_counted) {
+    if (is_counted) audience.clients += linked_clients(listened);
     for (const auto& [id, clients] : listened.clients) audience.processes.insert(id);
   };
   const Names& names = names_[static_cast<size_t>(kind)];
-  if (const auto at = names.find(channel); at != names.end()) add(at->second);
+  if (const auto at = names.find(channel); at != names.end()) add(at->second, true);
   if (kind != Kind::channel) return audience;
   for (auto& [pattern, listened] : names_[static_cast<size_t>(Kind::pattern)]) {
-    if (listened.glob->matches(channel)) add(listened);
+    const std::optional<bool> matches = listened.glob->try_match(channel);
+    if (matches.value_or(true)) add(listened, matches.has_value());
   }
   return audience;
 }

@@ -56,7 +56,8 @@ class Listeners {
     int64_t clients = 0;
     std::set<Incarnation> processes;
   };
-  // For a message that is published now.
+  // For a message that is published now. If a pattern takes too long to match, its clients are not counted. Their
+  // processes still get the message, so that they close these clients [gap-closes].
   [[nodiscard]] Audience audience(Kind kind, std::string_view channel, Micros now);
   [[nodiscard]] Micros published_at() const { return published_at_; }  // of the last call of audience(); -1 for none
 

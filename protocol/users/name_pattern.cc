@@ -1,13 +1,6 @@
 #include "protocol/users/name_pattern.h"
 
 namespace chainring::protocol {
-namespace {
-
-// A match may take kMatchStepsMin steps, and kMatchStepsPerByte more for each byte of the name and of the pattern.
-constexpr uint64_t kMatchStepsMin = 16384;
-constexpr uint64_t kMatchStepsPerByte = 8;
-
-}  // namespace
 
 std::string_view literal_prefix(std::string_view pattern) { return pattern.substr(0, pattern.find_first_of("*?[\\")); }
 
@@ -21,7 +14,7 @@ NamePattern::NamePattern(std::string_view text) : text_(text), prefix_size_(lite
 
 bool NamePattern::matches_glob(std::string_view name) const {
   if (!parsed_.glob) parsed_.glob.emplace(text_);
-  return parsed_.glob->matches(name, kMatchStepsMin + kMatchStepsPerByte * (name.size() + text_.size()));
+  return parsed_.glob->matches(name, linear_steps_max(name.size() + text_.size()));
 }
 
 }  // namespace chainring::protocol

@@ -174,9 +174,15 @@ void Subscriptions::for_each_match(const protocol::Published& published, const a
   if (const auto at = channels.find(channel); at != channels.end()) visit(at->second, {event, channel}, body);
   if (published.kind != Kind::channel) return;
   connections_.count_deliveries(listeners_[static_cast<size_t>(Kind::pattern)].size(), channel.size());
+  std::set<const Listened*> undecided;
   for (auto& [pattern, listened] : listeners_[static_cast<size_t>(Kind::pattern)]) {
-    if (listened.glob->matches(channel)) visit(listened, {"pmessage", pattern, channel}, body);
+    const std::optional<bool> matches = listened.glob->try_match(channel);
+    if (!matches.has_value()) undecided.insert(&listened);
+    if (matches.value_or(false)) visit(listened, {"pmessage", pattern, channel}, body);
   }
+  if (undecided.empty()) return;
+  close_if([&](const Listened& listened, uint64_t) { return undecided.contains(&listened); },
+           "their pattern takes too long to match a long channel name; shorten the text between its stars");
 }
 
 int64_t Subscriptions::deliver(const protocol::Published& published) {

@@ -92,7 +92,8 @@ class Subscriptions {
   // The message consists of the parts and the body.
   int64_t send(const Listened& listened, std::initializer_list<std::string_view> parts, CommonMessage& body,
                uint64_t version = UINT64_MAX);
-  // Calls visit(listened, parts, body) for the channel and for the patterns that match it.
+  // Calls visit(listened, parts, body) for the channel and for the patterns that match it. Closes the clients of a
+  // pattern that takes too long to match [gap-closes].
   void for_each_match(const protocol::Published& published, const auto& visit);
   void close_if(const auto& is_concerned, std::string_view why);
   [[nodiscard]] std::optional<uint64_t> position_of_confirmation(ClientId client) const;

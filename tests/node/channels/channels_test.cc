@@ -55,6 +55,26 @@ TEST_CASE("Node: a message goes to the routers whose clients listen, and all of 
   CHECK(scene.say(client, "PUBSUB CHANNELS") == "*0\r\n");
 }
 
+TEST_CASE("Node: a router gets a message for which its pattern takes too long, but is not counted", "[gap-closes]") {
+  Scene scene;
+  scene.serve({kSelf});
+  const ConnId router = scene.router(0xa1);
+  const ConnId client = scene.client();
+  listen(scene, router, ChannelKind::pattern, concat('*', std::string(100, 'a'), "b*"), 1, true);
+  const std::string channel(1000, 'a');
+  CHECK(scene.say(client, concat("PUBLISH ", channel, " x")).empty());
+  CHECK(messages(scene, router) == Said{channel + " x"});
+  CHECK(scene.net.take_output(client) == ":0\r\n");
+}
+
+TEST_CASE("Node: PUBSUB CHANNELS fails if its pattern takes too long to match", "[short-turns]") {
+  Scene scene;
+  scene.serve({kSelf});
+  listen(scene, scene.router(0xa1), ChannelKind::channel, std::string(20'000, 'a'), 1, true);
+  CHECK_THAT(scene.say(scene.client(), concat("PUBSUB CHANNELS *", std::string(4000, 'a'), "b*")),
+             Catch::StartsWith("-ERR the pattern takes too long"));
+}
+
 TEST_CASE("Node: when a router links anew, the listeners of its old link do not count twice") {
   Scene scene;
   scene.serve({kSelf});

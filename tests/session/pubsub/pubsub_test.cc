@@ -74,6 +74,18 @@ TEST_CASE("Clients: patterns and sharded channels have messages of their own") {
   CHECK(rig.ask(client, "GET k") == "$1\r\nk\r\n");  // in RESP3 it may send anything
 }
 
+TEST_CASE("Clients: a pattern that takes too long to match closes only its own subscribers", "[gap-closes]") {
+  Rig rig;
+  const ConnId costly = rig.connect(), ordinary = rig.connect();
+  ask_and_confirm(rig, costly, concat("PSUBSCRIBE *", std::string(100, 'a'), "b*"));
+  ask_and_confirm(rig, ordinary, "PSUBSCRIBE *ab*");
+  const std::string channel = std::string(1000, 'a') + "b";
+  CHECK(rig.clients.subscriptions().deliver(message_of(channel, "x")) == 1);
+  CHECK_THAT(rig.transport.take_output(ordinary), Catch::Contains(channel));
+  CHECK_THAT(rig.ask(ordinary, "PING"), Catch::Contains("pong"));
+  CHECK_FALSE(rig.open(costly));
+}
+
 TEST_CASE("Clients: one that listens in RESP2 may send little else, until it stops") {
   Rig rig;
   const ConnId client = rig.connect();
