@@ -1,12 +1,28 @@
 #include "session/pubsub/listener_links.h"
 
 #include <algorithm>
+#include <array>
+
+#include "session/quarantine/request_digest.h"
 
 namespace chainring::session {
 namespace {
 
 constexpr std::string_view kUnknownToHead = "a node served slots without knowing of the subscriptions";
 constexpr std::string_view kNothingIsKept = "a node was lost before the upgrade of the cluster was finished";
+
+// A crash during a delivery is blamed on the command that publishes this message [router-crash-once].
+struct BlamedMessage {
+  [[nodiscard]] RequestDigest digest() const {
+    const std::string_view channel = message.channel;
+    // No client has published a keyspace event, or the mark of lost messages, which has no channel.
+    if (channel.empty() || channel.starts_with("__keyspace@") || channel.starts_with("__keyevent@")) return {};
+    const std::string_view name = message.kind == protocol::ChannelKind::shard ? "spublish" : "publish";
+    return digest_of(std::array<std::string_view, 3>{name, channel, message.message});
+  }
+
+  const protocol::Published message;
+};
 
 bool is_live_member(const protocol::TableMember& member) {
   return member.state != protocol::MemberState::absent && member.state != protocol::MemberState::gone;
@@ -22,13 +38,18 @@ std::optional<protocol::Published> ListenerLinks::on_frame(ConnId link, const pr
     protocol::Delivery delivery;
     std::string_view text;
     if (!frame.split(delivery, text) || delivery.slot >= kSlotCount) return std::nullopt;
+    const BlamedMessage blamed{delivery.with_text(text)};
+    const Activity activity(blamed);
     receive(delivery, text);
     unconfirmed_[link].insert(delivery.slot);
-    return delivery.with_text(text);
+    return blamed.message;
   }
   if (frame.type == FrameType::published) {
     const auto published = frame.read<protocol::Published>();
-    if (published) subscriptions_.deliver(*published);
+    if (!published) return std::nullopt;
+    const BlamedMessage blamed{*published};
+    const Activity activity(blamed);
+    subscriptions_.deliver(*published);
     return published;
   }
   if (frame.type == FrameType::listeners_known) {

@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "session/pubsub/listener_links.h"
+#include "session/quarantine/request_digest.h"
 #include "tests/session/rig.h"
 
 #include <catch2/catch.hpp>
@@ -119,6 +120,26 @@ TEST_CASE("Clients: a message that is sent again comes once", "[channel-order]")
   }
   const std::string one = "*3\r\n$7\r\nmessage\r\n$1\r\na\r\n$1\r\nx\r\n";
   CHECK(rig.transport.take_output(client) == one + one);
+}
+
+TEST_CASE("ListenerLinks: a crash during a delivery blames the PUBLISH of that message", "[router-crash-once]") {
+  Rig rig;
+  const ConnId client = rig.connect();
+  ask_and_confirm(rig, client, "PSUBSCRIBE *");
+  ListenerLinks links(rig.clients.subscriptions(), rig.transport);
+  std::optional<RequestDigest> blamed;
+  rig.transport.on_output = [&](ConnId) { blamed = Activity::request(); };
+  const auto deliver = [&](std::string_view channel) {
+    const std::string payload = encode(message_of(channel, "x"));
+    protocol::Frame frame{};
+    frame.type = protocol::FrameType::published;
+    frame.payload = payload;
+    CHECK(links.on_frame(kNoConn, frame).has_value());
+    return std::exchange(blamed, std::nullopt);
+  };
+  CHECK(deliver("a") == digest_of(std::vector<std::string_view>{"PUBLISH", "a", "x"}));
+  CHECK(deliver("__keyevent@0__:del") == RequestDigest());
+  rig.transport.on_output = nullptr;
 }
 
 TEST_CASE("ListenerLinks: listeners are known when nobody here has to wait for a lease any more", "[channel-order]") {
