@@ -60,6 +60,8 @@ lock-prefixes = ["lock:", "mutex:"]
 - Keywords such as `db=` and the names of commands may be in any case. Key prefixes are case-sensitive.
 - A key prefix may end with `*`, but it has no other wildcards. In a prefix, `\xHH` stands for any byte. Write a space
   as `\x20`, a star as `\x2a`, a semicolon as `\x3b`, and a quotation mark as `\x22`.
+- A prefix has no alternatives. `lock:|mutex:` and `{lock:,mutex:}` are accepted and taken literally, and
+  `chainring status` warns of them. If you mean these characters, write a bar as `\x7c` and an opening brace as `\x7b`.
 - An ambiguous value, such as `lock: mutex:`, is refused with the right spelling. If it is in `lock-prefixes` or
   `placement-rules`, no cluster is bootstrapped with it, and the processes of an existing cluster only log a warning.
 

@@ -30,17 +30,65 @@ std::string meant_lock_pattern(std::string_view word) {
   return pattern;
 }
 
+// Returns the alternatives of a text such as `a|b`, `x(a|b)y` or `x{a,b}y`. Any other text has none. Neither has
+// `a|b|`, whose bars seem to be the delimiters of a key.
+std::vector<std::string> alternatives_in(std::string_view text) {
+  constexpr size_t kNone = std::string_view::npos;
+  const char separator = text.find(',') != kNone ? ',' : '|';
+  if (text.find(separator) == kNone) return {};
+  if (text.starts_with('^')) text.remove_prefix(1);
+  const size_t open = text.find_last_of("(){}", text.find(separator));
+  const size_t close = text.find_first_of("(){}", text.rfind(separator));
+  std::string_view before, after;
+  if (open != kNone && close != kNone && (text[open] == '(' || text[open] == '{') &&
+      text[close] == (text[open] == '(' ? ')' : '}')) {
+    before = text.substr(0, open);
+    after = text.substr(close + 1);
+    text = text.substr(open + 1, close - open - 1);
+  } else if (separator == ',') {
+    return {};
+  }
+  std::vector<std::string> alternatives;
+  for (const std::string_view part : split_exactly(text, separator)) {
+    if (part.empty()) return {};
+    alternatives.push_back(concat(before, part, after));
+  }
+  return alternatives;
+}
+
+// Returns the alternatives that begin in this prefix. The commas in `{a,b}` have split it into several prefixes.
+std::vector<std::string> alternatives_from(const std::vector<std::string>& prefixes, size_t first) {
+  std::string text = prefixes[first];
+  std::vector<std::string> alternatives = alternatives_in(text);
+  for (size_t next = first + 1; alternatives.empty() && next < prefixes.size(); ++next) {
+    if (prefixes[first].find('{') == std::string::npos || prefixes[first].find('}') != std::string::npos) break;
+    append_text(text, ',', prefixes[next]);
+    alternatives = alternatives_in(text);
+  }
+  return alternatives;
+}
+
+std::string with_replaced(std::string_view text, char byte, std::string_view replacement) {
+  std::string replaced;
+  for (const char& one : text) replaced += one == byte ? replacement : std::string_view(&one, 1);
+  return replaced;
+}
+
 }  // namespace
 
 void warn_of_odd_prefixes(const std::vector<std::string>& prefixes, const std::vector<std::string>& rules,
                           std::string_view typed, Findings& found) {
   const std::vector<std::string> intended = protocol::parse_lock_prefixes(typed);
   std::vector<std::string> spellings, commands;
-  for (const std::string& prefix : prefixes) {
-    spellings.push_back(prefix_spelling(prefix));
-    if (protocol::parse_lock_prefixes(prefix) == std::vector{prefix} || std::ranges::count(intended, prefix) > 0)
-      continue;
-    for (const std::string_view word : guessed_items(prefix)) {
+  for (size_t i = 0; i < prefixes.size(); ++i) {
+    const std::string& prefix = prefixes[i];
+    spellings.push_back(with_replaced(with_replaced(prefix_spelling(prefix), '|', "\\x7c"), '{', "\\x7b"));
+    const bool is_typed = std::ranges::count(intended, prefix) > 0;
+    if (is_typed && typed.find(prefix) == std::string_view::npos) continue;  // it is spelled out
+    std::vector<std::string> meant = alternatives_from(prefixes, i);
+    if (meant.empty() && !is_typed && protocol::parse_lock_prefixes(prefix) != std::vector{prefix}) meant = {prefix};
+    const std::string words = join_with(",", meant);
+    for (const std::string_view word : guessed_items(words)) {
       const std::string pattern = meant_lock_pattern(word);
       if (pattern.empty() || std::ranges::count(rules, concat(protocol::kLockRuleMark, pattern)) > 0) continue;
       commands.push_back(concat("chainring lock pattern add ", bash_argument(pattern)));
@@ -49,7 +97,8 @@ void warn_of_odd_prefixes(const std::vector<std::string>& prefixes, const std::v
   if (commands.empty()) return;
   found.add(Problem::list_odd,
             concat("the cluster was bootstrapped with the lock-prefixes '", printable(join_with(",", prefixes)),
-                   "', in which spaces, stars and quotation marks count literally, so your locks may be ordinary keys"),
+                   "', in which spaces, stars, bars, braces and quotation marks count literally, "
+                   "so your locks may be ordinary keys"),
             concat("while none of these locks is held, run ", join_with(" && ", commands),
                    "; if the characters are intended, start the coordinators with lock-prefixes '",
                    join_with(",", spellings), '\''));
@@ -79,15 +128,24 @@ void warn_of_odd_scope(const std::vector<protocol::SharedSetting>& settings, std
     for (size_t at = 0; (at = spelled.find(line_end, at)) != std::string::npos;)
       spelled.replace(at + 2, 2, to_upper(line_end.substr(2)));
   }
+  const auto has_alternatives = [](std::string_view item) { return !alternatives_in(item).empty(); };
+  if (std::ranges::any_of(split_exactly(stored, ','), has_alternatives)) {
+    spelled = with_replaced(spelled, '|', "\\x7c");
+    std::vector<std::string> items;
+    for (const std::string_view item : split_exactly(typed, ',')) {
+      const std::vector<std::string> meant = alternatives_in(keyword_value(item, "prefix").value_or(""));
+      items.push_back(meant.empty() ? std::string(item) : concat("prefix=", join_with(",prefix=", meant)));
+    }
+    typed = join_with(",", items);
+  }
   if (spelled == stored) return;
   const std::optional<std::string> meant = EvictionScope::guessed_text(typed);
-  found.add(
-      Problem::list_odd,
-      concat(
-          "evict-only is '", printable(stored),
-          "', in which quotation marks, semicolons and line ends count literally, so your cache may never be evicted"),
-      concat(meant ? concat("send CONFIG SET evict-only '", *meant, "' to a router") : "correct evict-only",
-             "; if the characters are intended, send CONFIG SET evict-only '", spelled, '\''));
+  found.add(Problem::list_odd,
+            concat("evict-only is '", printable(stored),
+                   "', in which quotation marks, semicolons, bars and line ends count literally, "
+                   "so your cache may never be evicted"),
+            concat(meant ? concat("send CONFIG SET evict-only '", *meant, "' to a router") : "correct evict-only",
+                   "; if the characters are intended, send CONFIG SET evict-only '", spelled, '\''));
 }
 
 }  // namespace chainring::coordinator

@@ -1,6 +1,8 @@
 #include "coordinator/status/odd_lists.h"
 
+#include "base/settings/typed_list.h"
 #include "base/text.h"
+#include "protocol/lock_keys.h"
 
 #include <catch2/catch.hpp>
 
@@ -33,6 +35,30 @@ TEST_CASE_METHOD(StoredLists, "warn_of_odd_prefixes: patterns or an exact spelli
   CHECK_THAT(warnings(), Catch::Contains(typed) && Catch::Contains("add 'a:**' && chainring lock pattern add 'b:**'"));
   SECTION("patterns") { rules = {")a:**", ")b:**", ")**:c"}; }
   SECTION("spelling") { typed = R"(a:\x2a,\x20b:,\x2a:c)"; }
+  CHECK(warnings().empty());
+}
+
+TEST_CASE_METHOD(StoredLists, "warn_of_odd_prefixes: alternatives are named, although they are valid prefixes",
+                 "[stored-lists-stay]") {
+  typed = GENERATE(as<std::string>(), "a:|b:", "{a:,b:}", "{a,b}:", "^(a|b):");
+  prefixes = protocol::parse_lock_prefixes(typed);
+  const std::string text = warnings();
+  REQUIRE_THAT(text, Catch::Contains("run chainring lock pattern add 'a:**' && chainring lock pattern add 'b:**';"));
+  SECTION("patterns") { rules = {")a:**", ")b:**"}; }
+  SECTION("spelling") { typed = unquoted(trimmed(std::string_view(text).substr(text.rfind(' ')))); }
+  CHECK(warnings().empty());
+}
+
+TEST_CASE_METHOD(StoredLists, "warn_of_odd_prefixes: hash tags and delimiters are no alternatives") {
+  typed = "{lock:,{app}:,app|lock|,mutex|";
+  prefixes = protocol::parse_lock_prefixes(typed);
+  CHECK(warnings().empty());
+}
+
+TEST_CASE_METHOD(StoredLists, "warn_of_odd_scope: alternatives are named", "[stored-lists-stay]") {
+  of_nodes = "db=1,prefix=a:|b:";
+  CHECK_THAT(warnings(), Catch::Contains("'db=1,prefix=a:,prefix=b:'") && Catch::Contains(R"('db=1,prefix=a:\x7cb:')"));
+  settings = {{"evict-only", R"(db=1,prefix=a:\x7cb:,prefix=c|)"}};
   CHECK(warnings().empty());
 }
 
