@@ -169,7 +169,7 @@ class Network final : public Transport {
   void leave_ring();
   void take_held_blocks();
   void ask_ring();
-  void take_from_ring();
+  [[nodiscard]] bool take_from_ring(Micros wait_at_most);
   void pass_backlog();
   void watch_wake_descriptor();
   void on_ring_received(SocketRing::Received& received);

@@ -49,9 +49,7 @@ void Network::wait(Micros at_most) {
   if (ring_ == nullptr) return poller_.wait(at_most);
   ask_ring();
   ring_->replace_blocks(!has_much_input());
-  ring_->wait(at_most);
-  if (ring_->has_lost_any()) return leave_ring();
-  take_from_ring();
+  if (!take_from_ring(at_most)) return;
   if (ring_->may_have_backlog() && now_ >= pass_backlog_at_) return pass_backlog();
   if (ring_->has_other_events()) poller_.wait(0);
 }
@@ -66,9 +64,7 @@ void Network::wait(Micros at_most) {
   const Micros late_by = read_mono() - now_;
   pass_backlog_at_ = now_ + kPassBacklogEvery;
   for (Micros rounds = std::min(late_by / kRoundEvery, kRoundsMax); rounds > 0 && ring_->may_have_backlog(); --rounds) {
-    ring_->wait(0);
-    if (ring_->has_lost_any()) return leave_ring();
-    take_from_ring();
+    if (!take_from_ring(0)) return;
   }
   for (const ConnId id : std::vector(links_)) {
     Connection* const link = find(id);
@@ -111,7 +107,13 @@ void Network::ask_ring() {
   to_receive_.clear();
 }
 
-void Network::take_from_ring() {
+// Waits for completions and handles them. Returns false if the ring has lost some, and has been given up.
+bool Network::take_from_ring(Micros wait_at_most) {
+  ring_->wait(wait_at_most);
+  if (ring_->has_lost_any()) {
+    leave_ring();
+    return false;
+  }
   for (const SocketRing::Unsent& unsent : ring_->unsent()) leaving_[unsent.send].result = unsent.result;
   for (const auto& [connection, result] : leaving_) {
     const size_t unsent = connection->unsent();
@@ -119,6 +121,7 @@ void Network::take_from_ring() {
   }
   leaving_.clear();
   for (SocketRing::Received& received : ring_->received()) on_ring_received(received);
+  return true;
 }
 
 // Whose bytes were lost is unknown, so that no stream can be trusted any more.

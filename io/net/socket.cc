@@ -12,6 +12,7 @@
 
 #include "base/text.h"
 #include "io/net/local_socket.h"
+#include "io/net/socket_budget.h"
 
 namespace chainring::io {
 namespace {
@@ -203,8 +204,7 @@ void fix_receive_buffer(int fd, size_t bytes) {
     set_option(fd, SOL_SOCKET, SO_BUF_LOCK, kReceiveBufferLock);
   }
   // Otherwise the window keeps its first limit. After a low clamp, it would stay smaller than the sender's packets.
-  constexpr size_t kClampBytesMin = size_t{128} << 10;
-  set_option(fd, IPPROTO_TCP, TCP_WINDOW_CLAMP, static_cast<int>(std::max(bytes, kClampBytesMin)));
+  set_option(fd, IPPROTO_TCP, TCP_WINDOW_CLAMP, static_cast<int>(std::max(bytes, kUsualBufferBytes)));
 }
 
 void release_receive_buffer(int fd) { set_option(fd, SOL_SOCKET, SO_BUF_LOCK, 0); }

@@ -6,7 +6,6 @@
 #include "base/text.h"
 #include "engine/keyspace/key_store.h"
 #include "node/limits/encoding_limits.h"
-#include "node/store/read_hints.h"
 #include "node/store/reply_estimate.h"
 #include "node/usage/usage.h"
 
@@ -388,7 +387,8 @@ bool Store::read(const Execution& execution, RequestKeys& keys, Millis margin) {
   const bool replied = run_and_reply(execution, keys, context);
   ASSERT(ops_.empty(), "a read of keys that have not expired changes nothing");
   ++member_reads_;
-  if (memory.evicts() && counts_as_use(*execution.command)) eviction.note_member_read(execution.slot, keys.hashes());
+  if (memory.evicts() && !execution.command->has(protocol::kNoTouch))
+    eviction.note_member_read(execution.slot, keys.hashes());
   if (!replied)
     committer.reply_when(execution.slot, committer.rests_on(execution, keys.hashes()), execution.to, reply_);
   return true;

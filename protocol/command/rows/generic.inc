@@ -11,8 +11,8 @@ COMMAND(dump, "dump", "key", 2, kReadonly | kLongRunning, Routing::slot, .first_
   .group = Group::generic, .since = "2.6.0", .complexity = "O(N) where N is the size of the value",
   .summary = "Returns the value of a key as bytes for RESTORE, in Redis' format.", .categories = "keyspace",
   .key_use = "RO access", .tips = "nondeterministic_output")
-COMMAND(exists, "exists", "key [key ...]", -2, kReadonly | kFast | kApartEach, Routing::split_sum, .first_key = 1,
-  .last_key = -1, .step = 1, .group = Group::generic, .since = "1.0.0",
+COMMAND(exists, "exists", "key [key ...]", -2, kReadonly | kFast | kApartEach | kNoTouch, Routing::split_sum,
+  .first_key = 1, .last_key = -1, .step = 1, .group = Group::generic, .since = "1.0.0",
   .complexity = "O(N) where N is the number of keys", .summary = "Counts the keys that exist.",
   .categories = "keyspace", .key_use = "RO", .tips = "request_policy:multi_shard response_policy:agg_sum")
 COMMAND(expire, "expire", "key seconds [NX | XX | GT | LT]", -3, kWrite | kFast, Routing::slot, .first_key = 1,
@@ -21,8 +21,8 @@ COMMAND(expire, "expire", "key seconds [NX | XX | GT | LT]", -3, kWrite | kFast,
 COMMAND(expireat, "expireat", "key unix-time-seconds [NX | XX | GT | LT]", -3, kWrite | kFast, Routing::slot,
   .first_key = 1, .last_key = 1, .step = 1, .group = Group::generic, .since = "1.2.0", .complexity = "O(1)",
   .summary = "Sets the expiry of a key to a Unix time in seconds.", .categories = "keyspace", .key_use = "RW update")
-COMMAND(expiretime, "expiretime", "key", 2, kReadonly | kFast, Routing::slot, .first_key = 1, .last_key = 1, .step = 1,
-  .group = Group::generic, .since = "7.0.0", .complexity = "O(1)",
+COMMAND(expiretime, "expiretime", "key", 2, kReadonly | kFast | kNoTouch, Routing::slot, .first_key = 1, .last_key = 1,
+  .step = 1, .group = Group::generic, .since = "7.0.0", .complexity = "O(1)",
   .summary = "Returns the expiry of a key as a Unix time in seconds.", .categories = "keyspace", .key_use = "RO access")
 COMMAND(keys, "keys", "pattern", 2, kReadonly | kOnLocks, Routing::all_slots, .group = Group::generic, .since = "1.0.0",
   .complexity = "O(N) where N is the number of keys in the database",
@@ -61,11 +61,11 @@ COMMAND(pexpireat, "pexpireat", "key unix-time-milliseconds [NX | XX | GT | LT]"
   .first_key = 1, .last_key = 1, .step = 1, .group = Group::generic, .since = "2.6.0", .complexity = "O(1)",
   .summary = "Sets the expiry of a key to a Unix time in milliseconds.", .categories = "keyspace",
   .key_use = "RW update")
-COMMAND(pexpiretime, "pexpiretime", "key", 2, kReadonly | kFast, Routing::slot, .first_key = 1, .last_key = 1,
-  .step = 1, .group = Group::generic, .since = "7.0.0", .complexity = "O(1)",
+COMMAND(pexpiretime, "pexpiretime", "key", 2, kReadonly | kFast | kNoTouch, Routing::slot, .first_key = 1,
+  .last_key = 1, .step = 1, .group = Group::generic, .since = "7.0.0", .complexity = "O(1)",
   .summary = "Returns the expiry of a key as a Unix time in milliseconds.", .categories = "keyspace",
   .key_use = "RO access")
-COMMAND(pttl, "pttl", "key", 2, kReadonly | kFast, Routing::slot, .first_key = 1, .last_key = 1, .step = 1,
+COMMAND(pttl, "pttl", "key", 2, kReadonly | kFast | kNoTouch, Routing::slot, .first_key = 1, .last_key = 1, .step = 1,
   .group = Group::generic, .since = "2.6.0", .complexity = "O(1)",
   .summary = "Returns the milliseconds until a key expires.", .categories = "keyspace", .key_use = "RO access",
   .tips = "nondeterministic_output")
@@ -108,11 +108,11 @@ COMMAND(touch, "touch", "key [key ...]", -2, kReadonly | kFast | kApartEach | kH
   .complexity = "O(N) where N is the number of keys",
   .summary = "Updates the last access time of keys, and returns how many exist.", .categories = "keyspace",
   .key_use = "RO", .tips = "request_policy:multi_shard response_policy:agg_sum")
-COMMAND(ttl, "ttl", "key", 2, kReadonly | kFast, Routing::slot, .first_key = 1, .last_key = 1, .step = 1,
+COMMAND(ttl, "ttl", "key", 2, kReadonly | kFast | kNoTouch, Routing::slot, .first_key = 1, .last_key = 1, .step = 1,
   .group = Group::generic, .since = "1.0.0", .complexity = "O(1)",
   .summary = "Returns the seconds until a key expires.", .categories = "keyspace", .key_use = "RO access",
   .tips = "nondeterministic_output")
-COMMAND(type, "type", "key", 2, kReadonly | kFast, Routing::slot, .first_key = 1, .last_key = 1, .step = 1,
+COMMAND(type, "type", "key", 2, kReadonly | kFast | kNoTouch, Routing::slot, .first_key = 1, .last_key = 1, .step = 1,
   .group = Group::generic, .since = "1.0.0", .complexity = "O(1)", .summary = "Returns the type of the value of a key.",
   .categories = "keyspace", .key_use = "RO")
 COMMAND(unlink, "unlink", "key [key ...]", -2, kWrite | kFast | kApartEach, Routing::split_sum, .first_key = 1,
