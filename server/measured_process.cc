@@ -14,8 +14,7 @@ constexpr Micros kFiguresEvery = 100 * kMicrosPerMilli;
 
 }  // namespace
 
-MeasuredProcess::MeasuredProcess(Parts parts)
-    : parts_(std::move(parts)), service_socket_(take_service_socket()), service_(io::read_mono()) {}
+MeasuredProcess::MeasuredProcess(Parts parts) : parts_(std::move(parts)), service_(io::read_mono()) {}
 
 Status MeasuredProcess::start(Now now) {
   refresh_figures(parts_.figures);
@@ -40,21 +39,17 @@ void MeasuredProcess::turn(Now now, std::span<const NetEvent> events) {
   refresh_figures(parts_.figures);
   refresh_at_ = now.mono + kFiguresEvery;
   if (!serves_) parts_.figures.startup_bytes = parts_.figures.rss_bytes;
-  if (serves_ && service_socket_.empty() && parts_.parent == nullptr) return;
+  if (serves_ && !service_.has_manager() && parts_.parent == nullptr) return;
   const Status health = parts_.process.health(now);
   if (parts_.parent != nullptr) parts_.parent->report(health, parts_.process.readiness(now), stop_progress());
-  if (!service_socket_.empty()) {
-    const auto send = [&](std::string_view text) { return tell_service_manager(service_socket_, text); };
-    service_.update(health, now.mono, send);
-    service_.extend_stop(stop_progress(), send);
-  }
+  service_.notify(health, stop_progress(), now.mono);
   serves_ = serves_ || health.ok();
 }
 
 inline bool MeasuredProcess::may_skip_refresh() const {
   if (parts_.inner_router != nullptr && parts_.inner_router->has_ports_to_close()) return false;
   return serves_ && (parts_.parent == nullptr || parts_.parent->has_reported(stop_progress())) &&
-         (service_socket_.empty() || (service_.told_ready() && service_.told_progress(stop_progress())));
+         !service_.is_due(stop_progress());
 }
 
 Micros MeasuredProcess::next_wake() const {

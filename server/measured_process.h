@@ -5,7 +5,6 @@
 #pragma once
 
 #include <functional>
-#include <string>
 
 #include "server/host/service_manager.h"
 #include "server/running_role.h"
@@ -39,8 +38,7 @@ class MeasuredProcess final : public Process {
   void tick(Now now);
 
   const Parts parts_;
-  const std::string service_socket_;  // empty: no service manager waits for this process
-  ServiceReport service_;
+  ServiceNotifier service_;
   Micros refresh_at_ = 0;
   bool serves_ = false;
   bool was_signalled_ = false;

@@ -93,35 +93,29 @@ io::NetworkOptions network_options(const Settings& settings, rlim_t files, Paren
   return network;
 }
 
-// A role as its HTTP pages show it, with what only the process knows. Nothing runs it.
-class ShownRole final : public Process {
+// A role as its HTTP pages show it, with what only the process knows.
+class ShownRole final : public PageSource {
  public:
   using Metrics = std::function<void(Now, MetricsWriter&)>;
   ShownRole(Process& role, const ParentLink* parent, Metrics metrics)
       : role_(role), parent_(parent), metrics_(std::move(metrics)) {}
 
-  Status start(Now /*now*/) override { return {}; }
-  void turn(Now /*now*/, std::span<const NetEvent> /*events*/) override {}
-  Micros next_wake() const override { return kNever; }
-  void request_stop(Now /*now*/) override {}
-  bool finished() const override { return role_.finished(); }
-  Status outcome() const override { return role_.outcome(); }
   void metrics(Now now, MetricsWriter& out) const override {
     metrics_(now, out);
     out.value(Metric::ready, readiness(now).ok() ? 1 : 0);
   }
-  Status health(Now now) const override { return has_failed() ? outcome() : role_.health(now); }
+  Status health(Now now) const override { return has_failed() ? role_.outcome() : role_.health(now); }
   Status readiness(Now now) const override {
-    const Status own = has_failed() ? outcome() : role_.readiness(now);
+    const Status own = has_failed() ? role_.outcome() : role_.readiness(now);
     return own.ok() && parent_ != nullptr ? parent_->readiness_of_all() : own;
   }
   void ask_status(StatusKind kind) override {
-    if (!finished()) role_.ask_status(kind);
+    if (!role_.finished()) role_.ask_status(kind);
   }
 
  private:
   // The pages of a role that has ended stay open while the other role stops.
-  [[nodiscard]] bool has_failed() const { return finished() && !outcome().ok(); }
+  [[nodiscard]] bool has_failed() const { return role_.finished() && !role_.outcome().ok(); }
 
   Process& role_;
   const ParentLink* const parent_;  // nullptr unless the role is a worker

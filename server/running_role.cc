@@ -131,7 +131,7 @@ bool RunningRole::follow(const Settings& now) {
   return has_new_secret;
 }
 
-void RunningRole::attach(Process& role, std::unique_ptr<Process> shown) {
+void RunningRole::attach(Process& role, std::unique_ptr<PageSource> shown) {
   role_ = &role;
   shown_ = std::move(shown);
 }

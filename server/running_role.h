@@ -49,7 +49,7 @@ class RunningRole {
   bool follow(const Settings& now);
 
   // The functions below REQUIRE this call. `shown` is what the pages describe.
-  void attach(Process& role, std::unique_ptr<Process> shown);
+  void attach(Process& role, std::unique_ptr<PageSource> shown);
   // Opens tls-port, unixsocket and HTTP, after the role has opened its own ports. `parent` is that of a worker, or
   // nullptr.
   [[nodiscard]] Status open_ports(io::Loop& loop, ParentLink* parent);
@@ -73,7 +73,7 @@ class RunningRole {
   SeededRandom random_;
   Pages pages_;
   Process* role_ = nullptr;
-  std::unique_ptr<Process> shown_;
+  std::unique_ptr<PageSource> shown_;
   uint16_t tls_port_ = 0;
   uint16_t http_port_ = 0;
   io::Loop* closing_loop_ = nullptr;  // see close_ports_at_end()

@@ -41,11 +41,4 @@ bool ParentService::wait(Micros until, std::vector<pollfd> fds) {
   return true;
 }
 
-void ParentService::notify(const Status& health, uint64_t stop_progress) {
-  if (socket_.empty()) return;
-  const auto send = [&](std::string_view text) { return server::tell_service_manager(socket_, text); };
-  report_.update(health, io::read_mono(), send);
-  report_.extend_stop(stop_progress, send);
-}
-
 }  // namespace chainring::supervisor

@@ -34,13 +34,14 @@ class ParentService {
   // which the caller passes on to its children.
   [[nodiscard]] bool wait(Micros until, std::vector<pollfd> fds);
 
-  void notify(const Status& health, uint64_t stop_progress);
+  void notify(const Status& health, uint64_t stop_progress) {
+    notifier_.notify(health, stop_progress, io::read_mono());
+  }
 
  private:
   io::Logger& log_;
   Signals signals_{Signals::ClosedTerminal::is_hangup};
-  const std::string socket_ = server::take_service_socket();  // empty: no service manager waits for this process
-  server::ServiceReport report_{io::read_mono()};
+  server::ServiceNotifier notifier_{io::read_mono()};
   std::vector<io::DirectoryLock> locks_;
 };
 

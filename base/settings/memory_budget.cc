@@ -38,13 +38,14 @@ MemoryBudget inner_router_budget(int64_t limit) {
   return budget;
 }
 
-int64_t router_share_min(int64_t system_bytes, int64_t workers) {
-  return workers * 3 * kOtherProcessBaseBytes / 2 / (system_bytes / 100 + 1) + 1;
+int64_t share_of_each_router(int64_t system_bytes, int64_t routers, int64_t workers) {
+  const int64_t needed = workers * 3 * kOtherProcessBaseBytes / 2 / (system_bytes / 100 + 1) + 1;
+  return std::max(kRoutersShare / routers, needed);
 }
 
 int64_t inner_router_share(int64_t system_bytes, int64_t node_share, int64_t router_share) {
-  const int64_t needed = router_share_min(system_bytes, 1);
-  return std::min(router_share, std::max(100 - node_share, std::clamp(needed, kRoutersShare, 2 * kRoutersShare)));
+  const int64_t usual = std::min(share_of_each_router(system_bytes, 1, 1), 2 * kRoutersShare);
+  return std::min(router_share, std::max(100 - node_share, usual));
 }
 
 // Watching the free pages takes time, and pays only where the kernel would kill the process for them.

@@ -7,8 +7,9 @@
 
 namespace chainring {
 
-// The least percentage of `system_bytes` with which a router of so many workers can work.
-[[nodiscard]] int64_t router_share_min(int64_t system_bytes, int64_t workers);
+// The percentage of `system_bytes` for each of so many routers. They divide kRoutersShare, but each gets at least what
+// its workers need to work. REQUIRES: routers > 0.
+[[nodiscard]] int64_t share_of_each_router(int64_t system_bytes, int64_t routers, int64_t workers);
 // The budget of a router inside a node. REQUIRES: limit > 0.
 [[nodiscard]] MemoryBudget inner_router_budget(int64_t limit);
 

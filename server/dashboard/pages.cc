@@ -20,16 +20,16 @@ std::string status_without_leader() {
 
 }  // namespace
 
-std::optional<io::HttpResponse> Pages::get(std::string_view target, const Process& process, Now now) {
+std::optional<io::HttpResponse> Pages::get(std::string_view target, const PageSource& source, Now now) {
   constexpr std::string_view kText = "text/plain; charset=utf-8";
   const std::string_view path = target.substr(0, target.find('?'));
   if (path == "/") return io::HttpResponse{200, "text/html; charset=utf-8", std::string(kPageHtml)};
-  if (target == "/status.json?compact") return status(StatusKind::compact, process, now);
-  if (path == "/status.json") return status(StatusKind::full, process, now);
-  if (path == "/history.json") return status(StatusKind::history, process, now);
+  if (target == "/status.json?compact") return status(StatusKind::compact, source, now);
+  if (path == "/status.json") return status(StatusKind::full, source, now);
+  if (path == "/history.json") return status(StatusKind::history, source, now);
   if (path == "/metrics") {
     MetricsWriter writer;
-    process.metrics(now, writer);
+    source.metrics(now, writer);
     return io::HttpResponse{200, "text/plain; version=0.0.4; charset=utf-8", writer.text()};
   }
   const auto probe = [&](const Status& answer) {
@@ -37,13 +37,13 @@ std::optional<io::HttpResponse> Pages::get(std::string_view target, const Proces
                        : io::HttpResponse{503, kText, concat(answer.message(), '\n')};
   };
   if (path == "/livez") return probe(Status());
-  if (path == "/readyz") return probe(process.readiness(now));
-  if (path == "/healthz") return probe(process.health(now));
+  if (path == "/readyz") return probe(source.readiness(now));
+  if (path == "/healthz") return probe(source.health(now));
   return io::HttpResponse{404, kText,
                           "not found; try /metrics, /healthz, /readyz, /livez, /status.json, or the dashboard at /\n"};
 }
 
-std::optional<io::HttpResponse> Pages::status(StatusKind kind, const Process& process, Now now) {
+std::optional<io::HttpResponse> Pages::status(StatusKind kind, const PageSource& source, Now now) {
   Fetch& fetch = fetches_.at(static_cast<size_t>(kind));
   if (now.mono >= fetch.answer.fresh_until) {
     if (fetch.give_up_at == kNever) {
@@ -54,20 +54,20 @@ std::optional<io::HttpResponse> Pages::status(StatusKind kind, const Process& pr
   }
   coordinator::JsonWriter json;
   json.begin_object().key("process").begin_object().key("role").text(role_).key("name").text(name_);
-  json.key("trouble").text(process.health(now).message()).end_object();
+  json.key("trouble").text(source.health(now).message()).end_object();
   // The leader's fields go on in the same object.
   return io::HttpResponse{200, "application/json",
                           concat(std::move(json).take(), ',', std::string_view(fetch.answer.json).substr(1), '\n')};
 }
 
-void Pages::ask_leader(Process& process, Micros now) {
+void Pages::ask_leader(PageSource& source, Micros now) {
   if (now < next_tick_) return;
   next_tick_ = kNever;
   for (size_t kind = 0; kind < fetches_.size(); ++kind) {
     Fetch& fetch = fetches_.at(kind);
     if (std::exchange(fetch.wanted, false)) {
       fetch.give_up_at = now + kLeaderPatience;
-      process.ask_status(static_cast<StatusKind>(kind));
+      source.ask_status(static_cast<StatusKind>(kind));
     } else if (now >= fetch.give_up_at) {
       fetch.give_up_at = kNever;
       fetch.answer.set(status_without_leader(), now);

@@ -13,6 +13,17 @@
 
 namespace chainring::server {
 
+// What the pages need from the role that they show. The functions mean the same as those of a Process.
+class PageSource {
+ public:
+  virtual ~PageSource() = default;
+
+  virtual void metrics(Now now, MetricsWriter& out) const = 0;
+  [[nodiscard]] virtual Status health(Now now) const = 0;
+  [[nodiscard]] virtual Status readiness(Now now) const = 0;
+  virtual void ask_status(StatusKind kind) = 0;
+};
+
 class Pages {
  public:
   // After so long without an answer, the status says that no coordinator leads.
@@ -21,9 +32,9 @@ class Pages {
   Pages(std::string role, std::string name) : role_(std::move(role)), name_(std::move(name)) {}
 
   // nullopt: the leader has to answer first. Call it again after each turn of the process.
-  [[nodiscard]] std::optional<io::HttpResponse> get(std::string_view target, const Process& process, Now now);
+  [[nodiscard]] std::optional<io::HttpResponse> get(std::string_view target, const PageSource& source, Now now);
   // In each turn of the process, which has one by next_tick().
-  void ask_leader(Process& process, Micros now);
+  void ask_leader(PageSource& source, Micros now);
   [[nodiscard]] Micros next_tick() const { return next_tick_; }
   // The payload of a frame `status`.
   void on_status(std::string_view payload, Micros now);
@@ -35,7 +46,7 @@ class Pages {
     Micros give_up_at = kNever;  // while it is asked for
   };
 
-  [[nodiscard]] std::optional<io::HttpResponse> status(StatusKind kind, const Process& process, Now now);
+  [[nodiscard]] std::optional<io::HttpResponse> status(StatusKind kind, const PageSource& source, Now now);
 
   const std::string role_;
   const std::string name_;

@@ -26,11 +26,16 @@ void ServiceReport::extend_stop(uint64_t progress, const Send& send) {
   if (!told_progress(progress) && send(concat("EXTEND_TIMEOUT_USEC=", kStopExtension, '\n'))) stop_progress_ = progress;
 }
 
-std::string take_service_socket() {
-  const char* const value = std::getenv("NOTIFY_SOCKET");
-  std::string socket = value == nullptr ? "" : value;
+ServiceNotifier::ServiceNotifier(Micros started_at) : report_(started_at) {
+  if (const char* const value = std::getenv("NOTIFY_SOCKET"); value != nullptr) socket_ = value;
   ::unsetenv("NOTIFY_SOCKET");
-  return socket;
+}
+
+void ServiceNotifier::notify(const Status& health, uint64_t stop_progress, Micros now) {
+  if (!has_manager()) return;
+  const auto send = [&](std::string_view text) { return tell_service_manager(socket_, text); };
+  report_.update(health, now, send);
+  report_.extend_stop(stop_progress, send);
 }
 
 bool tell_service_manager(const std::string& socket, std::string_view text) {

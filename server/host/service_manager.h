@@ -1,6 +1,6 @@
 // Tells the service manager that started this process (systemd, Type=notify) whether it serves: sd_notify(3).
 //
-// Thread-safety: none; the thread of the event loop owns a ServiceReport.
+// Thread-safety: none; the thread of the event loop owns a ServiceReport or a ServiceNotifier.
 #pragma once
 
 #include <cstdint>
@@ -12,8 +12,6 @@
 #include "base/time.h"
 
 namespace chainring::server {
-
-inline constexpr std::string_view kServesNotice = "READY=1\nSTATUS=serves\n";
 
 // Decides what to tell and when. The process is ready when it can serve. Where it only waits for others it is called
 // ready after kReadyWithin all the same: coordinators of a new cluster wait for each other, and whoever starts them
@@ -43,11 +41,27 @@ class ServiceReport {
   uint64_t stop_progress_ = 0;  // the same
 };
 
-// $NOTIFY_SOCKET, or "" when nobody wants to know. Removes it from the environment, for it is not meant for children.
-[[nodiscard]] std::string take_service_socket();
+// Sends a ServiceReport to $NOTIFY_SOCKET. Without that variable, it does nothing.
+class ServiceNotifier {
+ public:
+  // Removes the variable from the environment, because it is not meant for children.
+  explicit ServiceNotifier(Micros started_at);
 
-// Sends one datagram there. Returns false when that has to be tried again: the manager has not read what others have
-// sent it, or the system lacks something. Nothing is to be done when the manager has gone.
+  [[nodiscard]] bool has_manager() const { return !socket_.empty(); }
+  // Sends what has changed. A notice that the manager could not take is sent again by the next call.
+  void notify(const Status& health, uint64_t stop_progress, Micros now);
+  // Whether the manager still has to learn that the process is ready, or of this progress.
+  [[nodiscard]] bool is_due(uint64_t stop_progress) const {
+    return has_manager() && !(report_.told_ready() && report_.told_progress(stop_progress));
+  }
+
+ private:
+  std::string socket_;
+  ServiceReport report_;
+};
+
+// Sends one datagram to the manager's socket. Returns false when that has to be tried again: the manager has not read
+// what others have sent it, or the system lacks something. Nothing is to be done when the manager has gone.
 [[nodiscard]] bool tell_service_manager(const std::string& socket, std::string_view text);
 
 }  // namespace chainring::server

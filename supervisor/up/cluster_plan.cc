@@ -317,7 +317,7 @@ int64_t memory_share(const ClusterPlan& plan, Role role, const Settings& setting
   const int64_t percent = bytes / 100 + 1;
   const auto count = [&](Role of) { return std::max<int64_t>(std::ssize(plan.with_role(of)), 1); };
   const int64_t others = (count(kCoordinatorRole) + 1) * kOtherProcessBaseBytes / 2 / percent + 1;
-  const int64_t router = std::max(kRoutersShare / count(kRouterRole), router_share_min(bytes, plan.workers));
+  const int64_t router = share_of_each_router(bytes, count(kRouterRole), plan.workers);
   const int64_t node = (100 - others - router * count(kRouterRole)) / count(kNodeRole);
   return std::clamp<int64_t>(role == kRouterRole ? router : node, 1, 100);
 }

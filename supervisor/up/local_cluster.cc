@@ -373,7 +373,8 @@ void LocalCluster::stop_inner_routers() const {
   }
 }
 
-// A router keeps its HTTP port until it has drained.
+// A router keeps its HTTP port until it has drained. Free ports are also what start_again() needs, if the cluster has
+// to serve on.
 bool LocalCluster::have_inner_routers_stopped() const {
   return std::ranges::all_of(members_, [this](const Member& member) {
     return member.process.inside.empty() || check_ports(member.process).ok();

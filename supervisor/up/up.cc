@@ -173,14 +173,14 @@ void print_endpoints(const ClusterPlan& plan, const Settings& settings, const Up
 class ClusterRun {
  public:
   ClusterRun(LocalCluster& cluster, NodeManager& nodes, Signals& signals, client::ControlSocket& control,
-             const Settings& settings, std::string directory, std::string service_socket)
+             const Settings& settings, std::string directory, server::ServiceNotifier& service)
       : cluster_(cluster),
         nodes_(nodes),
         signals_(signals),
         control_(control),
         directory_(std::move(directory)),
         settings_(settings),
-        service_socket_(std::move(service_socket)),
+        service_(service),
         output_(settings),
         losses_(cluster, settings, directory_) {}
 
@@ -237,7 +237,7 @@ class ClusterRun {
         for (const std::string& warning : server::redis_leftover_warnings(settings_)) output_.trouble(warning);
         if (!refusal.empty()) output_.trouble(concat("writes are refused: ", refusal));
         print_endpoints(cluster_.plan(), settings_, output_);
-        service_knows_ = server::tell_service_manager(service_socket_, server::kServesNotice);
+        service_.notify(Status(), 0, io::read_mono());  // not earlier, so `up` never counts as ready while it waits
         return {};
       }
       tell(concat("waiting: ", reason.what), reason.has_no_limit);
@@ -264,7 +264,7 @@ class ClusterRun {
   Status serve() {
     while (!signals_.stop_asked()) {
       const Micros now = io::read_mono();
-      if (!service_knows_) service_knows_ = server::tell_service_manager(service_socket_, server::kServesNotice);
+      service_.notify(Status(), 0, now);
       if (Status checked = cluster_.check_children(now); !checked.ok()) return checked;
       nodes_.check_leaving_nodes(now);
       losses_.check_running(now);
@@ -394,8 +394,8 @@ class ClusterRun {
   Signals& signals_;
   client::ControlSocket& control_;
   const std::string directory_;
-  const Settings& settings_;          // the secrets in it may change
-  const std::string service_socket_;  // where systemd waits for the cluster; may be empty
+  const Settings& settings_;  // the secrets in it may change
+  server::ServiceNotifier& service_;
   const UpOutput output_;
   LossNotice losses_;
   UpPhase phase_ = UpPhase::starting;
@@ -403,14 +403,12 @@ class ClusterRun {
   Micros told_at_ = 0;
   bool may_hold_data_ = false;  // slots were seen to be served
   bool has_warned_ = false;     // of a second Ctrl-C, during this shutdown
-  bool service_knows_ = false;  // was told that the cluster is ready
 };
 
 // Runs until the cluster has been stopped, or could not start. No child process remains. Returns the exit status,
 // which is kFailed also when keys were meant to be saved and were not [loss-is-reported].
 int run_up(UpCommand command) {
-  std::string service_socket =
-      server::take_service_socket();  // first, for the child processes get what is in the environment
+  server::ServiceNotifier service(io::read_mono());  // first, because the children inherit the environment
   // The first process of a container never receives a signal that arrives before this.
   Signals signals(Signals::ClosedTerminal::asks_to_stop);
   io::log_bugs_as("up", io::log_format(command.settings.text(Setting::log_format)));
@@ -445,7 +443,7 @@ int run_up(UpCommand command) {
   if (!control) return fail(control.status());
   LocalCluster cluster(*std::move(plan), command.settings, !command.no_restart, output);
   NodeManager nodes(cluster, command, directory, *shape);
-  ClusterRun run(cluster, nodes, signals, *control, command.settings, directory, std::move(service_socket));
+  ClusterRun run(cluster, nodes, signals, *control, command.settings, directory, service);
   auto children_lock = run.await_earlier_children();
   if (!children_lock) return fail(children_lock.status());
   if (!*children_lock) {

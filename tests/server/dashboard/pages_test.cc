@@ -7,13 +7,10 @@
 namespace chainring::server {
 namespace {
 
-struct AskingProcess final : Process {
-  Status start(Now) override { return {}; }
-  void turn(Now, std::span<const NetEvent>) override {}
-  Micros next_wake() const override { return kNever; }
-  void request_stop(Now) override {}
-  bool finished() const override { return false; }
-  Status outcome() const override { return {}; }
+struct AskingProcess final : PageSource {
+  void metrics(Now, MetricsWriter&) const override {}
+  Status health(Now) const override { return {}; }
+  Status readiness(Now) const override { return {}; }
   void ask_status(StatusKind) override { ++asked; }
 
   // Empty while it waits.

@@ -4,6 +4,7 @@
 #include <sys/un.h>
 
 #include <csignal>
+#include <cstdlib>
 
 #include "client/redis_client.h"
 #include "tests/support/local_up.h"
@@ -12,6 +13,7 @@ namespace chainring::server {
 namespace {
 
 const Status kWaits(ErrorCode::unavailable, "the group is not founded yet");
+constexpr std::string_view kServesNotice = "READY=1\nSTATUS=serves\n";
 constexpr Micros kStart = 5 * kMicrosPerSecond;
 
 // What a report says at this time; empty for nothing.
@@ -74,6 +76,23 @@ TEST_CASE("ServiceReport.update: what could not be sent is said again") {
   CHECK(report.told_ready());
 }
 
+TEST_CASE("ServiceNotifier: takes the variable, and is due until the manager has the notice") {
+  const TempDirectory directory;
+  const std::string path = directory.path() + "/notify";
+  const Manager manager(path);
+  const EnvironmentVariable variable("NOTIFY_SOCKET", path);
+  ServiceNotifier notifier(kStart);
+  CHECK(std::getenv("NOTIFY_SOCKET") == nullptr);
+  CHECK_FALSE(ServiceNotifier(kStart).is_due(0));
+  CHECK(notifier.is_due(0));
+  notifier.notify({}, 0, kStart);
+  notifier.notify({}, 0, kStart + 1);
+  CHECK(manager.read() == kServesNotice);
+  CHECK(manager.read().empty());
+  CHECK_FALSE(notifier.is_due(0));
+  CHECK(notifier.is_due(1));
+}
+
 TEST_CASE("chainring up and its roles: READY=1 comes although the service manager's queue was full at the start") {
   const TempDirectory directory;
   const std::string path = directory.path() + "/notify";
@@ -85,7 +104,7 @@ TEST_CASE("chainring up and its roles: READY=1 comes although the service manage
     // The notice may arrive as soon as the first message has been read, so none is discarded unseen.
     const auto has_come = [&] {
       for (std::string text = manager.read(); !text.empty(); text = manager.read()) {
-        if (text.starts_with("READY=1\nSTATUS=serves\n")) return true;
+        if (text.starts_with(kServesNotice)) return true;
       }
       return false;
     };
