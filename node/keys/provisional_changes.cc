@@ -62,17 +62,20 @@ bool ProvisionalChanges::is_guest(Slot slot, const TransactionId& id, std::strin
   return at != changes_.end() && at->second.guests.contains(key);
 }
 
-void ProvisionalChanges::dismiss_guests(Slot slot, Change& change) {
-  if (change.guests.empty()) return;
-  bytes_ -= std::exchange(change.guest_bytes, 0);
+bool ProvisionalChanges::dismiss_some_guests(Slot slot, Change& change) {
+  if (change.guests.empty()) return true;
   std::string drops;
-  for (const std::string& name : std::exchange(change.guests, {})) {
+  for (size_t count = 0; count < kUndoneAtOnce && !change.guests.empty(); ++count) {
+    const std::string name = std::move(change.guests.extract(change.guests.begin()).value());
     engine::TextScratch scratch;
     if (!database_.view(slot, name, engine::kGuestDatabase, scratch)) continue;
     engine::append_op(drops, {engine::OpCode::drop, engine::kGuestDatabase, name, {}});
   }
   const Status applied = database_.apply(slot, drops);
   ASSERT(applied.ok(), "what is there can be dropped");
+  if (!change.guests.empty()) return false;
+  bytes_ -= std::exchange(change.guest_bytes, 0);
+  return true;
 }
 
 // [undo-wakes]: a client in BLPOP was not called while a step had taken the element away.
@@ -85,7 +88,7 @@ void ProvisionalChanges::take_back(Slot slot, Change& change) {
 
 std::vector<std::string> ProvisionalChanges::remove(Changes::iterator at) {
   take_back(at->first.first, at->second);
-  dismiss_guests(at->first.first, at->second);
+  for (bool done = false; !done;) done = dismiss_some_guests(at->first.first, at->second);
   bytes_ -= at->second.bytes + at->second.draft_bytes;
   return std::move(changes_.extract(at).mapped().ops);
 }
@@ -93,7 +96,8 @@ std::vector<std::string> ProvisionalChanges::remove(Changes::iterator at) {
 // The change is looked up each time: it may be discarded meanwhile.
 std::vector<std::string> ProvisionalChanges::end(Slot slot, const TransactionId& id, engine::Pacer& pacer) {
   for (auto at = changes_.find({slot, id}); at != changes_.end(); at = changes_.find({slot, id})) {
-    if (!database_.roll_back_some(at->second.undo, kUndoneAtOnce)) return remove(at);
+    Change& change = at->second;
+    if (!database_.roll_back_some(change.undo, kUndoneAtOnce) && dismiss_some_guests(slot, change)) return remove(at);
     pacer.pace(kUndoneAtOnce * cost_of());
   }
   return {};

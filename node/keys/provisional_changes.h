@@ -55,7 +55,8 @@ class ProvisionalChanges {
   [[nodiscard]] bool is_guest(Slot slot, const TransactionId& id, std::string_view key) const;
   void count_guests(Change& change, uint64_t bytes);                      // they have grown by so much
   void count_drafts(Slot slot, const TransactionId& id, uint64_t bytes);  // the same
-  void dismiss_guests(Slot slot, Change& change);
+  // Drops up to kUndoneAtOnce guests. Returns whether none is left.
+  [[nodiscard]] bool dismiss_some_guests(Slot slot, Change& change);
   // Takes the change back for good, and returns its ops.
   std::vector<std::string> end(Slot slot, const TransactionId& id, engine::Pacer& pacer);
 

@@ -24,6 +24,7 @@ using Verdict = protocol::Vote::Verdict;
 constexpr size_t kResultsBytes = size_t{256} << 10;
 constexpr size_t kUnsentBytesMax = size_t{2} << 20;
 constexpr size_t kWalkedKeysMax = 16384;  // by one step
+constexpr size_t kKeysClaimedAtOnce = 4096;
 
 template <class Action>
 class AtExit {
@@ -235,7 +236,7 @@ void Branch::check_head(Slot slot, Epoch epoch) {
   if (!heads) give_up(Verdict::moved);
 }
 
-protocol::StepResult Branch::run(const Step& step) {
+protocol::StepResult Branch::run(Step& step) {
   const std::optional<engine::ParsedStep> parsed = engine::parse_step(step);
   if (!parsed) give_up(Verdict::refused, "ERR a peer sent a step that nodes do not run");
   check_head(step.slot, step.epoch);
@@ -345,19 +346,33 @@ void Branch::lock_marked(const Step& step, Part& part) {
   give_up(Verdict::changed);
 }
 
+// A step with very many keys claims them in batches, as several steps would [short-turns]. After the first batch it
+// holds keys of this slot, so it may not wait for more of them [no-deadlock].
+void Branch::lock_named(Step& step, const engine::ParsedStep& parsed, Part& part) {
+  for (size_t first = 0;; first += kKeysClaimedAtOnce) {
+    lock_batch(step, parsed, first, part);
+    if (parsed.keys.size() - first <= kKeysClaimedAtOnce) return;
+    step.may_wait = false;
+    fiber_->pace(kKeysClaimedAtOnce);
+    fiber_->wait_until([&] { return !store_.busy.contains(step.slot); });
+    check_head(step.slot, step.epoch);
+  }
+}
+
 // The name of a guest is locked here, too: an attempt that is over elsewhere may still have a guest of that name.
-void Branch::lock_named(const Step& step, const engine::ParsedStep& parsed, Part& part) {
+void Branch::lock_batch(const Step& step, const engine::ParsedStep& parsed, size_t first, Part& part) {
   const protocol::Placement& placement = view_.table.placement();
   std::vector<uint64_t> hashes;
   std::vector<std::string_view> own;
   const bool travels = engine::carries_value(step.kind);
   const bool finds = step.kind == Kind::find || step.kind == Kind::leave || step.kind == Kind::arrive;
-  for (const std::string_view key : parsed.keys) {
+  for (size_t at = first; at < std::min(parsed.keys.size(), first + kKeysClaimedAtOnce); ++at) {
+    const std::string_view key = parsed.keys[at];
     hashes.push_back(store_.database()->hash_of(key));
     if (step.db == engine::kGuestDatabase || store_.provisional->is_guest(step.slot, id_, key)) continue;
     if (finds || engine::uses_trace(step.kind) || (travels && placement.moves(key))) {
       // The value travels as it is stored. Its TTL is judged when a command or `look` meets it in the new slot.
-      if (!step.hashes.empty() && step.hashes[hashes.size() - 1] != view_.table.trace_era(key)) give_up(Verdict::moved);
+      if (!step.hashes.empty() && step.hashes[at] != view_.table.trace_era(key)) give_up(Verdict::moved);
       if (!placement.moves(key) || !placement.may_be_in(step.slot, key)) give_up(Verdict::moved);
       continue;
     }
@@ -441,7 +456,7 @@ protocol::StepResult Branch::execute(const Step& step, const engine::ParsedStep&
   ProvisionalChanges::Change& change = provisional.open(slot, id_, *fiber_);
   protocol::StepResult result;
   if (step.kind == Kind::dismiss) {
-    provisional.dismiss_guests(slot, change);
+    while (!provisional.dismiss_some_guests(slot, change)) fiber_->pace(kUndoneAtOnce);
     return result;
   }
   if (step.db == engine::kGuestDatabase) change.guests.emplace(step.args[0]);

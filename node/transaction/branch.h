@@ -73,14 +73,15 @@ class Branch {
   void prepare(std::string_view payload);
   [[noreturn]] void give_up(protocol::Vote::Verdict verdict, std::string_view error = {});
 
-  [[nodiscard]] protocol::StepResult run(const Step& step);
+  [[nodiscard]] protocol::StepResult run(Step& step);
   void check_head(Slot slot, Epoch epoch);
   // Returns whether it has claimed a new key. `used` has the databases that the step needs.
   bool lock(const Step& step, std::span<const uint64_t> keys, DatabaseSet used);
   void wait_in_line(const Step& step, std::span<const uint64_t> keys, DatabaseSet used);
   void wait_for_voted(const Step& step, std::span<const uint64_t> keys);
   void lock_marked(const Step& step, Part& part);
-  void lock_named(const Step& step, const engine::ParsedStep& parsed, Part& part);
+  void lock_named(Step& step, const engine::ParsedStep& parsed, Part& part);
+  void lock_batch(const Step& step, const engine::ParsedStep& parsed, size_t first, Part& part);
   void check_names(const protocol::Step& step, const engine::ParsedStep& parsed);
   void note_shown(const Step& step, std::string_view key, Part& part);
   [[nodiscard]] bool has_room(const Step& step, const engine::ParsedStep& parsed, Part& part);

@@ -424,6 +424,23 @@ TEST_CASE("Participant: a long reply leaves in pieces", "[short-turns]") {
   CHECK(part.results.results.back().reply.size() <= kStepPieceBytes);
 }
 
+TEST_CASE("Participant: a step with very many keys claims them over several turns", "[short-turns][no-deadlock]") {
+  Part part;
+  std::vector<std::string> keys;
+  for (int number = 0; number < 100'000; ++number) keys.push_back(concat("{a}", number));
+  protocol::Step step{protocol::Step::Kind::run, protocol::slot_of("a"), 0, {"SUNION"}};
+  step.args.insert(step.args.end(), keys.begin(), keys.end());
+  step.epoch = 1;
+  step.may_wait = true;
+  const bool meets_lock = GENERATE(false, true);
+  if (meets_lock) CHECK(part.step(2, {"GET", keys.back()}) == "$-1\r\n");
+  part.scene.send(part.home, FrameType::steps, protocol::Steps{part.id(1), 0, part.scene.now.wall}, encode(step));
+  const size_t claimed = part.scene.node.store().locks().claimed(step.slot, part.id(1)).size();
+  CHECK(claimed > 0);
+  CHECK(claimed < keys.size() / 2);
+  CHECK(part.said() == (meets_lock ? "busy" : "*0\r\n"));
+}
+
 TEST_CASE("Store: a long string is read over several turns", "[short-turns]") {
   Part part;
   part.scene.say(part.client, "SETRANGE a 20000000 x");
