@@ -19,6 +19,8 @@ using Kind = protocol::Step::Kind;
 
 // Of values whose pieces are asked for together.
 constexpr uint64_t kTravellingBytesMax = uint64_t{1} << 20;
+// A table with a million results would take too long to grow [short-turns].
+constexpr size_t kLooksInFlightMax = 16384;
 
 struct Location {
   Slot slot;
@@ -44,12 +46,13 @@ protocol::Step step_on(const PlannedCommand& command, Kind kind, const Location&
 
 // Locks the keys.
 std::vector<engine::KeyLook> look_at(const PlannedCommand& command, const std::vector<Location>& keys) {
-  std::vector<Attempt::Ticket> tickets;
-  for (const Location& key : keys) tickets.push_back(command.attempt.send(step_on(command, Kind::look, key)));
+  std::deque<Attempt::Ticket> tickets;
   std::vector<engine::KeyLook> looks;
-  for (const Attempt::Ticket ticket : tickets) {
+  for (auto next = keys.begin(); looks.size() < keys.size(); tickets.pop_front()) {
+    for (; next != keys.end() && tickets.size() < kLooksInFlightMax; ++next)
+      tickets.push_back(command.attempt.send(step_on(command, Kind::look, *next)));
     command.attempt.fiber().pace(1);
-    looks.push_back(decode_reply<engine::KeyLook>(command.attempt, command.attempt.take(ticket).reply));
+    looks.push_back(decode_reply<engine::KeyLook>(command.attempt, command.attempt.take(tickets.front()).reply));
   }
   return looks;
 }
