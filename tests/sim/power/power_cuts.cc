@@ -351,9 +351,12 @@ void PowerCuts::logs_behind() {
   wait(kStartedWithin, "a disk is full, and its log still counts",
        [&] { return std::ranges::all_of(full, [this](HostId node) { return log_state(node) == LogState::behind; }); });
   run_for(up_to(4 * kSecond));
+  // A node with a full disk removes its outdated log while other logs count. The power cut may bring some of these
+  // files back, but not a log that can be loaded.
+  const bool has_older = !log_files_on(hosts_.disk_of(one)).empty();
   crash(servers(), kSameMoment);
   for (const HostId node : full) hosts_.disk_of(node).set_full(false);
-  stand_still(full.size() == 1 ? lose_disks_but(one) : Disks());
+  stand_still(full.size() == 1 ? lose_disks_but(one) : Disks(), has_older);
 }
 
 // [log-lengths]
@@ -421,10 +424,7 @@ void PowerCuts::recover() {
 }
 
 // No log counts, so no slot may be served. Then the good disks are put back, or an operator accepts older data.
-void PowerCuts::stand_still(const Disks& good_disks) {
-  // A node with a full disk removes its outdated log while other logs count. Nothing older may be left then.
-  const auto has_log = [this](HostId node) { return !log_files_on(hosts_.disk_of(node)).empty(); };
-  const bool has_older = std::ranges::any_of(hosts_.nodes(), has_log);
+void PowerCuts::stand_still(const Disks& good_disks, bool has_older) {
   start_again();
   const auto serves = [this](HostId node) {
     const node::Node* const process = hosts_.node(node);

@@ -57,7 +57,7 @@ class PowerCuts final : private Duties {
   void crash_all();
   void start_again();
   void recover();
-  void stand_still(const Disks& good_disks);
+  void stand_still(const Disks& good_disks, bool has_older = true);
   void read_and_judge();
   void make_whole();
   void check_files();

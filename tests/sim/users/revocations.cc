@@ -175,6 +175,8 @@ void Revocations::note_writes(HostId host, bool are_final) {
       const size_t begin = marks.rfind(',') + 1;
       RightsHistory::Call& call = history_.calls.at(parse_uint(marks.substr(begin)).value_or(SIZE_MAX));
       if (call.seen != kNever && !are_final) break;
+      // The head has overwritten this value in the turn in which it wrote it. A learner may show it much later.
+      if (call.seen == kNever && !node->store().chains().heads(slot, 0)) call.writes_at_once = false;
       call.seen = std::min(call.seen, world_.now());
       call.is_kept = are_final;
       marks = marks.substr(0, begin);
