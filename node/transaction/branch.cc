@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "engine/generic/scan_pass.h"
 #include "engine/script/host.h"
 #include "node/keys/keys_in_doubt.h"
 #include "node/keys/long_names.h"
@@ -23,7 +22,6 @@ using Verdict = protocol::Vote::Verdict;
 // Results leave when they have so many bytes. No step runs while much is unsent on their link.
 constexpr size_t kResultsBytes = size_t{256} << 10;
 constexpr size_t kUnsentBytesMax = size_t{2} << 20;
-constexpr size_t kWalkedKeysMax = 16384;  // by one step
 constexpr size_t kKeysClaimedAtOnce = 4096;
 
 template <class Action>
@@ -81,20 +79,6 @@ class PatternKeys final : public engine::ScriptHost {
   const std::function<bool(std::string_view)> has_;
   size_t bytes_ = 0;
 };
-
-// The last slot that a walk needs. Each slot that it covers costs time, even if the command does not get there.
-Slot last_slot_of_walk(const engine::Database& database, const protocol::Step& step, protocol::CommandId command) {
-  if (step.last <= step.slot || step.slot == kSlotCount - 1) return step.slot;
-  const auto last_within = [&](Slot first, size_t keys) {
-    const protocol::SlotRange slots{first, step.last};
-    return database.first_slots({&slots, 1}, step.db, keys).front().last;
-  };
-  if (command == protocol::CommandId::keys) return last_within(step.slot, kWalkedKeysMax);
-  if (command != protocol::CommandId::scan) return step.last;
-  // The cursor may be at the end of the first slot. One more slot completes the page. The new cursor may point to the
-  // slot after that, and the leader would go on if that slot were not covered.
-  return std::min<Slot>(step.last, last_within(step.slot + 1, engine::scan_count(step.args)) + 2);
-}
 
 DatabaseSet databases_of_step(const protocol::Step& step, const engine::ParsedStep& parsed) {
   if (parsed.command != nullptr) return databases_of(*parsed.command, step.db);
@@ -511,55 +495,6 @@ protocol::StepResult Branch::execute(const Step& step, const engine::ParsedStep&
   result.changed = !made.empty();
   if (result.changed && store_.arrivals.any_large()) store_.arrivals.note_change(slot, parsed.keys);
   if (result.changed) provisional.add(change, std::move(made), undo.bytes());
-  return result;
-}
-
-// Covers the slots up to the first one for which it would have to wait. A transaction that has voted may be
-// acknowledged already [prepared-hidden]; it waits for nobody, so waiting for it is safe.
-protocol::StepResult Branch::walk(const Step& step, const engine::ParsedStep& parsed) {
-  const TransactionLocks& locks = store_.locks();
-  std::vector<protocol::TransactionId> earlier;
-  for (const TransactionLocks::Recorded& lock : locks.recorded(step.slot)) earlier.push_back(lock.id);
-  fiber_->wait_until([&] {
-    return !store_.busy.contains(step.slot) && std::none_of(earlier.begin(), earlier.end(), [&](const auto& id) {
-      return locks.is_recorded(step.slot, id);
-    });
-  });
-  check_head(step.slot, step.epoch);
-  if ((step.hashes.empty() ? 0 : step.hashes[0]) != view_.table.era()) give_up(Verdict::moved);  // [walks-repeat]
-  if (store_.fallback_audit.has_open_slots()) give_up(Verdict::moved);  // [walks-after-setback]
-  const auto is_open = [&](Slot slot) {
-    return slot < kSlotCount && store_.chains().heads(slot, 0) && !store_.busy.contains(slot) &&
-           locks.recorded(slot).empty();
-  };
-  engine::Database& database = *store_.database();
-  const protocol::CommandId command = parsed.command->id;
-  const Slot last = last_slot_of_walk(database, step, command);
-  protocol::SlotRange slots{step.slot, step.slot};
-  while (slots.last < last && is_open(slots.last + 1)) ++slots.last;
-
-  store_.provisional->hide(slots, &id_);
-  const auto time_of_key = store_.time_of_keys(now_, &id_);
-  engine::ExecContext context;
-  context.now = now_;
-  context.expiry_stops_at = expiry_stops_at();
-  context.time_of_key = &time_of_key;
-  context.random = &random_;
-  context.slots = {&slots, 1};
-  if (step.hashes.size() > 1) context.page = step.hashes[1];
-  protocol::StepResult result;
-  result.last = slots.last;
-  engine::Ops ops;
-  const Status ran = engine::run_step(database, step, parsed, context, result.reply, ops);
-  ASSERT(ran.ok() && ops.empty(), "a walk only reads");
-
-  PartRecorder recorder = store_.prepared.recorder(*fiber_, id_, now_);
-  for (Slot slot = slots.first; slot <= slots.last; ++slot) recorder.rest_on(slot, {});
-  uint64_t keys_max = command == protocol::CommandId::keys ? engine::kKeysPerPage : 0;
-  if (context.page.value_or(0) != 0) keys_max = engine::kKeysPerPage;
-  if (command == protocol::CommandId::scan) keys_max = engine::scan_count(step.args);
-  fiber_->pace(slots.last - slots.first + std::min<uint64_t>(keys_max, database.counts(context.slots, step.db).keys));
-  recorder.wait_for_commits();
   return result;
 }
 
