@@ -58,13 +58,13 @@ Revocations::Revocations(Cluster& cluster)
   };
   world_.before_kill = [this](HostId host) {
     before_kill_(host);
+    replaced_.erase(host);
     history_.deaths.push_back({world_.port(host), world_.now()});
     if (hosts_.is_pair(host)) history_.deaths.push_back({hosts_.inner_router_port(host), world_.now()});
   };
   world_.on_log = [this](std::string_view who, std::string_view what) {
-    if (what.find("subscribers that may have missed messages") == std::string_view::npos) return;
     for (const Endpoint& server : hosts_.endpoints()) {
-      if (server.name == who) history_.gaps.push_back({server.port, world_.now()});
+      if (server.name == who) note_log(server, what);
     }
   };
 }
@@ -159,6 +159,16 @@ void Revocations::aim_faults(Micros revocation_at) {
     world_.at(from + static_cast<Micros>(random.below(static_cast<uint64_t>(span))),
               [&injector = cluster_.fault_injector_, fault] { injector.cause(fault); });
   }
+}
+
+// A node that has been replaced closes its clients. Its process lives on while the router in it drains.
+void Revocations::note_log(const Endpoint& server, std::string_view what) {
+  const auto says = [what](std::string_view text) { return what.find(text) != std::string_view::npos; };
+  if (says("subscribers that may have missed messages")) history_.gaps.push_back({server.port, world_.now()});
+  const bool is_replaced = says("has been replaced; exiting");
+  if (is_replaced) replaced_.insert(server.host);
+  if (is_replaced || (replaced_.contains(server.host) && what.starts_with("stopping:")))
+    history_.deaths.push_back({server.port, world_.now()});
 }
 
 // New marks are at the end of a value. So the search after a turn stops at the first mark that is known.

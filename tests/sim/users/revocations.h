@@ -6,6 +6,7 @@
 #pragma once
 
 #include <deque>
+#include <set>
 
 #include "tests/sim/cluster.h"
 #include "tests/sim/users/limited_client.h"
@@ -33,6 +34,7 @@ class Revocations {
   void add_client(const Account& account, const Endpoint& server, Habit habit);
   void start(const std::string& name, World::Factory factory);
   void aim_faults(Micros revocation_at);
+  void note_log(const Endpoint& server, std::string_view what);
   void note_writes(HostId node, bool are_final);
   [[nodiscard]] HostId any(const std::vector<HostId>& hosts) { return hosts[world_.random().below(hosts.size())]; }
   [[nodiscard]] uint64_t acknowledged() const;
@@ -41,6 +43,7 @@ class Revocations {
   World& world_;
   Hosts& hosts_;
   const std::function<void(HostId)> after_turn_, before_kill_;  // the cluster's own
+  std::set<HostId> replaced_;                                   // nodes whose processes have not exited yet
   RightsHistory history_;
   std::deque<Account> accounts_;
   std::vector<HostId> own_hosts_;
