@@ -107,7 +107,7 @@ void Network::ask_ring() {
   to_receive_.clear();
 }
 
-// Waits for completions and handles them. Returns false if the ring has lost some, and has been given up.
+// Waits for completions and handles them. Returns false if some were lost. The network then stops using the ring.
 bool Network::take_from_ring(Micros wait_at_most) {
   ring_->wait(wait_at_most);
   if (ring_->has_lost_any()) {
