@@ -21,7 +21,7 @@ void del(Call& call) {
 
 void count_present(Call& call, Call::Use use) {
   int64_t present = 0;
-  for (size_t i = 1; i < call.args.size(); ++i, call.step()) present += call.find_to_read(call.key(i), use) != nullptr;
+  for (size_t i = 1; i < call.args.size(); ++i) present += call.find_to_read(call.key(i), use) != nullptr;
   call.reply.integer(present);
 }
 void exists(Call& call) { count_present(call, Call::Use::leave); }

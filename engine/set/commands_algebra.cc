@@ -21,7 +21,7 @@ uint64_t size_of(const Value& set) { return set.data == nullptr ? 0 : SetValue::
 
 // Writes the error and returns false when one of the keys has another type.
 bool find_sources(Call& call, size_t first, size_t count, bool reads, Sources& sources) {
-  for (size_t arg = first; arg < first + count; ++arg, call.step()) {
+  for (size_t arg = first; arg < first + count; ++arg) {
     const Entry* entry = reads ? call.find_to_read(call.key(arg)) : call.find(call.key(arg));
     if (!call.is_type_or_absent(entry, ValueType::set)) return false;
     sources.push_back(entry == nullptr ? Value{} : entry->value());

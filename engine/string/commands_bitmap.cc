@@ -241,7 +241,7 @@ void bitop(Call& call) {
   const NamedBitOperation* const named = parse_operation(call);
   if (named == nullptr) return;
   size_t size = 0;
-  for (size_t i = 3; i < call.args.size(); ++i, call.step()) {
+  for (size_t i = 3; i < call.args.size(); ++i) {
     const Entry* entry = call.find(call.key(i));
     if (!call.is_string_or_absent(entry)) return;
     if (entry != nullptr) size = std::max(size, entry->text_size());

@@ -65,7 +65,7 @@ void pfadd(Call& call) {
 // Raises the registers to those of the arguments' keys, from `first` on. `dense`: whether one of them is. Writes the
 // error and returns false when one is no HyperLogLog.
 bool merge_keys(Call& call, size_t first, HyperLogLog::Registers& registers, bool& dense) {
-  for (size_t i = first; i < call.args.size(); ++i, call.step()) {
+  for (size_t i = first; i < call.args.size(); ++i) {
     const Entry* entry = call.find_to_read(call.key(i));
     if (!is_hyperloglog_or_absent(call, entry)) return false;
     if (entry == nullptr) continue;

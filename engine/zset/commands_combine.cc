@@ -83,7 +83,7 @@ double CombineQuery::join(double a, double b) const {
 
 bool CombineQuery::read_sources(Call& call, size_t first_key, size_t keys) {
   sources.resize(keys);
-  for (size_t i = 0; i < keys; ++i, call.step()) {
+  for (size_t i = 0; i < keys; ++i) {
     const Entry* entry = call.find_to_read(call.key(first_key + i));
     const bool is_set = entry != nullptr && entry->type() == ValueType::set;
     if (!is_set && !call.is_type_or_absent(entry, ValueType::zset)) return false;
