@@ -20,7 +20,7 @@ using Kind = protocol::Step::Kind;
 // Of values whose pieces are asked for together.
 constexpr uint64_t kTravellingBytesMax = uint64_t{1} << 20;
 // A table with a million results would take too long to grow [short-turns].
-constexpr size_t kLooksInFlightMax = 16384;
+constexpr size_t kStepsInFlightMax = 16384;
 
 struct Location {
   Slot slot;
@@ -44,17 +44,18 @@ protocol::Step step_on(const PlannedCommand& command, Kind kind, const Location&
   return step;
 }
 
-// Locks the keys.
-std::vector<engine::KeyLook> look_at(const PlannedCommand& command, const std::vector<Location>& keys) {
+// Runs a step on each key, which locks the key, and returns the replies in the same order.
+template <class Reply>
+std::vector<Reply> ask_about(const PlannedCommand& command, Kind kind, const std::vector<Location>& keys) {
   std::deque<Attempt::Ticket> tickets;
-  std::vector<engine::KeyLook> looks;
-  for (auto next = keys.begin(); looks.size() < keys.size(); tickets.pop_front()) {
-    for (; next != keys.end() && tickets.size() < kLooksInFlightMax; ++next)
-      tickets.push_back(command.attempt.send(step_on(command, Kind::look, *next)));
+  std::vector<Reply> replies;
+  for (auto next = keys.begin(); replies.size() < keys.size(); tickets.pop_front()) {
+    for (; next != keys.end() && tickets.size() < kStepsInFlightMax; ++next)
+      tickets.push_back(command.attempt.send(step_on(command, kind, *next)));
     command.attempt.fiber().pace(1);
-    looks.push_back(decode_reply<engine::KeyLook>(command.attempt, command.attempt.take(tickets.front()).reply));
+    replies.push_back(decode_reply<Reply>(command.attempt, command.attempt.take(tickets.front()).reply));
   }
-  return looks;
+  return replies;
 }
 
 // A value of several pieces is built as a draft, so that its key can be read meanwhile [draft-values]. `draft` has the
@@ -146,7 +147,7 @@ class Guests {
     std::vector<Location> homes;
     for (const auto& [name, is_read] : keys) homes.push_back({command_.attempt.locate(name), command_.db, name});
     fetch_keys(command_);
-    const std::vector<engine::KeyLook> looks = look_at(command_, homes);
+    const auto looks = ask_about<engine::KeyLook>(command_, Kind::look, homes);
     if (!host_) choose_host(keys, homes, looks);
     std::vector<Transfer> transfers;
     for (size_t at = 0; at < homes.size(); ++at) {
@@ -249,7 +250,7 @@ std::string move_value(const PlannedCommand& command) {
   Location to{command.keys[1].slot, command.db, command.keys[1].name};
   bool replaces = command.spec.id == CommandId::rename;
   if (!read_copy_options(command.args, to.db, replaces)) return command.syntax_error();
-  const std::vector<engine::KeyLook> looks = look_at(command, {from, to});
+  const auto looks = ask_about<engine::KeyLook>(command, Kind::look, {from, to});
   if (!looks[0].exists && !copies) return protocol::error_reply(protocol::errors::kNoSuchKey);
   if (!looks[0].exists || (looks[1].exists && !replaces)) return ":0\r\n";
   transfer(command, {{from, to}});
@@ -274,20 +275,18 @@ void fetch_keys(const PlannedCommand& command, Purpose purpose) {
   if (purpose == Purpose::sweep && is_upgraded) keys = move_together(fetch, keys);
   const uint16_t options = is_upgraded ? protocol::Step::kFetches : 0;
   const auto is_large = [&](const engine::FoundKey& found) { return found.bytes > attempt.travelling_piece_bytes(); };
-  std::vector<Attempt::Ticket> tickets;
+  std::vector<Location> places;
   for (const Attempt::Moves::Key& key : keys) {
-    for (const Slot slot : {key.from, key.to})
-      tickets.push_back(attempt.send(step_on(fetch, Kind::find, {slot, 0, key.name})));
+    for (const Slot slot : {key.from, key.to}) places.push_back({slot, 0, key.name});
   }
-  auto ticket = tickets.begin();
-  const auto next_found = [&] {
-    return decode_reply<std::vector<engine::FoundKey>>(attempt, attempt.take(*ticket++).reply);
-  };
+  const auto found_at = ask_about<std::vector<engine::FoundKey>>(fetch, Kind::find, places);
+  auto next_found = found_at.begin();
   std::vector<Transfer> transfers;
   std::vector<std::pair<Kind, Location>> last_steps;
   for (const Attempt::Moves::Key& key : keys) {
-    const std::vector<engine::FoundKey> left_behind = next_found();
-    const std::vector<engine::FoundKey> arrived = next_found();
+    attempt.fiber().pace(1);
+    const std::vector<engine::FoundKey>& left_behind = *next_found++;
+    const std::vector<engine::FoundKey>& arrived = *next_found++;
     if (purpose == Purpose::shared_fetch && arrived.empty() && std::ranges::any_of(left_behind, is_large)) {
       moves.too_large.push_back(key.hash);
       continue;
