@@ -5,7 +5,8 @@
         python3 -B tests/disk/released_endings_record.py 25af709
 
 It writes one archive to testdata/ for each of the ENDINGS, with the same layout as those of released_record.py. The
-release must have append-only logs, workers and users. Further arguments choose some of the endings.
+release must have append-only logs, workers and users, and the unsharded endings need 0.6.0. Further arguments choose
+some of the endings.
 
 With CHAINRING_NEXT_BINARY, that program takes over before the ending, and the upgrade stays unfinished.
 """
@@ -50,10 +51,13 @@ def crash(cluster):
     kill_all(family(cluster.process.pid))
 
 
-# How the cluster stops, the workers of each node, and the setting appendonly.
-ENDINGS = {"stop": (stop, 1, "yes"), "crash": (crash, 1, "yes"),
-           "workers-stop": (stop, 2, "yes"), "workers-crash": (crash, 2, "yes"),
-           "no-leader": (stop_without_leader, 1, "yes"), "no-leader-no-log": (stop_without_leader, 1, "no")}
+# The number of nodes, and further options of `up`. Without sharding, each node has one of the two copies.
+SHARDED, WITH_WORKERS, UNSHARDED = (3, "--workers", 1), (3, "--workers", 2), (2, "--sharding", "no")
+# How the cluster stops, its layout, and the setting appendonly.
+ENDINGS = {"stop": (stop, SHARDED, "yes"), "crash": (crash, SHARDED, "yes"),
+           "workers-stop": (stop, WITH_WORKERS, "yes"), "workers-crash": (crash, WITH_WORKERS, "yes"),
+           "unsharded-stop": (stop, UNSHARDED, "yes"), "unsharded-crash": (crash, UNSHARDED, "yes"),
+           "no-leader": (stop_without_leader, SHARDED, "yes"), "no-leader-no-log": (stop_without_leader, SHARDED, "no")}
 
 
 def record(cluster):
@@ -94,9 +98,9 @@ def main():
         sys.exit(__doc__)
     enter_own_network()
     for name in sys.argv[2:] or ENDINGS:
-        end, workers, appendonly = ENDINGS[name]
-        with LoggedCluster(3, "--snapshot-entries", SNAPSHOT_ENTRIES, "--workers", workers, appendonly=appendonly,
-                           copies=2, coordinators=3, port=PORT) as cluster:
+        end, layout, appendonly = ENDINGS[name]
+        with LoggedCluster(*layout, "--snapshot-entries", SNAPSHOT_ENTRIES, appendonly=appendonly, copies=2,
+                           coordinators=3, port=PORT) as cluster:
             recorded = cluster.folder / "recorded.json"
             recorded.write_text(json.dumps(record(cluster), indent=1), encoding="utf-8")
             if "CHAINRING_NEXT_BINARY" in os.environ:
