@@ -98,7 +98,9 @@ class Reshard {
     } else if (change.kind == client::RingChange::Kind::add && up_ && contains(up_->nodes, change.name)) {
       if (Status kept = keep(change.name); !kept.ok()) return fail(kept.message());
     }
-    const bool stops = change.kind == client::RingChange::Kind::remove && up_ && contains(up_->nodes, change.name);
+    const bool removes = change.kind == client::RingChange::Kind::remove;
+    const bool stops = removes && up_ && contains(up_->nodes, change.name);
+    if (removes) warn_of_fewer_copies(change);
     if (Status sent = send(change); !sent.ok()) {
       const bool idle = stops && sent.code() == ErrorCode::invalid_argument && is_idle(change.name);
       if (!idle) return fail_asking(sent);  // an idle node has no slots, so it can be stopped at once
@@ -113,6 +115,15 @@ class Reshard {
       return console::kDone;
     }
     return finish(change, stops);
+  }
+
+  // If there is no plan, the change itself reports the reason.
+  void warn_of_fewer_copies(const client::RingChange& change) {
+    const Result<std::string> json = ring_.ask(plan_words());
+    if (!json) return;
+    const Result<client::PlanReport> plan = client::parse_plan(*json);
+    if (!plan || plan->refusal || plan->copies_held_after <= 0 || plan->copies_held_after >= plan->copies_after) return;
+    print_note(concat("without ", change.name, ", ", few_copies_text(plan->copies_held_after, plan->copies_after)));
   }
 
   int finish(const client::RingChange& change, bool stops) {
@@ -346,12 +357,16 @@ class Reshard {
     return console::kDone;
   }
 
-  int plan() {
+  std::vector<std::string> plan_words() const {
     std::vector<std::string> words{"PLAN"};
     if (command_.change) {
       for (const std::string& word : command_.change->words()) words.push_back(word);
     }
-    const int exit_status = print_report(words, client::parse_plan, [this](const client::PlanReport& plan) {
+    return words;
+  }
+
+  int plan() {
+    const int exit_status = print_report(plan_words(), client::parse_plan, [this](const client::PlanReport& plan) {
       return to_text(plan) + (plan.spreading ? spreading_warning() : "");
     });
     if (exit_status != console::kDone && adds_unstarted_node()) {

@@ -504,7 +504,8 @@ std::string RaftGroup::awaited_founders() const {
 
 void RaftGroup::log_group_role() {
   const GroupRole now = role();
-  if (logged_role_ == now) return;
+  // A new member first receives the configurations from before its admission, which do not list it.
+  if (logged_role_ == now || (logged_role_ == GroupRole::waiting && now == GroupRole::removed)) return;
   const std::optional<GroupRole> before = std::exchange(logged_role_, now);
   if (now == GroupRole::waiting) {
     const bool readmits = env_.settings.flag(Setting::readmit_coordinator);

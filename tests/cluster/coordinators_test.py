@@ -142,6 +142,7 @@ class ChangeTheGroup(unittest.TestCase):
             cluster.start(BINARY, "c2")
             wait_for("its vote", lambda: "has a vote in the group" in cluster.logged("c2"), 60)
             self.assertIn("it waits until the leader readmits it", cluster.logged("c2"))
+            self.assertNotIn("was removed from the group", cluster.logged("c2"))
             wait_for("three voters", lambda: voters(cluster) == ["c1", "c2", "c3"], 60)
             cluster.stop("c1")
             wait_for("a leader", lambda: (cluster.status() or {}).get("leader") in ("c2", "c3"), 60)

@@ -313,6 +313,7 @@ class UnderUp(unittest.TestCase):
             before = cluster.pid("r1")
             removal = cluster.command("reshard", "remove", "n1")
             self.assertEqual(removal.returncode, 0, removal.stderr)
+            self.assertNotIn("each slot has only", removal.stderr)
             cluster.new_pid("r1", before)
             self.assertEqual(await_value(cluster, "r1", "key"), b"1")
             with cluster.client("r2") as blocked, cluster.client("r2") as client:

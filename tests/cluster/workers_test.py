@@ -276,7 +276,9 @@ class TwoMachines(unittest.TestCase):
         plan = json.loads(machines.run("reshard", "plan", "remove", "n2", "--json").stdout)
         self.assertEqual([member["name"] for member in plan["members"] if member["slots_after"] > 0],
                          [member["name"] for member in plan["members"] if member["name"].startswith("n1-")])
-        self.assertIn("n2 is out of the ring", machines.run("reshard", "remove", "n2").stdout)
+        removal = machines.run("reshard", "remove", "n2")
+        self.assertIn("n2 is out of the ring", removal.stdout)
+        self.assertIn("without n2, each slot has only 1 copy, not 2", removal.stderr)
         machines.settle("n1-1", "n1-2")
         self.assertIn("'n1' is the last of the ring", machines.run("reshard", "remove", "n1").stderr)
         self.assertIn("n2 is in the ring", machines.run("reshard", "add", "n2").stdout)

@@ -90,7 +90,8 @@ def begin_upgrade(cluster, program):
 
 
 def is_kept(entry):
-    return not entry.name.endswith(LEFT_OUT) and "/log." not in entry.name  # The latter are the messages of workers.
+    is_log_of_worker = "/log." in entry.name and "/data/" not in entry.name
+    return not entry.name.endswith(LEFT_OUT) and not is_log_of_worker
 
 
 def main():
