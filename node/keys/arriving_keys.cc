@@ -21,7 +21,9 @@ void ArrivingKeys::follow(uint64_t era) {
   older_ = decltype(older_)();
   large_.clear();
   ++changes_of_large_;
+  known_keys_max_ = kKnownKeysMax;
   wanted_.clear();
+  pending_.clear();
   has_news_ = false;
 }
 
@@ -29,7 +31,7 @@ void ArrivingKeys::follow(uint64_t era) {
 uint64_t ArrivingKeys::under_epoch(Slot slot, uint64_t hash) const { return hash + chains_.epoch(slot); }
 
 void ArrivingKeys::note_arrival(Slot slot, uint64_t hash) const {
-  if (recent_.size() >= kKnownKeysMax) older_ = std::exchange(recent_, {});
+  if (recent_.size() >= known_keys_max_) older_ = std::exchange(recent_, {});
   recent_.insert(under_epoch(slot, hash));
   large_.erase(under_epoch(slot, hash));
 }
@@ -62,20 +64,31 @@ bool ArrivingKeys::has_arrived(Slot slot, std::string_view key) const {
   return true;
 }
 
-void ArrivingKeys::want(Slot slot, std::string_view key) {
-  if (wanted_.size() < kWantedKeysMax) has_news_ |= wanted_.emplace(slot, key).second;
+bool ArrivingKeys::want(Slot slot, std::string_view key) {
+  const uint64_t hash = database_->hash_of(key);
+  if (is_pending(hash)) return true;
+  if (wanted_.size() >= kWantedKeysMax) return false;
+  pending_.insert(hash);
+  wanted_.push_back({slot, rules_.placement.other_slot_of(key), std::string(key), hash});
+  has_news_ = true;
+  return true;
 }
 
-bool ArrivingKeys::want_keys(Slot slot, std::span<const std::string_view> keys) {
+std::optional<uint64_t> ArrivingKeys::want_keys(Slot slot, std::span<const std::string_view> keys) {
   if (std::ranges::any_of(keys, [&](std::string_view key) { return rules_.placement.slot_of(key) != slot; }))
-    return false;
-  bool waits = false;
+    return std::nullopt;
+  std::optional<uint64_t> last;
   for (const std::string_view key : keys) {
     if (!lacks(slot, key)) continue;
-    want(slot, key);
-    waits = true;
+    if (!want(slot, key)) return last.value_or(database_->hash_of(key));
+    last = database_->hash_of(key);
   }
-  return waits;
+  return last;
+}
+
+// A key that found no room among the wanted ones needs another try as soon as there is room.
+bool ArrivingKeys::is_awaited(Slot slot, uint64_t hash) const {
+  return (is_pending(hash) || wanted_.size() >= kWantedKeysMax) && !recent_.contains(under_epoch(slot, hash));
 }
 
 }  // namespace chainring::node

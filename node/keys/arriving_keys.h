@@ -5,14 +5,15 @@
 // or found absent. It may forget this at any time, and then fetches the key again.
 //
 // Pure. Thread-safety: none; one owner. The arguments of the constructor outlive it. Limits: it remembers the last
-// kKnownKeysMax keys or more, and kWantedKeysMax that have to be fetched.
+// kKnownKeysMax keys or more, and all keys of its largest request. Up to kWantedKeysMax keys wait for a fetch.
 #pragma once
 
+#include <algorithm>
 #include <boost/unordered/unordered_flat_set.hpp>
-#include <set>
+#include <list>
+#include <optional>
 #include <span>
 #include <string>
-#include <utility>
 
 #include "node/chain/chain.h"
 #include "node/execution/execution.h"
@@ -25,7 +26,12 @@ class ArrivingKeys {
  public:
   static constexpr size_t kKnownKeysMax = 100'000;
   static constexpr size_t kWantedKeysMax = 4096;  // further ones are wanted again at the next try of their requests
-  using Wanted = std::set<std::pair<Slot, std::string>>;  // with their new slots
+  struct Wanted {
+    Slot slot;  // the new one
+    Slot previous_slot;
+    std::string key;
+    uint64_t hash;
+  };
 
   ArrivingKeys(DatabaseRef database, const Chains& chains, const TransactionLocks& locks, const BusySlots& busy,
                const KeyRules& rules)
@@ -38,13 +44,19 @@ class ArrivingKeys {
   [[nodiscard]] bool lacks(Slot slot, std::string_view key) const {
     return rules_.placement.moves(key) && !has_arrived(slot, key);
   }
-  void want(Slot slot, std::string_view key);
+  // Returns whether the key is now waiting for a fetch or is being fetched. It is not if too many others wait.
+  bool want(Slot slot, std::string_view key);
   // REQUIRES: a transaction that `slot` has led under its present epoch has fetched the key, and is decided.
   void note_arrival(Slot slot, uint64_t hash) const;
 
-  // Wants those keys of one command that the slot lacks, and returns whether the command has to wait for them. It does
-  // not have to if one of its keys belongs to another slot.
-  bool want_keys(Slot slot, std::span<const std::string_view> keys);
+  // Wants those keys of one command that the slot lacks. If the command has to wait for them, this returns the hash of
+  // the one that should arrive last. The command does not have to wait if one of its keys belongs to another slot.
+  [[nodiscard]] std::optional<uint64_t> want_keys(Slot slot, std::span<const std::string_view> keys);
+  [[nodiscard]] bool is_pending(uint64_t hash) const { return pending_.contains(hash); }  // wanted, or being fetched
+  // Whether another try of the command for which want_keys() has returned this hash would be in vain.
+  [[nodiscard]] bool is_awaited(Slot slot, uint64_t hash) const;
+  // A request runs only if all its keys are known at once, so none of them may be forgotten while the others come.
+  void remember_at_least(size_t keys) { known_keys_max_ = std::max(known_keys_max_, 2 * keys); }
 
   // Whether the key is absent here, and has another slot in the present change. Any member may ask this
   // [heads-read-moving-keys]. REQUIRES: the placement is changing.
@@ -59,12 +71,17 @@ class ArrivingKeys {
   [[nodiscard]] uint64_t changes_of_large() const { return changes_of_large_; }
   [[nodiscard]] bool any_large() const { return !large_.empty(); }
 
-  // The caller removes the keys that it fetches.
-  [[nodiscard]] Wanted& take_news() {
+  // The keys that wait for a fetch, oldest first. The caller removes those that it fetches or that need no fetch, and
+  // calls end_fetch() for each when it is done with it.
+  [[nodiscard]] std::list<Wanted>& take_news() {
     has_news_ = false;
     return wanted_;
   }
   [[nodiscard]] bool has_news() const { return has_news_; }
+  void end_fetch(uint64_t hash) { pending_.erase(hash); }
+  // A fetch has succeeded while other keys were waiting for their turn at the same head [fetches-in-turn].
+  void note_progress(Micros now) { progressed_at_ = now; }
+  [[nodiscard]] Micros progressed_at() const { return progressed_at_; }
 
  private:
   [[nodiscard]] bool has_arrived(Slot slot, std::string_view key) const;
@@ -79,7 +96,10 @@ class ArrivingKeys {
   mutable boost::unordered_flat_set<uint64_t> recent_, older_;  // a cache of under_epoch()
   mutable boost::unordered_flat_set<uint64_t> large_;           // the same
   uint64_t changes_of_large_ = 0;
-  Wanted wanted_;
+  size_t known_keys_max_ = kKnownKeysMax;
+  std::list<Wanted> wanted_;
+  boost::unordered_flat_set<uint64_t> pending_;  // the hashes of the keys that are wanted or being fetched
+  Micros progressed_at_ = 0;
   bool has_news_ = false;
 };
 

@@ -85,11 +85,14 @@ bool RequestKeys::needs_head_in_change(const Execution& execution) const {
 // It goes on after a command that has to wait, so that one fetch serves the whole transaction.
 bool RequestKeys::want_missing() {
   if (!rules_.placement.is_moving()) return false;
-  bool waits = false;
+  arrivals_.remember_at_least(names_.size());
+  awaited_.reset();
   for (const Named& named : commands_) {
-    if (protocol::takes_keys(*named.command) && arrivals_.want_keys(slot_, names_of(named))) waits = true;
+    if (!protocol::takes_keys(*named.command)) continue;
+    const std::optional<uint64_t> last = arrivals_.want_keys(slot_, names_of(named));
+    if (last && (!awaited_ || arrivals_.is_pending(*last))) awaited_ = last;
   }
-  return waits;
+  return awaited_.has_value();
 }
 
 bool RequestKeys::is_overdue() const {

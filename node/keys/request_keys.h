@@ -74,6 +74,11 @@ class RequestKeys {
   [[nodiscard]] At admit_transaction();
   // Wants the keys that the slot lacks, for all commands. Returns whether the request has to wait for some.
   bool want_missing();
+  // The same, but only for a request with more keys than can be wanted at once. Such a request takes many tries, so it
+  // does not line up for locked keys before all have arrived.
+  [[nodiscard]] bool want_in_rounds() { return names_.size() > ArrivingKeys::kWantedKeysMax && want_missing(); }
+  // The result of ArrivingKeys::want_keys() for this request, if it has to wait for a key.
+  [[nodiscard]] std::optional<uint64_t> awaited() const { return awaited_; }
 
   [[nodiscard]] At at() const { return at_; }
   // The first command that is not allowed in a transaction, or nullptr. With such a command, at() and hashes() cover
@@ -123,6 +128,7 @@ class RequestKeys {
   const KeyRules& rules_;
   ArrivingKeys& arrivals_;
   At at_ = At::here;
+  std::optional<uint64_t> awaited_;
   bool whole_slot_ = false;
   Slot slot_ = 0;
   const protocol::CommandSpec* forbidden_ = nullptr;

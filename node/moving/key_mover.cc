@@ -26,19 +26,30 @@ void KeyMover::work() {
   if (view_.now.mono < next_tick()) return;
   if (store_.arrivals.any_large()) withdraw_fetches_of_large_keys();
   has_free_route_ = false;
+  backlogged_.clear();
+  ArrivingKeys& arrivals = store_.arrivals;
+  std::map<Source, size_t> fetches;
+  for (const Route& route : fetching_) ++fetches[source_of(route)];
   std::map<Route, std::vector<std::string>> batches;
-  std::erase_if(store_.arrivals.take_news(), [&](const auto& wanted) {
-    const auto& [slot, key] = wanted;
-    if (!store_.arrivals.lacks(slot, key)) {
-      store_.locks().note_change();
-      return true;
+  std::erase_if(arrivals.take_news(), [&](const ArrivingKeys::Wanted& wanted) {
+    const bool is_large = arrivals.any_large() && arrivals.is_large(wanted.slot, wanted.hash);
+    const Route route{wanted.slot, view_.table.head(wanted.previous_slot),
+                      is_large ? std::optional(wanted.hash) : std::nullopt};
+    const auto batch = batches.find(route);
+    const bool has_room = batch != batches.end()
+                              ? batch->second.size() < fetched_keys_max_
+                              : fetches[source_of(route)] < kFetchesMax && !fetching_.contains(route);
+    if (!has_room) {
+      backlogged_.insert(source_of(route));
+      return false;
     }
-    const uint64_t hash = store_.database()->hash_of(key);
-    const Route route{slot, view_.table.head(view_.table.placement().other_slot_of(key)),
-                      store_.arrivals.is_large(slot, hash) ? std::optional(hash) : std::nullopt};
-    const bool has_room = batches.contains(route) || fetching_.size() + batches.size() < kFetchesMax;
-    if (!has_room || fetching_.contains(route) || batches[route].size() >= fetched_keys_max_) return false;
-    batches[route].push_back(key);
+    if (store_.chains().heads(wanted.slot, 0) && arrivals.lacks(wanted.slot, wanted.key)) {
+      if (batch == batches.end()) ++fetches[source_of(route)];
+      batches[route].push_back(wanted.key);
+    } else {
+      arrivals.end_fetch(wanted.hash);
+      store_.locks().note_change();
+    }
     return true;
   });
   for (const auto& [route, keys] : batches) start(std::get<0>(route), keys, route);
@@ -49,8 +60,9 @@ void KeyMover::withdraw_fetches_of_large_keys() {
   std::vector<uint64_t> stuck;
   for (const auto& numbered : in_flight_) {
     const Started& fetch = numbered.second;
+    if (!fetch.route || std::get<2>(*fetch.route)) continue;
     const auto is_large = [&](uint64_t hash) { return store_.arrivals.is_large(std::get<0>(*fetch.route), hash); };
-    if (std::ranges::any_of(fetch.shared, is_large)) stuck.push_back(fetch.at_leader);
+    if (std::ranges::any_of(fetch.hashes, is_large)) stuck.push_back(fetch.at_leader);
   }
   for (const uint64_t number : stuck) leader_.withdraw(number);
 }
@@ -67,9 +79,7 @@ void KeyMover::start(Slot home, const std::vector<std::string>& keys, std::optio
   if (route) {
     fetching_.insert(*route);
     purpose = std::get<2>(*route) ? Purpose::fetch : Purpose::shared_fetch;
-  }
-  if (purpose == Purpose::shared_fetch) {
-    for (const std::string& key : keys) started.shared.push_back(store_.database()->hash_of(key));
+    for (const std::string& key : keys) started.hashes.push_back(store_.database()->hash_of(key));
   }
   RequestContext requested;
   requested.slot = home;
@@ -91,6 +101,9 @@ void KeyMover::end(uint64_t number, bool has_moved) {
   ASSERT(!ended.empty(), "a transaction is answered once");
   if (!ended.mapped().route) return;
   fetching_.erase(*ended.mapped().route);
+  for (const uint64_t hash : ended.mapped().hashes) store_.arrivals.end_fetch(hash);
+  if (has_moved && backlogged_.contains(source_of(*ended.mapped().route)))
+    store_.arrivals.note_progress(view_.now.mono);
   has_free_route_ = true;
   if (!has_moved) rests_until_ = view_.now.mono + kRestAfterFailedFetch;
   store_.locks().note_change();  // so that requests want their keys again

@@ -7,10 +7,11 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
+#include <tuple>
 #include <vector>
 
-#include <tuple>
 #include "node/transaction/leader.h"
 
 namespace chainring::node {
@@ -33,8 +34,10 @@ struct Sweep {
 class KeyMover final : private ReplyReceiver {
  public:
   static constexpr size_t kBatchKeysMax = 256;
-  static constexpr size_t kSweepsMax = 2;     // in flight
-  static constexpr size_t kFetchesMax = 256;  // the same
+  static constexpr size_t kSweepsMax = 2;  // in flight
+  // The same, for each head of previous slots. These may all be one slot, where each step takes longer with every
+  // transaction that is under way. As many large keys may be in flight beside them.
+  static constexpr size_t kFetchesMax = 16;
 
   KeyMover(const NodeView& view, Store& store, TransactionLeader& leader)
       : view_(view), store_(store), leader_(leader) {}
@@ -57,11 +60,16 @@ class KeyMover final : private ReplyReceiver {
   // meanwhile share the next one. A head that is down holds up only its own keys.
   // A large key has a route of its own, which is told by its hash.
   using Route = std::tuple<Slot, MemberId, std::optional<uint64_t>>;
+  using Source = std::pair<MemberId, bool>;  // the head of a route, and whether the route is that of a large key
   struct Started {
     std::optional<Route> route;         // a sweep has none
-    std::vector<uint64_t> shared = {};  // the keys of a shared fetch
+    std::vector<uint64_t> hashes = {};  // the keys of a fetch
     uint64_t at_leader = 0;             // its number there
   };
+
+  [[nodiscard]] static Source source_of(const Route& route) {
+    return {std::get<1>(route), std::get<2>(route).has_value()};
+  }
 
   void withdraw_fetches_of_large_keys();
 
@@ -77,6 +85,7 @@ class KeyMover final : private ReplyReceiver {
   TransactionLeader& leader_;
   std::map<uint64_t, Started> in_flight_;  // by number
   std::set<Route> fetching_;
+  std::set<Source> backlogged_;  // the last work() has left some of their keys for later
   uint64_t last_number_ = 0;
   size_t fetched_keys_max_ = kBatchKeysMax;
   bool has_free_route_ = false;  // since the last work()

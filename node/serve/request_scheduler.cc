@@ -66,12 +66,16 @@ bool RequestScheduler::may_pass(const Request& request, const Counts& earlier) c
 }
 
 // Only the first of a queue may stand in the line for keys. It could otherwise wait there for one that is behind it.
-bool RequestScheduler::pass(Request& request, Peeks::Handle* peek) {
+bool RequestScheduler::pass(Request& request, Parked* parked) {
   const std::optional<Wait> wait = run(request);
   if (!wait) return true;
   if (wait->ticket != 0) store_.locks().leave(wait->slot, wait->ticket);
-  return peek != nullptr && wait->is_for_arrival() && peeks_.answer(request, *peek) &&
-         !request.source->after_try(request, true);
+  if (parked == nullptr || !wait->is_for_arrival()) return false;
+  if (parked->wait.reason == HoldReason::order) {
+    parked->wait.awaited = wait->awaited;
+    parked->wait.as_of = wait->as_of;
+  }
+  return peeks_.answer(request, parked->peek) && !request.source->after_try(request, true);
 }
 
 [[gnu::noinline]] std::optional<Wait> RequestScheduler::pass_or_wait(Request& request) {
@@ -224,7 +228,8 @@ std::optional<uint64_t> RequestScheduler::line_up(const Request& request) {
 [[gnu::always_inline]] inline std::optional<Wait> RequestScheduler::end_try(Request& request, Store::Outcome outcome) {
   switch (outcome) {
     case Store::Outcome::arriving:
-      return Wait{HoldReason::keys};  // [fetch-before-use]
+      // [fetch-before-use]
+      return Wait{.reason = HoldReason::keys, .as_of = view_.table.version(), .awaited = keys_.awaited()};
     case Store::Outcome::taken:
     case Store::Outcome::not_served:
       break;
@@ -283,25 +288,26 @@ std::optional<uint64_t> RequestScheduler::line_up(const Request& request) {
   const protocol::CommandSpec& command = *request.command;
   if (view_.table.lacks_log(request.slot) && may_change_keys(command, request.args)) return wait_for_log();
   keys_.resolve(request);
-  if (!in_turn && store_.locks().any(request.slot)) {
+  if (!in_turn && store_.locks().any(request.slot) && !keys_.want_in_rounds()) {
     if (const auto ticket = store_.line_up(request, keys_)) return in_line_at(request.slot, *ticket);
   }
   return end_try(request, store_.execute(request, keys_));
 }
 
 // [fetch-before-use]. This is no try of the request, so it leaves keys_ alone.
-[[gnu::noinline]] void RequestScheduler::want_keys(const Request& request) {
-  if (!view_.table.placement().is_moving() || request.slot == protocol::kNoSlot) return;
+[[gnu::noinline]] std::optional<uint64_t> RequestScheduler::want_keys(const Request& request) {
+  if (!view_.table.placement().is_moving() || request.slot == protocol::kNoSlot) return std::nullopt;
   RequestKeys keys = store_.make_request_keys();
   if (request.command != nullptr) {
     keys.resolve(request);
     keys.want_missing();
   } else if (!request.has(protocol::kRequestSpans)) {
     const Result<protocol::Transaction> parsed = protocol::parse_transaction(request.payload, request.db);
-    if (!parsed.ok()) return;
+    if (!parsed.ok()) return std::nullopt;
     keys.resolve(*parsed, request.slot);
     keys.want_missing();
   }
+  return keys.awaited();
 }
 
 // A transaction over several slots may be long. Its leader parses it, so that is done here only when it has to be.
@@ -335,7 +341,7 @@ std::optional<Wait> RequestScheduler::run_transaction(Request& request, bool in_
   const auto writes = [this](const auto& queued) { return may_change_keys(*queued.spec, queued.args); };
   if (view_.table.lacks_log(request.slot) && std::ranges::any_of(parsed->commands, writes)) return wait_for_log();
   keys_.resolve(*parsed, request.slot);
-  if (!in_turn) {
+  if (!in_turn && !keys_.want_in_rounds()) {
     if (const auto ticket = store_.line_up(*parsed, request, keys_)) return in_line_at(request.slot, *ticket);
   }
   return end_try(request, store_.execute(*parsed, request, keys_));

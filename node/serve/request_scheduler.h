@@ -88,6 +88,7 @@ struct Wait {
   Slot slot = 0;            // keys: it has this ticket in the line of this slot,
   uint64_t ticket = 0;
   std::vector<std::pair<Slot, protocol::TransactionId>> locks = {};  // or waits for the end of these locks
+  std::optional<uint64_t> awaited = {};  // keys, order: see RequestKeys::awaited(); it holds as of the table's version
 
   [[nodiscard]] bool is_for_arrival() const {
     return reason == session::HoldReason::keys && ticket == 0;
@@ -196,7 +197,7 @@ class RequestScheduler {
 
   // `earlier` counts the parked requests before this one.
   [[nodiscard]] bool may_pass(const Request& request, const Counts& earlier) const;
-  [[nodiscard]] bool pass(Request& request, Peeks::Handle* peek);
+  [[nodiscard]] bool pass(Request& request, Parked* parked);
   void let_parked_pass();
   void put_held_last();
   [[nodiscard]] std::optional<Wait> pass_or_wait(Request& request);
@@ -222,7 +223,8 @@ class RequestScheduler {
   [[nodiscard]] std::optional<uint64_t> line_up(const Request& request);
   [[nodiscard]] std::optional<Wait> end_try(Request& request, Store::Outcome outcome);
   // Wants the keys that have to arrive for a request that waits behind others.
-  void want_keys(const Request& request);
+  [[nodiscard]] std::optional<uint64_t> want_keys(const Request& request);
+  [[nodiscard]] bool awaits_fetch(const Parked& parked) const;
 
   void park(Request& request, Wait wait);
   void end_wait(const Parked& parked);

@@ -39,7 +39,10 @@ void RequestScheduler::park(Request& request, Wait wait) {
     if (wait.ticket != 0) store_.locks().leave(wait.slot, wait.ticket);
     return request.source->send_back(request, ReplyStatus::bounced);
   }
-  if (wait.reason == HoldReason::order) want_keys(request);  // so that one fetch serves a whole pipeline
+  if (wait.reason == HoldReason::order) {
+    wait.awaited = want_keys(request);  // so that one fetch serves a whole pipeline
+    wait.as_of = view_.table.version();
+  }
   const bool unordered = (request.slot == protocol::kNoSlot || is_export(request)) && !request.is_direct();
   const uint64_t sender = unordered ? request.to.request + 1 : request.to.ticket.client;
   const auto queue = queues_.try_emplace({request.slot, request.to.link, sender}).first;
@@ -93,6 +96,14 @@ uint64_t RequestScheduler::changes() const {
   return events * 4 + (view_.serving() ? 2 : 0) + (store_.memory.backpressure() ? 1 : 0);
 }
 
+// [fetches-in-turn]. Each try looks at all keys of the request, so it is not repeated for every key that arrives.
+// A read of a large key may be answered before that key has arrived [reads-pass-copies].
+bool RequestScheduler::awaits_fetch(const Parked& parked) const {
+  const Wait& wait = parked.wait;
+  return wait.awaited && wait.as_of == view_.table.version() && view_.serving() && !parked.request.is_abandoned &&
+         !store_.arrivals.any_large() && store_.arrivals.is_awaited(parked.request.slot, *wait.awaited);
+}
+
 // A request whose keys are free keeps its place in their queue while the slot is busy.
 bool RequestScheduler::must_wait(Parked& parked) const {
   Wait& wait = parked.wait;
@@ -116,7 +127,7 @@ bool RequestScheduler::must_wait(Parked& parked) const {
       while (!wait.locks.empty() && !locks.is_held(wait.locks.back().first, wait.locks.back().second)) {
         wait.locks.pop_back();
       }
-      return !wait.locks.empty() || is_busy(parked.request) ||
+      return !wait.locks.empty() || is_busy(parked.request) || awaits_fetch(parked) ||
              (wait.ticket != 0 && !store_.may_go(wait.slot, wait.ticket, view_.key_time()));
     default:
       return is_busy(parked.request);
@@ -180,7 +191,7 @@ void RequestScheduler::put_held_last() {
 void RequestScheduler::run_parked() {
   if (std::exchange(may_be_behind_held_, false)) put_held_last();
   // Its tries for locked keys count as changes, which must not cause further tries.
-  if (store_.arrivals.any_large() && checked_as_of_ != changes()) let_parked_pass();
+  if (view_.table.placement().is_moving() && checked_as_of_ != changes()) let_parked_pass();
   checked_as_of_ = changes();
   check_at_ = kNever;
   advanced_.clear();
@@ -193,16 +204,17 @@ void RequestScheduler::run_parked() {
   if (left == 0) check_at_ = view_.now.mono;
 }
 
-// [reads-pass-copies]. The first request of a queue may wait for seconds. Those that could not pass it when they came
-// try again, because their keys may have arrived.
+// [clients-wait-apart]. The first request of a queue may wait for seconds, for a large key or for very many keys. Those
+// that could not pass it when they came try again, because their keys may have arrived.
 void RequestScheduler::let_parked_pass() {
+  if (parked_.size() == queues_.size()) return;  // nobody is behind another
   Counts earlier;
   for (auto next = parked_.begin(); next != parked_.end();) {
     const auto parked = next++;
     Request& request = parked->request;
     const bool is_behind = parked->in_queue != parked->queue->second.begin() && !request.is_direct();
-    if (!is_behind || parked->is_held || !may_pass(request, earlier) || !has_room(request) ||
-        !pass(request, &parked->peek)) {
+    if (!is_behind || parked->is_held || awaits_fetch(*parked) || !may_pass(request, earlier) || !has_room(request) ||
+        !pass(request, &*parked)) {
       ++earlier[parked->of_client->first];
       continue;
     }
@@ -228,6 +240,10 @@ bool RequestScheduler::advance(Iterator parked) {
       parked->wait.reason == HoldReason::keys && copied_at > request.to.came_at &&
       !is_in_doubt(parked->wait)) {  // [copies-renew-waits]
     request.to.came_at = copied_at;
+    request.to.has_queued = true;
+  }
+  if (parked->wait.is_for_arrival() && parked->wait.awaited && store_.arrivals.progressed_at() > request.to.came_at) {
+    request.to.came_at = store_.arrivals.progressed_at();
     request.to.has_queued = true;
   }
   // The reply to a direct client times out at the same deadline, so a late write would have an unknown outcome.

@@ -100,6 +100,18 @@ TEST_CASE("Move: no request fails however long its key is copied", "[copies-rene
   CHECK(scene.world().now() - began > 5 * timeout * kMicrosPerMilli);
 }
 
+// The pause stops the sweeps, so each key is fetched. A head remembers fewer arrivals than this for other requests.
+TEST_CASE("Move: a request for very many keys is answered", "[fetches-in-turn]") {
+  constexpr int kKeys = 2 * node::ArrivingKeys::kKnownKeysMax + 10'000;
+  MoveScene scene;
+  scene.begin_held_move();
+  Command exists = {"EXISTS"};
+  for (int i = 0; i < kKeys; ++i) exists.push_back(concat("app:", i));
+  const protocol::ReplyValue reply = scene.ask(0, {exists}).value();
+  INFO(reply.text);
+  CHECK(reply.integer == MoveScene::kJobs);
+}
+
 TEST_CASE("Move: a FLUSHDB or SWAPDB holds up only its databases", "[flush-locks-its-databases]") {
   MoveScene scene(Shape{.nodes = 3, .routers = 2});
   scene.ask(0, {{"SELECT", "1"}, {"MSET", "app:1", "cached", "k1", "cached"}});
