@@ -31,6 +31,8 @@ constexpr Micros kNodeRemovalTimeout = 20 * kMicrosPerSecond;
 constexpr const char* kPlanOfGrowth =
     "`chainring up` starts a new node only with `chainring reshard add`, so there is no plan for it beforehand.\n"
     "A new node can switch sharding on. `chainring reshard plan --sharding yes` shows what that would do.";
+constexpr const char* kKeyMoveIsFinal =
+    "keys are moving to other slots, and that cannot be cancelled; make the opposite change afterwards";
 
 void print_note(std::string_view text) { console::print_error("reshard", text); }
 int fail(std::string_view text) { return console::fail_command("reshard", text); }
@@ -333,10 +335,16 @@ class Reshard {
     return {};
   }
 
+  // A change of sharding or of the rules moves keys, while the slots stay where they are.
+  bool are_keys_moving() {
+    const Result<client::StatusReport> report = ring_.status();
+    return report && report->keys_moving;
+  }
+
   int cancel() {
     const Result<client::ReshardReport> before = ring_.reshard();
     if (!before) return fail_asking(before.status());
-    if (before->idle()) return fail("no change is in progress");
+    if (before->idle()) return fail(are_keys_moving() ? kKeyMoveIsFinal : "no change is in progress");
     const Result<std::string> answer = ring_.ask({"CANCEL"});
     if (!answer) return fail_asking(answer.status());
     if (!command_.no_wait) {
@@ -391,10 +399,13 @@ class Reshard {
   int status() {
     if (command_.watch) {
       const End end = follow("", nullptr);
+      if (end == End::idle && are_keys_moving()) return follow_key_move(command_);
       if (end == End::idle) console::print_now("no slots are moving\n");
       return end == End::idle || end == End::interrupted ? console::kDone : console::kFailed;
     }
-    return print_report({"RESHARD"}, client::parse_reshard, [](const auto& now) { return reshard_text(now) + '\n'; });
+    return print_report({"RESHARD"}, client::parse_reshard, [this](const client::ReshardReport& now) {
+      return reshard_text(now) + (now.idle() && are_keys_moving() ? "\nkeys are moving to other slots\n" : "\n");
+    });
   }
 
   const ReshardCommand& command_;

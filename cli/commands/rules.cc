@@ -132,6 +132,10 @@ class RulesRun {
       console::print_now("the keys are moving; `chainring status` says so until they have arrived\n");
       return console::kDone;
     }
+    return follow_move(outcome);
+  }
+
+  int follow_move(std::string_view outcome) {
     if (const Result<bool> moved = await_move(); !moved) return failed(moved.status().message());
     console::print_now(outcome);
     return console::kDone;
@@ -235,6 +239,13 @@ int switch_sharding(const client::ClusterOptions& cluster, const ShardingSwitch&
   if (!found) return console::fail_command("reshard", found.status().message());
   const RulesCommand command = sharding_command(cluster, wanted.to_sharding);
   return RulesRun(command, *found, "reshard", "again").run_switch(wanted);
+}
+
+int follow_key_move(const client::ClusterOptions& cluster) {
+  const Result<client::FoundCluster> found = client::find_cluster(cluster);
+  if (!found) return console::fail_command("reshard", found.status().message());
+  const RulesCommand command{cluster};
+  return RulesRun(command, *found, "reshard", "again").follow_move("the keys have moved\n");
 }
 
 Result<std::string> ask_why_keys_cannot_spread(const client::RedisEndpoint& endpoint) {

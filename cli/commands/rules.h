@@ -26,6 +26,8 @@ struct ShardingSwitch {
   bool waits = true;  // until the keys have moved
 };
 [[nodiscard]] int switch_sharding(const client::ClusterOptions& cluster, const ShardingSwitch& wanted);
+// Shows the progress of a move of keys until it has ended. Returns the exit status of `chainring reshard`.
+[[nodiscard]] int follow_key_move(const client::ClusterOptions& cluster);
 // Lets the nodes count the keys of a cluster without sharding. Returns why they cannot be spread, or an empty text.
 [[nodiscard]] Result<std::string> ask_why_keys_cannot_spread(const client::RedisEndpoint& endpoint);
 

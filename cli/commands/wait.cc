@@ -121,6 +121,7 @@ std::string reason_to_wait(const client::StatusReport& status, int nodes, Micros
   if (!status.scaling) return "the status does not say whether nodes are to join or to leave";
   const client::StatusReport::Scaling& scaling = *status.scaling;
   if (std::string why = coordinator::why_unsettled(status); !why.empty()) return why;
+  if (status.keys_moving) return "keys are moving to other slots";
   if (nodes != 0 && scaling.nodes != nodes) {
     return concat("the ring has ", quantity_text(scaling.nodes, "node"), " instead of ", nodes,
                   scaling.wanted ? concat(", and the leader's count file says ", *scaling.wanted) : "",

@@ -50,6 +50,18 @@ class Unsharded(unittest.TestCase):
         self.command("import", backup, "--flush")
         self.check(sharding=False)
 
+    def test_the_other_commands_see_a_switch_that_is_in_progress(self):
+        self.start("--coordinators", 1)
+        with self.cluster.client() as client:
+            client.call("CLIENT", "PAUSE", 100_000, "WRITE")  # the keys stay where they are until it ends
+            self.command("reshard", "--sharding", "yes", "--no-wait")
+            self.assertEqual(self.command("reshard", "status"), "idle\nkeys are moving to other slots\n")
+            self.assertIn("cannot be cancelled", self.cluster.command("reshard", "cancel").stderr)
+            self.assertIn("keys are moving", self.cluster.command("wait", "--timeout", 1).stderr)
+            client.call("CLIENT", "UNPAUSE")
+        self.command("reshard", "status", "--watch")
+        self.check(sharding=True)
+
     def test_commands_on_the_whole_keyspace_cover_a_slot_of_several_pages(self):
         self.start("--coordinators", 1)
         with self.cluster.client() as client:

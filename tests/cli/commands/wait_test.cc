@@ -35,6 +35,8 @@ TEST_CASE("reason_to_wait: names what is left to do", "[wait-not-early]") {
   const auto reason = [&](int nodes = 0) { return reason_to_wait(status, nodes, kMicrosPerSecond); };
   CHECK(reason(5).empty());
   CHECK(reason(3) == "the ring has 5 nodes instead of 3, and the leader's count file says 5");
+  status.keys_moving = true;
+  CHECK(reason() == "keys are moving to other slots");
   status.slots.served = 100;
   CHECK(reason() == "100 of 16384 slots are served");
   status.reshard.state = client::ReshardState::waiting;
