@@ -129,13 +129,6 @@ bool RequestScheduler::refuse_quarantined(const Request& request) {
   return true;
 }
 
-// Over many slots a router gets an answer for those that are idle, and asks again for the others. It waits for a slot
-// that has all keys, which may be busy again at each retry.
-[[gnu::always_inline]] inline bool RequestScheduler::is_busy(const Request& request) const {
-  if (request.slot != protocol::kNoSlot) return store_.busy.contains(request.slot);
-  return store_.busy.any() && (request.is_direct() || view_.table.placement().has_one_slot());
-}
-
 [[gnu::noinline]] bool RequestScheduler::has_room(const Request& request) const {
   if (request.has(protocol::kRequestSpans) && leader_.is_full_for(request.payload.size())) return false;
   return !store_.executions.is_full() && request.source->has_room(request.to);
