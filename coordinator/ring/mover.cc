@@ -164,7 +164,7 @@ Mover::Plan Mover::plan(const RingState& ring, const LeaseBook& leases, Micros n
   if (plan.spreading) return plan;
 
   if (!work.to_revise.empty()) {
-    plan.goals = GoalsEntry{work.to_revise, ring.ranges_version()};
+    plan.goals = goals_entry(ring, work.to_revise, now);
     forgetting_since_ = ring.ranges_version();
     return plan;
   }
@@ -194,12 +194,18 @@ Mover::Plan Mover::plan(const RingState& ring, const LeaseBook& leases, Micros n
   // The next slots are copied while a barrier is open, and while earlier copies settle.
   const uint32_t busy = work.learning_slots - work.settling_slots + work.ready_slots;
   if (!work.to_begin.empty() && busy + kSlotsPerBarrier <= kSlotsLearning) {
-    plan.goals = GoalsEntry{first_slots(work.to_begin, kSlotsLearning - busy), ring.ranges_version()};
+    plan.goals = goals_entry(ring, first_slots(work.to_begin, kSlotsLearning - busy), now);
     std::ranges::sort(plan.goals->runs, {}, &IntendedRun::first);
   } else if (work.changing_slots == 0) {
     plan.intention = merge(ring, leases, now);
   }
   return plan;
+}
+
+// The routers need a moment to connect to a node that is new in the chains, and to name their subscribers [gap-closes].
+GoalsEntry Mover::goals_entry(const RingState& ring, std::vector<IntendedRun> runs, Micros now) {
+  if (has_joining_member(ring, runs)) retry_at_ = std::max(retry_at_, now + kPatience);
+  return {std::move(runs), ring.ranges_version()};
 }
 
 void Mover::on_key_move_decided(std::string refusal, Micros now) {

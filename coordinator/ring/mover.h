@@ -123,6 +123,7 @@ class Mover {
 
   [[nodiscard]] bool is_rollback_stuck(const RingState& ring, const LeaseBook& leases, const Work& work, Micros now);
   [[nodiscard]] std::optional<RulesEntry> spreading(const RingState& ring, const Work& work, Micros now);
+  [[nodiscard]] GoalsEntry goals_entry(const RingState& ring, std::vector<IntendedRun> runs, Micros now);
   [[nodiscard]] SlotsByMember allowances(const RingState& ring) const;
   [[nodiscard]] std::optional<IntentionEntry> withdrawal(const RingState& ring, const LeaseBook& leases, Micros now);
   [[nodiscard]] Work collect_work(const RingState& ring, const LeaseBook& leases, Micros now) const;
@@ -162,7 +163,7 @@ class Mover {
   std::optional<TableVersion> forgetting_since_;
   std::map<Epoch, Micros> open_since_;  // of planned changes: since when their barrier has been open
   Micros patience_ = kPatience;
-  Micros retry_at_ = 0;  // after a withdrawal
+  Micros retry_at_ = 0;  // no planned barrier begins earlier
   Micros spread_at_ = 0;
   std::string spreading_refusal_;
   Micros ready_since_ = kNever;

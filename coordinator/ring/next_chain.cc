@@ -39,6 +39,15 @@ ring::Chain second_holders(const RingState& ring, MemberId holder, const ring::C
   return ring::contains(wanted, holder) ? newcomers_of(wanted, {holder}) : ring::Chain{};
 }
 
+bool has_joining_member(const RingState& ring, const std::vector<IntendedRun>& runs) {
+  return std::ranges::any_of(ring.members(), [&](const Member& member) {
+    const auto has_it = [&](const ring::Chain& chain) { return ring::contains(chain, member.listed.id); };
+    return member.listed.state == protocol::MemberState::joining &&
+           std::ranges::any_of(runs, has_it, &IntendedRun::chain) &&
+           std::ranges::none_of(ring.ranges(), has_it, &protocol::TableRange::goal);
+  });
+}
+
 void keep_tail(const ring::Chain& chain, ring::Chain& wanted) {
   if (!chain.empty() && std::erase(wanted, chain.back()) != 0) wanted.push_back(chain.back());
 }

@@ -13,6 +13,9 @@ namespace chainring::coordinator {
 // The members of `wanted` that are not in `chain`.
 [[nodiscard]] ring::Chain newcomers_of(const ring::Chain& wanted, const ring::Chain& chain);
 
+// Whether one of these chains has a member that neither holds nor copies any slot yet.
+[[nodiscard]] bool has_joining_member(const RingState& ring, const std::vector<IntendedRun>& runs);
+
 // The chain that can follow `chain` on the way to `target`. A member of the target that is not available holds up only
 // the copies that it is to get. If other members can add copies meanwhile, they do so, and the present members stay in
 // the places of the unavailable ones. Otherwise the result is `target`.

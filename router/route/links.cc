@@ -91,6 +91,14 @@ bool Links::has_lost_half() const {
   return 2 * std::ranges::count_if(surplus, [](const auto& zone) { return zone.second >= 0; }) >= std::ssize(surplus);
 }
 
+std::set<std::string> Links::reached_hosts() const {
+  std::set<std::string> hosts;
+  for (const auto& [id, node] : nodes_) {
+    if (node->lane.open()) hosts.insert(node->link.address().host);
+  }
+  return hosts;
+}
+
 void Links::on_unheard(const Lane& lane, const protocol::Frame& frame, Micros now) {
   if (const auto node = nodes_.find(lane.member()); node != nodes_.end()) node->second->link.on_unheard(frame, now);
 }

@@ -75,6 +75,7 @@ class Links final : public session::Lanes {
   [[nodiscard]] Lane* member_lane(MemberId member) const;  // nullptr for a member without a link
   [[nodiscard]] std::vector<Lane*> open_node_lanes() const;
   [[nodiscard]] bool reaches_a_node() const;
+  [[nodiscard]] std::set<std::string> reached_hosts() const;  // the announced hosts of the nodes with an open link
   // Whether the links to at least half of the cluster's zones have fallen silent. A host without a zone counts as a
   // zone. A link that the other end has closed does not count, because that node is lost to all routers
   // [cut-off-router].

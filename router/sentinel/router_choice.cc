@@ -99,7 +99,13 @@ const RouterChoice::Listed* RouterChoice::find_up(uint64_t address_id) const {
   return found == routers_.end() || found->state == Listed::State::down ? nullptr : &*found;
 }
 
-bool RouterChoice::is_candidate(const Listed& router) const { return serving_ || !same_address(router, self_); }
+bool RouterChoice::is_candidate(const Listed& router) const {
+  if (!serving_ && same_address(router, self_)) return false;
+  const auto is_better = [this](const Listed& other) {
+    return is_other(other) && !cut_off_hosts_.contains(other.host);
+  };
+  return !cut_off_hosts_.contains(router.host) || std::ranges::none_of(routers_, is_better);
+}
 
 const RouterChoice::Listed* RouterChoice::choose(protocol::HostGroup group) const {
   const auto known = assigned_.find(group);

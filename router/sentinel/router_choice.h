@@ -31,6 +31,9 @@ class RouterChoice {
   // A router that does not serve names the others, even before the leader's list says so.
   void set_serving(bool serving) { serving_ = serving; }
   [[nodiscard]] bool serving() const { return serving_; }
+  // The hosts that are cut off together with this router. Their routers are named only if no other router is up.
+  void set_cut_off_hosts(std::set<std::string> hosts) { cut_off_hosts_ = std::move(hosts); }
+  [[nodiscard]] const std::set<std::string>& cut_off_hosts() const { return cut_off_hosts_; }
 
   // The client at "host:port" has asked for its master, so its host keeps the present answer.
   void assign(std::string_view client);
@@ -64,6 +67,7 @@ class RouterChoice {
 
   Listed self_;
   bool serving_ = false;
+  std::set<std::string> cut_off_hosts_;
   std::vector<Listed> routers_;
   std::map<protocol::HostGroup, uint64_t> assigned_;  // the values are those of Assignment::router
   std::set<protocol::HostGroup> unconfirmed_, renewed_;

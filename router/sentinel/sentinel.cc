@@ -83,9 +83,13 @@ void Sentinel::tick(Micros now) {
   const bool serves_itself = !is_withdrawn_ && leader_.serves(now);
   // Only the leader knows whether other workers serve at this address, so a worker goes by its list [sentinel-stays].
   const bool goes_by_list = clients_.facts().board != nullptr && view().hears_leader;
-  if (const bool serving = serves_itself || goes_by_list; serving != choice_.serving()) {
+  const bool serving = serves_itself || goes_by_list;
+  std::set<std::string> cut_off_hosts;
+  if (!serving && !view().hears_leader && links_.has_lost_half()) cut_off_hosts = links_.reached_hosts();
+  if (serving != choice_.serving() || cut_off_hosts != choice_.cut_off_hosts()) {
     if (!announced_ && has_list_) announced_ = choice_;
     choice_.set_serving(serving);
+    choice_.set_cut_off_hosts(std::move(cut_off_hosts));
   }
   if (const std::optional<RouterChoice> before = std::exchange(announced_, std::nullopt)) {
     // An application that subscribes to "*" and never uses Sentinel must not get messages that nobody has published.

@@ -17,20 +17,24 @@ namespace {
 // A slot with so many requests in flight is hot, so its reads do not prefer the head.
 constexpr uint32_t kHotFrom = 4;
 
-// Whether a parked place has to wait for requests that are in flight. A head that serves may hold a blocking command
-// until that of an earlier waiter arrives, which may be parked here. So those do not count [waiter-turn].
-bool awaits_replies(const SlotQueue& queue) {
+// Whether requests without one of these flags may be in flight to the head. This looks only at the front of the queue.
+bool has_others_in_flight(const SlotQueue& queue, uint16_t flags) {
   constexpr size_t kLookedAtMax = 256;
   uint32_t left = queue.out();
-  if (!queue.serving()) return left > 0;
   size_t looked_at = 0;
   for (const Outstanding& request : queue.requests()) {
     if (left == 0 || ++looked_at > kLookedAtMax) break;
     if (!request.out() || request.replica_read) continue;
-    if ((request.flags & protocol::kRequestWaits) == 0) break;
+    if ((request.flags & flags) == 0) break;
     --left;
   }
   return left > 0;
+}
+
+// Whether a parked place has to wait for requests that are in flight. A head that serves may hold a blocking command
+// until that of an earlier waiter arrives, which may be parked here. So those do not count [waiter-turn].
+bool awaits_replies(const SlotQueue& queue) {
+  return queue.serving() ? has_others_in_flight(queue, protocol::kRequestWaits) : queue.out() > 0;
 }
 
 // See protocol::kRequestAddressed.
@@ -411,8 +415,15 @@ void Dispatcher::run_again(SlotQueue& queue, Outstanding& request, Micros now) {
 
 // Does whatever can be done for a parked place now.
 [[gnu::noinline]] void Dispatcher::advance_parked(SlotQueue& queue, Micros now) {
-  if (!queue.parked() || awaits_replies(queue)) return;  // this is called again when they come
-  if (misplaced_ > 0 || receiver_.any_has_returned()) return_misplaced(queue);
+  if (!queue.parked()) return;
+  const bool has_misplaced = misplaced_ > 0 || receiver_.any_has_returned();
+  if (awaits_replies(queue)) {  // this is called again when they come
+    // [clients-wait-apart]. A transaction over several slots may take long, and its client has no ordinary request
+    // here.
+    if (has_misplaced && !has_others_in_flight(queue, protocol::kRequestSpans)) return_misplaced(queue);
+    return;
+  }
+  if (has_misplaced) return_misplaced(queue);
   if (!quarantine_.empty() || forbidden_ > 0) give_up_refused(queue);
   Outstanding* const first = queue.first_waiting();
   if (first == nullptr) return queues_.unpark(queue);

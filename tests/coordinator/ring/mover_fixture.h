@@ -52,8 +52,17 @@ struct MoverFixture : RingFixture {
     while (!idle(step())) pass_barriers();
   }
   static bool idle(const Mover::Plan& plan) { return !plan.target && !plan.goals && !plan.intention; }
-  // Everybody learns what it is to learn, or says so by an earlier table.
+  // Everybody learns what it is to learn, or says so by an earlier table. That takes as long as the routers get to
+  // connect to a new node.
   void learn(TableVersion applied = 0) {
+    const auto is_joining = [&](MemberId id) {
+      return ring.member(id)->listed.state == protocol::MemberState::joining;
+    };
+    const auto has_newcomer = [&](const auto& range) { return std::ranges::any_of(range.goal, is_joining); };
+    if (std::ranges::any_of(ring.ranges(), has_newcomer)) now += Mover::kPatience;
+    learn_at_once(applied);
+  }
+  void learn_at_once(TableVersion applied = 0) {
     std::map<MemberId, protocol::Learned> learned;
     for (const protocol::TableRange& range : ring.ranges()) {
       for (const MemberId id : range.goal) {

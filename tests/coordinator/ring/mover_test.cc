@@ -56,6 +56,22 @@ TEST_CASE("Mover.plan: slots stay with the last log that counts", "[log-behind]"
   CHECK(f.slots_of(n2) > 0);
 }
 
+TEST_CASE("Mover.plan: only the first barrier of a node waits for the routers to connect", "[gap-closes]") {
+  MoverFixture f(1, 1);
+  f.add("n2");
+  f.grant_all();
+  REQUIRE(f.wish(ReshardVerb::add, "n2"));
+  REQUIRE(f.step().target);
+  REQUIRE(f.step().goals);
+  f.learn_at_once();
+  CHECK_FALSE(f.step().intention);
+  f.now += Mover::kPatience;
+  REQUIRE(f.step().intention);
+  f.pass_barriers();
+  f.learn_at_once();
+  CHECK(f.step().intention);
+}
+
 TEST_CASE("Mover.plan: copies that settle do not keep the next slots from being copied", "[logged-before-joining]") {
   MoverFixture f;
   const MemberId n4 = f.add("n4");
@@ -266,7 +282,7 @@ TEST_CASE("Mover.plan: no planned barrier follows a failover at once", "[only-a-
   f.pass_barriers();
   for (int round = 0; round < 5; ++round) {
     CHECK_FALSE(f.step().intention.has_value());
-    f.learn();
+    f.learn_at_once();
   }
   f.now += Mover::kPatience;
   CHECK(f.step().intention.has_value());
@@ -404,6 +420,7 @@ TEST_CASE("Mover.plan: who has no room is taught nothing, holds up no others, an
   const Mover::Plan plan = f.step();
   REQUIRE(plan.goals);
   for (const IntendedRun& run : plan.goals->runs) REQUIRE(run.chain.empty());
+  f.now += Mover::kPatience;
   f.go_on_untaught();
   CHECK(f.mover.progress().trouble == "waiting for node n4 to have free memory");
 

@@ -115,6 +115,7 @@ TEST_CASE("Mover.plan: quick third copies settle together with the second ones",
   f.restart_two();
   f.report([](MemberId, Slot) { return CopyState::settling; });
   REQUIRE(f.goals_of(3) == kSlotCount);
+  f.wait(Mover::kPatience);
   SECTION("a finished third copy is kept") {
     f.report([](MemberId id, Slot) { return id == 4 ? CopyState::ready : CopyState::settling; });
     CHECK(f.goals_of(3) == kSlotCount);

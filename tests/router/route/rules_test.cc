@@ -159,6 +159,21 @@ TEST_CASE("Router: a request whose keys new rules take apart becomes a transacti
   CHECK(told(rig.requests(1)) == std::vector{concat(kApart, " 1 later")});
 }
 
+TEST_CASE("Router: a misplaced request does not wait for another client's transaction in its old slot",
+          "[clients-wait-apart]") {
+  ServedByRules served(kBull);
+  Rig& rig = served.rig;
+  rig.request(rig.connect(), {"RENAME", "q", "other"});
+  rig.request(served.client, {"SET", kRuledKey, "a"});
+  const auto before = rig.requests(1);
+  REQUIRE(before.size() == 2);
+  REQUIRE((before[0].header.flags & protocol::kRequestSpans) != 0);
+  REQUIRE(before[0].header.slot == kTogether);
+  served.change({});
+  served.misplace(before[1]);
+  CHECK(told(rig.requests(1)) == std::vector{concat(kApart, " 1 a")});
+}
+
 TEST_CASE("Router: a deferred write stays after an earlier request when the rules change there and back",
           "[rerouted-in-order]") {
   ServedByRules served;

@@ -69,6 +69,17 @@ TEST_CASE("RouterChoice: a router that does not serve names itself only if no ot
   CHECK_FALSE(choice.has_others());
 }
 
+TEST_CASE("RouterChoice: a router that is cut off avoids the routers on its side", "[sentinel-agreement]") {
+  using Shares = std::map<std::string, int>;
+  RouterChoice choice = choice_at(1, {router_at(1), router_at(2), router_at(3)});
+  choice.set_serving(false);
+  choice.set_cut_off_hosts({"10.0.0.1", "10.0.0.2"});
+  CHECK(shares_of(choice) == Shares{{"10.0.0.3", kChoosingClients}});
+  CHECK_FALSE(choice.names(router_at(2)));
+  choice.apply({true, {router_at(1), router_at(2), router_at(3, ListedState::down)}});
+  CHECK(shares_of(choice) == Shares{{"10.0.0.2", kChoosingClients}});
+}
+
 TEST_CASE("RouterChoice: a new leader's incomplete list removes no router", "[sentinel-no-storm]") {
   RouterChoice choice = choice_at(1, {router_at(1), router_at(2), router_at(3)});
   choice.apply({false, {router_at(1), router_at(3, ListedState::down)}});
