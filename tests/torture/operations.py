@@ -50,7 +50,8 @@ class Operator:
         if options.router_inside:
             self.cluster.put_routers_inside()
         self.nodes = self.cluster.role("node")  # those in the ring
-        self.coordinators, self.router = self.cluster.role("coordinator"), self.cluster.role("router")[0]
+        # With routers inside, the first one is in n4. That node has no keys without sharding, so no read is local.
+        self.coordinators, self.router = self.cluster.role("coordinator"), self.cluster.role("router")[-1]
         self.separate_routers = [] if options.router_inside else [self.router]
         self.cluster.disks = {host.name: Disk(os.path.join(directory, host.name)) for host in hosts}
         for member in (*self.nodes, *self.coordinators):

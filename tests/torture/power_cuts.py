@@ -193,12 +193,13 @@ class PowerCuts:
         elif kind != "shutdown":  # whose files may have all slots
             self.violate("the status names no moment for this start")
         loss = 0.0
-        with self.cluster.role("router")[0].client(PATIENCE_SECONDS) as client:
-            for teller in self.tellers:
-                times, certain = teller.times, teller.certain
+        for teller, router in zip(self.tellers, itertools.cycle(self.cluster.role("router"))):
+            times, certain = teller.times, teller.certain
+            with router.client(PATIENCE_SECONDS) as client:
                 for wrong in teller.check(client, teller.steps_before(kept_until)):
                     self.violate(wrong)
-                loss = max([loss, *(self.cut_at - at for at in times[max(0, teller.steps - certain):])])
+            loss = max([loss, *(self.cut_at - at for at in times[max(0, teller.steps - certain):])])
+        with self.cluster.role("router")[0].client(PATIENCE_SECONDS) as client:
             self.check_unchanged_keys(client)
         return loss
 
