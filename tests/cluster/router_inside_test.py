@@ -330,7 +330,7 @@ class UnderUp(unittest.TestCase):
             os.kill(cluster.pid("n1"), signal.SIGUSR1)
             wait_for("free ports", lambda: port_is_free(cluster.port) and port_is_free(cluster.port + 1000))
             self.assertEqual(direct.call("SET", "key", 1), "OK")
-            self.assertEqual(page(cluster, "n1", "/readyz")[0], 200)
+            wait_for("a ready node", lambda: page(cluster, "n1", "/readyz")[0] == 200)  # it needs the leader's verdict
 
 
 if __name__ == "__main__":
