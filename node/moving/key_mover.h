@@ -36,7 +36,7 @@ class KeyMover final : private ReplyReceiver {
   static constexpr size_t kBatchKeysMax = 256;
   static constexpr size_t kSweepsMax = 2;  // in flight
   // The same, for each head of previous slots. These may all be one slot, where each step takes longer with every
-  // transaction that is under way. As many large keys may be in flight beside them.
+  // transaction in flight. The fetches of large keys have a separate limit of the same size.
   static constexpr size_t kFetchesMax = 16;
 
   KeyMover(const NodeView& view, Store& store, TransactionLeader& leader)
