@@ -11,9 +11,9 @@ namespace chainring::cli {
 struct RulesCommand : client::ClusterOptions {
   enum class Verb { list, add, remove };
   Verb verb = Verb::list;
-  std::string pattern;    // for add and remove
-  bool of_locks = false;  // `chainring lock pattern`
-  bool moves = false;     // --move
+  std::string pattern = {};  // for add and remove
+  bool of_locks = false;     // `chainring lock pattern`
+  bool moves = false;        // --move
 };
 
 // Returns the exit status.
