@@ -404,7 +404,8 @@ class Reshard {
       return end == End::idle || end == End::interrupted ? console::kDone : console::kFailed;
     }
     return print_report({"RESHARD"}, client::parse_reshard, [this](const client::ReshardReport& now) {
-      return reshard_text(now) + (now.idle() && are_keys_moving() ? "\nkeys are moving to other slots\n" : "\n");
+      if (now.idle() && are_keys_moving()) print_note("keys are moving to other slots; --watch shows the progress");
+      return reshard_text(now) + '\n';
     });
   }
 

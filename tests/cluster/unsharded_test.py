@@ -55,7 +55,9 @@ class Unsharded(unittest.TestCase):
         with self.cluster.client() as client:
             client.call("CLIENT", "PAUSE", 100_000, "WRITE")  # the keys stay where they are until it ends
             self.command("reshard", "--sharding", "yes", "--no-wait")
-            self.assertEqual(self.command("reshard", "status"), "idle\nkeys are moving to other slots\n")
+            status = self.cluster.command("reshard", "status")
+            self.assertEqual(status.stdout, "idle\n")  # scripts compare this line
+            self.assertIn("keys are moving to other slots", status.stderr)
             self.assertIn("cannot be cancelled", self.cluster.command("reshard", "cancel").stderr)
             self.assertIn("keys are moving", self.cluster.command("wait", "--timeout", 1).stderr)
             client.call("CLIENT", "UNPAUSE")
