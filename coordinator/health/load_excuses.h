@@ -6,6 +6,7 @@
 
 #include <deque>
 #include <map>
+#include <optional>
 
 #include "coordinator/health/witness_book.h"
 
@@ -19,6 +20,7 @@ class LoadExcuses {
   // Call it regularly. `is_slow` says whether some host or link is slow.
   void advance(bool is_slow, bool keys_move, Micros now);
 
+  // Whether a node of the host has had a load in the last seconds that would make the next host slow too.
   [[nodiscard]] bool has_hot_slot(std::string_view host, const WitnessBook& book) const;
   // Whether the slowness began with a surge of traffic that still lasts. That excuses it for a minute at most.
   [[nodiscard]] bool is_saturated() const { return surge_from_ != 0; }
@@ -27,9 +29,14 @@ class LoadExcuses {
   struct Sample {
     Micros at = 0;
     uint64_t bytes = 0;  // in a second
-    bool has_hot_slot = false;
   };
-  std::map<MemberId, Sample> loads_;
+  struct Load : Sample {
+    std::optional<Micros> hot_at;  // when the member was last overloaded, if that still counts
+  };
+
+  [[nodiscard]] uint64_t total_bytes() const;
+
+  std::map<MemberId, Load> loads_;
   std::deque<Sample> totals_;  // of the cluster, for as long as pings take to show slowness
   uint64_t surge_from_ = 0;    // the traffic below which the surge is over
   Micros surge_began_at_ = 0;

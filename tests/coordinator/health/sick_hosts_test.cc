@@ -197,6 +197,26 @@ TEST_CASE("SickHosts: slowness that begins with a surge of traffic costs no copy
   CHECK(f.out_after(10 * kMicrosPerSecond) == Chain{2});
 }
 
+TEST_CASE("SickHosts: a node whose clients fill its link stays in its chains", "[load-is-no-fault]") {
+  WitnessFixture f;
+  const bool others_carry_as_much = GENERATE(false, true);
+  f.load[2].bytes = 50'000'000;
+  if (others_carry_as_much) f.load[1].bytes = f.load[3].bytes = 50'000'000;
+  f.pass(10 * kMicrosPerSecond);
+  f.late[2] = 100 * kMicrosPerMilli;
+  CHECK(f.out_after(2 * kTroubleCountsFor).empty() != others_carry_as_much);
+}
+
+TEST_CASE("SickHosts: a node is not excluded for the slow pings of a load that has ended", "[load-is-no-fault]") {
+  WitnessFixture f;
+  f.load[2].hot_slots = {{7, 900'000}};
+  f.late[2] = 100 * kMicrosPerMilli;
+  f.pass(20 * kMicrosPerSecond);
+  f.load[2].hot_slots = {};
+  CHECK(f.out_after(6 * kMicrosPerSecond).empty());
+  CHECK(f.out_after(2 * kMicrosPerSecond) == Chain{2});
+}
+
 TEST_CASE("SickHosts: a distant zone, general slowness and a hot slot cost no copy", "[sick-host]") {
   WitnessFixture f;
   f.late[2] = 100 * kMicrosPerMilli;
