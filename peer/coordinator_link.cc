@@ -141,7 +141,7 @@ void CoordinatorLink::suspect(Micros now) {
 
 void CoordinatorLink::redirect(const Address& leader, Micros now, bool heard) {
   leads_ = false;
-  if (leader != named_.address) named_ = {leader};
+  if (leader != named_.address) named_ = {leader, named_.address.host.empty() ? named_.handshake_within : 0};
   if (leader == link_.address() && !link_.up()) return;  // that coordinator is being dialled already
   if (leader.host.empty() || leader == link_.address()) return leader_unknown(now);
   if (avoids(leader, now)) {
@@ -166,7 +166,9 @@ void CoordinatorLink::lost(Micros now) {
     log_.warning(is_stranger ? no_coordinator(link_.address(), trouble)
                              : concat("coordinator ", at, " refuses this process (logged once): ", trouble));
   }
-  if (link_.timed_out() && link_.address() == named_.address) named_.handshake_within = link_.handshake_within();
+  // Before a leader is named, a timeout with any coordinator may mean that the whole network is slow.
+  if (link_.timed_out() && (link_.address() == named_.address || named_.address.host.empty()))
+    named_.handshake_within = link_.handshake_within();
   refusals_ = link_.timed_out() ? 0 : refusals_ + 1;
   avoid(now, link_.timed_out(), link_.failed_relayed());
   dial_next(now);

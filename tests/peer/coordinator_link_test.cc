@@ -296,6 +296,21 @@ TEST_CASE("CoordinatorLink: a far leader is reached, although one follower answe
   CHECK(group.leads());
 }
 
+TEST_CASE("CoordinatorLink: after a timeout with a follower, the first dial to a slow leader succeeds",
+          "[far-leader-reached]") {
+  Group group;
+  group.leader = group.named = kSecond;
+  group.heard = true;
+  group.run(20 * kMicrosPerMilli);
+  REQUIRE(group.leads());
+  group.far = kSecond;
+  group.silent = {kThird};  // it is asked first, and the one on this host next
+  group.link.suspect(group.now);
+  group.run(220 * kMicrosPerMilli + group.far_by);
+  CHECK(group.leads());
+  CHECK_FALSE(group.link.link().is_relayed());
+}
+
 TEST_CASE("CoordinatorLink: the timeouts before a leader was reached do not delay the failover after it") {
   Group group;
   group.leader = group.named = kSecond;
